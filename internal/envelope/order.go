@@ -85,17 +85,17 @@ const MinSize = 480
 // room, and returns the extended slice. A body longer than size is left as it is. Strings are quoted by encoding/json's rules.
 func (o *Order) AppendJSON(dst []byte, size int) []byte {
 	start := len(dst)
-	dst = appendStringField(append(dst, '{'), "id", o.ID)
-	dst = appendStringField(append(dst, ','), "type", o.Type)
+	dst = appendText(append(dst, `{"id":`...), o.ID)
+	dst = appendText(append(dst, `,"type":`...), o.Type)
 	dst = append(dst, `,"schema_version":`...)
 	dst = strconv.AppendInt(dst, int64(o.SchemaVersion), 10)
 	dst = append(dst, `,"occurred_at":"`...)
 	dst = o.OccurredAt.UTC().AppendFormat(dst, time.RFC3339Nano)
-	dst = appendStringField(append(dst, `",`...), "producer", o.Producer)
-	dst = appendStringField(append(dst, ','), "correlation_id", o.CorrelationID)
-	dst = appendStringField(append(dst, ','), "causation_id", o.CausationID)
-	dst = appendStringField(append(dst, `,"aggregate":{`...), "type", o.Aggregate.Type)
-	dst = appendStringField(append(dst, ','), "id", o.Aggregate.ID)
+	dst = appendText(append(dst, `","producer":`...), o.Producer)
+	dst = appendText(append(dst, `,"correlation_id":`...), o.CorrelationID)
+	dst = appendText(append(dst, `,"causation_id":`...), o.CausationID)
+	dst = appendText(append(dst, `,"aggregate":{"type":`...), o.Aggregate.Type)
+	dst = appendText(append(dst, `,"id":`...), o.Aggregate.ID)
 	dst = append(dst, `,"version":`...)
 	dst = strconv.AppendInt(dst, o.Aggregate.Version, 10)
 	dst = o.appendData(append(dst, `},"data":{`...))
@@ -107,7 +107,7 @@ func (o *Order) appendData(dst []byte) []byte {
 	if o.SchemaVersion == SchemaVersionV3 {
 		dst = append(dst, `"lines":[{`...)
 	}
-	dst = appendStringField(dst, "sku", o.Data.SKU)
+	dst = appendText(append(dst, `"sku":`...), o.Data.SKU)
 	dst = append(dst, `,"count":`...)
 	dst = strconv.AppendInt(dst, int64(o.Data.Count), 10)
 	if o.Data.Priority != 0 {
@@ -137,10 +137,7 @@ func appendPad(dst []byte, n int) []byte {
 
 const padding = "xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx"
 
-func appendStringField(dst []byte, name, value string) []byte {
-	dst = append(dst, '"')
-	dst = append(dst, name...)
-	dst = append(dst, `":`...)
+func appendText(dst []byte, value string) []byte {
 	if plain(value) {
 		dst = append(dst, '"')
 		dst = append(dst, value...)
@@ -153,20 +150,24 @@ func appendStringField(dst []byte, name, value string) []byte {
 	return append(dst, quoted...)
 }
 
-// plain reports whether a string needs no escaping in JSON.
+// plain reports whether a string needs no escaping in JSON. Nearly all are plain, so it takes eight bytes a step and decides once.
 func plain(s string) bool {
-	for i := range len(s) {
-		if escaped[s[i]] {
-			return false
-		}
+	var found byte
+	for ; len(s) >= 8; s = s[8:] {
+		found |= escaped[s[0]] | escaped[s[1]] | escaped[s[2]] | escaped[s[3]] | escaped[s[4]] | escaped[s[5]] | escaped[s[6]] | escaped[s[7]]
 	}
-	return true
+	for i := range len(s) {
+		found |= escaped[s[i]]
+	}
+	return found == 0
 }
 
-// escaped says of each byte whether encoding/json escapes it, or may.
-var escaped = func() (all [256]bool) {
+// escaped is 1 for each byte that encoding/json escapes, or may.
+var escaped = func() (all [256]byte) {
 	for c := range all {
-		all[c] = c < 0x20 || c > 0x7e || strings.ContainsRune(`"\<>&`, rune(c))
+		if c < 0x20 || c > 0x7e || strings.ContainsRune(`"\<>&`, rune(c)) {
+			all[c] = 1
+		}
 	}
 	return all
 }()

@@ -88,3 +88,15 @@ func BenchmarkDecode(b *testing.B) {
 		must.Get(Decode(body))(b)
 	}
 }
+
+func TestAByteThatNeedsAnEscapeIsFoundInEveryPlace(t *testing.T) {
+	t.Parallel()
+	const length = 19 // two steps of eight, and a rest
+	for at := range length {
+		for c, want := range map[string]bool{"~": true, `"`: false, "\n": false, "\xff": false} {
+			if text := strings.Repeat("a", at) + c + strings.Repeat("a", length-1-at); plain(text) != want {
+				t.Errorf("%q is plain: %t, want %t", text, !want, want)
+			}
+		}
+	}
+}

@@ -28,15 +28,21 @@ func (r *reader[T]) take(n int) T {
 func (r *reader[T]) skip(n int) { r.take(n) }
 
 func (r *reader[T]) octet() byte {
-	if b := r.take(1); len(b) == 1 {
-		return b[0]
+	if len(r.rest) == 0 {
+		r.fail("a value is cut short")
+		return 0
 	}
-	return 0
+	b := r.rest[0]
+	r.rest = r.rest[1:]
+	return b
 }
 
 // uint reads an unsigned number of n bytes.
 func (r *reader[T]) uint(n int) (v uint64) {
 	b := r.take(n)
+	for ; len(b) >= 4; b = b[4:] {
+		v = v<<32 | uint64(uint32(b[0])<<24|uint32(b[1])<<16|uint32(b[2])<<8|uint32(b[3]))
+	}
 	for i := range len(b) {
 		v = v<<8 | uint64(b[i])
 	}

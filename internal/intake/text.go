@@ -59,8 +59,11 @@ func Text(from io.Reader) io.Reader {
 	return &lineEnds{from: in}
 }
 
-// Bytes is Text for what was read already.
+// Bytes is Text for what was read already. Where nothing has to change, it returns data itself.
 func Bytes(data []byte) ([]byte, error) {
+	if program(data) == "" && wideEncoding(data) == nil && bytes.IndexByte(data, '\r') < 0 {
+		return bytes.TrimPrefix(data, []byte(markUTF8)), nil
+	}
 	var text bytes.Buffer
 	text.Grow(len(data) + bytes.MinRead) // else a long one is copied again and again
 	_, err := text.ReadFrom(Text(bytes.NewReader(data)))

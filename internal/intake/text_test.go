@@ -73,3 +73,16 @@ func utf32(text string) string {
 	}
 	return b.String()
 }
+
+func FuzzBytesAreWhatTextReads(f *testing.F) {
+	for _, seed := range []string{"", "a\n", "\ufeffa", "\ufeff\ufeffa", "\ufeffa\r\n", "a\x00", "a\x00b\x00c\x00", "\x00a", "\x1f\x8b", "\xff\xfe"} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, saved string) {
+		want, wantErr := io.ReadAll(intake.Text(strings.NewReader(saved)))
+		data := []byte(saved)
+		if got, err := intake.Bytes(data); string(got) != string(want) || (err == nil) != (wantErr == nil) || string(data) != saved {
+			t.Errorf("%q gives %q, %v and is %q then; want %q, %v", saved, got, err, data, want, wantErr)
+		}
+	})
+}

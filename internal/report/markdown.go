@@ -25,16 +25,14 @@ func Markdown(w io.Writer, runs ...*Run) error {
 		}
 		b.WriteString("\n")
 	}
-	head, line := "|  |", "|---|"
+	b.WriteString("|  |")
 	for i, r := range runs {
-		head += " " + result.Markdown(r.Result.Run.ID) + " |"
-		line += "--:|"
+		b.WriteString(" " + result.Markdown(r.Result.Run.ID) + " |")
 		if i > 0 {
-			head += " difference |"
-			line += "--:|"
+			b.WriteString(" difference |")
 		}
 	}
-	b.WriteString(head + "\n" + line + "\n")
+	b.WriteString("\n|---|" + strings.Repeat("--:|", max(0, 2*len(runs)-1)) + "\n")
 	for _, row := range append(besideFigures(elsewhere(runs)), figureRows(runs)...) {
 		b.WriteString("| " + result.Markdown(row.Name) + " |")
 		for _, cell := range row.Cells {
@@ -61,28 +59,24 @@ func besideFigures(rows []row) []row {
 // CSV writes every number of the runs: a line for each path into result.json, a column for each run. What a run has not measured
 // is an empty cell.
 func CSV(w io.Writer, runs ...*Run) error {
-	table := csv.NewWriter(w)
-	head, paths := []string{"path"}, map[string]bool{}
-	numbers := make([]map[string]string, len(runs))
+	head, byPath := []string{"path"}, map[string][]string{}
 	for i, r := range runs {
-		var err error
-		if numbers[i], err = numbersOf(r.Result); err != nil {
-			return err
-		}
 		head = append(head, harmless(r.Result.Run.ID))
-		for path := range numbers[i] {
-			paths[path] = true
+		err := eachNumber(r.Result, func(path, number string) {
+			if byPath[path] == nil {
+				byPath[path] = append([]string{harmless(path)}, make([]string, len(runs))...)
+			}
+			byPath[path][1+i] = number
+		})
+		if err != nil {
+			return err
 		}
 	}
 	lines := [][]string{head}
-	for _, path := range slices.Sorted(maps.Keys(paths)) {
-		line := []string{harmless(path)}
-		for _, of := range numbers {
-			line = append(line, of[path])
-		}
-		lines = append(lines, line)
+	for _, path := range slices.Sorted(maps.Keys(byPath)) {
+		lines = append(lines, byPath[path])
 	}
-	return table.WriteAll(lines)
+	return csv.NewWriter(w).WriteAll(lines)
 }
 
 // harmless keeps a spreadsheet from taking a text for a formula (OWASP, CSV Injection).
@@ -112,18 +106,17 @@ func addDefaults(settings map[string]string, r *result.Result) {
 	})
 }
 
-// numbersOf returns every number of a result by its path, as result.json has it. The profile is a setting and no number.
-func numbersOf(r *result.Result) (map[string]string, error) {
+// eachNumber tells every number of a result with its path, as result.json has it. The profile is a setting and no number.
+func eachNumber(r *result.Result, tell func(path, number string)) error {
 	bare := *r
 	bare.Profile = nil
 	text, err := json.Marshal(&bare)
-	out := map[string]string{}
 	flatten(text, func(path string, value any) {
 		if n, ok := value.(json.Number); ok {
-			out[path] = n.String()
+			tell(path, n.String())
 		}
 	})
-	return out, err
+	return err
 }
 
 // flatten tells each value in a JSON text with its dotted path; null is none. A text that is no JSON has no values.

@@ -10,6 +10,8 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"strings"
+	"sync"
 
 	"spillway/internal/intake"
 )
@@ -38,35 +40,49 @@ const maxBytes = 64 << 20
 // r.Dir, replaces nil lists and maps by empty ones and, where null is allowed, NaN and infinity by null. Its errors wrap
 // ErrNotFinite or come from the file system.
 func Write(dir string, r *Result) error {
-	data, err := encode(r)
-	if err != nil {
+	text := takeText()
+	defer texts.Put(text)
+	if err := encode(text, r); err != nil {
 		return fmt.Errorf("write %s: %w", filepath.Join(dir, FileResult), err)
 	}
 	r.Dir = dir
-	return replace(filepath.Join(dir, FileResult), data)
+	return replace(filepath.Join(dir, FileResult), text.Bytes())
 }
 
-func encode(r *Result) ([]byte, error) {
+// texts has room for the text of a result, which is several times as large as the result. Verbs read and write hundreds in a row.
+var texts sync.Pool
+
+func takeText() *bytes.Buffer {
+	text, ok := texts.Get().(*bytes.Buffer)
+	if !ok {
+		return new(bytes.Buffer)
+	}
+	text.Reset()
+	return text
+}
+
+func encode(to *bytes.Buffer, r *Result) error {
 	r.Schema = Schema
-	if err := tidy(reflect.ValueOf(r).Elem(), ""); err != nil {
-		return nil, err
+	const deepest = 8 // parts of a usual path, for which there is room at once
+	if err := tidy(reflect.ValueOf(r).Elem(), make([]string, 0, deepest)); err != nil {
+		return err
 	}
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
+	line := takeText()
+	defer texts.Put(line)
+	e := json.NewEncoder(line)
 	e.SetEscapeHTML(false)
-	e.SetIndent("", "  ")
 	if err := e.Encode(r); err != nil {
-		return nil, err
+		return err
 	}
-	return b.Bytes(), nil
+	return json.Indent(to, line.Bytes(), "", "  ")
 }
 
 // tidy makes a value fit to be written: see Write.
-func tidy(v reflect.Value, path string) error {
+func tidy(v reflect.Value, path []string) error {
 	switch v.Kind() {
 	case reflect.Float64:
 		if x := v.Float(); math.IsNaN(x) || math.IsInf(x, 0) {
-			return fmt.Errorf("%s %w", path, ErrNotFinite)
+			return fmt.Errorf("%s %w", strings.Join(path, "."), ErrNotFinite)
 		}
 	case reflect.Pointer:
 		return tidyPointer(v, path)
@@ -78,7 +94,7 @@ func tidy(v reflect.Value, path string) error {
 	return nil
 }
 
-func tidyPointer(v reflect.Value, path string) error {
+func tidyPointer(v reflect.Value, path []string) error {
 	if v.IsNil() {
 		return nil
 	}
@@ -90,19 +106,17 @@ func tidyPointer(v reflect.Value, path string) error {
 	return err
 }
 
-func tidyFields(v reflect.Value, path string) error {
-	for f, value := range v.Fields() {
-		if name := jsonName(f); name != "" {
-			if err := tidy(value, join(path, name)); err != nil {
-				return err
-			}
+func tidyFields(v reflect.Value, path []string) error {
+	for _, k := range keysOf(v.Type()) {
+		if err := tidy(v.Field(k.index), append(path, k.name)); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
 // tidyParts is for lists and maps.
-func tidyParts(v reflect.Value, path string) error {
+func tidyParts(v reflect.Value, path []string) error {
 	switch {
 	case v.Type() == reflect.TypeFor[json.RawMessage]():
 		return nil
@@ -112,7 +126,7 @@ func tidyParts(v reflect.Value, path string) error {
 		v.Set(reflect.MakeMap(v.Type()))
 	}
 	for key, part := range v.Seq2() {
-		if err := tidy(part, join(path, fmt.Sprint(key))); err != nil {
+		if err := tidy(part, append(path, fmt.Sprint(key))); err != nil {
 			return err
 		}
 	}
@@ -158,10 +172,12 @@ func Read(path string) (*Result, error) {
 
 // decode looks at the version before the rest: another version may have other types.
 func decode(from io.Reader) (*Result, error) {
-	data, err := io.ReadAll(from)
-	if err != nil {
+	text := takeText()
+	defer texts.Put(text) // encoding/json copies what a result keeps
+	if _, err := text.ReadFrom(from); err != nil {
 		return nil, err
 	}
+	data := text.Bytes()
 	var head struct {
 		Schema string `json:"schema"`
 	}

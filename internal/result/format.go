@@ -97,7 +97,10 @@ func Instances(load, work int) string {
 
 // ValueText writes a number as people read it, in the unit of its path or of a threshold's: 12.3 ms, 1,200.
 func ValueText(expression string, x float64) string {
-	path, _, _ := strings.Cut(strings.NewReplacer("<", "=", ">", "=").Replace(expression), "=")
+	path := expression
+	if end := strings.IndexAny(expression, "<=>"); end >= 0 {
+		path = expression[:end]
+	}
 	if strings.Contains(path, "_seconds") && !strings.HasSuffix(strings.TrimSpace(path), ".count") {
 		return SpanText(x)
 	}

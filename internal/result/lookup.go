@@ -54,7 +54,7 @@ func (r *Result) Outcome(path string) (string, error) {
 // find returns the value at a path that results can have, or the zero Value when this one has nothing there.
 func (r *Result) find(path string) reflect.Value {
 	v := reflect.ValueOf(r).Elem()
-	for _, part := range strings.Split(path, ".") {
+	for part := range strings.SplitSeq(path, ".") {
 		if v = step(v, part); !v.IsValid() {
 			return v
 		}
@@ -69,9 +69,9 @@ func step(v reflect.Value, part string) reflect.Value {
 	}
 	switch v.Kind() {
 	case reflect.Struct:
-		for f, value := range v.Fields() {
-			if jsonName(f) == part {
-				return value
+		for _, k := range keysOf(v.Type()) {
+			if k.name == part {
+				return v.Field(k.index)
 			}
 		}
 	case reflect.Map:
@@ -116,7 +116,7 @@ func CheckPath(path string) error {
 // typeAt returns what results have at a path, behind a pointer or not; nil for nothing.
 func typeAt(path string) reflect.Type {
 	t := reflect.TypeFor[Result]()
-	for _, part := range strings.Split(path, ".") {
+	for part := range strings.SplitSeq(path, ".") {
 		if t = stepType(t, part); t == nil {
 			return nil
 		}
@@ -138,9 +138,9 @@ func stepType(t reflect.Type, part string) reflect.Type {
 	case part == "" || closed(t):
 		return nil
 	case t.Kind() == reflect.Struct:
-		for f := range t.Fields() {
-			if jsonName(f) == part {
-				return f.Type
+		for _, k := range keysOf(t) {
+			if k.name == part {
+				return k.of
 			}
 		}
 	case t.Kind() == reflect.Map:
@@ -187,10 +187,8 @@ func pathsOf(t reflect.Type, path string) []string {
 		return []string{path}
 	case t.Kind() == reflect.Struct:
 		var out []string
-		for f := range t.Fields() {
-			if name := jsonName(f); name != "" {
-				out = append(out, pathsOf(f.Type, join(path, name))...)
-			}
+		for _, k := range keysOf(t) {
+			out = append(out, pathsOf(k.of, join(path, k.name))...)
 		}
 		return out
 	case t.Kind() == reflect.Map || t.Kind() == reflect.Slice:
@@ -198,15 +196,6 @@ func pathsOf(t reflect.Type, path string) []string {
 	default:
 		return []string{path}
 	}
-}
-
-// jsonName returns a field's key in JSON; "" for one that is not written.
-func jsonName(f reflect.StructField) string {
-	name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-	if name == "-" {
-		return ""
-	}
-	return name
 }
 
 func join(path, part string) string {

@@ -49,7 +49,9 @@ func compact(t *testing.T, data json.RawMessage) json.RawMessage {
 
 func TestAnEmptyResultHasListsAndMapsAndNullMeasures(t *testing.T) {
 	t.Parallel()
-	data := must.Get(encode(&Result{}))(t)
+	var text bytes.Buffer
+	must.Do(t, encode(&text, &Result{}))
+	data := text.Bytes()
 	for _, want := range []string{`"findings": []`, `"labels": {}`, `"parked_by_reason": {}`, `"tiers": {}`, `"confirm": null`, `"recovery_seconds": null`, `"profile": null`} {
 		if !strings.Contains(string(data), want) {
 			t.Errorf("%s is not in\n%s", want, data)
@@ -61,8 +63,9 @@ func TestWhatIsNotFiniteIsNeverWritten(t *testing.T) {
 	t.Parallel()
 	nan, inf := math.NaN(), math.Inf(1)
 	r := &Result{Rates: Rates{Applied: &nan}, RetryStorm: Storm{DebtMax: &inf}}
-	data, err := encode(r)
-	if err != nil || strings.Contains(string(data), "NaN") || r.Rates.Applied != nil || r.RetryStorm.DebtMax != nil {
+	var text bytes.Buffer
+	err := encode(&text, r)
+	if err != nil || strings.Contains(text.String(), "NaN") || r.Rates.Applied != nil || r.RetryStorm.DebtMax != nil {
 		t.Errorf("measures that may be null were not: %v", err)
 	}
 	r = &Result{Latency: Latencies{Confirm: &Latency{Count: 1, P99: nan}}}
@@ -240,4 +243,16 @@ func sample() *Result {
 func sampleStorm() *Storm {
 	return &Storm{Amplification: Number(1.62), BaselinePerSecond: Number(400), PeakReturnsPerSecond: Number(1380), Synchronisation: Number(2.4),
 		DebtMax: Number(5210), RecoverySeconds: Number(6.25), Outcome: StormRecovered}
+}
+
+func TestAResultKeepsNothingOfTheTextThatTheNextIsReadInto(t *testing.T) {
+	t.Parallel()
+	read := func(name string) *Result {
+		return must.Get(decode(strings.NewReader(`{"schema":"spillway.result/1","run":{"name":"` + name + `"},"profile":{"name":"` + name + `"}}`)))(t)
+	}
+	first := read("one")
+	read("two")
+	if first.Run.Name != "one" || string(first.Profile) != `{"name":"one"}` {
+		t.Errorf("the first is %q with the profile %s now", first.Run.Name, first.Profile)
+	}
 }

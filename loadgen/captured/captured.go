@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -53,7 +54,7 @@ func IsFile(name string) bool {
 	return end == ".jsonl" || end == ".ndjson"
 }
 
-// Read reads a whole file. An error about a line is an *intake.PlaceError.
+// Read reads a whole file, of which the bodies may be parts. An error about a line is an *intake.PlaceError.
 func Read(file []byte) ([]Message, error) {
 	text, err := intake.Bytes(file)
 	if err != nil {
@@ -81,15 +82,12 @@ func Read(file []byte) ([]Message, error) {
 
 // readLine adds the messages of a line.
 func readLine(all []Message, number int, line []byte) ([]Message, error) {
-	var document json.RawMessage
-	var syntax *json.SyntaxError
-	switch err := json.Unmarshal(line, &document); {
+	document := slices.Clip(bytes.TrimSpace(line))
+	switch {
 	case !utf8.Valid(line):
 		return nil, &intake.PlaceError{Line: number, Err: errNoUTF8}
-	case errors.As(err, &syntax):
-		return nil, &intake.PlaceError{Line: number, Column: int(syntax.Offset), Err: fmt.Errorf("a line has to be a whole document of JSON: %w", err)}
-	case err != nil:
-		return nil, &intake.PlaceError{Line: number, Err: err}
+	case !json.Valid(line):
+		return nil, noJSON(number, line)
 	case string(document) == "[]":
 		return nil, &intake.PlaceError{Line: number, Err: errNothing}
 	}
@@ -97,6 +95,16 @@ func readLine(all []Message, number int, line []byte) ([]Message, error) {
 		return add(all, number, records)
 	}
 	return addOne(all, number, Message{Body: document})
+}
+
+// noJSON says where a line stops being JSON.
+func noJSON(number int, line []byte) error {
+	err := json.Unmarshal(line, new(json.RawMessage))
+	place := &intake.PlaceError{Line: number, Err: fmt.Errorf("a line has to be a whole document of JSON: %w", err)}
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+		place.Column = int(syntax.Offset)
+	}
+	return place
 }
 
 // add adds messages that RabbitMQ has written into a line.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 
+	"spillway/tools/lab/evidence"
 	"spillway/tools/lab/known"
 )
 
@@ -42,7 +43,7 @@ func answers(context.Context, options) (table string, complete bool, err error) 
 	for _, s := range scores {
 		rows = append(rows, s.row())
 	}
-	return markdown("Simulated, so every machine gives the same figures. *Right* and *wrong* are those of the hardest question.", rows), true, nil
+	return evidence.Table("Simulated, so every machine gives the same figures. *Right* and *wrong* are those of the hardest question.", rows), true, nil
 }
 
 // ask asks a question so many times.

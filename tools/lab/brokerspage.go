@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"spillway/internal/result"
+	"spillway/tools/lab/evidence"
 )
 
 //go:embed brokers.tmpl
@@ -28,7 +29,7 @@ func (s *study) page() (string, error) {
 	var b strings.Builder
 	err = text.Execute(&b, map[string]any{
 		"Brokers": enumerate(namesOf(s.brokers)), "Absent": enumerate(s.absent), "Runs": result.Runs(s.turns), "Account": s.account(),
-		"Table": markdown(s.measured(), table), "Notes": notes, "Leased": enumerate(s.leased()), "Early": enumerate(s.early()),
+		"Table": evidence.Table(s.measured(), table), "Notes": notes, "Leased": enumerate(s.leased()), "Early": enumerate(s.early()),
 		"Command": killed.command(s.brokers[len(s.brokers)-1]), "Mistakes": s.mistakes(),
 	})
 	return b.String(), err

@@ -12,6 +12,7 @@ import (
 	"spillway/internal/gate"
 	"spillway/internal/result"
 	"spillway/internal/stats"
+	"spillway/tools/lab/evidence"
 	"spillway/tools/lab/known"
 	"spillway/tools/lab/runs"
 )
@@ -93,7 +94,7 @@ func gateTable(unchanged, slowed []*result.Result, gates int) (string, error) {
 	caption := fmt.Sprintf("%s: %d runs as they are and %d with the slower handler. The noise of a gate was %s in goodput and %s in handler time (median).",
 		measuredOn(unchanged[0].Run.StartedAt, e.Host.CPUs, e.Broker.Version, e.Postgres.Version), len(unchanged), len(slowed),
 		compare.Share(noise(same, "rates.applied_per_second")), compare.Share(noise(same, "latency_seconds.service.p50")))
-	return markdown(caption, [][]string{
+	return evidence.Table(caption, [][]string{
 		{"", "gates", "pairs on average", "failed", "undecided", "passed", "wanted"},
 		gateRow("no change", same, wantedAlarms(), float64(count(same, gate.Fail)) <= falseAlarms*float64(gates)),
 		gateRow("handler 10 % slower", changed, wantedDetections(), float64(count(changed, gate.Fail)) >= detections*float64(gates)),

@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"spillway/tools/lab/evidence"
 )
 
 type options struct {
@@ -45,7 +47,7 @@ func main() {
 var (
 	errUsage     = errors.New("usage: lab answers|brokers|gate|installed|memory|plan|retries|search|speed [-only NAME,NAME] [-again] [-pairs N] [-o FOLDER] [-servers]")
 	errNoSetting = errors.New("-only has none of these names")
-	errMissed    = errors.New("a bound was missed: see the table")
+	errMissed    = errors.New("a bound was missed, or is undecided: see the table")
 )
 
 func run(ctx context.Context, args []string) error {
@@ -70,9 +72,9 @@ func run(ctx context.Context, args []string) error {
 		return err
 	}
 	if complete {
-		err = writePart(page, args[0], table)
+		err = evidence.WritePart(evidence.Page, args[0], table)
 	}
-	if err == nil && strings.Contains(table, missed) {
+	if err == nil && (strings.Contains(table, missed) || strings.Contains(table, undecided)) {
 		err = errMissed
 	}
 	return err

@@ -20,17 +20,23 @@ func measureRun(ctx context.Context, name string, changes []string, flags ...str
 	if err != nil {
 		return nil, err
 	}
-	for range runs.Tries {
-		var r *result.Result
-		var used time.Duration
-		if r, used, err = runOnce(ctx, p, nil, flags...); err == nil {
-			return figuresOfRun(p, r, used), nil
+	return untilUsable(ctx, func() (turn, error) {
+		r, used, err := runOnce(ctx, p, nil, flags...)
+		if err != nil {
+			return nil, err
 		}
-		if ctx.Err() != nil || !errors.Is(err, errUnusable) {
+		return figuresOfRun(p, r, used), nil
+	})
+}
+
+// untilUsable measures again, a few times, as long as the run cannot be used.
+func untilUsable(ctx context.Context, measure func() (turn, error)) (figures turn, err error) {
+	for range runs.Tries {
+		if figures, err = measure(); ctx.Err() != nil || !errors.Is(err, errUnusable) {
 			break
 		}
 	}
-	return nil, err
+	return figures, err
 }
 
 // runOnce makes a run, and returns its result and the processor time of its whole process. Watch, unless it is nil, looks at the run meanwhile.

@@ -79,7 +79,7 @@ func (b *benchmark) missing() string {
 // leftOut returns its rows without a result: nobody may take them for met.
 func (b *benchmark) leftOut(why string) (lines [][]string) {
 	for _, r := range b.rows {
-		lines = append(lines, []string{r.measure, "left out: " + why, "-", ""})
+		lines = append(lines, []string{r.measure, "left out: " + why, "-", "", "0", b.name})
 	}
 	return lines
 }

@@ -32,7 +32,7 @@ func TestAPeerThatIsMissingIsNamedAndNoWin(t *testing.T) {
 		}
 	}
 	expect("nothing is there", "nats bench is not installed (`make peers`)", "")
-	if lines := b.leftOut("gone"); len(lines) != 1 || !slices.Equal(lines[0], []string{"confirmed messages/s against `nats bench`", "left out: gone", "-", ""}) {
+	if lines := b.leftOut("gone"); len(lines) != 1 || !slices.Equal(lines[0], []string{"confirmed messages/s against `nats bench`", "left out: gone", "-", "", "0", "nats-bench"}) {
 		t.Errorf("left out as %q", lines)
 	}
 	must.Do(t, errors.Join(os.MkdirAll(peersFolder, 0o755), os.WriteFile(filepath.Join(peersFolder, "nats"), nil, 0o755)))

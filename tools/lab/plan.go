@@ -12,6 +12,7 @@ import (
 	"spillway/internal/plan"
 	"spillway/internal/result"
 	"spillway/internal/stats"
+	"spillway/tools/lab/evidence"
 	"spillway/tools/lab/runs"
 )
 
@@ -161,7 +162,7 @@ func detailsOf(all []setting) string {
 			lines = append(lines, []string{fmt.Sprintf("%s (%s)", s.name, s.what), f.name, predicted, measured, missText("%+.0f %%", share)})
 		}
 	}
-	return markdown("Written by `make validate-plan`. *Measured* is the median, the least and the greatest of the runs. "+
+	return evidence.Table("Written by `make validate-plan`. *Measured* is the median, the least and the greatest of the runs. "+
 		"The error is relative to the median.\n"+
 		"Where chance moves a figure by more than 15 %, two ends are predicted, and a median between them is no error.\n"+
 		"Where only one side has a number, as of a recovery that did not come, the prediction missed.", lines)
@@ -173,7 +174,7 @@ func summaryOf(caption string, all []setting) string {
 	for _, f := range planFigures {
 		lines = append(lines, f.summaryOf(all))
 	}
-	return markdown(caption, lines)
+	return evidence.Table(caption, lines)
 }
 
 func (f *planFigure) summaryOf(all []setting) []string {

@@ -6,6 +6,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"spillway/tools/lab/evidence"
 )
 
 const (
@@ -122,7 +124,7 @@ func retryTable(sides []side, measured *record) string {
 			lines[i+1] = append(lines[i+1], retryCell(f.format, values[i], values[0], len(measured.Turns)))
 		}
 	}
-	return markdown(fmt.Sprintf("%s Median, least and greatest of %d runs. **Bold** differs for certain from the first line.",
+	return evidence.Table(fmt.Sprintf("%s Median, least and greatest of %d runs. **Bold** differs for certain from the first line.",
 		measured.Measured, len(measured.Turns)), lines)
 }
 

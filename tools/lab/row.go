@@ -44,34 +44,39 @@ func largest(values []float64) stats.Interval  { return stats.Exactly(slices.Max
 
 var errNoFigure = errors.New("was not measured")
 
-// cells returns the row for the table. A side that did nothing is an error, and no win for the other.
+// cells returns the row for the table.
 func (r *row) cells(turns []turn) ([]string, error) {
-	var values, ours, against []float64
+	value, err := r.value(turns)
+	if err != nil {
+		return nil, err
+	}
+	sides := ""
+	if r.against != "" {
+		sides = amount(stats.Median(valuesOf(turns, r.ours)), r.ours) + ", " + amount(stats.Median(valuesOf(turns, r.against)), r.against)
+	}
+	return []string{r.measure, r.result(value, len(turns)), r.target(value, len(turns)), sides}, nil
+}
+
+// value returns what all turns come to. A side that did nothing is an error, and no win for the other.
+func (r *row) value(turns []turn) (stats.Interval, error) {
+	var values []float64
 	for _, t := range turns {
 		x, measured := t[r.ours]
 		if !measured {
-			return nil, fmt.Errorf("%s %w", r.ours, errNoFigure)
+			return stats.Interval{}, fmt.Errorf("%s %w", r.ours, errNoFigure)
 		}
-		ours = append(ours, x)
 		if r.against != "" {
-			other := t[r.against]
-			if x <= 0 || other <= 0 {
-				return nil, fmt.Errorf("%s or %s %w", r.ours, r.against, errNoFigure)
+			if x <= 0 || t[r.against] <= 0 {
+				return stats.Interval{}, fmt.Errorf("%s or %s %w", r.ours, r.against, errNoFigure)
 			}
-			against = append(against, other)
-			x /= other
+			x /= t[r.against]
 		}
 		values = append(values, x)
 	}
-	summary := stats.MedianInterval
 	if r.summary != nil {
-		summary = r.summary
+		return r.summary(values), nil
 	}
-	value, sides := summary(values), ""
-	if r.against != "" {
-		sides = amount(stats.Median(ours), r.ours) + ", " + amount(stats.Median(against), r.against)
-	}
-	return []string{r.measure, r.result(value, len(turns)), r.target(value, len(turns)), sides}, nil
+	return stats.MedianInterval(values), nil
 }
 
 func (r *row) result(value stats.Interval, turns int) string {
@@ -84,26 +89,36 @@ func (r *row) result(value stats.Interval, turns int) string {
 }
 
 func (r *row) target(value stats.Interval, turns int) string {
-	if r.exact {
-		value = stats.Exactly(value.Mid)
-	}
-	bound := func(x float64) string { return r.withUnit(strconv.FormatFloat(x, 'f', -1, 64)) }
-	target, kept := r.wanted+" "+bound(r.bound), false
-	switch r.wanted {
-	case "":
+	switch {
+	case r.wanted == "":
 		return "-"
+	case turns < cmp.Or(r.turns, minTurns):
+		return r.wish() + ": measured too little"
+	case r.exact || !r.keeps(value.Mid) || r.keeps(value.Low) && r.keeps(value.High):
+		return r.wish() + ": " + verdict(r.keeps(value.Mid))
+	default:
+		return r.wish() + ": " + undecided
+	}
+}
+
+// wish returns the bounds in words.
+func (r *row) wish() string {
+	bound := func(x float64) string { return r.withUnit(strconv.FormatFloat(x, 'f', -1, 64)) }
+	if r.wanted == between {
+		return between + " " + bound(r.bound) + " and " + bound(r.upper)
+	}
+	return r.wanted + " " + bound(r.bound)
+}
+
+func (r *row) keeps(x float64) bool {
+	switch r.wanted {
 	case atLeast:
-		kept = value.Low >= r.bound
+		return x >= r.bound
 	case atMost:
-		kept = value.High <= r.bound
-	case between:
-		target += " and " + bound(r.upper)
-		kept = value.Low >= r.bound && value.High <= r.upper
+		return x <= r.bound
+	default:
+		return x >= r.bound && x <= r.upper
 	}
-	if turns < cmp.Or(r.turns, minTurns) {
-		return target + ": measured too little"
-	}
-	return target + ": " + verdict(kept)
 }
 
 func (r *row) withUnit(number string) string {

@@ -24,12 +24,14 @@ func TestTheEndOfTheIntervalThatSpeaksAgainstUsIsJudged(t *testing.T) {
 		want  string
 	}{
 		"the lower end reaches a least":         {row{wanted: atLeast, bound: 1.1}, ten, "at least 1.1x: met"},
-		"the lower end does not":                {row{wanted: atLeast, bound: 1.11}, ten, "at least 1.11x: **missed**"},
+		"the lower end does not":                {row{wanted: atLeast, bound: 1.11}, ten, "at least 1.11x: **undecided**"},
 		"the upper end keeps below a most":      {row{wanted: atMost, bound: 1.8}, ten, "at most 1.8x: met"},
-		"the upper end does not":                {row{wanted: atMost, bound: 1.79}, ten, "at most 1.79x: **missed**"},
+		"the upper end does not":                {row{wanted: atMost, bound: 1.79}, ten, "at most 1.79x: **undecided**"},
+		"the median is above a most":            {row{wanted: atMost, bound: 1.44}, ten, "at most 1.44x: **missed**"},
+		"the median is below a least":           {row{wanted: atLeast, bound: 1.46}, ten, "at least 1.46x: **missed**"},
 		"both ends lie between two bounds":      {row{wanted: between, bound: 1.1, upper: 1.8}, ten, "between 1.1x and 1.8x: met"},
-		"the lower end lies below both":         {row{wanted: between, bound: 1.11, upper: 1.8}, ten, "between 1.11x and 1.8x: **missed**"},
-		"the upper end lies above both":         {row{wanted: between, bound: 1.1, upper: 1.79}, ten, "between 1.1x and 1.79x: **missed**"},
+		"the lower end lies below both":         {row{wanted: between, bound: 1.11, upper: 1.8}, ten, "between 1.11x and 1.8x: **undecided**"},
+		"the upper end lies above both":         {row{wanted: between, bound: 1.1, upper: 1.79}, ten, "between 1.1x and 1.79x: **undecided**"},
 		"the value itself is judged if exact":   {row{wanted: atMost, bound: 1.45, exact: true}, ten, "at most 1.45x: met"},
 		"five turns have no interval":           {row{wanted: atLeast, bound: 1}, ten[5:], "at least 1x: measured too little"},
 		"five turns are enough where that does": {row{wanted: atLeast, bound: 1.5, exact: true, turns: 5}, ten[5:], "at least 1.5x: met"},

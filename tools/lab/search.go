@@ -11,6 +11,7 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/search"
 	"spillway/internal/stats"
+	"spillway/tools/lab/evidence"
 	"spillway/tools/lab/runs"
 )
 
@@ -123,7 +124,7 @@ func searchTable(all []*searched) string {
 		rows = append(rows, s.row())
 	}
 	r := all[0].run
-	return markdown(measuredOn(r.Run.StartedAt, r.Environment.Host.CPUs, r.Environment.Broker.Version, r.Environment.Postgres.Version)+".", rows)
+	return evidence.Table(measuredOn(r.Run.StartedAt, r.Environment.Host.CPUs, r.Environment.Broker.Version, r.Environment.Postgres.Version)+".", rows)
 }
 
 func (s *searched) row() []string {

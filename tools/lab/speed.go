@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 
+	"spillway/tools/lab/evidence"
 	"spillway/tools/lab/runs"
 )
 
@@ -29,6 +30,7 @@ func benchmarks() []benchmark {
 		},
 		observing(),
 		traces(),
+		waiting(),
 		{
 			name: "schedule", times: 0.5,
 			sides: []side{spillway("spillway", "schedule")},
@@ -131,7 +133,7 @@ func writeSpeed(measured records, all bool) error {
 	}
 	table, err := tableOf(benchmarks(), measured)
 	if err == nil {
-		err = writePart(page, "speed", table)
+		err = evidence.WritePart(evidence.Page, "speed", table)
 	}
 	if err == nil {
 		err = runs.Save(speedFile, measured)

@@ -5,7 +5,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
+
+	"spillway/tools/lab/evidence"
 )
 
 // records are what was measured, by benchmark.
@@ -33,7 +36,7 @@ func measureAll(ctx context.Context, o options, all []benchmark, pairs int) (rec
 func tableOf(all []benchmark, measured records) (string, error) {
 	caption, notes, servers := measured.caption(), "", []string(nil)
 	named := map[string]string{caption: ""} // footnotes by their texts. Each has the name of its first benchmark, which no other table on the page has
-	lines := [][]string{{"measure", "result (95 % interval)", "target", "the two sides"}}
+	lines := [][]string{{"measure", "result (95 % interval)", "target", "the two sides", "pairs", "name"}}
 	for _, b := range all {
 		r := measured[b.name]
 		if r == nil {
@@ -52,7 +55,7 @@ func tableOf(all []benchmark, measured records) (string, error) {
 				return "", fmt.Errorf("%s: %w", b.name, err)
 			}
 			cells[0] += mark
-			lines = append(lines, cells)
+			lines = append(lines, append(cells, strconv.Itoa(len(r.Turns)), b.name))
 		}
 		if r.Server != "" && !slices.Contains(servers, r.Server) {
 			servers = append(servers, r.Server)
@@ -61,7 +64,7 @@ func tableOf(all []benchmark, measured records) (string, error) {
 	if servers != nil {
 		caption += " Other brokers: " + enumerate(servers) + "."
 	}
-	return markdown(caption, lines) + notes, nil
+	return evidence.Table(caption, lines) + notes, nil
 }
 
 // caption returns when most of the records were measured, and on what.

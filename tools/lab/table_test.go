@@ -17,7 +17,7 @@ func TestATableSaysWhichRowsWereMeasuredAtAnotherTime(t *testing.T) {
 		"c": {Measured: "Measured on Monday.", Turns: figures},
 	}))(t)
 	for _, want := range []string{
-		"Measured on Monday. Other brokers: NATS 2.\n\n", "| first |", "| second[^b] |", "| third |", "| fourth | left out: it was not measured |", "\n\n[^b]: Measured on Tuesday.\n",
+		"Measured on Monday. Other brokers: NATS 2.\n\n", "| first | 7 ms | - |  | 1 | a |", "| second[^b] |", "| third |", "| fourth | left out: it was not measured |", "\n\n[^b]: Measured on Tuesday.\n",
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%q is missing in\n%s", want, got)

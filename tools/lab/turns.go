@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"spillway/internal/profile"
 	"spillway/internal/stats"
@@ -60,6 +61,7 @@ func (b *benchmark) measure(ctx context.Context, o options, now record, wanted i
 	}
 	for len(kept.Turns) < wanted {
 		fmt.Fprintf(os.Stderr, "%s: %d of %d\n", b.name, len(kept.Turns)+1, wanted)
+		began := time.Now()
 		t, err := b.turn(ctx, len(kept.Turns))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", b.name, err)
@@ -67,6 +69,11 @@ func (b *benchmark) measure(ctx context.Context, o options, now record, wanted i
 		kept.Turns = append(kept.Turns, t)
 		if err := runs.Save(path, kept); err != nil {
 			return nil, err
+		}
+		if n := len(kept.Turns); n == minTurns || n == wanted { // as soon as there is an interval, and with all that is known
+			for _, sentence := range b.tooNoisy(kept.Turns, wanted, time.Since(began)) {
+				fmt.Fprintln(os.Stderr, sentence)
+			}
 		}
 	}
 	return kept, nil

@@ -23,8 +23,11 @@ const (
 	times = 10      // by how much each input grows
 	most  = 11      // how many times more that may cost
 	slack = 1 << 20 // bytes that may be taken and kept once for all: some parts have bounds that the usual input does not reach
-	// pairs is how often processor times are compared with -full. Their median counts, since a machine changes its speed.
+	// pairs is how often processor times are compared at least with -full. Their median counts, since a machine changes its speed.
 	pairs = 15
+	// Short times stray more, so they get more pairs: until these have taken pairsTake of processor time, or are mostPairs.
+	pairsTake = 15 * time.Second
+	mostPairs = 100
 )
 
 // input is something of which users may bring much.
@@ -49,34 +52,40 @@ func (c cost) String() string {
 }
 
 func TestTenTimesTheInputCostsTenTimesAsMuch(t *testing.T) { //nolint:paralleltest // it measures what the whole process takes
-	for _, in := range slices.Concat(ofRuns(), ofResults(), ofFiles(), ofProfiles()) {
+	all, rows := slices.Concat(ofRuns(), ofResults(), ofFiles(), ofProfiles()), [][]string(nil)
+	for _, in := range all {
 		t.Run(in.name, func(t *testing.T) {
 			if !*full {
 				in.usual /= 5
 			}
-			usual, more, longer := in.measure(t, in.usual), in.measure(t, times*in.usual), 0.0
+			usual, more := in.measure(t, in.usual), in.measure(t, times*in.usual)
 			t.Logf("%d: %v\n%d: %v", in.usual, usual, times*in.usual, more)
+			what := in.excess(usual, more, 0)
 			if *full {
-				longer = in.longer(t)
+				ratios := in.longer(t)
+				what = in.excess(usual, more, stats.Median(ratios))
+				rows = append(rows, in.cells(usual, more, ratios, what))
 			}
-			if what := in.excess(usual, more, longer); what != "" {
+			if what != "" {
 				t.Errorf("it costs too much %s", what)
 			}
 		})
 	}
+	if len(rows) == len(all) {
+		writeTable(t, rows)
+	}
 }
 
-// longer returns how many times the processor time of the usual input ten times as much of it takes.
-func (in *input) longer(t *testing.T) float64 {
+// longer returns for each pair how many times the processor time of the usual input ten times as much of it takes.
+func (in *input) longer(t *testing.T) (ratios []float64) {
 	t.Helper()
-	ratios := make([]float64, pairs)
-	for i := range ratios {
+	for spent := time.Duration(0); len(ratios) < pairs || spent < pairsTake && len(ratios) < mostPairs; {
 		usual, more := in.measure(t, in.usual), in.measure(t, times*in.usual)
-		ratios[i] = more.cpu.Seconds() / usual.cpu.Seconds()
+		ratios, spent = append(ratios, more.cpu.Seconds()/usual.cpu.Seconds()), spent+usual.cpu+more.cpu
 	}
 	found := stats.MedianInterval(ratios)
-	t.Logf("%.1f times the processor time (%.1f to %.1f)", found.Mid, found.Low, found.High)
-	return found.Mid
+	t.Logf("%.1f times the processor time (%.1f to %.1f) in %d pairs", found.Mid, found.Low, found.High, len(ratios))
+	return ratios
 }
 
 func (in *input) measure(t *testing.T, n int) cost {

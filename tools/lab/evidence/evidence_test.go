@@ -1,4 +1,4 @@
-package main
+package evidence
 
 import (
 	"errors"
@@ -14,11 +14,11 @@ func TestOnlyThePartBetweenTheMarksIsWritten(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "page.md")
 	const before, after = "before\n<!-- a -->\n", "<!-- /a -->\nafter\n<!-- b -->\nb\n<!-- /b -->\n"
 	must.Do(t, os.WriteFile(path, []byte(before+"old\n"+after), 0o600))
-	must.Do(t, writePart(path, "a", "new\n"))
+	must.Do(t, WritePart(path, "a", "new\n"))
 	if got, err := os.ReadFile(path); err != nil || string(got) != before+"new\n"+after {
 		t.Errorf("%q, %v", got, err)
 	}
-	if err := writePart(path, "c", "x"); !errors.Is(err, errMarks) {
+	if err := WritePart(path, "c", "x"); !errors.Is(err, errMarks) {
 		t.Errorf("a part without marks: %v, want errMarks", err)
 	}
 }

@@ -1,4 +1,5 @@
-package main
+// Package evidence writes tables of measurements to the page that has them all.
+package evidence
 
 import (
 	"errors"
@@ -7,13 +8,13 @@ import (
 	"strings"
 )
 
-// page has the tables of all measurements.
-const page = "docs/evidence.md"
+// Page has the tables of all measurements.
+const Page = "docs/evidence.md"
 
 var errMarks = errors.New("lacks the marks")
 
-// writePart replaces what stands between the lines <!-- name --> and <!-- /name --> of a page.
-func writePart(path, name, text string) error {
+// WritePart replaces what stands between the lines <!-- name --> and <!-- /name --> of a page.
+func WritePart(path, name, text string) error {
 	data, err := os.ReadFile(path)
 	if err != nil {
 		return err
@@ -27,8 +28,8 @@ func writePart(path, name, text string) error {
 	return os.WriteFile(path, []byte(before+begins+text+ends+after), 0o644)
 }
 
-// markdown returns rows of cells in Markdown, below a caption. The first row is the head.
-func markdown(caption string, rows [][]string) string {
+// Table returns rows of cells in Markdown, below a caption. The first row is the head.
+func Table(caption string, rows [][]string) string {
 	var b strings.Builder
 	b.WriteString(caption + "\n\n")
 	for i, cells := range rows {

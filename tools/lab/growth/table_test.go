@@ -1,0 +1,34 @@
+package growth
+
+import (
+	"fmt"
+	"path/filepath"
+	"runtime"
+	"strconv"
+	"testing"
+	"time"
+
+	"spillway/internal/result"
+	"spillway/internal/stats"
+	"spillway/tools/lab/evidence"
+)
+
+// cells returns the row of an input. Excess is what it takes too much of.
+func (in *input) cells(usual, more cost, ratios []float64, excess string) []string {
+	found, verdict := stats.MedianInterval(ratios), "met"
+	if excess != "" {
+		verdict = "**missed**: " + excess
+	}
+	return []string{
+		in.name, result.NumberText(float64(in.usual)), fmt.Sprintf("%.1fx (%.1f to %.1f)", found.Mid, found.Low, found.High), strconv.Itoa(len(ratios)),
+		fmt.Sprintf("%.1f, %.1f", float64(usual.kept)/1e6, float64(more.kept)/1e6), verdict,
+	}
+}
+
+// writeTable writes the rows of all inputs to the page.
+func writeTable(t *testing.T, rows [][]string) {
+	t.Helper()
+	caption := fmt.Sprintf("Measured on %s with %d CPUs and %s.", time.Now().UTC().Format(time.DateOnly), runtime.NumCPU(), runtime.Version())
+	head := []string{"input", "usual size", "CPU time for ten times that (95 % interval)", "pairs", "MB kept at both sizes", "targets"}
+	check(t, evidence.WritePart(filepath.Join("../../..", evidence.Page), "growth", evidence.Table(caption, append([][]string{head}, rows...))))
+}

@@ -1,0 +1,37 @@
+package main
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestANoisyMachineIsToldWhatItWouldTake(t *testing.T) {
+	t.Parallel()
+	six := turnsOf(100, 150, 200, 200, 250, 400) // the median is 2, its interval 1 to 4
+	for name, line := range map[string]struct {
+		row     row
+		turns   []turn
+		planned int
+		want    string // the end of what is said
+	}{
+		"an interval twice too wide takes four times the pairs": {row{wanted: atMost, bound: 3}, six, 10,
+			`speed: 2x (1 to 4) after 6 pairs. This is too noisy for 10 pairs to decide "at most 3x". ` +
+				"It takes a quieter machine, or about 24 pairs, 9 min more: make bench-self ONLY=test PAIRS=12"},
+		"the end on the side of the bound counts": {row{wanted: atMost, bound: 1.75}, six, 10, "96 pairs, 45 min more: make bench-self ONLY=test PAIRS=48"},
+		"the harder of two bounds counts":         {row{wanted: between, bound: 1.5, upper: 2.5}, six, 10, "PAIRS=48"},
+		"a median on the bound has no hope":       {row{wanted: atLeast, bound: 2}, six, 10, "a quieter machine, or over 200 pairs"},
+		"enough pairs are planned":                {row{wanted: atMost, bound: 3}, six, 24, ""},
+		"it is met":                               {row{wanted: atMost, bound: 4}, six, 6, ""},
+		"it is missed":                            {row{wanted: atLeast, bound: 5}, six, 6, ""},
+		"the interval is not judged":              {row{wanted: atMost, bound: 3, exact: true}, six, 6, ""},
+		"there is no interval yet":                {row{wanted: atMost, bound: 3}, six[:5], 10, ""},
+	} {
+		line.row.measure, line.row.ours, line.row.against = "speed", "a msg/s", "b msg/s"
+		b := benchmark{name: "test", rows: []row{line.row}, times: 2}
+		got := strings.Join(b.tooNoisy(line.turns, line.planned, 30*time.Second), "\n")
+		if !strings.HasSuffix(got, line.want) || line.want == "" && got != "" {
+			t.Errorf("%s: %q, want %q", name, got, line.want)
+		}
+	}
+}

@@ -1,0 +1,54 @@
+package main
+
+import (
+	"context"
+	"time"
+
+	"spillway/internal/result"
+	"spillway/tools/lab/runs"
+)
+
+// waiting measures the time that a run takes beside its load, on servers that are up.
+func waiting() benchmark {
+	return benchmark{
+		name: "waiting", sides: []side{{"run", measureWaiting}},
+		rows: []row{
+			{measure: "`run steady -z 5s`, time beside the load", ours: "run beside s", wanted: atMost, bound: 1, digits: 2},
+			{measure: "of this: checks, queues, schema, connections", ours: "run before s", digits: 2},
+			{measure: "of this: drain", ours: "run drain s", digits: 2},
+			{measure: "of this: audit", ours: "run audit s", digits: 2},
+			{measure: "of this: report, cleaning up", ours: "run after s", digits: 2},
+		},
+	}
+}
+
+func measureWaiting(ctx context.Context) (turn, error) {
+	p, err := runs.Profile("steady", "load.duration=5s")
+	if err != nil {
+		return nil, err
+	}
+	return untilUsable(ctx, func() (turn, error) {
+		began := time.Now()
+		r, _, err := runOnce(ctx, p, nil)
+		if err != nil {
+			return nil, err
+		}
+		return waitsOf(r, began, time.Now()), nil
+	})
+}
+
+// waitsOf divides the time of a run's process. A result counts as finished when its audit is over.
+func waitsOf(r *result.Result, began, ended time.Time) turn {
+	phases := map[string]result.Phase{}
+	for _, phase := range r.Phases {
+		phases[phase.Name] = phase
+	}
+	load, drain, audit := phases["load"], phases["drain"], phases["audit"]
+	return turn{
+		"beside s": ended.Sub(began).Seconds() - (load.EndSeconds - load.StartSeconds),
+		"before s": r.Run.FinishedAt.Sub(began).Seconds() - (audit.EndSeconds - load.StartSeconds),
+		"drain s":  drain.EndSeconds - load.EndSeconds,
+		"audit s":  audit.EndSeconds - drain.EndSeconds,
+		"after s":  ended.Sub(r.Run.FinishedAt).Seconds(),
+	}
+}

@@ -22,8 +22,11 @@ import (
 type Message struct {
 	Line int // in the file, from 1
 	Body []byte
+	Head *Head // nil where the file has only the body
+}
 
-	Whole                            bool // it has what stood beside the body, which follows
+// Head is what stood beside the body of a message.
+type Head struct {
 	RoutingKey                       string
 	ContentType, CorrelationID, Type string
 	Own                              broker.Own // to be read only

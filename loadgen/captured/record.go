@@ -94,15 +94,17 @@ func (r *record) message() (m Message, err error) {
 	if err := readTable(r.Properties, &p); err != nil {
 		return m, fmt.Errorf("properties: %w", err)
 	}
-	m.Whole, m.ContentType, m.CorrelationID, m.Type = true, p.ContentType, p.CorrelationID, p.Type
-	m.Own = broker.Own{ContentEncoding: p.ContentEncoding, ReplyTo: p.ReplyTo, AppID: p.AppID, Priority: p.Priority}
-	if m.Own.Headers, err = headersOf(p.Headers); err != nil {
+	m.Head = &Head{
+		ContentType: p.ContentType, CorrelationID: p.CorrelationID, Type: p.Type,
+		Own: broker.Own{ContentEncoding: p.ContentEncoding, ReplyTo: p.ReplyTo, AppID: p.AppID, Priority: p.Priority},
+	}
+	if m.Head.Own.Headers, err = headersOf(p.Headers); err != nil {
 		return m, fmt.Errorf("headers: %w", err)
 	}
 	if r.Key != nil {
-		m.RoutingKey = *r.Key
+		m.Head.RoutingKey = *r.Key
 	} else {
-		m.RoutingKey = r.Keys[0]
+		m.Head.RoutingKey = r.Keys[0]
 	}
 	return m, nil
 }

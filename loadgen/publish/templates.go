@@ -22,10 +22,10 @@ type Templates struct {
 	ID         envelope.IDPlace   // that the id goes to beside its property; a field of the body is the template's
 }
 
-// Body is a body, and the captured message that it is of; nil for none.
+// Body is a body, and the head of the captured message that it is of; nil for none.
 type Body struct {
 	Text *template.Template
-	Of   *captured.Message
+	Of   *captured.Head
 }
 
 // Named is a text with a name.

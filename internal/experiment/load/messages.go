@@ -107,8 +107,7 @@ var errNoField = errors.New("there is no text in that field, which the message i
 // bodiesOf makes captured messages the run's own: each gets its id, and the headers that all are to have take the place of those that it had.
 func bodiesOf(messages []captured.Message, t *publish.Templates) ([]publish.Body, error) {
 	all := make([]publish.Body, len(messages))
-	for i := range messages {
-		m := messages[i] // a copy: profiles that are run together share the file
+	for i, m := range messages {
 		text := string(m.Body)
 		all[i].Text = template.Fixed(text)
 		if t.ID.Body != nil {
@@ -118,11 +117,12 @@ func bodiesOf(messages []captured.Message, t *publish.Templates) ([]publish.Body
 			}
 			all[i].Text = template.WithID(text, field.Value, field.End)
 		}
-		if !m.Whole {
+		if m.Head == nil {
 			continue
 		}
-		m.Body, all[i].Of = nil, &m // the body is in the text
-		m.Own.Headers = slices.DeleteFunc(slices.Clone(m.Own.Headers), func(h broker.Header) bool {
+		head := *m.Head // a copy: profiles that are run together share the file
+		all[i].Of = &head
+		head.Own.Headers = slices.DeleteFunc(slices.Clone(head.Own.Headers), func(h broker.Header) bool {
 			return h.Key == t.ID.Header || slices.ContainsFunc(t.Headers, func(n publish.Named) bool { return n.Name == h.Key })
 		})
 	}
@@ -133,7 +133,7 @@ func bodiesOf(messages []captured.Message, t *publish.Templates) ([]publish.Body
 func describeCaptured(messages []captured.Message) string {
 	whole := 0
 	for i := range messages {
-		if messages[i].Whole {
+		if messages[i].Head != nil {
 			whole++
 		}
 	}

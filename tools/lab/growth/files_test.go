@@ -23,7 +23,7 @@ import (
 func ofFiles() []input {
 	return []input{
 		{name: "rows of an arrival trace", usual: 100_000, keeps: 12, begin: trace},
-		{name: "captured messages", usual: 10_000, keeps: 500, begin: messages},
+		{name: "captured messages", usual: 10_000, keeps: 50, begin: messages},
 		{name: "seconds of a run in its report", usual: 600, keeps: 400, begin: page},
 		{name: "seconds of load that a search judges", usual: 60, keeps: 0, begin: judge},
 	}

@@ -8,9 +8,6 @@ package host
 
 import (
 	"context"
-	"os"
-	"runtime"
-	"runtime/debug"
 	"sync"
 	"time"
 
@@ -92,20 +89,4 @@ func (u *Usage) Report(o *part.Outcome, res *result.Result, f *verdict.Findings)
 			f.Machine(why.code, "%s", why.message)
 		}
 	}
-}
-
-// forgetPeak gives free memory back and lets the peak of this process be counted anew, so that a run does not have that of the run
-// before it. Linux does so on a 5 in this file (proc_pid_clear_refs(5)); elsewhere the peak is that since the process began.
-func forgetPeak() {
-	debug.FreeOSMemory()
-	_ = os.WriteFile("/proc/self/clear_refs", []byte("5"), 0)
-}
-
-// maxRSS returns the peak in bytes. Linux counts kibibytes, Darwin bytes.
-func maxRSS() int64 {
-	peak := resources().Maxrss
-	if runtime.GOOS == "darwin" {
-		return peak
-	}
-	return peak * 1024
 }

@@ -48,7 +48,7 @@ func (b *benchmark) tooNoisy(turns []turn, planned int, each time.Duration) (sen
 			takes = fmt.Sprintf("a quieter machine, or about %d pairs, %.0f min more: make bench-self ONLY=%s PAIRS=%.0f",
 				needed, math.Ceil(each.Minutes()*float64(needed-len(turns))), b.name, math.Ceil(float64(needed)/cmp.Or(b.times, 1)))
 		}
-		sentences = append(sentences, fmt.Sprintf("%s: %s after %d pairs. This is too noisy for %d pairs to decide \"%s\". It takes %s",
+		sentences = append(sentences, fmt.Sprintf("%s: %s after %d pairs. This is too noisy for %d pairs to decide %q. It takes %s",
 			r.measure, r.result(value, len(turns)), len(turns), planned, r.wish(), takes))
 	}
 	return sentences

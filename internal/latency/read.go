@@ -70,13 +70,6 @@ func interval(line string) (start, length float64, histogram string, is bool) {
 	return start, length, cells[3], err == nil && again == nil
 }
 
-// add adds a histogram of the same layout count by count, which takes a twentieth of the time of a merge.
-func add(sum *hdrhistogram.Snapshot, h *hdrhistogram.Histogram) {
-	for i, n := range h.Export().Counts {
-		sum.Counts[i] += n
-	}
-}
-
 // Quantiles returns the durations that the shares qs, 0 to 1 and rising, of all samples do not exceed, and nil when there are none.
 func (r *Recorder) Quantiles(qs []float64) []time.Duration {
 	return quantiles(r.snapshot(), qs)

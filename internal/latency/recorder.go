@@ -41,14 +41,14 @@ type Recorder struct {
 
 // samples is what a recorder holds, under one name or two.
 type samples struct {
-	mu        *sync.Mutex     // guards the next four; taken after slow. Recorders of one event share it
+	mu        *sync.Mutex     // guards the next five; taken after slow. Recorders of one event share it
 	fresh     []time.Duration // samples that are not in the histogram yet
 	active    *hdrhistogram.Histogram
+	total     *hdrhistogram.Snapshot // of all intervals, the active one included: a scrape reads it where it is
 	negatives int64
 	overflows int64
 
-	slow  sync.Mutex              // guards the next three
-	total *hdrhistogram.Snapshot  // every interval before the active one
+	slow  sync.Mutex              // guards the next two
 	spare *hdrhistogram.Histogram // empty; the next active one
 	empty string                  // an empty histogram as logs have it; "" until there was one
 }
@@ -117,6 +117,8 @@ func (r *Recorder) enter() {
 			r.negatives++
 		case d > Max || r.active.RecordValue(int64(d)) != nil:
 			r.overflows++
+		default:
+			r.total.Counts[indexOf(d)]++
 		}
 	}
 	r.fresh = r.fresh[:0]
@@ -149,7 +151,6 @@ func (r *Recorder) Interval(start, end time.Time, logs ...*Log) error {
 	defer r.slow.Unlock()
 	ended := r.swap()
 	if ended.TotalCount() > 0 {
-		add(r.total, ended)
 		defer ended.Reset()
 	}
 	if len(logs) == 0 {
@@ -190,12 +191,9 @@ func (r *Recorder) swap() *hdrhistogram.Histogram {
 
 // snapshot returns a copy of all that was recorded.
 func (r *Recorder) snapshot() *hdrhistogram.Histogram {
-	r.slow.Lock()
-	defer r.slow.Unlock()
+	r.lock()
 	sum := *r.total
 	sum.Counts = slices.Clone(sum.Counts)
-	r.lock()
-	defer r.mu.Unlock()
-	add(&sum, r.active)
+	r.mu.Unlock()
 	return hdrhistogram.Import(&sum)
 }

@@ -63,9 +63,11 @@ func (r *Recorder) Recent(shares ...float64) []time.Duration {
 }
 
 // Buckets returns how many samples so far are at most as long as each bound, how many there are in all, and their sum: what a
-// Prometheus histogram shows. Bounds rise. Edges and sum are exact to the recorder's three digits.
+// Prometheus histogram shows. Bounds rise. Edges and sum are exact to the recorder's three digits. Record waits meanwhile, for some microseconds.
 func (r *Recorder) Buckets(bounds []time.Duration) (atMost []uint64, count uint64, sum time.Duration) {
-	counts, from, total := r.counts(), 0, 0.0
+	r.lock()
+	defer r.mu.Unlock()
+	counts, from, total := r.total.Counts, 0, 0.0
 	add := func(to int) {
 		n, sum := sumUp(counts[from:to], from)
 		count, total, from = count+n, total+sum, to
@@ -76,24 +78,6 @@ func (r *Recorder) Buckets(bounds []time.Duration) (atMost []uint64, count uint6
 	}
 	add(len(counts))
 	return atMost, count, time.Duration(total)
-}
-
-// counts returns the counts of all samples so far.
-func (r *Recorder) counts() []int64 {
-	r.slow.Lock()
-	defer r.slow.Unlock()
-	counts := r.present()
-	for i, n := range r.total.Counts {
-		counts[i] += n
-	}
-	return counts
-}
-
-// present returns a copy of the counts of the active interval.
-func (r *Recorder) present() []int64 {
-	r.lock()
-	defer r.mu.Unlock()
-	return r.active.Export().Counts
 }
 
 // subBuckets is half the number of steps between a power of two and the next: 2^11 steps are the least that hold three digits.

@@ -179,7 +179,6 @@ linters:
             - "**/internal/broker/rabbit/frame/*.go"
             - "**/internal/envelope/*.go"
             - "**/internal/plan/queueing/*.go"
-            - "**/internal/rawio/*.go"
             - "**/internal/sparse/*.go"
             - "**/internal/topology/*.go"
             - "**/loadgen/random/*.go"
@@ -189,6 +188,10 @@ linters:
             - "**/workers/service/*.go"
             - "!$test"
           allow: [$gostd]
+        system-calls: # the same, with those that package syscall lacks
+          list-mode: strict
+          files: ["**/internal/rawio/*.go", "!$test"]
+          allow: [$gostd, golang.org/x/sys/unix]
         arrivals: # the same, and they can be read from a file
           list-mode: strict
           files: ["**/loadgen/arrival/*.go", "!$test"]
@@ -377,6 +380,7 @@ linters:
             - spillway/internal/metrics$
             - spillway/internal/postgres$
             - spillway/internal/profile$
+            - spillway/internal/rawio$
             - spillway/internal/result$
             - spillway/internal/settings$
             - spillway/internal/topology$
@@ -573,7 +577,7 @@ linters:
         database:
           list-mode: strict
           files: ["**/internal/postgres/*.go", "!$test"]
-          allow: [$gostd, github.com/jackc/pgx/v5, spillway/internal/address$, spillway/internal/rawio$]
+          allow: [$gostd, github.com/jackc/pgx/v5, spillway/internal/address$, spillway/internal/envelope$, spillway/internal/rawio$]
         faults: # they act on servers and workers through functions
           list-mode: strict
           files: ["**/internal/fault/*.go", "!$test"]

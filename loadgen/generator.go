@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"spillway/internal/event"
+	"spillway/internal/rawio"
 	"spillway/loadgen/arrival"
 	"spillway/loadgen/publish"
 )
@@ -29,7 +30,7 @@ type Config struct {
 	Sinks    map[int]Sink // of this process, by their numbers from 0; at least one
 	Of       int          // how many the run has in all its processes: each takes one arrival of so many, so their phases are spread evenly
 	Lag      Lag
-	Alarm    func() Alarm // see NewAlarm; nil leaves sleeping to the runtime's timer
+	Alarm    func() rawio.Alarm // see rawio.NewAlarm; nil leaves sleeping to the runtime's timer
 }
 
 // Sink takes arrivals to the broker: a publish.Publisher straight away, an outbox by way of a database. Offer and Finish
@@ -71,7 +72,7 @@ func (c *Config) process() (arrival.Process, error) {
 	return arrival.FromShape(c.Shape, c.Arrivals, c.Seed)
 }
 
-func (c *Config) alarm() Alarm {
+func (c *Config) alarm() rawio.Alarm {
 	if c.Alarm == nil {
 		return nil
 	}

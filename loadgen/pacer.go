@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"spillway/internal/event"
+	"spillway/internal/rawio"
 )
 
 const (
@@ -22,17 +23,10 @@ type pacer struct {
 	base    *event.Clock
 	stopped <-chan struct{}
 	timer   *time.Timer
-	alarm   Alarm // nil where there is none
+	alarm   rawio.Alarm // nil where there is none
 }
 
-// Alarm ends short sleeps on time.
-type Alarm interface {
-	// Sleep sleeps for d. It reports false when it could not.
-	Sleep(d time.Duration) bool
-	Close()
-}
-
-func newPacer(base *event.Clock, stopped <-chan struct{}, alarm Alarm) *pacer {
+func newPacer(base *event.Clock, stopped <-chan struct{}, alarm rawio.Alarm) *pacer {
 	timer := time.NewTimer(time.Hour)
 	timer.Stop()
 	return &pacer{base: base, stopped: stopped, timer: timer, alarm: alarm}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"spillway/internal/event"
+	"spillway/internal/rawio"
 )
 
 func TestThePacerSleepsUntilTheDueInstantAndNoLonger(t *testing.T) {
@@ -55,7 +56,7 @@ func TestAStopEndsTheSleepAndLetsNoPastInstantThrough(t *testing.T) {
 
 func TestTheAlarmEndsASleepOnTime(t *testing.T) {
 	t.Parallel()
-	alarm := NewAlarm()
+	alarm := rawio.NewAlarm()
 	if alarm == nil {
 		t.Skip("this kernel has no alarm to give")
 	}

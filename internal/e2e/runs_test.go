@@ -75,7 +75,7 @@ func TestPoisonIsParkedOnTheFirstAttempt(t *testing.T) {
 
 // badMade counts the bad messages by kind that the profile poison makes with the seed 7.
 func badMade(offered int64) map[string]int64 {
-	f := publish.Factory{Seed: 7, SKUs: []string{"any"}, CountMin: 1, CountMax: 5, Bad: []publish.Bad{
+	f := publish.Factory{Seed: 7, CountMin: 1, CountMax: 5, Bad: []publish.Bad{
 		{Kind: publish.BadJSON, Share: 0.02}, {Kind: publish.MissingField, Share: 0.02},
 		{Kind: publish.UnknownSchema, Share: 0.01}, {Kind: publish.EmptyID, Share: 0.01},
 	}}

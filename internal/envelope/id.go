@@ -110,6 +110,12 @@ func (id UUID) String() string {
 	return string(text[:])
 }
 
+// Append appends the canonical form.
+func (id UUID) Append(dst []byte) []byte {
+	text := id.text()
+	return append(dst, text[:]...)
+}
+
 func (id UUID) text() (out [36]byte) {
 	hex.Encode(out[0:8], id[0:4])
 	out[8] = '-'

@@ -183,3 +183,12 @@ func FuzzDecode(f *testing.F) {
 		}
 	})
 }
+
+func TestAnSKUHasSixDigitsOrMore(t *testing.T) {
+	t.Parallel()
+	for _, i := range []int{0, 1, 9, 10, 11, 999, 1000, 99_999, 100_000, 999_999, 1_000_000} {
+		if got, want := envelope.SKU(i), fmt.Sprintf("SKU-%06d", i); got != want {
+			t.Errorf("%s, want %s", got, want)
+		}
+	}
+}

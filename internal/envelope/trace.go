@@ -31,10 +31,15 @@ func (id UUID) Trace() (t Trace) {
 // Parent returns the header "traceparent". sampled says whether the trace is recorded, by which services that follow it go.
 func (t Trace) Parent(sampled bool) string {
 	var room [len("00-") + 32 + len("-") + 16 + len("-01")]byte
-	out := hex.AppendEncode(append(room[:0], "00-"...), t.ID[:])
-	out = hex.AppendEncode(append(out, '-'), t.Span[:])
+	return string(t.AppendParent(room[:0], sampled))
+}
+
+// AppendParent appends what Parent returns.
+func (t Trace) AppendParent(dst []byte, sampled bool) []byte {
+	dst = hex.AppendEncode(append(dst, "00-"...), t.ID[:])
+	dst = hex.AppendEncode(append(dst, '-'), t.Span[:])
 	if !sampled {
-		return string(append(out, "-00"...))
+		return append(dst, "-00"...)
 	}
-	return string(append(out, "-01"...))
+	return append(dst, "-01"...)
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"spillway/internal/envelope"
 )
 
 // Settings says what the run's stock holds at the start.
@@ -24,7 +26,7 @@ type Settings struct {
 const mark = "made by spillway for one run"
 
 // SKU returns the name of the i-th SKU, from 0.
-func SKU(i int) string { return fmt.Sprintf("SKU-%06d", i) }
+func SKU(i int) string { return envelope.SKU(i) }
 
 // Provision creates the run's schema, applies the migrations and fills the stock, in one transaction: on error nothing
 // is left behind. A schema that exists already may be empty or provisioned before without messages; otherwise the error

@@ -1,4 +1,4 @@
-// Package rawio reads and writes sockets by raw system calls. They do not block, so the runtime need not know of them. It watches those of package net:
+// Package rawio reads and writes sockets, and sleeps, by raw system calls. They do not block, so the runtime need not know of them. It watches those of package net:
 // each that follows a pause wakes its monitor, which then looks around every 20 µs for a while (Go 1.26, sysmon). Without that, a run of 300 to 1,000
 // messages/s takes 15 to 29 % less CPU time, which the broker beside it can use.
 package rawio

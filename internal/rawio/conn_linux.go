@@ -73,15 +73,6 @@ func (c *Conn) failure(operation string, failed error, errno syscall.Errno) erro
 	return nil
 }
 
-// Read reads once from a file that the runtime polls, and waits until there is something.
-func Read(file syscall.RawConn, p []byte) (int, error) {
-	n, errno, err := read(file, p, true)
-	if err == nil && errno != 0 {
-		err = errno
-	}
-	return n, err
-}
-
 func read(raw syscall.RawConn, p []byte, wait bool) (n int, errno syscall.Errno, err error) {
 	err = raw.Read(func(fd uintptr) bool {
 		n, errno = retried(sysRead, fd, p)

@@ -21,7 +21,7 @@ const benchWindow = 200
 
 func benchFactory(base *event.Clock, exchange string) *publish.Factory {
 	return &publish.Factory{
-		Base: base, Run: run, Seed: 1, Exchange: exchange, Size: random.Fixed(512), CountMin: 1, CountMax: 3, SKUs: []string{postgres.SKU(0)},
+		Base: base, Run: run, Seed: 1, Exchange: exchange, Size: random.Fixed(512), CountMin: 1, CountMax: 3,
 	}
 }
 

@@ -60,7 +60,6 @@ func newTables(t *testing.T) *stage {
 	}
 	s.factory = &publish.Factory{
 		Base: s.base, Run: run, Seed: 1, Size: random.Fixed(512), CountMin: 1, CountMax: 3,
-		SKUs: []string{postgres.SKU(0), postgres.SKU(1), postgres.SKU(2)},
 	}
 	return s
 }

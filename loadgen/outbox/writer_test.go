@@ -270,7 +270,7 @@ func BenchmarkWriter(b *testing.B) {
 	base := event.NewClock()
 	w := outbox.NewWriter(outbox.WriterConfig{
 		Pool: db.Pool(), Base: base, Writers: writers, Gather: 1, ShedAfter: time.Hour, Event: true, Load: event.NopLoad{},
-		Factory: &publish.Factory{Base: base, Run: run, Size: random.Fixed(512), CountMin: 1, CountMax: 3, SKUs: []string{postgres.SKU(0)}},
+		Factory: &publish.Factory{Base: base, Run: run, Size: random.Fixed(512), CountMin: 1, CountMax: 3},
 		Written: func(publish.Arrival, time.Duration) {}, Refused: func(seq int64, why error) { b.Errorf("order %d: %v", seq, why) },
 	})
 	b.ReportAllocs()

@@ -40,7 +40,7 @@ func closed(publishers int, latency time.Duration, change func(*publish.ClosedCo
 	for range publishers {
 		cfg.Publishers = append(cfg.Publishers, publish.New(publish.Config{
 			Driver: &puppet{done: make(chan struct{}), answers: latency}, Base: base, Window: 10, Observer: s, Links: s,
-			Factory: &publish.Factory{Base: base, Size: random.Fixed(512), SKUs: []string{"a"}, CountMin: 1, CountMax: 1},
+			Factory: &publish.Factory{Base: base, Size: random.Fixed(512), CountMin: 1, CountMax: 1},
 		}))
 	}
 	if change != nil {

@@ -37,8 +37,7 @@ type Factory struct {
 	Seed     uint64
 	Exchange string
 	Size     random.Size // body bytes
-	SKUs     []string
-	Keys     random.Keys // over SKUs
+	Keys     random.Keys // over the numbers of SKUs
 	CountMin int
 	CountMax int
 	Bad      []Bad
@@ -60,7 +59,7 @@ const producerName = "spillway-loadgen"
 
 // draws are the random choices of one message.
 type draws struct {
-	sku   string
+	sku   int
 	count int
 	bad   *Bad // a zero Bad is a good message
 }
@@ -69,7 +68,7 @@ func (f *Factory) draw(seq int64) draws {
 	var source rand.PCG // on the stack: this is the hot path
 	source.Seed(f.Seed, uint64(seq))
 	return draws{
-		sku:   f.SKUs[f.Keys.Index(f.Seed, seq)],
+		sku:   f.Keys.Index(f.Seed, seq),
 		count: f.CountMin + int(source.Uint64()%uint64(f.CountMax-f.CountMin+1)), // the bias of a range below 2^20 cannot be seen
 		bad:   pickBad(f.Bad, float64(source.Uint64()>>11)/(1<<53)),
 	}
@@ -100,7 +99,7 @@ func (f *Factory) BadKind(seq int64) string {
 // where the event about it is spoilt.
 func (f *Factory) Order(seq int64) (sku string, count int) {
 	d := f.draw(seq)
-	return d.sku, d.count
+	return envelope.SKU(d.sku), d.count
 }
 
 // Make writes the message into m, using body as scratch, and returns the grown scratch. sent is when it is first written.
@@ -124,32 +123,27 @@ func (f *Factory) head(m *broker.Message, seq int64, scheduled, sent time.Durati
 	}
 	due := f.Base.Wall(scheduled)
 	uuid := envelope.Identity{Run: f.Run, Instance: f.Instance, Seq: seq}.UUID(due)
-	id := uuid.String()
-	order = f.order(id, content, due, d)
+	about, version := f.aggregate(content)
+	ids := idsOf(uuid, f.Traced == 0 || seq%f.Traced == 0, content, about, d.sku)
+	order = envelope.Order{
+		ID: ids.message, Type: f.eventType(version), SchemaVersion: envelope.SchemaVersion, OccurredAt: due, Producer: producerName,
+		CorrelationID: ids.request, CausationID: ids.command,
+		Aggregate: envelope.Aggregate{Type: "order", ID: ids.order, Version: version},
+		Data:      envelope.Data{SKU: ids.sku, Count: d.count},
+	}
 	f.Schemas.put(&order, schema)
 	*m = broker.Message{
-		Exchange: f.Exchange, RoutingKey: f.key(&order), Key: order.Aggregate.ID, MessageID: id, CorrelationID: order.CorrelationID,
+		Exchange: f.Exchange, RoutingKey: f.key(&order), Key: order.Aggregate.ID, MessageID: order.ID, CorrelationID: order.CorrelationID,
 		Type: order.Type, ContentType: "application/json", Timestamp: due,
 		Headers: envelope.Headers{
 			Run: f.Run, Instance: f.Instance, Seq: seq, ScheduledAt: f.Base.Micros(scheduled), SentAt: f.Base.Micros(sent),
-			TraceParent: uuid.Trace().Parent(f.Traced == 0 || seq%f.Traced == 0),
+			TraceParent: ids.trace,
 		},
 	}
 	if d.bad.Kind == EmptyID {
 		m.MessageID = ""
 	}
 	return order, d.bad.Kind
-}
-
-func (f *Factory) order(id string, seq int64, due time.Time, d draws) envelope.Order {
-	about, version := f.aggregate(seq)
-	request, command, order := names(seq, about)
-	return envelope.Order{
-		ID: id, Type: f.eventType(version), SchemaVersion: envelope.SchemaVersion, OccurredAt: due, Producer: producerName,
-		CorrelationID: request, CausationID: command,
-		Aggregate: envelope.Aggregate{Type: "order", ID: order, Version: version},
-		Data:      envelope.Data{SKU: d.sku, Count: d.count},
-	}
 }
 
 // aggregate returns the number of the order that a message is about, and the version that the order has with it. Orders come in groups of Open: first
@@ -182,19 +176,24 @@ func (f *Factory) key(o *envelope.Order) string {
 	return f.Key(o.Type, o.Aggregate.ID)
 }
 
-// names returns the ids that go with a sequence and the number of its order. They are parts of one text, which is one allocation.
-func names(seq, about int64) (request, command, order string) {
-	const prefixes = "req-cmd-order-"
-	var digits [20]byte
-	number := strconv.AppendInt(digits[:0], seq, 10)
-	var room [len(prefixes) + 3*len(digits)]byte
-	all := append(append(room[:0], "req-"...), number...)
-	one := len(all)
-	all = append(append(all, "cmd-"...), number...)
-	two := len(all)
+// ids are those of one message. They are parts of one text, which is one allocation.
+type ids struct{ message, trace, request, command, order, sku string }
+
+// idsOf returns those that go with a message id, a sequence and the numbers of its order and article.
+func idsOf(id envelope.UUID, traced bool, seq, about int64, article int) ids {
+	var room [192]byte // for all of them, with the longest numbers
+	all := id.Append(room[:0])
+	trace := len(all)
+	all = id.Trace().AppendParent(all, traced)
+	request := len(all)
+	all = strconv.AppendInt(append(all, "req-"...), seq, 10)
+	command := len(all)
+	all = append(append(all, "cmd-"...), all[request+len("req-"):]...)
+	order := len(all)
 	all = strconv.AppendInt(append(all, "order-"...), about, 10)
-	text := string(all)
-	return text[:one], text[one:two], text[two:]
+	sku := len(all)
+	text := string(envelope.AppendSKU(all, article))
+	return ids{text[:trace], text[trace:request], text[request:command], text[command:order], text[order:sku], text[sku:]}
 }
 
 // body writes the JSON, spoilt as asked.

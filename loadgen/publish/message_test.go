@@ -25,7 +25,7 @@ func factory() *publish.Factory {
 	}
 	return &publish.Factory{
 		Keys: keys,
-		Base: base, Run: "run", Instance: 2, Seed: 7, Exchange: "orders", Size: random.Fixed(600), SKUs: []string{"a", "b", "c"}, CountMin: 2, CountMax: 5,
+		Base: base, Run: "run", Instance: 2, Seed: 7, Exchange: "orders", Size: random.Fixed(600), CountMin: 2, CountMax: 5,
 	}
 }
 
@@ -119,7 +119,7 @@ func TestAllSKUsAndCountsAreDrawnEvenly(t *testing.T) {
 		skus[o.Data.SKU]++
 		counts[o.Data.Count]++
 	}
-	for _, sku := range f.SKUs {
+	for _, sku := range []string{"SKU-000000", "SKU-000001", "SKU-000002"} {
 		if got := float64(skus[sku]); math.Abs(got-n/3) > n/30 {
 			t.Errorf("SKU %s was drawn %v times of %d", sku, got, n)
 		}

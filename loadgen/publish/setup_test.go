@@ -146,7 +146,7 @@ func start(t *testing.T, b *rabbittest.Broker, change func(*publish.Config)) *be
 	t.Helper()
 	base := event.NewClock()
 	f := &publish.Factory{
-		Base: base, Run: "run", Seed: 1, Exchange: b.Plan.Orders, Size: random.Fixed(600), SKUs: []string{"a"}, CountMin: 1, CountMax: 3,
+		Base: base, Run: "run", Seed: 1, Exchange: b.Plan.Orders, Size: random.Fixed(600), CountMin: 1, CountMax: 3,
 	}
 	x := &bench{Broker: b, t: t, slotBook: newBook(), factory: f, base: base, ended: make(chan error, 1)}
 	cfg := publish.Config{

@@ -101,7 +101,7 @@ func puppeteer(t *testing.T, window int, changes ...func(*publish.Config)) (*pup
 	d, b, now := &puppet{done: make(chan struct{})}, newBook(), event.NewClock()
 	cfg := publish.Config{
 		Driver: d, Base: now, Window: window, ShedAfter: time.Hour, CatchUp: publish.NewCatchUp(publish.Burst, nil), Observer: b, Links: b,
-		Factory: &publish.Factory{Base: now, Size: random.Fixed(512), SKUs: []string{"a"}, CountMin: 1, CountMax: 1},
+		Factory: &publish.Factory{Base: now, Size: random.Fixed(512), CountMin: 1, CountMax: 1},
 	}
 	for _, change := range changes {
 		change(&cfg)
@@ -289,7 +289,7 @@ func TestTheHardStopShedsWhatWaits(t *testing.T) {
 		b, now := newBook(), event.NewClock()
 		p := publish.New(publish.Config{
 			Driver: &puppet{done: make(chan struct{})}, Base: now, Window: 5, ShedAfter: time.Hour, Observer: b, Links: b,
-			Factory: &publish.Factory{Base: now, Size: random.Fixed(512), SKUs: []string{"a"}, CountMin: 1, CountMax: 1},
+			Factory: &publish.Factory{Base: now, Size: random.Fixed(512), CountMin: 1, CountMax: 1},
 		})
 		ctx, stop := context.WithTimeout(t.Context(), 5*time.Second)
 		defer stop()

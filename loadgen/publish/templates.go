@@ -53,7 +53,7 @@ func (t *Templates) head(m *broker.Message, seq int64, scheduled time.Duration) 
 	due := t.Base.Wall(scheduled)
 	uuid := envelope.Identity{Run: t.Run, Instance: t.Instance, Seq: seq}.UUID(due)
 	d := t.draw(seq)
-	about = &template.Message{Seed: t.Seed, Seq: seq, ID: uuid.String(), Due: due, SKU: d.sku}
+	about = &template.Message{Seed: t.Seed, Seq: seq, ID: uuid.String(), Due: due, SKU: envelope.SKU(d.sku)}
 	about.Order, about.Version = t.aggregate(seq)
 	own := &broker.Own{}
 	*m = broker.Message{

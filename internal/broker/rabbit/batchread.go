@@ -1,6 +1,7 @@
 package rabbit
 
 import (
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -18,15 +19,30 @@ import (
 type gatheringConn struct {
 	*rawio.Conn
 	delay atomic.Int64 // nanoseconds; 0 reads at once
-	timer *time.Timer  // of the reading goroutine
 	quiet bool         // the kernel has been told to be quiet; of the reading goroutine
+
+	made  sync.Once   // the alarm, or none after Close
+	alarm rawio.Alarm // is there before delay is set. The runtime's timer rounds down to milliseconds, and so wakes twice (Go 1.26, epoll)
 }
 
-// gather sets the wait before each Read. It may be called at any time.
+// gather sets the longest wait before each Read. It may be called at any time. Where the kernel has no alarm, nothing is gathered.
 func (g *gatheringConn) gather(delay time.Duration) {
-	if g.Raw() != nil {
+	if delay == 0 || g.Raw() == nil {
+		return
+	}
+	g.made.Do(func() { g.alarm = rawio.NewAlarm() })
+	if g.alarm != nil {
 		g.delay.Store(int64(delay))
 	}
+}
+
+// Close implements net.Conn.
+func (g *gatheringConn) Close() error {
+	g.made.Do(func() {})
+	if g.alarm != nil {
+		defer g.alarm.Close()
+	}
+	return g.Conn.Close()
 }
 
 const (
@@ -36,9 +52,6 @@ const (
 	// gatherEach is the wait for each message of a window, which could still carry 65,000 messages a second: several times what a queue takes.
 	gatherEach = 15 * time.Microsecond
 	gatherMost = 5 * time.Millisecond
-	// beyondWhole is what a wait has beyond whole milliseconds. The runtime sleeps for whole ones and rounds down (Go 1.26, epoll), so that a wait
-	// of 3 ms, of which a little is over by then, would wake the process twice.
-	beyondWhole = 50 * time.Microsecond
 )
 
 // gatherDelay returns the wait that suits a closed load with a window, or a prefetch.
@@ -46,7 +59,7 @@ func gatherDelay(window int) time.Duration {
 	if window < gatherFrom {
 		return 0
 	}
-	return min(time.Duration(window)*gatherEach, gatherMost).Truncate(time.Millisecond) + beyondWhole
+	return min(time.Duration(window)*gatherEach, gatherMost).Truncate(time.Millisecond)
 }
 
 // looks is how often a Read waits in vain before it asks the kernel to be woken. A broker that writes to its disk is silent for some milliseconds;
@@ -59,7 +72,7 @@ func (g *gatheringConn) Read(p []byte) (int, error) {
 	if delay := time.Duration(g.delay.Load()); delay > 0 {
 		g.setQuiet(true)
 		for range looks {
-			g.wait(delay)
+			g.alarm.Sleep(untilLook(time.Since(firstLook), delay)) // it fails after Close, of which the read tells
 			if n, err := g.ReadNow(p); n > 0 || err != nil {
 				return n, err
 			}
@@ -69,14 +82,11 @@ func (g *gatheringConn) Read(p []byte) (int, error) {
 	return g.Conn.Read(p)
 }
 
-func (g *gatheringConn) wait(d time.Duration) {
-	if g.timer == nil {
-		g.timer = time.NewTimer(d)
-	} else {
-		g.timer.Reset(d)
-	}
-	<-g.timer.C
-}
+// firstLook is what all connections count their waits from. So they look at the same instants, and the process wakes once for all of them.
+var firstLook = time.Now()
+
+// untilLook returns how long it is from an offset to the next multiple of the delay.
+func untilLook(now, delay time.Duration) time.Duration { return delay - now%delay }
 
 // setQuiet tells the kernel how much must have come before it wakes a reader: a full buffer, or anything.
 func (g *gatheringConn) setQuiet(quiet bool) {

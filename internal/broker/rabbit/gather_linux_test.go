@@ -2,6 +2,7 @@ package rabbit
 
 import (
 	"errors"
+	"io"
 	"syscall"
 	"testing"
 	"time"
@@ -35,4 +36,33 @@ func TestTheKernelIsQuietWhileAReadGathers(t *testing.T) {
 		must.Get(g.Read(make([]byte, 8)))(t)
 		return lowWater(t, g) > 1
 	})
+}
+
+func TestAGatheringReadWaitsForTheNextLookAndThenTakesWhatHasCome(t *testing.T) {
+	t.Parallel()
+	const delay = 20 * time.Millisecond
+	g, far := gatheringPair(t, delay)
+	eventually(t, "one read takes all three portions", func() bool { // a busy kernel may hand one over after the wait
+		next := time.Since(firstLook).Truncate(delay) + delay
+		for range 3 {
+			must.Get(far.Write([]byte("abc")))(t)
+		}
+		n, err := g.Read(make([]byte, 9))
+		if at := time.Since(firstLook); err != nil || at < next {
+			t.Fatalf("read %d bytes at %v (%v), want a wait until %v", n, at, err, next)
+		}
+		must.Get(io.ReadFull(g, make([]byte, 9-n)))(t)
+		return n == 9
+	})
+}
+
+func TestAClosedConnectionKeepsNoAlarm(t *testing.T) {
+	t.Parallel()
+	early, _ := gatheringPair(t, time.Millisecond)
+	late, _ := gatheringPair(t, 0)
+	must.Do(t, errors.Join(early.Close(), late.Close()))
+	late.gather(time.Millisecond)
+	if early.alarm.Sleep(time.Millisecond) || late.alarm != nil {
+		t.Error("an alarm is still open")
+	}
 }

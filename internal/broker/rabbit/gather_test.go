@@ -22,22 +22,13 @@ func gatheringPair(t *testing.T, delay time.Duration) (g *gatheringConn, far net
 	return g, far
 }
 
-func TestAGatheringReadWaitsAndThenTakesWhatHasCome(t *testing.T) {
+func TestConnectionsLookAtTheSameInstants(t *testing.T) {
 	t.Parallel()
-	const delay = 20 * time.Millisecond
-	g, far := gatheringPair(t, delay)
-	eventually(t, "one read takes all three portions", func() bool { // a busy kernel may hand one over after the wait
-		began := time.Now()
-		for range 3 {
-			must.Get(far.Write([]byte("abc")))(t)
+	for now, want := range map[time.Duration]time.Duration{30: 60, 31: 60, 59: 60, 60: 90} {
+		if next := now + untilLook(now, 30); next != want {
+			t.Errorf("a wait from %v ends at %v, want %v", now, next, want)
 		}
-		n, err := g.Read(make([]byte, 9))
-		if took := time.Since(began); err != nil || took < delay {
-			t.Fatalf("read %d bytes after %v (%v), want a wait before", n, took, err)
-		}
-		must.Get(io.ReadFull(g, make([]byte, 9-n)))(t)
-		return n == 9
-	})
+	}
 }
 
 func TestAGatheringReadBlocksWhenNothingHasCome(t *testing.T) {

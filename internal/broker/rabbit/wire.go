@@ -11,10 +11,10 @@ import (
 
 const (
 	// gatherLimit is how many bytes wait for the socket before Write holds its caller back. It is about what a window of
-	// 64 messages of 1 KiB needs: enough that a flush is never short of bytes, little enough that a publish which
+	// 128 messages of 1 KiB needs: enough that a flush is never short of bytes, little enough that a publish which
 	// returned is on its way.
-	gatherLimit = 64 << 10
-	// holdLimit is how many bytes wait for more to come: some thirty messages of 1 KiB. Beyond that the broker may begin with them.
+	gatherLimit = 128 << 10
+	// holdLimit is how many bytes wait for more to come: some sixty messages of 1 KiB. Beyond that the broker may begin with them.
 	holdLimit = gatherLimit / 2
 	// closeFlush bounds how long Close tries to get the last bytes (a close-ok, mostly) out of a socket that is full.
 	closeFlush = 250 * time.Millisecond

@@ -58,7 +58,7 @@ func TestBadMessagesMayNotTakeEffect(t *testing.T) {
 		messages.Shed(4, 0)
 		bad := []profile.Bad{{Kind: publish.BadJSON, Share: 1}}
 		r := &Load{cfg: Config{Profile: &profile.Profile{Load: profile.Load{Bad: bad}, Service: row.service}}, truth: ledger.NewTruth(messages.Span())}
-		r.orders = &publish.Factory{SKUs: []string{"a"}, Keys: keys, CountMin: 1, CountMax: 1, Bad: badOf(r.cfg.Profile)}
+		r.orders = &publish.Factory{Keys: keys, CountMin: 1, CountMax: 1, Bad: badOf(r.cfg.Profile)}
 		r.truth.Stored(1, ledger.InParking)
 		r.truth.Effects(2, 0, 1)
 		r.truth.Effects(0, 1, 0) // it was handled, and refused

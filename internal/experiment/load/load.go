@@ -14,6 +14,7 @@ import (
 	"spillway/internal/metrics"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
+	"spillway/internal/rawio"
 	"spillway/internal/result"
 	"spillway/internal/settings"
 	"spillway/internal/topology"
@@ -174,7 +175,7 @@ func (r *Load) newGenerator() (*loadgen.Generator, error) {
 	r.shape = shape
 	cfg := loadgen.Config{
 		Base: r.cfg.Base, Begin: r.begin, Start: part.LeadTime, Warmup: l.Warmup, Shape: shape, Arrivals: l.Arrivals, Seed: r.cfg.Seed, Lag: r.lag,
-		Of: l.Publishers, Alarm: loadgen.NewAlarm,
+		Of: l.Publishers, Alarm: rawio.NewAlarm,
 	}
 	if cfg.Sinks, err = r.sinks(shape); err != nil {
 		return nil, err
@@ -213,9 +214,6 @@ func (r *Load) factory() (*publish.Factory, error) {
 	f.Schemas = publish.Schemas{V2: l.Schemas.V2, V3: l.Schemas.V3, Own: l.Schemas.V3Type == profile.SchemaTypeOwn}
 	if len(r.cfg.Plan.Shards) > 0 {
 		f.Key = r.cfg.Plan.Key
-	}
-	for i := range l.SKUs {
-		f.SKUs = append(f.SKUs, postgres.SKU(i))
 	}
 	f.Bad = badOf(r.cfg.Profile)
 	return f, nil

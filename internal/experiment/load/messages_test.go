@@ -73,7 +73,7 @@ func made(t *testing.T, p *profile.Profile, all Files, n int64) (messages []brok
 	if err != nil || len(problems) > 0 {
 		t.Fatal(err, problems)
 	}
-	own.Factory = &publish.Factory{Base: event.ClockAt(time.Unix(1e9, 0)), Run: "r", Exchange: "orders", SKUs: []string{"a"}, Keys: keys, CountMin: 1, CountMax: 1}
+	own.Factory = &publish.Factory{Base: event.ClockAt(time.Unix(1e9, 0)), Run: "r", Exchange: "orders", Keys: keys, CountMin: 1, CountMax: 1}
 	for seq := range n {
 		var m broker.Message
 		own.Make(&m, nil, seq, 0, 0)

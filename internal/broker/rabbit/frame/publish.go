@@ -42,6 +42,8 @@ type Publish struct {
 	Headers       func(*Fields) // writes the headers; nil for none
 	Baggage       Baggage       // of a copy
 	Body          []byte
+
+	fields Fields // writes the headers; here, since one that is made for each escapes to the heap
 }
 
 // AppendPublish appends the frames of one message: method, content header, and as many body frames as frames of at most
@@ -78,7 +80,7 @@ func (p *Publish) appendProperties(dst []byte) []byte {
 	dst = appendProperty(dst, p.ContentType)
 	dst = appendProperty(dst, p.Baggage.ContentEncoding)
 	if p.hasHeaders() {
-		dst = appendTable(dst, p.writeHeaders)
+		dst = p.fields.appendTable(dst, p.writeHeaders)
 	}
 	dst = append(dst, persistent)
 	if p.Baggage.Priority > 0 {

@@ -49,7 +49,7 @@ func appendValue(dst []byte, value any) []byte {
 	case []any:
 		return appendList(append(dst, 'A'), v)
 	case map[string]any:
-		return appendTable(append(dst, 'F'), func(f *Fields) {
+		return new(Fields).appendTable(append(dst, 'F'), func(f *Fields) {
 			for _, key := range slices.Sorted(maps.Keys(v)) {
 				f.Value(key, v[key])
 			}
@@ -70,10 +70,10 @@ func appendList(dst []byte, items []any) []byte {
 }
 
 // appendTable appends a table whose entries write writes.
-func appendTable(dst []byte, write func(*Fields)) []byte {
+func (f *Fields) appendTable(dst []byte, write func(*Fields)) []byte {
 	start := len(dst)
-	f := Fields{append(dst, 0, 0, 0, 0)}
-	write(&f)
+	f.dst = append(dst, 0, 0, 0, 0)
+	write(f)
 	binary.BigEndian.PutUint32(f.dst[start:], uint32(len(f.dst)-start-4))
 	return f.dst
 }

@@ -1,6 +1,6 @@
 //go:build !linux
 
-package loadgen
+package rawio
 
 // NewAlarm returns nil: the runtime's timer does the whole of a sleep.
 func NewAlarm() Alarm { return nil }

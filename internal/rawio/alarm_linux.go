@@ -1,4 +1,4 @@
-package loadgen
+package rawio
 
 import (
 	"os"
@@ -6,16 +6,16 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"spillway/internal/rawio"
 )
 
 // kernelAlarm is a clock of the kernel's that ends a sleep on time, within 40 µs at p50 where the runtime's own timer takes
-// 560 (timerfd_create(2); sleeps of 0.5 ms in a process that is otherwise idle, Go 1.26, 2 cores). It belongs to one goroutine.
+// 560 (timerfd_create(2); sleeps of 0.5 ms in a process that is otherwise idle, Go 1.26, 2 cores).
 type kernelAlarm struct {
 	file *os.File
 	raw  syscall.RawConn // of file
-	fd   int
+
+	end time.Time // of the present sleep
+	err error     // why the clock could not be set for it
 }
 
 // NewAlarm returns an alarm, or nil where the kernel has none to give.
@@ -24,7 +24,7 @@ func NewAlarm() Alarm {
 	if err != nil {
 		return nil
 	}
-	a := &kernelAlarm{file: os.NewFile(uintptr(fd), "timerfd"), fd: fd}
+	a := &kernelAlarm{file: os.NewFile(uintptr(fd), "timerfd")}
 	if a.raw, err = a.file.SyscallConn(); err != nil {
 		a.Close()
 		return nil
@@ -34,15 +34,18 @@ func NewAlarm() Alarm {
 
 // Sleep implements Alarm.
 func (a *kernelAlarm) Sleep(d time.Duration) bool {
-	if d <= 0 {
+	a.end, a.err = time.Now().Add(d), nil
+	return a.raw.Read(a.over) == nil && a.err == nil // parks the goroutine, like a read of a socket
+}
+
+// over reports whether the sleep is, and else sets the clock for the rest. That also clears its count of expirations, so the file is never read.
+func (a *kernelAlarm) over(fd uintptr) bool {
+	left := time.Until(a.end)
+	if left <= 0 {
 		return true
 	}
-	if unix.TimerfdSettime(a.fd, 0, &unix.ItimerSpec{Value: unix.NsecToTimespec(int64(d))}, nil) != nil {
-		return false
-	}
-	var expirations [8]byte
-	_, err := rawio.Read(a.raw, expirations[:]) // parks the goroutine, like a read of a socket
-	return err == nil
+	a.err = unix.TimerfdSettime(int(fd), 0, &unix.ItimerSpec{Value: unix.NsecToTimespec(int64(left))}, nil)
+	return a.err != nil
 }
 
 // Close implements Alarm.

@@ -72,7 +72,7 @@ func appendList(dst []byte, items []any) []byte {
 // appendTable appends a table whose entries write writes.
 func (f *Fields) appendTable(dst []byte, write func(*Fields)) []byte {
 	start := len(dst)
-	f.dst = append(dst, 0, 0, 0, 0)
+	f.dst = binary.BigEndian.AppendUint32(dst, 0) // room for the length
 	write(f)
 	binary.BigEndian.PutUint32(f.dst[start:], uint32(len(f.dst)-start-4))
 	return f.dst

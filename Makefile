@@ -65,7 +65,7 @@ peers: ## install tools that bench-self then compares spillway with, too: PerfTe
 bench-memory: setup ## measure the memory of a run of ten million messages, and of a lead of a hundred million: 20 minutes (AGAIN=1)
 	@tools/lab.sh memory $(if $(AGAIN),-again)
 
-growth: ## what ten times the usual input costs in CPU time and memory: some minutes, without servers (ONLY=messages)
+growth: ## what ten times the usual input costs in CPU time and memory: some minutes, without servers; a whole run writes the table (ONLY=messages)
 	@go test -count=1 -v -run '/($(ONLY))' ./tools/lab/growth -full
 
 answers: build ## how often gate, sweep, search and plan are right in simulations: a minute, without servers

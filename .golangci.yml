@@ -191,7 +191,7 @@ linters:
         system-calls: # the same, with those that package syscall lacks
           list-mode: strict
           files: ["**/internal/rawio/*.go", "!$test"]
-          allow: [$gostd, golang.org/x/sys/unix]
+          allow: [$gostd, golang.org/x/sys/unix$]
         arrivals: # the same, and they can be read from a file
           list-mode: strict
           files: ["**/loadgen/arrival/*.go", "!$test"]
@@ -457,7 +457,6 @@ linters:
           allow:
             - $gostd
             - golang.org/x/sync
-            - golang.org/x/sys/unix$ # the alarm of the pacer
             - golang.org/x/time
             - spillway/internal/broker$
             - spillway/internal/envelope$

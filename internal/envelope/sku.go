@@ -2,8 +2,7 @@ package envelope
 
 import "strconv"
 
-// AppendSKU appends the name of the i-th article, from 0, with six digits or more. To write it costs less than to fetch it from a table that the
-// processor's cache has lost.
+// AppendSKU appends the name of the i-th article, from 0, with six digits or more. A table of names would cost two cache misses a message.
 func AppendSKU(dst []byte, i int) []byte {
 	dst = append(dst, "SKU-"...)
 	for least := 100_000; least > max(i, 1); least /= 10 {

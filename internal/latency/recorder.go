@@ -31,7 +31,7 @@ const (
 // nanosecond. It is safe for concurrent use; call NewRecorder.
 //
 // One mutex guards the histogram that samples go to. It is held for as long as it takes to append to a list: a sample costs
-// some 10 ns (see the benchmark), so even 100,000 of them a second keep the lock taken for a thousandth of the time. A
+// some 25 ns (see the benchmark), so even 100,000 of them a second keep the lock taken for 0.25 % of the time. A
 // recorder per goroutine would cost 264 KiB of counts each instead, several times over. Everything slow works on a
 // histogram that was swapped out.
 type Recorder struct {

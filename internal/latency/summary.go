@@ -63,7 +63,7 @@ func (r *Recorder) Recent(shares ...float64) []time.Duration {
 }
 
 // Buckets returns how many samples so far are at most as long as each bound, how many there are in all, and their sum: what a
-// Prometheus histogram shows. Bounds rise. Edges and sum are exact to the recorder's three digits. Record waits meanwhile, for some microseconds.
+// Prometheus histogram shows. Bounds rise. Edges and sum are exact to the recorder's three digits. Record waits meanwhile, some 40 µs (BenchmarkBuckets).
 func (r *Recorder) Buckets(bounds []time.Duration) (atMost []uint64, count uint64, sum time.Duration) {
 	r.lock()
 	defer r.mu.Unlock()

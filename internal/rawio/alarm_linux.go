@@ -38,7 +38,7 @@ func (a *kernelAlarm) Sleep(d time.Duration) bool {
 	return a.raw.Read(a.over) == nil && a.err == nil // parks the goroutine, like a read of a socket
 }
 
-// over reports whether the sleep is, and else sets the clock for the rest. That also clears its count of expirations, so the file is never read.
+// over reports whether the sleep has ended. If not, it sets the timer for the rest. That clears its expirations, so the file is never read.
 func (a *kernelAlarm) over(fd uintptr) bool {
 	left := time.Until(a.end)
 	if left <= 0 {

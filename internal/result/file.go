@@ -49,7 +49,7 @@ func Write(dir string, r *Result) error {
 	return replace(filepath.Join(dir, FileResult), text.Bytes())
 }
 
-// texts has room for the text of a result, which is several times as large as the result. Verbs read and write hundreds in a row.
+// texts are buffers for the JSON of results. Commands read and write hundreds in a row.
 var texts sync.Pool
 
 func takeText() *bytes.Buffer {

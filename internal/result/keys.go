@@ -13,7 +13,7 @@ type key struct {
 	of    reflect.Type
 }
 
-// knownKeys has the keys of each struct that was asked for. To read its tags again for each number of each run took most of a look-up.
+// knownKeys caches the keys by type, so that tags are not read again for each number of each run.
 var knownKeys sync.Map
 
 // keysOf returns the keys of a struct in the order of the file. They are to be read only.

@@ -57,7 +57,7 @@ func IsFile(name string) bool {
 	return end == ".jsonl" || end == ".ndjson"
 }
 
-// Read reads a whole file, of which the bodies may be parts. An error about a line is an *intake.PlaceError.
+// Read reads a whole file. The bodies may share its memory. An error about a line is an *intake.PlaceError.
 func Read(file []byte) ([]Message, error) {
 	text, err := intake.Bytes(file)
 	if err != nil {

@@ -292,3 +292,17 @@ func BenchmarkMake(b *testing.B) {
 		body = f.Make(&m, body, seq, time.Second, time.Second)
 	}
 }
+
+func TestTheIDsOfAMessageTakeOneAllocation(t *testing.T) { //nolint:paralleltest // it counts those of the whole process
+	f := factory()
+	var m broker.Message
+	var body []byte
+	if n := testing.AllocsPerRun(100, func() { body = f.Make(&m, body, 123, time.Second, time.Second) }); n != 1 {
+		t.Errorf("%v allocations, want 1", n)
+	}
+	sku, _ := f.Order(123)
+	o, err := envelope.Decode(body)
+	if err != nil || o.ID != m.MessageID || o.CorrelationID != "req-123" || o.CausationID != "cmd-123" || o.Aggregate.ID != "order-123" || o.Data.SKU != sku {
+		t.Errorf("%+v, %v", o, err)
+	}
+}

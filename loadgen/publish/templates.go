@@ -22,7 +22,7 @@ type Templates struct {
 	ID         envelope.IDPlace   // that the id goes to beside its property; a field of the body is the template's
 }
 
-// Body is a body, and the head of the captured message that it is of; nil for none.
+// Body is a body to send. Of has the key and properties that were captured with it; nil for none.
 type Body struct {
 	Text *template.Template
 	Of   *captured.Head
@@ -53,7 +53,10 @@ func (t *Templates) head(m *broker.Message, seq int64, scheduled time.Duration) 
 	due := t.Base.Wall(scheduled)
 	uuid := envelope.Identity{Run: t.Run, Instance: t.Instance, Seq: seq}.UUID(due)
 	d := t.draw(seq)
-	about = &template.Message{Seed: t.Seed, Seq: seq, ID: uuid.String(), Due: due, SKU: envelope.SKU(d.sku)}
+	var room [64]byte
+	id := uuid.Append(room[:0])
+	both := string(envelope.AppendSKU(id, d.sku)) // one allocation
+	about = &template.Message{Seed: t.Seed, Seq: seq, ID: both[:len(id)], Due: due, SKU: both[len(id):]}
 	about.Order, about.Version = t.aggregate(seq)
 	own := &broker.Own{}
 	*m = broker.Message{

@@ -1,6 +1,7 @@
 package publish_test
 
 import (
+	"bytes"
 	"slices"
 	"testing"
 	"time"
@@ -44,6 +45,9 @@ func TestAMessageOfTheUsersHasNothingOfOurs(t *testing.T) {
 	if m.RoutingKey != "order.created" || m.ContentType != "application/json" || m.CorrelationID != "c-7" || m.Own.AppID != "shop" ||
 		!slices.Equal(m.Own.Headers, []broker.Header{{Key: "tenant", Value: "t3"}}) || m.Headers != (envelope.Headers{Seq: envelope.NoSeq}) {
 		t.Errorf("message %+v, %+v", m, m.Own)
+	}
+	if sku, _ := f.Order(7); !bytes.Contains(m.Body, []byte(`"sku": "`+sku+`"`)) {
+		t.Errorf("%s is not in %s", sku, m.Body)
 	}
 	if seq := envelope.Sequence(f.Run, &m.Headers, m.MessageID); seq != 7 {
 		t.Errorf("its id says that it is number %d", seq)

@@ -12,7 +12,7 @@ import (
 // undecided is said of a value that keeps its bound while an end of its interval does not.
 const undecided = "**undecided**"
 
-// mostTurns is how many are still worth a try: they take about two hours.
+// mostTurns is how many are still worth a try: against PerfTest they take about two hours.
 const mostTurns = 200
 
 // turnsToDecide returns about how many turns it takes until no bound lies within the interval, which narrows with their square root. It is 0 where none
@@ -45,8 +45,8 @@ func (b *benchmark) tooNoisy(turns []turn, planned int, each time.Duration) (sen
 		}
 		takes := fmt.Sprintf("a quieter machine, or over %d pairs", mostTurns)
 		if needed <= mostTurns {
-			takes = fmt.Sprintf("a quieter machine, or about %d pairs, %.0f min more: make bench-self ONLY=%s PAIRS=%.0f",
-				needed, math.Ceil(each.Minutes()*float64(needed-len(turns))), b.name, math.Ceil(float64(needed)/cmp.Or(b.times, 1)))
+			takes = fmt.Sprintf("a quieter machine, or about %d pairs, %.0f min in all: make bench-self ONLY=%s PAIRS=%.0f",
+				needed, math.Ceil(each.Minutes()*float64(needed)), b.name, math.Ceil(float64(needed)/cmp.Or(b.times, 1)))
 		}
 		sentences = append(sentences, fmt.Sprintf("%s: %s after %d pairs. This is too noisy for %d pairs to decide %q. It takes %s",
 			r.measure, r.result(value, len(turns)), len(turns), planned, r.wish(), takes))

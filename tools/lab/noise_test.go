@@ -1,9 +1,13 @@
 package main
 
 import (
+	"context"
+	"os"
 	"strings"
 	"testing"
 	"time"
+
+	"spillway/internal/must"
 )
 
 func TestANoisyMachineIsToldWhatItWouldTake(t *testing.T) {
@@ -17,8 +21,8 @@ func TestANoisyMachineIsToldWhatItWouldTake(t *testing.T) {
 	}{
 		"an interval twice too wide takes four times the pairs": {row{wanted: atMost, bound: 3}, six, 10,
 			`speed: 2x (1 to 4) after 6 pairs. This is too noisy for 10 pairs to decide "at most 3x". ` +
-				"It takes a quieter machine, or about 24 pairs, 9 min more: make bench-self ONLY=test PAIRS=12"},
-		"the end on the side of the bound counts": {row{wanted: atMost, bound: 1.75}, six, 10, "96 pairs, 45 min more: make bench-self ONLY=test PAIRS=48"},
+				"It takes a quieter machine, or about 24 pairs, 12 min in all: make bench-self ONLY=test PAIRS=12"},
+		"the end on the side of the bound counts": {row{wanted: atMost, bound: 1.75}, six, 10, "96 pairs, 48 min in all: make bench-self ONLY=test PAIRS=48"},
 		"the harder of two bounds counts":         {row{wanted: between, bound: 1.5, upper: 2.5}, six, 10, "PAIRS=48"},
 		"a median on the bound has no hope":       {row{wanted: atLeast, bound: 2}, six, 10, "a quieter machine, or over 200 pairs"},
 		"enough pairs are planned":                {row{wanted: atMost, bound: 3}, six, 24, ""},
@@ -33,5 +37,23 @@ func TestANoisyMachineIsToldWhatItWouldTake(t *testing.T) {
 		if !strings.HasSuffix(got, line.want) || line.want == "" && got != "" {
 			t.Errorf("%s: %q, want %q", name, got, line.want)
 		}
+	}
+}
+
+func TestNoiseIsToldOfBeforeTheSeventhPair(t *testing.T) {
+	t.Chdir(t.TempDir())
+	said := must.Get(os.Create("said"))(t)
+	defer said.Close()
+	defer func(usual *os.File) { os.Stderr = usual }(os.Stderr)
+	os.Stderr = said
+	rate := 0.0
+	b := benchmark{
+		name: "test", rows: []row{{ours: "a msg/s", wanted: atMost, bound: 4}},
+		sides: []side{{"a", func(context.Context) (turn, error) { rate++; return turn{"msg/s": rate}, nil }}},
+	}
+	must.Get(b.measure(t.Context(), options{}, record{}, 10))(t)
+	early, _, _ := strings.Cut(string(must.Get(os.ReadFile("said"))(t)), "7 of 10")
+	if !strings.Contains(early, "too noisy for 10 pairs") {
+		t.Errorf("until then it said:\n%s", early)
 	}
 }

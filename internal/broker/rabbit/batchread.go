@@ -21,7 +21,7 @@ type gatheringConn struct {
 	delay atomic.Int64 // nanoseconds; 0 reads at once
 	quiet bool         // the kernel has been told to be quiet; of the reading goroutine
 
-	made  sync.Once   // the alarm, or none after Close
+	made  sync.Once   // makes the alarm, unless Close came first
 	alarm rawio.Alarm // is there before delay is set. The runtime's timer rounds down to milliseconds, and so wakes twice (Go 1.26, epoll)
 }
 
@@ -72,7 +72,7 @@ func (g *gatheringConn) Read(p []byte) (int, error) {
 	if delay := time.Duration(g.delay.Load()); delay > 0 {
 		g.setQuiet(true)
 		for range looks {
-			g.alarm.Sleep(untilLook(time.Since(firstLook), delay)) // it fails after Close, of which the read tells
+			g.alarm.Sleep(untilLook(time.Since(firstLook), delay)) // after Close it fails, and so does the read
 			if n, err := g.ReadNow(p); n > 0 || err != nil {
 				return n, err
 			}

@@ -122,14 +122,14 @@ func (h *Headers) Write(w HeaderWriter) {
 	writeInteger(w, headerRetriedAt, h.RetriedAt)
 	writeInteger(w, headerRetryDelay, h.RetryDelay)
 	writeInteger(w, headerWaitingSince, h.WaitingSince)
-	if h.Failure != (Failure{}) {
-		h.Failure.write(w)
-	}
+	h.Failure.write(w)
 }
 
 func (f *Failure) write(w HeaderWriter) {
 	writeText(w, headerErrorClass, f.Class)
-	writeText(w, headerLastError, CutRunes(f.LastError, MaxErrorRunes))
+	if f.LastError != "" {
+		w.Text(headerLastError, CutRunes(f.LastError, MaxErrorRunes))
+	}
 	writeInteger(w, headerFirstFailedAt, f.FirstFailedAt)
 	writeText(w, headerOriginalExchange, f.OriginalExchange)
 	writeText(w, headerOriginalRoutingKey, f.OriginalRoutingKey)

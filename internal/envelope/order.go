@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 )
 
@@ -90,7 +89,7 @@ func (o *Order) AppendJSON(dst []byte, size int) []byte {
 	dst = append(dst, `,"schema_version":`...)
 	dst = strconv.AppendInt(dst, int64(o.SchemaVersion), 10)
 	dst = append(dst, `,"occurred_at":"`...)
-	dst = o.OccurredAt.UTC().AppendFormat(dst, time.RFC3339Nano)
+	dst = appendInstant(dst, o.OccurredAt)
 	dst = appendText(append(dst, `","producer":`...), o.Producer)
 	dst = appendText(append(dst, `,"correlation_id":`...), o.CorrelationID)
 	dst = appendText(append(dst, `,"causation_id":`...), o.CausationID)
@@ -137,48 +136,11 @@ func appendPad(dst []byte, n int) []byte {
 
 const padding = "xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx"
 
-func appendText(dst []byte, value string) []byte {
-	if plain(value) {
-		dst = append(dst, '"')
-		dst = append(dst, value...)
-		return append(dst, '"')
-	}
-	quoted, err := json.Marshal(value)
-	if err != nil { // a string always marshals; kept so that a change of type cannot corrupt a body in silence
-		return append(dst, `""`...)
-	}
-	return append(dst, quoted...)
-}
-
-// plain reports whether a string needs no escaping in JSON. Nearly all are plain, so it takes eight bytes a step and decides once.
-func plain(s string) bool {
-	var found byte
-	for ; len(s) >= 8; s = s[8:] {
-		found |= escaped[s[0]] | escaped[s[1]] | escaped[s[2]] | escaped[s[3]] | escaped[s[4]] | escaped[s[5]] | escaped[s[6]] | escaped[s[7]]
-	}
-	for i := range len(s) {
-		found |= escaped[s[i]]
-	}
-	return found == 0
-}
-
-// escaped is 1 for each byte that encoding/json escapes, or may.
-var escaped = func() (all [256]byte) {
-	for c := range all {
-		if c < 0x20 || c > 0x7e || strings.ContainsRune(`"\<>&`, rune(c)) {
-			all[c] = 1
-		}
-	}
-	return all
-}()
-
 // Decode reads and checks a body. Its errors wrap ErrBadJSON, ErrMissingField or ErrUnknownSchema; the schema version is
 // judged before the fields, since a later version may have others. With an error the order is what could be read, for
 // the failure's metadata; zero for ErrBadJSON. Its texts may be parts of body, which nobody may change any more: a copy took 2 % of the CPU time.
-func Decode(body []byte) (Order, error) {
-	o, ok := scan(body)
-	if !ok {
-		var err error
+func Decode(body []byte) (o Order, err error) {
+	if !o.scan(body) {
 		if o, err = unmarshal(body); err != nil {
 			return Order{}, fmt.Errorf("%w: %w", ErrBadJSON, err)
 		}

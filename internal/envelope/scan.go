@@ -12,80 +12,68 @@ import (
 // opinion: ok is false for whatever looks otherwise (another order of fields, an escape, a byte outside ASCII, a number with
 // a fraction, bad JSON), and then encoding/json decides. What it does read, it reads as that package would; a fuzz test
 // compares the two.
-func scan(body []byte) (o Order, ok bool) {
+func (o *Order) scan(body []byte) (ok bool) {
 	s := scanner{rest: unsafe.String(unsafe.SliceData(body), len(body))}
-	o.ID = s.text(`{"id":"`)
-	o.Type = s.text(`,"type":"`)
-	o.SchemaVersion = int(s.number(`,"schema_version":`))
-	o.OccurredAt = s.instant(`,"occurred_at":"`)
-	o.Producer = s.text(`,"producer":"`)
-	o.CorrelationID = s.text(`,"correlation_id":"`)
-	o.CausationID = s.text(`,"causation_id":"`)
-	o.Aggregate.Type = s.text(`,"aggregate":{"type":"`)
-	o.Aggregate.ID = s.text(`,"id":"`)
-	o.Aggregate.Version = s.number(`,"version":`)
-	o.Data.SKU = s.text(`},"data":{"sku":"`)
-	o.Data.Count = int(s.number(`,"count":`))
+	o.ID = s.after(`{"id":"`).text()
+	o.Type = s.after(`,"type":"`).text()
+	o.SchemaVersion = int(s.after(`,"schema_version":`).number())
+	o.OccurredAt = s.after(`,"occurred_at":"`).instant()
+	o.Producer = s.after(`,"producer":"`).text()
+	o.CorrelationID = s.after(`,"correlation_id":"`).text()
+	o.CausationID = s.after(`,"causation_id":"`).text()
+	o.Aggregate.Type = s.after(`,"aggregate":{"type":"`).text()
+	o.Aggregate.ID = s.after(`,"id":"`).text()
+	o.Aggregate.Version = s.after(`,"version":`).number()
+	o.Data.SKU = s.after(`},"data":{"sku":"`).text()
+	o.Data.Count = int(s.after(`,"count":`).number())
 	if strings.HasPrefix(s.rest, priorityName) {
-		o.Data.Priority = int(s.number(priorityName))
+		o.Data.Priority = int(s.after(priorityName).number())
 	}
-	s.take("}")
+	s.after("}")
 	if strings.HasPrefix(s.rest, padName) {
-		s.pad()
+		s.after(padName).pad()
 	}
-	return o, strings.TrimLeft(s.rest, " ") == "}"
+	return strings.TrimLeft(s.rest, " ") == "}"
 }
 
-// scanner takes what it expects off a text. After anything else the rest is empty, and every value is zero.
+// scanner takes what it expects off a text. After anything else the rest is empty, and no value counts.
 type scanner struct{ rest string }
 
 func (s *scanner) fail() { s.rest = "" }
 
-func (s *scanner) take(expected string) {
-	if !strings.HasPrefix(s.rest, expected) {
+// after passes over what has to come next. It is inlined, so a constant is compared without a call.
+func (s *scanner) after(expected string) *scanner {
+	if len(s.rest) >= len(expected) && s.rest[:len(expected)] == expected {
+		s.rest = s.rest[len(expected):]
+	} else {
+		s.fail()
+	}
+	return s
+}
+
+// text reads the rest of a string that needs no escapes.
+func (s *scanner) text() string {
+	text := s.rest[:plainPrefix(s.rest)]
+	s.rest = s.rest[len(text):]
+	s.after(`"`)
+	return text
+}
+
+// pad passes over the rest of the string that only fills a body, and is its last.
+func (s *scanner) pad() {
+	end := strings.LastIndexByte(s.rest, '"')
+	if end < 0 || strings.Count(s.rest[:end], "x") != end {
 		s.fail()
 		return
 	}
-	s.rest = s.rest[len(expected):]
-}
-
-// quoted returns what stands before the next quotation mark.
-func (s *scanner) quoted() string {
-	end := strings.IndexByte(s.rest, '"')
-	if end < 0 {
-		s.fail()
-		return ""
-	}
-	text := s.rest[:end]
 	s.rest = s.rest[end+1:]
-	return text
-}
-
-// text reads a string that needs no escapes, after what stands before it.
-func (s *scanner) text(before string) string {
-	s.take(before)
-	text := s.quoted()
-	if !plain(text) {
-		s.fail()
-		return ""
-	}
-	return text
-}
-
-// pad passes over the field that only fills a body.
-func (s *scanner) pad() {
-	s.take(padName)
-	if text := s.quoted(); strings.Count(text, "x") != len(text) {
-		s.fail()
-	}
 }
 
 // maxDigits is how many digits a number may have: as many as always fit into 63 bits.
 const maxDigits = 18
 
 // number reads a whole number that does not begin with a zero, unless it is one. What follows it is the business of who reads that.
-func (s *scanner) number(before string) (n int64) {
-	s.take(before)
+func (s *scanner) number() (n int64) {
 	digits := 0
 	for digits < len(s.rest) && s.rest[digits] >= '0' && s.rest[digits] <= '9' {
 		n = n*10 + int64(s.rest[digits]-'0')
@@ -101,10 +89,10 @@ func (s *scanner) number(before string) (n int64) {
 	return n
 }
 
-func (s *scanner) instant(before string) (t time.Time) {
-	if t.UnmarshalText([]byte(s.text(before))) != nil {
+func (s *scanner) instant() time.Time {
+	t, ok := parseInstant(s.text())
+	if !ok {
 		s.fail()
-		return time.Time{}
 	}
 	return t
 }

@@ -49,6 +49,8 @@ func TestTheShortcutLeavesToTheLibraryWhatItIsNotSureOf(t *testing.T) {
 		"a pad of something else":       {`x"}`, `y"}`},
 		"something behind it":           {`x"}`, `x"} x`},
 		"a time that is none":           {`2026-01-01`, `2026-02-30`},
+		"a time in another zone":        {`Z"`, `+01:00"`},
+		"a field behind the pad":        {`x"}`, `x","id":"x"}`},
 		"half of it":                    {`x"}`, ``},
 	} {
 		body := strings.Replace(string(sample()), change[0], change[1], 1)
@@ -85,18 +87,13 @@ func BenchmarkDecode(b *testing.B) {
 	body := sample()
 	b.ReportAllocs()
 	for b.Loop() {
-		must.Get(Decode(body))(b)
+		if _, err := Decode(body); err != nil { // package must would take longer than what is measured
+			b.Fatal(err)
+		}
 	}
 }
 
-func TestAByteThatNeedsAnEscapeIsFoundInEveryPlace(t *testing.T) {
-	t.Parallel()
-	const length = 19 // two steps of eight, and a rest
-	for at := range length {
-		for c, want := range map[string]bool{"~": true, `"`: false, "\n": false, "\xff": false} {
-			if text := strings.Repeat("a", at) + c + strings.Repeat("a", length-1-at); plain(text) != want {
-				t.Errorf("%q is plain: %t, want %t", text, !want, want)
-			}
-		}
-	}
+func scan(body []byte) (o Order, ok bool) {
+	ok = o.scan(body)
+	return o, ok
 }

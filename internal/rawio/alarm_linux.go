@@ -12,7 +12,8 @@ import (
 // 560 (timerfd_create(2); sleeps of 0.5 ms in a process that is otherwise idle, Go 1.26, 2 cores).
 type kernelAlarm struct {
 	file *os.File
-	raw  syscall.RawConn // of file
+	raw  syscall.RawConn       // of file
+	look func(fd uintptr) bool // over, bound once: that is an allocation
 
 	end time.Time // of the present sleep
 	err error     // why the clock could not be set for it
@@ -29,13 +30,14 @@ func NewAlarm() Alarm {
 		a.Close()
 		return nil
 	}
+	a.look = a.over
 	return a
 }
 
 // Sleep implements Alarm.
 func (a *kernelAlarm) Sleep(d time.Duration) bool {
 	a.end, a.err = time.Now().Add(d), nil
-	return a.raw.Read(a.over) == nil && a.err == nil // parks the goroutine, like a read of a socket
+	return a.raw.Read(a.look) == nil && a.err == nil // parks the goroutine, like a read of a socket
 }
 
 // over reports whether the sleep has ended. If not, it sets the timer for the rest. That clears its expirations, so the file is never read.

@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"strings"
+	"sync"
 	"syscall"
 )
 
@@ -14,12 +15,7 @@ func (c *Conn) write(p []byte) (written int, err error) {
 		return c.Conn.Write(p)
 	}
 	for written < len(p) {
-		var n int
-		var errno syscall.Errno
-		failed := c.raw.Write(func(fd uintptr) bool {
-			n, errno = retried(sysWrite, fd, p[written:])
-			return errno != syscall.EAGAIN
-		})
+		n, errno, failed := transfer(c.raw.Write, sysWrite, p[written:], true)
 		written += n
 		if err := c.failure("write", failed, errno); err != nil {
 			return written, err
@@ -33,10 +29,7 @@ func (c *Conn) WriteNow(p []byte) (n int) {
 	if c.raw == nil {
 		return 0
 	}
-	_ = c.raw.Write(func(fd uintptr) bool {
-		n, _ = retried(sysWrite, fd, p)
-		return true
-	})
+	n, _, _ = transfer(c.raw.Write, sysWrite, p, false)
 	return n
 }
 
@@ -44,7 +37,7 @@ func (c *Conn) read(p []byte, wait bool) (int, error) {
 	if c.raw == nil {
 		return c.Conn.Read(p)
 	}
-	n, errno, failed := read(c.raw, p, wait)
+	n, errno, failed := transfer(c.raw.Read, sysRead, p, wait)
 	if failed == nil && errno == syscall.EAGAIN {
 		return 0, nil
 	}
@@ -73,12 +66,33 @@ func (c *Conn) failure(operation string, failed error, errno syscall.Errno) erro
 	return nil
 }
 
-func read(raw syscall.RawConn, p []byte, wait bool) (n int, errno syscall.Errno, err error) {
-	err = raw.Read(func(fd uintptr) bool {
-		n, errno = retried(sysRead, fd, p)
-		return !wait || errno != syscall.EAGAIN
-	})
-	return n, errno, err
+// call is a read or a write, and what came of it. It comes from a pool, since a closure in its place costs three allocations each time.
+type call struct {
+	system func(fd uintptr, p []byte) (int, syscall.Errno)
+	p      []byte
+	wait   bool
+	n      int
+	errno  syscall.Errno
+	try    func(fd uintptr) (done bool)
+}
+
+var calls = sync.Pool{New: func() any {
+	c := new(call)
+	c.try = func(fd uintptr) bool {
+		c.n, c.errno = retried(c.system, fd, c.p)
+		return !c.wait || c.errno != syscall.EAGAIN
+	}
+	return c
+}}
+
+// transfer makes a system call through Read or Write of a syscall.RawConn. With wait, it does so until the socket is ready.
+func transfer(through func(func(uintptr) bool) error, system func(uintptr, []byte) (int, syscall.Errno), p []byte, wait bool) (int, syscall.Errno, error) {
+	c := calls.Get().(*call)
+	defer calls.Put(c)
+	*c = call{system: system, p: p, wait: wait, try: c.try}
+	err := through(c.try)
+	c.p = nil
+	return c.n, c.errno, err
 }
 
 // retried makes a system call until no signal interrupts it, and returns no negative count.

@@ -4,8 +4,6 @@ import (
 	"context"
 	"slices"
 	"sort"
-
-	"spillway/internal/broker"
 )
 
 // Ack is when a worker acks a delivery. Only the zero value keeps the promise of rule 3; the others are there to show what they
@@ -52,8 +50,8 @@ type early struct {
 }
 
 // ackNow has the owner of the channel ack a delivery, and returns when that is written, or can not be.
-func (s *session) ackNow(channel context.Context, d *broker.Delivery) {
-	wish := early{d.Tag, d.Headers.Seq, make(chan struct{})}
+func (s *session) ackNow(channel context.Context, tag uint64, seq int64) {
+	wish := early{tag, seq, make(chan struct{})}
 	select {
 	case s.early <- wish:
 	case <-channel.Done():
@@ -120,7 +118,11 @@ func (a *acks) prefix() (upTo uint64, n int) {
 		upTo = a.open[n].tag
 		n++
 	}
-	a.open = a.open[n:]
+	if rest := a.open[n:]; len(rest) <= n { // few enough to move, which keeps the room
+		a.open = append(a.open[:0], rest...)
+	} else {
+		a.open = rest
+	}
 	a.finished -= n
 	return upTo, n
 }
@@ -145,6 +147,9 @@ func (a *acks) remaining() []uint64 {
 }
 
 func (a *acks) index(tag uint64) (int, bool) {
+	if i := a.finished; i < len(a.open) && a.open[i].tag == tag { // so it is while they finish in order
+		return i, true
+	}
 	i := sort.Search(len(a.open), func(i int) bool { return a.open[i].tag >= tag })
 	return i, i < len(a.open) && a.open[i].tag == tag
 }

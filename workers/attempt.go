@@ -65,8 +65,8 @@ type handled struct {
 	err    error
 	// simulated says that the failure model asked for the failure.
 	simulated bool
-	dead      bool           // the handler ended without a result
-	order     envelope.Order // as far as it could be read
+	dead      bool            // the handler ended without a result
+	order     *envelope.Order // of a failure, as far as it could be read
 }
 
 // handle is the business code of a worker: it turns one delivery into an effect in the database, or into a classed
@@ -88,7 +88,9 @@ func (s *Service) handle(ctx context.Context, d *broker.Delivery) handled {
 		defer cancel()
 		out = s.work(bounded, d, &order)
 	}
-	out.order = order
+	if out.class != 0 {
+		out.order = new(order) // a copy, so that the order of a success stays on the stack
+	}
 	return out
 }
 

@@ -74,11 +74,12 @@ func (s *session) beforeCommit(channel context.Context, d *broker.Delivery) func
 	if cfg.Ack != AckBeforeCommit && cfg.AtPoint == nil {
 		return nil
 	}
+	tag, seq := d.Tag, d.Headers.Seq // a batch may commit after its handler has given up, and d is recycled
 	return func() {
 		if cfg.Ack == AckBeforeCommit {
-			s.ackNow(channel, d)
+			s.ackNow(channel, tag, seq)
 		}
-		s.service.atPoint(BeforeCommit, d.Headers.Seq)
+		s.service.atPoint(BeforeCommit, seq)
 	}
 }
 
@@ -175,6 +176,7 @@ func (s *session) settleAll() {
 	for _, v := range s.results.take() {
 		s.out--
 		s.settle(v)
+		v.on.Recycle()
 	}
 	s.results.expect(s.service.cfg.AckBatch - s.acks.finished)
 	s.fill()

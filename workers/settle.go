@@ -120,7 +120,7 @@ func (s *Service) waitLimits(d *broker.Delivery, err error, now time.Duration) (
 }
 
 // budgetStart is when the age budget began: at a redrive, else when the order occurred, else when it was due.
-func (s *Service) budgetStart(d *broker.Delivery, o envelope.Order) time.Duration {
+func (s *Service) budgetStart(d *broker.Delivery, o *envelope.Order) time.Duration {
 	switch {
 	case d.Headers.RedrivenAt != 0:
 		return s.cfg.Base.FromMicros(d.Headers.RedrivenAt)

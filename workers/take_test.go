@@ -45,3 +45,17 @@ func TestADelayErrorIsKnownForTheFirstDeliveryOfACopyOnly(t *testing.T) {
 		}
 	}
 }
+
+func TestALateCommitAcksItsOwnDeliveryAfterThatWasRecycled(t *testing.T) {
+	t.Parallel()
+	s := newSession(&Service{cfg: Config{Ack: AckBeforeCommit, Prefetch: 1}}, nil, nil)
+	d := &broker.Delivery{Tag: 1, Headers: envelope.Headers{Seq: 10}}
+	commit := s.beforeCommit(t.Context(), d)
+	d.Tag, d.Headers.Seq = 2, 20
+	go commit()
+	wish := <-s.early
+	close(wish.done)
+	if wish.tag != 1 || wish.seq != 10 {
+		t.Errorf("tag %d of message %d is acked, want 1 of 10", wish.tag, wish.seq)
+	}
+}

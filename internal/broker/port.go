@@ -155,7 +155,7 @@ func (o *ConsumerOptions) Check() error {
 type Consumer interface {
 	// Deliveries gives what has come, in order, as many at a time as were read at once. It is closed when no more will
 	// come: after Cancel once the last in flight was handed over, after a cancel by the broker, or after the epoch ended.
-	// Err tells which. The receiver owns what it gets.
+	// Err tells which. The receiver owns what it gets, and may recycle it: the driver does not look at it again.
 	Deliveries() <-chan []*Delivery
 	// Ack settles one delivery, or with multiple every unsettled one up to the tag. Only contiguous finished tags may be
 	// acked with multiple: the broker closes the channel on an unknown tag.

@@ -104,18 +104,20 @@ func (f *Factory) Order(seq int64) (sku string, count int) {
 
 // Make writes the message into m, using body as scratch, and returns the grown scratch. sent is when it is first written.
 func (f *Factory) Make(m *broker.Message, body []byte, seq int64, scheduled, sent time.Duration) []byte {
-	order, bad := f.head(m, seq, scheduled, sent)
+	var order envelope.Order
+	bad := f.head(m, &order, seq, scheduled, sent)
 	m.Body = f.body(&order, body, f.Size.Bytes(f.Seed, seq), bad)
 	return m.Body
 }
 
 // Head implements Messages.
 func (f *Factory) Head(m *broker.Message, seq int64, scheduled, sent time.Duration) {
-	f.head(m, seq, scheduled, sent)
+	f.head(m, new(envelope.Order), seq, scheduled, sent)
 }
 
-// head writes all but the body, and returns what that is to say, and in which way it is bad.
-func (f *Factory) head(m *broker.Message, seq int64, scheduled, sent time.Duration) (order envelope.Order, bad string) {
+// head writes all but the body, and into a zero order what that is to say. It returns in which way the message is bad. Fields are set one
+// by one, since a literal is built on the stack and then copied.
+func (f *Factory) head(m *broker.Message, order *envelope.Order, seq int64, scheduled, sent time.Duration) (bad string) {
 	content, schema := f.Schemas.of(f.Seed, seq)
 	d := f.draw(content)
 	if content != seq {
@@ -125,25 +127,21 @@ func (f *Factory) head(m *broker.Message, seq int64, scheduled, sent time.Durati
 	uuid := envelope.Identity{Run: f.Run, Instance: f.Instance, Seq: seq}.UUID(due)
 	about, version := f.aggregate(content)
 	ids := idsOf(uuid, f.Traced == 0 || seq%f.Traced == 0, content, about, d.sku)
-	order = envelope.Order{
-		ID: ids.message, Type: f.eventType(version), SchemaVersion: envelope.SchemaVersion, OccurredAt: due, Producer: producerName,
-		CorrelationID: ids.request, CausationID: ids.command,
-		Aggregate: envelope.Aggregate{Type: "order", ID: ids.order, Version: version},
-		Data:      envelope.Data{SKU: ids.sku, Count: d.count},
-	}
-	f.Schemas.put(&order, schema)
-	*m = broker.Message{
-		Exchange: f.Exchange, RoutingKey: f.key(&order), Key: order.Aggregate.ID, MessageID: order.ID, CorrelationID: order.CorrelationID,
-		Type: order.Type, ContentType: "application/json", Timestamp: due,
-		Headers: envelope.Headers{
-			Run: f.Run, Instance: f.Instance, Seq: seq, ScheduledAt: f.Base.Micros(scheduled), SentAt: f.Base.Micros(sent),
-			TraceParent: ids.trace,
-		},
-	}
+	order.ID, order.Type, order.OccurredAt, order.Producer = ids.message, f.eventType(version), due, producerName
+	order.CorrelationID, order.CausationID = ids.request, ids.command
+	order.Aggregate.Type, order.Aggregate.ID, order.Aggregate.Version = "order", ids.order, version
+	order.Data.SKU, order.Data.Count = ids.sku, d.count
+	f.Schemas.put(order, schema)
+	*m = broker.Message{}
+	m.Exchange, m.RoutingKey, m.Key = f.Exchange, f.key(order), ids.order
+	m.MessageID, m.CorrelationID, m.Type, m.ContentType, m.Timestamp = ids.message, ids.request, order.Type, "application/json", due
+	h := &m.Headers
+	h.Run, h.Instance, h.Seq, h.TraceParent = f.Run, f.Instance, seq, ids.trace
+	h.ScheduledAt, h.SentAt = f.Base.Micros(scheduled), f.Base.Micros(sent)
 	if d.bad.Kind == EmptyID {
 		m.MessageID = ""
 	}
-	return order, d.bad.Kind
+	return d.bad.Kind
 }
 
 // aggregate returns the number of the order that a message is about, and the version that the order has with it. Orders come in groups of Open: first

@@ -71,7 +71,8 @@ func unquoted(value string) string {
 
 // deliveryOf reads a message of the queue that was given out so often, this time included.
 func deliveryOf(q *queue, m *nats.Msg, deliveries int, at time.Time) *broker.Delivery {
-	d := &broker.Delivery{Redelivered: deliveries > 1, DeliveryCount: deliveries - 1, Body: m.Data, ReceivedAt: at}
+	d := broker.NewDelivery()
+	*d = broker.Delivery{Redelivered: deliveries > 1, DeliveryCount: deliveries - 1, Body: m.Data, ReceivedAt: at}
 	d.Exchange, d.RoutingKey = q.origin(m.Subject)
 	var headers broker.HeaderReader
 	for key, values := range m.Header {

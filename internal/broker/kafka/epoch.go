@@ -69,12 +69,13 @@ func (e *epoch) give(batch []*broker.Delivery, ack func(tag uint64, multiple boo
 	if len(batch) == 0 {
 		return
 	}
+	last := batch[len(batch)-1].Tag // read while the batch is ours
 	select {
 	case e.out <- batch:
 	case <-e.conn.ctx.Done(): // only where deliveries are acked as they come, or the prefetch was raised, can there be more than out has room for
 	}
 	if e.autoAck {
-		_ = ack(batch[len(batch)-1].Tag, true) // an error is the end of the connection
+		_ = ack(last, true) // an error is the end of the connection
 	}
 }
 

@@ -71,9 +71,10 @@ func (h *holdings) take(now time.Time) (all []*broker.Delivery, tooOften []place
 			continue
 		}
 		r.state = held
-		d := *r.message
+		d := broker.NewDelivery()
+		*d = *r.message
 		d.Tag, d.ReceivedAt, d.DeliveryCount, d.Redelivered = h.open.Add(at), now, r.times, r.times > 0
-		all = append(all, &d)
+		all = append(all, d)
 	}
 	return all, tooOften
 }

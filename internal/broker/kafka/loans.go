@@ -90,9 +90,10 @@ func (h *loans) take(came []*loan, now time.Time) (all []*broker.Delivery, copie
 		case l.given > givenEnough:
 			copies = append(copies, l)
 		default:
-			d := *l.message
+			d := broker.NewDelivery()
+			*d = *l.message
 			d.Tag, d.ReceivedAt, d.DeliveryCount, d.Redelivered = h.open.Add(l), now, l.returns, l.returns > 0
-			all = append(all, &d)
+			all = append(all, d)
 		}
 	}
 	return all, copies

@@ -2,6 +2,7 @@ package rabbit
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"spillway/internal/broker"
@@ -11,7 +12,7 @@ import (
 
 // incoming makes deliveries of frames; a message that the broker returns is one, too. It belongs to the goroutine that reads the wire.
 type incoming struct {
-	names    frame.Names
+	route    frame.Route      // of the present one
 	open     *broker.Delivery // its content is still being read; nil when none is
 	left     uint64           // bytes of its body that are to come
 	begun    bool             // its header was read
@@ -37,14 +38,14 @@ func (in *incoming) take(f *frame.Frame) (bool, error) {
 }
 
 func (in *incoming) begin(f *frame.Frame) error {
-	route, err := f.Route(&in.names)
-	if err != nil {
+	route := &in.route
+	if err := route.Read(f); err != nil {
 		return err
 	}
 	if route.Code != 0 {
 		in.reason = fmt.Sprintf("%d %s", route.Code, route.Text)
 	}
-	in.open, in.begun = in.arena.delivery(), false
+	in.open, in.begun = broker.NewDelivery(), false
 	in.open.Tag, in.open.Redelivered = route.Tag, route.Redelivered
 	in.open.Exchange, in.open.RoutingKey = route.Exchange, route.RoutingKey
 	return nil
@@ -53,12 +54,13 @@ func (in *incoming) begin(f *frame.Frame) error {
 func (in *incoming) header(f *frame.Frame) error {
 	headers := &in.headers
 	*headers = envelope.HeaderReader{}
-	h, err := f.Content(headers)
-	if err != nil {
+	var h frame.Header
+	if err := h.Read(string(f.Payload), headers); err != nil {
 		return err
 	}
 	d := in.open
-	d.Headers, d.DeliveryCount, d.AcquiredCount = headers.Headers(), headers.DeliveryCount, headers.AcquiredCount
+	d.Headers = headers.Headers()
+	d.DeliveryCount, d.AcquiredCount = headers.DeliveryCount, headers.AcquiredCount
 	d.MessageID, d.CorrelationID, d.Type, d.ContentType = h.MessageID, h.CorrelationID, h.Type, h.ContentType
 	d.Timestamp, d.Expiration, d.Baggage = h.Timestamp, h.Expiration, h.Raw
 	d.Body = in.arena.body(h.Size)
@@ -89,35 +91,23 @@ func (in *incoming) batch(at time.Time) []*broker.Delivery {
 	for _, d := range in.finished {
 		d.ReceivedAt = at
 	}
-	out := in.finished
-	in.finished = make([]*broker.Delivery, 0, len(out))
+	out := slices.Clone(in.finished)
+	clear(in.finished)
+	in.finished = in.finished[:0]
 	return out
 }
 
-// arena hands out room for deliveries and bodies, cut from larger pieces: an allocation for several of them instead of one
-// for each. A piece is freed when everything in it is done with, so one slow message holds up to a piece of each.
-type arena struct {
-	deliveries []broker.Delivery
-	bytes      []byte
-}
+// arena hands out room for bodies, cut from larger pieces: an allocation for several of them instead of one for each. A piece
+// is freed when everything in it is done with, so one slow message holds up to a piece.
+type arena struct{ bytes []byte }
 
 const (
-	deliveriesPiece = 16
-	bytesPiece      = 16 << 10
+	bytesPiece = 32 << 10
 	// largestCut is the size from which a body gets room of its own, and the most that is taken on a header's word: room for
 	// more is made as it comes.
-	largestCut  = bytesPiece / 4
+	largestCut  = bytesPiece / 8
 	largestHint = 1 << 20
 )
-
-func (s *arena) delivery() *broker.Delivery {
-	if len(s.deliveries) == 0 {
-		s.deliveries = make([]broker.Delivery, deliveriesPiece)
-	}
-	d := &s.deliveries[0]
-	s.deliveries = s.deliveries[1:]
-	return d
-}
 
 func (s *arena) body(size uint64) []byte {
 	if size > largestCut {

@@ -103,8 +103,7 @@ func (w *wire) sort() error {
 	in.through = in.through[:0]
 	channel, at := w.fastChannel.Load(), time.Now()
 	for !in.raw {
-		f, whole, err := frame.Split(in.unread)
-		in.frame = f
+		whole, err := in.frame.Split(in.unread)
 		if err != nil && channel == nil {
 			in.raw = true
 			break
@@ -118,7 +117,7 @@ func (w *wire) sort() error {
 		if err := w.deal(channel, &in.frame); err != nil {
 			return err
 		}
-		in.unread = in.unread[f.Size:]
+		in.unread = in.unread[in.frame.Size:]
 	}
 	if in.raw {
 		in.through = append(in.through, in.unread...)

@@ -105,7 +105,8 @@ func headersIn(m *types.Message) headers {
 
 // deliveryOf reads a message that was given out so often, this time included.
 func deliveryOf(m *types.Message, deliveries int, at time.Time) *broker.Delivery {
-	d := &broker.Delivery{Redelivered: deliveries > 1, DeliveryCount: deliveries - 1, Body: []byte(aws.ToString(m.Body)), ReceivedAt: at}
+	d := broker.NewDelivery()
+	*d = broker.Delivery{Redelivered: deliveries > 1, DeliveryCount: deliveries - 1, Body: []byte(aws.ToString(m.Body)), ReceivedAt: at}
 	var others broker.HeaderReader
 	for key, value := range headersIn(m) {
 		text := unquoted(value)

@@ -14,7 +14,8 @@ type Baggage struct {
 
 // BaggageOf reads it off a content header, see Header.Raw. Headers that drop names are left out.
 func BaggageOf(raw string, drop func(key string) bool) (Baggage, error) {
-	h, err := readHeader(raw, nobody{})
+	var h Header
+	err := h.Read(raw, nobody{})
 	if err != nil {
 		return Baggage{}, err
 	}
@@ -25,7 +26,7 @@ func BaggageOf(raw string, drop func(key string) bool) (Baggage, error) {
 // fieldsBut returns the entries of a table without those that drop names.
 func fieldsBut(table string, drop func(key string) bool) (string, error) {
 	var kept strings.Builder
-	r := fieldReader{reader[string]{rest: table}}
+	r := reader{rest: table}
 	for len(r.rest) > 0 && r.err == nil {
 		from := r.rest
 		key := r.short()

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"spillway/internal/broker/rabbit/frame"
-	"spillway/internal/must"
 )
 
 func benchPublish() *frame.Publish {
@@ -48,6 +47,8 @@ func BenchmarkContent(b *testing.B) {
 	header, _, _ := frame.Split(out[method.Size:])
 	b.ReportAllocs()
 	for b.Loop() {
-		must.Get(header.Content(forgetful{}))(b)
+		if _, err := content(header.Payload, forgetful{}); err != nil {
+			b.Fatal(err)
+		}
 	}
 }

@@ -2,7 +2,9 @@ package frame
 
 import (
 	"strconv"
+	"strings"
 	"time"
+	"unsafe"
 )
 
 // Route is what basic.deliver and basic.return say of a message.
@@ -15,31 +17,29 @@ type Route struct {
 	RoutingKey  string
 }
 
-// Route reads a Deliver or a Return.
-func (f *Frame) Route(known *Names) (out Route, err error) {
-	r := reader[[]byte]{rest: f.Payload[4:]}
+// Read reads a Deliver or a Return. It keeps the texts that are the same as before, so a stream of messages holds one copy of them.
+func (to *Route) Read(f *Frame) error {
+	r := reader{rest: unsafe.String(unsafe.SliceData(f.Payload), len(f.Payload))[4:]} // the payload's own bytes: only keep may store them
 	if f.Kind() == Return {
-		out.Code, out.Text = int(r.uint(2)), string(r.short())
+		to.Tag, to.Redelivered, to.Code = 0, false, int(r.uint(2))
+		keep(&to.Text, r.short())
 	} else {
 		r.short() // the consumer's tag: there is one consumer
-		out.Tag, out.Redelivered = r.uint(8), r.octet()&1 != 0
+		to.Tag, to.Redelivered, to.Code, to.Text = r.uint(8), r.octet()&1 != 0, 0, ""
 	}
-	out.Exchange, out.RoutingKey = same(&known.exchange, r.short()), same(&known.key, r.short())
-	return out, r.err
+	keep(&to.Exchange, r.short())
+	keep(&to.RoutingKey, r.short())
+	return r.err
 }
 
-// Names remembers the last exchange and routing key, so that a stream of messages with the same ones holds one copy of
-// them. The zero value is ready to use. It belongs to one goroutine.
-type Names struct{ exchange, key string }
-
-func same(last *string, s []byte) string {
-	if *last != string(s) {
-		*last = string(s)
+// keep stores a copy of a text, unless it is there already.
+func keep(last *string, s string) {
+	if *last != s {
+		*last = strings.Clone(s)
 	}
-	return *last
 }
 
-// Header is what a content header says. Its strings share one copy of the header's bytes.
+// Header is what a content header says. Its strings are parts of Raw.
 type Header struct {
 	Size          uint64 // of the body, in bytes
 	ContentType   string
@@ -53,17 +53,15 @@ type Header struct {
 	others Baggage
 }
 
-// Content reads a content header and tells sink of the headers in it.
-func (f *Frame) Content(sink Sink) (Header, error) { return readHeader(string(f.Payload), sink) }
-
-func readHeader(raw string, sink Sink) (h Header, err error) {
+// Read reads the payload of a content header into a zero Header, and tells sink of the headers in it.
+func (h *Header) Read(raw string, sink Sink) error {
 	h.Raw = raw
-	r := reader[string]{rest: raw}
-	r.skip(2 + 2) // class and weight
+	r := reader{rest: raw}
+	r.take(2 + 2) // class and weight
 	h.Size = r.uint(8)
 	flags := uint16(r.uint(2))
 	if flags&1 != 0 {
-		return h, malformed("more property flags than there are properties")
+		return malformed("more property flags than there are properties")
 	}
 	has := func(bit uint16) bool { return flags&bit != 0 }
 	text := func(bit uint16) string {
@@ -77,12 +75,12 @@ func readHeader(raw string, sink Sink) (h Header, err error) {
 	if has(hasHeaders) {
 		if h.others.Fields = r.long(); r.err == nil {
 			if err := eachField(h.others.Fields, sink); err != nil {
-				return h, err
+				return err
 			}
 		}
 	}
 	if has(hasDeliveryMode) {
-		r.skip(1)
+		r.take(1)
 	}
 	if has(hasPriority) {
 		h.others.Priority = r.octet()
@@ -97,7 +95,7 @@ func readHeader(raw string, sink Sink) (h Header, err error) {
 	h.Type = text(hasType)
 	text(hasUserID)
 	h.others.AppID = text(hasAppID)
-	return h, r.err
+	return r.err
 }
 
 func milliseconds(text string) time.Duration {

@@ -64,22 +64,29 @@ type Frame struct {
 // Split returns the first frame of b. whole is false when b does not hold all of it; then Size says how many bytes are
 // needed, or is 0 when not even that is known.
 func Split(b []byte) (f Frame, whole bool, err error) {
+	whole, err = f.Split(b)
+	return f, whole, err
+}
+
+// Split is the function of that name, in place. To copy a frame that was just written takes longer than to find it.
+func (f *Frame) Split(b []byte) (whole bool, err error) {
+	*f = Frame{}
 	if len(b) < headSize {
-		return Frame{}, false, nil
+		return false, nil
 	}
 	size := binary.BigEndian.Uint32(b[3:])
 	if size > maxPayload {
-		return Frame{}, false, malformed(fmt.Sprintf("a payload of %d bytes", size))
+		return false, malformed(fmt.Sprintf("a payload of %d bytes", size))
 	}
-	f = Frame{Type: b[0], Channel: binary.BigEndian.Uint16(b[1:]), Size: int(size) + Overhead}
+	f.Type, f.Channel, f.Size = b[0], binary.BigEndian.Uint16(b[1:]), int(size)+Overhead
 	if len(b) < f.Size {
-		return f, false, nil
+		return false, nil
 	}
 	if b[f.Size-1] != endOctet {
-		return f, false, malformed("it does not end with the end octet")
+		return false, malformed("it does not end with the end octet")
 	}
 	f.Payload = b[headSize : f.Size-1]
-	return f, true, nil
+	return true, nil
 }
 
 // maxPayload bounds a frame that Split waits for: far above any frame size that is agreed on (RabbitMQ's default is 128

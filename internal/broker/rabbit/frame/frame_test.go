@@ -58,7 +58,7 @@ func TestAPublishReadsBackAsItsContent(t *testing.T) {
 		t.Error("the body differs")
 	}
 	headers := bag{}
-	h, err := frames[1].Content(headers)
+	h, err := content(frames[1].Payload, headers)
 	want := frame.Header{
 		Size: 5000, ContentType: "application/json", CorrelationID: "c", MessageID: "m", Type: "t", Timestamp: p.Timestamp, Expiration: p.Expiration,
 	}
@@ -88,7 +88,7 @@ func TestACopyHasTheBaggageOfItsOriginal(t *testing.T) {
 		},
 		Baggage: frame.Baggage{ContentEncoding: "gzip", ReplyTo: "answers", AppID: "shop", Priority: 4, Fields: "\x03old" + "t\x01"},
 	}
-	h := must.Get(split(t, frame.AppendPublish(nil, 1, 4096, &original))[1].Content(bag{}))(t)
+	h := must.Get(content(split(t, frame.AppendPublish(nil, 1, 4096, &original))[1].Payload, bag{}))(t)
 	baggage := must.Get(frame.BaggageOf(h.Raw, func(key string) bool { return key == "x-seq" }))(t)
 	want := original.Baggage
 	want.Fields = baggage.Fields
@@ -97,7 +97,7 @@ func TestACopyHasTheBaggageOfItsOriginal(t *testing.T) {
 	}
 	headers := bag{}
 	duplicate := frame.Publish{MessageID: "m", Headers: func(f *frame.Fields) { f.Integer("x-seq", 8) }, Baggage: baggage}
-	must.Get(split(t, frame.AppendPublish(nil, 1, 4096, &duplicate))[1].Content(headers))(t)
+	must.Get(content(split(t, frame.AppendPublish(nil, 1, 4096, &duplicate))[1].Payload, headers))(t)
 	if !maps.Equal(headers, bag{"tenant": "blue", "shelf": int64(3), "x-seq": int64(8)}) {
 		t.Errorf("the copy's headers are %v", headers)
 	}
@@ -109,7 +109,7 @@ func TestEmptyPropertiesAreLeftOut(t *testing.T) {
 	if len(frames) != 2 || len(frames[1].Payload) != 2+2+8+2+1 {
 		t.Fatalf("%d frames, the header has %d bytes", len(frames), len(frames[1].Payload))
 	}
-	if h, err := frames[1].Content(bag{}); err != nil || named(h) != (frame.Header{}) {
+	if h, err := content(frames[1].Payload, bag{}); err != nil || named(h) != (frame.Header{}) {
 		t.Errorf("read %+v (%v)", h, err)
 	}
 }
@@ -118,7 +118,7 @@ func TestALongNameIsCutRatherThanCorruptingTheStream(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("x", 300)
 	frames := split(t, frame.AppendPublish(nil, 1, 4096, &frame.Publish{MessageID: long}))
-	if h, err := frames[1].Content(bag{}); err != nil || h.MessageID != long[:255] {
+	if h, err := content(frames[1].Payload, bag{}); err != nil || h.MessageID != long[:255] {
 		t.Errorf("an id of %d bytes (%v)", len(h.MessageID), err)
 	}
 }
@@ -173,14 +173,16 @@ func TestOurSettlementsAreTheBrokersAnswersTheOtherWayRound(t *testing.T) {
 
 func TestRoutesAreRead(t *testing.T) {
 	t.Parallel()
-	var names frame.Names
+	var got frame.Route
 	deliver := raw(append([]byte{0, 60, 0, 60, 1, 'c', 0, 0, 0, 0, 0, 0, 0, 5, 1}, "\x06orders\x01k"...)...)
-	got, err := split(t, deliver)[0].Route(&names)
+	err := got.Read(&split(t, deliver)[0])
+	clear(deliver) // as the next read of a socket would
 	if want := (frame.Route{Tag: 5, Redelivered: true, Exchange: "orders", RoutingKey: "k"}); err != nil || got != want {
 		t.Errorf("delivery: %+v (%v)", got, err)
 	}
 	returned := raw(append([]byte{0, 60, 0, 50, 1, 56}, "\x08NO_ROUTE\x06orders\x01q"...)...)
-	got, err = split(t, returned)[0].Route(&names)
+	err = got.Read(&split(t, returned)[0])
+	clear(returned)
 	if want := (frame.Route{Code: 312, Text: "NO_ROUTE", Exchange: "orders", RoutingKey: "q"}); err != nil || got != want {
 		t.Errorf("return: %+v (%v)", got, err)
 	}
@@ -195,7 +197,7 @@ func TestEveryTypeOfFieldIsReadOrPassedOver(t *testing.T) {
 	header := append([]byte{0, 60, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0x20, 0, 0, 0, 0, byte(len(table))}, table...)
 	f := frame.Frame{Type: frame.TypeHeader, Payload: header}
 	got := bag{}
-	must.Get(f.Content(got))(t)
+	must.Get(content(f.Payload, got))(t)
 	want := bag{
 		"b": int64(-1), "B": int64(255), "s": int64(-2), "u": int64(65534), "i": int64(-3), "j": int64(4294967293), "l": int64(256),
 		"T": int64(2_000_000), "S": "hi", "x": "y", "z": int64(9),
@@ -228,7 +230,7 @@ func FuzzFrame(f *testing.F) {
 	f.Add(frame.AppendPublish(nil, 1, 4096, &frame.Publish{MessageID: "m", Headers: func(f *frame.Fields) { f.Text("k", "v") }, Body: []byte("b")}))
 	f.Add(frame.AppendAck(nil, 1, 1, true))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		var names frame.Names
+		var route frame.Route
 		for len(b) > 0 {
 			one, whole, err := frame.Split(b)
 			if err != nil || !whole {
@@ -238,9 +240,9 @@ func FuzzFrame(f *testing.F) {
 			case frame.Ack, frame.Nack:
 				_, _, err = one.Answer()
 			case frame.Deliver, frame.Return:
-				_, err = one.Route(&names)
+				err = route.Read(&one)
 			default:
-				_, err = one.Content(bag{})
+				_, err = content(one.Payload, bag{})
 			}
 			if err != nil && !errors.Is(err, frame.ErrMalformed) {
 				t.Fatalf("an error of another kind: %v", err)
@@ -258,4 +260,9 @@ func TestAValueOfAnyKindStandsInATable(t *testing.T) {
 	if got := f.String(); got != want {
 		t.Errorf("got  %q\nwant %q", got, want)
 	}
+}
+
+func content(payload []byte, sink frame.Sink) (h frame.Header, err error) {
+	err = h.Read(string(payload), sink)
+	return h, err
 }

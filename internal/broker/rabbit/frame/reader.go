@@ -1,61 +1,60 @@
 package frame
 
-// reader takes values off a payload: out of bytes what is looked at and forgotten, out of a string what is kept, since
-// parts of a string share its memory. After an error every value is zero, and err says what was wrong first.
-type reader[T string | []byte] struct {
-	rest T
+var errCutShort = malformed("a value is cut short")
+
+// reader takes values off a payload. The texts that it returns share the payload's memory. After an error nothing is left, and every value is zero.
+// Its methods are small enough for the compiler to inline them: a content header has some forty values.
+type reader struct {
+	rest string
 	err  error
 }
 
-func (r *reader[T]) fail(what string) {
-	if r.err == nil {
-		r.err = malformed(what)
-	}
-	r.rest = r.rest[:0]
-}
-
 // take returns the next n bytes, or none when there are fewer.
-func (r *reader[T]) take(n int) T {
-	if n > len(r.rest) {
-		r.fail("a value is cut short")
-		return r.rest
+func (r *reader) take(n uint) (taken string) {
+	if n > uint(len(r.rest)) {
+		r.rest, r.err = "", errCutShort
+		return ""
 	}
-	taken := r.rest[:n]
-	r.rest = r.rest[n:]
+	taken, r.rest = r.rest[:n], r.rest[n:]
 	return taken
 }
 
-func (r *reader[T]) skip(n int) { r.take(n) }
+func (r *reader) octet() byte {
+	if b := r.take(1); b != "" {
+		return b[0]
+	}
+	return 0
+}
 
-func (r *reader[T]) octet() byte {
-	if len(r.rest) == 0 {
-		r.fail("a value is cut short")
+// uint reads an unsigned number of 1, 2, 4 or 8 bytes.
+func (r *reader) uint(n uint) uint64 {
+	switch b := r.take(n); len(b) {
+	case 8:
+		return uint64(bigEndian(b))<<32 | uint64(bigEndian(b[4:]))
+	case 4:
+		return uint64(bigEndian(b))
+	case 2:
+		return uint64(b[0])<<8 | uint64(b[1])
+	case 1:
+		return uint64(b[0])
+	default:
 		return 0
 	}
-	b := r.rest[0]
-	r.rest = r.rest[1:]
-	return b
 }
 
-// uint reads an unsigned number of n bytes.
-func (r *reader[T]) uint(n int) (v uint64) {
-	b := r.take(n)
-	for ; len(b) >= 4; b = b[4:] {
-		v = v<<32 | uint64(uint32(b[0])<<24|uint32(b[1])<<16|uint32(b[2])<<8|uint32(b[3]))
-	}
-	for i := range len(b) {
-		v = v<<8 | uint64(b[i])
-	}
-	return v
+func bigEndian(b string) uint32 {
+	return uint32(b[3]) | uint32(b[2])<<8 | uint32(b[1])<<16 | uint32(b[0])<<24
 }
 
-func (r *reader[T]) short() T { return r.take(int(r.octet())) }
-
-func (r *reader[T]) long() T {
-	n := r.uint(4)
-	if n > uint64(len(r.rest)) {
-		r.fail("a long value is cut short")
-		return r.rest
+func (r *reader) short() string {
+	s := r.rest
+	if s == "" || int(s[0]) >= len(s) {
+		r.rest, r.err = "", errCutShort
+		return ""
 	}
-	return r.take(int(n))
+	end := 1 + int(s[0])
+	r.rest = s[end:]
+	return s[1:end]
 }
+
+func (r *reader) long() string { return r.take(uint(r.uint(4))) }

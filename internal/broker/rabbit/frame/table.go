@@ -1,6 +1,7 @@
 package frame
 
 import (
+	"cmp"
 	"encoding/binary"
 	"maps"
 	"math"
@@ -17,8 +18,7 @@ func (f *Fields) Text(key, value string) {
 
 // Integer appends a signed 64-bit integer.
 func (f *Fields) Integer(key string, value int64) {
-	f.dst = append(appendShort(f.dst, key), 'l')
-	f.dst = binary.BigEndian.AppendUint64(f.dst, uint64(value))
+	f.dst = binary.BigEndian.AppendUint64(append(appendShort(f.dst, key), 'l'), uint64(value))
 }
 
 // Value appends a value of any kind that AMQP and JSON share: a text, a bool, an int64, a float64, or a list or a table of these. All else is there
@@ -86,7 +86,7 @@ type Sink interface {
 
 // eachField tells sink of the entries of a table, given without its length.
 func eachField(table string, sink Sink) error {
-	r := fieldReader{reader[string]{rest: table}}
+	r := reader{rest: table}
 	for len(r.rest) > 0 && r.err == nil {
 		key := r.short()
 		r.field(key, sink)
@@ -94,10 +94,8 @@ func eachField(table string, sink Sink) error {
 	return r.err
 }
 
-type fieldReader struct{ reader[string] }
-
 // field reads one value.
-func (r *fieldReader) field(key string, sink Sink) {
+func (r *reader) field(key string, sink Sink) {
 	switch kind := r.octet(); kind {
 	case 'S', 'x':
 		if text := r.long(); r.err == nil {
@@ -106,17 +104,17 @@ func (r *fieldReader) field(key string, sink Sink) {
 	case 'A', 'F':
 		r.long()
 	case 't', 'V', 'f', 'd', 'D':
-		r.skip(width(kind))
+		r.take(width(kind))
 	default:
 		r.number(kind, key, sink)
 	}
 }
 
 // number reads a whole number; a timestamp is one of seconds, told in microseconds.
-func (r *fieldReader) number(kind byte, key string, sink Sink) {
+func (r *reader) number(kind byte, key string, sink Sink) {
 	n := width(kind)
 	if n == 0 {
-		r.fail("a field of unknown type")
+		r.rest, r.err = "", cmp.Or(r.err, malformed("a field of unknown type"))
 		return
 	}
 	raw := r.uint(n)
@@ -137,7 +135,7 @@ func (r *fieldReader) number(kind byte, key string, sink Sink) {
 }
 
 // width returns the bytes that a value of fixed size takes, 0 for every other kind and for none.
-func width(kind byte) int {
+func width(kind byte) uint {
 	switch kind {
 	case 't', 'b', 'B':
 		return 1

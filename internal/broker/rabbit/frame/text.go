@@ -3,7 +3,7 @@ package frame
 // TextOf returns the text of a header by its name, out of a content header, see Header.Raw; "" where there is none.
 func TextOf(raw, name string) string {
 	w := wanted{name: name}
-	if _, err := readHeader(raw, &w); err != nil {
+	if err := new(Header).Read(raw, &w); err != nil {
 		return ""
 	}
 	return w.text

@@ -1,0 +1,15 @@
+package broker
+
+import "sync"
+
+// recycled holds deliveries that are done with. A new one for each message would be a quarter of all memory that a run allocates.
+var recycled = sync.Pool{New: func() any { return new(Delivery) }}
+
+// NewDelivery returns an empty delivery, for a driver to fill.
+func NewDelivery() *Delivery { return recycled.Get().(*Delivery) }
+
+// Recycle lets NewDelivery return d again. Its owner may call it once, and uses d no more. The body and the texts that d had stay valid.
+func (d *Delivery) Recycle() {
+	*d = Delivery{}
+	recycled.Put(d)
+}

@@ -152,9 +152,10 @@ func (c *consumer) next() *broker.Delivery {
 			return nil
 		}
 	}
-	d := c.came[0]
+	d := *c.came[0]
+	c.came[0].Recycle() // as a worker does: a driver that still needs it fails
 	c.came = c.came[1:]
-	return d
+	return &d
 }
 
 func (c *consumer) take(t testing.TB, n int) []*broker.Delivery {

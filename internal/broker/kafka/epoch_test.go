@@ -1,0 +1,26 @@
+package kafka
+
+import (
+	"testing"
+
+	"spillway/internal/broker"
+)
+
+func TestAutoAckTakesTheTagOfADeliveryThatIsRecycledAtOnce(t *testing.T) {
+	t.Parallel()
+	e := &epoch{conn: &connection{ctx: t.Context()}, autoAck: true, out: make(chan []*broker.Delivery)}
+	recycled := make(chan struct{})
+	go func() {
+		defer close(recycled)
+		(<-e.out)[0].Recycle()
+	}()
+	var acked uint64
+	e.give([]*broker.Delivery{{Tag: 7}}, func(tag uint64, _ bool) error {
+		acked = tag
+		return nil
+	})
+	<-recycled
+	if acked != 7 {
+		t.Errorf("tag %d is acked, want 7", acked)
+	}
+}

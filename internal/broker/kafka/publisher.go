@@ -120,7 +120,7 @@ func (p *publisher) take(ctx context.Context, token uint64) (one *parcel, push b
 	for !p.over && len(p.free) == 0 {
 		p.room.Wait()
 	}
-	if p.over {
+	if p.over || p.conn.ended() { // an abort frees places before the epoch is over
 		return nil, false
 	}
 	last := len(p.free) - 1

@@ -102,10 +102,11 @@ func (p *publisher) enter(ctx context.Context) bool {
 	for !p.over && p.open >= p.window {
 		p.room.Wait()
 	}
-	if !p.over {
-		p.open++
+	if p.over || p.ended() { // an abort frees places before the epoch is over
+		return false
 	}
-	return !p.over
+	p.open++
+	return true
 }
 
 // to returns what gathers the messages to a queue.

@@ -1,0 +1,16 @@
+package sqs
+
+import (
+	"context"
+	"testing"
+)
+
+func TestAPlaceThatAnAbortHasFreedIsNotTaken(t *testing.T) {
+	t.Parallel()
+	ctx, abort := context.WithCancel(t.Context())
+	p := &publisher{epoch: &epoch{ctx: ctx}, window: 1}
+	abort()
+	if p.enter(t.Context()) {
+		t.Error("a publish has got a place in the window after the abort")
+	}
+}

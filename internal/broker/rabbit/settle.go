@@ -1,7 +1,6 @@
 package rabbit
 
 import (
-	"fmt"
 	"sync"
 	"time"
 
@@ -66,7 +65,7 @@ func (p *publisher) noteReturn(d *broker.Delivery) {
 	if a.returned == nil {
 		a.returned = make(map[identity][]string)
 	}
-	a.returned[id] = append(a.returned[id], fmt.Sprintf("%d %s", a.returns.route.Code, a.returns.route.Text))
+	a.returned[id] = append(a.returned[id], a.returns.reason)
 }
 
 // takeReturn looks up the return of one publish.

@@ -34,6 +34,7 @@ type publisher struct {
 	mu   sync.Mutex // guards the fields below
 	room *sync.Cond // signalled when something was settled, or the epoch is over
 	open int        // publishes that are not settled
+	over bool       // no more may begin
 }
 
 // publish is one message on its way.
@@ -95,13 +96,13 @@ func (p *publisher) refuse(token uint64, as broker.Outcome, why string) {
 func (p *publisher) enter(ctx context.Context) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.ended() && p.open >= p.window {
+	if !p.over && p.open >= p.window {
 		defer context.AfterFunc(ctx, p.Abort)()
 	}
-	for !p.ended() && p.open >= p.window {
+	for !p.over && p.open >= p.window {
 		p.room.Wait()
 	}
-	if p.ended() { // also with a free place: an abort frees them
+	if p.over || p.ended() { // an abort frees places before the epoch is over
 		return false
 	}
 	p.open++
@@ -207,6 +208,7 @@ func (p *publisher) settle(answers []broker.Settlement) {
 func (p *publisher) run() {
 	<-p.ctx.Done()
 	p.mu.Lock()
+	p.over = true
 	p.room.Broadcast()
 	p.mu.Unlock()
 	p.await()

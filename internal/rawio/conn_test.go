@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -72,20 +73,21 @@ func TestReadNowDoesNotWait(t *testing.T) {
 // TestErrorsAreThoseOfTheConnection: users read them.
 func TestErrorsAreThoseOfTheConnection(t *testing.T) {
 	t.Parallel()
+	tooMuch := make([]byte, 16<<20) // for a socket, so that a write waits for the end, as a read does
 	for name, row := range map[string]struct {
 		end  func(near, far net.Conn) error
 		want error
 	}{
-		"reset":        {func(_, far net.Conn) error { return errors.Join(far.(*net.TCPConn).SetLinger(0), far.Close()) }, nil},
+		"reset":        {func(_, far net.Conn) error { return errors.Join(far.(*net.TCPConn).SetLinger(0), far.Close()) }, syscall.ECONNRESET},
 		"closed by us": {func(near, _ net.Conn) error { return near.Close() }, net.ErrClosed},
 		"a deadline":   {func(near, _ net.Conn) error { return near.SetDeadline(time.Now()) }, os.ErrDeadlineExceeded},
 	} {
-		near, far := pair(t, "tcp", "127.0.0.1:0")
-		must.Do(t, row.end(near, far))
-		for operation, do := range map[string]func([]byte) (int, error){"read": near.Read, "write": near.Write} {
-			_, err := do(make([]byte, 8))
+		for operation, do := range map[string]func(*rawio.Conn, []byte) (int, error){"read": (*rawio.Conn).Read, "write": (*rawio.Conn).Write} {
+			near, far := pair(t, "tcp", "127.0.0.1:0") // one for each: a socket reports a reset only once
+			must.Do(t, row.end(near, far))
+			_, err := do(near, tooMuch)
 			want := operation + " tcp " + near.LocalAddr().String() + "->" + near.RemoteAddr().String() + ": "
-			if err == nil || !strings.HasPrefix(err.Error(), want) || row.want != nil && !errors.Is(err, row.want) {
+			if !errors.Is(err, row.want) || !strings.HasPrefix(err.Error(), want) {
 				t.Errorf("%s: %v, want %s%v", name, err, want, row.want)
 			}
 		}

@@ -2,7 +2,7 @@ package broker
 
 import "sync"
 
-// recycled holds deliveries that are done with. A new one for each message would be a quarter of all memory that a run allocates.
+// recycled holds deliveries that are done with, so that a message needs no new one.
 var recycled = sync.Pool{New: func() any { return new(Delivery) }}
 
 // NewDelivery returns an empty delivery, for a driver to fill.

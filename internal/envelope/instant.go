@@ -2,7 +2,7 @@ package envelope
 
 import "time"
 
-// Each order has an instant. Package time takes twice as long to write and read it, since it knows all layouts and zones.
+// Each order has an instant. Package time takes 1.7 times as long to write and read it (5 pairs, Go 1.26, AMD EPYC).
 
 // wholeSeconds is the length of an instant without fraction and zone.
 const wholeSeconds = len("2006-01-02T15:04:05")

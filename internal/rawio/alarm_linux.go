@@ -13,7 +13,7 @@ import (
 type kernelAlarm struct {
 	file *os.File
 	raw  syscall.RawConn       // of file
-	look func(fd uintptr) bool // over, bound once: that is an allocation
+	look func(fd uintptr) bool // a.over, kept since each method value is an allocation
 
 	end time.Time // of the present sleep
 	err error     // why the clock could not be set for it

@@ -66,7 +66,7 @@ func (c *Conn) failure(operation string, failed error, errno syscall.Errno) erro
 	return nil
 }
 
-// call is a read or a write, and what came of it. It comes from a pool, since a closure in its place costs three allocations each time.
+// call is a read or a write, and what came of it. It comes from a pool, since a closure in its place would be allocated each time.
 type call struct {
 	system func(fd uintptr, p []byte) (int, syscall.Errno)
 	p      []byte

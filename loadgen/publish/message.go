@@ -115,7 +115,7 @@ func (f *Factory) Head(m *broker.Message, seq int64, scheduled, sent time.Durati
 	f.head(m, new(envelope.Order), seq, scheduled, sent)
 }
 
-// head writes all but the body, and into a zero order what that is to say. It returns in which way the message is bad. Fields are set one
+// head writes the message without its body, and fills an empty order for the body. It returns how the message is bad. Fields are set one
 // by one, since a literal is built on the stack and then copied.
 func (f *Factory) head(m *broker.Message, order *envelope.Order, seq int64, scheduled, sent time.Duration) (bad string) {
 	content, schema := f.Schemas.of(f.Seed, seq)

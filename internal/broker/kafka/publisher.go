@@ -28,7 +28,6 @@ type publisher struct {
 	window   []parcel  // guarded by mu: which are open, and for whom
 	free     []*parcel // of the window; guarded by mu
 	gathered int       // publishes since all were sent at once; guarded by mu
-	over     bool      // no place may be taken any more; guarded by mu
 }
 
 // way is where messages of an exchange and a key go.
@@ -114,13 +113,13 @@ var noTime = func() context.Context {
 func (p *publisher) take(ctx context.Context, token uint64) (one *parcel, push bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.over && len(p.free) == 0 {
+	if !p.conn.ended() && len(p.free) == 0 {
 		defer context.AfterFunc(ctx, p.Abort)()
 	}
-	for !p.over && len(p.free) == 0 {
+	for !p.conn.ended() && len(p.free) == 0 {
 		p.room.Wait()
 	}
-	if p.over || p.conn.ended() { // an abort frees places before the epoch is over
+	if p.conn.ended() { // also with a free place: an abort frees them
 		return nil, false
 	}
 	last := len(p.free) - 1
@@ -160,7 +159,6 @@ func (p *publisher) run() {
 		lost = err.Error()
 	}
 	p.mu.Lock()
-	p.over = true
 	var rest []broker.Settlement
 	for i := range p.window {
 		if one := &p.window[i]; one.open() {

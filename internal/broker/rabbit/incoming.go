@@ -1,7 +1,6 @@
 package rabbit
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -16,7 +15,6 @@ type incoming struct {
 	open     *broker.Delivery // its content is still being read; nil when none is
 	left     uint64           // bytes of its body that are to come
 	begun    bool             // its header was read
-	reason   string           // why the last one that was returned was
 	finished []*broker.Delivery
 	headers  envelope.HeaderReader // of the present one; here, since one that is made for each escapes to the heap
 	arena    arena
@@ -41,9 +39,6 @@ func (in *incoming) begin(f *frame.Frame) error {
 	route := &in.route
 	if err := route.Read(f); err != nil {
 		return err
-	}
-	if route.Code != 0 {
-		in.reason = fmt.Sprintf("%d %s", route.Code, route.Text)
 	}
 	in.open, in.begun = broker.NewDelivery(), false
 	in.open.Tag, in.open.Redelivered = route.Tag, route.Redelivered

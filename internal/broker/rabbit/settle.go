@@ -1,6 +1,7 @@
 package rabbit
 
 import (
+	"fmt"
 	"sync"
 	"time"
 
@@ -65,7 +66,7 @@ func (p *publisher) noteReturn(d *broker.Delivery) {
 	if a.returned == nil {
 		a.returned = make(map[identity][]string)
 	}
-	a.returned[id] = append(a.returned[id], a.returns.reason)
+	a.returned[id] = append(a.returned[id], fmt.Sprintf("%d %s", a.returns.route.Code, a.returns.route.Text))
 }
 
 // takeReturn looks up the return of one publish.

@@ -34,7 +34,6 @@ type publisher struct {
 	mu   sync.Mutex // guards the fields below
 	room *sync.Cond // signalled when something was settled, or the epoch is over
 	open int        // publishes that are not settled
-	over bool       // no more may begin
 }
 
 // publish is one message on its way.
@@ -96,13 +95,13 @@ func (p *publisher) refuse(token uint64, as broker.Outcome, why string) {
 func (p *publisher) enter(ctx context.Context) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.over && p.open >= p.window {
+	if !p.ended() && p.open >= p.window {
 		defer context.AfterFunc(ctx, p.Abort)()
 	}
-	for !p.over && p.open >= p.window {
+	for !p.ended() && p.open >= p.window {
 		p.room.Wait()
 	}
-	if p.over || p.ended() { // an abort frees places before the epoch is over
+	if p.ended() { // also with a free place: an abort frees them
 		return false
 	}
 	p.open++
@@ -208,7 +207,6 @@ func (p *publisher) settle(answers []broker.Settlement) {
 func (p *publisher) run() {
 	<-p.ctx.Done()
 	p.mu.Lock()
-	p.over = true
 	p.room.Broadcast()
 	p.mu.Unlock()
 	p.await()

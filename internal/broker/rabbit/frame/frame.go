@@ -68,7 +68,7 @@ func Split(b []byte) (f Frame, whole bool, err error) {
 	return f, whole, err
 }
 
-// Split is the function of that name, in place. To copy a frame that was just written takes longer than to find it.
+// Split reads the first frame of b into f. It saves the copy that the function Split makes.
 func (f *Frame) Split(b []byte) (whole bool, err error) {
 	*f = Frame{}
 	if len(b) < headSize {

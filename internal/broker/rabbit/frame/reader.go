@@ -3,7 +3,7 @@ package frame
 var errCutShort = malformed("a value is cut short")
 
 // reader takes values off a payload. The texts that it returns share the payload's memory. After an error nothing is left, and every value is zero.
-// Its methods are small enough for the compiler to inline them: a content header has some forty values.
+// take, octet and short are kept small, so that the compiler inlines them.
 type reader struct {
 	rest string
 	err  error

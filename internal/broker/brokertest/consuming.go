@@ -46,7 +46,7 @@ func acked(t testing.TB, r *run) {
 	closed(first)
 	second := r.consume(t, r.plan.Work, 6)
 	left := second.take(t, 2)
-	if want := []int64{held[3].Headers.Seq, held[5].Headers.Seq}; !slices.Equal(numbers(left), want) {
+	if want := numbers([]*broker.Delivery{held[3], held[5]}); !slices.Equal(numbers(left), want) {
 		t.Errorf("left are %v, want %v", numbers(left), want)
 	}
 	r.ready(t, r.plan.Work, 0)

@@ -59,6 +59,9 @@ faults:
 		fmt.Fprintf(text, "  - {%s}\n", f)
 	}
 	fmt.Fprintf(text, "expect: {%s}\n", s.expect())
+	if s.keyless() { // what expect allows the service, it allows the database, too
+		text.WriteString("thresholds: [messages.duplicate_effects==0]\n")
+	}
 	if broker == profile.BrokerKafka && !s.copies() && s.order != profile.OrderSharded {
 		fmt.Fprintf(text, "kafka: {group: %s}\n", pick(d, profile.GroupConsumer, profile.GroupShare))
 	}
@@ -218,7 +221,7 @@ func (d *draws) effectBeyond() string {
 	return pick(d, "kind: none", "kind: none", "kind: http, "+service, "kind: http, key: false, "+service, "kind: http, via: intent, "+service)
 }
 
-// expect declares what the settings cannot but do, up to all of the messages: how many it is, two accounts say.
+// expect declares what the settings cannot but do, as often as it can happen. Two accounts must agree on how often it did.
 func (s *setting) expect() string {
 	all := s.rate * (seconds + 1)
 	declared := []string{"busy_machine: true", "confirmed_shortage: any", "shed: any"} // what has no route is returned, and never the broker's to keep
@@ -228,11 +231,14 @@ func (s *setting) expect() string {
 	if s.drain != wholeDrain || s.limitTo == "retry" {
 		declared = append(declared, "queued: any")
 	}
-	if strings.Contains(s.effect, "key: false") {
-		declared = append(declared, fmt.Sprintf("duplicate_effects: %d", all))
+	if s.keyless() { // each delivery calls again, also one that uses up no attempt
+		declared = append(declared, fmt.Sprintf("duplicate_effects: %d", all*manyAttempts))
 	}
 	return strings.Join(declared, ", ")
 }
+
+// keyless reports whether handlers call a service without an idempotency key.
+func (s *setting) keyless() bool { return strings.Contains(s.effect, "key: false") }
 
 // manyAttempts are more than any drill has time for.
 const manyAttempts = 1000

@@ -27,6 +27,32 @@ func TestRandomDrillsAreSoundAndTheSameBySeed(t *testing.T) {
 	}
 }
 
+func TestOnlyCallsWithoutAKeyMayTakeEffectAgain(t *testing.T) {
+	t.Parallel()
+	keyless := 0
+	for seed := range uint64(100) {
+		p := drawn(t, seed, profile.BrokerRabbitMQ)
+		allowed := p.Expect.DuplicateEffects
+		if p.Effect.Key {
+			if allowed != 0 {
+				t.Errorf("seed %d allows %d duplicates without a cause", seed, allowed)
+			}
+			continue
+		}
+		keyless++
+		messages := int64(p.Load.Rate * (p.Load.Warmup + p.Load.Duration).Seconds())
+		if retries := messages * int64(p.Retry.Attempts-1); allowed < retries {
+			t.Errorf("seed %d allows %d duplicates, and each of %d retries may make one", seed, allowed, retries)
+		}
+		if !slices.Contains(p.Thresholds, "messages.duplicate_effects==0") {
+			t.Errorf("seed %d allows duplicates in the database, too", seed)
+		}
+	}
+	if keyless == 0 {
+		t.Error("no call without a key was drawn")
+	}
+}
+
 // drawn returns the profile of a random drill, and fails when it is not sound.
 func drawn(t *testing.T, seed uint64, broker string) *profile.Profile {
 	t.Helper()

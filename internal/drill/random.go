@@ -59,7 +59,7 @@ faults:
 		fmt.Fprintf(text, "  - {%s}\n", f)
 	}
 	fmt.Fprintf(text, "expect: {%s}\n", s.expect())
-	if s.keyless() { // what expect allows the service, it allows the database, too
+	if s.keyless() { // expect.duplicate_effects alone would also allow duplicates in the database
 		text.WriteString("thresholds: [messages.duplicate_effects==0]\n")
 	}
 	if broker == profile.BrokerKafka && !s.copies() && s.order != profile.OrderSharded {
@@ -221,7 +221,7 @@ func (d *draws) effectBeyond() string {
 	return pick(d, "kind: none", "kind: none", "kind: http, "+service, "kind: http, key: false, "+service, "kind: http, via: intent, "+service)
 }
 
-// expect declares what the settings cannot but do, as often as it can happen. Two accounts must agree on how often it did.
+// expect allows the losses and duplicates that the settings cause. The run and the auditor must agree on their number.
 func (s *setting) expect() string {
 	all := s.rate * (seconds + 1)
 	declared := []string{"busy_machine: true", "confirmed_shortage: any", "shed: any"} // what has no route is returned, and never the broker's to keep
@@ -231,7 +231,7 @@ func (s *setting) expect() string {
 	if s.drain != wholeDrain || s.limitTo == "retry" {
 		declared = append(declared, "queued: any")
 	}
-	if s.keyless() { // each delivery calls again, also one that uses up no attempt
+	if s.keyless() { // each delivery may repeat the effect
 		declared = append(declared, fmt.Sprintf("duplicate_effects: %d", all*manyAttempts))
 	}
 	return strings.Join(declared, ", ")

@@ -73,7 +73,7 @@ func TestReadNowDoesNotWait(t *testing.T) {
 // TestErrorsAreThoseOfTheConnection: users read them.
 func TestErrorsAreThoseOfTheConnection(t *testing.T) {
 	t.Parallel()
-	tooMuch := make([]byte, 16<<20) // for a socket, so that a write waits for the end, as a read does
+	tooMuch := make([]byte, 16<<20) // more than a socket holds, so a write waits for the reset
 	for name, row := range map[string]struct {
 		end  func(near, far net.Conn) error
 		want error

@@ -113,10 +113,10 @@ var noTime = func() context.Context {
 func (p *publisher) take(ctx context.Context, token uint64) (one *parcel, push bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.conn.ended() && len(p.free) == 0 {
+	if len(p.free) == 0 && !p.conn.ended() {
 		defer context.AfterFunc(ctx, p.Abort)()
 	}
-	for !p.conn.ended() && len(p.free) == 0 {
+	for len(p.free) == 0 && !p.conn.ended() {
 		p.room.Wait()
 	}
 	if p.conn.ended() { // also with a free place: an abort frees them

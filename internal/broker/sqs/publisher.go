@@ -95,10 +95,10 @@ func (p *publisher) refuse(token uint64, as broker.Outcome, why string) {
 func (p *publisher) enter(ctx context.Context) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.ended() && p.open >= p.window {
+	if p.open >= p.window && !p.ended() {
 		defer context.AfterFunc(ctx, p.Abort)()
 	}
-	for !p.ended() && p.open >= p.window {
+	for p.open >= p.window && !p.ended() {
 		p.room.Wait()
 	}
 	if p.ended() { // also with a free place: an abort frees them

@@ -120,7 +120,8 @@ func TestVariablesOfAnotherProjectAreNamed(t *testing.T) {
 
 func TestOpenTakesTheOldestVersion(t *testing.T) {
 	t.Parallel()
-	postgrestest.Open(t, postgres.Config{URI: fakeServer(t, version("14.0"))})
+	db := postgrestest.Open(t, postgres.Config{URI: fakeServer(t, version("14.0"))})
+	must.Do(t, db.Pool().Ping(t.Context()))
 }
 
 func TestOpenRefusesASchemaNameThatWouldBeCut(t *testing.T) {
@@ -208,8 +209,21 @@ func greet(conn net.Conn, answer pgproto3.BackendMessage) {
 	backend.Send(answer)
 	backend.Send(&pgproto3.BackendKeyData{ProcessID: 1, SecretKey: []byte{0, 0, 0, 1}})
 	backend.Send(&pgproto3.ReadyForQuery{TxStatus: 'I'})
-	if backend.Flush() != nil {
-		return
+	receive(backend) // Terminate
+}
+
+// receive returns the client's next message, or nil when it is gone. It answers pings: a pool sends one when connecting took over a second.
+func receive(backend *pgproto3.Backend) pgproto3.FrontendMessage {
+	for backend.Flush() == nil {
+		message, err := backend.Receive()
+		if err != nil {
+			return nil
+		}
+		if _, ping := message.(*pgproto3.Query); !ping {
+			return message
+		}
+		backend.Send(&pgproto3.EmptyQueryResponse{})
+		backend.Send(&pgproto3.ReadyForQuery{TxStatus: 'I'})
 	}
-	_, _ = backend.Receive() // Terminate
+	return nil
 }

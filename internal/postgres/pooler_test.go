@@ -56,12 +56,10 @@ func (p *pooler) greet(conn net.Conn) {
 		own = &pooler{}
 	}
 	query := ""
-	for client.Flush() == nil {
-		message, err := client.Receive()
-		if err != nil {
+	for {
+		switch message := receive(client).(type) {
+		case nil, *pgproto3.Terminate:
 			return
-		}
-		switch message := message.(type) {
 		case *pgproto3.Parse:
 			query = message.Query
 		case *pgproto3.Bind:

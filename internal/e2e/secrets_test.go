@@ -3,8 +3,6 @@
 package e2e
 
 import (
-	"io"
-	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -16,9 +14,6 @@ import (
 
 	"spillway/internal/must"
 )
-
-// metricsLine says where a run serves its metrics.
-var metricsLine = regexp.MustCompile(`(?m)^metrics: (http://\S+)$`)
 
 func TestPasswordsAppearNowhere(t *testing.T) {
 	t.Parallel()
@@ -105,24 +100,6 @@ func TestServersOfOurOwnHaveNoPasswordAmongTheirArguments(t *testing.T) {
 			t.Error("stack status shows a password unasked")
 		}
 	}
-}
-
-// metricsPage reads the run's metrics while it goes on.
-func metricsPage(t *testing.T, p *process) string {
-	t.Helper()
-	address := metricsLine.FindStringSubmatch(p.out.String())
-	if address == nil {
-		t.Fatalf("no word of the metrics in %s", p.out.String())
-	}
-	request := must.Get(http.NewRequestWithContext(t.Context(), http.MethodGet, address[1], nil))(t)
-	response, err := http.DefaultClient.Do(request)
-	must.Do(t, err)
-	defer response.Body.Close()
-	page, err := io.ReadAll(response.Body)
-	if err != nil || !strings.Contains(string(page), "spillway_") {
-		t.Fatalf("%v: %s", err, page)
-	}
-	return string(page)
 }
 
 // everythingTold is what a run printed and wrote, by where.

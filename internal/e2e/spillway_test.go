@@ -22,6 +22,9 @@ import (
 // patience bounds every wait of these tests; nothing here takes half of it on two busy cores.
 const patience = 3 * time.Minute
 
+// endless is the duration of a load, fault or timeout that a test acts on. It exceeds patience, so the state lasts until the test ends it.
+const endless = "10m"
+
 // call is one command line of spillway.
 type call struct {
 	binary string   // "" is the suite's

@@ -1,0 +1,56 @@
+//go:build linux
+
+package e2e
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"spillway/internal/must"
+)
+
+// metricsLine says where a run serves its metrics.
+var metricsLine = regexp.MustCompile(`(?m)^metrics: (http://\S+)$`)
+
+// metricsPage reads the run's metrics while it goes on.
+func metricsPage(t *testing.T, p *process) string {
+	t.Helper()
+	address := metricsLine.FindStringSubmatch(p.out.String())
+	if address == nil {
+		t.Fatalf("no word of the metrics in %s", p.out.String())
+	}
+	request := must.Get(http.NewRequestWithContext(t.Context(), http.MethodGet, address[1], nil))(t)
+	response, err := http.DefaultClient.Do(request)
+	must.Do(t, err)
+	defer response.Body.Close()
+	page, err := io.ReadAll(response.Body)
+	if err != nil || !strings.Contains(string(page), "spillway_") {
+		t.Fatalf("%v: %s", err, page)
+	}
+	return string(page)
+}
+
+// awaitMetric polls the run's metrics until the sum over the series that have the name, and the label if it is not "", is at least want.
+func (p *process) awaitMetric(name, label string, want float64) {
+	p.t.Helper()
+	p.await(metricsLine)
+	series := regexp.MustCompile(`(?m)^` + name + `\{.*` + regexp.QuoteMeta(label) + `.*\} (\S+)$`)
+	eventually(p.t, fmt.Sprintf("%s{%s} to reach %v", name, label, want), func() bool {
+		sum := 0.0
+		for _, match := range series.FindAllStringSubmatch(metricsPage(p.t, p), -1) {
+			sum += must.Get(strconv.ParseFloat(match[1], 64))(p.t)
+		}
+		return sum >= want
+	})
+}
+
+// awaitValidSample returns when the run has recorded the 100 confirm latencies without which its result is invalid.
+func (p *process) awaitValidSample() {
+	p.t.Helper()
+	p.awaitMetric("spillway_confirm_latency_seconds_count", "", 100)
+}

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -20,10 +21,11 @@ func TestARelayThatIsKilledCallsAgainUnderTheSameKey(t *testing.T) {
 	t.Parallel()
 	s := sharedServers(t)
 	dir := filepath.Join(t.TempDir(), "out")
-	p := start(t, call{args: short("-z", "1s", "--set", "effect={kind: http, via: intent}", "--set", "effect.service={time: 200ms}", "-o", dir), env: s.env()})
-	p.awaitSecond(1)
-	killRelayInItsCalls(t, s, p)
-	r := readRun(t, p.wait(), dir, 0)
+	p := start(t, call{args: short("-z", endless, "--set", "effect={kind: http, via: intent}", "-o", dir), env: s.env()})
+	p.awaitValidSample()
+	killRelayAfterACall(t, s, p)
+	p.signal(syscall.SIGINT)
+	r := readRun(t, p.wait(), dir, 130)
 	service, deaths := r.Effect.Service, r.Effect.RelayDeaths
 	if deaths == nil || *deaths != 1 {
 		t.Fatalf("%v relays died, want one", deaths)
@@ -33,27 +35,41 @@ func TestARelayThatIsKilledCallsAgainUnderTheSameKey(t *testing.T) {
 	}
 }
 
-// killRelayInItsCalls stops the process again and again until all its callers have work, and some effects are noted: most of them then wait for the
-// service, whose answers nobody notes. There it kills the process.
-func killRelayInItsCalls(t *testing.T, s shared, p *process) {
+// blockNotes makes every update of had_at wait for an advisory lock, which the session that runs it keeps. Claims and inserts are not blocked.
+const blockNotes = `
+select pg_advisory_lock('effect_intent'::regclass::oid::bigint);
+create function block_note() returns trigger language plpgsql as $$
+begin
+    perform pg_advisory_xact_lock_shared(tg_relid::bigint);
+    return new;
+end $$;
+create trigger block_note before update of had_at on effect_intent for each row execute function block_note()`
+
+// blockedNotes selects the backends that wait for that lock.
+const blockedNotes = `from pg_locks where locktype = 'advisory' and objid = 'effect_intent'::regclass and not granted`
+
+// killRelayAfterACall kills the relay when it has noted some effects, and the note of another is blocked: the service has responded to that call,
+// and nothing records it.
+func killRelayAfterACall(t *testing.T, s shared, p *process) {
 	t.Helper()
+	db := s.connect(t)
+	exec := func(sql string) { must.Get(db.Exec(t.Context(), sql))(t) }
+	await := func(what, query string) {
+		eventually(t, what, func() (found bool) {
+			must.Do(t, db.QueryRow(t.Context(), query).Scan(&found))
+			return found
+		})
+	}
+	exec("set search_path to " + pgx.Identifier{"spillway_" + p.said(runLine.String())}.Sanitize())
+	await("noted effects", "select count(had_at) >= 16 from effect_intent")
+	exec(blockNotes)
+	await("a blocked note", "select count(*) > 0 "+blockedNotes)
 	relays := slices.DeleteFunc(below(t, p.cmd.Process.Pid), func(child proc) bool { return !strings.HasPrefix(child.arguments, "spillway intents") })
 	if len(relays) != 1 {
 		t.Fatalf("relays: %v, want one", relays)
 	}
-	signal := func(with syscall.Signal) {
-		must.Do(t, syscall.Kill(relays[0].pid, with))
-	}
-	schema := pgx.Identifier{"spillway_" + runLine.FindStringSubmatch(p.out.String())[1]}.Sanitize()
-	db := s.connect(t)
-	eventually(t, "calls under way", func() (found bool) {
-		signal(syscall.SIGSTOP)
-		err := db.QueryRow(t.Context(), "select count(had_at) >= 16 and count(*) filter (where tries > 0 and had_at is null) >= 16 from "+schema+".effect_intent").Scan(&found)
-		must.Do(t, err)
-		if !found {
-			signal(syscall.SIGCONT)
-		}
-		return found
-	})
-	signal(syscall.SIGKILL)
+	must.Do(t, syscall.Kill(relays[0].pid, syscall.SIGKILL))
+	// A backend that waits for a lock does not notice that its client is gone, and would commit the note.
+	exec(fmt.Sprintf("select pg_terminate_backend(pid, %d) %s", patience.Milliseconds(), blockedNotes))
+	exec("select pg_advisory_unlock_all()")
 }

@@ -3,6 +3,7 @@ package e2e
 import (
 	"path/filepath"
 	"slices"
+	"syscall"
 	"testing"
 )
 
@@ -35,19 +36,23 @@ func withFailures(t *testing.T, s shared, want int) run {
 }
 
 // withRedeliveries cuts every connection to the broker in the middle of the load. No ack is sent before that, since none of
-// their batches can be full or due: what is in the database by then comes again.
+// their batches can be full or due: what is in the database by then comes again. It interrupts the load once the clients have reconnected.
 func withRedeliveries(t *testing.T, s shared, want int) run {
 	t.Helper()
 	p := newProxy(t, s.uri, nil)
 	s.uri = p.uri
 	dir := filepath.Join(t.TempDir(), "out")
-	args := short("-r", "100", "-z", "5s", "--set", "workers.prefetch=1000", "--set", "workers.ack_batch=1000", "--set", "workers.ack_interval=60s", "-o", dir)
+	args := short("-r", "100", "-z", endless, "--set", "workers.prefetch=1000", "--set", "workers.ack_batch=1000", "--set", "workers.ack_interval=60s", "-o", dir)
 	args = append(args, plainly...)
 	began := start(t, s.call(args...))
-	began.awaitSecond(2)
+	began.awaitValidSample()
+	began.awaitMetric("spillway_handled_total", `result="applied"`, 100)
 	if n := p.cut(); n < 4 { // a publisher, two workers, their republisher
 		t.Errorf("%d connections were cut, want 4 or more", n)
 	}
+	began.awaitMetric("spillway_reconnects_total", "", 3)
+	began.awaitMetric("spillway_deliveries_total", `redelivered="true"`, 1)
+	began.signal(syscall.SIGINT)
 	r := readRun(t, began.wait(), dir, want)
 	if r.Messages.Redelivered == 0 {
 		t.Errorf("nothing was redelivered, so nothing was tested: %+v", r.Messages)
@@ -77,7 +82,7 @@ const poisonOffers = 700
 func TestRedeliveriesChangeNothing(t *testing.T) {
 	t.Parallel()
 	s := sharedServers(t)
-	r := withRedeliveries(t, s, 0)
+	r := withRedeliveries(t, s, 130)
 	r.noErrors(t)
 	m := r.Messages
 	if m.Applied != m.Offered || m.Confirmed != m.Offered || m.Lost+m.DuplicateEffects+m.MissingEffects+m.QueuedAtEnd != 0 {

@@ -174,7 +174,8 @@ func TestAKilledDrillLeavesNothing(t *testing.T) {
 	t.Parallel()
 	env := takeStack(t).env()
 	s := leaseFrom(t, env)
-	p := start(t, call{args: []string{"drill", "memory-alarm", "-o", t.TempDir()}, env: env})
+	held := set("load.duration="+endless, "faults.0.from=0s", "faults.0.for="+endless)
+	p := start(t, call{args: append([]string{"drill", "memory-alarm", "-o", t.TempDir()}, held...), env: env})
 	p.awaitOutput("fault: broker.memory-alarm begins")
 	if len(s.vhosts(t))+len(s.schemas(t, "spillway_")) != 2 {
 		t.Fatal("the drill has not made a virtual host and a schema yet")

@@ -14,6 +14,7 @@ import (
 
 	"spillway/internal/must"
 	"spillway/internal/result"
+	"spillway/internal/stack"
 )
 
 // oneRunsServers lets one test at a time run with servers that the run starts itself: beside those of takeStack.
@@ -64,11 +65,11 @@ func (p *process) twoWorkers() (found []proc) {
 	return found
 }
 
-// abort runs a load whose drain would take its whole minute.
+// abort runs a load whose drain lasts until the second signal: the backlog of 3 s takes the workers 10 minutes.
 func abort(t *testing.T, env, flags []string) {
 	t.Helper()
 	dir := t.TempDir()
-	slow := []string{"run", "steady", "-r", "200", "-z", "5m", "--set", "workers.rate_limit=5", "-o", dir}
+	slow := []string{"run", "steady", "-r", "200", "-z", "5m", "--set", "workers.rate_limit=1", "--set", "drain.timeout=" + endless, "-o", dir}
 	p := start(t, call{args: slices.Concat(slow, fewQueues, flags), env: env})
 	p.await(regexp.MustCompile(`s load .* applied [1-9]`))
 	p.awaitSecond(3)
@@ -148,23 +149,35 @@ func TestCtrlCWhileTheDatabaseIsStoppedBringsItBackAndDrains(t *testing.T) {
 func TestCtrlCWhileTheServersStartEndsTheRunWithoutServers(t *testing.T) {
 	t.Parallel()
 	env, flags := alone(t)
-	for range 5 { // a busy machine may start all of them, and the load, before the signal comes
-		dir := filepath.Join(t.TempDir(), "out") // the load leaves one
-		p := start(t, call{args: append([]string{"run", "steady", "-o", dir}, flags...), env: env})
-		p.awaitOutput("ready after")
-		started := below(t, p.cmd.Process.Pid)
-		p.signal(syscall.SIGINT)
-		end := p.wait()
-		if left := alive(t, started); len(left) > 0 {
-			t.Errorf("left: %v", left)
-		}
-		if strings.Contains(end.said(), "s load ") {
-			continue
-		}
-		if _, err := os.Stat(dir); end.code != 130 || err == nil {
-			t.Errorf("exit %d, want 130 before any load; the folder of results: %v\n%s", end.code, err, end.said())
-		}
-		return
+	dir := filepath.Join(t.TempDir(), "out")
+	p := start(t, withHangingBroker(t, call{args: append([]string{"run", "steady", "-o", dir}, flags...), env: env}))
+	p.awaitOutput("ready after")
+	var started []proc
+	eventually(t, "the broker that hangs", func() bool {
+		started = below(t, p.cmd.Process.Pid)
+		return slices.ContainsFunc(started, func(c proc) bool { return c.name == "sleep" })
+	})
+	p.signal(syscall.SIGINT)
+	end := p.wait()
+	if left := alive(t, started); len(left) > 0 {
+		t.Errorf("left: %v", left)
 	}
-	t.Error("the load began each time before the signal came")
+	if _, err := os.Stat(dir); end.code != 130 || err == nil || strings.Contains(end.said(), "s load ") {
+		t.Errorf("exit %d, want 130 before any load; the folder of results: %v\n%s", end.code, err, end.said())
+	}
+}
+
+// withHangingBroker wraps a call so that the RabbitMQ it starts never becomes ready. A stub is bind-mounted over the server in a mount namespace that
+// ends with the call, so other tests see the real one.
+func withHangingBroker(t *testing.T, c call) call {
+	t.Helper()
+	server := "/usr/lib/rabbitmq/bin/rabbitmq-server"
+	if root, err := stack.FindRoot(""); err == nil {
+		server = filepath.Join(root.Path, server)
+	}
+	stub := filepath.Join(t.TempDir(), "rabbitmq-server")
+	must.Do(t, os.WriteFile(stub, []byte("#!/bin/sh\nexec sleep infinity\n"), 0o755))
+	const script = `mount --bind "$1" "$2" && shift 2 && exec "$@"`
+	c.binary, c.args = "unshare", append([]string{"--mount", "sh", "-c", script, "sh", stub, server, suite.binary}, c.args...)
+	return c
 }

@@ -65,7 +65,7 @@ func TestAFailureOutlastsItsCauseUnlessRetriesHaveABudget(t *testing.T) {
 func TestAStarvedGeneratorIsNotTakenForASlowBroker(t *testing.T) {
 	t.Parallel()
 	s, dir := sharedServers(t), filepath.Join(t.TempDir(), "out")
-	p := start(t, call{env: s.env(), args: short("-r", "100", "-z", "60s", "--set", "load.warmup=0s", "--set", "expect.busy_machine=false", "-o", dir)})
+	p := start(t, call{env: s.env(), args: short("-r", "100", "-z", endless, "--set", "load.warmup=0s", "--set", "expect.busy_machine=false", "-o", dir)})
 	const second = "s load "
 	p.awaitOutput(second)
 	p.signal(syscall.SIGSTOP)

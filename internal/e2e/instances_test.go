@@ -151,7 +151,7 @@ func (x *several) endAs(s shared, one run, clockError time.Duration) {
 func TestAKilledInstanceEndsTheRunAndLosesNothing(t *testing.T) {
 	t.Parallel()
 	s := sharedServers(t)
-	x := startSeveral(t, s, 1, 2, slices.Concat(short(), []string{"-r", "50", "-z", "60s"})...)
+	x := startSeveral(t, s, 1, 2, slices.Concat(short(), []string{"-r", "50", "-z", endless})...)
 	x.lead.awaitSecond(1)
 	late := x.join("work", "work-3") // as one that its machine starts again
 	late.awaitOutput("the run has begun without this instance")
@@ -174,7 +174,7 @@ func TestAKilledInstanceEndsTheRunAndLosesNothing(t *testing.T) {
 func TestWithoutWorkersARunEndsWithWhatIsQueued(t *testing.T) {
 	t.Parallel()
 	s := sharedServers(t)
-	x := startSeveral(t, s, 0, 1, slices.Concat(short(), []string{"-r", "50", "-z", "60s"}, set("workers.service.mean=5s"))...)
+	x := startSeveral(t, s, 0, 1, slices.Concat(short(), []string{"-r", "50", "-z", endless}, set("workers.service.mean=5s"))...)
 	x.lead.awaitSecond(1)
 	x.members[0].signal(syscall.SIGKILL)
 	r := readRun(t, x.lead.wait(), x.dir, 5)
@@ -188,11 +188,10 @@ func TestWithoutWorkersARunEndsWithWhatIsQueued(t *testing.T) {
 	s.discard(t, r.Run.ID)
 }
 
-func TestALeadTakesNobodyElseAndDoesNotBeginAlone(t *testing.T) {
+func TestALeadTakesNobodyElse(t *testing.T) {
 	t.Parallel()
-	takesLittle(t)
 	s := sharedServers(t)
-	x := startLead(t, s, 1, 0, append(short(), "--join-timeout", "10s")...)
+	x := startLead(t, s, 1, 0, append(short(), "--join-timeout", endless)...)
 	for want, one := range map[string]*process{
 		"the other side has another token": x.join("load", "a", "SPILLWAY_TOKEN="+strings.Repeat("guess!", 6)),
 		"the run has no work instances":    x.join("work", "b"),
@@ -201,7 +200,20 @@ func TestALeadTakesNobodyElseAndDoesNotBeginAlone(t *testing.T) {
 			t.Errorf("exit %d with %q, want 6 with %q", end.code, end.stderr, want)
 		}
 	}
-	const want = "instances are missing: of 1 load instance these came within 10s: none"
+	x.join("load", "c")
+	r := readRun(t, x.lead.wait(), x.dir, 0)
+	if all := r.Run.Instances; len(all) != 1 || all[0].Name != "c" {
+		t.Errorf("instances %+v, want only c", all)
+	}
+	s.nothingLeft(t, r.Run.ID)
+}
+
+func TestALeadDoesNotBeginAlone(t *testing.T) {
+	t.Parallel()
+	takesLittle(t)
+	s := sharedServers(t)
+	x := startLead(t, s, 1, 0, append(short(), "--join-timeout", "1s")...)
+	const want = "instances are missing: of 1 load instance these came within 1s: none"
 	if end := x.lead.wait(); end.code != 6 || !strings.Contains(end.stderr, want) {
 		t.Errorf("the lead ended with exit %d and %q, want 6 and %q", end.code, end.stderr, want)
 	}

@@ -39,11 +39,11 @@ func TestTheLivePageShowsARunAndItsButtonStopsIt(t *testing.T) {
 	t.Parallel()
 	browser, s := webtest.Start(t), sharedServers(t)
 	dir := filepath.Join(t.TempDir(), "out")
-	var faults []string // again and again, for a browser that needs long to open the page
-	for from := 2; from < 60; from += 4 {
+	var faults []string // as many as a profile may have, so that they recur for longer than the test waits for the browser
+	for from := 2; from < 400; from += 4 {
 		faults = append(faults, fmt.Sprintf("{kind: workers.fail, from: %ds, for: 2s, fail: {transient: 0.8}}", from))
 	}
-	run := start(t, call{args: append([]string{"run", "steady", "-r", "100", "-z", "60s", "--ui", "--label", `note=say "hi" <b>`, "-o", dir,
+	run := start(t, call{args: append([]string{"run", "steady", "-r", "100", "-z", endless, "--ui", "--label", `note=say "hi" <b>`, "-o", dir,
 		"--set", "thresholds=[]", "--set", "topology.tiers=[100ms, 500ms]", "--set", "topology.jitter=false", "--set", "workers.fail.refused=0.1",
 		"--set", "faults=[" + strings.Join(faults, ", ") + "]"}, busy...), env: append(s.env(), "CI=")})
 	run.await(livePage)

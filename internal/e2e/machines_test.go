@@ -98,7 +98,7 @@ func TestMachinesThatAreCutOffEndTheRunAndLoseNothing(t *testing.T) {
 	changesTheNetwork(t)
 	s := sharedServers(t)
 	cutOff, other := newMachine(t, 6), newMachine(t, 7)
-	x := startLead(t, s, 1, 1, slices.Concat(short(), []string{"--listen", leadAddress + ":0", "-r", "50", "-z", "60s"})...)
+	x := startLead(t, s, 1, 1, slices.Concat(short(), []string{"--listen", leadAddress + ":0", "-r", "50", "-z", endless})...)
 	far := s.onTheWire(t)
 	loader, worker := cutOff.join(x, far, "load"), other.join(x, far, "work")
 	x.lead.awaitSecond(1)

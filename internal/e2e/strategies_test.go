@@ -62,7 +62,7 @@ func TestEveryStrategyBringsWhatFailedBack(t *testing.T) {
 func TestWhatADrainThatIsCutLeavesIsQueuedAndPending(t *testing.T) {
 	t.Parallel()
 	s := sharedServers(t)
-	r := runProfile(t, call{args: short("--set", "topology.strategy=delayed-retry", "--set", "topology.tiers=[60s]", "--set", "workers.fail.transient=0.5",
+	r := runProfile(t, call{args: short("--set", "topology.strategy=delayed-retry", "--set", "topology.tiers=["+endless+"]", "--set", "workers.fail.transient=0.5",
 		"--set", "drain.timeout=3s", "--set", "expect.queued=any", "--set", "effect={kind: http, via: intent}", "--set", "effect.service={time: 1500ms}"), env: s.env()}, 0)
 	m, service := r.Messages, r.Effect.Service
 	if m.Lost+m.NotAudited != 0 || m.QueuedAtEnd == 0 || m.Applied+m.QueuedAtEnd != m.Offered {

@@ -97,7 +97,7 @@ func TestAWorkerProcessThatDiesUnaskedMakesTheRunInvalid(t *testing.T) {
 	t.Parallel()
 	s := sharedServers(t)
 	dir := filepath.Join(t.TempDir(), "out")
-	p := start(t, call{args: inProcesses("-r", "50", "-z", "60s", "-o", dir), env: s.env()})
+	p := start(t, call{args: inProcesses("-r", "50", "-z", endless, "-o", dir), env: s.env()})
 	p.awaitSecond(1)
 	var workers []proc
 	eventually(t, "two processes of workers", func() bool {

@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -37,7 +38,7 @@ expect: {shed: any, confirmed_shortage: any}
 
 // relayed goes over an outbox into an inbox that forgets. The broker is some way off, so that there is always something in the outbox.
 const relayed = `name: relayed
-load: {rate: 100, warmup: 0s, duration: 9s}
+load: {rate: 100, warmup: 0s, duration: ` + endless + `}
 network: {broker_delay: 100ms}
 publish: {mode: outbox}
 retry: {max_age: 500ms}
@@ -48,7 +49,7 @@ inbox: {retention: {policy: delete, keep: 2200ms, every: 250ms, replay_horizon: 
 // startInstances starts a run that others share. It has the addresses of the stack, as they have, and the test tells Prometheus where it is.
 func (o *ownStack) startInstances(t *testing.T) *several {
 	t.Helper()
-	x := startSeveral(t, leaseFrom(t, o.env()), 1, 1, slices.Concat([]string{"run", "steady", "-r", "100", "-z", "13s"}, set("thresholds=[]"), fewQueues, busy)...)
+	x := startSeveral(t, leaseFrom(t, o.env()), 1, 1, slices.Concat([]string{"run", "steady", "-r", "100", "-z", endless}, set("thresholds=[]"), fewQueues, busy)...)
 	file, address := filepath.Join(o.targets, "instances.json"), x.lead.said(`metrics: http://(\S+)/metrics`)
 	must.Do(t, os.WriteFile(file, []byte(`[{"targets": ["`+address+`"]}]`), 0o644))
 	t.Cleanup(func() { os.Remove(file) })
@@ -61,13 +62,13 @@ func TestDashboardsAndAlertsShowRunsAsTheyWere(t *testing.T) {
 	t.Parallel()
 	servers := takeWatchedStack(t)
 	s := screen{prometheus: prometheus{stackValues(t, servers.env())("SPILLWAY_PROMETHEUS")}}
-	play := func(profile string) {
-		s.runs = append(s.runs, runProfile(t, call{args: []string{"run", "-"}, env: servers.env(), stdin: profile}, 0))
-	}
-	play(disturbed)
-	together := servers.startInstances(t) // beside the next
-	play(relayed)
-	s.runs = append(s.runs, readRun(t, together.lead.wait(), together.dir, 0))
+	s.runs = append(s.runs, runProfile(t, call{args: []string{"run", "-"}, env: servers.env(), stdin: disturbed}, 0))
+	together, dir := servers.startInstances(t), filepath.Join(t.TempDir(), "out") // beside the next
+	relaying := start(t, call{args: append([]string{"run", "-", "-o", dir}, busy...), env: servers.env(), stdin: relayed})
+	s.runs = append(s.runs,
+		s.interruptWhenScraped(relaying, dir, "spillway_inbox_forgotten_total", "spillway_relay_lag_seconds_count"),
+		s.interruptWhenScraped(together.lead, together.dir, "spillway_instance_messages_total"),
+	)
 	for _, r := range s.runs {
 		eventually(t, "the last values", func() bool { return len(s.show(t, `spillway_verdict{run_id="$run"} == 1`, r)) == 1 })
 	}
@@ -81,6 +82,18 @@ func TestDashboardsAndAlertsShowRunsAsTheyWere(t *testing.T) {
 type screen struct {
 	prometheus
 	runs []run
+}
+
+// interruptWhenScraped ends a run once Prometheus has seen each series of the counters increase three times, which is enough for a rate.
+func (s screen) interruptWhenScraped(p *process, dir string, counters ...string) run {
+	p.t.Helper()
+	p.awaitValidSample()
+	for _, name := range counters {
+		query := fmt.Sprintf(`min(changes(%s{run_id=%q}[%s])) >= 3`, name, p.said(runLine.String()), endless)
+		eventually(p.t, query, func() bool { return len(s.now(p.t, query)) == 1 })
+	}
+	p.signal(syscall.SIGINT)
+	return readRun(p.t, p.wait(), dir, 130)
 }
 
 // show returns what a query of a dashboard gives for a run, over its whole length. All brokers and instances are chosen.

@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -67,20 +68,31 @@ func TestADatabaseOfARunIsMadeFoundAndRemoved(t *testing.T) {
 	}
 }
 
+// blockCreation locks the template, so that every CREATE DATABASE of the server waits until release.
+func blockCreation(t *testing.T, server *postgres.DB) (release func()) {
+	t.Helper()
+	tx := must.Get(server.Pool().Begin(t.Context()))(t)
+	release = func() { _ = tx.Rollback(context.WithoutCancel(t.Context())) } // a second rollback does nothing
+	t.Cleanup(release)
+	must.Get(tx.Exec(t.Context(), "comment on database template0 is null"))(t)
+	return release
+}
+
+// sqlCreating reports whether a statement that creates the database $1 is running.
+const sqlCreating = `select exists (select from pg_stat_activity where state = 'active' and starts_with(query, 'create database "' || $1 || '"'))`
+
 // TestADatabaseIsMarkedWhateverEndsMeanwhile, since one without the mark would stay for ever.
 func TestADatabaseIsMarkedWhateverEndsMeanwhile(t *testing.T) {
 	t.Parallel()
 	const name = "spillway_test_interrupted"
 	server := withoutDatabase(t, name)
+	release := blockCreation(t, server)
 	ctx, interrupt := context.WithCancel(t.Context())
 	made := make(chan error, 1)
 	go func() { made <- server.CreateDatabase(ctx, name) }()
-	postgrestest.Eventually(t, "the server to begin", func() bool {
-		var begun bool
-		const query = `select exists (select from pg_stat_activity where query like 'create database "' || $1 || '"%') or exists (select from pg_database where datname = $1)`
-		return server.Pool().QueryRow(t.Context(), query, name).Scan(&begun) == nil && begun
-	})
+	postgrestest.Eventually(t, "the server to begin", func() bool { return scan[bool](t, server, sqlCreating, name) })
 	interrupt()
+	release()
 	if err := <-made; err != nil {
 		t.Errorf("it was cut short: %v", err)
 	}
@@ -111,24 +123,36 @@ func TestADatabaseWhoseMakerIsKilledIsRemoved(t *testing.T) {
 	const name = "spillway_test_killed"
 	server := withoutDatabase(t, name)
 	sockets := make(chan net.Conn, 10)
+	var killed atomic.Bool
 	maker := postgrestest.Open(t, postgres.Config{URI: postgrestest.URI(t), MaxConns: 1, Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
+		if killed.Load() { // pgx cancels the statement of a broken connection over a new one, which a killed process cannot
+			return nil, net.ErrClosed
+		}
 		socket, err := new(net.Dialer).DialContext(ctx, network, address)
 		if err == nil {
 			sockets <- socket
 		}
 		return socket, err
 	}})
+	release := blockCreation(t, server)
 	made := make(chan error, 1)
 	go func() { made <- maker.CreateDatabase(t.Context(), name) }()
-	const begun = `select exists (select from pg_stat_activity where state = 'active' and query like 'create database "spillway_test_killed"%')
-		or exists (select from pg_database where datname = 'spillway_test_killed')`
-	postgrestest.Eventually(t, "the server to begin", func() bool { return scan[bool](t, server, begun) })
+	postgrestest.Eventually(t, "the server to begin", func() bool { return scan[bool](t, server, sqlCreating, name) })
+	killed.Store(true)
 	for len(sockets) > 0 {
 		_ = (<-sockets).Close() // the pool may have closed it
 	}
-	<-made // with an error, unless the server was quicker
+	if err := <-made; err == nil {
+		t.Fatal("the database was created while its template was locked")
+	}
+	short, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	defer cancel()
+	if err := server.DropDatabase(short, name); err == nil {
+		t.Error("the removal did not wait for the creation")
+	}
+	release()
 	must.Do(t, server.DropDatabase(t.Context(), name))
-	if scan[bool](t, server, begun) {
+	if scan[bool](t, server, sqlCreating+" or exists (select from pg_database where datname = $1)", name) {
 		t.Error("it is there, or will be")
 	}
 }

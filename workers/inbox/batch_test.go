@@ -309,24 +309,27 @@ func TestManyLanesNeverLockEachOtherOut(t *testing.T) {
 	b.wantState(state{claims: distinct, reservedRows: distinct, available: skus*stock - distinct, reserved: distinct})
 }
 
-// TestTheSameIdsInOppositeOrdersDoNotLockEachOtherOut slows the claims down, so that both batches are in the middle of
-// theirs.
+// TestTheSameIdsInOppositeOrdersDoNotLockEachOtherOut holds the claim of an id in the middle until both batches are blocked. Batches that claimed in
+// their order of arrival would by then each hold ids that the other needs.
 func TestTheSameIdsInOppositeOrdersDoNotLockEachOtherOut(t *testing.T) {
 	t.Parallel()
 	const size = 6
 	o := inbox.BatchOptions{Size: size, Linger: long, Lanes: 1}
 	one, _ := setupBatch(t, plenty, o)
-	one.exec(`create function slow() returns trigger language plpgsql as $$ begin perform pg_sleep(0.02); return new; end $$`)
-	one.exec(`create trigger slow before insert on inbox for each row execute function slow()`)
 	two := &bench{T: t, db: one.db, inbox: newBatch(t, one.db.Pool(), o)}
 	up, down := make([]inbox.Claim, size), make([]inbox.Claim, size)
 	for i := range size {
 		up[i], down[size-1-i] = claim(int64(i)), claim(int64(i))
 	}
-	var first []outcome
+	middle := must.Get(one.db.Pool().Begin(t.Context()))(t)
+	defer func() { _ = middle.Rollback(context.Background()) }() // it has ended, unless the test has failed
+	must.Get(middle.Exec(t.Context(), `insert into inbox (message_id, seq, instance) values ($1, $2, 0)`, up[size/2].MessageID, up[size/2].Seq))(t)
+	var first, second []outcome
 	var both sync.WaitGroup
 	both.Go(func() { first = one.together(up...) })
-	second := two.together(down...)
+	both.Go(func() { second = two.together(down...) })
+	one.await("both batches to be blocked", func() bool { return len(one.blocked()) == 2 })
+	must.Do(t, middle.Rollback(t.Context()))
 	both.Wait()
 	counts := make(map[event.Result]int)
 	for _, got := range append(first, second...) {

@@ -1,15 +1,15 @@
 package e2e
 
 import (
+	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 
@@ -82,31 +82,47 @@ expect: {order_violations: 0, busy_machine: true}
 	}
 }
 
+// blockLaterSchemas makes every CREATE SCHEMA of a database but the first wait for an advisory lock, which the session that runs it keeps.
+const blockLaterSchemas = `
+select pg_advisory_lock(1);
+create sequence public.schemas;
+create function public.block_later_schemas() returns event_trigger language plpgsql as $$
+begin
+    if nextval('public.schemas') > 1 then
+        perform pg_advisory_xact_lock_shared(1);
+    end if;
+end $$;
+create event trigger block_later_schemas on ddl_command_start when tag in ('CREATE SCHEMA') execute function public.block_later_schemas()`
+
+// blockSecondRun returns the servers with a new database, in which the setup of the second run blocks until release. That step has no timeout.
+func (s shared) blockSecondRun(t *testing.T) (blocking shared, release func()) {
+	t.Helper()
+	takeSlot(t, false)
+	server, name := s.connect(t), "e2e_"+strings.ToLower(rand.Text())
+	must.Get(server.Exec(t.Context(), "create database "+name))(t)
+	t.Cleanup(func() { must.Get(server.Exec(context.Background(), "drop database "+name+" with (force)"))(t) })
+	blocking = s.database(t, name)
+	db := blocking.connect(t)
+	must.Get(db.Exec(t.Context(), blockLaterSchemas))(t)
+	return blocking, func() { must.Get(db.Exec(t.Context(), "select pg_advisory_unlock_all()"))(t) }
+}
+
 // TestASweepThatIsInterruptedGoesOnWhereItWas looks at the distance to the servers as well: no answer comes sooner than that. The first run is over and the
-// second cannot be when the sweep is interrupted, since the broker does not answer it before.
+// second is blocked when the sweep is interrupted.
 func TestASweepThatIsInterruptedGoesOnWhereItWas(t *testing.T) {
 	t.Parallel()
-	s := sharedServers(t)
+	s, release := sharedServers(t).blockSecondRun(t)
 	dir := filepath.Join(t.TempDir(), "sweep")
-	results, interrupted := filepath.Join(dir, "cells", "*", "01", result.FileResult), make(chan struct{})
-	broker := newProxy(t, s.uri, func(c net.Conn) (net.Conn, error) {
-		if made, err := filepath.Glob(results); err != nil || len(made) > 0 {
-			<-interrupted
-		}
-		return c, nil
-	})
-	interrupt := sync.OnceFunc(func() { close(interrupted) })
-	t.Cleanup(interrupt)
-	s.uri = broker.uri
+	results := filepath.Join(dir, "cells", "*", "01", result.FileResult)
 	args := slices.Concat([]string{"sweep", "steady", "--vary", "workers.prefetch=64,128", "--repeat", "1", "--pairs", "1", "-o", dir, "--set", "thresholds=[]",
 		"--set", "load.rate=400", "--set", "load.duration=500ms", "--set", "network.broker_delay=8ms", "--set", "network.database_delay=4ms"}, fewQueues, busy)
 	p := start(t, call{args: args, env: s.env()})
 	p.awaitOutput("run 2 of 2: ")
 	p.signal(syscall.SIGINT)
-	interrupt()
 	if end := p.wait(); end.code != 130 || !strings.Contains(end.stderr, "run the same command with -o "+dir+" to continue") {
 		t.Fatalf("exit %d\n%s", end.code, end.said())
 	}
+	release()
 	made, err := filepath.Glob(results)
 	if err != nil || len(made) == 0 {
 		t.Fatalf("%v, %v", made, err)

@@ -115,14 +115,14 @@ func TestAClosedTerminalInTheLoadDrainsAuditsAndSaves(t *testing.T) {
 
 func TestAnInterruptedSearchTellsWhatItKnows(t *testing.T) {
 	t.Parallel()
-	s := sharedServers(t)
+	s, _ := sharedServers(t).blockSecondRun(t)
 	args := slices.Concat([]string{"search", "steady", "--slo", "messages.parked==0"}, busy, set("load.rate=20", "load.duration=12s"), fewQueues)
 	p := start(t, call{args: args, env: s.env()})
 	p.awaitOutput("run 2 of about ")
 	p.signal(syscall.SIGINT)
 	end := p.wait()
-	// On a busy machine messages may wait longer and longer even at this rate, and a second run may be over.
-	if answer := regexp.MustCompile(`(?m)sustained, .* \(\d runs?\)$`); end.code != 130 || !answer.MatchString(end.stdout) {
+	// On a busy machine messages may wait longer and longer even at this rate.
+	if answer := regexp.MustCompile(`(?m)sustained, .* \(1 run\)$`); end.code != 130 || !answer.MatchString(end.stdout) {
 		t.Errorf("exit %d, want 130 and %v in\n%s", end.code, answer, end.said())
 	}
 }

@@ -16,7 +16,7 @@ import (
 
 func main() {
 	// Child processes come before anything else. The environment says what they are, so no argument of a user can.
-	if stack.IsChild() { // this process was started as the first process of a server's namespace
+	if stack.IsChild() { // this process was started as the keeper of a server
 		os.Exit(stack.RunChild())
 	}
 	if workergroup.IsChild() { // as workers of another spillway

@@ -62,8 +62,9 @@ func (a *app) newDoctor() *cobra.Command {
 		Short: "Say what this machine and the servers can do, and what a run is missing",
 		Long: `Look at everything that a run needs and print one line for each: where servers can come from, the broker's version,
 rights, plugins, feature flags and alarms, the database's version, rights and connections, the faults that are available,
-and this machine. The servers are those of --uri and --postgres, else a stack that is up; servers that a run would start
-itself are not started for this.
+and this machine. The servers are those of --uri and --postgres, else a stack that is up. Else the servers that a run would
+start are started, frozen, killed and restarted. If they are not installed yet, the cache directory and the mirror are
+checked, and nothing is installed. Containers are not started.
 
 Exit codes: 0 when all that is needed is there, 6 when something is missing.`,
 		Example: `  spillway doctor

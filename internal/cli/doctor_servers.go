@@ -22,8 +22,9 @@ type diagnosis struct {
 	profile *profile.Profile
 	checks  []check
 
-	usable   bool // servers of our own could be had
-	clusters bool // and with them a cluster
+	source   *stack.Candidate // that a run would take its own servers from; nil if none is usable
+	started  *stack.Selection // servers that were started for the checks; nil if none were
+	noFaults error            // why these cannot have faults; nil if they can
 	servers  experiment.Servers
 	broker   admin.Broker // nil when there is none to ask
 	db       *postgres.DB // nil when there is no database to ask
@@ -38,6 +39,9 @@ func (d *diagnosis) close() {
 	if d.broker != nil {
 		d.broker.Close()
 	}
+	if d.started != nil {
+		_ = closeStack(d.started) // the next start removes what is left
+	}
 }
 
 // examine fills in the checks. An error is one of use: a flag that makes no sense.
@@ -49,7 +53,7 @@ func (d *diagnosis) examine(ctx context.Context) error {
 		return err
 	}
 	d.servers = given
-	if err := d.attach(ctx, needed); err != nil {
+	if err := d.ownServers(ctx, needed); err != nil {
 		return err
 	}
 	if len(d.servers.Broker.URIs) > 0 {
@@ -65,50 +69,6 @@ func (d *diagnosis) examine(ctx context.Context) error {
 	}
 	d.faults()
 	d.host(ctx)
-	return nil
-}
-
-// sources lists where servers of our own could come from. One is needed, unless all were given or a stack is up: attach says so.
-func (d *diagnosis) sources(ctx context.Context, needed []string) {
-	o := stack.Options{Services: needed, Root: d.flags.root, Source: stack.Source(d.flags.source)}
-	candidates := stack.Describe(ctx, o)
-	d.usable = slices.ContainsFunc(candidates, stack.Candidate.Usable)
-	d.clusters = slices.ContainsFunc(candidates, stack.Candidate.Clusters)
-	for _, c := range candidates {
-		detail := c.Detail
-		if !c.Usable() {
-			detail = c.Err.Error()
-		}
-		one := found("servers", string(c.Source), c.Usable(), detail, "")
-		d.add(one.optional(false))
-	}
-	if !d.usable && o.Installs(ctx) {
-		d.usable, d.clusters = true, true
-		d.add(check{"servers", "installed", checkNote, "not yet; the first run installs them, which takes 75 s and 0.9 GB", "spillway stack setup does it now"})
-	}
-}
-
-// attach uses the stack that is up for what was not given. Without one, a source is needed.
-func (d *diagnosis) attach(ctx context.Context, needed []string) error {
-	if len(needed) == 0 {
-		return nil
-	}
-	remote, up, err := stack.Attach(ctx)
-	if err != nil {
-		return environmentError(err)
-	}
-	if !up && !d.usable {
-		d.add(found("servers", "any source", false, "no source serves on this machine, and no stack is up",
-			"run `spillway stack setup` as root or with sudo, start a Docker engine, or give --uri and --postgres"))
-		return nil
-	}
-	if !up {
-		d.add(check{"servers", "stack", checkOK, "no stack is running; `run` starts missing servers and stops them afterwards", ""})
-		return nil
-	}
-	d.add(check{"servers", "stack", checkOK, fmt.Sprintf("up: %v", remote.Versions()), ""})
-	complete(&d.servers, &stack.Selection{Control: remote, Attached: true}, d.flags)
-	d.usable = true
 	return nil
 }
 
@@ -164,17 +124,20 @@ func (d *diagnosis) askDatabase(ctx context.Context) {
 func (d *diagnosis) faults() {
 	for _, kind := range profile.FaultKinds() {
 		planned := slices.ContainsFunc(d.profile.Faults, func(f profile.Fault) bool { return f.Kind == kind.Name })
-		detail, err := kind.Doc, d.faultAvailable(kind)
-		if err != nil {
-			detail = err.Error()
+		switch err := d.faultAvailable(kind); {
+		case err != nil:
+			d.add(found("faults", kind.Name, false, err.Error(), "").optional(planned))
+		case kind.Service != "" && d.servers.Control == nil:
+			d.add(check{"faults", kind.Name, checkNote, "not tried, since no server was started", ""})
+		default:
+			d.add(found("faults", kind.Name, true, kind.Doc, ""))
 		}
-		d.add(found("faults", kind.Name, err == nil, detail, "").optional(planned))
 	}
 }
 
 var (
-	errNoServersOfOurOwn = errors.New("no source of servers serves on this machine")
-	errNoCluster         = errors.New("it takes a cluster, and containers are of a single node: run `spillway stack setup` as root or with sudo")
+	errNoServersOfOurOwn = errors.New("spillway cannot start servers on this machine")
+	errNoCluster         = errors.New("it takes a cluster, and containers have a single node: use --source root or host")
 	errSmallStack        = errors.New("it takes a cluster: take the stack that is up down, and start one")
 )
 
@@ -190,8 +153,10 @@ func (d *diagnosis) faultAvailable(kind profile.FaultKind) error {
 		return nil
 	case given:
 		return fault.Unavailable(faults.GivenByAddress(d.serviceOf(kind)))
-	case d.servers.Control == nil && !d.usable: // a run would start its own
+	case d.servers.Control == nil && d.source == nil: // a run would start its own
 		return errNoServersOfOurOwn
+	case d.noFaults != nil:
+		return d.noFaults
 	default:
 		return d.clusterAvailable(kind.Nodes)
 	}
@@ -215,12 +180,12 @@ func (d *diagnosis) serviceOf(kind profile.FaultKind) string {
 
 // clusterAvailable says whether the stack that is up, or else the one that a run would start, has so many nodes.
 func (d *diagnosis) clusterAvailable(nodes int) error {
-	switch up := d.servers.Control; {
+	switch attached := d.servers.Control != nil && d.started == nil; {
 	case nodes <= 1:
 		return nil
-	case up == nil && !d.clusters:
+	case !attached && !d.source.Clusters():
 		return errNoCluster
-	case up != nil && len(up.Addresses().NodesOf(d.profile.Broker)) < nodes:
+	case attached && len(d.servers.Control.Addresses().NodesOf(d.profile.Broker)) < nodes:
 		return fmt.Errorf("%w with `%s`", errSmallStack, stack.StartCluster(d.profile.Broker, nodes))
 	default:
 		return nil

@@ -44,8 +44,8 @@ type serverFlags struct {
 func (f *serverFlags) register(flags *pflag.FlagSet, getenv func(string) string) {
 	f.registerGiven(flags)
 	flags.StringArrayVar(&f.management, "management", nil, "management API address, repeatable for the nodes of a cluster (default: port 15672 of the brokers' hosts)")
-	flags.StringVar(&f.source, "source", "", "where the servers that spillway starts come from: root, host or compose; default: the first that serves")
-	flags.StringVar(&f.root, "root", getenv("SPILLWAY_STACK_ROOT"), "folder of the stack root, if not the usual one ($SPILLWAY_STACK_ROOT)")
+	flags.StringVar(&f.source, "source", "", sourceUsage)
+	flags.StringVar(&f.root, "root", getenv("SPILLWAY_STACK_ROOT"), rootUsage)
 }
 
 // registerGiven is for verbs that need servers which are there.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"slices"
 	"strings"
 	"time"
@@ -25,7 +24,7 @@ func (a *app) newStack() *cobra.Command {
 JetStream, Kafka or ElasticMQ (for Amazon SQS) where they are asked for.
 
 "run" starts its own and stops them again; a stack that is up already is used instead, which saves the start.`,
-		Example: `  spillway stack setup               # once, as root or with sudo: makes the root that servers run in
+		Example: `  spillway stack setup               # installs the servers; the first run does that, too
   spillway stack up --detach         # servers in the background, for an hour
   eval "$(spillway stack env)"       # their addresses, for this shell
   spillway stack down`,
@@ -36,51 +35,54 @@ JetStream, Kafka or ElasticMQ (for Amazon SQS) where they are asked for.
 
 func (a *app) newStackSetup() *cobra.Command {
 	var with []string
+	var source string
 	cmd := &cobra.Command{
 		Use:   "setup",
-		Short: "Make the root that the servers run in, where there is none yet",
-		Long: `Make the root that the servers run in: a Debian tree with RabbitMQ, PostgreSQL and Prometheus, made by debootstrap
-below the user's cache folder (about 75 s, 0.9 GB). Where none can be made, the distribution's own packages are installed,
-and where they cannot be either, a Docker engine will do. What is there already is left alone, so a second call is quick.
-Where $SPILLWAY_STACK_ROOT names a root, none is made.
+		Short: "Install the servers into spillway's cache, unless they are there",
+		Long: `Install RabbitMQ, PostgreSQL and Prometheus into spillway's cache: Debian's packages are downloaded with apt and unpacked
+(150 MB of download, 350 MB on disk). This needs no privileges and changes nothing else on the machine. What is there already
+is left alone, so a second call is quick.
 
-Kafka and ElasticMQ, for sqs, run on Java, which takes 0.3 GB more. Maven fetches them, with the mirrors that it knows on this machine.`,
-		Example: "  sudo spillway stack setup\n  sudo spillway stack setup --with jetstream   # a NATS server, too\n  sudo spillway stack setup --with kafka,sqs",
+No packages are installed where $SPILLWAY_STACK_ROOT names a root, with --source host or compose, or on a machine without apt.
+
+Kafka and ElasticMQ, for sqs, run on Java, which takes 0.3 GB more. Their jars are fetched by Maven, which must be on PATH.`,
+		Example: "  spillway stack setup\n  spillway stack setup --with jetstream   # a NATS server, too\n  spillway stack setup --with kafka,sqs",
 		Args:    cobra.NoArgs,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return a.stackSetup(cmd.Context(), with) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return a.stackSetup(cmd.Context(), source, with) },
 	}
 	cmd.Flags().StringSliceVar(&with, "with", nil, "add servers that few need: jetstream, kafka, sqs")
+	cmd.Flags().StringVar(&source, "source", "", sourceUsage)
 	return cmd
 }
 
-func (a *app) stackSetup(ctx context.Context, with []string) error {
-	if err := checkServices("--with", with); err != nil {
+const (
+	sourceUsage = "where spillway's own servers come from: root (Debian's packages in its cache), host (programs on PATH) or compose; default: the first that is usable"
+	rootUsage   = "directory of installed servers, in place of the one in the cache ($SPILLWAY_STACK_ROOT)"
+)
+
+func (a *app) stackSetup(ctx context.Context, source string, with []string) error {
+	if err := errors.Join(checkSource(source), checkServices("--with", with)); err != nil {
 		return usageError(err)
 	}
-	named := stack.Options{Root: a.getenv("SPILLWAY_STACK_ROOT"), Services: with}
-	err := named.CheckRoot()
-	if err != nil {
+	o := stack.Options{Root: a.getenv("SPILLWAY_STACK_ROOT"), Source: stack.Source(source), Progress: a.stderr}
+	if o.Services = with; o.Root == "" { // a root that is named need only have what is asked for
+		o.Services = slices.DeleteFunc(stack.AllServices(), func(s string) bool {
+			return !slices.Contains(with, s) && !slices.Contains(stack.DefaultServices(), s)
+		})
+	}
+	picked, err := stack.Pick(ctx, o)
+	if err == nil {
+		o.Source = picked.Source
+		err = stack.Install(ctx, o)
+	}
+	switch {
+	case ctx.Err() != nil:
+		return exitWith(result.ExitInterrupted)
+	case err != nil:
 		return environmentError(err)
 	}
-	if named.Root == "" {
-		_, err = stack.MakeRoot(ctx, stack.MakeOptions{Services: with, Progress: a.stderr})
-	}
-	if ctx.Err() != nil {
-		return exitWith(result.ExitInterrupted)
-	}
-	for _, c := range stack.Describe(ctx, named) {
-		if c.Usable() {
-			if err != nil {
-				fmt.Fprintf(a.stderr, "no stack root: %v\n", err)
-			}
-			fmt.Fprintf(a.stdout, "servers: %s\n", c)
-			return nil
-		}
-	}
-	if err == nil {
-		err = stack.ErrUnavailable
-	}
-	return environmentError(err)
+	fmt.Fprintf(a.stdout, "servers: %s\n", picked)
+	return nil
 }
 
 type stackFlags struct {
@@ -103,7 +105,7 @@ func (a *app) newStackUp() *cobra.Command {
   spillway stack up --detach --ttl 4h
   spillway stack up --nodes 3           # a cluster of RabbitMQ
   spillway stack up --nodes 3 --services jetstream,postgres
-  spillway stack up --source host       # the distribution's own RabbitMQ
+  spillway stack up --source host       # programs on PATH
   spillway stack up --source compose    # containers`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.stackUp(cmd.Context(), f) },
@@ -111,8 +113,8 @@ func (a *app) newStackUp() *cobra.Command {
 	flags := cmd.Flags()
 	flags.BoolVar(&f.detach, "detach", false, "return when all is up and leave the servers to a supervisor")
 	durationVar(flags, &f.ttl, "ttl", 0, "end after this time; 0 means never, but an hour with --detach")
-	flags.StringVar(&f.source, "source", "", "where servers come from: root, host or compose; default: the first that serves")
-	flags.StringVar(&f.stack.Root, "root", a.getenv("SPILLWAY_STACK_ROOT"), "folder of the stack root, if not the usual one ($SPILLWAY_STACK_ROOT)")
+	flags.StringVar(&f.source, "source", "", sourceUsage)
+	flags.StringVar(&f.stack.Root, "root", a.getenv("SPILLWAY_STACK_ROOT"), rootUsage)
 	flags.IntVar(&f.stack.Nodes, "nodes", 1, fmt.Sprintf("nodes of RabbitMQ and of JetStream, up to %d; several form a cluster (not with compose)", stack.MaxNodes))
 	flags.BoolVar(&f.stack.Fsync, "fsync", false, "JetStream and Kafka write a message to disk before they confirm it, as RabbitMQ does")
 	flags.StringSliceVar(&f.stack.Services, "services", nil, "rabbitmq, jetstream, kafka, sqs, postgres, prometheus; default: rabbitmq, postgres, prometheus")
@@ -210,16 +212,6 @@ func (a *app) stackHold(ctx context.Context, f stackFlags) error {
 	if f.lifeline {
 		o.Lifeline = os.Stdin
 	}
-	if !f.supervisor {
-		picked, err := stack.Pick(ctx, o.Stack)
-		if err != nil {
-			return environmentError(err)
-		}
-		o.Stack.Source = picked.Source
-		if picked.NeedsRoot() && os.Geteuid() != 0 {
-			return a.stackHoldElevated(ctx, f, o)
-		}
-	}
 	ready := false
 	o.Ready = func(s stack.State) {
 		ready = true
@@ -234,28 +226,6 @@ func (a *app) stackHold(ctx context.Context, f stackFlags) error {
 		return nil
 	case !ready && ctx.Err() != nil: // Ctrl-C is how a stack that is up ends, but not how one comes up
 		return exitWith(result.ExitInterrupted)
-	default:
-		return environmentError(err)
-	}
-}
-
-// stackHoldElevated holds the stack through sudo, whose process has printed its own error.
-func (a *app) stackHoldElevated(ctx context.Context, f stackFlags, o stack.SuperviseOptions) error {
-	var flags []string
-	if f.asJSON {
-		flags = append(flags, "--json")
-	}
-	stdout := a.stdout
-	if file, ok := fileOf(stdout); ok {
-		stdout = file // the other process writes to it by itself
-	}
-	err := stack.HoldElevated(ctx, o, stdout, a.stderr, flags...)
-	var ended *exec.ExitError
-	switch {
-	case err == nil:
-		return nil
-	case errors.As(err, &ended):
-		return exitWith(ended.ExitCode())
 	default:
 		return environmentError(err)
 	}

@@ -1,18 +1,24 @@
 package stack
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/hex"
 	"fmt"
+	"io/fs"
 	"os"
+	"os/user"
+	"path/filepath"
+	"syscall"
 )
 
-// account is a user by number. In a root the numbers of its own /etc/passwd count; on the host they may mean somebody
-// else.
+// account is a user and a group, by number.
 type account struct{ uid, gid int }
 
-// callerAccount is who started spillway: under sudo the person behind it, so that a run without root rights can write
-// scrape targets.
+// ownAccount is that of this process.
+func ownAccount() account { return account{os.Geteuid(), os.Getegid()} }
+
+// callerAccount is who started spillway: under sudo the person behind it, who can then use the stack without sudo.
 func callerAccount() account {
 	a := account{os.Getuid(), os.Getgid()}
 	var sudo account
@@ -20,6 +26,59 @@ func callerAccount() account {
 		return sudo
 	}
 	return a
+}
+
+// serverAccount is who the servers run as: this process's user. For root it is nobody, since PostgreSQL refuses root, and
+// initdb a user without a name.
+func serverAccount() account {
+	if os.Geteuid() != 0 {
+		return ownAccount()
+	}
+	nobody := account{65534, 65534}
+	if u, err := user.Lookup("nobody"); err == nil {
+		_, _ = fmt.Sscan(u.Uid+" "+u.Gid, &nobody.uid, &nobody.gid) // both are numbers on Unix
+	}
+	return nobody
+}
+
+// own gives a file to the account. Only root has files of others to give.
+func (a account) own(path string) error {
+	if os.Geteuid() != 0 {
+		return nil
+	}
+	return os.Lchown(path, a.uid, a.gid)
+}
+
+// canEnter returns an error if this process is root's, and the account cannot reach a path or execute it.
+func (a account) canEnter(path string) error {
+	if closed := a.closedAbove(path); closed != "" && os.Geteuid() == 0 {
+		return fmt.Errorf("the servers of root run as user nobody, who has no access to %s; allow it (chmod o+x), or run spillway as an ordinary user", closed)
+	}
+	return nil
+}
+
+// closedAbove returns the path or one of its parents if the account lacks execute permission for it; else "". What does
+// not exist is not closed.
+func (a account) closedAbove(path string) string {
+	for ; path != filepath.Dir(path); path = filepath.Dir(path) {
+		if target, err := filepath.EvalSymlinks(path); err == nil && target != path {
+			return cmp.Or(a.closedAbove(target), a.closedAbove(filepath.Dir(path)))
+		}
+		info, err := os.Stat(path)
+		if err != nil {
+			continue
+		}
+		owner, permission := info.Sys().(*syscall.Stat_t), fs.FileMode(0o001)
+		if int(owner.Uid) == a.uid {
+			permission = 0o100
+		} else if int(owner.Gid) == a.gid {
+			permission = 0o010
+		}
+		if info.Mode()&permission == 0 {
+			return path
+		}
+	}
+	return ""
 }
 
 // Holder returns the process that has started all servers of a stack; 0 when it is not known, as with containers.

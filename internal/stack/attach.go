@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"path/filepath"
 	"syscall"
 )
 
@@ -20,11 +21,12 @@ type Remote struct {
 	state  State // as of Attach; addresses and versions do not change after that
 }
 
-// Attach finds the registered stack. Without one it returns false and no error.
+// Attach finds the registered stack. Without one it returns false and no error. It writes nothing.
 func Attach(ctx context.Context) (*Remote, bool, error) {
-	socket, err := socketPath("")
-	if err != nil {
-		return nil, false, err
+	cache, err := CacheDir()
+	socket := filepath.Join(cache, socketName)
+	if err != nil || len(socket) > socketPathMax || !exists(socket) { // no supervisor can be listening
+		return nil, false, nil //nolint:nilerr // a start reports the directory that it cannot have
 	}
 	return attachTo(ctx, socket)
 }
@@ -122,9 +124,11 @@ func released(answer io.Reader) error {
 func (r *Remote) Addresses() Addresses { return r.state.Addresses }
 
 // Versions implements Control.
-func (r *Remote) Versions() map[string]string {
+func (r *Remote) Versions() map[string]string { return versionsOf(r.state.Services) }
+
+func versionsOf(services []Status) map[string]string {
 	versions := map[string]string{}
-	for _, s := range r.state.Services {
+	for _, s := range services {
 		versions[s.Service] = s.Version
 	}
 	return versions

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"spillway/internal/stack/debian"
 )
 
 //go:embed compose
@@ -74,8 +76,8 @@ const composeStartTimeout = 10 * time.Minute
 
 // newCompose cleans what dead ones left and writes a new project's folder.
 func newCompose(ctx context.Context, cache string, o Options) (*Compose, error) {
-	if err := makeCacheDir(cache); err != nil {
-		return nil, fmt.Errorf("cache folder: %w", err)
+	if err := makeDir(cache, callerAccount()); err != nil {
+		return nil, err
 	}
 	all, err := waitLock(ctx, filepath.Join(cache, "compose.lock"), func() {}) // held for a cleaning at most
 	if err != nil {
@@ -212,8 +214,8 @@ func TakeDownLeftovers(ctx context.Context) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	if locks, err := filepath.Glob(filepath.Join(cache, projectLocks)); err != nil || len(locks) == 0 {
-		return 0, err
+	if len(debian.Glob(cache, projectLocks)) == 0 {
+		return 0, nil
 	}
 	all, err := waitLock(ctx, filepath.Join(cache, "compose.lock"), func() {}) // as in newCompose
 	if err != nil {
@@ -225,7 +227,7 @@ func TakeDownLeftovers(ctx context.Context) (int, error) {
 
 // cleanComposeLeftovers takes down the projects whose spillway is gone, and counts them.
 func cleanComposeLeftovers(ctx context.Context, cache string) (cleaned int, err error) {
-	err = eachLeft(filepath.Join(cache, projectLocks), func(lock *os.File) error {
+	err = eachLeft(cache, projectLocks, func(lock *os.File) error {
 		dir := strings.TrimSuffix(lock.Name(), ".lock")
 		c := &Compose{project: filepath.Base(dir), dir: dir, lock: lock, engine: docker{}}
 		if err := c.takeDownLeft(ctx); err != nil {

@@ -35,39 +35,30 @@ func optionalServices() []string {
 	return slices.DeleteFunc(AllServices(), func(s string) bool { return slices.Contains(DefaultServices(), s) })
 }
 
-// withDefaults returns the default services, and those that are named beside them, in the order in which they are shown.
-func withDefaults(named []string) []string {
-	return slices.DeleteFunc(AllServices(), func(s string) bool { return !slices.Contains(DefaultServices(), s) && !slices.Contains(named, s) })
-}
-
 // Source says where a stack's servers come from.
 type Source string
 
 // The sources. SourceAuto is the zero value and means: the first of root, host and compose that serves.
 const (
 	SourceAuto    Source = ""
-	SourceRoot    Source = "root"    // the Debian root made by MakeRoot
-	SourceHost    Source = "host"    // the distribution's own packages
+	SourceRoot    Source = "root"    // Debian's packages, unpacked into WorkDir
+	SourceHost    Source = "host"    // programs on PATH
 	SourceCompose Source = "compose" // docker compose
 )
 
 var (
-	// ErrNoRoot is returned when no complete stack root lies in the cache folder.
+	// ErrNoRoot is returned when a root that was named is none, or lacks a server.
 	ErrNoRoot = errors.New("no stack root")
 	// ErrNoServers is returned when the host lacks a server that was asked for.
 	ErrNoServers = errors.New("server not installed")
-	// ErrNeedRoot is returned when an operation needs the rights of root and neither the caller nor sudo has them.
-	ErrNeedRoot = errors.New("needs root rights")
-	// ErrUnsupported is returned on systems other than Linux for everything that needs namespaces.
-	ErrUnsupported = errors.New("needs Linux")
 	// ErrNotReady is returned when a server did not answer within Options.ReadyTimeout or ended before it did.
 	ErrNotReady = errors.New("server did not become ready")
 	// ErrNoCluster is returned where several nodes of a broker are asked for and cannot be had.
 	ErrNoCluster = errors.New("no cluster to be had")
 	// ErrUnknownService is returned for a name that the stack does not hold.
 	ErrUnknownService = errors.New("unknown service")
-	// ErrUnavailable is returned by Choose when no source serves; the text says what to do.
-	ErrUnavailable = errors.New("no servers to be had")
+	// ErrUnavailable is returned by Choose when no source is usable; the text says what to do.
+	ErrUnavailable = errors.New("no servers are available")
 	// ErrAlreadyUp is returned when a registered stack runs already.
 	ErrAlreadyUp = errors.New("a stack is already up")
 )
@@ -78,7 +69,7 @@ type Options struct {
 	Nodes        int           // of RabbitMQ and of JetStream, up to MaxNodes; 0 means 1. Several form a cluster, which compose does not offer
 	Fsync        bool          // JetStream and Kafka have a message on disk before they confirm it
 	Source       Source        // SourceAuto by default
-	Root         string        // folder of the stack root; empty means the one in the cache folder. It must be one, unless Source is another
+	Root         string        // directory of a stack root, which is only read; empty means the one in WorkDir. Ignored if Source is another
 	ReadyTimeout time.Duration // bound for each server's readiness; 0 means two minutes
 	Progress     io.Writer     // one line for each step; nil means silent
 }
@@ -200,7 +191,7 @@ type Control interface {
 type Status struct {
 	Service string `json:"service"`
 	Running bool   `json:"running"`
-	PID     int    `json:"pid,omitempty"` // first process of its namespace, as this machine counts; 0 when stopped, and for containers
+	PID     int    `json:"pid,omitempty"` // of its keeper; 0 when stopped, and for containers
 	Version string `json:"version,omitempty"`
 }
 

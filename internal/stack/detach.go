@@ -31,8 +31,7 @@ func Report(w io.Writer, state State, err error) error {
 	return json.NewEncoder(w).Encode(report)
 }
 
-// Detach starts a supervisor of a stack, for its time to live, that outlives this process, and returns when the stack is up. Where servers are children and
-// the caller has no root rights, the supervisor gets them through sudo, if that asks no password.
+// Detach starts a supervisor of a stack, for its time to live, that outlives this process, and returns when the stack is up.
 func Detach(ctx context.Context, o SuperviseOptions) (State, error) {
 	socket, err := socketPath("")
 	if err != nil {
@@ -43,13 +42,15 @@ func Detach(ctx context.Context, o SuperviseOptions) (State, error) {
 		return State{}, err
 	}
 	o.Stack.Source = picked.Source
+	if err := Install(ctx, o.Stack); err != nil { // here, where the caller sees its progress
+		return State{}, err
+	}
 	log, err := os.OpenFile(socket+".log", os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
 	if err != nil {
 		return State{}, fmt.Errorf("log of the supervisor: %w", err)
 	}
 	defer log.Close()
-	caller := callerAccount() // who could not write to it again without sudo
-	if err := log.Chown(caller.uid, caller.gid); err != nil {
+	if err := callerAccount().own(log.Name()); err != nil { // who could not write to it again without sudo
 		return State{}, fmt.Errorf("log of the supervisor: %w", err)
 	}
 	if o.Stack.Root != "" { // the supervisor is in another folder
@@ -63,33 +64,14 @@ func Detach(ctx context.Context, o SuperviseOptions) (State, error) {
 	}
 	cmd.Stderr = log
 	cmd.Dir = "/" // the caller's folder can be unmounted while the servers run
-	return launchSupervisor(ctx, cmd)
+	state, err := launchSupervisor(ctx, cmd)
+	if warning := OldServers(versionsOf(state.Services)); warning != "" {
+		fmt.Fprintf(o.Stack.progress(), "warning: %s\n", warning)
+	}
+	return state, err
 }
 
-// HoldElevated is Supervise for a caller without root rights where Pick says that they are needed: it runs "stack up" through sudo, passes its output on, and
-// ends it when ctx ends. An error of the other process, which has said why on stderr, is an *exec.ExitError; ErrNeedRoot
-// means that sudo is of no use.
-func HoldElevated(ctx context.Context, o SuperviseOptions, stdout, stderr io.Writer, flags ...string) error {
-	cmd, err := supervisorCommand(ctx, o.Stack, append(flags, "--lifeline", "--ttl="+o.TTL.String())...)
-	if err != nil {
-		return err
-	}
-	cmd.Stdout, cmd.Stderr = stdout, stderr
-	cmd.SysProcAttr = beyondCtrlC(cmd)
-	lifeline, err := cmd.StdinPipe()
-	if err != nil {
-		return fmt.Errorf("start with sudo: %w", err)
-	}
-	if err := cmd.Start(); err != nil {
-		return fmt.Errorf("start with sudo: %w", err)
-	}
-	end := context.AfterFunc(ctx, func() { _ = lifeline.Close() }) // its end is all that counts
-	defer end()
-	return cmd.Wait()
-}
-
-// supervisorCommand is this program holding a stack, with root rights unless that is one of containers. It does not end
-// with any context: it outlives this process, or ends with its lifeline.
+// supervisorCommand is this program holding a stack. It does not end with any context: it outlives this process.
 func supervisorCommand(ctx context.Context, o Options, more ...string) (*exec.Cmd, error) {
 	executable, err := os.Executable()
 	if err != nil {
@@ -108,29 +90,12 @@ func supervisorCommand(ctx context.Context, o Options, more ...string) (*exec.Cm
 	if o.Fsync {
 		args = append(args, "--fsync")
 	}
-	background := context.WithoutCancel(ctx)
-	if os.Geteuid() == 0 || o.Source == SourceCompose {
-		return exec.CommandContext(background, executable, args...), nil
-	}
-	cache, err := CacheDir()
-	if err != nil {
-		return nil, err
-	}
-	return sudo(background, executable, cache, args...)
-}
-
-// beyondCtrlC keeps Ctrl-C from a command: it reaches this process alone, which ends the other in order. sudo stays in the session of its
-// terminal, since only there it knows that a person has given the password (timestamp_type in sudoers(5)).
-func beyondCtrlC(cmd *exec.Cmd) *syscall.SysProcAttr {
-	if filepath.Base(cmd.Path) == "sudo" {
-		return &syscall.SysProcAttr{Setpgid: true}
-	}
-	return &syscall.SysProcAttr{Setsid: true}
+	return exec.CommandContext(context.WithoutCancel(ctx), executable, args...), nil
 }
 
 // launchSupervisor starts the command apart from this process and waits for its report.
 func launchSupervisor(ctx context.Context, cmd *exec.Cmd) (State, error) {
-	cmd.SysProcAttr = beyondCtrlC(cmd)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // Ctrl-C reaches this process alone, which ends the other in order
 	output, err := cmd.StdoutPipe()
 	if err != nil {
 		return State{}, fmt.Errorf("start the supervisor: %w", err)

@@ -1,5 +1,3 @@
-//go:build unix
-
 package stack
 
 import (
@@ -12,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"spillway/internal/stack/debian"
 )
 
 // errLocked is returned by tryLock when somebody else holds the lock.
@@ -20,7 +20,10 @@ var errLocked = errors.New("locked")
 // tryLock opens path, making it where missing, and locks it. The lock lasts until the file and every copy of it that a
 // child inherited are closed, so a crash frees it.
 func tryLock(path string) (*os.File, error) {
-	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
+	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600) // NFS locks only a file that is open for writing
+	if errors.Is(err, os.ErrPermission) && exists(path) {
+		f, err = os.Open(path) // another user's, which is shared if it is readable
+	}
 	if err != nil {
 		return nil, fmt.Errorf("lock file: %w", err)
 	}
@@ -33,13 +36,9 @@ func tryLock(path string) (*os.File, error) {
 	return f, nil
 }
 
-// eachLeft hands over every lock that matches a pattern and that nobody holds: what it is for was left by a dead one. The first error ends it.
-func eachLeft(pattern string, do func(lock *os.File) error) error {
-	locks, err := filepath.Glob(pattern)
-	if err != nil {
-		return err
-	}
-	for _, path := range locks {
+// eachLeft calls do with every lock in dir that matches a pattern and that nobody holds: its owner is dead. The first error ends it.
+func eachLeft(dir, pattern string, do func(lock *os.File) error) error {
+	for _, path := range debian.Glob(dir, pattern) {
 		lock, err := tryLock(path)
 		if errors.Is(err, errLocked) {
 			continue
@@ -57,10 +56,15 @@ func eachLeft(pattern string, do func(lock *os.File) error) error {
 // LockMachine waits until nobody else on this machine holds it, for measurements that must not share it, and returns what lets go of
 // it. waiting is called once when somebody does. A process that dies lets go.
 func LockMachine(ctx context.Context, waiting func()) (io.Closer, error) {
-	return waitLock(ctx, filepath.Join(os.TempDir(), "spillway-machine.lock"), waiting)
+	lock, err := waitLock(ctx, filepath.Join(os.TempDir(), "spillway-machine.lock"), waiting)
+	if err != nil {
+		return nil, err
+	}
+	_ = lock.Chmod(0o644) // for the other users; only its owner can, and has
+	return lock, nil
 }
 
-// lockPoll is how often a waiting maker asks again; a make takes a minute.
+// lockPoll is how often a lock is tried again; an installation holds one for many seconds.
 const lockPoll = 200 * time.Millisecond
 
 // waitLock is tryLock that waits for the holder; waiting is called once when there is one.

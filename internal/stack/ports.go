@@ -1,5 +1,3 @@
-//go:build unix
-
 package stack
 
 import (
@@ -9,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
+	"runtime"
 	"strconv"
 	"syscall"
 
@@ -28,7 +27,8 @@ const portAttempts = 100
 
 // reservation holds loopback ports for servers that come and go. Each has a socket that is bound but never listens: the
 // kernel refuses connections to it, lets a server with SO_REUSEADDR (all of ours set it) listen beside it, and refuses
-// the port to other reservations, also while the server is stopped.
+// the port to other reservations, also while the server is stopped. That is so on Linux. BSD refuses the server too, so
+// there the ports are only chosen, and service.first chooses again if one is taken.
 type reservation struct {
 	ports   []int
 	sockets []int
@@ -49,9 +49,13 @@ func reservePorts(n int) (*reservation, error) {
 			return nil, fmt.Errorf("reserve a port: %w", err)
 		}
 		r.ports, r.sockets = append(r.ports, port), append(r.sockets, socket)
-		if len(r.ports) == n {
-			return r, nil
+		if len(r.ports) < n {
+			continue
 		}
+		if runtime.GOOS != "linux" {
+			r.release()
+		}
+		return r, nil
 	}
 	r.release()
 	return nil, fmt.Errorf("no %d free ports between %d and %d on 127.0.0.1", n, portFloor, ceiling)

@@ -19,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 )
 
-// epmdService is the name server of a cluster's nodes, which is no service of its own to anybody outside.
+// epmdService is the name server of RabbitMQ's nodes, which is no service of its own to anybody outside.
 const epmdService = "epmd"
 
 // probe asks a service once whether it serves, and returns its version.

@@ -35,6 +35,8 @@ type SuperviseOptions struct {
 }
 
 const (
+	// socketName is the control socket in CacheDir.
+	socketName = "stack.sock"
 	// socketPathMax is what a socket address holds on Linux, less room for the closing zero and other systems' shorter one.
 	socketPathMax = 100
 	// successionWait is how long a new supervisor waits for one that is just ending.
@@ -91,15 +93,10 @@ func startHeld(ctx context.Context, o *Options) (held, error) {
 	}
 	fmt.Fprintf(o.progress(), "servers: %s\n", picked)
 	o.Source = picked.Source
-	return startFrom(ctx, *o)
-}
-
-// startFrom starts servers from the source that is named.
-func startFrom(ctx context.Context, o Options) (held, error) {
 	if o.Source == SourceCompose {
-		return StartCompose(ctx, o)
+		return StartCompose(ctx, *o)
 	}
-	return Start(ctx, o)
+	return Start(ctx, *o)
 }
 
 // socketPath returns the control socket's path, with its folder made.
@@ -109,15 +106,12 @@ func socketPath(path string) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		path = filepath.Join(cache, "stack.sock")
+		path = filepath.Join(cache, socketName)
 	}
 	if len(path) > socketPathMax {
 		return "", fmt.Errorf("control socket %s: longer than %d bytes; set XDG_CACHE_HOME to a shorter folder", path, socketPathMax)
 	}
-	if err := makeCacheDir(filepath.Dir(path)); err != nil {
-		return "", fmt.Errorf("folder of the control socket: %w", err)
-	}
-	return path, nil
+	return path, makeDir(filepath.Dir(path), callerAccount())
 }
 
 // register takes the lock that goes with a socket.
@@ -128,8 +122,7 @@ func register(ctx context.Context, socket string) (*os.File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("register the stack: %w", err)
 	}
-	caller := callerAccount() // or the caller could never again start one without sudo
-	if err := lock.Chown(caller.uid, caller.gid); err != nil {
+	if err := callerAccount().own(lock.Name()); err != nil { // or the caller could never again start one without sudo
 		return nil, errors.Join(fmt.Errorf("register the stack: %w", err), lock.Close())
 	}
 	return lock, nil
@@ -203,8 +196,7 @@ func listenPrivately(ctx context.Context, socket string) (net.Listener, error) {
 	if err != nil {
 		return nil, fmt.Errorf("control socket: %w", err)
 	}
-	caller := callerAccount()
-	if err := errors.Join(os.Chmod(socket, 0o600), os.Chown(socket, caller.uid, caller.gid)); err != nil {
+	if err := errors.Join(os.Chmod(socket, 0o600), callerAccount().own(socket)); err != nil {
 		return nil, errors.Join(fmt.Errorf("rights of the control socket: %w", err), listener.Close())
 	}
 	listener.(*net.UnixListener).SetUnlinkOnClose(false) // by then the next one may have its own there

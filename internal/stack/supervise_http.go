@@ -125,7 +125,6 @@ func wireKinds() map[string]error {
 		"already_up":      ErrAlreadyUp,
 		"no_root":         ErrNoRoot,
 		"no_servers":      ErrNoServers,
-		"need_root":       ErrNeedRoot,
 		"process_done":    os.ErrProcessDone,
 		"unsupported":     errors.ErrUnsupported,
 	}

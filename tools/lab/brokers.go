@@ -42,7 +42,7 @@ func installed(ctx context.Context, _ options) (services string, _ bool, err err
 	for _, b := range studied[1:] {
 		with := o
 		with.Services = append(slices.Clip(o.Services), b.key)
-		if _, err := stack.Pick(ctx, with); err == nil {
+		if c, err := stack.Pick(ctx, with); err == nil && !c.Pending {
 			o = with
 		}
 	}

@@ -3,6 +3,7 @@ package monitor
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math"
 	"os"
@@ -30,7 +31,8 @@ func (m *Monitor) announceTarget() error {
 	}
 	// Written beside and renamed, since Prometheus may read at any moment.
 	final := m.targetFile()
-	if err := os.WriteFile(final+".new", data, 0o644); err != nil {
+	// It may run as another user, whatever the umask is.
+	if err := errors.Join(os.WriteFile(final+".new", data, 0o644), os.Chmod(final+".new", 0o644)); err != nil {
 		return fmt.Errorf("metrics target: %w", err)
 	}
 	return os.Rename(final+".new", final)

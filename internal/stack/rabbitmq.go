@@ -5,10 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path"
 	"path/filepath"
+	"regexp"
 	"strconv"
-	"strings"
+
+	"spillway/internal/stack/debian"
 )
 
 // rabbitmq is one RabbitMQ node, 3.10 or later, that no other machine can reach.
@@ -16,7 +17,7 @@ type rabbitmq struct {
 	base
 	cluster *cluster
 	node    int      // its number in the cluster, from 0
-	plugins []string // the variable that names their folder; nil for the distribution's
+	layout  []string // variables that name the links to its scripts and plugins
 }
 
 // Positions in base.ports.
@@ -25,7 +26,6 @@ const (
 	rabbitManagement
 	rabbitPrometheus
 	rabbitDistribution
-	rabbitEPMD
 	rabbitPorts
 )
 
@@ -42,35 +42,38 @@ func (r *rabbitmq) prepare(ports []int) error {
 		".erlang.cookie":  r.cluster.cookie,
 	}
 	for name, content := range files {
-		if err := r.data.write(r.owner, content, r.name(), name); err != nil {
+		if err := r.write(name, content); err != nil {
 			return err
 		}
 	}
-	return r.linkPlugins()
+	return r.linkInstallation()
 }
 
-// linkPlugins makes a folder with the plugins that are used. Of others there are over fifty, which the node reads several times at each start: a third
-// of its work (4.3.6). Where the distribution has them elsewhere, it does.
-func (r *rabbitmq) linkPlugins() error {
-	var links []string // as seen inside the root
-	for _, name := range []string{"management", "management_agent", "web_dispatch", "prometheus"} {
-		found, err := filepath.Glob(r.data.root.join("/usr/lib/rabbitmq/lib/rabbitmq_server-*/plugins/rabbitmq_" + name + "-[0-9]*"))
-		if err != nil || len(found) != 1 {
-			return err
-		}
-		links = append(links, filepath.Join("/", strings.TrimPrefix(found[0], r.data.root.Path)))
-	}
-	if err := r.data.mkdir(r.owner, r.name(), "plugins"); err != nil {
+// linkInstallation links to RabbitMQ's files from the node's directory, where they are laid out as in its own archive.
+//
+// Its scripts fail on a space in their path, and the link has none. Of the plugins only those that are used get a link: there are over fifty,
+// which the node reads several times at each start, a third of its work (4.3.6).
+func (r *rabbitmq) linkInstallation() error {
+	script, err := filepath.EvalSymlinks(r.programs["rabbitmq-server"])
+	if err != nil {
 		return err
 	}
-	for _, link := range links {
-		if err := os.Symlink(link, r.data.host(r.name(), "plugins", filepath.Base(link))); err != nil && !errors.Is(err, os.ErrExist) {
-			return fmt.Errorf("link a plugin: %w", err)
+	home := filepath.Dir(filepath.Dir(script))
+	plugins := debian.Glob(home, "plugins/rabbitmq_*-[0-9]*")
+	if r.layout != nil || len(plugins) == 0 || !exists(filepath.Join(home, "sbin/rabbitmq-env")) {
+		return nil
+	}
+	err = errors.Join(os.Symlink(home, r.file("home")), r.data.mkdir(r.data.owner, 0o700, r.name(), "plugins"))
+	for _, plugin := range plugins {
+		if name := filepath.Base(plugin); usedPlugin.MatchString(name) {
+			err = errors.Join(err, os.Symlink(plugin, r.file("plugins/"+name)))
 		}
 	}
-	r.plugins = []string{"RABBITMQ_PLUGINS_DIR=" + r.file("plugins")}
-	return nil
+	r.layout = []string{"RABBITMQ_SCRIPTS_DIR=home/sbin", "RABBITMQ_PLUGINS_DIR=" + r.file("plugins")}
+	return err
 }
+
+var usedPlugin = regexp.MustCompile(`^rabbitmq_(management|management_agent|web_dispatch|prometheus)-`)
 
 // settings are read by Erlang itself. For a rabbitmq.conf the node would first take in the rules of every plugin that there is, a second of
 // work at each start (4.3.6).
@@ -95,27 +98,26 @@ func (r *rabbitmq) settings() string {
 		r.ports[rabbitManagement], r.ports[rabbitPrometheus])
 }
 
-func (r *rabbitmq) spec() childSpec { return r.command(r.environment(), r.program) }
+func (r *rabbitmq) spec() childSpec { return r.command(r.environment(), r.programs["rabbitmq-server"]) }
 
 // evaluate asks a node with Erlang's own small client, which takes milliseconds, and ends well whatever comes of it; where that is
 // missing, with RabbitMQ's tool. This one starts an Erlang of its own: a second of CPU, which a run would feel, and on a busy machine
-// several seconds before anything happens. The client has a name that no other has: it would take one from the number of its process, which is the
-// same in every namespace, and the node refuses a second client of one name.
+// several seconds before anything happens. Each client has a name of its own, since the node refuses a second client of one name.
 const evaluate = `command -v erl_call >/dev/null || exec "$2" eval "$1"
-answer=$(printf '%s\n' "$1" | erl_call -h "eval-$(cat /proc/sys/kernel/random/uuid)" -sname "$RABBITMQ_NODENAME" -e) || exit
+answer=$(printf '%s\n' "$1" | erl_call -h "eval-$$" -sname "$RABBITMQ_NODENAME" -e) || exit
 printf '%s\n' "$answer"
 case $answer in "{ok,"*) ;; *) exit 1 ;; esac`
 
 // eval runs in the server's own environment, which names node and cookie.
 func (r *rabbitmq) eval(expressions string) (childSpec, bool) {
-	tool := path.Join(path.Dir(r.program), rabbitTool)
+	tool := filepath.Join(filepath.Dir(r.programs["rabbitmq-server"]), rabbitTool)
 	return r.command(r.environment(), "/bin/sh", "-c", evaluate, "sh", expressions, tool), true
 }
 
 // environment names every file and port: the script's own defaults point into /etc and /var/lib/rabbitmq.
 func (r *rabbitmq) environment() []string {
 	return append([]string{
-		"ERL_EPMD_PORT=" + strconv.Itoa(r.cluster.nameServer(r.ports[rabbitEPMD])),
+		"ERL_EPMD_PORT=" + strconv.Itoa(r.cluster.epmd.ports.ports[0]),
 		"ERL_EPMD_ADDRESS=127.0.0.1",
 		"RABBITMQ_NODENAME=" + r.cluster.names[r.node],
 		"RABBITMQ_NODE_IP_ADDRESS=127.0.0.1",
@@ -128,18 +130,19 @@ func (r *rabbitmq) environment() []string {
 		"RABBITMQ_ADVANCED_CONFIG_FILE=/dev/null",
 		"RABBITMQ_ENABLED_PLUGINS_FILE=" + r.file("enabled_plugins"),
 		"RABBITMQ_FEATURE_FLAGS_FILE=" + r.file("feature_flags"),
-		"RABBITMQ_MNESIA_BASE=" + r.file("data"),
+		"RABBITMQ_MNESIA_BASE=data", // relative: the disk monitor passes it to a shell, and hangs on a quote (4.3.6)
 		"RABBITMQ_LOG_BASE=" + r.file("log"),
 		"RABBITMQ_LOGS=-",
 		"RABBITMQ_PID_FILE=" + r.file("pid"),
-	}, r.plugins...)
+		"RUNNING_UNDER_SYSTEMD=true", // the script then replaces itself with Erlang, which so is the keeper's child
+	}, r.layout...)
 }
 
 // arguments name the settings, and have Erlang itself begin under the node's name: RabbitMQ would start a second Erlang to find out whether there is
 // a name server, half a second of work (4.3.6).
 func (r *rabbitmq) arguments() string {
 	port := r.port(rabbitDistribution)
-	return "-config " + r.file("settings.config") + " -sname " + r.cluster.names[r.node] +
+	return "-start_epmd false -config settings.config -sname " + r.cluster.names[r.node] +
 		" -kernel inet_dist_use_interface {127,0,0,1} inet_dist_listen_min " + port + " inet_dist_listen_max " + port
 }
 

@@ -11,13 +11,26 @@ import (
 )
 
 // prometheus is one Prometheus server that finds its targets in files.
-type prometheus struct{ base }
+type prometheus struct {
+	base
+	version string // set by readVersion
+}
+
+// targetsDir is the directory of a stack that runs write their targets to. It belongs to the caller.
+const targetsDir = "targets"
+
+// readVersion asks the program, since flags and configuration depend on its version.
+func (p *prometheus) readVersion(ctx context.Context, s *service) error {
+	if err := s.runToEnd(ctx, p.command(nil, p.programs["prometheus"], "--version"), ErrNotReady); err != nil {
+		return s.explain(err)
+	}
+	_, after, _ := strings.Cut(tail(s.logPath(), logTail), "version ") // "prometheus, version 3.5.3 (branch: ..."
+	p.version, _, _ = strings.Cut(after, " ")
+	return nil
+}
 
 func (p *prometheus) prepare(ports []int) error {
 	p.ports = ports
-	if err := p.data.mkdir(p.owner, Prometheus, "servers"); err != nil {
-		return err
-	}
 	config, err := composeFiles.ReadFile("compose/prometheus.yml")
 	if err != nil {
 		return fmt.Errorf("configure prometheus: %w", err)
@@ -26,8 +39,7 @@ func (p *prometheus) prepare(ports []int) error {
 	if err != nil {
 		return fmt.Errorf("configure prometheus: %w", err)
 	}
-	return errors.Join(p.data.write(p.owner, p.config(string(config)), Prometheus, "prometheus.yml"),
-		p.data.write(p.owner, string(alerts), Prometheus, alertRules))
+	return errors.Join(p.write("prometheus.yml", p.config(string(config))), p.write(alertRules, string(alerts)))
 }
 
 const alertRules = "alerts.yml"
@@ -36,8 +48,7 @@ const alertRules = "alerts.yml"
 // write, and that of the stack's servers.
 func (p *prometheus) config(text string) string {
 	return strings.NewReplacer(
-		"/etc/prometheus/", p.data.path(Prometheus)+"/", "/targets/", p.data.path(Prometheus, "targets")+"/",
-		"/servers/", p.data.path(Prometheus, "servers")+"/", `, "/runs/*.json"`, "",
+		"/etc/prometheus/", "", "/targets/", "../"+targetsDir+"/", "/servers/", "", `, "/runs/*.json"`, "",
 		bothHistograms, p.histograms()).Replace(text)
 }
 
@@ -47,10 +58,10 @@ const bothHistograms = "always_scrape_classic_histograms: true"
 // histograms returns the same for the version at hand: from 3.9 on a key takes the flag's place, and before 3.0 there are classic
 // ones only (prometheus.io/docs/specs/native_histograms).
 func (p *prometheus) histograms() string {
-	switch root := p.data.root; {
-	case root.hasPrometheus(3, 9):
+	switch {
+	case atLeast(p.version, 3, 9):
 		return bothHistograms + "\n    scrape_native_histograms: true"
-	case root.hasPrometheus(3, 0):
+	case atLeast(p.version, 3, 0):
 		return bothHistograms
 	default:
 		return ""
@@ -59,13 +70,13 @@ func (p *prometheus) histograms() string {
 
 func (p *prometheus) spec() childSpec {
 	argv := []string{
-		p.program,
-		"--config.file=" + p.data.path(Prometheus, "prometheus.yml"),
+		p.programs["prometheus"],
+		"--config.file=prometheus.yml",
 		"--storage.tsdb.path=" + p.data.path(Prometheus, "data"),
 		"--web.listen-address=" + p.listen(),
 		"--log.level=info",
 	}
-	if p.data.root.hasPrometheus(3, 0) {
+	if atLeast(p.version, 3, 0) {
 		// A run of some seconds would be over before its target is taken up, which by default may last ten. It still takes up to
 		// 6 s: Prometheus gathers changes for 5 s, and no setting changes that.
 		argv = append(argv, "--enable-feature=native-histograms", "--scrape.discovery-reload-interval=1s")
@@ -93,7 +104,7 @@ func (p *prometheus) confirm(ctx context.Context) error {
 
 func (p *prometheus) addresses(a *Addresses) {
 	p.base.addresses(a)
-	a.TargetsDir = p.data.host(Prometheus, "targets")
+	a.TargetsDir = p.data.path(targetsDir)
 }
 
 // watch adds a server of the stack to the targets. The file appears whole, by rename: Prometheus may read at any time.
@@ -105,9 +116,8 @@ func (p *prometheus) watch(service string, port int) error {
 	if err != nil {
 		return fmt.Errorf("target of %s: %w", service, err)
 	}
-	part, whole := p.data.host(Prometheus, "servers", service+".part"), p.data.host(Prometheus, "servers", service+".json")
-	if err := os.WriteFile(part, targets, 0o644); err != nil {
-		return fmt.Errorf("target of %s: %w", service, err)
+	if err := p.write(service+".part", string(targets)); err != nil {
+		return err
 	}
-	return os.Rename(part, whole)
+	return os.Rename(p.data.path(Prometheus, service+".part"), p.data.path(Prometheus, service+".json"))
 }

@@ -14,17 +14,17 @@ import (
 	"spillway/internal/child"
 )
 
-// process is one first process and, through it, a server.
+// process is one keeper and, through it, a server.
 type process struct {
 	cmd      *exec.Cmd
-	lifeline *os.File      // write end; closing it ends the child too
+	lifeline *os.File      // write end; closing it has the keeper kill the server
 	ordered  atomic.Bool   // somebody asked it to end
 	ended    chan struct{} // closed when the process is gone and reaped
 	err      error         // how it ended; read after ended only
 }
 
-// launch starts this program as first process of new namespaces. Output goes to log; held is a file that the child
-// keeps open for as long as it lives.
+// launch starts this program as the keeper of a server, in a session of its own, so that Ctrl-C on the terminal reaches
+// spillway alone. Output goes to log; held is a file that the keeper has open for as long as it lives.
 func launch(name string, spec childSpec, log, held *os.File) (*process, error) {
 	executable, err := os.Executable()
 	if err != nil {
@@ -41,30 +41,20 @@ func launch(name string, spec childSpec, log, held *os.File) (*process, error) {
 	defer read.Close()
 	cmd := &exec.Cmd{
 		Path:        executable,
-		Args:        []string{"spillway", "server", name},
+		Args:        []string{"keeper", name},
 		Env:         []string{childVariable + "=" + string(orders)},
 		Stdout:      log,
 		Stderr:      log,
 		ExtraFiles:  []*os.File{read, held},
-		SysProcAttr: namespaces(),
+		SysProcAttr: &syscall.SysProcAttr{Setsid: true},
 	}
 	ended, err := child.Start(cmd)
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("start %s in namespaces of its own: %w", name, err), write.Close())
+		return nil, errors.Join(fmt.Errorf("start the keeper of %s: %w", name, err), write.Close())
 	}
 	p := &process{cmd: cmd, lifeline: write, ended: make(chan struct{})}
 	go p.wait(ended)
 	return p, nil
-}
-
-// namespaces asks for PID, mount and IPC namespaces (the last so that a killed PostgreSQL leaves no shared memory), a
-// session of its own (so that Ctrl-C on the terminal reaches spillway alone) and death with the parent.
-func namespaces() *syscall.SysProcAttr {
-	return &syscall.SysProcAttr{
-		Cloneflags: syscall.CLONE_NEWPID | syscall.CLONE_NEWNS | syscall.CLONE_NEWIPC,
-		Pdeathsig:  syscall.SIGKILL,
-		Setsid:     true,
-	}
 }
 
 func (p *process) wait(ended <-chan error) {

@@ -6,10 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -19,7 +16,7 @@ const (
 	// stopGrace is how long an orderly end may take. PostgreSQL needs well below 1 s here; RabbitMQ gives clients of its
 	// management port 5 s before it ends, and may do so on a busy machine.
 	stopGrace = 20 * time.Second
-	// killGrace is how long the kernel may take to end a namespace. A process that waits for a busy disk ends when that has answered.
+	// killGrace is how long the kernel may take to end killed processes. A process that waits for a busy disk ends when that has answered.
 	killGrace = 30 * time.Second
 	// startAttempts bounds how often other ports are tried. Only a stranger can take a reserved one, which is rare already.
 	startAttempts = 3
@@ -87,7 +84,7 @@ func (s *service) up(ctx context.Context) error {
 	s.mu.Unlock()
 	version, err := s.waitReady(ctx, p)
 	if err != nil {
-		// Not asked to end in order: its first process may be so young that it would miss the signal.
+		// Not asked to end in order: its keeper may be so young that it would miss the signal.
 		return s.explain(errors.Join(err, s.kill(p)))
 	}
 	s.mu.Lock()
@@ -106,7 +103,7 @@ func (s *service) watch(p *process) {
 }
 
 func (s *service) launch(spec childSpec) (*process, error) {
-	log, err := os.OpenFile(s.logPath(), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
+	log, err := os.OpenFile(s.logPath(), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("log of %s: %w", s.server.name(), err)
 	}
@@ -114,7 +111,7 @@ func (s *service) launch(spec childSpec) (*process, error) {
 	return launch(s.server.name(), spec, log, s.data.lock)
 }
 
-func (s *service) logPath() string { return s.data.host(s.server.name() + ".log") }
+func (s *service) logPath() string { return s.data.path(s.server.name() + ".log") }
 
 // runToEnd runs a program beside the server, or before it; failed begins the error of one that does not end well.
 func (s *service) runToEnd(ctx context.Context, spec childSpec, failed error) error {
@@ -160,7 +157,7 @@ func (s *service) waitReady(ctx context.Context, p *process) (string, error) {
 
 var errEndedCleanly = errors.New("exit status 0")
 
-// endOf says how a process ended. Code 128 + n is how the first process passes on a server's end by signal n.
+// endOf says how a process ended. Code 128 + n is how a keeper passes on a server's end by signal n.
 func endOf(p *process) error {
 	var exit *exec.ExitError
 	switch {
@@ -223,18 +220,17 @@ func (s *service) down(ctx context.Context, p *process) error {
 
 var errUnkillable = errors.New("still there after SIGKILL")
 
-// kill ends the namespace's first process, and with it all others.
+// kill has the keeper kill every process of the server, and waits until they are gone.
 func (s *service) kill(p *process) error {
 	p.ordered.Store(true)
-	_ = p.cmd.Process.Kill() // gone already is as good
+	_ = p.lifeline.Close() // closed already is as good
 	if p.endsWithin(context.Background(), killGrace) {
 		return nil
 	}
 	return fmt.Errorf("%s: %w", s.server.name(), errUnkillable)
 }
 
-// signal passes one signal on. A stop must reach every process: the first process of a namespace cannot be stopped for
-// its children.
+// signal passes one signal on. SIGKILL, SIGSTOP and SIGCONT reach every process of the server.
 func (s *service) signal(sig syscall.Signal) error {
 	p := s.running()
 	if p == nil {
@@ -246,9 +242,7 @@ func (s *service) signal(sig syscall.Signal) error {
 	case syscall.SIGSTOP:
 		return freeze(p.pid())
 	case syscall.SIGCONT:
-		for _, pid := range descendants(p.pid()) {
-			_ = syscall.Kill(pid, sig) // one that has just ended needs no signal
-		}
+		signalDescendants(p.pid(), sig)
 		return nil
 	default:
 		if endsServer(sig) {
@@ -256,26 +250,6 @@ func (s *service) signal(sig syscall.Signal) error {
 		}
 		return p.cmd.Process.Signal(sig)
 	}
-}
-
-// descendants returns the processes below pid, nearest first.
-func descendants(pid int) []int {
-	var all []int
-	for queue := []int{pid}; len(queue) > 0; queue = queue[1:] {
-		lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", queue[0]))
-		for _, list := range lists {
-			text, err := os.ReadFile(list)
-			if err != nil {
-				continue // the thread has ended
-			}
-			for _, field := range strings.Fields(string(text)) {
-				if child, err := strconv.Atoi(field); err == nil {
-					all, queue = append(all, child), append(queue, child)
-				}
-			}
-		}
-	}
-	return all
 }
 
 // running returns the process if there is a live one, else nil.

@@ -30,7 +30,7 @@ func (s *Stack) planJetStream(nodes int, fsync bool, serve func(server) *service
 	}
 	password := secret()
 	for i := range nodes {
-		b, err := newBase(JetStream, nodeOf(JetStream, i), s.data)
+		b, err := s.newBase(nodeOf(JetStream, i))
 		if err != nil {
 			return err
 		}
@@ -46,7 +46,7 @@ func (j *jetstream) prepare(ports []int) error {
 	if err != nil {
 		return err
 	}
-	return j.data.write(j.owner, j.config(text), j.name(), "nats.conf")
+	return j.write("nats.conf", j.config(text))
 }
 
 // config puts what is this stack's own in the place of the container's. It holds the password, and so is the server's alone. Nobody asks for
@@ -54,7 +54,7 @@ func (j *jetstream) prepare(ports []int) error {
 func (j *jetstream) config(text string) string {
 	text = strings.NewReplacer(
 		`"0.0.0.0:4222"`, strconv.Quote(j.listen()), `http: "127.0.0.1:8222"`, "", "$QUOTED_PASSWORD", strconv.Quote(j.password),
-		`"/data"`, strconv.Quote(j.data.path(j.name(), "data"))).Replace(text)
+		`"/data"`, `"data"`).Replace(text)
 	if len(j.routes) == 0 {
 		return text
 	}
@@ -79,7 +79,7 @@ func (j *jetstream) cluster() string {
 func (j *jetstream) listen() string { return "127.0.0.1:" + strconv.Itoa(j.ports[0]) }
 
 func (j *jetstream) spec() childSpec {
-	return j.command([]string{"GOMEMLIMIT=256MiB"}, j.program, "--config", j.data.path(j.name(), "nats.conf"))
+	return j.command([]string{"GOMEMLIMIT=256MiB"}, j.programs["nats-server"], "--config", "nats.conf")
 }
 
 func (j *jetstream) addresses(a *Addresses) {

@@ -14,11 +14,11 @@ type cluster struct {
 	names    []string // of the nodes, as Erlang knows them
 	cookie   string
 	password string
-	epmd     *service // the nodes' name server; nil for a single node
+	epmd     *service // the nodes' name server
 }
 
-func newCluster(d *dataDir, nodes int) *cluster {
-	c := &cluster{cookie: strings.ToUpper(randomHex(10)), password: secret()}
+func newCluster(d *dataDir, nodes int, epmd *service) *cluster {
+	c := &cluster{cookie: strings.ToUpper(randomHex(10)), password: secret(), epmd: epmd}
 	for i := range nodes {
 		name := "spillway-" + d.id
 		if nodes > 1 {
@@ -41,27 +41,9 @@ func (c *cluster) discovery() string {
   {cluster_partition_handling, pause_minority}`, strings.Join(c.names, "', '"))
 }
 
-// nameServer returns the port of the name server: a single node's own, or the one that all share.
-func (c *cluster) nameServer(own int) int {
-	if c.epmd == nil {
-		return own
-	}
-	return c.epmd.ports.ports[0]
-}
-
-// epmd is the name server of a cluster's nodes. A single node starts one of its own, which dies with it; the nodes of a
-// cluster share this one, which outlives each of them.
+// epmd is the name server of the nodes, and outlives each of them. The one that Erlang would start is a daemon, which no
+// keeper could kill on macOS.
 type epmd struct{ base }
-
-// newEPMD returns it for the given node's program: it is started as the same user, out of the same Erlang.
-func newEPMD(node base) (*epmd, error) {
-	program, err := node.data.root.first("/usr/bin/epmd")
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrNoCluster, err)
-	}
-	node.service, node.program = epmdService, program
-	return &epmd{node}, node.data.mkdir(node.owner, epmdService)
-}
 
 func (*epmd) addresses(*Addresses) {}
 
@@ -71,7 +53,7 @@ func (e *epmd) prepare(ports []int) error {
 }
 
 func (e *epmd) spec() childSpec {
-	return e.command(nil, e.program, "-address", "127.0.0.1", "-port", strconv.Itoa(e.ports[0]))
+	return e.command(nil, e.programs["epmd"], "-address", "127.0.0.1", "-port", strconv.Itoa(e.ports[0]))
 }
 
 // confirm connects; a name server speaks only when it is asked something.

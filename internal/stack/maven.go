@@ -1,6 +1,7 @@
 package stack
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"embed"
@@ -12,6 +13,8 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
+
+	"spillway/internal/child"
 )
 
 // jarLists has a file for each service that runs on Java, with the checksum of every jar and its path in a repository. tools/jars.sh writes them.
@@ -19,25 +22,10 @@ import (
 //go:embed jars
 var jarLists embed.FS
 
-// addJars has Maven fetch what those of the services that run on Java consist of, unless it is there. Maven knows the mirrors and proxies of this machine.
-func addJars(ctx context.Context, root *Root, services []string, progress *lines) error {
-	for _, service := range services {
-		folder := jarsOf(service)
-		if folder == "" || exists(root.join(folder)) {
-			continue
-		}
-		if err := ensure(ctx, progress, "mvn", "maven"); err != nil {
-			return fmt.Errorf("fetch %s: %w", path.Base(folder), err)
-		}
-		list, err := jarLists.ReadFile("jars/" + service + ".sha256")
-		if err != nil {
-			return fmt.Errorf("jars of %s: %w", service, err)
-		}
-		jars := jarsIn(string(list))
-		progress.printf("fetching the %d jars of %s by Maven", len(jars), path.Base(folder))
-		if err := fetchJars(ctx, jars, root.join(folder)); err != nil {
-			return fmt.Errorf("fetch %s: %w", path.Base(folder), err)
-		}
+// findMaven returns an error unless Maven is installed. It fetches the jars, since it knows this machine's mirrors and proxies.
+func findMaven(service string) error {
+	if _, err := exec.LookPath("mvn"); err != nil {
+		return fmt.Errorf("the jars of %s are fetched by Maven, and mvn is not on PATH; install Maven, or use --source compose", jarsOf(service))
 	}
 	return nil
 }
@@ -58,49 +46,46 @@ func jarsIn(list string) (jars []jar) {
 	return jars
 }
 
-// fetchJars fills a folder with jars. It appears whole, by rename.
-func fetchJars(ctx context.Context, jars []jar, folder string) error {
-	part := folder + ".part"
-	if err := errors.Join(os.RemoveAll(part), makeOpen(filepath.Dir(folder)), makeOpen(part)); err != nil {
-		return err
+// fetchJars creates dir with the jars of a list. Maven's own files go to scratch.
+func fetchJars(ctx context.Context, list, scratch, dir string) error {
+	jars := jarsIn(list)
+	err := makeDir(dir, ownAccount())
+	if err == nil {
+		err = copyByMaven(ctx, jars, scratch, dir)
 	}
-	err := copyByMaven(ctx, jars, part)
 	for _, j := range jars {
 		if err == nil {
-			err = checkJar(filepath.Join(part, j.name()), j.sum)
+			err = checkJar(filepath.Join(dir, j.name()), j.sum)
 		}
 	}
-	if err != nil {
-		return errors.Join(err, os.RemoveAll(part))
-	}
-	return os.Rename(part, folder)
+	return err
 }
 
 // copyByMaven gives Maven a project that depends on exactly these jars.
-func copyByMaven(ctx context.Context, jars []jar, to string) error {
+func copyByMaven(ctx context.Context, jars []jar, scratch, to string) error {
 	var project strings.Builder
 	project.WriteString("<project><modelVersion>4.0.0</modelVersion><groupId>spillway</groupId><artifactId>jars</artifactId><version>1</version><dependencies>")
 	for _, j := range jars {
 		fmt.Fprintf(&project, "<dependency><groupId>%s</groupId><artifactId>%s</artifactId><version>%s</version></dependency>", j.group, j.artifact, j.version)
 	}
 	project.WriteString("</dependencies></project>")
-	file := to + ".xml"
-	defer os.Remove(file)
+	file := filepath.Join(scratch, "pom.xml")
 	if err := os.WriteFile(file, []byte(project.String()), 0o600); err != nil {
 		return err
 	}
-	said, err := exec.CommandContext(ctx, "mvn", "--quiet", "--batch-mode", "-Dstyle.color=never", "--file", file,
-		"dependency:copy-dependencies", "-DexcludeTransitive=true", "-DoutputDirectory="+to).CombinedOutput()
+	cmd := exec.CommandContext(ctx, "mvn", "--quiet", "--batch-mode", "-Dstyle.color=never", "--file", file,
+		"-Dmaven.repo.local="+filepath.Join(scratch, "repository"), "dependency:copy-dependencies", "-DexcludeTransitive=true", "-DoutputDirectory="+to)
+	var output bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &output, &output
+	ended, err := child.Start(cmd)
+	if err == nil {
+		err = <-ended
+	}
 	if err != nil {
-		first, _, _ := strings.Cut(strings.TrimSpace(string(said)), "\n")
-		return fmt.Errorf("mvn: %w: %s", err, first)
+		first, _, _ := strings.Cut(strings.TrimSpace(output.String()), "\n")
+		return fmt.Errorf("mvn: %w: %s; check the network and Maven's settings", err, first)
 	}
 	return nil
-}
-
-// makeOpen makes a folder that the servers' users can read, whatever the caller's umask says.
-func makeOpen(dir string) error {
-	return errors.Join(os.MkdirAll(dir, 0o755), os.Chmod(dir, 0o755))
 }
 
 var errChecksum = errors.New("this is another file than the one that spillway was made for")

@@ -12,7 +12,8 @@ import (
 // others of the machine could read.
 func (b *base) runJava(heap string, arguments ...string) childSpec {
 	return b.command(nil, append([]string{
-		b.program, "-Xmx" + heap, "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Djava.net.preferIPv4Stack=true", "-cp", jarsOf(b.service) + "/*",
+		b.programs["java"], "-Xmx" + heap, "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Djava.net.preferIPv4Stack=true",
+		"-Djava.io.tmpdir=.", "-cp", b.programs[jarsOf(b.service)] + "/*",
 	}, arguments...)...)
 }
 
@@ -37,7 +38,7 @@ func (k *kafka) prepare(ports []int) error {
 	if err != nil {
 		return err
 	}
-	return k.data.write(k.owner, common+k.settings(), Kafka, "server.properties")
+	return k.write("server.properties", common+k.settings())
 }
 
 // settings are what is this stack's own. They hold the password, and so are the server's alone. The controller asks for it, too: it would obey anybody
@@ -49,21 +50,21 @@ listeners=CLIENTS://127.0.0.1:%[1]d,CONTROLLER://127.0.0.1:%[2]d
 advertised.listeners=CLIENTS://127.0.0.1:%[1]d
 listener.name.clients.plain.sasl.jaas.config=%[3]s
 listener.name.controller.plain.sasl.jaas.config=%[3]s
-log.dirs=%[4]s
-`, k.ports[kafkaClients], k.ports[kafkaController], loginModule(k.password), k.data.path(Kafka, "data"))
+log.dirs=data
+`, k.ports[kafkaClients], k.ports[kafkaController], loginModule(k.password))
 }
 
 // setup makes the folder of the data, which Kafka does not do by itself. The cluster's id has 16 bytes in base64.
 func (k *kafka) setup() (childSpec, bool) {
-	if exists(k.data.host(Kafka, "data", "meta.properties")) {
+	if exists(k.data.path(Kafka, "data", "meta.properties")) {
 		return childSpec{}, false
 	}
 	id := base64.RawURLEncoding.EncodeToString([]byte("spillway" + k.data.id))
-	return k.run("kafka.tools.StorageTool", "format", "--cluster-id="+id, "--config="+k.data.path(Kafka, "server.properties")), true
+	return k.run("kafka.tools.StorageTool", "format", "--cluster-id="+id, "--config=server.properties"), true
 }
 
 func (k *kafka) spec() childSpec {
-	return k.run("kafka.Kafka", k.data.path(Kafka, "server.properties"))
+	return k.run("kafka.Kafka", "server.properties")
 }
 
 // run starts a program of Kafka's, which logs errors only unless it is told.
@@ -81,12 +82,12 @@ func (e *elasticMQ) prepare(ports []int) error {
 	if err != nil {
 		return err
 	}
-	return e.data.write(e.owner, config, SQS, "elasticmq.conf")
+	return e.write("elasticmq.conf", config)
 }
 
 func (e *elasticMQ) spec() childSpec {
 	// The quick one of Java's compilers alone: a run is over before the thorough one pays off.
-	spec := e.runJava("256m", "-XX:TieredStopAtLevel=1", "-Dconfig.file="+e.data.path(SQS, "elasticmq.conf"), "org.elasticmq.server.Main")
+	spec := e.runJava("256m", "-XX:TieredStopAtLevel=1", "-Dconfig.file=elasticmq.conf", "org.elasticmq.server.Main")
 	spec.Env = append(spec.Env, "SQS_HOST=127.0.0.1", "SQS_PORT="+strconv.Itoa(e.ports[0]), "SQS_NAME="+e.data.id)
 	return spec
 }

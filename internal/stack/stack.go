@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"syscall"
@@ -18,44 +17,38 @@ import (
 // Stack is a set of servers that this process holds. It implements Control. The caller closes it; if the caller dies,
 // the servers die too.
 type Stack struct {
-	root     *Root
+	suite    string // Debian release of the servers; "" for programs on PATH
+	programs programs
 	data     *dataDir
 	services map[string]*service // fixed after Start
 	shown    []string            // their names, in the order in which they are shown
 	synced   []string            // see Addresses
-	epmd     *service            // of a cluster of RabbitMQ; nil without one
+	epmd     *service            // the name server of RabbitMQ's nodes; nil without any
 	routes   *reservation        // of a cluster of JetStream; nil without one
 	exits    exits
 }
 
-// Start brings the services up side by side and returns when all are ready. It needs root rights (ErrNeedRoot) and a
-// source of servers (ErrNoRoot, ErrNoServers); a server that does not come up gives ErrNotReady with the end of its log.
-// After an error nothing is left running. Cancelling ctx stops the start, not the stack.
+// Start installs the servers where they are missing, brings them up side by side, and returns when all are ready. A server
+// that does not come up gives ErrNotReady with the end of its log. After an error nothing is left running. Cancelling ctx
+// stops the start, not the stack.
 func Start(ctx context.Context, o Options) (*Stack, error) {
-	if os.Geteuid() != 0 {
-		return nil, fmt.Errorf("start servers in namespaces of their own: %w", ErrNeedRoot)
-	}
-	root, err := pickRoot(o)
+	found, err := install(ctx, o)
 	if err != nil {
 		return nil, err
 	}
-	data, err := openData(ctx, root, randomHex(4))
+	parent, err := openWorkDir("data")
 	if err != nil {
 		return nil, err
 	}
-	s := &Stack{root: root, data: data, services: map[string]*service{}, synced: o.synced()}
+	data, err := openData(ctx, parent, randomHex(4))
+	if err != nil {
+		return nil, err
+	}
+	s := &Stack{suite: found.suite, programs: found.programs, data: data, services: map[string]*service{}, synced: o.synced()}
 	if err := s.startAll(ctx, o); err != nil {
 		return nil, errors.Join(err, s.Close(context.WithoutCancel(ctx)))
 	}
 	return s, nil
-}
-
-// pickRoot finds the tree that Options ask for.
-func pickRoot(o Options) (*Root, error) {
-	if o.Source == SourceHost {
-		return hostRoot(o.services())
-	}
-	return FindRoot(o.Root, o.services()...)
 }
 
 func (s *Stack) startAll(ctx context.Context, o Options) error {
@@ -69,6 +62,11 @@ func (s *Stack) startAll(ctx context.Context, o Options) error {
 	}
 	if s.epmd != nil {
 		if err := s.epmd.first(ctx); err != nil {
+			return err
+		}
+	}
+	if watcher := s.services[Prometheus]; watcher != nil {
+		if err := watcher.server.(*prometheus).readVersion(ctx, watcher); err != nil {
 			return err
 		}
 	}
@@ -87,6 +85,9 @@ func (s *Stack) startAll(ctx context.Context, o Options) error {
 	if err := group.Wait(); err != nil {
 		return err
 	}
+	if warning := OldServers(s.Versions()); warning != "" {
+		progress.printf("warning: %s", warning)
+	}
 	return s.watchServers()
 }
 
@@ -101,7 +102,7 @@ func (s *Stack) plan(o Options, serve func(server) *service) error {
 			err = s.planJetStream(o.nodes(), o.Fsync, serve)
 		default:
 			var one server
-			if one, err = newServer(name, s.data, o.Fsync); err == nil {
+			if one, err = s.newServer(name, o.Fsync); err == nil {
 				s.add(serve(one))
 			}
 		}
@@ -123,21 +124,18 @@ func (s *Stack) add(one *service) {
 func placeOf(service string) int { return slices.Index(AllServices(), kindOf(service)) }
 
 func (s *Stack) planRabbitMQ(nodes int, serve func(server) *service) error {
-	c := newCluster(s.data, nodes)
+	names, err := s.newBase(epmdService)
+	if err != nil {
+		return err
+	}
+	s.epmd = serve(&epmd{names})
+	c := newCluster(s.data, nodes, s.epmd)
 	for i := range nodes {
-		node, err := newNode(c, i, s.data)
+		b, err := s.newBase(nodeOf(RabbitMQ, i))
 		if err != nil {
 			return err
 		}
-		s.add(serve(node))
-		if i == 1 { // the second node needs to find the first
-			names, err := newEPMD(node.base)
-			if err != nil {
-				return err
-			}
-			s.epmd = serve(names)
-			c.epmd = s.epmd
-		}
+		s.add(serve(&rabbitmq{base: b, cluster: c, node: i}))
 	}
 	return nil
 }
@@ -253,8 +251,8 @@ func (s *Stack) Status(context.Context) ([]Status, error) {
 	return all, nil
 }
 
-// Suite returns the Debian release of the root; empty for the host's own servers.
-func (s *Stack) Suite() string { return s.root.Suite }
+// Suite returns the Debian release of the servers; empty for programs on PATH.
+func (s *Stack) Suite() string { return s.suite }
 
 // Log implements logged.
 func (s *Stack) Log(_ context.Context, name, after string) (log io.ReadCloser, err error) {

@@ -1,0 +1,100 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"spillway/internal/stack"
+)
+
+func (d *diagnosis) stackOptions(needed []string) stack.Options {
+	return stack.Options{Services: needed, Nodes: d.profile.Topology.Nodes, Root: d.flags.root, Source: stack.Source(d.flags.source)}
+}
+
+// sources lists where spillway's own servers could come from.
+func (d *diagnosis) sources(ctx context.Context, needed []string) {
+	for _, c := range stack.Describe(ctx, d.stackOptions(needed)) {
+		switch {
+		case !c.Usable():
+			d.add(check{"servers", string(c.Source), checkNote, c.Err.Error(), ""})
+			continue
+		case c.Pending:
+			d.add(check{"servers", string(c.Source), checkNote, c.Detail + ": not installed yet", ""})
+		default:
+			d.add(check{"servers", string(c.Source), checkOK, c.Detail, ""})
+		}
+		if d.source == nil {
+			d.source = &c
+		}
+	}
+}
+
+// ownServers gets the servers that were not given as a run would: from the stack that is up, or else from the first source.
+func (d *diagnosis) ownServers(ctx context.Context, needed []string) error {
+	if len(needed) == 0 {
+		return nil
+	}
+	remote, up, err := stack.Attach(ctx)
+	switch o := d.stackOptions(needed); {
+	case err != nil:
+		return environmentError(err)
+	case up && o.Source == stack.SourceAuto:
+		d.add(check{"servers", "stack", checkOK, fmt.Sprintf("up: %v", remote.Versions()), ""})
+		complete(&d.servers, &stack.Selection{Control: remote, Attached: true}, d.flags)
+	case d.source == nil:
+		d.add(found("servers", "any source", false, "no source is usable on this machine, and no stack is up", stack.Remedy))
+	case d.source.Source == stack.SourceCompose:
+		d.add(check{"servers", "stack", checkOK, "no stack is running; `run` starts containers and removes them afterwards", ""})
+	case d.source.Pending:
+		o.Source = d.source.Source
+		d.tryInstall(ctx, o)
+	default:
+		o.Source = d.source.Source
+		d.tryServers(ctx, o)
+	}
+	return nil
+}
+
+func (d *diagnosis) tryInstall(ctx context.Context, o stack.Options) {
+	if err := stack.TryInstall(ctx, o); err != nil {
+		d.cannotStart("installed", err)
+		return
+	}
+	d.add(check{"servers", "installed", checkNote, "not yet; the first run installs them, and the directory and the mirror are ready for that", "spillway stack setup does it now"})
+}
+
+// tryServers starts the servers, and breaks them in each way that faults use: by signals, by Erlang, and by a restart.
+func (d *diagnosis) tryServers(ctx context.Context, o stack.Options) {
+	var err error
+	if d.started, err = stack.Choose(ctx, o); err != nil {
+		d.cannotStart("stack", err)
+		return
+	}
+	d.add(check{"servers", "stack", checkOK, fmt.Sprintf("started for this check: %v", d.started.Versions()), ""})
+	if warning := stack.OldServers(d.started.Versions()); warning != "" {
+		d.add(check{"servers", "versions", checkNote, warning, ""})
+	}
+	complete(&d.servers, d.started, d.flags)
+	for _, service := range o.Services {
+		for _, disruption := range []stack.Disruption{stack.Frozen, stack.MemoryAlarm, stack.Killed} {
+			if d.noFaults == nil && service != stack.Prometheus && slices.Contains(stack.Disruptions(service), disruption) {
+				d.noFaults = tryDisruption(ctx, d.started, service, disruption)
+			}
+		}
+	}
+}
+
+func tryDisruption(ctx context.Context, c stack.Control, service string, disruption stack.Disruption) error {
+	release, err := c.Hold(ctx, service, disruption)
+	if err != nil {
+		return err
+	}
+	return release(ctx)
+}
+
+func (d *diagnosis) cannotStart(name string, err error) {
+	d.source = nil
+	d.add(check{"servers", name, checkMissing, strings.ReplaceAll(err.Error(), "\n", "\n\t\t"), ""}) // in the table's last column
+}

@@ -1,0 +1,105 @@
+package debian
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+// Environment variables that replace what the host's apt knows.
+const (
+	mirrorVariable  = "SPILLWAY_DEBIAN_MIRROR"
+	keyringVariable = "SPILLWAY_DEBIAN_KEYRING"
+)
+
+const (
+	keyringPath  = "/usr/share/keyrings/debian-archive-keyring.gpg"
+	mirrorRemedy = "Check the network, or set " + mirrorVariable + " to another mirror. If a key is missing, set " + keyringVariable +
+		" to a current debian-archive-keyring.gpg"
+)
+
+// listIndexes has apt-get print one line for each package list that it has fetched.
+var listIndexes = []string{"indextargets", "--format", "$(ORIGIN)|$(SUITE)|$(COMPONENT)|$(REPO_URI)", "Created-By: Packages"}
+
+// findMirror returns the URL of a Debian mirror and the keys that sign it. A Debian host whose apt has lists knows both.
+func findMirror(ctx context.Context, dir, config string) (mirror string, keyring []byte, err error) {
+	if mirror = os.Getenv(mirrorVariable); mirror == "" {
+		indexes, _ := output(ctx, exec.CommandContext(ctx, "apt-get", listIndexes...)) // on failure askHostArchive tries, and explains
+		mirror = pickMirror(indexes)
+	}
+	keyring, err = os.ReadFile(cmp.Or(os.Getenv(keyringVariable), keyringPath))
+	switch {
+	case err != nil && os.Getenv(keyringVariable) != "":
+		return "", nil, fmt.Errorf("$%s: %w", keyringVariable, err)
+	case err == nil && mirror != "":
+		return mirror, keyring, nil
+	}
+	mirror, keyring, err = askHostArchive(ctx, dir, config, mirror, keyring)
+	if err != nil {
+		return "", nil, fmt.Errorf("find a Debian mirror and its keys with this machine's apt: %w\n%s", err, mirrorRemedy)
+	}
+	return mirror, keyring, nil
+}
+
+// askHostArchive fills in the mirror or the keyring, whichever is empty, from private lists of the host's own archive. A
+// container has no lists. Ubuntu has neither, but offers the keys as a package, and its debootstrap names a default mirror.
+func askHostArchive(ctx context.Context, dir, config, mirror string, keyring []byte) (string, []byte, error) {
+	host, err := newApt(ctx, dir, config, "sourcelist", "sourceparts", "trusted", "trustedparts", "netrc", "netrcparts")
+	if err != nil {
+		return "", nil, err
+	}
+	_, updateErr := host.get(ctx, "update", "-o", "APT::Update::Error-Mode=any") // it may be that of an unrelated repository
+	if keyring == nil {
+		if keyring, err = host.fileOf(ctx, "debian-archive-keyring", keyringPath); err != nil {
+			return "", nil, cmp.Or(updateErr, err)
+		}
+	}
+	indexes, err := host.get(ctx, listIndexes...)
+	if mirror = cmp.Or(mirror, pickMirror(indexes)); mirror != "" || err != nil {
+		return mirror, keyring, err
+	}
+	script, err := host.fileOf(ctx, "debootstrap", "/usr/sbin/debootstrap")
+	if err != nil {
+		return "", nil, cmp.Or(updateErr, err)
+	}
+	match := regexp.MustCompile(`(?m)^DEF_MIRROR="(.+)"$`).FindSubmatch(script)
+	if match == nil {
+		return "", nil, errors.New("debootstrap names no default mirror")
+	}
+	return string(match[1]), keyring, nil
+}
+
+// fileOf downloads one package and returns a file of it.
+func (a apt) fileOf(ctx context.Context, name, path string) ([]byte, error) {
+	if _, err := a.get(ctx, "download", name); err != nil {
+		return nil, err
+	}
+	unpacked := filepath.Join(a.dir, name)
+	for _, deb := range Glob(a.dir, name+"_*.deb") {
+		if _, err := output(ctx, exec.CommandContext(ctx, "dpkg-deb", "--extract", deb, unpacked)); err != nil {
+			return nil, err
+		}
+	}
+	return os.ReadFile(filepath.Join(unpacked, path))
+}
+
+// pickMirror returns the main archive of Debian from the output of listIndexes; "" if there is none. The archives for
+// security and updates lack most packages, and a disc has no other suite.
+func pickMirror(indexes string) string {
+	for line := range strings.Lines(indexes) {
+		fields := strings.SplitN(strings.TrimSpace(line), "|", 4)
+		if len(fields) < 4 || fields[0] != "Debian" || fields[2] != "main" || strings.Contains(fields[1], "-") {
+			continue
+		}
+		if uri := fields[3]; strings.HasPrefix(uri, "http") || strings.HasPrefix(uri, "mirror+") {
+			return uri
+		}
+	}
+	return ""
+}

@@ -1,0 +1,166 @@
+package debian
+
+import (
+	"bytes"
+	"debug/elf"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+// marker is the file that tells a tree from an installed system. It holds the name of the suite.
+const marker = "suite"
+
+// IsTree reports whether Unpack or Copy made dir.
+func IsTree(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, marker))
+	return err == nil
+}
+
+// SuiteOf returns the Debian release of a tree or of an installed system; "" if it is unknown.
+func SuiteOf(dir string) string {
+	if suite, err := os.ReadFile(filepath.Join(dir, marker)); err == nil {
+		return strings.TrimSpace(string(suite))
+	}
+	release, _ := os.ReadFile(filepath.Join(dir, "etc/os-release")) // nothing matches in a file that is missing
+	if match := regexp.MustCompile(`(?m)^VERSION_CODENAME="?(\w+)`).FindSubmatch(release); match != nil {
+		return string(match[1])
+	}
+	return ""
+}
+
+// Glob returns the paths below dir that match a pattern. Unlike with filepath.Glob, dir may contain any character.
+func Glob(dir, pattern string) []string {
+	found, _ := fs.Glob(os.DirFS(dir), pattern) // only an invalid pattern fails
+	for i, name := range found {
+		found[i] = filepath.Join(dir, name)
+	}
+	return found
+}
+
+// tree is a tree under construction. No path in a package can lead out of it.
+type tree struct{ *os.Root }
+
+// build makes dir, has fill add the files, and makes them runnable by every user.
+func build(dir, suite string, fill func(tree) error) error {
+	if err := os.Mkdir(dir, 0o755); err != nil {
+		return err
+	}
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	t := tree{root}
+	if err := fill(t); err != nil {
+		return err
+	}
+	if err := t.wrapPrograms(); err != nil {
+		return err
+	}
+	if err := t.addFile(marker, 0, strings.NewReader(suite+"\n")); err != nil {
+		return err
+	}
+	return fs.WalkDir(t.FS(), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || !entry.IsDir() {
+			return err
+		}
+		return t.Chmod(name, 0o755) // whatever the umask is
+	})
+}
+
+// addFile keeps of a mode only whether the file is executable.
+func (t tree) addFile(name string, mode fs.FileMode, content io.Reader) error {
+	if err := t.MkdirAll(path.Dir(name), 0o755); err != nil {
+		return err
+	}
+	file, err := t.Create(name)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(file, content)
+	return errors.Join(err, file.Chmod(0o644|(mode>>6&1)*0o111), file.Close())
+}
+
+// addSymlink makes an absolute target relative, so that it stays in the tree.
+func (t tree) addSymlink(name, target string) error {
+	if path.IsAbs(target) {
+		target = toTop(name) + target
+	}
+	if err := t.MkdirAll(path.Dir(name), 0o755); err != nil {
+		return err
+	}
+	return t.Symlink(target, name)
+}
+
+// toTop returns the relative path from the directory of a file to the top of the tree.
+func toTop(name string) string { return "." + strings.Repeat("/..", strings.Count(name, "/")) }
+
+// programs lists the files that spillway starts, or that start each other.
+var programs = []string{
+	"usr/lib/erlang/erts-*/bin/*", "usr/lib/postgresql/*/bin/*", "usr/lib/jvm/java-*/bin/java", "usr/bin/*", "usr/sbin/*",
+}
+
+// launcher takes the place of a program. It starts the loader through a link with the program's name, which a list of
+// processes then shows. --argv0 (glibc 2.33) lets PostgreSQL find its other files. OpenSSL must not load the host's modules.
+const launcher = `#!/bin/sh
+top=${0%%/*}/%[1]s
+export OPENSSL_CONF=/dev/null OPENSSL_MODULES="$top/%[2]s/ossl-modules"
+exec "${0%%/*}/.loader/%[3]s" --inhibit-cache --library-path "$top/%[2]s" --argv0 "$0" "$0.elf"%[4]s "$@"
+`
+
+// erl takes the place of Debian's script, which names /usr/lib/erlang.
+const erl = `#!/bin/sh
+export BINDIR="${0%/*}" ROOTDIR="${0%/*/*/*}" EMU=beam PROGNAME=erl
+exec "$BINDIR/erlexec" "$@"
+`
+
+func (t tree) wrapPrograms() error {
+	loaders, _ := fs.Glob(t.FS(), "usr/lib/*-linux-gnu*/ld*.so.[0-9]") // the pattern is valid
+	if len(loaders) == 0 {
+		return errors.New("the packages have no dynamic loader")
+	}
+	for _, pattern := range programs {
+		names, _ := fs.Glob(t.FS(), pattern) // as above
+		for _, name := range names {
+			if err := t.wrap(name, loaders[0]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// wrap renames an ELF program and puts a launcher in its place.
+func (t tree) wrap(name, loader string) error {
+	base, flags := path.Base(name), ""
+	if base == "erl" {
+		return t.addFile(name, 0o755, strings.NewReader(erl))
+	}
+	if !t.isELF(name) {
+		return nil
+	}
+	if base == "prometheus" { // Debian's has its pages in files
+		flags = ` --web.local-assets="$top/usr/share/prometheus/web/"`
+	}
+	script := fmt.Sprintf(launcher, toTop(name), path.Dir(loader), base, flags)
+	return errors.Join(t.Rename(name, name+".elf"), t.addFile(name, 0o755, strings.NewReader(script)),
+		t.addSymlink(path.Join(path.Dir(name), ".loader", base), "/"+loader))
+}
+
+func (t tree) isELF(name string) bool {
+	file, err := t.Open(name)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	start := make([]byte, len(elf.ELFMAG))
+	_, err = io.ReadFull(file, start)
+	return err == nil && bytes.Equal(start, []byte(elf.ELFMAG))
+}

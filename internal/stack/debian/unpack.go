@@ -1,0 +1,131 @@
+package debian
+
+import (
+	"archive/tar"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// kept matches the files that a tree has: shared libraries and the servers. Perl, Python, systemd and manuals are left out.
+var kept = regexp.MustCompile(`^(` + strings.Join([]string{
+	`usr/lib/[^/]+-linux-gnu[^/]*/(ossl-modules/)?[^/]+\.so[^/]*`,
+	`usr/lib/(erlang|rabbitmq|postgresql|jvm)/.+`,
+	`usr/share/(postgresql|prometheus|javascript|fonts-glyphicons)/.+`,
+	`usr/bin/(prometheus|promtool)`,
+	`usr/s?bin/nats-server`,
+	`etc/java-.+`,
+	`opt/spillway/.+`,
+}, "|") + `)$`)
+
+// Unpack makes a tree of packages in dir.
+func Unpack(ctx context.Context, debs []string, dir string) error {
+	return build(dir, Suite, func(t tree) error {
+		group, ctx := errgroup.WithContext(ctx)
+		group.SetLimit(runtime.NumCPU()) // decompression takes most of the time
+		for _, deb := range debs {
+			group.Go(func() error {
+				if err := t.addPackage(ctx, deb); err != nil {
+					return fmt.Errorf("unpack %s: %w", filepath.Base(deb), err)
+				}
+				return nil
+			})
+		}
+		return group.Wait()
+	})
+}
+
+// addPackage reads the package from dpkg-deb, which ends when nobody reads its output any more.
+func (t tree) addPackage(ctx context.Context, deb string) error {
+	cmd := exec.CommandContext(ctx, "dpkg-deb", "--fsys-tarfile", deb)
+	stream, err := cmd.StdoutPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		return err
+	}
+	if err := t.addArchive(tar.NewReader(stream)); err != nil {
+		_, _ = stream.Close(), cmd.Wait() // it fails on the closed pipe, which is not the cause
+		return err
+	}
+	_, err = io.Copy(io.Discard, stream) // padding
+	return errors.Join(err, cmd.Wait())
+}
+
+func (t tree) addArchive(archive *tar.Reader) error {
+	for {
+		header, err := archive.Next()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		switch name := path.Clean(header.Name); {
+		case !kept.MatchString(name):
+		case header.Typeflag == tar.TypeReg:
+			err = t.addFile(name, header.FileInfo().Mode(), archive)
+		case header.Typeflag == tar.TypeSymlink:
+			err = t.addSymlink(name, header.Linkname)
+		case header.Typeflag == tar.TypeLink:
+			err = t.addSymlink(name, "/"+path.Clean(header.Linkname))
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// Copy makes a tree in dir from an installed Debian system, such as one that debootstrap made. The system is only read.
+func Copy(ctx context.Context, system, dir string) error {
+	return build(dir, SuiteOf(system), func(t tree) error {
+		for _, top := range []string{"usr/lib", "usr/share", "usr/bin", "usr/sbin", "etc", "opt"} {
+			err := fs.WalkDir(os.DirFS(system), top, func(name string, entry fs.DirEntry, err error) error {
+				switch {
+				case !kept.MatchString(name): // nor does it matter that a directory such as /etc/ssl/private is closed
+					return ctx.Err()
+				case err != nil || entry.IsDir():
+					return err
+				default:
+					return t.copyEntry(filepath.Join(system, name), name, entry)
+				}
+			})
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func (t tree) copyEntry(from, name string, entry fs.DirEntry) error {
+	info, err := entry.Info()
+	if err != nil {
+		return err
+	}
+	if !info.Mode().IsRegular() {
+		target, err := os.Readlink(from)
+		if err != nil {
+			return err
+		}
+		return t.addSymlink(name, target)
+	}
+	file, err := os.Open(from)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	return t.addFile(name, info.Mode(), file)
+}

@@ -1,0 +1,112 @@
+package stack
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/user"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// sharedDir is the working directory of root. Every user runs the servers that are installed there. Tests change it.
+var sharedDir = "/var/cache/spillway"
+
+const cacheRemedy = "set XDG_CACHE_HOME to another directory"
+
+// CacheDir returns spillway's directory in the user's cache. It holds the control socket. Under sudo it is that of the
+// person who called sudo, and who will look there without it. It may not exist yet.
+func CacheDir() (string, error) {
+	if caller := callerAccount(); caller.uid != os.Getuid() && os.Getenv("XDG_CACHE_HOME") == "" {
+		if person, err := user.LookupId(strconv.Itoa(caller.uid)); err == nil {
+			return filepath.Join(person.HomeDir, ".cache", "spillway"), nil
+		}
+	}
+	return ownCacheDir()
+}
+
+// ownCacheDir honours XDG_CACHE_HOME on macOS too, where os.UserCacheDir does not.
+func ownCacheDir() (string, error) {
+	if base := os.Getenv("XDG_CACHE_HOME"); filepath.IsAbs(base) {
+		return filepath.Join(base, "spillway"), nil
+	}
+	base, err := os.UserCacheDir()
+	if err != nil {
+		return "", fmt.Errorf("find the cache directory: %w", err)
+	}
+	return filepath.Join(base, "spillway"), nil
+}
+
+// WorkDir returns the directory for installed servers and their data: CacheDir. The servers of root run as nobody, who cannot
+// enter root's home. So root uses /var/cache/spillway, unless XDG_CACHE_HOME names a directory that nobody can enter.
+func WorkDir() (string, error) {
+	cache, err := CacheDir()
+	if os.Geteuid() != 0 || err == nil && os.Getenv("XDG_CACHE_HOME") != "" && callerAccount().uid == 0 && serverAccount().closedAbove(cache) == "" {
+		return cache, err
+	}
+	return sharedDir, nil
+}
+
+// openWorkDir creates a directory in WorkDir, and checks that servers can use it.
+func openWorkDir(name string) (string, error) {
+	work, err := WorkDir()
+	if err != nil {
+		return "", err
+	}
+	dir := filepath.Join(work, name)
+	if strings.ContainsAny(dir, ":;") { // they separate the entries of PATH and of a library path
+		return "", fmt.Errorf("servers cannot run in %s, since the path has a colon or semicolon; %s", dir, cacheRemedy)
+	}
+	if err := makeDir(dir, ownAccount()); err != nil {
+		return "", err
+	}
+	return dir, serverAccount().canEnter(dir)
+}
+
+// makeDir creates a directory and its missing parents for an owner, and checks that it is writable. The mode ignores the umask,
+// since root's servers run as another user.
+func makeDir(path string, owner account) error {
+	err := mkdirAll(path, owner)
+	if err == nil {
+		err = unix.Access(path, unix.W_OK|unix.X_OK)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot write to %s: %w; change that, or %s", path, err, cacheRemedy)
+	}
+	return nil
+}
+
+func mkdirAll(path string, owner account) error {
+	err := os.Mkdir(path, 0o755)
+	if errors.Is(err, os.ErrNotExist) {
+		if err = mkdirAll(filepath.Dir(path), owner); err == nil {
+			err = os.Mkdir(path, 0o755)
+		}
+	}
+	switch {
+	case err == nil:
+		return errors.Join(os.Chmod(path, 0o755), owner.own(path))
+	case errors.Is(err, os.ErrExist):
+		return nil
+	default:
+		return err
+	}
+}
+
+// checkSpace returns an error unless the disk of dir has the space. One that does not tell is tried.
+func checkSpace(dir string, megabytes uint64) error {
+	var disk syscall.Statfs_t
+	if syscall.Statfs(dir, &disk) == nil && disk.Bavail*uint64(disk.Bsize)>>20 < megabytes {
+		return fmt.Errorf("the disk of %s has %d MB free, and %d MB are needed; free some, or %s", dir, disk.Bavail*uint64(disk.Bsize)>>20, megabytes, cacheRemedy)
+	}
+	return nil
+}
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
+}

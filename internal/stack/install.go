@@ -1,0 +1,213 @@
+package stack
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"spillway/internal/stack/debian"
+)
+
+// installMegabytes is the free space that an installation needs for package lists, downloads and files, Java's included.
+const installMegabytes = 1000
+
+// Install adds to the root in WorkDir what the source lacks of the services. It needs no privileges and writes nowhere else.
+// Concurrent calls wait for each other. A call that fails or is killed adds nothing.
+func Install(ctx context.Context, o Options) error {
+	if o.Source == SourceCompose {
+		return nil
+	}
+	_, err := install(ctx, o)
+	return err
+}
+
+// TryInstall checks that Install would work: the directory, the free space, the mirror and the versions that it offers. It
+// downloads only package lists, and removes them again.
+func TryInstall(ctx context.Context, o Options) error {
+	return withInstaller(ctx, o, func(in *installer, l *location) error {
+		if len(l.packages) == 0 {
+			return nil
+		}
+		_, err := in.openArchive(ctx, l.packages)
+		return err
+	})
+}
+
+// install is Install, and returns where the programs are then.
+func install(ctx context.Context, o Options) (*location, error) {
+	l, err := locate(o)
+	if err == nil && l.pending() {
+		if err = withInstaller(ctx, o, func(in *installer, l *location) error { return in.addMissing(ctx, l) }); err == nil {
+			l, err = locate(o)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	if l.pending() {
+		return nil, fmt.Errorf("%w: the packages of %v lack a program that spillway needs; use --source host or compose", ErrNoServers, l.packages)
+	}
+	for _, path := range l.programs {
+		if err := serverAccount().canEnter(path); err != nil {
+			return nil, err
+		}
+	}
+	return l, nil
+}
+
+// installer adds trees to a root whose lock it holds.
+type installer struct {
+	root     string
+	scratch  string // in the root, so that a finished tree can be renamed; removed afterwards
+	progress *lines
+}
+
+// withInstaller locks the root, and calls do with what is still missing then.
+func withInstaller(ctx context.Context, o Options, do func(*installer, *location) error) error {
+	root, err := openWorkDir(rootName)
+	if err != nil {
+		return err
+	}
+	in := &installer{root: root, scratch: filepath.Join(root, "scratch"), progress: &lines{w: o.progress()}}
+	lock, err := waitLock(ctx, filepath.Join(root, "lock"), func() { in.progress.printf("another spillway is installing servers; waiting for it") })
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	l, err := locate(o)
+	if err != nil || !l.pending() {
+		return err
+	}
+	if err = in.prepare(); err == nil {
+		err = do(in, l)
+	}
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		err = fmt.Errorf("%w; free %d MB in %s, or %s", err, installMegabytes, root, cacheRemedy)
+	}
+	return errors.Join(err, os.RemoveAll(in.scratch))
+}
+
+// prepare replaces the scratch directory of a killed installation, and checks that servers will fit and run there.
+func (in *installer) prepare() error {
+	if err := os.RemoveAll(in.scratch); err != nil {
+		return err
+	}
+	if err := errors.Join(checkSpace(in.root, installMegabytes), makeDir(in.scratch, ownAccount())); err != nil {
+		return err
+	}
+	script := filepath.Join(in.scratch, "probe")
+	log, err := os.Create(script + ".log")
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	syscall.ForkLock.RLock() // a child that inherits the open script would keep it from running (ETXTBSY)
+	err = errors.Join(os.WriteFile(script, []byte("#!/bin/sh\n"), 0o755), os.Chmod(script, 0o755))
+	syscall.ForkLock.RUnlock()
+	if err != nil {
+		return err
+	}
+	owner := serverAccount()
+	p, err := launch("probe", childSpec{Dir: in.scratch, Argv: []string{script}, UID: owner.uid, GID: owner.gid}, log, log)
+	if err != nil {
+		return err
+	}
+	if <-p.ended; p.err != nil {
+		return fmt.Errorf("programs cannot run in %s (%s); if it is mounted noexec, %s", in.root, tail(log.Name(), 1), cacheRemedy)
+	}
+	return nil
+}
+
+func (in *installer) addMissing(ctx context.Context, l *location) error {
+	var err error
+	if l.system != "" {
+		in.progress.printf("copying the servers of %s, once, so that they run without privileges", l.system)
+		err = in.add(copyOf(l.system, in.root), func(tree string) error { return debian.Copy(ctx, l.system, tree) })
+	}
+	if err == nil && len(l.packages) > 0 {
+		err = in.addPackages(ctx, l.packages)
+	}
+	for _, service := range l.jars {
+		if err == nil {
+			err = in.addJars(ctx, service)
+		}
+	}
+	return err
+}
+
+// add builds a tree in the scratch directory, and moves it to its place when it is complete. A damaged one there is replaced.
+func (in *installer) add(place string, build func(tree string) error) error {
+	tree := filepath.Join(in.scratch, filepath.Base(place))
+	if err := build(tree); err != nil {
+		return err
+	}
+	if err := os.RemoveAll(place); err != nil {
+		return err
+	}
+	return os.Rename(tree, place)
+}
+
+// treeFor returns the path of a new tree.
+func (in *installer) treeFor(contents ...string) string {
+	return filepath.Join(in.root, debian.Suite+"-"+strings.Join(contents, "-"))
+}
+
+func (in *installer) addPackages(ctx context.Context, services []string) error {
+	began := time.Now()
+	in.progress.printf("installing %s from Debian %s into %s, once", strings.Join(services, ", "), debian.Suite, in.root)
+	archive, err := in.openArchive(ctx, services)
+	if err != nil {
+		return err
+	}
+	in.progress.printf("  downloading from %s", archive.Mirror)
+	debs, err := archive.Download(ctx, dependsOf(services))
+	if err != nil {
+		return err
+	}
+	in.progress.printf("  unpacking %d packages", len(debs))
+	if err := in.add(in.treeFor(services...), func(tree string) error { return debian.Unpack(ctx, debs, tree) }); err != nil {
+		return err
+	}
+	in.progress.printf("  installed in %.0f s", time.Since(began).Seconds())
+	return nil
+}
+
+// openArchive returns Debian's archive if it has the services in the versions of requirements. Older ones are never taken.
+func (in *installer) openArchive(ctx context.Context, services []string) (*debian.Archive, error) {
+	archive, err := debian.Open(ctx, in.scratch)
+	if err == nil {
+		err = archive.Check(ctx, dependsOf(services))
+	}
+	if err != nil && ctx.Err() == nil {
+		others := "--source host, --source compose"
+		if older := debootstrapped("trixie"); len(older) > 0 {
+			others += ", --root " + older[0]
+		}
+		err = fmt.Errorf("%w.\nOr use other servers: %s, or --uri and --postgres", err, others)
+	}
+	return archive, err
+}
+
+func dependsOf(services []string) (depends []string) {
+	for _, service := range services {
+		depends = append(depends, requirements[service].depends)
+	}
+	return slices.Compact(depends)
+}
+
+func (in *installer) addJars(ctx context.Context, service string) error {
+	list, err := jarLists.ReadFile("jars/" + service + ".sha256")
+	if err != nil {
+		return err
+	}
+	in.progress.printf("fetching the jars of %s with Maven into %s, once", jarsOf(service), in.root)
+	return in.add(in.treeFor(jarsOf(service)), func(tree string) error {
+		return fetchJars(ctx, string(list), in.scratch, filepath.Join(tree, jarsParent, jarsOf(service)))
+	})
+}

@@ -1,0 +1,127 @@
+package stack
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"runtime"
+	"syscall"
+)
+
+// childVariable is the environment variable that makes this program a keeper, and holds its childSpec.
+const childVariable = "SPILLWAY_STACK_CHILD"
+
+// childSpec tells a keeper what to run. It holds no secret: the environment of a process can be read by its owner.
+type childSpec struct {
+	Dir  string   `json:"dir"`  // working directory
+	Argv []string `json:"argv"` // the server and its arguments, absolute path first
+	Env  []string `json:"env"`  // its whole environment
+	UID  int      `json:"uid"`  // user that a keeper started by root becomes
+	GID  int      `json:"gid"`  // its group; supplementary groups are dropped
+}
+
+const (
+	// lifelineFD is the read end of a pipe whose write end only spillway holds, and lockFD the lock of the stack's data. They
+	// are exec.Cmd.ExtraFiles.
+	lifelineFD, lockFD = 3, 4
+	// exitChildFailed tells a failure of the keeper from one of the server.
+	exitChildFailed = 70
+	// openFiles is enough for thousands of connections, and small enough that Erlang's tables stay cheap.
+	openFiles = 65536
+)
+
+// forwarded are the signals that a keeper passes on. SIGSTOP and SIGKILL cannot be caught; service.signal handles them.
+var forwarded = []os.Signal{
+	syscall.SIGTERM, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGHUP, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGCONT,
+}
+
+// IsChild reports whether spillway started this process as the keeper of a server.
+func IsChild() bool { return os.Getenv(childVariable) != "" }
+
+// RunChild is the main function of a keeper. It returns the server's exit code, 128 + n for a server ended by signal n, and
+// 70 when the server could not be started (the reason goes to standard error).
+func RunChild() int {
+	var spec childSpec
+	code, err := 0, json.Unmarshal([]byte(os.Getenv(childVariable)), &spec)
+	if err == nil {
+		code, err = keep(spec)
+	}
+	if err != nil {
+		fmt.Fprintf(os.Stderr, "spillway stack: %v\n", err)
+		return exitChildFailed
+	}
+	return code
+}
+
+// keep runs the server until it ends or the lifeline does. Then it kills all processes that are left, and reaps them.
+func keep(spec childSpec) (int, error) {
+	runtime.LockOSThread()              // the server's parent-death signal follows the thread that starts it
+	signals := make(chan os.Signal, 64) // more than a person can send before the first is forwarded
+	signal.Notify(signals, forwarded...)
+	attributes, err := becomeKeeper(spec)
+	if err != nil {
+		return 0, err
+	}
+	pid, err := syscall.ForkExec(spec.Argv[0], spec.Argv, &syscall.ProcAttr{Env: spec.Env, Files: []uintptr{0, 1, 2}, Sys: attributes})
+	if err != nil {
+		return 0, fmt.Errorf("start %s: %w", spec.Argv[0], err)
+	}
+	go func() {
+		for s := range signals {
+			_ = syscall.Kill(pid, s.(syscall.Signal)) // the server may be gone already
+		}
+	}()
+	go func() {
+		_, _ = os.NewFile(lifelineFD, "lifeline").Read(make([]byte, 1)) // nothing is ever written: it returns at the end
+		killDescendants(os.Getpid())
+	}()
+	code := reap(pid)
+	freeSharedMemory()
+	return code, nil
+}
+
+// becomeKeeper prepares this process, and returns the attributes of the server's.
+func becomeKeeper(spec childSpec) (*syscall.SysProcAttr, error) {
+	syscall.CloseOnExec(lifelineFD)
+	syscall.CloseOnExec(lockFD)
+	syscall.Umask(0o077)
+	limitOpenFiles()
+	attributes := adoptOrphans()
+	if os.Geteuid() == 0 {
+		if err := errors.Join(syscall.Setgroups(nil), syscall.Setgid(spec.GID), syscall.Setuid(spec.UID)); err != nil {
+			return nil, fmt.Errorf("become user %d, since PostgreSQL refuses root: %w; run spillway as an ordinary user", spec.UID, err)
+		}
+	}
+	return attributes, os.Chdir(spec.Dir)
+}
+
+// limitOpenFiles sets the limit to openFiles, or as close to it as the system allows.
+func limitOpenFiles() {
+	var limit syscall.Rlimit
+	if syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Cur: openFiles, Max: openFiles}) != nil &&
+		syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) == nil {
+		limit.Cur = min(limit.Cur, openFiles)                // Go has raised it to the maximum, but only for this process
+		_ = syscall.Setrlimit(syscall.RLIMIT_NOFILE, &limit) // a server that runs out of files logs that
+	}
+}
+
+// reap waits until this process has no child left, and returns the server's exit code. Nothing outlives the server.
+func reap(server int) (code int) {
+	for ended := false; ; {
+		var status syscall.WaitStatus
+		pid, err := syscall.Wait4(-1, &status, 0, nil)
+		if errors.Is(err, syscall.ECHILD) {
+			return code
+		}
+		if pid == server {
+			if code, ended = status.ExitStatus(), true; status.Signaled() {
+				code = 128 + int(status.Signal())
+			}
+		}
+		if ended {
+			signalDescendants(os.Getpid(), syscall.SIGKILL)
+		}
+	}
+}

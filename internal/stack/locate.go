@@ -1,0 +1,179 @@
+package stack
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"spillway/internal/stack/debian"
+)
+
+// rootName is the directory in WorkDir that servers are installed into.
+const rootName = "root"
+
+// location says where a source has the programs of some services, and what has to be installed first.
+type location struct {
+	programs programs
+	root     string // directory of the root; "" for programs on PATH
+	suite    string // its Debian release
+
+	system   string   // a root made by debootstrap that has to be copied; "" for none
+	packages []string // services whose packages have to be downloaded
+	jars     []string // services whose jars have to be
+}
+
+func (l *location) pending() bool { return l.system != "" || len(l.packages)+len(l.jars) > 0 }
+
+func (l *location) String() string {
+	if l.root == "" {
+		return "programs on PATH"
+	}
+	return fmt.Sprintf("Debian %s in %s", l.suite, l.root)
+}
+
+// locate finds the programs of the services, on PATH for SourceHost and else in a root. It changes nothing. An error means
+// that the source cannot have them.
+func locate(o Options) (*location, error) {
+	for _, service := range o.services() {
+		if _, known := requirements[service]; !known {
+			return nil, fmt.Errorf("%w: %q", ErrUnknownService, service)
+		}
+	}
+	work, err := WorkDir()
+	if err != nil {
+		return nil, err
+	}
+	l, own := &location{programs: programs{}}, filepath.Join(work, rootName)
+	switch {
+	case o.Source == SourceHost:
+		err = l.onPath(o.services(), own)
+	case o.Root != "":
+		err = l.inNamedRoot(o.Root, o.services(), own)
+	default:
+		err = l.inDefaultRoots(o.services(), own)
+	}
+	for _, service := range l.jars {
+		if err == nil {
+			err = findMaven(service)
+		}
+	}
+	return l, err
+}
+
+func (l *location) onPath(services []string, own string) error {
+	for _, service := range services {
+		if missing := l.programs.find(service, filepath.SplitList(os.Getenv("PATH"))); missing != "" {
+			return fmt.Errorf("%w: %s is not on PATH", ErrNoServers, missing)
+		}
+		l.findJars(service, slices.Concat(treesOf(own), treesOf(filepath.Join(sharedDir, rootName)), []string{"/"}))
+	}
+	return nil
+}
+
+// inNamedRoot takes no other root, and adds nothing to this one.
+func (l *location) inNamedRoot(root string, services []string, own string) error {
+	root, err := filepath.Abs(root)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrNoRoot, err)
+	}
+	if root == "/" {
+		return fmt.Errorf("%w: / is this machine itself, which is --source host", ErrNoRoot)
+	}
+	if info, err := os.Stat(root); err != nil || !info.IsDir() {
+		return fmt.Errorf("%w: %s is not a directory", ErrNoRoot, root)
+	}
+	l.inRoots(services, own, root)
+	if missing := slices.Concat(l.packages, l.jars); len(missing) > 0 {
+		return fmt.Errorf("%w: %s has no %s", ErrNoRoot, root, missing[0])
+	}
+	return nil
+}
+
+// inDefaultRoots searches the user's root, the one of all users, and those that debootstrap made for earlier versions.
+func (l *location) inDefaultRoots(services []string, own string) error {
+	roots := []string{own, filepath.Join(sharedDir, rootName)}
+	if systems := debootstrapped(debian.Suite); len(systems) > 0 {
+		roots = append(roots, systems[0])
+	}
+	l.root, l.suite = own, debian.Suite
+	l.inRoots(services, own, roots...)
+	if len(l.packages) > 0 {
+		l.root = own
+		return debian.Supported()
+	}
+	return nil
+}
+
+// debootstrapped returns the roots of a suite that earlier versions made, with sudo or without.
+func debootstrapped(suite string) (found []string) {
+	cache, _ := CacheDir()    // without a home there is none
+	other, _ := ownCacheDir() // as above
+	for _, dir := range []string{sharedDir, cache, other} {
+		if root := filepath.Join(dir, "root-"+suite); dir != "" && exists(filepath.Join(root, "usr")) {
+			found = append(found, root)
+		}
+	}
+	return found
+}
+
+// inRoots takes each service from the first tree that has it. The root of the first service is the one that is reported.
+func (l *location) inRoots(services []string, own string, roots ...string) {
+	var trees, owners []string
+	for _, root := range roots {
+		found := treesOf(root)
+		if copied := copyOf(root, own); len(found) == 1 && debian.IsTree(copied) {
+			found[0] = copied
+		}
+		trees, owners = append(trees, found...), append(owners, slices.Repeat([]string{root}, len(found))...)
+	}
+	for _, service := range slices.Backward(services) {
+		l.findJars(service, trees)
+		i := slices.IndexFunc(trees, func(tree string) bool {
+			return l.programs.find(service, []string{filepath.Join(tree, "usr/bin")}) == ""
+		})
+		if i < 0 {
+			l.packages = slices.Insert(l.packages, 0, service)
+			continue
+		}
+		l.root, l.suite = owners[i], debian.SuiteOf(trees[i])
+		if !debian.IsTree(trees[i]) {
+			l.system = trees[i]
+		}
+	}
+}
+
+// treesOf returns the trees of a root: one for each installation. A root made by debootstrap is a single one.
+func treesOf(root string) []string {
+	if exists(filepath.Join(root, "usr")) {
+		return []string{root}
+	}
+	return debian.Glob(root, debian.Suite+"-*")
+}
+
+// copyOf returns the tree in the user's own root that stands for a root made by debootstrap, whose programs need a chroot.
+// Its name changes when servers are added to the original.
+func copyOf(system, own string) string {
+	packages, _ := os.ReadFile(filepath.Join(system, "var/lib/dpkg/status")) // without it the path alone counts
+	jars := strings.Join(debian.Glob(system, jarsParent+"/*"), "\n")
+	return filepath.Join(own, fmt.Sprintf("copy-%.4x", sha256.Sum256(slices.Concat([]byte(system+jars), packages))))
+}
+
+// jarsParent is the directory of a tree that has those of jarsOf.
+const jarsParent = "opt/spillway"
+
+func (l *location) findJars(service string, trees []string) {
+	name := jarsOf(service)
+	if name == "" {
+		return
+	}
+	for _, tree := range trees {
+		if dir := filepath.Join(tree, jarsParent, name); exists(dir) {
+			l.programs[name] = dir
+			return
+		}
+	}
+	l.jars = append(l.jars, service)
+}

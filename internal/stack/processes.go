@@ -1,0 +1,56 @@
+package stack
+
+import (
+	"errors"
+	"slices"
+	"syscall"
+	"time"
+)
+
+const (
+	// freezePoll is how often processes are polled until they have stopped.
+	freezePoll = 5 * time.Millisecond
+	// freezeTimeout bounds that: a thread stops when it next gets a CPU, and when the disk that it waits for has responded.
+	freezeTimeout = 30 * time.Second
+)
+
+var errStillRunning = errors.New("some of its processes still run after SIGSTOP")
+
+// descendants returns the processes below pid, nearest first.
+func descendants(pid int) []int {
+	all := children(pid)
+	for i := 0; i < len(all); i++ {
+		all = append(all, children(all[i])...)
+	}
+	return all
+}
+
+// signalDescendants sends a signal to every process below pid, and returns them. A process group would not do: PostgreSQL
+// puts each of its processes into a session of its own.
+func signalDescendants(pid int, signal syscall.Signal) []int {
+	all := descendants(pid)
+	for _, p := range all {
+		_ = syscall.Kill(p, signal) // one that has just ended needs no signal
+	}
+	return all
+}
+
+// killDescendants stops the processes first, so that none starts another or reacts to the death of another.
+func killDescendants(pid int) {
+	signalDescendants(pid, syscall.SIGSTOP)
+	signalDescendants(pid, syscall.SIGKILL)
+}
+
+// freeze stops every process below pid, and returns when none of their threads runs. A process that starts meanwhile is
+// stopped by the next poll.
+func freeze(pid int) error {
+	timeout, tick := time.After(freezeTimeout), time.Tick(freezePoll)
+	for slices.ContainsFunc(signalDescendants(pid, syscall.SIGSTOP), running) {
+		select {
+		case <-tick:
+		case <-timeout:
+			return errStillRunning
+		}
+	}
+	return nil
+}

@@ -1,0 +1,87 @@
+package stack
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"spillway/internal/stack/debian"
+)
+
+// requirement is what a service runs on.
+type requirement struct {
+	depends  string   // Debian's package, with the oldest version that is accepted
+	programs []string // by name
+}
+
+// java is Debian's Java without a desktop. The package of a certain version would be smaller by 40 MB, but no release of Debian keeps it for long.
+var java = requirement{"default-jre-headless (>= 2:1.17)", []string{"java"}}
+
+// requirements names no package with a version in its name: Debian testing has one major version at a time.
+var requirements = map[string]requirement{
+	RabbitMQ:   {"rabbitmq-server (>= 4.3)", []string{"rabbitmq-server", "erl", "epmd"}},
+	PostgreSQL: {"postgresql (>= 18)", []string{"postgres", "initdb"}},
+	Prometheus: {"prometheus (>= 3)", []string{"prometheus"}},
+	JetStream:  {"nats-server (>= 2.11)", []string{"nats-server"}},
+	Kafka:      java,
+	SQS:        java,
+}
+
+// OldServers returns a warning about servers that are older than those of requirements; "" if there are none.
+func OldServers(versions map[string]string) string {
+	var old []string
+	if v := versions[RabbitMQ]; v != "" && !atLeast(v, 4, 3) {
+		old = append(old, "RabbitMQ "+v+" is older than 4.3 and has no delayed-retry strategy")
+	}
+	if v := versions[PostgreSQL]; v != "" && !atLeast(v, 18, 0) {
+		old = append(old, "PostgreSQL "+v+" is older than 18")
+	}
+	return strings.Join(old, "; ")
+}
+
+// atLeast reports whether a version such as "3.5.3+ds1" is major.minor or later.
+func atLeast(version string, major, minor int) bool {
+	var have [2]int
+	_, _ = fmt.Sscanf(version, "%d.%d", &have[0], &have[1]) // what is missing stays 0
+	return slices.Compare(have[:], []int{major, minor}) >= 0
+}
+
+// programs has the absolute paths of programs by name, and those of directories of jars by jarsOf.
+type programs map[string]string
+
+// find adds the programs of a service from the first directories of a PATH that have them. It returns the first one that is missing, or "".
+func (p programs) find(service string, path []string) (missing string) {
+	dirs := programDirs(path)
+	for _, name := range requirements[service].programs {
+		i := slices.IndexFunc(dirs, func(dir string) bool {
+			info, err := os.Stat(filepath.Join(dir, name))
+			return err == nil && info.Mode().IsRegular() && info.Mode()&0o111 != 0
+		})
+		if i < 0 {
+			return name
+		}
+		p[name] = filepath.Join(dirs[i], name)
+	}
+	return ""
+}
+
+// programDirs adds to each directory of a PATH those beside it in which packages keep servers. RabbitMQ's come first: the
+// script that Debian and conda-forge put on PATH is a wrapper for the system's service.
+func programDirs(path []string) (dirs []string) {
+	for _, dir := range path {
+		if !filepath.IsAbs(dir) { // a server runs in another directory
+			continue
+		}
+		beside := func(pattern string) []string { // the latest version first
+			found := debian.Glob(filepath.Dir(filepath.Clean(dir)), pattern)
+			slices.SortFunc(found, func(a, b string) int { return cmp.Or(len(b)-len(a), strings.Compare(b, a)) })
+			return found
+		}
+		dirs = slices.Concat(dirs, beside("lib/rabbitmq/*bin"), beside("lib/erlang/erts-*/bin"), []string{dir},
+			beside("lib/postgresql/*/bin"), beside("lib/jvm/default-java/bin"), beside("sbin"))
+	}
+	return dirs
+}

@@ -591,8 +591,8 @@ linters:
             - spillway/internal/rawio$
         stack: # knows no message and no profile
           list-mode: lax
-          files: ["**/internal/stack/**", "!$test"]
-          allow: [spillway/internal/child$]
+          files: ["**/internal/stack/**", "!**/debiantest/**", "!$test"]
+          allow: [spillway/internal/child$, spillway/internal/stack/debian$]
           deny: [{ pkg: spillway/, desc: the stack runs servers and knows nothing of what they are used for }]
         profiles: # a profile knows no server and no result
           list-mode: strict

@@ -33,6 +33,23 @@ func Start(cmd *exec.Cmd) (ended <-chan error, err error) {
 	return over, <-started
 }
 
+// Run runs a command of exec.CommandContext in a new process group, and kills that group when the command ends, its context
+// ends, or this process dies. For that the leader of the group is a shell that waits for the end of its input.
+func Run(cmd *exec.Cmd) error {
+	leader := exec.CommandContext(context.Background(), "/bin/sh", "-c", "read -r line; kill -s KILL 0")
+	leader.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	lifeline, err := leader.StdinPipe()
+	if err == nil {
+		err = leader.Start()
+	}
+	if err != nil {
+		return err
+	}
+	defer func() { _, _ = lifeline.Close(), leader.Wait() }() // it kills itself, too
+	cmd.SysProcAttr, cmd.Cancel = &syscall.SysProcAttr{Setpgid: true, Pgid: leader.Process.Pid}, lifeline.Close
+	return cmd.Run()
+}
+
 // KillGroup ends a started command and all that it has started, unless they have left its process group.
 func KillGroup(cmd *exec.Cmd) { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) } // they may be gone already
 

@@ -114,7 +114,10 @@ func TestDoctorSaysThatContainersHaveNoCluster(t *testing.T) {
 	must.Do(t, os.WriteFile(filepath.Join(path, "docker"), []byte("#!/bin/sh\n"), 0o755)) // an engine that answers
 	code, out, _ := runVerb(t, "", "doctor", "--source", "compose")
 	said := strings.Join(strings.Fields(out), " ")
-	for _, want := range []string{"ok faults: broker.kill", "note faults: broker.node-kill", "note faults: broker.leader-loss", "note faults: broker.partition"} {
+	for _, want := range []string{
+		"note faults: broker.kill not tried", "note faults: broker.node-kill it takes a cluster",
+		"note faults: broker.leader-loss it takes a cluster", "note faults: broker.partition it takes a cluster",
+	} {
 		if code != result.ExitPass || !strings.Contains(said, want) {
 			t.Errorf("exit %d, and %q is not in\n%s", code, want, out)
 		}

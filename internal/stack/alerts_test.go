@@ -6,27 +6,24 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"syscall"
 	"testing"
 
 	"spillway/internal/must"
 )
 
-// TestTheAlertsKeepTheirPromises lets promtool, which comes with the stack's Prometheus, play each alert's traffic. It runs
-// inside the root, for whose libraries it was built.
+// TestTheAlertsKeepTheirPromises lets promtool, which comes with the stack's Prometheus, play each alert's traffic.
 func TestTheAlertsKeepTheirPromises(t *testing.T) {
 	t.Parallel()
-	root := needRoot(t)
-	dir := must.Get(os.MkdirTemp(root.join("/tmp"), "spillway-alerts-"))(t)
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	for _, file := range []string{"compose/" + alertRules, "testdata/alerts_test.yml"} {
-		text := must.Get(os.ReadFile(file))(t)
-		must.Do(t, os.WriteFile(filepath.Join(dir, filepath.Base(file)), text, 0o644))
+	picked := installed(t, Prometheus)
+	found := must.Get(install(t.Context(), Options{Services: []string{Prometheus}, Source: picked.Source, Root: picked.Root}))(t)
+	cmd := exec.Command(filepath.Join(filepath.Dir(found.programs["prometheus"]), "promtool"), "test", "rules", "alerts_test.yml")
+	if picked.Source == SourceHost && !exists(cmd.Path) {
+		t.Skip("this Prometheus on PATH came without promtool")
 	}
-	promtool := must.Get(root.first("/usr/bin/promtool", "/usr/local/bin/promtool"))(t)
-	cmd := exec.Command(promtool, "test", "rules", filepath.Join(root.inside(dir), "alerts_test.yml"))
-	cmd.SysProcAttr, cmd.Dir = &syscall.SysProcAttr{Chroot: root.Path}, "/"
-	cmd.Env = []string{"TMPDIR=/tmp"} // that of the tests may be a folder that the root does not have
+	cmd.Dir = t.TempDir()
+	for _, file := range []string{"compose/" + alertRules, "testdata/alerts_test.yml"} {
+		must.Do(t, os.WriteFile(filepath.Join(cmd.Dir, filepath.Base(file)), must.Get(os.ReadFile(file))(t), 0o644))
+	}
 	if output, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, output)
 	}

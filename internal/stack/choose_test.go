@@ -20,7 +20,7 @@ func TestChooseTakesTheStackThatIsUpAndLeavesItUp(t *testing.T) {
 	_, state := s.hold(nil, "--services", "prometheus")
 	t.Setenv("XDG_CACHE_HOME", s.cache)
 	chosen := must.Get(Choose(t.Context(), Options{Services: []string{Prometheus}, Root: s.root}))(t)
-	if !chosen.Attached || !reflect.DeepEqual(chosen.Addresses(), state.Addresses) || chosen.Source != SourceRoot {
+	if !chosen.Attached || !reflect.DeepEqual(chosen.Addresses(), state.Addresses) || chosen.Source != state.Source {
 		t.Errorf("chosen %v at %v, want the stack at %v", chosen.Source, chosen.Addresses().Redacted(), state.Addresses.Redacted())
 	}
 	must.Do(t, chosen.Close(t.Context()))
@@ -33,9 +33,9 @@ func TestChooseStartsItsOwnWhereTheOneThatIsUpLacksAService(t *testing.T) {
 	s := newShell(t)
 	s.hold(nil, "--services", "prometheus")
 	t.Setenv("XDG_CACHE_HOME", s.cache)
-	chosen := must.Get(Choose(t.Context(), Options{Services: []string{JetStream}, Root: s.root}))(t)
-	if chosen.Attached || chosen.Versions()[JetStream] == "" {
-		t.Errorf("attached %v, versions %v; want a NATS server of its own", chosen.Attached, chosen.Versions())
+	chosen := must.Get(Choose(t.Context(), Options{Services: []string{PostgreSQL}, Root: s.root}))(t)
+	if chosen.Attached || chosen.Versions()[PostgreSQL] == "" {
+		t.Errorf("attached %v, versions %v; want a PostgreSQL of its own", chosen.Attached, chosen.Versions())
 	}
 	must.Do(t, chosen.Close(t.Context()))
 }
@@ -58,15 +58,15 @@ func TestAStackServesWithoutAPrometheus(t *testing.T) {
 }
 
 func TestChooseSaysWhatToDoWhereNothingServes(t *testing.T) {
-	t.Setenv("XDG_CACHE_HOME", t.TempDir())
-	t.Setenv("PATH", t.TempDir()) // no docker
-	_, err := Choose(t.Context(), Options{Source: SourceCompose})
-	if !errors.Is(err, ErrUnavailable) || !strings.Contains(err.Error(), "spillway stack setup") {
-		t.Errorf("got %v, want %v with advice", err, ErrUnavailable)
-	}
-	all := Describe(t.Context(), Options{})
-	if len(all) != 3 || !errors.Is(all[0].Err, ErrNoRoot) || all[2].Usable() {
-		t.Errorf("described as %v, want no root and no engine", all)
+	t.Setenv("XDG_CACHE_HOME", openTempDir(t))
+	t.Setenv("PATH", t.TempDir()) // no apt, no servers, no docker
+	defer func(before string) { sharedDir = before }(sharedDir)
+	sharedDir = t.TempDir()
+	_, err := Choose(t.Context(), Options{})
+	for _, part := range []string{"apt-get is not on PATH", "rabbitmq-server is not on PATH", "docker", Remedy} {
+		if !errors.Is(err, ErrUnavailable) || !strings.Contains(err.Error(), part) {
+			t.Errorf("got %v, want %v with %q", err, ErrUnavailable, part)
+		}
 	}
 }
 
@@ -101,13 +101,16 @@ func TestASocketOfADeadSupervisorIsNoStack(t *testing.T) {
 	if _, ok, err := Attach(t.Context()); ok || err != nil {
 		t.Errorf("with no socket: %v, %v; want no stack and no error", ok, err)
 	}
-	listener := must.Get(listenPrivately(t.Context(), filepath.Join(cache, "spillway", "stack.sock")))(t)
+	listener := must.Get(listenPrivately(t.Context(), must.Get(socketPath(""))(t)))(t)
 	listener.Close()
 	if _, ok, err := Attach(t.Context()); ok || err != nil {
 		t.Errorf("with a dead socket: %v, %v; want no stack and no error", ok, err)
 	}
 	t.Setenv("XDG_CACHE_HOME", filepath.Join(cache, strings.Repeat("long", 30)))
-	if _, _, err := Attach(t.Context()); err == nil {
+	if _, ok, err := Attach(t.Context()); ok || err != nil {
+		t.Errorf("with a long path: %v, %v; want no stack and no error, since a run needs no socket", ok, err)
+	}
+	if _, err := socketPath(""); err == nil {
 		t.Error("a socket path over the limit is taken")
 	}
 }

@@ -58,8 +58,9 @@ func openWorkDir(name string) (string, error) {
 		return "", err
 	}
 	dir := filepath.Join(work, name)
-	if strings.ContainsAny(dir, ":;") { // they separate the entries of PATH and of a library path
-		return "", fmt.Errorf("servers cannot run in %s, since the path has a colon or semicolon; %s", dir, cacheRemedy)
+	// The first two separate the entries of a library path. RabbitMQ takes the others for wildcards (4.3.6).
+	if i := strings.IndexAny(dir, `:;*?[{\`); i >= 0 {
+		return "", fmt.Errorf("servers cannot run in %s, since the path contains %q; %s", dir, dir[i], cacheRemedy)
 	}
 	if err := makeDir(dir, ownAccount()); err != nil {
 		return "", err

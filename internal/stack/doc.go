@@ -6,32 +6,30 @@
 //
 // # Where servers come from
 //
-// A root (see FindRoot and MakeRoot) is a Debian tree made by debootstrap, entered with chroot, so that every machine
-// runs the same versions. Where none can be made, the host's own packages serve (SourceHost), and where neither is to be
-// had, an engine that answers `docker info` (SourceCompose).
+// SourceRoot is Debian's packages, unpacked into WorkDir (see package debian). A root has one tree for each installation, and
+// a tree never changes, so adding a server disturbs none that runs. SourceHost is programs on PATH, and SourceCompose an
+// engine that responds to `docker info`. The first two share the launcher: a tree is searched like an entry of PATH.
 //
-// The first run installs what is missing. An error with the command to type was rejected, because everybody would type it. The price: a run
-// may install Debian packages: debootstrap, or the distribution's own servers if that fails.
+// The first run installs what is missing. An error with the command to type was rejected, because everybody would type it.
 //
 // # What holds a server
 //
-// Each server lives in PID, mount and IPC namespaces of its own. The first process of these is this very binary, started
-// again (RunChild): it mounts, enters the root, drops privileges, starts the server, forwards signals and reaps. When it
-// ends, the kernel kills whatever is left in the namespace, epmd and all, and the mounts go with it. It ends with its
-// parent in two independent ways: the parent-death signal, and the end of a pipe that only the parent holds open. A process
-// group would not do, since epmd leaves it, and many containers cannot write to cgroups. The price: it takes Linux, root,
-// and the right to make namespaces.
+// Each server is the child of a keeper: this very binary, started again (RunChild). The keeper gives up root's privileges,
+// starts the server, forwards signals and reaps. When the server ends, or a pipe that only spillway holds open, it kills
+// every process below it. So it cleans up after kill -9 too. A process group would not do, since PostgreSQL's processes
+// leave it, and namespaces and cgroups need privileges that containers lack.
 //
 // Containers are the engine's: they outlive a spillway that is killed. A project's lock file, which only its spillway
 // holds, tells the next start, and `spillway stack down`, that they may go.
 //
 // # Invariants
 //
-//   - A stack's data lies in one folder below <root>/var/lib/spillway, beside a lock file that spillway and every child
+//   - A stack's data lies in one directory below WorkDir, beside a lock file that spillway and every keeper
 //     hold. An unlocked file therefore means that nothing of that stack runs, and only such leftovers are removed.
 //   - Ports are taken below the kernel's ephemeral range: a client that dials a stopped server could otherwise be given
 //     the server's own port as its source, and would find itself connected to itself.
-//   - An end that was ordered through Control is no Death; every other end of a server that was ready is one.
-//   - A root that was named is used or refused. Falling back to other servers would measure something else.
+//   - An end that was ordered through Control is no Exit; every other end of a server that was ready is one.
+//   - A source that was picked, or a root that was named, is used or refused. Other servers would measure something else.
+//   - Nothing is written outside CacheDir and WorkDir, apart from the empty file of LockMachine.
 //   - No secret is ever an argument of a process: passwords travel in files readable by their server only.
 package stack

@@ -41,20 +41,20 @@ func killServer(t *testing.T, first int) {
 
 func TestOnlyAnEndThatNobodyAskedForIsADeath(t *testing.T) {
 	t.Parallel()
-	s := start(t, Options{Services: []string{Prometheus, JetStream}})
+	s := start(t, Options{Services: []string{Prometheus, PostgreSQL}})
 	ctx, cancel := context.WithCancel(t.Context())
 	heard := s.Exits(ctx)
 	for name, end := range map[string]func() error{
-		"a stop":    func() error { return s.Stop(ctx, JetStream) },
-		"a kill":    func() error { return s.Signal(ctx, JetStream, syscall.SIGKILL) },
-		"a SIGTERM": func() error { return s.Signal(ctx, JetStream, syscall.SIGTERM) },
+		"a stop":    func() error { return s.Stop(ctx, PostgreSQL) },
+		"a kill":    func() error { return s.Signal(ctx, PostgreSQL, syscall.SIGKILL) },
+		"a SIGTERM": func() error { return s.Signal(ctx, PostgreSQL, syscall.SIGTERM) },
 	} {
-		p := s.services[JetStream].running()
+		p := s.services[PostgreSQL].running()
 		if err := end(); err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
 		<-p.ended
-		if err := s.Start(ctx, JetStream); err != nil {
+		if err := s.Start(ctx, PostgreSQL); err != nil {
 			t.Fatalf("after %s: %v", name, err)
 		}
 	}
@@ -71,7 +71,7 @@ func TestOnlyAnEndThatNobodyAskedForIsADeath(t *testing.T) {
 func TestADetachedStackTellsOfDeathsAndOfItsOwn(t *testing.T) {
 	t.Parallel()
 	s := newShell(t)
-	cmd, state := s.hold(nil, "--services", "jetstream,prometheus")
+	cmd, state := s.hold(nil, "--services", "postgres,prometheus")
 	remote, ok, err := attachTo(t.Context(), filepath.Join(s.cache, "spillway", "stack.sock"))
 	if !ok || err != nil {
 		t.Fatalf("attach: %v, %v", ok, err)
@@ -85,7 +85,7 @@ func TestADetachedStackTellsOfDeathsAndOfItsOwn(t *testing.T) {
 	}
 	must.Do(t, cmd.Process.Signal(os.Kill))
 	_ = cmd.Wait()
-	for _, service := range []string{JetStream, Prometheus} {
+	for _, service := range []string{PostgreSQL, Prometheus} {
 		if one := nextExit(t, heard); one.Service != service || !errors.Is(one.Err, errSupervisorGone) {
 			t.Errorf("told of %q, %q; want that of %s with its supervisor", one.Service, one.Err, service)
 		}

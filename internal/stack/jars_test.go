@@ -31,7 +31,7 @@ func TestTheListsOfJarsAndTheImagesHaveOneVersion(t *testing.T) {
 	}
 }
 
-func TestJarsComeFromMavenWholeOrNotAtAll(t *testing.T) {
+func TestJarsFromMavenAreCheckedAndReadable(t *testing.T) {
 	bin := t.TempDir()
 	maven := `#!/bin/sh
 for last; do :; done
@@ -44,9 +44,8 @@ printf first >"${last#*=}/a-1.jar"
 		strings.Repeat("0", 64) + "  org/a/1/a-1.jar\n": errChecksum, good + "0  org/absent/1/absent-1.jar\n": os.ErrNotExist, good: nil,
 	} {
 		folder := filepath.Join(t.TempDir(), "opt", "kafka")
-		err := fetchJars(t.Context(), jarsIn(list), folder)
-		if !errors.Is(err, wrong) || exists(folder) != (wrong == nil) || exists(folder+".part") || exists(folder+".part.xml") {
-			t.Errorf("%s: %v, want %v, and a whole folder or none", list, err, wrong)
+		if err := fetchJars(t.Context(), list, t.TempDir(), folder); !errors.Is(err, wrong) {
+			t.Errorf("%s: %v, want %v", list, err, wrong)
 		}
 		if info, err := os.Stat(filepath.Join(folder, "a-1.jar")); wrong == nil && (err != nil || info.Mode().Perm() != 0o644) {
 			t.Errorf("%v, %v: want a jar for all to read", info, err)

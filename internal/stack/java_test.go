@@ -26,8 +26,8 @@ import (
 // TestKafkaAndSQSServers does with the servers that run on Java what TestAStackOfAllServers does with the others.
 func TestKafkaAndSQSServers(t *testing.T) {
 	t.Parallel()
-	if os.Getenv("SPILLWAY_TEST_KAFKA") == "later" {
-		t.Skip("left to make test-java")
+	if testing.Short() {
+		t.Skip("make test-all: other brokers")
 	}
 	services := []string{Kafka, SQS}
 	s := start(t, Options{Services: services})

@@ -15,7 +15,7 @@ func TestTheNATSServerTakesNothingOfTheContainers(t *testing.T) {
 	text := must.Get(configuration("nats.conf", false))(t)
 	j := jetstream{base: base{service: JetStream, ports: []int{4000}, data: &dataDir{id: "mine"}, password: "1e5"}}
 	got := j.config(text)
-	for _, own := range []string{`listen: "127.0.0.1:4000"`, `password: "1e5"`, `store_dir: "/var/lib/spillway/mine/jetstream/data"`} {
+	for _, own := range []string{`listen: "127.0.0.1:4000"`, `password: "1e5"`, `store_dir: "data"`} {
 		if !strings.Contains(got, own) {
 			t.Errorf("no %s in\n%s", own, got)
 		}
@@ -34,7 +34,7 @@ func TestTheServersOfAClusterKnowEachOther(t *testing.T) {
 	j := jetstream{base: base{service: "jetstream-2", ports: []int{4000}, data: &dataDir{id: "mine"}, password: "1e5"}, routes: []int{4001, 4002, 4003}, node: 1}
 	got := j.config(text)
 	for _, want := range []string{
-		`server_name: "jetstream-2"`, `store_dir: "/var/lib/spillway/mine/jetstream-2/data"`, `listen: "127.0.0.1:4002"`, `password: "1e5" }`,
+		`server_name: "jetstream-2"`, `store_dir: "data"`, `listen: "127.0.0.1:4002"`, `password: "1e5" }`,
 		`"nats-route://spillway:1e5@127.0.0.1:4001", "nats-route://spillway:1e5@127.0.0.1:4002", "nats-route://spillway:1e5@127.0.0.1:4003"`,
 	} {
 		if !strings.Contains(got, want) {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"syscall"
 	"testing"
 
 	"spillway/internal/must"
@@ -25,42 +24,20 @@ func deadStack(t *testing.T, parent, id string) string {
 
 func TestOpeningDataCleansDeadStacksAndSparesLiveOnes(t *testing.T) {
 	t.Parallel()
-	root := &Root{Path: t.TempDir()}
+	root := t.TempDir()
 	live := must.Get(openData(t.Context(), root, "live"))(t)
-	dead := deadStack(t, root.join(dataParent), "dead")
+	dead := deadStack(t, root, "dead")
 	next := must.Get(openData(t.Context(), root, "next"))(t)
 	if exists(dead) || exists(dead+".lock") {
 		t.Error("what a dead stack left is still there")
 	}
-	if !exists(live.host()) {
+	if !exists(live.path()) {
 		t.Error("a live stack's folder was removed")
 	}
 	for _, d := range []*dataDir{live, next} {
-		if err := d.remove(); err != nil || exists(d.host()) {
-			t.Errorf("remove: %v, folder there: %v", err, exists(d.host()))
+		if err := d.remove(); err != nil || exists(d.path()) {
+			t.Errorf("remove: %v, folder there: %v", err, exists(d.path()))
 		}
-	}
-}
-
-func TestRemovalRefusesToCrossAMountPoint(t *testing.T) {
-	t.Parallel()
-	elsewhere := t.TempDir()
-	precious := filepath.Join(elsewhere, "precious")
-	must.Do(t, os.WriteFile(precious, nil, 0o600))
-	root := &Root{Path: t.TempDir()}
-	dead := deadStack(t, root.join(dataParent), "dead")
-	point := filepath.Join(dead, "postgres/data")
-	if err := syscall.Mount(elsewhere, point, "", syscall.MS_BIND, ""); err != nil {
-		t.Fatalf("bind mount, which needs root rights: %v", err)
-	}
-	t.Cleanup(func() {
-		must.Do(t, syscall.Unmount(point, syscall.MNT_DETACH))
-	})
-	if _, err := openData(t.Context(), root, "next"); !errors.Is(err, errMounted) {
-		t.Errorf("cleaning over a mount gives %v, want %v", err, errMounted)
-	}
-	if !exists(precious) {
-		t.Error("the file behind the mount is gone")
 	}
 }
 
@@ -77,4 +54,19 @@ func TestALockLastsAsLongAsItsFile(t *testing.T) {
 		t.Fatalf("a lock after the release: %v", err)
 	}
 	again.Close()
+}
+
+// TestTheMachineLockIsSharedByUsers is not parallel, since it sets TMPDIR. To its owner a read-only file is what it is to another user.
+func TestTheMachineLockIsSharedByUsers(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	first := must.Get(LockMachine(t.Context(), func() {}))(t)
+	defer first.Close()
+	path := first.(*os.File).Name()
+	if mode := must.Get(os.Stat(path))(t).Mode(); mode != 0o644 {
+		t.Errorf("the lock has mode %v, want all to read it", mode)
+	}
+	must.Do(t, os.Chmod(path, 0o444))
+	if _, err := tryLock(path); !errors.Is(err, errLocked) {
+		t.Errorf("another user gets %v, want %v", err, errLocked)
+	}
 }

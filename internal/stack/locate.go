@@ -129,16 +129,18 @@ func (l *location) inRoots(services []string, own string, roots ...string) {
 		}
 		trees, owners = append(trees, found...), append(owners, slices.Repeat([]string{root}, len(found))...)
 	}
-	for _, service := range slices.Backward(services) {
+	for n, service := range services {
 		l.findJars(service, trees)
 		i := slices.IndexFunc(trees, func(tree string) bool {
 			return l.programs.find(service, []string{filepath.Join(tree, "usr/bin")}) == ""
 		})
 		if i < 0 {
-			l.packages = slices.Insert(l.packages, 0, service)
+			l.packages = append(l.packages, service)
 			continue
 		}
-		l.root, l.suite = owners[i], debian.SuiteOf(trees[i])
+		if n == 0 {
+			l.root, l.suite = owners[i], debian.SuiteOf(trees[i])
+		}
 		if !debian.IsTree(trees[i]) {
 			l.system = trees[i]
 		}

@@ -4,7 +4,6 @@ package stack
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -31,6 +30,9 @@ func TestMain(m *testing.M) {
 	if IsChild() { // of a server that tests start
 		os.Exit(RunChild())
 	}
+	if os.Getenv(machineVariable) != "" {
+		os.Exit(installMain())
+	}
 	flag.Parse()
 	if parallel := flag.Lookup("test.parallel"); parallel.Value.String() == strconv.Itoa(runtime.GOMAXPROCS(0)) {
 		_ = parallel.Value.Set(strconv.Itoa(max(atOnce, runtime.GOMAXPROCS(0)))) // a number is never refused
@@ -50,42 +52,8 @@ func TestMain(m *testing.M) {
 			os.Exit(1)
 		}
 	}
-	if os.Geteuid() != 0 {
-		code := elevated()
-		os.RemoveAll(made)
-		os.Exit(code)
-	}
 	leaktest.Main(m, goleak.Cleanup(func(code int) {
 		os.RemoveAll(made)
 		os.Exit(code)
 	}))
-}
-
-// elevated runs these tests again through sudo and returns their exit code: namespaces need root rights. The root that
-// they use is the caller's.
-func elevated() int {
-	cache, err := CacheDir()
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	cmd, err := sudo(context.Background(), "env", cache, append([]string{
-		executableVariable + "=" + executable, "PATH=" + os.Getenv("PATH"), os.Args[0],
-	}, os.Args[1:]...)...)
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "the stack's tests start servers in namespaces of their own:", err)
-		return 1
-	}
-	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
-	err = cmd.Run()
-	var exit *exec.ExitError
-	switch {
-	case err == nil:
-		return 0
-	case errors.As(err, &exit):
-		return exit.ExitCode()
-	default:
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
 }

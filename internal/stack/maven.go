@@ -77,11 +77,7 @@ func copyByMaven(ctx context.Context, jars []jar, scratch, to string) error {
 		"-Dmaven.repo.local="+filepath.Join(scratch, "repository"), "dependency:copy-dependencies", "-DexcludeTransitive=true", "-DoutputDirectory="+to)
 	var output bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &output, &output
-	ended, err := child.Start(cmd)
-	if err == nil {
-		err = <-ended
-	}
-	if err != nil {
+	if err := child.Run(cmd); err != nil {
 		first, _, _ := strings.Cut(strings.TrimSpace(output.String()), "\n")
 		return fmt.Errorf("mvn: %w: %s; check the network and Maven's settings", err, first)
 	}

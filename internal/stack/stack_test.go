@@ -6,10 +6,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/url"
 	"os"
-	"path/filepath"
+	"os/exec"
+	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -25,25 +28,27 @@ import (
 // start brings a stack up and closes it with the test.
 func start(t *testing.T, o Options) *Stack {
 	t.Helper()
-	needRoot(t, o.services()...)
+	picked := installed(t, o.services()...)
+	o.Source, o.Root = picked.Source, os.Getenv("SPILLWAY_STACK_ROOT")
 	s := must.Get(Start(t.Context(), o))(t)
 	t.Cleanup(func() {
 		must.Do(t, s.Close(context.Background()))
-		if _, err := os.Stat(s.data.host()); !os.IsNotExist(err) {
+		if _, err := os.Stat(s.data.path()); !os.IsNotExist(err) {
 			t.Errorf("data folder after Close: %v, want it gone", err)
 		}
 	})
 	return s
 }
 
-// needRoot fails, and does not skip, where the servers are missing: absence must not pass for success.
-func needRoot(t *testing.T, services ...string) *Root {
+// installed returns the source that has the services. It fails, and does not skip, where they are missing: absence must not
+// pass for success.
+func installed(t *testing.T, services ...string) Candidate {
 	t.Helper()
-	root, err := FindRoot("", services...)
-	if err != nil {
-		t.Fatalf("%v: run make test, which makes one", err)
+	picked, err := Pick(t.Context(), Options{Services: services, Root: os.Getenv("SPILLWAY_STACK_ROOT")})
+	if err != nil || picked.Pending {
+		t.Fatalf("%v are not installed (%v): run make test or make test-all", services, err)
 	}
-	return root
+	return picked
 }
 
 func connect(t *testing.T, uri string) *pgx.Conn {
@@ -56,7 +61,10 @@ func connect(t *testing.T, uri string) *pgx.Conn {
 // TestAStackOfAllServers has one for all that can be seen of it, since RabbitMQ takes many seconds to start. What ends servers comes last.
 func TestAStackOfAllServers(t *testing.T) {
 	t.Parallel()
-	services := withoutJava(AllServices())
+	services := DefaultServices()
+	if !testing.Short() {
+		services = append(services, JetStream)
+	}
 	s := start(t, Options{Services: services})
 	t.Run("is up when Start returns, on loopback alone", func(t *testing.T) { checkListeners(t, s) })
 	t.Run("has neither root rights nor secrets in arguments", func(t *testing.T) { checkProcesses(t, s) })
@@ -153,30 +161,30 @@ func eventually(t *testing.T, holds func() bool) {
 	}
 }
 
-// listening returns the addresses of the processes' listening TCP sockets, by way of the kernel's table.
-func listening(t *testing.T, pids []int) []*net.TCPAddr {
+// listening returns the addresses of the processes' listening TCP sockets, of which one has the port.
+func listening(t *testing.T, port int, pids []int) []*net.TCPAddr {
 	t.Helper()
-	inodes := map[string]bool{}
+	// Only their own user may see the descriptors of processes; root in a container may not.
+	cmd := exec.Command("sh", "-c", `for pid; do readlink /proc/$pid/fd/*; done`, "sh")
 	for _, pid := range pids {
-		links, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid))
-		for _, link := range links {
-			if target, err := os.Readlink(link); err == nil {
-				inodes[strings.TrimSuffix(strings.TrimPrefix(target, "socket:["), "]")] = true
-			}
-		}
+		cmd.Args = append(cmd.Args, strconv.Itoa(pid))
 	}
+	if owner := serverAccount(); os.Geteuid() == 0 {
+		cmd.Dir, cmd.SysProcAttr = "/", &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(owner.uid), Gid: uint32(owner.gid)}}
+	}
+	links, _ := cmd.Output() // a descriptor may have been closed meanwhile
 	var found []*net.TCPAddr
 	for _, table := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
 		text := must.Get(os.ReadFile(table))(t)
 		for line := range strings.Lines(string(text)) {
 			fields := strings.Fields(line)
-			if len(fields) > 9 && fields[3] == "0A" && inodes[fields[9]] {
+			if len(fields) > 9 && fields[3] == "0A" && strings.Contains(string(links), "socket:["+fields[9]+"]") {
 				found = append(found, tableAddress(t, fields[1]))
 			}
 		}
 	}
-	if len(found) == 0 {
-		t.Errorf("no listening socket found of processes %v", pids)
+	if !slices.ContainsFunc(found, func(a *net.TCPAddr) bool { return a.Port == port }) {
+		t.Errorf("processes %v listen on %v, want port %d among them", pids, found, port)
 	}
 	return found
 }
@@ -196,8 +204,12 @@ func tableAddress(t *testing.T, text string) *net.TCPAddr {
 
 func checkListeners(t *testing.T, s *Stack) {
 	t.Helper()
-	for _, service := range s.services {
-		for _, address := range listening(t, descendants(service.status().PID)) {
+	all := slices.Collect(maps.Values(s.services))
+	if s.epmd != nil {
+		all = append(all, s.epmd)
+	}
+	for _, service := range all {
+		for _, address := range listening(t, service.ports.ports[0], descendants(service.status().PID)) {
 			if !address.IP.IsLoopback() {
 				t.Errorf("%s listens on %v", service.server.name(), address)
 			}
@@ -229,18 +241,15 @@ func checkProcesses(t *testing.T, s *Stack) {
 	secrets := secretsOf(t, s)
 	var pids []int
 	for _, service := range s.services {
-		pids = append(pids, descendants(service.status().PID)...)
+		pids = append(append(pids, service.status().PID), descendants(service.status().PID)...)
 	}
 	if len(pids) == 0 || len(secrets) == 0 {
 		t.Errorf("%d processes and %d passwords were found", len(pids), len(secrets))
 	}
 	for _, pid := range pids {
-		info, err := os.Stat(fmt.Sprintf("/proc/%d", pid))
-		if err != nil {
-			continue // ended meanwhile
-		}
+		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid)) // empty for one that has ended meanwhile
 		line, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
-		if info.Sys().(*syscall.Stat_t).Uid == 0 {
+		if strings.Contains(string(status), "\nUid:\t0\t") {
 			t.Errorf("process %d runs as root: %q", pid, line)
 		}
 		for _, secret := range secrets {
@@ -316,8 +325,7 @@ func TestUnknownServicesAreRefused(t *testing.T) {
 
 func TestAServerThatIsNotReadyInTimeLeavesNothing(t *testing.T) {
 	t.Parallel()
-	needRoot(t)
-	_, err := Start(t.Context(), Options{Services: []string{Prometheus}, ReadyTimeout: 1})
+	_, err := Start(t.Context(), Options{Services: []string{Prometheus}, Source: installed(t, Prometheus).Source, ReadyTimeout: 1})
 	if !errors.Is(err, ErrNotReady) {
 		t.Fatalf("a server that had a nanosecond gives %v, want %v", err, ErrNotReady)
 	}

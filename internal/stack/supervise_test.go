@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"spillway/internal/child"
 	"spillway/internal/must"
 )
 
@@ -31,7 +32,7 @@ type shell struct {
 
 func newShell(t *testing.T) *shell {
 	t.Helper()
-	return &shell{t: t, cache: shortTempDir(t), root: needRoot(t, withoutJava(AllServices())...).Path}
+	return &shell{t: t, cache: openTempDir(t), root: installed(t, DefaultServices()...).Root}
 }
 
 // shortTempDir is short enough for the path of a socket.
@@ -78,49 +79,83 @@ func (s *shell) run(args ...string) (string, int) {
 func (s *shell) hold(stdin io.Reader, args ...string) (*exec.Cmd, State) {
 	s.t.Helper()
 	cmd := s.command(append([]string{"up", "--json"}, args...)...)
-	cmd.Stdin = stdin
+	var stderr child.Tail
+	cmd.Stdin, cmd.Stderr = stdin, &stderr
 	output := must.Get(cmd.StdoutPipe())(s.t)
 	must.Do(s.t, cmd.Start())
 	s.t.Cleanup(func() { _ = cmd.Process.Kill() })
 	var state State
-	must.Do(s.t, json.NewDecoder(output).Decode(&state))
+	if err := json.NewDecoder(output).Decode(&state); err != nil {
+		s.t.Fatalf("stack up: %v: %s", errors.Join(err, cmd.Wait()), &stderr)
+	}
 	return cmd, state
 }
 
+// allGone counts a zombie as gone: the first process of a container may never reap it.
 func allGone(pids []int) func() bool {
 	return func() bool {
-		for _, pid := range pids {
-			if exists(fmt.Sprintf("/proc/%d", pid)) {
-				return false
-			}
-		}
-		return true
+		return !slices.ContainsFunc(pids, func(pid int) bool {
+			status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+			return err == nil && !strings.Contains(string(status), "\nState:\tZ")
+		})
 	}
 }
 
-// TestNothingOutlivesASpillwayThatIsKilled has PostgreSQL, whose many processes share memory. What RabbitMQ leaves is looked at after a run was killed.
+// TestNothingOutlivesASpillwayThatIsKilled freezes the servers first: then none of their processes can end by itself.
 func TestNothingOutlivesASpillwayThatIsKilled(t *testing.T) {
 	t.Parallel()
 	s := newShell(t)
-	cmd, state := s.hold(nil, "--services", "jetstream,postgres,prometheus")
+	s.cache = filepath.Join(s.cache, "o'a $b é") // the servers must start there
+	cmd, state := s.hold(nil)
 	pids := descendants(cmd.Process.Pid)
-	if len(pids) < 8 { // three first processes, three servers, PostgreSQL's own
+	if len(pids) < 10 { // four keepers, four servers, PostgreSQL's and Erlang's own
 		t.Fatalf("the stack has processes %v only", pids)
 	}
-	data := filepath.Dir(filepath.Dir(state.Addresses.TargetsDir))
+	data := filepath.Dir(state.Addresses.TargetsDir)
+	segment := sharedMemoryOf(t, data)
+	for _, service := range state.Services {
+		must.Do(t, freeze(service.PID))
+	}
 	must.Do(t, cmd.Process.Kill())
 	_ = cmd.Wait()
 	eventually(t, allGone(pids))
-	if mounts, err := os.ReadFile("/proc/self/mounts"); err != nil || strings.Contains(string(mounts), data) {
-		t.Errorf("mounts left: %v", err)
+	if segment() {
+		t.Error("PostgreSQL's shared memory is left")
 	}
-	eventually(t, func() bool {
-		next := must.Get(openData(t.Context(), &Root{Path: s.root}, randomHex(4)))(t) // as the next start does
-		must.Do(t, next.remove())
-		return !exists(data)
-	})
 	if out, code := s.run("status"); code != 6 {
 		t.Errorf("status after the kill: exit %d, %q; want 6", code, out)
+	}
+	eventually(t, func() bool { // the last thread of a keeper may still hold the lock
+		must.Do(t, must.Get(openData(t.Context(), filepath.Dir(data), randomHex(4)))(t).remove()) // as the next start does
+		return !exists(data)
+	})
+}
+
+// sharedMemoryOf returns a function that reports whether the System V segment of a stack's PostgreSQL exists.
+func sharedMemoryOf(t *testing.T, data string) func() bool {
+	t.Helper()
+	lock := must.Get(os.ReadFile(filepath.Join(data, "postgres/data/postmaster.pid")))(t)
+	keyAndID := strings.Join(strings.Fields(strings.Split(string(lock), "\n")[6]), " ")
+	there := func() bool {
+		return strings.Contains(strings.Join(strings.Fields(string(must.Get(os.ReadFile("/proc/sysvipc/shm"))(t))), " "), " "+keyAndID+" ")
+	}
+	if !there() {
+		t.Fatalf("no segment %s", keyAndID)
+	}
+	return there
+}
+
+// TestAKeeperKillsWhatItsServerLeaves has a server that starts a daemon and exits.
+func TestAKeeperKillsWhatItsServerLeaves(t *testing.T) {
+	t.Parallel()
+	log := must.Get(os.Create(filepath.Join(t.TempDir(), "log")))(t)
+	defer log.Close()
+	owner := serverAccount()
+	spec := childSpec{Dir: "/", Argv: []string{"/bin/sh", "-c", "setsid sleep 1000 & echo $!; exit 3"}, UID: owner.uid, GID: owner.gid}
+	p := must.Get(launch("test", spec, log, log))(t)
+	<-p.ended
+	if daemon := tail(log.Name(), 1); endOf(p).Error() != "exit status 3" || exists("/proc/"+daemon) {
+		t.Errorf("the keeper ends with %v, and process %s is there: %v; want exit status 3, and no process", endOf(p), daemon, exists("/proc/"+daemon))
 	}
 }
 
@@ -131,7 +166,7 @@ func TestADetachedStackIsFoundUsedAndEnded(t *testing.T) {
 	must.Do(t, err)
 	defer inherited.Close()
 	s.files = []*os.File{ofCaller}
-	said, code := s.run("up", "--detach", "--services", "jetstream", "--ttl", "10m")
+	said, code := s.run("up", "--detach", "--services", "postgres", "--ttl", "10m")
 	if code != 0 {
 		t.Fatalf("up: exit %d, %q", code, said)
 	}
@@ -149,10 +184,10 @@ func TestADetachedStackIsFoundUsedAndEnded(t *testing.T) {
 	if err := json.Unmarshal([]byte(out), &state); err != nil {
 		t.Fatalf("%v in %q", err, out)
 	}
-	if address := state.Addresses.JetStream; strings.Contains(said, address) || !strings.Contains(said, redact(address)) {
+	if address := state.Addresses.Postgres; strings.Contains(said, address) || !strings.Contains(said, redact(address)) {
 		t.Errorf("up says %q, want %s without its password", said, address)
 	}
-	if out, _ := s.run("env"); out != "export SPILLWAY_JETSTREAM='"+state.Addresses.JetStream+"'\n" {
+	if out, _ := s.run("env"); out != "export SPILLWAY_POSTGRES='"+state.Addresses.Postgres+"'\n" {
 		t.Errorf("env prints %q", out)
 	}
 	socket := filepath.Join(s.cache, "spillway", "stack.sock")
@@ -178,7 +213,7 @@ func checkRemote(t *testing.T, socket string) *Remote {
 		t.Fatalf("attach: %v, %v", ok, err)
 	}
 	for _, trouble := range []Disruption{Stopped, Killed} {
-		release := must.Get(remote.Hold(t.Context(), JetStream, trouble))(t)
+		release := must.Get(remote.Hold(t.Context(), PostgreSQL, trouble))(t)
 		if state, err := remote.State(t.Context()); err != nil || state.Services[0].Running {
 			t.Errorf("%s it runs: %v, %v", trouble, state.Services, err)
 		}
@@ -193,8 +228,8 @@ func checkRemote(t *testing.T, socket string) *Remote {
 	for name, after := range map[string]map[string]string{"all of it": nil, "what came since": remote.LogEnds(t.Context())} {
 		dir := t.TempDir()
 		must.Do(t, remote.CopyLogs(dir, after))
-		const began = "Listening for client connections"
-		if log, err := os.ReadFile(filepath.Join(dir, "jetstream.log")); err != nil || strings.Contains(string(log), began) != (after == nil) {
+		const began = "ready to accept connections"
+		if log, err := os.ReadFile(filepath.Join(dir, "postgres.log")); err != nil || strings.Contains(string(log), began) != (after == nil) {
 			t.Errorf("%s of the log: %v, %q", name, err, log)
 		}
 	}

@@ -133,7 +133,7 @@ func (a apt) write(name string, content []byte, mode os.FileMode) error {
 // get runs apt-get in the directory and returns its standard output.
 func (a apt) get(ctx context.Context, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, "apt-get", slices.Concat(a.options, args)...)
-	cmd.Dir, cmd.Env = a.dir, append(os.Environ(), "APT_CONFIG="+filepath.Join(a.dir, "apt.conf"), "TMPDIR="+a.dir)
+	cmd.Dir, cmd.Env = a.dir, append(os.Environ(), "APT_CONFIG="+filepath.Join(a.dir, "apt.conf"), "TMPDIR="+a.dir, "LC_ALL=C")
 	return output(ctx, cmd)
 }
 
@@ -142,16 +142,13 @@ func (a apt) get(ctx context.Context, args ...string) (string, error) {
 func output(ctx context.Context, cmd *exec.Cmd) (string, error) {
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
-	cmd.Cancel = func() error { child.KillGroup(cmd); return nil }
-	ended, err := child.Start(cmd)
-	if err == nil {
-		err = <-ended
-	}
+	err := child.Run(cmd)
 	switch {
 	case ctx.Err() != nil:
 		return "", context.Cause(ctx)
 	case err != nil:
 		lines := strings.Split(strings.TrimSpace(credentials.ReplaceAllString(stderr.String(), "//")), "\n")
+		lines = slices.DeleteFunc(lines, func(line string) bool { return strings.Contains(line, "unsandboxed") }) // never the cause
 		return "", fmt.Errorf("%s: %w\n  %s", cmd.Args[0], err, strings.Join(lines[:min(len(lines), errorLines)], "\n  "))
 	default:
 		return stdout.String(), nil

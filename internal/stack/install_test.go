@@ -1,0 +1,236 @@
+//go:build linux
+
+package stack
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"spillway/internal/must"
+	"spillway/internal/stack/debian"
+	"spillway/internal/stack/debian/debiantest"
+)
+
+// machineVariable makes the test binary install Prometheus, with its value as sharedDir: the real one may have servers.
+const machineVariable = "SPILLWAY_TEST_SHARED_DIR"
+
+// installMain is the main function then. Its argument is "try", "install", or a root to install from.
+func installMain() int {
+	sharedDir = os.Getenv(machineVariable)
+	syscall.Umask(0o077)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer stop()
+	o, do := Options{Services: []string{Prometheus}, Source: SourceRoot, Progress: os.Stdout}, Install
+	if os.Args[1] == "try" {
+		do = TryInstall
+	} else if os.Args[1] != "install" {
+		o.Root = os.Args[1]
+	}
+	if err := do(ctx, o); err != nil {
+		fmt.Println(err)
+		return 1
+	}
+	fmt.Println(Pick(ctx, o))
+	return 0
+}
+
+// machine has an empty cache, and a mirror whose Prometheus is a stub.
+type machine struct {
+	t             *testing.T
+	mirror        *debiantest.Mirror
+	cache, shared string
+	env           []string
+}
+
+func newMachine(t *testing.T) *machine {
+	t.Helper()
+	m := &machine{t: t, mirror: debiantest.NewMirror(t), cache: filepath.Join(openTempDir(t), "a b's"), shared: filepath.Join(openTempDir(t), "spillway")}
+	m.offer("3.5.3")
+	return m
+}
+
+// openTempDir is a temporary directory that the servers of root can enter.
+func openTempDir(t *testing.T) string {
+	t.Helper()
+	dir := shortTempDir(t)
+	must.Do(t, os.Chmod(dir, 0o755))
+	return dir
+}
+
+var stubFiles = map[string]string{"usr/bin/prometheus": "\x7fELF", "usr/lib/x86_64-linux-gnu/ld-linux-x86-64.so.2": ""}
+
+func (m *machine) offer(version string) {
+	m.mirror.Publish(m.t, "Debian", debian.Suite, debiantest.Package{Name: "prometheus", Version: version, Files: stubFiles})
+}
+
+func (m *machine) root() string { return filepath.Join(m.cache, "spillway", rootName) }
+
+func (m *machine) command(argument string) *exec.Cmd {
+	cmd := exec.Command(os.Args[0], argument)
+	cmd.Env = slices.Concat(cleanEnvironment(), []string{
+		machineVariable + "=" + m.shared, "XDG_CACHE_HOME=" + m.cache, "SUDO_UID=",
+		"SPILLWAY_DEBIAN_MIRROR=" + m.mirror.URL, "SPILLWAY_DEBIAN_KEYRING=" + m.mirror.Keyring,
+	}, m.env)
+	return cmd
+}
+
+// expect runs the command, and checks its outcome and parts of its output.
+func (m *machine) expect(argument string, succeeds bool, parts ...string) {
+	m.t.Helper()
+	output, err := m.command(argument).CombinedOutput()
+	if (err == nil) != succeeds || slices.ContainsFunc(parts, func(part string) bool { return !bytes.Contains(output, []byte(part)) }) {
+		m.t.Fatalf("%s: %v, want success %v and %q in:\n%s", argument, err, succeeds, parts, output)
+	}
+}
+
+// has checks the entries of the root beside its lock.
+func (m *machine) has(want ...string) {
+	m.t.Helper()
+	got := must.Get(fs.Glob(os.DirFS(m.root()), "*"))(m.t)
+	if got = slices.DeleteFunc(got, func(name string) bool { return name == "lock" }); !slices.Equal(got, want) {
+		m.t.Errorf("the root has %v, want %v", got, want)
+	}
+}
+
+// held starts an installation, and returns when the mirror holds its download.
+func (m *machine) held() *exec.Cmd {
+	m.t.Helper()
+	before, cmd := m.mirror.Downloads.Load(), m.command("install")
+	must.Do(m.t, cmd.Start())
+	m.t.Cleanup(func() { _ = cmd.Process.Kill() })
+	eventually(m.t, func() bool { return m.mirror.Downloads.Load() > before })
+	return cmd
+}
+
+func TestInstallOnceForEveryUserWhateverTheUmask(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	m.expect("try", true)
+	m.has()
+	m.expect("install", true, "installing prometheus from Debian forky into "+m.root(), "downloading from "+m.mirror.URL)
+	m.expect("install", true, "root: Debian forky in "+m.root())
+	m.has("forky-prometheus")
+	if n := m.mirror.Downloads.Load(); n != 1 {
+		t.Errorf("%d downloads, want 1", n)
+	}
+	must.Do(t, filepath.WalkDir(filepath.Join(m.root(), "forky-prometheus"), func(path string, entry fs.DirEntry, err error) error {
+		if mode := must.Get(entry.Info())(t).Mode(); mode&0o004 == 0 || mode>>6&1 != mode&1 {
+			t.Errorf("%s has mode %v, want others to read and execute what its owner does", path, mode)
+		}
+		return err
+	}))
+
+	must.Do(t, os.Rename(filepath.Dir(m.root()), m.shared)) // as if root had installed it
+	m.expect("install", true, "root: Debian forky in "+filepath.Join(m.shared, rootName))
+	m.has()
+}
+
+func TestInstallTakesNoOlderServer(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	m.offer("2.53.3")
+	debiantest.Write(t, filepath.Join(m.cache, "spillway/root-trixie"), stubFiles) // what an earlier version fell back to
+	must.Do(t, exec.Command("chmod", "-R", "a+rX", m.cache).Run())
+	for _, argument := range []string{"try", "install"} {
+		m.expect(argument, false, "does not offer prometheus (>= 3)", "--root "+filepath.Join(m.cache, "spillway/root-trixie"))
+		m.has()
+	}
+}
+
+func TestInstallWithoutAMirrorFailsAndTheNextSucceeds(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	m.env = []string{"SPILLWAY_DEBIAN_MIRROR=" + m.mirror.URL + "/absent"}
+	for _, argument := range []string{"try", "install"} {
+		m.expect(argument, false, "fetch the package lists of Debian forky from "+m.mirror.URL+"/absent", "does not have a Release file", "SPILLWAY_DEBIAN_MIRROR", "--source host")
+		m.has()
+	}
+	m.env = nil
+	m.expect("install", true)
+	m.has("forky-prometheus")
+}
+
+func TestInstallThatIsInterruptedOrKilledLeavesNoProcess(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	m.mirror.Hold = make(chan struct{})
+	for _, row := range []struct {
+		signal os.Signal
+		left   []string
+	}{{os.Interrupt, nil}, {os.Kill, []string{"scratch"}}} {
+		cmd := m.held()
+		pids := descendants(cmd.Process.Pid)
+		must.Do(t, cmd.Process.Signal(row.signal))
+		if err := cmd.Wait(); err == nil || len(pids) == 0 {
+			t.Errorf("after %v: %v with processes %v, want a failure, and apt among them", row.signal, err, pids)
+		}
+		eventually(t, allGone(pids))
+		m.has(row.left...)
+	}
+	close(m.mirror.Hold)
+	m.expect("install", true)
+	m.has("forky-prometheus")
+}
+
+func TestConcurrentInstallsDownloadOnce(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	m.mirror.Hold = make(chan struct{})
+	first, second := m.held(), m.command("install")
+	log := must.Get(os.Create(filepath.Join(t.TempDir(), "log")))(t)
+	defer log.Close()
+	second.Stdout = log
+	must.Do(t, second.Start())
+	eventually(t, func() bool { return strings.Contains(tail(log.Name(), 1), "waiting for it") })
+	close(m.mirror.Hold)
+	if one, other := first.Wait(), second.Wait(); one != nil || other != nil || m.mirror.Downloads.Load() != 1 {
+		t.Errorf("they end with %v and %v after %d downloads, want success after 1", one, other, m.mirror.Downloads.Load())
+	}
+}
+
+func TestInstallNamesAnUnusableCache(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	good := m.cache
+	m.cache = good + ":c"
+	m.expect("install", false, "the path contains ':'", "XDG_CACHE_HOME")
+	m.cache = good
+	must.Do(t, os.WriteFile(m.cache, nil, 0o755)) // unlike a mode, this stops root too
+	must.Do(t, os.Chmod(m.cache, 0o755))
+	m.expect("install", false, "cannot write to "+m.root(), "XDG_CACHE_HOME")
+	if err := checkSpace(t.TempDir(), 1<<40); err == nil || !strings.Contains(err.Error(), "MB free, and 1099511627776 MB are needed") {
+		t.Errorf("a disk that is too small gives %v", err)
+	}
+}
+
+// TestARootMadeByDebootstrapIsCopiedOnce has the real Prometheus, as its package installs it, and starts the copy.
+func TestARootMadeByDebootstrapIsCopiedOnce(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	system := filepath.Join(m.shared, "root-forky")
+	program := must.Get(locate(Options{Services: []string{Prometheus}, Root: installed(t, Prometheus).Root}))(t).programs["prometheus"]
+	tree := strings.TrimSuffix(program, "/usr/bin/prometheus")
+	debiantest.Write(t, system, map[string]string{"etc/os-release": "VERSION_CODENAME=forky\n", "usr/bin/prometheus": string(must.Get(os.ReadFile(program + ".elf"))(t))})
+	for _, library := range slices.Concat(debian.Glob(tree, "usr/lib/*/ld*.so.[0-9]"), debian.Glob(tree, "usr/lib/*/libc.so.6"), debian.Glob(tree, "usr/lib/*/libresolv.so.2")) {
+		debiantest.Write(t, system, map[string]string{strings.TrimPrefix(library, tree): string(must.Get(os.ReadFile(library))(t))})
+	}
+	m.expect("install", true, "copying the servers of "+system, "root: Debian forky in "+system)
+	if output := must.Get(m.command(system).Output())(t); strings.Contains(string(output), "copying") || m.mirror.Downloads.Load() > 0 {
+		t.Errorf("with --root, after %d downloads: %s; want the same copy, and no download", m.mirror.Downloads.Load(), output)
+	}
+	s := newShell(t)
+	s.cache, s.root = m.cache, system
+	if _, state := s.hold(nil, "--services", "prometheus"); state.Suite != "forky" || !atLeast(state.Services[0].Version, 3, 0) {
+		t.Errorf("the copy runs %+v of %q", state.Services, state.Suite)
+	}
+}

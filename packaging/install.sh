@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs bin/spillway with its manual pages and shell completion below PREFIX (/usr/local), all of it in DESTDIR where that is given.
+# Installs bin/spillway with its manual pages, shell completion, documentation and examples below PREFIX (/usr/local), all of it in DESTDIR where that is given.
 # `install.sh remove` takes them away again. It builds nothing, so that root needs no Go.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -9,9 +9,14 @@ man=$to/share/man/man1
 bash=$to/share/bash-completion/completions/spillway
 zsh=$to/share/zsh/site-functions/_spillway
 fish=$to/share/fish/vendor_completions.d/spillway.fish
-docs=$to/share/doc/spillway # only the archive has some
+docs=$to/share/doc/spillway
+manual=(README.md ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md METRICS.md LICENSE environment.yml docs examples deploy profiles
+	grafana/dashboards grafana/provisioning results/README.md results/baselines)
 
-rm -f "$to/bin/spillway" "$man"/spillway.1 "$man"/spillway-*.1 "$bash" "$zsh" "$fish" "$docs"/{CHANGELOG.md,copyright} # an older version may have had more pages
+rm -f "$to/bin/spillway" "$man"/spillway.1 "$man"/spillway-*.1 "$bash" "$zsh" "$fish" "$docs/copyright" # an older version may have had more pages
+for name in "${manual[@]}"; do
+	rm -rf "${docs:?}/$name"
+done
 if [ "${1:-}" = remove ]; then
 	exit
 fi
@@ -27,3 +32,10 @@ bin/spillway man "$man"
 bin/spillway completion bash >"$bash"
 bin/spillway completion zsh >"$zsh"
 bin/spillway completion fish >"$fish"
+
+# Of Go files only those of the examples. Modes do not depend on the umask of the checkout.
+find "${manual[@]}" -type f \( ! -name '*.go' -o -path 'examples/*' \) ! -name '*.pyc' | while IFS= read -r file; do
+	[ -d "$docs/$(dirname "$file")" ] || mkdir -p "$docs/$(dirname "$file")"
+	if [ -x "$file" ]; then mode=755; else mode=644; fi
+	install -m "$mode" "$file" "$docs/$file"
+done

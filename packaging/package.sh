@@ -27,8 +27,6 @@ all_as_of() { find "$1" -exec touch --no-dereference --date="@$SOURCE_DATE_EPOCH
 name=spillway-$version-${system/\//-}
 DESTDIR=$staged/$name PREFIX=/ packaging/install.sh
 docs=$staged/$name/share/doc/spillway
-mkdir -p "$docs"
-cp CHANGELOG.md "$docs/"
 packaging/licences.sh >"$docs/copyright"
 all_as_of "$staged"
 tar -C "$staged" --sort=name --owner=0 --group=0 --numeric-owner -c "$name" | gzip -n >"$to/$name.tar.gz"
@@ -38,14 +36,14 @@ if ! command -v dpkg-deb >/dev/null; then
 	exit
 fi
 
-# The package has the same files in Debian's places, and a folder for the stack root that all users share.
+# The package has the same files in Debian's places, and the directory for the servers that root installs for all users.
 package=$staged/deb
 architecture=$(dpkg --print-architecture)
 mkdir -p "$package/DEBIAN" "$package/var/cache/spillway"
 mv "$staged/$name" "$package/usr"
 mv "$package/usr/share/zsh/site-functions" "$package/usr/share/zsh/vendor-completions"
 docs=$package/usr/share/doc/spillway
-mv "$docs/CHANGELOG.md" "$docs/changelog"
+cp "$docs/CHANGELOG.md" "$docs/changelog"
 maintainer=$(git log -1 --format='%an <%ae>')
 cat >"$docs/changelog.Debian" <<END
 spillway ($debian) unstable; urgency=medium
@@ -61,7 +59,8 @@ Version: $debian
 Architecture: $architecture
 Maintainer: $maintainer
 Installed-Size: $(du -sk --apparent-size "$package/usr" | cut -f1)
-Recommends: ca-certificates, debootstrap, sudo
+Recommends: ca-certificates, debian-archive-keyring, tzdata
+Suggests: maven
 Section: utils
 Priority: optional
 Description: load and backpressure benchmark for reliable messaging

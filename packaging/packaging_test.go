@@ -4,10 +4,12 @@ package packaging
 import (
 	"bytes"
 	"debug/buildinfo"
+	"io/fs"
 	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -45,6 +47,9 @@ const maxBytes = 25e6
 
 func TestPackagesHoldEverythingAndAreTheSameAgain(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("make test-all: long scenarios")
+	}
 	first, second := t.TempDir(), t.TempDir()
 	run(t, nil, "./package.sh", first)
 	run(t, nil, "./package.sh", second)
@@ -69,7 +74,7 @@ func TestPackagesHoldEverythingAndAreTheSameAgain(t *testing.T) {
 			}
 		}
 		inside := run(t, nil, list[0], append(list[1:], file)...)
-		for _, end := range ends {
+		for _, end := range append(ends, "/spillway/README.md", "/spillway/docs/faults.md", "/spillway/examples/inventory/spillway.yaml", "/spillway/environment.yml") {
 			if !strings.Contains(inside, end+"\n") {
 				t.Errorf("%s has no %s", name, end)
 			}
@@ -89,9 +94,32 @@ func TestWhatIsInstalledCanBeTakenAway(t *testing.T) {
 	if err != nil || !bytes.Contains(page, []byte("results/<run-id>")) {
 		t.Errorf("%v: the manual page leaves out where results go", err)
 	}
+	checkManual(t, filepath.Join(to, "opt/x"))
 	run(t, place, "./install.sh", "remove")
 	if left := run(t, nil, "find", to, "-type", "f"); left != "" {
 		t.Errorf("left:\n%s", left)
+	}
+}
+
+// sourceOnly matches the files that are of use only in a checkout.
+var sourceOnly = regexp.MustCompile(`^(internal/|docker-compose.yml$)`)
+
+// checkManual validates the installed examples outside the checkout, and follows the links between the installed pages.
+func checkManual(t *testing.T, prefix string) {
+	t.Helper()
+	docs := filepath.Join(prefix, "share/doc/spillway")
+	for _, example := range []string{"inventory", "inventory-python"} {
+		run(t, nil, filepath.Join(prefix, "bin/spillway"), "profile", "validate", filepath.Join(docs, "examples", example, "spillway.yaml"))
+	}
+	pages := append(must.Get(fs.Glob(os.DirFS(docs), "docs/*.md"))(t), "README.md", "METRICS.md")
+	for _, page := range pages {
+		text := must.Get(os.ReadFile(filepath.Join(docs, page)))(t)
+		for _, link := range regexp.MustCompile(`\]\(([^):#]+\.(?:md|png|yml))[)#]`).FindAllSubmatch(text, -1) {
+			target := filepath.Join(filepath.Dir(page), string(link[1]))
+			if _, err := os.Stat(filepath.Join(docs, target)); err != nil && !sourceOnly.MatchString(target) {
+				t.Errorf("%s links to %s, which is not installed", page, target)
+			}
+		}
 	}
 }
 
@@ -114,6 +142,9 @@ func checkLicences(t *testing.T, texts string) {
 // TestWithoutDpkgThereIsTheArchive unpacks it, too, and takes everything away again. The licence of every module inside has to be there.
 func TestWithoutDpkgThereIsTheArchive(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("make test-all: long scenarios")
+	}
 	programs, made, to := t.TempDir(), t.TempDir(), t.TempDir()
 	for _, dir := range filepath.SplitList(os.Getenv("PATH")) {
 		found, _ := os.ReadDir(dir) // a folder of PATH need not exist
@@ -144,19 +175,14 @@ func TestAMachineThatLacksSomethingIsToldWhat(t *testing.T) {
 		programs map[string]string // made up, by name
 		want     string            // "" where nothing is lacking
 	}{
-		"no Go":                      {nil, "https://go.dev/dl/"},
-		"a Go that is too old":       {map[string]string{"go": "echo go version go1.19.8 linux/amd64"}, "too old: go1.19.8"},
-		"no sudo":                    {map[string]string{"id": "echo 1000"}, "(type: su)"},
-		"a sudo that asks":           {map[string]string{"id": "echo 1000", "sudo": "exit 1"}, "Type: sudo -v"},
-		"no way to install servers":  {nil, "debootstrap"},
-		"a full disk":                {map[string]string{"debootstrap": "", "apt-get": "", "df": "echo Avail; echo 20"}, "20 MB left"},
-		"a Docker engine without it": {map[string]string{"id": "echo 1000", "docker": ""}, ""},
-		"all":                        {map[string]string{"debootstrap": "", "apt-get": "", "df": "echo Avail; echo 2000"}, ""},
+		"no Go":                {nil, "https://go.dev/dl/"},
+		"a Go that is too old": {map[string]string{"go": "echo go version go1.19.8 linux/amd64"}, "too old: go1.19.8"},
+		"Go and nothing else":  {nil, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			path := t.TempDir()
-			for _, tool := range []string{"bash", "uname", "id", "dirname", "tail"} {
+			for _, tool := range []string{"bash"} {
 				found := must.Get(exec.LookPath(tool))(t)
 				must.Do(t, os.Symlink(found, filepath.Join(path, tool)))
 			}
@@ -169,7 +195,7 @@ func TestAMachineThatLacksSomethingIsToldWhat(t *testing.T) {
 				_ = os.Remove(filepath.Join(path, program)) // the real one, if it is there
 				writeProgram(t, filepath.Join(path, program), "#!"+filepath.Join(path, "bash")+"\n"+text+"\n")
 			}
-			cmd := exec.CommandContext(t.Context(), "../tools/needs.sh", "servers")
+			cmd := exec.CommandContext(t.Context(), "../tools/needs.sh")
 			cmd.Env = []string{"PATH=" + path, "HOME=" + path}
 			out, err := cmd.CombinedOutput()
 			if (err == nil) != (row.want == "") || !strings.Contains(string(out), row.want) {

@@ -2,7 +2,7 @@
 # tools/podman/run.sh COMMAND...: runs a command for which `docker` and `docker compose` work, without a Docker engine and without a registry.
 #
 # Podman does the work, as root and in a network of its own, so that every port is free there. All that it starts ends with the command.
-# It needs the root of `make setup`, and a Go that has built spillway before. Images are kept in the cache folder.
+# It needs a Go that has built spillway before. Images are kept in the cache folder.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 . tools/apt.sh
@@ -29,16 +29,16 @@ configure() {
 	END
 }
 
-# import_root makes an image of the root that the servers run in elsewhere, once.
+# import_root makes an image of Debian with the servers, once.
 import_root() {
-	local root
 	! podman image exists localhost/servers || return 0
-	for root in "${SPILLWAY_STACK_ROOT:-}" {/var/cache/spillway,"$cache"}/root-{forky,trixie}; do
-		[ ! -d "$root" ] || break
-	done
-	[ -d "$root" ] || { echo "there are no servers to make images of: make setup" >&2; exit 6; }
-	tar -C "$root" --one-file-system --exclude='./'{proc,dev,sys,run,tmp}'/*' --exclude='./var/lib/'{spillway,postgresql}'/*' \
+	need debootstrap "for the images" debootstrap debian-archive-keyring gpgv
+	rm -rf --one-file-system "$folder/debian"
+	unshare --mount --pid --fork debootstrap --variant=minbase --force-check-gpg --include=rabbitmq-server,postgresql,prometheus \
+		forky "$folder/debian" "${SPILLWAY_DEBIAN_MIRROR:-}" /usr/share/debootstrap/scripts/sid >/dev/null
+	tar -C "$folder/debian" --one-file-system --exclude='./'{proc,dev,sys,run,tmp}'/*' --exclude='./var/lib/postgresql/*' \
 		--exclude='./var/cache/apt/archives/*' --exclude='./usr/share/'{doc,man,locale}'/*' -c . | podman import --quiet - localhost/servers
+	rm -rf --one-file-system "$folder/debian"
 }
 
 # image TARGET NAME makes one image of the Containerfile beside this script.

@@ -1,0 +1,31 @@
+#!/usr/bin/env bash
+# Tests `--source host` with the servers of environment.yml, in a temporary conda environment.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+if ! command -v micromamba >/dev/null; then
+	echo "skipped: the test of environment.yml, since micromamba is not on PATH"
+	exit
+fi
+
+umask 022 # the servers of root run as nobody
+work=$(mktemp -d)
+chmod 755 "$work"
+export MAMBA_ROOT_PREFIX=$work/mamba
+trap 'micromamba env remove --yes --prefix "$work/servers" >/dev/null 2>&1 || true; rm -rf "$work"' EXIT # conda keeps a list of them
+micromamba create --yes --prefix "$work/servers" --file environment.yml >"$work/log" 2>&1 ||
+	{ tail "$work/log" >&2; exit 1; }
+
+spillway() { env -i PATH="$work/servers/bin:/usr/bin:/bin" XDG_CACHE_HOME="$work/cache" bin/spillway "$@" --source host 2>&1 | tee "$work/output"; }
+expect() { grep -qF -- "$1" "$work/output" || { echo "FAIL: the output lacks: $1" >&2; exit 1; }; }
+pinned() { sed -n "s/^  - $1=//p" environment.yml; }
+
+spillway doctor | grep -E '^[a-z]+ +servers:' # freezes, kills and restarts the servers
+grep -qE '^ok +faults: broker.kill' "$work/output" || { cat "$work/output"; exit 1; }
+
+spillway run steady --rate 100 -z 3s --set expect.busy_machine=true --out "$work/run" | grep -E '^(PASS|FAIL|INVALID|warning|spillway:)'
+expect "rabbitmq $(pinned rabbitmq-server)"
+expect "postgres $(pinned postgresql)"
+expect "warning: RabbitMQ $(pinned rabbitmq-server) is older than 4.3"
+[ ! -e "$work/cache/spillway/root" ] || { echo "FAIL: servers were installed" >&2; exit 1; }
+echo "ok: --source host with environment.yml"

@@ -1,7 +1,6 @@
 # For GitLab CI/CD: a merge request that makes your service slower or unsafe fails. docs/guide.md#may-this-change-be-merged of spillway
 # explains the gate. Copy this job to .gitlab-ci.yml of your repository. It needs:
 #
-#   a runner with privileged containers    as the Linux runners of gitlab.com are; the servers run in namespaces of their own
 #   SPILLWAY_REPOSITORY, SPILLWAY_COMMIT   below: which spillway, at which commit. A newer one is then a change of its own
 #   load/service.yaml                      the profile with the settings that you deploy: prefetch, inbox strategy, retry tiers
 #   load/baseline/                         made once: spillway gate --baseline load/baseline --accept "first measure" load/service.yaml

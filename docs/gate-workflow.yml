@@ -46,7 +46,6 @@ jobs:
         with:
           go-version-file: spillway/go.mod
           cache-dependency-path: spillway/go.sum
-      # What the servers run in is made anew in each job, which takes some 75 s: a cache would not take files that only root can read.
       - name: Set up spillway
         run: make -C spillway setup
       - name: Gate

@@ -73,8 +73,8 @@ func (d *diagnosis) tryServers(ctx context.Context, o stack.Options) {
 		return
 	}
 	d.add(check{"servers", "stack", checkOK, fmt.Sprintf("started for this check: %v", d.started.Versions()), ""})
-	if warning := stack.OldServers(d.started.Versions()); warning != "" {
-		d.add(check{"servers", "versions", checkNote, warning, ""})
+	for _, warning := range stack.Warnings(d.started.Versions()) {
+		d.add(check{"servers", "warning", checkNote, warning, ""})
 	}
 	complete(&d.servers, d.started, d.flags)
 	for _, service := range o.Services {

@@ -65,9 +65,7 @@ func Detach(ctx context.Context, o SuperviseOptions) (State, error) {
 	cmd.Stderr = log
 	cmd.Dir = "/" // the caller's folder can be unmounted while the servers run
 	state, err := launchSupervisor(ctx, cmd)
-	if warning := OldServers(versionsOf(state.Services)); warning != "" {
-		fmt.Fprintf(o.Stack.progress(), "warning: %s\n", warning)
-	}
+	warn(o.Stack, versionsOf(state.Services))
 	return state, err
 }
 

@@ -36,7 +36,7 @@ func ownCacheDir() (string, error) {
 	}
 	base, err := os.UserCacheDir()
 	if err != nil {
-		return "", fmt.Errorf("find the cache directory: %w", err)
+		return "", fmt.Errorf("find the cache directory: %w; set one of them", err)
 	}
 	return filepath.Join(base, "spillway"), nil
 }

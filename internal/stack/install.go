@@ -84,11 +84,12 @@ func withInstaller(ctx context.Context, o Options, do func(*installer, *location
 	if err != nil || !l.pending() {
 		return err
 	}
-	if err = in.prepare(); err == nil {
-		err = do(in, l)
+	if err = in.prepare(); err != nil {
+		return errors.Join(err, os.RemoveAll(in.scratch))
 	}
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
-		err = fmt.Errorf("%w; free %d MB in %s, or %s", err, installMegabytes, root, cacheRemedy)
+	// apt and Maven report a full disk only as text.
+	if err = do(in, l); err != nil && (errors.Is(err, syscall.EDQUOT) || checkSpace(root, dataMegabytes) != nil) {
+		err = fmt.Errorf("%w\nThe disk is full: free %d MB in %s, or %s", err, installMegabytes, root, cacheRemedy)
 	}
 	return errors.Join(err, os.RemoveAll(in.scratch))
 }

@@ -1,6 +1,7 @@
 package stack
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -90,7 +91,7 @@ func becomeKeeper(spec childSpec) (*syscall.SysProcAttr, error) {
 	limitOpenFiles()
 	attributes := adoptOrphans()
 	if os.Geteuid() == 0 {
-		if err := errors.Join(syscall.Setgroups(nil), syscall.Setgid(spec.GID), syscall.Setuid(spec.UID)); err != nil {
+		if err := cmp.Or(syscall.Setgroups(nil), syscall.Setgid(spec.GID), syscall.Setuid(spec.UID)); err != nil {
 			return nil, fmt.Errorf("become user %d, since PostgreSQL refuses root: %w; run spillway as an ordinary user", spec.UID, err)
 		}
 	}

@@ -195,14 +195,15 @@ func TestARootThatWasNamedIsTakenOrRefused(t *testing.T) {
 	}
 }
 
-func TestOldServers(t *testing.T) {
+func TestWarningsAboutOlderServers(t *testing.T) {
 	t.Parallel()
 	for want, versions := range map[string]map[string]string{
 		"": {RabbitMQ: "4.10.0", PostgreSQL: "19beta1", Prometheus: "2.34.0"},
 		"RabbitMQ 4.2.5 is older than 4.3 and has no delayed-retry strategy": {RabbitMQ: "4.2.5", PostgreSQL: "18.6"},
 		"PostgreSQL 15.18 is older than 18":                                  {PostgreSQL: "15.18"},
 	} {
-		if got := OldServers(versions); got != want {
+		warnings := slices.DeleteFunc(Warnings(versions), func(w string) bool { return strings.HasPrefix(w, zoneinfo) }) // this machine's
+		if got := strings.Join(warnings, "; "); got != want {
 			t.Errorf("of %v: %q, want %q", versions, got, want)
 		}
 	}

@@ -30,16 +30,26 @@ var requirements = map[string]requirement{
 	SQS:        java,
 }
 
-// OldServers returns a warning about servers that are older than those of requirements; "" if there are none.
-func OldServers(versions map[string]string) string {
-	var old []string
+// Warnings says what running servers lack: the versions of requirements, or the host's time zones, which Debian's PostgreSQL reads.
+func Warnings(versions map[string]string) (all []string) {
 	if v := versions[RabbitMQ]; v != "" && !atLeast(v, 4, 3) {
-		old = append(old, "RabbitMQ "+v+" is older than 4.3 and has no delayed-retry strategy")
+		all = append(all, "RabbitMQ "+v+" is older than 4.3 and has no delayed-retry strategy")
 	}
 	if v := versions[PostgreSQL]; v != "" && !atLeast(v, 18, 0) {
-		old = append(old, "PostgreSQL "+v+" is older than 18")
+		all = append(all, "PostgreSQL "+v+" is older than 18")
 	}
-	return strings.Join(old, "; ")
+	if versions[PostgreSQL] != "" && !exists(zoneinfo) {
+		all = append(all, zoneinfo+" is missing, so PostgreSQL may refuse a service that sets a time zone: install tzdata")
+	}
+	return all
+}
+
+const zoneinfo = "/usr/share/zoneinfo/UTC"
+
+func warn(o Options, versions map[string]string) {
+	for _, warning := range Warnings(versions) {
+		fmt.Fprintf(o.progress(), "warning: %s\n", warning)
+	}
 }
 
 // atLeast reports whether a version such as "3.5.3+ds1" is major.minor or later.

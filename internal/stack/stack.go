@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"os/user"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -46,6 +48,9 @@ func Start(ctx context.Context, o Options) (*Stack, error) {
 	}
 	s := &Stack{suite: found.suite, programs: found.programs, data: data, services: map[string]*service{}, synced: o.synced()}
 	if err := s.startAll(ctx, o); err != nil {
+		if _, unnamed := user.LookupId(strconv.Itoa(data.owner.uid)); unnamed != nil && s.services[PostgreSQL] != nil {
+			err = fmt.Errorf("%w\nPostgreSQL needs a user with a name: add user %d to /etc/passwd", err, data.owner.uid)
+		}
 		return nil, errors.Join(err, s.Close(context.WithoutCancel(ctx)))
 	}
 	return s, nil
@@ -85,9 +90,7 @@ func (s *Stack) startAll(ctx context.Context, o Options) error {
 	if err := group.Wait(); err != nil {
 		return err
 	}
-	if warning := OldServers(s.Versions()); warning != "" {
-		progress.printf("warning: %s", warning)
-	}
+	warn(o, s.Versions())
 	return s.watchServers()
 }
 

@@ -112,7 +112,7 @@ var programs = []string{
 const launcher = `#!/bin/sh
 top=${0%%/*}/%[1]s
 export OPENSSL_CONF=/dev/null OPENSSL_MODULES="$top/%[2]s/ossl-modules"
-exec "${0%%/*}/.loader/%[3]s" --inhibit-cache --library-path "$top/%[2]s" --argv0 "$0" "$0.elf"%[4]s "$@"
+exec "${0%%/*}/.loader/%[3]s" --inhibit-cache --library-path "$top/%[2]s" --argv0 "$0" "$0.elf" "$@"
 `
 
 // erl takes the place of Debian's script, which names /usr/lib/erlang.
@@ -139,17 +139,14 @@ func (t tree) wrapPrograms() error {
 
 // wrap renames an ELF program and puts a launcher in its place.
 func (t tree) wrap(name, loader string) error {
-	base, flags := path.Base(name), ""
+	base := path.Base(name)
 	if base == "erl" {
 		return t.addFile(name, 0o755, strings.NewReader(erl))
 	}
 	if !t.isELF(name) {
 		return nil
 	}
-	if base == "prometheus" { // Debian's has its pages in files
-		flags = ` --web.local-assets="$top/usr/share/prometheus/web/"`
-	}
-	script := fmt.Sprintf(launcher, toTop(name), path.Dir(loader), base, flags)
+	script := fmt.Sprintf(launcher, toTop(name), path.Dir(loader), base)
 	return errors.Join(t.Rename(name, name+".elf"), t.addFile(name, 0o755, strings.NewReader(script)),
 		t.addSymlink(path.Join(path.Dir(name), ".loader", base), "/"+loader))
 }

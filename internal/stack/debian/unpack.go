@@ -22,7 +22,7 @@ import (
 var kept = regexp.MustCompile(`^(` + strings.Join([]string{
 	`usr/lib/[^/]+-linux-gnu[^/]*/(ossl-modules/)?[^/]+\.so[^/]*`,
 	`usr/lib/(erlang|rabbitmq|postgresql|jvm)/.+`,
-	`usr/share/(postgresql|prometheus|javascript|fonts-glyphicons)/.+`,
+	`usr/share/postgresql/.+`,
 	`usr/bin/(prometheus|promtool)`,
 	`usr/s?bin/nats-server`,
 	`etc/java-.+`,

@@ -34,7 +34,7 @@ func TestDoctorStartsTheServersThatItReports(t *testing.T) { //nolint:parallelte
 
 func TestDoctorFailsWhereServersAreFoundButDoNotStart(t *testing.T) {
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
-	path := must.Get(os.MkdirTemp("", "path"))(t) //nolint:usetesting // the servers of root must be able to enter it
+	path := must.Get(os.MkdirTemp("", "path"))(t) // the servers of root must be able to enter it
 	t.Cleanup(func() { os.RemoveAll(path) })
 	for _, name := range []string{"rabbitmq-server", "erl", "epmd", "postgres", "initdb", "prometheus"} {
 		must.Do(t, os.WriteFile(filepath.Join(path, name), []byte("#!/bin/sh\necho libssl is missing; exit 127\n"), 0o755))

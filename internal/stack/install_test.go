@@ -37,10 +37,11 @@ func installMain() int {
 		o.Root = os.Args[1]
 	}
 	if err := do(ctx, o); err != nil {
-		fmt.Println(err)
+		fmt.Fprintln(o.Progress, err)
 		return 1
 	}
-	fmt.Println(Pick(ctx, o))
+	picked, err := Pick(ctx, o)
+	fmt.Fprintln(o.Progress, picked, err)
 	return 0
 }
 

@@ -27,7 +27,7 @@ const Suite = "forky"
 // Supported returns an error unless this machine has the programs that download and unpack packages.
 func Supported() error {
 	if runtime.GOOS != "linux" {
-		return errors.New("Debian's packages need Linux")
+		return errors.New("only Linux can run Debian's packages")
 	}
 	for _, program := range []string{"apt-get", "apt-config", "dpkg-deb"} {
 		if _, err := exec.LookPath(program); err != nil {

@@ -184,6 +184,9 @@ func (s server) run(t *testing.T, j job, environment ...string) (o outcome) {
 
 func TestAWorkflowSaysWhatIsMissing(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("needs Git: run make test-all")
+	}
 	for service, read := range workflows {
 		j := read(t)
 		o := newServer(t, nil).run(t, j)

@@ -3,7 +3,6 @@ package cleanup_test
 import (
 	"crypto/rand"
 	"errors"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"spillway/internal/broker/admin"
+	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/open"
 	"spillway/internal/broker/rabbit"
 	"spillway/internal/broker/rabbit/rabbittest"
@@ -105,11 +105,9 @@ func TestAWatchdogRemovesWhatItWasGivenAndNothingElse(t *testing.T) {
 
 func TestAWatchdogWhoseMakerDiesRemovesItsStreams(t *testing.T) {
 	t.Parallel()
-	at := open.Address{URIs: []string{os.Getenv("SPILLWAY_TEST_JETSTREAM")}}
+	at := open.Address{URIs: []string{brokertest.Server(t, "SPILLWAY_TEST_JETSTREAM")}}
 	b, err := open.Broker(at)
-	if err != nil {
-		t.Fatalf("%v; run make test, which starts the servers that this test needs", err)
-	}
+	must.Do(t, err)
 	defer b.Close()
 	plan := must.Get(b.Plan("", rabbittest.Settings("4")))(t)
 	site := must.Get(b.Provision(t.Context(), "test-"+strings.ToLower(rand.Text()), plan))(t)

@@ -22,6 +22,7 @@ func fullDatabase(t *testing.T, rate, duration, delay string, sets ...string) ru
 
 func TestABoundedQueueHandsItsBacklogToTheProducer(t *testing.T) {
 	t.Parallel()
+	long(t)
 	// The queue takes more than the hundred messages that a measurement needs, whatever the database can do.
 	r := fullDatabase(t, "120", "3s", "20ms", "topology.max_length=100", "load.confirm_window=10", "load.shed_after=500ms")
 	m := r.Messages
@@ -33,6 +34,7 @@ func TestABoundedQueueHandsItsBacklogToTheProducer(t *testing.T) {
 
 func TestWorkersFollowTheQueueAndHandlersTheirServiceTime(t *testing.T) {
 	t.Parallel()
+	long(t)
 	r := fullDatabase(t, "110", "1s", "50ms", "load.shed_after=1m", "workers.scale={most: 4, depth: 3}", "workers.adaptive={enabled: true, target: 300ms}")
 	if most := r.Signals.WorkersMax; most == nil {
 		t.Error("nobody told how many workers there were")
@@ -51,6 +53,7 @@ func TestWorkersFollowTheQueueAndHandlersTheirServiceTime(t *testing.T) {
 // TestAFailureOutlastsItsCauseUnlessRetriesHaveABudget runs the two profiles that say so; each has its outcome among its thresholds.
 func TestAFailureOutlastsItsCauseUnlessRetriesHaveABudget(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	for _, name := range []string{"metastable", "metastable-cured"} {
 		t.Run(name, func(t *testing.T) {
@@ -64,6 +67,7 @@ func TestAFailureOutlastsItsCauseUnlessRetriesHaveABudget(t *testing.T) {
 // TestAStarvedGeneratorIsNotTakenForASlowBroker lets a run have no processor for a second of its load.
 func TestAStarvedGeneratorIsNotTakenForASlowBroker(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s, dir := sharedServers(t), filepath.Join(t.TempDir(), "out")
 	p := start(t, call{env: s.env(), args: short("-r", "100", "-z", endless, "--set", "load.warmup=0s", "--set", "expect.busy_machine=false", "-o", dir)})
 	const second = "s load "

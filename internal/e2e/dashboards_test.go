@@ -60,6 +60,7 @@ func (o *ownStack) startInstances(t *testing.T) *several {
 // that Grafana would.
 func TestDashboardsAndAlertsShowRunsAsTheyWere(t *testing.T) {
 	t.Parallel()
+	long(t)
 	servers := takeWatchedStack(t)
 	s := screen{prometheus: prometheus{stackValues(t, servers.env())("SPILLWAY_PROMETHEUS")}}
 	s.runs = append(s.runs, runProfile(t, call{args: []string{"run", "-"}, env: servers.env(), stdin: disturbed}, 0))

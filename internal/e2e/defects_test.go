@@ -110,7 +110,7 @@ var defective = sync.OnceValues(func() (binary string, err error) {
 // buildChanged builds a program with other texts of some files of this repository. The compiler reads them in place of the files
 // (go help build, -overlay), so the tree stays as it is.
 func buildChanged(name, tree, program string, files map[string]string) (binary string, err error) {
-	binary = filepath.Join(filepath.Dir(suite.binary), name)
+	binary = filepath.Join(suite.scratch, name)
 	dir := binary + "-files"
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return "", err
@@ -192,6 +192,9 @@ func TestABrokenGuaranteeIsFound(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			if row.defect != "no-effect" {
+				long(t)
+			}
 			r := row.scenario(t, s.with(t, row.defect), 4)
 			if message := r.finding(t, row.finding); !strings.Contains(message, row.names) {
 				t.Errorf("finding %q does not name %q", message, row.names)

@@ -90,6 +90,7 @@ func TestDoctorNamesWhatIsMissingAndTheProfileSaysWhatIsNeeded(t *testing.T) {
 
 func TestDoctorCleansUpAfterRunsThatAreGoneAndOnlyThose(t *testing.T) {
 	t.Parallel()
+	long(t)
 	env := takeStack(t).env()
 	s := leaseFrom(t, env)
 	const gone, busy, foreign = "20200102t030405-ab12", "20200102t030406-ab12", "production"

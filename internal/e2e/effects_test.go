@@ -17,6 +17,7 @@ func beyond(t *testing.T, code int, sets ...string) run {
 
 func TestAServiceKnowsByTheKeyWhatComesTwice(t *testing.T) {
 	t.Parallel()
+	long(t)
 	for name, sets := range map[string][]string{
 		"called by handlers": {"effect={kind: http}", unclear},
 		"called by a relay":  {"effect={kind: http, via: intent}", unclear},
@@ -34,6 +35,7 @@ func TestAServiceKnowsByTheKeyWhatComesTwice(t *testing.T) {
 
 func TestWithoutAKeyTheSameCallTakesEffectAgain(t *testing.T) {
 	t.Parallel()
+	long(t)
 	r := beyond(t, 4, "effect={kind: http, key: false}", unclear)
 	m, s := r.Messages, r.Effect.Service
 	if s.Duplicates == 0 || s.Effects != m.Offered+s.Duplicates || m.DuplicateEffects != 0 {
@@ -45,6 +47,7 @@ func TestWithoutAKeyTheSameCallTakesEffectAgain(t *testing.T) {
 // TestAShellScriptIsAWorker runs the handler of the documentation: of twenty SKUs one is refused, and ten need a second attempt.
 func TestAShellScriptIsAWorker(t *testing.T) {
 	t.Parallel()
+	long(t)
 	handler := filepath.Join(suite.repository, "examples", "handler.sh")
 	r := beyond(t, 0, "effect={kind: command, command: ["+handler+"]}", "load.skus=20")
 	m, c := r.Messages, r.Effect.Command

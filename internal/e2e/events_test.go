@@ -42,6 +42,7 @@ func (r run) wantEvents(t *testing.T) *result.Events {
 
 func TestEveryRefusalIsToldOnce(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	for _, strategy := range []string{"statement", "batch"} { // and transaction below
 		t.Run(strategy, func(t *testing.T) {
@@ -59,6 +60,7 @@ func TestEveryRefusalIsToldOnce(t *testing.T) {
 // TestRelaysThatDieTellARefusalTwiceAndNeverNotAtAll runs by prefix, and leaves nothing.
 func TestRelaysThatDieTellARefusalTwiceAndNeverNotAtAll(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s, vhost := sharedServers(t).vhost(t)
 	r := refusing(t, s, 0, slices.Concat(dying, byPrefix("arguments", "read"), set("topology.prefix=mine", "inbox.strategy=transaction"))...)
 	r.noErrors(t)
@@ -81,6 +83,7 @@ func TestRelaysThatDieTellARefusalTwiceAndNeverNotAtAll(t *testing.T) {
 // every publish of one is returned, and confirmed too.
 func TestEventsWithoutARouteAreNeverMarkedSent(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s, vhost := sharedServers(t).vhost(t)
 	prefix := s.predeclare(t, vhost, "--set", "inbox.events.relay=on")
 	s.request(t, http.MethodDelete, "/api/bindings/"+vhost+"/e/"+prefix+".inventory.events/q/"+prefix+".inventory.events/stock.*", nil)
@@ -97,6 +100,7 @@ func TestEventsWithoutARouteAreNeverMarkedSent(t *testing.T) {
 
 func TestEventsThatNobodyRelaysAreSaid(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	r := refusing(t, s, 0, "--set", "inbox.events.relay=off")
 	r.noErrors(t)
@@ -108,6 +112,7 @@ func TestEventsThatNobodyRelaysAreSaid(t *testing.T) {
 // The same scenarios are run with the code as it is by the tests above, and break nothing there.
 func TestARefusalThatIsNotToldIsFound(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	for name, row := range map[string]struct {
 		defect   string

@@ -43,6 +43,7 @@ func harassed(t *testing.T, text string) run {
 // TestADatabaseThatIsHeldUpLosesNothing has messages that come close together: one that comes alone finds the only connection idle.
 func TestADatabaseThatIsHeldUpLosesNothing(t *testing.T) {
 	t.Parallel()
+	long(t)
 	r := harassed(t, `load: {rate: 300, duration: 9s, warmup: 0s, arrivals: poisson, sku_draw: {hot_share: 0.2}}
 faults:
   - {kind: postgres.pool-squeeze, from: 500ms, for: 1500ms}
@@ -64,6 +65,7 @@ faults:
 
 func TestATopologyTakenApartLosesNothing(t *testing.T) {
 	t.Parallel()
+	long(t)
 	r := harassed(t, `load: {rate: 100, duration: 10s, warmup: 0s, bad: [{kind: bad-json, share: 0.1}]}
 faults:
   - {kind: topology.binding-removed, from: 500ms, for: 1s}
@@ -88,6 +90,7 @@ expect: {confirmed_shortage: any}
 // TestTiersWithoutAPolicyLoseWhatLiesInThem: it is the broker's way, so the profile declares it, and the account has to find it.
 func TestTiersWithoutAPolicyLoseWhatLiesInThem(t *testing.T) {
 	t.Parallel()
+	long(t)
 	r := harassed(t, `load: {rate: 100, duration: 5s, warmup: 0s}
 workers: {fail: {transient: 0.5}} # there are always some in the tiers
 drain: {timeout: 8s}
@@ -106,6 +109,7 @@ expect: {lost: 500, queued: any, confirmed_shortage: any} # on a busy machine th
 // TestANetworkThatIsSlowOrBreaksLosesNothing breaks the connections of the relays of events, too, and lets their claims be late.
 func TestANetworkThatIsSlowOrBreaksLosesNothing(t *testing.T) {
 	t.Parallel()
+	long(t)
 	r := harassed(t, `load: {rate: 100, duration: 14s, warmup: 0s}
 workers: {fail: {refused: 0.3}}
 inbox: {events: {batch: 16}}
@@ -138,6 +142,7 @@ faults:
 
 func TestAKilledBrokerKeepsWhatItConfirmed(t *testing.T) {
 	t.Parallel()
+	long(t)
 	r := broken(t, []string{"{kind: broker.kill, from: 1s, for: 1s}"})
 	if silent := r.evidence(t, "broker.kill", "silent_seconds"); silent < 1 {
 		t.Errorf("the broker was silent for %v s, want 1 and more", silent)
@@ -150,6 +155,7 @@ func TestAKilledBrokerKeepsWhatItConfirmed(t *testing.T) {
 // TestWhatAKilledRunHasBrokenIsMendedByTheStacksSupervisor kills a run while the broker is frozen by it, for an hour.
 func TestWhatAKilledRunHasBrokenIsMendedByTheStacksSupervisor(t *testing.T) {
 	t.Parallel()
+	long(t)
 	own := takeStack(t)
 	env := own.env()
 	p := start(t, call{args: []string{"run", "-", "--quiet"}, env: env, stdin: `name: killed

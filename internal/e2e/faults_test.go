@@ -81,6 +81,7 @@ func p99(l *result.Latency) float64 { return l.P99 }
 // that from the sending does not. Afterwards the late ones come in below the bound.
 func TestAFrozenBrokerShowsInAcceptanceAndNotInConfirm(t *testing.T) {
 	t.Parallel()
+	long(t)
 	profile := breaking("rate: 100, duration: 12s, confirm_window: 3", "{kind: broker.freeze, from: 3s, for: 3s}")
 	r := runProfile(t, call{args: []string{"run", "-"}, env: takeStack(t).env(), stdin: profile}, 0)
 	r.lostNothing(t)
@@ -100,6 +101,7 @@ func TestAFrozenBrokerShowsInAcceptanceAndNotInConfirm(t *testing.T) {
 // TestABrokerUnderAlarmBlocksAndLosesNothing raises the memory alarm, and then the disk alarm. The run ends.
 func TestABrokerUnderAlarmBlocksAndLosesNothing(t *testing.T) {
 	t.Parallel()
+	long(t)
 	r := broken(t, []string{"{kind: broker.memory-alarm, from: 500ms, for: 3s}", "{kind: broker.disk-alarm, from: 4s, for: 3s}"})
 	for _, kind := range []string{"broker.memory-alarm", "broker.disk-alarm"} {
 		f := r.fault(t, kind)
@@ -114,6 +116,7 @@ func TestABrokerUnderAlarmBlocksAndLosesNothing(t *testing.T) {
 // always some of both. The virtual host is one that others use, too, so that only the names tell which connections are the run's.
 func TestConnectionsClosedByTheBrokerLoseNothing(t *testing.T) {
 	t.Parallel()
+	long(t)
 	r := broken(t, []string{"{kind: broker.close-connections, from: 500ms, for: 6s, times: 5}"}, set("expect.parked=0", "network.broker_delay=20ms", "topology.isolation=prefix")...)
 	rounds, reconnects := r.evidence(t, "broker.close-connections", "rounds"), r.evidence(t, "broker.close-connections", "reconnects")
 	if rounds != 5 || reconnects < 10 { // a publisher, two workers and the republisher each time, but for those who are still on their way back
@@ -131,6 +134,7 @@ func TestConnectionsClosedByTheBrokerLoseNothing(t *testing.T) {
 // TestServersThatStopOrFreezeLoseNothing breaks one after the other.
 func TestServersThatStopOrFreezeLoseNothing(t *testing.T) {
 	t.Parallel()
+	long(t)
 	r := broken(t, []string{
 		"{kind: postgres.freeze, from: 1s, for: 2s}", "{kind: postgres.stop, from: 4s, for: 1s}", "{kind: broker.restart, from: 6s, for: 1s}",
 	})
@@ -145,6 +149,7 @@ func TestServersThatStopOrFreezeLoseNothing(t *testing.T) {
 // them. The larger part and the new leader go on, and what the smaller part held back is answered later. It runs beside no other
 // test: three brokers take what a small machine has.
 func TestAClusterThatIsCutAndLosesItsLeaderLosesNothing(t *testing.T) { //nolint:paralleltest // see above
+	long(t)
 	breakCluster(t, []string{"{kind: broker.partition, from: 1s, for: 4s}", "{kind: broker.leader-loss, from: 5s, for: 4s}"})
 }
 
@@ -152,6 +157,7 @@ func TestAClusterThatIsCutAndLosesItsLeaderLosesNothing(t *testing.T) { //nolint
 // after that. Nobody takes a message meanwhile.
 func TestAClusterOfJetStreamThatLosesItsLeaderLosesNothing(t *testing.T) {
 	t.Parallel()
+	long(t)
 	r := breakCluster(t, []string{"{kind: broker.leader-loss, from: 1s, for: 2s}"}, set("broker=jetstream", "workers.fail.transient=0.05", "topology.time_scale=0.1")...)
 	if silent := r.evidence(t, "broker.leader-loss", "silent_seconds"); silent < 1 {
 		t.Errorf("publishing stood still for %v s, want seconds", silent)
@@ -165,7 +171,7 @@ func TestAClusterOfJetStreamThatLosesItsLeaderLosesNothing(t *testing.T) {
 func breakCluster(t *testing.T, faults []string, args ...string) run {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "out")
-	args = slices.Concat([]string{"run", "-", "-o", dir}, busy, rootFlag(), args)
+	args = slices.Concat([]string{"run", "-", "-o", dir}, busy, sourceFlags(), args)
 	p := start(t, call{args: args, env: []string{"XDG_CACHE_HOME=" + shortTempDir(t)}, stdin: fmt.Sprintf(`name: cluster
 load: {rate: 60, duration: 10m, publishers: 3, shed_after: 3m}
 workers: {count: 3, heartbeat: 2s}

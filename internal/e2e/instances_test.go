@@ -150,6 +150,7 @@ func (x *several) endAs(s shared, one run, clockError time.Duration) {
 
 func TestAKilledInstanceEndsTheRunAndLosesNothing(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	x := startSeveral(t, s, 1, 2, slices.Concat(short(), []string{"-r", "50", "-z", endless})...)
 	x.lead.awaitSecond(1)
@@ -173,6 +174,7 @@ func TestAKilledInstanceEndsTheRunAndLosesNothing(t *testing.T) {
 
 func TestWithoutWorkersARunEndsWithWhatIsQueued(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	x := startSeveral(t, s, 0, 1, slices.Concat(short(), []string{"-r", "50", "-z", endless}, set("workers.service.mean=5s"))...)
 	x.lead.awaitSecond(1)
@@ -190,6 +192,7 @@ func TestWithoutWorkersARunEndsWithWhatIsQueued(t *testing.T) {
 
 func TestALeadTakesNobodyElse(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	x := startLead(t, s, 1, 0, append(short(), "--join-timeout", endless)...)
 	for want, one := range map[string]*process{
@@ -210,6 +213,7 @@ func TestALeadTakesNobodyElse(t *testing.T) {
 
 func TestALeadDoesNotBeginAlone(t *testing.T) {
 	t.Parallel()
+	long(t)
 	takesLittle(t)
 	s := sharedServers(t)
 	x := startLead(t, s, 1, 0, append(short(), "--join-timeout", "1s")...)

@@ -19,6 +19,7 @@ import (
 // were left once their lease is over; the service knows the calls that had come to it.
 func TestARelayThatIsKilledCallsAgainUnderTheSameKey(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	dir := filepath.Join(t.TempDir(), "out")
 	p := start(t, call{args: short("-z", endless, "--set", "effect={kind: http, via: intent}", "-o", dir), env: s.env()})

@@ -81,6 +81,7 @@ func (u *inUse) serve(t *testing.T) {
 
 func TestAServiceThatRunsAlreadyIsMeasuredAndLeftAlone(t *testing.T) {
 	t.Parallel()
+	long(t)
 	u := setUpInUse(t)
 	broker := []string{"SPILLWAY_URI=" + u.uri, "SPILLWAY_MANAGEMENT=" + u.management}
 	dir := filepath.Join(t.TempDir(), "load")

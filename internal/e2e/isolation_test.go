@@ -44,6 +44,7 @@ func (s shared) unbind(t *testing.T, vhost, prefix string) {
 
 func TestARunByPrefixRemovesItsOwnQueuesAndNoOther(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s, vhost := sharedServers(t).vhost(t)
 	s.request(t, http.MethodPut, "/api/queues/"+vhost+"/inventory.orders", map[string]any{"durable": true})
 	policy := map[string]any{"pattern": "^inventory", "definition": map[string]any{"max-length": 7}, "apply-to": "queues"}
@@ -68,6 +69,7 @@ func TestARunByPrefixRemovesItsOwnQueuesAndNoOther(t *testing.T) {
 
 func TestARunWithoutManagementIsNotAuditedAndNeverPasses(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s, _ := sharedServers(t).vhost(t)
 	s.management = ""
 	r := runProfile(t, call{args: short(byPrefix("arguments", "none")...), env: s.env()}, 5)
@@ -82,6 +84,7 @@ func TestARunWithoutManagementIsNotAuditedAndNeverPasses(t *testing.T) {
 
 func TestARunOnAPredeclaredTopologyLeavesItAsItWas(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s, vhost := sharedServers(t).vhost(t)
 	prefix := s.predeclare(t, vhost)
 	before := s.queues(t, vhost)
@@ -98,6 +101,7 @@ func TestARunOnAPredeclaredTopologyLeavesItAsItWas(t *testing.T) {
 
 func TestMessagesWithoutARouteAreReturnedAndNeverTakenForSent(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	r := withoutARoute(t, s, 5) // no confirm latency is recorded for what was returned, so nothing was measured
 	m := r.Messages

@@ -4,9 +4,13 @@
 // Runs that need no fault of a server share the servers of SPILLWAY_TEST_URI, SPILLWAY_TEST_MANAGEMENT and
 // SPILLWAY_TEST_POSTGRES, each with a virtual host and schema of its own. Those that stop or kill servers have a stack of
 // their own (see takeStack), or start one as `spillway run` does.
+//
+// With -short only the main paths are tested: see long.
 package e2e
 
 import (
+	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -15,12 +19,17 @@ import (
 	"runtime"
 	"strconv"
 	"testing"
+
+	"spillway/internal/stack"
 )
 
 // suite is what all tests share. It is written by TestMain before the first test and read only after that.
 var suite struct {
 	repository string // folder with go.mod
 	binary     string // cmd/spillway of this very tree
+	scratch    string // directory for the programs that tests build
+
+	servers stack.Candidate // where stacks get their servers
 }
 
 func TestMain(m *testing.M) { os.Exit(testMain(m)) }
@@ -36,12 +45,7 @@ func testMain(m *testing.M) int {
 		return 1
 	}
 	defer os.RemoveAll(dir)
-	suite.repository, err = filepath.Abs("../..")
-	if err == nil {
-		suite.binary = filepath.Join(dir, "spillway")
-		err = build(suite.repository, "./cmd/spillway", suite.binary)
-	}
-	if err != nil {
+	if err := prepare(dir); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
@@ -57,11 +61,39 @@ func testMain(m *testing.M) int {
 	return code
 }
 
-// build makes the binary of a program in a source tree. Without tables for debuggers it is linked sooner.
+// prepare fills in suite. It builds spillway unless SPILLWAY_TEST_EXECUTABLE names it.
+func prepare(scratch string) (err error) {
+	suite.scratch = scratch
+	if suite.repository, err = filepath.Abs("../.."); err != nil {
+		return err
+	}
+	if suite.servers, err = stack.Pick(context.Background(), stack.Options{Root: os.Getenv("SPILLWAY_STACK_ROOT")}); err != nil {
+		return err
+	}
+	if suite.servers.Pending {
+		return errors.New("the servers are not installed: run make setup")
+	}
+	if suite.binary = os.Getenv("SPILLWAY_TEST_EXECUTABLE"); suite.binary != "" {
+		return nil
+	}
+	suite.binary = filepath.Join(scratch, "spillway")
+	return build(suite.repository, "./cmd/spillway", suite.binary)
+}
+
+// long skips a test under -short, which keeps to the main paths.
+func long(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("long scenario: run make test-all")
+	}
+}
+
+// build makes the binary of a program in a source tree. Without tables for debuggers it is linked sooner, and without cgo it shares the
+// build cache with `make build`.
 func build(tree, program, binary string, flags ...string) error {
 	args := append([]string{"build", "-buildvcs=false", "-ldflags=-w", "-o", binary}, flags...)
 	cmd := exec.Command("go", append(args, program)...)
-	cmd.Dir = tree
+	cmd.Dir, cmd.Env = tree, append(os.Environ(), "CGO_ENABLED=0")
 	if output, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("build %s: %w\n%s", tree, err, output)
 	}

@@ -20,6 +20,7 @@ func outOfTurn(policy string) func(t *testing.T, s shared, want int) run {
 
 func TestEventsOutOfTurnComeToWhatTheirPolicyPromises(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	for _, policy := range []string{"none", "ignore-stale", "wait-for-gap", "sharded"} {
 		t.Run(policy, func(t *testing.T) {

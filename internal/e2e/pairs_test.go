@@ -20,6 +20,7 @@ import (
 // TestPairsAreRunOnceAndComparedAgain has both sides replay a recording.
 func TestPairsAreRunOnceAndComparedAgain(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	var arrivals strings.Builder
 	for i := range 200 {
@@ -111,6 +112,7 @@ func (s shared) blockSecondRun(t *testing.T) (blocking shared, release func()) {
 // second is blocked when the sweep is interrupted.
 func TestASweepThatIsInterruptedGoesOnWhereItWas(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s, release := sharedServers(t).blockSecondRun(t)
 	dir := filepath.Join(t.TempDir(), "sweep")
 	results := filepath.Join(dir, "cells", "*", "01", result.FileResult)

@@ -46,6 +46,7 @@ func TestAnOutboxLosesNothingWhateverDies(t *testing.T) {
 
 func TestADualWriteThatCommitsFirstLeavesOrdersWithoutEvents(t *testing.T) {
 	t.Parallel()
+	long(t)
 	r := mode(t, "db-first", "--set", "expect.shed=any", "--set", "expect.confirmed_shortage=any")
 	p, m := r.Publish, r.Messages
 	if *p.Orders != placed || *p.OrdersWithoutEvent == 0 || *p.OrdersWithoutEvent != m.Shed || *p.EventsWithoutOrder != 0 {
@@ -58,6 +59,7 @@ func TestADualWriteThatCommitsFirstLeavesOrdersWithoutEvents(t *testing.T) {
 
 func TestADualWriteThatPublishesFirstLeavesEventsWithoutOrders(t *testing.T) {
 	t.Parallel()
+	long(t)
 	r := mode(t, "publish-first")
 	p, m := r.Publish, r.Messages
 	if *p.EventsWithoutOrder == 0 || *p.Orders+*p.EventsWithoutOrder != placed || *p.OrdersWithoutEvent != 0 || m.Applied != placed {
@@ -69,6 +71,7 @@ func TestADualWriteThatPublishesFirstLeavesEventsWithoutOrders(t *testing.T) {
 // TestAShapedLoadIsOfferedToTheMessage runs parts of every kind, sizes and keys by distribution, into an inbox in batches.
 func TestAShapedLoadIsOfferedToTheMessage(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	r := runProfile(t, call{env: s.env(), args: short(
 		"-z", "2500ms", "--set", "load.warmup=0s", "-q", "64", "--set", "workers.concurrency=64",
@@ -89,6 +92,7 @@ func TestAShapedLoadIsOfferedToTheMessage(t *testing.T) {
 // TestAPoisonedRowOfABatchParksAlone: the database cannot hold the number of units that some orders ask for.
 func TestAPoisonedRowOfABatchParksAlone(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	r := runProfile(t, call{env: s.env(), args: append([]string{
 		"run", "poison", "-r", "200", "-z", "1500ms", "--set", "load.warmup=0s", "--set", "thresholds=[]", "--set", "seed=11", "-q", "64",

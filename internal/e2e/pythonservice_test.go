@@ -21,6 +21,9 @@ func pythonPackages(t *testing.T) string {
 // TestTheExampleInPythonLosesNothing runs its profile from where people do, for a shorter time. The outage sends messages through a retry queue.
 func TestTheExampleInPythonLosesNothing(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("needs Python: run make test-all")
+	}
 	env := takeStack(t).env() // first: to install packages takes processor time, which others measure with
 	env = append(env, "PYTHONPATH="+pythonPackages(t))
 	r := runProfile(t, call{dir: suite.repository, env: env, args: []string{

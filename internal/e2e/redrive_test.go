@@ -15,6 +15,7 @@ import (
 // nothing is parked is missed.
 func TestARedriveMovesWhatIsChosenAndItsWorkersApplyIt(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	r := runProfile(t, s.call(short(set("workers.fail.permanent=0.4", "seed=3", "inbox.strategy=transaction", "workers.concurrency=8", "thresholds=[messages.parked==0]")...)...), 3)
 	n, lot := int(r.Messages.Parked), s.channel(t, rabbit.VhostOf(r.Run.ID))
@@ -87,6 +88,7 @@ func separateUsers(t *testing.T, s shared, vhost string, allAreBack func(t *test
 // What somebody else's services wrote on a message goes with it, and a mistyped queue costs nothing.
 func TestARedriveOfForeignMessagesKeepsWhatIsOnThem(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	_, vhost := s.vhost(t)
 	for _, queue := range []string{"lot", "work"} {
@@ -132,6 +134,7 @@ func TestARedriveOfForeignMessagesKeepsWhatIsOnThem(t *testing.T) {
 // TestARedriveAsAPhaseAppliesWhatAnOutageParked has --max-time end in the middle of the redrive, seconds after all was offered: that cuts nothing short.
 func TestARedriveAsAPhaseAppliesWhatAnOutageParked(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	r := runProfile(t, call{args: short("-r", "50", "-z", "4s", "--max-time", "9s", "--set", "inbox.strategy=transaction", "--set", "workers.concurrency=8", "--set", "retry.attempts=1",
 		"--set", "redrive.rate=25", "--set", "faults=[{kind: workers.fail, from: 0s, for: 3s, fail: {transient: 1}}]"), env: s.env()}, 0)

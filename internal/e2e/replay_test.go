@@ -30,6 +30,7 @@ func replaying(t *testing.T, arrivals string) (profile string) {
 // fifth second; what the file has after that is left out.
 func TestARecordingIsReplayedToTheMessage(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	var file strings.Builder
 	for i := range 120 {

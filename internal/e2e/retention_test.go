@@ -18,6 +18,7 @@ func forgetful(t *testing.T, s shared, policy, keep, after string, want int, loa
 
 func TestAReplayWithinTheHorizonIsAbsorbed(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	for _, policy := range []string{"delete", "partitions"} {
 		t.Run(policy, func(t *testing.T) {
@@ -40,6 +41,7 @@ func TestAReplayWithinTheHorizonIsAbsorbed(t *testing.T) {
 // The purge is late by its interval and, with partitions, their width; what is replayed 15 s after its confirm is beyond all, also where a purge takes seconds.
 func TestAReplayAfterThePurgeShowsAsDuplicateEffects(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	for _, policy := range []string{"delete", "partitions"} {
 		t.Run(policy, func(t *testing.T) {

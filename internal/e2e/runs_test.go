@@ -121,6 +121,7 @@ func TestOutageWithoutABreakerStormsAndRecovers(t *testing.T) {
 
 func TestOutageBehindABreakerBurnsNoAttempts(t *testing.T) {
 	t.Parallel()
+	long(t)
 	args := append(outage("outage-breaker"), set("workers.breaker.open_for=7s", "workers.breaker.window=500ms")...) // longer than the outage: no probe in it
 	r := runProfile(t, call{args: args, env: takeStack(t).env()}, 0)
 	r.noErrors(t)

@@ -81,6 +81,7 @@ const poisonOffers = 700
 
 func TestRedeliveriesChangeNothing(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	r := withRedeliveries(t, s, 130)
 	r.noErrors(t)

@@ -58,6 +58,7 @@ func TestPasswordsAppearNowhere(t *testing.T) {
 
 func TestAPasswordFromAFileIsUsedAndNotTold(t *testing.T) {
 	t.Parallel()
+	long(t)
 	admin := sharedServers(t)
 	s, password := admin.brokerUser(t, "administrator", everything)
 	address := must.Get(url.Parse(s.uri))(t)
@@ -77,6 +78,7 @@ func TestAPasswordFromAFileIsUsedAndNotTold(t *testing.T) {
 
 func TestServersOfOurOwnHaveNoPasswordAmongTheirArguments(t *testing.T) {
 	t.Parallel()
+	long(t)
 	own := takeWatchedStack(t)
 	env := own.env()
 	shown := spillway(t, call{args: []string{"stack", "status", "--json", "--show-secrets"}, env: env})

@@ -161,11 +161,11 @@ func (p place) let(t *testing.T, s *ownStack) *ownStack {
 func (o *ownStack) env() []string { return []string{"XDG_CACHE_HOME=" + o.cache} }
 
 func startOwnStack(services string) (*ownStack, error) {
-	cache, err := os.MkdirTemp("", "spw-") // short: a socket's path has 108 bytes
+	cache, err := openTempDir()
 	if err != nil {
 		return nil, err
 	}
-	s := &ownStack{cache: cache, cmd: exec.Command(suite.binary, append([]string{"stack", "up", "--supervisor", "--lifeline", "--services", services}, rootFlag()...)...)}
+	s := &ownStack{cache: cache, cmd: exec.Command(suite.binary, append([]string{"stack", "up", "--supervisor", "--lifeline", "--services", services}, sourceFlags()...)...)}
 	s.cmd.Env, s.cmd.Stderr = append(cleanEnvironment(), s.env()...), os.Stderr
 	if s.end, err = s.cmd.StdinPipe(); err != nil {
 		return nil, err
@@ -189,12 +189,22 @@ func startOwnStack(services string) (*ownStack, error) {
 	return s, nil
 }
 
-// rootFlag names the stack root that the real cache folder holds; none where servers come from elsewhere.
-func rootFlag() []string {
-	if root, err := stack.FindRoot(""); err == nil {
-		return []string{"--root", root.Path}
+// sourceFlags select the servers that this user has installed. With an empty cache directory, spillway would otherwise download them again.
+func sourceFlags() []string {
+	if suite.servers.Root != "" {
+		return []string{"--root", suite.servers.Root}
 	}
-	return []string{"--source", "host"}
+	return []string{"--source", string(suite.servers.Source)}
+}
+
+// openTempDir creates a directory that the servers can enter: those of root run as nobody. Its path is short enough for a socket, whose limit
+// is 108 bytes; that of t.TempDir contains the test's name.
+func openTempDir() (string, error) {
+	dir, err := os.MkdirTemp("", "spw-")
+	if err != nil {
+		return "", err
+	}
+	return dir, os.Chmod(dir, 0o755)
 }
 
 // stop ends the stack, and fails when it has left a socket.

@@ -15,6 +15,7 @@ import (
 // TestAServiceTellsByEventsWhatItHasDone has the broker restart, which must cost no event and double none.
 func TestAServiceTellsByEventsWhatItHasDone(t *testing.T) {
 	t.Parallel()
+	long(t)
 	env := takeStack(t).env()
 	args := append(inventoryExample(t), "-z", "3s", "--set", "service.done={event: {exchange: inventory}}", "--set", "load.shed_after=3m",
 		"--set", "faults=[{kind: broker.restart, from: 1s, for: 1s}]")
@@ -29,6 +30,7 @@ func TestAServiceTellsByEventsWhatItHasDone(t *testing.T) {
 // killed.
 func TestAServiceThatTellsNothingIsNotSaidToBeAccountedFor(t *testing.T) {
 	t.Parallel()
+	long(t)
 	u, dir := setUpInUse(t), filepath.Join(t.TempDir(), "load")
 	env := []string{"SPILLWAY_URI=" + u.uri, "SPILLWAY_MANAGEMENT=" + u.management}
 	if end := spillway(t, call{args: []string{"init", "--running", "--queue", "inventory.orders", dir}, env: env}); end.code != 0 {

@@ -12,6 +12,7 @@ import (
 // TestCapturedAndBrokenMessagesReachAService has a service that goes by the id in a header, and does not look at the version of an order.
 func TestCapturedAndBrokenMessagesReachAService(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	args := having("goes-by-header", inventoryExample(t))
 	const messages = `{"order_id": "a", "sku": "sku-1", "count": 1, "version": "v1"}

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -14,7 +15,7 @@ import (
 
 	"spillway/internal/must"
 	"spillway/internal/result"
-	"spillway/internal/stack"
+	"spillway/internal/stack/debian"
 )
 
 // oneRunsServers lets one test at a time run with servers that the run starts itself: beside those of takeStack.
@@ -26,13 +27,13 @@ func alone(t *testing.T) (env, flags []string) {
 	oneRunsServers.Lock()
 	t.Cleanup(oneRunsServers.Unlock)
 	takeSlot(t, true)
-	return []string{"XDG_CACHE_HOME=" + shortTempDir(t)}, rootFlag()
+	return []string{"XDG_CACHE_HOME=" + shortTempDir(t)}, sourceFlags()
 }
 
-// shortTempDir is short enough for the path of a socket, which has 108 bytes.
+// shortTempDir returns an openTempDir that is removed when the test ends.
 func shortTempDir(t *testing.T) string {
 	t.Helper()
-	dir := must.Get(os.MkdirTemp("", "spw-"))(t) // t.TempDir would hold the test's whole name
+	dir := must.Get(openTempDir())(t)
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	return dir
 }
@@ -115,6 +116,7 @@ func TestAClosedTerminalInTheLoadDrainsAuditsAndSaves(t *testing.T) {
 
 func TestAnInterruptedSearchTellsWhatItKnows(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s, _ := sharedServers(t).blockSecondRun(t)
 	args := slices.Concat([]string{"search", "steady", "--slo", "messages.parked==0"}, busy, set("load.rate=20", "load.duration=12s"), fewQueues)
 	p := start(t, call{args: args, env: s.env()})
@@ -148,9 +150,9 @@ func TestCtrlCWhileTheDatabaseIsStoppedBringsItBackAndDrains(t *testing.T) {
 
 func TestCtrlCWhileTheServersStartEndsTheRunWithoutServers(t *testing.T) {
 	t.Parallel()
-	env, flags := alone(t)
+	env, _ := alone(t)
 	dir := filepath.Join(t.TempDir(), "out")
-	p := start(t, withHangingBroker(t, call{args: append([]string{"run", "steady", "-o", dir}, flags...), env: env}))
+	p := start(t, call{args: []string{"run", "steady", "-o", dir, "--source", "host"}, env: append(env, "PATH="+hangingBrokerPath(t))})
 	p.awaitOutput("ready after")
 	var started []proc
 	eventually(t, "the broker that hangs", func() bool {
@@ -167,17 +169,15 @@ func TestCtrlCWhileTheServersStartEndsTheRunWithoutServers(t *testing.T) {
 	}
 }
 
-// withHangingBroker wraps a call so that the RabbitMQ it starts never becomes ready. A stub is bind-mounted over the server in a mount namespace that
-// ends with the call, so other tests see the real one.
-func withHangingBroker(t *testing.T, c call) call {
+// hangingBrokerPath returns a PATH with the installed servers, except that RabbitMQ is a stub that never becomes ready.
+func hangingBrokerPath(t *testing.T) string {
 	t.Helper()
-	server := "/usr/lib/rabbitmq/bin/rabbitmq-server"
-	if root, err := stack.FindRoot(""); err == nil {
-		server = filepath.Join(root.Path, server)
+	dirs := []string{filepath.Join(shortTempDir(t), "bin")}
+	stub := filepath.Join(dirs[0], "rabbitmq-server")
+	must.Do(t, errors.Join(os.Mkdir(dirs[0], 0o755), os.WriteFile(stub, []byte("#!/bin/sh\nexec sleep infinity\n"), 0o755)))
+	must.Do(t, errors.Join(os.Chmod(dirs[0], 0o755), os.Chmod(stub, 0o755))) // whatever the umask is
+	if root := suite.servers.Root; root != "" {
+		dirs = append(dirs, debian.Glob(root, "*/usr/bin")...)
 	}
-	stub := filepath.Join(t.TempDir(), "rabbitmq-server")
-	must.Do(t, os.WriteFile(stub, []byte("#!/bin/sh\nexec sleep infinity\n"), 0o755))
-	const script = `mount --bind "$1" "$2" && shift 2 && exec "$@"`
-	c.binary, c.args = "unshare", append([]string{"--mount", "sh", "-c", script, "sh", stub, server, suite.binary}, c.args...)
-	return c
+	return strings.Join(append(dirs, os.Getenv("PATH")), string(os.PathListSeparator))
 }

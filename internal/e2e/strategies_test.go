@@ -19,6 +19,7 @@ func failing(t *testing.T, s shared, sets ...string) run {
 // where the count matters.
 func TestEveryStrategyBringsWhatFailedBack(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	for name, row := range map[string]struct {
 		sets   []string
@@ -61,6 +62,7 @@ func TestEveryStrategyBringsWhatFailedBack(t *testing.T) {
 // relay has not come to.
 func TestWhatADrainThatIsCutLeavesIsQueuedAndPending(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	r := runProfile(t, call{args: short("--set", "topology.strategy=delayed-retry", "--set", "topology.tiers=["+endless+"]", "--set", "workers.fail.transient=0.5",
 		"--set", "drain.timeout=3s", "--set", "expect.queued=any", "--set", "effect={kind: http, via: intent}", "--set", "effect.service={time: 1500ms}"), env: s.env()}, 0)
@@ -78,6 +80,7 @@ func TestWhatADrainThatIsCutLeavesIsQueuedAndPending(t *testing.T) {
 // TestARetryThroughTheExchangeReachesTheNeighbour shows the fan-out leak in numbers.
 func TestARetryThroughTheExchangeReachesTheNeighbour(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	for via, leaks := range map[string]bool{"queue": false, "exchange": true} {
 		t.Run(via, func(t *testing.T) {
@@ -99,6 +102,7 @@ func TestARetryThroughTheExchangeReachesTheNeighbour(t *testing.T) {
 // came round, from queue to tier to queue without a rejection, for one that would go round for ever, and drops it.
 func TestADeliveryLimitThatLeadsIntoATierLosesMessages(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	cycle := []string{"topology.delivery_limit_to=retry", "topology.delivery_limit=2", atMostOnce, "workers.fail={dies: 0.2}"}
 	m := failing(t, s, append(cycle, "expect.lost=1000")...).Messages
@@ -111,6 +115,7 @@ func TestADeliveryLimitThatLeadsIntoATierLosesMessages(t *testing.T) {
 // nobody. There it expires within the run.
 func TestWhatTheBrokerParksIsKnown(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	r := failing(t, s, "topology.delivery_limit=1", "topology.parking_retention=100ms", "workers.fail={dies: 0.1}", "inbox.strategy=transaction", "expect.parked=any")
 	m := r.Messages

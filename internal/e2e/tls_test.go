@@ -75,6 +75,7 @@ func (s shared) behindTLS(t *testing.T, a authority) shared {
 
 func TestTLSToAllServersWithAnOwnAuthorityAndClientCertificates(t *testing.T) {
 	t.Parallel()
+	long(t)
 	a := newAuthority(t)
 	plain := sharedServers(t)
 	s := plain.behindTLS(t, a)
@@ -88,6 +89,7 @@ func TestTLSToAllServersWithAnOwnAuthorityAndClientCertificates(t *testing.T) {
 
 func TestTLSThatCannotBeTrustedIsRefused(t *testing.T) {
 	t.Parallel()
+	long(t)
 	a, other := newAuthority(t), newAuthority(t)
 	s := sharedServers(t).behindTLS(t, a)
 	client := []string{"--tls-cert", a.clientCert, "--tls-key", a.key}

@@ -21,6 +21,7 @@ import (
 // TestTracesFollowMessagesToTheirEnd samples one message in ten, and looks for the others that must have a trace by name.
 func TestTracesFollowMessagesToTheirEnd(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	for name, sets := range map[string][]string{
 		"an outbox, and workers in processes of their own": {"--set", "publish.mode=outbox", "--set", "workers.processes=2"},

@@ -61,6 +61,7 @@ func TestAServiceOfOnesOwnIsAccountedFor(t *testing.T) {
 // TestANetworkIsBrokenForAServiceOfOnesOwn has TLS on the way, whose certificates have to fit the proxy's addresses.
 func TestANetworkIsBrokenForAServiceOfOnesOwn(t *testing.T) {
 	t.Parallel()
+	long(t)
 	a := newAuthority(t)
 	s := sharedServers(t).behindTLS(t, a)
 	const address = "{{amqp}}?cacertfile={{amqp_cacertfile}}&certfile={{amqp_certfile}}&keyfile={{amqp_keyfile}}&server_name_indication={{amqp_server_name}}"
@@ -87,6 +88,7 @@ func TestANetworkIsBrokenForAServiceOfOnesOwn(t *testing.T) {
 // TestDefectsOfAServiceAreFound plants one defect at a time that teams have had.
 func TestDefectsOfAServiceAreFound(t *testing.T) {
 	t.Parallel()
+	long(t)
 	for name, row := range map[string]struct {
 		habit   string
 		changes []change
@@ -135,6 +137,7 @@ func TestDefectsOfAServiceAreFound(t *testing.T) {
 // in the folder from which spillway is called.
 func TestThePageOfAServiceLeadsToAVerdict(t *testing.T) {
 	t.Parallel()
+	long(t)
 	blocks := firstVerdict(t)
 	example := filepath.Dir(inventoryExample(t, change{"definitions.json", `"routing_key": "order.created"`, `"routing_key": "order.*"`})[1])
 	s, vhost := sharedServers(t).vhost(t)

@@ -87,6 +87,7 @@ func (s shared) withoutDatabase() []string {
 // TestARunWithoutADatabaseIsNeverAPass gives no database: one that the run asked for would be started, and named.
 func TestARunWithoutADatabaseIsNeverAPass(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	r := runProfile(t, call{args: short("--set", "inbox.strategy=none"), env: s.withoutDatabase()}, 5)
 	if r.Verdict != result.Invalid {
@@ -109,6 +110,7 @@ func TestARunWithoutADatabaseIsNeverAPass(t *testing.T) {
 // windows, which are full at once, are not filled thousands of times.
 func TestAClosedLoadIsMarkedInItsResult(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	r := runProfile(t, call{args: short("-z", "3s", "-c", "60", "--set", "load.warmup=0s", "--set", "load.mode=closed", "--set", "load.publishers=2",
 		"--set", "faults=[{kind: network.delay, target: broker, delay: 500ms, from: 0s, for: 3s}]"), env: s.env()}, 0)
@@ -127,6 +129,7 @@ func TestAClosedLoadIsMarkedInItsResult(t *testing.T) {
 // TestARunWithoutObserversSaysSoAndProvesNothing counts, and has no latency.
 func TestARunWithoutObserversSaysSoAndProvesNothing(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	r := runProfile(t, call{args: short("--observers", "off", "--set", "inbox.strategy=none"), env: s.env()}, 5)
 	if message := r.finding(t, "account"); message != "not audited: every message: this run had no observers" {

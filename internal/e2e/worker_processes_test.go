@@ -30,6 +30,7 @@ func workerProcesses(t *testing.T, pid int) []proc {
 // processes has none.
 func TestWorkersInProcessesOfTheirOwnTellAllThatOthersTell(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	role, password := s.role(t)
 	s.grantCreate(t, role)
@@ -54,6 +55,7 @@ func TestWorkersInProcessesOfTheirOwnTellAllThatOthersTell(t *testing.T) {
 // TestKilledWorkersAreReplacedAndLoseNothing kills both processes at each point, with time between for new ones to begin.
 func TestKilledWorkersAreReplacedAndLoseNothing(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	r := runProfile(t, call{args: inProcesses("-r", "40", "-z", "10s", "--set", "workers.fail.transient=0.3", "--set", `faults=[
 		{kind: workers.kill, point: before-commit, times: 2, from: 0s, for: 1s},
@@ -77,6 +79,7 @@ func TestKilledWorkersAreReplacedAndLoseNothing(t *testing.T) {
 
 func TestAnEarlyAckLosesWhatAKilledWorkerHeld(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	for _, ack := range []string{"auto", "on-delivery", "before-commit"} {
 		t.Run(ack, func(t *testing.T) {
@@ -95,6 +98,7 @@ func TestAnEarlyAckLosesWhatAKilledWorkerHeld(t *testing.T) {
 
 func TestAWorkerProcessThatDiesUnaskedMakesTheRunInvalid(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	dir := filepath.Join(t.TempDir(), "out")
 	p := start(t, call{args: inProcesses("-r", "50", "-z", endless, "-o", dir), env: s.env()})
@@ -123,6 +127,7 @@ func TestAWorkerProcessThatDiesUnaskedMakesTheRunInvalid(t *testing.T) {
 
 func TestAFrozenWorkerProcessTrapsMessagesUntilTheBrokerGivesItUp(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	takesLittle(t) // 30 messages a second
 	r := runProfile(t, call{args: inProcesses("-r", "30", "-z", "12s", "--set", "workers.heartbeat=2s", "--set", "faults=[{kind: workers.freeze, from: 0s, for: 10s}]"), env: s.env()}, 0)

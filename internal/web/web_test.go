@@ -13,6 +13,9 @@ import (
 // TestTheBundleIsTheCommittedOne makes it anew, which takes Node.js and the packages that the Makefile gets.
 func TestTheBundleIsTheCommittedOne(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("needs Node.js: run make test-all")
+	}
 	made := t.TempDir()
 	if out, err := exec.Command("node", "build.mjs", made).CombinedOutput(); err != nil {
 		t.Fatalf("bundle the pages: %v\n%s\n`make verify` gets what this needs", err, out)

@@ -188,8 +188,11 @@ func TestNothingOfACommandOutlivesItsClose(t *testing.T) {
 
 func TestAPythonProgramNeedNotFlush(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("needs Python: run make test-all")
+	}
 	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("there is no python3 here")
+		t.Fatal(err)
 	}
 	c := effect.NewCommand([]string{"python3", "-c", "import sys\nfor line in sys.stdin: print('permanent', line.split()[1])"})
 	t.Cleanup(c.Close)

@@ -24,7 +24,7 @@ import (
 	"spillway/internal/topology"
 )
 
-// Subject is a driver under test. The test binary is also the first process of a server that the tests break, so the TestMain of its package begins
+// Subject is a driver under test. The test binary is also the keeper of a server that the tests break, so the TestMain of its package begins
 // as cmd/spillway does, with stack.IsChild.
 type Subject struct {
 	Broker  string // its column in the table
@@ -164,6 +164,9 @@ func (s *Subject) provision(t *testing.T, one stage, c *column) *run {
 
 // start returns a server that may be broken, and ends with the test.
 func (s *Subject) start(t *testing.T) *stack.Stack {
+	if testing.Short() {
+		t.Skipf("starts and restarts its own %s: run make test-all", s.Broker)
+	}
 	server := must.Get(stack.Start(t.Context(), stack.Options{Services: []string{s.Service}, Root: os.Getenv("SPILLWAY_STACK_ROOT")}))(t)
 	t.Cleanup(func() {
 		ctx := context.WithoutCancel(t.Context())

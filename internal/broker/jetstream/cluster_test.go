@@ -86,6 +86,9 @@ func TestNothingIsLostBetweenTwoLeaders(t *testing.T) {
 // cluster returns the addresses of three servers, which end with the test.
 func cluster(t *testing.T) []string {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("needs a JetStream cluster: run make test-all")
+	}
 	s := must.Get(stack.Start(t.Context(), stack.Options{Services: []string{stack.JetStream}, Nodes: 3, Root: os.Getenv("SPILLWAY_STACK_ROOT")}))(t)
 	t.Cleanup(func() { must.Do(t, s.Close(context.WithoutCancel(t.Context()))) })
 	uris, _ := s.Addresses().Of(stack.JetStream)

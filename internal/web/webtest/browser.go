@@ -24,9 +24,12 @@ const patience = 2 * time.Minute
 // Browser is a running Chromium with a profile of its own, which ends with its test. Its pages may be used by parallel tests.
 type Browser struct{ ctx context.Context }
 
-// Start starts a browser, which takes a second of processor time: the tests of a package share one, as subtests.
+// Start starts a browser, which takes a second of processor time: the tests of a package share one, as subtests. With -short it skips the test.
 func Start(tb testing.TB) *Browser {
 	tb.Helper()
+	if testing.Short() {
+		tb.Skip("needs Chromium: run make test-all")
+	}
 	if _, err := exec.LookPath("chromium"); err != nil {
 		tb.Fatalf("pages are tested in Chromium: %v; install the package chromium", err)
 	}

@@ -10,14 +10,15 @@ WEB := internal/web/node_modules/.package-lock.json
 LINT := go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./...
 
 .DEFAULT_GOAL := help
-.PHONY: help build needs install uninstall package web setup bench bench-self peers bench-memory growth gate-builds answers gate-power check-search validate-plan study study-brokers test test-java test-again verify schema released metrics dashboards lint vuln fmt fmt-check tidy-check smoke drills drills-random drills-nightly drills-jetstream compose-nightly workflows-nightly machines-nightly kube clean
+.PHONY: help build needs install uninstall package web setup bench bench-self peers bench-memory growth gate-builds answers gate-power check-search validate-plan study study-brokers test test-needs test-all test-java test-again verify schema released metrics dashboards lint vuln fmt fmt-check tidy-check smoke drills drills-random drills-nightly drills-jetstream compose-nightly workflows-nightly machines-nightly kube clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-17s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
+# Without cgo no C compiler is needed, and `make test` reuses what was compiled here.
 build: ## build bin/spillway
 	@tools/needs.sh
-	go build -buildvcs=$(VCS) -ldflags '-s -w' -o $(BIN) ./cmd/spillway
+	CGO_ENABLED=0 go build -buildvcs=$(VCS) -ldflags '-s -w' -o $(BIN) ./cmd/spillway
 
 install: ## install bin/spillway with manual pages and completion (PREFIX=/usr/local DESTDIR=)
 	@PREFIX='$(PREFIX)' DESTDIR='$(DESTDIR)' packaging/install.sh
@@ -25,8 +26,7 @@ install: ## install bin/spillway with manual pages and completion (PREFIX=/usr/l
 uninstall: ## take away what `make install` brought (PREFIX=/usr/local DESTDIR=)
 	@PREFIX='$(PREFIX)' DESTDIR='$(DESTDIR)' packaging/install.sh remove
 
-# Static, so that it runs on every Linux, and without the paths of this checkout, so that two builds of a commit are the same.
-package: export CGO_ENABLED = 0
+# Without the paths of this checkout, so that two builds of a commit are the same.
 package: export GOFLAGS += -trimpath
 package: build ## write a .deb and a .tar.gz into dist/
 	@rm -f dist/spillway[-_]* # of earlier commits: what is installed from there is meant to be this one
@@ -86,16 +86,22 @@ study: setup ## compare retry strategies: 100 runs (ONLY=strategies AGAIN=1)
 study-brokers: setup ## compare the brokers whose servers are installed, or go on where that was stopped: 20 minutes for three (ONLY=order PAIRS=1 OUT=folder)
 	@tools/lab.sh brokers $(if $(PAIRS),-pairs $(PAIRS)) $(if $(ONLY),-only '$(ONLY)') $(if $(OUT),-o '$(OUT)')
 
-test: setup $(WEB) ## run every test on real servers, and hold the pure packages to their coverage
-	@tools/test.sh
+test: setup ## run the unit tests and the main paths on real RabbitMQ and PostgreSQL, and check coverage; needs only Go (TESTFLAGS=-v)
+	@tools/test.sh short $(TESTFLAGS)
 
-test-java: setup ## the tests of Kafka and SQS, whose servers run on Java: 0.3 GB more
+test-needs: # before the build and the downloads, which take longer
+	@tools/test-needs.sh
+
+test-all: test-needs setup $(WEB) ## run every test: also race detector, browser, Python, other brokers, long scenarios (TESTFLAGS=-v)
+	@failed=0; tools/test.sh all $(TESTFLAGS) || failed=1; tools/test-host.sh || failed=1; exit $$failed
+
+test-java: setup ## only the tests of Kafka and SQS, whose servers run on Java: 0.3 GB more
 	@tools/test-java.sh
 
-test-again: setup $(WEB) ## run every test ten times in a row, half of them on a busy machine, until one fails (N=10 BUSY=5)
-	@N=$(N) BUSY=$(BUSY) tools/test-again.sh
+test-again: $(if $(SHORT),setup,test-needs setup $(WEB)) ## run every test ten times in a row, half of them on a busy machine, until one fails (N=10 BUSY=5; SHORT=1 for those of make test)
+	@N=$(N) BUSY=$(BUSY) SHORT=$(SHORT) tools/test-again.sh
 
-verify: $(WEB) ## fail when a file that is made from the code is out of date, and say how it is made again; make test does so, too
+verify: $(WEB) ## fail when a file that is made from the code is out of date, and say how it is made again; make test-all does so, too
 	go test -count=1 -run 'IsTheCommittedOne$$|^TestThePageOfMetrics|^TestTheDashboardsAre|^TestWhatIsReleased' ./grafana ./internal/cli ./internal/metrics ./internal/profile ./internal/web
 
 schema: ## write the profile schema and the table of faults from the code

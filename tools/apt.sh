@@ -1,4 +1,4 @@
-# Sourced by the scripts beside it.
+# Sourced by the scripts of CI and of the nightly targets. Nothing else installs packages on the host.
 
 # need COMMAND WHAT_FOR PACKAGES... installs Debian packages, when the machine lacks the command that they bring.
 need() {
@@ -8,6 +8,11 @@ need() {
 		return
 	fi
 	echo "installing $1 $what_for"
+	apt_install "$@"
+}
+
+# apt_install PACKAGES... installs Debian packages, with sudo unless the user is root.
+apt_install() {
 	local root=()
 	if [ "$(id -u)" -ne 0 ]; then
 		root=(sudo)

@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
 # Every test, N times in a row, the first BUSY times while two loops keep the processors busy: what passes only on a quiet machine shows here.
-# It ends at the first failure. Each run takes 8 to 11 minutes on two cores.
+# It ends at the first failure. With SHORT=1 it runs the tests of `make test` only.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+
+tier=all
+[ -z "${SHORT:-}" ] || tier=short
 
 loops=()
 quiet() {
@@ -21,7 +24,7 @@ for run in $(seq "${N:-10}"); do
 		done
 	fi
 	began=$SECONDS code=0
-	tools/test.sh >"${TMPDIR:-/tmp}/test-again.log" 2>&1 </dev/null || code=$?
+	tools/test.sh "$tier" >"${TMPDIR:-/tmp}/test-again.log" 2>&1 </dev/null || code=$?
 	quiet
 	echo "run $run, $kind: exit $code after $((SECONDS - began)) s"
 	if [ "$code" -ne 0 ]; then

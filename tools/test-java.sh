@@ -1,13 +1,12 @@
 #!/usr/bin/env bash
-# The tests that `make test` leaves out: those of Kafka and SQS, whose servers run on Java. They add these to the root of `make setup`, 0.3 GB.
+# A part of `make test-all`: the tests of Kafka and SQS, whose servers run on Java. They add these to the root of `make setup`, 0.3 GB.
 # In packages that have other tests, too, they are those with Kafka or SQS in their names.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-. tools/apt.sh
 . tools/stack.sh
 trap stack_down EXIT
 
-need "$(go env CC)" "for the race detector, which is built with cgo" gcc libc6-dev
+tools/test-needs.sh gcc mvn
 bin/spillway stack setup --with kafka,sqs
 stack_up --services rabbitmq,kafka,sqs,postgres
 eval "$(bin/spillway stack env --prefix SPILLWAY_TEST_)"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The test that `make test` leaves out because it changes the network of this machine for some seconds: it needs root rights, and adds machines at wires.
+# The test that `make test-all` leaves out because it changes the network of this machine for some seconds: it needs root rights, and adds machines at wires.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tools/apt.sh

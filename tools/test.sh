@@ -1,10 +1,32 @@
 #!/usr/bin/env bash
-# Every test, unit and integration, on real servers, with the race detector wherever there are goroutines. The servers are those that the caller names
-# in SPILLWAY_TEST_URI, SPILLWAY_TEST_MANAGEMENT, SPILLWAY_TEST_JETSTREAM and SPILLWAY_TEST_POSTGRES (all four), or a stack of our own.
+# Runs the tests on real servers. Further arguments, such as -v, go to go test.
+#
+#   test.sh short   the unit tests and the main paths (go test -short); needs only Go
+#   test.sh all     every test, with the race detector wherever there are goroutines; see test-needs.sh
+#
+# The servers are those of SPILLWAY_TEST_URI and the other variables below (all of them), or else a stack of our own.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-. tools/apt.sh
 . tools/stack.sh
+
+tier=${1:-}
+variables=(SPILLWAY_TEST_{URI,MANAGEMENT,POSTGRES})
+case $tier in
+short)
+	services=rabbitmq,postgres
+	flags=(-short)
+	;;
+all)
+	services=rabbitmq,jetstream,kafka,sqs,postgres
+	variables+=(SPILLWAY_TEST_{JETSTREAM,KAFKA,SQS})
+	flags=()
+	;;
+*)
+	echo "usage: $0 short|all [go test flags]" >&2
+	exit 2
+	;;
+esac
+flags+=("${@:2}")
 
 computing= # process group of the tests in the background
 computed=$(mktemp)
@@ -15,46 +37,58 @@ finish() {
 }
 trap finish EXIT
 
-need "$(go env CC)" "for the race detector, which is built with cgo" gcc libc6-dev
-need chromium "for the tests of pages" chromium fonts-dejavu-core
-need pip3 "for the example service in Python" python3-pip
-bin/spillway stack setup --with jetstream >/dev/null # tests of the stack start every server
-given="${SPILLWAY_TEST_URI:+x}${SPILLWAY_TEST_MANAGEMENT:+x}${SPILLWAY_TEST_JETSTREAM:+x}${SPILLWAY_TEST_POSTGRES:+x}"
-case $given in
-xxxx)
+# unset_variables prints the variables that name no server.
+unset_variables() {
+	local name
+	for name in "${variables[@]}"; do
+		[ -n "${!name:-}" ] || echo "$name"
+	done
+}
+
+[ "$tier" = short ] || bin/spillway stack setup --with jetstream,kafka,sqs >/dev/null # some tests start their own servers
+mapfile -t missing < <(unset_variables)
+case ${#missing[@]} in
+0)
 	echo "testing on the servers given in SPILLWAY_TEST_*"
-	# Their exact versions. What is not well with them is the tests' to find.
+	# This prints their versions. Problems with them are for the tests to find.
 	SPILLWAY_URI=$SPILLWAY_TEST_URI SPILLWAY_MANAGEMENT=$SPILLWAY_TEST_MANAGEMENT SPILLWAY_POSTGRES=$SPILLWAY_TEST_POSTGRES \
 		bin/spillway doctor --profile steady || true
 	;;
-"")
-	stack_up --services rabbitmq,jetstream,postgres
+"${#variables[@]}")
+	stack_up --services "$services"
 	bin/spillway stack status
 	# Under no other names: a test of the command line must not find servers in its environment by chance.
 	eval "$(bin/spillway stack env --prefix SPILLWAY_TEST_)"
-	if [ -z "${SPILLWAY_TEST_JETSTREAM:-}" ]; then
-		echo "the stack that is up has no jetstream: end it with bin/spillway stack down, and try again" >&2
+	if [ -n "$(unset_variables)" ]; then
+		echo "the running stack lacks some of $services: stop it with bin/spillway stack down, and try again" >&2
 		exit 2
 	fi
 	;;
 *)
-	echo "give all of SPILLWAY_TEST_URI, SPILLWAY_TEST_MANAGEMENT, SPILLWAY_TEST_JETSTREAM and SPILLWAY_TEST_POSTGRES, or none" >&2
+	echo "set all of ${variables[*]}, or none; missing: ${missing[*]}" >&2
 	exit 2
 	;;
 esac
 
-# Their servers need Java, which the root of `make setup` lacks, and minutes.
-echo "left to make test-java: the tests of Kafka and SQS"
-export SPILLWAY_TEST_KAFKA=later SPILLWAY_TEST_SQS=later
+export SPILLWAY_TEST_EXECUTABLE=$PWD/bin/spillway
 
-export SPILLWAY_TEST_EXECUTABLE=$PWD/bin/spillway # tests of the stack start it
-
-# -count=1: a result from before is none, since the servers are part of what is tested. `make lint` vets the code.
-export CGO_ENABLED=1
-# Every test binary with the race detector waits before it ends, for reports that are being written: a second, unless told.
-export GORACE="atexit_sleep_ms=100 ${GORACE:-}"
+# tests runs without cgo, as `make build` does, so that the two share the build cache.
+# -count=1: a cached result is worthless, since the servers are part of what is tested. `make lint` vets the code.
+export CGO_ENABLED=0
 tests() {
-	go test -vet=off -ldflags=-w -shuffle=on -count=1 -timeout 15m "$@"
+	go test -vet=off -ldflags='-s -w' -shuffle=on -count=1 -timeout 15m "${flags[@]}" "$@"
+}
+
+# A test binary with the race detector waits for pending reports before it exits: one second by default.
+export GORACE="atexit_sleep_ms=100 ${GORACE:-}"
+# concurrent_tests is tests for packages with goroutines.
+concurrent_tests() {
+	if [ "$tier" = short ]; then
+		tests "$@"
+	else
+		# Most of the command line's tests wait for the simulation, which has one goroutine.
+		CGO_ENABLED=1 tests -race -gcflags=spillway/internal/plan/sim=-race=false "$@"
+	fi
 }
 
 # These packages compute in one goroutine, which the linter holds them to (depguard, single-goroutine). The race detector would find nothing in
@@ -76,8 +110,8 @@ low_coverage() {
 
 # Tests of servers wait most of the time. The others take what those leave of the machine, so that all are over sooner.
 whole=./internal/e2e
-mapfile -t served < <(grep -rlE 'rabbittest\.|postgrestest\.|Getenv\("SPILLWAY_TEST_' --include='*_test.go' . | xargs -n1 dirname | sort -u | grep -vx "$whole")
-served=(./internal/stack "${served[@]}") # it waits for longest, so it begins
+mapfile -t served < <(grep -rlE 'rabbittest\.|postgrestest\.|brokertest\.(Server|Run)|Getenv\("SPILLWAY_TEST_' --include='*_test.go' . --exclude-dir={.git,node_modules,kube} | sed 's|/[^/]*$||' | sort -u | grep -vx "$whole")
+served=(./internal/stack "${served[@]}") # it takes longest, so it starts first
 mapfile -t others < <(comm -23 \
 	<(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | sort) \
 	<(go list "$whole" "${served[@]}" "${alone[@]}" "${covered[@]}" | sort))
@@ -85,9 +119,8 @@ compute() {
 	local failed=0
 	tests "${alone[@]}" || failed=1
 	tests -cover "${covered_alone[@]}" || failed=1
-	tests -race -cover ./internal/ledger ./workers/retry || failed=1
-	# Most of the command line's tests wait for the simulation.
-	tests -race -gcflags=spillway/internal/plan/sim=-race=false "${others[@]}" || failed=1
+	concurrent_tests -cover ./internal/ledger ./workers/retry || failed=1
+	concurrent_tests "${others[@]}" || failed=1
 	return "$failed"
 }
 # At the usual priority: at a lower one they would stand still while somebody else's program keeps the machine busy.
@@ -97,15 +130,27 @@ computing=$!
 set +m
 
 failed=0 # one failure does not hide another
-tests -race -p 2 "${served[@]}" || failed=1
+concurrent_tests -p 2 "${served[@]}" || failed=1
 wait "$computing" || failed=1
 computing=
 cat "$computed"
 # The whole program is tested when nothing else runs: a run whose generator is starved is invalid, and rightly so.
-tests -race "$whole" || failed=1
+concurrent_tests "$whole" || failed=1
 low=$(low_coverage "$computed")
 if [ -n "$low" ]; then
 	echo "$low"
 	failed=1
+fi
+if [ "$tier" = short ]; then
+	cat <<-END
+
+		Left to make test-all:
+		  the race detector
+		  pages in a browser, and their bundle (Chromium, Node.js)
+		  services and effects in Python
+		  other brokers: NATS JetStream, Kafka, SQS
+		  long scenarios: most faults and defects, clusters, dashboards, example workflows
+		  servers on PATH, from conda-forge
+	END
 fi
 exit "$failed"

@@ -22,8 +22,8 @@ import (
 	"spillway/internal/metrics"
 )
 
-// patience is how long the process stays at most. Prometheus takes up to 6 s to find a run, and then comes within one.
-const patience = 10 * time.Second
+// DefaultTimeout is long enough for the stack's Prometheus, which takes up to 6 s to discover a run and then scrapes it within one.
+const DefaultTimeout = 10 * time.Second
 
 // closeTimeout bounds the end of the answers under way.
 const closeTimeout = time.Second
@@ -36,19 +36,22 @@ type words struct {
 	Values []byte   // as Prometheus reads them
 	Known  []string // who has to come; see metrics.Server.Leave
 	Target string   // the file by which Prometheus finds them, to be removed in the end
+
+	Timeout time.Duration // how long to wait for the scrapes
 }
 
 // values is the format of those.
 var values = expfmt.NewFormat(expfmt.TypeProtoDelim)
 
-// Leave starts the process with what g gathers now. The server can be closed after that; its port stays open.
-func Leave(s *metrics.Server, g prometheus.Gatherer, target string) error {
+// Leave starts the process with what g gathers now. The server can be closed after that; its port stays open until the last
+// scrape or the timeout.
+func Leave(s *metrics.Server, g prometheus.Gatherer, target string, timeout time.Duration) error {
 	port, known, err := s.Leave()
 	if err != nil {
 		return err
 	}
 	defer port.Close() // the process has its own
-	w := words{Known: known, Target: target}
+	w := words{Known: known, Target: target, Timeout: timeout}
 	if w.Values, err = encode(g); err != nil {
 		return err
 	}
@@ -128,7 +131,7 @@ func serve(in io.Reader, port *os.File) error {
 	}
 	_ = port.Close() // the listener has its own
 	server := metrics.Take(listener, prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) { return families, nil }), w.Known)
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), w.Timeout)
 	defer cancel()
 	err = server.WaitScrape(ctx, true)
 	closing, cancel := context.WithTimeout(context.Background(), closeTimeout)

@@ -36,7 +36,7 @@ func TestTheLastValuesAreThereUntilEveryPrometheusHasThem(t *testing.T) {
 		t.Errorf("known are %q, want two", known)
 	}
 	verdict.Set(7)
-	must.Do(t, errors.Join(lastscrape.Leave(server, registry, target), server.Close(t.Context())))
+	must.Do(t, errors.Join(lastscrape.Leave(server, registry, target, 2*patience), server.Close(t.Context())))
 	verdict.Set(8) // nobody hears of it any more
 	if got := scrape(t, address, "one"); !strings.Contains(got, "\nverdict 7\n") {
 		t.Errorf("after the end there is\n%s", got)
@@ -45,10 +45,24 @@ func TestTheLastValuesAreThereUntilEveryPrometheusHasThem(t *testing.T) {
 		t.Errorf("one of two has the last values, and the target is gone: %v", err)
 	}
 	scrape(t, address, "two")
+	awaitRemoval(t, target)
+}
+
+func TestTheTargetIsRemovedAfterTheTimeoutWithoutAScrape(t *testing.T) {
+	t.Parallel()
+	registry, target := prometheus.NewRegistry(), filepath.Join(t.TempDir(), "target.json")
+	server := must.Get(metrics.Serve(t.Context(), registry, "127.0.0.1:0", metrics.ThisMachine))(t)
+	must.Do(t, os.WriteFile(target, nil, 0o600))
+	must.Do(t, errors.Join(lastscrape.Leave(server, registry, target, time.Millisecond), server.Close(t.Context())))
+	awaitRemoval(t, target)
+}
+
+func awaitRemoval(t *testing.T, target string) {
+	t.Helper()
 	deadline := time.Now().Add(patience)
-	for _, err = os.Stat(target); !errors.Is(err, fs.ErrNotExist); _, err = os.Stat(target) {
+	for _, err := os.Stat(target); !errors.Is(err, fs.ErrNotExist); _, err = os.Stat(target) {
 		if time.Now().After(deadline) {
-			t.Fatal("both have the last values, and the target is still there")
+			t.Fatal("the target is still there")
 		}
 		wait(t, 10*time.Millisecond)
 	}

@@ -92,7 +92,7 @@ func (m *Monitor) HandOver() {
 		return
 	}
 	if !m.mustWait(os.Getpid()) {
-		if err := lastscrape.Leave(m.server, m.values, m.targetFile()); err == nil {
+		if err := lastscrape.Leave(m.server, m.values, m.targetFile(), lastscrape.DefaultTimeout); err == nil {
 			m.left = true
 			return
 		}

@@ -39,13 +39,11 @@ func TestTheLivePageShowsARunAndItsButtonStopsIt(t *testing.T) {
 	t.Parallel()
 	browser, s := webtest.Start(t), sharedServers(t)
 	dir := filepath.Join(t.TempDir(), "out")
-	var faults []string // as many as a profile may have, so that they recur for longer than the test waits for the browser
-	for from := 2; from < 400; from += 4 {
-		faults = append(faults, fmt.Sprintf("{kind: workers.fail, from: %ds, for: 2s, fail: {transient: 0.8}}", from))
-	}
+	// The fault lasts until the button ends the run. No message runs out of attempts meanwhile.
+	const fault = "faults=[{kind: workers.fail, from: 2s, for: 9m, fail: {transient: 0.3}}]"
 	run := start(t, call{args: append([]string{"run", "steady", "-r", "100", "-z", endless, "--ui", "--label", `note=say "hi" <b>`, "-o", dir,
 		"--set", "thresholds=[]", "--set", "topology.tiers=[100ms, 500ms]", "--set", "topology.jitter=false", "--set", "workers.fail.refused=0.1",
-		"--set", "faults=[" + strings.Join(faults, ", ") + "]"}, busy...), env: append(s.env(), "CI=")})
+		"--set", "retry.attempts=100", "--set", fault}, busy...), env: append(s.env(), "CI=")})
 	run.await(livePage)
 	url := livePage.FindStringSubmatch(run.out.String())[1]
 	p := browser.Open(t, url, webtest.Look{})
@@ -54,7 +52,6 @@ func TestTheLivePageShowsARunAndItsButtonStopsIt(t *testing.T) {
 	p.Await(painted + ` === 6`)
 	p.Await(`document.getElementById('tiles').textContent.includes('asked for 100/s')`)
 	before := shownNumber(t, p, "offered")
-	p.Await(`document.getElementById('fault').textContent === ''`)
 	p.Await(fmt.Sprintf(`Number(document.querySelector('[data-key=offered] dd').textContent.replaceAll(',', '')) > %d`, before))
 	for _, want := range []string{"workers.fail", "messages/s", "age (s)", "half-open", "time since the start of the run (s)"} {
 		if texts := p.DrawnTexts(); !slices.Contains(texts, want) {
@@ -67,6 +64,7 @@ func TestTheLivePageShowsARunAndItsButtonStopsIt(t *testing.T) {
 	p.Await(`document.getElementById('stop').disabled`)
 	r := readRun(t, run.wait(), dir, 130)
 	p.Await(`!document.getElementById('verdict').hidden`) // the server is gone by now
+	p.Await(`document.getElementById('fault').textContent === ''`)
 	p.Screenshot("live-over")
 	r.noErrors(t)
 	if r.finding(t, "interrupted") == "" || r.Messages.Applied+r.Messages.Refused != r.Messages.Offered || r.Messages.Refused == 0 {

@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"net"
+	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -18,11 +21,10 @@ import (
 	"spillway/internal/must"
 )
 
-// disturbed has a fault of each family, so that every metric moves. The warm-up is for Prometheus, which takes 6 s to find a run, and on a busy
-// machine some more. What is parked and what finds no place comes soon after that: the alerts clear 15 s later. Messages fail for longer than parking is away,
-// since a busy broker is slow to take it away.
+// disturbed has a fault of each family, so that every metric moves. What is parked and what finds no place comes early: the alerts clear 15 s later.
+// Messages fail for longer than parking is away, since a busy broker is slow to take it away.
 const disturbed = `name: disturbed
-load: {rate: 100, warmup: 6s, duration: 23500ms, confirm_window: 20, shed_after: 300ms, sku_draw: {hot_share: 0.1}}
+load: {rate: 100, warmup: 3s, duration: 23500ms, confirm_window: 20, shed_after: 300ms, sku_draw: {hot_share: 0.1}}
 workers: {fail: {transient: 0.05}, breaker: {enabled: true, window: 500ms, min_samples: 5, open_for: 300ms}}
 retry: {attempts: 100, unknown_attempts: 100}
 topology: {time_scale: 0.02, jitter: false, delivery_limit: -1, consumer_timeout: 4s}
@@ -50,10 +52,33 @@ inbox: {retention: {policy: delete, keep: 2200ms, every: 250ms, replay_horizon: 
 func (o *ownStack) startInstances(t *testing.T) *several {
 	t.Helper()
 	x := startSeveral(t, leaseFrom(t, o.env()), 1, 1, slices.Concat([]string{"run", "steady", "-r", "100", "-z", endless}, set("thresholds=[]"), fewQueues, busy)...)
-	file, address := filepath.Join(o.targets, "instances.json"), x.lead.said(`metrics: http://(\S+)/metrics`)
-	must.Do(t, os.WriteFile(file, []byte(`[{"targets": ["`+address+`"]}]`), 0o644))
-	t.Cleanup(func() { os.Remove(file) })
+	o.addTarget(t, "instances", x.lead.said(`metrics: http://(\S+)/metrics`))
 	return x
+}
+
+// addTarget has the stack's Prometheus scrape an address until the test ends.
+func (o *ownStack) addTarget(t *testing.T, name, address string) {
+	t.Helper()
+	file := filepath.Join(o.targets, name+".json")
+	must.Do(t, os.WriteFile(file+".new", []byte(`[{"targets": ["`+address+`"]}]`), 0o644))
+	must.Do(t, os.Chmod(file+".new", 0o644)) // Prometheus may run as another user, whatever the umask is
+	must.Do(t, os.Rename(file+".new", file))
+	t.Cleanup(func() { os.Remove(file) })
+}
+
+// discoveredAddress returns a free address that the stack's Prometheus is already polling, so that a run there is scraped from its start however long
+// discovery takes. Its host is a loopback address that no other test binds, so the port stays free.
+func (o *ownStack) discoveredAddress(t *testing.T, p prometheus) string {
+	t.Helper()
+	server := httptest.NewUnstartedServer(http.NotFoundHandler())
+	must.Do(t, server.Listener.Close())
+	server.Listener = must.Get(new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.2:0"))(t)
+	server.Start()
+	defer server.Close()
+	address := server.Listener.Addr().String()
+	o.addTarget(t, "discovered", address)
+	eventually(t, "the first scrape", func() bool { return len(p.now(t, fmt.Sprintf(`up{instance=%q}`, address))) == 1 })
+	return address
 }
 
 // TestDashboardsAndAlertsShowRunsAsTheyWere runs three loads into a real Prometheus, and then asks it everything
@@ -63,7 +88,8 @@ func TestDashboardsAndAlertsShowRunsAsTheyWere(t *testing.T) {
 	long(t)
 	servers := takeWatchedStack(t)
 	s := screen{prometheus: prometheus{stackValues(t, servers.env())("SPILLWAY_PROMETHEUS")}}
-	s.runs = append(s.runs, runProfile(t, call{args: []string{"run", "-"}, env: servers.env(), stdin: disturbed}, 0))
+	address := servers.discoveredAddress(t, s.prometheus)
+	s.runs = append(s.runs, runProfile(t, call{args: []string{"run", "-", "--metrics-addr", address}, env: servers.env(), stdin: disturbed}, 0))
 	together, dir := servers.startInstances(t), filepath.Join(t.TempDir(), "out") // beside the next
 	relaying := start(t, call{args: append([]string{"run", "-", "-o", dir}, busy...), env: servers.env(), stdin: relayed})
 	s.runs = append(s.runs,

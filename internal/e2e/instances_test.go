@@ -161,7 +161,7 @@ func TestAKilledInstanceEndsTheRunAndLosesNothing(t *testing.T) {
 	if message := r.finding(t, "instance-gone"); !strings.HasPrefix(message, "work-2 was gone from ") {
 		t.Errorf("finding %q", message)
 	}
-	if m := r.Messages; m.Applied != m.Offered || m.Offered == 0 || m.Offered > 50*59 {
+	if m := r.Messages; m.Applied != m.Offered || m.Offered == 0 || m.Offered > r.dueAt(50) {
 		t.Errorf("account %+v, want what was offered until then, and all of it applied", m)
 	}
 	for _, m := range slices.Concat(x.members[:2], []*process{late}) {

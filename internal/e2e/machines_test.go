@@ -107,7 +107,7 @@ func TestMachinesThatAreCutOffEndTheRunAndLoseNothing(t *testing.T) {
 	if message := r.finding(t, "instance-gone"); !strings.HasPrefix(message, "load-6 was gone from ") {
 		t.Errorf("finding %q", message)
 	}
-	if m := r.Messages; m.Applied == 0 || m.Lost != 0 || m.DuplicateEffects != 0 || m.Offered > 50*59 {
+	if m := r.Messages; m.Applied == 0 || m.Lost != 0 || m.DuplicateEffects != 0 || m.Offered > r.dueAt(50) {
 		t.Errorf("account %+v, want what was offered until then, and none of it lost", m)
 	}
 	if end := loader.wait(); end.code != 6 {

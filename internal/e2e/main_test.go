@@ -27,7 +27,7 @@ import (
 var suite struct {
 	repository string // folder with go.mod
 	binary     string // cmd/spillway of this very tree
-	scratch    string // directory for the programs that tests build
+	scratch    string // temporary directory, also for the programs that tests build
 
 	servers stack.Candidate // where stacks get their servers
 }

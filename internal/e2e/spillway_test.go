@@ -76,7 +76,7 @@ func start(t *testing.T, c call) *process {
 	return p
 }
 
-// cleanEnvironment is this process's without what spillway would read.
+// cleanEnvironment is this process's without what spillway would read. Its TMPDIR is removed with the suite: comparisons leave a lock file there.
 func cleanEnvironment() []string {
 	var env []string
 	for _, line := range os.Environ() {
@@ -84,7 +84,7 @@ func cleanEnvironment() []string {
 			env = append(env, line)
 		}
 	}
-	return env
+	return append(env, "TMPDIR="+suite.scratch)
 }
 
 // wait returns when the process has ended.
@@ -200,6 +200,11 @@ func readRun(t *testing.T, end ended, dir string, want int) run {
 		t.Errorf("the load waited for connections that nobody makes:\n%s", end.said())
 	}
 	return run{end, dir, res}
+}
+
+// dueAt returns how many messages are due at a constant rate over the whole length of the run. A load that is cut short offers no more.
+func (r run) dueAt(rate float64) int64 {
+	return int64(rate * r.Run.FinishedAt.Sub(r.Run.StartedAt).Seconds())
 }
 
 // finding returns the message of a finding; the test fails without it.

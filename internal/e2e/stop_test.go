@@ -108,8 +108,8 @@ func TestAClosedTerminalInTheLoadDrainsAuditsAndSaves(t *testing.T) {
 		t.Errorf("interrupted: %v; of the workers %v are left %v", r.Interrupted(), workers, left)
 	}
 	m := r.Messages
-	if m.Offered == 0 || m.Offered >= 200*60 || m.Applied != m.Offered || m.Confirmed != m.Offered || m.Lost+m.QueuedAtEnd+m.Shed != 0 {
-		t.Errorf("account %+v, want all that was offered in some seconds applied", m)
+	if m.Offered == 0 || m.Offered > r.dueAt(200) || m.Applied != m.Offered || m.Confirmed != m.Offered || m.Lost+m.QueuedAtEnd+m.Shed != 0 {
+		t.Errorf("account %+v, want all that was offered until the signal applied", m)
 	}
 	s.nothingLeft(t, r.Run.ID)
 }
@@ -139,8 +139,8 @@ func TestCtrlCWhileTheDatabaseIsStoppedBringsItBackAndDrains(t *testing.T) {
 	r := readRun(t, p.wait(), dir, 130)
 	r.noErrors(t)
 	m := r.Messages
-	if m.Offered == 0 || m.Offered >= 100*60 || m.Applied != m.Offered || m.Lost+m.QueuedAtEnd+m.Parked != 0 || m.RetriesScheduled == 0 {
-		t.Errorf("account %+v, want what was offered in some seconds applied, after retries", m)
+	if m.Offered == 0 || m.Offered > r.dueAt(100) || m.Applied != m.Offered || m.Lost+m.QueuedAtEnd+m.Parked != 0 || m.RetriesScheduled == 0 {
+		t.Errorf("account %+v, want what was offered until the signal applied, after retries", m)
 	}
 	if len(r.Faults) != 1 || r.Faults[0].EndSeconds-r.Faults[0].StartSeconds >= 4*60 {
 		t.Errorf("faults %+v, want one that was healed before its time", r.Faults)

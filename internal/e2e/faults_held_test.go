@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -171,6 +172,19 @@ faults: [{kind: broker.freeze, from: 0s, for: 1h}, {kind: postgres.freeze, from:
 	s.connect(t)
 	if len(s.vhosts(t)) == 0 {
 		t.Error("a killed run has left no virtual host for a look")
+	}
+}
+
+func TestADrillPassesAndLeavesNothing(t *testing.T) {
+	t.Parallel()
+	env := takeStack(t).env()
+	end := spillway(t, call{args: append([]string{"drill", "poison", "-o", t.TempDir()}, set("load.duration=4s")...), env: env})
+	if end.code != 0 || !regexp.MustCompile(`(?im)^.*(poison.*\bpass|\bpass.*poison)`).MatchString(end.stdout) {
+		t.Errorf("exit %d, want 0 and a pass\n%s", end.code, end.said())
+	}
+	s := leaseFrom(t, env)
+	if left := append(s.vhosts(t), s.schemas(t, "spillway_")...); len(left) > 0 {
+		t.Errorf("left: %v", left)
 	}
 }
 

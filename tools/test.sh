@@ -20,6 +20,7 @@ all)
 	services=rabbitmq,jetstream,kafka,sqs,postgres
 	variables+=(SPILLWAY_TEST_{JETSTREAM,KAFKA,SQS})
 	flags=()
+	stack_life=1h # a busy machine with a cold build cache takes more than the default
 	;;
 *)
 	echo "usage: $0 short|all [go test flags]" >&2

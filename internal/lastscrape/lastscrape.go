@@ -133,7 +133,7 @@ func serve(in io.Reader, port *os.File) error {
 	server := metrics.Take(listener, prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) { return families, nil }), w.Known)
 	ctx, cancel := context.WithTimeout(context.Background(), w.Timeout)
 	defer cancel()
-	err = server.WaitScrape(ctx, true)
+	err = server.WaitFirstScrape(ctx)
 	closing, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
 	return errors.Join(err, server.Close(closing), os.Remove(w.Target))

@@ -190,6 +190,15 @@ func (s *Server) WaitScrape(ctx context.Context, expected bool) error {
 	s.mu.Lock()
 	before := s.begun
 	s.mu.Unlock()
+	return s.waitScrapeAfter(ctx, before, expected)
+}
+
+// WaitFirstScrape is WaitScrape for a server whose values never change: scrapes before the call count, too. It expects a Prometheus.
+func (s *Server) WaitFirstScrape(ctx context.Context) error {
+	return s.waitScrapeAfter(ctx, 0, true)
+}
+
+func (s *Server) waitScrapeAfter(ctx context.Context, before int64, expected bool) error {
 	for {
 		s.mu.Lock()
 		seen, changed := s.taken(before, expected), s.changed

@@ -15,6 +15,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"golang.org/x/sys/unix"
 )
 
 // DefaultAddr is where metrics are served when nothing else is asked for.
@@ -88,10 +89,26 @@ func Take(listener net.Listener, g prometheus.Gatherer, known []string) *Server 
 
 // Leave returns the port for another process, which the caller closes, and every Prometheus that was here.
 func (s *Server) Leave() (port *os.File, known []string, err error) {
-	if port, err = s.listener.(*net.TCPListener).File(); err != nil {
+	if port, err = duplicate(s.listener.(*net.TCPListener)); err != nil {
 		return nil, nil, fmt.Errorf("leave the port of metrics: %w", err)
 	}
 	return port, s.Prometheuses(), nil
+}
+
+// duplicate is listener.File, except that the socket stays non-blocking when os/exec passes the file on. The mode is shared with the listener,
+// whose Close would hang on a blocking accept.
+func duplicate(listener *net.TCPListener) (*os.File, error) {
+	raw, err := listener.SyscallConn()
+	if err != nil {
+		return nil, err
+	}
+	var copied int
+	var copyErr error
+	err = raw.Control(func(fd uintptr) { copied, copyErr = unix.FcntlInt(fd, unix.F_DUPFD_CLOEXEC, 0) })
+	if err = errors.Join(err, copyErr); err != nil {
+		return nil, err
+	}
+	return os.NewFile(uintptr(copied), "metrics"), nil
 }
 
 // Prometheuses returns every Prometheus that was here, by host and program.

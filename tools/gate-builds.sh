@@ -27,7 +27,9 @@ eval "$addresses"
 
 # The lock that gates take too: runs that are held against each other must not share a machine. Servers that outlive this script would
 # keep it, so they are up by now.
-exec 9>"${TMPDIR:-/tmp}/spillway-machine.lock"
+lock=${TMPDIR:-/tmp}/spillway-machine.lock
+[ -e "$lock" ] || install -m 644 /dev/null "$lock"
+exec 9<"$lock" # it may be another user's
 flock --nonblock 9 || { echo "waiting: another comparison is running on this machine" && flock 9; }
 
 # once SIDE PAIR ARGUMENTS... makes one run, and again when its measurement is invalid. What else it found is for the gate to judge.

@@ -2,7 +2,7 @@ package cli
 
 import (
 	"context"
-	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -41,7 +41,7 @@ func (d *diagnosis) ownServers(ctx context.Context, needed []string) error {
 	case err != nil:
 		return environmentError(err)
 	case up && o.Source == stack.SourceAuto:
-		d.add(check{"servers", "stack", checkOK, fmt.Sprintf("up: %v", remote.Versions()), ""})
+		d.add(check{"servers", "stack", checkOK, "up: " + listVersions(remote), ""})
 		complete(&d.servers, &stack.Selection{Control: remote, Attached: true}, d.flags)
 	case d.source == nil:
 		d.add(found("servers", "any source", false, "no source is usable on this machine, and no stack is up", stack.Remedy))
@@ -72,7 +72,7 @@ func (d *diagnosis) tryServers(ctx context.Context, o stack.Options) {
 		d.cannotStart("stack", err)
 		return
 	}
-	d.add(check{"servers", "stack", checkOK, fmt.Sprintf("started for this check: %v", d.started.Versions()), ""})
+	d.add(check{"servers", "stack", checkOK, "started for this check: " + listVersions(d.started), ""})
 	for _, warning := range stack.Warnings(d.started.Versions()) {
 		d.add(check{"servers", "warning", checkNote, warning, ""})
 	}
@@ -97,4 +97,13 @@ func tryDisruption(ctx context.Context, c stack.Control, service string, disrupt
 func (d *diagnosis) cannotStart(name string, err error) {
 	d.source = nil
 	d.add(check{"servers", name, checkMissing, strings.ReplaceAll(err.Error(), "\n", "\n\t\t"), ""}) // in the table's last column
+}
+
+func listVersions(c stack.Control) string {
+	versions := c.Versions()
+	all := slices.Sorted(maps.Keys(versions))
+	for i, service := range all {
+		all[i] = strings.TrimSpace(service + " " + versions[service]) // conda-forge's Prometheus reports none
+	}
+	return strings.Join(all, ", ")
 }

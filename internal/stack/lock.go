@@ -57,6 +57,9 @@ func eachLeft(dir, pattern string, do func(lock *os.File) error) error {
 // it. waiting is called once when somebody does. A process that dies lets go.
 func LockMachine(ctx context.Context, waiting func()) (io.Closer, error) {
 	lock, err := waitLock(ctx, filepath.Join(os.TempDir(), "spillway-machine.lock"), waiting)
+	if errors.Is(err, os.ErrPermission) {
+		err = fmt.Errorf("%w; have its owner delete it, or set TMPDIR to another directory", err)
+	}
 	if err != nil {
 		return nil, err
 	}

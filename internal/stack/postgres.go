@@ -31,12 +31,16 @@ func (p *postgres) initialised() bool { return exists(p.data.path(PostgreSQL, "d
 // cLocale is valid everywhere. With an invalid one PostgreSQL refuses to start on macOS.
 var cLocale = []string{"LC_ALL=C"}
 
+// initdb runs its arguments at a low priority. From PostgreSQL 16 on it can be told to keep out of /dev/shm, as the server is.
+const initdb = `"$1" --help | grep -q -e --set && set -- "$@" --set=dynamic_shared_memory_type=mmap
+exec nice "$@"`
+
 // setup makes the cluster. The C locale keeps sorting independent of the machine. RabbitMQ takes three times as long to start, so it goes first.
 func (p *postgres) setup() (childSpec, bool) {
 	if p.initialised() {
 		return childSpec{}, false
 	}
-	return p.command(cLocale, "/usr/bin/env", "nice", p.programs["initdb"],
+	return p.command(cLocale, "/bin/sh", "-c", initdb, "sh", p.programs["initdb"],
 		"--pgdata=data",
 		"--username="+userName,
 		"--pwfile=password",

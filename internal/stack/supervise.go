@@ -62,6 +62,9 @@ type held interface {
 // Supervise starts a stack, serves its control socket, and ends both when ctx ends, the time to live is over, the
 // lifeline ends or a client asks for it. ErrAlreadyUp means that another supervisor has the socket.
 func Supervise(ctx context.Context, o SuperviseOptions) error {
+	if err := o.Stack.CheckRoot(); err != nil {
+		return err
+	}
 	socket, err := socketPath(o.Socket)
 	if err != nil {
 		return err

@@ -55,6 +55,7 @@ images() {
 		grep -q " AS ${target%%:*}\$" tools/podman/Containerfile || continue # Debian does not have it
 		image "${target%%:*}" "localhost/$name"
 	done
+	go mod download # here, where proxy and certificates are set up
 	podman build --quiet --network=host --volume "$(go env GOROOT):/usr/local/go:ro" --volume "$(go env GOMODCACHE):/go/pkg/mod" \
 		--volume "$(go env GOCACHE):/cache" --tag localhost/spillway . >/dev/null
 	podman image prune --force >/dev/null # what earlier builds left

@@ -317,6 +317,7 @@ linters:
             - github.com/HdrHistogram/hdrhistogram-go$
             - github.com/prometheus/client_golang/prometheus
             - github.com/prometheus/client_model/go$ # a histogram in two forms
+            - golang.org/x/sys/unix$ # to pass the socket of the metrics on
             - spillway/internal/broker$
             - spillway/internal/event$
             - spillway/internal/latency$ # shown by metrics as histograms

@@ -41,7 +41,7 @@ web: $(WEB) ## write internal/web/dist, the scripts of the pages, from internal/
 	cd internal/web && rm -rf dist && node build.mjs
 
 needs: # before the build, which takes longer
-	@tools/needs.sh servers
+	@tools/needs.sh
 
 setup: needs build ## make what the servers run in, once; a second call finds it there
 	@bin/spillway stack setup

@@ -165,10 +165,10 @@ topology: {jitter: false}
 faults: [{kind: broker.freeze, from: 0s, for: 1h}, {kind: postgres.freeze, from: 0s, for: 1h}]
 `})
 	s := leaseFrom(t, env)
-	eventually(t, "two frozen servers", func() bool { return own.frozen(t, s) == 2 })
+	eventually(t, "two frozen servers", func() bool { return own.frozen(t) == 2 })
 	p.signal(syscall.SIGKILL)
 	p.wait()
-	eventually(t, "two servers that go on", func() bool { return own.frozen(t, s) == 0 })
+	eventually(t, "two servers that go on", func() bool { return own.frozen(t) == 0 })
 	s.connect(t)
 	if len(s.vhosts(t)) == 0 {
 		t.Error("a killed run has left no virtual host for a look")

@@ -4,7 +4,6 @@ package e2e
 
 import (
 	"cmp"
-	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -80,14 +79,13 @@ func servers(t *testing.T, pid int) []proc {
 	return found
 }
 
-// frozen returns how many of a stack's two servers are stopped by a signal.
-func (o *ownStack) frozen(t *testing.T, s shared) int {
+// frozen returns how many of a stack's servers are stopped by a signal. A server is the child of a keeper.
+func (o *ownStack) frozen(t *testing.T) int {
 	t.Helper()
-	database := must.Get(url.Parse(s.postgres))(t)
-	n := 0
+	keepers, n := map[int]bool{}, 0
 	for _, p := range below(t, o.cmd.Process.Pid) {
-		server := p.name == "beam.smp" || (p.name == "postgres" && strings.Contains(p.arguments, "port="+database.Port()))
-		if server && p.state == "T" {
+		keepers[p.pid] = p.parent == o.cmd.Process.Pid
+		if keepers[p.parent] && p.state == "T" {
 			n++
 		}
 	}

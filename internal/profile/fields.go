@@ -106,8 +106,10 @@ var table = []Field{
 
 	{Path: "setup", Doc: "What the service needs before it starts, in a virtual host and a database of the run's own."},
 	{Path: "setup.definitions", Doc: "The file of its exchanges, queues, bindings and policies, as RabbitMQ exports them. Users and permissions in it are ignored."},
-	{Path: "setup.sql", Doc: "Files of SQL that make its tables."},
-	{Path: "setup.sql[]", Doc: "One file.", Need: true},
+	{Path: "setup.sql", Doc: "SQL files or migration directories that create its tables, in this order: plain SQL, pg_dump output, and migrations of goose, dbmate, Flyway and golang-migrate. Only Up parts run."},
+	{Path: "setup.sql[]", Doc: "One file or directory.", Need: true},
+	{Path: "setup.command", Doc: "A migration tool and its arguments. It runs once, after setup.sql and before the service, without a shell and with the environment of service.env."},
+	{Path: "setup.command[]", Doc: "The program, or an argument.", Need: true},
 
 	{Path: "workers", Doc: "The service side."},
 	{Path: "workers.count", Doc: "Workers, each with a connection of its own.", Default: "2", Range: from(1, 256)},
@@ -271,7 +273,8 @@ var table = []Field{
 	{Path: "expect.missing_effects", Doc: "At most.", Unit: "effects", Default: "0", Range: from(0, maxCount)},
 	{Path: "expect.shed", Doc: "At most; any lifts the check.", Unit: "messages", Default: "0", Range: from(0, maxCount)},
 	{Path: "expect.queued", Doc: "At most, at the end; any lifts the check.", Unit: "messages", Default: "0", Range: from(0, maxCount)},
-	{Path: "expect.parked", Doc: "Exactly; any does not check.", Unit: "messages", Default: "any", Range: from(0, maxCount)},
+	{Path: "expect.parked", Doc: "Exactly. With any, a run fails only if valid messages are parked and no fault, failure setting or threshold on messages.parked explains it.", Unit: "messages", Default: "any", Range: from(0, maxCount)},
+	{Path: "expect.without_effect", Doc: "Messages that your service handled without an effect, at most; any does not check. It needs service.done.effects.", Unit: "messages", Default: "any", Range: from(0, maxCount)},
 	{Path: "expect.confirmed_shortage", Doc: "Offered less confirmed, at most; any lifts the check.", Unit: "messages", Default: "0", Range: from(0, maxCount)},
 	{Path: "expect.order_violations", Doc: "At most: states that went back, versions that were skipped under wait-for-gap, and messages overtaken in their shard. any: none at all under a policy that promises an order, and not checked under none.", Unit: "messages", Default: "any", Range: from(0, maxCount)},
 	{Path: "expect.busy_machine", Doc: "Whether the machine may be too busy to measure on. What says so then warns, and does not make the run invalid: for runs whose account is the point, such as drills and tests. Their latencies and rates are not to be trusted.", Default: "false"},

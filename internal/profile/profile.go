@@ -93,7 +93,8 @@ type DoneEvent struct {
 // Setup is what the service needs before it starts.
 type Setup struct {
 	Definitions string   `yaml:"definitions"` // a file in the broker's own format; required
-	SQL         []string `yaml:"sql"`         // files, in the order in which they are run
+	SQL         []string `yaml:"sql"`         // files and directories, in the order in which they are run
+	Command     []string `yaml:"command"`     // a migration tool and its arguments; runs after SQL
 }
 
 // Workers is the service side.
@@ -316,6 +317,7 @@ type Expect struct {
 	Shed              *int64 `yaml:"shed"`               // at most; default 0; "any" lifts it
 	Queued            *int64 `yaml:"queued"`             // at most, at the end; default 0; "any" lifts it
 	Parked            *int64 `yaml:"parked"`             // exactly; default: not checked
+	WithoutEffect     *int64 `yaml:"without_effect"`     // at most; default: not checked
 	ConfirmedShortage *int64 `yaml:"confirmed_shortage"` // offered - confirmed at most; default 0; "any" lifts it
 	OrderViolations   *int64 `yaml:"order_violations"`   // at most; default: none where the order policy promises so, else not checked
 	BusyMachine       bool   `yaml:"busy_machine"`       // whether findings on a machine that gave no time only warn; default false

@@ -61,7 +61,7 @@ func (b *Broker) About(ctx context.Context) (product, version string, err error)
 	if err != nil {
 		return "", "", err
 	}
-	if _, err := api.AccountInfo(ctx); err != nil {
+	if _, err := retryInCluster(ctx, c, api.AccountInfo); err != nil {
 		return "", "", apiError(c, "ask for the account", err)
 	}
 	return Product, c.ConnectedServerVersion(), nil
@@ -82,13 +82,13 @@ func (b *Broker) Runs(ctx context.Context) (n int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	names := api.StreamNames(ctx)
-	for name := range names.Name() {
+	names, err := streamNames(ctx, c, api)
+	for _, name := range names {
 		if strings.HasPrefix(name, admin.ScopePrefix) && !strings.Contains(name, streamSeparator) {
 			n++
 		}
 	}
-	return n, apiError(c, "list the streams", names.Err())
+	return n, err
 }
 
 // Check implements admin.Broker.

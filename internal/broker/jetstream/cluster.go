@@ -26,34 +26,83 @@ func (c *connection) everyInCluster(d time.Duration) <-chan time.Time {
 	return time.Tick(d)
 }
 
-// firstTry is how long the first question of insist may take.
-const firstTry = time.Second
+const (
+	// firstTimeout is the timeout of the first attempt of retryInCluster. Each later one has twice as long, since a busy server is slow.
+	firstTimeout = time.Second
+	// retryDelay is the pause before the next attempt, or poll.
+	retryDelay = 100 * time.Millisecond
+	// codeClusterUnavailable is the response of any member that knows of no leader. A server that has just restarted sends it, and may be
+	// faster than the leader (NATS 2.15, jetstream_api.go).
+	codeClusterUnavailable jetstream.ErrorCode = 10008
+)
 
-// insist asks a cluster again until somebody answers, and a single server once. Each try may take twice as long as the one before, since a busy server is
-// slow.
-func insist[T any](ctx context.Context, c *connection, ask func(context.Context) (T, error)) (answer T, err error) {
+var errNotLeader = errors.New("a server responded that is not the leader")
+
+// retryInCluster repeats an idempotent request until a leader responds, for as long as an election may take. A single server is asked once.
+func retryInCluster[T any](ctx context.Context, c *connection, request func(context.Context) (T, error)) (response T, err error) {
 	if !c.clustered() {
-		return ask(ctx)
+		return request(ctx)
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.bound)
+	ctx, cancel := context.WithTimeout(ctx, election)
 	defer cancel()
-	for patience := firstTry; ; patience *= 2 {
-		try, end := context.WithTimeout(ctx, patience)
-		answer, err = ask(try)
+	for timeout := firstTimeout; ; timeout = min(2*timeout, election) {
+		attempt, end := context.WithTimeout(ctx, timeout)
+		response, err = request(attempt)
 		end()
-		if !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
-			return answer, err
+		if !leaderless(err) || !broker.Wait(ctx, retryDelay) {
+			return response, err
 		}
 	}
 }
 
+// leaderless reports whether an error may end with an election.
+func leaderless(err error) bool {
+	if refused, ok := errors.AsType[*jetstream.APIError](err); ok {
+		return refused.ErrorCode == codeClusterUnavailable
+	}
+	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, errNotLeader)
+}
+
+// openStream returns a stream with its current state.
+func openStream(ctx context.Context, c *connection, api jetstream.JetStream, name string) (jetstream.Stream, error) {
+	return retryInCluster(ctx, c, func(ctx context.Context) (jetstream.Stream, error) { return api.Stream(ctx, name) })
+}
+
+// streamNames lists streams.
+func streamNames(ctx context.Context, c *connection, api jetstream.JetStream, filter ...jetstream.StreamListOpt) ([]string, error) {
+	all, err := retryInCluster(ctx, c, func(ctx context.Context) (all []string, err error) {
+		names := api.StreamNames(ctx, filter...)
+		for name := range names.Name() {
+			all = append(all, name)
+		}
+		return all, names.Err()
+	})
+	return all, apiError(c, "list the streams", err)
+}
+
 // look returns what the server knows of the queue's consumer.
 func (q *queue) look(ctx context.Context, c *connection, api jetstream.JetStream) (*jetstream.ConsumerInfo, error) {
-	there, err := insist(ctx, c, func(ctx context.Context) (jetstream.Consumer, error) { return api.Consumer(ctx, q.stream, q.consumer) })
-	if err != nil {
-		return nil, apiError(c, fmt.Sprintf("look at queue %q", q.Name), err)
+	info, err := retryInCluster(ctx, c, func(ctx context.Context) (*jetstream.ConsumerInfo, error) {
+		consumer, err := api.Consumer(ctx, q.stream, q.consumer)
+		if err != nil {
+			return nil, err
+		}
+		if c.clustered() && consumer.CachedInfo().Cluster == nil {
+			err = q.unreplicated(ctx, api)
+		}
+		return consumer.CachedInfo(), err
+	})
+	return info, apiError(c, fmt.Sprintf("look at queue %q", q.Name), err)
+}
+
+// unreplicated returns errNotLeader for a queue with replicas. A member that has not yet joined the consumer's Raft group responds without
+// cluster information, and with zero for every count (NATS 2.15, jetstream_api.go).
+func (q *queue) unreplicated(ctx context.Context, api jetstream.JetStream) error {
+	stream, err := api.Stream(ctx, q.stream)
+	if err == nil && stream.CachedInfo().Config.Replicas > 1 {
+		return errNotLeader
 	}
-	return there.CachedInfo(), nil
+	return err
 }
 
 // lead is what a consumer knows of the server that leads it.
@@ -171,7 +220,7 @@ func (s *site) Leader(ctx context.Context) (string, error) {
 	defer cancel()
 	for {
 		at, err := s.workStream(ctx)
-		if leader := leaderOf(at); leader != "" || !broker.Wait(ctx, 100*time.Millisecond) {
+		if leader := leaderOf(at); leader != "" || !broker.Wait(ctx, retryDelay) {
 			return leader, err
 		}
 	}
@@ -183,7 +232,7 @@ func (s *site) workStream(ctx context.Context) (*jetstream.ClusterInfo, error) {
 	if err != nil {
 		return nil, err
 	}
-	stream, err := insist(ctx, c, func(ctx context.Context) (jetstream.Stream, error) { return api.Stream(ctx, s.Scope()) })
+	stream, err := openStream(ctx, c, api, s.Scope())
 	if err != nil {
 		return nil, apiError(c, fmt.Sprintf("look at stream %q", s.Scope()), err)
 	}

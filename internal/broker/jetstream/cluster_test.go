@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
+	"regexp"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -29,7 +32,9 @@ func TestNothingIsLostBetweenTwoLeaders(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), brokertest.Patience)
 	defer cancel()
 	uris := cluster(t)
-	b := must.Get(jetstream.Open(jetstream.Config{URIs: uris}, jetstream.Options{Lease: lease, Replicas: len(uris)}))(t)
+	member := &restartedMember{}
+	member.listen(t, uris)
+	b := must.Get(jetstream.Open(jetstream.Config{URIs: uris, Dial: member.dial}, jetstream.Options{Lease: lease, Replicas: len(uris)}))(t)
 	defer b.Close()
 	if nodes, err := b.Nodes(ctx); err != nil || nodes != len(uris) {
 		t.Errorf("%d nodes, %v; want %d", nodes, err, len(uris))
@@ -68,6 +73,17 @@ func TestNothingIsLostBetweenTwoLeaders(t *testing.T) {
 		t.Errorf("the consumer has ended: %v", err)
 	}
 
+	for name, response := range map[string]string{
+		"no leader known":  `{"error":{"code":503,"err_code":10008,"description":"JetStream system temporarily unavailable"}}`,
+		"group not joined": `{"stream_name":"s","name":"c","config":{},"num_pending":77}`,
+	} {
+		member.response.Store(&response)
+		member.requests.Store(2)
+		if depth, err := site.Depth(ctx, plan.Parking); err != nil || depth.Ready != 0 || member.requests.Load() >= 0 {
+			t.Errorf("%s: depth %+v, %v; want the leader's response, an empty queue", name, depth, err)
+		}
+	}
+
 	l.send(ctx, 100)
 	for held := 0; held < 10; { // then it has no request open that the server could refuse
 		held += len(<-c.Deliveries())
@@ -104,6 +120,44 @@ func stepDown(ctx context.Context, t *testing.T, uri, of string) {
 	if !strings.Contains(string(answer.Data), `"success":true`) {
 		t.Errorf("%s: %s", of, answer.Data)
 	}
+}
+
+// restartedMember stands in for a member that has just restarted, and responds before the leader does. Requests about the parking queue's
+// consumer are diverted to it, so that it always wins that race.
+type restartedMember struct {
+	requests atomic.Int64 // still to divert
+	response atomic.Pointer[string]
+}
+
+// listen subscribes on every server: interest takes time to spread through a cluster.
+func (m *restartedMember) listen(t *testing.T, uris []string) {
+	t.Helper()
+	for _, uri := range uris {
+		conn := must.Get(nats.Connect(uri, nats.NoReconnect()))(t)
+		t.Cleanup(conn.Close)
+		must.Get(conn.Subscribe("FAKE.>", func(msg *nats.Msg) { _ = msg.Respond([]byte(*m.response.Load())) }))(t)
+		must.Do(t, conn.Flush())
+	}
+}
+
+func (m *restartedMember) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, network, address)
+	return &divertingConn{Conn: conn, member: m}, err
+}
+
+type divertingConn struct {
+	net.Conn
+	member *restartedMember
+}
+
+var parkingInfo = regexp.MustCompile(`\$JS\.API\.CONSUMER\.INFO(\.\S+parking )`)
+
+func (c *divertingConn) Write(p []byte) (int, error) {
+	if !parkingInfo.Match(p) || c.member.requests.Add(-1) < 0 {
+		return c.Conn.Write(p)
+	}
+	_, err := c.Conn.Write(parkingInfo.ReplaceAll(p, []byte("FAKE$1")))
+	return len(p), err
 }
 
 const window = 50

@@ -82,10 +82,13 @@ func (s *site) each(ctx context.Context, target admin.Target, do func(jetstream.
 	}
 	for _, name := range target.Queues(l.plan) {
 		q := l.queues[name]
-		stream, err := api.Stream(ctx, q.stream)
-		if err == nil {
-			err = do(api, stream.CachedInfo().Config, q.subject+".>")
-		}
+		_, err := retryInCluster(ctx, c, func(ctx context.Context) (jetstream.Stream, error) {
+			stream, err := api.Stream(ctx, q.stream)
+			if err == nil {
+				err = do(api, stream.CachedInfo().Config, q.subject+".>")
+			}
+			return stream, err
+		})
 		if err != nil {
 			return apiError(c, fmt.Sprintf("stream %q", q.stream), err)
 		}

@@ -134,7 +134,7 @@ func (s *scope) of(ctx context.Context, c *connection) (*layout, error) {
 	if err != nil {
 		return nil, err
 	}
-	stream, err := insist(ctx, c, func(ctx context.Context) (jetstream.Stream, error) { return api.Stream(ctx, s.name) })
+	stream, err := openStream(ctx, c, api, s.name)
 	if err != nil {
 		return nil, apiError(c, fmt.Sprintf("look for stream %q", s.name), err)
 	}

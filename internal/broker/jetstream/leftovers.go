@@ -31,7 +31,7 @@ func (b *Broker) idle(ctx context.Context, old func(runID string) bool, since ti
 		if !ofRun || !old(id) || info.State.LastTime.After(since) || info.Created.After(since) {
 			continue
 		}
-		stream, err := api.Stream(ctx, name)
+		stream, err := openStream(ctx, c, api, name)
 		if err != nil {
 			return nil, apiError(c, "look at stream "+name, err)
 		}

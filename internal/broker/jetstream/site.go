@@ -58,12 +58,8 @@ func (s *site) Remove(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var streams []string
-	names := api.StreamNames(ctx, jetstream.WithStreamListSubject(s.Scope()+".>"))
-	for name := range names.Name() {
-		streams = append(streams, name)
-	}
-	return errors.Join(apiError(c, "list the streams", names.Err()), s.delete(ctx, streams))
+	streams, err := streamNames(ctx, c, api, jetstream.WithStreamListSubject(s.Scope()+".>"))
+	return errors.Join(err, s.delete(ctx, streams))
 }
 
 // delete removes streams with all that is in them. It goes on after an error and joins what went wrong.
@@ -71,7 +67,8 @@ func (s *site) delete(ctx context.Context, streams []string) (problems error) {
 	for _, name := range streams {
 		c, api, err := s.client.open(ctx)
 		if err == nil {
-			err = apiError(c, fmt.Sprintf("delete stream %q", name), api.DeleteStream(ctx, name))
+			_, err = retryInCluster(ctx, c, func(ctx context.Context) (string, error) { return name, api.DeleteStream(ctx, name) })
+			err = apiError(c, fmt.Sprintf("delete stream %q", name), err)
 		}
 		if !errors.Is(err, admin.ErrNotFound) {
 			problems = errors.Join(problems, err)

@@ -10,7 +10,7 @@ WEB := internal/web/node_modules/.package-lock.json
 LINT := go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./...
 
 .DEFAULT_GOAL := help
-.PHONY: help build needs install uninstall package web setup bench bench-self peers bench-memory growth gate-builds answers gate-power check-search validate-plan study study-brokers test test-needs test-all test-java test-again verify schema released metrics dashboards lint vuln fmt fmt-check tidy-check smoke drills drills-random drills-nightly drills-jetstream compose-nightly workflows-nightly machines-nightly kube clean
+.PHONY: help build needs install uninstall package web setup bench bench-self peers bench-memory growth gate-builds answers gate-power check-search validate-plan study study-brokers test test-needs test-all test-java test-again verify schema released metrics dashboards lint vuln fmt fmt-check tidy-check api api-data smoke drills drills-random drills-nightly drills-jetstream compose-nightly workflows-nightly machines-nightly kube clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-17s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -110,6 +110,12 @@ schema: ## write the profile schema and the table of faults from the code
 released: ## add new names (flags, keys, metrics, codes) to the list of those that stay
 	go test ./internal/cli -count=1 -run TestWhatIsReleasedStays -update
 
+api: ## fail when the public Go packages break a release: apidiff, and a program of another module
+	go test -C tools/api -count=1 .
+
+api-data: ## write the export data and program output of each release in tools/api/testdata; needs the Git history
+	go test -C tools/api -count=1 . -update
+
 metrics: ## write the table of METRICS.md from the code
 	go test ./internal/metrics -count=1 -run TestThePageOfMetrics -update
 
@@ -118,6 +124,7 @@ dashboards: ## write grafana/dashboards from the code
 
 lint: ## golangci-lint, hadolint and actionlint, pinned
 	$(LINT)
+	cd tools/api && $(LINT)
 	@tools/hadolint.sh
 	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 docs/gate-workflow.yml
 
@@ -133,6 +140,7 @@ fmt-check: ## fail when a file is not formatted
 
 tidy-check: ## fail when go.mod or go.sum is not tidy
 	go mod tidy -diff
+	go mod tidy -C tools/api -diff
 
 smoke: setup ## 1,800 messages through real servers, each of them accounted for
 	bin/spillway run steady -r 300 -z 5s --quiet --set load.warmup=1s --set expect.busy_machine=true \

@@ -36,7 +36,7 @@ func newAdmission(cfg *Config) *admission {
 		g.breaker = breaker.New(*cfg.Breaker)
 	}
 	if s := cfg.Limit; s != nil {
-		g.permits = &permits{limit: scale.NewLimit(*s), seen: Concurrency{s.Min, s.Min, s.Min}}
+		g.permits = &permits{limit: scale.NewLimit(*s), seen: Concurrency{Min: s.Min, Max: s.Min, Now: s.Min}}
 	}
 	return g
 }
@@ -49,7 +49,12 @@ type permits struct {
 }
 
 // Concurrency is what an adaptive limit has been.
-type Concurrency struct{ Min, Max, Now int }
+type Concurrency struct {
+	Min, Max, Now int
+
+	// Deprecated: Use Min and Max, which have the same values.
+	Least, Most int
+}
 
 // full reports whether nobody may enter; without places it never is.
 func (p *permits) full() bool { return p != nil && p.taken >= p.limit.Value() }
@@ -60,7 +65,7 @@ func (p *permits) leave(started, now time.Duration, h handlerFared) {
 	}
 	p.taken--
 	v := p.limit.Value()
-	p.seen = Concurrency{min(p.seen.Min, v), max(p.seen.Max, v), v}
+	p.seen = Concurrency{Min: min(p.seen.Min, v), Max: max(p.seen.Max, v), Now: v}
 }
 
 // permit is the permission to run one handler. The holder calls leave once.
@@ -191,7 +196,7 @@ func (g *admission) concurrency() Concurrency {
 	if g.permits == nil {
 		return Concurrency{}
 	}
-	return g.permits.seen
+	return g.permits.seen.withDeprecated()
 }
 
 // announce tells of a change of state; the caller holds the lock.

@@ -15,6 +15,3 @@ func NewRelay(cfg RelayConfig) (*Relay, func()) {
 
 // MarkWithin bounds the writing of outcomes after a hard stop.
 func (r *Relay) MarkWithin(d time.Duration) { r.marking = d }
-
-// Sent returns how many wake-ups were sent.
-func (n *Notifier) Sent() int64 { return n.sent.Load() }

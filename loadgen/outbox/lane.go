@@ -105,6 +105,7 @@ func (l *lane) claim(ctx context.Context, conn *pgx.Conn) (n int, err error) {
 	}
 	if n > 0 {
 		r.cfg.RelayTracker.claims.Add(1)
+		r.cfg.RelayTracker.claimed.Add(int64(n))
 	}
 	if n == len(l.rows) {
 		leaveToken(r.busy)

@@ -59,12 +59,13 @@ func leaveToken(c chan<- struct{}) {
 	}
 }
 
-// Run sends and hears wake-ups until ctx ends, on two connections of the pool, again after a lost one.
-func (n *Notifier) Run(ctx context.Context) {
+// Run sends and hears wake-ups until ctx ends, on two connections of the pool, again after a lost one. It returns nil.
+func (n *Notifier) Run(ctx context.Context) error {
 	var both sync.WaitGroup
 	both.Go(func() { keepConnected(ctx, n.pool, func(conn *pgx.Conn) error { return n.send(ctx, conn) }) })
 	both.Go(func() { keepConnected(ctx, n.pool, func(conn *pgx.Conn) error { return n.hear(ctx, conn) }) })
 	both.Wait()
+	return nil
 }
 
 func (n *Notifier) send(ctx context.Context, conn *pgx.Conn) error {

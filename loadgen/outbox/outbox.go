@@ -84,7 +84,7 @@ func (s *Sink) Finish() { s.writer.Finish() }
 func (s *Sink) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	wakes, quiet := context.WithCancel(ctx)
-	group.Go(func() error { s.notifier.Run(wakes); return nil })
+	group.Go(func() error { return s.notifier.Run(wakes) })
 	group.Go(func() error { return s.relays.Run(ctx) })
 	group.Go(func() error {
 		defer quiet()

@@ -54,6 +54,9 @@ type RelayConfig struct {
 	// Kill, when not nil, is asked at every Point; true makes the relay die there as a crashed process does: both kinds of
 	// connections are cut, nothing is tidied up. It must be safe for concurrent use.
 	Kill func(Point) bool
+
+	// Deprecated: Use RelayTracker, which takes precedence.
+	Book *RelayTracker
 }
 
 // Relayed is one row that the broker confirmed.
@@ -64,6 +67,10 @@ type Relayed struct {
 	Lag       time.Duration
 	Warmup    bool
 	Duplicate bool // confirmed before; the lag is that of the later confirm
+
+	Table string
+	Seq   int64         // -1 for an event that is not one of the run's messages
+	At    time.Duration // of the confirm
 }
 
 // Defaults of a RelayConfig that callers may use.
@@ -240,7 +247,9 @@ func (r *Relay) announce(l *lane, w *row, at time.Duration) {
 		})
 	}
 	if confirmed && r.cfg.Relayed != nil {
-		r.cfg.Relayed(Relayed{Lag: w.age + at - l.claimed, Warmup: warmup, Duplicate: w.duplicate})
+		r.cfg.Relayed(Relayed{
+			Lag: w.age + at - l.claimed, Warmup: warmup, Duplicate: w.duplicate, Table: r.cfg.Source.table, Seq: w.seq, At: at,
+		})
 	}
 }
 

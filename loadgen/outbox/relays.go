@@ -22,6 +22,7 @@ type Relays struct {
 
 // NewRelays returns n relays that share a configuration; its Name gets their numbers. Run starts them.
 func NewRelays(cfg RelayConfig, n int) *Relays {
+	cfg.RelayTracker = cfg.tracker()
 	r := &Relays{cfg: cfg, n: n}
 	r.stopped, r.stop = context.WithCancel(context.Background())
 	return r

@@ -17,7 +17,7 @@ type RelayTracker struct {
 
 	claims, published, republished, duplicates, overlaps atomic.Int64
 	outcomes                                             [broker.Unknown + 1]atomic.Int64
-	marked, lostClaims                                   atomic.Int64
+	claimed, marked, lostClaims                          atomic.Int64
 }
 
 // entry is one row that was published.
@@ -34,6 +34,7 @@ func NewRelayTracker() *RelayTracker { return &RelayTracker{rows: make(map[id]en
 // Counts is what the relays of one table did so far.
 type Counts struct {
 	Claims      int64 // batches with at least one row
+	Claimed     int64 // rows in them
 	Published   int64 // writes to the broker
 	Republished int64 // of these, writes of a row that had been published before
 	Duplicates  int64 // of these, writes of a row that the broker had confirmed before: it holds the message twice
@@ -49,7 +50,7 @@ type Counts struct {
 // Counts returns the sums. They are read one after the other, so they may differ by what is under way.
 func (b *RelayTracker) Counts() Counts {
 	return Counts{
-		Claims: b.claims.Load(), Published: b.published.Load(), Republished: b.republished.Load(),
+		Claims: b.claims.Load(), Claimed: b.claimed.Load(), Published: b.published.Load(), Republished: b.republished.Load(),
 		Duplicates: b.duplicates.Load(), Overlaps: b.overlaps.Load(), Confirmed: b.outcomes[broker.Confirmed].Load(),
 		Returned: b.outcomes[broker.Returned].Load(), Nacked: b.outcomes[broker.Nacked].Load(),
 		Unknown: b.outcomes[broker.Unknown].Load(), Marked: b.marked.Load(), LostClaims: b.lostClaims.Load(),

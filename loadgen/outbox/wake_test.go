@@ -17,7 +17,7 @@ func (s *stage) wakes() *outbox.Notifier {
 	n := outbox.NewNotifier(s.db.Pool(), s.db.Schema(), postgres.OutboxOrders)
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	running.Go(func() { n.Run(ctx) })
+	running.Go(func() { _ = n.Run(ctx) })
 	s.Cleanup(func() {
 		cancel()
 		running.Wait()

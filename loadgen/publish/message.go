@@ -49,6 +49,11 @@ type Factory struct {
 	Key func(event, order string) string
 	// Traced says that the trace of one message in so many is recorded, which its header tells whoever handles it; 0 says so of each.
 	Traced int64
+
+	// SKUs are the names that Order returns for Keys. Messages do not use them.
+	//
+	// Deprecated: Leave it nil, and SKUs are named by their numbers.
+	SKUs []string
 }
 
 // outOfRangeCount is above the limit of the inbox's effect log, and within what its column holds.
@@ -99,6 +104,9 @@ func (f *Factory) BadKind(seq int64) string {
 // where the event about it is spoilt.
 func (f *Factory) Order(seq int64) (sku string, count int) {
 	d := f.draw(seq)
+	if f.SKUs != nil {
+		return f.SKUs[d.sku], d.count
+	}
 	return envelope.SKU(d.sku), d.count
 }
 

@@ -75,18 +75,18 @@ func (c *Command) Do(ctx context.Context, call Call) Answer {
 	if !answered {
 		c.trouble.Store(&answer.Err)
 	}
-	return answer
+	return answer.normalized()
 }
 
 // do calls once; answered is false when the answer is not the command's own.
 func (c *Command) do(ctx context.Context, call Call) (answer Answer, answered bool) {
 	line, err := call.line()
 	if err != nil {
-		return Answer{Permanent, err}, true
+		return Answer{Outcome: Permanent, Err: err}, true
 	}
 	k, err := c.take()
 	if err != nil {
-		return Answer{Transient, fmt.Errorf("%w: %w", errNoChild, err)}, false
+		return Answer{Outcome: Transient, Err: fmt.Errorf("%w: %w", errNoChild, err)}, false
 	}
 	release := context.AfterFunc(ctx, k.kill)
 	said, err := k.ask(line)
@@ -95,13 +95,13 @@ func (c *Command) do(ctx context.Context, call Call) (answer Answer, answered bo
 	switch {
 	case !inTime:
 		c.silent.Add(1)
-		answer = Answer{Transient, k.silence(said)}
+		answer = Answer{Outcome: Transient, Err: k.silence(said)}
 	case err == nil && !answered:
 		c.garbled.Add(1)
-		answer = Answer{Unknown, fmt.Errorf("%w: %q", errGarbled, said)}
+		answer = Answer{Outcome: Unknown, Err: fmt.Errorf("%w: %q", errGarbled, said)}
 	case err != nil:
 		c.died.Add(1)
-		answer = Answer{Transient, k.end()}
+		answer = Answer{Outcome: Transient, Err: k.end()}
 	default:
 		c.giveBack(k)
 		return answer, true

@@ -41,6 +41,9 @@ const (
 type Answer struct {
 	Outcome Outcome
 	Err     error
+
+	// Deprecated: Use Outcome. The effects of this package set both, and a Relay accepts either.
+	Verdict Outcome
 }
 
 // Effect is one way to have an effect. It is safe for concurrent use.

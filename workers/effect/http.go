@@ -49,10 +49,12 @@ func (h *HTTP) Trace() { h.traced = true }
 
 // Do implements Effect: 2xx is done, 408, 425, 429 and 5xx are transient as a lost connection is, and all else is permanent but 409. That is a
 // refusal, or with a key transient: the service has not got to the end of an earlier call with that key (section 2.7 of the draft).
-func (h *HTTP) Do(ctx context.Context, c Call) Answer {
+func (h *HTTP) Do(ctx context.Context, c Call) Answer { return h.post(ctx, c).normalized() }
+
+func (h *HTTP) post(ctx context.Context, c Call) Answer {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, h.url, bytes.NewReader(c.Body))
 	if err != nil {
-		return Answer{Permanent, fmt.Errorf("call %s: %w", h.url, err)}
+		return Answer{Outcome: Permanent, Err: fmt.Errorf("call %s: %w", h.url, err)}
 	}
 	request.Header.Set("Content-Type", "application/json")
 	if h.keyed {
@@ -63,12 +65,12 @@ func (h *HTTP) Do(ctx context.Context, c Call) Answer {
 	}
 	response, err := h.client.Do(request)
 	if err != nil {
-		return Answer{Transient, err}
+		return Answer{Outcome: Transient, Err: err}
 	}
 	_, _ = io.CopyN(io.Discard, response.Body, answerBytes) // its status says all; an error shows in the next call
 	_ = response.Body.Close()
 	if response.StatusCode == http.StatusConflict && h.busy {
-		return Answer{Transient, errBusy}
+		return Answer{Outcome: Transient, Err: errBusy}
 	}
 	return answerOf(response.StatusCode)
 }
@@ -84,11 +86,11 @@ func answerOf(status int) Answer {
 	case status >= 200 && status < 300:
 		return Answer{Outcome: Done}
 	case status == http.StatusConflict:
-		return Answer{Refused, errRefused}
+		return Answer{Outcome: Refused, Err: errRefused}
 	case status == http.StatusRequestTimeout, status == http.StatusTooEarly, status == http.StatusTooManyRequests, status >= 500:
-		return Answer{Transient, err}
+		return Answer{Outcome: Transient, Err: err}
 	default:
-		return Answer{Permanent, err}
+		return Answer{Outcome: Permanent, Err: err}
 	}
 }
 

@@ -21,7 +21,7 @@ import (
 type Relay struct {
 	pool   *pgxpool.Pool
 	effect Effect
-	failed func(why error)
+	onFail *[]func(why error) // behind a pointer, so that a Relay stays comparable
 }
 
 const (
@@ -37,10 +37,16 @@ const (
 // RelayConnections is how many connections to the database a relay uses at most.
 const RelayConnections = relayCallers + 1
 
-// NewRelay returns a relay from the run's schema, which the pool has as its search_path. Nothing happens until Run. failed hears
-// why a call or a claim was in vain, from many goroutines; all are tried again.
-func NewRelay(pool *pgxpool.Pool, e Effect, failed func(why error)) *Relay {
-	return &Relay{pool: pool, effect: e, failed: failed}
+// NewRelay returns a relay from the run's schema, which the pool has as its search_path. Nothing happens until Run. The optional
+// callbacks receive the error of each failed call or claim, from many goroutines; all are retried.
+func NewRelay(pool *pgxpool.Pool, e Effect, failed ...func(why error)) *Relay {
+	return &Relay{pool: pool, effect: e, onFail: &failed}
+}
+
+func (r *Relay) failed(why error) {
+	for _, callback := range *r.onFail {
+		callback(why)
+	}
 }
 
 // Run calls until ctx ends.
@@ -102,7 +108,7 @@ returning message_id::text, payload::text::bytea, tries`
 func (r *Relay) have(ctx context.Context, i intent) error {
 	bounded, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	answer := r.effect.Do(bounded, Call{MessageID: i.message, Attempt: i.tries, Body: i.payload})
+	answer := r.effect.Do(bounded, Call{MessageID: i.message, Attempt: i.tries, Body: i.payload}).normalized()
 	var err error
 	if answer.Outcome == Done {
 		_, err = r.pool.Exec(ctx, `update effect_intent set had_at = clock_timestamp() where message_id = $1`, i.message)

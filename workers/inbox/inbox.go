@@ -64,10 +64,19 @@ type Inbox interface {
 	Apply(ctx context.Context, c Claim) (event.Result, error)
 }
 
+// Option configures New. BatchOptions is one, and replaces all options before it.
+type Option interface{ apply(*BatchOptions) }
+
+func (o BatchOptions) apply(to *BatchOptions) { *to = o }
+
 // New returns the inbox of a strategy by its name; hand it to Close when the last Apply has returned. The pool's
 // connections have the run's schema as search_path. StrategyNone uses no pool; it may be nil. Only the batch strategy looks at more of the
 // options than their Order, and an order that a strategy cannot watch is refused.
-func New(strategy string, pool *pgxpool.Pool, o BatchOptions) (Inbox, error) {
+func New(strategy string, pool *pgxpool.Pool, options ...Option) (Inbox, error) {
+	var o BatchOptions
+	for _, option := range options {
+		option.apply(&o)
+	}
 	if o.Order != Unwatched && strategy != StrategyTransaction && strategy != StrategyBatch {
 		return nil, fmt.Errorf("%w: %q; %q and %q do", ErrOrderUnsupported, strategy, StrategyTransaction, StrategyBatch)
 	}

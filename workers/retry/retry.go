@@ -9,6 +9,7 @@
 package retry
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -85,14 +86,18 @@ type Route struct {
 	Key   string        // routing key at the retry exchange
 	Delay time.Duration // TTL of the queue
 	Max   time.Duration // with it, attempt n waits n times Delay, at most this long; 0 is the same delay each time
+
+	// Deprecated: Use Max, which takes precedence unless it is 0.
+	Most time.Duration
 }
 
 // delay returns how long a message waits after an attempt.
 func (r Route) delay(attempt int) time.Duration {
-	if r.Max == 0 {
+	limit := cmp.Or(r.Max, r.Most)
+	if limit == 0 {
 		return r.Delay
 	}
-	return min(r.Delay*time.Duration(max(1, attempt)), r.Max)
+	return min(r.Delay*time.Duration(max(1, attempt)), limit)
 }
 
 // Tier is one step of the backoff. Its routes are the sub-tiers among which jitter picks; one route is no jitter.

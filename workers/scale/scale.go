@@ -9,6 +9,9 @@ type Settings struct {
 	Min, Max int
 	Depth    int           // messages ready for each worker
 	Hold     time.Duration // how long fewer must have been enough before one goes
+
+	// Deprecated: Use Min and Max, which take precedence unless they are 0.
+	Least, Most int
 }
 
 // Scale decides how many workers a queue is worth, as autoscalers do: one for so many messages each, between a least and a most. It looks
@@ -20,7 +23,7 @@ type Scale struct {
 }
 
 // New returns a decision for a queue that has not been looked at.
-func New(s Settings) *Scale { return &Scale{settings: s} }
+func New(s Settings) *Scale { return &Scale{settings: s.resolveDeprecated()} }
 
 // Want returns how many workers there should be, for how many there are and the messages that are ready: more at once, and one
 // fewer when that has been enough for long.

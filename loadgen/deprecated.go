@@ -1,0 +1,13 @@
+package loadgen
+
+import "spillway/internal/rawio"
+
+// Alarm is a timer that ends short sleeps on time.
+//
+// Deprecated: Only a Generator needs one, and spillway supplies it.
+type Alarm = rawio.Alarm
+
+// NewAlarm returns an alarm, or nil if the kernel has no precise timer.
+//
+// Deprecated: Only a Generator needs one, and spillway supplies it.
+func NewAlarm() Alarm { return rawio.NewAlarm() }

@@ -1,0 +1,15 @@
+package effect
+
+import "cmp"
+
+// Verdict is the former name of Outcome.
+//
+// Deprecated: Use Outcome.
+type Verdict = Outcome
+
+// normalized returns a with both Outcome and Verdict set, whichever of them it had.
+func (a Answer) normalized() Answer {
+	a.Outcome = cmp.Or(a.Outcome, a.Verdict)
+	a.Verdict = a.Outcome
+	return a
+}

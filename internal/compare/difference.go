@@ -34,7 +34,7 @@ func Settings(a, b []*result.Result) []Difference {
 	}
 	settingsA, unknownA := settingsOf(a)
 	settingsB, unknownB := settingsOf(b)
-	out := differences(settingsA, settingsB, "name", "description", "labels", "seed", "thresholds", "expect", "sweep")
+	out := differences(settingsA, settingsB, "name", "description", "labels", "seed", "fault_order", "thresholds", "expect", "sweep")
 	return append(out, differences(both(unknownA, unknownB), both(unknownB, unknownA))...)
 }
 

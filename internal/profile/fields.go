@@ -158,6 +158,7 @@ var table = []Field{
 	{Path: "effect.command[]", Doc: "The program, or an argument.", Need: true},
 	{Path: "effect.url", Doc: "Of http: where to post. Empty is a service that spillway starts, whose record of its effects is the truth about them; of another nothing is proved. A host that is not this machine needs --allow-host."},
 	{Path: "effect.key", Doc: "Of http: whether each call carries the message's id as its idempotency key. Without one a call that comes again takes effect again: who wants to see that declares expect.duplicate_effects.", Default: "true"},
+	{Path: "effect.key_format", Doc: "Of http with a key. quoted: the id in double quotes, as the IETF draft requires. bare: the id alone.", Default: KeyQuoted, Choices: []string{KeyQuoted, KeyBare}},
 	{Path: "effect.conflict", Doc: "Of http with a key: what the answer 409 says. busy: an earlier call with the key is still under way, so the message is tried again. refused: the service refuses the order.", Default: ConflictBusy, Choices: []string{ConflictBusy, ConflictRefused}},
 	{Path: "effect.via", Doc: "Of http: who calls. handler: before its commit. intent: a relay, from a row that was committed with the claim.", Default: ViaHandler, Choices: []string{ViaHandler, ViaIntent}},
 	{Path: "effect.service", Doc: "Of http without a url: how bad our own service is. The shares are of the calls and add up to at most 1."},
@@ -263,6 +264,7 @@ var table = []Field{
 	{Path: "faults[].target", Doc: "Of network.*: the server at the other end. The run connects to it through a proxy of its own, from its start to its end.", Default: TargetBroker, Choices: []string{TargetBroker, TargetDatabase}},
 	{Path: "faults[].delay", Doc: "Of network.delay: how late each answer is. Of network.jitter: how late on average; each is late by between nothing and twice as much.", Default: "100ms", Range: above(0, 60)},
 	{Path: "faults[].bandwidth", Doc: "Of network.bandwidth: what each connection carries, in each direction.", Unit: "bytes/s", Default: "65536", Range: from(1024, 1<<40)},
+	{Path: "fault_order", Doc: "How faults are numbered in the result and in thresholds such as faults.0. profile: as listed. end: by the time they ended.", Default: FaultOrderProfile, Choices: []string{FaultOrderProfile, FaultOrderEnd}},
 
 	{Path: "thresholds", Doc: "What must hold of the result."},
 	{Path: "thresholds[]", Doc: "A path into result.json, one of < <= > >= ==, and a number or a duration: latency_seconds.confirm.p99<50ms. No samples fails.", Need: true},

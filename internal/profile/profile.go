@@ -33,7 +33,8 @@ type Profile struct {
 	Drain       Drain             `yaml:"drain"`
 	Redrive     Redrive           `yaml:"redrive"`
 	Faults      []Fault           `yaml:"faults"`
-	Thresholds  []string          `yaml:"thresholds"` // "latency_seconds.confirm.p99<50ms": a path into result.json, one of < <= > >= ==, a number or duration
+	FaultOrder  string            `yaml:"fault_order"` // of the faults in the result: FaultOrderProfile (default) or FaultOrderEnd
+	Thresholds  []string          `yaml:"thresholds"`  // "latency_seconds.confirm.p99<50ms": a path into result.json, one of < <= > >= ==, a number or duration
 	Expect      Expect            `yaml:"expect"`
 	Sweep       Sweep             `yaml:"sweep"` // of the verb sweep; a run ignores it
 }
@@ -164,13 +165,14 @@ type Breaker struct {
 
 // Effect is what handlers do outside the database, before they commit there.
 type Effect struct {
-	Kind     string   `yaml:"kind"`     // "none" (default), "http" or "command"
-	Command  []string `yaml:"command"`  // of command: the program and its arguments
-	URL      string   `yaml:"url"`      // of http: where to post; "" (default) is a service of our own
-	Key      bool     `yaml:"key"`      // of http: whether calls carry an idempotency key; default true
-	Conflict string   `yaml:"conflict"` // of http with a key: what the answer 409 says; "busy" (default) or "refused"
-	Via      string   `yaml:"via"`      // of http: "handler" (default), or "intent": noted with the claim, and called by a relay
-	Service  Remote   `yaml:"service"`  // of http without a url: how bad our own is
+	Kind      string   `yaml:"kind"`       // "none" (default), "http" or "command"
+	Command   []string `yaml:"command"`    // of command: the program and its arguments
+	URL       string   `yaml:"url"`        // of http: where to post; "" (default) is a service of our own
+	Key       bool     `yaml:"key"`        // of http: whether calls carry an idempotency key; default true
+	KeyFormat string   `yaml:"key_format"` // of http with a key: KeyQuoted (default) or KeyBare
+	Conflict  string   `yaml:"conflict"`   // of http with a key: what the answer 409 says; "busy" (default) or "refused"
+	Via       string   `yaml:"via"`        // of http: "handler" (default), or "intent": noted with the claim, and called by a relay
+	Service   Remote   `yaml:"service"`    // of http without a url: how bad our own is
 }
 
 // Remote is a service of our own on the other side of a call. The shares are of the calls.

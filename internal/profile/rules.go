@@ -29,6 +29,7 @@ func rules() []rule {
 		{[]string{"load.schemas", "load.aggregates"}, schemasFit},
 		{[]string{"workers.fail"}, failSharesFit},
 		{[]string{"workers.service"}, serviceFits},
+		{[]string{"effect.kind", "effect.key", "effect.key_format"}, keyFormatNeedsKey},
 		{[]string{"workers.processes", "workers.count", "workers.concurrency", "workers.adaptive", "workers.scale"}, backpressureIsOfOneProcess},
 		{[]string{"topology.tiers"}, tiersRise},
 		{[]string{"topology.tiers", "topology.time_scale", "topology.jitter"}, tiersLastAMillisecond},

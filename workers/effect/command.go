@@ -75,7 +75,7 @@ func (c *Command) Do(ctx context.Context, call Call) Answer {
 	if !answered {
 		c.trouble.Store(&answer.Err)
 	}
-	return answer.normalized()
+	return answer.normalised()
 }
 
 // do calls once; answered is false when the answer is not the command's own.

@@ -7,8 +7,8 @@ import "cmp"
 // Deprecated: Use Outcome.
 type Verdict = Outcome
 
-// normalized returns a with both Outcome and Verdict set, whichever of them it had.
-func (a Answer) normalized() Answer {
+// normalised returns a with both Outcome and Verdict set, whichever of them it had.
+func (a Answer) normalised() Answer {
 	a.Outcome = cmp.Or(a.Outcome, a.Verdict)
 	a.Verdict = a.Outcome
 	return a

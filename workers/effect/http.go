@@ -19,6 +19,7 @@ const KeyHeader = "Idempotency-Key"
 type HTTP struct {
 	url    string
 	keyed  bool
+	bare   bool // whether the key is sent without quotes
 	traced bool // whether calls say to which trace they belong
 	busy   bool // whether 409 says that an earlier call of the message is still under way
 	client *http.Client
@@ -44,12 +45,15 @@ func NewHTTP(url string, keyed bool) *HTTP {
 // RefusedByConflict makes 409 a refusal also where calls carry a key, for a service that says it so. It comes before the first Do.
 func (h *HTTP) RefusedByConflict() { h.busy = false }
 
+// BareKey sends the idempotency key without quotes. Call it before the first Do.
+func (h *HTTP) BareKey() { h.bare = true }
+
 // Trace lets each call carry the context of the message's trace (W3C Trace Context). It comes before the first Do.
 func (h *HTTP) Trace() { h.traced = true }
 
 // Do implements Effect: 2xx is done, 408, 425, 429 and 5xx are transient as a lost connection is, and all else is permanent but 409. That is a
 // refusal, or with a key transient: the service has not got to the end of an earlier call with that key (section 2.7 of the draft).
-func (h *HTTP) Do(ctx context.Context, c Call) Answer { return h.post(ctx, c).normalized() }
+func (h *HTTP) Do(ctx context.Context, c Call) Answer { return h.post(ctx, c).normalised() }
 
 func (h *HTTP) post(ctx context.Context, c Call) Answer {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, h.url, bytes.NewReader(c.Body))
@@ -58,7 +62,7 @@ func (h *HTTP) post(ctx context.Context, c Call) Answer {
 	}
 	request.Header.Set("Content-Type", "application/json")
 	if h.keyed {
-		request.Header.Set(KeyHeader, quoted(c.MessageID))
+		request.Header.Set(KeyHeader, h.key(c.MessageID))
 	}
 	if h.traced && c.TraceParent != "" {
 		request.Header.Set("traceparent", c.TraceParent)
@@ -73,6 +77,13 @@ func (h *HTTP) post(ctx context.Context, c Call) Answer {
 		return Answer{Outcome: Transient, Err: errBusy}
 	}
 	return answerOf(response.StatusCode)
+}
+
+func (h *HTTP) key(messageID string) string {
+	if h.bare {
+		return messageID
+	}
+	return quoted(messageID)
 }
 
 // quoted writes a string of a structured field (RFC 8941, section 3.3.3). Ids have no characters but ASCII ones.

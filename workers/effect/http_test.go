@@ -99,6 +99,20 @@ func TestACallCarriesTheBodyAndItsKey(t *testing.T) {
 	}
 }
 
+func TestBareKey(t *testing.T) {
+	t.Parallel()
+	keys := make(chan string, 1)
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, q *http.Request) { keys <- q.Header.Get(effect.KeyHeader) }))
+	defer server.Close()
+	h := effect.NewHTTP(server.URL, true)
+	defer h.Close()
+	h.BareKey()
+	h.Do(t.Context(), delivery)
+	if got := <-keys; got != "m-1" {
+		t.Errorf("key = %s, want m-1", got)
+	}
+}
+
 func TestAServiceThatIsAwayIsTransient(t *testing.T) {
 	t.Parallel()
 	h := effect.NewHTTP("http://"+porttest.Closed(t), true)

@@ -108,7 +108,7 @@ returning message_id::text, payload::text::bytea, tries`
 func (r *Relay) have(ctx context.Context, i intent) error {
 	bounded, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	answer := r.effect.Do(bounded, Call{MessageID: i.message, Attempt: i.tries, Body: i.payload}).normalized()
+	answer := r.effect.Do(bounded, Call{MessageID: i.message, Attempt: i.tries, Body: i.payload}).normalised()
 	var err error
 	if answer.Outcome == Done {
 		_, err = r.pool.Exec(ctx, `update effect_intent set had_at = clock_timestamp() where message_id = $1`, i.message)

@@ -14,6 +14,7 @@ import (
 // Report implements part.Part.
 func (r *Runner) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
 	res.Faults, res.RetryStorm = r.storms(o, res)
+	orderFaults(r.Profile, res.Faults, f)
 	r.distrust(o, f)
 	if res.RetryStorm.Outcome == string(storm.Metastable) {
 		f.Warn("metastable", "after the fault the goodput did not come back while load was offered")

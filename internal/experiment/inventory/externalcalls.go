@@ -76,7 +76,9 @@ func NewExternalCalls(ctx context.Context, cfg CallsConfig) (*ExternalCalls, err
 		b.Close()
 		return nil, fmt.Errorf("database: %w", err)
 	}
-	b.relay = &intentRelay{task: intentTask{Postgres: cfg.Postgres(effect.RelayConnections), URL: b.url(e), Key: e.Key}}
+	b.relay = &intentRelay{task: intentTask{
+		Postgres: cfg.Postgres(effect.RelayConnections), URL: b.url(e), Key: e.Key, BareKey: e.KeyFormat == profile.KeyBare,
+	}}
 	return b, nil
 }
 
@@ -163,6 +165,7 @@ func (b *ExternalCalls) Report(_ *part.Outcome, res *result.Result, f *verdict.F
 	if b.service == nil {
 		if e.Kind == profile.EffectHTTP {
 			f.Warn("remote-not-audited", "what %s did is its own to know: neither duplicate nor missing effects there were looked for", e.URL)
+			suggestHTTPSettings(e, &res.Messages, f)
 		}
 		return
 	}
@@ -206,6 +209,7 @@ func (b *ExternalCalls) reportRelay(out *result.Effect, f *verdict.Findings) {
 	defer cancel()
 	if n, err := effect.Pending(ctx, b.db.Pool()); err != nil || n > 0 {
 		f.Warn("effects-failed", "the relay did not get to the end of the effects that were noted; it said last: %s", why)
+		suggestBareKey(&b.cfg.Profile.Effect, f)
 	}
 }
 

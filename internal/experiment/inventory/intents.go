@@ -23,6 +23,7 @@ type intentTask struct {
 	Postgres postgres.Config // of the run's schema; its Dial does not travel
 	URL      string          // of the service
 	Key      bool            // whether calls carry the message's id as their idempotency key
+	BareKey  bool            // whether that key is sent without quotes
 }
 
 // intentRelay has the effects that handlers only noted, in a process of its own: what a service is asked for goes on while workers, or the
@@ -126,6 +127,9 @@ func relayIntents(in *os.File) error {
 	defer db.Close()
 	service := effect.NewHTTP(task.URL, task.Key)
 	defer service.Close()
+	if task.BareKey {
+		service.BareKey()
+	}
 	effect.NewRelay(db.Pool(), service, say.of).Run(ctx)
 	return nil
 }

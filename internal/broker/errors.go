@@ -19,6 +19,10 @@ var (
 	ErrRightMissing = errors.New("the broker user lacks a right")
 	// ErrUnavailable is returned when this broker, or this machine, cannot have what a profile asks for.
 	ErrUnavailable = errors.New("not available here")
+	// ErrTooLarge is returned for a message that exceeds a limit of the broker.
+	ErrTooLarge = errors.New("too large")
+	// ErrUnsafeCopy is returned for a message whose copy would lose a property, reach other queues, or be dropped when it is dead-lettered.
+	ErrUnsafeCopy = errors.New("cannot be redriven safely")
 	// ErrTooOld is returned for a broker below the oldest version that has what the topology needs.
 	ErrTooOld = errors.New("the broker is too old")
 )

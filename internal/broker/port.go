@@ -38,8 +38,8 @@ func (o Outcome) String() string {
 	return [...]string{"none", "confirmed", "returned", "nacked", "unknown"}[o]
 }
 
-// Message is one publish. All messages are published mandatory and persistent. The driver does not keep Body after
-// Publish returns.
+// Message is one publish. All messages are published mandatory and, unless Verbatim, persistent. The driver does not
+// keep Body after Publish returns.
 type Message struct {
 	Exchange      string // "" is the default exchange, whose routing keys are queue names
 	RoutingKey    string
@@ -54,6 +54,10 @@ type Message struct {
 	Baggage       string // of the delivery that this is a copy of, which is then whole; "" for none
 	Own           *Own   // what a user's own message has beside all this; nil for none
 	Body          []byte
+	// Verbatim publishes the properties and headers of a delivery as they arrived, from its Baggage and Native, in place of the fields above.
+	// Only Headers.RedrivenAt is added, unless the delivery has a header of that name.
+	Verbatim bool
+	Native   any
 }
 
 // Own is properties and headers that mean nothing to spillway.
@@ -126,6 +130,7 @@ type Delivery struct {
 	Expiration    time.Duration
 	Headers       envelope.Headers
 	Baggage       string // in the driver's words: also the headers and properties that have no field here
+	Native        any    // the client library's message, where Baggage cannot hold all of it; for Message.Verbatim
 	Body          []byte
 	ReceivedAt    time.Time // monotonic
 }

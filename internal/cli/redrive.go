@@ -31,6 +31,8 @@ type redriveFlags struct {
 	idsFile  string
 	idAt     string
 	place    envelope.IDPlace // that idAt names
+	key      string
+	dropUser bool
 	rate     float64
 	limit    int64
 	stop     float64
@@ -53,9 +55,12 @@ RUN-FOLDER is the folder of a run that was kept (--keep, or a run that did not p
 these are, and with --work its workers work the messages off. Without it the newest such run under results is taken, drills included,
 unless --from and --to name the queues. A dry run moves nothing.
 
+Messages of other producers keep their body, properties, headers and original routing key, and reach no queue but --to. If the broker
+does not allow that, nothing is moved. A message that is too large for the broker is skipped and named. See docs/redrive.md.
+
 With --remove, the chosen messages are deleted and not moved, such as those that a run has left in the parking queue of your own service.
 
-Exit codes: 0 moved, 2 usage, 3 ended since messages came back, 6 environment.`,
+Exit codes: 0 moved, 2 usage, 3 ended since messages came back, 6 environment, refused, or messages skipped.`,
 		Example: `  spillway drill db-outage-long --keep
   spillway redrive --dry-run
   spillway redrive --rate 500 --work
@@ -76,6 +81,8 @@ Exit codes: 0 moved, 2 usage, 3 ended since messages came back, 6 environment.`,
 	flags.StringVar(&f.idAt, "id-at", "", "where the ids of messages stand, as message.id of a profile says: correlation_id, header:NAME or body:/path/to/field; message_id without it")
 	durationVar(flags, &f.filter.OlderThan, "older-than", 0, "only messages whose first failure is older than this")
 	durationVar(flags, &f.filter.YoungerThan, "younger-than", 0, "only messages that failed first more recently than this")
+	flags.StringVar(&f.key, "routing-key", "", "routing key of the moved messages, in place of their original one (RabbitMQ)")
+	flags.BoolVar(&f.dropUser, "drop-user-id", false, "remove the property user_id, which RabbitMQ accepts only from that user or an impersonator")
 	flags.Float64Var(&f.rate, "rate", 100, "messages per second")
 	flags.Int64Var(&f.limit, "limit", 0, "move no more than so many; 0 is all")
 	flags.Float64Var(&f.stop, "stop-share", 0.5, "stop when more than this share of the moved messages is parked again; 0 never")
@@ -109,6 +116,9 @@ func (a *app) redrive(cmd *cobra.Command, args []string, f *redriveFlags) error 
 	}
 	defer func() { _ = stop() }() // a server that was started for this alone ends with the process at the latest
 	o := redrive.Options{Filter: f.filter, Rate: f.rate, Limit: f.limit, DryRun: f.dryRun, Remove: f.remove, StopShare: f.stop, IDAt: f.place}
+	o.Skipped = func(why error) { fmt.Fprintf(a.stderr, "skipped %v\n", why) }
+	parking.RoutingKey, parking.DropUserID = f.key, f.dropUser
+	parking.Warn = func(text string) { fmt.Fprintf(a.stderr, "warning: %s\n", text) }
 	if f.dryRun {
 		o.Chosen = func(d *broker.Delivery, id string, failedAt time.Time) { a.showParked(d, id, failedAt, f.showBody) }
 	} else {
@@ -117,7 +127,7 @@ func (a *app) redrive(cmd *cobra.Command, args []string, f *redriveFlags) error 
 		}
 	}
 	sum, worked, err := parking.Redrive(cmd.Context(), o, f.work)
-	if err == nil || sum.Parked > 0 { // else it has not begun
+	if (err == nil || sum.Parked > 0) && !errors.Is(err, broker.ErrUnsafeCopy) { // else it has not begun
 		a.printRedrive(sum, worked, f)
 	}
 	switch {
@@ -132,6 +142,9 @@ func (a *app) redrive(cmd *cobra.Command, args []string, f *redriveFlags) error 
 	}
 }
 
+// maxRoutingKey is AMQP's limit, in bytes.
+const maxRoutingKey = 255
+
 func (f *redriveFlags) check(args []string) error {
 	bad := func(format string, values ...any) error {
 		return usageError(fmt.Errorf("%w: "+format, append([]any{errFlag}, values...)...))
@@ -143,6 +156,8 @@ func (f *redriveFlags) check(args []string) error {
 		return bad("--from and --to are the same queue, %q", f.from)
 	case !(f.rate > 0): // written so that NaN is refused, as below
 		return bad("--rate %g: want above 0", f.rate)
+	case len(f.key) > maxRoutingKey:
+		return bad("--routing-key has %d bytes: want at most %d", len(f.key), maxRoutingKey)
 	case f.limit < 0:
 		return bad("--limit %d: want 0 or more", f.limit)
 	case !(f.stop >= 0 && f.stop <= 1):
@@ -176,6 +191,8 @@ func (f *redriveFlags) checkModes(ofRun bool) error {
 		return usageError(fmt.Errorf("%w: --remove is for good: choose the messages with --run, --id or --ids", errFlag))
 	case f.remove && (f.work || f.to != ""):
 		return usageError(fmt.Errorf("%w: --remove moves nothing: leave out --to and --work", errFlag))
+	case f.remove && (f.key != "" || f.dropUser):
+		return usageError(fmt.Errorf("%w: --remove moves nothing: leave out --routing-key and --drop-user-id", errFlag))
 	case f.work && f.dryRun:
 		return usageError(fmt.Errorf("%w: --work has nothing to do in a dry run", errFlag))
 	case f.showBody && !f.dryRun:
@@ -249,10 +266,10 @@ func (a *app) printRedrive(s redrive.Summary, w experiment.Processed, f *redrive
 	}
 	switch {
 	case f.dryRun && s.Whole():
-		fmt.Fprintf(a.stdout, "dry run: %d of %d parked messages would be %s; nothing was\n", s.Chosen, s.Parked, done)
+		fmt.Fprintf(a.stdout, "dry run: %d of %d parked messages would be %s; nothing was\n", s.Chosen-s.Skipped, s.Parked, done)
 		return
 	case f.dryRun:
-		fmt.Fprintf(a.stdout, "dry run, ended after %d of %d parked messages: %d of these would be %s; nothing was\n", s.Seen, s.Parked, s.Chosen, done)
+		fmt.Fprintf(a.stdout, "dry run, ended after %d of %d parked messages: %d of these would be %s; nothing was\n", s.Seen, s.Parked, s.Chosen-s.Skipped, done)
 		return
 	case f.remove:
 		fmt.Fprintf(a.stdout, "%d of %d parked messages removed\n", s.Moved, s.Parked)
@@ -265,7 +282,7 @@ func (a *app) printRedrive(s redrive.Summary, w experiment.Processed, f *redrive
 	}
 }
 
-// printUnseen says which ids no message has, and who else may hold messages.
+// printUnseen says which ids and classes no message has, and who else may hold messages.
 func (a *app) printUnseen(s redrive.Summary, f *redriveFlags) {
 	const few = 5
 	if n := len(s.Absent); n > 0 {
@@ -275,8 +292,26 @@ func (a *app) printUnseen(s redrive.Summary, f *redriveFlags) {
 		}
 		fmt.Fprintln(a.stderr)
 	}
+	if len(f.filter.ErrorClasses) > 0 && s.Chosen == 0 && s.Seen > 0 {
+		fmt.Fprintln(a.stderr, noClassMatched(s, f.filter.ErrorClasses))
+	}
 	if s.Others > 0 {
 		fmt.Fprintf(a.stderr, "%s: the messages that they hold are not in these numbers\n", plural(s.Others, "other consumer"))
+	}
+}
+
+// noClassMatched explains why --error-class chose nothing.
+func noClassMatched(s redrive.Summary, wanted []string) string {
+	classes := strings.Join(wanted, " or ")
+	switch {
+	case s.OfClass > 0:
+		return fmt.Sprintf("%d of %d parked messages have error class %s, but the other filters exclude them", s.OfClass, s.Seen, classes)
+	case s.Unclassified > 0:
+		return fmt.Sprintf("--error-class chose nothing: %d of %d parked messages have no header x-error-class. spillway's workers set it, and the broker "+
+			"does not; leave out --error-class, or choose by --type, --ids or --older-than", s.Unclassified, s.Seen)
+	default:
+		return fmt.Sprintf("--error-class chose nothing: the header x-error-class is not %s in any of %d parked messages; --dry-run without it lists their classes",
+			classes, s.Seen)
 	}
 }
 

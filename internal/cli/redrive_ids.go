@@ -45,22 +45,97 @@ func idsOf(path string) ([]string, error) {
 		return nil, err
 	}
 	defer file.Close()
+	if info, err := file.Stat(); err == nil && info.Size() > maxIDsBytes {
+		return nil, errIDsSize
+	}
 	return idsIn(file)
 }
 
-var errIDColumn = errors.New(`more than one column; name that of the ids "id" in the first line, or write one id a line, in quotation marks if it has separators`)
+// Limits of a file of ids. The output of a dry run has about 200 bytes a message.
+const (
+	maxIDsBytes = 256 << 20
+	maxIDs      = 5_000_000
+	// maxTitleLines is how far down the header is looked for.
+	maxTitleLines = 20
+	// maxIDLine is above any id, and any line of a dry run, whose headers fit into one frame of 128 KiB.
+	maxIDLine = 1 << 20
+)
 
-// idsIn reads one id a line, with blanks within it, or the column of a table that is named id. A line may be one of a dry run.
-func idsIn(from io.Reader) (ids []string, err error) {
-	text, err := io.ReadAll(intake.Text(from))
+var (
+	errIDColumn = errors.New(`more than one column; name that of the ids "id" in the first line, or write one id a line, in quotation marks if it has separators`)
+	errIDsSize  = fmt.Errorf("more than %d MiB or %d ids; split the file", maxIDsBytes>>20, maxIDs)
+	errIDLine   = errors.New("a line of more than 1 MiB; want one id a line")
+)
+
+// idsIn reads one id a line, with blanks within it, or the column of a table that is named id. A line may be one of a dry run. Lines above a
+// header are a title, and a line that begins with "# " is a comment.
+func idsIn(from io.Reader) ([]string, error) {
+	var all strings.Builder
+	n, err := io.Copy(&all, io.LimitReader(intake.Text(from), maxIDsBytes+1))
+	switch {
+	case err != nil:
+		return nil, err
+	case n > maxIDsBytes:
+		return nil, errIDsSize
+	}
+	text, err := withoutNotes(all.String())
 	if err != nil {
 		return nil, err
 	}
-	lines := strings.Split(string(text), "\n")
-	if ids, ok := plainIDs(lines); ok {
+	if ids, ok := plainIDs(text); ok {
 		return ids, nil
 	}
-	table, column := intake.NewTable(strings.NewReader(string(text))), -1
+	return tableIDs(intake.NewTable(strings.NewReader(text)))
+}
+
+// psqlNote matches the rule under the header of psql's table, and its last line.
+var psqlNote = regexp.MustCompile(`^(-{3,}[-+]*|-+\+[-+]*|\(\d+ rows?\))$`)
+
+// withoutNotes returns the text with empty lines in place of title and comments, so that line numbers stay.
+func withoutNotes(text string) (string, error) {
+	var kept strings.Builder
+	kept.Grow(len(text))
+	header, number, filled := headerLine(text), 0, 0
+	for line := range strings.Lines(text) {
+		trimmed := strings.TrimSpace(line)
+		switch number++; {
+		case len(line) > maxIDLine:
+			return "", &intake.PlaceError{Line: number, Err: errIDLine}
+		case number < header || trimmed == "" || trimmed == "#" || strings.HasPrefix(trimmed, "# "),
+			header > 0 && strings.ContainsAny(trimmed[:1], "-(") && psqlNote.MatchString(trimmed):
+			kept.WriteByte('\n')
+		case filled > maxIDs:
+			return "", errIDsSize
+		default:
+			filled++
+			kept.WriteString(line)
+		}
+	}
+	return kept.String(), nil
+}
+
+// headerLine returns the number of the first line that names a column of ids, 0 for none.
+func headerLine(text string) int {
+	number := 0
+	for line := range strings.Lines(text) {
+		if number++; number > maxTitleLines || len(line) > maxIDLine {
+			break
+		}
+		if line = strings.TrimSpace(line); strings.HasPrefix(line, "#") || strings.Contains(line, `" type "`) {
+			continue
+		}
+		for cell := range strings.FieldsFuncSeq(line, func(c rune) bool { return strings.ContainsRune(",;\t|", c) }) {
+			if isIDName(strings.Trim(cell, `" `)) {
+				return number
+			}
+		}
+	}
+	return 0
+}
+
+// tableIDs reads the column of ids. A table without a header may have only one.
+func tableIDs(table *intake.Table) (ids []string, err error) {
+	column, header := -1, false
 	for {
 		row, err := table.Next()
 		switch {
@@ -70,16 +145,18 @@ func idsIn(from io.Reader) (ids []string, err error) {
 			return nil, err
 		case column < 0:
 			if column = slices.IndexFunc(row.Cells, isIDName); column >= 0 {
+				header = true
 				continue
 			}
-			if column = 0; len(row.Cells) > 1 {
-				return nil, row.At(1, errIDColumn)
-			}
+			column = 0
+		}
+		if !header && slices.ContainsFunc(row.Cells[1:], func(cell string) bool { return cell != "" }) {
+			return nil, row.At(1, errIDColumn)
 		}
 		if column >= len(row.Cells) || row.Cells[column] == "" {
 			return nil, row.At(column, errors.New("there is no id"))
 		}
-		ids = append(ids, row.Cells[column])
+		ids = append(ids, strings.Clone(row.Cells[column]))
 	}
 }
 
@@ -87,8 +164,8 @@ func idsIn(from io.Reader) (ids []string, err error) {
 var endOfDryRun = regexp.MustCompile(`^dry run(: |, ended after )\d+ of \d+ parked messages`)
 
 // plainIDs reads lines that hold an id each, as it is or as a dry run quotes it, and reports whether all do.
-func plainIDs(lines []string) (ids []string, ok bool) {
-	for _, line := range lines {
+func plainIDs(text string) (ids []string, ok bool) {
+	for line := range strings.Lines(text) {
 		line = strings.TrimSpace(line)
 		if endOfDryRun.MatchString(line) {
 			continue

@@ -2,11 +2,16 @@ package cli
 
 import (
 	"errors"
+	"io"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"spillway/internal/intake"
+	"spillway/internal/must"
+	"spillway/internal/redrive"
 )
 
 func TestIDsAreTheSameHoweverTheirFileWasMade(t *testing.T) {
@@ -19,6 +24,11 @@ func TestIDsAreTheSameHoweverTheirFileWasMade(t *testing.T) {
 		"a column with a name":            "Message ID\norder 1\nb-2\n",
 		"a table":                         "type,message_id\norder,order 1\norder,b-2\n",
 		"a table of a spreadsheet":        "id;size\n\"order 1\";5\nb-2;6\n;\n",
+		"a comment above the header":      "# exported today\nqueue,message_id\nq,order 1\nq,b-2\n",
+		"a title above the header":        "Parked orders, 12 March\n\nqueue;message_id\nq;order 1\nq;b-2\n",
+		"a title above one column":        "Parked orders\nid\norder 1\nb-2\n",
+		"comments between ids":            "# ticket 7, second try\norder 1\n# and\nb-2\n",
+		"a table of psql":                 " queue | message_id \n-------+------------\n q     | order 1\n q     | b-2\n(2 rows)\n",
 		"the first column of a dry run":   "\"order 1\"\n\"b-2\"\n",
 		"the lines of a dry run":          "\"order 1\" type \"a\" class \"b\"\n\"b-2\" type \"a\" class \"b\"\n",
 		"a dry run with its last line":    "\"order 1\" type \"a\"\n\"b-2\" type \"a\"\ndry run: 2 of 9 parked messages would be moved; nothing was\n",
@@ -35,5 +45,39 @@ func TestIDsAreTheSameHoweverTheirFileWasMade(t *testing.T) {
 	place := new(intake.PlaceError)
 	if _, err = idsIn(strings.NewReader("a,b\n")); !errors.Is(err, errIDColumn) || !errors.As(err, &place) || place.Line != 1 || place.Column != 3 {
 		t.Errorf("two ids on one line: %v", err)
+	}
+}
+
+func TestIDsRefusesInvalidFiles(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		file io.Reader
+		want error
+	}{
+		"a title above unnamed columns": {strings.NewReader("Parked orders\nqueue,key\nq,a\n"), errIDColumn},
+		"too many ids":                  {strings.NewReader(strings.Repeat("a\n", maxIDs+2)), errIDsSize},
+		"an endless line":               {strings.NewReader(strings.Repeat("a", maxIDLine+1)), errIDLine},
+	} {
+		if _, err := idsIn(row.file); !errors.Is(err, row.want) {
+			t.Errorf("%s: error %v, want %v", name, err, row.want)
+		}
+	}
+	path := filepath.Join(t.TempDir(), "ids")
+	must.Do(t, errors.Join(os.WriteFile(path, nil, 0o600), os.Truncate(path, maxIDsBytes+1)))
+	if _, err := idsOf(path); !errors.Is(err, errIDsSize) {
+		t.Errorf("a large file: error %v", err)
+	}
+}
+
+func TestNoClassMatchedNamesTheCause(t *testing.T) {
+	t.Parallel()
+	for want, s := range map[string]redrive.Summary{
+		"30 of 30 parked messages have no header x-error-class": {Seen: 30, Unclassified: 30},
+		"is not transient in any of 30":                         {Seen: 30},
+		"the other filters exclude them":                        {Seen: 30, OfClass: 2, Unclassified: 28},
+	} {
+		if got := noClassMatched(s, []string{"transient"}); !strings.Contains(got, want) {
+			t.Errorf("%q, want %q", got, want)
+		}
 	}
 }

@@ -126,7 +126,7 @@ func TestARedriveOfForeignMessagesKeepsWhatIsOnThem(t *testing.T) {
 	properties := got[0].Properties
 	headers, _ := properties["headers"].(map[string]any)
 	if properties["message_id"] != "m-1" || properties["reply_to"] != "answers" || properties["app_id"] != "shop" || properties["content_encoding"] != "identity" ||
-		headers["tenant"] != "blue" || headers["shelf"] != 3.0 || headers["x-retry-attempt"] != nil || headers["x-redriven-at"] == nil {
+		headers["tenant"] != "blue" || headers["shelf"] != 3.0 || headers["x-retry-attempt"] != 9.0 || headers["x-redriven-at"] == nil {
 		t.Errorf("it came as %s", answer)
 	}
 }

@@ -29,6 +29,10 @@ type Parking struct {
 	From    string // the parking lot
 	To      string // the work queue
 
+	RoutingKey string            // replaces the original key of every message; "" keeps it
+	DropUserID bool              // removes the property user_id
+	Warn       func(text string) // called for what could not be checked; nil discards it
+
 	// Of a kept run; Profile is nil otherwise.
 	Profile *profile.Profile
 	RunID   string
@@ -110,11 +114,41 @@ func (p *Parking) Redrive(ctx context.Context, o redrive.Options, work bool) (su
 			return redrive.Summary{}, Processed{}, environment("broker: nothing could be moved: %w", err)
 		}
 	}
+	closeRoute, err := p.route(ctx, &o, site)
+	if err != nil {
+		return redrive.Summary{}, Processed{}, err
+	}
+	defer func() { err = errors.Join(err, closeRoute()) }()
 	if !work {
 		sum, err = redrive.Run(ctx, o)
 		return sum, done, err
 	}
 	return p.redriveAndWork(ctx, o, site)
+}
+
+// routeCloseTimeout bounds the removal of what a route has declared, also after an interrupt.
+const routeCloseTimeout = 10 * time.Second
+
+// route sets o.Prepare where the broker needs it, and returns the function that cleans up after the redrive.
+func (p *Parking) route(ctx context.Context, o *redrive.Options, site admin.Site) (closeRoute func() error, err error) {
+	redriver, ok := site.(admin.Redriver)
+	if !ok && (p.RoutingKey != "" || p.DropUserID) {
+		return nil, environment("--routing-key and --drop-user-id are for RabbitMQ; leave them out")
+	}
+	if !ok || o.Remove {
+		return func() error { return nil }, nil
+	}
+	key := p.RoutingKey
+	if p.plan != nil && p.To == p.plan.Work { // it has a dead-letter-routing-key
+		key = cmp.Or(key, p.To)
+	}
+	route := redriver.RedriveRoute(admin.RouteOptions{To: p.To, RoutingKey: key, DropUserID: p.DropUserID, DryRun: o.DryRun, Warn: p.Warn})
+	o.Prepare = route.Prepare
+	return func() error {
+		closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), routeCloseTimeout)
+		defer cancel()
+		return route.Close(closing)
+	}, nil
 }
 
 func (p *Parking) redriveAndWork(ctx context.Context, o redrive.Options, site admin.Site) (sum redrive.Summary, done Processed, err error) {

@@ -91,7 +91,7 @@ func (r *redriver) more(ctx context.Context) error {
 	case Over:
 		r.sum.Parked = r.sum.Seen
 	case Wait:
-		resting := len(r.chosen) == 0 && len(r.free) == window // else it may hold as much as it may have
+		resting := r.checking() || len(r.chosen) == 0 && len(r.free) == window // else it may hold as much as it may have
 		if resting && !now.Ending && time.Since(r.heard) > patience {
 			return fmt.Errorf("%w for %v, where %d messages are ready: whoever reads it beside this redrive keeps them from it; end that, and try again", errTaken, patience, ready)
 		}
@@ -105,12 +105,12 @@ const patience = time.Minute
 var errTaken = errors.New("nothing has come from the parking queue")
 
 // take notes what the last reader gives, and its end.
-func (r *redriver) take(batch []*broker.Delivery, open bool) error {
+func (r *redriver) take(ctx context.Context, batch []*broker.Delivery, open bool) error {
 	reader := r.readers[len(r.readers)-1]
 	r.heard = time.Now()
 	switch {
 	case open:
-		return r.takeAll(reader, batch)
+		return r.takeAll(ctx, reader, batch)
 	case !r.ending || reader.Err() != nil:
 		return fmt.Errorf("%w: %w", errLost, reader.Err())
 	default:
@@ -120,7 +120,7 @@ func (r *redriver) take(batch []*broker.Delivery, open bool) error {
 }
 
 // takeAll notes deliveries, and chooses among those that lay there at the start.
-func (r *redriver) takeAll(from broker.Consumer, all []*broker.Delivery) error {
+func (r *redriver) takeAll(ctx context.Context, from broker.Consumer, all []*broker.Delivery) error {
 	for _, d := range all {
 		r.received++
 		if r.sum.Seen >= r.sum.Parked || r.limited() {
@@ -130,28 +130,44 @@ func (r *redriver) takeAll(from broker.Consumer, all []*broker.Delivery) error {
 		r.sum.Seen++
 		id, failedAt := r.o.idOf(d), r.o.failedAt(d)
 		delete(r.absent, id)
+		if d.Headers.Failure.Class == "" {
+			r.sum.Unclassified++
+		} else if slices.Contains(r.o.Filter.ErrorClasses, d.Headers.Failure.Class) {
+			r.sum.OfClass++
+		}
 		if !r.o.Filter.Matches(d, id, failedAt, time.Now()) {
 			r.kept++
 			continue
 		}
-		r.sum.Chosen++
-		if r.o.Chosen != nil {
-			r.o.Chosen(d, id, failedAt)
+		if err := r.choose(ctx, from, d, id, failedAt); err != nil {
+			return err
 		}
-		switch {
-		case r.o.DryRun:
-			r.kept++
-			continue
-		case r.o.Remove:
-			if err := from.Ack(d.Tag, false); err != nil {
-				return fmt.Errorf("%w: %w", errLost, err)
-			}
-			r.sum.Moved++
-			continue
-		}
-		r.chosen = append(r.chosen, chosen{from, d})
 	}
 	return nil
+}
+
+// choose removes a message that the filter has chosen, or queues its copy.
+func (r *redriver) choose(ctx context.Context, from broker.Consumer, d *broker.Delivery, id string, failedAt time.Time) error {
+	r.sum.Chosen++
+	if r.o.Chosen != nil {
+		r.o.Chosen(d, id, failedAt)
+	}
+	if r.o.Remove && !r.o.DryRun {
+		if err := from.Ack(d.Tag, false); err != nil {
+			return fmt.Errorf("%w: %w", errLost, err)
+		}
+		r.sum.Moved++
+		return nil
+	}
+	m, err := r.prepare(ctx, d, id)
+	stays := m == nil || r.o.DryRun
+	if stays || r.checking() {
+		r.kept++
+	}
+	if !stays {
+		r.chosen = append(r.chosen, chosen{from, d, nameOf(id, r.sum.Seen), m})
+	}
+	return err
 }
 
 // giveBack returns what was not moved. By nack that does not count as a failed delivery (RabbitMQ 4.3), where the end of a connection would:
@@ -225,7 +241,7 @@ func among(wanted []string, have string) bool {
 // failedAt is since when a message is in trouble: its first failure, or what is known instead when the broker parked it; zero when nothing is.
 func (o *Options) failedAt(d *broker.Delivery) time.Time {
 	for _, micros := range []int64{d.Headers.Failure.FirstFailedAt, d.Headers.ScheduledAt} {
-		if micros != 0 {
+		if envelope.IsMicros(micros) {
 			return time.UnixMicro(micros)
 		}
 	}

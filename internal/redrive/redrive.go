@@ -2,11 +2,14 @@
 // ids, each with a new budget. A message is acked in parking only once the broker has confirmed the copy, so a redrive that dies
 // leaves two of some and none of nothing; the inbox sees to it that two have one effect.
 //
+// A foreign message is copied verbatim. With Options.Prepare, all chosen messages are checked before the first one moves.
+//
 // What is not chosen is held unsettled until the end and goes back then. Brokers before 4.3 count that as a failed delivery, so there the
 // parking lot's delivery limit must be lifted, as the topology here does.
 package redrive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,6 +46,10 @@ type Options struct {
 	Chosen func(d *broker.Delivery, id string, failedAt time.Time)
 	// Moving hears of every message before its copy is written: a worker may have that at once. nil is nobody.
 	Moving func(d *broker.Delivery)
+	// Prepare addresses and checks the copy of each chosen message, see admin.Route; nil sends it to To under that name.
+	Prepare func(ctx context.Context, d *broker.Delivery, m *broker.Message) error
+	// Skipped is called for each chosen message that stays parked, with its name and the reason; nil discards that.
+	Skipped func(why error)
 	// StopShare ends the redrive when more than this share of what was moved has been parked again; 0 never does.
 	StopShare float64
 	Progress  func(Summary) // once a second; nil is nobody
@@ -50,12 +57,15 @@ type Options struct {
 
 // Summary is what a redrive saw and did.
 type Summary struct {
-	Parked int64 // messages that lay in parking at the start
-	Seen   int64 // of these, read
-	Chosen int64 // of these, by the filter
-	Moved  int64 // confirmed in the work queue and gone from parking, or removed
-	Back   int64 // messages that came to parking meanwhile
-	Others int   // consumers of parking beside this one; what they hold is not counted here
+	Parked       int64 // messages that lay in parking at the start
+	Seen         int64 // of these, read
+	Chosen       int64 // of these, by the filter
+	Moved        int64 // confirmed in the work queue and gone from parking, or removed
+	Skipped      int64 // chosen, and left in parking, such as for their size
+	Unclassified int64 // seen, and without an error class
+	OfClass      int64 // seen, and of an error class of the filter
+	Back         int64 // messages that came to parking meanwhile
+	Others       int   // consumers of parking beside this one; what they hold is not counted here
 	// Absent are the ids of the filter that no message has, sorted. It is nil unless all was seen.
 	Absent []string
 }
@@ -96,6 +106,12 @@ func Run(ctx context.Context, o Options) (Summary, error) {
 		r.noteAbsent()
 		return r.sum, nil
 	}
+	if o.Prepare != nil && !o.DryRun && ready > prefetch && (o.Limit == 0 || o.Limit > prefetch) {
+		if err := checkAll(ctx, o); err != nil {
+			return r.sum, err
+		}
+		r.checked = true
+	}
 	r.producer = broker.NewProducer(broker.ProducerConfig{
 		Driver: o.Driver, Name: "spillway-redrive", Window: window, Backoff: broker.Reconnect, Flow: deaf{},
 		Settled: func(all []broker.Settlement) {
@@ -122,6 +138,9 @@ func Run(ctx context.Context, o Options) (Summary, error) {
 	unlink()
 	_ = publishing.Wait() // its error is that end
 	r.awaitReturn(context.WithoutCancel(ctx))
+	if err == nil && r.sum.Skipped > 0 {
+		err = fmt.Errorf("%w: %d skipped", ErrSkipped, r.sum.Skipped)
+	}
 	if err != nil {
 		return r.sum, fmt.Errorf("redrive: %w", err)
 	}
@@ -154,6 +173,9 @@ type redriver struct {
 	absent   map[string]struct{} // ids that were asked for and not seen
 	chosen   []chosen            // and not on their way yet
 	stopping bool                // what the broker does not take stays parked at once
+	checked  bool                // checkAll has passed
+	refusal  error               // the first reason to move nothing
+	refused  int64               // messages with such a reason
 	under    [window]move
 	free     []int
 }
@@ -162,13 +184,16 @@ type redriver struct {
 type chosen struct {
 	from broker.Consumer
 	*broker.Delivery
+	name    string
+	message *broker.Message
 }
 
 // move is one message on its way.
 type move struct {
 	from    broker.Consumer
 	tag     uint64
-	message broker.Message
+	name    string
+	message *broker.Message
 	tries   int
 }
 
@@ -192,7 +217,7 @@ func (r *redriver) run(ctx, writing context.Context) error {
 			waiting = false
 			err = r.move(writing)
 		case batch, open := <-r.incoming:
-			err = r.take(batch, open)
+			err = r.take(ctx, batch, open)
 			idle.Reset(idleAfter)
 		case s := <-r.answers:
 			err = r.settle(writing, s)
@@ -204,7 +229,7 @@ func (r *redriver) run(ctx, writing context.Context) error {
 		case <-ctx.Done():
 			err = context.Cause(ctx)
 		}
-		if err != nil {
+		if err = cmp.Or(err, r.verdict()); err != nil {
 			r.stopping = true
 			if later := r.await(writing); !errors.Is(later, ErrRefused) { // one such message is enough to be told
 				err = errors.Join(err, later)
@@ -220,7 +245,7 @@ func (r *redriver) run(ctx, writing context.Context) error {
 
 // schedule sets the timer of the next move, unless it is set or there is nothing to move.
 func (r *redriver) schedule(next *time.Timer, waiting bool) bool {
-	if waiting || len(r.chosen) == 0 || len(r.free) == 0 {
+	if waiting || len(r.chosen) == 0 || len(r.free) == 0 || r.checking() {
 		return waiting
 	}
 	next.Reset(r.limit.Reserve().Delay())
@@ -237,31 +262,21 @@ func (r *redriver) limited() bool { return r.o.Limit > 0 && r.sum.Chosen >= r.o.
 // move publishes the next chosen message.
 func (r *redriver) move(ctx context.Context) error {
 	next := r.chosen[0]
+	r.chosen[0] = chosen{} // frees the body after the move
 	r.chosen = r.chosen[1:]
 	i := r.free[len(r.free)-1]
 	r.free = r.free[:len(r.free)-1]
 	if r.o.Moving != nil {
 		r.o.Moving(next.Delivery)
 	}
-	r.under[i] = move{from: next.from, tag: next.Tag, message: r.copyOf(next.Delivery)}
+	next.message.Headers.RedrivenAt = time.Now().UnixMicro()
+	r.under[i] = move{from: next.from, tag: next.Tag, name: next.name, message: next.message}
 	return r.publish(ctx, i)
-}
-
-// copyOf returns the message with a new budget: no retries so far, and an age that counts from now. What is known of its failure
-// stays, as its history; the business deadline of its producer does not, since somebody has decided otherwise.
-func (r *redriver) copyOf(d *broker.Delivery) broker.Message {
-	m := broker.Message{
-		RoutingKey: r.o.To, MessageID: d.MessageID, CorrelationID: d.CorrelationID, Type: d.Type, ContentType: d.ContentType,
-		Timestamp: d.Timestamp, Headers: d.Headers, Baggage: d.Baggage, Body: d.Body,
-	}
-	m.Headers.RedrivenAt = time.Now().UnixMicro()
-	m.Headers.Retries, m.Headers.RetriedAt, m.Headers.RetryDelay, m.Headers.Deadline, m.Headers.WaitingSince = 0, 0, 0, 0, 0
-	return m
 }
 
 func (r *redriver) publish(ctx context.Context, i int) error {
 	r.under[i].tries++
-	return r.producer.Publish(ctx, uint64(i), &r.under[i].message)
+	return r.producer.Publish(ctx, uint64(i), r.under[i].message)
 }
 
 var tryAgain = broker.Backoff{Min: 50 * time.Millisecond, Max: 2 * time.Second}
@@ -280,7 +295,7 @@ func (r *redriver) settle(ctx context.Context, s broker.Settlement) error {
 	}
 	if r.stopping || m.tries >= maxTries || !broker.Wait(ctx, tryAgain.Delay(m.tries-1, rand.Float64())) {
 		r.free = append(r.free, i) // no answer is to come for it
-		return fmt.Errorf("%w: %s %s after %d tries", ErrRefused, s.Outcome, s.Reason, m.tries)
+		return fmt.Errorf("%w: %s: %s %s after %d tries", ErrRefused, m.name, s.Outcome, s.Reason, m.tries)
 	}
 	return r.publish(ctx, i)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"spillway/internal/broker"
+	"spillway/internal/envelope"
 )
 
 // Names of what the server reads or says in headers. The id of a message is never in Nats-Msg-Id, by which the server would take a retry's copy for a
@@ -35,8 +36,22 @@ func (h *headers) of(m *broker.Message) nats.Header {
 	}
 	clear(h.all)
 	h.values = h.values[:0]
-	m.WriteHeaders(h)
+	if original, ok := m.Native.(nats.Header); ok && m.Verbatim {
+		h.copyAll(original, m.Headers.RedrivenAt)
+	} else {
+		m.WriteHeaders(h)
+	}
 	return h.all
+}
+
+// copyAll writes a verbatim copy. It leaves out the server's headers: by Nats-Msg-Id, for example, the server would drop it as a duplicate.
+func (h *headers) copyAll(original nats.Header, redrivenAt int64) {
+	h.Integer(envelope.HeaderRedrivenAt, redrivenAt)
+	for key, values := range original {
+		if !strings.HasPrefix(key, serversPrefix) {
+			h.all[key] = values
+		}
+	}
 }
 
 // put sets a header to a value as it is on the wire.
@@ -72,7 +87,7 @@ func unquoted(value string) string {
 // deliveryOf reads a message of the queue that was given out so often, this time included.
 func deliveryOf(q *queue, m *nats.Msg, deliveries int, at time.Time) *broker.Delivery {
 	d := broker.NewDelivery()
-	*d = broker.Delivery{Redelivered: deliveries > 1, DeliveryCount: deliveries - 1, Body: m.Data, ReceivedAt: at}
+	*d = broker.Delivery{Redelivered: deliveries > 1, DeliveryCount: deliveries - 1, Body: m.Data, Native: m.Header, ReceivedAt: at}
 	d.Exchange, d.RoutingKey = q.origin(m.Subject)
 	var headers broker.HeaderReader
 	for key, values := range m.Header {

@@ -76,3 +76,14 @@ func TestAParkedMessageSaysSinceWhen(t *testing.T) {
 		t.Errorf("parked at %v, with %v and then %v", at, first, second)
 	}
 }
+
+func TestVerbatimCopyKeepsForeignHeaders(t *testing.T) {
+	t.Parallel()
+	want := nats.Header{"x-sent-at": {"noon"}, "tag": {"a", "b"}, "etag": {`"7"`}, "timestamp": {"today"}, "expiration": {"500"}}
+	sent := maps.Clone(want)
+	sent["Nats-Msg-Id"], want["x-redriven-at"] = []string{"1"}, []string{"7"}
+	d := deliveryOf(&queue{}, &nats.Msg{Header: sent}, 1, time.Now())
+	if got := new(headers).of(&broker.Message{Verbatim: true, Native: d.Native, Headers: envelope.Headers{RedrivenAt: 7}}); !reflect.DeepEqual(got, want) {
+		t.Errorf("the copy has %v, want %v", got, want)
+	}
+}

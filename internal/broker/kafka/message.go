@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"spillway/internal/broker"
+	"spillway/internal/envelope"
 )
 
 // Beside what every message has at a broker without properties:
@@ -41,8 +42,36 @@ func (w *writer) writeRecord(r *kgo.Record, topic string, m *broker.Message) {
 	if m.RoutingKey != "" {
 		w.Text(headerRoutingKey, m.RoutingKey)
 	}
-	m.WriteHeaders(w)
+	if original, ok := m.Native.(*kgo.Record); ok && m.Verbatim {
+		w.copyAll(r, original, m)
+	} else {
+		m.WriteHeaders(w)
+	}
 	r.Headers = w.headers
+}
+
+// copyAll makes r a verbatim copy: with the original's key, and its headers in their order, repeated and null ones included. The timestamp is new,
+// since retention counts from it.
+func (w *writer) copyAll(r, original *kgo.Record, m *broker.Message) {
+	r.Key = original.Key
+	if original.Value == nil {
+		r.Value = nil
+	}
+	stamped := m.Headers.RedrivenAt == 0
+	for _, h := range original.Headers {
+		if h.Key != headerRoutingKey && h.Key != headerReturns {
+			w.headers = append(w.headers, h)
+		}
+		stamped = stamped || h.Key == envelope.HeaderRedrivenAt
+	}
+	if !stamped {
+		w.Integer(envelope.HeaderRedrivenAt, m.Headers.RedrivenAt)
+	}
+	if m.Own != nil {
+		for _, h := range m.Own.Headers {
+			w.Text(h.Key, h.Value)
+		}
+	}
 }
 
 // own returns a copy that the record may keep.
@@ -66,7 +95,7 @@ func (w *writer) Integer(key string, value int64) {
 
 // deliveryOf reads a record of a queue.
 func (l *layout) deliveryOf(q *queue, r *kgo.Record) *broker.Delivery {
-	d := &broker.Delivery{Body: r.Value}
+	d := &broker.Delivery{Body: r.Value, Native: r}
 	var headers broker.HeaderReader
 	key := ""
 	for _, h := range r.Headers {
@@ -98,5 +127,6 @@ func copyOf(d *broker.Delivery, key string) *broker.Message {
 	return &broker.Message{
 		RoutingKey: key, MessageID: d.MessageID, CorrelationID: d.CorrelationID, Type: d.Type, ContentType: d.ContentType, Timestamp: d.Timestamp,
 		Expiration: d.Expiration, Headers: d.Headers, Baggage: d.Baggage, Body: d.Body,
+		Verbatim: d.Headers.Foreign(), Native: d.Native,
 	}
 }

@@ -101,3 +101,14 @@ func TestAMessageHasNothingOfTheOneWhosePlaceItTakes(t *testing.T) {
 		t.Error("the memory of a message that was not confirmed is taken over: the client library may still read it")
 	}
 }
+
+func TestVerbatimCopyKeepsForeignKeyAndHeaders(t *testing.T) {
+	t.Parallel()
+	l := laidOut(t)
+	sent := &kgo.Record{Key: []byte("order-1"), Headers: []kgo.RecordHeader{{Key: "x-sent-at", Value: []byte("noon")}, {Key: "tag", Value: []byte{0}}, {Key: "tag"}}}
+	d := l.deliveryOf(l.work(), recordOf("lot", parked(l.deliveryOf(l.work(), sent), "failed")))
+	got := recordOf("work", &broker.Message{RoutingKey: "work", Verbatim: true, Native: d.Native, Headers: envelope.Headers{RedrivenAt: 7}})
+	if len(got.Headers) != 6 || !reflect.DeepEqual(got.Headers[1:4], sent.Headers) || string(got.Key) != "order-1" || got.Value != nil {
+		t.Errorf("the copy is %+v", got)
+	}
+}

@@ -119,17 +119,23 @@ func (p *publisher) Flush() { p.conn.wire.release() }
 // encode makes the frames of a message in scratch.
 func (p *publisher) encode(m *broker.Message) {
 	p.headers = m.Headers
-	o := &p.out
+	fill(&p.out, m)
+	p.scratch = frame.AppendPublish(p.scratch[:0], p.number, p.frame, &p.out)
+}
+
+// fill sets all of o but its Headers.
+func fill(o *frame.Publish, m *broker.Message) {
 	o.Exchange, o.RoutingKey, o.ContentType, o.CorrelationID = m.Exchange, m.RoutingKey, m.ContentType, m.CorrelationID
 	o.MessageID, o.Type, o.Timestamp, o.Expiration, o.Body = m.MessageID, m.Type, m.Timestamp, m.Expiration, m.Body
-	o.Baggage = frame.Baggage{}
-	if m.Baggage != "" {
+	o.Baggage, o.Raw = frame.Baggage{}, ""
+	switch {
+	case m.Verbatim:
+		o.Raw = verbatimHeader(m)
+	case m.Own != nil:
+		o.Baggage = baggageOf(m.Own)
+	case m.Baggage != "":
 		o.Baggage, _ = frame.BaggageOf(m.Baggage, envelope.IsOurs) // it was read without an error when it came
 	}
-	if m.Own != nil {
-		o.Baggage = baggageOf(m.Own)
-	}
-	p.scratch = frame.AppendPublish(p.scratch[:0], p.number, p.frame, o)
 }
 
 // baggageOf writes what a user's own message has beside the usual.

@@ -132,7 +132,7 @@ func (c *consumer) help() {
 // receive hands over what comes of a request for n messages, and returns how many it is. An error ends the epoch.
 func (c *consumer) receive(n int, wait time.Duration) (came int) {
 	got, err := ask(c.ctx, c.client, wait, c.client.ReceiveMessage, &api.ReceiveMessageInput{
-		QueueUrl: &c.queue.url, MaxNumberOfMessages: int32(n), WaitTimeSeconds: int32(wait / time.Second), MessageAttributeNames: []string{attribute},
+		QueueUrl: &c.queue.url, MaxNumberOfMessages: int32(n), WaitTimeSeconds: int32(wait / time.Second), MessageAttributeNames: []string{"All"},
 		MessageSystemAttributeNames: []types.MessageSystemAttributeName{types.MessageSystemAttributeNameApproximateReceiveCount},
 	})
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
 	"spillway/internal/broker"
+	"spillway/internal/envelope"
 )
 
 // attribute is the one attribute of a message. It has all headers as a JSON object of texts: a message may have ten attributes, and none may be empty.
@@ -94,11 +95,43 @@ func attributesOf(headers string) map[string]types.MessageAttributeValue {
 	return map[string]types.MessageAttributeValue{attribute: {DataType: aws.String("String"), StringValue: &headers}}
 }
 
+// maxAttributes is how many attributes SQS takes with one message.
+const maxAttributes = 10
+
+// withAttributes returns the attributes of a message with other headers. A message that has no room for them, or uses their name for something else,
+// keeps its attributes as they are.
+func withAttributes(m *types.Message, h headers) map[string]types.MessageAttributeValue {
+	present, ok := m.MessageAttributes[attribute]
+	if ok && (aws.ToString(present.DataType) != "String" || json.Unmarshal([]byte(aws.ToString(present.StringValue)), new(headers)) != nil) ||
+		!ok && len(m.MessageAttributes) >= maxAttributes {
+		return m.MessageAttributes
+	}
+	all := attributesOf(h.text())
+	for name, value := range m.MessageAttributes {
+		if name != attribute {
+			all[name] = value
+		}
+	}
+	return all
+}
+
+// verbatim returns the attributes of a verbatim copy.
+func verbatim(original *types.Message, m *broker.Message) map[string]types.MessageAttributeValue {
+	h := headersIn(original)
+	h.sentTo(m.Exchange, m.RoutingKey)
+	if _, stamped := h[envelope.HeaderRedrivenAt]; !stamped {
+		h.Integer(envelope.HeaderRedrivenAt, m.Headers.RedrivenAt)
+	}
+	return withAttributes(original, h)
+}
+
 // headersIn reads the headers of a message; none of one that somebody else has sent without.
 func headersIn(m *types.Message) headers {
 	h := headers{}
 	if value := m.MessageAttributes[attribute].StringValue; value != nil {
-		_ = json.Unmarshal([]byte(*value), &h) // what is no such object has no headers
+		if json.Unmarshal([]byte(*value), &h) != nil || h == nil {
+			return headers{} // what is no such object has no headers
+		}
 	}
 	return h
 }
@@ -106,7 +139,7 @@ func headersIn(m *types.Message) headers {
 // deliveryOf reads a message that was given out so often, this time included.
 func deliveryOf(m *types.Message, deliveries int, at time.Time) *broker.Delivery {
 	d := broker.NewDelivery()
-	*d = broker.Delivery{Redelivered: deliveries > 1, DeliveryCount: deliveries - 1, Body: []byte(aws.ToString(m.Body)), ReceivedAt: at}
+	*d = broker.Delivery{Redelivered: deliveries > 1, DeliveryCount: deliveries - 1, Body: []byte(aws.ToString(m.Body)), Native: m, ReceivedAt: at}
 	var others broker.HeaderReader
 	for key, value := range headersIn(m) {
 		text := unquoted(value)

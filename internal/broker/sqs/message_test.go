@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"maps"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -97,5 +98,22 @@ func TestEachMessageOfABatchHasItsOwnAnswer(t *testing.T) {
 	}
 	if !reflect.DeepEqual(answers, want) {
 		t.Errorf("got %+v, want %+v", answers, want)
+	}
+}
+
+func TestVerbatimCopyKeepsForeignAttributes(t *testing.T) {
+	t.Parallel()
+	number := types.MessageAttributeValue{DataType: aws.String("Number.int"), StringValue: aws.String("3")}
+	for names, want := range map[string]int{"a": 2, "a headers": 2, "a b c d e f g h i j": maxAttributes} {
+		sent := &types.Message{MessageAttributes: map[string]types.MessageAttributeValue{}}
+		for name := range strings.FieldsSeq(names) {
+			sent.MessageAttributes[name] = number
+		}
+		got := verbatim(sent, &broker.Message{RoutingKey: "work"})
+		for name := range sent.MessageAttributes {
+			if !reflect.DeepEqual(got[name], number) || len(got) != want {
+				t.Errorf("attributes %s: the copy has %v", names, got)
+			}
+		}
 	}
 }

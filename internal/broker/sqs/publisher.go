@@ -126,10 +126,14 @@ func (p *publisher) to(q *queue) *batches[publish] {
 const group = "all"
 
 func (p *publisher) write(token uint64, m *broker.Message, q *queue) publish {
-	body, attributes := written(m.Body, p.layout.headersOf(m, q))
-	one := publish{token: token, size: sizeOf(body, attributes), entry: types.SendMessageBatchRequestEntry{
-		MessageBody: &body, MessageAttributes: attributesOf(attributes), DelaySeconds: int32(q.delay / time.Second),
-	}}
+	one := publish{token: token, entry: types.SendMessageBatchRequestEntry{DelaySeconds: int32(q.delay / time.Second)}}
+	if original, ok := m.Native.(*types.Message); ok && m.Verbatim {
+		one.entry.MessageBody, one.entry.MessageAttributes = original.Body, verbatim(original, m)
+	} else {
+		body, attributes := written(m.Body, p.layout.headersOf(m, q))
+		one.entry.MessageBody, one.entry.MessageAttributes = &body, attributesOf(attributes)
+	}
+	one.size = sizeOf(one.entry.MessageBody, one.entry.MessageAttributes)
 	if q.SingleActive() { // a text that was there before would let the service take this message for a duplicate, and drop it
 		p.last++
 		one.entry.MessageGroupId, one.entry.MessageDeduplicationId = aws.String(group), aws.String(p.unique+strconv.FormatUint(p.last, 10))
@@ -137,9 +141,13 @@ func (p *publisher) write(token uint64, m *broker.Message, q *queue) publish {
 	return one
 }
 
-// sizeOf returns how much a message counts: body, and name, type and value of its attribute.
-func sizeOf(body, attributes string) int {
-	return len(body) + len(attribute) + len("String") + len(attributes)
+// sizeOf returns how much a message counts: body, and name, type and value of each attribute.
+func sizeOf(body *string, attributes map[string]types.MessageAttributeValue) int {
+	size := len(aws.ToString(body))
+	for name, value := range attributes {
+		size += len(name) + len(aws.ToString(value.DataType)) + len(aws.ToString(value.StringValue)) + len(value.BinaryValue)
+	}
+	return size
 }
 
 // send publishes a batch and settles its messages.

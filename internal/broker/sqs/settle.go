@@ -117,7 +117,7 @@ func (c *consumer) park(batch []*message) {
 	lot := c.layout.queues[c.layout.plan.Parking]
 	entries := make([]types.SendMessageBatchRequestEntry, len(batch))
 	for i, m := range batch {
-		entries[i] = types.SendMessageBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), MessageBody: m.Body, MessageAttributes: attributesOf(c.layout.parked(m.Message).text())}
+		entries[i] = types.SendMessageBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), MessageBody: m.Body, MessageAttributes: withAttributes(m.Message, c.layout.parked(m.Message))}
 	}
 	out, err := ask(c.ctx, c.client, 0, c.client.SendMessageBatch, &api.SendMessageBatchInput{QueueUrl: &lot.url, Entries: entries})
 	answers := make([]broker.Settlement, len(batch))

@@ -4,7 +4,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
 	"spillway/internal/broker"
@@ -20,7 +19,7 @@ type message struct {
 const parkedMore = 512
 
 func (m *message) size() int {
-	return sizeOf(aws.ToString(m.Body), aws.ToString(m.MessageAttributes[attribute].StringValue)) + parkedMore
+	return sizeOf(m.Body, m.MessageAttributes) + parkedMore
 }
 
 // unsettled is the deliveries that a consumer holds. It is safe for concurrent use.

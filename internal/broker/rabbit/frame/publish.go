@@ -29,7 +29,7 @@ const (
 	hasAppID           = 1 << 3
 )
 
-// Publish is one message to write. It is always mandatory and persistent. Empty properties are left out.
+// Publish is one message to write. It is always mandatory and, unless Raw says otherwise, persistent. Empty properties are left out.
 type Publish struct {
 	Exchange      string
 	RoutingKey    string
@@ -41,6 +41,7 @@ type Publish struct {
 	Expiration    time.Duration // whole milliseconds on the wire, at least one; 0 is left out
 	Headers       func(*Fields) // writes the headers; nil for none
 	Baggage       Baggage       // of a copy
+	Raw           string        // a whole content header, which replaces all properties and headers above; "" for none
 	Body          []byte
 
 	fields Fields // writes the headers; here, since one that is made for each escapes to the heap
@@ -75,7 +76,13 @@ func appendBody(dst []byte, channel uint16, maxFrame int, body []byte) []byte {
 	return dst
 }
 
+// HeaderSize returns the size of the message's content header frame, in bytes.
+func (p *Publish) HeaderSize() int { return Overhead + flagsAt + len(p.appendProperties(nil)) }
+
 func (p *Publish) appendProperties(dst []byte) []byte {
+	if len(p.Raw) > flagsAt {
+		return append(dst, p.Raw[flagsAt:]...)
+	}
 	dst = binary.BigEndian.AppendUint16(dst, p.flags())
 	dst = appendProperty(dst, p.ContentType)
 	dst = appendProperty(dst, p.Baggage.ContentEncoding)

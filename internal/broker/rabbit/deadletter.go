@@ -1,0 +1,168 @@
+package rabbit
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/broker/admin"
+	"spillway/internal/topology"
+)
+
+// deadLetterTimeout bounds the requests of a deadLetterCheck: a firewall may drop them, and a redrive works without.
+const deadLetterTimeout = 10 * time.Second
+
+// deadLetterCheck tells whether a message that a queue dead-letters reaches any queue. It asks the management API once.
+type deadLetterCheck struct {
+	management   *Management // nil without
+	vhost, queue string
+
+	loaded    bool
+	err       error                    // of loading
+	exchange  string                   // the queue's dead-letter exchange; "" for none, or the default exchange
+	key       *string                  // its dead-letter-routing-key; nil for none
+	exchanges map[string]exchangeRoute // that can be reached from it; one that does not exist is absent
+}
+
+// exchangeRoute is how an exchange routes.
+type exchangeRoute struct {
+	kind      string
+	alternate string
+	bindings  []sourceBinding
+}
+
+type sourceBinding struct {
+	Key         string `json:"routing_key"`
+	Destination string `json:"destination"`
+	Type        string `json:"destination_type"` // queue or exchange
+}
+
+// check returns an error that wraps broker.ErrUnsafeCopy if the broker would drop a dead letter with these routing keys. Any other error means that
+// this is unknown. A queue without a dead-letter exchange passes: it discards every rejected message, by its owner's choice.
+func (c *deadLetterCheck) check(ctx context.Context, keys []string) error {
+	if !c.loaded {
+		c.loaded, c.err = true, c.load(ctx)
+	}
+	if c.err != nil || c.exchange == "" {
+		return c.err
+	}
+	remedy := "bind the parking queue to that exchange with this key, set a dead-letter-routing-key on the queue, or give a bound key with --routing-key"
+	if c.key != nil {
+		keys, remedy = []string{*c.key}, "bind the parking queue to that exchange with this key, which is the queue's dead-letter-routing-key"
+	}
+	if c.reachesQueue(c.exchange, keys, map[string]bool{}) {
+		return nil
+	}
+	return fmt.Errorf("%w: it would be lost if it failed again, since queue %q dead-letters to exchange %q, which routes key %q to no queue; %s",
+		broker.ErrUnsafeCopy, c.queue, c.exchange, keys[0], remedy)
+}
+
+func (c *deadLetterCheck) load(ctx context.Context) error {
+	if c.management == nil {
+		return errNoManagement
+	}
+	ctx, cancel := context.WithTimeout(ctx, deadLetterTimeout)
+	defer cancel()
+	e, err := c.readQueue(ctx)
+	if errors.Is(err, admin.ErrNotFound) {
+		return nil // publishing reports that
+	}
+	if err != nil {
+		return err
+	}
+	for _, source := range e.sources() { // arguments come last, and override the policy
+		if name, ok := source["dead-letter-exchange"]; ok {
+			c.exchange = name
+		}
+		if key, ok := source["dead-letter-routing-key"]; ok {
+			c.key = &key
+		}
+	}
+	c.exchanges = map[string]exchangeRoute{}
+	return c.loadExchange(ctx, c.exchange)
+}
+
+// readQueue returns the queue's arguments and policy. RabbitMQ 4.3 tells the policy of a classic queue at once only without statistics and without
+// totals; 3.10 tells it only in statistics, which a new queue lacks.
+func (c *deadLetterCheck) readQueue(ctx context.Context) (e effective, err error) {
+	for _, query := range []string{"?disable_stats=true", ""} {
+		if err = c.management.do(ctx, http.MethodGet, path(KindQueues, c.vhost, c.queue)+query, nil, &e); err != nil || e.Policy != nil {
+			return e, err
+		}
+	}
+	return e, fmt.Errorf("%w: it does not report the queue's policy yet", ErrManagement)
+}
+
+// loadExchange reads an exchange and all that it routes to.
+func (c *deadLetterCheck) loadExchange(ctx context.Context, name string) error {
+	if _, known := c.exchanges[name]; known || name == "" {
+		return nil
+	}
+	doing := fmt.Sprintf("read exchange %q", name)
+	e, err := read[struct {
+		Type      string   `json:"type"`
+		Arguments settings `json:"arguments"`
+		Policy    string   `json:"policy"`
+	}](ctx, c.management, doing, KindExchanges, c.vhost, name)
+	if errors.Is(err, admin.ErrNotFound) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	var policy struct {
+		Definition settings `json:"definition"`
+	}
+	if e.Policy != "" {
+		if err := c.management.do(ctx, http.MethodGet, path(KindPolicies, c.vhost, e.Policy), nil, &policy); err != nil {
+			return fmt.Errorf("%s: %w", doing, err)
+		}
+	}
+	route := exchangeRoute{kind: e.Type, alternate: cmp.Or(e.Arguments["alternate-exchange"], policy.Definition["alternate-exchange"])}
+	if route.bindings, err = read[[]sourceBinding](ctx, c.management, doing, KindExchanges, c.vhost, name, "bindings", "source"); err != nil {
+		return err
+	}
+	c.exchanges[name] = route
+	for _, b := range route.bindings {
+		if b.Type == "exchange" {
+			err = errors.Join(err, c.loadExchange(ctx, b.Destination))
+		}
+	}
+	return errors.Join(err, c.loadExchange(ctx, route.alternate))
+}
+
+func (c *deadLetterCheck) reachesQueue(name string, keys []string, visited map[string]bool) bool {
+	e, exists := c.exchanges[name]
+	if !exists || visited[name] {
+		return false
+	}
+	visited[name] = true
+	matched := false
+	for _, b := range e.bindings {
+		if !slices.ContainsFunc(keys, func(key string) bool { return e.matches(b.Key, key) }) {
+			continue
+		}
+		if matched = true; b.Type == "queue" || c.reachesQueue(b.Destination, keys, visited) {
+			return true
+		}
+	}
+	return !matched && c.reachesQueue(e.alternate, keys, visited)
+}
+
+// matches reports whether a binding takes a key. Other types of exchange route by headers, which a copy keeps, or by rules of a plugin.
+func (e *exchangeRoute) matches(binding, key string) bool {
+	switch e.kind {
+	case "direct":
+		return binding == key
+	case "topic":
+		plan := topology.Plan{Bindings: []topology.Binding{{Exchange: e.kind, Key: binding}}}
+		return len(plan.Route(e.kind, key)) > 0
+	default:
+		return true
+	}
+}

@@ -1,0 +1,270 @@
+package rabbit
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"spillway/internal/broker"
+	"spillway/internal/broker/admin"
+	"spillway/internal/broker/rabbit/frame"
+	"spillway/internal/envelope"
+)
+
+// RedrivePrefix starts the name of the exchange that a redrive declares for its duration.
+const RedrivePrefix = "spillway.redrive."
+
+// originalKeyHeaders are where consumers that republish a failed message note its routing key. The second is Spring AMQP's.
+var originalKeyHeaders = []string{"x-original-routing-key", "x-original-routingKey"}
+
+// redriveRoute implements admin.Route.
+//
+// Without a dead-letter-routing-key, a queue dead-letters a message under the key that it arrived with, so a copy must keep the original key. The
+// default exchange would replace that with the queue's name, and the original exchange would deliver to every other subscriber again. So copies go
+// through a fanout exchange that is bound to the queue alone. It also ignores the header CC, which can therefore stay.
+type redriveRoute struct {
+	site     *site
+	o        admin.RouteOptions
+	exchange string // the fanout exchange
+	declared bool   // it may exist, and Close deletes it
+
+	frameMax    int // in bytes; 0 until the broker was asked
+	major       int // of the broker's version; 0 is unknown
+	deadLetters deadLetterCheck
+	checked     map[string]error // results of once, by what was checked
+}
+
+var _ admin.Redriver = (*site)(nil)
+
+// RedriveRoute implements admin.Redriver.
+func (s *site) RedriveRoute(o admin.RouteOptions) admin.Route {
+	if o.Warn == nil {
+		o.Warn = func(string) {}
+	}
+	return &redriveRoute{
+		site: s, o: o, exchange: RedrivePrefix + strings.ToLower(rand.Text()), checked: map[string]error{},
+		deadLetters: deadLetterCheck{management: s.Management, vhost: s.Scope(), queue: o.To},
+	}
+}
+
+// Prepare implements admin.Route.
+func (r *redriveRoute) Prepare(ctx context.Context, d *broker.Delivery, m *broker.Message) error {
+	if err := r.once("limits", func() error { return r.readLimits(ctx) }); err != nil {
+		return err
+	}
+	content, err := frame.SplitContent(d.Baggage)
+	if err != nil {
+		return fmt.Errorf("%w: %w", broker.ErrUnsafeCopy, err)
+	}
+	key, proven := r.routingKey(d, &content)
+	keys := []string{key}
+	if m.Verbatim {
+		r.edit(&content)
+		m.Baggage = content.String()
+		keys = slices.Concat(keys, content.TextsOf("CC"), content.TextsOf("BCC"))
+	}
+	m.Exchange, m.RoutingKey = "", key
+	if len(keys) > 1 || key != r.o.To {
+		m.Exchange = r.exchange
+	}
+	if size := headerFrameSize(m); size > r.frameMax {
+		return fmt.Errorf("%w: its properties and headers need a frame of %d bytes, and frame_max is %d", broker.ErrTooLarge, size, r.frameMax)
+	}
+	if m.Verbatim || key != r.o.To {
+		if err := r.checkDeadLettering(ctx, keys, proven); err != nil {
+			return err
+		}
+	}
+	return r.checkPermissions(ctx, m, &content)
+}
+
+// once returns the result of the first check under a name.
+func (r *redriveRoute) once(name string, check func() error) error {
+	err, done := r.checked[name]
+	if !done {
+		err = check()
+		r.checked[name] = err
+	}
+	return err
+}
+
+func (r *redriveRoute) readLimits(ctx context.Context) error {
+	a := r.site.admin
+	return a.connected(ctx, "read the broker's limits", func() error {
+		version, _ := a.conn.Properties["version"].(string)
+		r.frameMax = a.conn.Config.FrameSize
+		r.major, _, _ = MajorMinor(version)
+		return nil
+	})
+}
+
+// routingKey returns the key of a copy, and whether the queue has dead-lettered the message under that key before.
+func (r *redriveRoute) routingKey(d *broker.Delivery, content *frame.Content) (key string, proven bool) {
+	switch {
+	case r.o.RoutingKey != "":
+		return r.o.RoutingKey, false
+	case d.Headers.Republished(): // spillway's queues have a dead-letter-routing-key
+		return r.o.To, true
+	}
+	deaths := slices.DeleteFunc(content.Deaths(), func(death frame.Death) bool { return len(death.RoutingKeys) == 0 })
+	for _, death := range slices.Backward(deaths) {
+		if death.Queue == r.o.To {
+			return death.RoutingKeys[0], true
+		}
+	}
+	for _, name := range originalKeyHeaders {
+		if key := frame.TextOf(d.Baggage, name); key != "" && len(key) <= maxRoutingKey {
+			return key, false
+		}
+	}
+	switch {
+	case len(deaths) > 0:
+		return deaths[len(deaths)-1].RoutingKeys[0], false
+	case d.Exchange == "": // the key is only the name of the parking queue
+		return r.o.To, false
+	default:
+		return d.RoutingKey, false
+	}
+}
+
+// maxRoutingKey is the length of an AMQP short string, in bytes.
+const maxRoutingKey = 255
+
+// edit makes the changes that the options or the broker require. Before 4.0, RabbitMQ trusts a publisher's x-death when it looks for dead-letter
+// cycles, and drops a message that expires on its way to a queue named there.
+func (r *redriveRoute) edit(content *frame.Content) {
+	if r.o.DropUserID {
+		content.DropUserID()
+	}
+	if r.major >= 4 || !slices.ContainsFunc(content.Deaths(), func(death frame.Death) bool { return death.Queue != r.o.To }) {
+		return
+	}
+	content.EditHeaders(func(key string) (string, bool) {
+		if key == "x-death" {
+			return renamedDeaths, true
+		}
+		return key, key != renamedDeaths
+	}, func(*frame.Fields) {})
+}
+
+const renamedDeaths = "x-redriven-death"
+
+func (r *redriveRoute) checkDeadLettering(ctx context.Context, keys []string, proven bool) error {
+	err := r.deadLetters.check(ctx, keys)
+	if err == nil || errors.Is(err, broker.ErrUnsafeCopy) {
+		return err
+	}
+	if proven {
+		return nil
+	}
+	return r.once("warning", func() error {
+		r.o.Warn(fmt.Sprintf("not checked whether queue %q can dead-letter routing key %q: %v", r.o.To, keys[0], err))
+		return nil
+	})
+}
+
+func (r *redriveRoute) checkPermissions(ctx context.Context, m *broker.Message, content *frame.Content) error {
+	if r.o.DryRun {
+		return nil
+	}
+	if m.Exchange != "" {
+		if err := r.once("exchange", func() error { return r.declare(ctx) }); err != nil {
+			return err
+		}
+	}
+	user, present := content.UserID()
+	if !m.Verbatim || !present || user == r.site.driver.Username() {
+		return nil
+	}
+	// The permission is the same for every other name, so one probe is enough.
+	if err := r.once("user_id", func() error { return r.probe(ctx, "", cmp.Or(user, "-")) }); !isPreconditionFailed(err) {
+		return err
+	}
+	return fmt.Errorf("%w: its user_id is %q, which RabbitMQ does not accept from user %q; log in as that user or as one with the tag impersonator, "+
+		"or give --drop-user-id", broker.ErrUnsafeCopy, user, r.site.driver.Username())
+}
+
+func isPreconditionFailed(err error) bool {
+	reply, ok := errors.AsType[*amqp.Error](err)
+	return ok && reply.Code == amqp.PreconditionFailed
+}
+
+// declare makes the exchange and its binding. The probe comes first, while it reaches no queue.
+func (r *redriveRoute) declare(ctx context.Context) error {
+	a := r.site.admin
+	err := a.do(ctx, "declare an exchange", func(ch *amqp.Channel) error {
+		return ch.ExchangeDeclare(r.exchange, amqp.ExchangeFanout, false, true, false, false, nil)
+	})
+	r.declared = !errors.Is(err, broker.ErrRightMissing)
+	if err == nil {
+		err = r.probe(ctx, r.exchange, "")
+	}
+	if err == nil {
+		err = a.do(ctx, fmt.Sprintf("bind queue %q", r.o.To), func(ch *amqp.Channel) error { return ch.QueueBind(r.o.To, "", r.exchange, false, nil) })
+	}
+	if errors.Is(err, broker.ErrRightMissing) {
+		return fmt.Errorf("%w: it needs a temporary exchange to keep its routing keys and reach only queue %q (%w); give the user configure, write and read "+
+			"permission on %s* and write permission on the queue, or replace the key with --routing-key %[2]q", broker.ErrUnsafeCopy, r.o.To, err, RedrivePrefix)
+	}
+	return err
+}
+
+// probe publishes an empty message that no queue receives, and returns the error with which the broker closes the channel.
+func (r *redriveRoute) probe(ctx context.Context, exchange, user string) error {
+	return r.site.admin.doAll(ctx, []operation{{"publish a probe", func(ch *amqp.Channel) error {
+		closed := ch.NotifyClose(make(chan *amqp.Error, 1))
+		if err := ch.Confirm(false); err != nil {
+			return err
+		}
+		confirm, err := ch.PublishWithDeferredConfirm(exchange, r.exchange, false, false, amqp.Publishing{UserId: user})
+		if err != nil || confirm.Wait() {
+			return err
+		}
+		if !ch.IsClosed() {
+			return nil // nacked, so it passed the checks
+		}
+		if reply := <-closed; reply != nil {
+			return reply
+		}
+		return amqp.ErrClosed
+	}}})
+}
+
+// Close implements admin.Route.
+func (r *redriveRoute) Close(ctx context.Context) error {
+	if !r.declared {
+		return nil
+	}
+	return r.site.admin.do(ctx, fmt.Sprintf("delete exchange %q", r.exchange), func(ch *amqp.Channel) error {
+		return ch.ExchangeDelete(r.exchange, false, false)
+	})
+}
+
+// verbatimHeader returns the content header of a verbatim copy: that of the delivery without the counts of the parking queue, and with the time of
+// the redrive unless it has a header of that name.
+func verbatimHeader(m *broker.Message) string {
+	content, err := frame.SplitContent(m.Baggage)
+	if err != nil {
+		return m.Baggage // the broker has sent it, and decides
+	}
+	stamped := content.HasHeader(envelope.HeaderRedrivenAt)
+	content.EditHeaders(func(key string) (string, bool) { return key, !envelope.IsDeliveryCount(key) }, func(f *frame.Fields) {
+		if !stamped {
+			f.Integer(envelope.HeaderRedrivenAt, m.Headers.RedrivenAt)
+		}
+	})
+	return content.String()
+}
+
+// headerFrameSize returns the size of the frame with the properties and headers of a message, which AMQP cannot split.
+func headerFrameSize(m *broker.Message) int {
+	out := frame.Publish{Headers: func(f *frame.Fields) { m.Headers.Write(f) }}
+	fill(&out, m)
+	return out.HeaderSize()
+}

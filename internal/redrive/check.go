@@ -1,0 +1,83 @@
+package redrive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"spillway/internal/broker"
+)
+
+// ErrSkipped is returned at the end of a redrive that left chosen messages in parking. Options.Skipped has named each.
+var ErrSkipped = errors.New("chosen messages stay parked")
+
+// checkAll reads a parking queue that is too long to hold, without moving anything, and returns the first reason to refuse the redrive.
+func checkAll(ctx context.Context, o Options) error {
+	o.DryRun, o.Chosen, o.Skipped, o.Progress = true, nil, nil, nil
+	_, err := Run(ctx, o)
+	if errors.Is(err, ErrSkipped) {
+		return nil
+	}
+	return err
+}
+
+// checking reports whether chosen messages are held back until all have been checked.
+func (r *redriver) checking() bool {
+	return r.o.Prepare != nil && !r.checked && !r.sum.Whole() && !r.limited()
+}
+
+// prepare returns the copy of a chosen message, or nil for one that stays parked.
+func (r *redriver) prepare(ctx context.Context, d *broker.Delivery, id string) (*broker.Message, error) {
+	m := r.copyOf(d)
+	if r.o.Prepare == nil {
+		return m, nil
+	}
+	err := r.o.Prepare(ctx, d, m)
+	unsafe := errors.Is(err, broker.ErrUnsafeCopy)
+	switch {
+	case err == nil:
+		return m, nil
+	case !unsafe && !errors.Is(err, broker.ErrTooLarge):
+		return nil, err
+	case unsafe && !r.checked: // else it has come since the check, and others have moved
+		if r.refused++; r.refusal == nil {
+			r.refusal = fmt.Errorf("%s: %w", nameOf(id, r.sum.Seen), err)
+		}
+	default:
+		r.sum.Skipped++
+		if r.o.Skipped != nil {
+			r.o.Skipped(fmt.Errorf("%s: %w", nameOf(id, r.sum.Seen), err))
+		}
+	}
+	return nil, nil //nolint:nilnil // no copy is a result, not a failure
+}
+
+// nameOf names a message by its id, or by its position in the parking queue.
+func nameOf(id string, position int64) string {
+	if id == "" {
+		return fmt.Sprintf("message number %d (no id)", position)
+	}
+	return fmt.Sprintf("message %q", id)
+}
+
+// verdict returns why nothing may be moved, once all chosen messages have been checked.
+func (r *redriver) verdict() error {
+	if r.refusal == nil || r.checking() {
+		return nil
+	}
+	return fmt.Errorf("nothing was moved, because of %d of the %d chosen messages; the first is %w", r.refused, r.sum.Chosen, r.refusal)
+}
+
+// copyOf returns the message to publish. A foreign one is copied verbatim. One of spillway's gets a new budget: no retries so far, no deadline, and an
+// age that counts from the move. What is known of its failure stays, as its history.
+func (r *redriver) copyOf(d *broker.Delivery) *broker.Message {
+	m := &broker.Message{
+		RoutingKey: r.o.To, MessageID: d.MessageID, CorrelationID: d.CorrelationID, Type: d.Type, ContentType: d.ContentType,
+		Timestamp: d.Timestamp, Headers: d.Headers, Baggage: d.Baggage, Body: d.Body,
+		Verbatim: d.Headers.Foreign(), Native: d.Native,
+	}
+	m.Headers.RedrivenAt = time.Now().UnixMicro()
+	m.Headers.Retries, m.Headers.RetriedAt, m.Headers.RetryDelay, m.Headers.Deadline, m.Headers.WaitingSince = 0, 0, 0, 0, 0
+	return m
+}

@@ -179,6 +179,7 @@ linters:
             - "**/internal/broker/rabbit/frame/*.go"
             - "**/internal/envelope/*.go"
             - "**/internal/plan/queueing/*.go"
+            - "**/internal/secret/*.go"
             - "**/internal/sparse/*.go"
             - "**/internal/topology/*.go"
             - "**/loadgen/random/*.go"
@@ -403,6 +404,7 @@ linters:
             - spillway/internal/ledger$
             - spillway/internal/profile$
             - spillway/internal/result$
+            - spillway/internal/secret$
             - spillway/internal/sparse$
             - spillway/internal/topology$
             - spillway/internal/verdict$
@@ -598,7 +600,7 @@ linters:
         profiles: # a profile knows no server and no result
           list-mode: strict
           files: ["**/internal/profile/*.go", "!$test"]
-          allow: [$gostd, github.com/goccy/go-yaml, spillway/internal/envelope$, spillway/internal/intake$]
+          allow: [$gostd, github.com/goccy/go-yaml, spillway/internal/envelope$, spillway/internal/intake$, spillway/internal/secret$]
         auditor: # makes an account of its own: neither the ledger, nor the audit, nor the driver has a part in it
           list-mode: strict
           files: ["**/internal/auditor/*.go", "!$test"]
@@ -616,7 +618,7 @@ linters:
         results: # analysis reads files; it never imports running code
           list-mode: strict
           files: ["**/internal/result/*.go", "!$test"]
-          allow: [$gostd, spillway/internal/intake$, spillway/internal/latency$, spillway/internal/profile$]
+          allow: [$gostd, spillway/internal/intake$, spillway/internal/latency$, spillway/internal/profile$, spillway/internal/secret$]
         reports:
           list-mode: strict
           files: ["**/internal/report/*.go", "!$test"]

@@ -15,6 +15,7 @@ import (
 	"spillway/internal/experiment/load"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/secret"
 	"spillway/profiles"
 )
 
@@ -33,7 +34,9 @@ type app struct {
 // calls os.Exit. The context ends with the cause errInterrupted on the first Ctrl-C (see Signals).
 func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	out := &output{to: stdout}
-	a := &app{stdout: out, stderr: stderr, getenv: os.Getenv, interrupted: ctx.Done(), files: load.Files{}}
+	secrets := secretsOf(args)
+	ctx, stderr = secret.NewContext(ctx, secrets), secrets.Messages(stderr)
+	a := &app{stdout: secrets.Documents(out), stderr: stderr, getenv: os.Getenv, interrupted: ctx.Done(), files: load.Files{}}
 	root := a.newRoot()
 	root.SetArgs(args)
 	err := out.finish(root.ExecuteContext(ctx))
@@ -44,6 +47,16 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		fmt.Fprintf(stderr, "spillway: %v\n", err)
 	}
 	return exitCode(err)
+}
+
+// secretsOf returns the secrets in the arguments and the environment. A run adds those of its profile and its servers.
+func secretsOf(args []string) *secret.Set {
+	secrets := &secret.Set{}
+	secrets.ScanEnvironment(os.Environ())
+	for _, arg := range args {
+		secrets.Scan("", arg)
+	}
+	return secrets
 }
 
 func (a *app) newRoot() *cobra.Command {

@@ -131,6 +131,7 @@ func (a *app) comparePairs(cmd *cobra.Command, args []string, f *compareFlags) (
 			return nil, err
 		}
 	}
+	profiles[compare.A] = profiles[compare.A].WithSecretsOf(profiles[compare.B])
 	s, err := a.runPairs(cmd.Context(), &f.pairs, "compare-"+newRunID(time.Now()), profiles, nil)
 	if err != nil {
 		return nil, err

@@ -58,6 +58,7 @@ func (a *app) gatePairs(cmd *cobra.Command, args []string, f *gateFlags) (was, n
 	if both[compare.B], err = a.profileOf(cmd, candidate, overrides{servers: &f.pairs.servers, sets: f.sets}); err != nil {
 		return was, now, err
 	}
+	both[compare.A] = both[compare.A].WithSecretsOf(both[compare.B])
 	if d := a.otherLoad(both); d != nil {
 		return was, now, invalidError(fmt.Errorf("%w, %s: accept a new one with --accept REASON", errOtherSettings, d))
 	}

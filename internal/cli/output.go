@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"spillway/internal/result"
+	"spillway/internal/secret"
 )
 
 // output is standard output. A reader that has seen enough (`| head`) ends nothing: the rest is left out, and the exit code is what it
@@ -58,8 +59,17 @@ func (o *output) finish(verdict error) error {
 	}
 }
 
+// unredacted returns standard output for a command that was asked to print credentials.
+func unredacted(w io.Writer) io.Writer {
+	if redacting, ok := w.(*secret.Writer); ok {
+		return redacting.Unwrap()
+	}
+	return w
+}
+
 // fileOf returns the file that is written to, if it is one.
 func fileOf(w io.Writer) (*os.File, bool) {
+	w = unredacted(w)
 	if o, ok := w.(*output); ok {
 		w = o.to
 	}

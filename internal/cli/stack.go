@@ -233,7 +233,7 @@ func (a *app) stackHold(ctx context.Context, f stackFlags) error {
 
 func (a *app) stackReady(s stack.State, f stackFlags) error {
 	if f.supervisor {
-		return stack.Report(a.stdout, s, nil)
+		return stack.Report(unredacted(a.stdout), s, nil)
 	}
 	if err := printState(a.stdout, s, f.asJSON, f.asJSON); err != nil {
 		return err
@@ -322,6 +322,7 @@ func printState(w io.Writer, s stack.State, asJSON, secrets bool) error {
 	if !secrets {
 		s.Addresses = s.Addresses.Redacted()
 	}
+	w = unredacted(w)
 	if asJSON {
 		return printJSON(w, s)
 	}

@@ -129,7 +129,7 @@ place of SPILLWAY_URI. The same goes for kafka and SPILLWAY_KAFKA, and for sqs a
 			if err != nil {
 				return err
 			}
-			printEnv(a.stdout, prefix, remote.Addresses())
+			printEnv(unredacted(a.stdout), prefix, remote.Addresses())
 			return nil
 		},
 	}

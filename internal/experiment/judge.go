@@ -68,6 +68,7 @@ func (r *run) warnings(f *verdict.Findings) {
 		f.Warn("closed-load", "the load had no schedule: it offered what the broker took, so acceptance and sojourn "+
 			"count from the sending and leave out the wait of messages that a slow broker kept from being sent; read the rates")
 	}
+	r.warnMaskedSecrets(f)
 	r.warnBehind(f)
 	r.warnStandIn(f)
 	if !r.Drained {

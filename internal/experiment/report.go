@@ -15,6 +15,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/report"
 	"spillway/internal/result"
+	"spillway/internal/secret"
 	"spillway/workers/retry"
 )
 
@@ -37,6 +38,9 @@ func identityOf(o *Options) result.Run {
 	labels := map[string]string{}
 	maps.Copy(labels, o.Profile.Labels)
 	maps.Copy(labels, o.Labels) // those given with the run count
+	for name, value := range labels {
+		labels[name] = secret.Mask(name, value)
+	}
 	now := time.Now()
 	seed := o.Profile.Seed
 	if seed == 0 {
@@ -150,9 +154,7 @@ func (r *run) save(res *result.Result) error {
 		return fmt.Errorf("the result is %w in %s: %w", ErrUnsaved, r.o.Dir, err)
 	}
 	if res.Verdict != result.Pass && r.o.Servers.Control != nil {
-		if err := r.o.Servers.Control.CopyLogs(filepath.Join(r.dir, result.DirStackLogs), r.logEnds); err != nil {
-			r.say("stack logs: %v", err)
-		}
+		r.copyServerLogs()
 	}
 	var err error
 	if pageErr := report.Save(r.dir); pageErr != nil {
@@ -175,6 +177,7 @@ func (r *run) saveResult(res *result.Result) error {
 	if err := os.WriteFile(filepath.Join(r.dir, result.FileProfile), profile.Marshal(kept), 0o644); err != nil {
 		return err
 	}
+	r.redactFindings(res)
 	if err := result.Write(r.dir, res); err != nil {
 		return err
 	}

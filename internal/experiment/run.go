@@ -12,6 +12,7 @@ import (
 	"spillway/internal/experiment/host"
 	"spillway/internal/experiment/part"
 	"spillway/internal/result"
+	"spillway/internal/secret"
 	"spillway/internal/stack"
 )
 
@@ -22,6 +23,7 @@ type run struct {
 	folder       // where its files go
 	part.Outcome // what came of it, as far as it is known
 
+	secrets  *secret.Set
 	id       result.Run
 	before   before
 	base     *event.Clock
@@ -40,8 +42,12 @@ func Run(ctx context.Context, o Options) (*result.Result, error) {
 	if holder := stack.Holder(o.Servers.Control); holder != 0 {
 		usage.Heads = []int{os.Getpid(), holder}
 	}
-	r := &run{servers: servers{o: &o}, id: identityOf(&o), assembly: assembly{usage: usage}, base: event.NewClock()}
+	ctx, secrets := collectSecrets(ctx, &o)
+	r := &run{servers: servers{o: &o}, secrets: secrets, id: identityOf(&o), assembly: assembly{usage: usage}, base: event.NewClock()}
 	defer r.close()
+	if text := r.maskedSecrets(); text != "" { // the service may fail before there is a result
+		r.say("warning: %s", text)
+	}
 	if o.Servers.Control != nil {
 		r.logEnds = o.Servers.Control.LogEnds(ctx)
 	}

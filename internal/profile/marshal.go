@@ -13,8 +13,11 @@ import (
 	"unicode"
 )
 
-// Marshal returns a profile as YAML with every key written out. Parse reads it back to an equal profile.
-func Marshal(p *Profile) []byte {
+// Marshal returns a profile as YAML with every key written out. Parse reads it back to an equal profile, except that secrets are masked.
+func Marshal(p *Profile) []byte { return MarshalWithSecrets(p.Redacted()) }
+
+// MarshalWithSecrets is Marshal for a text that is neither stored nor printed.
+func MarshalWithSecrets(p *Profile) []byte {
 	w := &yamlWriter{}
 	w.section(reflect.ValueOf(p).Elem(), 0)
 	return w.Bytes()
@@ -153,9 +156,9 @@ func (w *yamlWriter) folded(s string, indent int) {
 }
 
 // MarshalJSON returns the profile with its YAML keys and order, and durations as seconds. JSON being YAML, Parse reads
-// it back.
+// it back. Secrets are masked.
 func (p *Profile) MarshalJSON() ([]byte, error) {
-	return json.Marshal(jsonValue(reflect.ValueOf(p).Elem()))
+	return json.Marshal(jsonValue(reflect.ValueOf(p.Redacted()).Elem()))
 }
 
 // jsonValue turns a field into what encoding/json writes as wanted.

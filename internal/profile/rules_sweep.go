@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"strings"
 	"time"
+
+	"spillway/internal/secret"
 )
 
 // sweepFits tries every value of every axis, by itself, as --set would put it into this profile. Whether values of several axes go
@@ -38,7 +40,7 @@ func (j *ruleContext) valuesFit(axis Axis, path string) {
 	known := map[string]bool{}
 	for k, value := range axis.Values {
 		at := fmt.Sprintf("%s.values.%d", path, k)
-		if known[value] {
+		if known[value] && !strings.Contains(value, secret.Placeholder) { // a saved profile has lost the difference
 			j.report(at, "%s is there twice", shown(value))
 		}
 		known[value] = true

@@ -14,6 +14,8 @@ import (
 	"sync"
 
 	"spillway/internal/intake"
+	"spillway/internal/profile"
+	"spillway/internal/secret"
 )
 
 // Names of a run's files in its folder.
@@ -191,5 +193,17 @@ func decode(from io.Reader) (*Result, error) {
 	if err := intake.JSON(data, r); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSchema, err)
 	}
+	r.redact()
 	return r, nil
+}
+
+// redact masks the secrets that earlier versions stored, so that no report or baseline repeats them.
+func (r *Result) redact() {
+	r.Profile = profile.RedactRecorded(r.Profile)
+	for name, value := range r.Run.Labels {
+		r.Run.Labels[name] = secret.Mask(name, value)
+	}
+	for i := range r.Findings {
+		r.Findings[i].Message = secret.Mask("", r.Findings[i].Message)
+	}
 }

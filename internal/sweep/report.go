@@ -45,7 +45,7 @@ type Row struct {
 // Read makes a report of the runs of each cell. A cell without runs was left out. Behind are the cells that were not run again on purpose, see
 // Behind; it may be nil.
 func Read(name string, axes []profile.Axis, repeat int, cells []Cell, runs [][]*result.Result, behind []bool) *Report {
-	r := &Report{Schema: Schema, Name: name, Axes: axes, Repeat: repeat}
+	r := &Report{Schema: Schema, Name: name, Axes: profile.RedactedAxes(axes), Repeat: repeat}
 	for _, o := range Objectives() {
 		if slices.ContainsFunc(slices.Concat(runs...), func(run *result.Result) bool { return run.Measured() && has(run, o) }) {
 			r.Objectives = append(r.Objectives, o)

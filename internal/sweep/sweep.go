@@ -101,7 +101,7 @@ func grid(axes []profile.Axis, over []int, from Cell) []Cell {
 
 // Name says the values of a cell as they would be set: "workers.prefetch=8 workers.count=2".
 func (c Cell) Name(axes []profile.Axis) string {
-	words := make([]string, len(c))
+	words, axes := make([]string, len(c)), profile.RedactedAxes(axes)
 	for i, v := range c {
 		words[i] = axes[i].Key + "=" + axes[i].Values[v]
 	}

@@ -12,7 +12,7 @@ import (
 // Pack writes a profile as text, with the files that it names.
 func Pack(p *profile.Profile, files load.Files) (text []byte, named map[string][]byte, err error) {
 	if len(files.Of(p)) == 0 {
-		return profile.Marshal(p), nil, nil
+		return marshal(p), nil, nil
 	}
 	dir, err := os.MkdirTemp("", "spillway-")
 	if err != nil {
@@ -31,7 +31,14 @@ func Pack(p *profile.Profile, files load.Files) (text []byte, named map[string][
 		named[name], err = os.ReadFile(filepath.Join(dir, name))
 		return err
 	})
-	return profile.Marshal(kept), named, err
+	return marshal(kept), named, err
+}
+
+// marshal leaves out all secrets but those in messages, which other instances publish.
+func marshal(p *profile.Profile) []byte {
+	sent := p.Redacted()
+	sent.Message = p.Message
+	return profile.MarshalWithSecrets(sent)
 }
 
 // unpack is the inverse of Pack. The files are in memory then.

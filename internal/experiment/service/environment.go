@@ -9,6 +9,7 @@ import (
 	"text/template"
 
 	"spillway/internal/profile"
+	"spillway/internal/secret"
 )
 
 // Environment returns the variables of the service: a few of ours, by which programs find what they need, then those of the profile. No other is
@@ -29,6 +30,19 @@ func Environment(own map[string]string, s *Servers) ([]string, error) {
 		env = append(env, name+"="+value)
 	}
 	return env, s.fit(t.used)
+}
+
+// AddSecrets adds the values that {{env}} gives the service to a set.
+func AddSecrets(own map[string]string, to *secret.Set) {
+	t := templates{values: (&Servers{}).values(), used: map[string]bool{}, env: func(name string) (string, error) {
+		value := os.Getenv(name)
+		to.AddPrivate(value)
+		to.Scan(name, value)
+		return value, nil
+	}}
+	for _, text := range own {
+		_, _ = t.fill(text) // Environment reports an invalid template
+	}
 }
 
 func handedDown(name string) bool {

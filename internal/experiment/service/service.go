@@ -18,6 +18,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/child"
+	"spillway/internal/secret"
 )
 
 // Config is what a service needs.
@@ -64,7 +65,7 @@ func Start(ctx context.Context, cfg Config) (*Service, error) {
 	s := &Service{cfg: cfg, ready: make(chan struct{}), early: make(chan error, cfg.Count), stopping: make(chan struct{}), now: make([]*process, cfg.Count), halted: make(chan struct{})}
 	close(s.halted)
 	for i := range cfg.Count {
-		l, err := openLog(cfg.Dir, i+1)
+		l, err := openLog(cfg.Dir, i+1, secret.From(ctx))
 		if err != nil {
 			s.Close()
 			return nil, err

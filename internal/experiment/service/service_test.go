@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"spillway/internal/must"
+	"spillway/internal/secret"
 )
 
 var errSilent = errors.New("it has said nothing")
@@ -191,8 +192,8 @@ func TestAServiceThatLeavesAQuestionOpenIsAskedAgain(t *testing.T) {
 func TestALogHasABound(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "not there yet")
-	l := must.Get(openLog(dir, 7))(t)
-	l.size = maxLog - 5
+	l := must.Get(openLog(dir, 7, &secret.Set{}))(t)
+	l.file.size = maxLog - 5
 	for _, text := range []string{"12345678\n", "last words\n"} {
 		if n, err := l.Write([]byte(text)); n != len(text) || err != nil {
 			t.Errorf("%d, %v", n, err)

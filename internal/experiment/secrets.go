@@ -1,0 +1,68 @@
+package experiment
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"spillway/internal/experiment/service"
+	"spillway/internal/postgres"
+	"spillway/internal/result"
+	"spillway/internal/secret"
+	"spillway/internal/verdict"
+)
+
+// collectSecrets adds all that the run is given to the secrets of the command, and redacts what the run prints.
+func collectSecrets(ctx context.Context, o *Options) (context.Context, *secret.Set) {
+	secrets, broker := secret.From(ctx), &o.Servers.Broker
+	secrets.Add(broker.Password)
+	for _, address := range slices.Concat(broker.URIs, broker.Management, []string{o.Servers.Postgres}) {
+		secrets.Scan("", address)
+	}
+	if resolved, err := postgres.AddressOf(o.Servers.Postgres, ""); o.Servers.Postgres != "" && err == nil { // also from a password file
+		secrets.Scan("", resolved.String())
+	}
+	o.Profile.AddSecrets(secrets)
+	service.AddSecrets(o.Profile.Service.Env, secrets)
+	o.Log = secrets.Messages(o.Log)
+	return secret.NewContext(ctx, secrets), secrets
+}
+
+// redactFindings masks the secrets that errors of servers and programs have brought into a result.
+func (r *run) redactFindings(res *result.Result) {
+	for i := range res.Findings {
+		res.Findings[i].Message = r.secrets.Redact(res.Findings[i].Message)
+	}
+}
+
+// copyServerLogs saves the logs of spillway's own servers. PostgreSQL logs a failed statement whole.
+func (r *run) copyServerLogs() {
+	dir := filepath.Join(r.dir, result.DirStackLogs)
+	if err := r.o.Servers.Control.CopyLogs(dir, r.logEnds); err != nil {
+		r.say("stack logs: %v", err)
+	}
+	logs, _ := os.ReadDir(dir) // none were copied
+	for _, log := range logs {
+		if err := r.secrets.RedactFile(filepath.Join(dir, log.Name())); err != nil {
+			r.say("stack logs: %v", err)
+		}
+	}
+}
+
+// maskedSecrets explains why a profile that a run has saved may not log in; "" if nothing in it is masked.
+func (r *run) maskedSecrets() string {
+	keys := r.o.Profile.MaskedKeys()
+	if len(keys) == 0 {
+		return ""
+	}
+	return result.Plain(strings.Join(keys, ", ")) + ": a secret was replaced by " + secret.Placeholder + " when this profile was saved; " +
+		`give the value with --set, or write {{env "NAME"}} in service.env`
+}
+
+func (r *run) warnMaskedSecrets(f *verdict.Findings) {
+	if text := r.maskedSecrets(); text != "" {
+		f.Warn("masked-secret", "%s", text)
+	}
+}

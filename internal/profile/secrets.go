@@ -1,0 +1,148 @@
+package profile
+
+import (
+	"encoding/json"
+	"maps"
+	"reflect"
+	"regexp"
+	"slices"
+	"strconv"
+
+	"spillway/internal/secret"
+)
+
+// Redacted returns a copy of the profile whose literal passwords and tokens are masked.
+func (p *Profile) Redacted() *Profile {
+	return p.mapTexts(func(_, name, text string) string { return secret.Mask(name, text) })
+}
+
+// RedactedAxes returns a copy of the axes of a sweep whose values have their secrets masked.
+func RedactedAxes(axes []Axis) []Axis {
+	return (&Profile{Sweep: Sweep{Vary: axes}}).Redacted().Sweep.Vary
+}
+
+// AddSecrets adds the literal passwords and tokens of the profile to a set.
+func (p *Profile) AddSecrets(to *secret.Set) {
+	p.mapTexts(func(_, name, text string) string {
+		to.Scan(name, text)
+		return text
+	})
+}
+
+// MaskedKeys returns the keys whose secret was masked when the profile was saved, and that have an effect on a run.
+func (p *Profile) MaskedKeys() (paths []string) {
+	effective := *p
+	effective.Description, effective.Labels = "", nil
+	effective.mapTexts(func(path, name, text string) string {
+		if slices.Contains(secret.Find(name, text), secret.Placeholder) {
+			paths = append(paths, path)
+		}
+		return text
+	})
+	return paths
+}
+
+// WithSecretsOf returns a copy of a saved profile that has its secrets back, for each key where the other profile differs in them alone.
+func (p *Profile) WithSecretsOf(other *Profile) *Profile {
+	texts := map[string]string{}
+	other.mapTexts(func(path, _, text string) string {
+		texts[path] = text
+		return text
+	})
+	return p.mapTexts(func(path, name, text string) string {
+		if whole, found := texts[path]; found && secret.Mask(name, whole) == text {
+			return whole
+		}
+		return text
+	})
+}
+
+// RedactRecorded masks the secrets in a profile as a result holds it. Earlier versions recorded them. All else stays as it is.
+func RedactRecorded(document []byte) []byte {
+	var written map[string]any
+	if json.Unmarshal(document, &written) != nil {
+		return document
+	}
+	p := new(Profile)
+	newDecoder(&node{}).value(treeOf(written), reflect.ValueOf(p).Elem(), "") // as in Recorded
+	p.mapTexts(func(_, name, text string) string {
+		if masked := secret.Mask(name, text); masked != text {
+			if secret.Mask("", text) == masked { // else only the name makes it a secret, and the same text may stand elsewhere
+				name = ""
+			}
+			document = replaceValue(document, name, text, masked)
+		}
+		return text
+	})
+	return document
+}
+
+// replaceValue replaces a string in JSON, where it follows a name, or everywhere for "".
+func replaceValue(document []byte, name, from, to string) []byte {
+	encode := func(text string) string {
+		encoded, _ := json.Marshal(text) // a string always encodes
+		return string(encoded)
+	}
+	pattern := regexp.QuoteMeta(encode(from))
+	if name != "" {
+		pattern = regexp.QuoteMeta(encode(name)) + `\s*[:,]\s*` + pattern
+	}
+	return regexp.MustCompile(pattern).ReplaceAllFunc(document, func(match []byte) []byte {
+		return slices.Concat(match[:len(match)-len(encode(from))], []byte(encode(to)))
+	})
+}
+
+// textMapper returns the new value of a text in a profile. name says what the text is the value of: a variable, a header or a flag; "" if that
+// is not known.
+type textMapper func(path, name, text string) string
+
+// mapTexts returns a copy of the profile with every text replaced.
+func (p *Profile) mapTexts(f textMapper) *Profile {
+	mapped := *p
+	f.apply(reflect.ValueOf(&mapped).Elem(), "", "")
+	return &mapped
+}
+
+// apply changes v, and copies the lists and maps in it first.
+func (f textMapper) apply(v reflect.Value, path, name string) {
+	switch v.Kind() {
+	case reflect.String:
+		v.SetString(f(path, name, v.String()))
+	case reflect.Struct:
+		if axis, is := v.Addr().Interface().(*Axis); is {
+			f.applyToList(reflect.ValueOf(&axis.Values).Elem(), join(path, "values"), axis.Key)
+			return
+		}
+		for i := range v.NumField() {
+			f.apply(v.Field(i), join(path, key(v.Type().Field(i))), "")
+		}
+	case reflect.Slice:
+		f.applyToList(v, path, name)
+	case reflect.Map:
+		texts := maps.Clone(v.Interface().(map[string]string))
+		for _, name := range slices.Sorted(maps.Keys(texts)) {
+			texts[name] = f(join(path, name), name, texts[name])
+		}
+		v.Set(reflect.ValueOf(texts))
+	}
+}
+
+// applyToList takes an item that follows a flag, as in [migrate, --password, hunter2], for the flag's value.
+func (f textMapper) applyToList(v reflect.Value, path, name string) {
+	if v.Len() == 0 {
+		return
+	}
+	items := reflect.AppendSlice(reflect.MakeSlice(v.Type(), 0, v.Len()), v)
+	for i := range items.Len() {
+		itemName := name
+		if i > 0 && isFlag(v.Index(i-1)) && !isFlag(v.Index(i)) {
+			itemName = v.Index(i - 1).String()
+		}
+		f.apply(items.Index(i), join(path, strconv.Itoa(i)), itemName)
+	}
+	v.Set(items)
+}
+
+func isFlag(item reflect.Value) bool {
+	return item.Kind() == reflect.String && item.Len() > 0 && item.String()[0] == '-'
+}

@@ -1,0 +1,76 @@
+package profile_test
+
+import (
+	"encoding/json"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"spillway/internal/must"
+	"spillway/internal/profile"
+)
+
+// withSecrets has "hunter2" wherever a profile can hold a secret.
+const withSecrets = `name: secrets
+load: {rate: 1, duration: 1s}
+description: see https://ann:hunter2@wiki
+labels: {dsn: "postgres://app:hunter2@db"}
+message: {routing_key: work, body: m.json, headers: {Authorization: Bearer hunter2}}
+setup: {definitions: d.json, command: [migrate, -database, "postgres://app:hunter2@db?x=1&y=2", --password, hunter2, up]}
+service:
+  queue: work
+  command: [./service, --token=hunter2]
+  env: {OTHER_DB: "mysql://app:hunter2@db", DB_PASSWORD: hunter2, BROKER_PASSWORD: rabbitmq, URL: "{{amqp}}", API_KEY: '{{env "KEY"}}'}
+sweep: {vary: [{key: service.env.DB_PASSWORD, values: [hunter2, hunter2b]}]}
+`
+
+func parseText(t *testing.T, text string) *profile.Profile {
+	t.Helper()
+	return must.Get(profile.Parse(profile.Source{Name: "secrets.yaml", Data: []byte(text)}, nil))(t)
+}
+
+func TestSavedProfilesHaveNoSecrets(t *testing.T) {
+	t.Parallel()
+	p := parseText(t, withSecrets)
+	for _, saved := range []string{string(profile.Marshal(p)), string(must.Get(json.Marshal(p))(t))} {
+		if strings.Contains(saved, "hunter2") {
+			t.Errorf("a secret is in %s", saved)
+		}
+		again := parseText(t, saved)
+		want := []string{
+			"message.headers.Authorization", "service.command.1", "service.env.BROKER_PASSWORD", "service.env.DB_PASSWORD",
+			"service.env.OTHER_DB", "setup.command.2", "setup.command.4", "sweep.vary.0.values.0", "sweep.vary.0.values.1",
+		}
+		if got := slices.Sorted(slices.Values(again.MaskedKeys())); !slices.Equal(got, want) {
+			t.Errorf("masked keys %q, want %q", got, want)
+		}
+		if restored := again.WithSecretsOf(p); !reflect.DeepEqual(restored, p) {
+			t.Errorf("with its secrets back it is\n%s", profile.MarshalWithSecrets(restored))
+		}
+	}
+	if !reflect.DeepEqual(p, parseText(t, withSecrets)) {
+		t.Error("saving has changed the profile")
+	}
+	if !profile.Same([]byte(withSecrets), profile.Marshal(p)) {
+		t.Error("a profile that an earlier version saved with its secrets counts as another")
+	}
+}
+
+func TestASecretIsNotRestoredForAnotherHost(t *testing.T) {
+	t.Parallel()
+	saved := parseText(t, withSecrets).Redacted()
+	other := parseText(t, strings.Replace(withSecrets, "mysql://app:hunter2@db", "mysql://app:hunter2@other", 1))
+	if got := saved.WithSecretsOf(other).MaskedKeys(); !slices.Equal(got, []string{"service.env.OTHER_DB"}) {
+		t.Errorf("still masked: %q, want service.env.OTHER_DB", got)
+	}
+}
+
+func TestRecordedSecretsAreMaskedAndNothingElse(t *testing.T) {
+	t.Parallel()
+	const recorded = `{"broker": "rabbitmq", "later": 1, "service": {"command": ["s", "--password", "a"], "env": {"DB": "p://u:b@h?x\u0026y", "MQ_PASSWORD": "rabbitmq"}}}`
+	const want = `{"broker": "rabbitmq", "later": 1, "service": {"command": ["s", "--password", "xxxxx"], "env": {"DB": "p://u:xxxxx@h?x\u0026y", "MQ_PASSWORD": "xxxxx"}}}`
+	if got := string(profile.RedactRecorded([]byte(recorded))); got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+}

@@ -1,0 +1,95 @@
+// Package secret keeps passwords and tokens out of everything that spillway stores, prints or uploads.
+//
+// It finds a secret in two ways. Mask recognises one by its position, such as the password of a URL, and needs no state. A Set knows the
+// values that a command was given, and finds them anywhere, also URL-encoded or escaped.
+package secret
+
+import (
+	"regexp"
+	"strings"
+)
+
+// Placeholder replaces a secret. It is the one of net/url, and is valid in URLs, JSON and YAML.
+const Placeholder = "xxxxx"
+
+// names are the endings of names whose values are secrets.
+var names = strings.Fields(`password passwd passphrase secret token signature authorization apikey api_key api-key
+	accesskey access_key access-key secretkey secret_key secret-key privatekey private_key private-key accountkey account_key account-key`)
+
+// anyName is a pattern for them.
+var anyName = strings.Join(names, "|")
+
+// secretName matches the name of a variable, header or flag that holds a secret.
+var secretName = regexp.MustCompile(`(?i)^[\w.-]*(?:` + anyName + `|[_.-]pass|[_.-]pwd)$`)
+
+// position is a place in a text where a secret stands: the last group of the pattern that has matched.
+type position struct {
+	hints   []string // one of them is in the lower-case text; most lines of a log then need no regular expression
+	pattern *regexp.Regexp
+}
+
+var positions = []position{
+	// scheme://user:password@host. A password may have a raw @ or /, but host:8080/a@b is a port and a path.
+	{[]string{"@"}, regexp.MustCompile(`://[^\s:/@"'\[]*:(?:\d+[/?#]|([^\s"@]+(?:@[^\s"'/,;?&@]*)*)@)`)},
+	// user:password@tcp(host), as Go's MySQL driver has it.
+	{[]string{"@tcp("}, regexp.MustCompile(`\w:([^\s"']+)@tcp\(`)},
+	// name=value in a query, a connection string or a flag.
+	{append([]string{"sig=", "pwd="}, names...), regexp.MustCompile(`(?i)(?:` + anyName + `|\bsig|;pwd)=(?:'([^'\n]+)'|"([^"\n]+)"|([^\s&;"']+))`)},
+	// "name": "value" in JSON.
+	{names, regexp.MustCompile(`(?i)(?:` + anyName + `)"\s*:\s*"((?:[^"\\\n]|\\.)+)"`)},
+	// PASSWORD 'value' in SQL.
+	{[]string{"password"}, regexp.MustCompile(`(?i)\bpassword\s+E?'((?:[^'\n]|'')+)'`)},
+}
+
+// Mask replaces the secrets in a text that show by their position. name is that of the variable, header or flag whose value the text is, or "".
+// Templates such as {{postgres_password}} stay.
+func Mask(name, text string) string {
+	return replace(name, text, func(string) string { return Placeholder })
+}
+
+// Find returns the secrets that Mask would replace.
+func Find(name, text string) (values []string) {
+	replace(name, text, func(value string) string {
+		values = append(values, value)
+		return value
+	})
+	return values
+}
+
+func replace(name, text string, with func(value string) string) string {
+	if text != "" && !isTemplate(text) && secretName.MatchString(name) {
+		return with(text)
+	}
+	lower := strings.ToLower(text)
+	for _, p := range positions {
+		if containsAny(lower, p.hints) {
+			text = p.replace(text, with)
+		}
+	}
+	return text
+}
+
+func (p position) replace(text string, with func(value string) string) string {
+	var out strings.Builder
+	done := 0
+	for _, match := range p.pattern.FindAllStringSubmatchIndex(text, -1) {
+		for group := 2; group < len(match); group += 2 {
+			if from, to := match[group], match[group+1]; from >= 0 && !isTemplate(text[from:to]) {
+				out.WriteString(text[done:from] + with(text[from:to]))
+				done = to
+			}
+		}
+	}
+	return out.String() + text[done:]
+}
+
+func isTemplate(text string) bool { return strings.Contains(text, "{{") }
+
+func containsAny(text string, parts []string) bool {
+	for _, part := range parts {
+		if strings.Contains(text, part) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,127 @@
+package secret
+
+import (
+	"cmp"
+	"context"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"unicode"
+)
+
+// Set holds the secrets of one command. The zero value is empty. It is safe for concurrent use.
+type Set struct {
+	mu     sync.Mutex
+	values []value // the longest first; replaced, never changed
+}
+
+// value is one secret.
+type value struct {
+	text string
+	// everywhere is false for a value that may as well be an ordinary word or path, such as the password "postgres". Masking that in spillway's
+	// own output would garble it, and give the password away. It is masked only in the output of other programs.
+	everywhere bool
+}
+
+// Lengths of values, in bytes.
+const (
+	minLength   = 4  // a shorter value would match all over a log, and is masked only by its position
+	minDistinct = 6  // of a value that is more than letters, or more than digits
+	minWord     = 16 // of one that is not
+)
+
+type contextKey struct{}
+
+// NewContext returns a context that carries the set.
+func NewContext(ctx context.Context, s *Set) context.Context {
+	return context.WithValue(ctx, contextKey{}, s)
+}
+
+// From returns the set of a context, or an empty one.
+func From(ctx context.Context) *Set {
+	if s, ok := ctx.Value(contextKey{}).(*Set); ok {
+		return s
+	}
+	return &Set{}
+}
+
+// Add adds passwords or tokens.
+func (s *Set) Add(secrets ...string) {
+	for _, text := range secrets {
+		s.add(text, true)
+	}
+}
+
+// AddPrivate adds a value that another program gets, and that may or may not be a secret. It is masked in the output of other programs.
+func (s *Set) AddPrivate(text string) { s.add(text, false) }
+
+// Scan adds the secrets that Find finds, as they are written and URL-decoded.
+func (s *Set) Scan(name, text string) {
+	for _, found := range Find(name, text) {
+		s.addEncoded(found)
+	}
+}
+
+// ScanEnvironment adds the secrets in the variables that spillway reads, from lines such as those of os.Environ.
+func (s *Set) ScanEnvironment(lines []string) {
+	for _, line := range lines {
+		switch name, text, _ := strings.Cut(line, "="); {
+		case strings.HasPrefix(name, "SPILLWAY_"), strings.HasPrefix(name, "PG"):
+			s.Scan(name, text)
+		case strings.HasPrefix(name, "OTEL_") && strings.HasSuffix(name, "_HEADERS"):
+			for header := range strings.SplitSeq(text, ",") {
+				_, credential, _ := strings.Cut(header, "=")
+				s.addEncoded(strings.TrimSpace(credential))
+			}
+		}
+	}
+}
+
+// addEncoded adds a secret that may be URL-encoded, or follow an HTTP authentication scheme.
+func (s *Set) addEncoded(text string) {
+	s.Add(text)
+	if decoded, err := url.PathUnescape(text); err == nil {
+		text = decoded
+	}
+	s.Add(text, strings.TrimPrefix(text, "Bearer "), strings.TrimPrefix(text, "Basic "))
+}
+
+// add adds each line apart, since output is redacted by lines.
+func (s *Set) add(text string, credential bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, line := range strings.FieldsFunc(text, func(r rune) bool { return r == '\n' || r == '\r' }) {
+		v := value{text: line, everywhere: credential && distinct(line)}
+		if len(line) < minLength || line == Placeholder || slices.Contains(s.values, v) {
+			continue
+		}
+		s.values = append(slices.Clone(s.values), v)
+		slices.SortStableFunc(s.values, func(a, b value) int { return cmp.Compare(len(b.text), len(a.text)) })
+	}
+}
+
+// distinct reports whether a text is unlikely to occur by chance.
+func distinct(text string) bool {
+	plain := strings.TrimFunc(text, unicode.IsLetter) == "" || strings.TrimFunc(text, unicode.IsDigit) == ""
+	return len(text) >= minWord || len(text) >= minDistinct && !plain
+}
+
+// Redact masks the secrets in a message of spillway's own: those of the set, and those that show by their position.
+func (s *Set) Redact(text string) string { return Mask("", s.replace(text, false)) }
+
+// redactForeign masks the secrets in the output of another program.
+func (s *Set) redactForeign(text string) string { return s.replace(Mask("", text), true) }
+
+// replace masks the values of the set; all includes those that may be ordinary words.
+func (s *Set) replace(text string, all bool) string {
+	s.mu.Lock()
+	values := s.values
+	s.mu.Unlock()
+	for _, v := range values {
+		if all || v.everywhere {
+			text = replaceEncoded(text, v.text)
+		}
+	}
+	return text
+}

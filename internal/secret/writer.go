@@ -1,0 +1,111 @@
+package secret
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"os"
+	"sync"
+)
+
+// Writer redacts each write by itself, and holds nothing back. It is for spillway's own output, which is written in whole messages.
+type Writer struct {
+	to     io.Writer
+	redact func(string) string
+}
+
+// Messages returns a writer for messages. It masks what Redact does.
+func (s *Set) Messages(to io.Writer) *Writer { return &Writer{to: to, redact: s.Redact} }
+
+// Documents returns a writer for JSON, HTML or scripts, in which name=value may be code. It masks only the values of the set.
+func (s *Set) Documents(to io.Writer) *Writer {
+	return &Writer{to: to, redact: func(text string) string { return s.replace(text, false) }}
+}
+
+// Write implements io.Writer.
+func (w *Writer) Write(p []byte) (int, error) {
+	if _, err := io.WriteString(w.to, w.redact(string(p))); err != nil {
+		return 0, err
+	}
+	return len(p), nil
+}
+
+// Unwrap returns the writer that gets the redacted text.
+func (w *Writer) Unwrap() io.Writer { return w.to }
+
+// maxLine bounds a line of another program. Twice as much is redacted before the line is cut, so that no cut goes through a secret.
+const maxLine = 512 << 10
+
+// LineWriter redacts the output of another program. A secret may be split between writes, so it passes on whole lines only, until Flush. It is
+// safe for concurrent use.
+type LineWriter struct {
+	to     io.Writer
+	redact func(string) string
+
+	mu        sync.Mutex
+	line      []byte // not yet ended
+	truncated bool
+}
+
+// Lines returns a writer for the output of a program that was given secrets.
+func (s *Set) Lines(to io.Writer) *LineWriter { return &LineWriter{to: to, redact: s.redactForeign} }
+
+// Write implements io.Writer.
+func (w *LineWriter) Write(p []byte) (int, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	var out []byte
+	for rest := p; len(rest) > 0; {
+		end := bytes.IndexAny(rest, "\r\n")
+		if end < 0 {
+			w.keep(rest)
+			break
+		}
+		w.keep(rest[:end])
+		out, rest = append(w.takeLine(out), rest[end]), rest[end+1:]
+	}
+	_, err := w.to.Write(out)
+	return len(p), err
+}
+
+func (w *LineWriter) keep(p []byte) {
+	room := 2*maxLine - len(w.line)
+	w.line, w.truncated = append(w.line, p[:min(len(p), room)]...), w.truncated || len(p) > room
+}
+
+// takeLine appends the pending line, redacted, to out.
+func (w *LineWriter) takeLine(out []byte) []byte {
+	text := w.redact(string(w.line))
+	if w.truncated {
+		text = text[:len(text)/2] + " (line truncated)"
+	}
+	w.line, w.truncated = w.line[:0], false
+	return append(out, text...)
+}
+
+// Flush passes on a last line that has no end.
+func (w *LineWriter) Flush() error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	_, err := w.to.Write(w.takeLine(nil))
+	return err
+}
+
+// RedactFile rewrites a server's log with what Redact leaves of it.
+func (s *Set) RedactFile(path string) error {
+	from, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer from.Close()
+	if err := os.Remove(path); err != nil {
+		return err
+	}
+	to, err := os.Create(path)
+	if err != nil {
+		return err
+	}
+	lines := &LineWriter{to: to, redact: s.Redact}
+	_, err = io.Copy(lines, from)
+	return errors.Join(err, lines.Flush(), to.Close())
+}

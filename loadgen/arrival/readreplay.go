@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"time"
 
 	"spillway/internal/intake"
@@ -41,7 +42,8 @@ type Recording struct {
 //
 // The times are numbers (of any origin, up to nanoseconds; further digits are cut off) or dates with a time of day; one file keeps to one of
 // the two. Without a header that says more, they stand in the only column of dates, or else in the first one, and numbers are seconds
-// unless they are milliseconds, microseconds or nanoseconds since 1970. Package intake says how the table itself may be written.
+// unless they are milliseconds, microseconds or nanoseconds since 1970. Package intake says how the table itself may be written; psql's
+// aligned output is one, too.
 //
 // Times must not go back: a file that does has more often the wrong column in front, or a clock that was set, than it has good arrivals in
 // bad order, and sorting would hide that.
@@ -73,16 +75,17 @@ func readReplay(r io.Reader, maxTimes int, maxBytes int64) (Recording, error) {
 type replayFile struct {
 	table *intake.Table
 	layout
-	maxTimes  int
-	line      int // of the last row
-	first     instant
-	known     bool // first is set
-	times     []time.Duration
-	last      time.Duration
-	moments   int  // times that differ from the one before
-	fractions bool // of a second
-	problems  []error
-	done      bool
+	maxTimes    int
+	line        int // of the last row
+	first       instant
+	known       bool // first is set
+	times       []time.Duration
+	last        time.Duration
+	moments     int  // times that differ from the one before
+	fractions   bool // of a second
+	belowHeader bool // the last row was a header or a title
+	problems    []error
+	done        bool
 }
 
 // read looks at the first rows as a whole, and then takes all of them, one by one.
@@ -117,6 +120,10 @@ func (f *replayFile) read() {
 // next returns the next row. A quotation mark that stands alone matters only in front of the times: a log has many behind them.
 func (f *replayFile) next() (intake.Row, error) {
 	row, err := f.table.Next()
+	for err == nil && f.isDecoration(&row) {
+		row, err = f.table.Next()
+	}
+	f.belowHeader = err == nil && len(f.times) == 0 && isHeader(row.Cells)
 	if errors.Is(err, intake.ErrQuotes) && len(row.Cells) > f.column {
 		err = nil
 	}
@@ -124,6 +131,18 @@ func (f *replayFile) next() (intake.Row, error) {
 		f.line = row.Line
 	}
 	return row, err
+}
+
+// psql draws a rule below the header of a table, and counts the rows below the last one.
+var (
+	rule     = regexp.MustCompile(`^-[-+]+$`)
+	rowCount = regexp.MustCompile(`^\(\d+ rows?\)$`)
+)
+
+// isDecoration reports whether a row is one of those. Further down, dashes are a missing value.
+func (f *replayFile) isDecoration(row *intake.Row) bool {
+	first := row.Cells[0]
+	return len(row.Cells) == 1 && (f.belowHeader && rule.MatchString(first) || first[0] == '(' && rowCount.MatchString(first))
 }
 
 // take reads one row.

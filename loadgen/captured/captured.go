@@ -36,19 +36,23 @@ type Head struct {
 const (
 	MaxMessages = 100_000
 	MaxBody     = 1 << 20 // bytes; as long as other bodies of a run can be
+	// maxHeaderValues bounds the headers of all messages, with the values in their lists and tables: each takes many times its text in memory.
+	maxHeaderValues = 30 * MaxMessages
 )
 
 // Errors of a whole file.
 var (
-	ErrNone    = errors.New("has no message")
+	ErrNone    = errors.New("has no message; write one JSON document a line, or capture from a queue that has messages")
 	ErrTooMany = fmt.Errorf("has more than %d messages", MaxMessages)
 )
 
 // Errors of a line.
 var (
-	errNoUTF8   = errors.New("is no UTF-8")
-	errNothing  = errors.New("is what RabbitMQ answers for an empty queue, and no message")
-	errLongBody = fmt.Errorf("has a body of more than %d MiB", MaxBody>>20)
+	errNoUTF8       = errors.New("is no UTF-8")
+	errNothing      = errors.New("is what RabbitMQ answers for an empty queue, and no message")
+	errComment      = errors.New("is a comment, which JSON does not have; remove the line")
+	errHeaderValues = fmt.Errorf("brings the file to more than %d header values; capture fewer messages", maxHeaderValues)
+	errLongBody     = fmt.Errorf("has a body of more than %d MiB", MaxBody>>20)
 )
 
 // IsFile reports whether a file has such messages, by the end of its name.
@@ -63,41 +67,73 @@ func Read(file []byte) ([]Message, error) {
 	if err != nil {
 		return nil, err
 	}
-	if all := recordsOf(text); all != nil { // also over several lines, as some tools write it
-		return add(nil, 1, all)
+	r := reader{all: make([]Message, 0, min(MaxMessages, bytes.Count(text, []byte("\n"))+1))} // one after the other they would take five times as much
+	if found, err := r.response(1, text); err != nil {                                        // also over several lines, as some tools write it
+		return nil, err
+	} else if found {
+		return r.all, nil
 	}
-	all := make([]Message, 0, min(MaxMessages, bytes.Count(text, []byte("\n"))+1)) // one after the other they would take five times as much
-	for number := 1; len(text) > 0; number++ {
-		line, rest, _ := bytes.Cut(text, []byte("\n"))
-		text = rest
-		if len(bytes.TrimSpace(line)) == 0 {
+	number := 0
+	for line := range bytes.Lines(text) {
+		if number++; len(bytes.TrimSpace(line)) == 0 {
 			continue
 		}
-		if all, err = readLine(all, number, line); err != nil {
+		if err := r.line(number, bytes.TrimSuffix(line, []byte("\n"))); err != nil {
 			return nil, err
 		}
 	}
-	if len(all) == 0 {
+	if len(r.all) == 0 {
 		return nil, ErrNone
 	}
-	return all, nil
+	return r.all, nil
 }
 
-// readLine adds the messages of a line.
-func readLine(all []Message, number int, line []byte) ([]Message, error) {
+// reader collects the messages of a file.
+type reader struct {
+	all    []Message
+	values int // in the headers so far, see maxHeaderValues
+}
+
+// line adds the messages of a line.
+func (r *reader) line(number int, line []byte) error {
 	document := slices.Clip(bytes.TrimSpace(line))
 	switch {
 	case !utf8.Valid(line):
-		return nil, &intake.PlaceError{Line: number, Err: errNoUTF8}
+		return placed(number, errNoUTF8)
+	case document[0] == '#' || bytes.HasPrefix(document, []byte("//")):
+		return placed(number, errComment)
 	case !json.Valid(line):
-		return nil, noJSON(number, line)
+		return noJSON(number, line)
 	case string(document) == "[]":
-		return nil, &intake.PlaceError{Line: number, Err: errNothing}
+		return placed(number, errNothing)
 	}
-	if records := recordsOf(line); records != nil {
-		return add(all, number, records)
+	if found, err := r.response(number, line); found {
+		return err
 	}
-	return addOne(all, number, Message{Body: document})
+	return placed(number, r.add(Message{Line: number, Body: document}))
+}
+
+// response adds the messages of a text that RabbitMQ has written, and reports false for any other.
+func (r *reader) response(number int, text []byte) (found bool, err error) {
+	if err := errorResponse(text); err != nil {
+		return true, placed(number, err)
+	}
+	found, err = eachRecord(text, func(one *record) error {
+		m, err := one.message()
+		if m.Line = number; err != nil {
+			return err
+		}
+		return r.add(m)
+	})
+	return found, placed(number, err)
+}
+
+// placed returns an error with its line, unless it is about the whole file.
+func placed(number int, err error) error {
+	if err == nil || errors.Is(err, ErrTooMany) {
+		return err
+	}
+	return &intake.PlaceError{Line: number, Err: err}
 }
 
 // noJSON says where a line stops being JSON.
@@ -110,27 +146,20 @@ func noJSON(number int, line []byte) error {
 	return place
 }
 
-// add adds messages that RabbitMQ has written into a line.
-func add(all []Message, number int, records []record) ([]Message, error) {
-	for i := range records {
-		m, err := records[i].message()
-		if err != nil {
-			return nil, &intake.PlaceError{Line: number, Err: fmt.Errorf("message %d there: %w", i+1, err)}
-		}
-		if all, err = addOne(all, number, m); err != nil {
-			return nil, err
+func (r *reader) add(m Message) error {
+	if m.Head != nil {
+		for _, h := range m.Head.Own.Headers {
+			r.values += 1 + nested(h.Data)
 		}
 	}
-	return all, nil
-}
-
-func addOne(all []Message, number int, m Message) ([]Message, error) {
-	if len(m.Body) > MaxBody {
-		return nil, &intake.PlaceError{Line: number, Err: errLongBody}
+	switch {
+	case len(m.Body) > MaxBody:
+		return errLongBody
+	case len(r.all) == MaxMessages:
+		return ErrTooMany
+	case r.values > maxHeaderValues:
+		return errHeaderValues
 	}
-	if len(all) == MaxMessages {
-		return nil, ErrTooMany
-	}
-	m.Line = number
-	return append(all, m), nil
+	r.all = append(r.all, m)
+	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"reflect"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -93,15 +94,26 @@ func TestAMessageAsRabbitMQWritesItDownIsWhole(t *testing.T) {
 func TestWhatIsNoMessageIsNamedByItsLine(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct{ text, want string }{
-		"half a document":            {"{}\n\n{\"a\": 1", "line 3, column 7: a line has to be a whole document of JSON: unexpected end of JSON input"},
-		"a comma too many":           {"{},\n{}", "line 1, column 3: a line has to be a whole document of JSON: invalid character ','"},
-		"a document over many lines": {"{\n  \"a\": 1\n}\n", "line 1, column 1: a line has to be"},
-		"another encoding":           {"{}\n{\"a\": \"\xe4\"}", "line 2: is no UTF-8"},
-		"an empty queue":             {"[]\n", "line 1: is what RabbitMQ answers for an empty queue"},
-		"a payload that was cut":     {strings.Replace(fromQueue, `:11,`, `:70000,`, 1), "line 1: message 1 there: payload: was captured in part; capture it without truncate: 11 of 70000 bytes"},
-		"a payload that is no text":  {strings.Replace(empty, "/v8=", "/v8", 1), "line 1: message 1 there: payload: illegal base64"},
-		"a long body":                {"{}\n\"" + strings.Repeat("x", captured.MaxBody) + "\"", "line 2: has a body of more than 1 MiB"},
-		"a long payload":             {strings.Replace(empty, "/v8=", base64.StdEncoding.EncodeToString(make([]byte, captured.MaxBody+1)), 1), "line 1: has a body of more than 1 MiB"},
+		"half a document":             {"{}\n\n{\"a\": 1", "line 3, column 7: a line has to be a whole document of JSON: unexpected end of JSON input"},
+		"a comma too many":            {"{},\n{}", "line 1, column 3: a line has to be a whole document of JSON: invalid character ','"},
+		"a document over many lines":  {"{\n  \"a\": 1\n}\n", "line 1, column 1: a line has to be"},
+		"another encoding":            {"{}\n{\"a\": \"\xe4\"}", "line 2: is no UTF-8"},
+		"an empty queue":              {"[]\n", "line 1: is what RabbitMQ answers for an empty queue"},
+		"a payload that was cut":      {strings.Replace(fromQueue, `\"}"`, `"`, 1), "payload has 9 bytes, and payload_bytes says 11; if you have edited it, remove payload_bytes; otherwise capture it without truncate"},
+		"an error response":           {"{}\n" + `{"error":"Object Not Found","reason":"Not Found"}`, `line 2: is an error response of RabbitMQ's management API ("Object Not Found": "Not Found")`},
+		"an indented error response":  {"{\n\"error\": \"not_authorized\",\n\"reason\": \"Login failed\"\n}", "line 1: is an error response"},
+		"a comment":                   {"# from staging\n{}", "line 1: is a comment"},
+		"no payload_encoding":         {strings.Replace(fromQueue, `,"payload_encoding":"string"`, "", 1), "looks like a captured message, but it has no payload_encoding"},
+		"no payload":                  {strings.Replace(empty, `"payload":"/v8=",`, "", 1), "but it has no payload;"},
+		"no properties":               {"[" + fromQueue + "," + strings.Replace(empty, `"properties":[],`, "", 1) + "]", "message 2 there: looks like a captured message, but it has no properties"},
+		"a decoded payload":           {strings.Replace(empty, `"/v8="`, `{"a":1}`, 1), "but its payload is of type object"},
+		"a trace without its node":    {strings.Replace(fromLog, `"node":"rabbit@a",`, "", 1), "but it lacks a routing key, its node"},
+		"a body in a list of records": {"[" + empty + ",{}]", "message 2 there: is no captured message"},
+		"a priority out of range":     {strings.Replace(fromQueue, `"priority":4`, `"priority":256`, 1), "priority 256: want"},
+		"long headers":                {strings.Replace(fromLog, `"b"`, "["+strings.Repeat("0,", 1<<19)+"0]", 1), "more than 1 MiB of properties"},
+		"a payload that is no text":   {strings.Replace(empty, "/v8=", "/v8", 1), "line 1: message 1 there: payload: illegal base64"},
+		"a long body":                 {"{}\n\"" + strings.Repeat("x", captured.MaxBody) + "\"", "line 2: has a body of more than 1 MiB"},
+		"a long payload":              {strings.Replace(empty, "/v8=", base64.StdEncoding.EncodeToString(make([]byte, captured.MaxBody+1)), 1), "line 1: has a body of more than 1 MiB"},
 	} {
 		_, err := captured.Read([]byte(row.text))
 		if _, ok := errors.AsType[*intake.PlaceError](err); !ok || !strings.Contains(err.Error(), row.want) {
@@ -144,4 +156,39 @@ func FuzzRead(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestReadAcceptsEditedRecords(t *testing.T) {
+	t.Parallel()
+	for name, edit := range map[string]*strings.Replacer{
+		"whole numbers with a point": strings.NewReplacer(`:11,`, `:11.0,`, `"priority":4`, `"priority":4.0`),
+		"a payload that was longer":  strings.NewReplacer(`:11,`, `:300,`),
+		"no payload_bytes":           strings.NewReplacer(`"payload_bytes":11,`, ""),
+	} {
+		want := wholeMessages[0]
+		want.Line = 1
+		if got := read(t, edit.Replace(fromQueue)); !reflect.DeepEqual(got, []captured.Message{want}) {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
+func TestReadKeepsBodiesWithCommonFields(t *testing.T) {
+	t.Parallel()
+	for _, body := range []string{`{"error":"timeout","reason":"slow","order":7}`, `[{"payload":{"a":1},"exchange":"NYSE","routing_key":"k"}]`, `"payload"`, `{"payload_bytes":7}`} {
+		if got := read(t, body); len(got) != 1 || string(got[0].Body) != body {
+			t.Errorf("%s: %+v", body, got)
+		}
+	}
+}
+
+func TestReadRefusesLongListWithoutDecodingIt(t *testing.T) { //nolint:paralleltest // it measures the allocations of the process
+	file := []byte(`[{"payload":1}` + strings.Repeat(",{}", 1<<19) + "]")
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	_, err := captured.Read(file)
+	runtime.ReadMemStats(&after)
+	if used := after.TotalAlloc - before.TotalAlloc; err == nil || used > uint64(4*len(file)) {
+		t.Errorf("%d bytes allocated for a file of %d, error %v", used, len(file), err)
+	}
 }

@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 
 	"spillway/internal/broker"
@@ -22,7 +22,7 @@ type record struct {
 	// Of the management API.
 	Key      *string `json:"routing_key"`
 	Encoding string  `json:"payload_encoding"`
-	Size     int     `json:"payload_bytes"` // of the whole payload
+	Size     float64 `json:"payload_bytes"` // of the whole payload; some tools write 7 as 7.0
 
 	// Of the plugin.
 	Keys []string `json:"routing_keys"`
@@ -36,36 +36,40 @@ const (
 	asBase64 = "base64"
 )
 
-// certain reports whether the fields are those of RabbitMQ, and not of a body that has some with the same names.
-func (r *record) certain() bool {
-	ofAPI := r.Key != nil && (r.Encoding == asText || r.Encoding == asBase64)
+// problem says what a record lacks; "" for nothing.
+func (r *record) problem() string {
 	ofTrace := len(r.Keys) > 0 && r.Node != "" && (r.Kind == "published" || r.Kind == "received")
-	return r.Payload != nil && r.Properties != nil && (ofAPI || ofTrace)
+	switch {
+	case r.Payload == nil:
+		return "it has no payload"
+	case r.Properties == nil:
+		return "it has no properties"
+	case ofTrace:
+		return ""
+	case r.Key == nil && r.Keys != nil:
+		return `it lacks a routing key, its node, or the type "published" or "received"`
+	case r.Key == nil:
+		return "it has no routing_key"
+	case r.Encoding != asText && r.Encoding != asBase64:
+		return `it has no payload_encoding "string" or "base64"`
+	default:
+		return ""
+	}
 }
 
-// AreRecords reports whether a text is one or more messages as RabbitMQ writes them down.
-func AreRecords(text []byte) bool { return recordsOf(text) != nil }
-
-// recordsOf reads a record, or a list of them; nil is for any other text.
-func recordsOf(text []byte) []record {
-	text = bytes.TrimSpace(text)
-	if !bytes.Contains(text, []byte(`"payload"`)) {
+// checkSize refuses a payload that may have been truncated. One that is shorter than it was and still a whole JSON object or array was edited.
+func (r *record) checkSize(body []byte) error {
+	if r.Size <= float64(len(body)) || bytes.IndexAny(bytes.TrimSpace(body), "{[") == 0 && json.Valid(body) {
 		return nil
 	}
-	all := make([]record, 1)
-	var err error
-	if text[0] == '[' {
-		err = json.Unmarshal(text, &all)
-	} else {
-		err = json.Unmarshal(text, &all[0])
-	}
-	if err != nil || slices.ContainsFunc(all, func(r record) bool { return !r.certain() }) {
-		return nil
-	}
-	return all
+	return fmt.Errorf("payload has %d bytes, and payload_bytes says %.0f; if you have edited it, remove payload_bytes; otherwise capture it without truncate",
+		len(body), r.Size)
 }
 
-var errCut = errors.New("was captured in part; capture it without truncate")
+// maxProperties bounds the JSON of a record's properties and headers, in bytes. On the wire they fit into one frame, of 128 KiB by default.
+const maxProperties = 1 << 20
+
+var errLongProperties = fmt.Errorf("has more than %d MiB of properties and headers", maxProperties>>20)
 
 // properties are those of a record that a message is sent with. The others are the run's: the message id, the time, and that it is persistent. Or they
 // were about the captured message alone: who published it, and when it expired.
@@ -76,7 +80,7 @@ type properties struct {
 	ReplyTo         string          `json:"reply_to"`
 	Type            string          `json:"type"`
 	AppID           string          `json:"app_id"`
-	Priority        uint8           `json:"priority"`
+	Priority        float64         `json:"priority"`
 	Headers         json.RawMessage `json:"headers"`
 }
 
@@ -87,16 +91,22 @@ func (r *record) message() (m Message, err error) {
 			return m, fmt.Errorf("payload: %w", err)
 		}
 	}
-	if r.Size > len(m.Body) {
-		return m, fmt.Errorf("payload: %w: %d of %d bytes", errCut, len(m.Body), r.Size)
+	if err := r.checkSize(m.Body); err != nil {
+		return m, err
+	}
+	if len(r.Properties) > maxProperties {
+		return m, errLongProperties
 	}
 	var p properties
 	if err := readTable(r.Properties, &p); err != nil {
 		return m, fmt.Errorf("properties: %w", err)
 	}
+	if p.Priority < 0 || p.Priority > math.MaxUint8 || p.Priority != math.Trunc(p.Priority) {
+		return m, fmt.Errorf("properties: priority %v: want a whole number from 0 to 255", p.Priority)
+	}
 	m.Head = &Head{
 		ContentType: p.ContentType, CorrelationID: p.CorrelationID, Type: p.Type,
-		Own: broker.Own{ContentEncoding: p.ContentEncoding, ReplyTo: p.ReplyTo, AppID: p.AppID, Priority: p.Priority},
+		Own: broker.Own{ContentEncoding: p.ContentEncoding, ReplyTo: p.ReplyTo, AppID: p.AppID, Priority: uint8(p.Priority)},
 	}
 	if m.Head.Own.Headers, err = headersOf(p.Headers); err != nil {
 		return m, fmt.Errorf("headers: %w", err)
@@ -164,4 +174,19 @@ func plain(value any) any {
 		}
 	}
 	return value
+}
+
+// nested returns how many values are within a list or a table, at any depth.
+func nested(value any) (n int) {
+	switch v := value.(type) {
+	case []any:
+		for _, item := range v {
+			n += 1 + nested(item)
+		}
+	case map[string]any:
+		for _, item := range v {
+			n += 1 + nested(item)
+		}
+	}
+	return n
 }

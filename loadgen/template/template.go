@@ -8,6 +8,8 @@ package template
 
 import (
 	"fmt"
+	"hash/fnv"
+	"slices"
 	"strings"
 	"text/template/parse"
 	"time"
@@ -49,7 +51,20 @@ func Parse(name, text string, f Format) (*Template, error) {
 			return nil, fmt.Errorf("%s: %w", where, err)
 		}
 	}
+	c.flush()
 	return &c.out, nil
+}
+
+// Independent returns a copy whose random values are independent of those of other templates, for the same message. key tells it from the others,
+// and must be the same in each run that is to send the same values.
+func (t *Template) Independent(key string) *Template {
+	h := fnv.New64a()
+	_, _ = h.Write([]byte(key))
+	parts := slices.Clone(t.parts)
+	for i := range parts {
+		parts[i].draw += h.Sum64()
+	}
+	return &Template{parts: parts}
 }
 
 // Fixed returns a text as a template. Nothing in it is a value.
@@ -88,6 +103,8 @@ type compiler struct {
 	place  place
 	out    Template
 	draws  uint64
+	// pending is the text since the last value. To append each piece to a part would copy that text again and again.
+	pending strings.Builder
 }
 
 func (c *compiler) add(node parse.Node) error {
@@ -104,15 +121,16 @@ func (c *compiler) add(node parse.Node) error {
 }
 
 func (c *compiler) text(s string) {
-	if s == "" {
-		return
-	}
 	c.place.pass(s)
-	if last := len(c.out.parts) - 1; last >= 0 && c.out.parts[last].value == nil {
-		c.out.parts[last].text += s
-		return
+	c.pending.WriteString(s)
+}
+
+// flush makes the pending text a part.
+func (c *compiler) flush() {
+	if c.pending.Len() > 0 {
+		c.out.parts = append(c.out.parts, part{text: c.pending.String()})
+		c.pending.Reset()
 	}
-	c.out.parts = append(c.out.parts, part{text: s})
 }
 
 // action adds one {{value}}. A text in quotes stands for itself: {{"{{"}}.
@@ -135,12 +153,13 @@ func (c *compiler) action(args []parse.Node) error {
 	}
 	quote := c.format == JSON && !c.place.inString && !k.number
 	if quote {
-		c.out.parts = append(c.out.parts, part{text: `"`})
+		c.text(`"`)
 	}
+	c.flush()
 	c.draws++
 	c.out.parts = append(c.out.parts, part{value: v, draw: c.draws})
 	if quote {
-		c.out.parts = append(c.out.parts, part{text: `"`})
+		c.text(`"`)
 	}
 	return nil
 }

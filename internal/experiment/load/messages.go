@@ -22,7 +22,7 @@ func (all Files) templates(p *profile.Profile) (t publish.Templates, problems ma
 	r, m := textReader{}, &p.Message
 	t.ID, _ = envelope.ParseIDPlace(m.ID) // the profile has a rule for it
 	if m.RoutingKey != "" {
-		t.RoutingKey = r.parse("message.routing_key", "routing_key", m.RoutingKey, template.Plain)
+		t.RoutingKey = r.independent("message.routing_key", "routing_key", m.RoutingKey)
 	}
 	t.Properties, t.Headers = r.named("message.properties", m.Properties), r.named("message.headers", m.Headers)
 	file, err := all[m.Body], error(nil)
@@ -35,12 +35,29 @@ func (all Files) templates(p *profile.Profile) (t publish.Templates, problems ma
 	if err != nil {
 		r["message.id"] = fmt.Errorf("%s: %w", profile.Printable(m.Body), err)
 	}
+	if err := checkFirst(&t, m.Body, file.captured); err != nil {
+		delete(r, "message.id") // no field can be found in it
+		r["message.body"] = fmt.Errorf("%s: %w", profile.Printable(m.Body), err)
+		return t, r
+	}
 	for i, b := range badOf(p) {
 		if err := canSpoil(&b, t.Bodies); err != nil {
 			r[fmt.Sprintf("load.bad.%d.kind", i)] = fmt.Errorf("%s: %w", profile.Printable(m.Body), err)
 		}
 	}
 	return t, r
+}
+
+// checkFirst renders and checks the first message, unless its body has a problem already.
+func checkFirst(t *publish.Templates, file string, messages []captured.Message) error {
+	if len(t.Bodies) == 0 || file == "" {
+		return nil
+	}
+	s := sampleOf(t)
+	if messages != nil {
+		return s.checkCaptured(messages[0].Line)
+	}
+	return s.checkTemplate(file)
 }
 
 // textReader parses templates, and keeps the problems of each by its key.
@@ -54,9 +71,18 @@ func (r textReader) parse(key, name, text string, f template.Format) *template.T
 	return parsed
 }
 
+// independent parses a text beside the body. Its random values are drawn by its key, so they do not change when other texts are added.
+func (r textReader) independent(key, name, text string) *template.Template {
+	parsed := r.parse(key, name, text, template.Plain)
+	if parsed == nil {
+		return nil
+	}
+	return parsed.Independent(key)
+}
+
 func (r textReader) named(key string, texts map[string]string) (all []publish.Named) {
 	for _, name := range slices.Sorted(maps.Keys(texts)) {
-		all = append(all, publish.Named{Name: name, Text: r.parse(key+"."+name, name, texts[name], template.Plain)})
+		all = append(all, publish.Named{Name: name, Text: r.independent(key+"."+name, name, texts[name])})
 	}
 	return all
 }
@@ -99,7 +125,7 @@ func hasID(body *template.Template, place *envelope.IDPlace) error {
 // anyMessage returns one to try a template with.
 func anyMessage() *template.Message {
 	due := time.Unix(0, 0)
-	return &template.Message{ID: envelope.Identity{}.MessageID(due), Due: due}
+	return &template.Message{ID: envelope.Identity{}.MessageID(due), Due: due, Seq: 1, Order: 1, Version: 1, SKU: "sku-1"}
 }
 
 var errNoField = errors.New("there is no text in that field, which the message id could take the place of")

@@ -52,7 +52,6 @@ func TestAnIDInTheBodyIsWrittenByItsTemplate(t *testing.T) {
 		`{"event": {"id": "{{id}}"}}`:                   "",
 		`{"event": {"id": "id-{{id}}"}}`:                "message.id: order.json: write \"{{id}}\" as the value of that field\n",
 		`{"id": "{{id}}"}`:                              "message.id: order.json: write \"{{id}}\" as the value of that field\n",
-		`<id>{{id}}</id>`:                               "message.id: order.json: write \"{{id}}\" as the value of that field\n",
 	} {
 		if _, _, got := checkExample(t, map[string]string{"order.json": body}, map[string]string{"message.id": place}); got != want {
 			t.Errorf("%s: %q, want %q", body, got, want)

@@ -1,0 +1,100 @@
+package load
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"spillway/internal/intake"
+	"spillway/loadgen/publish"
+	"spillway/loadgen/template"
+)
+
+// sample is one rendered message, which is checked before a run starts.
+type sample struct {
+	body                  []byte
+	contentType, encoding string // in lower case; the type without its parameters
+}
+
+// sampleOf renders the first message.
+func sampleOf(t *publish.Templates) sample {
+	first, m := &t.Bodies[0], anyMessage()
+	s := sample{body: first.Text.Append(nil, m)}
+	if first.Of != nil {
+		s.contentType, s.encoding = first.Of.ContentType, first.Of.Own.ContentEncoding
+	}
+	for _, p := range t.Properties {
+		switch {
+		case p.Text == nil: // its problem is reported
+		case p.Name == "content_type":
+			s.contentType = p.Text.Text(m)
+		case p.Name == "content_encoding":
+			s.encoding = p.Text.Text(m)
+		}
+	}
+	s.contentType, _, _ = strings.Cut(strings.ToLower(s.contentType), ";")
+	s.contentType, s.encoding = strings.TrimSpace(s.contentType), strings.ToLower(s.encoding)
+	return s
+}
+
+// isJSON reports whether the content type promises one JSON document, uncompressed. Spring AMQP and Celery put the charset into content_encoding.
+func (s *sample) isJSON() bool {
+	return (strings.HasSuffix(s.contentType, "/json") || strings.HasSuffix(s.contentType, "+json")) &&
+		slices.Contains([]string{"", "identity", "utf-8", "utf8", "us-ascii"}, s.encoding)
+}
+
+const notJSON = "if the body is not JSON, set message.properties.content_type to its type"
+
+var errEmptyBody = errors.New("is empty; write the body of a message into it, or set message.properties.content_type to application/octet-stream for an empty body")
+
+// checkTemplate checks the message of a template. Without a content type, the name of the file says whether it is JSON.
+func (s *sample) checkTemplate(file string) error {
+	if s.contentType == "" && strings.EqualFold(filepath.Ext(file), ".json") {
+		s.contentType = "application/json"
+	}
+	needsContent := s.contentType == "" || template.FormatOf(s.contentType, "") != template.Plain
+	if needsContent && len(bytes.TrimSpace(s.body)) == 0 {
+		return errEmptyBody
+	}
+	if line, err := s.syntaxError(); err != nil {
+		return &intake.PlaceError{Line: line, Err: err}
+	}
+	return nil
+}
+
+// checkCaptured checks the first captured message, which is on a line of its file.
+func (s *sample) checkCaptured(line int) error {
+	if _, err := s.syntaxError(); err != nil {
+		return &intake.PlaceError{Line: line, Err: fmt.Errorf("payload: %w", err)}
+	}
+	return nil
+}
+
+// syntaxError returns why a body that should be JSON is not, and in which of its lines.
+func (s *sample) syntaxError() (line int, err error) {
+	if !s.isJSON() {
+		return 0, nil
+	}
+	syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(s.body, new(json.RawMessage)))
+	if !ok {
+		return 0, nil
+	}
+	at := max(0, min(int(syntax.Offset), len(bytes.TrimRight(s.body, " \t\r\n")))-1) // of the offending byte, or the last one
+	before, rest := s.body[:at], s.body[at:]
+	remedy, comma := "correct it", bytes.TrimRight(before, " \t\r\n")
+	switch {
+	case bytes.HasPrefix(rest, []byte("#")), bytes.HasPrefix(rest, []byte("//")), bytes.HasPrefix(rest, []byte("/*")):
+		remedy = "remove the comment, or write it as {{/* comment */}}"
+	case bytes.HasSuffix(comma, []byte(",")) && bytes.IndexAny(rest, "}]") == 0:
+		remedy, before = "remove the comma before it", comma
+	case json.Valid(before) && bytes.IndexAny(rest, "{[") == 0:
+		remedy = "keep one document, or put each on one line of a file named *.jsonl"
+	}
+	const around = 20 // bytes to show on each side
+	near := s.body[max(0, at-around):min(len(s.body), at+around)]
+	return 1 + bytes.Count(before, []byte("\n")), fmt.Errorf("invalid JSON near %q: %w; %s; %s", near, syntax, remedy, notJSON)
+}

@@ -1,0 +1,28 @@
+package arrival_test
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"spillway/loadgen/arrival"
+)
+
+func TestReadReplayReadsPsqlTables(t *testing.T) {
+	t.Parallel()
+	want := []time.Duration{0, 250 * time.Millisecond, time.Second}
+	for name, table := range map[string]string{
+		"one column":  "        created_at         \n---------------------------\n 2026-03-01 12:00:00+00\n 2026-03-01 12:00:00.25+00\n 2026-03-01 12:00:01+00\n(3 rows)\n\n",
+		"two columns": " id |       created_at       \n----+------------------------\n  9 | 2026-03-01 12:00:00\n 10 | 2026-03-01 12:00:00.25\n 11 | 2026-03-01 12:00:01\n(3 rows)\n\n",
+		"numbers":     " time \n------\n    0\n 0.25\n    1\n(3 rows)\n",
+	} {
+		if got, err := arrival.ReadReplay(strings.NewReader(table)); err != nil || !slices.Equal(got.Times, want) {
+			t.Errorf("%s: %v, error %v", name, got.Times, err)
+		}
+	}
+	if _, err := arrival.ReadReplay(strings.NewReader("time\n0\n---\n1\n")); !errors.Is(err, arrival.ErrBadTime) {
+		t.Errorf("dashes for a missing time: error %v", err)
+	}
+}

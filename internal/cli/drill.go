@@ -96,6 +96,7 @@ func (a *app) drill(cmd *cobra.Command, names []string, f *drillFlags) error {
 	if f.list {
 		return a.listProfiles(profiles.Drills(), profiles.Drill)
 	}
+	a.warnOfInstances()
 	f.broker = f.servers.brokerOr(f.broker, f.sets)
 	drills, err := a.chosenDrills(names, f)
 	if err != nil {

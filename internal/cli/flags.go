@@ -27,10 +27,11 @@ Environment: every flag is also SPILLWAY_<NAME>, with _ for -, such as SPILLWAY_
 repeatable flags are separated by spaces or commas.{{end}}
 `
 
-// ownVariableAnnotation marks a flag that has the name of another verb's and does not mean the same, and names its verb.
+// ownVariableAnnotation marks a flag whose name means something else to another subcommand. Its value is the subcommand.
 const ownVariableAnnotation = "spillway_own_variable"
 
-// ownVariable gives a flag a variable of its verb's own: what SPILLWAY_OUT says to "run" is no file for "report" to write.
+// ownVariable gives a flag a variable of its own, since SPILLWAY_OUT, the directory of "run", is no file for "report" to
+// write. The shared variable remains as a fallback, see sharedValueFits.
 func ownVariable(flags *pflag.FlagSet, verb, name string) {
 	_ = flags.SetAnnotation(name, ownVariableAnnotation, []string{verb}) // fails only for an unknown flag
 	f := flags.Lookup(name)
@@ -39,11 +40,14 @@ func ownVariable(flags *pflag.FlagSet, verb, name string) {
 
 // variableOf returns the variable of a flag: "max-time" is SPILLWAY_MAX_TIME.
 func variableOf(f *pflag.Flag) string {
-	name := f.Name
 	if verb := f.Annotations[ownVariableAnnotation]; len(verb) > 0 {
-		name = verb[0] + "-" + name
+		return variableNamed(verb[0] + "-" + f.Name)
 	}
-	return variablePrefix + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
+	return variableNamed(f.Name)
+}
+
+func variableNamed(flag string) string {
+	return variablePrefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
 // applyEnvironment sets the flags that the command line left out from their variables; an empty variable is as good as
@@ -58,12 +62,15 @@ func (a *app) applyEnvironment(cmd *cobra.Command) error {
 		return nil
 	}
 	flags.VisitAll(func(f *pflag.Flag) {
-		text := a.getenv(variableOf(f))
-		if text == "" || f.Changed || f.Hidden || f.Name == "help" {
+		if f.Changed || f.Hidden || f.Name == "help" {
 			return
 		}
-		if err := setFrom(flags, f, text); err != nil {
-			problems = append(problems, fmt.Errorf("%s: %w", variableOf(f), err))
+		variable, text := a.lookupVariable(f)
+		if text == "" {
+			return
+		}
+		if err := setFrom(flags, f, variable, text); err != nil {
+			problems = append(problems, fmt.Errorf("%s: %w", variable, err))
 		}
 	})
 	if len(problems) > 0 {
@@ -76,7 +83,7 @@ var errBadVariable = errors.New("bad value")
 
 // setFrom gives a flag its value from the environment. The error does not repeat the value of a text flag, which could
 // be a secret: texts are never refused here.
-func setFrom(flags *pflag.FlagSet, f *pflag.Flag, text string) error {
+func setFrom(flags *pflag.FlagSet, f *pflag.Flag, variable, text string) error {
 	values := []string{text}
 	if repeatable(f) {
 		values = splitList(text)
@@ -86,7 +93,7 @@ func setFrom(flags *pflag.FlagSet, f *pflag.Flag, text string) error {
 			return fmt.Errorf("%w %q; want %s", errBadVariable, value, kindWords(f.Value.Type()))
 		}
 	}
-	return flags.SetAnnotation(f.Name, variableAnnotation, []string{variableOf(f)})
+	return flags.SetAnnotation(f.Name, variableAnnotation, []string{variable})
 }
 
 func kindWords(kind string) string {
@@ -209,31 +216,4 @@ func (d *durationFlag) String() string {
 		return "0"
 	}
 	return time.Duration(*d).String()
-}
-
-// labelFlag gathers labels as they are typed: quotation marks and commas are part of them.
-type labelFlag map[string]string
-
-func (l *labelFlag) Set(text string) error {
-	key, value, ok := strings.Cut(text, "=")
-	if !ok {
-		return fmt.Errorf("%q has no =; want key=value", text)
-	}
-	if *l == nil {
-		*l = labelFlag{}
-	}
-	(*l)[key] = value
-	return nil
-}
-
-// Type implements pflag.Value. By this name lists in the environment are known.
-func (*labelFlag) Type() string { return "stringToString" }
-
-func (l *labelFlag) String() string {
-	all := make([]string, 0, len(*l))
-	for key, value := range *l {
-		all = append(all, key+"="+value)
-	}
-	slices.Sort(all)
-	return strings.Join(all, ",")
 }

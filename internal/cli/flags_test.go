@@ -247,8 +247,8 @@ func TestFlagsTakeWhatIsTyped(t *testing.T) {
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 	durationVar(flags, &wait, "wait", time.Second, "")
 	flags.Var((*labelFlag)(&labels), "label", "")
-	must.Do(t, flags.Parse([]string{"--wait", "90", "--label", `note=say "hi"`, "--label", "a=b,c=d"}))
-	if want := map[string]string{"note": `say "hi"`, "a": "b,c=d"}; wait != 90*time.Second || !maps.Equal(labels, want) {
+	must.Do(t, flags.Parse([]string{"--wait", "90", "--label", `note=say "hi"`, "--label", "a=b, c"}))
+	if want := map[string]string{"note": `say "hi"`, "a": "b, c"}; wait != 90*time.Second || !maps.Equal(labels, want) {
 		t.Errorf("%v and %q, want 90s and %q", wait, labels, want)
 	}
 }

@@ -59,6 +59,7 @@ func (a *app) gatePairs(cmd *cobra.Command, args []string, f *gateFlags) (was, n
 		return was, now, err
 	}
 	both[compare.A] = both[compare.A].WithSecretsOf(both[compare.B])
+	a.matchEarlierBuiltIn(both)
 	if d := a.otherLoad(both); d != nil {
 		return was, now, invalidError(fmt.Errorf("%w, %s: accept a new one with --accept REASON", errOtherSettings, d))
 	}

@@ -28,10 +28,12 @@ type runner struct {
 	panel      *panel
 	release    []func() error // in the order in which things were taken
 	first      *result.Result // of all runs that were made or read
+	resuming   bool           // a directory of an earlier release was found and reported
 }
 
 // newRunner waits for the machine and has servers for every profile. Close it in the end.
 func (a *app) newRunner(ctx context.Context, f serverFlags, quiet bool, profiles ...*profile.Profile) (*runner, error) {
+	a.warnOfInstances()
 	b := &runner{allowHosts: f.allowHosts, files: a.files, panel: a.newPanel(quiet)}
 	b.release = append(b.release, func() error { b.panel.close(); return nil })
 	lock, err := stack.LockMachine(ctx, func() { b.panel.say("waiting: another comparison is running on this machine") })
@@ -104,7 +106,8 @@ func (b *runner) sameMachine(r *result.Result) error {
 func (b *runner) series(dir string, n int, profiles map[string]*profile.Profile, settled func(a, b compare.Side) bool) *compare.Series {
 	s := &compare.Series{Dir: dir, Pairs: n, Profiles: map[string][]byte{}}
 	for side, p := range profiles {
-		s.Profiles[side] = b.text(s.Folder(side), p)
+		profiles[side] = b.resumed(s.Folder(side), p)
+		s.Profiles[side] = b.text(s.Folder(side), profiles[side])
 	}
 	s.Run = func(ctx context.Context, step compare.Step, dir string) (*result.Result, error) {
 		b.panel.say("pair %d of %s%d, %s", step.Pair, atMost(settled != nil), n, step.Side)
@@ -112,12 +115,16 @@ func (b *runner) series(dir string, n int, profiles map[string]*profile.Profile,
 	}
 	if settled != nil {
 		s.Settled = func(pairs int) (bool, error) {
-			a, b, err := sidesOf(s)
-			if err != nil || min(len(a.Runs), len(b.Runs)) < pairs {
+			first, second, err := sidesOf(s)
+			if err != nil || min(len(first.Runs), len(second.Runs)) < pairs {
 				return false, err
 			}
-			a.Runs, b.Runs = a.Runs[:pairs], b.Runs[:pairs] // of a series that goes on where it was, there may be more
-			return settled(a, b), nil
+			first.Runs, second.Runs = first.Runs[:pairs], second.Runs[:pairs] // a resumed series may have more
+			enough := settled(first, second)
+			if enough && pairs < n {
+				b.panel.say("decided after %d of %d pairs; --stop-early=false runs them all", pairs, n)
+			}
+			return enough, nil
 		}
 	}
 	return s

@@ -146,7 +146,7 @@ func (f *planFlags) ask() (*plan.Ask, error) {
 	ask := &plan.Ask{Rate: f.rate, Outage: f.outage, Stacks: f.brokers, Queues: f.queues, Day: f.day}
 	switch {
 	case len(f.from) == 0:
-		return nil, fmt.Errorf("%w: --from is missing: a plan is made from the folders of runs", errFlag)
+		return nil, fmt.Errorf("%w: --from is missing: name the directories of runs to plan from, or set $SPILLWAY_PLAN_FROM", errFlag)
 	case f.predict == "" && !(f.rate > 0):
 		return nil, fmt.Errorf("%w: --rate %g: want messages per second above 0", errFlag, f.rate)
 	}

@@ -77,7 +77,7 @@ func lengthOf(p *profile.Profile) time.Duration { return p.Load.Warmup + p.Load.
 
 // probe tries a value, in the next run of its folder. A run that is there already is not made again.
 func (h *searchRun) probe(ctx context.Context, s *search.Search, at float64, dir string) (probe search.Probe, err error) {
-	p := s.Try(at)
+	p := h.runner.resumed(dir, s.Forms(at)...)
 	if err := compare.Claim(dir, h.runner.text(dir, p)); err != nil {
 		return probe, err
 	}

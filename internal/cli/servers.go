@@ -26,16 +26,17 @@ import (
 // serverFlags say where the servers are. Secrets come from the environment or from files, so that none stands in the
 // process list.
 type serverFlags struct {
-	uris         []string
-	management   []string
-	postgres     string
-	username     string
-	passwordFile string
-	credentials  string
-	tls          admin.TLS
-	allowHosts   []string
-	source       string
-	root         string
+	uris           []string
+	management     []string
+	postgres       string
+	username       string
+	passwordFile   string
+	credentials    string
+	preferEnvLogin bool
+	tls            admin.TLS
+	allowHosts     []string
+	source         string
+	root           string
 
 	flags *pflag.FlagSet // of the verb, which know where their values came from; nil in tests
 	own   string         // the variable that uris came from, where it is one for a single broker; else ""
@@ -55,6 +56,7 @@ func (f *serverFlags) registerGiven(flags *pflag.FlagSet) {
 	flags.StringVar(&f.postgres, "postgres", "", "PostgreSQL address; its password from $PGPASSWORD or a password file; default: spillway starts its own")
 	flags.StringVar(&f.username, "username", "", "broker user, in place of the one in --uri")
 	flags.StringVar(&f.passwordFile, "password-file", "", "file with the broker password ($SPILLWAY_PASSWORD holds the password itself)")
+	flags.BoolVar(&f.preferEnvLogin, "prefer-env-login", false, "use $SPILLWAY_USERNAME and $SPILLWAY_PASSWORD even if --uri has a login")
 	flags.StringVar(&f.credentials, "credentials", "", "file with the login of a NATS user (.creds), in place of user and password")
 	flags.StringVar(&f.tls.CAFile, "tls-ca", "", "certificate authority of the broker (PEM file)")
 	flags.StringVar(&f.tls.CertFile, "tls-cert", "", "client certificate for the broker (PEM file)")
@@ -185,7 +187,7 @@ func (f *serverFlags) missing(p *profile.Profile) []string {
 
 // given turns the flags into addresses, as far as they go. Servers of our own have their logins in theirs.
 func (a *app) given(f serverFlags, p *profile.Profile) (experiment.Servers, error) {
-	username, password, credentials, err := a.login(&f)
+	username, password, credentials, err := a.brokerLogin(&f)
 	if err != nil {
 		return experiment.Servers{}, err
 	}
@@ -273,7 +275,7 @@ func (a *app) password(f *serverFlags) (string, error) {
 	if file == "" {
 		return a.getenv("SPILLWAY_PASSWORD"), nil
 	}
-	data, err := os.ReadFile(file)
+	data, err := readPasswordFile(file)
 	if err != nil {
 		return "", usageError(fmt.Errorf("%s: %w", f.place("password-file"), err))
 	}
@@ -292,6 +294,9 @@ var (
 // passwordIn returns the password that a file holds. Lines without content below it do not matter. Blanks beside it are hardly ever meant,
 // and a broker only says that the login is wrong.
 func passwordIn(data []byte) (string, error) {
+	if len(data) > maxPasswordBytes {
+		return "", errPasswordSize
+	}
 	text, err := intake.Bytes(data)
 	if err != nil {
 		return "", err

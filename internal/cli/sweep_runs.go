@@ -52,7 +52,8 @@ func (s *sweepRun) check(seed uint64) error {
 // carryOut makes the runs that the budget has time for, and then those that decide between the two best.
 func (s *sweepRun) carryOut(ctx context.Context) (*sweep.Report, error) {
 	for i, p := range s.profiles {
-		if err := compare.Claim(s.folder(i), s.runner.text(s.folder(i), p)); err != nil {
+		s.profiles[i] = s.runner.resumed(s.folder(i), p)
+		if err := compare.Claim(s.folder(i), s.runner.text(s.folder(i), s.profiles[i])); err != nil {
 			return nil, err
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -167,7 +168,7 @@ func alikeEnough(c *compare.Comparison) Check {
 		}
 	}
 	if d := OtherLoad(c.Settings); d != nil {
-		return refuse("the baseline is from other settings, %s: accept a new one", d)
+		return refuse("the baseline is from other settings, %s: accept a new one%s", d, orSet(d))
 	}
 	for _, d := range slices.Concat(c.Environments, c.Settings) {
 		if d.OtherBroker() {
@@ -189,6 +190,14 @@ func alikeEnough(c *compare.Comparison) Check {
 		return refuse("no run of either side has any of the metrics")
 	}
 	return check
+}
+
+// orSet names the flag that gives the candidate the baseline's value, if that is a number.
+func orSet(d *compare.Difference) string {
+	if _, err := strconv.ParseFloat(d.A, 64); err != nil {
+		return ""
+	}
+	return fmt.Sprintf(", or make the runs with --set %s=%s", d.Path, d.A)
 }
 
 // ErrUntold is why a gate has nothing to judge where nobody tells what a service of the user's own has done.

@@ -221,7 +221,7 @@ func TestWhatTheGateSays(t *testing.T) {
 		}, false, Pass, "merged; messages.retries_scheduled==0: missed in 4 of 10 runs, and in 0 of 10 of the baseline, which chance may have done"},
 		"another load cannot be compared": {func(was, _ *result.Result, _ int) {
 			was.Profile = json.RawMessage(`{"load":{"rate":400}}`)
-		}, false, Invalid, "from other settings, load.rate: 400 against 900"},
+		}, false, Invalid, "from other settings, load.rate: 400 against 900: accept a new one, or make the runs with --set load.rate=400"},
 		"a key that the baseline's version did not have, and one that only that of the candidate has": {func(_, now *result.Result, _ int) {
 			now.Profile = json.RawMessage(`{"name":"busy","load":{"rate":900,"arrivals":"constant","later":5},"workers":{"service":{"mean":0.04}},"faults":[]}`)
 		}, true, Pass, "no worse"},
@@ -415,6 +415,10 @@ func TestAHistoryThatWasSavedElsewhereGrows(t *testing.T) {
 			"time,revision,status," + name + "," + name + ".ratio\nt,a,pass,1,1\n2026-03-01T12:00:00Z,bbb,fail,0.044,1.1\n"},
 		"semicolons, decimal commas, Windows": {"\ufefftime;revision;status;" + name + ";" + name + ".ratio\r\nt;a;pass;0,25;1,5\r\n",
 			"\ufefftime;revision;status;" + name + ";" + name + ".ratio\r\nt;a;pass;0,25;1,5\r\n2026-03-01T12:00:00Z;bbb;fail;0,044;1,1\r\n"},
+		"a title above the header": {"Gate \"main\", since March\n\ntime;revision;status;" + name + ";" + name + ".ratio\nt;a;pass;0,25;1,5\n",
+			"Gate \"main\", since March\n\ntime;revision;status;" + name + ";" + name + ".ratio\nt;a;pass;0,25;1,5\n2026-03-01T12:00:00Z;bbb;fail;0,044;1,1\n"},
+		"a header in another case": {"Time;Revision;STATUS;" + strings.ToUpper(name+";"+name+".ratio") + "\nt;a;pass;0,25;1,5\n",
+			"Time;Revision;STATUS;" + strings.ToUpper(name+";"+name+".ratio") + "\nt;a;pass;0,25;1,5\n2026-03-01T12:00:00Z;bbb;fail;0,044;1,1\n"},
 		"a column of the user's own, and another order": {"time,note,status,revision," + name + "," + name + ".ratio\n",
 			"time,note,status,revision," + name + "," + name + ".ratio\n2026-03-01T12:00:00Z,,fail,bbb,0.044,1.1\n"},
 	} {
@@ -426,6 +430,29 @@ func TestAHistoryThatWasSavedElsewhereGrows(t *testing.T) {
 		data, err := os.ReadFile(path)
 		if got := string(data); err != nil || got != c.want {
 			t.Errorf("%s: %v\n%q, want\n%q", variant, err, got, c.want)
+		}
+	}
+}
+
+func TestCheckHistoryRejects(t *testing.T) {
+	t.Parallel()
+	const name = "latency_seconds.service.p50"
+	for variant, c := range map[string]struct {
+		text string
+		size int64 // to which the file is extended; 0 leaves it
+		want error
+	}{
+		"no header":                      {text: "a title\n1,2,3\n", want: ErrOtherColumns},
+		"another metric in another case": {text: "time,revision,status," + name + "," + name + ".ratio,Messages.Lost\n", want: ErrOtherColumns},
+		"too large":                      {text: "time,revision,status\n", size: 3 << 30, want: errLargeHistory},
+	} {
+		path := filepath.Join(t.TempDir(), "history.csv")
+		must.Do(t, os.WriteFile(path, []byte(c.text), 0o600))
+		if c.size > 0 {
+			must.Do(t, os.Truncate(path, c.size))
+		}
+		if err := CheckHistory(path, []compare.Metric{{Path: name}}, true); !errors.Is(err, c.want) {
+			t.Errorf("%s: %v, want %v", variant, err, c.want)
 		}
 	}
 }

@@ -120,49 +120,93 @@ var errWide = errors.New("is saved as UTF-16; save it as CSV in UTF-8")
 type history struct {
 	text      []byte
 	head      []string // nil for a new one
+	isMetric  []bool   // for each column of head
 	separator rune
 	numbers   intake.Numbers
 }
 
-func openHistory(path string) (*history, error) {
-	text, err := os.ReadFile(path)
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
+// maxHistoryBytes limits a history. It holds about 200,000 rows of the default metrics.
+const maxHistoryBytes = 32 << 20
+
+var errLargeHistory = errors.New("is larger than 32 MiB; give a new file, or remove old rows")
+
+// readHistory returns the content of a history, which is empty if the file does not exist.
+func readHistory(path string) ([]byte, error) {
+	file, err := os.Open(path)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
 		return nil, err
 	}
-	if bytes.IndexByte(text, 0) >= 0 {
+	defer file.Close()
+	text, err := io.ReadAll(io.LimitReader(file, maxHistoryBytes+1))
+	switch {
+	case err != nil:
+		return nil, err
+	case len(text) > maxHistoryBytes:
+		return nil, fmt.Errorf("%s %w", path, errLargeHistory)
+	case bytes.IndexByte(text, 0) >= 0:
 		return nil, fmt.Errorf("%s %w", path, errWide)
+	default:
+		return text, nil
+	}
+}
+
+// openHistory reads a history. Its header is the first row with the columns time, revision and status; rows
+// above it are titles.
+func openHistory(path string) (*history, error) {
+	text, err := readHistory(path)
+	if err != nil {
+		return nil, err
 	}
 	h := &history{text: text, separator: ','}
-	if len(bytes.TrimSpace(text)) == 0 {
-		return h, nil
-	}
 	table := intake.NewTable(bytes.NewReader(text))
-	for {
+	for rows := 0; ; rows++ {
 		row, err := table.Next()
 		switch {
+		case errors.Is(err, io.EOF) && rows > 0 && h.head == nil:
+			return nil, fmt.Errorf("%s %w: no row names the columns time, revision and status", path, ErrOtherColumns)
 		case errors.Is(err, io.EOF):
 			h.separator = table.Separator()
 			return h, nil
+		case errors.Is(err, intake.ErrQuotes) && h.head == nil: // a title is free text
 		case err != nil:
 			return nil, fmt.Errorf("%s: %w", path, err)
-		case h.head == nil:
+		case h.head != nil:
+			h.learn(row.Cells)
+		case column(row.Cells, "time") >= 0 && column(row.Cells, "revision") >= 0 && column(row.Cells, "status") >= 0:
 			h.head = slices.Clone(row.Cells)
-		default:
-			for i, cell := range row.Cells {
-				if i < len(h.head) && metricOf(h.head[i]) != "" {
-					h.numbers.Learn(cell)
-				}
+			for _, name := range h.head {
+				h.isMetric = append(h.isMetric, metricOf(name) != "")
 			}
 		}
 	}
+}
+
+// learn takes the decimal mark from the metrics in a row.
+func (h *history) learn(cells []string) {
+	for i, cell := range cells {
+		if i < len(h.head) && h.isMetric[i] {
+			h.numbers.Learn(cell)
+		}
+	}
+}
+
+// column returns the index of a name in a header, or -1. An exact match wins over one in another case.
+func column(head []string, name string) int {
+	if at := slices.Index(head, name); at >= 0 {
+		return at
+	}
+	return slices.IndexFunc(head, func(cell string) bool { return strings.EqualFold(cell, name) })
 }
 
 // ratioSuffix ends the name of the column with a metric's ratio.
 const ratioSuffix = ".ratio"
 
 // metricOf returns the metric that a column is of; "" for none.
-func metricOf(column string) string {
-	path := strings.TrimSuffix(column, ratioSuffix)
+func metricOf(name string) string {
+	path := strings.TrimSuffix(strings.ToLower(name), ratioSuffix)
 	if strings.Contains(path, ".") && result.CheckPath(path) == nil {
 		return path
 	}
@@ -197,7 +241,7 @@ func (h *history) lines(head, row []string) (string, error) {
 func (h *history) placed(head, row []string) ([]string, error) {
 	out := make([]string, len(h.head))
 	for i, name := range head {
-		at := slices.Index(h.head, name)
+		at := column(h.head, name)
 		if at < 0 {
 			return nil, ErrOtherColumns
 		}
@@ -206,8 +250,8 @@ func (h *history) placed(head, row []string) ([]string, error) {
 			out[at] = strings.Replace(row[i], ".", ",", 1)
 		}
 	}
-	for i, name := range h.head {
-		if out[i] == "" && metricOf(name) != "" { // of another gate
+	for i := range h.head {
+		if out[i] == "" && h.isMetric[i] { // of another gate
 			return nil, ErrOtherColumns
 		}
 	}
@@ -223,7 +267,7 @@ func CheckHistory(path string, metrics []compare.Metric, asked bool) error {
 	}
 	want := []string{"time", "revision", "status"}
 	for _, m := range metrics {
-		if asked || !m.Counted || slices.Contains(h.head, m.Path) {
+		if asked || !m.Counted || column(h.head, m.Path) >= 0 {
 			want = append(want, m.Path, m.Path+ratioSuffix)
 		}
 	}

@@ -38,6 +38,18 @@ func (q Rate) Try(at float64) *profile.Profile {
 	return &p
 }
 
+// Forms returns the profile that tries a value, followed by the one that release fa378d8 used for it. That
+// release left warm-up, drain, redrive and expect.queued of a rate search as the profile had them.
+func (s *Search) Forms(at float64) []*profile.Profile {
+	forms := []*profile.Profile{s.Try(at)}
+	if q, ok := s.Goal.(Rate); ok {
+		earlier := *q.Profile
+		earlier.Load.Rate, earlier.Expect.Parked = at, nil
+		forms = append(forms, &earlier)
+	}
+	return forms
+}
+
 // A load is measured when the retries that it causes come back as they will for ever.
 const (
 	countsAsLoad  = 0.02            // share of the messages that come back from a tier, which is worth waiting for

@@ -1,0 +1,53 @@
+package cli
+
+import (
+	"errors"
+	"io"
+	"os"
+)
+
+// brokerLogin returns the login that replaces the one in the broker's addresses. A login typed in --uri wins
+// over the environment, unless --prefer-env-login asks for the order of release fa378d8.
+func (a *app) brokerLogin(f *serverFlags) (username, password, credentials string, err error) {
+	if f.preferEnvLogin && f.own == "" {
+		password, err = a.password(f)
+		return f.username, password, f.credentials, err
+	}
+	if username, password, credentials, err = a.login(f); err != nil {
+		return "", "", "", err
+	}
+	if f.typed("uri") && a.loginIgnored(f, username, password) {
+		a.warn("the login in --uri is used, not the one in the environment; " +
+			"to use that, pass --prefer-env-login or set SPILLWAY_PREFER_ENV_LOGIN=true")
+	}
+	return username, password, credentials, nil
+}
+
+// loginIgnored reports whether the environment has a login that was dropped, and differs from the address's.
+func (a *app) loginIgnored(f *serverFlags, username, password string) bool {
+	inURI := userIn(f.uris)
+	if inURI == nil {
+		return false
+	}
+	if username == "" && f.username != "" && f.username != inURI.Username() {
+		return true
+	}
+	uriPassword, _ := inURI.Password()
+	envPassword := a.getenv("SPILLWAY_PASSWORD")
+	return password == "" && (f.variable("password-file") != "" || envPassword != "" && envPassword != uriPassword)
+}
+
+// maxPasswordBytes limits a password file. It leaves room for tokens such as JWTs.
+const maxPasswordBytes = 64 << 10
+
+var errPasswordSize = errors.New("is larger than 64 KiB; want the password alone")
+
+// readPasswordFile reads one byte more than passwordIn accepts, at most.
+func readPasswordFile(path string) ([]byte, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	return io.ReadAll(io.LimitReader(file, maxPasswordBytes+1))
+}

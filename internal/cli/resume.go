@@ -1,0 +1,56 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"spillway/internal/compare"
+	"spillway/internal/gate"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// resumed returns the profile for further runs in dir. That is the first of forms, unless an earlier
+// release made the directory for another of them: runs in one directory must be alike.
+func (b *runner) resumed(dir string, forms ...*profile.Profile) *profile.Profile {
+	stored, err := os.ReadFile(filepath.Join(dir, result.FileProfile))
+	if err != nil {
+		return forms[0] // compare.Claim creates it, or reports the error
+	}
+	for _, form := range forms {
+		for _, p := range []*profile.Profile{form, earlierBuiltIn(form)} {
+			if p != nil && profile.Same(stored, b.text(dir, p)) {
+				if p != forms[0] && !b.resuming {
+					b.resuming = true
+					b.panel.say("%s is from an earlier release: stored runs are used, with the profile that they had", dir)
+				}
+				return p
+			}
+		}
+	}
+	return forms[0]
+}
+
+// matchEarlierBuiltIn gives the candidate of a gate the load of its baseline, if that was accepted when the
+// built-in profile had another load.
+func (a *app) matchEarlierBuiltIn(both map[string]*profile.Profile) {
+	earlier := earlierBuiltIn(both[compare.B])
+	if earlier != nil && gate.OtherLoad(a.differences(both[compare.A], earlier)) == nil {
+		both[compare.B] = earlier
+		fmt.Fprintf(a.stderr, "the baseline is from an earlier release: both sides run with its load.duration, %v\n", earlier.Load.Duration)
+	}
+}
+
+// earlierBuiltIn returns a built-in profile with the load that it had in release fa378d8, or nil if p
+// is not one whose load has changed since.
+func earlierBuiltIn(p *profile.Profile) *profile.Profile {
+	const now, then = 48 * time.Second, 42 * time.Second
+	if p.Name != "metastable" && p.Name != "metastable-cured" || p.Load.Duration != now {
+		return nil
+	}
+	earlier := *p
+	earlier.Load.Duration = then
+	return &earlier
+}

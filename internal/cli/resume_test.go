@@ -1,0 +1,123 @@
+package cli
+
+import (
+	"encoding/json"
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"spillway/internal/compare"
+	"spillway/internal/experiment/load"
+	"spillway/internal/must"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/search"
+)
+
+// forEachRelease runs a test on a copy of what each release wrote for the built-in profile metastable:
+//
+//	baseline/     gate --accept
+//	search/       the directory of the first value of a rate search
+//	sweep/        the directory of the first cell of sweep --vary workers.ack_batch=4,8
+//	profile.json  the profile in the result.json of a run of that cell
+func forEachRelease(t *testing.T, test func(t *testing.T, a *app, dir string, duration time.Duration)) {
+	t.Helper()
+	for release, duration := range map[string]time.Duration{"fa378d8": 42 * time.Second, "9b83f011": 48 * time.Second} {
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			dir := t.TempDir()
+			must.Do(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "releases", release))))
+			test(t, &app{stdout: t.Output(), stderr: t.Output(), getenv: func(string) string { return "" }, files: load.Files{}}, dir, duration)
+		})
+	}
+}
+
+func metastable(t *testing.T, a *app, sets ...string) *profile.Profile {
+	t.Helper()
+	return must.Get(a.profileOf(&cobra.Command{}, "metastable", overrides{sets: sets}))(t)
+}
+
+// claim returns the profile for further runs in dir, and whether the directory accepts it.
+func claim(a *app, dir string, forms ...*profile.Profile) (*profile.Profile, error) {
+	b := &runner{files: a.files, panel: a.newPanel(true)}
+	defer b.panel.close()
+	p := b.resumed(dir, forms...)
+	return p, compare.Claim(dir, b.text(dir, p))
+}
+
+func TestSearchResumesReleasedDirectory(t *testing.T) {
+	t.Parallel()
+	forEachRelease(t, func(t *testing.T, a *app, dir string, duration time.Duration) {
+		t.Helper()
+		forms := func(sets ...string) []*profile.Profile {
+			p := metastable(t, a, append(sets, "drain.timeout=20s")...)
+			p.Thresholds = nil
+			return search.ForRate(p).Forms(30)
+		}
+		dir = filepath.Join(dir, "search")
+		if p, err := claim(a, dir, forms()...); err != nil || p.Load.Duration != duration {
+			t.Errorf("load.duration = %v, %v, want %v", p.Load.Duration, err, duration)
+		}
+		if _, err := claim(a, dir, forms("workers.count=3")...); !errors.Is(err, compare.ErrOther) {
+			t.Errorf("another profile: %v, want ErrOther", err)
+		}
+	})
+}
+
+func TestSweepResumesReleasedDirectory(t *testing.T) {
+	t.Parallel()
+	forEachRelease(t, func(t *testing.T, a *app, dir string, duration time.Duration) {
+		t.Helper()
+		cmd := a.newSweep()
+		s := must.Get(a.planSweep(cmd, "metastable", &sweepFlags{vary: []string{"workers.ack_batch=4,8"}, pairs: 1}))(t)
+		if p, err := claim(a, filepath.Join(dir, "sweep"), s.profiles[0]); err != nil || p.Load.Duration != duration {
+			t.Errorf("load.duration = %v, %v, want %v", p.Load.Duration, err, duration)
+		}
+		if _, err := claim(a, filepath.Join(dir, "sweep"), s.profiles[1]); !errors.Is(err, compare.ErrOther) {
+			t.Errorf("another cell: %v, want ErrOther", err)
+		}
+	})
+}
+
+func TestGateAcceptsReleasedBaseline(t *testing.T) {
+	t.Parallel()
+	forEachRelease(t, func(t *testing.T, a *app, dir string, _ time.Duration) {
+		t.Helper()
+		for set, other := range map[string]bool{"workers.count=3": false, "load.duration=45s": true, "load.rate=31": true} {
+			root := a.newRoot()
+			root.SetArgs([]string{"gate", "--baseline", filepath.Join(dir, "baseline"), "metastable", "--set", set, "--uri", "invalid"})
+			err := root.ExecuteContext(canceled(t)) // the invalid address ends it before any server is started
+			if errors.Is(err, errOtherSettings) != other || err == nil {
+				t.Errorf("--set %s: %v, want other settings = %t", set, err, other)
+			}
+		}
+	})
+}
+
+// TestAddedKeysAreNoDifference compares the profile in a stored result with the same one as this build records it.
+func TestAddedKeysAreNoDifference(t *testing.T) {
+	t.Parallel()
+	forEachRelease(t, func(t *testing.T, a *app, dir string, duration time.Duration) {
+		t.Helper()
+		stored := must.Get(os.ReadFile(filepath.Join(dir, "profile.json")))(t)
+		current := must.Get(json.Marshal(metastable(t, a, "workers.ack_batch=4", "load.duration="+duration.String())))(t)
+		if d := compare.Settings([]*result.Result{{Profile: stored}}, []*result.Result{{Profile: current}}); len(d) > 0 {
+			t.Errorf("differences: %v", d)
+		}
+	})
+}
+
+// TestResumeWithUnmaskedSecret uses a directory as both releases wrote it: with the password in the profile.
+func TestResumeWithUnmaskedSecret(t *testing.T) {
+	t.Parallel()
+	a := &app{stdout: t.Output(), stderr: t.Output(), getenv: func(string) string { return "" }, files: load.Files{}}
+	p, dir := metastable(t, a, "effect={kind: command, command: [./handler, 'mysql://app:correct-horse@db/orders']}"), t.TempDir()
+	writeFor(t, filepath.Join(dir, result.FileProfile), string(profile.MarshalWithSecrets(p)))
+	if _, err := claim(a, dir, p); err != nil {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,76 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/pflag"
+)
+
+// lookupVariable returns the variable that sets a flag, and its value. A flag with a variable of its own
+// falls back to the shared one, the only one in release fa378d8, unless that is meant for another subcommand.
+func (a *app) lookupVariable(f *pflag.Flag) (name, value string) {
+	own, shared := variableOf(f), variableNamed(f.Name)
+	if value = a.getenv(own); value != "" || own == shared {
+		return own, value
+	}
+	if value = a.getenv(shared); value != "" && a.sharedValueFits(own, value) {
+		return shared, value
+	}
+	return own, ""
+}
+
+// sharedValueFits reports whether the value of a shared variable can stand in for the variable own.
+func (a *app) sharedValueFits(own, value string) bool {
+	switch own {
+	case "SPILLWAY_REPORT_OUT": // to other subcommands, SPILLWAY_OUT is a directory
+		return a.isReportFile(value)
+	case "SPILLWAY_DRILL_JSON": // SPILLWAY_JSON is a boolean
+		_, err := strconv.ParseBool(value)
+		return err != nil
+	case "SPILLWAY_PLAN_FROM": // SPILLWAY_FROM is a queue
+		return slices.ContainsFunc(splitList(value), func(path string) bool {
+			_, err := os.Stat(path)
+			return err == nil
+		})
+	default:
+		return false
+	}
+}
+
+var reportExtensions = []string{".txt", ".log", ".out", ".md", ".markdown", ".html", ".htm", ".json", ".csv", ".hdr", ".hgrm"}
+
+// isReportFile reports whether path is a file, or is named like a report. Any other path that does not
+// exist may be the directory of a later run, so no file is created there.
+func (a *app) isReportFile(path string) bool {
+	if info, err := os.Stat(path); err == nil {
+		return !info.IsDir()
+	}
+	if slices.Contains(reportExtensions, strings.ToLower(filepath.Ext(path))) {
+		return true
+	}
+	a.warn("$SPILLWAY_OUT is taken for the directory of a run, so the report goes to standard output; to write a file, set $SPILLWAY_REPORT_OUT")
+	return false
+}
+
+// warnOfInstances is for subcommands that make runs, but cannot share them with other instances.
+func (a *app) warnOfInstances() {
+	for _, name := range []string{"SPILLWAY_LOAD_INSTANCES", "SPILLWAY_WORK_INSTANCES"} {
+		if value := a.getenv(name); value != "" && value != "0" {
+			a.warn(`$%s is ignored: only "spillway run" uses other instances, so these runs use this machine alone`, name)
+		}
+	}
+}
+
+// warn prints a warning on standard error, once per command, even with --quiet.
+func (a *app) warn(format string, args ...any) {
+	line := "spillway: warning: " + fmt.Sprintf(format, args...)
+	if !slices.Contains(a.described, line) {
+		a.described = append(a.described, line)
+		fmt.Fprintln(a.stderr, line)
+	}
+}

@@ -152,7 +152,7 @@ service:{{if not .Running}}
 {{if .Running}}topology: {isolation: predeclared} # the queues are there, and stay as they are
 {{else}}setup:
   definitions: definitions.json
-  sql: [] # files that make its tables
+  sql: [] # SQL files or migration directories that create its tables
 {{end}}`))
 
 // writeDraft writes the files where none of them is.

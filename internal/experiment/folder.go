@@ -15,6 +15,7 @@ import (
 	"syscall"
 
 	"spillway/internal/experiment/service"
+	"spillway/internal/intake"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/stack"
@@ -148,9 +149,12 @@ func begins(path, mark string) bool {
 // isResult reports whether a file is the result of a run, of any version.
 func isResult(path string) bool { return begins(path, marks[".json"]) }
 
+// maxKeptProfile is more than any profile that a run writes.
+const maxKeptProfile = 16 << 20
+
 // isProfileOf reports whether a profile may be written over: it is the text itself, or what the run before has left beside its result.
 func isProfileOf(path string, text []byte, dir string) bool {
-	there, err := os.ReadFile(path)
+	there, err := intake.ReadFile(path, maxKeptProfile)
 	if err != nil || bytes.Equal(there, text) {
 		return err == nil
 	}
@@ -173,8 +177,14 @@ func isProfileOf(path string, text []byte, dir string) bool {
 	return one != nil && reflect.DeepEqual(one, other)
 }
 
-// forgetFiles leaves out of a profile's settings what its arrivals are called: their copies beside a result may have other names.
+// forgetFiles leaves out of a profile's settings what its files are called: their copies beside a result may have other names.
 func forgetFiles(settings map[string]any) {
+	message, _ := settings["message"].(map[string]any)
+	delete(message, "body")
+	setup, _ := settings["setup"].(map[string]any)
+	delete(setup, "definitions")
+	scripts, _ := setup["sql"].([]any)
+	clear(scripts) // their number still counts
 	load, _ := settings["load"].(map[string]any)
 	shape, _ := load["shape"].([]any)
 	for _, part := range shape {

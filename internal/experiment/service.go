@@ -26,16 +26,38 @@ func (r *run) startService(ctx context.Context) error {
 	c := service.Config{Command: p.Command, Dir: r.dir, Ready: ready, Say: r.say}
 	if r.plan.InUse { // none of its processes is the run's
 		r.say("service: whoever consumes %s", profile.Printable(p.Queue))
-	} else if err := r.ownProcesses(&c); err != nil {
-		return err
+	} else {
+		if err := r.ownProcesses(&c); err != nil {
+			return err
+		}
+		if err := r.runSetupCommand(ctx, c.Env); err != nil {
+			return err
+		}
+		r.say("service: %d of %s", p.Count, filepath.Base(p.Command[0]))
 	}
 	if r.service, err = service.Start(ctx, c); err != nil {
 		return environment("%w", err)
 	}
 	if db, own := r.db.(*serviceDatabase); own && p.Done.SQL != "" { // again, since the service may have made its tables only now
 		if err := db.queries().Check(ctx); err != nil {
-			return environment("%w; want the tables made by setup.sql, or by the service before it is ready", err)
+			return environment("%w; want the tables made by setup.sql or setup.command, or by the service before it is ready", err)
 		}
+	}
+	return nil
+}
+
+// runSetupCommand runs setup.command, if the profile has one, with the service's environment.
+func (r *run) runSetupCommand(ctx context.Context, env []string) error {
+	command := r.o.Profile.Setup.Command
+	if len(command) == 0 {
+		return nil
+	}
+	r.say("setup.command: %s", filepath.Base(command[0]))
+	if err := (service.Setup{Command: command, Env: env, Dir: r.dir, Timeout: service.SetupTimeout}).Run(ctx); err != nil {
+		return environment("%w", err)
+	}
+	if pool := r.db.Pool(); pool != nil {
+		pool.Reset() // new sessions have the settings that it gave the database
 	}
 	return nil
 }
@@ -51,7 +73,6 @@ func (r *run) ownProcesses(c *service.Config) error {
 		return environment("%w", err)
 	}
 	c.Count = p.Count
-	r.say("service: %d of %s", p.Count, filepath.Base(p.Command[0]))
 	return nil
 }
 

@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"spillway/internal/experiment/service"
+	"spillway/internal/migration"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
 )
@@ -68,18 +68,16 @@ func (d *serviceDatabase) fill(ctx context.Context) error {
 	if own.URI, err = postgres.InDatabase(d.config.URI, d.name); err != nil {
 		return err
 	}
-	db, err := postgres.Open(ctx, own)
+	if own.SearchPath, err = d.applyScripts(ctx, own); err != nil {
+		return err
+	}
+	db, err := postgres.Open(ctx, own) // only now, so that its sessions have the settings that the scripts gave the database
 	if err != nil {
 		return err
 	}
 	d.DB.Close()
 	d.DB = db
-	for _, file := range d.run.o.Profile.Setup.SQL {
-		if err := d.execute(ctx, string(d.run.o.Files.Text(file))); err != nil {
-			return fmt.Errorf("setup.sql: %s: %w", profile.Printable(file), err)
-		}
-	}
-	if d.run.o.Profile.Service.Done.SQL == "" {
+	if p := d.run.o.Profile; p.Service.Done.SQL == "" || len(p.Setup.Command) > 0 { // the command may still change the tables
 		return nil
 	}
 	err = d.queries().Check(ctx)
@@ -92,19 +90,23 @@ func (d *serviceDatabase) fill(ctx context.Context) error {
 // undefinedTable is PostgreSQL's code for it.
 const undefinedTable = "42P01"
 
-// execute runs a whole file, which may have many statements. An error says in which line.
-func (d *serviceDatabase) execute(ctx context.Context, text string) error {
-	conn, err := d.Pool().Acquire(ctx)
-	if err != nil {
-		return err
+// applyScripts runs setup.sql, and returns the search_path that it left set. The profile's queries may rely on that.
+func (d *serviceDatabase) applyScripts(ctx context.Context, own postgres.Config) (searchPath string, err error) {
+	session := migration.NewSession(migration.Target{
+		Connect:  func(ctx context.Context) (*pgconn.PgConn, error) { return postgres.Connect(ctx, own) },
+		Database: d.name, RoleMark: postgres.RoleMark(d.name),
+	})
+	defer session.Close(ctx)
+	for _, name := range d.run.o.Profile.Setup.SQL {
+		skipped, err := session.Apply(ctx, d.run.o.Files.Script(name))
+		if err != nil {
+			return "", fmt.Errorf("setup.sql: %s: %w", profile.Printable(name), err)
+		}
+		if len(skipped) > 0 {
+			d.run.say("setup.sql: %s", profile.Printable(name+": "+skipped.String()))
+		}
 	}
-	defer conn.Release()
-	_, err = conn.Conn().PgConn().Exec(ctx, text).ReadAll()
-	if refused, ok := errors.AsType[*pgconn.PgError](err); ok && refused.Position > 0 {
-		before := []rune(text)
-		return fmt.Errorf("line %d: %w", 1+strings.Count(string(before[:min(len(before), int(refused.Position)-1)]), "\n"), err)
-	}
-	return err
+	return session.SearchPath(ctx)
 }
 
 // Drop removes the database, from another one of the same server.

@@ -2,9 +2,12 @@ package experiment
 
 import (
 	"context"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
+	"spillway/internal/experiment/load"
 	"spillway/internal/must"
 	"spillway/internal/postgres"
 	"spillway/internal/postgres/postgrestest"
@@ -29,5 +32,26 @@ func TestAServiceMayMakeItsTablesItself(t *testing.T) {
 		default:
 			must.Do(t, db.Drop(context.WithoutCancel(t.Context())))
 		}
+	}
+}
+
+// The queries of the profile find tables by a search_path that setup.sql has left set, unless it is the empty one of a dump.
+func TestServiceDatabase_searchPath(t *testing.T) {
+	t.Parallel()
+	for _, text := range []string{
+		"CREATE SCHEMA app; SET search_path = app; CREATE TABLE inbox ()",
+		"SELECT pg_catalog.set_config('search_path', '', false); CREATE TABLE public.inbox ()",
+	} {
+		file := filepath.Join(t.TempDir(), "schema.sql")
+		must.Do(t, os.WriteFile(file, []byte(text), 0o600))
+		r := &servers{o: &Options{Profile: &profile.Profile{Setup: profile.Setup{SQL: []string{file}}}, Files: load.Files{}}, plan: &topology.Plan{}}
+		r.o.Servers.Postgres = postgrestest.URI(t)
+		r.o.Files.Reader(".")(r.o.Profile, func(path, message string) { t.Fatal(path, message) })
+		db := must.Get(r.openServiceDatabase(t.Context(), postgrestest.SchemaName()))(t)
+		must.Do(t, db.Provision(t.Context(), postgres.Settings{}))
+		if _, err := db.Pool().Exec(t.Context(), "select from inbox"); err != nil {
+			t.Errorf("%s: %v", text, err)
+		}
+		must.Do(t, db.Drop(context.WithoutCancel(t.Context())))
 	}
 }

@@ -48,6 +48,8 @@ type Config struct {
 	// Schema is the run's schema, 1 to MaxSchemaBytes bytes, the search_path of every connection. "" leaves the
 	// server's search_path; Provision and what reads the tables then return ErrNoSchema.
 	Schema string
+	// SearchPath is the search_path of every connection if there is no Schema. "" leaves the server's.
+	SearchPath string
 	// MaxConns sizes the pool: the workers' handlers that run at once, and one for statistics. 0 is DefaultMaxConns.
 	MaxConns int
 	// ConnectTimeout bounds one attempt to connect, and the check of a connection that lay idle. 0 is
@@ -90,6 +92,19 @@ func Open(ctx context.Context, c Config) (*DB, error) {
 	return db, nil
 }
 
+// Connect opens one connection outside any pool, for statements that change their session. The caller closes it.
+func Connect(ctx context.Context, c Config) (*pgconn.PgConn, error) {
+	pc, err := c.pool()
+	if err != nil {
+		return nil, err
+	}
+	conn, err := pgconn.ConnectConfig(ctx, &pc.ConnConfig.Config)
+	if err != nil {
+		return nil, openError(c.URI, err)
+	}
+	return conn, nil
+}
+
 // pool turns the config into the driver's.
 func (c *Config) pool() (*pgxpool.Config, error) {
 	if len(c.Schema) > MaxSchemaBytes {
@@ -111,9 +126,13 @@ func (c *Config) pool() (*pgxpool.Config, error) {
 	pc.ConnConfig.DialFunc = rawio.Through(pc.ConnConfig.DialFunc)
 	params := pc.ConnConfig.RuntimeParams
 	params["application_name"] = applicationName(c.Schema, c.ApplicationName)
-	if c.Schema != "" { // not among the parameters of the start, which poolers refuse or drop (pgbouncer: ignore_startup_parameters)
+	searchPath := c.SearchPath
+	if c.Schema != "" {
+		searchPath = pgx.Identifier{c.Schema}.Sanitize()
+	}
+	if searchPath != "" { // not among the parameters of the start, which poolers refuse or drop (pgbouncer: ignore_startup_parameters)
 		pc.ConnConfig.AfterConnect = func(ctx context.Context, conn *pgconn.PgConn) error {
-			_, err := ask(ctx, conn, sqlSetPath, pgx.Identifier{c.Schema}.Sanitize())
+			_, err := ask(ctx, conn, sqlSetPath, searchPath)
 			return err
 		}
 	}

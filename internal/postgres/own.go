@@ -50,7 +50,7 @@ func (db *DB) CreateDatabase(ctx context.Context, name string) error {
 	return nil
 }
 
-// DropDatabase removes a database that CreateDatabase made, and ends the sessions in it. Any other is left alone, and none is no error. One that is still
+// DropDatabase removes a database that CreateDatabase made, with its roles (see RoleMark), and ends the sessions in it. Any other is left alone, and none is no error. One that is still
 // being made is waited for: its maker may have been killed.
 func (db *DB) DropDatabase(ctx context.Context, name string) error {
 	err := db.awaitMade(ctx, name)
@@ -63,6 +63,29 @@ func (db *DB) DropDatabase(ctx context.Context, name string) error {
 	}
 	if err != nil {
 		return fmt.Errorf("drop database %q: %w", name, err)
+	}
+	return db.dropRoles(ctx)
+}
+
+const roleMarkPrefix = "spillway drops this role with database "
+
+// RoleMark returns the comment for a role that was created for a run's database. DropDatabase drops such roles.
+func RoleMark(database string) string { return roleMarkPrefix + database }
+
+// dropRoles drops the marked roles whose database is gone. One that another run's database still depends on goes with that database.
+func (db *DB) dropRoles(ctx context.Context) error {
+	roles, err := column[string](ctx, db.pool, `
+select r.rolname from pg_roles r, shobj_description(r.oid, 'pg_authid') as mark
+ where starts_with(mark, $1) and not exists (select from pg_database d where mark = $1 || d.datname)`, roleMarkPrefix)
+	if err != nil {
+		return fmt.Errorf("list the roles of setup.sql: %w", err)
+	}
+	for _, role := range roles {
+		_, err := db.pool.Exec(ctx, "drop role if exists "+pgx.Identifier{role}.Sanitize())
+		// It is still in use, it is another user's, or another run has dropped it just now.
+		if err != nil && !slices.Contains([]string{"2BP01", "42501", "42704", "XX000"}, sqlState(err)) {
+			return fmt.Errorf("drop role %q: %w", role, err)
+		}
 	}
 	return nil
 }

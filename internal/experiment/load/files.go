@@ -10,9 +10,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
+	"spillway/internal/migration"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/settings"
@@ -30,6 +30,11 @@ type File struct {
 	text   []byte // of one that is no table of arrivals
 
 	captured []captured.Message // of a file of such
+	script   *migration.Script  // of an entry of setup.sql
+
+	// Of files whose kept copy is not the same bytes.
+	reread  func(path string) (File, error) // how it was read
+	reduced bool                            // it is such a copy, and SHA256 is that of the original
 
 	path    string
 	refused bool // since there was no room for it
@@ -90,6 +95,11 @@ func (all Files) Describe(p *profile.Profile) (lines []string) {
 	if messages := all[p.Message.Body].captured; messages != nil {
 		lines = append(lines, profile.Printable(p.Message.Body)+": "+describeCaptured(messages))
 	}
+	for _, name := range p.Setup.SQL {
+		if script := all.Script(name); script != nil && !script.Verbatim() {
+			lines = append(lines, profile.Printable(name+": "+script.String()))
+		}
+	}
 	return lines
 }
 
@@ -116,9 +126,13 @@ func (all Files) read(name, folder string, how func(path string) (File, error)) 
 		if known.path == path {
 			return nil
 		}
-		sum, err := sumOf(path)
-		if err == nil && sum != known.SHA256 {
+		other, err := known.readAlike(path)
+		switch {
+		case err != nil:
+		case other.SHA256 != known.SHA256:
 			err = errTwoFiles
+		case known.reduced: // the original has the passwords that the service may need
+			all[name] = other
 		}
 		return err
 	}
@@ -230,91 +244,4 @@ func (all Files) report() []result.Replay {
 	}
 	slices.SortFunc(out, func(a, b result.Replay) int { return cmp.Compare(a.File, b.File) })
 	return out
-}
-
-var errChanged = errors.New("has changed since it was read")
-
-// Keep copies the files that a profile names into a folder, and returns the profile as it finds them from there, to be written beside
-// them. A name below the profile's own folder stays; others would lead elsewhere, so their copies have names of their own. Nothing
-// that is there is written over. With an error the profile comes back as it is.
-func (all Files) Keep(dir string, p *profile.Profile) (*profile.Profile, error) {
-	kept := *p
-	kept.Load.Shape, kept.Setup.SQL = slices.Clone(p.Load.Shape), slices.Clone(p.Setup.SQL)
-	for _, f := range filesOf(&kept) {
-		r, read := all[*f.name]
-		if !read || r.SHA256 == "" {
-			continue
-		}
-		name, err := r.keep(dir, *f.name)
-		if err != nil {
-			return p, fmt.Errorf("keep %s: %w", profile.Printable(*f.name), err)
-		}
-		*f.name = name
-	}
-	return &kept, nil
-}
-
-// keep copies a file into a folder, unless it is there, and returns its name in it.
-func (r *File) keep(dir, name string) (string, error) {
-	ending := filepath.Ext(name)
-	own := strings.TrimSuffix(filepath.Base(name), ending) + "-" + r.SHA256[:8] + ending
-	if !filepath.IsLocal(name) || ofARun(name) {
-		name = own
-	}
-	switch sum, err := sumOf(filepath.Join(dir, name)); {
-	case err == nil && sum == r.SHA256:
-		return name, nil
-	case err == nil: // somebody else's
-		name = own
-	case !errors.Is(err, os.ErrNotExist):
-		return "", err
-	}
-	return name, r.copyTo(filepath.Join(dir, name))
-}
-
-// ofARun reports whether a run, or a baseline, writes something of its own under a name.
-func ofARun(name string) bool {
-	first, _, _ := strings.Cut(filepath.ToSlash(filepath.Clean(name)), "/")
-	return slices.Contains([]string{result.FileResult, result.FileProfile, result.FileSeries, result.FileReport, result.DirLatency, result.DirStackLogs, "baseline.json", "runs"}, first)
-}
-
-func sumOf(path string) (string, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer file.Close()
-	sum := sha256.New()
-	_, err = io.Copy(sum, file)
-	return hex.EncodeToString(sum.Sum(nil)), err
-}
-
-// copyTo writes a copy beside its final name first, so that there is never half of one.
-func (r *File) copyTo(path string) (err error) {
-	from, err := os.Open(r.path)
-	if err != nil {
-		return err
-	}
-	defer from.Close()
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		return err
-	}
-	to, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*")
-	if err != nil {
-		return err
-	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, os.Remove(to.Name()))
-		}
-	}()
-	sum := sha256.New()
-	_, err = io.Copy(io.MultiWriter(to, sum), from)
-	if err == nil && hex.EncodeToString(sum.Sum(nil)) != r.SHA256 {
-		err = errChanged
-	}
-	if err = errors.Join(err, to.Chmod(0o644), to.Close()); err != nil {
-		return err
-	}
-	return os.Rename(to.Name(), path)
 }

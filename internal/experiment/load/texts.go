@@ -1,13 +1,12 @@
 package load
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"io"
 	"maps"
 	"os"
 	"slices"
+	"strings"
 
 	"spillway/internal/intake"
 	"spillway/internal/profile"
@@ -30,14 +29,18 @@ func (all Files) readTexts(p *profile.Profile, folder string, report func(path, 
 	whole := p.Service.Given()
 	for _, f := range textFiles(p) {
 		how := readText
-		if f.name == &p.Message.Body && captured.IsFile(*f.name) {
+		switch {
+		case f.name == &p.Message.Body && captured.IsFile(*f.name):
 			how = readCaptured
+		case strings.HasPrefix(f.key, "setup.sql."):
+			how = readScript
 		}
-		if err := all.read(*f.name, folder, how); err != nil {
+		for _, problem := range each(all.read(*f.name, folder, how)) {
 			whole = false
-			report(f.key, fmt.Sprintf("%s: %v", profile.Printable(*f.name), err))
+			report(f.key, fmt.Sprintf("%s: %v", profile.Printable(*f.name), problem))
 		}
 	}
+	all.checkOneDatabase(p, report)
 	if !whole {
 		return
 	}
@@ -52,7 +55,7 @@ func (all Files) readTexts(p *profile.Profile, folder string, report func(path, 
 	}
 }
 
-// maxTextFile bounds a file of text: a schema with its first rows may be long.
+// maxTextFile bounds a file of text: captured messages may be many.
 const maxTextFile = 64 << 20
 
 var errTooLong = fmt.Errorf("has more than %d MiB", maxTextFile>>20)
@@ -70,8 +73,7 @@ func readText(path string) (r File, err error) {
 	if r.text, err = readWithin(file, maxTextFile); err != nil { // not every file knows its size
 		return r, err
 	}
-	sum := sha256.Sum256(r.text)
-	r.SHA256 = hex.EncodeToString(sum[:])
+	r.SHA256 = checksum(r.text)
 	return r, nil
 }
 

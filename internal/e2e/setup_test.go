@@ -1,0 +1,54 @@
+package e2e
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"spillway/internal/must"
+)
+
+// shortExample returns the arguments for a run of the example of one second without faults, and the directory of its profile.
+func shortExample(t *testing.T, changes ...change) (args []string, dir string) {
+	t.Helper()
+	args = slices.Concat(inventoryExample(t, changes...), []string{"-r", "150", "-z", "1s"}, set("faults=[]", "load.warmup=0s"))
+	return args, filepath.Dir(args[1])
+}
+
+// The Down part would drop the inbox. The directory lies outside that of the profile, so its kept copy has another name.
+func TestSetup_migrationDirectoryTwiceIntoOneOutput(t *testing.T) {
+	t.Parallel()
+	long(t)
+	args, dir := shortExample(t)
+	migrations, out := t.TempDir(), t.TempDir()
+	schema := string(must.Get(os.ReadFile(filepath.Join(dir, "schema.sql")))(t))
+	must.Do(t, errors.Join(
+		os.WriteFile(filepath.Join(migrations, "2_schema.sql"), []byte("-- +goose Up\n"+schema+"\n-- +goose Down\nDROP TABLE processed_messages;"), 0o600),
+		os.WriteFile(filepath.Join(migrations, "10_owner.sql"), []byte("-- +goose Up\nALTER TABLE stock OWNER TO no_such_role;"), 0o600),
+	))
+	args = slices.Concat(args, busy, []string{"-o", out}, set("setup.sql=["+must.Get(filepath.Rel(dir, migrations))(t)+"]", "setup.command=[sh, -c, 'echo prefetch $PREFETCH']"))
+	for range 2 {
+		r := readRun(t, spillway(t, sharedServers(t).call(args...)), out, 0)
+		if r.Messages.Applied != 150 || !strings.Contains(r.said(), "skipped statements for roles that do not exist (1, first at 10_owner.sql: line 2)") {
+			t.Errorf("%d applied\n%s", r.Messages.Applied, r.said())
+		}
+	}
+	if log := string(must.Get(os.ReadFile(filepath.Join(out, "service-setup.log")))(t)); log != "prefetch 16\n" {
+		t.Errorf("setup.command wrote %q", log)
+	}
+	if end := spillway(t, call{args: []string{"profile", "validate", filepath.Join(out, "profile.yaml")}}); end.code != 0 || !strings.Contains(end.stdout, "goose, ") {
+		t.Errorf("the kept profile: exit %d\n%s", end.code, end.said())
+	}
+}
+
+func TestSetup_failedCommand(t *testing.T) {
+	t.Parallel()
+	args, _ := shortExample(t)
+	end := spillway(t, sharedServers(t).call(slices.Concat(args, set("setup.command=[sh, -c, 'echo dirty version 3; exit 1']"))...))
+	if end.code != 6 || !strings.Contains(end.stderr, "setup.command: sh failed: exit status 1") || !strings.Contains(end.stderr, "\n  dirty version 3") {
+		t.Errorf("exit %d\n%s", end.code, end.said())
+	}
+}

@@ -1,0 +1,93 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"spillway/internal/child"
+	"spillway/internal/secret"
+)
+
+// SetupTimeout bounds setup.command, which may have to download or compile its tool first.
+const SetupTimeout = 10 * time.Minute
+
+// setupLog is the name of its log. It matches Logs.
+const setupLog = "service-setup.log"
+
+// Setup is a command that prepares the service's database, such as a migration tool.
+type Setup struct {
+	Command []string
+	Env     []string // all of it
+	Dir     string   // where its log goes
+	Timeout time.Duration
+}
+
+// Run runs the command once. When it returns, the command's process group is gone. An error has the end of its output.
+func (s Setup) Run(ctx context.Context) error {
+	l, err := openLog(s.Dir, 0, secret.From(ctx))
+	if err != nil {
+		return err
+	}
+	path := filepath.Join(s.Dir, setupLog)
+	if err = os.Rename(l.path, path); err == nil {
+		err = s.run(ctx, l)
+	}
+	l.close()
+	end := lastLines(path)
+	if end == "" {
+		_ = os.Remove(path) // an empty log would only keep the directory of a failed run
+	}
+	switch {
+	case err == nil:
+		return nil
+	case end == "":
+		return fmt.Errorf("setup.command: %w", err)
+	default:
+		return fmt.Errorf("setup.command: %w; the end of its output (%s):\n%s", err, path, end)
+	}
+}
+
+func (s Setup) run(ctx context.Context, output io.Writer) error {
+	limited, cancel := context.WithTimeout(ctx, s.Timeout)
+	defer cancel()
+	cmd := exec.CommandContext(limited, s.Command[0], s.Command[1:]...)
+	cmd.Env, cmd.Stdout, cmd.Stderr = s.Env, output, output
+	cmd.WaitDelay = time.Second // for a background process that holds the output open
+	switch err := child.Run(cmd); {
+	case err == nil, errors.Is(err, exec.ErrWaitDelay):
+		return nil
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case limited.Err() != nil:
+		return fmt.Errorf("%s did not finish within %v and was killed; it must apply the migrations and exit", s.Command[0], s.Timeout)
+	case cmd.Process == nil:
+		return fmt.Errorf("cannot be started: %w; install the program, or give its path", err)
+	default:
+		return fmt.Errorf("%s failed: %w", s.Command[0], err)
+	}
+}
+
+// lastLines returns the end of a log, indented.
+func lastLines(path string) string {
+	const maxLines, maxBytes = 15, 4096
+	file, err := os.Open(path)
+	if err != nil {
+		return ""
+	}
+	defer file.Close()
+	_, _ = file.Seek(-maxBytes, io.SeekEnd) // fails for a shorter file, which is then read whole
+	data, _ := io.ReadAll(file)             // what could be read is shown
+	text := strings.TrimSpace(strings.ToValidUTF8(string(data), ""))
+	if text == "" {
+		return ""
+	}
+	lines := strings.Split(text, "\n")
+	return "  " + strings.Join(lines[max(0, len(lines)-maxLines):], "\n  ")
+}

@@ -1,0 +1,241 @@
+package migration
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// Target is the database that scripts are applied to.
+type Target struct {
+	Connect  func(context.Context) (*pgconn.PgConn, error)
+	Database string // its name
+	RoleMark string // the comment for each role that the scripts create, by which it is dropped later
+}
+
+// Session applies scripts one after the other on one connection, as psql does with several files. It is not safe for concurrent use.
+type Session struct {
+	target     Target
+	conn       *pgconn.PgConn // nil until it is needed
+	watchRoles bool           // a function or DO block may create roles
+	omitted    Omissions      // of the current script
+}
+
+// NewSession returns a session that is not connected yet. The caller closes it.
+func NewSession(t Target) *Session { return &Session{target: t} }
+
+// Close ends the connection, which rolls back what a failed script left open.
+func (s *Session) Close(ctx context.Context) {
+	if s.conn != nil {
+		_ = s.conn.Close(ctx) // nothing is left to commit
+		s.conn = nil
+	}
+}
+
+// connect opens a connection unless there is one. Repeatable read is for markNewRoles. The database is thrown away, so no commit waits
+// for the disk.
+func (s *Session) connect(ctx context.Context) (err error) {
+	if s.conn != nil {
+		return nil
+	}
+	if s.conn, err = s.target.Connect(ctx); err != nil {
+		return err
+	}
+	return s.conn.Exec(ctx, "SET default_transaction_isolation = 'repeatable read'; SET synchronous_commit = off").Close()
+}
+
+// Apply runs a script up to its first error, which names the file and line. It returns the statements that it skipped.
+func (s *Session) Apply(ctx context.Context, script *Script) (Omissions, error) {
+	s.omitted = nil
+	for _, u := range script.units {
+		if err := s.applyUnit(ctx, u); err != nil {
+			return nil, err
+		}
+		if u.dump {
+			s.Close(ctx)
+		} else if script.tool == flyway && script.IsDir { // it restores both after each migration
+			if err := s.conn.Exec(ctx, "RESET search_path; RESET ROLE").Close(); err != nil {
+				return nil, inFile(u.file, err)
+			}
+		}
+	}
+	return s.omitted, nil
+}
+
+// SearchPath returns the search_path that the scripts have left set in the session; "" for none.
+func (s *Session) SearchPath(ctx context.Context) (string, error) {
+	if s.conn == nil {
+		return "", nil
+	}
+	found, err := s.column(ctx, `SELECT setting FROM pg_catalog.pg_settings WHERE name = 'search_path' AND source = 'session' AND setting <> '""'`)
+	return strings.Join(found, ""), err
+}
+
+// SQLSTATEs of statements that work only outside a transaction block, where needsAutocommit cannot tell: the use of a new enum value, ALTER
+// TABLE with pending trigger events, a procedure that commits, and any other command that refuses a block.
+var outsideTransaction = []string{"55P04", "55006", "2D000", "25001"}
+
+// begin starts a transaction that reads one snapshot, even after a script has run RESET ALL.
+const begin = "BEGIN ISOLATION LEVEL REPEATABLE READ"
+
+// applyUnit runs a unit in a transaction, as migration tools do, unless it asks for autocommit or the server does.
+func (s *Session) applyUnit(ctx context.Context, u *unit) error {
+	s.watchRoles = s.watchRoles || u.makesRoles
+	if err := s.connect(ctx); err != nil {
+		return err
+	}
+	if u.autocommit {
+		return s.applyStatements(ctx, u)
+	}
+	if err := s.exec(ctx, begin); err != nil {
+		return err
+	}
+	before := slices.Clone(s.omitted)
+	err := s.applyStatements(ctx, u)
+	if !slices.Contains(outsideTransaction, sqlState(err)) {
+		return err
+	}
+	if err := s.exec(ctx, "ROLLBACK"); err != nil {
+		return err
+	}
+	s.omitted = before
+	return s.applyStatements(ctx, u)
+}
+
+// applyStatements runs the statements of a unit, and commits a transaction that is open after them.
+func (s *Session) applyStatements(ctx context.Context, u *unit) error {
+	at := place{u.file, 1}
+	for i := range u.statements {
+		st := &u.statements[i]
+		at.line = st.line
+		reason, err := s.applyStatement(ctx, st)
+		if err != nil {
+			return locate(at, st, err)
+		}
+		if reason != "" {
+			s.omitted.add(reason, at)
+		}
+	}
+	if !s.inTransaction() {
+		return nil
+	}
+	if err := s.exec(ctx, "COMMIT"); err != nil {
+		return fmt.Errorf("%s: at the commit after it: %w", at, err)
+	}
+	return nil
+}
+
+// applyStatement runs a statement, or returns why it was skipped.
+func (s *Session) applyStatement(ctx context.Context, st *statement) (reason string, err error) {
+	switch st.kind {
+	case copyIn:
+		_, err = s.conn.CopyFrom(ctx, strings.NewReader(st.extra), st.sql)
+		return "", err
+	case reconnect:
+		s.Close(ctx)
+		return "", s.connect(ctx)
+	case procedural:
+		if s.watchRoles && !st.autocommit {
+			return "", s.markNewRoles(ctx, func() error { return s.exec(ctx, st.sql) })
+		}
+	case createRole:
+		return s.createRole(ctx, st.sql)
+	case alterRole:
+		return s.alterRole(ctx, st)
+	case privilege:
+		return s.tryPrivilege(ctx, st.sql)
+	case setRole:
+		return s.setRole(ctx, st.sql)
+	case ownDatabase:
+		return s.tryPrivilege(ctx, st.sql+quoteName(s.target.Database)+st.extra)
+	case ownedSchema:
+		if reason, err = s.tryPrivilege(ctx, st.sql); reason == "" {
+			return "", err
+		}
+		return "", s.exec(ctx, st.extra)
+	case dumpFrame:
+		if err = s.try(ctx, st.sql); slices.Contains(harmlessInDump, sqlState(err)) {
+			return "", nil
+		}
+		return "", err
+	}
+	return "", s.exec(ctx, st.sql)
+}
+
+// harmlessInDump are the SQLSTATEs for an undefined table, object, function or schema, a duplicate schema, and a missing privilege.
+var harmlessInDump = []string{"42P01", "42704", "42883", "3F000", "42P06", "42501"}
+
+// exec uses the extended protocol, in which the server refuses a second statement: none runs that the scanner has not seen.
+func (s *Session) exec(ctx context.Context, sql string) error {
+	_, err := s.conn.ExecParams(ctx, sql, nil, nil, nil, nil).Close()
+	return err
+}
+
+// try is exec for a statement whose failure must not abort the transaction.
+func (s *Session) try(ctx context.Context, sql string) error {
+	if !s.inTransaction() {
+		return s.exec(ctx, sql)
+	}
+	if err := s.exec(ctx, "SAVEPOINT spillway_try"); err != nil {
+		return err
+	}
+	failure := s.exec(ctx, sql)
+	end := "RELEASE spillway_try"
+	if failure != nil {
+		end = "ROLLBACK TO spillway_try; " + end
+	}
+	if err := s.conn.Exec(ctx, end).Close(); err != nil {
+		return err
+	}
+	return failure
+}
+
+func (s *Session) inTransaction() bool { return s.conn.TxStatus() != 'I' }
+
+// column returns the first column of a query's rows.
+func (s *Session) column(ctx context.Context, query string) (values []string, err error) {
+	result := s.conn.ExecParams(ctx, query, nil, nil, nil, nil).Read()
+	for _, row := range result.Rows {
+		values = append(values, string(row[0]))
+	}
+	return values, result.Err
+}
+
+func sqlState(err error) string {
+	if failure, ok := errors.AsType[*pgconn.PgError](err); ok {
+		return failure.Code
+	}
+	return ""
+}
+
+// locate adds to an error its line, which is that of the statement unless the server gives a position, and a remedy where one is known.
+func locate(at place, st *statement, err error) error {
+	failure, ok := errors.AsType[*pgconn.PgError](err)
+	if !ok {
+		return fmt.Errorf("%s: %w", at, err)
+	}
+	position := int(failure.Position) // in characters, from 1
+	for _, c := range st.sql {
+		if position--; position <= 0 {
+			break
+		}
+		if c == '\n' {
+			at.line++
+		}
+	}
+	switch {
+	case st.kind == copyIn && failure.Where != "":
+		row, _, _ := strings.Cut(failure.Where, ":") // its values follow
+		return fmt.Errorf("%s: %w, at %s", at, err, row)
+	case isMissingRole(err):
+		return fmt.Errorf("%s: %w; create the role in an earlier file of setup.sql, which lasts only as long as the run's database", at, err)
+	case failure.Hint != "":
+		return fmt.Errorf("%s: %w; %s", at, err, failure.Hint)
+	default:
+		return fmt.Errorf("%s: %w", at, err)
+	}
+}

@@ -1,0 +1,184 @@
+package migration
+
+import (
+	"errors"
+	"regexp"
+	"strings"
+)
+
+// statement is one SQL statement and how it is to be applied.
+type statement struct {
+	kind       kind
+	sql        string
+	extra      string // see the kinds
+	line       int
+	autocommit bool       // it cannot run in a transaction of ours
+	roles      [][]string // of alterRole
+}
+
+type kind uint8
+
+const (
+	ordinary    kind = iota
+	skipped          // extra is the reason
+	copyIn           // extra is the data
+	reconnect        // psql's \connect
+	procedural       // may run a function body, which may create roles
+	createRole       // skipped if the role exists or may not be created
+	alterRole        // runs only if the scripts created all roles in one of its lists
+	privilege        // skipped if a role is missing or the user may not run it
+	setRole          // the same
+	ownDatabase      // the same, with the name of the run's database between sql and extra
+	ownedSchema      // CREATE SCHEMA ... AUTHORIZATION; extra is the statement without the owner
+	dumpFrame        // may fail in a fresh database or on another server version, where psql would carry on
+)
+
+var (
+	errServerWide = errors.New("this statement changes the whole server, not only the run's database; remove it")
+	errReplicate  = errors.New("a subscription connects to another database; remove it, or dump with --no-subscriptions")
+	errProgram    = errors.New("COPY with PROGRAM runs a shell command on the server; put the rows into the file with COPY FROM stdin")
+	errCopyToFile = errors.New("COPY TO writes a file on the server; remove it")
+	errDblink     = errors.New("dblink connects to another database; remove the call, since the run creates its own database")
+)
+
+// What is looked for in the bodies of DO blocks and functions.
+var (
+	bodyProgram    = regexp.MustCompile(`(?is)\bcopy\b[^;]*\b(?:from|to)\s+program\s*(?:e?'|\$|%)`)
+	bodyDblink     = regexp.MustCompile(`(?i)\bdblink(?:_exec|_connect|_connect_u)?\s*\(`)
+	bodyCreateRole = regexp.MustCompile(`(?i)\bcreate\s+(?:role|user|group)\b`)
+	bodyCommit     = regexp.MustCompile(`(?i)\bcommit\s*;`)
+)
+
+// classify decides how a statement is applied, or returns why it must not be.
+func classify(it item, dump bool) (statement, error) {
+	st := statement{sql: it.text, line: it.line, autocommit: needsAutocommit(it)}
+	if err := refusal(it); err != nil {
+		return st, err
+	}
+	switch ts := it.tokens; {
+	case ts.startsWith("COPY") && ts.contains("FROM STDIN"):
+		st.kind = copyIn
+	case ts.startsWith("DO", "SELECT", "CALL"):
+		st.kind = procedural
+	case ts.startsWith("INSERT"):
+	case classifyDatabase(&st, ts), classifyRole(&st, ts), classifyPrivilege(&st, ts):
+	case dump && isDumpFrame(ts):
+		st.kind = dumpFrame
+	}
+	return st, nil
+}
+
+func refusal(it item) error {
+	switch ts := it.tokens; {
+	case ts.startsWith("ALTER SYSTEM", "CREATE TABLESPACE", "ALTER TABLESPACE", "DROP TABLESPACE", "PREPARE TRANSACTION"):
+		return errServerWide
+	case ts.startsWith("CREATE SUBSCRIPTION"):
+		return errReplicate
+	case ts.startsWith("COPY") && ts.contains("FROM PROGRAM", "TO PROGRAM"), ts.startsWith("DO") && bodyProgram.MatchString(it.text):
+		return errProgram
+	case ts.startsWith("COPY") && ts.contains("TO") && !ts.contains("TO STDOUT"):
+		return errCopyToFile
+	case ts.startsWith("DO", "SELECT", "WITH", "INSERT", "UPDATE", "DELETE", "CREATE TABLE") && callsDblink(it.text):
+		return errDblink
+	default:
+		return nil
+	}
+}
+
+func callsDblink(sql string) bool { // the pattern alone is slow on megabytes of rows
+	return (strings.Contains(sql, "dblink") || strings.Contains(sql, "DBLINK")) && bodyDblink.MatchString(sql)
+}
+
+// needsAutocommit reports whether a statement controls transactions itself, or is refused within one.
+func needsAutocommit(it item) bool {
+	ts := it.tokens
+	return ts.startsWith("BEGIN", "START TRANSACTION", "COMMIT", "END", "ABORT", "VACUUM", "DISCARD ALL", "REINDEX SCHEMA") ||
+		ts.startsWith("ROLLBACK") && !ts.contains("TO") ||
+		ts.startsWith("CREATE INDEX", "CREATE UNIQUE INDEX", "DROP INDEX", "REINDEX", "ALTER TABLE") && ts.contains("CONCURRENTLY") ||
+		ts.startsWith("DO") && bodyCommit.MatchString(it.text)
+}
+
+func mentionsCreateRole(it item) bool {
+	return it.tokens.startsWith("DO", "CREATE FUNCTION", "CREATE PROCEDURE", "CREATE OR REPLACE") && bodyCreateRole.MatchString(it.text)
+}
+
+// classifyDatabase directs settings and privileges of any database to the run's, and skips all else that names a database.
+func classifyDatabase(st *statement, ts tokens) bool {
+	switch on := ts.index("ON DATABASE"); {
+	case ts.startsWith("ALTER DATABASE") && ts.at(3).is("SET", "RESET") && !ts.at(4).is("TABLESPACE"):
+		st.replaceWithDatabase(ts[2].offset, ts[2].end(), "")
+	case ts.startsWith("GRANT", "REVOKE") && on > 0 && on+3 < len(ts) && !ts.at(on+2).is("TO", "FROM"):
+		names := ts.list(on + 2)
+		st.replaceWithDatabase(names[0].offset, max(names[0].end(), names[len(names)-1].end()), "")
+	case ts.startsWith("CREATE DATABASE", "DROP DATABASE", "ALTER DATABASE", "COMMENT ON DATABASE"), ts.startsWith("SECURITY LABEL") && on > 0:
+		st.kind, st.extra = skipped, omitDatabase
+	default:
+		return false
+	}
+	return true
+}
+
+func (st *statement) replaceWithDatabase(from, to int, prefix string) {
+	st.kind, st.sql, st.extra = ownDatabase, st.sql[:from]+prefix, st.sql[to:]
+}
+
+// classifyRole handles statements on roles, which all databases of a server share.
+func classifyRole(st *statement, ts tokens) bool {
+	onRole := ts.at(1).is("ROLE", "USER", "GROUP") && !ts.contains("MAPPING FOR", "MAPPING IF")
+	switch {
+	case onRole && ts.startsWith("CREATE"):
+		st.kind = createRole
+	case onRole && ts.startsWith("ALTER") && ts.at(3).is("SET", "RESET"): // for the run's database only, so that it goes with that
+		st.replaceWithDatabase(ts[2].end(), ts[2].end(), " IN DATABASE ")
+	case onRole && ts.startsWith("ALTER") && ts.index("IN DATABASE") == 3 && len(ts) > 5:
+		st.replaceWithDatabase(ts[5].offset, ts[5].end(), "")
+	case onRole && ts.startsWith("ALTER", "DROP"):
+		st.kind, st.roles = alterRole, [][]string{ts.list(max(2, ts.index("IF EXISTS")+2)).names()}
+	case ts.startsWith("DROP OWNED BY", "REASSIGN OWNED BY"):
+		st.kind, st.roles = alterRole, [][]string{ts.list(3).names()}
+	case ts.startsWith("GRANT", "REVOKE") && !ts.contains("ON"): // a membership goes with either of its roles
+		granted, members := ts.list(max(1, ts.index("OPTION FOR")+2)), ts.list(ts.index("TO", "FROM")+1)
+		st.kind, st.roles = alterRole, [][]string{granted.names(), members.names()}
+	case ts.startsWith("COMMENT ON ROLE"), ts.startsWith("SECURITY LABEL") && ts.contains("ON ROLE"):
+		st.kind, st.extra = skipped, omitForeign
+	default:
+		return false
+	}
+	return true
+}
+
+// classifyPrivilege handles the statements that only say who may do what.
+func classifyPrivilege(st *statement, ts tokens) bool {
+	switch owner := ts.index("AUTHORIZATION"); {
+	case ts.startsWith("GRANT", "REVOKE", "COMMENT", "SECURITY LABEL") && isServerObject(ts):
+		st.kind, st.extra = skipped, omitForeign
+	case ts.startsWith("GRANT", "REVOKE", "ALTER DEFAULT PRIVILEGES", "CREATE POLICY", "CREATE USER MAPPING"),
+		ts.startsWith("ALTER") && ts.index("OWNER TO") == len(ts)-3 && !ts.contains(",", "RENAME"):
+		st.kind = privilege
+	case ts.startsWith("SET ROLE", "SET LOCAL ROLE", "SET SESSION ROLE", "SET SESSION AUTHORIZATION", "SET LOCAL SESSION AUTHORIZATION"):
+		st.kind = setRole
+	case ts.startsWith("CREATE SCHEMA") && owner > 0 && owner+1 < len(ts):
+		role := ts[owner+1]
+		st.kind, st.extra = ownedSchema, st.sql[:ts[owner].offset]+st.sql[role.end():]
+		if ts[owner-1].is("SCHEMA", "EXISTS") { // the schema is named after the role
+			st.extra = st.sql[:ts[owner].offset] + st.sql[role.offset:]
+		}
+	default:
+		return false
+	}
+	return true
+}
+
+// isServerObject reports whether a statement is on a tablespace or a parameter, and not on a table of such a name.
+func isServerObject(ts tokens) bool {
+	on := ts.index("ON TABLESPACE", "ON PARAMETER")
+	return on > 0 && !ts.at(on+2).is("TO", "FROM", ",", ".")
+}
+
+// isDumpFrame reports whether pg_dump writes such a statement around the schema: the settings of its own version, what --clean drops, and
+// objects that every database has.
+func isDumpFrame(ts tokens) bool {
+	return ts.startsWith("SET", "DROP", "CREATE SCHEMA public", `CREATE SCHEMA "public"`, "COMMENT ON EXTENSION", "COMMENT ON SCHEMA", "COMMENT ON POLICY") ||
+		ts.startsWith("ALTER") && ts.contains("DROP") ||
+		ts.startsWith("CREATE OR REPLACE VIEW") && ts.contains("SELECT NULL") // --clean breaks a cycle of views with it
+}

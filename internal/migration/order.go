@@ -1,0 +1,158 @@
+package migration
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// File names. The copy of a single file that is kept with a run may have a checksum before its extension.
+var (
+	flywayName     = regexp.MustCompile(`^(?:([VUB])(\d+(?:[._]\d+)*)(?:__.*)?|(R)__(.*))\.sql$`)
+	flywayCallback = regexp.MustCompile(`^((?:before|after)(?:Each)?Migrate|afterMigrateApplied|afterVersioned|beforeRepeatables)(?:__.*)?\.sql$`)
+	migrateName    = regexp.MustCompile(`^(\d+)_.*\.(up|down)(?:-[0-9a-f]{8})?\.sql$`)
+	gooseName      = regexp.MustCompile(`^(\d+)_.*\.sql$`)
+	numberedName   = regexp.MustCompile(`^(\d+).*\.sql$`)
+	downName       = regexp.MustCompile(`^U\d[\d._]*__|(?:^|\.)down(?:-[0-9a-f]{8})?\.sql$`)
+)
+
+func toolByName(name string) tool {
+	switch {
+	case flywayName.MatchString(name):
+		return flyway
+	case migrateName.MatchString(name):
+		return golangMigrate
+	default:
+		return plain
+	}
+}
+
+func isDownFile(name string) bool { return downName.MatchString(name) }
+
+func isEachCallback(name string) bool { return strings.Contains(path.Base(name), "EachMigrate") }
+
+// order returns the files that a tool applies, in its order. names are sorted, and may be changed.
+func order(t tool, names []string) ([]string, error) {
+	names = slices.DeleteFunc(names, func(name string) bool { return isDownFile(path.Base(name)) })
+	switch t {
+	case flyway:
+		return flywayOrder(names)
+	case goose:
+		return byVersion(numbered(names, gooseName))
+	case golangMigrate:
+		return byVersion(numbered(names, migrateName))
+	case dbmate: // by name, so 10_ comes before 2_
+		all := numbered(names, numberedName)
+		return namesOf(all), checkUnique(slices.SortedStableFunc(slices.Values(all), compareVersions))
+	default:
+		return names, checkUnambiguous(numbered(names, numberedName))
+	}
+}
+
+// versioned is a file with the parts of its version, as digits without leading zeros.
+type versioned struct {
+	name    string
+	version []string
+}
+
+func newVersioned(name, version string) versioned {
+	parts := strings.Split(strings.ReplaceAll(version, "_", "."), ".")
+	for i := range parts {
+		parts[i] = strings.TrimLeft(parts[i], "0")
+	}
+	for len(parts) > 0 && parts[len(parts)-1] == "" { // 1.0 is 1
+		parts = parts[:len(parts)-1]
+	}
+	return versioned{name, parts}
+}
+
+func compareVersions(a, b versioned) int {
+	return slices.CompareFunc(a.version, b.version, func(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b)) })
+}
+
+// numbered returns the names that match a pattern, whose first group is the version.
+func numbered(names []string, pattern *regexp.Regexp) (all []versioned) {
+	for _, name := range names {
+		if m := pattern.FindStringSubmatch(name); m != nil {
+			all = append(all, newVersioned(name, m[1]))
+		}
+	}
+	return all
+}
+
+func namesOf(all []versioned) (names []string) {
+	for _, v := range all {
+		names = append(names, v.name)
+	}
+	return names
+}
+
+func byVersion(all []versioned) ([]string, error) {
+	slices.SortStableFunc(all, compareVersions)
+	return namesOf(all), checkUnique(all)
+}
+
+func checkUnique(sorted []versioned) error {
+	for i := 1; i < len(sorted); i++ {
+		if compareVersions(sorted[i-1], sorted[i]) == 0 {
+			return fmt.Errorf("%s and %s have the same version; renumber one, or name the directory that holds only one of them", sorted[i-1].name, sorted[i].name)
+		}
+	}
+	return nil
+}
+
+// checkUnambiguous refuses plain files whose order by name is not their order by number: tools differ in which they use.
+func checkUnambiguous(byName []versioned) error {
+	for i := 1; i < len(byName); i++ {
+		if compareVersions(byName[i-1], byName[i]) > 0 {
+			return fmt.Errorf("%s comes before %s by name, and after it by number; pad the numbers with zeros, or list the files in setup.sql", byName[i-1].name, byName[i].name)
+		}
+	}
+	return nil
+}
+
+// flywayOrder returns the latest baseline migration, the versioned ones after it, then the repeatable ones by description, with the
+// callbacks between them.
+func flywayOrder(names []string) ([]string, error) {
+	var versions, baselines []versioned
+	var repeatable []string
+	callbacks := map[string][]string{}
+	for _, name := range names {
+		if m := flywayCallback.FindStringSubmatch(path.Base(name)); m != nil {
+			callbacks[m[1]] = append(callbacks[m[1]], name)
+		}
+		switch m := flywayName.FindStringSubmatch(path.Base(name)); {
+		case m == nil:
+		case m[1] == "V":
+			versions = append(versions, newVersioned(name, m[2]))
+		case m[1] == "B":
+			baselines = append(baselines, newVersioned(name, m[2]))
+		case m[3] == "R":
+			repeatable = append(repeatable, name)
+		}
+	}
+	if len(baselines) > 0 {
+		latest := slices.MaxFunc(baselines, compareVersions)
+		versions = append(slices.DeleteFunc(versions, func(v versioned) bool { return compareVersions(v, latest) <= 0 }), latest)
+	}
+	ordered, err := byVersion(versions)
+	if err != nil || len(ordered)+len(repeatable) == 0 {
+		return nil, err
+	}
+	slices.SortStableFunc(repeatable, func(a, b string) int { return cmp.Compare(description(a), description(b)) })
+	each := func(migrations []string) (all []string) {
+		for _, name := range migrations {
+			all = append(append(append(all, callbacks["beforeEachMigrate"]...), name), callbacks["afterEachMigrate"]...)
+		}
+		return all
+	}
+	return slices.Concat(callbacks["beforeMigrate"], each(ordered), callbacks["afterVersioned"], callbacks["beforeRepeatables"], each(repeatable),
+		callbacks["afterMigrateApplied"], callbacks["afterMigrate"]), nil
+}
+
+func description(name string) string {
+	return strings.ReplaceAll(strings.TrimSuffix(path.Base(name), ".sql"), "_", " ")
+}

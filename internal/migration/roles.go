@@ -1,0 +1,101 @@
+package migration
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// SQLSTATEs.
+const (
+	insufficientPrivilege = "42501"
+	duplicateObject       = "42710"
+	uniqueViolation       = "23505"
+	undefinedObject       = "42704"
+	invalidParameterValue = "22023"
+)
+
+// isMissingRole tells a missing role from other missing objects by the server function that raised the error: the message may be in any
+// language.
+func isMissingRole(err error) bool {
+	failure, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && failure.Code == undefinedObject && slices.Contains([]string{"get_role_oid", "get_rolespec_tuple"}, failure.Routine)
+}
+
+// tryPrivilege runs a statement that says who may do what, and returns why it was skipped. The service connects as the user who owns the
+// run's database, so it needs none of them.
+func (s *Session) tryPrivilege(ctx context.Context, sql string) (reason string, err error) {
+	err = s.try(ctx, sql)
+	switch {
+	case isMissingRole(err):
+		return omitMissing, nil
+	case sqlState(err) == insufficientPrivilege:
+		return omitPermission, nil
+	default:
+		return "", err
+	}
+}
+
+// setRole runs SET ROLE or SET SESSION AUTHORIZATION, which take a missing role for an invalid value.
+func (s *Session) setRole(ctx context.Context, sql string) (reason string, err error) {
+	if reason, err = s.tryPrivilege(ctx, sql); sqlState(err) == invalidParameterValue {
+		return omitMissing, nil
+	}
+	return reason, err
+}
+
+func (s *Session) createRole(ctx context.Context, sql string) (reason string, err error) {
+	err = s.markNewRoles(ctx, func() error {
+		reason, err = s.tryPrivilege(ctx, sql)
+		if code := sqlState(err); code == duplicateObject || code == uniqueViolation { // the latter if another run creates it just now
+			reason, err = omitForeign, nil
+		}
+		return err
+	})
+	return reason, err
+}
+
+// markNewRoles marks the roles that run creates, in the same transaction, so that none is ever left without its mark. That transaction
+// reads one snapshot, so a role that somebody else creates meanwhile is not taken for ours.
+func (s *Session) markNewRoles(ctx context.Context, run func() error) error {
+	if !s.inTransaction() {
+		if err := s.exec(ctx, begin); err != nil {
+			return err
+		}
+		if err := s.markNewRoles(ctx, run); err != nil {
+			return err
+		}
+		return s.exec(ctx, "COMMIT")
+	}
+	before, err := s.column(ctx, "SELECT pg_catalog.array_agg(oid) FROM pg_catalog.pg_roles")
+	if err != nil {
+		return err
+	}
+	if err := run(); err != nil {
+		return err
+	}
+	created, err := s.column(ctx, "SELECT rolname FROM pg_catalog.pg_roles WHERE oid <> ALL ("+quoteLiteral(before[0])+")")
+	for _, role := range created {
+		if err := s.exec(ctx, fmt.Sprintf("COMMENT ON ROLE %s IS %s", quoteName(role), quoteLiteral(s.target.RoleMark))); err != nil {
+			return err
+		}
+	}
+	return err
+}
+
+// alterRole runs a statement on roles only if its effect goes with the roles that the scripts created.
+func (s *Session) alterRole(ctx context.Context, st *statement) (reason string, err error) {
+	own, err := s.column(ctx, "SELECT rolname FROM pg_catalog.pg_roles WHERE pg_catalog.shobj_description(oid, 'pg_authid') = "+quoteLiteral(s.target.RoleMark))
+	if err != nil {
+		return "", err
+	}
+	for _, roles := range st.roles {
+		if !slices.ContainsFunc(roles, func(role string) bool { return !slices.Contains(own, role) }) {
+			return s.tryPrivilege(ctx, st.sql)
+		}
+	}
+	return omitForeign, nil
+}

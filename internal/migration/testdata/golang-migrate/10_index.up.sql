@@ -1,0 +1,1 @@
+CREATE INDEX CONCURRENTLY by_sku ON orders (sku);

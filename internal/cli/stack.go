@@ -40,7 +40,7 @@ func (a *app) newStackSetup() *cobra.Command {
 		Use:   "setup",
 		Short: "Install the servers into spillway's cache, unless they are there",
 		Long: `Install RabbitMQ, PostgreSQL and Prometheus into spillway's cache: Debian's packages are downloaded with apt and unpacked
-(150 MB of download, 350 MB on disk). This needs no privileges and changes nothing else on the machine. What is there already
+(150 MB of download, 370 MB on disk). This needs no privileges and changes nothing else on the machine. What is there already
 is left alone, so a second call is quick.
 
 No packages are installed where $SPILLWAY_STACK_ROOT names a root, with --source host or compose, or on a machine without apt.

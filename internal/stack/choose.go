@@ -78,6 +78,7 @@ func chooseAttached(ctx context.Context, o Options) (*Selection, error) {
 			return nil, nil
 		}
 	}
+	warn(o, remote.Versions())
 	keep := func(context.Context) error { return nil }
 	return &Selection{Control: remote, Source: remote.state.Source, Attached: true, Close: keep}, nil
 }

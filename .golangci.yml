@@ -415,6 +415,7 @@ linters:
             - $gostd
             - spillway/internal/address$
             - spillway/internal/broker$
+            - spillway/internal/broker/admin$
             - spillway/internal/broker/open$ # an instance opens its own connections
             - spillway/internal/event$
             - spillway/internal/event/wire$

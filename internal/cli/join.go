@@ -32,7 +32,8 @@ LEAD is host:port of "spillway run --load-instances N --work-instances M --liste
 there, does its share, and ends with the run. The result is with the lead.
 
 Both need the same secret of 32 characters or more in $SPILLWAY_TOKEN, and the same build of spillway. This instance has its own
-addresses of broker and database, and its own --allow-host.
+addresses of broker and database, and its own --allow-host, which also applies to effect.url. It checks its servers before the load,
+and runs no command that the lead sends.
 
 Exit codes: 0 the run is over, whatever its verdict, 2 usage, 6 no lead, refused, or the lead is gone, 130 interrupted.`,
 		Example: `  spillway join lead.test:7070 --role load --uri amqp://user@broker.test:5672/ --allow-host broker.test`,
@@ -67,7 +68,7 @@ func (a *app) join(ctx context.Context, lead string, f *joinFlags) error {
 		return usageError(fmt.Errorf("--name, which is that of the machine by default: %w", err))
 	}
 	err := instances.Join(ctx, instances.Options{
-		Lead: lead, Role: f.role, Name: f.name, Token: a.getenv(tokenVariable), Build: build(), Patience: f.patience,
+		Lead: lead, Role: f.role, Name: f.name, Token: a.getenv(tokenVariable), Build: build(), Patience: f.patience, AllowHosts: f.servers.allowHosts,
 		Reach: func(p *profile.Profile) (instances.Servers, error) { return a.reach(f.servers, p) },
 		Say:   func(format string, args ...any) { fmt.Fprintf(a.stderr, format+"\n", args...) },
 	})

@@ -33,6 +33,17 @@ func (r *run) meet(ctx context.Context) error {
 	return nil
 }
 
+// verifyInstances returns when the other instances have found the run's queues and tables on their own servers.
+func (r *run) verifyInstances(ctx context.Context) error {
+	if r.lead == nil {
+		return nil
+	}
+	if err := r.lead.Verify(ctx, instances.Site{Scope: r.site.Scope(), Queue: r.plan.WorkQueues()[0], Schema: r.inDatabase.Schema}); err != nil {
+		return environment("%w", err)
+	}
+	return nil
+}
+
 // followInstances calls died when an instance is lost: it would have published what is missing then, or worked it off.
 func (r *run) followInstances(ctx context.Context, died func()) {
 	if r.lead == nil {

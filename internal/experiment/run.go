@@ -75,6 +75,9 @@ func (r *run) prepare(ctx context.Context) error {
 	if err := r.provision(ctx); err != nil {
 		return err
 	}
+	if err := r.verifyInstances(ctx); err != nil {
+		return errors.Join(err, r.remove())
+	}
 	if err := r.startService(ctx); err != nil {
 		return errors.Join(err, r.remove())
 	}

@@ -238,7 +238,7 @@ var mistakes = []struct{ name, yaml, want string }{
 	{"more workers in several processes", sound + "workers: {processes: 2, scale: {most: 4}}\n", "workers.scale.most: does not reach workers in processes of their own"},
 	{"a most below the least", sound + "workers: {count: 4, scale: {most: 2}}\n", "workers.scale.most: 2 is below workers.count, which is 4"},
 	{"a command that is none", sound + "effect: {kind: command}\n", "effect.command: is required for the kind command"},
-	{"a command in several processes", sound + "effect: {kind: command, command: [cat]}\nworkers: {processes: 2}\n", "effect.kind: a command is a process of its own already"},
+	{"a command in several processes", sound + "effect: {kind: command, command: [cat]}\nworkers: {processes: 2}\n", "effect.kind: a command runs only for workers in spillway's own process"},
 	{"a password in an address", sound + "effect: {kind: http, url: 'http://me:secret@127.0.0.1/'}\n", "effect.url: want an http or https address without user and password"},
 	{"an intent without a database", sound + "effect: {kind: http, via: intent}\ninbox: {strategy: none}\n", "effect.via: intent needs rows in a database"},
 	{"a service that is all of it", sound + "effect: {kind: http, service: {busy: 0.6, down: 0.6}}\n", "effect.service: the shares add up to 1.2"},

@@ -55,6 +55,7 @@ func rules() []rule {
 		{[]string{"service"}, userServiceIsAlone},
 		{[]string{"service", "setup", "topology"}, serviceInUseIsLeftAlone},
 		{[]string{"service.done"}, oneTellsWhatIsDone},
+		{[]string{"service.done", "expect.without_effect"}, effectsAreCounted},
 		{nil, sweepFits},
 		{[]string{"broker", "topology.strategy"}, brokerCan},
 		{[]string{"broker"}, kafkaIsUsed},

@@ -96,7 +96,7 @@ func effectFits(j *ruleContext) {
 		j.report("effect.command", "is required for the kind command: the program and its arguments, such as [./handler.sh]")
 	}
 	if e.Kind == EffectCommand && j.Workers.Processes > 0 {
-		j.report("effect.kind", "a command is a process of its own already; set workers.processes to 0")
+		j.report("effect.kind", "a command runs only for workers in spillway's own process; set workers.processes to 0, and leave out --work-instances")
 	}
 	if u, err := url.Parse(e.URL); e.URL != "" && (err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || u.User != nil) {
 		j.report("effect.url", "want an http or https address without user and password, such as http://127.0.0.1:8080/orders")
@@ -120,4 +120,11 @@ func (j *ruleContext) effectKeysHaveMeaning() {
 		{"effect.via", e.Via != ViaHandler && e.Kind != EffectHTTP, kind},
 		{"effect.service", e.Service != usual && !e.OwnService(), "spillway's own service is not called"},
 	})
+}
+
+// effectsAreCounted refuses a bound that nothing would be checked against.
+func effectsAreCounted(j *ruleContext) {
+	if j.Expect.WithoutEffect != nil && j.Service.Done.Effects == "" {
+		j.report("expect.without_effect", "needs service.done.effects, a query that counts the effects of each message")
+	}
 }

@@ -21,6 +21,7 @@ type Options struct {
 	Token      string
 	Build      string
 	Patience   time.Duration // until the lead is there
+	AllowHosts []string      // that the lead may have the workers call
 	// Reach returns how this machine reaches the servers of a profile. Its error ends the instance.
 	Reach func(*profile.Profile) (Servers, error)
 	Say   func(format string, args ...any)

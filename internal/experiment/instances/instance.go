@@ -118,6 +118,8 @@ func (i *instance) obey(ctx context.Context, o *order) error {
 		i.Say("the run has begun without this instance, which now waits for its end")
 	case o.Task != nil:
 		return i.prepare(o.Task)
+	case o.Verify != nil:
+		return i.verify(ctx, o.Verify)
 	case o.Start != nil:
 		return i.start(ctx, o.Start)
 	case o.Measure != 0:
@@ -148,6 +150,10 @@ func (i *instance) prepare(t *Task) (err error) {
 		return errNoBroker
 	case i.Role == RoleWork && i.profile.NeedsDatabase() && i.servers.Postgres == "":
 		return errNoDatabase
+	case i.Role == RoleWork && i.profile.Effect.Via != profile.ViaIntent: // else the lead makes the calls
+		if err := i.checkEffect(&i.profile.Effect); err != nil {
+			return err
+		}
 	}
 	return i.tell(report{Ready: true})
 }

@@ -1,6 +1,7 @@
 package instances
 
 import (
+	"cmp"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,7 +17,7 @@ type member struct {
 	orders chan order
 	over   chan struct{} // closed when the link has ended
 
-	inTime, walked, done chan struct{} // closed when it has said so
+	verified, inTime, walked, done chan struct{} // closed when it has said so
 
 	mu      sync.Mutex   // guards all below
 	ready   bool         // for its start
@@ -59,7 +60,7 @@ const orderRoom = 256
 func newMember(h hello, k *link) *member {
 	return &member{
 		hello: h, link: k, orders: make(chan order, orderRoom), over: make(chan struct{}),
-		inTime: make(chan struct{}), walked: make(chan struct{}), done: make(chan struct{}),
+		verified: make(chan struct{}), inTime: make(chan struct{}), walked: make(chan struct{}), done: make(chan struct{}),
 	}
 }
 
@@ -151,6 +152,7 @@ func (m *member) hear(r *report, now func() time.Duration) error {
 	if r.Done != nil {
 		m.outcome = *r.Done
 	}
+	shut(m.verified, r.Verified)
 	shut(m.inTime, r.InTime)
 	shut(m.walked, r.Walked || r.Done != nil)
 	shut(m.done, r.Done != nil)
@@ -171,6 +173,13 @@ func isClosed(c chan struct{}) bool {
 	default:
 		return false
 	}
+}
+
+// failure returns why the member has left.
+func (m *member) failure() string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return cmp.Or(m.failed, "its connection has ended")
 }
 
 // state returns what was heard last of how it fares.

@@ -43,9 +43,13 @@ func marshal(p *profile.Profile) []byte {
 
 // unpack is the inverse of Pack. The files are in memory then.
 func unpack(text []byte, named map[string][]byte) (*profile.Profile, load.Files, error) {
-	dir, files := ".", load.Files{}
+	source, files := profile.Source{Name: "the run's profile", Data: text}, load.Files{}
+	p, err := profile.Parse(source, nil, localFiles)
+	if err != nil {
+		return nil, nil, err
+	}
+	dir := os.DevNull // a member may have no writable directory, and needs none without files
 	if len(named) > 0 {
-		var err error
 		if dir, err = os.MkdirTemp("", "spillway-"); err != nil {
 			return nil, nil, err
 		}
@@ -54,8 +58,17 @@ func unpack(text []byte, named map[string][]byte) (*profile.Profile, load.Files,
 			return nil, nil, err
 		}
 	}
-	p, err := profile.Parse(profile.Source{Name: "the run's profile", Data: text}, nil, files.Reader(dir))
+	p, err = profile.Parse(source, nil, files.Reader(dir))
 	return p, files, err
+}
+
+// localFiles refuses a profile that names a file of the member's own machine.
+func localFiles(p *profile.Profile, report func(path, message string)) {
+	for key, name := range load.NamedFiles(p) {
+		if !filepath.IsLocal(name) {
+			report(key, "a member reads only files that the lead has sent")
+		}
+	}
 }
 
 // write puts files into a folder, and nowhere else.

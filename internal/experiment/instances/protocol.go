@@ -50,6 +50,7 @@ type order struct {
 	Refused string // why the instance is not wanted
 	Late    bool   // the run has begun without it, and it waits for the end
 	Task    *Task
+	Verify  *Site
 	Start   *start
 	Clock   *origin         // the run's clock was set
 	Begin   bool            // the load begins
@@ -63,14 +64,15 @@ type order struct {
 
 // report is a word of an instance. The zero value says that it is there.
 type report struct {
-	Events []byte        // see wire.Writer
-	First  time.Duration // when the first of them was heard, by the run's clock
-	Ready  bool          // for the start
-	Failed string        // why it cannot have its share
-	Status *status
-	InTime bool     // it goes by the run's clock
-	Walked bool     // no more arrivals come
-	Done   *outcome // its share is done, and no event follows
+	Events   []byte        // see wire.Writer
+	First    time.Duration // when the first of them was heard, by the run's clock
+	Ready    bool          // for the start
+	Verified bool          // it has found the Site
+	Failed   string        // why it cannot have its share
+	Status   *status
+	InTime   bool     // it goes by the run's clock
+	Walked   bool     // no more arrivals come
+	Done     *outcome // its share is done, and no event follows
 }
 
 // status is how an instance fares just now.

@@ -54,11 +54,14 @@ func (p publishing) Punctuality() load.Punctuality { return p.Load.Punctuality(0
 type working struct{ *workergroup.Connected }
 
 func newWorking(ctx context.Context, i *instance, s *start) (share, error) {
+	if err := i.checkEffect(&s.Workers.Effect); err != nil { // it need not be that of the profile
+		return nil, err
+	}
 	driver, err := open.Driver(i.servers.Broker.For(i.profile, i.task.Run, i.task.Prefix), s.Scope, s.Workers.Workers.Heartbeat)
 	if err != nil {
 		return nil, fmt.Errorf("broker: %w", err)
 	}
-	if s.Database.Schema != "" {
+	if s.Database.URI = ""; s.Database.Schema != "" { // never an address from the lead
 		s.Database.URI = i.servers.Postgres
 	}
 	in := workergroup.Deps{Base: i.clock.run, Driver: driver, Observer: i.heard, Links: i.heard, Breakers: i.heard}

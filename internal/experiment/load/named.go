@@ -1,0 +1,12 @@
+package load
+
+import "spillway/internal/profile"
+
+// NamedFiles returns the files that a profile names, by key.
+func NamedFiles(p *profile.Profile) map[string]string {
+	names := map[string]string{}
+	for _, f := range filesOf(p) {
+		names[f.key] = *f.name
+	}
+	return names
+}

@@ -16,6 +16,7 @@ const exampleFolder = "examples/inventory"
 // work. One build has them all.
 var habits = []defect{
 	{"acks-early", "consume.go", "	ctx = context.WithoutCancel(ctx)", "	if is(\"acks-early\") {\n		ackFirst(d)\n	}\n	ctx = context.WithoutCancel(ctx)"},
+	{"never-acks", "consume.go", "	order, err := readOrder(d)\n", "	if is(\"never-acks\") {\n		d.Acknowledger = quiet{}\n	}\n	order, err := readOrder(d)\n"},
 	{"requeues", "consume.go", "	tier := nextTier(d)\n", "	if is(\"requeues\") {\n		return d.Nack(false, true)\n	}\n	tier := nextTier(d)\n"},
 	{
 		"parks-nothing", "consume.go", "		return d.Reject(false) // to the parking lot\n",

@@ -62,6 +62,7 @@ func (r *run) carryOut(ctx context.Context) error {
 	if !r.serverExits.any() && r.drain(hard) { // what a dead server holds does not drain
 		r.redriveParked(alive, hard)
 	}
+	r.awaitAcks(hard)
 	r.Interrupted = ctx.Err() != nil // in the drain, too, which goes on: it is bounded anyway
 	r.stopWorkers(hardStop, &serving)
 	finishParts()

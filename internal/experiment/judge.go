@@ -22,6 +22,7 @@ func (r *run) judge(res *result.Result) {
 	for _, p := range r.parts {
 		p.Report(&r.Outcome, res, f)
 	}
+	r.findUndone(res, f)
 	f.Hold(res, r.o.Profile)
 	r.warnings(f)
 	f.Decide(res, r.Interrupted)

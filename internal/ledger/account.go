@@ -31,6 +31,8 @@ type Account struct {
 	DuplicateEffects int64 // effects beyond the first, over all ids
 	MissingEffects   int64 // ids claimed in the inbox with no effect
 	Overlaps         int64 // ids found in two places, applied and parked for example
+	Unacked          int64 // of these, handled and in the work queue
+	WithoutEffect    int64 // of those applied, known to have had no effect
 	Foreign          int64 // things found that carry no sequence of this run
 	Kept             int64 // of those queued, by number: the broker keeps them where nobody can read them
 	UnreadParked     int64 // of those parked, by number: so many more than before the run lie in the parking queue of others
@@ -230,6 +232,12 @@ func (a *Account) check(seq int64, m mark) {
 	}
 	if bits.OnesCount16(uint16(m.places())) > 1 {
 		a.Overlaps++
+	}
+	if m.places()&markApplied != 0 && m&markWork != 0 {
+		a.Unacked++
+	}
+	if m&markIdle != 0 {
+		a.WithoutEffect++
 	}
 }
 

@@ -33,6 +33,8 @@ type Messages struct {
 	DuplicateEffects    int64            `json:"duplicate_effects"`
 	MissingEffects      int64            `json:"missing_effects"`     // claimed in the inbox without an effect
 	Overlaps            int64            `json:"overlaps"`            // found in two places, applied and parked say
+	Unacked             *int64           `json:"unacked"`             // applied by a user's service, and back in the work queue after it stopped; null if spillway did not stop one
+	WithoutEffect       *int64           `json:"without_effect"`      // of those applied, handled without an effect; null without service.done.effects
 	OrderViolations     *int64           `json:"order_violations"`    // null when no event could overtake another
 	RetriesPerMessage   map[string]int64 `json:"retries_per_message"` // messages by number of retries
 	// Deliveries by what the broker had counted of the message before; null where retries are copies.

@@ -76,48 +76,6 @@ func labels(of map[string]string) string {
 	return strings.Join(out, " ")
 }
 
-// Sentence says the most important thing about the account, and after it what is not to be trusted.
-func (r *Result) Sentence() string {
-	m := &r.Messages
-	var broken []string
-	for _, v := range []struct {
-		n    int64
-		what string
-	}{{m.Lost, "lost"}, {m.DuplicateEffects, "applied twice"}, {m.MissingEffects, "claimed without effect"}} {
-		if v.n > 0 {
-			broken = append(broken, whole(v.n)+" "+v.what)
-		}
-	}
-	if len(broken) > 0 {
-		return "of " + whole(m.Offered) + " messages, " + strings.Join(broken, ", ")
-	}
-	if m.NotAudited > 0 {
-		return whole(m.NotAudited) + " of " + whole(m.Offered) + " messages could not be audited"
-	}
-	accounted := "every one of " + whole(m.Offered) + " messages is accounted for"
-	if m.Settled > 0 {
-		accounted = whole(m.Settled) + " of " + whole(m.Offered) + " messages left the queues, and their effects were not checked"
-	}
-	switch missed := r.missed(); {
-	case r.Verdict == Fail && missed > 0:
-		return accounted + ", thresholds missed: " + whole(missed)
-	case r.Verdict == Pass || r.Verdict == Fail:
-		return accounted
-	case r.OnlyMachine():
-		return accounted + ", but its times and rates cannot be trusted"
-	case r.Verdict == Invalid && r.countsHold():
-		return accounted + ", but the measurement cannot be trusted"
-	default:
-		return "the measurement cannot be trusted"
-	}
-}
-
-// countsHold reports whether there is an account, and nothing against it.
-func (r *Result) countsHold() bool {
-	_, unsound := r.Said("account")
-	return r.Messages.Offered > 0 && !unsound
-}
-
 // Advice says what to do about a verdict when the findings leave that open; "" when there is nothing to add to them.
 func (r *Result) Advice() string {
 	if !r.OnlyMachine() {
@@ -132,16 +90,6 @@ func (r *Result) Advice() string {
 
 // manyOthers is the share of the processors from which on others are named as the reason: half a processor of two.
 const manyOthers = 0.25
-
-// missed counts the thresholds that were not met.
-func (r *Result) missed() (n int64) {
-	for _, t := range r.Thresholds {
-		if !t.OK {
-			n++
-		}
-	}
-	return n
-}
 
 func (s *summary) findings() {
 	if len(s.r.Findings) == 0 {

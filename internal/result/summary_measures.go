@@ -23,6 +23,12 @@ func (s *summary) account() {
 	s.printf("  came to\n")
 	s.row(1, "settled, effects unknown", m.Settled, false)
 	s.row(1, "applied to the database", m.Applied, checked)
+	if m.WithoutEffect != nil {
+		s.row(2, "handled without effect", *m.WithoutEffect, true)
+	}
+	if m.Unacked != nil {
+		s.row(2, "never acked", *m.Unacked, false)
+	}
 	s.row(1, "refused by the business", m.Refused, false)
 	s.row(1, "ignored", m.Ignored, false)
 	s.row(1, "parked", m.Parked, true)

@@ -1,6 +1,7 @@
 package result
 
 import (
+	"encoding/json"
 	"errors"
 	"io"
 	"math"
@@ -8,6 +9,7 @@ import (
 	"testing"
 
 	"spillway/internal/golden"
+	"spillway/internal/must"
 )
 
 func summaryOf(t *testing.T, r *Result) string {
@@ -26,7 +28,7 @@ func TestTheSummaryOfABrokenGuarantee(t *testing.T) {
 	t.Parallel()
 	r := sample()
 	r.Verdict, r.Messages.Lost, r.Messages.DuplicateEffects, r.Faults, r.RetryStorm = Fail, 3, 1200, nil, Storm{}
-	r.Findings = append(r.Findings, Finding{Error, "guarantee.lost", "3 confirmed messages were found nowhere"})
+	r.Findings = append(r.Findings, Finding{Error, "lost", "3 confirmed messages were found nowhere"})
 	r.Thresholds = append(r.Thresholds, ThresholdOutcome{Expression: "latency_seconds.relay_lag.p99<1s"})
 	golden.Equal(t, "summary-fail.txt", summaryOf(t, r))
 }
@@ -51,11 +53,11 @@ func TestAStarvedRunSaysWhatHoldsBeforeWhatDoesNot(t *testing.T) {
 		want     string
 	}{
 		"its machine was busy": {[]Finding{starved, {Error, CodeThreshold, "p99 does not hold"}, {Warning, "not-drained", "a remark"}},
-			"INVALID  outage: every one of 16,000 messages is accounted for, but its times and rates cannot be trusted\n      what to do: run it again while"},
+			"INVALID  outage: every one of 16,000 messages is accounted for, but its times and rates cannot be trusted: this process's threads waited (and 1 more); 2 parked\n      what to do: run it again while"},
 		"a fault left no mark, too": {[]Finding{starved, {Error, "fault-without-mark", "it tested nothing"}},
-			"INVALID  outage: every one of 16,000 messages is accounted for, but the measurement cannot be trusted\n      run "},
+			"INVALID  outage: every one of 16,000 messages is accounted for, but the measurement cannot be trusted: this process's threads waited (and 1 more); 2 parked\n      run "},
 		"its account is not sound": {[]Finding{starved, {Error, "account", "a queue could not be read"}},
-			"INVALID  outage: the measurement cannot be trusted\n      run "},
+			"INVALID  outage: the measurement cannot be trusted: this process's threads waited (and 1 more); 2 parked\n      run "},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -94,6 +96,7 @@ func TestTheSummaryOfAMissedThresholdInTwoFaults(t *testing.T) {
 	t.Parallel()
 	r := sample()
 	r.Verdict, r.Thresholds[0] = Fail, ThresholdOutcome{"latency_seconds.confirm.p99<5ms", Number(0.0123), false, ""}
+	r.Findings = append(r.Findings, Finding{Error, CodeThreshold, "latency_seconds.confirm.p99<5ms does not hold"})
 	r.Faults = append(r.Faults, Fault{Kind: "workers.fail", StartSeconds: 30, EndSeconds: 130, Storm: &Storm{Outcome: StormMetastable}})
 	golden.Equal(t, "summary-missed.txt", summaryOf(t, r))
 }
@@ -103,7 +106,7 @@ func TestWhatNobodyHasCheckedIsNotSaidToBeAccountedFor(t *testing.T) {
 	r := sample()
 	r.Messages = Messages{Offered: 16000, Confirmed: 16000, Settled: 15900, Parked: 100}
 	got := summaryOf(t, r)
-	if want := "PASS  outage: 15,900 of 16,000 messages left the queues, and their effects were not checked\n"; !strings.HasPrefix(got, want) {
+	if want := "PASS  outage: 15,900 of 16,000 messages left the queues, and their effects were not checked; 100 parked\n"; !strings.HasPrefix(got, want) {
 		t.Errorf("got  %q\nwant %q", got[:len(want)], want)
 	}
 	if want := "    settled, effects unknown     15,900\n"; !strings.Contains(got, want) {
@@ -198,5 +201,42 @@ func TestNumbersAreWrittenForPeople(t *testing.T) {
 		if got := NumberText(x); got != want {
 			t.Errorf("NumberText(%v) is %s, want %s", x, got, want)
 		}
+	}
+}
+
+func TestSentenceGivesTheReasonAndTheNumberParked(t *testing.T) {
+	t.Parallel()
+	const accounted = "every one of 16,000 messages is accounted for; 2 parked"
+	for want, change := range map[string]func(r *Result){
+		"threshold a<1 does not hold; " + accounted: func(r *Result) { r.Findings = []Finding{{Error, CodeThreshold, "a<1 does not hold"}} },
+		"2 valid messages were parked (and 1 more); " + accounted: func(r *Result) {
+			r.Findings = []Finding{{Warning, "w", "remark"}, {Error, CodeExpectation, "2 valid messages were parked; check the body"}, {Error, CodeThreshold, "b"}}
+		},
+		"of 16,000 messages, 3 lost; 2 parked": func(r *Result) { r.Messages.Lost, r.Findings = 3, []Finding{{Error, "lost", "3 were found nowhere"}} },
+		"shed is 1; of 16,000 messages, 3 lost; 2 parked": func(r *Result) { // expect.lost allows these
+			r.Messages.Lost, r.Findings = 3, []Finding{{Error, CodeExpectation, "shed is 1"}}
+		},
+		"5 of 16,000 messages could not be audited: a queue was not read; at least 2 parked": func(r *Result) {
+			r.Verdict, r.Messages.NotAudited, r.Findings = Invalid, 5, []Finding{{Error, "account", "a queue was not read"}}
+		},
+	} {
+		r := sample()
+		r.Verdict = Fail
+		change(r)
+		if got := r.Sentence(); got != want {
+			t.Errorf("got  %s\nwant %s", got, want)
+		}
+	}
+}
+
+func TestReadMasksSecretsThatAnEarlierVersionStored(t *testing.T) {
+	t.Parallel()
+	r, dir := sample(), t.TempDir()
+	const address = "mysql://app:hunter2@db"
+	r.Profile = []byte(`{"service": {"env": {"DB": "` + address + `"}}}`)
+	r.Run.Labels["db"], r.Findings[0].Message = address, "the service said "+address
+	must.Do(t, Write(dir, r))
+	if read := string(must.Get(json.Marshal(must.Get(Read(dir))(t)))(t)); strings.Count(read, "app:xxxxx@db") != 3 {
+		t.Errorf("want three masked addresses in %s", read)
 	}
 }

@@ -120,12 +120,16 @@ type expectation struct {
 }
 
 func expectations(e *profile.Expect, m *result.Messages) []expectation {
-	return []expectation{
+	all := []expectation{
 		{name: "shed", limit: e.Shed, found: m.Shed},
 		{name: "queued_at_end", limit: e.Queued, found: m.QueuedAtEnd},
 		{name: "parked", limit: e.Parked, found: m.Parked, exact: true},
 		{name: "offered - confirmed", limit: e.ConfirmedShortage, found: m.Offered - m.Confirmed},
 	}
+	if m.WithoutEffect != nil {
+		all = append(all, expectation{name: "without_effect", limit: e.WithoutEffect, found: *m.WithoutEffect})
+	}
+	return all
 }
 
 func (e expectation) broken() bool {

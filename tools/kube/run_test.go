@@ -47,7 +47,7 @@ func TestTheManifestsGiveARunItsVerdict(t *testing.T) {
       - SPILLWAY_SET=thresholds=[messages.applied==1], expect.busy_machine=true`})
 	// A Job that failed is never tried again. One that is to be tried again has not failed yet.
 	c.kubectl("wait", "job/spillway", "--for=condition=failed", "--timeout=30s")
-	missed.expect(t, "3", "FAIL  steady: every one of 600 messages is accounted for", "messages.applied==1, observed 600")
+	missed.expect(t, "3", "FAIL  steady: threshold messages.applied==1 does not hold; every one of 600 messages is accounted for", "messages.applied==1, observed 600")
 }
 
 // startServers starts RabbitMQ and PostgreSQL, and returns the lines of access.env that lead to them.

@@ -55,7 +55,7 @@ func (m *Monitor) distrustLatencies(f *verdict.Findings) {
 		}
 	}
 	if s, _ := m.Latencies.Confirm.Summary(); s.Count < minSamples {
-		f.Invalid("too-few-samples", "%d confirm latencies were recorded; %d are needed: offer more, or for longer", s.Count, minSamples)
+		f.Invalid("too-few-samples", "%d confirm latencies were recorded, and %d are needed; offer more, or for longer", s.Count, minSamples)
 	}
 }
 

@@ -29,8 +29,9 @@ type Queries struct {
 	Began   time.Time                       // nothing was done before
 	From    time.Time                       // of the rows that the audit reads; the zero value is all of them
 
-	newest time.Time // of all that was read
-	looks  int
+	newest  time.Time // of all that was read
+	looks   int
+	audited bool
 }
 
 // Bounds of one query: while the service works it must not take the database from it, and after that it reads everything.
@@ -127,6 +128,7 @@ func (q *Queries) Audit(ctx context.Context, truth *ledger.Truth) error {
 	if err != nil {
 		return fmt.Errorf("service.done: %w", err)
 	}
+	q.audited = true
 	if others && !known {
 		truth.Silent("service.done.sql knows no message of this run")
 	}
@@ -184,7 +186,10 @@ func (p *perMessage) add(seq, span, n int64) {
 }
 
 // Report implements Done.
-func (q *Queries) Report(o *part.Outcome, _ *result.Result, f *verdict.Findings) {
+func (q *Queries) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
+	if q.Effects != "" && q.audited {
+		res.Messages.WithoutEffect = &o.Account.WithoutEffect
+	}
 	if a := &o.Account; a.Applied == 0 && a.Foreign > 0 {
 		f.Warn("no-known-id", "service.done.sql gave %d rows, and none with an id that this run has sent: want the message id as it came", a.Foreign)
 	}

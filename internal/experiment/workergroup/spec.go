@@ -158,6 +158,9 @@ func effectOf(e *profile.Effect, traced bool) effect.Effect {
 	switch e.Kind {
 	case profile.EffectHTTP:
 		calls := effect.NewHTTP(e.URL, e.Key)
+		if e.KeyFormat == profile.KeyBare {
+			calls.BareKey()
+		}
 		if e.Conflict == profile.ConflictRefused {
 			calls.RefusedByConflict()
 		}

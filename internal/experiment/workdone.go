@@ -1,0 +1,102 @@
+package experiment
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/event"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/verdict"
+	"spillway/workers/retry"
+)
+
+// findUndone fails a run whose account is complete, but whose work was not done.
+func (r *run) findUndone(res *result.Result, f *verdict.Findings) {
+	p, m := r.o.Profile, &res.Messages
+	if n := unexplainedParked(p, m, r.load.InvalidParked(m.Offered)); n > 0 {
+		f.Missed(result.CodeExpectation, "%s valid messages were parked without a fault or failure setting%s; %s, or allow it with the threshold messages.parked<=%d",
+			result.NumberText(float64(n)), parkingReasons(m), parkedRemedy(p), m.Parked)
+	}
+	if !r.stopsService() || p.Service.Unchecked() {
+		return
+	}
+	m.Unacked = &r.Account.Unacked
+	if neverAcked(p, m, r.Drained) {
+		f.Missed(result.CodeExpectation, "%s applied messages were never acked; they were back in the work queue when the service had stopped, "+
+			"so make it ack after its commit", result.NumberText(float64(*m.Unacked)))
+	}
+}
+
+// unexplainedParked returns how many messages were parked although the profile gives no reason for it. invalid is the number of parked
+// messages that were invalid on purpose.
+func unexplainedParked(p *profile.Profile, m *result.Messages, invalid int64) int64 {
+	if expectsParking(p) {
+		return 0
+	}
+	if p.Load.Schemas.V3 > 0 {
+		invalid += m.ParkedByReason[string(retry.UnknownSchema)]
+	}
+	if invalid > 0 || m.Confirmed < m.Offered { // later events of the same order wait for these in vain
+		invalid += m.ParkedByReason[string(retry.VersionMissing)]
+	}
+	return max(0, m.Parked+m.Expired-invalid)
+}
+
+// expectsParking reports whether the profile makes valid messages fail, or states how many may be parked.
+func expectsParking(p *profile.Profile) bool {
+	fail, remote := p.Workers.Fail, p.Effect.Service
+	failures := fail.Transient + fail.Permanent + fail.Dies + fail.Unknown + remote.Busy + remote.Down + remote.Unclear
+	bounded := slices.ContainsFunc(p.ParsedThresholds(), func(t profile.Threshold) bool {
+		return strings.HasPrefix(t.Path, "messages.parked") || strings.HasPrefix(t.Path, "rates.parked")
+	})
+	return len(p.Faults) > 0 || failures > 0 || p.Expect.Parked != nil || bounded
+}
+
+// parkingReasons lists the known reasons in brackets; "" if there is none.
+func parkingReasons(m *result.Messages) string {
+	var reasons []string
+	for _, reason := range slices.Sorted(maps.Keys(m.ParkedByReason)) {
+		if n := m.ParkedByReason[reason]; n > 0 && reason != event.ReasonUnseen {
+			reasons = append(reasons, fmt.Sprintf("%s %d", reason, n))
+		}
+	}
+	if reasons == nil {
+		return ""
+	}
+	return " (" + strings.Join(reasons, ", ") + ")"
+}
+
+func parkedRemedy(p *profile.Profile) string {
+	switch {
+	case p.Service.Given():
+		return "check message.body against the service's log"
+	case p.Effect.Kind != profile.EffectNone:
+		return "check the responses to the effect"
+	default:
+		return "check workers.handler_timeout and the servers' logs"
+	}
+}
+
+// neverAcked reports whether more applied messages are back in the work queue than expect.queued allows. After a drain that timed out, some may
+// be duplicates that nobody has taken yet; then only all of them prove it.
+func neverAcked(p *profile.Profile, m *result.Messages, drained bool) bool {
+	return p.Expect.Queued != nil && *m.Unacked > *p.Expect.Queued && (drained || *m.Unacked == m.Applied)
+}
+
+// stopsService reports whether the run stops a user's service before the audit, so that the broker requeues what it has not acked.
+func (r *run) stopsService() bool { return r.service != nil && !r.plan.InUse }
+
+// ackGrace is how long a user's service has to ack after its last commit was seen, before it gets SIGTERM. Many exit at once on that signal.
+const ackGrace = time.Second
+
+func (r *run) awaitAcks(ctx context.Context) {
+	if r.stopsService() && r.Drained {
+		broker.Wait(ctx, ackGrace)
+	}
+}

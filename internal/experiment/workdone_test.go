@@ -1,0 +1,62 @@
+package experiment
+
+import (
+	"testing"
+
+	"spillway/internal/must"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+func profileWith(t *testing.T, keys string) *profile.Profile {
+	t.Helper()
+	return must.Get(profile.Parse(profile.Source{Data: []byte("name: a\n" + keys)}, nil))(t)
+}
+
+const plainLoad = "load: {rate: 10, duration: 10s}\n"
+
+func TestUnexplainedParked(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		keys          string
+		invalid, shed int64
+		want          int64
+	}{
+		"nothing explains it":    {keys: plainLoad, want: 10},
+		"refusals do not":        {keys: plainLoad + "workers: {fail: {refused: 0.1}}", want: 10},
+		"another threshold":      {keys: plainLoad + "thresholds: [messages.lost==0]", want: 10},
+		"a fault":                {keys: plainLoad + "faults: [{kind: postgres.stop, from: 1s, for: 1s}]"},
+		"a failure share":        {keys: plainLoad + "workers: {fail: {permanent: 0.1}}"},
+		"a failing service":      {keys: plainLoad + "effect: {kind: http, service: {down: 0.1}}"},
+		"an expectation":         {keys: plainLoad + "expect: {parked: 10}"},
+		"a threshold":            {keys: plainLoad + "thresholds: [messages.parked<=20]"},
+		"invalid messages":       {keys: plainLoad, invalid: 4, want: 4},
+		"an unreadable schema":   {keys: "load: {rate: 10, duration: 10s, schemas: {v3: 0.1}}", want: 5},
+		"a gap by shed messages": {keys: plainLoad, shed: 1, want: 8},
+	} {
+		m := &result.Messages{Offered: 100, Confirmed: 100 - row.shed, Parked: 9, Expired: 1, ParkedByReason: map[string]int64{"unknown-schema": 3, "version-missing": 2}}
+		if got := unexplainedParked(profileWith(t, row.keys), m, row.invalid); got != row.want {
+			t.Errorf("%s: %d unexplained, want %d", name, got, row.want)
+		}
+	}
+}
+
+func TestNeverAcked(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		expect        string
+		unacked       int64
+		drained, want bool
+	}{
+		"all acked":                   {unacked: 0, drained: true},
+		"one is not":                  {unacked: 1, drained: true, want: true},
+		"a duplicate in a backlog":    {unacked: 1},
+		"a consumer stalled":          {unacked: 16, want: true},
+		"expect.queued allows it":     {expect: "expect: {queued: 5}", unacked: 5, drained: true},
+		"expect.queued is not tested": {expect: "expect: {queued: any}", unacked: 16, drained: true},
+	} {
+		if got := neverAcked(profileWith(t, plainLoad+row.expect), &result.Messages{Applied: 16, Unacked: &row.unacked}, row.drained); got != row.want {
+			t.Errorf("%s: %v, want %v", name, got, row.want)
+		}
+	}
+}

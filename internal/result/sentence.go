@@ -1,0 +1,85 @@
+package result
+
+import (
+	"slices"
+	"strings"
+)
+
+// Sentence is the first line of a summary: the reason of a failure, what became of the messages, and how many are parked.
+func (r *Result) Sentence() string {
+	account, reason := r.accountSentence(), r.reason()
+	switch {
+	case reason == "":
+	case r.Verdict == Fail:
+		account = reason + "; " + account
+	default:
+		account += ": " + reason
+	}
+	if m := &r.Messages; m.NotAudited > 0 { // some of those may be parked
+		return account + "; at least " + whole(m.Parked) + " parked"
+	}
+	return account + "; " + whole(r.Messages.Parked) + " parked"
+}
+
+// accountSentence says the most important thing about the account, and after it what is not to be trusted.
+func (r *Result) accountSentence() string {
+	m := &r.Messages
+	var broken []string
+	for _, v := range []struct {
+		n    int64
+		what string
+	}{{m.Lost, "lost"}, {m.DuplicateEffects, "applied twice"}, {m.MissingEffects, "claimed without effect"}} {
+		if v.n > 0 {
+			broken = append(broken, whole(v.n)+" "+v.what)
+		}
+	}
+	if len(broken) > 0 {
+		return "of " + whole(m.Offered) + " messages, " + strings.Join(broken, ", ")
+	}
+	if m.NotAudited > 0 {
+		return whole(m.NotAudited) + " of " + whole(m.Offered) + " messages could not be audited"
+	}
+	accounted := "every one of " + whole(m.Offered) + " messages is accounted for"
+	if m.Settled > 0 {
+		accounted = whole(m.Settled) + " of " + whole(m.Offered) + " messages left the queues, and their effects were not checked"
+	}
+	switch {
+	case r.Verdict == Pass || r.Verdict == Fail:
+		return accounted
+	case r.OnlyMachine():
+		return accounted + ", but its times and rates cannot be trusted"
+	case r.Verdict == Invalid && r.countsHold():
+		return accounted + ", but the measurement cannot be trusted"
+	default:
+		return "the measurement cannot be trusted"
+	}
+}
+
+// countsHold reports whether there is an account, and nothing against it.
+func (r *Result) countsHold() bool {
+	_, unsound := r.Said("account")
+	return r.Messages.Offered > 0 && !unsound
+}
+
+// reason returns the first clause of the error that decided the verdict, and how many more there are. It is "" for a pass, and where the
+// account is the reason.
+func (r *Result) reason() string {
+	errs := slices.DeleteFunc(slices.Clone(r.Findings), func(f Finding) bool { return f.Severity != Error })
+	if len(errs) == 0 || r.accountShows(errs[0].Code) {
+		return ""
+	}
+	reason, _, _ := strings.Cut(errs[0].Message, "; ")
+	if errs[0].Code == CodeThreshold {
+		reason = "threshold " + reason
+	}
+	if len(errs) > 1 {
+		reason += " (and " + whole(int64(len(errs)-1)) + " more)"
+	}
+	return Plain(reason)
+}
+
+// accountShows reports whether accountSentence says what a finding with the code does.
+func (r *Result) accountShows(code string) bool {
+	m := &r.Messages
+	return map[string]int64{"lost": m.Lost, "duplicate-effects": m.DuplicateEffects, "missing-effects": m.MissingEffects}[code] > 0
+}

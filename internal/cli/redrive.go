@@ -115,18 +115,9 @@ func (a *app) redrive(cmd *cobra.Command, args []string, f *redriveFlags) error 
 		return errors.Join(err, stop())
 	}
 	defer func() { _ = stop() }() // a server that was started for this alone ends with the process at the latest
-	o := redrive.Options{Filter: f.filter, Rate: f.rate, Limit: f.limit, DryRun: f.dryRun, Remove: f.remove, StopShare: f.stop, IDAt: f.place}
-	o.Skipped = func(why error) { fmt.Fprintf(a.stderr, "skipped %v\n", why) }
 	parking.RoutingKey, parking.DropUserID = f.key, f.dropUser
 	parking.Warn = func(text string) { fmt.Fprintf(a.stderr, "warning: %s\n", text) }
-	if f.dryRun {
-		o.Chosen = func(d *broker.Delivery, id string, failedAt time.Time) { a.showParked(d, id, failedAt, f.showBody) }
-	} else {
-		o.Progress = func(s redrive.Summary) {
-			fmt.Fprintf(a.stderr, "%d of %d moved, %d came back\n", s.Moved, s.Parked, s.Back)
-		}
-	}
-	sum, worked, err := parking.Redrive(cmd.Context(), o, f.work)
+	sum, worked, err := parking.Redrive(cmd.Context(), a.redriveOptions(f), f.work)
 	if (err == nil || sum.Parked > 0) && !errors.Is(err, broker.ErrUnsafeCopy) { // else it has not begun
 		a.printRedrive(sum, worked, f)
 	}
@@ -140,6 +131,19 @@ func (a *app) redrive(cmd *cobra.Command, args []string, f *redriveFlags) error 
 	default:
 		return environmentError(err)
 	}
+}
+
+func (a *app) redriveOptions(f *redriveFlags) redrive.Options {
+	o := redrive.Options{Filter: f.filter, Rate: f.rate, Limit: f.limit, DryRun: f.dryRun, Remove: f.remove, StopShare: f.stop, IDAt: f.place}
+	o.Skipped = func(why error) { fmt.Fprintf(a.stderr, "skipped %v\n", why) }
+	if f.dryRun {
+		o.Chosen = func(d *broker.Delivery, id string, failedAt time.Time) { a.showParked(d, id, failedAt, f.showBody) }
+	} else {
+		o.Progress = func(s redrive.Summary) {
+			fmt.Fprintf(a.stderr, "%d of %d moved, %d came back\n", s.Moved, s.Parked, s.Back)
+		}
+	}
+	return o
 }
 
 // maxRoutingKey is AMQP's limit, in bytes.
@@ -165,7 +169,7 @@ func (f *redriveFlags) check(args []string) error {
 	case f.filter.OlderThan < 0 || f.filter.YoungerThan < 0:
 		return bad("an age below 0")
 	default:
-		return errors.Join(f.checkClasses(), f.checkModes(len(args) == 1))
+		return errors.Join(f.checkClasses(), f.checkRemove(), f.checkModes(len(args) == 1))
 	}
 }
 
@@ -187,16 +191,25 @@ func (f *redriveFlags) checkModes(ofRun bool) error {
 	switch {
 	case f.work && !ofRun:
 		return usageError(fmt.Errorf("%w: --work needs the folder of a run: only that says what the workers are", errFlag))
-	case f.remove && f.filter.Run == "" && len(f.ids) == 0 && f.idsFile == "":
-		return usageError(fmt.Errorf("%w: --remove is for good: choose the messages with --run, --id or --ids", errFlag))
-	case f.remove && (f.work || f.to != ""):
-		return usageError(fmt.Errorf("%w: --remove moves nothing: leave out --to and --work", errFlag))
-	case f.remove && (f.key != "" || f.dropUser):
-		return usageError(fmt.Errorf("%w: --remove moves nothing: leave out --routing-key and --drop-user-id", errFlag))
 	case f.work && f.dryRun:
 		return usageError(fmt.Errorf("%w: --work has nothing to do in a dry run", errFlag))
 	case f.showBody && !f.dryRun:
 		return usageError(fmt.Errorf("%w: --show-body is for a dry run", errFlag))
+	default:
+		return nil
+	}
+}
+
+func (f *redriveFlags) checkRemove() error {
+	switch {
+	case !f.remove:
+		return nil
+	case f.filter.Run == "" && len(f.ids) == 0 && f.idsFile == "":
+		return usageError(fmt.Errorf("%w: --remove is for good: choose the messages with --run, --id or --ids", errFlag))
+	case f.work || f.to != "":
+		return usageError(fmt.Errorf("%w: --remove moves nothing: leave out --to and --work", errFlag))
+	case f.key != "" || f.dropUser:
+		return usageError(fmt.Errorf("%w: --remove moves nothing: leave out --routing-key and --drop-user-id", errFlag))
 	default:
 		return nil
 	}

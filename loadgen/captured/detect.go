@@ -84,7 +84,7 @@ func recordOf(document []byte) (*record, error) {
 		return nil, errLongBody
 	}
 	var r record
-	problem := ""
+	var problem string
 	err := json.Unmarshal(document, &r)
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		problem = fmt.Sprintf("its %s is of type %s", wrong.Field, wrong.Value)
@@ -103,7 +103,8 @@ func errorResponse(document []byte) error {
 		return nil
 	}
 	var response map[string]json.RawMessage
-	if json.Unmarshal(document, &response) != nil || len(response) != 2 || response["error"] == nil || response["reason"] == nil {
+	_ = json.Unmarshal(document, &response) // what is no object stays empty
+	if len(response) != 2 || response["error"] == nil || response["reason"] == nil {
 		return nil
 	}
 	var text [2]string

@@ -38,6 +38,7 @@ var stages = []stage{
 		{"while the work queue is cut off, messages are returned", cutOff},
 		{"headers survive, and every byte of a body", whole},
 		{"a body may have 1 MiB", large},
+		{"a verbatim copy keeps foreign headers whose names spillway also uses", verbatim},
 		{"two messages under one id are two", twins},
 		{"only hosts that were named are dialled", namedHosts},
 		{"every publish is settled once, also when the connection ends", settledOnce},

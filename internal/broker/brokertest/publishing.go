@@ -7,6 +7,7 @@ import (
 	"net"
 	"reflect"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -153,6 +154,20 @@ func twins(t testing.TB, r *run) {
 		t.Errorf("came %+v and %+v", both[0], both[1])
 	}
 	c.ack(t, both[1], true)
+}
+
+func verbatim(t testing.TB, r *run) {
+	m, trace := r.order(), strings.Repeat("e", 2*envelope.MaxErrorRunes)
+	m.Own = &broker.Own{Headers: []broker.Header{{Key: "x-last-error", Value: trace}, {Key: "tenant", Value: "blue"}}}
+	r.fill(t, m)
+	c := r.consume(t, r.plan.Work, 2)
+	d := c.take(t, 1)[0]
+	r.fill(t, &broker.Message{RoutingKey: r.plan.Work, Verbatim: true, Baggage: d.Baggage, Native: d.Native, Body: d.Body, Headers: envelope.Headers{RedrivenAt: 7}})
+	again := c.take(t, 1)[0]
+	if h := again.Headers; again.MessageID != m.MessageID || h.Failure.LastError != trace || h.RedrivenAt != 7 || r.Header(again, "tenant") != "blue" || string(again.Body) != "{}" {
+		t.Errorf("the copy came as %+v", again)
+	}
+	c.ack(t, again, true)
 }
 
 // settledOnce ends connections amid their publishes. What was in flight then may reach the queue later, so no other test follows on it.

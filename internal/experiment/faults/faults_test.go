@@ -67,13 +67,13 @@ func TestAFaultWithoutEffectIsNamedWithWhatToLookAt(t *testing.T) {
 		release := func(context.Context) error { return nil }
 		r := of(&profile.Profile{Faults: []profile.Fault{{Kind: profile.FaultRowLock}}})
 		r.timeline = fault.NewTimeline(event.NewClock(), time.Minute, []fault.Entry{{For: time.Second, Fault: &fault.HeldFault{
-			Name: profile.FaultRowLock, Ping: release, Counts: func() []fault.Evidence { return nil },
+			Name: profile.FaultRowLock, Ping: release, Counts: func() []fault.Evidence { return []fault.Evidence{{Name: "errors"}} },
 			Hold: func(context.Context) (func(context.Context) error, error) { return release, nil },
 		}}}, func(string, bool, time.Duration) {})
 		r.Run(t.Context())
 		f := &verdict.Findings{}
 		r.Report(&part.Outcome{}, &result.Result{}, f)
-		if found := f.All(); len(found) != 1 || found[0].Code != "fault-without-mark" || !strings.Contains(found[0].Message, "; check that there is load") {
+		if found := f.All(); len(found) != 1 || found[0].Code != "fault-without-mark" || !strings.HasSuffix(found[0].Message, "; check that there is load on what it breaks (errors 0)") {
 			t.Errorf("findings %+v, want one that says what to look at", found)
 		}
 	})

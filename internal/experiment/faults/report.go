@@ -1,7 +1,9 @@
 package faults
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"spillway/internal/experiment/part"
@@ -31,8 +33,8 @@ func (r *Runner) distrust(o *part.Outcome, f *verdict.Findings) {
 		case !w.HadEffect() && r.Profile.Service.Unchecked() && slices.ContainsFunc(w.Evidence, ofDatabase):
 			f.Warn("fault-unseen", "whether the service felt the fault %s is not known: set service.done.sql or service.done.event", w.Kind)
 		case !w.HadEffect() && !w.Cut: // a fault that was cut short may have had no time for an effect
-			f.Invalid("fault-without-mark", "fault %s left no mark in its window (%v): it tested nothing; check that there is load on what it breaks",
-				w.Kind, w.Evidence)
+			f.Invalid("fault-without-mark", "fault %s had no effect, so it tested nothing; check that there is load on what it breaks%s",
+				w.Kind, evidenceText(w.Evidence))
 		}
 	}
 	tooLate := r.timeline.TooLate()
@@ -43,6 +45,18 @@ func (r *Runner) distrust(o *part.Outcome, f *verdict.Findings) {
 	if planned, known := len(r.Profile.Faults), len(windows)+len(tooLate); known < planned && !o.Interrupted && !o.OutOfTime {
 		f.Invalid("fault-missing", "%d of %d faults were carried out", len(windows), planned)
 	}
+}
+
+// evidenceText returns the evidence as " (name value, ...)", or "" if there is none.
+func evidenceText(evidence []fault.Evidence) string {
+	if len(evidence) == 0 {
+		return ""
+	}
+	pairs := make([]string, len(evidence))
+	for i, e := range evidence {
+		pairs[i] = fmt.Sprintf("%s %.4g", e.Name, e.Value)
+	}
+	return " (" + strings.Join(pairs, ", ") + ")"
 }
 
 // storms measures each fault window, and returns the worst for the run: the one with the largest area, then the longest

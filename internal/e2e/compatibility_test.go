@@ -1,0 +1,70 @@
+package e2e
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+)
+
+// TestKeyFormat calls a service that accepts only an idempotency key without quotes.
+func TestKeyFormat(t *testing.T) {
+	t.Parallel()
+	long(t)
+	for _, via := range []string{"handler", "intent"} {
+		t.Run(via, func(t *testing.T) {
+			t.Parallel()
+			var accepted atomic.Int64
+			url := serve(t, func(w http.ResponseWriter, r *http.Request) {
+				if strings.Contains(r.Header.Get("Idempotency-Key"), `"`) {
+					w.WriteHeader(http.StatusBadRequest)
+					return
+				}
+				accepted.Add(1)
+			})
+			effect := "effect={kind: http, url: '" + url + "', via: " + via + "}"
+
+			args := short(set(effect, "drain.timeout=1s")...)
+			quoted := spillway(t, sharedServers(t).call(append(args, "--quiet", "-o", t.TempDir())...))
+			if !strings.Contains(quoted.stdout, "set effect.key_format: bare") || accepted.Load() != 0 {
+				t.Errorf("%d calls accepted, want none and a finding that names the setting:\n%s", accepted.Load(), quoted.said())
+			}
+			if r := beyond(t, 0, effect, "effect.key_format=bare"); r.Messages.Applied != shortOffers || accepted.Load() < shortOffers {
+				t.Errorf("%d applied, %d calls accepted, want %d", r.Messages.Applied, accepted.Load(), shortOffers)
+			}
+		})
+	}
+}
+
+// TestConflictNamesSetting calls a service that refuses every order with 409.
+func TestConflictNamesSetting(t *testing.T) {
+	t.Parallel()
+	long(t)
+	url := serve(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusConflict) })
+	effect := "effect={kind: http, url: '" + url + "'}"
+	beyond(t, 3, effect, "expect.parked=0").finding(t, "effect-conflict")
+	if r := beyond(t, 0, effect, "effect.conflict=refused"); r.Messages.Refused != shortOffers {
+		t.Errorf("%d refused, want %d", r.Messages.Refused, shortOffers)
+	}
+}
+
+// TestFaultOrder lists the later fault first, with a threshold that is meant for the earlier one.
+func TestFaultOrder(t *testing.T) {
+	t.Parallel()
+	long(t)
+	const fail = "kind: workers.fail, for: 1s, fail: {transient: 0.3}"
+	sets := []string{"faults=[{from: 3s, " + fail + "}, {from: 0s, " + fail + "}]", "thresholds=[faults.0.start_seconds<3]", "retry.attempts=50"}
+	runWith := func(code int, more ...string) run {
+		return runProfile(t, sharedServers(t).call(short(append(set(append(more, sets...)...), "-z", "5s")...)...), code)
+	}
+	runWith(3).finding(t, "fault-order")
+	runWith(0, "fault_order=end")
+}
+
+func serve(t *testing.T, handler http.HandlerFunc) (url string) {
+	t.Helper()
+	server := httptest.NewServer(handler)
+	t.Cleanup(server.Close)
+	return server.URL
+}

@@ -1,11 +1,5 @@
 package cli
 
-import (
-	"errors"
-	"io"
-	"os"
-)
-
 // brokerLogin returns the login that replaces the one in the broker's addresses. A login typed in --uri wins
 // over the environment, unless --prefer-env-login asks for the order of release fa378d8.
 func (a *app) brokerLogin(f *serverFlags) (username, password, credentials string, err error) {
@@ -35,19 +29,4 @@ func (a *app) loginIgnored(f *serverFlags, username, password string) bool {
 	uriPassword, _ := inURI.Password()
 	envPassword := a.getenv("SPILLWAY_PASSWORD")
 	return password == "" && (f.variable("password-file") != "" || envPassword != "" && envPassword != uriPassword)
-}
-
-// maxPasswordBytes limits a password file. It leaves room for tokens such as JWTs.
-const maxPasswordBytes = 64 << 10
-
-var errPasswordSize = errors.New("is larger than 64 KiB; want the password alone")
-
-// readPasswordFile reads one byte more than passwordIn accepts, at most.
-func readPasswordFile(path string) ([]byte, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	return io.ReadAll(io.LimitReader(file, maxPasswordBytes+1))
 }

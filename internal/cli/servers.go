@@ -269,13 +269,19 @@ func closeStack(chosen *stack.Selection) error {
 	return chosen.Close(ctx)
 }
 
+// maxPasswordBytes limits a password file. It leaves room for tokens such as JWTs.
+const maxPasswordBytes = 64 << 10
+
 // password returns the broker's password: from a file, or from the environment without one.
 func (a *app) password(f *serverFlags) (string, error) {
 	file := f.passwordFile
 	if file == "" {
 		return a.getenv("SPILLWAY_PASSWORD"), nil
 	}
-	data, err := readPasswordFile(file)
+	data, err := intake.ReadFile(file, maxPasswordBytes)
+	if errors.Is(err, intake.ErrTooLarge) {
+		err = fmt.Errorf("%s %w; want the password alone", file, err)
+	}
 	if err != nil {
 		return "", usageError(fmt.Errorf("%s: %w", f.place("password-file"), err))
 	}
@@ -294,9 +300,6 @@ var (
 // passwordIn returns the password that a file holds. Lines without content below it do not matter. Blanks beside it are hardly ever meant,
 // and a broker only says that the login is wrong.
 func passwordIn(data []byte) (string, error) {
-	if len(data) > maxPasswordBytes {
-		return "", errPasswordSize
-	}
 	text, err := intake.Bytes(data)
 	if err != nil {
 		return "", err

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"spillway/internal/experiment/load"
+	"spillway/internal/intake"
 	"spillway/internal/must"
 	"spillway/internal/profile"
 )
@@ -122,8 +123,8 @@ func TestPasswordFileSizeLimit(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "password")
 	writeFor(t, path, "word")
 	must.Do(t, os.Truncate(path, 3<<30))
-	if _, err := new(app).password(&serverFlags{passwordFile: path}); !errors.Is(err, errPasswordSize) {
-		t.Errorf("error = %v, want %v", err, errPasswordSize)
+	if _, err := new(app).password(&serverFlags{passwordFile: path}); !errors.Is(err, intake.ErrTooLarge) {
+		t.Errorf("error = %v, want %v", err, intake.ErrTooLarge)
 	}
 }
 

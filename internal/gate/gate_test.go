@@ -18,6 +18,7 @@ import (
 
 	"spillway/internal/compare"
 	"spillway/internal/golden"
+	"spillway/internal/intake"
 	"spillway/internal/must"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
@@ -444,7 +445,7 @@ func TestCheckHistoryRejects(t *testing.T) {
 	}{
 		"no header":                      {text: "a title\n1,2,3\n", want: ErrOtherColumns},
 		"another metric in another case": {text: "time,revision,status," + name + "," + name + ".ratio,Messages.Lost\n", want: ErrOtherColumns},
-		"too large":                      {text: "time,revision,status\n", size: 3 << 30, want: errLargeHistory},
+		"too large":                      {text: "time,revision,status\n", size: 3 << 30, want: intake.ErrTooLarge},
 	} {
 		path := filepath.Join(t.TempDir(), "history.csv")
 		must.Do(t, os.WriteFile(path, []byte(c.text), 0o600))

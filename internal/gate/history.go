@@ -125,27 +125,19 @@ type history struct {
 	numbers   intake.Numbers
 }
 
-// maxHistoryBytes limits a history. It holds about 200,000 rows of the default metrics.
+// maxHistoryBytes limits a history. A row of the default metrics takes about 100 bytes.
 const maxHistoryBytes = 32 << 20
-
-var errLargeHistory = errors.New("is larger than 32 MiB; give a new file, or remove old rows")
 
 // readHistory returns the content of a history, which is empty if the file does not exist.
 func readHistory(path string) ([]byte, error) {
-	file, err := os.Open(path)
-	if errors.Is(err, os.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	text, err := io.ReadAll(io.LimitReader(file, maxHistoryBytes+1))
+	text, err := intake.ReadFile(path, maxHistoryBytes)
 	switch {
+	case errors.Is(err, os.ErrNotExist):
+		return nil, nil
+	case errors.Is(err, intake.ErrTooLarge):
+		return nil, fmt.Errorf("%s %w; give a new file, or remove old rows", path, err)
 	case err != nil:
 		return nil, err
-	case len(text) > maxHistoryBytes:
-		return nil, fmt.Errorf("%s %w", path, errLargeHistory)
 	case bytes.IndexByte(text, 0) >= 0:
 		return nil, fmt.Errorf("%s %w", path, errWide)
 	default:

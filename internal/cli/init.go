@@ -82,7 +82,11 @@ func (a *app) init(ctx context.Context, folder string, f *initFlags) error {
 	if err != nil {
 		return environmentError(err)
 	}
-	plan, err := topology.Defined(text, topology.Path{Work: f.queue})
+	path := topology.Path{Work: f.queue}
+	if path.Policies, err = admin.EffectivePolicies(ctx, broker, ""); err != nil && !errors.Is(err, errors.ErrUnsupported) {
+		return environmentError(err)
+	}
+	plan, err := topology.Defined(text, path)
 	if err != nil {
 		return usageError(fmt.Errorf("--queue: %w; correct the name, or the virtual host at the end of %s, which is %q", err, f.servers.place("uri"), broker.Attach("").Scope()))
 	}
@@ -118,7 +122,7 @@ func draft(plan *topology.Plan, running bool) ([]draftFile, error) {
 	}
 	err := draftTemplate.Execute(&text, map[string]any{
 		"Name": notInNames.ReplaceAllString(plan.Work, "-"), "Exchange": from.Exchange, "Key": from.Key, "Pattern": strings.ContainsAny(from.Key, "*#"),
-		"Queue": plan.Work, "Retry": retry, "Parking": plan.Parking, "Running": running,
+		"Queue": plan.Work, "Retry": retry, "Parking": plan.Parking, "Unknown": profile.Printable(plan.ParkingUnknown), "Running": running,
 	})
 	files := []draftFile{{draftProfile, text.Bytes()}, {"message.json", []byte("{\"id\": \"{{id}}\", \"order\": {{order}}}\n")}}
 	if !running {
@@ -146,7 +150,7 @@ service:{{if not .Running}}
   env: {} # how it finds its servers, such as AMQP_URL: "{{"{{amqp}}"}}" and DATABASE_URL: "{{"{{postgres}}"}}"{{end}}
   queue: {{json .Queue}}
   retry: {{if .Retry}}{{json .Retry}}{{else}}[] # none dead-letters to the queue{{end}}
-  parking: {{json .Parking}}{{if not .Parking}} # the queue dead-letters to none{{end}}
+  parking: {{json .Parking}}{{if .Unknown}} # name the queue of dead letters: {{.Unknown}}{{else if not .Parking}} # the queue dead-letters to none{{end}}
   done: # with neither sql nor event, the run cannot check what the service has done
     sql: "" # such as: select message_id, processed_at from processed_messages where processed_at >= $1
 {{if .Running}}topology: {isolation: predeclared} # the queues are there, and stay as they are

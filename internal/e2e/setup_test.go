@@ -52,3 +52,49 @@ func TestSetup_failedCommand(t *testing.T) {
 		t.Errorf("exit %d\n%s", end.code, end.said())
 	}
 }
+
+// oldExport makes the example's definitions those of a whole RabbitMQ 3 broker. The policy of the work queue has a pattern that Go cannot
+// compile, and one of a higher priority matches every name but applies to classic queues only.
+var oldExport = []change{
+	{"definitions.json", `^inventory\\.orders$`, `^inventory\\.orders(?!\\.)`},
+	{"definitions.json", `"policies": [`, `"users": [{"name": "app", "password": "hunter2"}], "policies": [
+		{"vhost": "/", "name": "classic", "pattern": ".*", "apply-to": "classic_queues", "priority": 5, "definition": {"max-length": 100000}},
+		{"vhost": "/", "name": "ha", "pattern": ".*", "apply-to": "all", "priority": 9, "definition": {"ha-mode": "all", "message-ttl": 1}},`},
+	{"definitions.json", `"exchanges": [`, `"exchanges": [{"vhost": "/", "name": "later", "type": "x-delayed-message", "durable": true, "auto_delete": false, "arguments": {}},`},
+}
+
+func TestDefinitions_brokerDecidesPolicies(t *testing.T) {
+	t.Parallel()
+	long(t)
+	args, _ := shortExample(t, append([]change{badOrders}, oldExport...)...)
+	args = append(args, set("expect.parked=any", "thresholds=[messages.parked<150]")...)
+	r := runProfile(t, sharedServers(t).call(args...), 0)
+	if m := r.Messages; m.Parked == 0 || m.Applied+m.Parked != 150 {
+		t.Errorf("account %+v, want 150 applied or parked", m)
+	}
+	if text := r.finding(t, "definitions-omitted"); !strings.Contains(text, `exchange "later"`) || !strings.Contains(text, `ha-mode of policy "ha"`) {
+		t.Errorf("the warning is %s", text)
+	}
+	if kept := string(must.Get(os.ReadFile(filepath.Join(r.dir, "definitions.json")))(t)); strings.Contains(kept, "hunter2") {
+		t.Errorf("kept %s", kept)
+	}
+	again := runProfile(t, sharedServers(t).call("run", filepath.Join(r.dir, "profile.yaml")), 0)
+	if !slices.Equal(again.Run.Replays, r.Run.Replays) {
+		t.Errorf("the kept profile ran with %v, want %v", again.Run.Replays, r.Run.Replays)
+	}
+}
+
+func TestDefinitions_unknownParkingIsNotLoss(t *testing.T) {
+	t.Parallel()
+	long(t)
+	bind := func(queue string) string {
+		return `{"vhost": "/", "source": "amq.fanout", "destination": "` + queue + `", "destination_type": "queue", "routing_key": "", "arguments": {}},`
+	}
+	args, _ := shortExample(t, badOrders,
+		change{"definitions.json", `"dead-letter-exchange": ""`, `"dead-letter-exchange": "amq.fanout"`},
+		change{"definitions.json", `"bindings": [`, `"bindings": [` + bind("inventory.orders.parking") + bind("inventory.events")})
+	r := runProfile(t, sharedServers(t).call(append(args, "--keep=false", "--set", "drain.timeout=3s")...), 5)
+	if text := r.finding(t, "account"); r.Messages.Lost != 0 || !strings.Contains(text, "name their queue in service.parking") {
+		t.Errorf("%d lost: %s", r.Messages.Lost, text)
+	}
+}

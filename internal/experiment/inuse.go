@@ -89,6 +89,9 @@ func (r *run) existing(ctx context.Context, path topology.Path) (*topology.Plan,
 	case err != nil:
 		return nil, environment("broker: %w", err)
 	}
+	if path.Policies, err = r.effectivePolicies(ctx, ""); err != nil {
+		return nil, err
+	}
 	plan, err := topology.Existing(text, path)
 	if err != nil {
 		return nil, environment("broker: %w", err)

@@ -61,16 +61,13 @@ func (r *run) preflight(ctx context.Context) error {
 // makePlan makes the plan of the queues, as this broker can have them.
 func (r *run) makePlan(ctx context.Context) (err error) {
 	if p := r.o.Profile; p.Service.Given() {
-		path := settings.Path(p)
-		path.Events.Queue = "spillway-" + r.o.RunID + ".done"
 		if p.InUse() {
-			r.plan, err = r.planInUse(ctx, path)
+			r.plan, err = r.planInUse(ctx, r.servicePath())
 			return err
 		}
-		r.plan, err = topology.Defined(r.o.Files.Text(p.Setup.Definitions), path)
-	} else {
-		r.plan, err = r.broker.Plan(r.brokerAt, r.topologySettings())
+		return r.planDefined(ctx)
 	}
+	r.plan, err = r.broker.Plan(r.brokerAt, r.topologySettings())
 	switch {
 	case errors.Is(err, broker.ErrUnavailable), errors.Is(err, errors.ErrUnsupported):
 		return environment("%w", err)

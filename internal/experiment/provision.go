@@ -33,9 +33,15 @@ func (r *servers) provision(ctx context.Context) error {
 		return errors.Join(queues, r.db.Drop(undoing))
 	case queues == nil && database != nil:
 		return errors.Join(database, r.site.Remove(undoing))
-	default:
+	case queues != nil:
 		return queues
 	}
+	if err := r.followPolicies(ctx); err != nil {
+		undoing, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanTimeout) // the broker may have taken long
+		defer cancel()
+		return errors.Join(err, r.site.Remove(undoing), r.db.Drop(undoing))
+	}
+	return nil
 }
 
 // makeQueues makes what the run has on the broker.

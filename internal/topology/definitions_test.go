@@ -145,15 +145,3 @@ func TestPoliciesOfASingleVirtualHostAreItsOwnThoughTheyNameIt(t *testing.T) {
 		t.Errorf("parking %q; the broker is given %s", p.Parking, p.Definitions)
 	}
 }
-
-// TestAPolicyWhosePatternGoDoesNotKnowIsPassedOver has one that RabbitMQ knows.
-func TestAPolicyWhosePatternGoDoesNotKnowIsPassedOver(t *testing.T) {
-	t.Parallel()
-	const text = `{"queues": [{"name": "work"}], "policies": [
-		{"pattern": "^(?!amq)", "apply-to": "queues", "priority": 2, "definition": {"max-length": 5}},
-		{"pattern": "^work$", "apply-to": "queues", "priority": 1, "definition": {"max-length": 7}}]}`
-	d := must.Get(readDefinitions([]byte(text), "work"))(t)
-	if s := d.settings("work"); s[keyMaxLength] != 7. {
-		t.Errorf("the queue has %v, want the length of the other policy", s)
-	}
-}

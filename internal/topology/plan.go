@@ -36,6 +36,10 @@ type Plan struct {
 
 	// Definitions are those of somebody else's service, for the broker to take as they are; nil where the plan itself is to be declared.
 	Definitions []byte `json:"-"`
+	// Omitted says what was left out of Definitions, one phrase each.
+	Omitted []string `json:"-"`
+	// ParkingUnknown says why the queue of dead letters is not known, where there may be one; else it is "".
+	ParkingUnknown string `json:"-"`
 	// InUse says that others use the queues: none is made, changed or emptied, and only parking is looked into.
 	InUse bool `json:"-"`
 	// Beside is what a run makes of its own beside somebody else's queues; nil for nothing.

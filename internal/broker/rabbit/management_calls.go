@@ -80,7 +80,10 @@ func (m *Management) Definitions(ctx context.Context, vhost string) ([]byte, err
 // Import makes what definitions say, in a virtual host. They name none themselves.
 func (m *Management) Import(ctx context.Context, vhost string, definitions []byte) error {
 	if err := m.do(ctx, http.MethodPost, path("definitions", vhost), json.RawMessage(definitions), nil); err != nil {
-		return fmt.Errorf("take over the definitions: %w", err)
+		if errors.Is(err, ErrManagement) {
+			return fmt.Errorf("import setup.definitions: %w; remove that part from the file, or run with --uri on a broker that supports it", err)
+		}
+		return fmt.Errorf("import setup.definitions: %w", err)
 	}
 	return nil
 }

@@ -33,8 +33,9 @@ type File struct {
 	script   *migration.Script  // of an entry of setup.sql
 
 	// Of files whose kept copy is not the same bytes.
-	reread  func(path string) (File, error) // how it was read
-	reduced bool                            // it is such a copy, and SHA256 is that of the original
+	definitions bool                            // it is setup.definitions
+	reread      func(path string) (File, error) // how it was read
+	reduced     bool                            // it is such a copy, and SHA256 is that of the original
 
 	path    string
 	refused bool // since there was no room for it

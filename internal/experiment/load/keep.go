@@ -29,7 +29,7 @@ func (all Files) Keep(dir string, p *profile.Profile) (*profile.Profile, error) 
 		if !read || r.SHA256 == "" {
 			continue
 		}
-		name, err := r.keep(dir, *f.name)
+		name, err := r.keep(dir, *f.name, p.Service.Queue)
 		if err != nil {
 			return p, fmt.Errorf("keep %s: %w", profile.Printable(*f.name), err)
 		}
@@ -38,8 +38,8 @@ func (all Files) Keep(dir string, p *profile.Profile) (*profile.Profile, error) 
 	return &kept, nil
 }
 
-// keep copies a file into a folder, unless it is there, and returns its name in it.
-func (r *File) keep(dir, name string) (string, error) {
+// keep copies a file into a folder, unless it is there, and returns its name in it. queue is that of the service.
+func (r *File) keep(dir, name, queue string) (string, error) {
 	ending := filepath.Ext(name)
 	own := strings.TrimSuffix(filepath.Base(name), ending) + "-" + r.SHA256[:8] + ending
 	if r.isDir() {
@@ -59,6 +59,12 @@ func (r *File) keep(dir, name string) (string, error) {
 		return name, writeDir(path, keptScript(r.script))
 	case r.script != nil:
 		return name, writeFile(path, bytes.NewReader(keptScript(r.script)[""]), "")
+	case r.definitions:
+		text, err := r.keptDefinitions(queue)
+		if err != nil {
+			return "", err
+		}
+		return name, writeFile(path, bytes.NewReader(text), "")
 	default:
 		return name, r.copyTo(path)
 	}

@@ -32,6 +32,8 @@ func (all Files) readTexts(p *profile.Profile, folder string, report func(path, 
 		switch {
 		case f.name == &p.Message.Body && captured.IsFile(*f.name):
 			how = readCaptured
+		case f.name == &p.Setup.Definitions:
+			how = readDefinitions
 		case strings.HasPrefix(f.key, "setup.sql."):
 			how = readScript
 		}

@@ -3,7 +3,9 @@ package service
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"spillway/internal/broker"
@@ -12,7 +14,9 @@ import (
 	"spillway/internal/event"
 	"spillway/internal/experiment/part"
 	"spillway/internal/ledger"
+	"spillway/internal/result"
 	"spillway/internal/topology"
+	"spillway/internal/verdict"
 )
 
 // Queues is the part of a run that watches the queues of the user's service. The broker says how many messages wait, are held or were given up; which of
@@ -67,6 +71,26 @@ func (q *Queues) Finish(ctx context.Context) {
 	q.looking.End()
 	q.parking.rest = time.Time{}
 	q.look(ctx)
+}
+
+// Audit implements part.Part. While the queue of dead letters is unknown, a message that is found nowhere is not known to be lost.
+func (q *Queues) Audit(_ context.Context, truth *ledger.Truth) error {
+	if why := q.cfg.Plan.ParkingUnknown; why != "" {
+		truth.Silent("messages that were found nowhere may be dead letters, since " + why + "; name their queue in service.parking")
+	}
+	return nil
+}
+
+// Report implements part.Part.
+func (q *Queues) Report(_ *part.Outcome, _ *result.Result, f *verdict.Findings) {
+	const named = 5
+	omitted := q.cfg.Plan.Omitted
+	if more := len(omitted) - named; more > 0 {
+		omitted = append(omitted[:named:named], fmt.Sprintf("and %d more", more))
+	}
+	if len(omitted) > 0 {
+		f.Warn("definitions-omitted", "left out of setup.definitions: %s", strings.Join(omitted, "; "))
+	}
 }
 
 // look tells what is new. While the broker is away, what it said last holds.

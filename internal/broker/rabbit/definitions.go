@@ -1,0 +1,86 @@
+package rabbit
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/broker/admin"
+	"spillway/internal/topology"
+)
+
+var _ admin.Importer = (*Broker)(nil)
+
+// Target implements admin.Importer.
+func (b *Broker) Target(ctx context.Context) (topology.Target, error) {
+	if b.management == nil {
+		return topology.Target{}, errNoManagement
+	}
+	overview, err := read[struct {
+		Overview
+		ExchangeTypes []struct {
+			Name string `json:"name"`
+		} `json:"exchange_types"`
+	}](ctx, b.management, "list exchange types", "overview")
+	t := topology.Target{Mirroring: strings.HasPrefix(overview.Version, "3.")}
+	for _, kind := range overview.ExchangeTypes {
+		t.ExchangeTypes = append(t.ExchangeTypes, kind.Name)
+	}
+	return t, err
+}
+
+// EffectivePolicies implements admin.Importer.
+func (b *Broker) EffectivePolicies(ctx context.Context, scope string) (topology.Policies, error) {
+	if b.management == nil {
+		return nil, errNoManagement
+	}
+	return b.management.EffectivePolicies(ctx, cmp.Or(scope, b.driver.Vhost()))
+}
+
+// statisticsPoll is the interval at which a list of queues is polled for their first statistics.
+const statisticsPoll = 500 * time.Millisecond
+
+// EffectivePolicies returns the policy in effect on each queue of a virtual host. RabbitMQ 4.3 reports it at once. Older versions have it only
+// in their statistics, which are waited for; without these the error wraps errors.ErrUnsupported.
+func (m *Management) EffectivePolicies(ctx context.Context, vhost string) (topology.Policies, error) {
+	deadline := time.Now().Add(effectiveBound)
+	policies, err := m.listPolicies(ctx, vhost, "disable_stats=true&")
+	for policies == nil && err == nil {
+		if time.Now().After(deadline) {
+			return nil, fmt.Errorf("%w: the broker did not report the policies of its queues within %v", errors.ErrUnsupported, effectiveBound)
+		}
+		if policies, err = m.listPolicies(ctx, vhost, ""); policies == nil && err == nil && !broker.Wait(ctx, statisticsPoll) {
+			return nil, context.Cause(ctx)
+		}
+	}
+	return policies, err
+}
+
+// listPolicies returns nil if the response lacks the policy of a queue. Exclusive queues do not count: no export has them, and new ones may
+// keep coming.
+func (m *Management) listPolicies(ctx context.Context, vhost, query string) (topology.Policies, error) {
+	var queues []struct {
+		Name      string   `json:"name"`
+		Exclusive bool     `json:"exclusive"`
+		Policy    settings `json:"effective_policy_definition"`
+	}
+	if err := m.do(ctx, http.MethodGet, path(KindQueues, vhost)+"?"+query+"columns=name,exclusive,effective_policy_definition", nil, &queues); err != nil {
+		return nil, fmt.Errorf("list the policies of the queues in virtual host %q: %w", vhost, err)
+	}
+	policies := make(topology.Policies, len(queues))
+	for _, q := range queues {
+		if q.Policy == nil && !q.Exclusive {
+			return nil, nil
+		}
+		policies[q.Name] = make(map[string]any, len(q.Policy))
+		for key, value := range q.Policy {
+			policies[q.Name][key] = value
+		}
+	}
+	return policies, nil
+}

@@ -1,0 +1,45 @@
+package rabbit_test
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
+	"testing"
+
+	"spillway/internal/broker/rabbit"
+	"spillway/internal/broker/rabbit/rabbittest"
+	"spillway/internal/must"
+)
+
+func TestEffectivePolicies(t *testing.T) {
+	t.Parallel()
+	b, ctx := rabbittest.New(t, nil), rabbittest.Context(t)
+	must.Do(t, b.Management.Import(ctx, b.Driver.Vhost(), []byte(`{
+ "queues": [{"name": "p.quorum", "durable": true, "auto_delete": false, "arguments": {"x-queue-type": "quorum"}},
+  {"name": "p.classic", "durable": true, "auto_delete": false, "arguments": {"x-queue-type": "classic"}}],
+ "policies": [{"name": "pcre", "pattern": "^p\\.(?!amq)", "apply-to": "queues", "priority": 1, "definition": {"max-length": 1}},
+  {"name": "classic", "pattern": "^p\\.", "apply-to": "queues", "priority": 2, "definition": {"max-length": 2, "queue-mode": "lazy"}}]}`)))
+	got := must.Get(b.Management.EffectivePolicies(ctx, b.Driver.Vhost()))(t)
+	if got["p.quorum"]["max-length"] != "1" || got["p.classic"]["max-length"] != "2" { // quorum queues pass over a policy with queue-mode
+		t.Errorf("got %v", got)
+	}
+}
+
+func TestEffectivePolicies_waitsForStatistics(t *testing.T) {
+	t.Parallel()
+	var polls atomic.Int64
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Query().Has("disable_stats") || polls.Add(1) == 1 {
+			fmt.Fprint(w, `[{"name": "q"}]`)
+			return
+		}
+		fmt.Fprint(w, `[{"name": "q", "effective_policy_definition": {"max-length": 1}}, {"name": "reply", "exclusive": true}]`)
+	}))
+	defer server.Close()
+	m := must.Get(rabbit.NewManagement(rabbit.ManagementConfig{URL: server.URL}))(t)
+	defer m.Close()
+	if got := must.Get(m.EffectivePolicies(t.Context(), "/"))(t); got["q"]["max-length"] != "1" {
+		t.Errorf("got %v", got)
+	}
+}

@@ -1,0 +1,64 @@
+package load
+
+import (
+	"bytes"
+	"encoding/json"
+	"regexp"
+
+	"spillway/internal/intake"
+	"spillway/internal/topology"
+)
+
+// keptDefinitions is the copy of an export that is kept with a run. Users, permissions, parameters and other virtual hosts are left out,
+// since they hold credentials. It counts as the original until somebody edits it, so stored results and baselines still match.
+type keptDefinitions struct {
+	Origin *origin `json:"spillway,omitempty"`
+
+	// In the order of topology.UsedParts.
+	Bindings  json.RawMessage `json:"bindings"`
+	Exchanges json.RawMessage `json:"exchanges"`
+	Policies  json.RawMessage `json:"policies"`
+	Queues    json.RawMessage `json:"queues"`
+}
+
+type origin struct {
+	Original string `json:"original_sha256"` // of the file that the copy was made of
+	Parts    string `json:"parts_sha256"`    // of the rest of the copy, as compact JSON
+}
+
+var checksumPattern = regexp.MustCompile(`^[0-9a-f]{64}$`)
+
+func readDefinitions(path string) (File, error) {
+	r, err := readText(path)
+	r.definitions, r.reread = true, readDefinitions
+	text, _ := intake.Bytes(r.text) // what is wrong with the text is reported when it is parsed
+	var kept keptDefinitions
+	if err != nil || !bytes.Contains(text, []byte("original_sha256")) || json.Unmarshal(text, &kept) != nil || kept.Origin == nil {
+		return r, err
+	}
+	from := kept.Origin
+	kept.Origin = nil
+	parts, err := json.Marshal(kept)
+	if checksum(parts) == from.Parts && checksumPattern.MatchString(from.Original) {
+		r.SHA256, r.reduced = from.Original, true
+	}
+	return r, err
+}
+
+// keptDefinitions returns the copy to keep for the service that consumes a queue.
+func (r *File) keptDefinitions(queue string) ([]byte, error) {
+	text, err := intake.Bytes(r.text)
+	if err != nil {
+		return nil, err
+	}
+	parts, err := topology.UsedParts(text, queue)
+	if err != nil {
+		return nil, err
+	}
+	kept := keptDefinitions{Origin: &origin{Original: r.SHA256, Parts: checksum(parts)}}
+	if err := json.Unmarshal(parts, &kept); err != nil {
+		return nil, err
+	}
+	text, err = json.MarshalIndent(kept, "", "  ")
+	return append(text, '\n'), err
+}

@@ -112,3 +112,6 @@ func having(habit string, args []string) []string {
 
 // badOrders ask for no units in one order of four, which is a bad message.
 var badOrders = change{"order.json", "{{int 1 5}}", "{{int 0 3}}"}
+
+// someParked lets a run with badOrders pass without a fault.
+const someParked = "thresholds=[messages.parked<=150]"

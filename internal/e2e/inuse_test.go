@@ -99,7 +99,7 @@ func TestAServiceThatRunsAlreadyIsMeasuredAndLeftAlone(t *testing.T) {
 	u.refused(t, call{args: args}, 2, "give the broker that has inventory.orders with --uri")
 	u.refused(t, call{args: args, env: broker}, 2, "give its address with --postgres")
 
-	r := runProfile(t, call{args: args, env: whole}, 0)
+	r := runProfile(t, call{args: append(slices.Clone(args), "--set", someParked), env: whole}, 0)
 	r.noErrors(t)
 	m := r.Messages
 	if m.Applied+m.Parked != 300 || m.Parked < 40 || m.Parked > 110 || r.Latency.Sojourn == nil || r.Latency.Sojourn.Count != m.Applied {

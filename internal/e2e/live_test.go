@@ -54,9 +54,7 @@ func TestTheLivePageShowsARunAndItsButtonStopsIt(t *testing.T) {
 	before := shownNumber(t, p, "offered")
 	p.Await(fmt.Sprintf(`Number(document.querySelector('[data-key=offered] dd').textContent.replaceAll(',', '')) > %d`, before))
 	for _, want := range []string{"workers.fail", "messages/s", "age (s)", "half-open", "time since the start of the run (s)"} {
-		if texts := p.DrawnTexts(); !slices.Contains(texts, want) {
-			t.Errorf("the charts do not say %q: %q", want, texts)
-		}
+		eventually(t, "the charts to say "+want, func() bool { return slices.Contains(p.DrawnTexts(), want) }) // they are drawn after the text above them
 	}
 	p.Screenshot("live-running")
 

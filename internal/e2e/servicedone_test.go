@@ -38,7 +38,7 @@ func TestAServiceThatTellsNothingIsNotSaidToBeAccountedFor(t *testing.T) {
 	}
 	must.Do(t, os.Rename(filepath.Join(u.example, "order.json"), filepath.Join(dir, "message.json")))
 	u.serve(t)
-	args := []string{"run", filepath.Join(dir, "spillway.yaml"), "-r", "50", "-z", "6s"} // rates take several looks, one a second
+	args := []string{"run", filepath.Join(dir, "spillway.yaml"), "-r", "50", "-z", "6s", "--set", someParked} // rates take several looks, one a second
 	r := runProfile(t, call{args: args, env: env}, 0)
 	r.finding(t, "effects-not-checked")
 	if m := r.Messages; m.Settled+m.Parked != 300 || m.Parked < 36 || m.Applied != 0 || r.Rates.Applied != nil || r.Rates.Settled == nil {

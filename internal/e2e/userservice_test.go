@@ -107,9 +107,9 @@ func TestDefectsOfAServiceAreFound(t *testing.T) {
 			args:    slices.Concat([]string{"-z", "3s"}, set("faults=[]", "publish.replay.share=0.2", "publish.replay.after=1s")),
 			exit:    4, finding: "duplicate-effects",
 		},
-		"it requeues without a delay": { // the broker counts thousands of deliveries, and tells of them within 5 s
+		"it requeues without a delay": { // 120 redeliveries miss the threshold; an idle machine makes thousands
 			habit: "requeues", breaks: true,
-			args: slices.Concat([]string{"-r", "50", "-z", "8s"}, set("faults=[{kind: postgres.stop, from: 1s, for: 1s}]", "thresholds=[retry_storm.amplification<2]")),
+			args: slices.Concat([]string{"-r", "15", "-z", "8s"}, set("faults=[{kind: postgres.stop, from: 1s, for: 3s}]", "thresholds=[retry_storm.amplification<2]")),
 			exit: 3, finding: "threshold",
 		},
 		"it parks nothing": {

@@ -1,0 +1,153 @@
+//go:build linux
+
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"spillway/internal/must"
+	"spillway/internal/trace/tracetest"
+)
+
+// planted is a user's service with a secret in every input.
+type planted struct {
+	secrets map[string]string // by input
+	args    []string          // of a run
+	env     []string
+	crash   string // a file that ends one of its processes, once it exists
+}
+
+// leakyWrapper prints all that it was given. The first process that finds the file $CRASH ends with a secret as its last words.
+const leakyWrapper = `#!/bin/sh
+env; echo "$@"; cat "$0.encoded"
+case "$LITERAL_DB" in *xxxxx*) exit 9 ;; esac
+if [ "$1" = migrate ]; then exit 0; fi
+if [ -n "$CRASH" ] && mkdir "$CRASH.taken" 2>/dev/null; then
+	until [ -e "$CRASH" ]; do sleep 0.1; done
+	printf '%s' "$AMQP_URL $DATABASE_URL $LICENCE"; exit 1
+fi
+exec "$(dirname "$0")/service"
+`
+
+func plantSecrets(t *testing.T, s shared) *planted {
+	t.Helper()
+	p := &planted{secrets: map[string]string{}, crash: filepath.Join(t.TempDir(), "crash")}
+	plant := func(input string) string {
+		p.secrets[input] = "s3cr3t/" + input + "+é&x"
+		return p.secrets[input]
+	}
+	inURL := func(input string) string { return url.QueryEscape(plant(input)) }
+	for input, address := range map[string]string{"broker": s.uri, "database": s.postgres} {
+		p.secrets[input], _ = must.Get(url.Parse(address))(t).User.Password()
+	}
+	p.args = inventoryExample(t,
+		change{"definitions.json", "{", `{"users": [{"name": "app", "password": "` + plant("user") + `"}], "parameters": [{"component": "shovel", "name": "s", ` +
+			`"value": {"src-uri": "amqp://app:` + inURL("shovel") + `@mq"}}],`},
+		change{"schema.sql", "CREATE TABLE", "-- psql postgres://app:" + inURL("sql") + "@db\nCREATE TABLE"})
+	wrapper := filepath.Join(filepath.Dir(p.args[1]), "wrapper")
+	must.Do(t, os.WriteFile(wrapper, []byte(leakyWrapper), 0o755))
+	must.Do(t, os.WriteFile(wrapper+".encoded", []byte(inURL("env")+"\n"), 0o600))
+	asYAML := func(value any) string { return string(must.Get(json.Marshal(value))(t)) }
+	p.args = slices.Concat(p.args[:2], set("load.rate=120", "load.duration=1s", "faults=[]", "service.count=2", "expect.busy_machine=true",
+		"service.command="+asYAML([]string{wrapper, "--password", plant("argument"), "--token=" + inURL("flag")}),
+		"setup.command="+asYAML([]string{wrapper, "migrate", "postgres://app:" + inURL("migration") + "@db"}),
+		"message.headers="+asYAML(map[string]string{"authorization": "Bearer " + plant("header")}),
+		"labels="+asYAML(map[string]string{"dsn": "postgres://app:" + inURL("label") + "@db"}),
+		"service.env="+asYAML(map[string]string{
+			"AMQP_URL": "{{amqp}}", "DATABASE_URL": "{{postgres}}", "JDBC": "{{jdbc}}", "MQ": "{{amqp_password}}", "DB": "{{postgres_password}}",
+			"LICENCE": `{{env "LICENCE"}}`, "CRASH": `{{env "CRASH"}}`, "LITERAL_DB": "mysql://app:" + inURL("address") + "@db", "DB_PASSWORD": plant("variable"),
+		})))
+	p.env = append(s.env(), "LICENCE="+p.secrets["env"], "CRASH=")
+	return p
+}
+
+// search fails for every secret in the outputs, plain or encoded.
+func (p *planted) search(t *testing.T, outputs map[string]string) {
+	t.Helper()
+	for where, text := range outputs {
+		for input, value := range p.secrets {
+			core, _, _ := strings.Cut(value, "+") // encodings differ after it
+			if strings.Contains(text, core) || strings.Contains(text, url.QueryEscape(core)) {
+				t.Errorf("the secret of %s is in %s", input, where)
+			}
+		}
+	}
+}
+
+func filesIn(t *testing.T, dir string) map[string]string {
+	t.Helper()
+	return everythingTold(t, run{dir: dir})
+}
+
+func TestNoSecretReachesAnyOutput(t *testing.T) {
+	t.Parallel()
+	s := sharedServers(t)
+	p, storage, collector := plantSecrets(t, s), newStorage(t), tracetest.Start(t)
+	p.secrets["upload"], p.secrets["otlp"] = "s3cr3t-upload", "s3cr3t-otlp"
+	dir := filepath.Join(t.TempDir(), "out")
+	running := start(t, call{
+		args: slices.Concat(p.args, []string{"-z", endless, "-o", dir, "--otlp", collector.URL}),
+		env:  slices.Concat(p.env, []string{"CRASH=" + p.crash, "SPILLWAY_UPLOAD=" + storage.URL + "/run?sig=s3cr3t-upload", "OTEL_EXPORTER_OTLP_HEADERS=key=s3cr3t-otlp"}),
+	})
+	running.awaitSecond(1)
+	must.Do(t, os.WriteFile(p.crash, nil, 0o600))
+	running.awaitOutput("ended by itself")
+	outputs := map[string]string{"the metrics": metricsPage(t, running)}
+	running.signal(os.Interrupt)
+	r := readRun(t, running.wait(), dir, 130)
+	if said := r.finding(t, "service-ended"); strings.Count(said, "xxxxx") < 3 {
+		t.Errorf("want the service's last words with three masks: %s", said)
+	}
+	outputs["the traces"] = fmt.Sprint(collector.Traces())
+	maps.Copy(outputs, everythingTold(t, r))
+	maps.Copy(outputs, storage.files(t))
+	if log := outputs[filepath.Join(dir, "service-1.log")]; !strings.Contains(log, "LICENCE=xxxxx\n") {
+		t.Errorf("the service's log lacks its masked environment:\n%s", log)
+	}
+
+	must.Do(t, os.Remove(p.crash+".taken"))
+	early := spillway(t, call{args: slices.Concat(p.args, set("service.count=1"), []string{"-o", filepath.Join(t.TempDir(), "out")}), env: append(p.env, "CRASH="+p.crash)})
+	if early.code != 6 {
+		t.Errorf("a service that ends at once: exit %d, want 6", early.code)
+	}
+	outputs["the error of an early end"] = early.said()
+	for _, args := range [][]string{
+		{"report", dir, "--format", "markdown"}, slices.Concat([]string{"profile", "show"}, p.args[1:]), slices.Concat(p.args, []string{"--set", "nonsense=a://b:" + p.secrets["upload"] + "@c"}),
+	} {
+		outputs[strings.Join(args[:2], " ")] = spillway(t, call{args: args, env: p.env}).said()
+	}
+	p.search(t, outputs)
+}
+
+// TestABaselineHasNoSecretsAndStillRuns has a service that ends if it gets a masked password.
+func TestABaselineHasNoSecretsAndStillRuns(t *testing.T) {
+	t.Parallel()
+	long(t)
+	p := plantSecrets(t, sharedServers(t))
+	baseline, runs := filepath.Join(t.TempDir(), "baseline"), filepath.Join(t.TempDir(), "runs")
+	gate := slices.Concat([]string{"gate", "--baseline", baseline}, p.args[1:])
+	accepted := spillway(t, call{args: slices.Concat(gate, []string{"--accept", "a test"}), env: p.env})
+	if accepted.code != 0 {
+		t.Fatalf("accept: exit %d\n%s", accepted.code, accepted.said())
+	}
+	gated := spillway(t, call{args: slices.Concat(gate, []string{"--pairs", "1", "-o", runs}), env: p.env})
+	if _, err := os.Stat(filepath.Join(runs, "a", "01", "result.json")); err != nil {
+		t.Errorf("the baseline did not run: %v\n%s", err, gated.said())
+	}
+	alone := spillway(t, call{args: []string{"run", filepath.Join(baseline, "profile.yaml"), "-o", filepath.Join(t.TempDir(), "out")}, env: p.env})
+	if !strings.Contains(alone.said(), "service.env.LITERAL_DB") {
+		t.Errorf("a run of the saved profile does not name the masked key:\n%s", alone.said())
+	}
+	outputs := map[string]string{"accept": accepted.said(), "gate": gated.said()}
+	maps.Copy(outputs, filesIn(t, baseline))
+	maps.Copy(outputs, filesIn(t, runs))
+	p.search(t, outputs)
+}

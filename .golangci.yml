@@ -380,6 +380,7 @@ linters:
             - spillway/internal/latency$
             - spillway/internal/ledger$
             - spillway/internal/metrics$
+            - spillway/internal/migration$
             - spillway/internal/postgres$
             - spillway/internal/profile$
             - spillway/internal/rawio$
@@ -577,6 +578,10 @@ linters:
             - { pkg: spillway/loadgen, desc: the two sides of the path never see each other }
             - { pkg: spillway/internal/broker/rabbit, desc: workers speak the port; a driver is handed in }
           allow: [spillway/internal/broker/rabbit/rabbittest$]
+        migrations: # reads SQL, and applies it on a connection that it is given
+          list-mode: strict
+          files: ["**/internal/migration/*.go", "!$test"]
+          allow: [$gostd, github.com/jackc/pgx/v5/pgconn$, spillway/internal/intake$, spillway/internal/secret$]
         database:
           list-mode: strict
           files: ["**/internal/postgres/*.go", "!$test"]

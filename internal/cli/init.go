@@ -29,7 +29,7 @@ type initFlags struct {
 }
 
 // ofBroker are the flags of servers that lead to a broker.
-var ofBroker = []string{"uri", "management", "username", "password-file", "tls-ca", "tls-cert", "tls-key", "tls-server-name", "allow-host"}
+var ofBroker = []string{"uri", "management", "username", "password-file", "prefer-env-login", "tls-ca", "tls-cert", "tls-key", "tls-server-name", "allow-host"}
 
 func (a *app) newInit() *cobra.Command {
 	var f initFlags

@@ -23,12 +23,7 @@ func (s *summary) account() {
 	s.printf("  came to\n")
 	s.row(1, "settled, effects unknown", m.Settled, false)
 	s.row(1, "applied to the database", m.Applied, checked)
-	if m.WithoutEffect != nil {
-		s.row(2, "handled without effect", *m.WithoutEffect, true)
-	}
-	if m.Unacked != nil {
-		s.row(2, "never acked", *m.Unacked, false)
-	}
+	s.appliedDetails()
 	s.row(1, "refused by the business", m.Refused, false)
 	s.row(1, "ignored", m.Ignored, false)
 	s.row(1, "parked", m.Parked, true)
@@ -278,5 +273,15 @@ func (s *summary) traces() {
 			took = SpanText(*m.Seconds)
 		}
 		s.printf("  %-8s %9s  x-seq %-8d trace %s\n", Plain(m.Why), took, m.Seq, Plain(m.TraceID))
+	}
+}
+
+// appliedDetails adds what is known of the messages that a user's service has applied.
+func (s *summary) appliedDetails() {
+	if n := s.r.Messages.WithoutEffect; n != nil {
+		s.row(2, "handled without effect", *n, true)
+	}
+	if n := s.r.Messages.Unacked; n != nil {
+		s.row(2, "never acked", *n, false)
 	}
 }

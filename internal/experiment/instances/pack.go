@@ -44,7 +44,7 @@ func marshal(p *profile.Profile) []byte {
 // unpack is the inverse of Pack. The files are in memory then.
 func unpack(text []byte, named map[string][]byte) (*profile.Profile, load.Files, error) {
 	source, files := profile.Source{Name: "the run's profile", Data: text}, load.Files{}
-	p, err := profile.Parse(source, nil, localFiles)
+	_, err := profile.Parse(source, nil, localFiles)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -58,7 +58,7 @@ func unpack(text []byte, named map[string][]byte) (*profile.Profile, load.Files,
 			return nil, nil, err
 		}
 	}
-	p, err = profile.Parse(source, nil, files.Reader(dir))
+	p, err := profile.Parse(source, nil, files.Reader(dir))
 	return p, files, err
 }
 

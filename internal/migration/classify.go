@@ -124,16 +124,9 @@ func (st *statement) replaceWithDatabase(from, to int, prefix string) {
 
 // classifyRole handles statements on roles, which all databases of a server share.
 func classifyRole(st *statement, ts tokens) bool {
-	onRole := ts.at(1).is("ROLE", "USER", "GROUP") && !ts.contains("MAPPING FOR", "MAPPING IF")
 	switch {
-	case onRole && ts.startsWith("CREATE"):
-		st.kind = createRole
-	case onRole && ts.startsWith("ALTER") && ts.at(3).is("SET", "RESET"): // for the run's database only, so that it goes with that
-		st.replaceWithDatabase(ts[2].end(), ts[2].end(), " IN DATABASE ")
-	case onRole && ts.startsWith("ALTER") && ts.index("IN DATABASE") == 3 && len(ts) > 5:
-		st.replaceWithDatabase(ts[5].offset, ts[5].end(), "")
-	case onRole && ts.startsWith("ALTER", "DROP"):
-		st.kind, st.roles = alterRole, [][]string{ts.list(max(2, ts.index("IF EXISTS")+2)).names()}
+	case ts.at(0).is("CREATE", "ALTER", "DROP") && ts.at(1).is("ROLE", "USER", "GROUP") && !ts.contains("MAPPING FOR", "MAPPING IF"):
+		classifyRoleDefinition(st, ts)
 	case ts.startsWith("DROP OWNED BY", "REASSIGN OWNED BY"):
 		st.kind, st.roles = alterRole, [][]string{ts.list(3).names()}
 	case ts.startsWith("GRANT", "REVOKE") && !ts.contains("ON"): // a membership goes with either of its roles
@@ -145,6 +138,20 @@ func classifyRole(st *statement, ts tokens) bool {
 		return false
 	}
 	return true
+}
+
+// classifyRoleDefinition handles CREATE, ALTER and DROP ROLE.
+func classifyRoleDefinition(st *statement, ts tokens) {
+	switch {
+	case ts.startsWith("CREATE"):
+		st.kind = createRole
+	case ts.startsWith("ALTER") && ts.at(3).is("SET", "RESET"): // for the run's database only, so that it goes with that
+		st.replaceWithDatabase(ts[2].end(), ts[2].end(), " IN DATABASE ")
+	case ts.startsWith("ALTER") && ts.index("IN DATABASE") == 3 && len(ts) > 5:
+		st.replaceWithDatabase(ts[5].offset, ts[5].end(), "")
+	default:
+		st.kind, st.roles = alterRole, [][]string{ts.list(max(2, ts.index("IF EXISTS")+2)).names()}
+	}
 }
 
 // classifyPrivilege handles the statements that only say who may do what.

@@ -188,3 +188,10 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestScript_emptyFileIsNotVerbatim(t *testing.T) {
+	t.Parallel()
+	if s := must.Get(parseFile("a.sql", nil))(t); s.Verbatim() || s.String() != "plain SQL, 0 statements" {
+		t.Errorf("a failed export would go unnoticed: %s", s)
+	}
+}

@@ -61,7 +61,7 @@ var connectArgument = regexp.MustCompile(`^(?:-reuse-previous=\w+\s+)?(?:.*\bdbn
 
 // connect starts a new session in the run's database, whichever database is named.
 func (p *parser) connect(line int, args string) {
-	if m := connectArgument.FindStringSubmatch(args); m != nil && m[2] != "-" {
+	if m := connectArgument.FindStringSubmatch(args); len(m) == 3 && m[2] != "-" {
 		p.connection.current = m[1] + m[2]
 	}
 	p.unit().autocommit = true

@@ -82,8 +82,10 @@ func parseFile(name string, data []byte) (*Script, error) {
 	return s, nil
 }
 
-// Verbatim reports whether the script is one file of plain SQL, all of which runs.
-func (s *Script) Verbatim() bool { return s.tool == plain && !s.IsDir && len(s.omitted) == 0 }
+// Verbatim reports whether the script is one file of plain SQL, not empty, all of which runs.
+func (s *Script) Verbatim() bool {
+	return s.tool == plain && !s.IsDir && len(s.omitted) == 0 && s.statements > 0
+}
 
 // String says how the script was read and what of it will not run.
 func (s *Script) String() string {

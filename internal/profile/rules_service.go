@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/url"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -48,8 +49,21 @@ func userServiceIsWhole(j *ruleContext) {
 		}
 	}
 	j.idHasItsPlace()
+	j.setupCommandIsLiteral()
 	if u, err := url.Parse(s.Ready); s.Ready != ReadyConsumers && (err != nil || u.Host == "" || u.Scheme != "http" || u.User != nil) {
 		j.report("service.ready", "want %s, or an address such as http://127.0.0.1:8080/health", ReadyConsumers)
+	}
+}
+
+// envTemplate matches the templates of service.env.
+var envTemplate = regexp.MustCompile(`\{\{\s*(postgres|jdbc|amqp|env\b)`)
+
+// setupCommandIsLiteral refuses templates in arguments: filled in, they would show a password in the process list.
+func (j *ruleContext) setupCommandIsLiteral() {
+	for i, argument := range j.Setup.Command {
+		if envTemplate.MatchString(argument) {
+			j.report(fmt.Sprintf("setup.command.%d", i), "takes no template, since other users can read arguments; put it into the variable of service.env that the tool reads")
+		}
 	}
 }
 

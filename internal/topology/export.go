@@ -55,10 +55,10 @@ var builtIn = []definedExchange{{"amq.direct", "direct"}, {"amq.fanout", "fanout
 // definedKinds are what is taken over. Users, permissions and parameters, such as shovels to other brokers, are not.
 var definedKinds = []string{"exchanges", "queues", "bindings", "policies"}
 
-// Limits of an export. They bound the memory of reading one, and are enough for about 80,000 queues with a binding each.
+// Limits of an export. They bound the memory of reading one, and are enough for about 50,000 queues with a binding each.
 const (
-	maxObjects = 320_000
-	maxValues  = 4_000_000
+	maxObjects = 200_000
+	maxValues  = 1_000_000
 )
 
 // UsedParts returns the exchanges, queues, bindings and policies of the virtual host that has a queue, as compact JSON with sorted keys.

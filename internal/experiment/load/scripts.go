@@ -42,7 +42,7 @@ func originalSum(data []byte) (sum string, masked bool) {
 	if bytes.Contains(data[max(0, len(data)-tail):], []byte("-- spillway masked")) {
 		text := bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n")) // git may have converted it
 		m := maskedNotePattern.FindSubmatch(text[max(0, len(text)-tail):])
-		if m != nil && checksum(text[:len(text)-len(m[0])]) == string(m[2]) {
+		if len(m) == 3 && checksum(text[:len(text)-len(m[0])]) == string(m[2]) {
 			return string(m[1]), true
 		}
 	}

@@ -35,6 +35,10 @@ var positions = []position{
 	{[]string{"@tcp("}, regexp.MustCompile(`\w:([^\s"']+)@tcp\(`)},
 	// name=value in a query, a connection string or a flag.
 	{append([]string{"sig=", "pwd="}, names...), regexp.MustCompile(`(?i)(?:` + anyName + `|\bsig|;pwd)=(?:'([^'\n]+)'|"([^"\n]+)"|([^\s&;"']+))`)},
+	// --name value in a command line that is one text, as after sh -c.
+	{names, regexp.MustCompile(`(?i)(?:^|\s)--[\w.-]*(?:` + anyName + `) +(?:'([^'\n]+)'|"([^"\n]+)"|([^\s;"'-][^\s;"']*))`)},
+	// An HTTP header as curl -H takes it: at the start of the text, or after a quote.
+	{names, regexp.MustCompile(`(?i)(?:^|["'])(?:authorization|api-key|\w[\w-]*-(?:` + anyName + `)): *([^\s"'][^"'\r\n]*)`)},
 	// "name": "value" in JSON.
 	{names, regexp.MustCompile(`(?i)(?:` + anyName + `)"\s*:\s*"((?:[^"\\\n]|\\.)+)"`)},
 	// PASSWORD 'value' in SQL.
@@ -57,7 +61,7 @@ func Find(name, text string) (values []string) {
 }
 
 func replace(name, text string, with func(value string) string) string {
-	if text != "" && !isTemplate(text) && secretName.MatchString(name) {
+	if text != "" && !isHarmless(text) && secretName.MatchString(name) {
 		return with(text)
 	}
 	lower := strings.ToLower(text)
@@ -74,7 +78,7 @@ func (p position) replace(text string, with func(value string) string) string {
 	done := 0
 	for _, match := range p.pattern.FindAllStringSubmatchIndex(text, -1) {
 		for group := 2; group < len(match); group += 2 {
-			if from, to := match[group], match[group+1]; from >= 0 && !isTemplate(text[from:to]) {
+			if from, to := match[group], match[group+1]; from >= 0 && !isHarmless(text[from:to]) {
 				out.WriteString(text[done:from] + with(text[from:to]))
 				done = to
 			}
@@ -83,7 +87,10 @@ func (p position) replace(text string, with func(value string) string) string {
 	return out.String() + text[done:]
 }
 
-func isTemplate(text string) bool { return strings.Contains(text, "{{") }
+// isHarmless reports whether a value is a template, or a boolean as in VERIFY_SIGNATURE=false.
+func isHarmless(text string) bool {
+	return strings.Contains(text, "{{") || strings.EqualFold(text, "true") || strings.EqualFold(text, "false")
+}
 
 func containsAny(text string, parts []string) bool {
 	for _, part := range parts {

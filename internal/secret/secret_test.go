@@ -32,6 +32,9 @@ func TestMask(t *testing.T) {
 		{"", "-Dspring.datasource.password=hunter2", "-Dspring.datasource.password=xxxxx"},
 		{"", `{"db":{"password": "a\"b"},"user":"app"}`, `{"db":{"password": "xxxxx"},"user":"app"}`},
 		{"", "CREATE ROLE app PASSWORD 'it''s';", "CREATE ROLE app PASSWORD 'xxxxx';"},
+		{"", "migrate --db-password hunter2 up; seed --token 'two words'", "migrate --db-password xxxxx up; seed --token 'xxxxx'"},
+		{"-H", "Authorization: Bearer abc", "Authorization: xxxxx"},
+		{"-c", `curl -H 'X-Api-Key: abc' -H "X-Auth-Token:def" http://host`, `curl -H 'X-Api-Key: xxxxx' -H "X-Auth-Token:xxxxx" http://host`},
 		{"DB_PASSWORD", "two words", "xxxxx"},
 		{"RABBITMQ_PASS", "guest", "xxxxx"},
 		{"Authorization", "Bearer abc", "xxxxx"},
@@ -49,6 +52,8 @@ func TestMaskLeavesWhatIsNoSecret(t *testing.T) {
 		{"", "http://host:8080/users/ann@example.org"}, {"", "amqp://guest@localhost:5672/"}, {"", "http://[::1]:80/@x"},
 		{"", "amqp://{{amqp_user}}:{{amqp_password}}@{{amqp_host}}"}, {"", `mysql://app:{{env "DB"}}@db`}, {"", `password={{env "DB"}}`},
 		{"DB_PASSWORD", "{{postgres_password}}"}, {"DB_PASSWORD", ""}, {"TOKEN_TTL", "60"}, {"ROUTING_KEY", "orders"}, {"BYPASS", "1"}, {"PWD", "/srv"},
+		{"VERIFY_SIGNATURE", "false"}, {"", "--use-token=True"}, {"", "psql --no-password --file a.sql"}, {"", "migrate --password-file secret.txt"},
+		{"", "password: must not be empty"}, {"", "message.headers.x-api-key: is a list"}, {"", `curl -H 'Authorization: Bearer {{env "KEY"}}'`},
 		{"", "--password-file=secret.txt"}, {"", "retry.tokens.ratio=0.1"}, {"", `password authentication failed for user "app"`},
 	} {
 		if got := secret.Mask(row[0], row[1]); got != row[1] {

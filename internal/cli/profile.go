@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -78,7 +79,7 @@ func (a *app) newProfileShow() *cobra.Command {
 				return err
 			}
 			if !effective && len(sets) == 0 {
-				_, err := a.stdout.Write(source.Data)
+				_, err := a.stdout.Write(a.withoutSecrets(source))
 				return err
 			}
 			p, err := parseProfile(source, overrides{sets: sets})
@@ -92,6 +93,19 @@ func (a *app) newProfileShow() *cobra.Command {
 	cmd.Flags().BoolVar(&effective, "effective", false, "with defaults and settings written out")
 	addSetFlag(cmd, &sets)
 	return cmd
+}
+
+// withoutSecrets returns a profile as it is written, unless it has a secret: then it is the effective one, masked.
+func (a *app) withoutSecrets(source profile.Source) []byte {
+	p, err := profile.Parse(source, nil)
+	if err != nil {
+		return source.Data // without its keys, nothing tells what is a secret
+	}
+	if masked := profile.Marshal(p); !bytes.Equal(masked, profile.MarshalWithSecrets(p)) {
+		a.warn("the profile has a secret, so it is shown as with --effective, and masked")
+		return masked
+	}
+	return source.Data
 }
 
 func (a *app) newProfileValidate() *cobra.Command {

@@ -103,3 +103,12 @@ func TestProfileKeysExplainsThemThoseOfTheShippedProfilesFirst(t *testing.T) {
 		t.Errorf("exit %d with %s", code, errs)
 	}
 }
+
+func TestProfileShowMasksSecrets(t *testing.T) {
+	t.Parallel()
+	const text = "name: a\nload: {rate: 1, duration: 1s}\neffect: {kind: command, command: [./handler, --token, hunter2]}\n"
+	code, out, errs := runVerb(t, text, "profile", "show", "-")
+	if code != result.ExitPass || strings.Contains(out, "hunter2") || !strings.Contains(out, "xxxxx") || !strings.Contains(errs, "--effective") {
+		t.Errorf("exit %d with\n%s%s", code, out, errs)
+	}
+}

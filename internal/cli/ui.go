@@ -10,6 +10,7 @@ import (
 
 	"spillway/internal/live"
 	"spillway/internal/result"
+	"spillway/internal/secret"
 	"spillway/internal/web"
 )
 
@@ -18,10 +19,11 @@ const uiCloseTimeout = 3 * time.Second
 
 // ui is the live page of a run and its server. A nil ui is a run without one.
 type ui struct {
-	page   *live.Page
-	server *live.Server
-	folder string
-	forget func() bool // of the interruption
+	page    *live.Page
+	server  *live.Server
+	secrets *secret.Set
+	folder  string
+	forget  func() bool // of the interruption
 }
 
 // openUI serves the live page when a run was asked for it, and tells its address.
@@ -33,7 +35,7 @@ func (a *app) openUI(ctx context.Context, addr, folder string, p *panel) (*ui, e
 		p.say("live page: off, since $CI is set")
 		return nil, nil
 	}
-	u := &ui{page: live.NewPage(), folder: folder}
+	u := &ui{page: live.NewPage(), folder: folder, secrets: secret.From(ctx)}
 	var err error
 	u.server, err = live.Serve(ctx, live.Config{Page: u.page, Addr: addr, Look: web.Live(), Stop: func() { interrupt(ctx) }})
 	if err != nil {
@@ -88,7 +90,7 @@ func (u *ui) finish(res *result.Result, err error) error {
 		end.Sentence = res.Sentence()
 	}
 	if err != nil {
-		end.Error = err.Error()
+		end.Error = u.secrets.Redact(err.Error())
 	}
 	u.page.Finish(end)
 	ctx, cancel := context.WithTimeout(context.Background(), uiCloseTimeout)

@@ -3,12 +3,15 @@ package cli
 import (
 	"context"
 	"errors"
+	"io"
+	"net/http"
 	"strings"
 	"testing"
 
 	"spillway/internal/experiment"
 	"spillway/internal/live"
 	"spillway/internal/must"
+	"spillway/internal/secret"
 	"spillway/internal/web"
 )
 
@@ -74,4 +77,19 @@ func TestTheButtonInterruptsAsCtrlCDoes(t *testing.T) { //nolint:paralleltest //
 		t.Errorf("the cause is %v, want %v", cause, errInterrupted)
 	}
 	interrupt(t.Context()) // of no signals: nothing happens
+}
+
+func TestTheLivePageMasksTheFinalError(t *testing.T) {
+	t.Parallel()
+	a := &app{stdout: io.Discard, stderr: io.Discard, getenv: func(string) string { return "" }}
+	p := a.newPanel(true)
+	defer p.close()
+	u := must.Get(a.openUI(secret.NewContext(t.Context(), secretsOf([]string{"--token=hunter2"})), live.DefaultAddr, t.TempDir(), p))(t)
+	request := must.Get(http.NewRequestWithContext(t.Context(), http.MethodGet, u.server.URL()+"events", nil))(t)
+	response := must.Get(http.DefaultClient.Do(request))(t)
+	defer response.Body.Close()
+	_ = u.finish(nil, errors.New("hunter2 was refused")) // it returns its argument
+	if events := string(must.Get(io.ReadAll(response.Body))(t)); !strings.Contains(events, "xxxxx was refused") {
+		t.Errorf("the page got\n%s", events)
+	}
 }

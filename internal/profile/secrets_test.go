@@ -74,3 +74,13 @@ func TestRecordedSecretsAreMaskedAndNothingElse(t *testing.T) {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }
+
+func TestSyntaxErrorsDoNotQuoteASecret(t *testing.T) {
+	t.Parallel()
+	for _, first := range `|>*&!%@"'[{#,?:-` + "`" {
+		text := "name: a\nservice:\n  env:\n    DB_PASSWORD: " + string(first) + "hunter2\n"
+		if _, err := profile.Parse(profile.Source{Data: []byte(text)}, nil); err == nil || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("a password that starts with %c: %v", first, err)
+		}
+	}
+}

@@ -102,6 +102,9 @@ func syntaxProblem(file string, err error) *Problem {
 		return p
 	}
 	p.Message = "is not valid YAML: " + syntax.GetMessage()
+	if strings.Contains(p.Message, "invalid header option") { // it quotes the value, which may be a password
+		p.Message = "is not valid YAML: a value that starts with | or > needs quotes"
+	}
 	if tk := syntax.GetToken(); tk != nil && tk.Position != nil {
 		p.Line, p.Column = tk.Position.Line, tk.Position.Column
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -19,6 +20,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/redrive"
 	"spillway/internal/result"
+	"spillway/internal/secret"
 	"spillway/internal/topology"
 )
 
@@ -96,6 +98,11 @@ type Processed struct{ Applied, Refused, Duplicates, Retried, Parked int64 }
 // Redrive moves messages back, see redrive.Run. With work, the workers of the run's profile work them off beside it, until the work
 // queue and the tiers are empty and nothing is held.
 func (p *Parking) Redrive(ctx context.Context, o redrive.Options, work bool) (sum redrive.Summary, done Processed, err error) {
+	if work {
+		if err := p.checkEffect(); err != nil {
+			return sum, done, err
+		}
+	}
 	site, b, err := p.site(ctx)
 	if err != nil {
 		return redrive.Summary{}, Processed{}, err
@@ -124,6 +131,17 @@ func (p *Parking) Redrive(ctx context.Context, o redrive.Options, work bool) (su
 		return sum, done, err
 	}
 	return p.redriveAndWork(ctx, o, site)
+}
+
+// checkEffect refuses an effect whose secret was masked: its calls would fail, and park the messages again.
+func (p *Parking) checkEffect() error {
+	for _, key := range p.Profile.MaskedKeys() {
+		if strings.HasPrefix(key, "effect.") {
+			return environment("--work: %s has %s in place of a secret, so nothing was moved; write the value into the run's %s, or leave out --work",
+				key, secret.Placeholder, result.FileProfile)
+		}
+	}
+	return nil
 }
 
 // routeCloseTimeout bounds the removal of what a route has declared, also after an interrupt.

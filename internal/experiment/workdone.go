@@ -29,7 +29,7 @@ func (r *run) findUndone(res *result.Result, f *verdict.Findings) {
 	m.Unacked = &r.Account.Unacked
 	if neverAcked(p, m, r.Drained) {
 		f.Missed(result.CodeExpectation, "%s applied messages were never acked; they were back in the work queue when the service had stopped, "+
-			"so make it ack after its commit", result.NumberText(float64(*m.Unacked)))
+			"so make it ack within %v of its commit, or on SIGTERM", result.NumberText(float64(*m.Unacked)), ackGrace)
 	}
 }
 
@@ -63,6 +63,9 @@ func parkingReasons(m *result.Messages) string {
 	var reasons []string
 	for _, reason := range slices.Sorted(maps.Keys(m.ParkedByReason)) {
 		if n := m.ParkedByReason[reason]; n > 0 && reason != event.ReasonUnseen {
+			if reason == string(retry.ForbiddenTransition) { // without a failure setting, it stands for any permanent failure of the effect
+				reason = "rejected by the effect"
+			}
 			reasons = append(reasons, fmt.Sprintf("%s %d", reason, n))
 		}
 	}
@@ -83,10 +86,11 @@ func parkedRemedy(p *profile.Profile) string {
 	}
 }
 
-// neverAcked reports whether more applied messages are back in the work queue than expect.queued allows. After a drain that timed out, some may
-// be duplicates that nobody has taken yet; then only all of them prove it.
+// neverAcked reports whether more applied messages are back in the work queue than expect.queued allows. After a drain that timed out, a fault or a
+// replay, some may be duplicates that the service had not reached yet: the drain cannot see what it has prefetched. Then only all of them prove it.
 func neverAcked(p *profile.Profile, m *result.Messages, drained bool) bool {
-	return p.Expect.Queued != nil && *m.Unacked > *p.Expect.Queued && (drained || *m.Unacked == m.Applied)
+	duplicates := !drained || len(p.Faults) > 0 || p.Publish.Replay.Share > 0
+	return p.Expect.Queued != nil && *m.Unacked > *p.Expect.Queued && (!duplicates || *m.Unacked == m.Applied)
 }
 
 // stopsService reports whether the run stops a user's service before the audit, so that the broker requeues what it has not acked.

@@ -52,11 +52,22 @@ func TestNeverAcked(t *testing.T) {
 		"one is not":                  {unacked: 1, drained: true, want: true},
 		"a duplicate in a backlog":    {unacked: 1},
 		"a consumer stalled":          {unacked: 16, want: true},
+		"a replay in the prefetch":    {expect: "publish: {replay: {share: 0.5, after: 1s}}", unacked: 5, drained: true},
+		"a redelivery after a fault":  {expect: "faults: [{kind: postgres.stop, from: 1s, for: 1s}]", unacked: 5, drained: true},
+		"none is acked in a replay":   {expect: "publish: {replay: {share: 0.5, after: 1s}}", unacked: 16, drained: true, want: true},
 		"expect.queued allows it":     {expect: "expect: {queued: 5}", unacked: 5, drained: true},
 		"expect.queued is not tested": {expect: "expect: {queued: any}", unacked: 16, drained: true},
 	} {
 		if got := neverAcked(profileWith(t, plainLoad+row.expect), &result.Messages{Applied: 16, Unacked: &row.unacked}, row.drained); got != row.want {
 			t.Errorf("%s: %v, want %v", name, got, row.want)
 		}
+	}
+}
+
+func TestParkingReasons(t *testing.T) {
+	t.Parallel()
+	m := &result.Messages{ParkedByReason: map[string]int64{"forbidden-transition": 3, "attempts-exhausted": 2, "bad-json": 0}}
+	if got, want := parkingReasons(m), " (attempts-exhausted 2, rejected by the effect 3)"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

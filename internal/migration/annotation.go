@@ -39,7 +39,7 @@ var otherDowns = []string{"+migrate down", "+migrate down notransaction", "creat
 
 // parseAnnotation parses a line that begins with "--".
 func parseAnnotation(line string) annotation {
-	line = strings.Trim(line, "- \t")
+	line = strings.Trim(line, "- \t\r")
 	if line == "" || len(line) > maxAnnotation {
 		return annotation{}
 	}

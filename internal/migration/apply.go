@@ -166,8 +166,9 @@ func (s *Session) applyStatement(ctx context.Context, st *statement) (reason str
 	return "", s.exec(ctx, st.sql)
 }
 
-// harmlessInDump are the SQLSTATEs for an undefined table, object, function or schema, a duplicate schema, and a missing privilege.
-var harmlessInDump = []string{"42P01", "42704", "42883", "3F000", "42P06", "42501"}
+// harmlessInDump are the SQLSTATEs for an undefined table, object, function or schema, a duplicate schema, a missing privilege, and a
+// setting whose value the server lacks, such as a tablespace.
+var harmlessInDump = []string{"42P01", "42704", "42883", "3F000", "42P06", "42501", "22023"}
 
 // exec uses the extended protocol, in which the server refuses a second statement: none runs that the scanner has not seen.
 func (s *Session) exec(ctx context.Context, sql string) error {

@@ -111,6 +111,8 @@ func TestApply_transactions(t *testing.T) {
 		"-- migrate:up\nBEGIN; INSERT INTO a VALUES (5, 1)",
 		// The dump of a newer server, made with --clean.
 		dumpHeader + "dump\nSET setting_of_the_future = 0; ALTER TABLE s.t DROP CONSTRAINT c; DROP TABLE t; CREATE SCHEMA public",
+		// The dump of a server with tablespaces.
+		dumpHeader + "dump\nSET default_tablespace = no_such_tablespace; CREATE TABLE in_default_tablespace ()",
 	} {
 		if _, err := d.apply(text); err != nil {
 			t.Errorf("%s: %v", text, err)
@@ -155,6 +157,34 @@ func TestApply_leavesOtherDatabasesAlone(t *testing.T) {
 	d.want("SELECT count(*) FROM pg_database WHERE datname = '"+other.name+"_new'", "0")
 }
 
+// Scripts that recreate a database often disconnect its users first.
+func TestApply_leavesOtherSessionsAlone(t *testing.T) {
+	t.Parallel()
+	d, other := newDatabase(t, postgrestest.URI(t)), newDatabase(t, postgrestest.URI(t))
+	user := other.session()
+	must.Do(t, user.connect(t.Context()))
+	must.Get(d.apply(strings.ReplaceAll(`UPDATE pg_database SET datconnlimit = 1 WHERE datname = 'other';
+		UPDATE pg_catalog.pg_database SET datconnlimit = 1 WHERE datname = 'other';
+		SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_activity WHERE datname = 'other';
+		SELECT count(pg_catalog.PG_TERMINATE_BACKEND (pid, 5000)) FROM pg_stat_activity WHERE datname = 'other';
+		SELECT 'pg_terminate_backend(1)' INTO t`, "other", other.name)))(t)
+	if err := user.exec(t.Context(), "SELECT"); err != nil {
+		t.Errorf("the session in the other database: %v", err)
+	}
+	d.want("SELECT datconnlimit = 1 FROM pg_database, t WHERE datname = '"+other.name+"'", "f")
+}
+
+func TestApply_dumpKeepsCarriageReturns(t *testing.T) {
+	t.Parallel()
+	d := newDatabase(t, postgrestest.URI(t))
+	const text = dumpHeader + "dump\nCREATE TABLE t (a text);\nINSERT INTO t VALUES ('a\r\nb\rc');\n"
+	must.Get(d.apply(text))(t)
+	d.want("SELECT a FROM t", "a\r\nb\rc")
+	if masked := MaskPasswords([]byte(text + "CREATE ROLE a PASSWORD 'b';")); !strings.HasPrefix(string(masked), text) {
+		t.Errorf("the masked copy is %q", masked)
+	}
+}
+
 func TestApply_roles(t *testing.T) {
 	t.Parallel()
 	theirs, ours := newRole(t, "NOLOGIN"), postgrestest.SchemaName()
@@ -176,6 +206,41 @@ func TestApply_roles(t *testing.T) {
 	observer.want(created, "")
 	observer.want(`SELECT concat_ws(' ', rolcanlogin, shobj_description(r.oid, 'pg_authid'), (SELECT count(*) FROM pg_db_role_setting WHERE setrole = r.oid),
 		(SELECT count(*) FROM pg_auth_members WHERE member = r.oid)) FROM pg_roles r WHERE rolname = '`+theirs+"'", "f 0 0")
+}
+
+// These statements reach beyond the database in which they run.
+func TestApply_leavesSharedObjectsAlone(t *testing.T) {
+	t.Parallel()
+	theirs := newRole(t, "NOLOGIN")
+	d, other := newDatabase(t, postgrestest.URI(t)), newDatabase(t, postgrestest.URI(t))
+	names := strings.NewReplacer("theirs", theirs, "other", other.name)
+	must.Get(other.apply(names.Replace("GRANT CREATE ON DATABASE other TO theirs")))(t)
+	must.Get(d.apply(names.Replace(`DROP OWNED BY theirs; ALTER ROLE theirs IN DATABASE other SET work_mem = '7MB';
+		GRANT CREATE ON TABLESPACE pg_default TO theirs`)))(t)
+	d.want(names.Replace(`SELECT concat_ws(' ', has_database_privilege('theirs', 'other', 'CREATE'), has_tablespace_privilege('theirs', 'pg_default', 'CREATE'),
+		(SELECT datname FROM pg_db_role_setting JOIN pg_database d ON d.oid = setdatabase WHERE setrole = 'theirs'::regrole))`), "t f "+d.name)
+}
+
+func TestApply_roleOfTwoRunsGoesWithTheLast(t *testing.T) {
+	t.Parallel()
+	uri, role := postgrestest.URI(t), postgrestest.SchemaName()
+	first, second, observer := newDatabase(t, uri), newDatabase(t, uri), newDatabase(t, uri)
+	for _, d := range []*database{first, second} {
+		must.Get(d.apply("CREATE ROLE " + role + "; CREATE TABLE t (); GRANT ALL ON t TO " + role))(t)
+	}
+	exists := "SELECT count(*) FROM pg_roles WHERE rolname = '" + role + "'"
+	first.drop()
+	observer.want(exists, "1")
+	second.drop()
+	observer.want(exists, "0")
+}
+
+func TestApply_unusedRoleOutlastsOtherRuns(t *testing.T) {
+	t.Parallel()
+	d, role := newDatabase(t, postgrestest.URI(t)), postgrestest.SchemaName()
+	must.Get(d.apply("CREATE ROLE " + role))(t)
+	newDatabase(t, postgrestest.URI(t)).drop()
+	d.want("SELECT count(*) FROM pg_roles WHERE rolname = '"+role+"'", "1")
 }
 
 func TestApply_unprivilegedUser(t *testing.T) {

@@ -58,6 +58,8 @@ func classify(it item, dump bool) (statement, error) {
 	switch ts := it.tokens; {
 	case ts.startsWith("COPY") && ts.contains("FROM STDIN"):
 		st.kind = copyIn
+	case preparesDrop(it):
+		st.kind, st.extra = skipped, omitDatabase
 	case ts.startsWith("DO", "SELECT", "CALL"):
 		st.kind = procedural
 	case ts.startsWith("INSERT"):
@@ -87,6 +89,27 @@ func refusal(it item) error {
 
 func callsDblink(sql string) bool { // the pattern alone is slow on megabytes of rows
 	return (strings.Contains(sql, "dblink") || strings.Contains(sql, "DBLINK")) && bodyDblink.MatchString(sql)
+}
+
+// preparesDrop reports whether a statement ends sessions or edits the catalog of databases. Scripts do that before DROP DATABASE, and it
+// would hit the real database of that name.
+func preparesDrop(it item) bool {
+	return it.tokens.startsWith("UPDATE pg_database", "UPDATE pg_catalog . pg_database") ||
+		it.tokens.startsWith("SELECT", "WITH") && hasWord(it.text, "pg_terminate_backend", "pg_cancel_backend")
+}
+
+// hasWord reports whether a statement has one of the words outside quotes and comments, at any depth.
+func hasWord(sql string, words ...string) bool {
+	for s := newScanner(sql); s.pos < len(sql); {
+		start := s.pos
+		if _, err := s.advance(); err != nil {
+			return false
+		}
+		if (token{text: sql[start:s.pos]}).is(words...) {
+			return true
+		}
+	}
+	return false
 }
 
 // needsAutocommit reports whether a statement controls transactions itself, or is refused within one.

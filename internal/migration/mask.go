@@ -4,7 +4,6 @@ import (
 	"regexp"
 	"strings"
 
-	"spillway/internal/intake"
 	"spillway/internal/secret"
 )
 
@@ -23,11 +22,10 @@ var (
 // MaskPasswords returns SQL without the passwords of roles, user mappings and connection strings, or nil if it has none. Comments and Down
 // parts are masked, too. Rows of COPY, INSERT and UPDATE never change.
 func MaskPasswords(data []byte) []byte {
-	decoded, err := intake.Bytes(data)
+	text, err := decode(data)
 	if err != nil {
 		return nil
 	}
-	text := string(decoded)
 	var out strings.Builder
 	copied := 0
 	for s := newScanner(text); ; {

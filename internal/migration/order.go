@@ -48,7 +48,7 @@ func order(t tool, names []string) ([]string, error) {
 		all := numbered(names, numberedName)
 		return namesOf(all), checkUnique(slices.SortedStableFunc(slices.Values(all), compareVersions))
 	default:
-		return names, checkUnambiguous(numbered(names, numberedName))
+		return names, cmp.Or(checkNoUndo(names), checkUnambiguous(numbered(names, numberedName)))
 	}
 }
 
@@ -109,6 +109,24 @@ func checkUnambiguous(byName []versioned) error {
 	for i := 1; i < len(byName); i++ {
 		if compareVersions(byName[i-1], byName[i]) > 0 {
 			return fmt.Errorf("%s comes before %s by name, and after it by number; pad the numbers with zeros, or list the files in setup.sql", byName[i-1].name, byName[i].name)
+		}
+	}
+	return nil
+}
+
+// undoMarks are how other tools and conventions name a Down file, each with what the name of its Up file has instead.
+var undoMarks = [][2]string{
+	{"_down.sql", "_up.sql"}, {"-down.sql", "-up.sql"}, {"_down.sql", ".sql"}, {".undo.", ".do."}, {".rollback.sql", ".sql"}, {"_rollback.sql", ".sql"},
+}
+
+// checkNoUndo refuses plain files, sorted, of which one would undo another.
+func checkNoUndo(names []string) error {
+	for _, name := range names {
+		for _, mark := range undoMarks {
+			up := strings.Replace(name, mark[0], mark[1], 1)
+			if _, found := slices.BinarySearch(names, up); found && up != name {
+				return fmt.Errorf("%s seems to undo %s; list the files that are to run in setup.sql, or run the tool with setup.command", name, up)
+			}
 		}
 	}
 	return nil

@@ -1,6 +1,7 @@
 package migration
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"regexp"
@@ -59,8 +60,7 @@ const (
 
 // parse appends the units of a file to the script, and returns its problems.
 func (s *Script) parse(f File) []error {
-	data, err := intake.Bytes(f.Data)
-	text := string(data)
+	text, err := decode(f.Data)
 	if err == nil && (strings.HasPrefix(text, "PGDMP") || strings.Contains(text, "\x00")) {
 		err = errArchive
 	}
@@ -75,6 +75,15 @@ func (s *Script) parse(f File) []error {
 	p.run()
 	p.finish()
 	return p.problems
+}
+
+// decode returns a file as UTF-8 with line feeds. A dump that is still as pg_dump wrote it has carriage returns only in its data, where they stay.
+func decode(data []byte) (string, error) {
+	if bytes.HasPrefix(data, []byte(dumpHeader)) {
+		return string(data), nil
+	}
+	text, err := intake.Bytes(data)
+	return string(text), err
 }
 
 func inFile(name string, err error) error {
@@ -115,6 +124,9 @@ func (p *parser) run() {
 
 func (p *parser) annotation(it item) {
 	a := parseAnnotation(it.text)
+	if a.tool == "" && p.tool != plain { // to goose and dbmate, "-- Down migration" is a comment
+		return
+	}
 	switch a.kind {
 	case annotationUp:
 		if len(p.unit().statements) > 0 {

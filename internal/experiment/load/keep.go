@@ -48,7 +48,8 @@ func (r *File) keep(dir, name, queue string) (string, error) {
 	if !filepath.IsLocal(name) || filepath.Clean(name) == "." || ofARun(name) {
 		name = own
 	}
-	if _, err := os.Lstat(filepath.Join(dir, name)); err == nil && !r.isAt(filepath.Join(dir, name)) { // somebody else's
+	// The name may be somebody else's. A directory never keeps it: the original grows, and a gate reads both.
+	if _, err := os.Lstat(filepath.Join(dir, name)); (err == nil || r.isDir()) && !r.isAt(filepath.Join(dir, name)) {
 		name = own
 	}
 	path := filepath.Join(dir, name)

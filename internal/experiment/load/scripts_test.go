@@ -48,7 +48,7 @@ func TestKeep_scripts(t *testing.T) {
 	const role = "CREATE ROLE app PASSWORD 'hunter2';"
 	home := serviceFiles(t, map[string]string{"roles.sql": role, "db/V1__a.sql": role, "db/more/V2__b.sql": "b;", "db/.env": "hunter2"})
 	for name, want := range map[string]string{
-		"roles.sql": "roles.sql", filepath.Join(home, "roles.sql"): "roles-*.sql", "db": "db", filepath.Join(home, "db"): "migrations-*", ".": "migrations-*",
+		"roles.sql": "roles.sql", filepath.Join(home, "roles.sql"): "roles-*.sql", "db": "migrations-*", filepath.Join(home, "db"): "migrations-*", ".": "migrations-*",
 	} {
 		all, dir := Files{}, t.TempDir()
 		p := must.Get(readService(all, home, name))(t)
@@ -100,6 +100,20 @@ func TestReader_prefersOriginalToMaskedCopy(t *testing.T) {
 	must.Get(readService(both, home, "a.sql"))(t)
 	if got := string(both.Script("a.sql").Files[0].Data); !strings.Contains(got, "hunter2") {
 		t.Errorf("runs would use %s", got)
+	}
+}
+
+// A gate reads the profile of its baseline and the changed one.
+func TestReader_directoryWithNewMigration(t *testing.T) {
+	t.Parallel()
+	home, baseline := serviceFiles(t, map[string]string{"db/V1__a.sql": "a;"}), t.TempDir()
+	first, both := Files{}, Files{}
+	kept := must.Get(first.Keep(baseline, must.Get(readService(first, home, "db"))(t)))(t).Setup.SQL[0]
+	must.Do(t, os.WriteFile(filepath.Join(home, "db", "V2__b.sql"), []byte("b;"), 0o600))
+	must.Get(readService(both, baseline, kept))(t)
+	must.Get(readService(both, home, "db"))(t)
+	if before, after := len(both.Script(kept).Files), len(both.Script("db").Files); before != 1 || after != 2 {
+		t.Errorf("the baseline has %d migrations and the change %d, want 1 and 2", before, after)
 	}
 }
 

@@ -120,6 +120,25 @@ func TestRunChecksAllBeforeMoving(t *testing.T) {
 	}
 }
 
+// Checking must not hold a long queue in memory.
+func TestRunReadsLongQueueTwice(t *testing.T) {
+	t.Parallel()
+	for n, want := range map[int]int{prefetch: 1, prefetch + 1: 2} {
+		synctest.Test(t, func(t *testing.T) {
+			reads := 0
+			sum, err := Run(t.Context(), newQueue(n).options(func(id string) error {
+				if id == "0" {
+					reads++
+				}
+				return nil
+			}))
+			if err != nil || sum.Moved != int64(n) || reads != want {
+				t.Errorf("%d messages: %+v, %d reads, want %d; error %v", n, sum, reads, want, err)
+			}
+		})
+	}
+}
+
 func TestRunSkipsLargeMessages(t *testing.T) {
 	t.Parallel()
 	for _, n := range []int{3, prefetch + 1} {

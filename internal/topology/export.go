@@ -31,6 +31,7 @@ type definedExchange struct {
 }
 
 type definedQueue struct {
+	Vhost     string         `json:"vhost"` // only so that invalidJSON finds one that is no string
 	Name      string         `json:"name"`
 	Arguments map[string]any `json:"arguments"`
 }
@@ -95,6 +96,9 @@ func readDefinitions(text []byte, work string) (*definitions, error) {
 	vhost, err := d.vhostOf(work)
 	if err != nil {
 		return nil, err
+	}
+	if _, named := vhost.(string); !named && vhost != nil {
+		return nil, invalidJSON(text, errors.New("unexpected value for queues.vhost"))
 	}
 	for kind, items := range d.items {
 		items = slices.DeleteFunc(items, func(item map[string]any) bool {

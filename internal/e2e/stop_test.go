@@ -5,6 +5,7 @@ package e2e
 import (
 	"errors"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -93,6 +94,9 @@ func abort(t *testing.T, env, flags []string) {
 // TestAClosedTerminalInTheLoadDrainsAuditsAndSaves has the workers in processes of their own, which end in order.
 func TestAClosedTerminalInTheLoadDrainsAuditsAndSaves(t *testing.T) {
 	t.Parallel()
+	if signal.Ignored(syscall.SIGHUP) { // under nohup; a child inherits an ignored signal, but not a handler
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
+	}
 	s := sharedServers(t)
 	dir := t.TempDir()
 	p := start(t, call{args: inProcesses("-z", "5m", "-o", dir), env: s.env()})

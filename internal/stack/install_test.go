@@ -164,7 +164,7 @@ func TestInstallWithoutAMirrorFailsAndTheNextSucceeds(t *testing.T) {
 func TestInstallThatIsInterruptedOrKilledLeavesNoProcess(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
-	m.mirror.Hold = make(chan struct{})
+	release := m.mirror.Hold()
 	for _, row := range []struct {
 		signal os.Signal
 		left   []string
@@ -178,7 +178,7 @@ func TestInstallThatIsInterruptedOrKilledLeavesNoProcess(t *testing.T) {
 		eventually(t, allGone(pids))
 		m.has(row.left...)
 	}
-	close(m.mirror.Hold)
+	release()
 	m.expect("install", true)
 	m.has("forky-prometheus")
 }
@@ -186,14 +186,14 @@ func TestInstallThatIsInterruptedOrKilledLeavesNoProcess(t *testing.T) {
 func TestConcurrentInstallsDownloadOnce(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
-	m.mirror.Hold = make(chan struct{})
+	release := m.mirror.Hold()
 	first, second := m.held(), m.command("install")
 	log := must.Get(os.Create(filepath.Join(t.TempDir(), "log")))(t)
 	defer log.Close()
 	second.Stdout = log
 	must.Do(t, second.Start())
 	eventually(t, func() bool { return strings.Contains(tail(log.Name(), 1), "waiting for it") })
-	close(m.mirror.Hold)
+	release()
 	if one, other := first.Wait(), second.Wait(); one != nil || other != nil || m.mirror.Downloads.Load() != 1 {
 		t.Errorf("they end with %v and %v after %d downloads, want success after 1", one, other, m.mirror.Downloads.Load())
 	}

@@ -32,11 +32,10 @@ type Mirror struct {
 	URL       string
 	Keyring   string       // file with the public key
 	Downloads atomic.Int64 // requests for packages so far
-	// Hold makes downloads of packages wait until it is closed. Set it before the first request; nil does not wait.
-	Hold chan struct{}
 
-	dir string
-	key *openpgp.Entity
+	hold atomic.Pointer[chan struct{}] // see Hold
+	dir  string
+	key  *openpgp.Entity
 }
 
 // NewMirror serves an empty archive until the test ends. It skips the test on a system without apt.
@@ -52,9 +51,9 @@ func NewMirror(t *testing.T) *Mirror {
 	write(t, m.Keyring, public.String())
 	files := http.FileServer(http.Dir(m.dir))
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasSuffix(r.URL.Path, ".deb") && m.Downloads.Add(1) > 0 && m.Hold != nil {
+		if hold := m.hold.Load(); strings.HasSuffix(r.URL.Path, ".deb") && m.Downloads.Add(1) > 0 && hold != nil {
 			select {
-			case <-m.Hold:
+			case <-*hold:
 			case <-r.Context().Done():
 			}
 		}
@@ -63,6 +62,13 @@ func NewMirror(t *testing.T) *Mirror {
 	t.Cleanup(func() { server.CloseClientConnections(); server.Close() })
 	m.URL = server.URL
 	return m
+}
+
+// Hold makes downloads of packages wait until release is called.
+func (m *Mirror) Hold() (release func()) {
+	hold := make(chan struct{})
+	m.hold.Store(&hold)
+	return func() { close(hold) }
 }
 
 // Publish adds a suite with the packages, or replaces it.

@@ -161,6 +161,28 @@ func TestRedriveForeign_RefusesKeyWithoutDeadLetterRoute(t *testing.T) {
 	s.reject(t, 1)
 }
 
+func TestRedriveForeign_WarnsOfQueueThatDropsHead(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, "classic", "dead", false)
+	s.park(t, 1, amqp.Publishing{})
+	for queue, row := range map[string]struct {
+		arguments amqp.Table
+		warned    bool
+	}{
+		"length":       {amqp.Table{"x-max-length": 10}, true},
+		"bytes":        {amqp.Table{"x-max-length-bytes": 10, "x-overflow": "drop-head"}, true},
+		"rejects":      {amqp.Table{"x-max-length": 10, "x-overflow": "reject-publish"}, false},
+		"dead-letters": {amqp.Table{"x-max-length": 10, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dlq"}, false},
+		"unlimited":    {nil, false},
+	} {
+		must.Get(s.QueueDeclare(queue, true, false, false, false, row.arguments))(t)
+		end := spillway(t, call{args: []string{"redrive", "--vhost", s.name, "--from", "dlq", "--to", queue, "--dry-run"}, env: s.env()})
+		if end.code != 0 || strings.Contains(end.stderr, "discards its oldest messages") != row.warned {
+			t.Errorf("%s: exit %d, want a warning: %t\n%s", queue, end.code, row.warned, end.said())
+		}
+	}
+}
+
 func TestRedriveForeign_NeedsPermissions(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, "classic", "dead", false)

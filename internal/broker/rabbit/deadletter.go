@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"spillway/internal/broker"
@@ -26,6 +28,7 @@ type deadLetterCheck struct {
 	err       error                    // of loading
 	exchange  string                   // the queue's dead-letter exchange; "" for none, or the default exchange
 	key       *string                  // its dead-letter-routing-key; nil for none
+	dropsHead bool                     // it has a length limit, beyond which it discards its oldest messages
 	exchanges map[string]exchangeRoute // that can be reached from it; one that does not exist is absent
 }
 
@@ -75,14 +78,16 @@ func (c *deadLetterCheck) load(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	all := settings{}
 	for _, source := range e.sources() { // arguments come last, and override the policy
-		if name, ok := source["dead-letter-exchange"]; ok {
-			c.exchange = name
-		}
-		if key, ok := source["dead-letter-routing-key"]; ok {
-			c.key = &key
-		}
+		maps.Copy(all, source)
 	}
+	exchange, deadLetters := all["dead-letter-exchange"]
+	if key, ok := all["dead-letter-routing-key"]; ok {
+		c.key = &key
+	}
+	limited := all["max-length"] != "" || all["max-length-bytes"] != ""
+	c.exchange, c.dropsHead = exchange, limited && !deadLetters && !strings.HasPrefix(all["overflow"], "reject-publish")
 	c.exchanges = map[string]exchangeRoute{}
 	return c.loadExchange(ctx, c.exchange)
 }

@@ -157,6 +157,13 @@ const renamedDeaths = "x-redriven-death"
 
 func (r *redriveRoute) checkDeadLettering(ctx context.Context, keys []string, proven bool) error {
 	err := r.deadLetters.check(ctx, keys)
+	if r.deadLetters.dropsHead {
+		return r.once("overflow", func() error {
+			r.o.Warn(fmt.Sprintf("queue %q has a length limit and no dead-letter exchange, so it discards its oldest messages when it is full; "+
+				"set its overflow to reject-publish, or use --limit and --rate to stay below the limit", r.o.To))
+			return nil
+		})
+	}
 	if err == nil || errors.Is(err, broker.ErrUnsafeCopy) {
 		return err
 	}

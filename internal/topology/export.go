@@ -100,15 +100,7 @@ func readDefinitions(text []byte, work string) (*definitions, error) {
 	if _, named := vhost.(string); !named && vhost != nil {
 		return nil, invalidJSON(text, errors.New("unexpected value for queues.vhost"))
 	}
-	for kind, items := range d.items {
-		items = slices.DeleteFunc(items, func(item map[string]any) bool {
-			return vhost != nil && item["vhost"] != vhost // an export of a single one names it at its policies alone (RabbitMQ 3.10)
-		})
-		for _, item := range items {
-			delete(item, "vhost")
-		}
-		d.items[kind] = items
-	}
+	d.keepVhost(vhost)
 	d.dropLooseBindings()
 	own, err := json.Marshal(d.items)
 	if err == nil {
@@ -120,6 +112,19 @@ func readDefinitions(text []byte, work string) (*definitions, error) {
 	d.Exchanges = append(d.Exchanges, builtIn...)
 	d.index()
 	return d, nil
+}
+
+// keepVhost removes the items of other virtual hosts, and the name of this one.
+func (d *definitions) keepVhost(vhost any) {
+	for kind, items := range d.items {
+		items = slices.DeleteFunc(items, func(item map[string]any) bool {
+			return vhost != nil && item["vhost"] != vhost // an export of a single one names it at its policies alone (RabbitMQ 3.10)
+		})
+		for _, item := range items {
+			delete(item, "vhost")
+		}
+		d.items[kind] = items
+	}
 }
 
 // invalidJSON finds the position of an error by decoding the text again, as a whole.

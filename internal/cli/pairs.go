@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -34,6 +35,11 @@ type runner struct {
 // newRunner waits for the machine and has servers for every profile. Close it in the end.
 func (a *app) newRunner(ctx context.Context, f serverFlags, quiet bool, profiles ...*profile.Profile) (*runner, error) {
 	a.warnOfInstances()
+	for _, p := range profiles {
+		if keys := p.MaskedKeys(); len(keys) > 0 { // the findings of single runs are not shown
+			a.warn("%s: a secret was masked when this profile was saved; pass your own profile, or the value with --set", result.Plain(strings.Join(keys, ", ")))
+		}
+	}
 	b := &runner{allowHosts: f.allowHosts, files: a.files, panel: a.newPanel(quiet)}
 	b.release = append(b.release, func() error { b.panel.close(); return nil })
 	lock, err := stack.LockMachine(ctx, func() { b.panel.say("waiting: another comparison is running on this machine") })

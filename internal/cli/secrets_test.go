@@ -1,0 +1,34 @@
+package cli
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"spillway/internal/must"
+	"spillway/internal/profile"
+)
+
+func TestStandardOutputMasksSecrets(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "a.yaml")
+	writeFor(t, path, "name: a\nload: {rate: 1, duration: 1s} # hunter2\n")
+	t.Setenv("SPILLWAY_PASSWORD", "hunter2")
+	var out, errs strings.Builder
+	if code := Run(t.Context(), []string{"profile", "show", path}, &out, &errs); code != 0 || !strings.HasSuffix(out.String(), "# xxxxx\n") {
+		t.Errorf("exit %d with\n%s%s", code, out.String(), errs.String())
+	}
+}
+
+func TestASeriesWarnsOfAMaskedSecretEvenIfQuiet(t *testing.T) {
+	t.Parallel()
+	const text = "name: a\nload: {rate: 1, duration: 1s}\neffect: {kind: http, url: 'http://localhost/?token=xxxxx'}\n"
+	p := must.Get(profile.Parse(profile.Source{Data: []byte(text)}, nil))(t)
+	var out, errs strings.Builder
+	a := &app{stdout: &out, stderr: &errs, getenv: func(string) string { return "" }}
+	if _, err := a.newRunner(canceled(t), serverFlags{uris: []string{"invalid"}}, true, p, p); err == nil {
+		t.Fatal("want an error before any server is used")
+	}
+	if strings.Count(errs.String(), "warning: effect.url: a secret was masked") != 1 {
+		t.Errorf("want one warning, got %q", errs.String())
+	}
+}

@@ -17,6 +17,7 @@ const exampleFolder = "examples/inventory"
 var habits = []defect{
 	{"acks-early", "consume.go", "	ctx = context.WithoutCancel(ctx)", "	if is(\"acks-early\") {\n		ackFirst(d)\n	}\n	ctx = context.WithoutCancel(ctx)"},
 	{"never-acks", "consume.go", "	order, err := readOrder(d)\n", "	if is(\"never-acks\") {\n		d.Acknowledger = quiet{}\n	}\n	order, err := readOrder(d)\n"},
+	{"acks-late", "consume.go", "		return d.Ack(false)\n", "		if is(\"acks-late\") {\n			return ackLate(*d)\n		}\n		return d.Ack(false)\n"},
 	{"requeues", "consume.go", "	tier := nextTier(d)\n", "	if is(\"requeues\") {\n		return d.Nack(false, true)\n	}\n	tier := nextTier(d)\n"},
 	{
 		"parks-nothing", "consume.go", "		return d.Reject(false) // to the parking lot\n",
@@ -35,6 +36,7 @@ const habitsCode = `package main
 
 import (
 	"os"
+	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 )
@@ -45,6 +47,12 @@ func is(habit string) bool { return len(os.Args) > 1 && os.Args[1] == habit }
 func ackFirst(d *amqp.Delivery) {
 	_ = d.Ack(false)
 	d.Acknowledger = quiet{}
+}
+
+// ackLate acks after a delay, as a service does that batches its acks. SIGTERM does not wait for it.
+func ackLate(d amqp.Delivery) error {
+	time.AfterFunc(400*time.Millisecond, func() { _ = d.Ack(false) })
+	return nil
 }
 
 type quiet struct{}

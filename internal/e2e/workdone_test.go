@@ -44,6 +44,9 @@ func TestPassMeansThatTheWorkWasDone(t *testing.T) {
 		"invalid messages are parked": {
 			sets: []string{"load.bad=[{kind: bad-json, share: 1}]"}, line: "PASS  inventory: " + accounted + "; 120 parked",
 		},
+		"it acks late": {
+			habit: "acks-late", sets: []string{"service.env.PREFETCH=1000"}, line: "PASS  inventory: " + accounted + "; 0 parked",
+		},
 		"it never acks": {
 			habit: "never-acks", sets: []string{"service.env.PREFETCH=1000"},
 			exit: 3, line: "FAIL  inventory: 120 applied messages were never acked; " + accounted + "; 0 parked",

@@ -1,10 +1,16 @@
 package experiment
 
 import (
+	"errors"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
+	"spillway/internal/must"
 	"spillway/internal/redrive"
+	"spillway/internal/result"
+	"spillway/internal/stack"
 )
 
 func TestRedriveRefusesWorkWithAMaskedEffect(t *testing.T) {
@@ -12,5 +18,32 @@ func TestRedriveRefusesWorkWithAMaskedEffect(t *testing.T) {
 	p := Parking{Profile: profileWith(t, plainLoad+`effect: {kind: http, url: "http://localhost/?token=hunter2"}`).Redacted()}
 	if _, _, err := p.Redrive(t.Context(), redrive.Options{}, true); err == nil || !strings.Contains(err.Error(), "effect.url has xxxxx") {
 		t.Errorf("got %v, want a refusal that names effect.url", err)
+	}
+}
+
+// leakyStack is a stack whose log has a password.
+type leakyStack struct{ stack.Control }
+
+func (leakyStack) CopyLogs(dir string, _ map[string]string) error {
+	return errors.Join(os.Mkdir(dir, 0o755), os.WriteFile(filepath.Join(dir, "postgres.log"), []byte("hunter2\n"), 0o644))
+}
+
+func TestARunMasksItsProgressFindingsAndServerLogs(t *testing.T) {
+	t.Parallel()
+	var progress strings.Builder
+	o := &Options{Profile: profileWith(t, plainLoad), Log: &progress, Servers: Servers{Control: leakyStack{}}}
+	o.Servers.Broker.Password = "hunter2"
+	r := &run{servers: servers{o: o}, folder: folder{dir: t.TempDir()}}
+	_, r.secrets = collectSecrets(t.Context(), o)
+	r.say("hunter2")
+	must.Do(t, r.saveResult(&result.Result{Findings: []result.Finding{{Message: "hunter2"}}}))
+	r.copyServerLogs()
+	read := func(name string) string { return string(must.Get(os.ReadFile(filepath.Join(r.dir, name)))(t)) }
+	for where, text := range map[string]string{
+		"the progress": progress.String(), "the result": read(result.FileResult), "the log": read(filepath.Join(result.DirStackLogs, "postgres.log")),
+	} {
+		if strings.Contains(text, "hunter2") || !strings.Contains(text, "xxxxx") {
+			t.Errorf("the password is not masked in %s", where)
+		}
 	}
 }

@@ -86,7 +86,8 @@ func TestTheLivePageMasksTheFinalError(t *testing.T) {
 	defer p.close()
 	u := must.Get(a.openUI(secret.NewContext(t.Context(), secretsOf([]string{"--token=hunter2"})), live.DefaultAddr, t.TempDir(), p))(t)
 	request := must.Get(http.NewRequestWithContext(t.Context(), http.MethodGet, u.server.URL()+"events", nil))(t)
-	response := must.Get(http.DefaultClient.Do(request))(t)
+	response, err := http.DefaultClient.Do(request)
+	must.Do(t, err)
 	defer response.Body.Close()
 	_ = u.finish(nil, errors.New("hunter2 was refused")) // it returns its argument
 	if events := string(must.Get(io.ReadAll(response.Body))(t)); !strings.Contains(events, "xxxxx was refused") {

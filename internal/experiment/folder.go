@@ -105,11 +105,14 @@ func foreign(dir string, text []byte) string {
 	earlier := isResult(filepath.Join(dir, result.FileResult))
 	for _, name := range names {
 		path := filepath.Join(dir, name)
-		if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
+		info, err := os.Lstat(path)
+		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
 		var ours bool
 		switch {
+		case err == nil && info.Mode().IsRegular() && info.Size() == 0 && filepath.Ext(name) == ".hlog": // a killed run has not flushed it
+			ours = true
 		case name == result.FileProfile:
 			ours = isProfileOf(path, text, dir)
 		case filepath.Ext(name) == ".log": // it says nothing of who has copied it

@@ -183,6 +183,21 @@ func TestRedriveForeign_WarnsOfQueueThatDropsHead(t *testing.T) {
 	}
 }
 
+func TestRedriveForeign_RefusesToOverfillQueueThatDropsHead(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, "classic", "dead", false)
+	must.Get(s.QueueDeclare("small", true, false, false, false, amqp.Table{"x-max-length": 5}))(t)
+	s.request(t, http.MethodPut, "/api/policies/"+s.name+"/small", map[string]any{"pattern": "^small$", "definition": map[string]int{"max-length": 3}})
+	must.Do(t, s.Publish("", "small", false, false, amqp.Publishing{}))
+	awaitReady(t, s.Channel, "small", 1)
+	for n := range 3 {
+		s.park(t, n+1, amqp.Publishing{})
+	}
+	s.redrive(t, s.shared, 6, "it has room for 2 of up to 3", 3, "--to", "small")
+	s.redrive(t, s.shared, 0, "2 of 3", 1, "--to", "small", "--limit", "2")
+	awaitReady(t, s.Channel, "small", 3)
+}
+
 func TestRedriveForeign_NeedsPermissions(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, "classic", "dead", false)

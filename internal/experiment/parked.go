@@ -160,7 +160,11 @@ func (p *Parking) route(ctx context.Context, o *redrive.Options, site admin.Site
 	if p.plan != nil && p.To == p.plan.Work { // it has a dead-letter-routing-key
 		key = cmp.Or(key, p.To)
 	}
-	route := redriver.RedriveRoute(admin.RouteOptions{To: p.To, RoutingKey: key, DropUserID: p.DropUserID, DryRun: o.DryRun, Warn: p.Warn})
+	parked, _ := o.Ready(ctx) // the redrive asks again, and reports an error
+	if o.Limit > 0 {
+		parked = min(parked, int(o.Limit))
+	}
+	route := redriver.RedriveRoute(admin.RouteOptions{To: p.To, RoutingKey: key, Messages: parked, DropUserID: p.DropUserID, DryRun: o.DryRun, Warn: p.Warn})
 	o.Prepare = route.Prepare
 	return func() error {
 		closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), routeCloseTimeout)

@@ -16,6 +16,7 @@ type Redriver interface {
 type RouteOptions struct {
 	To         string // the queue
 	RoutingKey string // replaces the original key of every message; "" keeps it
+	Messages   int    // that may be moved at most
 	DropUserID bool   // removes the property user_id
 	DryRun     bool   // nothing is declared or published, so permissions are not checked
 	// Warn is called once for each thing that could not be checked; nil discards it.

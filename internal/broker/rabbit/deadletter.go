@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -29,6 +30,7 @@ type deadLetterCheck struct {
 	exchange  string                   // the queue's dead-letter exchange; "" for none, or the default exchange
 	key       *string                  // its dead-letter-routing-key; nil for none
 	dropsHead bool                     // it has a length limit, beyond which it discards its oldest messages
+	maxLength int                      // that limit in messages; 0 if it has only one in bytes
 	exchanges map[string]exchangeRoute // that can be reached from it; one that does not exist is absent
 }
 
@@ -81,6 +83,9 @@ func (c *deadLetterCheck) load(ctx context.Context) error {
 	all := settings{}
 	for _, source := range e.sources() { // arguments come last, and override the policy
 		maps.Copy(all, source)
+		if n, err := strconv.Atoi(source["max-length"]); err == nil { // except here: the lower limit applies
+			c.maxLength = min(n, cmp.Or(c.maxLength, n))
+		}
 	}
 	exchange, deadLetters := all["dead-letter-exchange"]
 	if key, ok := all["dead-letter-routing-key"]; ok {

@@ -158,11 +158,7 @@ const renamedDeaths = "x-redriven-death"
 func (r *redriveRoute) checkDeadLettering(ctx context.Context, keys []string, proven bool) error {
 	err := r.deadLetters.check(ctx, keys)
 	if r.deadLetters.dropsHead {
-		return r.once("overflow", func() error {
-			r.o.Warn(fmt.Sprintf("queue %q has a length limit and no dead-letter exchange, so it discards its oldest messages when it is full; "+
-				"set its overflow to reject-publish, or use --limit and --rate to stay below the limit", r.o.To))
-			return nil
-		})
+		return r.once("overflow", func() error { return r.checkRoom(ctx) })
 	}
 	if err == nil || errors.Is(err, broker.ErrUnsafeCopy) {
 		return err
@@ -174,6 +170,23 @@ func (r *redriveRoute) checkDeadLettering(ctx context.Context, keys []string, pr
 		r.o.Warn(fmt.Sprintf("not checked whether queue %q can dead-letter routing key %q: %v", r.o.To, keys[0], err))
 		return nil
 	})
+}
+
+// checkRoom refuses to overfill a queue that would then discard messages. Others may fill it meanwhile, and sizes are not known, so the rest
+// is a warning.
+func (r *redriveRoute) checkRoom(ctx context.Context) error {
+	const risk = "queue %q has a length limit and no dead-letter exchange, so it discards its oldest messages when it is full"
+	depth, err := r.site.Depth(ctx, r.o.To)
+	if err != nil {
+		return err
+	}
+	limit := r.deadLetters.maxLength
+	if room := max(0, limit-depth.Ready); limit > 0 && r.o.Messages > room {
+		return fmt.Errorf("%w: "+risk+", and it has room for %d of up to %d; set its overflow to reject-publish, or move fewer at a time with --limit",
+			broker.ErrUnsafeCopy, r.o.To, room, r.o.Messages)
+	}
+	r.o.Warn(fmt.Sprintf(risk+"; set its overflow to reject-publish, or use --limit and --rate to stay below the limit", r.o.To))
+	return nil
 }
 
 func (r *redriveRoute) checkPermissions(ctx context.Context, m *broker.Message, content *frame.Content) error {

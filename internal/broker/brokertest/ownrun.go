@@ -7,6 +7,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
+	"spillway/internal/must"
 	"spillway/internal/porttest"
 	"spillway/internal/stack"
 )
@@ -29,8 +30,14 @@ func depths(t testing.TB, r *run) {
 }
 
 // traffic is the first on its topology: what the broker counts begins with that.
+// It keeps its publisher open: RabbitMQ may collect the counters of a closed channel as garbage before its statistics have read them
+// (rabbit_core_metrics_gc).
 func traffic(t testing.TB, r *run) {
-	r.fill(t, r.orders(8)...)
+	p := r.publisher(t, usual, &Answers{})
+	for i, m := range r.orders(8) {
+		must.Do(t, p.Publish(r.ctx, uint64(i), m))
+	}
+	r.ready(t, r.plan.Work, 8)
 	c := r.consume(t, r.plan.Work, 4)
 	c.ack(t, c.take(t, 4)[3], true)
 	held := c.take(t, 4)

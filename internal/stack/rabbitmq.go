@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strconv"
+	"strings"
 
 	"spillway/internal/stack/debian"
 )
@@ -130,12 +131,21 @@ func (r *rabbitmq) environment() []string {
 		"RABBITMQ_ADVANCED_CONFIG_FILE=/dev/null",
 		"RABBITMQ_ENABLED_PLUGINS_FILE=" + r.file("enabled_plugins"),
 		"RABBITMQ_FEATURE_FLAGS_FILE=" + r.file("feature_flags"),
-		"RABBITMQ_MNESIA_BASE=data", // relative: the disk monitor passes it to a shell, and hangs on a quote (4.3.6)
+		"RABBITMQ_MNESIA_BASE=" + mnesiaBase(r.file("data")),
 		"RABBITMQ_LOG_BASE=" + r.file("log"),
 		"RABBITMQ_LOGS=-",
 		"RABBITMQ_PID_FILE=" + r.file("pid"),
 		"RUNNING_UNDER_SYSTEMD=true", // the script then replaces itself with Erlang, which so is the keeper's child
 	}, r.layout...)
+}
+
+// mnesiaBase returns the data directory as RabbitMQ can take it. Its disk monitor passes the path to a shell, and hangs on a quote (4.3.6), so
+// such a path is given relative to the working directory. Any other stays absolute, without which 3.13 does not start.
+func mnesiaBase(dir string) string {
+	if strings.ContainsAny(dir, "'\"`$") {
+		return filepath.Base(dir)
+	}
+	return dir
 }
 
 // arguments name the settings, and have Erlang itself begin under the node's name: RabbitMQ would start a second Erlang to find out whether there is

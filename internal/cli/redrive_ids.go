@@ -88,9 +88,6 @@ func idsIn(from io.Reader) ([]string, error) {
 	return tableIDs(intake.NewTable(strings.NewReader(text)))
 }
 
-// psqlNote matches the rule under the header of psql's table, and its last line.
-var psqlNote = regexp.MustCompile(`^(-{3,}[-+]*|-+\+[-+]*|\(\d+ rows?\))$`)
-
 // withoutNotes returns the text with empty lines in place of title and comments, so that line numbers stay.
 func withoutNotes(text string) (string, error) {
 	var kept strings.Builder
@@ -102,7 +99,7 @@ func withoutNotes(text string) (string, error) {
 		case len(line) > maxIDLine:
 			return "", &intake.PlaceError{Line: number, Err: errIDLine}
 		case number < header || trimmed == "" || trimmed == "#" || strings.HasPrefix(trimmed, "# "),
-			header > 0 && strings.ContainsAny(trimmed[:1], "-(") && psqlNote.MatchString(trimmed):
+			header > 0 && (intake.IsPsqlRule(trimmed) || intake.IsPsqlFooter(trimmed)):
 			kept.WriteByte('\n')
 		case filled > maxIDs:
 			return "", errIDsSize

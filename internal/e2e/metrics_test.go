@@ -39,14 +39,17 @@ func metricsPage(t *testing.T, p *process) string {
 func (p *process) awaitMetric(name, label string, want float64) {
 	p.t.Helper()
 	p.await(metricsLine)
+	eventually(p.t, fmt.Sprintf("%s{%s} to reach %v", name, label, want), func() bool { return metricSum(p.t, metricsPage(p.t, p), name, label) >= want })
+}
+
+// metricSum adds up the series of a page that have the name, and the label if it is not "".
+func metricSum(t *testing.T, page, name, label string) (sum float64) {
+	t.Helper()
 	series := regexp.MustCompile(`(?m)^` + name + `\{.*` + regexp.QuoteMeta(label) + `.*\} (\S+)$`)
-	eventually(p.t, fmt.Sprintf("%s{%s} to reach %v", name, label, want), func() bool {
-		sum := 0.0
-		for _, match := range series.FindAllStringSubmatch(metricsPage(p.t, p), -1) {
-			sum += must.Get(strconv.ParseFloat(match[1], 64))(p.t)
-		}
-		return sum >= want
-	})
+	for _, match := range series.FindAllStringSubmatch(page, -1) {
+		sum += must.Get(strconv.ParseFloat(match[1], 64))(t)
+	}
+	return sum
 }
 
 // awaitValidSample returns when the run has recorded the 100 confirm latencies without which its result is invalid.

@@ -107,11 +107,6 @@ func TestDefectsOfAServiceAreFound(t *testing.T) {
 			args:    slices.Concat([]string{"-z", "3s"}, set("faults=[]", "publish.replay.share=0.2", "publish.replay.after=1s")),
 			exit:    4, finding: "duplicate-effects",
 		},
-		"it requeues without a delay": { // 120 redeliveries miss the threshold; an idle machine makes thousands
-			habit: "requeues", breaks: true,
-			args: slices.Concat([]string{"-r", "15", "-z", "8s"}, set("faults=[{kind: postgres.stop, from: 1s, for: 3s}]", "thresholds=[retry_storm.amplification<2]")),
-			exit: 3, finding: "threshold",
-		},
 		"it parks nothing": {
 			habit: "parks-nothing", changes: []change{badOrders}, args: slices.Concat([]string{"-z", "3s"}, set("faults=[]", "drain.timeout=5s")),
 			exit: 3, finding: "expectation",
@@ -131,6 +126,26 @@ func TestDefectsOfAServiceAreFound(t *testing.T) {
 			s.discard(t, r.Run.ID)
 		})
 	}
+}
+
+// TestARequeueLoopMissesTheAmplificationThreshold keeps the database stopped until the loop has turned often enough, on a machine of any speed.
+func TestARequeueLoopMissesTheAmplificationThreshold(t *testing.T) {
+	t.Parallel()
+	long(t)
+	env, dir := takeStack(t).env(), filepath.Join(t.TempDir(), "out")
+	args := slices.Concat(inventoryExample(t), []string{"-r", "15", "-z", endless, "-o", dir}, busy,
+		set("faults=[{kind: postgres.stop, from: 1s, for: 9m}]", "thresholds=[retry_storm.amplification<2]"))
+	p := start(t, call{args: having("requeues", args), env: env})
+	p.await(metricsLine)
+	eventually(t, "three redeliveries for each message", func() bool {
+		page := metricsPage(t, p)
+		offered := metricSum(t, page, "spillway_arrivals_total", "")
+		return offered > 100 && metricSum(t, page, "spillway_deliveries_total", `redelivered="true"`) > 3*offered // fewer messages make a run invalid
+	})
+	p.signal(os.Interrupt)
+	r := readRun(t, p.wait(), dir, 3)
+	t.Log(r.finding(t, "threshold"))
+	leaseFrom(t, env).discard(t, r.Run.ID)
 }
 
 // TestThePageOfAServiceLeadsToAVerdict does what docs/service.md says, with the example for the user's service: its queues are at a broker, and its program lies

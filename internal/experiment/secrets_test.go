@@ -31,9 +31,9 @@ func (leakyStack) CopyLogs(dir string, _ map[string]string) error {
 func TestARunMasksItsProgressFindingsAndServerLogs(t *testing.T) {
 	t.Parallel()
 	var progress strings.Builder
-	o := &Options{Profile: profileWith(t, plainLoad), Log: &progress, Servers: Servers{Control: leakyStack{}}}
+	o := &Options{Profile: profileWith(t, plainLoad), Dir: t.TempDir(), Log: &progress, Servers: Servers{Control: leakyStack{}}}
 	o.Servers.Broker.Password = "hunter2"
-	r := &run{servers: servers{o: o}, folder: folder{dir: t.TempDir()}}
+	r := &run{servers: servers{o: o}, folder: folder{dir: o.Dir}}
 	_, r.secrets = collectSecrets(t.Context(), o)
 	r.say("hunter2")
 	must.Do(t, r.saveResult(&result.Result{Findings: []result.Finding{{Message: "hunter2"}}}))

@@ -23,7 +23,7 @@ func (r *run) findUndone(res *result.Result, f *verdict.Findings) {
 		f.Missed(result.CodeExpectation, "%s valid messages were parked without a fault or failure setting%s; %s, or allow it with the threshold messages.parked<=%d",
 			result.NumberText(float64(n)), parkingReasons(m), parkedRemedy(p), m.Parked)
 	}
-	if !r.stopsService() || p.Service.Unchecked() {
+	if !r.stopsService() || p.Service.Unchecked() || len(r.Account.Unaudited) > 0 { // then the number is unknown, not 0
 		return
 	}
 	m.Unacked = &r.Account.Unacked

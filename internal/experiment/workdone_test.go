@@ -3,9 +3,14 @@ package experiment
 import (
 	"testing"
 
+	"spillway/internal/event"
+	"spillway/internal/experiment/load"
+	"spillway/internal/experiment/service"
 	"spillway/internal/must"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/topology"
+	"spillway/internal/verdict"
 )
 
 func profileWith(t *testing.T, keys string) *profile.Profile {
@@ -69,5 +74,23 @@ func TestParkingReasons(t *testing.T) {
 	m := &result.Messages{ParkedByReason: map[string]int64{"forbidden-transition": 3, "attempts-exhausted": 2, "bad-json": 0}}
 	if got, want := parkingReasons(m), " (attempts-exhausted 2, rejected by the effect 3)"; got != want {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestUnackedIsNullAfterAnIncompleteAudit(t *testing.T) {
+	t.Parallel()
+	p := *profileWith(t, plainLoad)
+	p.Service = profile.UserService{Queue: "work", Done: profile.Done{SQL: "select"}}
+	messages := must.Get(load.New(load.Config{Profile: profileWith(t, plainLoad), Base: event.NewClock(), Plan: &topology.Plan{},
+		Observers: func(...event.LoadObserver) event.LoadObserver { return event.NopLoad{} }}))(t)
+	defer messages.Close()
+	for _, unaudited := range [][]string{nil, {"the queues"}} {
+		r := &run{servers: servers{o: &Options{Profile: &p}, service: &service.Service{}, plan: &topology.Plan{}}, assembly: assembly{load: messages}}
+		r.Account.Unaudited = unaudited
+		var res result.Result
+		r.findUndone(&res, &verdict.Findings{})
+		if known := res.Messages.Unacked != nil; known != (unaudited == nil) {
+			t.Errorf("unaudited %q: unacked is known: %v", unaudited, known)
+		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"time"
 
 	"spillway/internal/intake"
@@ -133,16 +132,10 @@ func (f *replayFile) next() (intake.Row, error) {
 	return row, err
 }
 
-// psql draws a rule below the header of a table, and counts the rows below the last one.
-var (
-	rule     = regexp.MustCompile(`^-[-+]+$`)
-	rowCount = regexp.MustCompile(`^\(\d+ rows?\)$`)
-)
-
-// isDecoration reports whether a row is one of those. Further down, dashes are a missing value.
+// isDecoration reports whether a row is psql's rule or footer. Further down, dashes are a missing value.
 func (f *replayFile) isDecoration(row *intake.Row) bool {
 	first := row.Cells[0]
-	return len(row.Cells) == 1 && (f.belowHeader && rule.MatchString(first) || first[0] == '(' && rowCount.MatchString(first))
+	return len(row.Cells) == 1 && (f.belowHeader && intake.IsPsqlRule(first) || intake.IsPsqlFooter(first))
 }
 
 // take reads one row.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"sync"
 
@@ -36,8 +35,9 @@ type logFile struct {
 // Logs matches the names of the processes' logs.
 const Logs = "service-*.log"
 
-func openLog(dir string, number int, secrets *secret.Set) (*log, error) {
-	path := filepath.Join(dir, strings.Replace(Logs, "*", strconv.Itoa(number), 1))
+// openLog creates the log whose name has a process number, or "setup", in place of the * of Logs.
+func openLog(dir, of string, secrets *secret.Set) (*log, error) {
+	path := filepath.Join(dir, strings.Replace(Logs, "*", of, 1))
 	err := os.MkdirAll(dir, 0o755) // the first that a run writes
 	if err != nil {
 		return nil, fmt.Errorf("log of the service: %w", err)

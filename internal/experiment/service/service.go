@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -65,7 +66,7 @@ func Start(ctx context.Context, cfg Config) (*Service, error) {
 	s := &Service{cfg: cfg, ready: make(chan struct{}), early: make(chan error, cfg.Count), stopping: make(chan struct{}), now: make([]*process, cfg.Count), halted: make(chan struct{})}
 	close(s.halted)
 	for i := range cfg.Count {
-		l, err := openLog(cfg.Dir, i+1, secret.From(ctx))
+		l, err := openLog(cfg.Dir, strconv.Itoa(i+1), secret.From(ctx))
 		if err != nil {
 			s.Close()
 			return nil, err

@@ -192,7 +192,7 @@ func TestAServiceThatLeavesAQuestionOpenIsAskedAgain(t *testing.T) {
 func TestALogHasABound(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "not there yet")
-	l := must.Get(openLog(dir, 7, &secret.Set{}))(t)
+	l := must.Get(openLog(dir, "7", &secret.Set{}))(t)
 	l.file.size = maxLog - 5
 	for _, text := range []string{"12345678\n", "last words\n"} {
 		if n, err := l.Write([]byte(text)); n != len(text) || err != nil {

@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -17,9 +16,6 @@ import (
 
 // SetupTimeout bounds setup.command, which may have to download or compile its tool first.
 const SetupTimeout = 10 * time.Minute
-
-// setupLog is the name of its log. It matches Logs.
-const setupLog = "service-setup.log"
 
 // Setup is a command that prepares the service's database, such as a migration tool.
 type Setup struct {
@@ -31,18 +27,15 @@ type Setup struct {
 
 // Run runs the command once. When it returns, the command's process group is gone. An error has the end of its output.
 func (s Setup) Run(ctx context.Context) error {
-	l, err := openLog(s.Dir, 0, secret.From(ctx))
+	l, err := openLog(s.Dir, "setup", secret.From(ctx))
 	if err != nil {
 		return err
 	}
-	path := filepath.Join(s.Dir, setupLog)
-	if err = os.Rename(l.path, path); err == nil {
-		err = s.run(ctx, l)
-	}
+	err = s.run(ctx, l)
 	l.close()
-	end := lastLines(path)
+	end := lastLines(l.path)
 	if end == "" {
-		_ = os.Remove(path) // an empty log would only keep the directory of a failed run
+		_ = os.Remove(l.path) // an empty log would only keep the directory of a failed run
 	}
 	switch {
 	case err == nil:
@@ -50,7 +43,7 @@ func (s Setup) Run(ctx context.Context) error {
 	case end == "":
 		return fmt.Errorf("setup.command: %w", err)
 	default:
-		return fmt.Errorf("setup.command: %w; the end of its output (%s):\n%s", err, path, end)
+		return fmt.Errorf("setup.command: %w; the end of its output (%s):\n%s", err, l.path, end)
 	}
 }
 

@@ -56,7 +56,7 @@ func TestSetup_leavesNoProcess(t *testing.T) {
 	case <-time.After(time.Minute):
 		t.Fatal("the background process is still running")
 	}
-	if got := string(must.Get(os.ReadFile(filepath.Join(dir, setupLog)))(t)); got != "done\n" {
+	if got := string(must.Get(os.ReadFile(filepath.Join(dir, "service-setup.log")))(t)); got != "done\n" {
 		t.Errorf("the log has %q", got)
 	}
 }

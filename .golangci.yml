@@ -323,6 +323,7 @@ linters:
             - spillway/internal/event$
             - spillway/internal/latency$ # shown by metrics as histograms
             - spillway/internal/ledger$ # its sums, the same
+            - spillway/internal/result$ # the final values
             - spillway/internal/sparse$
             - spillway/workers/breaker$ # the names of its states, a closed set of labels
             - spillway/workers/retry$ # the reasons for parking, the same

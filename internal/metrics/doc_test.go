@@ -50,7 +50,8 @@ func TestThePageOfMetricsIsThatOfTheRegistry(t *testing.T) {
 // table lists what the registry of a run serves.
 func table(t *testing.T) string {
 	t.Helper()
-	_, reg := setup(t)
+	m, reg := setup(t)
+	m.SetResult(failedRun())
 	var b strings.Builder
 	b.WriteString("| metric | type | labels | what it is, and how to use it |\n|---|---|---|---|\n")
 	used := 0

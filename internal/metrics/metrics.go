@@ -3,7 +3,7 @@
 // Sums are read from the ledger and latencies from their recorders when somebody asks; the probe feeds the gauges, and links and breaker
 // tell of themselves. Metrics keeps no truth: a verdict is made from the ledger, a published latency from the full histograms, and these
 // instruments are for watching. Labels come from closed sets, never from ids of messages or error text; every series of a closed set exists
-// from the start, at zero, so that a rate is right from the first event on. A label value from outside its set is counted
+// from the start, at zero, so that a rate is right from the first event on; those of the result exist once it is known. A label value from outside its set is counted
 // under "other" rather than lost. Run, profile, broker and the run's own labels are the same on every series, so they add none; very long ones are on run_info alone.
 //
 // METRICS.md lists every instrument. This package's test makes the list from the registry.
@@ -43,6 +43,7 @@ type Metrics struct {
 	links
 	breakerMetrics
 	state
+	*final
 }
 
 var (
@@ -53,18 +54,24 @@ var (
 // New registers the instruments of a run. It fails when the registry has them already, or when a run id or profile name
 // is not valid UTF-8; then some may be registered, and the registry is of no further use.
 func New(reg prometheus.Registerer, o Options) (*Metrics, error) {
-	all := tags(o)
-	b := &builder{reg: prometheus.WrapRegistererWith(short(all), reg)}
-	b.runInfo(prometheus.WrapRegistererWith(all, reg))
-	b.buildInfo(o)
+	b := newBuilder(reg, o, runtime.Version())
 	b.sums(o.Counts, o.Tiers)
 	b.latencies(o.Latencies)
 	b.instances(o.Instances)
-	m := &Metrics{links: newLinks(b), breakerMetrics: newBreakerMetrics(b), state: newState(b, o)}
+	m := &Metrics{links: newLinks(b), breakerMetrics: newBreakerMetrics(b), state: newState(b, o), final: b.final()}
 	if b.err != nil {
 		return nil, fmt.Errorf("register metrics: %w", b.err)
 	}
 	return m, nil
+}
+
+// newBuilder registers the series that identify a run, and returns a builder that gives its labels to all others.
+func newBuilder(reg prometheus.Registerer, o Options, goVersion string) *builder {
+	all := tags(o)
+	b := &builder{reg: prometheus.WrapRegistererWith(short(all), reg)}
+	b.runInfo(prometheus.WrapRegistererWith(all, reg))
+	b.buildInfo(o, goVersion)
+	return b
 }
 
 // runInfo has every label of the run in full, once.
@@ -74,13 +81,13 @@ func (b *builder) runInfo(reg prometheus.Registerer) {
 	b.err = errors.Join(b.err, reg.Register(info))
 }
 
-func (b *builder) buildInfo(o Options) {
+func (b *builder) buildInfo(o Options, goVersion string) {
 	info := prometheus.NewGauge(prometheus.GaugeOpts{
 		Namespace: namespace,
 		Name:      "build_info",
 		Help:      "Always 1. The labels say which build ran.",
 		ConstLabels: prometheus.Labels{
-			"version": o.Version, "revision": o.Revision, "goversion": runtime.Version(),
+			"version": o.Version, "revision": o.Revision, "goversion": goVersion,
 		},
 	})
 	info.Set(1)

@@ -152,8 +152,8 @@ func gauges(m *metrics.Metrics) {
 	m.Wrote(4096, 3)
 	m.Wrote(-1, -1) // a server that was restarted may count anew
 	m.SetDatabase(16, 17)
-	m.SetVerdict("fail")
-	m.SetAccount("lost", 18)
+	m.SetRetryStorm(21)
+	m.SetResult(failedRun())
 }
 
 // shown is what the series hold after run.
@@ -218,6 +218,7 @@ var shown = []struct {
 	{"spillway_postgres_commits_total", nil, 3},
 	{"spillway_postgres_dead_tuples", nil, 16},
 	{"spillway_postgres_lock_waits", nil, 17},
+	{"spillway_retry_storm_per_second", nil, 21},
 	{"spillway_verdict", []string{"verdict", "fail"}, 1},
 	{"spillway_verdict", []string{"verdict", "pass"}, 0},
 	{"spillway_account_messages", []string{"entry", "lost"}, 18},

@@ -8,6 +8,7 @@ var readings = map[string]string{
 	"consumer_cancels_total":              "The queue was deleted or moved, or a delivery stayed unacked for too long.",
 	"delay_error_seconds":                 "If it is high, retries wait in the work queue, or dead-lettering is slow.",
 	"deliveries_total":                    "Divided by `distinct_deliveries_total`, it is the amplification.",
+	"retry_storm_per_second":              "Its maximum is the retry storm size of the run.",
 	"handled_total":                       "The rate of `applied` is the goodput. `transient` and `unknown` return as retries; `permanent` is parked.",
 	"instance_clock_error_seconds":        "Latencies between machines may be wrong by as much.",
 	"instance_event_delay_seconds":        "Above 0.1, the network or the lead cannot follow.",

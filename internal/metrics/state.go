@@ -15,6 +15,7 @@ type state struct {
 	inFlight  prometheus.Gauge
 	unacked   prometheus.Gauge
 	debt      prometheus.Gauge
+	storm     prometheus.Gauge
 	ready     family[prometheus.Gauge]
 	age       family[prometheus.Gauge]
 	phase     family[prometheus.Gauge]
@@ -28,9 +29,6 @@ type state struct {
 	wal, commits prometheus.Counter
 	dead         prometheus.Gauge
 	waiting      prometheus.Gauge
-
-	// What the run came to. It is known at the end, in time for the last scrape.
-	verdict, account family[prometheus.Gauge]
 }
 
 // Places of SetOldestAge and queues of SetDepth, beside the tiers.
@@ -46,17 +44,6 @@ func Phases() []string {
 	return []string{"warm-up", "load", "drain", "redrive", "audit"}
 }
 
-// Verdicts returns the values of SetVerdict. The slice is the caller's.
-func Verdicts() []string { return []string{"pass", "fail", "invalid"} }
-
-// Entries returns the entries of the account, named as in result.json. The slice is the caller's.
-func Entries() []string {
-	return []string{
-		"offered", "shed", "outbox_pending", "confirmed", "returned", "nacked", "unknown", "applied", "refused", "ignored", "parked",
-		"queued_at_end", "expired", "settled", "lost", "duplicate_effects", "missing_effects", "order_violations",
-	}
-}
-
 func newState(b *builder, o Options) state {
 	queues := append([]string{Work, Parking}, o.Tiers...)
 	places := append([]string{Work, Retry, Parking, Unsettled}, o.Tiers...)
@@ -67,6 +54,7 @@ func newState(b *builder, o Options) state {
 		inFlight: b.gauge("in_flight_messages", "Messages that are due and not known to be at the broker."),
 		unacked:  b.gauge("unacked_messages", "Messages that workers have received and not yet settled."),
 		debt:     b.gauge("retry_debt_messages", "Messages that wait in retry tiers."),
+		storm:    b.gauge("retry_storm_per_second", "Highest rate at which retry tiers released messages during the last second."),
 		ready:    b.gauges("queue_ready_messages", "Ready messages in a queue, as the broker counts them.", "queue", queues),
 		age: b.gauges("oldest_age_seconds",
 			"Time since the oldest message entered the place; for unsettled, since it was due.", "place", places),
@@ -83,9 +71,6 @@ func newState(b *builder, o Options) state {
 		dead: b.gauge("postgres_dead_tuples",
 			"Dead row versions in the run's tables, by each table's last report. NaN while the database does not answer."),
 		waiting: b.gauge("postgres_lock_waits", "Sessions of the run that wait for a lock. NaN while the database does not answer."),
-		verdict: b.gauges("verdict", "1 for the run's verdict, 0 for the others. All 0 until the audit is done.", "verdict", Verdicts()),
-		account: b.gauges("account_messages",
-			"What became of the messages, by the names in result.json. All 0 until the audit is done.", "entry", Entries()),
 	}
 }
 
@@ -106,6 +91,9 @@ func (s *state) SetUnacked(n int) { s.unacked.Set(float64(n)) }
 
 // SetRetryDebt says how many messages lie in tiers, are delayed by the broker, or wait for dead-lettering.
 func (s *state) SetRetryDebt(n int) { s.debt.Set(float64(n)) }
+
+// SetRetryStorm sets the highest rate of returns from retry tiers during the last second.
+func (s *state) SetRetryStorm(perSecond float64) { s.storm.Set(perSecond) }
 
 // SetDepth says how many messages are ready in a queue: Work, Parking, or a tier by its nominal name, whose sub-tiers
 // the caller adds up.
@@ -158,12 +146,6 @@ func (s *state) DatabaseSilent() {
 	s.dead.Set(math.NaN())
 	s.waiting.Set(math.NaN())
 }
-
-// SetVerdict says which of Verdicts the run came to.
-func (s *state) SetVerdict(verdict string) { only(s.verdict, verdict) }
-
-// SetAccount says how many messages one of Entries has.
-func (s *state) SetAccount(entry string, messages int64) { s.account.at(entry).Set(float64(messages)) }
 
 // total is a counter that is told its sum rather than its steps.
 type total struct {

@@ -12,7 +12,6 @@ import (
 
 	"spillway/internal/experiment/part"
 	"spillway/internal/lastscrape"
-	"spillway/internal/metrics"
 	"spillway/internal/result"
 	"spillway/loadgen/arrival"
 )
@@ -59,14 +58,7 @@ func offeredRate(shape arrival.Shape, at time.Duration, phase string) float64 {
 }
 
 // ShowVerdict puts verdict and account into the metrics.
-func (m *Monitor) ShowVerdict(res *result.Result) {
-	m.Metrics.SetVerdict(string(res.Verdict))
-	for _, entry := range metrics.Entries() {
-		if n, known, err := res.Lookup("messages." + entry); known && err == nil {
-			m.Metrics.SetAccount(entry, int64(n))
-		}
-	}
-}
+func (m *Monitor) ShowVerdict(res *result.Result) { m.Metrics.SetResult(res) }
 
 // regularScrapes is how often somebody has to come before the end of a run waits for him: a single look is a person's.
 const regularScrapes = 2

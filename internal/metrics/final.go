@@ -1,0 +1,113 @@
+package metrics
+
+import (
+	"encoding/json"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"spillway/internal/result"
+)
+
+// Verdicts returns the values of the label verdict. The slice is the caller's.
+func Verdicts() []string {
+	return []string{string(result.Pass), string(result.Fail), string(result.Invalid)}
+}
+
+// Entries returns the entries of the account, named as in result.json. The slice is the caller's.
+func Entries() []string {
+	return []string{
+		"offered", "shed", "outbox_pending", "confirmed", "returned", "nacked", "unknown", "applied", "refused", "ignored", "parked",
+		"queued_at_end", "expired", "settled", "lost", "duplicate_effects", "missing_effects", "order_violations",
+	}
+}
+
+// final exports a run's result. It has no series before the audit, and none for a value that is null.
+type final struct {
+	result atomic.Pointer[result.Result]
+
+	verdict, account, finished *prometheus.Desc
+	measures                   map[string]*prometheus.Desc // by path into result.json
+}
+
+func (b *builder) final() *final {
+	f := &final{
+		verdict:  describe("verdict", "1 for the run's verdict, 0 for the others. Absent until the audit is done.", "verdict"),
+		account:  describe("account_messages", "What became of the messages, by the names in result.json. Absent until the audit is done.", "entry"),
+		finished: describe("result_finished_timestamp_seconds", "When the run ended, in Unix time. Absent until the audit is done."),
+		measures: map[string]*prometheus.Desc{},
+	}
+	for _, m := range []struct{ name, title, path string }{
+		{"oldest_age_seconds", "Oldest-message age", "oldest_age_seconds.unsettled.max"},
+		{"confirm_latency_seconds", "Confirm latency", "latency_seconds.confirm.p99"},
+		{"retry_storm_per_second", "Retry storm size", "retry_storm.peak_returns_per_second"},
+		{"inbox_throughput_per_second", "Inbox throughput", "inbox.applied_per_second"},
+	} {
+		f.measures[m.path] = describe("result_"+m.name, m.title+" of the run: "+m.path+" in result.json. Absent until the audit is done.")
+	}
+	b.register(f)
+	return f
+}
+
+// SetResult exports the result of the run. The caller may go on changing its own copy.
+func (f *final) SetResult(res *result.Result) { f.result.Store(new(*res)) }
+
+// Describe implements prometheus.Collector.
+func (f *final) Describe(to chan<- *prometheus.Desc) {
+	to <- f.verdict
+	to <- f.account
+	to <- f.finished
+	for _, desc := range f.measures {
+		to <- desc
+	}
+}
+
+// Collect implements prometheus.Collector.
+func (f *final) Collect(to chan<- prometheus.Metric) {
+	res := f.result.Load()
+	if res == nil {
+		return
+	}
+	gauge := func(desc *prometheus.Desc, value float64, label ...string) {
+		to <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, value, label...)
+	}
+	lookup := func(desc *prometheus.Desc, path string, label ...string) {
+		if value, known, err := res.Lookup(path); known && err == nil {
+			gauge(desc, value, label...)
+		}
+	}
+	for _, verdict := range Verdicts() {
+		gauge(f.verdict, truth(verdict == string(res.Verdict)), verdict)
+	}
+	for _, entry := range Entries() {
+		lookup(f.account, "messages."+entry, entry)
+	}
+	for path, desc := range f.measures {
+		lookup(desc, path)
+	}
+	gauge(f.finished, float64(res.Run.FinishedAt.UnixMilli())/1000)
+}
+
+// Labels returns the labels that every series of a stored run has.
+func Labels(res *result.Result) prometheus.Labels { return short(tags(optionsOf(res))) }
+
+// OfResult returns the series of a stored run that do not change over time: its identity, verdict, account and measures.
+func OfResult(res *result.Result) (prometheus.Gatherer, error) {
+	registry := prometheus.NewRegistry()
+	b := newBuilder(registry, optionsOf(res), res.Environment.Go)
+	b.final().SetResult(res)
+	if b.err != nil {
+		return nil, fmt.Errorf("metrics of run %s: %w", res.Run.ID, b.err)
+	}
+	return registry, nil
+}
+
+func optionsOf(res *result.Result) Options {
+	profile := struct {
+		Broker string `json:"broker"`
+	}{"rabbitmq"} // the only broker of releases without that key
+	_ = json.Unmarshal(res.Profile, &profile) // a result without a profile keeps the default
+	run := &res.Run
+	return Options{RunID: run.ID, Profile: run.Name, Broker: profile.Broker, Version: run.Version, Revision: run.Revision, Labels: run.Labels}
+}

@@ -1,0 +1,101 @@
+package cli
+
+import (
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"strings"
+	"unicode"
+
+	"github.com/spf13/pflag"
+
+	"spillway/internal/intake"
+	"spillway/internal/remotewrite"
+	"spillway/internal/secret"
+)
+
+// remoteWritePrefix begins the variables with the receiver's credentials. They have no flags, since
+// other users of a machine can read a process's arguments.
+const remoteWritePrefix = "SPILLWAY_REMOTE_WRITE_"
+
+// maxCredentialBytes limits a file with a password or token.
+const maxCredentialBytes = 64 << 10
+
+// remoteWriteFlag is --remote-write.
+type remoteWriteFlag struct {
+	url string // "" sends nothing
+}
+
+func (r *remoteWriteFlag) register(flags *pflag.FlagSet) {
+	flags.StringVar(&r.url, "remote-write", "", "send one-second samples to this Prometheus remote write `URL`; "+
+		"credentials come from $"+remoteWritePrefix+"USERNAME and _PASSWORD, or _TOKEN")
+}
+
+// open returns a client, or nil without the flag. It does not contact the receiver. Errors carry their exit code.
+func (r *remoteWriteFlag) open(ctx context.Context, getenv func(string) string) (*remotewrite.Client, error) {
+	if r.url == "" {
+		return nil, nil
+	}
+	o, err := remoteWriteCredentials(secret.From(ctx), getenv)
+	if err != nil {
+		return nil, err
+	}
+	o.URL, o.UserAgent = r.url, "spillway"
+	client, err := remotewrite.New(o)
+	if errors.Is(err, remotewrite.ErrCredentialsInURL) || len(secret.Find("", r.url)) > 0 {
+		err = fmt.Errorf("%w; set $%sUSERNAME and _PASSWORD, or _TOKEN", remotewrite.ErrCredentialsInURL, remoteWritePrefix)
+	}
+	if err != nil {
+		return nil, usageError(fmt.Errorf("--remote-write: %w", err))
+	}
+	return client, nil
+}
+
+// remoteWriteCredentials reads the credentials, and adds them to the secrets.
+func remoteWriteCredentials(secrets *secret.Set, getenv func(string) string) (o remotewrite.Options, err error) {
+	for _, v := range []struct {
+		name string
+		into *string
+	}{{"USERNAME", &o.Username}, {"PASSWORD", &o.Password}, {"TOKEN", &o.Token}, {"TENANT", &o.Tenant}} {
+		if *v.into, err = readCredential(getenv, remoteWritePrefix+v.name); err != nil {
+			return o, err
+		}
+	}
+	o.Token = strings.TrimPrefix(o.Token, "Bearer ")
+	secrets.Add(o.Password, o.Token)
+	switch {
+	case o.Token != "" && o.Username+o.Password != "":
+		return o, usageError(fmt.Errorf("$%sTOKEN is set together with _USERNAME or _PASSWORD; use one kind of authentication", remoteWritePrefix))
+	case o.Password != "" && o.Username == "":
+		return o, usageError(fmt.Errorf("$%[1]sPASSWORD needs $%[1]sUSERNAME", remoteWritePrefix))
+	case o.Username != "":
+		secrets.Add(base64.StdEncoding.EncodeToString([]byte(o.Username + ":" + o.Password))) // as a receiver may echo it
+	}
+	return o, nil
+}
+
+// readCredential returns the value of a variable, or the content of the file that NAME_FILE names.
+func readCredential(getenv func(string) string, name string) (string, error) {
+	value := getenv(name)
+	if path := getenv(name + "_FILE"); path != "" {
+		if value != "" {
+			return "", usageError(fmt.Errorf("both $%[1]s and $%[1]s_FILE are set; unset one", name))
+		}
+		name += "_FILE"
+		data, err := intake.ReadFile(path, maxCredentialBytes)
+		if err == nil {
+			data, err = intake.Bytes(data)
+		}
+		if err != nil {
+			return "", usageError(fmt.Errorf("$%s: %w; name a text file with the value alone", name, err))
+		}
+		if value = strings.TrimSpace(string(data)); value == "" {
+			return "", usageError(fmt.Errorf("$%s: %s is empty; write the value into it", name, path))
+		}
+	}
+	if value = strings.TrimRight(value, "\r\n"); strings.ContainsFunc(value, unicode.IsControl) {
+		return "", usageError(fmt.Errorf("$%s has several lines or a control character; give the value alone", name))
+	}
+	return value, nil
+}

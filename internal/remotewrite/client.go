@@ -1,0 +1,207 @@
+// Package remotewrite sends the metrics of runs to a receiver of Prometheus remote write 1.0, the
+// version that all receivers accept, and writes the same samples as OpenMetrics for backfill.
+//
+// A live run only appends to a bounded queue, so it never waits for the receiver. One request is in
+// flight at a time, which keeps each series in order, as the specification requires:
+// https://prometheus.io/docs/specs/prw/remote_write_spec/.
+package remotewrite
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/exp/api/remote"
+)
+
+// limits bounds the memory and time that a client uses.
+type limits struct {
+	queue   int           // samples
+	batch   int           // samples per request
+	request time.Duration // timeout of one attempt
+	retry   time.Duration // timeout of all attempts at one batch of a stored run
+	flush   time.Duration // timeout of Close
+}
+
+var defaultLimits = limits{
+	queue:   500_000, // 12 MB, and over 15 minutes of a run with 500 series
+	batch:   2000,    // the default of Prometheus, so receivers are sized for it
+	request: 10 * time.Second,
+	retry:   15 * time.Second,
+	flush:   5 * time.Second,
+}
+
+// Options configures a Client.
+type Options struct {
+	URL       string // without a path, /api/v1/write is used
+	UserAgent string
+
+	Username, Password string // basic authentication
+	Token              string // bearer token, instead of basic authentication
+	Tenant             string // sent as X-Scope-OrgID
+}
+
+// Client sends samples to one receiver. It is safe for concurrent use. The caller closes it.
+type Client struct {
+	api       *remote.API
+	transport *transport
+	host      string
+	limits    limits
+
+	start   sync.Once          // starts the sender
+	abort   context.CancelFunc // ends the sender's request
+	wake    chan struct{}      // holds one signal that the queue is not empty
+	closing chan struct{}
+	done    chan struct{} // closed when the sender has returned
+	close   sync.Once
+
+	mu      sync.Mutex // guards all below
+	queue   []Sample
+	last    int64 // the latest timestamp of a live sample
+	total   int   // samples that were queued
+	dropped int
+	cause   error // of the latest failed attempt
+}
+
+// New returns a client. It fails for an invalid URL, and does not contact the receiver.
+func New(o Options) (*Client, error) { return newClient(o, defaultLimits) }
+
+func newClient(o Options, l limits) (*Client, error) {
+	u, err := url.Parse(o.URL)
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
+		return nil, errors.New("invalid URL: want one such as http://localhost:9090/api/v1/write") // the URL may hold a secret
+	}
+	if u.User != nil {
+		return nil, ErrCredentialsInURL
+	}
+	if u.Path == "" || u.Path == "/" {
+		u.Path = "/api/v1/write"
+	}
+	t := newTransport(o, l.request)
+	// A redirect could turn the POST into a GET that succeeds, or pass the credentials to another host.
+	client := &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	api, err := remote.NewAPI(u.String(), remote.WithAPIPath(""), remote.WithAPIHTTPClient(client),
+		remote.WithAPIBackoff(remote.BackoffConfig{Min: 100 * time.Millisecond, Max: 2 * time.Second})) // until the context ends
+	if err != nil {
+		return nil, err
+	}
+	return &Client{
+		api: api, transport: t, host: u.Host, limits: l,
+		wake: make(chan struct{}, 1), closing: make(chan struct{}), done: make(chan struct{}),
+	}, nil
+}
+
+// Host returns the receiver's host and port.
+func (c *Client) Host() string { return c.host }
+
+// write sends one request. It retries network errors, 5xx and 429 until ctx ends. The error has the cause and its remedy.
+func (c *Client) write(ctx context.Context, batch []Sample) error {
+	var last attempt
+	_, err := c.api.Write(context.WithValue(ctx, attemptKey{}, &last), remote.WriteV1MessageType, remote.WriteModeNone, encode(batch),
+		remote.WithWriteRetryCallback(func(error) { c.failed(0, last.err) }))
+	if last.err != nil {
+		return last.err
+	}
+	return err
+}
+
+// enqueue drops the oldest samples when the queue is full, since the newest hold the run's result.
+func (c *Client) enqueue(samples []Sample) {
+	c.mu.Lock()
+	c.total += len(samples)
+	c.queue = append(c.queue, samples...)
+	if excess := len(c.queue) - c.limits.queue; excess > 0 {
+		c.queue = c.queue[excess:]
+		c.dropped += excess
+	}
+	c.mu.Unlock()
+	select {
+	case c.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (c *Client) dequeue() []Sample {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	n := min(len(c.queue), c.limits.batch)
+	batch := c.queue[:n:n]
+	c.queue = c.queue[n:]
+	return batch
+}
+
+func (c *Client) failed(dropped int, cause error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.dropped += dropped
+	c.cause = cause
+}
+
+func (c *Client) startSender() {
+	ctx, abort := context.WithCancel(context.Background()) // an interrupted run still sends its last samples
+	c.abort = abort
+	go func() {
+		defer close(c.done)
+		for {
+			select {
+			case <-c.wake:
+				c.drain(ctx)
+			case <-c.closing:
+				c.drain(ctx)
+				return
+			}
+		}
+	}()
+}
+
+func (c *Client) drain(ctx context.Context) {
+	for ctx.Err() == nil {
+		batch := c.dequeue()
+		if len(batch) == 0 {
+			return
+		}
+		if err := c.write(ctx, batch); err != nil {
+			c.failed(len(batch), err)
+		}
+	}
+}
+
+// Close sends what is queued, for at most 5 s. Its error says how many samples of live runs were
+// dropped, why, and what to do; only the first call returns it. It does nothing on a nil client.
+func (c *Client) Close() (err error) {
+	if c != nil {
+		c.close.Do(func() {
+			c.flush()
+			err = c.loss()
+		})
+	}
+	return err
+}
+
+func (c *Client) flush() {
+	c.start.Do(c.startSender)
+	close(c.closing)
+	timeout := time.AfterFunc(c.limits.flush, c.abort)
+	<-c.done
+	timeout.Stop()
+	c.abort()
+	c.transport.base.CloseIdleConnections()
+}
+
+func (c *Client) loss() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	dropped, cause := c.dropped+len(c.queue), c.cause
+	if dropped == 0 {
+		return nil
+	}
+	if cause == nil {
+		cause = errSlow
+	}
+	return fmt.Errorf(`remote write to %s dropped %d of %d samples: %w. "spillway push RESULT" sends a finished run again`,
+		c.host, dropped, c.total, cause)
+}

@@ -1,0 +1,63 @@
+package remotewrite
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"strings"
+)
+
+// ErrCredentialsInURL is returned by New for a URL with a user or password.
+var ErrCredentialsInURL = errors.New("the URL must not contain credentials")
+
+// ErrTooOld is returned when the receiver rejects samples for their timestamps.
+var ErrTooOld = errors.New("the samples are too old for the receiver, or it has this run already")
+
+var errSlow = errors.New("timeout waiting for the receiver; check its load and the network")
+
+// tooOld matches the messages of Prometheus, Thanos and Mimir. The protocol has no error codes, so
+// only the text tells this 400 from others.
+var tooOld = regexp.MustCompile(`(?i)too[ -]old|out[ -]of[ -](bounds|order sample)|sample-out-of-order|too[ -]far[ -]in[ -](the )?past`)
+
+func networkError(err error) error {
+	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return fmt.Errorf("%w; for a private CA, set $SSL_CERT_FILE", err)
+	}
+	return fmt.Errorf("%w; check the URL, and that the receiver is running", err)
+}
+
+// responseError returns nil for a response that confirms a write.
+func responseError(status int, html bool, body string) error {
+	text := fmt.Sprintf("HTTP %d %s", status, http.StatusText(status))
+	if line, _, _ := strings.Cut(strings.TrimSpace(body), "\n"); line != "" && !html {
+		text += fmt.Sprintf(" %q", line)
+	}
+	switch {
+	case status/100 == 2 && html && body != "":
+		return fmt.Errorf("%s with a web page, such as a login form; give the URL of the remote write endpoint", text)
+	case status/100 == 2:
+		return nil
+	case status/100 == 4 && tooOld.MatchString(body):
+		return fmt.Errorf(`%w (%s); set the receiver's out_of_order_time_window to more than their age, or backfill with `+
+			`"spillway report --format openmetrics" and "promtool tsdb create-blocks-from openmetrics"`, ErrTooOld, text)
+	default:
+		return fmt.Errorf("%s; %s", text, remedy(status))
+	}
+}
+
+func remedy(status int) string {
+	switch {
+	case status == http.StatusNotFound, status == http.StatusMethodNotAllowed:
+		return "start Prometheus with --web.enable-remote-write-receiver, and check the path: /api/v1/write, or /api/v1/push for Mimir"
+	case status == http.StatusUnauthorized, status == http.StatusForbidden:
+		return "check $SPILLWAY_REMOTE_WRITE_USERNAME and _PASSWORD, or _TOKEN, and _TENANT"
+	case status == http.StatusTooManyRequests:
+		return "raise the receiver's ingestion limit"
+	case status/100 == 3:
+		return "redirects are not followed, so give the final URL"
+	default:
+		return "see the receiver's log"
+	}
+}

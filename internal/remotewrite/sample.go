@@ -1,0 +1,103 @@
+package remotewrite
+
+import (
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	dto "github.com/prometheus/client_model/go"
+)
+
+// Sample is the value of a series at one time.
+type Sample struct {
+	series *series
+	at     int64 // Unix milliseconds
+	value  float64
+}
+
+type label struct{ name, value string }
+
+// series is immutable, and shared by its samples.
+type series struct {
+	name   string
+	labels []label // without the name; sorted
+	wire   []byte  // name and labels, as fields of a TimeSeries message
+}
+
+// index holds series by name and labels.
+type index map[string]*series
+
+// get returns the series with a name, the given labels, and more labels.
+func (x index) get(name string, pairs []*dto.LabelPair, more ...label) *series {
+	key := append(make([]byte, 0, 256), name...)
+	for _, p := range pairs {
+		key = append(append(append(append(key, 0xff), p.GetName()...), 0xff), p.GetValue()...) // 0xff is not in UTF-8
+	}
+	for _, l := range more {
+		key = append(append(append(append(key, 0xff), l.name...), 0xff), l.value...)
+	}
+	s := x[string(key)]
+	if s == nil {
+		s = newSeries(name, pairs, more)
+		x[string(key)] = s
+	}
+	return s
+}
+
+func newSeries(name string, pairs []*dto.LabelPair, more []label) *series {
+	labels := slices.Clone(more)
+	for _, p := range pairs {
+		labels = append(labels, label{p.GetName(), p.GetValue()})
+	}
+	labels = slices.DeleteFunc(labels, func(l label) bool { return l.value == "" }) // the specification forbids them
+	slices.SortFunc(labels, byName)
+	all := append([]label{{"__name__", name}}, labels...)
+	slices.SortFunc(all, byName)
+	return &series{name: name, labels: labels, wire: encodeLabels(all)}
+}
+
+func byName(a, b label) int { return strings.Compare(a.name, b.name) }
+
+// flatten returns the samples that a scrape would store. Histograms are in the classic form, since
+// a receiver without native histograms fails a request that has one.
+func (x index) flatten(families []*dto.MetricFamily, at int64) (samples []Sample) {
+	for _, f := range families {
+		for _, m := range f.GetMetric() {
+			add := func(suffix string, value float64, more ...label) {
+				samples = append(samples, Sample{x.get(f.GetName()+suffix, m.GetLabel(), more...), at, value})
+			}
+			switch {
+			case m.Counter != nil:
+				add("", m.GetCounter().GetValue())
+			case m.Gauge != nil:
+				add("", m.GetGauge().GetValue())
+			case m.Untyped != nil:
+				add("", m.GetUntyped().GetValue())
+			case m.Histogram != nil:
+				flattenHistogram(m.GetHistogram(), add)
+			}
+		}
+	}
+	return samples
+}
+
+func flattenHistogram(h *dto.Histogram, add func(suffix string, value float64, more ...label)) {
+	for _, b := range h.GetBucket() {
+		if !math.IsInf(b.GetUpperBound(), 1) {
+			add("_bucket", float64(b.GetCumulativeCount()), label{"le", formatBound(b.GetUpperBound())})
+		}
+	}
+	add("_bucket", float64(h.GetSampleCount()), label{"le", "+Inf"})
+	add("_sum", h.GetSampleSum())
+	add("_count", float64(h.GetSampleCount()))
+}
+
+// formatBound writes a bucket's bound as Prometheus 3 stores a scraped one: 1 is "1.0".
+func formatBound(bound float64) string {
+	text := strconv.FormatFloat(bound, 'g', -1, 64)
+	if !strings.ContainsAny(text, ".e") {
+		text += ".0"
+	}
+	return text
+}

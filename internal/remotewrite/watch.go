@@ -1,0 +1,86 @@
+package remotewrite
+
+import (
+	"math"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+// Watch samples g now and every second. stop takes a last sample and marks the series stale,
+// without waiting for the network; call it before Close. Watch does nothing on a nil client.
+func (c *Client) Watch(g prometheus.Gatherer) (stop func()) {
+	if c == nil {
+		return func() {}
+	}
+	c.start.Do(c.startSender)
+	w := &watcher{client: c, gatherer: g, index: index{}}
+	stopping, done := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(done)
+		w.run(stopping)
+	}()
+	return sync.OnceFunc(func() {
+		close(stopping)
+		<-done
+	})
+}
+
+// watcher samples one run. Its goroutine owns it.
+type watcher struct {
+	client   *Client
+	gatherer prometheus.Gatherer
+	index    index
+	previous []Sample
+}
+
+func (w *watcher) run(stopping <-chan struct{}) {
+	ticker := time.NewTicker(time.Second)
+	defer ticker.Stop()
+	w.sample()
+	for {
+		select {
+		case <-ticker.C:
+			w.sample()
+		case <-stopping:
+			w.sample()
+			w.client.enqueue(stale(w.previous, nil, w.client.timestamp()))
+			return
+		}
+	}
+}
+
+func (w *watcher) sample() {
+	at := w.client.timestamp()
+	families, _ := w.gatherer.Gather() // on an error, it returns the families that are valid
+	samples := w.index.flatten(families, at)
+	w.client.enqueue(append(stale(w.previous, samples, at), samples...))
+	w.previous = samples
+}
+
+// timestamp returns the time in milliseconds, always above the last one: receivers reject a whole
+// request for a repeated timestamp, or one from a clock that was set back.
+func (c *Client) timestamp() int64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.last = max(c.last+1, time.Now().UnixMilli())
+	return c.last
+}
+
+// staleBits is the NaN that ends a series. Without it, queries repeat the last value for five minutes.
+const staleBits = 0x7ff0000000000002
+
+// stale returns a stale marker for each series of previous that current lacks.
+func stale(previous, current []Sample, at int64) (markers []Sample) {
+	present := make(map[*series]bool, len(current))
+	for _, s := range current {
+		present[s.series] = true
+	}
+	for _, s := range previous {
+		if !present[s.series] {
+			markers = append(markers, Sample{s.series, at, math.Float64frombits(staleBits)})
+		}
+	}
+	return markers
+}

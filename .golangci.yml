@@ -488,6 +488,7 @@ linters:
           allow:
             - $gostd
             - github.com/prometheus/client_golang/prometheus$
+            - github.com/prometheus/client_model/go$
             - spillway/internal/broker$
             - spillway/internal/event$
             - spillway/internal/experiment/part$

@@ -114,7 +114,7 @@ func TestALabelThatIsTypedAsASettingWinsOverTheEnvironment(t *testing.T) {
 	p := &profile.Profile{Labels: map[string]string{"a": "typed"}}
 	for set, want := range map[string]string{"labels.a=typed": "b=2", "labels={a: typed}": "b=2", "load.rate=5": "a=1,b=2"} {
 		_, f := read(t, map[string]string{"SPILLWAY_LABEL": "a=1,b=2"}, "--set", set)
-		run := runFlags{servers: *f, sets: []string{set}, labels: map[string]string{"a": "1", "b": "2"}}
+		run := runFlags{servers: *f, sets: []string{set}, export: exportFlags{labels: map[string]string{"a": "1", "b": "2"}}}
 		if got := labelFlag(run.givenLabels(p)); got.String() != want {
 			t.Errorf("--set %s: labels %s, want %s", set, got.String(), want)
 		}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -132,7 +131,7 @@ func (a *app) comparePairs(cmd *cobra.Command, args []string, f *compareFlags) (
 		}
 	}
 	profiles[compare.A] = profiles[compare.A].WithSecretsOf(profiles[compare.B])
-	s, err := a.runPairs(cmd.Context(), &f.pairs, "compare-"+newRunID(time.Now()), profiles, nil)
+	s, err := a.runPairs(cmd.Context(), &f.pairs, "compare", profiles, map[string]string{compare.A: "a: " + args[0], compare.B: "b: " + args[1]}, nil)
 	if err != nil {
 		return nil, err
 	}

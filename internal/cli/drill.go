@@ -23,6 +23,7 @@ import (
 
 type drillFlags struct {
 	servers serverFlags
+	export  exportFlags
 	sets    []string
 	broker  string
 	all     bool
@@ -81,6 +82,7 @@ Exit codes: 0 all passed, 1 two accounts of one drill differ, 3 a condition miss
 	flags.StringVar(&f.junit, "junit", "", "write the outcomes as JUnit XML to a file")
 	flags.BoolVar(&f.keep, "keep", false, "leave each drill's virtual host and schema on the servers, for a look")
 	flags.BoolVar(&f.quiet, "quiet", false, "no progress, only the table")
+	f.export.register(flags)
 	f.servers.register(flags, a.getenv)
 	return cmd
 }
@@ -105,12 +107,20 @@ func (a *app) drill(cmd *cobra.Command, names []string, f *drillFlags) error {
 	if err := canWrite(f.files()...); err != nil {
 		return err
 	}
+	export, err := a.newExporter(cmd.Context(), &f.export, "drill")
+	if err != nil {
+		return err
+	}
 	panel := a.newPanel(f.quiet || f.json == "-")
 	defer panel.close()
-	run := &drillRun{app: a, flags: f, panel: panel, grounds: &drillServers{app: a, flags: f.servers, panel: panel}}
+	run := &drillRun{app: a, export: export, flags: f, panel: panel, grounds: &drillServers{app: a, flags: f.servers, panel: panel}}
 	run.folder = cmp.Or(f.out, filepath.Join("results", "drill-"+newRunID(time.Now())))
-	err = errors.Join(run.all(cmd.Context(), drills), run.grounds.leave())
+	err = run.all(cmd.Context(), drills)
+	export.stopServing()
+	err = errors.Join(err, run.grounds.leave())
 	panel.close()
+	export.close()
+	export.printLink(a.stderr, export.runIDs, time.Now())
 	if len(run.outcomes) == 0 && err != nil {
 		return err // there is nothing to tell
 	}

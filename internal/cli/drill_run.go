@@ -24,6 +24,7 @@ type drillRun struct {
 	flags    *drillFlags
 	panel    *panel
 	grounds  *drillServers
+	export   *exporter
 	folder   string // each drill has one of its own in it
 	outcomes []drill.Outcome
 	coverage drill.Coverage // of drills that proved something
@@ -99,6 +100,7 @@ func (r *drillRun) once(ctx context.Context, d one, servers experiment.Servers) 
 		Profile: p, Servers: servers, RunID: newRunID(began), Dir: filepath.Join(r.folder, d.name), Version: version, Revision: revision(),
 		Keep: keepOf(r.flags.keep, experiment.KeepNone), AllowHosts: r.flags.servers.allowHosts, Files: r.app.files, Log: r.panel, Progress: r.panel.show,
 	}
+	r.export.add(&options, d.name)
 	if random(d.name) {
 		withAuditor(&options)
 	}

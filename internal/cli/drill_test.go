@@ -54,7 +54,7 @@ func TestWhatIsOverIsToldWhateverBecomesOfTheNextDrill(t *testing.T) {
 	t.Cleanup(panel.close)
 	at := closed(t)
 	servers := experiment.Servers{Broker: open.Address{URIs: []string{"amqp://" + at + "/"}}, Postgres: "postgres://" + at + "/d"}
-	run := &drillRun{app: a, flags: f, panel: panel, folder: t.TempDir(), grounds: &drillServers{app: a, flags: f.servers, panel: panel, nodes: 1, servers: servers}}
+	run := &drillRun{app: a, export: &exporter{}, flags: f, panel: panel, folder: t.TempDir(), grounds: &drillServers{app: a, flags: f.servers, panel: panel, nodes: 1, servers: servers}}
 	must.Do(t, run.all(t.Context(), []one{drillNamed(t, "poison"), drillNamed(t, "leader-loss"), drillNamed(t, "partition")}))
 	if len(run.outcomes) != 2 || run.outcomes[0].Name != "poison" || run.outcomes[0].Attempts != 1 {
 		t.Fatalf("outcomes %+v", run.outcomes)

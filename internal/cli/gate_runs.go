@@ -73,7 +73,7 @@ func (a *app) gatePairs(cmd *cobra.Command, args []string, f *gateFlags) (was, n
 			return err == nil && report.Settled()
 		}
 	}
-	s, err := a.runPairs(cmd.Context(), &f.pairs, "gate-"+newRunID(time.Now()), both, settled)
+	s, err := a.runPairs(cmd.Context(), &f.pairs, "gate", both, map[string]string{compare.A: "baseline", compare.B: "candidate"}, settled)
 	if err != nil {
 		return was, now, err
 	}

@@ -18,15 +18,12 @@ func TestMistakesWithInstancesEndInOneSentence(t *testing.T) {
 		code  int
 		want  string
 	}{
-		"a lead without a token":         {"", lead, result.ExitUsage, "$SPILLWAY_TOKEN, which all instances of a run have to know: want 32 characters or more"},
-		"an instance without one":        {"", []string{"join", "a", "--role", "load"}, result.ExitUsage, "$SPILLWAY_TOKEN, which all instances"},
-		"a token that is easily guessed": {"secret", []string{"join", "a", "--role", "load"}, result.ExitUsage, "want 32 characters or more"},
-		"fewer instances than none":      {good, []string{"run", "steady", "--work-instances", "-1"}, result.ExitUsage, "--work-instances -1: want 0 or more"},
-		"no time to wait":                {good, append(lead, "--join-timeout", "0"), result.ExitUsage, "--join-timeout 0s: want more than 0"},
-		"no port to wait at":             {good, append(lead, "--listen", "lead.test"), result.ExitUsage, `--listen "lead.test": want host:port`},
-		"metrics for machines that do not join": {good, []string{"run", "steady", "--metrics-addr", ":9464"}, result.ExitUsage,
-			`--metrics-addr ":9464": metrics are served on loopback only, unless other machines join the run by --listen :7070`},
-		"metrics for machines that cannot join":            {good, append(lead, "--metrics-addr", ":9464"), result.ExitUsage, "metrics are served on loopback only"},
+		"a lead without a token":                           {"", lead, result.ExitUsage, "$SPILLWAY_TOKEN, which all instances of a run have to know: want 32 characters or more"},
+		"an instance without one":                          {"", []string{"join", "a", "--role", "load"}, result.ExitUsage, "$SPILLWAY_TOKEN, which all instances"},
+		"a token that is easily guessed":                   {"secret", []string{"join", "a", "--role", "load"}, result.ExitUsage, "want 32 characters or more"},
+		"fewer instances than none":                        {good, []string{"run", "steady", "--work-instances", "-1"}, result.ExitUsage, "--work-instances -1: want 0 or more"},
+		"no time to wait":                                  {good, append(lead, "--join-timeout", "0"), result.ExitUsage, "--join-timeout 0s: want more than 0"},
+		"no port to wait at":                               {good, append(lead, "--listen", "lead.test"), result.ExitUsage, `--listen "lead.test": want host:port`},
 		"metrics for machines that join, and nothing else": {good, append(lead, "--metrics-addr", ":9464", "--listen", ":7070"), result.ExitUsage, "other instances need"},
 		"servers for one instance":                         {good, lead, result.ExitUsage, "other instances need the addresses of broker and database"},
 		"a profile for one instance": {good, append(append(lead, servers...), "--set", "publish.mode=outbox"), result.ExitUsage,

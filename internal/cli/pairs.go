@@ -27,21 +27,27 @@ type runner struct {
 	allowHosts []string
 	files      load.Files
 	panel      *panel
+	export     *exporter
 	release    []func() error // in the order in which things were taken
 	first      *result.Result // of all runs that were made or read
 	resuming   bool           // a directory of an earlier release was found and reported
 }
 
 // newRunner waits for the machine and has servers for every profile. Close it in the end.
-func (a *app) newRunner(ctx context.Context, f serverFlags, quiet bool, profiles ...*profile.Profile) (*runner, error) {
+func (a *app) newRunner(ctx context.Context, f serverFlags, export *exporter, quiet bool, profiles ...*profile.Profile) (*runner, error) {
 	a.warnOfInstances()
 	for _, p := range profiles {
 		if keys := p.MaskedKeys(); len(keys) > 0 { // the findings of single runs are not shown
 			a.warn("%s: a secret was masked when this profile was saved; pass your own profile, or the value with --set", result.Plain(strings.Join(keys, ", ")))
 		}
 	}
-	b := &runner{allowHosts: f.allowHosts, files: a.files, panel: a.newPanel(quiet)}
-	b.release = append(b.release, func() error { b.panel.close(); return nil })
+	b := &runner{allowHosts: f.allowHosts, files: a.files, panel: a.newPanel(quiet), export: export}
+	b.release = append(b.release, func() error {
+		b.panel.close()
+		export.close()
+		export.printLink(a.stderr, export.runIDs, time.Now())
+		return nil
+	})
 	lock, err := stack.LockMachine(ctx, func() { b.panel.say("waiting: another comparison is running on this machine") })
 	if err != nil {
 		return nil, errors.Join(runError(ctx, environmentError(err)), b.close())
@@ -58,7 +64,7 @@ func (a *app) newRunner(ctx context.Context, f serverFlags, quiet bool, profiles
 	if err != nil {
 		return nil, errors.Join(runError(ctx, err), b.close())
 	}
-	b.servers, b.release = servers, append(b.release, stop)
+	b.servers, b.release = servers, append(b.release, func() error { export.stopServing(); return stop() })
 	return b, nil
 }
 
@@ -82,12 +88,14 @@ func (b *runner) close() (err error) {
 }
 
 // run makes one run that leaves nothing on the servers. One that was interrupted has a result and is an error all the same. The backlog stays where
-// it is when the load alone shows that it is hopeless; nil always drains.
-func (b *runner) run(ctx context.Context, p *profile.Profile, dir string, hopeless func(dir string) bool) (*result.Result, error) {
-	res, err := experiment.Run(ctx, experiment.Options{
+// it is when the load alone shows that it is hopeless; nil always drains. settings tells the run from the others in its labels.
+func (b *runner) run(ctx context.Context, p *profile.Profile, settings, dir string, hopeless func(dir string) bool) (*result.Result, error) {
+	options := experiment.Options{
 		Profile: p, Servers: b.servers, RunID: newRunID(time.Now()), Dir: dir, Version: version, Revision: revision(),
 		Keep: experiment.KeepNone, AllowHosts: b.allowHosts, Files: b.files, Log: b.panel, Progress: b.panel.show, Hopeless: hopeless,
-	})
+	}
+	b.export.add(&options, settings)
+	res, err := experiment.Run(ctx, options)
 	if err == nil && context.Cause(ctx) != nil {
 		err = context.Cause(ctx)
 	}
@@ -109,7 +117,7 @@ func (b *runner) sameMachine(r *result.Result) error {
 
 // series is two profiles to be run in pairs below a folder. It ends early, without an error, when settled says of the runs so far that no more are
 // needed; nil makes all pairs.
-func (b *runner) series(dir string, n int, profiles map[string]*profile.Profile, settled func(a, b compare.Side) bool) *compare.Series {
+func (b *runner) series(dir string, n int, profiles map[string]*profile.Profile, settings map[string]string, settled func(a, b compare.Side) bool) *compare.Series {
 	s := &compare.Series{Dir: dir, Pairs: n, Profiles: map[string][]byte{}}
 	for side, p := range profiles {
 		profiles[side] = b.resumed(s.Folder(side), p)
@@ -117,7 +125,7 @@ func (b *runner) series(dir string, n int, profiles map[string]*profile.Profile,
 	}
 	s.Run = func(ctx context.Context, step compare.Step, dir string) (*result.Result, error) {
 		b.panel.say("pair %d of %s%d, %s", step.Pair, atMost(settled != nil), n, step.Side)
-		return b.run(ctx, profiles[step.Side], dir, nil)
+		return b.run(ctx, profiles[step.Side], settings[step.Side], dir, nil)
 	}
 	if settled != nil {
 		s.Settled = func(pairs int) (bool, error) {
@@ -178,6 +186,7 @@ func seriesError(ctx context.Context, err error, dir string) error {
 // pairFlags are the flags of verbs that run two profiles in pairs.
 type pairFlags struct {
 	servers serverFlags
+	export  exportFlags
 	pairs   int
 	out     string
 	maxTime time.Duration
@@ -189,6 +198,7 @@ func (f *pairFlags) register(flags *pflag.FlagSet, getenv func(string) string, u
 	flags.StringVarP(&f.out, "out", "o", "", "folder for the runs; what is there already is not run again (default results/<verb>-<time>)")
 	durationVar(flags, &f.maxTime, "max-time", 0, "begin no pair that would not end within this time")
 	flags.BoolVar(&f.quiet, "quiet", false, "no progress, only the answer")
+	f.export.register(flags)
 	f.servers.register(flags, getenv)
 }
 
@@ -199,19 +209,23 @@ func (f *pairFlags) check() error {
 	return nil
 }
 
-// runPairs runs both profiles in pairs, alone on the machine as far as other series go, into --out or a folder of that name. It ends
+// runPairs runs both profiles in pairs, alone on the machine as far as other series go, into --out or a directory named after the command. It ends
 // early, without an error, when the runs so far settle it.
-func (a *app) runPairs(ctx context.Context, f *pairFlags, name string, profiles map[string]*profile.Profile, settled func(a, b compare.Side) bool) (s *compare.Series, err error) {
+func (a *app) runPairs(ctx context.Context, f *pairFlags, command string, profiles map[string]*profile.Profile, settings map[string]string, settled func(a, b compare.Side) bool) (s *compare.Series, err error) {
 	if err := f.check(); err != nil {
 		return nil, err
 	}
-	b, err := a.newRunner(ctx, f.servers, f.quiet, profiles[compare.A], profiles[compare.B])
+	export, err := a.newExporter(ctx, &f.export, command)
+	if err != nil {
+		return nil, err
+	}
+	b, err := a.newRunner(ctx, f.servers, export, f.quiet, profiles[compare.A], profiles[compare.B])
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, b.close()) }()
-	dir := cmp.Or(f.out, filepath.Join("results", name))
-	s = b.series(dir, f.pairs, profiles, settled)
+	dir := cmp.Or(f.out, filepath.Join("results", command+"-"+newRunID(time.Now())))
+	s = b.series(dir, f.pairs, profiles, settings, settled)
 	s.Budget = f.maxTime
 	return s, seriesError(ctx, s.Go(ctx), dir)
 }

@@ -18,7 +18,6 @@ import (
 
 	"spillway/internal/experiment"
 	"spillway/internal/live"
-	"spillway/internal/metrics"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/trace"
@@ -27,10 +26,9 @@ import (
 type runFlags struct {
 	servers serverFlags
 	sets    []string
-	labels  map[string]string
+	export  exportFlags
 	out     string
 	keep    bool
-	metrics string
 	maxTime time.Duration
 	quiet   bool
 	cpu     string // where a CPU profile of the run goes
@@ -90,10 +88,8 @@ Exit codes: 0 pass, 2 usage or profile, 3 threshold missed, 4 guarantee broken, 
 		flags.StringP(s.name, s.short, "", s.usage+" ("+s.path+")")
 	}
 	addSetFlag(cmd, &f.sets)
-	flags.Var((*labelFlag)(&f.labels), "label", "label of the result: key=value, repeatable")
 	flags.StringVarP(&f.out, "out", "o", "", "folder for the run's files (default results/<run-id>)")
 	flags.BoolVar(&f.keep, "keep", false, "leave the run's virtual host and schema on the servers")
-	flags.StringVar(&f.metrics, "metrics-addr", "", "where /metrics is served (default 127.0.0.1:9464, the next free port when taken); for other machines, too, when they join by --listen")
 	durationVar(flags, &f.maxTime, "max-time", 0, "end the offering after this time; a run cut short is invalid")
 	flags.StringVar(&f.cpu, "cpuprofile", "", "write a CPU profile of this process to a file, for go tool pprof")
 	flags.StringVar(&f.observe, "observers", observersOn, "off: no ledger, histograms or metrics hear of the messages, to see what they cost; the run is invalid")
@@ -104,6 +100,7 @@ Exit codes: 0 pass, 2 usage or profile, 3 threshold missed, 4 guarantee broken, 
 	flags.Int64Var(&f.every, "otlp-every", 100, "one message in so many has a trace, beside the slowest, the parked and the lost")
 	f.instances.register(flags)
 	f.upload.register(flags)
+	f.export.register(flags)
 	f.servers.register(flags, a.getenv)
 	return cmd
 }
@@ -128,7 +125,7 @@ func (f *runFlags) traces(getenv func(string) string) (*experiment.Traces, error
 
 // givenLabels returns those that win over the profile's. One from the environment gives way to a setting that was typed.
 func (f *runFlags) givenLabels(p *profile.Profile) map[string]string {
-	labels := maps.Clone(f.labels)
+	labels := maps.Clone(f.export.labels)
 	maps.DeleteFunc(labels, func(name, _ string) bool {
 		_, there := p.Labels[name]
 		return f.servers.overruled("label", f.sets, "labels."+name+"=") || there && f.servers.overruled("label", f.sets, "labels=")
@@ -145,19 +142,12 @@ func keepOf(all bool, otherwise experiment.Keep) experiment.Keep {
 }
 
 // check refuses what the flags cannot mean, before anything is started.
-func (f *runFlags) check(getenv func(string) string) error {
+func (f *runFlags) check() error {
 	if f.maxTime < 0 {
 		return usageError(fmt.Errorf("%w: --max-time %v: want 0 or more", errFlag, f.maxTime))
 	}
 	if f.observe != observersOn && f.observe != observersOff {
 		return usageError(fmt.Errorf("%w: --observers %q: want %s or %s", errFlag, f.observe, observersOn, observersOff))
-	}
-	err := metrics.CheckAddr(f.metrics, f.instances.config(getenv).Readers())
-	if errors.Is(err, metrics.ErrNotLoopback) {
-		err = fmt.Errorf("%w, unless other machines join the run by --listen :%s", err, joinPort)
-	}
-	if err != nil {
-		return usageError(fmt.Errorf("--metrics-addr %q: %w; want host:port such as %s", f.metrics, err, metrics.DefaultAddr))
 	}
 	if err := f.upload.check(f.servers.allowHosts); err != nil {
 		return err
@@ -181,12 +171,14 @@ func (f *runFlags) folder(id string, p *profile.Profile) (string, error) {
 }
 
 func (a *app) run(cmd *cobra.Command, arg string, f *runFlags) error {
-	if err := f.check(a.getenv); err != nil {
+	if err := cmp.Or(f.check(), f.instances.check(a.getenv)); err != nil {
 		return err
 	}
-	if err := f.instances.check(a.getenv); err != nil {
+	export, err := a.newExporter(cmd.Context(), &f.export, "run")
+	if err != nil {
 		return err
 	}
+	defer export.close()
 	traces, err := f.traces(a.getenv)
 	if err != nil {
 		return err
@@ -227,16 +219,20 @@ func (a *app) run(cmd *cobra.Command, arg string, f *runFlags) error {
 	defer stopProfile()
 	res, err := experiment.Run(cmd.Context(), experiment.Options{
 		Profile: p, Servers: servers, RunID: id, Dir: out, Labels: f.givenLabels(p), Version: version, Revision: revision(),
-		Keep: keepOf(f.keep, experiment.KeepFailed), AllowHosts: f.servers.allowHosts, Unobserved: f.observe == observersOff, MetricsAddr: f.metrics, Traces: traces, MaxTime: f.maxTime,
+		Keep: keepOf(f.keep, experiment.KeepFailed), AllowHosts: f.servers.allowHosts, Unobserved: f.observe == observersOff, Metrics: export.endpoint, Traces: traces, MaxTime: f.maxTime,
 		Instances: f.instances.config(a.getenv),
 		Files:     a.files, Log: panel, Progress: panel.show, Page: ui.shown(),
 	})
+	export.stopServing()
 	panel.close()
+	export.close()
 	err = errors.Join(ui.finish(res, runError(cmd.Context(), err)), stop())
 	if res == nil {
 		return err
 	}
-	return endOf(res, errors.Join(err, result.Summary(a.stdout, res), f.upload.send(cmd.Context(), res, a.stdout)))
+	err = errors.Join(err, result.Summary(a.stdout, res))
+	export.printLink(a.stdout, []string{id}, time.Now())
+	return endOf(res, errors.Join(err, f.upload.send(cmd.Context(), res, a.stdout)))
 }
 
 // endOf returns how a call ends that has a result. What went wrong with its files changes the exit code of a pass alone.

@@ -20,6 +20,7 @@ import (
 
 type searchFlags struct {
 	servers serverFlags
+	export  exportFlags
 	asked   string
 	fault   string
 	longest time.Duration
@@ -75,6 +76,7 @@ Exit codes: 0 found, 2 usage or profile, 3 nothing holds, 4 a guarantee broke, 5
 	flags.BoolVar(&f.json, "json", false, "print JSON")
 	flags.BoolVar(&f.quiet, "quiet", false, "no progress, only the answer")
 	addSetFlag(cmd, &f.sets)
+	f.export.register(flags)
 	f.servers.register(flags, a.getenv)
 	return cmd
 }
@@ -121,7 +123,11 @@ func (a *app) search(cmd *cobra.Command, arg string, f *searchFlags) error {
 		return err
 	}
 	h := searchRun{slos: slos, dir: cmp.Or(f.out, filepath.Join("results", "search-"+newRunID(time.Now())))}
-	if h.runner, err = a.newRunner(cmd.Context(), f.servers, f.quiet || f.json, searches[0].Try(searches[0].First)); err != nil {
+	export, err := a.newExporter(cmd.Context(), &f.export, "search")
+	if err != nil {
+		return err
+	}
+	if h.runner, err = a.newRunner(cmd.Context(), f.servers, export, f.quiet || f.json, searches[0].Try(searches[0].First)); err != nil {
 		return err
 	}
 	verdict := seriesError(cmd.Context(), h.all(cmd.Context(), searches), h.dir)

@@ -87,7 +87,7 @@ func (h *searchRun) probe(ctx context.Context, s *search.Search, at float64, dir
 	}
 	run := filepath.Join(dir, fmt.Sprintf("%02d", s.Tries(at)+1))
 	res, err := compare.Once(ctx, run, func(ctx context.Context, dir string) (*result.Result, error) {
-		return h.runner.run(ctx, p, dir, hopeless)
+		return h.runner.run(ctx, p, probeSettings(s, p, at), dir, hopeless)
 	})
 	if err == nil {
 		err = h.runner.sameMachine(res)
@@ -107,6 +107,15 @@ func (h *searchRun) probe(ctx context.Context, s *search.Search, at float64, dir
 		err = invalidError(fmt.Errorf("at %s: %w", s.Value(at), err))
 	}
 	return probe, err
+}
+
+// probeSettings names a run of a search by the value tried, with the rate unless that is the value.
+func probeSettings(s *search.Search, p *profile.Profile, at float64) string {
+	value, rate := s.Value(at), search.Rate{}.Value(p.Load.Rate)
+	if _, isRate := s.Goal.(search.Rate); isRate {
+		return value
+	}
+	return value + " at " + rate
 }
 
 // printSearch prints what was found, also before an error ended the search.

@@ -25,6 +25,7 @@ import (
 
 type sweepFlags struct {
 	servers serverFlags
+	export  exportFlags
 	vary    []string
 	sets    []string
 	repeat  int
@@ -78,6 +79,7 @@ measured, 6 environment, 130 interrupted.`,
 	flags.BoolVar(&f.json, "json", false, "print JSON")
 	flags.BoolVar(&f.quiet, "quiet", false, "no progress, only the answer")
 	addSetFlag(cmd, &f.sets)
+	f.export.register(flags)
 	f.servers.register(flags, a.getenv)
 	return cmd
 }
@@ -87,7 +89,11 @@ func (a *app) sweep(cmd *cobra.Command, arg string, f *sweepFlags) error {
 	if err != nil {
 		return err
 	}
-	if s.runner, err = a.newRunner(cmd.Context(), f.servers, f.quiet || f.json, s.profiles...); err != nil {
+	export, err := a.newExporter(cmd.Context(), &f.export, "sweep")
+	if err != nil {
+		return err
+	}
+	if s.runner, err = a.newRunner(cmd.Context(), f.servers, export, f.quiet || f.json, s.profiles...); err != nil {
 		return err
 	}
 	r, err := s.carryOut(cmd.Context())

@@ -96,7 +96,7 @@ func (s *sweepRun) run(ctx context.Context, i int) (*result.Result, error) {
 		s.runner.panel.say("run %d of %d: %s (%s left)", i+1, len(s.steps), s.cells[step.Cell].Name(s.axes), short(s.pace.Left(s.steps[i:], s.pairs)))
 		began := time.Now()
 		defer func() { took = time.Since(began) }()
-		return s.runner.run(ctx, s.profiles[step.Cell], dir, nil)
+		return s.runner.run(ctx, s.profiles[step.Cell], s.cells[step.Cell].Name(s.axes), dir, nil)
 	})
 	if err == nil {
 		err = s.runner.sameMachine(r)
@@ -118,14 +118,14 @@ func (s *sweepRun) decide(ctx context.Context, report *sweep.Report, began time.
 	if c == nil || c.RunnerUp == nil {
 		return nil
 	}
-	finalists := map[string]*profile.Profile{}
+	finalists, settings := map[string]*profile.Profile{}, map[string]string{}
 	for side, cell := range map[string]int{compare.A: c.Best, compare.B: *c.RunnerUp} {
 		p := *s.profiles[cell]
 		p.Seed = 0 // each run takes one of its own
-		finalists[side] = &p
+		finalists[side], settings[side] = &p, s.cells[cell].Name(s.axes)
 	}
 	dir := filepath.Join(s.dir, "final", fmt.Sprintf("%02d-%02d", c.Best+1, *c.RunnerUp+1))
-	series := s.runner.series(dir, s.pairs, finalists, s.settled(report))
+	series := s.runner.series(dir, s.pairs, finalists, settings, s.settled(report))
 	for range finals {
 		if s.budget > 0 {
 			series.Budget = s.budget - time.Since(began)

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -118,10 +119,18 @@ func TestASweepThatIsInterruptedGoesOnWhereItWas(t *testing.T) {
 	results := filepath.Join(dir, "cells", "*", "01", result.FileResult)
 	args := slices.Concat([]string{"sweep", "steady", "--vary", "workers.prefetch=64,128", "--repeat", "1", "--pairs", "1", "-o", dir, "--set", "thresholds=[]",
 		"--set", "load.rate=400", "--set", "load.duration=500ms", "--set", "network.broker_delay=8ms", "--set", "network.database_delay=4ms"}, fewQueues, busy)
-	p := start(t, call{args: args, env: s.env()})
+	p := start(t, call{args: append(args, "--label", "commit=abc", "--metrics-addr", "127.0.0.1:0", "--grafana", "http://grafana.test"), env: s.env()})
 	p.awaitOutput("run 2 of 2: ")
+	// The endpoint outlives the first run, and keeps its result.
+	if labelled := regexp.MustCompile(`(?m)^spillway_verdict\{.*label_command="sweep",label_commit="abc",label_settings="workers.prefetch=(64|128)".* 1$`); !labelled.MatchString(metricsPage(t, p)) {
+		t.Errorf("no verdict of the first run in\n%s", metricsPage(t, p))
+	}
 	p.signal(syscall.SIGINT)
-	if end := p.wait(); end.code != 130 || !strings.Contains(end.stderr, "run the same command with -o "+dir+" to continue") {
+	end := p.wait()
+	if !strings.Contains(end.stderr, "Grafana: http://grafana.test/d/spillway-runs?") {
+		t.Errorf("no link to the dashboard in\n%s", end.stderr)
+	}
+	if end.code != 130 || !strings.Contains(end.stderr, "run the same command with -o "+dir+" to continue") {
 		t.Fatalf("exit %d\n%s", end.code, end.said())
 	}
 	release()

@@ -84,7 +84,7 @@ func order(p part.Part) int {
 func (r *run) addMonitor() (err error) {
 	c := monitor.Config{
 		Run: r.id, Profile: r.o.Profile, Plan: r.plan, Base: r.base, Messages: r.ledger, Unobserved: r.o.Unobserved,
-		MetricsAddr: r.o.MetricsAddr, Readers: r.o.Instances.Readers(), TargetsDir: r.o.Servers.TargetsDir, Page: r.o.Page, Progress: r.o.Progress, Say: r.say,
+		Endpoint: r.o.Metrics, TargetsDir: r.o.Servers.TargetsDir, Persistent: r.o.Servers.Persistent, Page: r.o.Page, Progress: r.o.Progress, Say: r.say,
 	}
 	if r.lead != nil {
 		c.Instances = r.lead.Shown

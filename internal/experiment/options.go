@@ -52,23 +52,23 @@ const (
 
 // Options is everything a run needs.
 type Options struct {
-	Profile     *profile.Profile
-	Servers     Servers
-	RunID       string
-	Dir         string // the run's own folder; made by Run
-	Labels      map[string]string
-	Version     string
-	Revision    string
-	Keep        Keep
-	Files       load.Files       // that the profile names; see its Reader
-	Unobserved  bool             // no ledger, recorders or metrics hear of messages: shows what these cost, and proves nothing
-	AllowHosts  []string         // hosts that are not loopback and may be loaded
-	MetricsAddr string           // where /metrics is served; "" is the default
-	Traces      *Traces          // nil for none
-	Instances   instances.Config // others that publish or work for this run; without any it is alone
-	MaxTime     time.Duration    // the offering ends after this time, and what was offered is drained; 0 is none
-	Log         io.Writer        // progress in words, one line a step
-	Progress    func(Progress)
+	Profile    *profile.Profile
+	Servers    Servers
+	RunID      string
+	Dir        string // the run's own folder; made by Run
+	Labels     map[string]string
+	Version    string
+	Revision   string
+	Keep       Keep
+	Files      load.Files       // that the profile names; see its Reader
+	Unobserved bool             // no ledger, recorders or metrics hear of messages: shows what these cost, and proves nothing
+	AllowHosts []string         // hosts that are not loopback and may be loaded
+	Metrics    *Endpoint        // exports the metrics; nil for none
+	Traces     *Traces          // nil for none
+	Instances  instances.Config // others that publish or work for this run; without any it is alone
+	MaxTime    time.Duration    // the offering ends after this time, and what was offered is drained; 0 is none
+	Log        io.Writer        // progress in words, one line a step
+	Progress   func(Progress)
 	// Hopeless is asked when the load is over and the series in dir has it whole: whether nobody needs to know what comes of the backlog. It stays in
 	// the queues then, and is counted there. Nil always drains.
 	Hopeless func(dir string) bool
@@ -105,3 +105,6 @@ type Left struct {
 
 // Progress is what a panel shows, once a second.
 type Progress = monitor.Progress
+
+// Endpoint exports the metrics of all runs of a command on one address.
+type Endpoint = monitor.Endpoint

@@ -103,7 +103,7 @@ func (r *run) measure(ctx context.Context) (*result.Result, error) {
 	return res, err
 }
 
-// finish saves the result. Meanwhile what the run made on the servers is removed, and Prometheus takes the last values.
+// finish saves the result. Meanwhile what the run made on the servers is removed.
 func (r *run) finish(res *result.Result) error {
 	r.monitor.ShowVerdict(res)
 	passed := res.Verdict == result.Pass
@@ -113,9 +113,6 @@ func (r *run) finish(res *result.Result) error {
 			r.say("clean up: %v", err)
 		}
 	})
-	if r.o.Servers.Persistent || r.monitor.WatchedByOthers() { // else nobody will ever ask for them
-		aside.Go(r.monitor.HandOver)
-	}
 	err := r.save(res)
 	aside.Wait()
 	return err

@@ -26,7 +26,7 @@ func TestTheLastValuesAreThereUntilEveryPrometheusHasThem(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	verdict := prometheus.NewGauge(prometheus.GaugeOpts{Name: "verdict", Help: "What came of it."})
 	registry.MustRegister(verdict)
-	server, err := metrics.Serve(t.Context(), registry, "127.0.0.1:0", metrics.ThisMachine)
+	server, err := metrics.Serve(t.Context(), registry, "127.0.0.1:0")
 	must.Do(t, err)
 	address, target := "http://"+server.Addr()+"/metrics", filepath.Join(t.TempDir(), "target.json")
 	must.Do(t, os.WriteFile(target, nil, 0o600))
@@ -51,7 +51,7 @@ func TestTheLastValuesAreThereUntilEveryPrometheusHasThem(t *testing.T) {
 func TestTheTargetIsRemovedAfterTheTimeoutWithoutAScrape(t *testing.T) {
 	t.Parallel()
 	registry, target := prometheus.NewRegistry(), filepath.Join(t.TempDir(), "target.json")
-	server := must.Get(metrics.Serve(t.Context(), registry, "127.0.0.1:0", metrics.ThisMachine))(t)
+	server := must.Get(metrics.Serve(t.Context(), registry, "127.0.0.1:0"))(t)
 	must.Do(t, os.WriteFile(target, nil, 0o600))
 	must.Do(t, errors.Join(lastscrape.Leave(server, registry, target, time.Millisecond), server.Close(t.Context())))
 	awaitRemoval(t, target)

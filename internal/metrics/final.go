@@ -19,7 +19,7 @@ func Verdicts() []string {
 func Entries() []string {
 	return []string{
 		"offered", "shed", "outbox_pending", "confirmed", "returned", "nacked", "unknown", "applied", "refused", "ignored", "parked",
-		"queued_at_end", "expired", "settled", "lost", "duplicate_effects", "missing_effects", "order_violations",
+		"queued_at_end", "expired", "settled", "not_audited", "lost", "duplicate_effects", "missing_effects", "order_violations",
 	}
 }
 
@@ -81,12 +81,20 @@ func (f *final) Collect(to chan<- prometheus.Metric) {
 		gauge(f.verdict, truth(verdict == string(res.Verdict)), verdict)
 	}
 	for _, entry := range Entries() {
-		lookup(f.account, "messages."+entry, entry)
+		if !unproven(&res.Messages, entry) {
+			lookup(f.account, "messages."+entry, entry)
+		}
 	}
 	for path, desc := range f.measures {
 		lookup(desc, path)
 	}
 	gauge(f.finished, float64(res.Run.FinishedAt.UnixMilli())/1000)
+}
+
+// unproven reports whether an entry is 0 only because messages were not audited, or their effects not checked.
+func unproven(m *result.Messages, entry string) bool {
+	n, violation := map[string]int64{"lost": m.Lost, "duplicate_effects": m.DuplicateEffects, "missing_effects": m.MissingEffects}[entry]
+	return violation && n == 0 && m.NotAudited+m.Settled > 0
 }
 
 // Labels returns the labels that every series of a stored run has.

@@ -95,3 +95,21 @@ func TestLabelsOfAStoredRun(t *testing.T) {
 		t.Errorf("broker %q of a profile without that key, want rabbitmq", got)
 	}
 }
+
+func TestZeroLostIsNotExportedWithoutAFullAudit(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		messages result.Messages
+		exported bool
+	}{
+		"full audit":             {result.Messages{Applied: 5}, true},
+		"a place was not read":   {result.Messages{NotAudited: 5}, false},
+		"effects not checked":    {result.Messages{Settled: 5}, false},
+		"some are known as lost": {result.Messages{NotAudited: 5, Lost: 1}, true},
+	} {
+		got := finalValues(t, must.Get(metrics.OfResult(&result.Result{Messages: row.messages}))(t))
+		if _, found := got["account_messages lost"]; found != row.exported {
+			t.Errorf("%s: exported %v, want %v", name, found, row.exported)
+		}
+	}
+}

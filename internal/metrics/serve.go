@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"net/netip"
 	"os"
 	"strconv"
 	"sync"
@@ -33,18 +32,6 @@ const (
 	scrapesAtOnce = 4
 )
 
-// Readers says who can read metrics, which have no login.
-type Readers int
-
-// Values of Readers.
-const (
-	ThisMachine Readers = iota
-	AllMachines         // that reach the address
-)
-
-// ErrNotLoopback is returned by Serve for an address that other machines could reach, where these are no readers.
-var ErrNotLoopback = errors.New("metrics are served on loopback only")
-
 // Server serves /metrics. It is safe for concurrent use; call Serve, and Close when done.
 type Server struct {
 	listener net.Listener
@@ -61,11 +48,11 @@ type Server struct {
 // Serve starts to serve what g gathers under http://addr/metrics and returns at once. addr is host:port, DefaultAddr when
 // empty. When the port is taken the next ones are tried, and then any: Addr says which it became. ctx bounds the start
 // alone, so that a run that is being stopped is still scraped until Close.
-func Serve(ctx context.Context, g prometheus.Gatherer, addr string, to Readers) (*Server, error) {
+func Serve(ctx context.Context, g prometheus.Gatherer, addr string) (*Server, error) {
 	if addr == "" {
 		addr = DefaultAddr
 	}
-	listener, err := listen(ctx, addr, to)
+	listener, err := listen(ctx, addr)
 	if err != nil {
 		return nil, fmt.Errorf("serve metrics on %s: %w", addr, err)
 	}
@@ -142,8 +129,8 @@ func (s *Server) Close(ctx context.Context) error {
 }
 
 // listen listens on addr, or near it.
-func listen(ctx context.Context, addr string, to Readers) (net.Listener, error) {
-	host, port, err := split(addr, to)
+func listen(ctx context.Context, addr string) (net.Listener, error) {
+	host, port, err := split(addr)
 	if err != nil {
 		return nil, err
 	}
@@ -158,16 +145,16 @@ func listen(ctx context.Context, addr string, to Readers) (net.Listener, error) 
 }
 
 // CheckAddr returns why Serve would refuse an address, nil when it would not; "" is the default address.
-func CheckAddr(addr string, to Readers) error {
+func CheckAddr(addr string) error {
 	if addr == "" {
 		return nil
 	}
-	_, _, err := split(addr, to)
+	_, _, err := split(addr)
 	return err
 }
 
-// split takes addr apart, and refuses a host that more can reach than may read. The name localhost is taken for what it stands for.
-func split(addr string, to Readers) (host string, port int, err error) {
+// split takes addr apart. The name localhost is taken for what it stands for.
+func split(addr string) (host string, port int, err error) {
 	host, text, err := net.SplitHostPort(addr)
 	if err != nil {
 		return "", 0, err
@@ -177,9 +164,6 @@ func split(addr string, to Readers) (host string, port int, err error) {
 	}
 	if host == "localhost" {
 		return "127.0.0.1", port, nil
-	}
-	if ip, err := netip.ParseAddr(host); to == ThisMachine && (err != nil || !ip.IsLoopback()) {
-		return "", 0, ErrNotLoopback
 	}
 	return host, port, nil
 }

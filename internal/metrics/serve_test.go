@@ -23,7 +23,7 @@ func serve(t *testing.T, g prometheus.Gatherer, addr string) *metrics.Server {
 	if addr == "" {
 		addr = "127.0.0.1:0"
 	}
-	s := must.Get(metrics.Serve(t.Context(), g, addr, metrics.ThisMachine))(t)
+	s := must.Get(metrics.Serve(t.Context(), g, addr))(t)
 	t.Cleanup(func() {
 		must.Do(t, s.Close(context.Background()))
 	})
@@ -105,41 +105,23 @@ func TestWhenEveryPortNearIsTakenAnyWillDo(t *testing.T) {
 
 func TestAddressesThatCannotBeServed(t *testing.T) {
 	t.Parallel()
-	for _, row := range []struct {
-		name, addr string
-		loopback   bool // refused for another reason than not being loopback
-	}{
-		{"every interface", "0.0.0.0:0", false},
-		{"no host is every interface", ":9464", false},
-		{"an address of another machine", "192.0.2.1:9464", false},
-		{"a name that is not localhost", "example.test:9464", false},
-		{"no port", "127.0.0.1", true},
-		{"a port that is no number", "127.0.0.1:http", true},
-		{"a port too high", "127.0.0.1:65536", true},
-	} {
-		t.Run(row.name, func(t *testing.T) {
-			t.Parallel()
-			s, err := metrics.Serve(t.Context(), prometheus.NewRegistry(), row.addr, metrics.ThisMachine)
-			if err == nil {
-				_ = s.Close(t.Context())
-				t.Fatalf("%s is served", row.addr)
-			}
-			if errors.Is(err, metrics.ErrNotLoopback) == row.loopback {
-				t.Errorf("error %v", err)
-			}
-		})
+	for _, addr := range []string{"127.0.0.1", "127.0.0.1:http", "127.0.0.1:65536"} {
+		if s, err := metrics.Serve(t.Context(), prometheus.NewRegistry(), addr); err == nil {
+			_ = s.Close(t.Context())
+			t.Errorf("%s is served", addr)
+		}
 	}
 }
 
-func TestOtherMachinesReadWhereTheyMay(t *testing.T) {
+func TestAnExplicitAddressMayBeEveryInterface(t *testing.T) {
 	t.Parallel()
-	s := must.Get(metrics.Serve(t.Context(), prometheus.NewRegistry(), ":0", metrics.AllMachines))(t)
+	s := must.Get(metrics.Serve(t.Context(), prometheus.NewRegistry(), ":0"))(t)
 	defer func() { must.Do(t, s.Close(context.Background())) }()
 	if at := netip.MustParseAddrPort(s.Addr()).Addr(); !at.IsUnspecified() {
 		t.Errorf("served at %s alone, want every address of this machine", at)
 	}
 	scrape(t, s)
-	if err := metrics.CheckAddr("lead.test", metrics.AllMachines); err == nil {
+	if err := metrics.CheckAddr("lead.test"); err == nil {
 		t.Error("an address without a port is taken")
 	}
 }
@@ -147,7 +129,7 @@ func TestOtherMachinesReadWhereTheyMay(t *testing.T) {
 func TestTheUsualAddressIsOnLoopback(t *testing.T) {
 	t.Parallel()
 	for _, addr := range []string{"localhost:0", metrics.DefaultAddr, ""} {
-		s := must.Get(metrics.Serve(t.Context(), prometheus.NewRegistry(), addr, metrics.ThisMachine))(t)
+		s := must.Get(metrics.Serve(t.Context(), prometheus.NewRegistry(), addr))(t)
 		if !netip.MustParseAddrPort(s.Addr()).Addr().IsLoopback() {
 			t.Errorf("%q became %s", addr, s.Addr())
 		}
@@ -178,7 +160,7 @@ func TestARefusedScrapeIsNotCounted(t *testing.T) {
 func TestCloseCutsAScrapeOffThatDoesNotEnd(t *testing.T) {
 	t.Parallel()
 	h := held{entered: make(chan struct{}), leave: make(chan struct{})}
-	s := must.Get(metrics.Serve(t.Context(), prometheus.GathererFunc(h.gather), "127.0.0.1:0", metrics.ThisMachine))(t)
+	s := must.Get(metrics.Serve(t.Context(), prometheus.GathererFunc(h.gather), "127.0.0.1:0"))(t)
 	failed := make(chan error, 1)
 	go func() {
 		_, _, err := get(t.Context(), s, "/metrics")

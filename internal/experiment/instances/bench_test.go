@@ -74,7 +74,7 @@ func newLeadRun(b *testing.B, messages int64) *leadRun {
 	}
 	r.Lead = must.Get(Listen(b.Context(), c))(b)
 	r.watch = must.Get(monitor.New(monitor.Config{
-		Profile: r.profile, Plan: r.plan, Base: c.Clock, Messages: r.heard, Instances: r.Shown, MetricsAddr: "127.0.0.1:0", Say: c.Say,
+		Profile: r.profile, Plan: r.plan, Base: c.Clock, Messages: r.heard, Instances: r.Shown, Say: c.Say,
 	}))(b)
 	return r
 }

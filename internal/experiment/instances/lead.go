@@ -12,10 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"spillway/internal/address"
 	"spillway/internal/event"
 	"spillway/internal/experiment/part"
-	"spillway/internal/metrics"
 	"spillway/internal/result"
 )
 
@@ -28,15 +26,6 @@ type Config struct {
 	Patience   time.Duration // until all have come
 	Clock      *event.Clock  // of the run
 	Say        func(format string, args ...any)
-}
-
-// Readers says who can read the run's metrics: other machines where they can join it, too.
-func (c Config) Readers() metrics.Readers {
-	host, _, err := net.SplitHostPort(c.Listen)
-	if c.Load+c.Work == 0 || err != nil || address.IsLoopback(host) {
-		return metrics.ThisMachine
-	}
-	return metrics.AllMachines
 }
 
 // Lead is the instance that leads, as a part of its run: Gather brings the others together, Publishers and Workers are what they do.

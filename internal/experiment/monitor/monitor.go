@@ -30,25 +30,24 @@ type Monitor struct {
 	Latencies *latency.Set
 	Metrics   *metrics.Metrics
 
-	cfg    Config
-	values prometheus.Gatherer // of Metrics
-	server *metrics.Server
-	left   bool // to lastscrape
-	probe  *probe
-	series *seriesWriter
+	cfg       Config
+	endExport func(*result.Result)
+	result    *result.Result // nil until ShowVerdict
+	probe     *probe
+	series    *seriesWriter
 }
 
 // Config is what a Monitor needs.
 type Config struct {
-	Run         result.Run // its identity
-	Profile     *profile.Profile
-	Plan        *topology.Plan
-	Base        *event.Clock
-	Messages    Messages
-	Unobserved  bool   // no message is heard of, so no age is known
-	MetricsAddr string // where /metrics is served
-	Readers     metrics.Readers
-	TargetsDir  string // where Prometheus looks for what to scrape; "" is nowhere
+	Run        result.Run // its identity
+	Profile    *profile.Profile
+	Plan       *topology.Plan
+	Base       *event.Clock
+	Messages   Messages
+	Unobserved bool      // no message is heard of, so no age is known
+	Endpoint   *Endpoint // exports the metrics; nil for none
+	TargetsDir string    // where Prometheus looks for what to scrape; "" is nowhere
+	Persistent bool      // the servers outlive the run
 
 	Instances func() []metrics.Instance // others that share the run; nil for a run of one
 
@@ -73,11 +72,10 @@ type Sources struct {
 	Waiting func(at time.Duration, ready int)                 // hears how many messages lie ready for the workers
 }
 
-// New begins to serve metrics. An error leaves nothing behind.
+// New begins to export the metrics of the run.
 func New(c Config) (*Monitor, error) {
 	m := &Monitor{cfg: c, signals: newSignals(), Latencies: latency.NewSet()}
 	registry := prometheus.NewRegistry()
-	m.values = registry
 	var kinds []string
 	for _, k := range profile.FaultKinds() {
 		kinds = append(kinds, k.Name)
@@ -91,12 +89,7 @@ func New(c Config) (*Monitor, error) {
 	if err != nil {
 		return nil, fmt.Errorf("metrics: %w", err)
 	}
-	if m.server, err = metrics.Serve(context.Background(), registry, c.MetricsAddr, c.Readers); err != nil {
-		return nil, fmt.Errorf("metrics: %w", err)
-	}
-	c.Say("metrics: http://%s/metrics", m.server.Addr())
-	if err := m.announceTarget(); err != nil {
-		m.Close()
+	if m.endExport, err = c.Endpoint.begin(&m.cfg, registry); err != nil {
 		return nil, err
 	}
 	return m, nil
@@ -148,13 +141,11 @@ func (m *Monitor) CloseFiles() { m.series.close(m.cfg.Base.Now()) }
 // FilesErr returns what kept the series or the latencies from being whole.
 func (m *Monitor) FilesErr() error { return m.series.err }
 
-// closeTimeout bounds the end of the metrics' server.
-const closeTimeout = 5 * time.Second
+// ShowVerdict puts verdict, account and measures into the metrics.
+func (m *Monitor) ShowVerdict(res *result.Result) {
+	m.result = res
+	m.Metrics.SetResult(res)
+}
 
 // Close implements part.Part.
-func (m *Monitor) Close() {
-	m.withdrawTarget()
-	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
-	defer cancel()
-	_ = m.server.Close(ctx) // by force when the bound is over
-}
+func (m *Monitor) Close() { m.endExport(m.result) }

@@ -5,100 +5,81 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
 	"os"
 	"path/filepath"
 	"time"
 
-	"spillway/internal/experiment/part"
 	"spillway/internal/lastscrape"
-	"spillway/internal/result"
-	"spillway/loadgen/arrival"
 )
 
 // scrapeTimeout bounds the wait for Prometheus to take the last values: its interval is 1 s.
 const scrapeTimeout = 5 * time.Second
 
-// announceTarget tells the stack's Prometheus, by file discovery, where this run serves its metrics.
-func (m *Monitor) announceTarget() error {
-	if m.cfg.TargetsDir == "" {
+// announce tells the stack's Prometheus, by file discovery, where the metrics are served. Runs on the same stack share one file.
+func (e *Endpoint) announce(dir, runID string) error {
+	if dir == "" {
+		e.withdraw()
 		return nil
 	}
-	data, err := json.Marshal([]map[string]any{{"targets": []string{m.server.Addr()}}})
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return fmt.Errorf("metrics target: %w", err)
+	}
+	if _, err := os.Stat(e.target); err == nil && filepath.Dir(e.target) == dir {
+		return nil
+	}
+	e.withdraw()
+	data, err := json.Marshal([]map[string]any{{"targets": []string{e.server.Addr()}}})
 	if err != nil {
 		return fmt.Errorf("metrics target: %w", err)
 	}
 	// Written beside and renamed, since Prometheus may read at any moment.
-	final := m.targetFile()
+	e.target = filepath.Join(dir, "spillway-"+runID+".json")
 	// It may run as another user, whatever the umask is.
-	if err := errors.Join(os.WriteFile(final+".new", data, 0o644), os.Chmod(final+".new", 0o644)); err != nil {
+	if err := errors.Join(os.WriteFile(e.target+".new", data, 0o644), os.Chmod(e.target+".new", 0o644)); err != nil {
 		return fmt.Errorf("metrics target: %w", err)
 	}
-	return os.Rename(final+".new", final)
+	return os.Rename(e.target+".new", e.target)
 }
 
-func (m *Monitor) targetFile() string {
-	dir, err := filepath.Abs(m.cfg.TargetsDir)
-	if err != nil {
-		dir = m.cfg.TargetsDir
-	}
-	return filepath.Join(dir, "spillway-"+m.cfg.Run.ID+".json")
-}
-
-// offeredRate is what the shape of the load asks for at an instant of a phase, in messages a second.
-func offeredRate(shape arrival.Shape, at time.Duration, phase string) float64 {
-	switch {
-	case shape == nil:
-		return math.NaN()
-	case phase != part.PhaseWarmup && phase != part.PhaseLoad:
-		return 0
-	default:
-		return shape.Rate(at - part.LeadTime)
+// withdraw removes the target from the stack's Prometheus.
+func (e *Endpoint) withdraw() {
+	if e.target != "" {
+		_ = os.Remove(e.target) // gone with the stack otherwise
+		e.target = ""
 	}
 }
 
-// ShowVerdict puts verdict and account into the metrics.
-func (m *Monitor) ShowVerdict(res *result.Result) { m.Metrics.SetResult(res) }
-
-// regularScrapes is how often somebody has to come before the end of a run waits for him: a single look is a person's.
+// regularScrapes is the number of scrapes from which a client counts as a scraper: a single request is a person's.
 const regularScrapes = 2
 
-// WatchedByOthers reports whether a Prometheus has been here that is not the stack's.
-func (m *Monitor) WatchedByOthers() bool {
+// watchedByOthers reports whether a Prometheus other than the stack's has scraped the endpoint.
+func (e *Endpoint) watchedByOthers() bool {
 	own := 0
-	if m.cfg.TargetsDir != "" {
+	if e.target != "" {
 		own = 1
 	}
-	return len(m.server.Prometheuses()) > own
+	return len(e.server.Prometheuses()) > own
 }
 
-// mustWait reports whether a process with this number has to wait for the last scrape itself. One that stays for the stack's Prometheus does it else; with
-// the first process of a container it ends, as that Prometheus does, but another one may be outside.
-func (m *Monitor) mustWait(pid int) bool {
-	return m.cfg.TargetsDir == "" || pid == 1 && m.WatchedByOthers()
+// mustWait reports whether the process pid has to wait for the last scrape itself. Otherwise a child process stays for the stack's
+// Prometheus. That child would end with the first process of a container, while another Prometheus may be outside.
+func (e *Endpoint) mustWait(pid int) bool {
+	return e.target == "" || pid == 1 && e.watchedByOthers()
 }
 
-// HandOver lets Prometheus take the final values: the stack's, from a process that stays for it, or another one that watches the run, which is waited for.
-func (m *Monitor) HandOver() {
-	if m.cfg.TargetsDir == "" && m.server.Scrapes() < regularScrapes {
+// handOver lets Prometheus take the final values: the stack's from a child process that stays for it, any other while this process waits.
+func (e *Endpoint) handOver() {
+	if e.target == "" && e.server.Scrapes() < regularScrapes {
 		return
 	}
-	if !m.mustWait(os.Getpid()) {
-		if err := lastscrape.Leave(m.server, m.values, m.targetFile(), lastscrape.DefaultTimeout); err == nil {
-			m.left = true
-			return
-		}
+	if !e.mustWait(os.Getpid()) && lastscrape.Leave(e.server, e, e.target, lastscrape.DefaultTimeout) == nil {
+		e.target = "" // the child removes it
+		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), scrapeTimeout)
 	defer cancel()
-	if err := m.server.WaitScrape(ctx, m.cfg.TargetsDir != ""); err != nil {
-		m.cfg.Say("prometheus did not take the last values within %v", scrapeTimeout)
-	}
-}
-
-// withdrawTarget lets Prometheus forget the run. It is safe at any point of the protocol.
-func (m *Monitor) withdrawTarget() {
-	if m.cfg.TargetsDir != "" && !m.left {
-		_ = os.Remove(m.targetFile()) // gone with the stack otherwise
+	if err := e.server.WaitScrape(ctx, e.target != ""); err != nil {
+		e.say("Prometheus did not scrape the last values within %v; --remote-write does not depend on a scrape", scrapeTimeout)
 	}
 }

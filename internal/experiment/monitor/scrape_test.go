@@ -14,9 +14,9 @@ import (
 
 func TestOnlyAPrometheusThatStaysIsWaitedFor(t *testing.T) {
 	t.Parallel()
-	server := must.Get(metrics.Serve(t.Context(), prometheus.NewRegistry(), "127.0.0.1:0", metrics.ThisMachine))(t)
+	server := must.Get(metrics.Serve(t.Context(), prometheus.NewRegistry(), "127.0.0.1:0"))(t)
 	defer func() { _ = server.Close(context.WithoutCancel(t.Context())) }()
-	ofStack, ofOthers := &Monitor{cfg: Config{TargetsDir: t.TempDir()}, server: server}, &Monitor{server: server}
+	ofStack, ofOthers := &Endpoint{target: "target.json", server: server}, &Endpoint{server: server}
 	for _, step := range []struct {
 		who          string // comes
 		first, later bool   // what the first process of a container does, and what others do

@@ -1,0 +1,126 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"spillway/internal/experiment"
+	"spillway/internal/metrics"
+	"spillway/internal/remotewrite"
+)
+
+// exportFlags say how the runs of a command reach Prometheus and Grafana.
+type exportFlags struct {
+	labels  map[string]string
+	addr    string
+	grafana string
+	remote  remoteWriteFlag
+}
+
+func (f *exportFlags) register(flags *pflag.FlagSet) {
+	flags.Var((*labelFlag)(&f.labels), "label", "label of the result and its metrics: key=value, repeatable")
+	flags.StringVar(&f.addr, "metrics-addr", "", "address of /metrics, which has no login; :9464 is every interface (default 127.0.0.1:9464; the next free port when taken)")
+	f.remote.register(flags)
+	flags.StringVar(&f.grafana, "grafana", "", "URL of your Grafana, to print the link to the dashboard and time range")
+}
+
+// exporter exports the metrics of all runs of one command.
+type exporter struct {
+	endpoint *experiment.Endpoint
+	remote   *remotewrite.Client // nil without --remote-write
+	warn     func(format string, args ...any)
+	command  string
+	labels   map[string]string
+	grafana  *url.URL // nil without --grafana
+	began    time.Time
+	runIDs   []string // of the runs that were added
+}
+
+// newExporter validates the flags. Call stopServing before the servers stop, and close when the progress panel is gone.
+func (a *app) newExporter(ctx context.Context, f *exportFlags, command string) (*exporter, error) {
+	if err := metrics.CheckAddr(f.addr); err != nil {
+		return nil, usageError(fmt.Errorf("--metrics-addr %q: %w; want host:port such as %s", f.addr, err, metrics.DefaultAddr))
+	}
+	grafana, err := parseGrafanaURL(f.grafana)
+	if err != nil {
+		return nil, err
+	}
+	remote, err := f.remote.open(ctx, a.getenv)
+	if err != nil {
+		return nil, err
+	}
+	return &exporter{
+		endpoint: &experiment.Endpoint{Addr: f.addr, Push: remote.Watch}, remote: remote, warn: a.warn,
+		command: command, labels: f.labels, grafana: grafana, began: time.Now(),
+	}, nil
+}
+
+// add makes o one of the command's runs, and labels it with the command and its settings. Labels of the user win.
+func (e *exporter) add(o *experiment.Options, settings string) {
+	o.Metrics, o.Labels = e.endpoint, map[string]string{"command": e.command, "settings": settings}
+	maps.DeleteFunc(o.Labels, func(name, _ string) bool { return o.Profile.Labels[name] != "" })
+	maps.Copy(o.Labels, e.labels)
+	e.runIDs = append(e.runIDs, o.RunID)
+}
+
+func (e *exporter) stopServing() { e.endpoint.Close() }
+
+// close sends the remaining samples. A receiver that fails causes a warning, and never changes the exit code. A second call does nothing.
+func (e *exporter) close() {
+	e.stopServing()
+	if err := e.remote.Close(); err != nil {
+		e.warn("%v", err)
+	}
+}
+
+// parseGrafanaURL returns Grafana's root URL, also from the URL of a dashboard. It returns nil for "".
+func parseGrafanaURL(text string) (*url.URL, error) {
+	if text == "" {
+		return nil, nil //nolint:nilnil // no link is printed
+	}
+	u, err := url.Parse(text)
+	if err != nil || u.Host == "" || u.User != nil || u.Scheme != "http" && u.Scheme != "https" {
+		return nil, usageError(fmt.Errorf("%w: --grafana: want a URL without a login, such as http://127.0.0.1:3000", errFlag))
+	}
+	root := &url.URL{Scheme: u.Scheme, Host: u.Host}
+	root.Path, _, _ = strings.Cut(u.Path, "/d/")
+	if org := u.Query().Get("orgId"); org != "" {
+		root.RawQuery = url.Values{"orgId": {org}}.Encode()
+	}
+	return root, nil
+}
+
+// linkMargin widens the time range of a link, so that it includes the last scrape.
+const linkMargin = 15 * time.Second
+
+// maxLinkedRuns keeps a link below 4,000 characters. A link to more runs selects all in its time range.
+const maxLinkedRuns = 100
+
+// printLink prints the link to the dashboard of the runs, if there are any and --grafana is set.
+func (e *exporter) printLink(w io.Writer, runIDs []string, now time.Time) {
+	if e.grafana == nil || len(runIDs) == 0 {
+		return
+	}
+	dashboard, query := "spillway-runs", e.grafana.Query()
+	switch {
+	case e.command == "run":
+		dashboard, query["var-run"] = "spillway-run-overview", runIDs
+	case len(runIDs) > maxLinkedRuns:
+		query.Set("var-runs", "$__all")
+	default:
+		query["var-runs"] = runIDs
+	}
+	query.Set("from", strconv.FormatInt(e.began.UnixMilli(), 10))
+	query.Set("to", strconv.FormatInt(now.Add(linkMargin).UnixMilli(), 10))
+	link := e.grafana.JoinPath("d", dashboard)
+	link.RawQuery = query.Encode()
+	fmt.Fprintln(w, "Grafana:", link)
+}

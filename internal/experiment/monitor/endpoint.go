@@ -1,0 +1,122 @@
+package monitor
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
+
+	"spillway/internal/metrics"
+	"spillway/internal/result"
+)
+
+// resultRetention is how long the result of an earlier run stays on /metrics: twice Prometheus's default scrape interval.
+const resultRetention = 2 * time.Minute
+
+// closeTimeout bounds the shutdown of the server.
+const closeTimeout = 5 * time.Second
+
+// Endpoint exports the runs of one command, one after the other, on one address. It serves all metrics of the latest run and the results
+// of recent ones. It listens from the first run until Close. A nil Endpoint exports nothing.
+type Endpoint struct {
+	Addr string                                  // host:port; "" is metrics.DefaultAddr
+	Push func(prometheus.Gatherer) (stop func()) // called for each run; may be nil
+
+	// The goroutine that starts the runs owns these.
+	server     *metrics.Server
+	target     string // file that announces the server to the stack's Prometheus; "" without one
+	persistent bool   // the servers of the latest run outlive the command
+	say        func(format string, args ...any)
+
+	mu      sync.Mutex // guards all below
+	latest  prometheus.Gatherer
+	result  *finished // of the latest run; nil until it has one
+	earlier []finished
+}
+
+// finished holds the final metrics of a run.
+type finished struct {
+	metrics prometheus.Gatherer
+	at      time.Time
+}
+
+// begin exports a run until the returned function is called with its result, or with nil if it has none.
+func (e *Endpoint) begin(c *Config, run prometheus.Gatherer) (end func(*result.Result), err error) {
+	if e == nil {
+		return func(*result.Result) {}, nil
+	}
+	e.replace(run, time.Now())
+	if e.server == nil {
+		if e.server, err = metrics.Serve(context.Background(), e, e.Addr); err != nil {
+			return nil, fmt.Errorf("metrics: %w", err)
+		}
+		c.Say("metrics: http://%s/metrics", e.server.Addr())
+	}
+	e.persistent, e.say = c.Persistent, c.Say
+	if err := e.announce(c.TargetsDir, c.Run.ID); err != nil {
+		return nil, err
+	}
+	stopPush := func() {}
+	if e.Push != nil {
+		stopPush = e.Push(run)
+	}
+	return func(res *result.Result) {
+		stopPush()
+		e.freeze(run, res, time.Now())
+	}, nil
+}
+
+// replace makes run the latest. Of the run before it, only the result remains.
+func (e *Endpoint) replace(run prometheus.Gatherer, now time.Time) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.earlier = slices.DeleteFunc(e.earlier, func(f finished) bool { return now.Sub(f.at) > resultRetention })
+	if e.result != nil {
+		e.earlier = append(e.earlier, *e.result)
+	}
+	e.latest, e.result = run, nil
+}
+
+// freeze keeps the last values of the latest run, so that its ledger can be freed.
+func (e *Endpoint) freeze(run prometheus.Gatherer, res *result.Result, now time.Time) {
+	families, err := run.Gather()
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.latest = prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) { return families, err })
+	if res == nil {
+		return
+	}
+	if final, err := metrics.OfResult(res); err == nil { // the run has registered the same series
+		e.result = &finished{final, now}
+	}
+}
+
+// Gather implements prometheus.Gatherer.
+func (e *Endpoint) Gather() ([]*dto.MetricFamily, error) {
+	e.mu.Lock()
+	all := prometheus.Gatherers{e.latest}
+	for _, f := range e.earlier {
+		all = append(all, f.metrics)
+	}
+	e.mu.Unlock()
+	return all.Gather()
+}
+
+// Close lets Prometheus scrape the last values and stops serving. Call it after the last run, before its servers stop.
+func (e *Endpoint) Close() {
+	if e == nil || e.server == nil {
+		return
+	}
+	if (e.result != nil || len(e.earlier) > 0) && (e.persistent || e.watchedByOthers()) { // otherwise nobody will query them
+		e.handOver()
+	}
+	e.withdraw()
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+	defer cancel()
+	_ = e.server.Close(ctx) // closes connections by force after the timeout
+	e.server = nil
+}

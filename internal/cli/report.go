@@ -15,6 +15,7 @@ import (
 
 	"spillway/internal/latency"
 	"spillway/internal/profile"
+	"spillway/internal/remotewrite"
 	"spillway/internal/report"
 	"spillway/internal/result"
 )
@@ -42,7 +43,7 @@ var reportFormats = map[string]reportFormat{
 	"hdr":      {writeDistribution, report.Read, oneRun},
 }
 
-func formatNames() []string { return []string{"text", "json", "csv", "markdown", "hdr", "html"} }
+func formatNames() []string { return []string{"text", "json", "csv", "markdown", "hdr", "html", "openmetrics"} }
 
 func (a *app) newReport() *cobra.Command {
 	var f reportFlags
@@ -58,6 +59,9 @@ against the first.
   csv       every number, a column for each run
   json      result.json; of several runs, a list
   hdr       the percentile distribution of one latency, for plotters of HdrHistogram
+
+--format openmetrics writes the samples that "spillway push" sends, for "promtool tsdb create-blocks-from openmetrics". With it, RUN may
+also be the directory of a sweep, search, gate or drill.
 
 Exit codes: 0 written, whatever the runs' verdicts; 2 usage, or not the folder of a run; 6 a file cannot be read or written.`,
 		Example: `  spillway report results/20261201t101500-1a2b
@@ -78,6 +82,9 @@ Exit codes: 0 written, whatever the runs' verdicts; 2 usage, or not the folder o
 }
 
 func (a *app) report(args []string, f *reportFlags) error {
+	if f.format == "openmetrics" {
+		return a.reportOpenMetrics(args, f.out)
+	}
 	format, ok := reportFormats[f.format]
 	if !ok {
 		advice := "want one of " + strings.Join(formatNames(), ", ")
@@ -98,6 +105,33 @@ func (a *app) report(args []string, f *reportFlags) error {
 		return environmentError(fmt.Errorf("--out: %w", err))
 	}
 	return nil
+}
+
+// reportOpenMetrics streams its output, which is too large for memory after a long run.
+func (a *app) reportOpenMetrics(args []string, path string) error {
+	results, err := reading(a, func() ([]*result.Result, error) { return findResults(args) })
+	if err != nil {
+		return err
+	}
+	runs := make([]*remotewrite.Run, len(results))
+	for i, res := range results {
+		if runs[i], err = a.loadSamples(res); err != nil {
+			return err
+		}
+	}
+	if path == "" {
+		return remotewrite.WriteOpenMetrics(a.stdout, runs...)
+	}
+	return onlyReading(a, func() error {
+		file, err := os.Create(path)
+		if err == nil {
+			err = errors.Join(remotewrite.WriteOpenMetrics(file, runs...), file.Close())
+		}
+		if err != nil {
+			return environmentError(fmt.Errorf("--out: %w", err))
+		}
+		return nil
+	})
 }
 
 // reportOf reads runs and returns what is written of them.

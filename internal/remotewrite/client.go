@@ -202,6 +202,9 @@ func (c *Client) loss() error {
 	if cause == nil {
 		cause = errSlow
 	}
-	return fmt.Errorf(`remote write to %s dropped %d of %d samples: %w. "spillway push RESULT" sends a finished run again`,
-		c.host, dropped, c.total, cause)
+	err := fmt.Errorf("remote write to %s dropped %d of %d samples: %w", c.host, dropped, c.total, cause)
+	if dropped == c.total { // otherwise the stored samples would conflict with those that arrived
+		return fmt.Errorf(`%w; "spillway push RESULT" sends the run later`, err)
+	}
+	return err
 }

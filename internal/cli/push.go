@@ -1,0 +1,153 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"spillway/internal/profile"
+	"spillway/internal/remotewrite"
+	"spillway/internal/report"
+	"spillway/internal/result"
+)
+
+func (a *app) newPush() *cobra.Command {
+	var receiver remoteWriteFlag
+	cmd := &cobra.Command{
+		Use:   "push RESULT...",
+		Short: "Send finished runs to Prometheus by remote write",
+		Long: `Send the one-second samples, latency histograms and final values of finished runs, with their original timestamps, oldest first.
+RESULT is the directory of a run, or a directory with runs below it, such as that of a sweep.
+
+Credentials come from $SPILLWAY_REMOTE_WRITE_USERNAME and _PASSWORD, or _TOKEN, and a tenant from _TENANT. With _FILE appended, each of
+these variables names a file with the value.
+
+Exit codes: 0 sent, whatever the runs' verdicts; 2 usage, or no run found; 6 the receiver failed, or a file cannot be read.`,
+		Example: `  spillway push results/20261201t101500-1a2b --remote-write http://localhost:9090/api/v1/write
+  SPILLWAY_REMOTE_WRITE=https://mimir.example.com/api/v1/push spillway push results`,
+		Args:              cobra.MinimumNArgs(1),
+		ValidArgsFunction: completeRuns,
+		RunE:              func(cmd *cobra.Command, args []string) error { return a.push(cmd.Context(), args, &receiver) },
+	}
+	receiver.register(cmd.Flags())
+	return cmd
+}
+
+func (a *app) push(ctx context.Context, args []string, receiver *remoteWriteFlag) error {
+	client, err := receiver.open(ctx, a.getenv)
+	if err != nil {
+		return err
+	}
+	if client == nil {
+		return usageError(errors.New("no receiver: give --remote-write URL, or set $SPILLWAY_REMOTE_WRITE"))
+	}
+	defer client.Close() // it reports on live runs only
+	results, err := reading(a, func() ([]*result.Result, error) { return findResults(args) })
+	if err != nil {
+		return err
+	}
+	var failure error
+	pushed := 0
+	for _, res := range results {
+		err := a.pushRun(ctx, client, res)
+		if err == nil {
+			pushed++
+			continue
+		}
+		if errors.Is(err, errCutShort) {
+			return err
+		}
+		if failure = err; !errors.Is(err, remotewrite.ErrTooOld) { // a newer run may still be accepted
+			break
+		}
+	}
+	if failure != nil {
+		return environmentError(fmt.Errorf("pushed %d of %s to %s: %w", pushed, result.Runs(len(results)), client.Host(), failure))
+	}
+	return nil
+}
+
+func (a *app) pushRun(ctx context.Context, client *remotewrite.Client, res *result.Result) error {
+	run, err := a.loadSamples(res)
+	if err != nil {
+		return err
+	}
+	id := profile.Printable(res.Run.ID)
+	sent, err := client.Push(ctx, run)
+	if err != nil {
+		if ctx.Err() != nil {
+			return errCutShort
+		}
+		fmt.Fprintf(a.stdout, "%s: failed after %d samples\n", id, sent)
+		return err
+	}
+	fmt.Fprintf(a.stdout, "%s: pushed %d samples, %s to %s\n", id, sent,
+		res.Run.StartedAt.UTC().Format(time.RFC3339), res.Run.FinishedAt.UTC().Format(time.RFC3339))
+	return nil
+}
+
+// loadSamples reads the samples of a run, and warns of missing files.
+func (a *app) loadSamples(res *result.Result) (*remotewrite.Run, error) {
+	run, err := reading(a, func() (*remotewrite.Run, error) { return remotewrite.Load(res) })
+	if errors.Is(err, errCutShort) {
+		return nil, err
+	}
+	if err != nil {
+		return nil, environmentError(err)
+	}
+	if len(run.Missing) > 0 {
+		a.warn("%s has no %s, so those series are left out", profile.Printable(res.Dir), strings.Join(run.Missing, " and no "))
+	}
+	return run, nil
+}
+
+// findResults reads the results at or below paths. It returns each run once, oldest first.
+func findResults(paths []string) (results []*result.Result, err error) {
+	seen := map[string]bool{}
+	for _, path := range paths {
+		files, err := resultFiles(path)
+		if err != nil {
+			return nil, err
+		}
+		for _, file := range files {
+			run, err := openRun(file, report.Read)
+			if err != nil {
+				return nil, err
+			}
+			if id := run.Result.Run.ID; !seen[id] {
+				seen[id], results = true, append(results, run.Result)
+			}
+		}
+	}
+	slices.SortStableFunc(results, func(a, b *result.Result) int { return a.Run.StartedAt.Compare(b.Run.StartedAt) })
+	return results, nil
+}
+
+// resultFiles returns the result files below a directory, or path itself if it is no directory.
+func resultFiles(path string) (files []string, err error) {
+	if info, err := os.Stat(path); err != nil || !info.IsDir() {
+		return []string{path}, nil //nolint:nilerr // reading the file reports it
+	}
+	// The separator makes WalkDir follow a root that is a symbolic link.
+	err = filepath.WalkDir(path+string(filepath.Separator), func(file string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.Name() == result.FileResult {
+			files = append(files, file)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, environmentError(err)
+	}
+	if len(files) == 0 {
+		return nil, usageError(fmt.Errorf("no %s in or below %s; give the directory of a finished run", result.FileResult, profile.Printable(path)))
+	}
+	return files, nil
+}

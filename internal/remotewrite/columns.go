@@ -1,0 +1,120 @@
+package remotewrite
+
+import (
+	"fmt"
+	"math"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"spillway/internal/result"
+)
+
+// column maps a column of series.csv to a metric. A counter's cells are summed. Where a live run
+// splits a metric further than the file does, as retries by tier, the label is left out.
+type column struct {
+	name, metric string
+	label        label
+}
+
+var columns = []column{
+	{"offered", "arrivals_total", label{}},
+	{"shed", "shed_total", label{}},
+	{"sent", "publishes_total", label{}},
+	{"confirmed", "publish_outcomes_total", label{"outcome", "confirmed"}},
+	{"returned", "publish_outcomes_total", label{"outcome", "returned"}},
+	{"nacked", "publish_outcomes_total", label{"outcome", "nacked"}},
+	{"unknown", "publish_outcomes_total", label{"outcome", "unknown"}},
+	{"delivered", "deliveries_total", label{}},
+	{"applied", "handled_total", label{"result", "applied"}},
+	{"refused", "handled_total", label{"result", "refused"}},
+	{"duplicates", "handled_total", label{"result", "duplicate"}},
+	{"acked", "acks_total", label{}},
+	{"retried", "retries_total", label{}},
+	{"returned_from_retry", "retry_returns_total", label{}},
+	{"parked", "parked_total", label{}},
+	{"ready", "queue_ready_messages", label{"queue", "work"}},
+	{"in_flight", "in_flight_messages", label{}},
+	{"unacked", "unacked_messages", label{}},
+	{"retry_debt", "retry_debt_messages", label{}},
+	{"oldest_work_seconds", "oldest_age_seconds", label{"place", "work"}},
+	{"oldest_retry_seconds", "oldest_age_seconds", label{"place", "retry"}},
+	{"oldest_parking_seconds", "oldest_age_seconds", label{"place", "parking"}},
+	{"oldest_unsettled_seconds", "oldest_age_seconds", label{"place", "unsettled"}},
+	{"storm_returns_per_second", "retry_storm_per_second", label{}},
+}
+
+// checkTable rejects cells that would be misread.
+func checkTable(dir string, table *result.Series) error {
+	invalid := func(row int, problem string) error {
+		return fmt.Errorf("%s: line %d: %s; restore the file as the run wrote it", filepath.Join(dir, result.FileSeries), row+2, problem)
+	}
+	previous := -1.0
+	for row, seconds := range table.Numbers[result.ElapsedColumn] {
+		if math.IsNaN(seconds) || math.IsInf(seconds, 0) || seconds <= previous {
+			return invalid(row, result.ElapsedColumn+" does not increase")
+		}
+		previous = seconds
+	}
+	for _, c := range columns {
+		for row, cell := range table.Words[c.name] {
+			if _, err := strconv.ParseFloat(cell, 64); err != nil && cell != "" {
+				return invalid(row, fmt.Sprintf("%s is %.40q, not a number", c.name, cell))
+			}
+		}
+	}
+	return nil
+}
+
+func (r *Run) addColumns(table *result.Series) {
+	for _, c := range columns {
+		cells := table.Numbers[c.name]
+		if !slices.ContainsFunc(cells, func(x float64) bool { return !math.IsNaN(x) }) {
+			continue
+		}
+		values := r.addSeries(c.metric, c.label)
+		copy(values[1:], cells)
+		if strings.HasSuffix(c.metric, "_total") {
+			accumulate(values)
+		}
+	}
+	r.addStates("phase", "phase", table.Words["phase"], math.NaN())
+	r.addStates("breaker_state", "state", table.Words["breaker_state"], math.NaN())
+	r.addStates("fault_active", "kind", table.Words["fault"], 0)
+}
+
+// accumulate turns counts per row into a counter that starts at 0.
+func accumulate(values []float64) {
+	values[0] = 0
+	sum := 0.0
+	for i, x := range values {
+		if !math.IsNaN(x) {
+			sum += x
+			values[i] = sum
+		}
+	}
+}
+
+// addStates adds a gauge of 0 or 1 for each state in a column, where a cell joins states by "+".
+// empty is the value for an empty cell.
+func (r *Run) addStates(metric, labelName string, cells []string, empty float64) {
+	var states []string
+	for _, cell := range slices.Compact(slices.Clone(cells)) {
+		states = append(states, strings.FieldsFunc(cell, func(r rune) bool { return r == '+' })...)
+	}
+	slices.Sort(states)
+	for _, state := range slices.Compact(states) {
+		values := r.addSeries(metric, label{labelName, strings.ToValidUTF8(state, "\uFFFD")})[1:]
+		for row, cell := range cells {
+			switch {
+			case cell == "":
+				values[row] = empty
+			case slices.Contains(strings.Split(cell, "+"), state):
+				values[row] = 1
+			default:
+				values[row] = 0
+			}
+		}
+	}
+}

@@ -65,9 +65,17 @@ func (r *run) assemble() error {
 	if err := r.faults.Prepare(r.workers); err != nil {
 		return environment("%w", err)
 	}
-	return r.monitor.Open(r.dir, monitor.Sources{
+	return r.openMonitor()
+}
+
+func (r *run) openMonitor() error {
+	err := r.monitor.Open(r.dir, monitor.Sources{
 		Shape: r.load.Shape(), Pool: r.workers.Pool, Depths: r.readyDepths, Viewed: r.faults.Viewed, Waiting: r.workers.Waiting,
 	})
+	if meter := r.faults.Meter(); err == nil && meter != nil {
+		r.monitor.WatchStorm(meter)
+	}
+	return err
 }
 
 // order is 1 for a part that reports after all others: traces that are made when the run is over are no cost of its messages, and whether the clocks of
@@ -104,7 +112,7 @@ func (r *run) addMonitor() (err error) {
 
 func (r *run) addFaults() error {
 	r.faults = faults.New(faults.Config{
-		Profile: r.o.Profile, Plan: r.plan, Base: r.base, Messages: r.ledger, Links: r.monitor, Changed: r.monitor.Fault,
+		Profile: r.o.Profile, Plan: r.plan, Base: r.base, Messages: r.ledger, Links: r.monitor, Changed: r.monitor.Fault, Unobserved: r.o.Unobserved,
 		Control: r.controlOf, Login: r.broker.About, Depths: r.readyDepths, Broker: r.site, DeclaredAt: r.declaredAt,
 		Service: r.service, Database: r.db, BrokerLink: r.brokerLink, DatabaseLink: r.databaseLink,
 	})

@@ -95,6 +95,8 @@ type Step struct {
 	Oldest  Ages    `json:"oldest_seconds"`
 	Latency Latency `json:"latency_seconds"`
 	Breaker string  `json:"breaker"`
+
+	StormReturns *float64 `json:"storm_returns_per_second"` // the highest return rate of any storm bin in the stretch; null if not measured
 }
 
 // Ages are those of the oldest message in each place, in seconds; 0 where there is none.
@@ -128,9 +130,10 @@ func QuantilesOf(p50, p99 time.Duration) *Quantiles {
 // join returns the stretch that two neighbouring ones make.
 func join(a, b Step) Step {
 	b.Pending, b.Ready, b.Unacked = max(a.Pending, b.Pending), max(a.Ready, b.Ready), max(a.Unacked, b.Unacked)
+	b.StormReturns = higher(a.StormReturns, b.StormReturns)
 	b.Tiers = highest(a.Tiers, b.Tiers)
 	b.Oldest = Ages{
-		Work: max(a.Oldest.Work, b.Oldest.Work), Retry: older(a.Oldest.Retry, b.Oldest.Retry),
+		Work: max(a.Oldest.Work, b.Oldest.Work), Retry: higher(a.Oldest.Retry, b.Oldest.Retry),
 		Parking: max(a.Oldest.Parking, b.Oldest.Parking), Unsettled: max(a.Oldest.Unsettled, b.Oldest.Unsettled),
 	}
 	b.Latency = Latency{
@@ -159,7 +162,7 @@ func highest(a, b []int) []int {
 	return out
 }
 
-func older(a, b *float64) *float64 {
+func higher(a, b *float64) *float64 {
 	if a == nil || b != nil && *b > *a {
 		return b
 	}

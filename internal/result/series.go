@@ -48,6 +48,10 @@ type Row struct {
 	Acked             int64    `csv:"acked"`    // deliveries settled
 	OldestParking     *float64 `csv:"oldest_parking_seconds"`
 	BlockedSecs       *float64 `csv:"blocked_seconds"` // of this second
+
+	StormReturns *float64 `csv:"storm_returns_per_second"` // the highest return rate of any storm bin in this second
+	ConfirmP50   *float64 `csv:"confirm_p50_seconds"`      // of the confirms in this second; nil without any, and in the warm-up
+	ConfirmP99   *float64 `csv:"confirm_p99_seconds"`
 }
 
 // SeriesColumns returns the header of series.csv.

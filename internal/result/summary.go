@@ -13,7 +13,7 @@ import (
 )
 
 // Summary writes a result as text that a person understands without the manual: the verdict first, then what came of
-// the messages, then the measures, and last where the files are. It returns the error of w.
+// the messages, then the measures, where the files are, and a footer with what matters most. It returns the error of w.
 func Summary(w io.Writer, r *Result) error {
 	s := &summary{r: r}
 	s.verdict()
@@ -28,6 +28,7 @@ func Summary(w io.Writer, r *Result) error {
 	s.signals()
 	s.traces()
 	s.files()
+	s.footer()
 	_, err := io.WriteString(w, s.text.String())
 	return err
 }

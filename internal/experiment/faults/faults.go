@@ -28,6 +28,7 @@ type Runner struct {
 	workers  Workers
 	timeline *fault.Timeline
 	storm    *storm.Recorder // hears nothing in a run without faults
+	meter    *storm.Meter    // nil if returns from retries cannot be observed
 	debtMax  int             // messages in tiers, at most
 	evidence evidence
 	slow     *slowAnswers // nil when no fault asks for it
@@ -35,12 +36,13 @@ type Runner struct {
 
 // Config is what a Runner needs.
 type Config struct {
-	Profile  *profile.Profile
-	Plan     *topology.Plan
-	Base     *event.Clock
-	Messages Messages
-	Links    Links
-	Changed  func(kind string, active bool, at time.Duration) // hears when a fault begins and when it is healed
+	Profile    *profile.Profile
+	Plan       *topology.Plan
+	Base       *event.Clock
+	Messages   Messages
+	Links      Links
+	Unobserved bool                                             // no events are reported
+	Changed    func(kind string, active bool, at time.Duration) // hears when a fault begins and when it is healed
 
 	// What can be broken.
 	Control                  func(service string) stack.Control                             // nil for a server that is not ours
@@ -99,7 +101,12 @@ type Database interface {
 
 // New returns a runner that can be told of messages.
 func New(c Config) *Runner {
-	r := &Runner{Config: c, storm: storm.NewRecorder(storm.BinWidth(c.Plan.ShortestTier()))}
+	width := storm.BinWidth(c.Plan.ShortestTier())
+	r := &Runner{Config: c, storm: storm.NewRecorder(width)}
+	// The retries of a user's service are visible only in its retry queues.
+	if !c.Unobserved && (!c.Profile.Service.Given() || len(c.Plan.Tiers) > 0) {
+		r.meter = storm.NewMeter(width)
+	}
 	if c.BrokerLink != nil || c.DatabaseLink != nil {
 		r.slow = &slowAnswers{}
 	}
@@ -132,6 +139,9 @@ func (r *Runner) LoadObservers() event.Load {
 // WorkObservers returns who hears of the work.
 func (r *Runner) WorkObservers() event.Work {
 	var all event.Work
+	if r.meter != nil {
+		all = append(all, r.meter)
+	}
 	if len(r.Profile.Faults) > 0 {
 		all = append(all, r.storm, &r.evidence)
 	}
@@ -140,6 +150,9 @@ func (r *Runner) WorkObservers() event.Work {
 	}
 	return all
 }
+
+// Meter returns the source of the retry storm size, or nil if it cannot be measured. The result has the peak of what was polled from it.
+func (r *Runner) Meter() *storm.Meter { return r.meter }
 
 // Viewed hears of the oldest message and of the retries under way.
 func (r *Runner) Viewed(v ledger.View) {

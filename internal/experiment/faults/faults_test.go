@@ -79,11 +79,26 @@ func TestAFaultWithoutEffectIsNamedWithWhatToLookAt(t *testing.T) {
 	})
 }
 
+func TestStormPeakWithoutFaults(t *testing.T) {
+	t.Parallel()
+	r := of(&profile.Profile{})
+	r.WorkObservers().Retried(event.Retried{At: time.Second})
+	polled := r.Meter().Poll(time.Minute)
+	res := &result.Result{}
+	r.Report(&part.Outcome{}, res, &verdict.Findings{})
+	if peak := res.RetryStorm.PeakReturnsPerSecond; peak == nil || *peak != polled || polled == 0 {
+		t.Errorf("storm = %+v, want the polled peak %v", res.RetryStorm, polled)
+	}
+	if New(Config{Profile: r.Profile, Plan: r.Plan, Unobserved: true}).Meter() != nil {
+		t.Error("a run without observers has a meter, so its storm size would be 0 instead of null")
+	}
+}
+
 func TestWithoutFaultsTheRetriesUnderWayAreKnownAtTheirMost(t *testing.T) {
 	t.Parallel()
 	r := of(&profile.Profile{})
-	if load, work := r.LoadObservers(), r.WorkObservers(); len(load)+len(work) > 0 {
-		t.Errorf("%d and %d observers hear of each message for nothing", len(load), len(work))
+	if load, work := r.LoadObservers(), r.WorkObservers(); len(load)+len(work) > 1 {
+		t.Errorf("%d and %d load and work observers, want only the storm meter", len(load), len(work))
 	}
 	for _, debt := range []int{3, 70, 0} {
 		r.Viewed(ledger.View{RetryDebt: debt})

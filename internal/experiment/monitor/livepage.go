@@ -51,7 +51,7 @@ func (w *seriesWriter) stepAt(v ledger.View) live.Step {
 			Acceptance: recent(s.Acceptance), AcceptanceUncorrected: recent(s.AcceptanceUncorrected),
 			Sojourn: recent(s.Sojourn), SojournUncorrected: recent(s.SojournUncorrected),
 		},
-		Breaker: w.breakerNow(),
+		Breaker: w.breakerNow(), StormReturns: w.storm.take(&w.storm.step),
 	}
 }
 

@@ -30,6 +30,10 @@ type seriesWriter struct {
 	rows *result.SeriesWriter
 	logs *latency.Logs
 
+	confirms *latency.Window // the probe's goroutine owns it and the next two
+	storm    stormRates
+	lastView ledger.View
+
 	lastSecond time.Duration // in whole seconds; the probe's goroutine owns it and the next two
 	lastStep   time.Duration // of the live page, in steps
 	rotated    time.Duration // when the latency logs got their last interval
@@ -62,12 +66,14 @@ func openSeries(m *Monitor, dir string, from Sources) (*seriesWriter, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("series: %w", err), file.Close())
 	}
-	return &seriesWriter{Monitor: m, from: from, file: file, rows: rows, logs: logs, phase: part.PhaseWarmup}, nil
+	return &seriesWriter{Monitor: m, from: from, file: file, rows: rows, logs: logs, confirms: latency.NewWindow(m.Latencies.Confirm), phase: part.PhaseWarmup}, nil
 }
 
 // Viewed implements listener.
 func (w *seriesWriter) Viewed(v ledger.View) {
 	w.from.Viewed(v)
+	w.lastView = v
+	w.storm.poll(v.At)
 	w.gauges(v)
 	w.step(v)
 	if v.At/time.Second > w.lastSecond {
@@ -138,7 +144,11 @@ func (w *seriesWriter) tick(v ledger.View) Progress {
 	counts := w.cfg.Messages.Counts()
 	before := w.last
 	now := second{at: v.At, counts: counts, blocked: w.BlockedFor(v.At)}
-	w.keep(w.rows.Write(w.row(v, now)))
+	row := w.row(v, now)
+	if row.StormReturns != nil {
+		w.Metrics.SetRetryStorm(*row.StormReturns)
+	}
+	w.keep(w.rows.Write(row))
 	if w.rotated+logInterval <= v.At {
 		w.keep(w.logs.Rotate(v.At))
 		w.rotated = v.At
@@ -165,7 +175,10 @@ func (w *seriesWriter) row(v ledger.View, now second) result.Row {
 		RetryDebt: result.Number(float64(v.RetryDebt)), OldestWork: result.Number(v.Work.Seconds()),
 		OldestRetry: secondsOf(v.Retry), OldestParking: result.Number(v.Parking.Seconds()),
 		OldestUnsettled: result.Number(v.Unsettled.Seconds()), BlockedSecs: result.Number((now.blocked - w.last.blocked).Seconds()),
-		BreakerState: w.breakerNow(), Fault: strings.Join(w.faults, "+"),
+		BreakerState: w.breakerNow(), Fault: strings.Join(w.faults, "+"), StormReturns: w.storm.take(&w.storm.row),
+	}
+	if q := w.confirms.Next(0.5, 0.99); q != nil {
+		row.ConfirmP50, row.ConfirmP99 = result.Seconds(q[0]), result.Seconds(q[1])
 	}
 	if len(w.ready) > 0 {
 		row.Ready = result.Number(float64(readyIn(w.ready, w.cfg.Plan.WorkQueues())))
@@ -224,6 +237,9 @@ func (w *seriesWriter) flush(now time.Duration) {
 
 // close ends series and logs. The probe must have stopped.
 func (w *seriesWriter) close(now time.Duration) {
+	end := w.lastView
+	end.At = min(now, end.At+viewInterval) // when the probe stopped, at the latest
+	w.flushStorm(end)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.keep(w.logs.Close(now))

@@ -1,0 +1,58 @@
+package monitor
+
+import (
+	"time"
+
+	"spillway/internal/ledger"
+)
+
+// StormMeter measures returns from retry tiers, per second; see storm.Meter.
+type StormMeter interface {
+	Poll(now time.Duration) float64
+	Flush(end time.Duration) float64
+}
+
+// WatchStorm sets the source of the retry storm size, which is unknown without one. Call it between Open and Run.
+func (m *Monitor) WatchStorm(meter StormMeter) { m.series.storm.meter = meter }
+
+// stormRates holds the highest return rate for each consumer. It belongs to the probe's goroutine.
+type stormRates struct {
+	meter     StormMeter // nil if returns are not measured
+	row, step float64    // since the last row of the series, and the last step of the live page
+	peak      float64    // of the run
+}
+
+func (s *stormRates) poll(now time.Duration) {
+	if s.meter != nil {
+		s.add(s.meter.Poll(now))
+	}
+}
+
+func (s *stormRates) add(rate float64) {
+	s.row, s.step, s.peak = max(s.row, rate), max(s.step, rate), max(s.peak, rate)
+}
+
+// take returns and resets s.row or s.step; nil if returns are not measured.
+func (s *stormRates) take(rate *float64) *float64 {
+	if s.meter == nil {
+		return nil
+	}
+	taken := *rate
+	*rate = 0
+	return &taken
+}
+
+// flushStorm adds a last, shorter row and step if the storm peaked after the last full second. The probe must have stopped.
+func (w *seriesWriter) flushStorm(v ledger.View) {
+	s := &w.storm
+	if s.meter == nil {
+		return
+	}
+	s.add(s.meter.Flush(v.At))
+	if s.peak > 0 && s.step == s.peak && w.cfg.Page != nil {
+		w.cfg.Page.Add(w.stepAt(v))
+	}
+	if s.peak > 0 && s.row == s.peak {
+		w.tick(v)
+	}
+}

@@ -1,0 +1,49 @@
+package result
+
+// NotMeasured is shown in place of a measure that is null.
+const NotMeasured = "not measured"
+
+// Measure is one of the four measures that lead the terminal summary, the report and the live page.
+type Measure struct {
+	Name      string `json:"name"`
+	Path      string `json:"path"`      // into result.json
+	Unit      string `json:"unit"`      // of a rate; "" for a duration, whose text includes its unit
+	Statistic string `json:"statistic"` // how the run is reduced to one number
+}
+
+// The names of the four measures.
+const (
+	OldestAgeName       = "Oldest-message age"
+	ConfirmLatencyName  = "Confirm latency"
+	RetryStormName      = "Retry storm size"
+	InboxThroughputName = "Inbox throughput"
+)
+
+// Measures returns the four measures in display order.
+func Measures() []Measure {
+	return []Measure{
+		{Name: OldestAgeName, Path: "oldest_age_seconds.unsettled.max", Statistic: "maximum"},
+		{Name: ConfirmLatencyName, Path: "latency_seconds.confirm.p99", Statistic: "p99"},
+		{Name: RetryStormName, Path: "retry_storm.peak_returns_per_second", Unit: "returns/s", Statistic: "peak"},
+		{Name: InboxThroughputName, Path: "inbox.applied_per_second", Unit: "messages/s", Statistic: "mean"},
+	}
+}
+
+// Value returns the measure of a run, and false if it was not measured.
+func (m Measure) Value(r *Result) (float64, bool) {
+	x, ok, err := r.Lookup(m.Path)
+	return x, ok && err == nil
+}
+
+// Text returns the measure of a run with its unit, or NotMeasured.
+func (m Measure) Text(r *Result) string {
+	x, ok := m.Value(r)
+	switch {
+	case !ok:
+		return NotMeasured
+	case m.Unit == "":
+		return SpanText(x)
+	default:
+		return NumberText(x) + " " + m.Unit
+	}
+}

@@ -1,0 +1,61 @@
+package storm
+
+import (
+	"sync"
+	"time"
+
+	"spillway/internal/event"
+)
+
+// retention is how long a bin is kept after it was polled, for events that arrive late from other processes.
+const retention = 10 * time.Second
+
+// Meter measures the return rate while a run goes on, in the same bins as a Recorder. Its memory does not grow with the length of the run.
+// It implements event.WorkObserver and is safe for concurrent use.
+type Meter struct {
+	event.NopWork
+	width time.Duration
+
+	mu     sync.Mutex    // guards all below
+	counts map[int64]int // returns by bin
+	next   int64         // the first bin that was not polled yet
+	late   int           // the highest count among polled bins that have grown since the last poll
+	peak   int           // the highest count that Poll has reported
+}
+
+// NewMeter returns a meter with bins of the given width.
+func NewMeter(width time.Duration) *Meter { return &Meter{width: width, counts: map[int64]int{}} }
+
+// Retried implements event.WorkObserver: the message returns when its delay is over.
+func (m *Meter) Retried(e event.Retried) {
+	bin := int64(max(0, e.At+e.Delay) / m.width)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.counts[bin]++
+	if bin < m.next {
+		m.late = max(m.late, m.counts[bin])
+	}
+}
+
+// Poll returns the highest rate, in returns per second, of the bins that have ended or grown since the last call.
+func (m *Meter) Poll(now time.Duration) float64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	highest := m.late
+	for ; m.next < int64(now/m.width); m.next++ {
+		highest = max(highest, m.counts[m.next])
+		delete(m.counts, m.next-int64(retention/m.width))
+	}
+	m.late, m.peak = 0, max(m.peak, highest)
+	return float64(highest) / m.width.Seconds()
+}
+
+// Flush is Poll at the end of a run: it includes the bin that is still open.
+func (m *Meter) Flush(end time.Duration) float64 { return m.Poll(end + m.width) }
+
+// Peak returns the highest rate that Poll or Flush has returned.
+func (m *Meter) Peak() float64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return float64(m.peak) / m.width.Seconds()
+}

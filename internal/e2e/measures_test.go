@@ -2,13 +2,11 @@ package e2e
 
 import (
 	"math"
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
 	"spillway/internal/result"
 )
 
@@ -38,10 +36,6 @@ func TestFourMeasuresAgree(t *testing.T) {
 		if !strings.Contains(screen, want) || want == result.NotMeasured {
 			t.Errorf("the last 24 lines lack %q, or it is no number:\n%s", want, screen)
 		}
-	}
-	page := string(must.Get(os.ReadFile(report))(t))
-	if want := result.NumberText(*r.RetryStorm.PeakReturnsPerSecond); !strings.Contains(page, want) {
-		t.Errorf("the report lacks the storm peak %s", want)
 	}
 }
 

@@ -97,7 +97,7 @@ func TestStormPeakWithoutFaults(t *testing.T) {
 func TestWithoutFaultsTheRetriesUnderWayAreKnownAtTheirMost(t *testing.T) {
 	t.Parallel()
 	r := of(&profile.Profile{})
-	if load, work := r.LoadObservers(), r.WorkObservers(); len(load)+len(work) > 1 {
+	if load, work := r.LoadObservers(), r.WorkObservers(); len(load) > 0 || len(work) != 1 {
 		t.Errorf("%d and %d load and work observers, want only the storm meter", len(load), len(work))
 	}
 	for _, debt := range []int{3, 70, 0} {

@@ -2,7 +2,7 @@
 // SDK, and generated into dashboards/*.json, which Grafana reads. A test holds the two equal; `make dashboards` writes them anew.
 //
 // A board is a list of rows, a row a list of panels, and a panel is a value with its queries; board.go and panel.go turn them
-// into the SDK's types, and each other file is one board. The program does not import this package.
+// into the SDK's types, and each other file is one board. The program embeds the JSON (package dashboards), and does not import this package.
 //
 // A dashboard that is drawn in Grafana and exported is thousands of lines that nobody reviews, with queries of metrics that
 // were renamed since. The price: a change takes some Go, and `make dashboards` to see it.
@@ -18,6 +18,7 @@ import (
 	"github.com/grafana/grafana-foundation-sdk/go/common"
 	"github.com/grafana/grafana-foundation-sdk/go/dashboard"
 	"github.com/grafana/grafana-foundation-sdk/go/prometheus"
+	sdktable "github.com/grafana/grafana-foundation-sdk/go/table"
 )
 
 type board struct {
@@ -25,6 +26,7 @@ type board struct {
 	title string
 	about string
 	since string // how far back it opens; "" is 5 minutes
+	every string // refresh interval; "" is 5 seconds
 	runs  bool   // it shows several runs, and not one
 	parts bool   // one may choose among the instances that share the run
 	rows  []row
@@ -63,7 +65,7 @@ const tag = "spillway"
 func (b board) build() (dashboard.Dashboard, error) {
 	source := common.DataSourceRef{Type: new("prometheus"), Uid: new("${datasource}")}
 	d := dashboard.NewDashboardBuilder(b.title).Uid("spillway-"+b.file).Description(b.about).Tags([]string{tag}).
-		Timezone(common.TimeZoneBrowser).Tooltip(dashboard.DashboardCursorSyncCrosshair).Time("now-"+cmp.Or(b.since, "5m"), "now").Refresh("5s").
+		Timezone(common.TimeZoneBrowser).Tooltip(dashboard.DashboardCursorSyncCrosshair).Time("now-"+cmp.Or(b.since, "5m"), "now").Refresh(cmp.Or(b.every, "5s")).
 		Readonly().
 		Link(dashboard.NewDashboardLinkBuilder("spillway").Type(dashboard.DashboardLinkTypeDashboards).Tags([]string{tag}).
 			IncludeVars(true).KeepTime(true)).
@@ -83,14 +85,21 @@ func (b board) build() (dashboard.Dashboard, error) {
 }
 
 // finish numbers the panels, so that a link to one keeps its meaning, and takes out of a menu what the SDK's builders put there:
-// links to the other boards, and the switch of the faults, are to be seen.
+// links to the other boards, and the switch of the faults, are to be seen. It also removes defaults of the SDK that Grafana's schema lacks.
 func finish(d *dashboard.Dashboard) {
 	for i, p := range d.Panels {
 		if p.RowPanel != nil {
 			p.RowPanel.Id = uint32(i + 1)
 		} else {
 			p.Panel.Id = new(uint32(i + 1))
+			if options, ok := p.Panel.Options.(*sdktable.Options); ok {
+				options.Footer = nil
+			}
 		}
+	}
+	for i := range d.Templating.List {
+		v := &d.Templating.List[i]
+		v.Auto, v.AutoMin, v.AutoCount = nil, nil, nil
 	}
 	for i := range d.Links {
 		d.Links[i].Placement = nil
@@ -130,12 +139,12 @@ func (b board) variables(source common.DataSourceRef) []cog.Builder[dashboard.Va
 
 // faults shade the time in which something was broken on purpose.
 func (b board) faults(source common.DataSourceRef) cog.Builder[dashboard.AnnotationQuery] {
-	active := ofRun("max by (kind) (spillway_fault_active{@}) > 0")
+	active := ofRun("max by (kind) (max_over_time(spillway_fault_active{@}[$__interval])) > 0")
 	if b.runs {
-		active = "max by (kind) (spillway_fault_active" + chosen + "}) > 0"
+		active = "max by (kind) (max_over_time(spillway_fault_active" + chosen + "}[$__interval])) > 0"
 	}
 	return dashboard.NewAnnotationQueryBuilder().Name("Faults").Datasource(source).Enable(true).IconColor("red").
-		Expr(active).Step("1s").TitleFormat("{{kind}}").TagKeys("kind")
+		Expr(active).Step(minStep).TitleFormat("{{kind}}").TagKeys("kind")
 }
 
 // ofRun puts the selected run in the place of @ in a selector.
@@ -143,7 +152,21 @@ func ofRun(expr string) string {
 	return strings.ReplaceAll(expr, "{@", `{run_id="$run",profile=~"$profile"`)
 }
 
-// query is the i-th one of a panel: Grafana names them A, B, C.
+// minStep is the interval of a run's samples. Panels and queries carry it, so the data source's scrape interval does not matter.
+const minStep = "1s"
+
+// refID names the i-th query of a panel: A, B, C.
+func refID(i int) string { return string(rune('A' + i)) }
+
 func query(source common.DataSourceRef, i int, s series) *prometheus.DataqueryBuilder {
-	return prometheus.NewDataqueryBuilder().Datasource(source).RefId(string(rune('A' + i))).Expr(ofRun(s.expr)).LegendFormat(s.legend).Range()
+	return prometheus.NewDataqueryBuilder().Datasource(source).RefId(refID(i)).Expr(ofRun(s.expr)).LegendFormat(s.legend)
+}
+
+// rangeQuery leaves RabbitMQ's own metrics to the data source's scrape interval, since others decide how often those are scraped.
+func rangeQuery(source common.DataSourceRef, i int, s series) *prometheus.DataqueryBuilder {
+	q := query(source, i, s).Range()
+	if !strings.Contains(s.expr, "rabbitmq_") {
+		q.Interval(minStep)
+	}
+	return q
 }

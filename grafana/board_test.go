@@ -47,7 +47,7 @@ func TestTheDashboardsAreThoseOfTheCode(t *testing.T) {
 			t.Errorf("grafana/%s is out of date: run `make dashboards`", path)
 		}
 	}
-	there := must.Get(filepath.Glob(filepath.Join(folder, "*")))(t)
+	there := must.Get(filepath.Glob(filepath.Join(folder, "*.json")))(t)
 	for _, path := range there {
 		if all[filepath.Base(path)] == nil {
 			t.Errorf("grafana/%s is made by no code: remove it", path)
@@ -104,8 +104,13 @@ func TestTheReaderChoosesThePrometheus(t *testing.T) {
 // shown is the part of a panel that a reader needs.
 type shown struct {
 	Type, Title, Description string
-	Targets                  []struct{ Expr, LegendFormat string }
-	FieldConfig              struct {
+	Interval                 string
+	GridPos                  struct{ Y int }
+	Targets                  []struct {
+		Expr, Interval string
+		Instant        bool
+	}
+	FieldConfig struct {
 		Defaults struct {
 			Unit   string
 			Custom struct{ AxisLabel string }
@@ -158,10 +163,53 @@ func TestEveryQueryIsOfKnownMetricsAndKeepsRunsApart(t *testing.T) {
 					if !strings.Contains(string(page), "`"+found[1]+"`") {
 						t.Errorf("%s, panel %q: there is no metric %s", name, p.Title, found[1])
 					}
-					apart := strings.Contains(found[2], `run_id=~"$runs"`) && strings.Contains(q.Expr, "by (broker, run_id") && !strings.Contains(q.Expr, "sum(")
+					apart := strings.Contains(found[2], `run_id=~"$runs"`) && (strings.Contains(q.Expr, "by (broker, run_id") || strings.Contains(q.Expr, "max without (job, ")) && !strings.Contains(q.Expr, "sum(")
 					if !apart && !strings.Contains(found[2], `run_id="$run"`) {
 						t.Errorf("%s, panel %q mixes runs: %s", name, p.Title, q.Expr)
 					}
+				}
+			}
+		}
+	}
+}
+
+func panelsOf(t *testing.T, text []byte) []shown {
+	t.Helper()
+	var d struct{ Panels []shown }
+	must.Do(t, json.Unmarshal(text, &d))
+	return d.Panels
+}
+
+func TestTopRowIsVerdictAndFourMeasures(t *testing.T) {
+	t.Parallel()
+	panels := panelsOf(t, files(t)["run-overview.json"])[1:] // after the row's heading
+	var top []string
+	for _, p := range panels {
+		if p.GridPos.Y == panels[0].GridPos.Y {
+			top = append(top, p.Title)
+		}
+	}
+	if want := []string{"Verdict", "Oldest-message age", "Confirm latency", "Retry storm size", "Inbox throughput"}; !slices.Equal(top, want) {
+		t.Errorf("top row = %q, want %q", top, want)
+	}
+}
+
+func TestQueriesDependOnNeitherStepNorDataSourceNorQueueName(t *testing.T) {
+	t.Parallel()
+	plainSelector := regexp.MustCompile(`spillway_\w+\{[^}]*\}([^\[]|$)`)
+	for name, text := range files(t) {
+		for _, p := range panelsOf(t, text) {
+			overTime := p.Type == "timeseries" || p.Type == "heatmap"
+			for _, q := range p.Targets {
+				switch {
+				case plainSelector.MatchString(q.Expr):
+					t.Errorf("%s, panel %q: a selector without a range misses samples between steps: %s", name, p.Title, q.Expr)
+				case q.Instant == overTime:
+					t.Errorf("%s, panel %q: instant = %v in a %s panel", name, p.Title, q.Instant, p.Type)
+				case overTime && strings.Contains(q.Expr, "spillway_") && (q.Interval != "1s" || p.Interval != "1s"):
+					t.Errorf("%s, panel %q: no minimum step of 1s", name, p.Title)
+				case strings.Contains(q.Expr, "rabbitmq_") && strings.Contains(q.Expr, "queue="):
+					t.Errorf("%s, panel %q: a queue name is built in: %s", name, p.Title, q.Expr)
 				}
 			}
 		}

@@ -5,9 +5,6 @@ import "github.com/grafana/grafana-foundation-sdk/go/units"
 // theirs selects what RabbitMQ says of the run's queues: its virtual host bears the run's id.
 const theirs = `{vhost="spillway-$run"`
 
-// workQueues are those that workers consume: one, or its shards.
-const workQueues = `,queue=~".*inventory\\.orders(\\.s[0-9]+)?"`
-
 // broker holds what RabbitMQ says beside what the run knows.
 func broker() board {
 	return board{
@@ -26,20 +23,29 @@ func queues() []panel {
 	return []panel{
 		graph{
 			title: "Work queue", axis: "messages", unit: units.Short,
-			about: "Ready and unacked, by RabbitMQ's statistics and by the run's own count. RabbitMQ's are up to some seconds old.",
+			about: "Ready as the run polls it from the broker, and unacked by the run's own count.",
 			series: []series{
-				{"ready, RabbitMQ", `sum(rabbitmq_detailed_queue_messages_ready` + theirs + workQueues + `})`},
-				{"ready, run", `max(spillway_queue_ready_messages{@,queue="work"})`},
-				{"unacked, RabbitMQ", `sum(rabbitmq_detailed_queue_messages_unacked` + theirs + workQueues + `})`},
-				{"unacked, run", "max(spillway_unacked_messages{@})"},
+				{"ready", "max(" + peak(`spillway_queue_ready_messages{@,queue="work"}`) + ")"},
+				{"unacked", "max(" + peak("spillway_unacked_messages{@}") + ")"},
 			},
 		},
+		byQueue("Ready in each queue", "rabbitmq_detailed_queue_messages_ready"),
+		byQueue("Unacked in each queue", "rabbitmq_detailed_queue_messages_unacked"),
 		graph{
 			title: "Held by RabbitMQ", axis: "messages", unit: units.Short,
 			about: "Neither ready nor unacked: dead letters whose target has not confirmed them, and delayed retries. Those that stay have a target that refuses them.",
 			series: []series{{"{{queue}}", `sum by (queue) (rabbitmq_detailed_queue_messages` + theirs + `}) - sum by (queue) (rabbitmq_detailed_queue_messages_ready` + theirs +
 				`}) - sum by (queue) (rabbitmq_detailed_queue_messages_unacked` + theirs + `})`}},
 		},
+	}
+}
+
+// byQueue has a line for each queue of the run that is not empty, whatever its name.
+func byQueue(title, metric string) panel {
+	return graph{
+		title: title, axis: "messages", unit: units.Short, empty: "None, or RabbitMQ's metrics by queue are not scraped.",
+		about:  "By RabbitMQ's statistics, which are up to some seconds old. Empty queues are left out.",
+		series: []series{{"{{queue}}", "max by (queue) (max_over_time(" + metric + theirs + "}[$__rate_interval])) > 0"}},
 	}
 }
 
@@ -89,25 +95,25 @@ func connections() []panel {
 			title: "Alarms and blocked connections", axis: "1 for an alarm; connections", unit: units.Short, limit: 1,
 			about: "Under an alarm RabbitMQ reads nothing from connections that publish.",
 			series: []series{
-				{"memory alarm, RabbitMQ", "max(rabbitmq_alarms_memory_used_watermark)"},
-				{"disk alarm, RabbitMQ", "max(rabbitmq_alarms_free_disk_space_watermark)"},
-				{"blocked, {{role}}", `max by (role) (spillway_blocked_connections{@,role!="other"})`},
+				{"memory alarm, RabbitMQ", "max(max_over_time(rabbitmq_alarms_memory_used_watermark[$__rate_interval]))"},
+				{"disk alarm, RabbitMQ", "max(max_over_time(rabbitmq_alarms_free_disk_space_watermark[$__rate_interval]))"},
+				{"blocked, {{role}}", `max by (role) (max_over_time(spillway_blocked_connections{@,role!="other"}[$__interval]))`},
 			},
 		},
 		graph{
 			title: "Connections lost", axis: "in the run so far", unit: units.Short,
 			about: "One reconnect for each connection and fault is as it should be; a steady rise is a network or a login that fails.",
 			series: []series{
-				{"reconnects, {{role}}", `sum by (role) (spillway_reconnects_total{@,role!="other"})`},
-				{"consumers cancelled", "sum(spillway_consumer_cancels_total{@})"},
-				{"deliveries that went back", "sum(spillway_released_total{@})"},
+				{"reconnects, {{role}}", `sum by (role) (max_over_time(spillway_reconnects_total{@,role!="other"}[$__interval]))`},
+				{"consumers cancelled", "sum(max_over_time(spillway_consumer_cancels_total{@}[$__interval]))"},
+				{"deliveries that went back", "sum(max_over_time(spillway_released_total{@}[$__interval]))"},
 			},
 		},
 		graph{
 			title: "Memory of RabbitMQ", axis: "bytes", unit: units.BytesIEC,
 			about: "At its limit RabbitMQ raises the memory alarm.",
 			series: []series{
-				{"used", "sum(rabbitmq_process_resident_memory_bytes)"},
+				{"used", "sum(max_over_time(rabbitmq_process_resident_memory_bytes[$__rate_interval]))"},
 				{"limit", "sum(rabbitmq_resident_memory_limit_bytes)"},
 			},
 		},

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"strconv"
-	"strings"
 
 	"github.com/grafana/grafana-foundation-sdk/go/cog"
 	"github.com/grafana/grafana-foundation-sdk/go/common"
@@ -16,12 +15,13 @@ import (
 	"github.com/grafana/grafana-foundation-sdk/go/units"
 )
 
-// Sizes of panels, in cells of Grafana's grid, which is 24 wide.
+// Sizes of panels, in cells of Grafana's grid.
 const (
+	gridWidth    = 24
 	graphHeight  = 9
 	graphWidth   = 12
 	numberHeight = 4
-	numberWidth  = 4
+	numberWidth  = 5
 )
 
 // series is one query. Its legend may name labels in {{braces}}; @ in a selector is the run.
@@ -35,16 +35,29 @@ type graph struct {
 	unit    string // one of package units
 	stacked bool
 	limit   float64 // a level from which on it is serious, drawn as a line; 0 is none
+	empty   string  // shown in place of "No data": why there may be none
+	needs   string  // selector of a series that stays 0 in runs that do not measure this; the graph is then empty
 	series  []series
+}
+
+// maxGapMillis is the longest gap that a line bridges: a late sample leaves a one-second step empty.
+const maxGapMillis = 3000.0
+
+func tooltip() *common.VizTooltipOptionsBuilder {
+	return common.NewVizTooltipOptionsBuilder().Mode(common.TooltipDisplayModeMulti).Sort(common.SortOrderDescending)
 }
 
 func (g graph) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
 	p := timeseries.NewPanelBuilder().Title(g.title).Description(g.about).Datasource(source).
-		Height(graphHeight).Span(graphWidth).Unit(g.unit).AxisLabel(g.axis).AxisSoftMin(0).
-		LineWidth(1).FillOpacity(8).ShowPoints(common.VisibilityModeNever).
+		Height(graphHeight).Span(graphWidth).Unit(g.unit).AxisLabel(g.axis).AxisSoftMin(0).Interval(minStep).
+		LineWidth(1).FillOpacity(8).SpanNulls(common.BoolOrFloat64{Float64: new(maxGapMillis)}).
+		ShowPoints(common.VisibilityModeAuto). // in a long range, a run is a single point
 		Legend(common.NewVizLegendOptionsBuilder().DisplayMode(common.LegendDisplayModeTable).Placement(common.LegendPlacementBottom).
 			ShowLegend(true).Calcs([]string{"lastNotNull", "max"})).
-		Tooltip(common.NewVizTooltipOptionsBuilder().Mode(common.TooltipDisplayModeMulti))
+		Tooltip(tooltip())
+	if g.empty != "" {
+		p.NoValue(g.empty)
+	}
 	if g.stacked {
 		p.Stacking(common.NewStackingConfigBuilder().Mode(common.StackingModeNormal)).FillOpacity(40)
 	}
@@ -53,16 +66,20 @@ func (g graph) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
 			ThresholdsStyle(common.NewGraphThresholdsStyleConfigBuilder().Mode(common.GraphThresholdsStyleModeDashed))
 	}
 	for i, s := range g.series {
-		p.WithTarget(query(source, i, s))
+		if g.needs != "" {
+			s.expr = ifEver(g.needs, s.expr)
+		}
+		p.WithTarget(rangeQuery(source, i, s))
 	}
 	return p
 }
 
-// number is one large figure: the last that is known.
+// number is one large figure, from an instant query: the steps of a range query would jump over a final value.
 type number struct {
 	title string
 	about string
-	unit  string // as that of a graph; "" is a plain number
+	unit  string // as that of a graph; "" is a count, with all its digits
+	width uint32 // 0 is numberWidth
 	expr  string
 	steps []step // colours from levels on; none is one colour
 	names []name // texts in the place of numbers
@@ -79,29 +96,25 @@ type name struct{ text, colour string }
 
 func (n number) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
 	p := stat.NewPanelBuilder().Title(n.title).Description(n.about).Datasource(source).
-		Height(numberHeight).Span(numberWidth).Unit(cmp.Or(n.unit, units.Short)).NoValue("no data").
+		Height(numberHeight).Span(cmp.Or(n.width, numberWidth)).Unit(cmp.Or(n.unit, allDigits)).NoValue(unknown).
 		ReduceOptions(common.NewReduceDataOptionsBuilder().Calcs([]string{"lastNotNull"})).
-		GraphMode(common.BigValueGraphModeNone).ColorMode(common.BigValueColorModeValue).
-		WithTarget(query(source, 0, series{n.title, n.expr}))
-	if len(n.steps) > 0 {
-		p.Thresholds(steps(n.steps...))
-	} else {
-		p.Thresholds(steps(step{"text", 0}))
-	}
+		GraphMode(common.BigValueGraphModeNone).ColorMode(common.BigValueColorModeValue).Orientation(common.VizOrientationAuto).
+		WithTarget(query(source, 0, series{n.title, n.expr}).Instant()).
+		Thresholds(neutralBelow(n.steps))
 	if len(n.names) > 0 {
 		p.Mappings([]dashboard.ValueMapping{mapping(n.names)})
 	}
 	return p
 }
 
-// oneOf is a number that stands for the value of a label whose series is at 1: the first name for none of them, and then one
-// for each value, in their order.
-func oneOf(metric, label string, values ...string) string {
-	terms := make([]string, len(values))
-	for i, v := range values {
-		terms[i] = fmt.Sprintf("%d * sum(%s{@,%s=%q})", i+1, metric, label, v)
-	}
-	return strings.Join(terms, " + ")
+const (
+	unknown   = "unknown" // shown for a missing value
+	allDigits = "locale"  // the unit that prints 18,001 and not 18.0 K
+)
+
+// neutralBelow adds a base level without colour. Grafana paints a missing value in the base colour, and unknown must not look green.
+func neutralBelow(levels []step) cog.Builder[dashboard.ThresholdsConfig] {
+	return steps(append([]step{{"text", 0}}, levels...)...)
 }
 
 func mapping(names []name) dashboard.ValueMapping {
@@ -134,36 +147,10 @@ type cells struct {
 func (c cells) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
 	expr := fmt.Sprintf("sum by (le) (rate(%s_bucket{@}[$__rate_interval]))", c.metric)
 	return heatmap.NewPanelBuilder().Title(c.title).Description(c.about).Datasource(source).
-		Height(graphHeight).Span(graphWidth).
+		Height(graphHeight).Span(graphWidth).Interval(minStep).
+		Tooltip(heatmap.NewHeatmapTooltipBuilder().Mode(common.TooltipDisplayModeSingle)).
 		YAxis(heatmap.NewYAxisConfigBuilder().Unit(units.Seconds).AxisLabel("latency, seconds")).
 		Color(heatmap.NewHeatmapColorOptionsBuilder().Mode(heatmap.HeatmapColorModeScheme).Scheme("Blues").Steps(32)).
 		CellValues(heatmap.NewCellValuesBuilder().Unit("suffix: msg/s")).
-		WithTarget(query(source, 0, series{"{{le}}", expr}).Format(prometheus.PromQueryFormatHeatmap))
-}
-
-// quantile reads a quantile of what was recorded in a range: from the native histogram, where Prometheus has one, to 9 %,
-// else from the classic buckets.
-func quantile(q float64, metric string) string {
-	return fmt.Sprintf("histogram_quantile(%[1]v, sum(rate(%[2]s{@}[$__rate_interval])))"+
-		" or histogram_quantile(%[1]v, sum by (le) (rate(%[2]s_bucket{@}[$__rate_interval])))", q, metric)
-}
-
-// mean is that of what was recorded in a range.
-func mean(metric string) string {
-	return fmt.Sprintf("histogram_avg(sum(rate(%[1]s{@}[$__rate_interval])))"+
-		" or sum(rate(%[1]s_sum{@}[$__rate_interval])) / (sum(rate(%[1]s_count{@}[$__rate_interval])) > 0)", metric)
-}
-
-// quantileOfRun reads one of all that was recorded so far.
-func quantileOfRun(q float64, metric string) string {
-	return fmt.Sprintf("histogram_quantile(%[1]v, sum(%[2]s{@})) or histogram_quantile(%[1]v, sum by (le) (%[2]s_bucket{@}))", q, metric)
-}
-
-// perSecond is the rate of a counter, over all of its series or by some of their labels.
-func perSecond(selector string, by ...string) string {
-	sum := "sum"
-	if len(by) > 0 {
-		sum = "sum by (" + strings.Join(by, ", ") + ") "
-	}
-	return fmt.Sprintf("%s(rate(%s[$__rate_interval]))", sum, selector)
+		WithTarget(rangeQuery(source, 0, series{"{{le}}", expr}).Format(prometheus.PromQueryFormatHeatmap))
 }

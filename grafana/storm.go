@@ -19,28 +19,28 @@ func stormSizes() []panel {
 		graph{
 			title: "Ready in each tier", axis: "messages", unit: units.Short, stacked: true,
 			about:  "As the broker counts them. Weight that moves to the longer tiers is a fault that lasts.",
-			series: []series{{"{{queue}}", `max by (queue) (spillway_queue_ready_messages{@,queue!~"work|parking|other"})`}},
+			series: []series{{"{{queue}}", `max by (queue) (max_over_time(spillway_queue_ready_messages{@,queue!~"work|parking|other"}[$__interval]))`}},
 		},
 		graph{
 			title: "Returns against arrivals", axis: "messages per second", unit: units.Short,
 			about: "Returns above arrivals are a storm; one that stays when the fault is gone feeds itself.",
 			series: []series{
 				{"arrivals", perSecond("spillway_arrivals_total{@}")},
-				{"returns", perSecond("spillway_retry_returns_total{@}")},
+				{"returns", "max(" + peak("spillway_retry_storm_per_second{@}") + ")"},
 				{"goodput", perSecond(`spillway_handled_total{@,result="applied"}`)},
 			},
 		},
 		graph{
 			title: "Retry debt", axis: "messages", unit: units.Short,
 			about:  "Messages that wait for their return. The storm is over when this is at its level from before the fault.",
-			series: []series{{"debt", "sum(spillway_retry_debt_messages{@})"}},
+			series: []series{{"debt", "sum(max_over_time(spillway_retry_debt_messages{@}[$__interval]))"}},
 		},
 		graph{
 			title: "Amplification", axis: "deliveries per message", unit: units.Short, limit: 3,
 			about: "Deliveries for each distinct message, of the run so far, and publishes for each arrival.",
 			series: []series{
-				{"deliveries", amplification},
-				{"publishes", "sum(spillway_publishes_total{@}) / (sum(spillway_arrivals_total{@}) > 0)"},
+				{"deliveries", amplification(peak)},
+				{"publishes", "sum(max_over_time(spillway_publishes_total{@}[$__interval])) / (sum(max_over_time(spillway_arrivals_total{@}[$__interval])) > 0)"},
 			},
 		},
 	}
@@ -59,12 +59,13 @@ func delaysAndCauses() []panel {
 		graph{
 			title: "Oldest message of each tier", axis: "age, seconds", unit: units.Seconds,
 			about:  "Above the tier's delay nothing leaves it: its policy is gone, or its target takes nothing.",
-			series: []series{{"{{place}}", `max by (place) (spillway_oldest_age_seconds{@,place!~"work|retry|parking|unsettled|other"})`}},
+			series: []series{{"{{place}}", `max by (place) (max_over_time(spillway_oldest_age_seconds{@,place!~"work|retry|parking|unsettled|other"}[$__interval]))`}},
 		},
 		graph{
 			title: "Failures by class", axis: "handler calls per second", unit: units.Short, stacked: true,
+			needs: handlerErrors, empty: noHandlerErrors,
 			about:  "Transient and unknown errors are retried, permanent ones are parked at once.",
-			series: []series{{"{{result}}", perSecond(`spillway_handled_total{@,result=~"transient|permanent|unknown"}`, "result")}},
+			series: []series{{"{{result}}", perSecond(handlerErrors, "result")}},
 		},
 		graph{
 			title: "Scheduled in each tier", axis: "messages per second", unit: units.Short, stacked: true,
@@ -74,7 +75,7 @@ func delaysAndCauses() []panel {
 		graph{
 			title: "Parked, by reason", axis: "parkings", unit: units.Short, stacked: true, limit: 1,
 			about:  "The reason says whose defect it is: exhausted budgets are the consumer's, bad data the producer's. A message that is parked again counts again.",
-			series: []series{{"{{reason}}", "sum by (reason) (spillway_parked_total{@}) > 0"}},
+			series: []series{{"{{reason}}", "sum by (reason) (max_over_time(spillway_parked_total{@}[$__interval])) > 0"}},
 		},
 		graph{
 			title: "Copies that found no place", axis: "publishes per second", unit: units.Short, limit: 1,

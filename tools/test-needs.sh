@@ -30,7 +30,7 @@ has_compiler() {
 
 check gcc "for the race detector" "gcc libc6-dev" has_compiler
 check chromium "for the tests of pages" "chromium fonts-dejavu-core" command -v chromium
-check npm "for the bundle of the pages" npm command -v npm
+check npm "for the bundle of the pages and the schema of the dashboards" npm command -v npm
 check pip "for the example service in Python" python3-pip python3 -m pip --version
 check git "for the example workflows" git command -v git
 check mvn "to download Kafka and the SQS server" maven command -v mvn

@@ -1,0 +1,100 @@
+package grafana
+
+import (
+	"github.com/grafana/grafana-foundation-sdk/go/barchart"
+	"github.com/grafana/grafana-foundation-sdk/go/cog"
+	"github.com/grafana/grafana-foundation-sdk/go/common"
+	"github.com/grafana/grafana-foundation-sdk/go/dashboard"
+	"github.com/grafana/grafana-foundation-sdk/go/prometheus"
+	sdktable "github.com/grafana/grafana-foundation-sdk/go/table"
+)
+
+// table has a row for each label set, and a column for each instant query. Labels that it does not name follow as further columns.
+type table struct {
+	title   string
+	about   string
+	width   uint32
+	labels  []heading
+	columns []column
+	sortBy  string // title of the column that orders the rows, descending
+}
+
+// heading is the column of a label. Its cells link to a URL, if there is one.
+type heading struct{ label, title, link string }
+
+// column is the result of a query. Steps and names are those of a number.
+type column struct {
+	title, unit, expr string
+	steps             []step
+	names             []name
+}
+
+func (t table) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
+	p := sdktable.NewPanelBuilder().Title(t.title).Description(t.about).Datasource(source).Height(graphHeight).Span(t.width).
+		ShowHeader(true).Filterable(true).MinWidth(110).
+		SortBy([]cog.Builder[common.TableSortByFieldState]{common.NewTableSortByFieldStateBuilder().DisplayName(t.sortBy).Desc(true)})
+	titles, order := map[string]string{}, map[string]int{}
+	add := func(field, title string) { titles[field], order[field] = title, len(order) }
+	for _, h := range t.labels {
+		add(h.label, h.title)
+		if h.link != "" {
+			p.OverrideByName(h.title, []dashboard.DynamicConfigValue{{Id: "links", Value: []map[string]string{{"title": "Open", "url": h.link}}}})
+		}
+	}
+	add("Value", t.columns[0].title) // the field's name when only one query has a result
+	for i, c := range t.columns {
+		add(valueField(i), c.title)
+		p.WithTarget(tableQuery(source, i, c.expr)).OverrideByName(c.title, c.properties())
+	}
+	return p.WithTransformation(transformation("merge", map[string]any{})).
+		WithTransformation(transformation("organize", map[string]any{
+			"excludeByName": map[string]bool{"Time": true}, "indexByName": order, "renameByName": titles,
+		}))
+}
+
+func (c column) properties() []dashboard.DynamicConfigValue {
+	levels, _ := neutralBelow(c.steps).Build() // it validates nothing that could be wrong here
+	all := []dashboard.DynamicConfigValue{
+		{Id: "unit", Value: c.unit},
+		{Id: "noValue", Value: unknown},
+		{Id: "thresholds", Value: levels},
+		{Id: "custom.cellOptions", Value: map[string]string{"type": "color-text"}},
+	}
+	if len(c.names) > 0 {
+		all = append(all, dashboard.DynamicConfigValue{Id: "mappings", Value: []dashboard.ValueMapping{mapping(c.names)}})
+	}
+	return all
+}
+
+// bars has a bar for each value of a label.
+type bars struct {
+	title, about, unit string
+	label              string
+	height, order      string // instant queries by that label: the bars, and what sorts them from left to right
+	empty              string // as that of a graph
+}
+
+func (b bars) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
+	return barchart.NewPanelBuilder().Title(b.title).Description(b.about).Datasource(source).Height(graphHeight).Span(graphWidth).
+		Unit(b.unit).NoValue(b.empty).AxisSoftMin(0).XField(b.label).XTickLabelRotation(-45).XTickLabelMaxLength(12).
+		Orientation(common.VizOrientationVertical).Tooltip(tooltip()).
+		Legend(common.NewVizLegendOptionsBuilder().DisplayMode(common.LegendDisplayModeList).Placement(common.LegendPlacementBottom).ShowLegend(false)).
+		WithTarget(tableQuery(source, 0, b.height)).WithTarget(tableQuery(source, 1, b.order)).
+		WithTransformation(transformation("merge", map[string]any{})).
+		WithTransformation(transformation("sortBy", map[string]any{"sort": []map[string]string{{"field": valueField(1)}}})).
+		WithTransformation(transformation("organize", map[string]any{
+			"excludeByName": map[string]bool{"Time": true, "Value": true, valueField(1): true},
+			"renameByName":  map[string]string{valueField(0): b.title},
+		}))
+}
+
+func tableQuery(source common.DataSourceRef, i int, expr string) *prometheus.DataqueryBuilder {
+	return query(source, i, series{expr: expr}).Instant().Format(prometheus.PromQueryFormatTable)
+}
+
+// valueField is Grafana's name for the values of the i-th of several table queries.
+func valueField(i int) string { return "Value #" + refID(i) }
+
+func transformation(id string, options map[string]any) dashboard.DataTransformerConfig {
+	return dashboard.DataTransformerConfig{Id: id, Options: options}
+}

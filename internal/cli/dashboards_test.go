@@ -1,0 +1,51 @@
+package cli
+
+import (
+	"bytes"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"spillway/internal/must"
+)
+
+func runDashboards(dir string) (string, error) {
+	var out strings.Builder
+	cmd := new(app).newDashboards()
+	cmd.SetArgs([]string{dir})
+	cmd.SetOut(&out)
+	cmd.SetErr(io.Discard)
+	err := cmd.Execute()
+	return out.String(), err
+}
+
+func TestDashboardsWritesAndReplacesFiles(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), "new", "grafana")
+	must.Get(runDashboards(dir))(t)
+	must.Do(t, os.WriteFile(filepath.Join(dir, "runs.json"), []byte("outdated"), 0o644))
+	out := must.Get(runDashboards(dir))(t)
+	sources := append(must.Get(filepath.Glob("../../grafana/dashboards/*.json"))(t), "../stack/compose/alerts.yml")
+	for _, source := range sources {
+		path := filepath.Join(dir, filepath.Base(source))
+		if !bytes.Equal(must.Get(os.ReadFile(path))(t), must.Get(os.ReadFile(source))(t)) {
+			t.Errorf("%s differs from %s", path, source)
+		}
+	}
+	if lines := strings.Count(out, "\n"); lines != len(sources) || lines < 6 {
+		t.Errorf("printed %q for %d files", out, len(sources))
+	}
+}
+
+func TestDashboardsRejectsInvalidDirectory(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "file")
+	must.Do(t, os.WriteFile(file, nil, 0o644))
+	for dir, want := range map[string]int{"": 2, file: 6} {
+		if _, err := runDashboards(dir); exitCode(err) != want || !strings.Contains(err.Error(), dir) {
+			t.Errorf("dashboards %q: %v, want exit code %d", dir, err, want)
+		}
+	}
+}

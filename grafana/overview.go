@@ -102,7 +102,7 @@ func latencies() panel {
 // Series that stay 0 when the handlers are those of the user's own service, which spillway cannot see, and what a graph says then.
 const (
 	handlerErrors   = `spillway_handled_total{@,result=~"transient|permanent|unknown"}`
-	noHandlerErrors = "No handler errors seen. Those of your own service are not measured."
+	noHandlerErrors = "No handler errors seen. Your own service and spillway push report none."
 	retryReturns    = "spillway_retry_returns_total{@}"
 )
 

@@ -48,6 +48,15 @@ topology: {time_scale: 0.02, jitter: false, tiers: [5s], parking_retention: 500m
 inbox: {retention: {policy: delete, keep: 2200ms, every: 250ms, replay_horizon: 400ms}}
 `
 
+// lossy fails: its workers ack before they handle, and are killed.
+const lossy = `name: lossy
+load: {rate: 200, warmup: 0s, duration: 3s}
+workers: {count: 2, processes: 2, ack: on-delivery}
+topology: {delivery_limit: -1, jitter: false}
+faults: [{kind: workers.kill, point: before-commit, times: 2, from: 500ms, for: 2s}]
+thresholds: [messages.lost==0]
+`
+
 // startInstances starts a run that others share. It has the addresses of the stack, as they have, and the test tells Prometheus where it is.
 func (o *ownStack) startInstances(t *testing.T) *several {
 	t.Helper()
@@ -68,7 +77,7 @@ func (o *ownStack) addTarget(t *testing.T, name, address string) {
 
 // discoveredAddress returns a free address that the stack's Prometheus is already polling, so that a run there is scraped from its start however long
 // discovery takes. Its host is a loopback address that no other test binds, so the port stays free.
-func (o *ownStack) discoveredAddress(t *testing.T, p prometheus) string {
+func (o *ownStack) discoveredAddress(t *testing.T, p prometheus, name string) string {
 	t.Helper()
 	server := httptest.NewUnstartedServer(http.NotFoundHandler())
 	must.Do(t, server.Listener.Close())
@@ -76,31 +85,37 @@ func (o *ownStack) discoveredAddress(t *testing.T, p prometheus) string {
 	server.Start()
 	defer server.Close()
 	address := server.Listener.Addr().String()
-	o.addTarget(t, "discovered", address)
+	o.addTarget(t, name, address)
 	eventually(t, "the first scrape", func() bool { return len(p.now(t, fmt.Sprintf(`up{instance=%q}`, address))) == 1 })
 	return address
 }
 
-// TestDashboardsAndAlertsShowRunsAsTheyWere runs three loads into a real Prometheus, and then asks it everything
+// TestDashboardsAndAlertsShowRunsAsTheyWere runs four loads into a real Prometheus, and then asks it everything
 // that Grafana would.
 func TestDashboardsAndAlertsShowRunsAsTheyWere(t *testing.T) {
 	t.Parallel()
 	long(t)
 	servers := takeWatchedStack(t)
 	s := screen{prometheus: prometheus{stackValues(t, servers.env())("SPILLWAY_PROMETHEUS")}}
-	address := servers.discoveredAddress(t, s.prometheus)
-	s.runs = append(s.runs, runProfile(t, call{args: []string{"run", "-", "--metrics-addr", address}, env: servers.env(), stdin: disturbed}, 0))
+	address := servers.discoveredAddress(t, s.prometheus, "disturbed")
+	s.runs = append(s.runs, runProfile(t, call{args: []string{"run", "-", "--metrics-addr", address, "--label", "commit=abc", "--label", "settings=workers.count=4"}, env: servers.env(), stdin: disturbed}, 0))
 	together, dir := servers.startInstances(t), filepath.Join(t.TempDir(), "out") // beside the next
 	relaying := start(t, call{args: append([]string{"run", "-", "-o", dir}, busy...), env: servers.env(), stdin: relayed})
 	s.runs = append(s.runs,
 		s.interruptWhenScraped(relaying, dir, "spillway_inbox_forgotten_total", "spillway_relay_lag_seconds_count"),
 		s.interruptWhenScraped(together.lead, together.dir, "spillway_instance_messages_total"),
 	)
+	address = servers.discoveredAddress(t, s.prometheus, "lossy")
+	failed := runProfile(t, call{args: []string{"run", "-", "--metrics-addr", address, "--label", "commit=def"}, env: servers.env(), stdin: lossy}, 4)
+	s.runs = append(s.runs, failed)
 	for _, r := range s.runs {
 		eventually(t, "the last values", func() bool { return len(s.show(t, `spillway_verdict{run_id="$run"} == 1`, r)) == 1 })
 	}
 	t.Run("every query of every panel has data", s.everyQuery)
 	t.Run("panels show what the result says", s.theResult)
+	t.Run("final values at every range", func(t *testing.T) { s.checkFinalValues(t, s.runs[0], failed) })
+	t.Run("graphs at every range", func(t *testing.T) { s.checkGraphs(t, s.runs[0]) })
+	t.Run("unknown before the audit", func(t *testing.T) { s.checkUnknownBeforeAudit(t, failed) })
 	t.Run("no metric stands still", s.everyMetric)
 	t.Run("alerts", s.alerts)
 }
@@ -126,9 +141,8 @@ func (s screen) interruptWhenScraped(p *process, dir string, counters ...string)
 // show returns what a query of a dashboard gives for a run, over its whole length. All brokers and instances are chosen.
 func (s screen) show(t *testing.T, query string, r run) []line {
 	t.Helper()
-	query = strings.NewReplacer("$runs", r.Run.ID, "$run", r.Run.ID, "$profile", r.Run.Name, "$__rate_interval", "4s",
-		"$broker", ".*", "$instance", ".*").Replace(query)
-	return s.during(t, query, r.Run.StartedAt, r.Run.FinishedAt.Add(lastScrape))
+	until := r.Run.FinishedAt.Add(lastScrape)
+	return s.during(t, interpolate(query, until.Sub(r.Run.StartedAt), time.Second, r), r.Run.StartedAt, until)
 }
 
 // lastScrape is how long after the end of a run its last values come at most.
@@ -152,14 +166,19 @@ func boards(t *testing.T) map[string]board {
 }
 
 type board struct {
-	Title  string
-	Panels []struct {
-		Title   string
-		Targets []struct{ Expr, LegendFormat string }
-	}
+	Title       string
+	Panels      []boardPanel
 	Annotations struct{ List []struct{ Expr string } }
 	Templating  struct {
 		List []struct{ Name, Type, Query string }
+	}
+}
+
+type boardPanel struct {
+	Title   string
+	Targets []struct {
+		Expr, LegendFormat string
+		Instant            bool
 	}
 }
 
@@ -176,7 +195,7 @@ func (s screen) everyQuery(t *testing.T) {
 			t.Errorf("%s shows nothing: %s", where, expr)
 		}
 		for _, name := range placeholder.FindAllStringSubmatch(legend, -1) {
-			if i := slices.IndexFunc(found, func(l line) bool { return l.labels[name[1]] == "" }); i >= 0 {
+			if i := slices.IndexFunc(found, func(l line) bool { return l.labels[name[1]] == "" }); i >= 0 && name[1] != "label_settings" { // optional
 				t.Errorf("%s: a series has no %s: %v", where, name[1], found[i].labels)
 			}
 		}
@@ -221,7 +240,7 @@ func (s screen) theResult(t *testing.T) {
 		{"Lost or doubled", "", last, "messages.lost", 0},
 		{"Amplification", "", last, "retry_storm.amplification", 0.001},
 		{"Acceptance p99 of the run", "", last, "latency_seconds.acceptance.p99", 0.1 * r.Latency.Acceptance.P99},
-		{"Age of the oldest message, by place", "unsettled", highest, "oldest_age_seconds.unsettled.max", 3},
+		{"Oldest-message age over time", "unsettled", highest, "oldest_age_seconds.unsettled.max", 3},
 		{"Account of every message", "offered", last, "messages.offered", 0},
 		{"Account of every message", "shed", last, "messages.shed", 0},
 		{"Account of every message", "confirmed", last, "messages.confirmed", 0},
@@ -250,13 +269,18 @@ func (s screen) theResult(t *testing.T) {
 // query returns the first one of a panel.
 func (b board) query(t *testing.T, panel string) string {
 	t.Helper()
+	return b.panel(t, panel).Targets[0].Expr
+}
+
+func (b board) panel(t *testing.T, title string) boardPanel {
+	t.Helper()
 	for _, p := range b.Panels {
-		if p.Title == panel && len(p.Targets) > 0 { // a row may have the same title
-			return p.Targets[0].Expr
+		if p.Title == title && len(p.Targets) > 0 { // a row may have the same title
+			return p
 		}
 	}
-	t.Fatalf("%s has no panel %q", b.Title, panel)
-	return ""
+	t.Fatalf("%s has no panel %q", b.Title, title)
+	return boardPanel{}
 }
 
 // everyMetric wants each one of METRICS.md to have been above 0 in one of the runs.
@@ -269,7 +293,7 @@ func (s screen) everyMetric(t *testing.T) {
 			name += "_count"
 		}
 		if !slices.ContainsFunc(s.runs, func(r run) bool {
-			shown := s.show(t, "max("+name+`{run_id="$run",profile="$profile"})`, r)
+			shown := s.show(t, "max("+name+`{run_id="$run"})`, r)
 			return len(shown) == 1 && slices.Max(shown[0].values) > 0
 		}) {
 			t.Errorf("%s never moved", row[1])

@@ -1,7 +1,7 @@
 # What is worth waking somebody for. The first two are the ones that matter: a message that came to parking needs a person,
 # and when dead-lettering itself does not work, messages that fail have nowhere to go.
 #
-# The ranges fit a scrape interval of 1 to 5 s, as METRICS.md sets it up; for a slower one make them four times as long
+# The ranges fit a scrape interval of 1 to 5 s, as docs/grafana.md sets it up; for a slower one make them four times as long
 # as the interval. Both clear by themselves, 15 s after the last such message.
 groups:
   - name: spillway

@@ -15,7 +15,6 @@ import (
 
 	"spillway/internal/intake"
 	"spillway/internal/latency"
-	"spillway/internal/metrics"
 	"spillway/internal/result"
 )
 
@@ -95,7 +94,7 @@ func (l *latencyLog) addInterval(line string) error {
 		return err
 	}
 	var bounds []time.Duration
-	for _, seconds := range metrics.LatencyBuckets() {
+	for _, seconds := range latencyBounds("spillway_" + l.metric) {
 		bounds = append(bounds, time.Duration(seconds*float64(time.Second)))
 	}
 	if l.times == nil {
@@ -114,7 +113,7 @@ func (l *latencyLog) addInterval(line string) error {
 
 // addHistogram adds a log that has samples.
 func (r *Run) addHistogram(l latencyLog) {
-	bounds := metrics.LatencyBuckets()
+	bounds := latencyBounds("spillway_" + l.metric)
 	count, sum := len(bounds), len(bounds)+1
 	if l.totals[len(l.totals)-1][count] == 0 {
 		return

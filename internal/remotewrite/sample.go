@@ -1,7 +1,6 @@
 package remotewrite
 
 import (
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -75,18 +74,16 @@ func (x index) flatten(families []*dto.MetricFamily, at int64) (samples []Sample
 			case m.Untyped != nil:
 				add("", m.GetUntyped().GetValue())
 			case m.Histogram != nil:
-				flattenHistogram(m.GetHistogram(), add)
+				flattenHistogram(f.GetName(), m.GetHistogram(), add)
 			}
 		}
 	}
 	return samples
 }
 
-func flattenHistogram(h *dto.Histogram, add func(suffix string, value float64, more ...label)) {
-	for _, b := range h.GetBucket() {
-		if !math.IsInf(b.GetUpperBound(), 1) {
-			add("_bucket", float64(b.GetCumulativeCount()), label{"le", formatBound(b.GetUpperBound())})
-		}
+func flattenHistogram(metric string, h *dto.Histogram, add func(suffix string, value float64, more ...label)) {
+	for _, b := range bucketsOf(metric, h) {
+		add("_bucket", float64(b.count), label{"le", formatBound(b.bound)})
 	}
 	add("_bucket", float64(h.GetSampleCount()), label{"le", "+Inf"})
 	add("_sum", h.GetSampleSum())

@@ -1,6 +1,7 @@
 package remotewrite
 
 import (
+	"maps"
 	"math"
 	"os"
 	"path/filepath"
@@ -139,4 +140,30 @@ func FuzzLatencyLog(f *testing.F) {
 			t.Errorf("%d times for %d totals", len(log.times), len(log.totals))
 		}
 	})
+}
+
+func TestLiveAndStoredConfirmBucketsAreEqual(t *testing.T) {
+	t.Parallel()
+	res, set, registry := storedRun(t, table), latency.NewSet(), prometheus.NewRegistry()
+	must.Get(metrics.New(registry, metrics.Options{Latencies: set, Counts: func() ledger.Counts { return ledger.Counts{} }}))(t)
+	logs := must.Get(set.OpenLogs(filepath.Join(res.Dir, result.DirLatency), time.Unix(1002, 0)))(t)
+	for d := 100 * time.Nanosecond; d < time.Minute; d += d / 3 {
+		set.Confirm.Record(d)
+	}
+	must.Do(t, logs.Close(3*time.Second))
+	live, stored := map[label]float64{}, map[label]float64{}
+	keep := func(into map[label]float64, s *series, value float64) {
+		if s.name == fineHistogram+"_bucket" {
+			into[s.labels[slices.IndexFunc(s.labels, func(l label) bool { return l.name == "le" })]] = value
+		}
+	}
+	for _, s := range (index{}).flatten(must.Get(registry.Gather())(t), 0) {
+		keep(live, s.series, s.value)
+	}
+	for _, track := range load(t, res).tracks {
+		keep(stored, track.series, track.values[len(track.values)-1])
+	}
+	if len(live) != len(fineBounds)+1 || !maps.Equal(live, stored) {
+		t.Errorf("live %v\nstored %v", live, stored)
+	}
 }

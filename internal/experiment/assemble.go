@@ -60,7 +60,7 @@ func (r *run) assemble() error {
 			return err
 		}
 	}
-	r.parts = append(r.parts, &host.Processors{ClosedLoad: r.o.Profile.Load.Closed()}, r.usage) // that the machine was busy explains less than what others have to say
+	r.parts = append(r.parts, r.usage) // that the machine was busy explains less than what others have to say
 	slices.SortStableFunc(r.parts, func(a, b part.Part) int { return order(a) - order(b) })
 	if err := r.faults.Prepare(r.workers); err != nil {
 		return environment("%w", err)

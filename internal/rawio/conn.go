@@ -45,14 +45,8 @@ func Through(dial func(ctx context.Context, network, address string) (net.Conn, 
 	}
 }
 
-// Raw returns what system calls of other kinds need; nil where there is no descriptor.
-func (c *Conn) Raw() syscall.RawConn { return c.raw }
-
 // Write implements net.Conn.
 func (c *Conn) Write(p []byte) (int, error) { return c.write(p) }
 
 // Read implements net.Conn.
-func (c *Conn) Read(p []byte) (int, error) { return c.read(p, true) }
-
-// ReadNow reads what is there; 0 and no error mean nothing. Elsewhere than on Linux it waits for something, as Read does.
-func (c *Conn) ReadNow(p []byte) (int, error) { return c.read(p, false) }
+func (c *Conn) Read(p []byte) (int, error) { return c.read(p) }

@@ -33,14 +33,11 @@ func (c *Conn) WriteNow(p []byte) (n int) {
 	return n
 }
 
-func (c *Conn) read(p []byte, wait bool) (int, error) {
+func (c *Conn) read(p []byte) (int, error) {
 	if c.raw == nil {
 		return c.Conn.Read(p)
 	}
-	n, errno, failed := transfer(c.raw.Read, sysRead, p, wait)
-	if failed == nil && errno == syscall.EAGAIN {
-		return 0, nil
-	}
+	n, errno, failed := transfer(c.raw.Read, sysRead, p, true)
 	if err := c.failure("read", failed, errno); err != nil {
 		return 0, err
 	}

@@ -7,4 +7,4 @@ func (c *Conn) WriteNow([]byte) int { return 0 }
 
 func (c *Conn) write(p []byte) (int, error) { return c.Conn.Write(p) }
 
-func (c *Conn) read(p []byte, _ bool) (int, error) { return c.Conn.Read(p) }
+func (c *Conn) read(p []byte) (int, error) { return c.Conn.Read(p) }

@@ -55,18 +55,12 @@ func TestAConnectionCarriesMoreThanTheSocketsHold(t *testing.T) {
 	}
 }
 
-func TestReadNowDoesNotWait(t *testing.T) {
+func TestReadReturnsEOFAfterClose(t *testing.T) {
 	t.Parallel()
 	near, far := pair(t, "tcp", "127.0.0.1:0")
-	if n, err := near.ReadNow(make([]byte, 8)); n != 0 || err != nil {
-		t.Errorf("read %d bytes (%v) where nothing is", n, err)
-	}
 	must.Do(t, far.Close())
 	if _, err := near.Read(make([]byte, 8)); !errors.Is(err, io.EOF) { // it waits for the end
 		t.Errorf("%v at the end", err)
-	}
-	if _, err := near.ReadNow(make([]byte, 8)); !errors.Is(err, io.EOF) {
-		t.Errorf("%v after the end", err)
 	}
 }
 

@@ -15,7 +15,6 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
-	"spillway/internal/broker/kafka"
 	"spillway/internal/envelope"
 	"spillway/internal/topology"
 )
@@ -108,7 +107,7 @@ func measureKafkaPerfTest(ctx context.Context) (turn, error) {
 
 var errAddress = errors.New("the address of the server cannot be read") // the parser's own error would have its password
 
-// producerProperties returns the settings of Kafka's own client. It gathers messages for as long as spillway does, and has as many open.
+// producerProperties returns the settings of Kafka's own client. Like spillway, it does not linger, and it has as many messages in flight.
 func producerProperties(address string, record int) (string, error) {
 	u, err := url.Parse(address)
 	if err != nil {
@@ -122,10 +121,10 @@ sasl.mechanism=PLAIN
 sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="%s" password="%s";
 acks=all
 compression.type=none
-linger.ms=%d
+linger.ms=0
 batch.size=%d
 buffer.memory=%d
-`, u.Host, u.User.Username(), password, kafka.Linger.Milliseconds(), window/2, window), nil
+`, u.Host, u.User.Username(), password, window/2, window), nil
 }
 
 // rate runs a command, and returns the last number that it writes where the pattern has its group.

@@ -125,7 +125,7 @@ func TestKafkasOwnClientHasAsManyMessagesOpenAsSpillway(t *testing.T) {
 	t.Parallel()
 	text, err := producerProperties("kafka://spillway:secret@127.0.0.1:9092", 512)
 	for _, line := range []string{
-		"bootstrap.servers=127.0.0.1:9092\n", `required username="spillway" password="secret";`, "\nacks=all\n", "\nlinger.ms=5\n", "\nbuffer.memory=522000\n",
+		"bootstrap.servers=127.0.0.1:9092\n", `required username="spillway" password="secret";`, "\nacks=all\n", "\nlinger.ms=0\n", "\nbuffer.memory=522000\n",
 	} {
 		if err != nil || !strings.Contains(text, line) {
 			t.Errorf("%v, no %q in %s", err, line, text)

@@ -10,7 +10,7 @@ func TestAPlaceThatAnAbortHasFreedIsNotTaken(t *testing.T) {
 	ctx, abort := context.WithCancel(t.Context())
 	p := &publisher{conn: &connection{ctx: ctx}, free: []*parcel{{}}}
 	abort()
-	if one, _ := p.take(t.Context(), 1); one != nil {
+	if one := p.take(t.Context(), 1); one != nil {
 		t.Error("a publish has got a place in the window after the abort")
 	}
 }

@@ -38,8 +38,6 @@ type connection struct {
 const (
 	// MaxMessage is the largest record, with its headers.
 	MaxMessage = 2 << 20
-	// Linger is how long a message may wait for others to travel with. Without it, a third as many were confirmed (Kafka 4.4, one publisher).
-	Linger = 5 * time.Millisecond
 	// metadataAge is how old may be what is known of the topics, where it matters.
 	metadataAge = 250 * time.Millisecond
 )
@@ -70,7 +68,8 @@ func (c *connection) open(ctx context.Context, name string, options ...kgo.Opt) 
 	options = append(options,
 		kgo.SeedBrokers(seeds...), kgo.ClientID(name), kgo.WithContext(c.ctx), kgo.Dialer(c.dial), kgo.DisableClientMetrics(), kgo.AlwaysRetryEOF(),
 		kgo.MetadataMinAge(metadataAge), kgo.RetryBackoffFn(func(tries int) time.Duration { return broker.Reconnect.Delay(tries, rand.Float64()) }),
-		kgo.ProducerBatchMaxBytes(MaxMessage), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerLinger(Linger),
+		kgo.ProducerBatchMaxBytes(MaxMessage), kgo.ProducerBatchCompression(kgo.NoCompression()),
+		kgo.ProducerLinger(0), // time in the client would count as confirm latency
 	)
 	if d.login.username != "" {
 		options = append(options, kgo.SASL(d.login.mechanism()))

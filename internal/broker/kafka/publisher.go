@@ -23,11 +23,10 @@ type publisher struct {
 	done    chan struct{}
 	way     way // of the last message, since most go where that went; of the publishing goroutine
 
-	mu       sync.Mutex
-	room     sync.Cond // signalled when there is a place in the window, or the epoch is over
-	window   []parcel  // guarded by mu: which are open, and for whom
-	free     []*parcel // of the window; guarded by mu
-	gathered int       // publishes since all were sent at once; guarded by mu
+	mu     sync.Mutex
+	room   sync.Cond // signalled when there is a place in the window, or the epoch is over
+	window []parcel  // guarded by mu: which are open, and for whom
+	free   []*parcel // of the window; guarded by mu
 }
 
 // way is where messages of an exchange and a key go.
@@ -74,7 +73,7 @@ func (d *Driver) OpenPublisher(ctx context.Context, name string, window int, set
 
 // Publish implements broker.Publisher. It waits only while the window is full, which a caller that counts its own in-flight messages never meets.
 func (p *publisher) Publish(ctx context.Context, token uint64, m *broker.Message) error {
-	one, push := p.take(ctx, token)
+	one := p.take(ctx, token)
 	if one == nil {
 		return fmt.Errorf("publish: %w", broker.ErrClosed)
 	}
@@ -87,9 +86,6 @@ func (p *publisher) Publish(ctx context.Context, token uint64, m *broker.Message
 		return nil
 	}
 	p.conn.Produce(p.conn.ctx, one.pack(q.topic, m), one.settled)
-	if push {
-		_ = p.conn.Flush(noTime) // does not wait for the answers
-	}
 	return nil
 }
 
@@ -99,18 +95,8 @@ func (p *publisher) answer(one *parcel, err error) {
 	p.answers <- answer{one, outcome, reason, time.Now()}
 }
 
-// noTime is a context that has ended.
-var noTime = func() context.Context {
-	ctx, cancel := context.WithCancel(context.Background())
-	cancel()
-	return ctx
-}()
-
 // take takes a place in the window for a message. It waits for one, and returns none when the epoch is over.
-//
-// push says that no message should linger any more. So it is after every half a window, of which one half is gathered while the other is on its way, and
-// when the window is full: nothing can join those that linger until one is confirmed.
-func (p *publisher) take(ctx context.Context, token uint64) (one *parcel, push bool) {
+func (p *publisher) take(ctx context.Context, token uint64) (one *parcel) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.free) == 0 && !p.conn.ended() {
@@ -120,17 +106,12 @@ func (p *publisher) take(ctx context.Context, token uint64) (one *parcel, push b
 		p.room.Wait()
 	}
 	if p.conn.ended() { // also with a free place: an abort frees them
-		return nil, false
+		return nil
 	}
 	last := len(p.free) - 1
 	one, p.free = p.free[last], p.free[:last]
 	one.token, one.at = token, time.Now()
-	p.gathered++
-	push = last == 0 || p.gathered >= len(p.window)/2
-	if push {
-		p.gathered = 0
-	}
-	return one, push
+	return one
 }
 
 // watchEvery is how often run looks whether answers still come.

@@ -9,7 +9,6 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/brokertest"
-	"spillway/internal/broker/kafka"
 	"spillway/internal/must"
 )
 
@@ -29,15 +28,14 @@ func (c *timed) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// TestHalfAWindowIsSentAtOnce publishes large messages, which can be told from all else on their connection. A window of one is full with half of it.
-func TestHalfAWindowIsSentAtOnce(t *testing.T) {
+// TestPublishDoesNotLinger publishes large messages, which can be told from all else on their connection.
+func TestPublishDoesNotLinger(t *testing.T) {
 	t.Parallel()
-	for _, window := range []int{1, 4} {
+	for _, window := range []int{1, 100} {
 		t.Run(strconv.Itoa(window), func(t *testing.T) {
 			t.Parallel()
 			const tries = 50 // a busy machine is late, but not each time
-			half := max(1, window/2)
-			wrote, answered := make(chan time.Time, 2*tries*half), make(chan int, half)
+			wrote, answered := make(chan time.Time, 2*tries), make(chan int, 1)
 			b := openBroker(t, brokertest.Options{Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 				conn, err := new(net.Dialer).DialContext(ctx, network, address)
 				return &timed{conn, wrote}, err
@@ -48,19 +46,15 @@ func TestHalfAWindowIsSentAtOnce(t *testing.T) {
 			fastest := time.Hour
 			for i := range tries {
 				began := time.Now()
-				for range half {
-					must.Do(t, p.Publish(t.Context(), uint64(i), &broker.Message{RoutingKey: plan.Parking, Body: make([]byte, large)}))
-				}
-				for n := 0; n < half; {
-					n += <-answered
-				}
+				must.Do(t, p.Publish(t.Context(), uint64(i), &broker.Message{RoutingKey: plan.Parking, Body: make([]byte, large)}))
+				<-answered
 				fastest = min(fastest, (<-wrote).Sub(began))
 				for len(wrote) > 0 {
 					<-wrote
 				}
 			}
 			must.Do(t, p.Close(t.Context()))
-			if fastest >= kafka.Linger {
+			if fastest >= 5*time.Millisecond {
 				t.Errorf("the fastest of %d was sent after %v", tries, fastest)
 			}
 		})

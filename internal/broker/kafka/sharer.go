@@ -104,19 +104,22 @@ func (s *sharer) run() {
 	s.over(s)
 }
 
-// rest waits until there is something to tell the brokers, or room for more records. Where both can wait a little, more of them travel together.
+// ackPause keeps a consumer that cannot fetch from spinning on acks whose broker is unknown. It never delays a fetch.
+const ackPause = 5 * time.Millisecond
+
+// rest waits until there is something to tell the brokers, or room for more records.
 func (s *sharer) rest() {
 	s.mu.Lock()
 	room := 0
 	if !s.cancelled && len(s.assigned) > 0 {
 		room = s.has.room()
 	}
-	much, some := s.closing || room > 0 && 2*room >= s.has.prefetch, room > 0 || len(s.has.settled) > 0
+	ready, acks := s.closing || room > 0, len(s.has.settled) > 0
 	s.mu.Unlock()
 	switch {
-	case much:
-	case some:
-		broker.Wait(s.conn.ctx, Linger)
+	case ready:
+	case acks:
+		broker.Wait(s.conn.ctx, ackPause)
 	default:
 		select {
 		case <-s.turn:

@@ -52,7 +52,6 @@ type Run struct {
 
 	ID        string // which is in the names of its connections
 	MessageID string // where messages of others have their id; "" is for spillway's own
-	Batch     bool   // answers and deliveries may come in larger portions, which takes less processor time and more patience
 
 	Heartbeat time.Duration // of the workers; 0 is the usual one
 	Kafka     profile.Kafka // how topics are made
@@ -66,7 +65,7 @@ func (a Address) For(p *profile.Profile, runID, prefix string) Address {
 	// A closed load looks for a ceiling, and its latencies are no answer to anything.
 	a.Run = Run{
 		Isolation: t.Isolation, Declare: t.Declare, Management: t.Management, Prefix: prefix, Nodes: t.Nodes,
-		ID: runID, Batch: p.Load.Closed(), Heartbeat: p.Workers.Heartbeat,
+		ID: runID, Heartbeat: p.Workers.Heartbeat,
 	}
 	switch a.Run.Kafka = p.Kafka; {
 	case p.Kafka.Partitions > 0:

@@ -59,7 +59,7 @@ func TestAnAddressReachesOtherProcessesWhole(t *testing.T) {
 	sent := Address{
 		Broker: "b", URIs: []string{"u", "v"}, Management: []string{"m"}, Username: "n", Password: "p", Credentials: "c",
 		TLS: admin.TLS{CAFile: "ca", CertFile: "cert", KeyFile: "key", ServerName: "name"}, Scope: "s", AllowHosts: []string{"h"}, Timeout: time.Second,
-		Run: Run{Isolation: "i", Declare: "d", Management: "m", Prefix: "p", Nodes: 3, ID: "r", MessageID: "id", Batch: true, Heartbeat: time.Second, Kafka: profile.Kafka{Partitions: 2}},
+		Run: Run{Isolation: "i", Declare: "d", Management: "m", Prefix: "p", Nodes: 3, ID: "r", MessageID: "id", Heartbeat: time.Second, Kafka: profile.Kafka{Partitions: 2}},
 	}
 	for i := range reflect.TypeFor[Address]().NumField() {
 		if f := reflect.TypeFor[Address]().Field(i); f.Name != "Dial" && reflect.ValueOf(sent).Field(i).IsZero() {

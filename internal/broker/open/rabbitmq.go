@@ -19,7 +19,6 @@ func openRabbitMQ(a *Address) (admin.Broker, error) {
 		return nil, fmt.Errorf("%w: RabbitMQ has a user and a password", ErrCredentials)
 	}
 	c := a.rabbitMQ()
-	c.Gather = a.Run.Batch
 	if a.Run.MessageID != "" {
 		place, err := envelope.ParseIDPlace(a.Run.MessageID)
 		if err != nil {

@@ -22,7 +22,6 @@ import (
 type connection struct {
 	*amqp.Connection
 	wire    *wire
-	gather  func(window int) // reads in larger portions from now on, if the driver is to
 	at      endpoint
 	bound   time.Duration // of an orderly close, when its caller allows more
 	aborted atomic.Bool   // by us, rather than by chance
@@ -40,7 +39,7 @@ func (d *Driver) dialTo(ctx context.Context, e endpoint, name string) (*connecti
 	if err != nil {
 		return nil, unreachable(e, err)
 	}
-	socket := &gatheringConn{Conn: rawio.New(plain)}
+	socket := rawio.New(plain)
 	var conn net.Conn = socket
 	if e.secure != nil {
 		client := tls.Client(socket, e.secure.Clone())
@@ -50,16 +49,7 @@ func (d *Driver) dialTo(ctx context.Context, e endpoint, name string) (*connecti
 		}
 		conn = client
 	}
-	c, err := d.login(ctx, e, newWire(socket, conn), name)
-	if err != nil {
-		return nil, err
-	}
-	c.gather = func(window int) {
-		if d.config.Gather && conn == net.Conn(socket) { // TLS reads a record at a time, and would wait for each
-			socket.gather(gatherDelay(window))
-		}
-	}
-	return c, nil
+	return d.login(ctx, e, newWire(socket, conn), name)
 }
 
 // login speaks AMQP on a fresh wire. The context bounds it by closing the socket.

@@ -44,7 +44,6 @@ type Config struct {
 	TLS         TLS           // for amqps URIs; what is unset is taken from a URI's own parameters
 	DialTimeout time.Duration // for connection, TLS and login together, and for an orderly close when its caller allows more; 0 is 10 s
 	Heartbeat   time.Duration // 0 is 10 s; whole seconds, at least 2
-	Gather      bool          // answers and deliveries may lie in the socket for some milliseconds, which saves CPU time
 	// Run ends the names of connections, by which those of several runs in one virtual host are told apart; "" is none.
 	Run string
 	// ID is where messages of others have their id, by which Admin.ReadAll tells them apart; nil is for spillway's own, whose headers tell more.

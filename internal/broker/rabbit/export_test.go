@@ -5,16 +5,6 @@ import (
 	"errors"
 )
 
-// Gathers reports whether a read waits for more on a fresh connection that may have many messages under way.
-func (d *Driver) Gathers(ctx context.Context) (bool, error) {
-	c, err := d.dial(ctx, "test")
-	if err != nil {
-		return false, err
-	}
-	c.gather(gatherFrom)
-	return c.wire.socket.(*gatheringConn).delay.Load() > 0, c.close(ctx)
-}
-
 // AddUser makes a user with rights in one virtual host.
 func (m *Management) AddUser(ctx context.Context, name, password, tags, vhost string, r Rights) error {
 	return errors.Join(m.put(ctx, "add a user", map[string]string{"password": password, "tags": tags}, "users", name),

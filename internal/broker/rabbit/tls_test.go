@@ -47,21 +47,6 @@ func TestTLSWithClientCertificateAndServerName(t *testing.T) {
 	}
 }
 
-// TLS reads a record at a time: a wait before each would bound a closed load at some thousand messages per second.
-func TestReadsUnderTLSAreNotGathered(t *testing.T) {
-	t.Parallel()
-	b, a := rabbittest.Empty(t), tlstest.New(t)
-	secure := b.SecureProxy(t, a.Server(t, "rabbit.test")).URI
-	for uri, want := range map[string]bool{rabbittest.Variable(t, rabbittest.URIVariable): true, secure: false} {
-		config := rabbittest.Config(t)
-		config.URIs, config.Gather, config.TLS = []string{uri}, true, rabbit.TLS{CAFile: a.File, ServerName: "rabbit.test"}
-		d := must.Get(rabbit.New(config))(t)
-		if got, err := d.Gathers(rabbittest.Context(t)); got != want || err != nil {
-			t.Errorf("reads of %s are gathered: %v (%v), want %v", d, got, err, want)
-		}
-	}
-}
-
 func TestTLSFilesThatCannotBeUsedAreRefused(t *testing.T) {
 	t.Parallel()
 	a := tlstest.New(t)

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"spillway/internal/rawio"
 )
 
 const (
@@ -117,7 +119,7 @@ func (w *wire) release() {
 
 // writeNow writes as much as the socket takes at once by itself, since to wake the flusher costs as much, and leaves the rest to the flusher; mu is held.
 func (w *wire) writeNow() {
-	if plain, ok := w.Conn.(*gatheringConn); ok && !w.due && !w.writing && !w.closing && w.err == nil && len(w.pending) > 0 {
+	if plain, ok := w.Conn.(*rawio.Conn); ok && !w.due && !w.writing && !w.closing && w.err == nil && len(w.pending) > 0 {
 		n := plain.WriteNow(w.pending)
 		w.pending = w.pending[:copy(w.pending, w.pending[n:])]
 	}

@@ -83,7 +83,7 @@ func TestTheWireKeepsEveryByteInOrder(t *testing.T) {
 func TestHeldBytesKeepTheirOrderWhenTheSocketIsFull(t *testing.T) {
 	t.Parallel()
 	near, far := tcpPair(t)
-	socket := &gatheringConn{Conn: rawio.New(near)}
+	socket := rawio.New(near)
 	w := newWire(socket, socket)
 	t.Cleanup(w.abort)
 	const chunks, size = 10_000, 1 << 10 // 10 MB, more than a socket holds

@@ -13,11 +13,13 @@ const (
 )
 
 // batches gathers things for requests about up to ten of them. A request costs a round trip and, at Amazon, money: one that is not full goes only
-// while no other is under way. It is safe for concurrent use.
+// while no other is under way, unless eager is set. It is safe for concurrent use.
 type batches[T any] struct {
-	most int         // requests side by side, which only full ones are; 1 keeps the order
+	most int         // requests side by side; 1 keeps the order
 	size func(T) int // in bytes; nil for things that have none
 	send func([]T)   // carries out one request, and returns when it is answered or in vain
+	// eager sends partial batches side by side, too: for publishes, whose wait would count as confirm latency.
+	eager bool
 
 	mu      sync.Mutex // guards the fields below
 	idle    *sync.Cond // signalled when nothing is left
@@ -40,7 +42,7 @@ func (b *batches[T]) add(things ...T) {
 
 // start sends what may go now; the caller has locked mu.
 func (b *batches[T]) start() {
-	for len(b.waiting) > 0 && (b.running == 0 || b.running < b.most && len(b.waiting) >= maxBatch) {
+	for len(b.waiting) > 0 && (b.running == 0 || b.running < b.most && (b.eager || len(b.waiting) >= maxBatch)) {
 		n := b.next()
 		batch := slices.Clone(b.waiting[:n])
 		clear(b.waiting[:n]) // nobody keeps them

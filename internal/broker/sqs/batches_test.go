@@ -40,6 +40,27 @@ func TestFullBatchesGoSideBySideAndAPartOfOneWaits(t *testing.T) {
 	}
 }
 
+func TestEagerBatchesDoNotWaitForAResponse(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		sent, response := make(chan int, 3), make(chan struct{})
+		b := newBatches(2, nil, func(batch []int) {
+			sent <- len(batch)
+			<-response
+		})
+		b.eager = true
+		for i := range 3 {
+			b.add(i)
+		}
+		synctest.Wait()
+		if len(sent) != 2 {
+			t.Errorf("%d requests in flight, want the limit of 2", len(sent))
+		}
+		close(response)
+		b.flush()
+	})
+}
+
 func TestABatchHasNoMoreBytesThanARequestMay(t *testing.T) {
 	t.Parallel()
 	var got [][]int

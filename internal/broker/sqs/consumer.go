@@ -22,8 +22,6 @@ const (
 	pollWait = time.Second
 	// maxPolls is how many requests for messages are under way side by side, where one brings all the ten that it may: else each would bring little.
 	maxPolls = 4
-	// gatherPause is how long a consumer waits after an answer that was not full, so that the next one has more in it.
-	gatherPause = 5 * time.Millisecond
 )
 
 // consumer is one consuming epoch. Its polls ask for as many messages as there is room for, and everything that is settled goes in batches.
@@ -111,8 +109,6 @@ func (c *consumer) poll(helps bool) {
 			c.help()
 		case helps && came < maxBatch/2:
 			return
-		case came > 0 && came < n:
-			broker.Wait(c.ctx, gatherPause)
 		}
 	}
 }

@@ -43,7 +43,7 @@ type publish struct {
 	size  int
 }
 
-// maxSends is how many full batches are under way to one queue. Ten messages take about as long as one.
+// maxSends is how many batches are under way to one queue. Ten messages take about as long as one.
 const maxSends = 16
 
 // OpenPublisher implements broker.Driver. SQS never asks a publisher to pause, so nobody hears of back pressure.
@@ -117,6 +117,7 @@ func (p *publisher) to(q *queue) *batches[publish] {
 			most = 1
 		}
 		b = newBatches(most, func(one publish) int { return one.size }, func(batch []publish) { p.send(q, batch) })
+		b.eager = true
 		p.batches[q] = b
 	}
 	return b

@@ -88,7 +88,7 @@ type pressure struct {
 func (t *totals) since(before *totals, span time.Duration) pressure {
 	gone, waits := difference(&t.pauses, &before.pauses), difference(&t.waits, &before.waits)
 	return pressure{
-		span: span, cpus: runtime.NumCPU(), procs: processors(), cpu: t.cpu - before.cpu,
+		span: span, cpus: runtime.NumCPU(), procs: runtime.GOMAXPROCS(0), cpu: t.cpu - before.cpu,
 		pauses: samples(&gone), pauseP99: quantile(&gone, 0.99), pauseMax: quantile(&gone, 1), waitP99: quantile(&waits, 0.99),
 		threads: t.threads.since(before.threads), throttled: t.limit.since(before.limit), steal: t.machine.stolenSince(before.machine),
 		others: t.othersSince(before),

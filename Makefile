@@ -10,7 +10,7 @@ WEB := internal/web/node_modules/.package-lock.json
 LINT := go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./...
 
 .DEFAULT_GOAL := help
-.PHONY: help build needs install uninstall package web setup bench bench-self peers bench-memory growth gate-builds answers gate-power check-search validate-plan study study-brokers test test-needs test-all test-java test-again verify schema released metrics dashboards lint vuln fmt fmt-check tidy-check api api-data smoke drills drills-random drills-nightly drills-jetstream compose-nightly workflows-nightly machines-nightly kube clean
+.PHONY: help build needs install uninstall package web setup bench calibrate bench-self peers bench-memory growth gate-builds answers gate-power check-search validate-plan study study-brokers test test-needs test-all test-java test-again verify schema released metrics dashboards lint vuln fmt fmt-check tidy-check api api-data smoke drills drills-random drills-nightly drills-jetstream compose-nightly workflows-nightly machines-nightly kube clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-17s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -52,11 +52,14 @@ bench: setup ## run the profiles steady and outage on real servers and print bot
 gate-builds: setup ## hold this tree against another revision, in turn on the same servers: 2 to 6 minutes (FROM=revision PAIRS=15)
 	@FROM='$(FROM)' PAIRS='$(PAIRS)' tools/gate-builds.sh
 
+calibrate: setup ## compare the four measures with a wire tap and the database's own timestamps: a minute (ONLY=closed)
+	@tools/lab.sh calibrate $(if $(ONLY),-only '$(ONLY)')
+
 # These measure spillway itself, and how far its answers can be trusted. They write tables to docs/evidence.md. An interrupted one goes on where
 # it was; AGAIN=1 begins anew. ONLY= takes names with commas, or expressions. Only bench-self writes the rows of some: the others keep theirs, with
 # a note of when they were measured.
 
-bench-self: setup ## compare the speed of spillway with something plain: 40 minutes, 15 more after make peers (ONLY=plain-loop PAIRS=10 AGAIN=1)
+bench-self: setup ## compare the speed of spillway with something plain: 40 minutes, 35 more after make peers (ONLY=plain-loop PAIRS=10 AGAIN=1)
 	@tools/lab.sh speed $(if $(PAIRS),-pairs $(PAIRS)) $(if $(ONLY),-only '$(ONLY)') $(if $(AGAIN),-again)
 
 peers: ## install tools that bench-self then compares spillway with, too: PerfTest, nats bench, kafka-producer-perf-test

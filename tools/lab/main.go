@@ -1,6 +1,6 @@
 // Lab measures spillway itself: its speed and memory, and how far the answers of gates, searches and plans can be trusted. It also compares the
 // retry strategies, and the brokers.
-// Each command writes a table to docs/evidence.md; that about the brokers writes a page of its own.
+// Each command writes a table to docs/evidence.md; that about the brokers writes a page of its own, and calibrate only prints.
 //
 // Lab starts no server. The runs use a stack that is up. An interrupted command goes on where it was when it is called again.
 package main
@@ -45,15 +45,15 @@ func main() {
 }
 
 var (
-	errUsage     = errors.New("usage: lab answers|brokers|gate|installed|memory|plan|retries|search|speed [-only NAME,NAME] [-again] [-pairs N] [-o FOLDER] [-servers]")
+	errUsage     = errors.New("usage: lab answers|brokers|calibrate|gate|installed|memory|plan|retries|search|speed [-only NAME,NAME] [-again] [-pairs N] [-o FOLDER] [-servers]")
 	errNoSetting = errors.New("-only has none of these names")
 	errMissed    = errors.New("a bound was missed, or is undecided: see the table")
 )
 
 func run(ctx context.Context, args []string) error {
 	commands := map[string]command{
-		"answers": answers, "brokers": brokers, "gate": gateErrors, "installed": installed, "memory": memory, "plan": planErrors, "retries": retries,
-		"search": searchErrors, "speed": speed,
+		"answers": answers, "brokers": brokers, "calibrate": calibrateMeasures, "gate": gateErrors, "installed": installed, "memory": memory, "plan": planErrors,
+		"retries": retries, "search": searchErrors, "speed": speed,
 	}
 	if len(args) == 0 || commands[args[0]] == nil {
 		return errUsage

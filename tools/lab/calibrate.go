@@ -1,0 +1,110 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"os"
+
+	"spillway/internal/result"
+	"spillway/tools/lab/evidence"
+	"spillway/tools/lab/runs"
+)
+
+// tappedLoad is a load under which spillway is compared with an independent observer.
+type tappedLoad struct {
+	name    string
+	changes []string // to the profile calibrate
+}
+
+func tappedLoads() []tappedLoad {
+	return []tappedLoad{
+		{name: "schedule"},
+		{name: "closed", changes: []string{
+			"load={mode: closed, duration: 8s, publishers: 1, size: 512, confirm_window: 200}",
+			"faults=[{kind: workers.fail, from: 1s, for: 2s, fail: {transient: 1}}]",
+		}},
+	}
+}
+
+// calibrateMeasures prints its table and leaves the page alone.
+func calibrateMeasures(ctx context.Context, o options) (table string, complete bool, err error) {
+	wanted, err := pick(o, tappedLoads(), func(c tappedLoad) string { return c.name })
+	if err != nil {
+		return "", false, err
+	}
+	now, err := newRecord(ctx)
+	if err != nil {
+		return "", false, err
+	}
+	lines := [][]string{{"load", "measure", "spillway", "observer", "difference", "bound", "met"}}
+	for _, c := range wanted {
+		p, err := runs.Profile("tools/lab/profiles/calibrate.yaml", c.changes...)
+		if err != nil {
+			return "", false, err
+		}
+		fmt.Fprintf(os.Stderr, "measuring %s\n", c.name)
+		r, seen, err := observeRun(ctx, p)
+		if err != nil {
+			return "", false, fmt.Errorf("%s: %w", c.name, err)
+		}
+		if r.Verdict != result.Pass {
+			fmt.Fprintf(os.Stderr, "warning: the verdict of %s is %s; is the machine idle?\n", c.name, r.Verdict)
+		}
+		for _, pair := range readings(r, seen, p.Load.Closed()) {
+			lines = append(lines, append([]string{c.name}, pair.cells()...))
+		}
+	}
+	return evidence.Table(now.Measured, lines), false, nil
+}
+
+// reading is one measure according to spillway and to the observer.
+type reading struct {
+	measure, unit string
+	digits        int
+	ours, theirs  float64 // ours is NaN where result.json has null
+	bound         float64 // of the difference; 0 is none
+}
+
+const (
+	toleranceShare     = 0.05
+	toleranceConfirmMS = 0.25
+	ageSampleSeconds   = 0.1
+)
+
+func readings(r *result.Result, seen *observation, closed bool) []reading {
+	age, p50, p99 := math.NaN(), math.NaN(), math.NaN()
+	if a := r.OldestAge.Unsettled; a != nil {
+		age = a.Max
+	}
+	if c := r.Latency.Confirm; c != nil {
+		p50, p99 = 1000*c.P50, 1000*c.P99
+	}
+	storm := orNaN(r.RetryStorm.PeakReturnsPerSecond)
+	all := []reading{
+		{"Oldest-message age", "s", 3, age, seen.age, ageSampleSeconds},
+		{"Confirm latency, p50", "ms", 2, p50, seen.confirmP50, toleranceConfirmMS + toleranceShare*seen.confirmP50},
+		{"Confirm latency, p99", "ms", 2, p99, seen.confirmP99, 0},
+		{"Retry storm size, by confirm + TTL", "msg/s", 0, storm, seen.expiries, toleranceShare * seen.expiries},
+	}
+	if !closed { // in a closed load, returns wait behind the backlog of the work queue before they reach the wire
+		all = append(all, reading{"Retry storm size, by deliveries", "msg/s", 0, storm, seen.returns, toleranceShare * seen.returns})
+	}
+	return append(all, reading{"Inbox throughput", "msg/s", 1, orNaN(r.Inbox.AppliedPerSecond), seen.throughput, toleranceShare * seen.throughput})
+}
+
+func orNaN(x *float64) float64 {
+	if x == nil {
+		return math.NaN()
+	}
+	return *x
+}
+
+func (r *reading) cells() []string {
+	format := func(verb string, x float64) string { return fmt.Sprintf(verb+" %s", r.digits, x, r.unit) }
+	difference, bound, met := r.ours-r.theirs, "-", "-"
+	if r.bound > 0 {
+		bound, met = format("%.*f", r.bound), verdict(math.Abs(difference) <= r.bound)
+	}
+	return []string{r.measure, format("%.*f", r.ours), format("%.*f", r.theirs), format("%+.*f", difference), bound, met}
+}

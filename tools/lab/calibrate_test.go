@@ -1,0 +1,68 @@
+package main
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"spillway/internal/must"
+	"spillway/internal/result"
+	"spillway/tools/lab/runs"
+	"spillway/tools/lab/tap"
+)
+
+func TestCalibrationProfilesSuitTheObserver(t *testing.T) {
+	t.Parallel()
+	for _, c := range tappedLoads() {
+		p := must.Get(runs.Profile("profiles/calibrate.yaml", c.changes...))(t)
+		if p.Load.Warmup != 0 || len(p.Topology.Tiers) != 1 || p.Topology.Tiers[0] < 5*time.Second || p.Load.Closed() != (c.name == "closed") {
+			t.Errorf("%s: load %+v, tiers %v", c.name, p.Load, p.Topology.Tiers)
+		}
+	}
+}
+
+func TestObserveWire(t *testing.T) {
+	t.Parallel()
+	at := time.UnixMilli
+	log := tap.Log{
+		FirstPublish: at(500), Confirms: []time.Duration{time.Second, 250 * time.Millisecond, 500 * time.Millisecond},
+		Retries: []time.Time{at(1600), at(1900), at(2400)}, Returns: []time.Time{at(7100), at(7400), at(8000)},
+	}
+	want := observation{confirmP50: 500, confirmP99: 1000, expiries: 3, returns: 2}
+	if got := must.Get(observeWire(&log, 5500*time.Millisecond))(t); *got != want {
+		t.Errorf("got %+v, want %+v", *got, want)
+	}
+	log.Returns = log.Returns[1:]
+	if _, err := observeWire(&log, time.Second); !errors.Is(err, errUnusable) {
+		t.Errorf("a retry that never returned: %v", err)
+	}
+}
+
+func TestCalibrationBounds(t *testing.T) {
+	t.Parallel()
+	seen := &observation{age: 10, confirmP50: 5, confirmP99: 9, expiries: 1000, returns: 1000, throughput: 200}
+	of := func(age, confirm, storm, throughput float64) *result.Result {
+		r := &result.Result{}
+		r.OldestAge.Unsettled, r.Latency.Confirm = &result.Age{Max: age}, &result.Latency{P50: confirm}
+		r.RetryStorm.PeakReturnsPerSecond, r.Inbox.AppliedPerSecond = &storm, &throughput
+		return r
+	}
+	for name, row := range map[string]struct {
+		r    *result.Result
+		want string
+	}{
+		"within":       {of(9.91, 0.00549, 1049, 191), "met"},
+		"too high":     {of(10.11, 0.00551, 1051, 211), missed},
+		"too low":      {of(9.89, 0.00449, 949, 189), missed},
+		"not measured": {&result.Result{}, missed},
+	} {
+		var got []string
+		for _, pair := range readings(row.r, seen, false) {
+			got = append(got, pair.cells()[5])
+		}
+		if w := row.want; !slices.Equal(got, []string{w, w, "-", w, w, w}) {
+			t.Errorf("%s: %q, want %q", name, got, w)
+		}
+	}
+}

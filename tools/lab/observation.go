@@ -1,0 +1,119 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"net/url"
+	"os"
+	"slices"
+	"time"
+
+	"spillway/internal/postgres"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/tools/lab/runs"
+	"spillway/tools/lab/tap"
+)
+
+// observation has the four measures of a run, from the wire and the effect log alone.
+type observation struct {
+	age                    float64 // seconds
+	confirmP50, confirmP99 float64 // milliseconds
+	expiries, returns      float64 // peak per second, of retries whose TTL ended and of retries delivered
+	throughput             float64 // effects per second
+}
+
+var errNoTap = errors.New("the tap needs a broker address like amqp://host:port, without TLS")
+
+// observeRun runs a profile through a tap, and removes what the run leaves on the servers.
+func observeRun(ctx context.Context, p *profile.Profile) (r *result.Result, seen *observation, err error) {
+	r, log, err := runTapped(ctx, p)
+	if err != nil {
+		return nil, nil, err
+	}
+	cleanup := context.WithoutCancel(ctx)
+	defer func() { err = errors.Join(err, removeQueues(cleanup, p, r.Run.ID)) }()
+	db, err := postgres.Open(cleanup, postgres.Config{URI: os.Getenv(variablePostgres), Schema: "spillway_" + r.Run.ID})
+	if err != nil {
+		return nil, nil, err
+	}
+	defer db.Close()
+	defer func() { err = errors.Join(err, db.Drop(cleanup)) }()
+	if m := &r.Messages; m.Applied != m.Offered { // the effect log says nothing about the age of the others
+		return nil, nil, fmt.Errorf("%w: %d of %d messages were applied", errUnusable, m.Applied, m.Offered)
+	}
+	if seen, err = observeWire(&log, p.Topology.Tiers[0]); err != nil {
+		return nil, nil, err
+	}
+	if err := db.Pool().QueryRow(ctx, sqlObserveEffects, p.Load.Duration.Seconds()).Scan(&seen.age, &seen.throughput); err != nil {
+		return nil, nil, fmt.Errorf("read the effect log: %w", err)
+	}
+	return r, seen, nil
+}
+
+// sqlObserveEffects returns the longest time from due to effect, and the effects per second during a load of $1 seconds. A message id is a UUIDv7
+// that begins with the due time in Unix milliseconds.
+const sqlObserveEffects = `
+with times as (
+  select extract(epoch from at)::float8 as done,
+         ('x' || left(replace(message_id::text, '-', ''), 12))::bit(48)::bigint / 1000::float8 as due
+    from effect_log)
+select max(done - due), count(*) filter (where done < (select min(due) from times) + $1::float8) / $1::float8 from times`
+
+// runTapped keeps the run's queues and schema.
+func runTapped(ctx context.Context, p *profile.Profile) (*result.Result, tap.Log, error) {
+	address, err := url.Parse(os.Getenv(addressVariable(profile.BrokerRabbitMQ)))
+	if err != nil || address.Scheme != "amqp" || address.Port() == "" {
+		return nil, tap.Log{}, errNoTap
+	}
+	dir, err := os.MkdirTemp("", "spillway-lab-")
+	if err != nil {
+		return nil, tap.Log{}, err
+	}
+	defer os.RemoveAll(dir)
+	wire, err := tap.Listen(context.WithoutCancel(ctx), address.Host) // an interrupted run still drains through it
+	if err != nil {
+		return nil, tap.Log{}, err
+	}
+	address.Host = wire.Addr()
+	cmd := runs.Command(ctx, dir, p, "--keep")
+	cmd.Env = append(os.Environ(), // not arguments, since the addresses have passwords
+		"SPILLWAY_URI="+address.String(), "SPILLWAY_MANAGEMENT="+os.Getenv(variableManagement), "SPILLWAY_POSTGRES="+os.Getenv(variablePostgres))
+	output, ended := cmd.CombinedOutput()
+	log := wire.Close()
+	r, err := result.Read(dir)
+	if err != nil {
+		return nil, log, fmt.Errorf("%w\n%s", errors.Join(err, ended), output)
+	}
+	return r, log, nil
+}
+
+// clockAtFirstPublish is what a run's clock reads when its load begins (docs/measurement.md). Storm bins count from 0 on that clock, and are one
+// second wide with a tier of 5 s or more.
+const clockAtFirstPublish = 500 * time.Millisecond
+
+func observeWire(log *tap.Log, ttl time.Duration) (*observation, error) {
+	if len(log.Confirms) == 0 || len(log.Retries) == 0 || len(log.Returns) != len(log.Retries) {
+		return nil, fmt.Errorf("%w: the tap saw %d confirms, %d retries and %d returns", errUnusable, len(log.Confirms), len(log.Retries), len(log.Returns))
+	}
+	sorted := slices.Sorted(slices.Values(log.Confirms))
+	quantile := func(q float64) float64 { return 1000 * sorted[int(math.Ceil(q*float64(len(sorted))))-1].Seconds() }
+	zero := log.FirstPublish.Add(-clockAtFirstPublish)
+	return &observation{
+		confirmP50: quantile(0.5), confirmP99: quantile(0.99),
+		expiries: peakPerSecond(log.Retries, zero.Add(-ttl)), returns: peakPerSecond(log.Returns, zero),
+	}, nil
+}
+
+// peakPerSecond returns the most events in any whole second since zero.
+func peakPerSecond(events []time.Time, zero time.Time) (peak float64) {
+	bins := map[time.Duration]float64{}
+	for _, at := range events {
+		bin := at.Sub(zero) / time.Second
+		bins[bin]++
+		peak = max(peak, bins[bin])
+	}
+	return peak
+}

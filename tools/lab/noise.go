@@ -17,22 +17,19 @@ const mostTurns = 200
 
 // turnsToDecide returns about how many turns it takes until no bound lies within the interval, which narrows with their square root. It is 0 where none
 // does, and above mostTurns where there is no hope.
-func (r *row) turnsToDecide(value stats.Interval, turns int) (needed int) {
+func (r *row) turnsToDecide(value stats.Interval, turns int) int {
 	if r.wanted == "" || r.exact || turns < minTurns {
 		return 0
 	}
-	for _, bound := range []float64{r.bound, cmp.Or(r.upper, r.bound)} {
-		if bound <= value.Low || bound >= value.High {
-			continue
-		}
-		end := value.High
-		if bound < value.Mid {
-			end = value.Low
-		}
-		tooWide := (end - value.Mid) / (bound - value.Mid)
-		needed = max(needed, int(math.Ceil(min(float64(turns)*tooWide*tooWide, mostTurns+1))))
+	if r.bound <= value.Low || r.bound >= value.High {
+		return 0
 	}
-	return needed
+	end := value.High
+	if r.bound < value.Mid {
+		end = value.Low
+	}
+	tooWide := (end - value.Mid) / (r.bound - value.Mid)
+	return int(math.Ceil(min(float64(turns)*tooWide*tooWide, mostTurns+1)))
 }
 
 // tooNoisy returns a sentence for each row that the planned turns will hardly decide, with what it would take. A turn takes so long.

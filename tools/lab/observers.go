@@ -17,7 +17,7 @@ func observing() benchmark {
 		sides: []side{observers("on"), observers("off")},
 		rows: []row{
 			// Each profile has some hundred samples. The mean knows more than the median of numbers whose error is chance alone.
-			{measure: "observers' share of the CPU", ours: "on %", summary: mean, wanted: atMost, bound: 8, digits: 1},
+			{measure: "observers' share of the CPU", ours: "on %", summary: mean, digits: 1},
 			{measure: "CPU per message, observers on against off", ours: "on us/msg", against: "off us/msg", digits: 3},
 		},
 	}

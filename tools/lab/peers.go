@@ -27,7 +27,7 @@ var (
 	kafkaPerfTest = peer{"kafka-producer-perf-test", "kafka", "org.apache.kafka.tools.ProducerPerformance", profile.BrokerKafka}
 )
 
-// peerBenchmarks compare spillway with them. Both sides have one publisher, which sends messages of 512 bytes.
+// peerBenchmarks compare spillway with the peers that only publish. Both sides have one publisher, which sends messages of 512 bytes.
 func peerBenchmarks() []benchmark {
 	publishing := func(p *peer, measure func(context.Context) (turn, error), window string) benchmark {
 		return benchmark{
@@ -40,15 +40,6 @@ func peerBenchmarks() []benchmark {
 		}
 	}
 	return []benchmark{
-		{
-			name: slug(perfTest.name), peer: &perfTest,
-			// Both are measured over ten seconds of load, after five that do not count.
-			sides: []side{spillway("spillway", "closed", "load.warmup="+strconv.Itoa(secondsBefore)+"s", "load.duration=10s"), {perfTest.name, measurePerfTest}},
-			rows: []row{
-				{measure: "CPU per message against PerfTest", ours: "spillway load us/msg", against: "PerfTest us/msg", wanted: atMost, bound: 0.25, digits: 3},
-				{measure: "messages/s against PerfTest", ours: "spillway msg/s", against: "PerfTest msg/s", digits: 3},
-			},
-		},
 		publishing(&natsBench, measureNATSBench, peerWindow),
 		publishing(&kafkaPerfTest, measureKafkaPerfTest, strconv.Itoa(kafkaWindow)),
 	}

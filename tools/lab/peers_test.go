@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -39,6 +40,16 @@ func TestAPeerThatIsMissingIsNamedAndNoWin(t *testing.T) {
 	expect("it is installed", "jetstream is not among the servers that are up (`bin/spillway stack down`)", "jetstream")
 	t.Setenv("SPILLWAY_TEST_JETSTREAM", "nats://127.0.0.1:4222")
 	expect("its server is there", "", "jetstream")
+}
+
+func TestASideThatMissesItsRateIsNotCompared(t *testing.T) {
+	t.Parallel()
+	for reached, want := range map[float64]error{940: errUnusable, 960: nil, 1060: errUnusable} {
+		s := atRate(side{"peer", func(context.Context) (turn, error) { return turn{"msg/s": reached}, nil }}, 1000)
+		if _, err := s.measure(t.Context()); !errors.Is(err, want) {
+			t.Errorf("%v of 1000 msg/s: %v, want %v", reached, err, want)
+		}
+	}
 }
 
 func TestAPeerHasItsOwnEnvironment(t *testing.T) {

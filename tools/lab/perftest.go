@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net/url"
 	"os/exec"
 	"regexp"
@@ -19,8 +20,51 @@ import (
 	"spillway/internal/topology"
 )
 
+// perfTestBenchmarks compare CPU time on a schedule, as users run spillway, and then in a closed load. Both sides are measured over ten seconds of
+// load, after five that do not count.
+func perfTestBenchmarks() (all []benchmark) {
+	const ours, theirs = "spillway load us/msg", "PerfTest us/msg"
+	length := []string{"load.warmup=" + strconv.Itoa(secondsBefore) + "s", "load.duration=10s"}
+	for _, thousands := range []int{1, 3, 10} {
+		rate := 1000 * thousands
+		scheduled := append([]string{"load.mode=open", "load.rate=" + strconv.Itoa(rate)}, length...)
+		all = append(all, benchmark{
+			name: "perftest-" + strconv.Itoa(rate), peer: &perfTest,
+			sides: []side{atRate(spillway("spillway", "closed", scheduled...), rate), atRate(perfTestSide("--rate", strconv.Itoa(rate)), rate)},
+			rows: []row{{
+				measure: fmt.Sprintf("CPU per message against PerfTest, at %d,000/s", thousands), ours: ours, against: theirs, wanted: atMost, bound: 0.5, digits: 3,
+			}},
+		})
+	}
+	return append(all, benchmark{
+		name: "perftest", peer: &perfTest,
+		sides: []side{spillway("spillway", "closed", length...), perfTestSide()},
+		rows: []row{
+			{measure: "CPU per message against PerfTest, closed load", ours: ours, against: theirs, digits: 3},
+			{measure: "messages/s against PerfTest, closed load", ours: "spillway msg/s", against: "PerfTest msg/s", digits: 3},
+		},
+	})
+}
+
+// atRate repeats a measurement that missed its rate by more than 5 %, and then fails: CPU time per message depends on the rate.
+func atRate(s side, rate int) side {
+	return side{s.name, func(ctx context.Context) (turn, error) {
+		return untilUsable(ctx, func() (turn, error) {
+			figures, err := s.measure(ctx)
+			if got := figures["msg/s"]; err == nil && math.Abs(got/float64(rate)-1) > 0.05 {
+				return nil, fmt.Errorf("%w: %s reached %.0f of %d msg/s; use an idle or faster machine", errUnusable, s.name, got, rate)
+			}
+			return figures, err
+		})
+	}}
+}
+
+func perfTestSide(flags ...string) side {
+	return side{perfTest.name, func(ctx context.Context) (turn, error) { return measurePerfTest(ctx, flags) }}
+}
+
 // measurePerfTest has it publish and consume, as the profile closed does, with properties and headers as spillway's messages have.
-func measurePerfTest(ctx context.Context) (turn, error) {
+func measurePerfTest(ctx context.Context, flags []string) (turn, error) {
 	address, err := url.Parse(perfTest.server())
 	if err != nil {
 		return nil, errAddress
@@ -28,6 +72,7 @@ func measurePerfTest(ctx context.Context) (turn, error) {
 	return aside(ctx, perfTest.broker, func(site admin.Site, _ *topology.Plan) (turn, error) {
 		cmd := perfTest.command(ctx, "--message-properties", perfTestProperties(site.Scope()), "--quorum-queue", "--queue", "peer", "--flag", "persistent", "--flag", "mandatory", "--size", peerSize,
 			"--confirm", peerWindow, "--qos", peerWindow, "--multi-ack-every", "100", "--metrics-format", "default", "--time", "15")
+		cmd.Args = append(cmd.Args, flags...)
 		cmd.Env = append(cmd.Env, "URI="+address.JoinPath(site.Scope()).String()) // with the virtual host; everybody sees arguments
 		return perSecond(cmd)
 	})

@@ -19,10 +19,9 @@ type row struct {
 	measure string
 	ours    string // figure of a turn
 	against string // what it is divided by; "" is nothing
-	wanted  string // atLeast, atMost, between, or "" without a bound
+	wanted  string // atLeast, atMost, or "" without a bound
 	bound   float64
-	upper   float64 // the second bound of between
-	digits  int     // after the point
+	digits  int // after the point
 
 	// summary makes one value of those of all turns; nil is the median. The end of its interval that speaks against spillway has to keep the bound.
 	summary func([]float64) stats.Interval
@@ -33,7 +32,6 @@ type row struct {
 const (
 	atLeast = "at least"
 	atMost  = "at most"
-	between = "between"
 	// minTurns is how many values the interval of a median needs: of five, even the least and the greatest hold the median in 94 % of cases only.
 	minTurns = 6
 )
@@ -101,24 +99,16 @@ func (r *row) target(value stats.Interval, turns int) string {
 	}
 }
 
-// wish returns the bounds in words.
+// wish returns the bound in words.
 func (r *row) wish() string {
-	bound := func(x float64) string { return r.withUnit(strconv.FormatFloat(x, 'f', -1, 64)) }
-	if r.wanted == between {
-		return between + " " + bound(r.bound) + " and " + bound(r.upper)
-	}
-	return r.wanted + " " + bound(r.bound)
+	return r.wanted + " " + r.withUnit(strconv.FormatFloat(r.bound, 'f', -1, 64))
 }
 
 func (r *row) keeps(x float64) bool {
-	switch r.wanted {
-	case atLeast:
+	if r.wanted == atLeast {
 		return x >= r.bound
-	case atMost:
-		return x <= r.bound
-	default:
-		return x >= r.bound && x <= r.upper
 	}
+	return x <= r.bound
 }
 
 func (r *row) withUnit(number string) string {

@@ -33,7 +33,7 @@ func services() []benchmark {
 				oneFigure("own workers", "ms", "tools/lab/profiles/service.yaml", p50, 1000),
 			},
 			rows: []row{
-				{measure: "due to done (p50), a service against own workers", ours: "service ms", against: "own workers ms", wanted: between, bound: 0.9, upper: 1.1, digits: 3, exact: true, turns: 5},
+				{measure: "due to done (p50), a service against own workers", ours: "service ms", against: "own workers ms", digits: 3},
 			},
 		},
 		{

@@ -26,15 +26,15 @@ func TestObserveWire(t *testing.T) {
 	t.Parallel()
 	at := time.UnixMilli
 	log := tap.Log{
-		FirstPublish: at(500), Confirms: []time.Duration{time.Second, 250 * time.Millisecond, 500 * time.Millisecond},
-		Retries: []time.Time{at(1600), at(1900), at(2400)}, Returns: []time.Time{at(7100), at(7400), at(8000)},
+		Confirms: []time.Duration{time.Second, 250 * time.Millisecond, 500 * time.Millisecond},
+		Retries:  []time.Time{at(1600), at(1900), at(2400)}, Returns: []time.Time{at(7100), at(7400), at(8000)},
 	}
 	want := observation{confirmP50: 500, confirmP99: 1000, expiries: 3, returns: 2}
-	if got := must.Get(observeWire(&log, 5500*time.Millisecond))(t); *got != want {
+	if got := must.Get(observeWire(&log, at(500), 5500*time.Millisecond))(t); *got != want {
 		t.Errorf("got %+v, want %+v", *got, want)
 	}
 	log.Returns = log.Returns[1:]
-	if _, err := observeWire(&log, time.Second); !errors.Is(err, errUnusable) {
+	if _, err := observeWire(&log, at(500), time.Second); !errors.Is(err, errUnusable) {
 		t.Errorf("a retry that never returned: %v", err)
 	}
 }

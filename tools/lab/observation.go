@@ -44,23 +44,28 @@ func observeRun(ctx context.Context, p *profile.Profile) (r *result.Result, seen
 	if m := &r.Messages; m.Applied != m.Offered { // the effect log says nothing about the age of the others
 		return nil, nil, fmt.Errorf("%w: %d of %d messages were applied", errUnusable, m.Applied, m.Offered)
 	}
-	if seen, err = observeWire(&log, p.Topology.Tiers[0]); err != nil {
-		return nil, nil, err
-	}
-	if err := db.Pool().QueryRow(ctx, sqlObserveEffects, p.Load.Duration.Seconds()).Scan(&seen.age, &seen.throughput); err != nil {
+	var began time.Time
+	var age, throughput float64
+	if err := db.Pool().QueryRow(ctx, sqlObserveEffects, p.Load.Duration.Seconds()).Scan(&began, &age, &throughput); err != nil {
 		return nil, nil, fmt.Errorf("read the effect log: %w", err)
 	}
+	if seen, err = observeWire(&log, began, p.Topology.Tiers[0]); err != nil {
+		return nil, nil, err
+	}
+	seen.age, seen.throughput = age, throughput
 	return r, seen, nil
 }
 
-// sqlObserveEffects returns the longest time from due to effect, and the effects per second during a load of $1 seconds. A message id is a UUIDv7
-// that begins with the due time in Unix milliseconds.
+// sqlObserveEffects returns the start of the load, the longest time from due to effect, and the effects per second during a load of $1 seconds.
+// A message id is a UUIDv7 that begins with the due time in Unix milliseconds.
 const sqlObserveEffects = `
 with times as (
   select extract(epoch from at)::float8 as done,
          ('x' || left(replace(message_id::text, '-', ''), 12))::bit(48)::bigint / 1000::float8 as due
     from effect_log)
-select max(done - due), count(*) filter (where done < (select min(due) from times) + $1::float8) / $1::float8 from times`
+select to_timestamp(min(due)), max(done - due),
+       count(*) filter (where done < (select min(due) from times) + $1::float8) / $1::float8
+  from times`
 
 // runTapped keeps the run's queues and schema.
 func runTapped(ctx context.Context, p *profile.Profile) (*result.Result, tap.Log, error) {
@@ -90,17 +95,17 @@ func runTapped(ctx context.Context, p *profile.Profile) (*result.Result, tap.Log
 	return r, log, nil
 }
 
-// clockAtFirstPublish is what a run's clock reads when its load begins (docs/measurement.md). Storm bins count from 0 on that clock, and are one
-// second wide with a tier of 5 s or more.
-const clockAtFirstPublish = 500 * time.Millisecond
+// clockAtStart is what a run's clock reads when its load begins (docs/measurement.md). Storm bins count from 0 on that clock, and are one
+// second wide with a tier of 5 s or more. The first publish is too late to align them: a few milliseconds move a burst into another bin.
+const clockAtStart = 500 * time.Millisecond
 
-func observeWire(log *tap.Log, ttl time.Duration) (*observation, error) {
+func observeWire(log *tap.Log, began time.Time, ttl time.Duration) (*observation, error) {
 	if len(log.Confirms) == 0 || len(log.Retries) == 0 || len(log.Returns) != len(log.Retries) {
 		return nil, fmt.Errorf("%w: the tap saw %d confirms, %d retries and %d returns", errUnusable, len(log.Confirms), len(log.Retries), len(log.Returns))
 	}
 	sorted := slices.Sorted(slices.Values(log.Confirms))
 	quantile := func(q float64) float64 { return 1000 * sorted[int(math.Ceil(q*float64(len(sorted))))-1].Seconds() }
-	zero := log.FirstPublish.Add(-clockAtFirstPublish)
+	zero := began.Add(-clockAtStart)
 	return &observation{
 		confirmP50: quantile(0.5), confirmP99: quantile(0.99),
 		expiries: peakPerSecond(log.Retries, zero.Add(-ttl)), returns: peakPerSecond(log.Returns, zero),

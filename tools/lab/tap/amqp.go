@@ -97,9 +97,6 @@ func (c *connection) fromClient(data []byte, at time.Time) {
 		case f.method == basicPublish:
 			ch.tag++
 			ch.inFlight[ch.tag] = publish{at: at}
-			if c.log.FirstPublish.IsZero() {
-				c.log.FirstPublish = at
-			}
 		case f.method == 0 && bytes.Contains(f.payload, []byte(retryHeader)):
 			ch.inFlight[ch.tag] = publish{at: at, retry: true}
 		}

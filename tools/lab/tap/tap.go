@@ -12,10 +12,9 @@ import (
 
 // Log is what a tap has seen. Only messages that the broker acked have a confirm.
 type Log struct {
-	FirstPublish time.Time       // zero if there was none
-	Confirms     []time.Duration // from publish to confirm, of original messages
-	Retries      []time.Time     // confirms of copies sent to a retry tier
-	Returns      []time.Time     // first deliveries of such copies
+	Confirms []time.Duration // from publish to confirm, of original messages
+	Retries  []time.Time     // confirms of copies sent to a retry tier
+	Returns  []time.Time     // first deliveries of such copies
 }
 
 // Tap forwards connections to a broker.

@@ -70,7 +70,7 @@ func TestLogIsTheSameForAnyReadSize(t *testing.T) {
 		}
 		slices.Sort(log.Confirms)
 		if !slices.Equal(log.Confirms, []time.Duration{3 * time.Millisecond, 5 * time.Millisecond, 7 * time.Millisecond}) ||
-			!slices.Equal(log.Retries, []time.Time{at(7)}) || !slices.Equal(log.Returns, []time.Time{at(10)}) || !log.FirstPublish.Equal(at(1)) {
+			!slices.Equal(log.Retries, []time.Time{at(7)}) || !slices.Equal(log.Returns, []time.Time{at(10)}) {
 			t.Errorf("reads of %d bytes: %+v", size, log)
 		}
 	}

@@ -30,7 +30,7 @@ func (r *timestampReader) read(p []byte) (n int, at time.Time, err error) {
 	var controlSize int
 	if closed := r.raw.Read(func(fd uintptr) bool {
 		n, controlSize, _, _, err = syscall.Recvmsg(int(fd), p, r.control[:], 0)
-		return err != syscall.EAGAIN //nolint:errorlint // a bare errno
+		return err != syscall.EAGAIN
 	}); closed != nil {
 		return 0, at, closed
 	}

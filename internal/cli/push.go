@@ -65,8 +65,12 @@ func (a *app) push(ctx context.Context, args []string, receiver *remoteWriteFlag
 		if errors.Is(err, errCutShort) {
 			return err
 		}
-		if failure = err; !errors.Is(err, remotewrite.ErrTooOld) { // a newer run may still be accepted
+		if !errors.Is(err, remotewrite.ErrTooOld) && !errors.Is(err, remotewrite.ErrOutOfOrder) {
+			failure = err
 			break
+		}
+		if !errors.Is(failure, remotewrite.ErrTooOld) { // that one has a remedy; a newer run may still be accepted
+			failure = err
 		}
 	}
 	if failure != nil {

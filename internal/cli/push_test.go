@@ -45,7 +45,8 @@ func TestPushGoesOldestFirstAndPastARunThatIsTooOld(t *testing.T) {
 	var requests atomic.Int32
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		if requests.Add(1) == 1 {
-			http.Error(w, "out of bounds", http.StatusBadRequest)
+			w.WriteHeader(http.StatusBadRequest)
+			io.WriteString(w, "out of bounds")
 		}
 	}))
 	defer server.Close()

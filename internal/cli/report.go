@@ -43,7 +43,9 @@ var reportFormats = map[string]reportFormat{
 	"hdr":      {writeDistribution, report.Read, oneRun},
 }
 
-func formatNames() []string { return []string{"text", "json", "csv", "markdown", "hdr", "html", "openmetrics"} }
+func formatNames() []string {
+	return []string{"text", "json", "csv", "markdown", "hdr", "html", "openmetrics"}
+}
 
 func (a *app) newReport() *cobra.Command {
 	var f reportFlags

@@ -12,14 +12,19 @@ import (
 // ErrCredentialsInURL is returned by New for a URL with a user or password.
 var ErrCredentialsInURL = errors.New("the URL must not contain credentials")
 
-// ErrTooOld is returned when the receiver rejects samples for their timestamps.
-var ErrTooOld = errors.New("the samples are too old for the receiver, or it has this run already")
+// ErrTooOld is returned when the receiver rejects samples for their age.
+var ErrTooOld = errors.New("the samples are too old for the receiver")
+
+// ErrOutOfOrder is returned when the receiver has later samples of a series, and so of the same run.
+var ErrOutOfOrder = errors.New("the receiver has samples of this run already")
 
 var errSlow = errors.New("timeout waiting for the receiver; check its load and the network")
 
-// tooOld matches the messages of Prometheus, Thanos and Mimir. The protocol has no error codes, so
-// only the text tells this 400 from others.
-var tooOld = regexp.MustCompile(`(?i)too[ -]old|out[ -]of[ -](bounds|order sample)|sample-out-of-order|too[ -]far[ -]in[ -](the )?past`)
+// The protocol has no error codes, so only the text tells these rejections from others.
+var (
+	tooOld     = regexp.MustCompile(`(?i)too[ -]old|out of bounds|too[ -]far[ -]in[ -](the )?past`)
+	outOfOrder = regexp.MustCompile(`(?i)out of order sample|sample-out-of-order|duplicate sample`)
+)
 
 func networkError(err error) error {
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
@@ -42,6 +47,8 @@ func responseError(status int, html bool, body string) error {
 	case status/100 == 4 && tooOld.MatchString(body):
 		return fmt.Errorf(`%w (%s); set the receiver's out_of_order_time_window to more than their age, or backfill with `+
 			`"spillway report --format openmetrics" and "promtool tsdb create-blocks-from openmetrics"`, ErrTooOld, text)
+	case status/100 == 4 && outOfOrder.MatchString(body):
+		return fmt.Errorf("%w (%s); send each run once", ErrOutOfOrder, text)
 	default:
 		return fmt.Errorf("%s; %s", text, remedy(status))
 	}

@@ -43,6 +43,9 @@ func Load(res *result.Result) (*Run, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		table, err, r.Missing = &result.Series{}, nil, []string{result.FileSeries}
 	}
+	if errors.Is(err, result.ErrSeries) {
+		return nil, fmt.Errorf("%w; restore the file as the run wrote it", err)
+	}
 	if err == nil {
 		err = checkTable(res.Dir, table)
 	}
@@ -61,7 +64,10 @@ func Load(res *result.Result) (*Run, error) {
 	for _, log := range logs {
 		r.addHistogram(log)
 	}
-	return r, r.addResult(res)
+	if err := r.addResult(res); err != nil {
+		return nil, err
+	}
+	return r, nil
 }
 
 // clockStart returns the time from which series.csv counts. That is after run.started_at, by the

@@ -49,6 +49,7 @@ func (s *Service) attemptOnce(abort, channel context.Context, d *broker.Delivery
 		Seq: d.Headers.Seq, Attempt: d.Headers.Attempt(), Scheduled: s.cfg.Base.FromMicros(d.Headers.ScheduledAt),
 		SentAt: s.cfg.Base.FromMicros(d.Headers.SentAt), Delivered: s.cfg.Base.Offset(d.ReceivedAt), Started: started, Finished: finished, Result: h.result, Simulated: h.simulated,
 		Conflict: h.class == retry.Transient && postgres.NotSerializable(h.err),
+		Error:    errorText(h.err, d.MessageID),
 		Warmup:   s.cfg.Base.FromMicros(d.Headers.ScheduledAt) < s.cfg.MeasureFrom,
 	})
 	if h.class == 0 {

@@ -49,7 +49,7 @@ func TestTheLivePageShowsARunAndItsButtonStopsIt(t *testing.T) {
 	p := browser.Open(t, url, webtest.Look{})
 
 	p.Await(`document.getElementById('fault').textContent === 'fault: workers.fail'`)
-	p.Await(painted + ` === 6`)
+	p.Await(painted + ` === 7`)
 	p.Await(`document.getElementById('tiles').textContent.includes('asked for 100/s')`)
 	before := shownNumber(t, p, "offered")
 	p.Await(fmt.Sprintf(`Number(document.querySelector('[data-key=offered] dd').textContent.replaceAll(',', '')) > %d`, before))

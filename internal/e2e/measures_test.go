@@ -2,11 +2,13 @@ package e2e
 
 import (
 	"math"
+	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
 
+	"spillway/internal/must"
 	"spillway/internal/result"
 )
 
@@ -36,6 +38,13 @@ func TestFourMeasuresAgree(t *testing.T) {
 		if !strings.Contains(screen, want) || want == result.NotMeasured {
 			t.Errorf("the last 24 lines lack %q, or it is no number:\n%s", want, screen)
 		}
+	}
+	if e := r.Errors.Handlers; len(e) != 1 || e[0].Class != "transient" || e[0].Count != r.Messages.RetriesScheduled || e[0].Text == "" {
+		t.Errorf("errors = %+v, want one transient error, %d times", e, r.Messages.RetriesScheduled)
+	}
+	page := string(must.Get(os.ReadFile(report))(t))
+	if want := result.NumberText(*r.RetryStorm.PeakReturnsPerSecond); !strings.Contains(page, want) {
+		t.Errorf("the report lacks the storm peak %s", want)
 	}
 }
 

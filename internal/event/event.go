@@ -111,8 +111,9 @@ type Handled struct {
 	Started   time.Duration // 0 where only its end was seen
 	Finished  time.Duration
 	Result    Result
-	Simulated bool // the profile's failure model asked for this result
-	Conflict  bool // the database undid the attempt since others changed the same rows meanwhile
+	Error     string // the text of a failure, not redacted; "" for a success
+	Simulated bool   // the profile's failure model asked for this result
+	Conflict  bool   // the database undid the attempt since others changed the same rows meanwhile
 	Warmup    bool
 }
 

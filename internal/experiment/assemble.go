@@ -49,6 +49,7 @@ func (r *run) assemble() error {
 		r.addInventory, // some of it hears what workers do
 		r.addFaults,
 		r.addTraces, // they hear of load and workers
+		r.addErrors,
 		r.addWorkers,
 		r.addLoad,
 	}
@@ -117,6 +118,14 @@ func (r *run) addFaults() error {
 		Service: r.service, Database: r.db, BrokerLink: r.brokerLink, DatabaseLink: r.databaseLink,
 	})
 	r.parts = append(r.parts, r.faults)
+	return nil
+}
+
+// addErrors makes the table of the handlers' errors.
+func (r *run) addErrors() error {
+	if !r.o.Unobserved {
+		r.parts = append(r.parts, monitor.NewErrors(r.secrets.Redact))
+	}
 	return nil
 }
 

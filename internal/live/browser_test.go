@@ -41,7 +41,7 @@ var shown = map[string]func(t *testing.T, b *webtest.Browser){
 	"hostile texts are shown as they are": func(t *testing.T, b *webtest.Browser) {
 		s := played(t)
 		p := b.Open(t, s.URL(), webtest.Look{})
-		p.Await(`document.querySelectorAll('canvas').length === 6`)
+		p.Await(`document.querySelectorAll('canvas').length === 7`)
 		for selector, want := range map[string]string{"#identity": "run-1 · note=" + hostile, "#words": hostile} {
 			if got := webtest.Eval[string](p, fmt.Sprintf(textOf, selector)); got != want {
 				t.Errorf("%s is %q, want %q", selector, got, want)
@@ -80,6 +80,23 @@ var shown = map[string]func(t *testing.T, b *webtest.Browser){
 		}
 		if last := webtest.Eval[string](p, `document.querySelector('#identity bdi:last-child').textContent`); last != "92 more labels" {
 			t.Errorf("after the first labels stands %q", last)
+		}
+	},
+	"the four measures lead, and unknown is not 0": func(t *testing.T, b *webtest.Browser) {
+		s := played(t)
+		for i, rate := range []float64{813, 40} {
+			step := raw(60 + i)
+			step.Tiers, step.StormReturns = []int{0, 0}, &rate
+			s.Add(step)
+		}
+		p := b.Open(t, s.URL(), webtest.Look{})
+		p.Await(`document.getElementById('tiles').textContent.includes('Retry storm size813/speak so far; now 40/s')`)
+		s.Finish(End{Result: &result.Result{OldestAge: result.OldestAges{Unsettled: &result.Age{Max: 26.4}}, RetryStorm: result.Storm{PeakReturnsPerSecond: new(813.0)}}})
+		p.Await(`!document.getElementById('verdict').hidden`)
+		got := webtest.Eval[[]string](p, `[...document.querySelectorAll('.tile')].slice(0, 4).map((e) => e.children[0].textContent + ': ' + e.children[1].textContent)`)
+		want := []string{"Oldest-message age: 26.4 s", "Confirm latency: not measured", "Retry storm size: 813/s", "Inbox throughput: not measured"}
+		if !slices.Equal(got, want) {
+			t.Errorf("tiles = %q, want %q", got, want)
 		}
 	},
 	"light, on a laptop": isForEverybody(webtest.Look{}),
@@ -131,7 +148,7 @@ func isForEverybody(look webtest.Look) func(*testing.T, *webtest.Browser) {
 	return func(t *testing.T, b *webtest.Browser) {
 		s := played(t)
 		p := b.Open(t, s.URL(), look)
-		p.Await(`document.querySelectorAll('canvas').length === 6`)
+		p.Await(`document.querySelectorAll('canvas').length === 7`)
 		running := p.Violations()
 		s.Finish(End{Sentence: "it went well", Report: "/results/run-1/report.html", Result: &result.Result{
 			Verdict: result.Fail, Findings: []result.Finding{{Severity: result.Error, Message: "threshold"}, {Severity: result.Warning, Message: "slow"}},

@@ -66,6 +66,8 @@ type state struct {
 	Faults   []Fault  `json:"faults"`
 	Words    []string `json:"words"`
 	End      *End     `json:"end"` // null while it goes on
+
+	Measures []result.Measure `json:"measures"` // the four that lead the page
 }
 
 // Page is one run as browsers see it. It is safe for concurrent use; call NewPage. A nil Page shows nothing, and takes
@@ -82,7 +84,7 @@ type Page struct {
 
 // NewPage returns the page of a run that gets ready.
 func NewPage() *Page {
-	return &Page{unread: writeTimeout, state: state{Faults: []Fault{}, Words: []string{}}, changes: 1, changed: make(chan struct{})}
+	return &Page{unread: writeTimeout, state: state{Faults: []Fault{}, Words: []string{}, Measures: result.Measures()}, changes: 1, changed: make(chan struct{})}
 }
 
 // Begin tells what is known of the run when its load begins.

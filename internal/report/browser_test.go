@@ -32,7 +32,7 @@ func TestPagesInABrowser(t *testing.T) {
 				t.Errorf("no chart says %q", want)
 			}
 		}
-		if text := webtest.Eval[string](p, `document.querySelector('.tiles').innerText`); !strings.Contains(text, "19.4 s") || !strings.Contains(text, "2.16") {
+		if text := webtest.Eval[string](p, `document.querySelector('.tiles').innerText`); !strings.Contains(text, "21.7 s") || !strings.Contains(text, "4,125") {
 			t.Errorf("the figures are %q, want those of result.json", text)
 		}
 		if text := webtest.Eval[string](p, `[...document.querySelectorAll('td')].find((e) => e.textContent.startsWith('می')).innerText`); text != persian {
@@ -47,7 +47,7 @@ func TestPagesInABrowser(t *testing.T) {
 		t.Parallel()
 		p := browser.Open(t, saved(t, 5), webtest.Look{})
 		p.Screenshot("report-short")
-		const teal = `(() => { const c = document.querySelectorAll('#charts canvas')[1], { data } = c.getContext('2d').getImageData(0, 0, c.width, c.height);
+		const teal = `(() => { const c = document.querySelectorAll('#charts canvas')[2], { data } = c.getContext('2d').getImageData(0, 0, c.width, c.height);
 			let n = 0; for (let i = 0; i < data.length; i += 4) n += data[i] === 0 && data[i + 1] === 133 && data[i + 2] === 106; return n; })()`
 		if n := webtest.Eval[int](p, teal); n < 9 {
 			t.Errorf("%d pixels tell of the only interval, want a point", n)

@@ -81,24 +81,16 @@ type timeChart struct {
 	optional bool // left out, line by line, where nothing ever happened
 }
 
-// timeCharts says where each column of series.csv is drawn.
+// timeCharts says where the columns of series.csv are drawn that measureCharts leaves.
 func timeCharts() []timeChart {
 	const each = "messages/s"
 	return []timeChart{
-		{chart: chart{Title: "Throughput", Unit: each, Series: []line{
-			{Label: "offered", Colour: "grey", Dash: true, column: "offered"},
+		{chart: chart{Title: "Publishing and delivery", Unit: each, Series: []line{
 			{Label: "confirmed", Colour: "blue", column: "confirmed"},
-			{Label: "applied", Colour: "teal", column: "applied"},
+			{Label: "delivered", Colour: "sky", column: "delivered"},
 			{Label: "sent", Colour: "blue", Dash: true, Hidden: true, column: "sent"},
-			{Label: "delivered", Colour: "sky", Hidden: true, column: "delivered"},
 			{Label: "acked", Colour: "sky", Dash: true, Hidden: true, column: "acked"},
 		}}, rate: true},
-		{chart: chart{Title: "Age of the oldest message", Unit: "s", YTitle: "age (s)", Series: []line{
-			{Label: "unsettled anywhere", Colour: "grey", column: "oldest_unsettled_seconds"},
-			{Label: "in the work queue", Colour: "blue", column: "oldest_work_seconds"},
-			{Label: "in retry tiers", Colour: "orange", column: "oldest_retry_seconds"},
-			{Label: "in parking", Colour: "purple", Hidden: true, column: "oldest_parking_seconds"},
-		}}},
 		{chart: chart{Title: "Messages waiting", Unit: "messages", Series: []line{
 			{Label: "in the work queue", Colour: "blue", column: "ready"},
 			{Label: "with workers", Colour: "sky", column: "unacked"},
@@ -107,7 +99,7 @@ func timeCharts() []timeChart {
 		}}},
 		{chart: chart{Title: "Retries and parking", Unit: each, Series: []line{
 			{Label: "into retry tiers", Colour: "orange", column: "retried"},
-			{Label: "back from retry tiers", Colour: "orange", Dash: true, column: "returned_from_retry"},
+			{Label: "retries delivered", Colour: "orange", Dash: true, column: "returned_from_retry"},
 			{Label: "parked", Colour: "purple", column: "parked"},
 		}}, rate: true, optional: true},
 		{chart: chart{Title: "Out of the ordinary", Unit: each, Series: []line{
@@ -124,11 +116,11 @@ func timeCharts() []timeChart {
 	}
 }
 
-// overTime returns the charts of a run's series: those above, the breaker, and what columns a later build has added.
+// overTime returns the charts of a run's series: the four measures, those above, the breaker, and what columns a later build has added.
 func overTime(s *result.Series) []chart {
 	var out []chart
 	drawn := []string{result.ElapsedColumn}
-	for _, c := range timeCharts() {
+	for _, c := range append(measureCharts(), timeCharts()...) {
 		for _, l := range c.Series {
 			drawn = append(drawn, l.column)
 		}
@@ -149,7 +141,7 @@ func (c *timeChart) fill(s *result.Series) bool {
 	var columns [][]float64
 	for _, l := range c.Series {
 		ys := s.Numbers[l.column]
-		if ys == nil || c.optional && !everHappened(ys) {
+		if !anyKnown(ys) || c.optional && !everHappened(ys) {
 			continue
 		}
 		if c.rate {
@@ -202,6 +194,9 @@ const breakerColumn = "breaker_state"
 
 // breakerChart shows the states of the circuit breaker, if it ever left the first.
 func breakerChart(states []string, xs []float64) (chart, bool) {
+	if states == nil {
+		return chart{}, false
+	}
 	names := []string{"closed", "half-open", "open"}
 	ys := make([]float64, len(states))
 	for i, state := range states {

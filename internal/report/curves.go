@@ -11,8 +11,10 @@ var compared = []struct {
 	title, unit, yTitle, column string
 	rate                        bool
 }{
-	{"Goodput", "messages/s", "", "applied", true},
-	{"Age of the oldest unsettled message", "s", "age (s)", "oldest_unsettled_seconds", false},
+	{result.OldestAgeName, "s", "age (s)", "oldest_unsettled_seconds", false},
+	{result.ConfirmLatencyName, "s", "p99 (s)", confirmP99Column, false},
+	{result.RetryStormName, "returns/s", "", stormColumn, false},
+	{result.InboxThroughputName, "messages/s", "", "applied", true},
 	{"Messages in the work queue", "messages", "", "ready", false},
 	{"Messages in retry tiers", "messages", "", "retry_debt", false},
 }
@@ -78,7 +80,7 @@ var latencyLines = map[string]line{
 	"sojourn":                {Label: "sojourn, from due", Colour: "teal"},
 	"sojourn_uncorrected":    {Label: "sojourn, from sending", Colour: "teal", Dash: true},
 	"acceptance":             {Label: "acceptance, from due", Colour: "blue"},
-	"acceptance_uncorrected": {Label: "acceptance, from sending", Colour: "blue", Dash: true},
+	"acceptance_uncorrected": {Label: "confirm, from sending", Colour: "blue", Dash: true},
 }
 
 // Points of a percentile curve: so many for each tenth that is left of the samples, until one of a million is.
@@ -135,9 +137,8 @@ func percentileChart(title string, lines []line, of []*History) (chart, bool) {
 	return c, len(c.Series) > 0
 }
 
-// latencyOverTime draws sojourn in each interval of its log: where a run was slow, and not only that it was.
-func latencyOverTime(r *Run) (chart, bool) {
-	h := r.Latency["sojourn"]
+// latencyOverTime draws a latency in each interval of its log: where a run was slow, and not only that it was.
+func latencyOverTime(title string, h *History) (chart, bool) {
 	if h == nil {
 		return chart{}, false
 	}
@@ -152,7 +153,7 @@ func latencyOverTime(r *Run) (chart, bool) {
 		}
 	}
 	return chart{
-		Title: "Sojourn: from due to applied", Unit: "s", YTitle: "latency (log scale)", Log: true, Data: table(h.Ends, columns),
+		Title: title, Unit: "s", YTitle: "latency (log scale)", Log: true, Data: table(h.Ends, columns),
 		Series: []line{{Label: "half within", Colour: "teal"}, {Label: "99 % within", Colour: "orange"}, {Label: "longest", Colour: "grey", Dash: true}},
 	}, true
 }

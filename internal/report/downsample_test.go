@@ -101,7 +101,7 @@ func TestALongGapStaysAGap(t *testing.T) {
 func TestNoLineIsDrawnThroughAnIntervalWithoutSamples(t *testing.T) {
 	t.Parallel()
 	row := []time.Duration{time.Second, time.Second, time.Second}
-	c, _ := latencyOverTime(&Run{Latency: map[string]*History{"sojourn": {Ends: []float64{5, 10, 15}, Quantiles: [][]time.Duration{row, nil, row}}}})
+	c, _ := latencyOverTime("sojourn", &History{Ends: []float64{5, 10, 15}, Quantiles: [][]time.Duration{row, nil, row}})
 	if half := c.Data[1]; len(half) != 3 || half[0] != 1 || !math.IsNaN(half[1]) || half[2] != 1 {
 		t.Errorf("drawn are %v, want nothing in the middle", half)
 	}

@@ -13,26 +13,27 @@ type Figure struct {
 	Path       string // into result.json, from where the number comes and by which its unit is known
 	Unit       string // what a reader cannot see from the number: messages/s, say
 	Definition string // a heading, or the first cell of a row, of docs/measurement.md
-	Main       bool   // shown large, at the top of a report
 }
 
 // Figures returns what is told of a run first, and held against other runs, in this order.
 func Figures() []Figure {
-	return []Figure{
-		{Name: "lost", Path: "messages.lost", Unit: "messages", Definition: "lost", Main: true},
+	var four []Figure
+	for _, m := range result.Measures() {
+		four = append(four, Figure{Name: m.Name, Path: m.Path, Unit: m.Unit, Definition: m.Name})
+	}
+	return append(four, []Figure{
+		{Name: "lost", Path: "messages.lost", Unit: "messages", Definition: "lost"},
 		{Name: "effects done twice", Path: "messages.duplicate_effects", Definition: "no effect twice"},
 		{Name: "parked", Path: "messages.parked", Definition: "parked"},
-		{Name: "goodput", Path: "rates.applied_per_second", Unit: "messages/s", Definition: "Rates", Main: true},
 		{Name: "sojourn, half within", Path: "latency_seconds.sojourn.p50", Definition: "sojourn"},
-		{Name: "sojourn, 99 % within", Path: "latency_seconds.sojourn.p99", Definition: "sojourn", Main: true},
+		{Name: "sojourn, 99 % within", Path: "latency_seconds.sojourn.p99", Definition: "sojourn"},
 		{Name: "sojourn, longest", Path: "latency_seconds.sojourn.max", Definition: "sojourn"},
 		{Name: "acceptance, 99 % within", Path: "latency_seconds.acceptance.p99", Definition: "acceptance"},
-		{Name: "oldest message", Path: "oldest_age_seconds.unsettled.max", Definition: "unsettled", Main: true},
-		{Name: "deliveries per message", Path: "retry_storm.amplification", Definition: "Amplification and retry storms", Main: true},
+		{Name: "deliveries per message", Path: "retry_storm.amplification", Definition: "Amplification and retry storms"},
 		{Name: "most messages in retry tiers", Path: "retry_storm.debt_max", Definition: "debt_max"},
 		{Name: "recovery after the fault", Path: "retry_storm.recovery_seconds", Definition: "recovery_seconds"},
 		{Name: "processor time per message", Path: "process.cpu_microseconds_per_message", Unit: "µs", Definition: "cpu_microseconds_per_message"},
-	}
+	}...)
 }
 
 // Anchor returns the id of the definition in a report.

@@ -157,9 +157,7 @@ func drawn(runs []*Run) data {
 	if r.Series != nil {
 		d.Charts = overTime(r.Series)
 	}
-	if c, ok := latencyOverTime(r); ok && len(d.Charts) > 1 {
-		d.Charts = slices.Insert(d.Charts, 1, c)
-	}
+	d.Charts = addLatencyCharts(d.Charts, r)
 	lines, of := make([]line, len(latencies)), make([]*History, len(latencies))
 	for i, name := range latencies {
 		lines[i], of[i] = latencyLines[name], r.Latency[name]

@@ -45,6 +45,7 @@ func folder(tb testing.TB, steps, moreColumns int) string {
 		Thresholds: []result.ThresholdOutcome{{Expression: "latency_seconds.sojourn.p99<1s", Observed: x(19.4)}},
 		Messages: result.Messages{Offered: 18000, Confirmed: 17990, Shed: 10, Publishes: 17990, Delivered: 38833, Applied: 17899, Refused: 50, Parked: 40, Lost: 1,
 			ParkedByReason: map[string]int64{hostile: 40}},
+		Errors:     &result.Errors{Handlers: []result.ErrorCount{{Text: hostile + strings.Repeat("long", 100), Class: "transient", Count: 2462}}},
 		Rates:      result.Rates{Applied: x(399.5)},
 		Latency:    result.Latencies{Sojourn: &result.Latency{Count: 16000, P50: 0.0291, P90: 4, P99: 19.4, P999: 21.4, Max: 21.7}},
 		OldestAge:  result.OldestAges{Unsettled: &result.Age{Max: 21.7}},

@@ -24,7 +24,7 @@ func story(run *Run) []string {
 		}
 		out = append(out, faultSentence(f))
 	}
-	if s := costSentence(run); s != "" {
+	if s := costSentence(r); s != "" {
 		out = append(out, s)
 	}
 	if s := r.Latency.Sojourn; s != nil {
@@ -84,10 +84,9 @@ func faultSentence(f result.Fault) string {
 	}
 }
 
-// costSentence says what the retries were. How fast they came back is told as the chart shows it, second by second; the shorter peak of the
-// result, which can be several times as high, stands beside it.
-func costSentence(r *Run) string {
-	s := &r.Result.RetryStorm
+// costSentence says what the retries cost.
+func costSentence(r *result.Result) string {
+	s := &r.RetryStorm
 	if s.Amplification == nil || s.DebtMax == nil || *s.DebtMax == 0 {
 		return ""
 	}
@@ -95,24 +94,8 @@ func costSentence(r *Run) string {
 	if s.PeakReturnsPerSecond == nil || s.BaselinePerSecond == nil || *s.BaselinePerSecond <= 0 {
 		return text + "."
 	}
-	peak, moment := *s.PeakReturnsPerSecond, ""
-	if inSecond, ok := r.maxReturns(); ok && inSecond < peak {
-		peak, moment = inSecond, fmt.Sprintf(" (for a moment at %s/s)", number(peak))
-	}
-	return text + fmt.Sprintf("; they came back at up to %s/s%s, %s times the arrivals before.", number(peak), moment, number(peak / *s.BaselinePerSecond))
-}
-
-// maxReturns is the highest value of the chart's line "back from retry tiers"; false when the run has none.
-func (r *Run) maxReturns() (perSecondMax float64, ok bool) {
-	if r.Series == nil {
-		return 0, false
-	}
-	for _, x := range perSecond(r.Series.Numbers[result.ElapsedColumn], r.Series.Numbers["returned_from_retry"]) {
-		if x > perSecondMax { // which NaN, a step that is not known, is not
-			perSecondMax = x
-		}
-	}
-	return perSecondMax, perSecondMax > 0
+	peak := *s.PeakReturnsPerSecond
+	return text + fmt.Sprintf("; they came back at up to %s/s, %s times the arrivals before.", number(peak), number(peak / *s.BaselinePerSecond))
 }
 
 func number(x float64) string { return result.ValueText("", x) }

@@ -22,6 +22,7 @@ type view struct {
 	Facts      []row // what it ran on
 	Findings   []result.Finding
 	Thresholds []row
+	Errors     []row
 	Flow       flow
 	Account    []row
 	Latencies  []row
@@ -34,7 +35,7 @@ type view struct {
 
 // tile is a figure that is shown large.
 type tile struct {
-	Name, Anchor, Value, Unit string
+	Name, Anchor, Value, Unit, Statistic string
 }
 
 func newView(r *Run) view {
@@ -44,11 +45,7 @@ func newView(r *Run) view {
 		Verdict: res.Verdict.Word(), Class: cmp.Or(map[result.Verdict]string{result.Pass: "good", result.Fail: "bad"}[res.Verdict], "warn"),
 		Facts: facts(res), Findings: res.Findings, Thresholds: thresholdRows(res), Flow: flowOf(&res.Messages), Account: accountRows(&res.Messages),
 		Latencies: latencyRows(&res.Latency), Storms: stormRows(res), Traces: traceRows(res.Traces), Notes: r.Notes,
-	}
-	for _, f := range Figures() {
-		if f.Main {
-			v.Main = append(v.Main, tile{f.Name, f.Anchor(), f.Number(res), f.Unit})
-		}
+		Main: measureTiles(res), Errors: errorRows(res.Errors),
 	}
 	settings := settingsOf(res)
 	for _, key := range slices.Sorted(maps.Keys(settings)) {
@@ -65,6 +62,17 @@ func thresholdRows(r *result.Result) []row {
 			word = "met"
 		}
 		out = append(out, row{Name: t.Expression, Cells: []string{cmp.Or(t.Text(), noSamples), word}})
+	}
+	return out
+}
+
+func errorRows(errs *result.Errors) []row {
+	if errs == nil {
+		return nil
+	}
+	var out []row
+	for _, e := range errs.Handlers {
+		out = append(out, row{Name: cmp.Or(e.Text, "other errors"), Cells: []string{e.Class, count(e.Count)}})
 	}
 	return out
 }
@@ -106,10 +114,10 @@ func latencyRows(l *result.Latencies) []row {
 		name, key string
 		l         *result.Latency
 	}{
+		{"confirm", "confirm, acceptance_uncorrected", l.Confirm},
 		{"sojourn, from due", "sojourn", l.Sojourn},
 		{"sojourn, from sending", "sojourn_uncorrected", l.SojournUncorrected},
 		{"acceptance, from due", "acceptance", l.Acceptance},
-		{"acceptance, from sending", "acceptance_uncorrected", l.AcceptanceUncorrected},
 		{"service", "service", l.Service},
 		{"schedule lag", "schedule_lag", l.ScheduleLag},
 		{"relay lag", "relay_lag", l.RelayLag},

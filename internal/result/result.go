@@ -33,6 +33,7 @@ type Result struct {
 	Latency     Latencies          `json:"latency_seconds"`
 	OldestAge   OldestAges         `json:"oldest_age_seconds"`
 	RetryStorm  Storm              `json:"retry_storm"`
+	Errors      *Errors            `json:"errors"` // null where the handlers cannot be seen
 	Inbox       Inbox              `json:"inbox"`
 	Order       *Order             `json:"order"`      // null when no event could overtake another
 	Redrive     *Redrive           `json:"redrive"`    // null without that phase

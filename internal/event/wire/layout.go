@@ -78,6 +78,7 @@ func (c *codec) handled(e *event.Handled) bool {
 	c.times(&e.Scheduled, &e.SentAt, &e.Delivered, &e.Started, &e.Finished)
 	oneOf(c, &e.Result, event.UnknownError)
 	c.flags(&e.Simulated, &e.Conflict, &e.Warmup)
+	c.texts(&e.Error)
 	return !c.broken
 }
 

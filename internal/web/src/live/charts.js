@@ -19,19 +19,9 @@ const latencies = (measure) => [
   latency('p50 from sending', 'blue', `${measure}_uncorrected`, 'p50', { dash: true }),
 ];
 
-const definitions = (run) => [
+const definitions = ({ run, measures: [age, confirm, storm, inbox] }) => [
   {
-    title: 'Messages per second',
-    unit: 'messages/s',
-    series: [
-      rate('asked for', 'grey', (s) => s.expected, { dash: true }),
-      rate('offered', 'grey', (s) => s.offered),
-      rate('confirmed', 'blue', (s) => s.confirmed),
-      rate('applied', 'teal', (s) => s.applied),
-    ],
-  },
-  {
-    title: 'Age of the oldest message',
+    title: age.name,
     unit: 's',
     yTitle: 'age (s)',
     series: [
@@ -41,8 +31,29 @@ const definitions = (run) => [
       value('in parking', 'purple', (s) => s.oldest_seconds.parking, { hidden: true }), // it only grows, and would dwarf the others
     ],
   },
+  {
+    title: confirm.name,
+    unit: 's',
+    yTitle: 'latency',
+    log: true,
+    series: [
+      latency('p99', 'orange', 'acceptance_uncorrected', 'p99'),
+      latency('p50', 'blue', 'acceptance_uncorrected', 'p50'),
+      latency('p99 from due', 'orange', 'acceptance', 'p99', { dash: true }),
+    ],
+  },
+  { title: storm.name, unit: storm.unit, series: [value('peak in each step', 'orange', (s) => s.storm_returns_per_second)] },
+  {
+    title: inbox.name,
+    unit: inbox.unit,
+    series: [
+      rate('applied', 'teal', (s) => s.applied),
+      rate('asked for', 'grey', (s) => s.expected, { dash: true }),
+      rate('offered', 'grey', (s) => s.offered),
+      rate('confirmed', 'blue', (s) => s.confirmed),
+    ],
+  },
   { title: 'Latency until applied', unit: 's', yTitle: 'latency', log: true, series: latencies('sojourn') },
-  { title: 'Latency until confirmed', unit: 's', yTitle: 'latency', log: true, series: latencies('acceptance') },
   {
     title: 'Messages that wait',
     unit: 'messages',
@@ -73,7 +84,7 @@ export class Charts {
     const windows = record.windows();
     if (this.#all.length === 0) {
       const timeline = new Timeline();
-      this.#all = definitions(record.state.run).map((d) => [d, new Chart(this.parent, { ...d, data: data(d, record), windows, timeline, idle: 'last' })]);
+      this.#all = definitions(record.state).map((d) => [d, new Chart(this.parent, { ...d, data: data(d, record), windows, timeline, idle: 'last' })]);
       return;
     }
     this.#all.forEach(([definition, chart]) => chart.update(data(definition, record), windows));

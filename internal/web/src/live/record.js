@@ -4,7 +4,7 @@ const rateSpan = 1; // seconds over which a rate is taken at least: two steps of
 
 /** Record is a run as the server tells it: its state, and its steps. */
 export class Record {
-  state = { run: null, phase: '', stopping: false, faults: [], words: [], end: null };
+  state = { run: null, measures: [], phase: '', stopping: false, faults: [], words: [], end: null };
   steps = [];
 
   /** take adds news: a state replaces the state, steps replace those from a number on. */

@@ -6,26 +6,41 @@ const perSecond = (x) => `${quantity(x === null ? null : Math.round(x))}/s`;
 const seconds = (x) => quantity(x, 's');
 const sum = (numbers) => numbers.reduce((a, b) => a + b, 0);
 
+const notMeasured = 'not measured';
+const known = (x) => x !== null && x !== undefined;
+
+// measure returns the tile of one of the four measures, as the server defines it.
+function measure({ name, unit }, x, remark) {
+  if (!known(x)) return [name, notMeasured, ''];
+  return [name, unit ? `${quantity(x)}/s` : seconds(x), remark];
+}
+
 // running returns [title, value, remark] of each tile.
 function running(record) {
   const s = record.now;
+  const [age, confirm, storm, inbox] = record.state.measures;
   const asked = record.rate((step) => step.expected);
+  const peak = Math.max(...record.column((step) => step.storm_returns_per_second));
   return [
+    measure(age, s.oldest_seconds.unsettled, 'now, unsettled anywhere'),
+    measure(confirm, s.latency_seconds.acceptance_uncorrected?.p99, 'p99 of the last seconds'),
+    measure(storm, known(s.storm_returns_per_second) ? peak : null, `peak so far; now ${perSecond(s.storm_returns_per_second)}`),
+    measure(inbox, record.rate((step) => step.applied), `now; ${quantity(s.unacked)} unacked`),
     ['Offered', perSecond(record.rate((step) => step.offered)), asked === null ? 'as much as is taken' : `asked for ${perSecond(asked)}`],
     ['Confirmed', perSecond(record.rate((step) => step.confirmed)), `${quantity(s.pending)} without an answer`],
-    ['Applied', perSecond(record.rate((step) => step.applied)), `goodput; ${quantity(s.unacked)} in hand`],
-    ['Oldest message', seconds(s.oldest_seconds.unsettled), 'unsettled anywhere'],
     ['Waiting', quantity(s.ready + sum(s.tiers)), `${quantity(sum(s.tiers))} of them in retry tiers`],
     ['Breaker', s.breaker, 'between workers and database'],
   ];
 }
 
-function over({ rates, latency_seconds: latency, oldest_age_seconds: age, signals }) {
+const lookup = (result, path) => path.split('.').reduce((value, key) => value?.[key], result);
+
+function over(result, measures) {
+  const { rates, latency_seconds: latency, signals } = result;
   return [
+    ...measures.map((m) => measure(m, lookup(result, m.path), m.statistic)),
     ['Offered', perSecond(rates.offered_per_second), 'mean of the load'],
     ['Confirmed', perSecond(rates.confirmed_per_second), `p99 ${seconds(latency.acceptance?.p99)} from due`],
-    ['Applied', perSecond(rates.applied_per_second), `p99 ${seconds(latency.sojourn?.p99)} from due`],
-    ['Oldest message', seconds(age.unsettled?.max), 'at most, anywhere'],
     ['Reconnects', quantity(signals.reconnects), `${quantity(signals.consumer_cancels)} consumers cancelled`],
     ['Breaker openings', quantity(signals.breaker_opens), `open for ${seconds(signals.breaker_open_seconds)}`],
   ];
@@ -35,6 +50,6 @@ function over({ rates, latency_seconds: latency, oldest_age_seconds: age, signal
 export function drawTiles(list, record) {
   const result = record.state.end?.result;
   if (!result && !record.now) return;
-  const tiles = result ? over(result) : running(record);
+  const tiles = result ? over(result, record.state.measures) : running(record);
   definitions(list, tiles.map((texts) => ({ className: 'tile', texts })));
 }

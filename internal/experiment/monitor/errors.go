@@ -1,0 +1,101 @@
+package monitor
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"sync"
+
+	"spillway/internal/event"
+	"spillway/internal/experiment/part"
+	"spillway/internal/result"
+	"spillway/internal/verdict"
+)
+
+// Error texts may contain ids or ports, so their number is unbounded.
+const (
+	maxTrackedErrors = 1000 // distinct texts in memory
+	maxListedErrors  = 20   // distinct texts in the result
+	maxErrorLength   = 500  // bytes of a text in the result
+)
+
+// Errors counts the handlers' errors by text and class. It is a part.Part and an event.WorkObserver, and is safe for concurrent use.
+type Errors struct {
+	part.None
+	event.NopWork
+	redact func(string) string
+
+	mu     sync.Mutex // guards counts
+	counts map[errorKey]int64
+}
+
+type errorKey struct {
+	text  string // "" for the errors beyond a limit
+	class event.Result
+}
+
+// NewErrors returns an empty table. redact masks the secrets in a text.
+func NewErrors(redact func(string) string) *Errors {
+	return &Errors{redact: redact, counts: map[errorKey]int64{}}
+}
+
+// Handled implements event.WorkObserver.
+func (t *Errors) Handled(e event.Handled) {
+	if e.Result != event.Transient && e.Result != event.Permanent && e.Result != event.UnknownError {
+		return
+	}
+	key := errorKey{e.Error, e.Result}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.counts[key] == 0 && len(t.counts) >= maxTrackedErrors {
+		key.text = ""
+	}
+	t.counts[key]++
+}
+
+// Report implements part.Part. The most frequent error comes first, and the unlisted ones last.
+func (t *Errors) Report(_ *part.Outcome, res *result.Result, _ *verdict.Findings) {
+	counts := t.redacted()
+	for i, key := range byFrequency(counts) {
+		if i >= maxListedErrors && key.text != "" {
+			counts[errorKey{class: key.class}] += counts[key]
+			delete(counts, key)
+		}
+	}
+	res.Errors = &result.Errors{}
+	for _, key := range byFrequency(counts) {
+		res.Errors.Handlers = append(res.Errors.Handlers, result.ErrorCount{Text: key.text, Class: key.class.String(), Count: counts[key]})
+	}
+}
+
+// redacted returns the counts by publishable text. Texts are masked before they are truncated, which could split a secret.
+func (t *Errors) redacted() map[errorKey]int64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	counts := map[errorKey]int64{}
+	for key, n := range t.counts {
+		text := t.redact(key.text)
+		if len(text) > maxErrorLength {
+			text = text[:maxErrorLength] + "…"
+		}
+		counts[errorKey{strings.ToValidUTF8(text, "\uFFFD"), key.class}] += n
+	}
+	return counts
+}
+
+func byFrequency(counts map[errorKey]int64) []errorKey {
+	var listed, unlisted []errorKey
+	for key := range counts {
+		if key.text == "" {
+			unlisted = append(unlisted, key)
+		} else {
+			listed = append(listed, key)
+		}
+	}
+	order := func(a, b errorKey) int {
+		return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a.text, b.text), cmp.Compare(a.class, b.class))
+	}
+	slices.SortFunc(listed, order)
+	slices.SortFunc(unlisted, order)
+	return append(listed, unlisted...)
+}

@@ -1,0 +1,67 @@
+package report
+
+import (
+	"slices"
+
+	"spillway/internal/result"
+)
+
+// Columns of series.csv that results of older versions lack.
+const (
+	stormColumn      = "storm_returns_per_second"
+	confirmP99Column = "confirm_p99_seconds"
+)
+
+// measureTiles returns the four measures of a run.
+func measureTiles(r *result.Result) []tile {
+	var out []tile
+	for _, m := range result.Measures() {
+		t := tile{Name: m.Name, Anchor: definitionID(m.Name), Value: result.NotMeasured}
+		if x, ok := m.Value(r); ok {
+			t.Value, t.Unit, t.Statistic = result.ValueText(m.Path, x), m.Unit, m.Statistic
+		}
+		out = append(out, t)
+	}
+	return out
+}
+
+// measureCharts returns a chart for each of the four measures, in their order.
+func measureCharts() []timeChart {
+	return []timeChart{
+		{chart: chart{Title: result.OldestAgeName, Unit: "s", YTitle: "age (s)", Series: []line{
+			{Label: "unsettled anywhere", Colour: "grey", column: "oldest_unsettled_seconds"},
+			{Label: "in the work queue", Colour: "blue", column: "oldest_work_seconds"},
+			{Label: "in retry tiers", Colour: "orange", column: "oldest_retry_seconds"},
+			{Label: "in parking", Colour: "purple", Hidden: true, column: "oldest_parking_seconds"},
+		}}},
+		{chart: chart{Title: result.ConfirmLatencyName, Unit: "s", YTitle: "latency (log scale)", Log: true, Series: []line{
+			{Label: "p99", Colour: "orange", column: confirmP99Column},
+			{Label: "p50", Colour: "blue", column: "confirm_p50_seconds"},
+		}}, optional: true},
+		{chart: chart{Title: result.RetryStormName, Unit: "returns/s", Series: []line{
+			{Label: "peak in each second", Colour: "orange", column: stormColumn},
+		}}},
+		{chart: chart{Title: result.InboxThroughputName, Unit: "messages/s", Series: []line{
+			{Label: "applied", Colour: "teal", column: "applied"},
+			{Label: "offered", Colour: "grey", Dash: true, column: "offered"},
+		}}, rate: true},
+	}
+}
+
+// addLatencyCharts inserts the charts that come from latency logs: sojourn after the four measures, and confirm latency if the series lacks it.
+func addLatencyCharts(charts []chart, r *Run) []chart {
+	if len(charts) == 0 {
+		return charts
+	}
+	after := func(title string) int {
+		return 1 + slices.IndexFunc(charts, func(c chart) bool { return c.Title == title })
+	}
+	// acceptance_uncorrected is the confirm latency under its other name.
+	if c, ok := latencyOverTime(result.ConfirmLatencyName, r.Latency["acceptance_uncorrected"]); ok && after(c.Title) == 0 {
+		charts = slices.Insert(charts, after(result.OldestAgeName), c)
+	}
+	if c, ok := latencyOverTime("Sojourn: from due to applied", r.Latency["sojourn"]); ok {
+		charts = slices.Insert(charts, after(result.InboxThroughputName), c)
+	}
+	return charts
+}

@@ -2,6 +2,7 @@ package monitor
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -18,6 +19,9 @@ const (
 	maxListedErrors  = 20   // distinct texts in the result
 	maxErrorLength   = 500  // bytes of a text in the result
 )
+
+// localPort matches the ephemeral port in a network error, which differs for each connection.
+var localPort = regexp.MustCompile(`:\d+->`)
 
 // Errors counts the handlers' errors by text and class. It is a part.Part and an event.WorkObserver, and is safe for concurrent use.
 type Errors struct {
@@ -74,7 +78,7 @@ func (t *Errors) redacted() map[errorKey]int64 {
 	defer t.mu.Unlock()
 	counts := map[errorKey]int64{}
 	for key, n := range t.counts {
-		text := t.redact(key.text)
+		text := localPort.ReplaceAllString(t.redact(key.text), ":<port>->")
 		if len(text) > maxErrorLength {
 			text = text[:maxErrorLength] + "…"
 		}

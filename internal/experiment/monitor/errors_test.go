@@ -22,10 +22,10 @@ func TestErrorsAreMaskedBeforeTruncation(t *testing.T) {
 	table.Handled(event.Handled{Result: event.Applied})
 	table.Handled(event.Handled{Result: event.Early, Error: "not an error"})
 	table.Handled(event.Handled{Result: event.Permanent, Error: padding + "hunter2"})
-	for range 2 {
-		table.Handled(event.Handled{Result: event.Transient, Error: "login hunter2"})
+	for port := range 2 {
+		table.Handled(event.Handled{Result: event.Transient, Error: "login hunter2: tcp a:" + strconv.Itoa(port) + "->b:5432"})
 	}
-	want := []result.ErrorCount{{Text: "login xxxxx", Class: "transient", Count: 2}, {Text: padding + "xxx…", Class: "permanent", Count: 1}}
+	want := []result.ErrorCount{{Text: "login xxxxx: tcp a:<port>->b:5432", Class: "transient", Count: 2}, {Text: padding + "xxx…", Class: "permanent", Count: 1}}
 	if got := reported(table); !slices.Equal(got, want) {
 		t.Errorf("errors = %v, want %v", got, want)
 	}

@@ -19,8 +19,8 @@ func TestOnlyChartsNeedTheLatencyLogs(t *testing.T) {
 	resulttest.Write(t, dir, resulttest.Runs(1, 40, 1))
 	run := filepath.Join(dir, "01")
 	must.Do(t, os.MkdirAll(filepath.Join(run, result.DirLatency, "sojourn.hlog"), 0o755)) // a folder is no log
-	for _, format := range formatNames() {
-		read, err := reportFormats[format].read(run)
+	for format, f := range reportFormats {
+		read, err := f.read(run)
 		if err != nil || (len(read.Notes) > 0) != (format == "html") {
 			t.Errorf("%s: notes %q, %v", format, read.Notes, err)
 		}

@@ -29,15 +29,15 @@ var topRow = []struct{ title, path string }{
 	{"Inbox throughput", "inbox.applied_per_second"},
 }
 
-// interpolate replaces Grafana's variables. All profiles, brokers and instances are chosen.
+// interpolate replaces Grafana's variables. The profiles of the runs are chosen, and all brokers and instances.
 func interpolate(query string, length, step time.Duration, runs ...run) string {
-	var ids []string
+	var ids, profiles []string
 	for _, r := range runs {
-		ids = append(ids, r.Run.ID)
+		ids, profiles = append(ids, r.Run.ID), append(profiles, r.Run.Name)
 	}
 	format := func(d time.Duration) string { return fmt.Sprintf("%.0fs", d.Seconds()) }
 	return strings.NewReplacer(
-		"$runs", strings.Join(ids, "|"), "$run", ids[0], "$profile", ".*", "$broker", ".*", "$instance", ".*",
+		"$runs", strings.Join(ids, "|"), "$run", ids[0], "$profile", strings.Join(profiles, "|"), "$broker", ".*", "$instance", ".*",
 		"$__range", format(length), "$__interval", format(step), "$__rate_interval", format(max(step+time.Second, 4*time.Second)),
 	).Replace(query)
 }
@@ -118,8 +118,8 @@ func knownValue(t *testing.T, r run, path string) []float64 {
 	return []float64{value}
 }
 
-// checkGraphs runs every query at every range. A peak must be as high as at a step of one second.
-func (p prometheus) checkGraphs(t *testing.T, r run) {
+// checkGraphs runs every query of the dashboards at every range. A peak must be as high as at a step of one second.
+func (p prometheus) checkGraphs(t *testing.T, r run, dashboards ...board) {
 	t.Helper()
 	highest := func(lines []line) float64 {
 		peak := math.Inf(-1)
@@ -128,13 +128,17 @@ func (p prometheus) checkGraphs(t *testing.T, r run) {
 		}
 		return peak
 	}
-	peaks := []string{"Oldest-message age over time", "Retry storm size over time", "Inbox throughput over time", "Work queue", "Goodput"}
-	for _, b := range boards(t) {
+	fourMeasures := []string{"Oldest-message age over time", "Confirm latency over time", "Retry storm size over time", "Inbox throughput over time"}
+	peaks := []string{fourMeasures[0], fourMeasures[2], fourMeasures[3], "Work queue", "Goodput"}
+	for _, b := range dashboards {
 		for _, panel := range b.Panels {
 			for i, target := range panel.Targets {
 				want := highest(p.ask(t, panel, i, dashboardRanges[0], r))
 				for _, in := range dashboardRanges[1:] {
 					got := highest(p.ask(t, panel, i, in, r))
+					if slices.Contains(fourMeasures, panel.Title) && got <= 0 {
+						t.Errorf("%s, %s, range %v: no value above 0: %s", b.Title, panel.Title, in.length, target.Expr)
+					}
 					if slices.Contains(peaks, panel.Title) && got != want {
 						t.Errorf("%s, %s, range %v: peak %v, want %v: %s", b.Title, panel.Title, in.length, got, want, target.Expr)
 					}

@@ -57,12 +57,11 @@ faults: [{kind: workers.kill, point: before-commit, times: 2, from: 500ms, for: 
 thresholds: [messages.lost==0]
 `
 
-// startInstances starts a run that others share. It has the addresses of the stack, as they have, and the test tells Prometheus where it is.
-func (o *ownStack) startInstances(t *testing.T) *several {
+// startInstances starts a run that others share. It has the addresses of the stack, as they have, and so does not announce itself to Prometheus.
+func (o *ownStack) startInstances(t *testing.T, metricsAddr string) *several {
 	t.Helper()
-	x := startSeveral(t, leaseFrom(t, o.env()), 1, 1, slices.Concat([]string{"run", "steady", "-r", "100", "-z", endless}, set("thresholds=[]"), fewQueues, busy)...)
-	o.addTarget(t, "instances", x.lead.said(`metrics: http://(\S+)/metrics`))
-	return x
+	args := []string{"run", "steady", "-r", "100", "-z", endless, "--metrics-addr", metricsAddr}
+	return startSeveral(t, leaseFrom(t, o.env()), 1, 1, slices.Concat(args, set("thresholds=[]"), fewQueues, busy)...)
 }
 
 // addTarget has the stack's Prometheus scrape an address until the test ends.
@@ -77,7 +76,7 @@ func (o *ownStack) addTarget(t *testing.T, name, address string) {
 
 // discoveredAddress returns a free address that the stack's Prometheus is already polling, so that a run there is scraped from its start however long
 // discovery takes. Its host is a loopback address that no other test binds, so the port stays free.
-func (o *ownStack) discoveredAddress(t *testing.T, p prometheus, name string) string {
+func (o *ownStack) discoveredAddress(t *testing.T, p prometheus) string {
 	t.Helper()
 	server := httptest.NewUnstartedServer(http.NotFoundHandler())
 	must.Do(t, server.Listener.Close())
@@ -85,7 +84,7 @@ func (o *ownStack) discoveredAddress(t *testing.T, p prometheus, name string) st
 	server.Start()
 	defer server.Close()
 	address := server.Listener.Addr().String()
-	o.addTarget(t, name, address)
+	o.addTarget(t, "discovered", address)
 	eventually(t, "the first scrape", func() bool { return len(p.now(t, fmt.Sprintf(`up{instance=%q}`, address))) == 1 })
 	return address
 }
@@ -97,16 +96,17 @@ func TestDashboardsAndAlertsShowRunsAsTheyWere(t *testing.T) {
 	long(t)
 	servers := takeWatchedStack(t)
 	s := screen{prometheus: prometheus{stackValues(t, servers.env())("SPILLWAY_PROMETHEUS")}}
-	address := servers.discoveredAddress(t, s.prometheus, "disturbed")
-	s.runs = append(s.runs, runProfile(t, call{args: []string{"run", "-", "--metrics-addr", address, "--label", "commit=abc", "--label", "settings=workers.count=4"}, env: servers.env(), stdin: disturbed}, 0))
-	together, dir := servers.startInstances(t), filepath.Join(t.TempDir(), "out") // beside the next
+	receiver := startReceiver(t, "", t.TempDir(), receiverFlag)
+	env := append(servers.env(), "SPILLWAY_REMOTE_WRITE="+receiver.address)
+	address := servers.discoveredAddress(t, s.prometheus)
+	s.runs = append(s.runs, runProfile(t, call{args: []string{"run", "-", "--metrics-addr", address, "--label", "commit=abc", "--label", "settings=workers.count=4"}, env: env, stdin: disturbed}, 0))
+	together, dir := servers.startInstances(t, address), filepath.Join(t.TempDir(), "out") // beside the next
 	relaying := start(t, call{args: append([]string{"run", "-", "-o", dir}, busy...), env: servers.env(), stdin: relayed})
 	s.runs = append(s.runs,
 		s.interruptWhenScraped(relaying, dir, "spillway_inbox_forgotten_total", "spillway_relay_lag_seconds_count"),
 		s.interruptWhenScraped(together.lead, together.dir, "spillway_instance_messages_total"),
 	)
-	address = servers.discoveredAddress(t, s.prometheus, "lossy")
-	failed := runProfile(t, call{args: []string{"run", "-", "--metrics-addr", address, "--label", "commit=def"}, env: servers.env(), stdin: lossy}, 4)
+	failed := runProfile(t, call{args: []string{"run", "-", "--metrics-addr", address, "--label", "commit=def"}, env: env, stdin: lossy}, 4)
 	s.runs = append(s.runs, failed)
 	for _, r := range s.runs {
 		eventually(t, "the last values", func() bool { return len(s.show(t, `spillway_verdict{run_id="$run"} == 1`, r)) == 1 })
@@ -114,8 +114,18 @@ func TestDashboardsAndAlertsShowRunsAsTheyWere(t *testing.T) {
 	t.Run("every query of every panel has data", s.everyQuery)
 	t.Run("panels show what the result says", s.theResult)
 	t.Run("final values at every range", func(t *testing.T) { s.checkFinalValues(t, s.runs[0], failed) })
-	t.Run("graphs at every range", func(t *testing.T) { s.checkGraphs(t, s.runs[0]) })
+	t.Run("graphs at every range", func(t *testing.T) { s.checkGraphs(t, s.runs[0], slices.Collect(maps.Values(boards(t)))...) })
 	t.Run("unknown before the audit", func(t *testing.T) { s.checkUnknownBeforeAudit(t, failed) })
+	t.Run("sent by remote write", func(t *testing.T) {
+		receiver.checkFinalValues(t, s.runs[0], failed)
+		receiver.checkGraphs(t, s.runs[0], boards(t)["Run overview"])
+	})
+	t.Run("pushed after the run", func(t *testing.T) {
+		later := startReceiver(t, "", t.TempDir(), receiverFlag)
+		wantExit(t, spillway(t, call{args: []string{"push", s.runs[0].dir, failed.dir, "--remote-write", later.address}}), 0, "pushed")
+		later.checkFinalValues(t, s.runs[0], failed)
+		later.checkGraphs(t, s.runs[0], boards(t)["Run overview"])
+	})
 	t.Run("no metric stands still", s.everyMetric)
 	t.Run("alerts", s.alerts)
 }

@@ -7,6 +7,7 @@ import (
 )
 
 func TestErrorText(t *testing.T) {
+	t.Parallel()
 	const id = "01a2afde-3df0-7000-a633-92000000092b"
 	for _, c := range []struct{ text, id, want string }{
 		{"apply message " + id + ": connection refused", id, "apply message <id>: connection refused"},

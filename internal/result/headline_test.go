@@ -7,6 +7,7 @@ import (
 )
 
 func TestMeasuresHaveValidPaths(t *testing.T) {
+	t.Parallel()
 	for _, m := range Measures() {
 		if err := CheckPath(m.Path); err != nil {
 			t.Error(err)
@@ -18,6 +19,7 @@ func TestMeasuresHaveValidPaths(t *testing.T) {
 }
 
 func TestSummaryFooterFitsTerminal(t *testing.T) {
+	t.Parallel()
 	r := &Result{
 		Verdict: Fail, Dir: "results/run", Files: []string{FileReport},
 		Findings:   []Finding{{Severity: Error, Code: "x", Message: "the reason " + strings.Repeat("is long ", 500) + strings.Repeat("ü", 200)}},

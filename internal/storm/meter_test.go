@@ -8,6 +8,7 @@ import (
 )
 
 func TestMeter(t *testing.T) {
+	t.Parallel()
 	const ms = time.Millisecond
 	m := NewMeter(250 * ms)
 	retry := func(n int, returnsAt time.Duration) {

@@ -17,6 +17,7 @@ func reported(table *Errors) []result.ErrorCount {
 }
 
 func TestErrorsAreMaskedBeforeTruncation(t *testing.T) {
+	t.Parallel()
 	table := NewErrors(strings.NewReplacer("hunter2", "xxxxx").Replace)
 	padding := strings.Repeat(".", maxErrorLength-3)
 	table.Handled(event.Handled{Result: event.Applied})
@@ -32,6 +33,7 @@ func TestErrorsAreMaskedBeforeTruncation(t *testing.T) {
 }
 
 func TestErrorsAreBounded(t *testing.T) {
+	t.Parallel()
 	table := NewErrors(strings.Clone)
 	const n = 3 * maxTrackedErrors
 	for i := range n {

@@ -721,6 +721,10 @@ linters:
           deny:
             - { pkg: sync, desc: take the package out of `alone` or `covered_alone` in tools/test.sh before it shares state between goroutines }
             - { pkg: golang.org/x/sync, desc: the same }
+        tap: # the independent observer of make calibrate
+          list-mode: strict
+          files: ["**/tools/lab/tap/*.go", "!$test"]
+          allow: [$gostd]
         who-runs-experiments:
           list-mode: lax
           files: ["**/*.go", "!**/internal/cli/**", "!**/cmd/**", "!$test"]

@@ -25,7 +25,7 @@ type dashboardRange struct{ length, step time.Duration }
 var topRow = []struct{ title, path string }{
 	{"Oldest-message age", "oldest_age_seconds.unsettled.max"},
 	{"Confirm latency", "latency_seconds.confirm.p99"},
-	{"Retry storm size", "retry_storm.peak_returns_per_second"},
+	{"Retry storm size", "retry_storm.size_per_second"},
 	{"Inbox throughput", "inbox.applied_per_second"},
 }
 

@@ -20,7 +20,7 @@ func TestFourMeasuresAgree(t *testing.T) {
 	r := runProfile(t, call{args: args, env: sharedServers(t).env()}, 0)
 
 	rows := series(t, r)
-	if got, want := columnMax(rows, "storm_returns_per_second"), number(r.RetryStorm.PeakReturnsPerSecond); want <= 0 || math.Abs(got-want) > 1e-5 {
+	if got, want := columnMax(rows, "storm_returns_per_second"), number(r.RetryStorm.SizePerSecond); want <= 0 || math.Abs(got-want) > 1e-5 {
 		t.Errorf("storm peak is %v in series.csv and %v in result.json, want the same, above 0", got, want)
 	}
 	if got, l := columnMax(rows, "confirm_p99_seconds"), r.Latency.Confirm; got < l.Min || got > l.Max+1e-6 {
@@ -43,7 +43,7 @@ func TestFourMeasuresAgree(t *testing.T) {
 		t.Errorf("errors = %+v, want one transient error, %d times", e, r.Messages.RetriesScheduled)
 	}
 	page := string(must.Get(os.ReadFile(report))(t))
-	if want := result.NumberText(*r.RetryStorm.PeakReturnsPerSecond); !strings.Contains(page, want) {
+	if want := result.NumberText(*r.RetryStorm.SizePerSecond); !strings.Contains(page, want) {
 		t.Errorf("the report lacks the storm peak %s", want)
 	}
 }

@@ -91,7 +91,7 @@ var shown = map[string]func(t *testing.T, b *webtest.Browser){
 		}
 		p := b.Open(t, s.URL(), webtest.Look{})
 		p.Await(`document.getElementById('tiles').textContent.includes('Retry storm size813/speak so far; now 40/s')`)
-		s.Finish(End{Result: &result.Result{OldestAge: result.OldestAges{Unsettled: &result.Age{Max: 26.4}}, RetryStorm: result.Storm{PeakReturnsPerSecond: new(813.0)}}})
+		s.Finish(End{Result: &result.Result{OldestAge: result.OldestAges{Unsettled: &result.Age{Max: 26.4}}, RetryStorm: result.Storm{SizePerSecond: new(813.0)}}})
 		p.Await(`!document.getElementById('verdict').hidden`)
 		got := webtest.Eval[[]string](p, `[...document.querySelectorAll('.tile')].slice(0, 4).map((e) => e.children[0].textContent + ': ' + e.children[1].textContent)`)
 		want := []string{"Oldest-message age: 26.4 s", "Confirm latency: not measured", "Retry storm size: 813/s", "Inbox throughput: not measured"}

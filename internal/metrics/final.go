@@ -38,13 +38,12 @@ func (b *builder) final() *final {
 		finished: describe("result_finished_timestamp_seconds", "When the run ended, in Unix time. Absent until the audit is done."),
 		measures: map[string]*prometheus.Desc{},
 	}
-	for _, m := range []struct{ name, title, path string }{
-		{"oldest_age_seconds", "Oldest-message age", "oldest_age_seconds.unsettled.max"},
-		{"confirm_latency_seconds", "Confirm latency", "latency_seconds.confirm.p99"},
-		{"retry_storm_per_second", "Retry storm size", "retry_storm.peak_returns_per_second"},
-		{"inbox_throughput_per_second", "Inbox throughput", "inbox.applied_per_second"},
-	} {
-		f.measures[m.path] = describe("result_"+m.name, m.title+" of the run: "+m.path+" in result.json. Absent until the audit is done.")
+	names := map[string]string{
+		result.OldestAgeName: "oldest_age_seconds", result.ConfirmLatencyName: "confirm_latency_seconds",
+		result.RetryStormName: "retry_storm_per_second", result.InboxThroughputName: "inbox_throughput_per_second",
+	}
+	for _, m := range result.Measures() {
+		f.measures[m.Path] = describe("result_"+names[m.Name], m.Name+" of the run: "+m.Path+" in result.json. Absent until the audit is done.")
 	}
 	b.register(f)
 	return f

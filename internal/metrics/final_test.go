@@ -19,7 +19,7 @@ func failedRun() *result.Result {
 	res.Messages.Lost = 18
 	res.OldestAge.Unsettled = &result.Age{P99: 25, Max: 26.4}
 	res.Latency.Confirm = &result.Latency{P50: 0.002, P99: 0.31}
-	res.RetryStorm.PeakReturnsPerSecond = new(813.0)
+	res.RetryStorm.SizePerSecond = new(813.0)
 	res.Inbox.AppliedPerSecond = new(201.0)
 	return res
 }

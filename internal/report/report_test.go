@@ -49,7 +49,7 @@ func folder(tb testing.TB, steps, moreColumns int) string {
 		Rates:      result.Rates{Applied: x(399.5)},
 		Latency:    result.Latencies{Sojourn: &result.Latency{Count: 16000, P50: 0.0291, P90: 4, P99: 19.4, P999: 21.4, Max: 21.7}},
 		OldestAge:  result.OldestAges{Unsettled: &result.Age{Max: 21.7}},
-		RetryStorm: result.Storm{Amplification: x(2.16), DebtMax: x(5452), BaselinePerSecond: x(400), PeakReturnsPerSecond: x(4125), Outcome: result.StormRecovered},
+		RetryStorm: result.Storm{Amplification: x(2.16), DebtMax: x(5452), BaselinePerSecond: x(400), PeakReturnsPerSecond: x(4125), SizePerSecond: x(4125), Outcome: result.StormRecovered},
 	}
 	must.Do(tb, result.Write(dir, res))
 	writeSeries(tb, dir, steps, moreColumns)

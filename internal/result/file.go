@@ -181,7 +181,8 @@ func decode(from io.Reader) (*Result, error) {
 	}
 	data := text.Bytes()
 	var head struct {
-		Schema string `json:"schema"`
+		Schema     string `json:"schema"`
+		RetryStorm any    `json:"retry_storm"`
 	}
 	if err := intake.JSON(data, &head); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSchema, err)
@@ -192,6 +193,11 @@ func decode(from io.Reader) (*Result, error) {
 	r := new(Result)
 	if err := intake.JSON(data, r); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSchema, err)
+	}
+	// Earlier releases have no storm size. The peak of their worst fault stands in for it.
+	storm, _ := head.RetryStorm.(map[string]any)
+	if _, measured := storm["size_per_second"]; !measured {
+		r.RetryStorm.SizePerSecond = r.RetryStorm.PeakReturnsPerSecond
 	}
 	r.redact()
 	return r, nil

@@ -25,7 +25,7 @@ func TestSummaryFooterFitsTerminal(t *testing.T) {
 		Findings:   []Finding{{Severity: Error, Code: "x", Message: "the reason " + strings.Repeat("is long ", 500) + strings.Repeat("ü", 200)}},
 		OldestAge:  OldestAges{Unsettled: &Age{Max: 26.4}},
 		Latency:    Latencies{Confirm: &Latency{P99: 0.31}},
-		RetryStorm: Storm{PeakReturnsPerSecond: Number(813)},
+		RetryStorm: Storm{SizePerSecond: Number(813)},
 	}
 	var out strings.Builder
 	if err := Summary(&out, r); err != nil {
@@ -52,5 +52,23 @@ Report: results/run/report.html
 `
 	if !strings.HasPrefix(footer, "FAIL\n  the reason is long") || !strings.HasSuffix(footer, end) {
 		t.Errorf("footer:\n%s", footer)
+	}
+}
+
+func TestStormSizeOfAStoredResult(t *testing.T) {
+	t.Parallel()
+	for storm, want := range map[string]string{
+		`{"peak_returns_per_second": 813}`:                         "813 returns/s", // of an earlier release
+		`{"peak_returns_per_second": null}`:                        NotMeasured,
+		`{"peak_returns_per_second": 813, "size_per_second": 900}`: "900 returns/s",
+		`{"peak_returns_per_second": 0, "size_per_second": null}`:  NotMeasured,
+	} {
+		r, err := decode(strings.NewReader(`{"schema": "` + Schema + `", "retry_storm": ` + storm + `}`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := Measures()[2].Text(r); got != want {
+			t.Errorf("%s: %s, want %s", storm, got, want)
+		}
 	}
 }

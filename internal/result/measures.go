@@ -125,6 +125,7 @@ type Storm struct {
 	Amplification        *float64 `json:"amplification"`           // deliveries per distinct message
 	BaselinePerSecond    *float64 `json:"baseline_per_second"`     // arrivals before the fault
 	PeakReturnsPerSecond *float64 `json:"peak_returns_per_second"` // from tiers, in the peak bin
+	SizePerSecond        *float64 `json:"size_per_second"`         // the same; for a run, over all of it, with or without a fault
 	Synchronisation      *float64 `json:"synchronisation"`         // peak bin over mean bin
 	DebtMax              *float64 `json:"debt_max"`                // messages in tiers
 	AreaMessages         *float64 `json:"area_messages"`           // arrivals above capacity, over time

@@ -241,7 +241,7 @@ func sample() *Result {
 }
 
 func sampleStorm() *Storm {
-	return &Storm{Amplification: Number(1.62), BaselinePerSecond: Number(400), PeakReturnsPerSecond: Number(1380), Synchronisation: Number(2.4),
+	return &Storm{Amplification: Number(1.62), BaselinePerSecond: Number(400), PeakReturnsPerSecond: Number(1380), SizePerSecond: Number(1380), Synchronisation: Number(2.4),
 		DebtMax: Number(5210), RecoverySeconds: Number(6.25), Outcome: StormRecovered}
 }
 

@@ -80,7 +80,7 @@ func readings(r *result.Result, seen *observation, closed bool) []reading {
 	if c := r.Latency.Confirm; c != nil {
 		p50, p99 = 1000*c.P50, 1000*c.P99
 	}
-	storm := orNaN(r.RetryStorm.PeakReturnsPerSecond)
+	storm := orNaN(r.RetryStorm.SizePerSecond)
 	all := []reading{
 		{"Oldest-message age", "s", 3, age, seen.age, ageSampleSeconds},
 		{"Confirm latency, p50", "ms", 2, p50, seen.confirmP50, toleranceConfirmMS + toleranceShare*seen.confirmP50},

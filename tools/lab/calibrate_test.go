@@ -45,7 +45,7 @@ func TestCalibrationBounds(t *testing.T) {
 	of := func(age, confirm, storm, throughput float64) *result.Result {
 		r := &result.Result{}
 		r.OldestAge.Unsettled, r.Latency.Confirm = &result.Age{Max: age}, &result.Latency{P50: confirm}
-		r.RetryStorm.PeakReturnsPerSecond, r.Inbox.AppliedPerSecond = &storm, &throughput
+		r.RetryStorm.SizePerSecond, r.Inbox.AppliedPerSecond = &storm, &throughput
 		return r
 	}
 	for name, row := range map[string]struct {

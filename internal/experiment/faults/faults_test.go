@@ -86,8 +86,8 @@ func TestStormPeakWithoutFaults(t *testing.T) {
 	polled := r.Meter().Poll(time.Minute)
 	res := &result.Result{}
 	r.Report(&part.Outcome{}, res, &verdict.Findings{})
-	if peak := res.RetryStorm.PeakReturnsPerSecond; peak == nil || *peak != polled || polled == 0 {
-		t.Errorf("storm = %+v, want the polled peak %v", res.RetryStorm, polled)
+	if size := res.RetryStorm.SizePerSecond; size == nil || *size != polled || polled == 0 || res.RetryStorm.PeakReturnsPerSecond != nil {
+		t.Errorf("storm = %+v, want the polled peak %v as its size, and no peak of a fault", res.RetryStorm, polled)
 	}
 	if New(Config{Profile: r.Profile, Plan: r.Plan, Unobserved: true}).Meter() != nil {
 		t.Error("a run without observers has a meter, so its storm size would be 0 instead of null")

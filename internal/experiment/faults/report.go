@@ -60,7 +60,7 @@ func evidenceText(evidence []fault.Evidence) string {
 }
 
 // storms measures each fault window, and returns the worst for the run: the one with the largest area, then the longest
-// recovery. Amplification and the peak of returns are those of the whole run, with or without a fault.
+// recovery. Amplification and size are those of the whole run, with or without a fault.
 func (r *Runner) storms(o *part.Outcome, res *result.Result) ([]result.Fault, result.Storm) {
 	amplification := r.amplification(&res.Messages)
 	worst := result.Storm{Amplification: amplification}
@@ -73,7 +73,7 @@ func (r *Runner) storms(o *part.Outcome, res *result.Result) ([]result.Fault, re
 	}
 	for i, measured := range storm.AnalyseAll(series, spans) {
 		s := stormOf(measured)
-		s.Amplification = amplification
+		s.Amplification, s.SizePerSecond = amplification, s.PeakReturnsPerSecond
 		faults[i] = faultResult(windows[i], &s)
 		area, recovery := *s.AreaMessages, orInfinite(s.RecoverySeconds)
 		if area > worstArea || (area == worstArea && recovery > worstRecovery) {
@@ -83,9 +83,9 @@ func (r *Runner) storms(o *part.Outcome, res *result.Result) ([]result.Fault, re
 	if len(faults) == 0 {
 		worst.DebtMax = result.Number(float64(r.debtMax))
 	}
-	worst.PeakReturnsPerSecond = nil
+	worst.SizePerSecond = nil
 	if r.meter != nil {
-		worst.PeakReturnsPerSecond = result.Number(r.meter.Peak())
+		worst.SizePerSecond = result.Number(r.meter.Peak())
 	}
 	return faults, worst
 }

@@ -47,7 +47,7 @@ func (t table) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
 		p.WithTarget(tableQuery(source, i, c.expr)).OverrideByName(c.title, c.properties())
 	}
 	return p.WithTransformation(transformation("merge", map[string]any{})).
-		WithTransformation(transformation("organize", map[string]any{
+		WithTransformation(transformation(arrangeFields, map[string]any{
 			"excludeByName": map[string]bool{"Time": true}, "indexByName": order, "renameByName": titles,
 		}))
 }
@@ -82,7 +82,7 @@ func (b bars) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
 		WithTarget(tableQuery(source, 0, b.height)).WithTarget(tableQuery(source, 1, b.order)).
 		WithTransformation(transformation("merge", map[string]any{})).
 		WithTransformation(transformation("sortBy", map[string]any{"sort": []map[string]string{{"field": valueField(1)}}})).
-		WithTransformation(transformation("organize", map[string]any{
+		WithTransformation(transformation(arrangeFields, map[string]any{
 			"excludeByName": map[string]bool{"Time": true, "Value": true, valueField(1): true},
 			"renameByName":  map[string]string{valueField(0): b.title},
 		}))
@@ -98,3 +98,6 @@ func valueField(i int) string { return "Value #" + refID(i) }
 func transformation(id string, options map[string]any) dashboard.DataTransformerConfig {
 	return dashboard.DataTransformerConfig{Id: id, Options: options}
 }
+
+// arrangeFields hides, orders and renames fields.
+const arrangeFields = "organize" //nolint:misspell // Grafana's id of the transformation

@@ -53,7 +53,7 @@ const lossy = `name: lossy
 load: {rate: 200, warmup: 0s, duration: 3s}
 workers: {count: 2, processes: 2, ack: on-delivery}
 topology: {delivery_limit: -1, jitter: false}
-faults: [{kind: workers.kill, point: before-commit, times: 2, from: 500ms, for: 2s}]
+faults: [{kind: workers.kill, point: before-commit, times: 3, from: 0s, for: 2s}]
 thresholds: [messages.lost==0]
 `
 
@@ -89,6 +89,15 @@ func (o *ownStack) discoveredAddress(t *testing.T, p prometheus) string {
 	return address
 }
 
+// awaitFreeAddress waits for the process that serves a run's last scrape to end. Until then, the next run would take another port.
+func awaitFreeAddress(t *testing.T, address string) {
+	t.Helper()
+	eventually(t, address+" to be free", func() bool {
+		listener, err := net.Listen("tcp", address)
+		return err == nil && listener.Close() == nil
+	})
+}
+
 // TestDashboardsAndAlertsShowRunsAsTheyWere runs four loads into a real Prometheus, and then asks it everything
 // that Grafana would.
 func TestDashboardsAndAlertsShowRunsAsTheyWere(t *testing.T) {
@@ -100,12 +109,14 @@ func TestDashboardsAndAlertsShowRunsAsTheyWere(t *testing.T) {
 	env := append(servers.env(), "SPILLWAY_REMOTE_WRITE="+receiver.address)
 	address := servers.discoveredAddress(t, s.prometheus)
 	s.runs = append(s.runs, runProfile(t, call{args: []string{"run", "-", "--metrics-addr", address, "--label", "commit=abc", "--label", "settings=workers.count=4"}, env: env, stdin: disturbed}, 0))
+	awaitFreeAddress(t, address)
 	together, dir := servers.startInstances(t, address), filepath.Join(t.TempDir(), "out") // beside the next
 	relaying := start(t, call{args: append([]string{"run", "-", "-o", dir}, busy...), env: servers.env(), stdin: relayed})
 	s.runs = append(s.runs,
 		s.interruptWhenScraped(relaying, dir, "spillway_inbox_forgotten_total", "spillway_relay_lag_seconds_count"),
 		s.interruptWhenScraped(together.lead, together.dir, "spillway_instance_messages_total"),
 	)
+	awaitFreeAddress(t, address)
 	failed := runProfile(t, call{args: []string{"run", "-", "--metrics-addr", address, "--label", "commit=def"}, env: env, stdin: lossy}, 4)
 	s.runs = append(s.runs, failed)
 	for _, r := range s.runs {

@@ -83,7 +83,7 @@ func wantExit(t *testing.T, end ended, code int, text string) {
 
 func shortRunTo(t *testing.T, url string) run {
 	t.Helper()
-	return runProfile(t, sharedServers(t).call("run", "steady", "-r", "100", "-z", "3s", "--set", "load.warmup=0s", "--quiet",
+	return runProfile(t, sharedServers(t).call("run", "steady", "-r", "100", "-z", "3s", "--set", "load.warmup=0s", "--set", "thresholds=[]", "--quiet",
 		"--label", `note=a "b" \`, "--remote-write", url), 0)
 }
 

@@ -39,6 +39,13 @@ func (b *builder) gauge(name, help string) prometheus.Gauge {
 	return g
 }
 
+// optionalGauge makes a gauge that has no series until it is set.
+func (b *builder) optionalGauge(name, help string) *prometheus.GaugeVec {
+	vec := prometheus.NewGaugeVec(prometheus.GaugeOpts{Namespace: namespace, Name: name, Help: help}, nil)
+	b.register(vec)
+	return vec
+}
+
 // counters makes a counter for each value of a closed set of one label, and one for what lies outside.
 func (b *builder) counters(name, help, label string, values []string) family[prometheus.Counter] {
 	vec := prometheus.NewCounterVec(prometheus.CounterOpts{Namespace: namespace, Name: name, Help: help}, []string{label})

@@ -52,6 +52,7 @@ func table(t *testing.T) string {
 	t.Helper()
 	m, reg := setup(t)
 	m.SetResult(failedRun())
+	m.SetRetryStorm(0)
 	var b strings.Builder
 	b.WriteString("| metric | type | labels | what it is, and how to use it |\n|---|---|---|---|\n")
 	used := 0

@@ -92,6 +92,9 @@ func (f *final) Collect(to chan<- prometheus.Metric) {
 
 // unproven reports whether an entry is 0 only because messages were not audited, or their effects not checked.
 func unproven(m *result.Messages, entry string) bool {
+	if entry == "parked" {
+		return m.Parked == 0 && m.NotAudited > 0
+	}
 	n, violation := map[string]int64{"lost": m.Lost, "duplicate_effects": m.DuplicateEffects, "missing_effects": m.MissingEffects}[entry]
 	return violation && n == 0 && m.NotAudited+m.Settled > 0
 }

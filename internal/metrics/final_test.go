@@ -113,3 +113,23 @@ func TestZeroLostIsNotExportedWithoutAFullAudit(t *testing.T) {
 		}
 	}
 }
+
+func TestZeroParkedIsNotExportedWithoutAFullAudit(t *testing.T) {
+	t.Parallel()
+	for notAudited, want := range map[int64]bool{0: true, 5: false} {
+		got := finalValues(t, must.Get(metrics.OfResult(&result.Result{Messages: result.Messages{NotAudited: notAudited}}))(t))
+		if _, found := got["account_messages parked"]; found != want {
+			t.Errorf("%d not audited: exported %v, want %v", notAudited, found, want)
+		}
+	}
+}
+
+func TestStormRateIsAbsentUntilMeasured(t *testing.T) {
+	t.Parallel()
+	_, reg := setup(t)
+	for _, family := range gather(t, reg) {
+		if family.GetName() == "spillway_retry_storm_per_second" {
+			t.Errorf("exported before it was set: %v", family)
+		}
+	}
+}

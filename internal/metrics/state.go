@@ -15,7 +15,7 @@ type state struct {
 	inFlight  prometheus.Gauge
 	unacked   prometheus.Gauge
 	debt      prometheus.Gauge
-	storm     prometheus.Gauge
+	storm     *prometheus.GaugeVec // without labels: it has no series until it is set
 	ready     family[prometheus.Gauge]
 	age       family[prometheus.Gauge]
 	phase     family[prometheus.Gauge]
@@ -54,7 +54,7 @@ func newState(b *builder, o Options) state {
 		inFlight: b.gauge("in_flight_messages", "Messages that are due and not known to be at the broker."),
 		unacked:  b.gauge("unacked_messages", "Messages that workers have received and not yet settled."),
 		debt:     b.gauge("retry_debt_messages", "Messages that wait in retry tiers."),
-		storm:    b.gauge("retry_storm_per_second", "Highest rate at which retry tiers released messages during the last second."),
+		storm:    b.optionalGauge("retry_storm_per_second", "Highest rate at which retry tiers released messages during the last second. Absent if not measured."),
 		ready:    b.gauges("queue_ready_messages", "Ready messages in a queue, as the broker counts them.", "queue", queues),
 		age: b.gauges("oldest_age_seconds",
 			"Time since the oldest message entered the place; for unsettled, since it was due.", "place", places),
@@ -93,7 +93,7 @@ func (s *state) SetUnacked(n int) { s.unacked.Set(float64(n)) }
 func (s *state) SetRetryDebt(n int) { s.debt.Set(float64(n)) }
 
 // SetRetryStorm sets the highest rate of returns from retry tiers during the last second.
-func (s *state) SetRetryStorm(perSecond float64) { s.storm.Set(perSecond) }
+func (s *state) SetRetryStorm(perSecond float64) { s.storm.WithLabelValues().Set(perSecond) }
 
 // SetDepth says how many messages are ready in a queue: Work, Parking, or a tier by its nominal name, whose sub-tiers
 // the caller adds up.

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"spillway/internal/intake"
 )
 
 // ElapsedColumn is the name of the column of seconds since the run's start, at the end of each step.
@@ -139,14 +141,14 @@ func ReadSeries(dir string) (*Series, error) {
 }
 
 func decodeSeries(from io.Reader) (*Series, error) {
-	reader := csv.NewReader(from)
+	reader := csv.NewReader(intake.Text(from))
 	reader.FieldsPerRecord, reader.ReuseRecord = -1, true // a short line is looked at below
 	head, err := reader.Read()
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("%w: %w", ErrSeries, err)
 	}
 	if !slices.Contains(head, ElapsedColumn) {
-		return nil, fmt.Errorf("%w: it has no column %s", ErrSeries, ElapsedColumn)
+		return nil, fmt.Errorf("%w: it has no column %s; line 1 must be the header, separated by commas", ErrSeries, ElapsedColumn)
 	}
 	head = slices.Clone(head)
 	columns := make([]column, len(head))

@@ -98,3 +98,16 @@ func FuzzSeries(f *testing.F) {
 		}
 	})
 }
+
+func TestSeriesInOtherEncodings(t *testing.T) {
+	t.Parallel()
+	const text = "elapsed_seconds,applied\r\n1,5\r\n"
+	for name, saved := range map[string]string{
+		"byte order mark": "\ufeff" + text,
+		"UTF-16":          "\xff\xfe" + strings.Join(strings.Split(text, ""), "\x00") + "\x00",
+	} {
+		if s, err := decodeSeries(strings.NewReader(saved)); err != nil || !slices.Equal(s.Numbers["applied"], []float64{5}) {
+			t.Errorf("%s: %+v, %v", name, s, err)
+		}
+	}
+}

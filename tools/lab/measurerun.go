@@ -81,7 +81,9 @@ func usable(p *profile.Profile, r *result.Result) error {
 		return fmt.Errorf("%w: %d confirmed, %d applied, %d not audited, %d queued, of %d",
 			errUnusable, m.Confirmed, m.Applied, m.NotAudited, m.QueuedAtEnd, m.Offered)
 	}
-	if stolen := r.Environment.Host.StealRatio; !p.Load.Closed() && stolen != nil && *stolen > maxStolen {
+	// Steal spoils timings. A comparison of CPU time has it on both sides, and to repeat only spillway's runs would favour spillway.
+	timed := !p.Load.Closed() && !p.Expect.BusyMachine
+	if stolen := r.Environment.Host.StealRatio; timed && stolen != nil && *stolen > maxStolen {
 		return fmt.Errorf("%w: the hypervisor took %s of the CPU time", errUnusable, percent(*stolen))
 	}
 	return nil
@@ -101,6 +103,9 @@ func figuresOfRun(p *profile.Profile, r *result.Result, used time.Duration) turn
 		if share := r.Process.CPUShareOfMachine; share != nil { // of the measured load alone, without what a run does once before and after it
 			figures["load us/msg"] = 1e6 * *share * float64(r.Environment.Host.CPUs) / *rate
 		}
+	}
+	if steal := r.Environment.Host.StealRatio; steal != nil {
+		figures["steal"] = *steal
 	}
 	if p.NeedsDatabase() {
 		figures["effects/s"] = float64(r.Messages.Applied) / underWay(r)

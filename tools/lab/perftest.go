@@ -27,10 +27,10 @@ func perfTestBenchmarks() (all []benchmark) {
 	length := []string{"load.warmup=" + strconv.Itoa(secondsBefore) + "s", "load.duration=10s"}
 	for _, thousands := range []int{1, 3, 10} {
 		rate := 1000 * thousands
-		scheduled := append([]string{"load.mode=open", "load.rate=" + strconv.Itoa(rate)}, length...)
+		scheduled := append([]string{"load.rate=" + strconv.Itoa(rate)}, length...)
 		all = append(all, benchmark{
 			name: "perftest-" + strconv.Itoa(rate), peer: &perfTest,
-			sides: []side{atRate(spillway("spillway", "closed", scheduled...), rate), atRate(perfTestSide("--rate", strconv.Itoa(rate)), rate)},
+			sides: []side{atRate(spillway("spillway", "paced", scheduled...), rate), atRate(perfTestSide("--rate", strconv.Itoa(rate)), rate)},
 			rows: []row{{
 				measure: fmt.Sprintf("CPU per message against PerfTest, at %d,000/s", thousands), ours: ours, against: theirs, wanted: atMost, bound: 0.5, digits: 3,
 			}},

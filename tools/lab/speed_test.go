@@ -100,6 +100,7 @@ func TestOnlyWhatBelongsToARunIsForgiven(t *testing.T) {
 		"one lost":                     {"backlog", nil, result.Messages{Offered: 9, Confirmed: 9, Applied: 9, Lost: 1}, 0, errUnusable},
 		"what held-back workers leave": {"publish", []result.Finding{unaudited}, result.Messages{Offered: 9, Confirmed: 9, NotAudited: 2, QueuedAtEnd: 7}, 0, nil},
 		"a schedule on a shared CPU":   {"schedule", nil, result.Messages{Offered: 9, Confirmed: 9, NotAudited: 9}, 0.011, errUnusable},
+		"CPU time on a shared CPU":     {"paced", nil, result.Messages{Offered: 9, Confirmed: 9, NotAudited: 9}, 0.2, nil},
 		"a schedule on a quieter one":  {"schedule", nil, result.Messages{Offered: 9, Confirmed: 9, NotAudited: 9}, 0.01, nil},
 	} {
 		p := must.Get(runs.Profile("profiles/" + row.profile + ".yaml"))(t)

@@ -8,14 +8,8 @@ import (
 	"spillway/internal/rawio"
 )
 
-const (
-	// short is up to which wait the runtime's timer does: a process that is woken so often is never quite asleep, and its timers
-	// are on time. The alarm would cost a third more CPU time a message there (5,000 a second, 2 cores).
-	short = 500 * time.Microsecond
-	// fine is how long before an instant the sleeping becomes exact. Until then a stop ends it at once, after that when it is
-	// over.
-	fine = 3 * time.Millisecond
-)
+// fine is how long before an instant the sleeping becomes exact. Until then a stop ends it at once, after that when it is over.
+const fine = 3 * time.Millisecond
 
 // pacer sleeps until due instants on the run's time base. Instants that are past cost one look at the clock. It belongs
 // to one goroutine.
@@ -44,7 +38,7 @@ func (p *pacer) until(ctx context.Context, due time.Duration) bool {
 	switch wait := due - p.base.Now(); {
 	case wait <= 0:
 		return p.goOn(ctx)
-	case wait <= short || p.alarm == nil:
+	case p.alarm == nil:
 		return p.doze(ctx, wait)
 	case wait > fine && !p.doze(ctx, wait-fine/2):
 		return false

@@ -73,3 +73,30 @@ func TestTheAlarmEndsASleepOnTime(t *testing.T) {
 		t.Error("a closed alarm says that it slept")
 	}
 }
+
+// countingAlarm sleeps on the test's clock.
+type countingAlarm struct{ sleeps int }
+
+func (a *countingAlarm) Sleep(d time.Duration) bool {
+	a.sleeps++
+	time.Sleep(d)
+	return true
+}
+
+func (*countingAlarm) Close() {}
+
+// The runtime's timer costs less CPU time, but it is late, and the delay would count as latency.
+func TestShortWaitsUseTheAlarm(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		base, alarm := event.NewClock(), &countingAlarm{}
+		p := newPacer(base, nil, alarm)
+		defer p.close()
+		for _, wait := range []time.Duration{10 * time.Microsecond, 333 * time.Microsecond, time.Millisecond} {
+			p.until(t.Context(), base.Now()+wait)
+		}
+		if alarm.sleeps != 3 {
+			t.Errorf("%d of 3 waits used the alarm", alarm.sleeps)
+		}
+	})
+}

@@ -38,7 +38,7 @@ func perfTestBenchmarks() (all []benchmark) {
 	}
 	return append(all, benchmark{
 		name: "perftest", peer: &perfTest,
-		sides: []side{spillway("spillway", "closed", length...), perfTestSide()},
+		sides: []side{spillway("spillway", "closed", append(length, "expect.busy_machine=true")...), perfTestSide()},
 		rows: []row{
 			{measure: "CPU per message against PerfTest, closed load", ours: ours, against: theirs, digits: 3},
 			{measure: "messages/s against PerfTest, closed load", ours: "spillway msg/s", against: "PerfTest msg/s", digits: 3},

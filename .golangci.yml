@@ -390,6 +390,10 @@ linters:
             - spillway/internal/topology$
             - spillway/internal/verdict$
             - spillway/loadgen
+        wiretap: # reads frames, and knows nothing of runs
+          list-mode: strict
+          files: ["**/internal/wiretap/*.go", "!$test"]
+          allow: [$gostd, spillway/internal/broker/rabbit/frame$, spillway/internal/envelope$, spillway/internal/rawio$]
         service: # and another: the user's own service
           list-mode: strict
           files: ["**/internal/experiment/service/*.go", "!$test"]
@@ -410,6 +414,7 @@ linters:
             - spillway/internal/sparse$
             - spillway/internal/topology$
             - spillway/internal/verdict$
+            - spillway/internal/wiretap$
         instances: # both ends of a connection: the lead's is a part, the other's joins those that it needs
           list-mode: strict
           files: ["**/internal/experiment/instances/*.go", "!$test"]

@@ -49,12 +49,13 @@ func (r *run) assemble() error {
 		r.addInventory, // some of it hears what workers do
 		r.addFaults,
 		r.addTraces, // they hear of load and workers
+		r.addJournal,
 		r.addErrors,
 		r.addWorkers,
 		r.addLoad,
 	}
 	if r.service != nil { // it is inventory and workers in one
-		adds = []func() error{r.addMonitor, r.addFaults, r.addTraces, r.addService, r.addLoad}
+		adds = []func() error{r.addMonitor, r.addFaults, r.addTraces, r.addJournal, r.addDiagnosis, r.addService, r.addLoad}
 	}
 	for _, add := range adds {
 		if err := add(); err != nil {

@@ -46,6 +46,7 @@ func (r *run) audit() {
 		r.readBroker(ctx, truth)
 	}
 	r.Account = r.ledger.Account(truth)
+	r.Exceptions = func(func(ledger.Exception) bool) {}
 	r.phases = append(r.phases, phase(part.PhaseAudit, start, r.base.Now()))
 }
 

@@ -32,6 +32,7 @@ const (
 	FaultServiceKill        = "service.kill"
 	FaultServiceFreeze      = "service.freeze"
 	FaultServiceStop        = "service.stop"
+	FaultServiceLostAck     = "service.lost-ack"
 	FaultWorkersFail        = "workers.fail"
 	FaultWorkersKill        = "workers.kill"
 	FaultWorkersFreeze      = "workers.freeze"

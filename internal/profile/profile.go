@@ -65,8 +65,16 @@ type UserService struct {
 	Queue   string            `yaml:"queue"`   // the work queue; required
 	Retry   []string          `yaml:"retry"`   // queues in which messages wait for their next attempt; default: found by dead-lettering
 	Parking string            `yaml:"parking"` // the queue of messages that were given up; default: found by dead-lettering
+	Observe string            `yaml:"observe"` // "auto" (default), "wire" or "outside"
 	Done    Done              `yaml:"done"`
 }
+
+// Values of service.observe.
+const (
+	ObserveAuto    = "auto"
+	ObserveWire    = "wire"
+	ObserveOutside = "outside"
+)
 
 // Given reports whether there is such a service.
 func (s *UserService) Given() bool { return s.Queue != "" }

@@ -129,23 +129,6 @@ func userServiceIsAlone(j *ruleContext) {
 	}
 }
 
-// notForAUserService says why a fault cannot be had where the user's service works, and what to do instead; "" if it can.
-func notForAUserService(kind string) string {
-	family, _, _ := strings.Cut(kind, ".")
-	switch {
-	case family == "workers":
-		return "breaks spillway's own workers; for your service there are service.kill, service.freeze and service.stop"
-	case family == "topology":
-		return "is for the queues that spillway makes up; leave a binding or a policy out of setup.definitions, and your service has to do without it for the whole run"
-	case kind == FaultPoolSqueeze:
-		return "takes connections from spillway's own workers; give your service a smaller pool by service.env"
-	case kind == FaultRowLock:
-		return "locks a row in spillway's own tables; to hold up your service, use postgres.freeze"
-	default:
-		return ""
-	}
-}
-
 // oneTellsWhatIsDone sees that one source decides what the service has done, or none.
 func oneTellsWhatIsDone(j *ruleContext) {
 	d, usual := &j.Service.Done, DoneEvent{}
@@ -171,7 +154,7 @@ func serviceInUseIsLeftAlone(j *ruleContext) {
 	const running = "has no meaning for a service that runs already; set service.command for one that the run starts"
 	usual := UserService{}
 	defaults(&usual, "service")
-	j.keysFit(&j.Service, &usual, []string{"ready", "queue", "retry", "parking", "done"}, "service", running)
+	j.keysFit(&j.Service, &usual, []string{"ready", "queue", "retry", "parking", "observe", "done"}, "service", running)
 	j.keysFit(&j.Setup, &Setup{}, nil, "setup", running)
 	j.keysFit(&j.Network, &Network{}, nil, "network", "does not reach a service that runs already, by addresses of its own; set service.command for one that the run starts")
 	for i, f := range j.Faults {

@@ -26,6 +26,7 @@ type Messages struct {
 	Parked              int64            `json:"parked"`
 	ParkedByReason      map[string]int64 `json:"parked_by_reason"`
 	QueuedAtEnd         int64            `json:"queued_at_end"` // in the work queue or a tier
+	Queues              []QueueAtEnd     `json:"queues"`        // where parked and queued messages are; null if the queues were not read
 	Expired             int64            `json:"expired"`       // by a TTL of parking
 	Settled             int64            `json:"settled"`       // left the queues of a service of which nobody tells effects
 	Lost                int64            `json:"lost"`          // confirmed, and found nowhere

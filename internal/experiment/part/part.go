@@ -4,6 +4,7 @@ package part
 
 import (
 	"context"
+	"iter"
 	"time"
 
 	"spillway/internal/ledger"
@@ -47,10 +48,11 @@ const (
 // Outcome is what came of a run, as it is known when its parts report.
 type Outcome struct {
 	Account       ledger.Account
-	Commits       int64         // transactions with an effect
-	OfferedUntil  time.Duration // when the offering ended, an offset on the run's clock
-	MeasuredUntil time.Duration // when the measured load ended, the same; 0 when the run did not get that far
-	Drained       bool          // nothing was left when the drain ended
+	Exceptions    iter.Seq[ledger.Exception] // in the order of their sequences; it can be read more than once
+	Commits       int64                      // transactions with an effect
+	OfferedUntil  time.Duration              // when the offering ended, an offset on the run's clock
+	MeasuredUntil time.Duration              // when the measured load ended, the same; 0 when the run did not get that far
+	Drained       bool                       // nothing was left when the drain ended
 	Interrupted   bool
 	OutOfTime     bool // the time that was given ended before the schedule did
 	ClosedLoad    bool // without a schedule: it is meant to fill the processors

@@ -1,0 +1,53 @@
+package result
+
+// Values of Service.Observed.
+const (
+	ObservedWire    = "wire"
+	ObservedOutside = "outside"
+)
+
+// Service is what a user's own service did on its broker connections.
+type Service struct {
+	Observed string `json:"observed"`
+	// Incomplete says why some traffic was not parsed; "" if all was. The keys below are null then, and if the service was observed from outside.
+	Incomplete  string             `json:"incomplete"`
+	Connections *int64             `json:"connections"`
+	Consumers   []ServiceConsumer  `json:"consumers"`
+	Publishes   []ServicePublishes `json:"publishes"`
+}
+
+// ServiceConsumer counts the run's messages that a service took from one queue.
+type ServiceConsumer struct {
+	Queue      string `json:"queue"`
+	Prefetch   int    `json:"prefetch"` // the first one; 0 is unlimited
+	AutoAck    bool   `json:"auto_ack"`
+	Deliveries int64  `json:"deliveries"`
+	Acked      int64  `json:"acked"`
+	Requeued   int64  `json:"requeued"` // by nack or reject
+	Rejected   int64  `json:"rejected"` // without requeue
+	Released   int64  `json:"released"` // unacked when their channel ended
+}
+
+// ServicePublishes counts what a service published to one route with the id of one of the run's messages: retries, parked copies and events.
+type ServicePublishes struct {
+	Exchange   string `json:"exchange"`
+	RoutingKey string `json:"routing_key"`
+	Published  int64  `json:"published"`
+	Confirmed  *int64 `json:"confirmed"` // null without publisher confirms
+	Nacked     *int64 `json:"nacked"`    // the same
+	Returned   *int64 `json:"returned"`  // null without the mandatory flag
+}
+
+// Roles of a queue.
+const (
+	RoleWork    = "work"    // something consumes it
+	RoleRetry   = "retry"   // its messages return later
+	RoleParking = "parking" // its messages stay
+)
+
+// QueueAtEnd is a queue in which the audit found messages of the run.
+type QueueAtEnd struct {
+	Name     string `json:"name"`
+	Role     string `json:"role"`
+	Messages int64  `json:"messages"`
+}

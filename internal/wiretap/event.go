@@ -1,0 +1,73 @@
+// Package wiretap is a TCP proxy between a service and RabbitMQ that reads AMQP 0-9-1 frames as they pass. It forwards every byte unchanged, keeps
+// TCP backpressure, and reports what the service does with each message. What it cannot parse it still forwards, and reports as Blind.
+package wiretap
+
+import "time"
+
+// Kind says what an Event reports.
+type Kind uint8
+
+// The kinds of event. Each comment names the fields that are set, beside At, Connection and Channel.
+const (
+	_ Kind = iota
+	// Connected: the broker has accepted a connection.
+	Connected
+	// Disconnected: a connection has ended, after Released for its unacked deliveries. Text is the broker's reason, if it gave one.
+	Disconnected
+	// ChannelFailed: the broker has closed a channel. Text is its reason.
+	ChannelFailed
+	// Declared: the broker has confirmed a queue.declare that is not passive. Queue.
+	Declared
+	// Consuming: a consumer has started. Queue, AutoAck, Prefetch.
+	Consuming
+	// PrefetchChanged: basic.qos has changed the limit of a running consumer. Queue, Prefetch.
+	PrefetchChanged
+	// Cancelled: a consumer has ended, also with its channel. Queue.
+	Cancelled
+	// Delivered: by basic.deliver or basic.get-ok. Seq, Queue, Redelivered, AutoAck. With AutoAck, no other event settles the delivery.
+	Delivered
+	// Acked: one event for each delivery, also of a multiple ack; in a transaction, at its commit. Seq, Queue, DeliveredAt.
+	Acked
+	// Rejected: by basic.nack or basic.reject, as for Acked. Seq, Queue, DeliveredAt, Requeue.
+	Rejected
+	// Released: an unacked delivery is back in its queue, since its channel has ended or by basic.recover. Seq, Queue, DeliveredAt.
+	Released
+	// Published: by the service; in a transaction, at its commit. Seq, Exchange, RoutingKey, Mandatory, Confirming.
+	Published
+	// Confirmed: the broker has acked a publish that it did not return. Seq, Exchange, RoutingKey.
+	Confirmed
+	// Nacked: the broker has refused a publish. Seq, Exchange, RoutingKey.
+	Nacked
+	// Returned: a mandatory publish had no route. Seq, Exchange, RoutingKey.
+	Returned
+	// Blind: the rest of this connection is forwarded without events, so no count is complete. Text is the reason.
+	Blind
+)
+
+// Event is one thing that the service or the broker did.
+type Event struct {
+	Kind       Kind
+	At         time.Time // when the proxy read it
+	Connection int       // from 1, in the order of connecting
+	Channel    uint16
+
+	Seq         int64 // the run's message whose id the content has; envelope.NoSeq for foreign content, and for events without content
+	Queue       string
+	Exchange    string
+	RoutingKey  string
+	DeliveredAt time.Time
+	Prefetch    int // 0 is unlimited
+	Text        string
+
+	Redelivered bool
+	AutoAck     bool
+	Requeue     bool
+	Mandatory   bool
+	Confirming  bool // the channel has publisher confirms, so Confirmed, Nacked or Returned follows unless it ends first
+}
+
+// Observer receives events one at a time. An effect never comes before its cause, such as an ack before its delivery. Observe must not block, and
+// must not keep the pointer.
+type Observer interface {
+	Observe(e *Event)
+}

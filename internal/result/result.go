@@ -34,7 +34,7 @@ type Result struct {
 	OldestAge   OldestAges         `json:"oldest_age_seconds"`
 	RetryStorm  Storm              `json:"retry_storm"`
 	Errors      *Errors            `json:"errors"`  // null where the handlers cannot be seen
-	Service     *Service           `json:"service"` // null without a user's own
+	Service     *UserService       `json:"service"` // null without a user's own
 	Inbox       Inbox              `json:"inbox"`
 	Order       *Order             `json:"order"`      // null when no event could overtake another
 	Redrive     *Redrive           `json:"redrive"`    // null without that phase

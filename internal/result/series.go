@@ -2,18 +2,11 @@ package result
 
 import (
 	"encoding/csv"
-	"errors"
 	"fmt"
 	"io"
 	"math"
-	"os"
-	"path/filepath"
 	"reflect"
-	"slices"
 	"strconv"
-	"strings"
-
-	"spillway/internal/intake"
 )
 
 // ElapsedColumn is the name of the column of seconds since the run's start, at the end of each step.
@@ -109,118 +102,4 @@ func cell(value any) string {
 	default:
 		return fmt.Sprint(x)
 	}
-}
-
-// ErrSeries is returned by ReadSeries for a file that is no series.
-var ErrSeries = errors.New("not a series that this build reads")
-
-// Series is series.csv as it was read: a column for each name, all of the same length. Columns of later builds are kept.
-type Series struct {
-	Names   []string             // of the columns, in the order of the file
-	Numbers map[string][]float64 // NaN is not known
-	Words   map[string][]string  // columns with a cell that is no number, such as phase and fault
-}
-
-// Steps returns the number of rows.
-func (s *Series) Steps() int { return len(s.Numbers[ElapsedColumn]) }
-
-// ReadSeries reads the series.csv in a folder. A last line that is cut off, as a run that died leaves it, is left out. Its errors
-// wrap ErrSeries or come from the file system.
-func ReadSeries(dir string) (*Series, error) {
-	path := filepath.Join(dir, FileSeries)
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = f.Close() }() // read only: nothing to lose
-	s, err := decodeSeries(f)
-	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", path, err)
-	}
-	return s, nil
-}
-
-func decodeSeries(from io.Reader) (*Series, error) {
-	reader := csv.NewReader(intake.Text(from))
-	reader.FieldsPerRecord, reader.ReuseRecord = -1, true // a short line is looked at below
-	head, err := reader.Read()
-	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("%w: %w", ErrSeries, err)
-	}
-	if !slices.Contains(head, ElapsedColumn) {
-		return nil, fmt.Errorf("%w: it has no column %s; line 1 must be the header, separated by commas", ErrSeries, ElapsedColumn)
-	}
-	head = slices.Clone(head)
-	columns := make([]column, len(head))
-	var odd error // of the line before
-	for line := 2; ; line++ {
-		row, err := reader.Read()
-		switch {
-		case errors.Is(err, io.EOF):
-			return asSeries(head, columns)
-		case err != nil:
-			return nil, fmt.Errorf("%w: %w", ErrSeries, err)
-		case odd != nil: // it was not the last one, which may be cut off
-			return nil, odd
-		case len(row) != len(head):
-			odd = fmt.Errorf("%w: line %d has %d cells, the head has %d", ErrSeries, line, len(row), len(head))
-			if len(row) > len(head) {
-				return nil, odd
-			}
-			continue
-		}
-		for i, cell := range row {
-			columns[i].add(cell)
-		}
-	}
-}
-
-func asSeries(head []string, columns []column) (*Series, error) {
-	s := &Series{Names: head, Numbers: map[string][]float64{}, Words: map[string][]string{}}
-	for i, name := range head {
-		if c := &columns[i]; c.words != nil {
-			s.Words[name] = c.words
-		} else {
-			s.Numbers[name] = append([]float64{}, c.numbers...)
-		}
-	}
-	if s.Numbers[ElapsedColumn] == nil {
-		return nil, fmt.Errorf("%w: %s holds words", ErrSeries, ElapsedColumn)
-	}
-	return s, nil
-}
-
-// column is the cells of one, as numbers until one of them is none.
-type column struct {
-	numbers []float64
-	words   []string // nil as long as there are numbers alone
-}
-
-func (c *column) add(cell string) {
-	x, err := strconv.ParseFloat(cell, 64)
-	if cell == "" {
-		x, err = math.NaN(), nil
-	}
-	if c.words == nil && err == nil {
-		c.numbers = append(c.numbers, x)
-		return
-	}
-	for _, before := range c.numbers {
-		c.words = append(c.words, textOf(before))
-	}
-	c.numbers = nil
-	if n := len(c.words); n > 0 && c.words[n-1] == cell { // as most do
-		cell = c.words[n-1]
-	} else {
-		cell = strings.Clone(cell) // else it would keep the whole line
-	}
-	c.words = append(c.words, cell)
-}
-
-// textOf returns a cell that was read as a number.
-func textOf(x float64) string {
-	if math.IsNaN(x) {
-		return ""
-	}
-	return strconv.FormatFloat(x, 'f', -1, 64)
 }

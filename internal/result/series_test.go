@@ -4,11 +4,14 @@ import (
 	"errors"
 	"io"
 	"math"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"spillway/internal/golden"
+	"spillway/internal/intake"
 	"spillway/internal/must"
 )
 
@@ -103,11 +106,39 @@ func TestSeriesInOtherEncodings(t *testing.T) {
 	t.Parallel()
 	const text = "elapsed_seconds,applied\r\n1,5\r\n"
 	for name, saved := range map[string]string{
-		"byte order mark": "\ufeff" + text,
-		"UTF-16":          "\xff\xfe" + strings.Join(strings.Split(text, ""), "\x00") + "\x00",
+		"byte order mark":   "\ufeff" + text,
+		"title, blank rows": "Outage test,\r\n,\r\n" + text + ",\r\n",
+		"UTF-16":            "\xff\xfe" + strings.Join(strings.Split(text, ""), "\x00") + "\x00",
 	} {
 		if s, err := decodeSeries(strings.NewReader(saved)); err != nil || !slices.Equal(s.Numbers["applied"], []float64{5}) {
 			t.Errorf("%s: %+v, %v", name, s, err)
 		}
+	}
+}
+
+func TestASeriesSavedByASpreadsheetIsRefusedWithTheCause(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]string{
+		"elapsed_seconds;applied\n1,5;7\n":       "separated by ';'",
+		"elapsed_seconds,applied\n1,\"1,200\"\n": `line 2: applied is "1,200"`,
+	} {
+		if _, err := decodeSeries(strings.NewReader(text)); !errors.Is(err, ErrSeries) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %s", text, err, want)
+		}
+	}
+}
+
+func TestSeriesLimits(t *testing.T) {
+	t.Parallel()
+	table := intake.NewTable(strings.NewReader(strings.Repeat("1\n", 11)))
+	if _, err := seriesColumns(table, []string{ElapsedColumn}, 10); !errors.Is(err, errSeriesSize) {
+		t.Errorf("too many cells: %v", err)
+	}
+	dir := t.TempDir()
+	path := filepath.Join(dir, FileSeries)
+	must.Do(t, os.WriteFile(path, []byte("elapsed_seconds\n"), 0o600))
+	must.Do(t, os.Truncate(path, maxSeriesBytes+1))
+	if _, err := ReadSeries(dir); err == nil || !strings.Contains(err.Error(), "more than 1 GiB") {
+		t.Errorf("too many bytes: %v", err)
 	}
 }

@@ -1,13 +1,13 @@
 package result
 
-// Values of Service.Observed.
+// Values of UserService.Observed.
 const (
 	ObservedWire    = "wire"
 	ObservedOutside = "outside"
 )
 
-// Service is what a user's own service did on its broker connections.
-type Service struct {
+// UserService is what a user's own service did on its broker connections.
+type UserService struct {
 	Observed string `json:"observed"`
 	// Incomplete says why some traffic was not parsed; "" if all was. The keys below are null then, and if the service was observed from outside.
 	Incomplete  string             `json:"incomplete"`

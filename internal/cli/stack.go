@@ -177,7 +177,7 @@ func checkStackFlags(f stackFlags) error {
 func checkServices(flag string, services []string) error {
 	for _, s := range services {
 		if !slices.Contains(stack.AllServices(), s) {
-			return fmt.Errorf("%w: %s %q: want some of %v", errFlag, flag, s, stack.AllServices())
+			return fmt.Errorf("%w: %s %q: want some of %s", errFlag, flag, s, strings.Join(stack.AllServices(), ", "))
 		}
 	}
 	return nil

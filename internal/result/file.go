@@ -110,6 +110,9 @@ func tidyPointer(v reflect.Value, path []string) error {
 
 func tidyFields(v reflect.Value, path []string) error {
 	for _, k := range keysOf(v.Type()) {
+		if k.nullable && v.Field(k.index).IsNil() {
+			continue
+		}
 		if err := tidy(v.Field(k.index), append(path, k.name)); err != nil {
 			return err
 		}

@@ -11,6 +11,7 @@ type key struct {
 	name  string
 	index int
 	of    reflect.Type
+	nullable bool // tagged result:"nullable": a nil list or map is unknown, and written as null
 }
 
 // knownKeys caches the keys by type, so that tags are not read again for each number of each run.
@@ -26,7 +27,7 @@ func keysOf(t reflect.Type) []key {
 	for i := range t.NumField() {
 		f := t.Field(i)
 		if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); name != "" && name != "-" {
-			keys = append(keys, key{name, i, f.Type})
+			keys = append(keys, key{name, i, f.Type, f.Tag.Get("result") == "nullable"})
 		}
 	}
 	knownKeys.Store(t, keys)

@@ -24,6 +24,7 @@ type Messages struct {
 	DuplicateDeliveries int64            `json:"duplicate_deliveries"` // deliveries that the inbox absorbed
 	RetriesScheduled    int64            `json:"retries_scheduled"`    // copies confirmed in a tier, or returns to the work queue where topology.strategy makes no copy
 	Parked              int64            `json:"parked"`
+	ParkedValid         *int64           `json:"parked_valid"` // of these, not made invalid by the profile; null in older results
 	ParkedByReason      map[string]int64 `json:"parked_by_reason"`
 	QueuedAtEnd         int64            `json:"queued_at_end"` // in the work queue or a tier
 	Queues              []QueueAtEnd     `json:"queues"`        // where parked and queued messages are; null if the queues were not read

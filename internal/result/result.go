@@ -227,7 +227,7 @@ type Severity string
 const (
 	Info    Severity = "info"
 	Warning Severity = "warning"
-	Error   Severity = "error" // decides the verdict
+	Error   Severity = "error" // decides the verdict, or is the diagnosis of an error that does
 )
 
 // Codes of findings that other packages look for.
@@ -259,7 +259,7 @@ func (f Finding) OfMachine() bool {
 // only reports whether the measurement is invalid for nothing but errors of a kind. Errors with some codes do not count.
 func (r *Result) only(kind func(Finding) bool, without ...string) (only bool) {
 	for _, f := range r.Findings {
-		if f.Severity != Error || slices.Contains(without, f.Code) {
+		if f.Severity != Error || IsDiagnosis(f.Code) || slices.Contains(without, f.Code) {
 			continue
 		}
 		if !kind(f) {

@@ -52,7 +52,7 @@ func TestAnEmptyResultHasListsAndMapsAndNullMeasures(t *testing.T) {
 	var text bytes.Buffer
 	must.Do(t, encode(&text, &Result{}))
 	data := text.Bytes()
-	for _, want := range []string{`"findings": []`, `"labels": {}`, `"parked_by_reason": {}`, `"tiers": {}`, `"confirm": null`, `"recovery_seconds": null`, `"profile": null`} {
+	for _, want := range []string{`"findings": []`, `"labels": {}`, `"parked_by_reason": {}`, `"tiers": {}`, `"confirm": null`, `"recovery_seconds": null`, `"profile": null`, `"queues": null`} {
 		if !strings.Contains(string(data), want) {
 			t.Errorf("%s is not in\n%s", want, data)
 		}

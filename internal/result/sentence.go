@@ -1,9 +1,6 @@
 package result
 
-import (
-	"slices"
-	"strings"
-)
+import "strings"
 
 // Sentence is the first line of a summary: the reason of a failure, what became of the messages, and how many are parked.
 func (r *Result) Sentence() string {
@@ -15,10 +12,20 @@ func (r *Result) Sentence() string {
 	default:
 		account += ": " + reason
 	}
-	if m := &r.Messages; m.NotAudited > 0 { // some of those may be parked
-		return account + "; at least " + whole(m.Parked) + " parked"
+	return account + "; " + r.parkedSentence()
+}
+
+// parkedSentence counts the parked messages. A fault excuses any number of valid ones, so after a fault it counts those, too.
+func (r *Result) parkedSentence() string {
+	m := &r.Messages
+	parked := whole(m.Parked) + " parked"
+	if m.NotAudited > 0 { // some of those may be parked
+		parked = "at least " + parked
 	}
-	return account + "; " + whole(r.Messages.Parked) + " parked"
+	if m.ParkedValid != nil && *m.ParkedValid > 0 && len(r.Faults) > 0 {
+		parked += ", " + whole(*m.ParkedValid) + " of them valid"
+	}
+	return parked
 }
 
 // accountSentence says the most important thing about the account, and after it what is not to be trusted.
@@ -61,21 +68,37 @@ func (r *Result) countsHold() bool {
 	return r.Messages.Offered > 0 && !unsound
 }
 
-// reason returns the first clause of the error that decided the verdict, and how many more there are. It is "" for a pass, and where the
-// account is the reason.
+// reason returns the headline of the error that decided the verdict, and how many more there are. For a failure with a diagnosis, that takes the
+// place of the error that it explains. It is "" for a pass, and where the account is the reason.
 func (r *Result) reason() string {
-	errs := slices.DeleteFunc(slices.Clone(r.Findings), func(f Finding) bool { return f.Severity != Error })
+	var errs, diagnoses []Finding
+	for _, f := range r.Findings {
+		switch {
+		case f.Severity != Error:
+		case IsDiagnosis(f.Code):
+			diagnoses = append(diagnoses, f)
+		default:
+			errs = append(errs, f)
+		}
+	}
+	if r.Verdict == Fail && len(diagnoses) > 0 {
+		return Plain(diagnoses[0].Headline()) + andMore(max(len(errs), len(diagnoses))-1)
+	}
 	if len(errs) == 0 || r.accountShows(errs[0].Code) {
 		return ""
 	}
-	reason, _, _ := strings.Cut(errs[0].Message, "; ")
+	reason := errs[0].Headline()
 	if errs[0].Code == CodeThreshold {
 		reason = "threshold " + reason
 	}
-	if len(errs) > 1 {
-		reason += " (and " + whole(int64(len(errs)-1)) + " more)"
+	return Plain(reason) + andMore(len(errs)-1)
+}
+
+func andMore(n int) string {
+	if n == 0 {
+		return ""
 	}
-	return Plain(reason)
+	return " (and " + whole(int64(n)) + " more)"
 }
 
 // accountShows reports whether accountSentence says what a finding with the code does.

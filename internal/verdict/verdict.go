@@ -20,6 +20,7 @@ const (
 	broken weight = iota
 	invalid
 	missed
+	cause
 	remark
 	weights
 )
@@ -58,6 +59,11 @@ func (f *Findings) Machine(code, format string, args ...any) {
 // Missed is for a threshold or an expectation that does not hold.
 func (f *Findings) Missed(code, format string, args ...any) {
 	f.add(missed, result.Error, code, format, args)
+}
+
+// Cause is for the diagnosis of a broken guarantee or a missed expectation. It is an error, and decides nothing.
+func (f *Findings) Cause(code, format string, args ...any) {
+	f.add(cause, result.Error, code, format, args)
 }
 
 // Warn is for what a reader should know, and Info for what explains another finding. Neither decides anything.

@@ -70,3 +70,16 @@ func TestExpectations(t *testing.T) {
 		}
 	}
 }
+
+func TestCauseDecidesNothing(t *testing.T) {
+	t.Parallel()
+	var f Findings
+	var res result.Result
+	f.Warn("w", "a remark")
+	f.Cause(result.CodeRequeueLoop, "a loop")
+	f.Missed(result.CodeExpectation, "queued")
+	f.Decide(&res, false)
+	if res.Run.ExitCode != result.ExitMissed || res.FirstError() != "queued" || res.Findings[1].Code != result.CodeRequeueLoop {
+		t.Errorf("exit %d with %v, want 3, and the cause between error and warning", res.Run.ExitCode, res.Findings)
+	}
+}

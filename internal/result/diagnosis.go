@@ -1,0 +1,53 @@
+package result
+
+import (
+	"slices"
+	"strings"
+)
+
+// Codes of diagnoses: findings that name a defect of a user's service. A diagnosis is an error if the harm that it explains fails the run, else a
+// warning. It never decides the verdict. Its message has the form "what happened: cause; remedy".
+const (
+	CodeAutoAck                   = "auto-ack"
+	CodeAckedWithoutEffect        = "acked-without-effect"
+	CodeRejectedWithoutDeadLetter = "rejected-without-dead-letter"
+	CodeRetryUnroutable           = "retry-unroutable"
+	CodeRequeueLoop               = "requeue-loop"
+	CodePrefetchStalled           = "prefetch-stalled"
+	CodeNoReconnect               = "no-reconnect"
+	CodeCrashLoop                 = "crash-loop"
+	CodeNotIdempotent             = "not-idempotent"
+	CodeClaimedWithoutEffect      = "claimed-without-effect"
+
+	// These two are always warnings.
+	CodeUnlimitedPrefetch = "unlimited-prefetch"
+	CodeAckBeforeConfirm  = "ack-before-confirm"
+)
+
+// DiagnosisCodes lists the codes of all diagnoses.
+func DiagnosisCodes() []string {
+	return []string{
+		CodeAutoAck, CodeAckedWithoutEffect, CodeRejectedWithoutDeadLetter, CodeRetryUnroutable, CodeRequeueLoop, CodePrefetchStalled,
+		CodeNoReconnect, CodeCrashLoop, CodeNotIdempotent, CodeClaimedWithoutEffect, CodeUnlimitedPrefetch, CodeAckBeforeConfirm,
+	}
+}
+
+// IsDiagnosis reports whether a finding with the code names a defect of a user's service.
+func IsDiagnosis(code string) bool { return slices.Contains(DiagnosisCodes(), code) }
+
+// Diagnoses returns the findings that name a defect of a user's service, errors first.
+func (r *Result) Diagnoses() []Finding {
+	return slices.DeleteFunc(slices.Clone(r.Findings), func(f Finding) bool { return !IsDiagnosis(f.Code) })
+}
+
+// Headline returns the first clause of the message: what happened, and for a diagnosis why.
+func (f Finding) Headline() string {
+	headline, _, _ := strings.Cut(f.Message, "; ")
+	return headline
+}
+
+// Remedy returns the message after its headline; "" if there is nothing more.
+func (f Finding) Remedy() string {
+	_, remedy, _ := strings.Cut(f.Message, "; ")
+	return remedy
+}

@@ -1,0 +1,56 @@
+package result
+
+import (
+	"slices"
+	"testing"
+)
+
+func TestSentenceNamesTheDiagnosis(t *testing.T) {
+	t.Parallel()
+	const accounted = "every one of 16,000 messages is accounted for"
+	queued := Finding{Error, CodeExpectation, "queued_at_end is 3, expected at most 0"}
+	loop := Finding{Error, CodeRequeueLoop, "3 messages looped: no limit; add one"}
+	for name, row := range map[string]struct {
+		verdict  Verdict
+		findings []Finding
+		want     string
+	}{
+		"in place of its symptom": {Fail, []Finding{queued, loop}, "3 messages looped: no limit; " + accounted + "; 2 parked"},
+		"beside another error": {
+			Fail, []Finding{{Error, CodeThreshold, "a<1 does not hold"}, queued, loop}, "3 messages looped: no limit (and 1 more); " + accounted + "; 2 parked",
+		},
+		"not a warning": {
+			Fail, []Finding{queued, {Warning, CodeAutoAck, "a risk; avoid it"}}, "queued_at_end is 3, expected at most 0; " + accounted + "; 2 parked",
+		},
+		"not in an invalid run": {
+			Invalid, []Finding{{Error, "own-cpu", "too busy"}, queued, loop}, accounted + ", but its times and rates cannot be trusted: too busy (and 1 more); 2 parked",
+		},
+	} {
+		r := sample()
+		r.Verdict, r.Findings = row.verdict, row.findings
+		if got := r.Sentence(); got != row.want {
+			t.Errorf("%s:\ngot  %s\nwant %s", name, got, row.want)
+		}
+	}
+}
+
+func TestSentenceCountsValidMessagesParkedAfterAFault(t *testing.T) {
+	t.Parallel()
+	r, valid := sample(), int64(1)
+	r.Messages.ParkedValid = &valid
+	if got, want := r.Sentence(), "every one of 16,000 messages is accounted for; 2 parked, 1 of them valid"; got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+}
+
+func TestDiagnoses(t *testing.T) {
+	t.Parallel()
+	loop := Finding{Error, CodeRequeueLoop, "3 looped: no limit; add one; or two"}
+	r := &Result{Findings: []Finding{{Error, "lost", "3"}, loop, {Warning, "not-drained", "a backlog"}}}
+	if got := r.Diagnoses(); !slices.Equal(got, []Finding{loop}) {
+		t.Errorf("got %v, want %v", got, loop)
+	}
+	if loop.Headline() != "3 looped: no limit" || loop.Remedy() != "add one; or two" {
+		t.Errorf("headline %q, remedy %q", loop.Headline(), loop.Remedy())
+	}
+}

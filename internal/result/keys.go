@@ -8,9 +8,9 @@ import (
 
 // key is a field of a struct that JSON has.
 type key struct {
-	name  string
-	index int
-	of    reflect.Type
+	name     string
+	index    int
+	of       reflect.Type
 	nullable bool // tagged result:"nullable": a nil list or map is unknown, and written as null
 }
 

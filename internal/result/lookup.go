@@ -30,7 +30,7 @@ func (r *Result) Lookup(path string) (value float64, ok bool, err error) {
 		return 0, false, err
 	}
 	v := r.find(path)
-	if !v.IsValid() || r.Messages.Settled > 0 && slices.Contains(ofEffects, path) {
+	if !v.IsValid() || r.Messages.Settled > 0 && slices.Contains(ofEffects, path) || slices.Contains(r.NotMeasured, path) {
 		return 0, false, nil
 	}
 	return number(v)

@@ -26,12 +26,12 @@ type Messages struct {
 	Parked              int64            `json:"parked"`
 	ParkedValid         *int64           `json:"parked_valid"` // of these, not made invalid by the profile; null in older results
 	ParkedByReason      map[string]int64 `json:"parked_by_reason"`
-	QueuedAtEnd         int64            `json:"queued_at_end"` // in the work queue or a tier
-	Queues              []QueueAtEnd     `json:"queues"`        // where parked and queued messages are; null if the queues were not read
-	Expired             int64            `json:"expired"`       // by a TTL of parking
-	Settled             int64            `json:"settled"`       // left the queues of a service of which nobody tells effects
-	Lost                int64            `json:"lost"`          // confirmed, and found nowhere
-	NotAudited          int64            `json:"not_audited"`   // found nowhere while a place could not be read: lost or not
+	QueuedAtEnd         int64            `json:"queued_at_end"`            // in the work queue or a tier
+	Queues              []QueueAtEnd     `json:"queues" result:"nullable"` // where parked and queued messages are; null if the queues were not read
+	Expired             int64            `json:"expired"`                  // by a TTL of parking
+	Settled             int64            `json:"settled"`                  // left the queues of a service of which nobody tells effects
+	Lost                int64            `json:"lost"`                     // confirmed, and found nowhere
+	NotAudited          int64            `json:"not_audited"`              // found nowhere while a place could not be read: lost or not
 	DuplicateEffects    int64            `json:"duplicate_effects"`
 	MissingEffects      int64            `json:"missing_effects"`     // claimed in the inbox without an effect
 	Overlaps            int64            `json:"overlaps"`            // found in two places, applied and parked say

@@ -12,8 +12,8 @@ type UserService struct {
 	// Incomplete says why some traffic was not parsed; "" if all was. The keys below are null then, and if the service was observed from outside.
 	Incomplete  string             `json:"incomplete"`
 	Connections *int64             `json:"connections"`
-	Consumers   []ServiceConsumer  `json:"consumers"`
-	Publishes   []ServicePublishes `json:"publishes"`
+	Consumers   []ServiceConsumer  `json:"consumers" result:"nullable"`
+	Publishes   []ServicePublishes `json:"publishes" result:"nullable"`
 }
 
 // ServiceConsumer counts the run's messages that a service took from one queue.

@@ -35,7 +35,9 @@ func (s *summary) account() {
 		}
 		s.row(2, reason, m.ParkedByReason[reason], false)
 	}
+	s.note(m.WhereParked())
 	s.row(1, "still queued at the end", m.QueuedAtEnd, true)
+	s.note(m.WhereQueued())
 	s.row(1, "expired in parking", m.Expired, false)
 	s.row(1, "lost", m.Lost, checked)
 	s.row(1, "not audited, perhaps lost", m.NotAudited, false)
@@ -78,6 +80,13 @@ func (s *summary) account() {
 func (s *summary) row(depth int, name string, n int64, always bool) {
 	if n != 0 || always {
 		s.printf("  %-27s%10s\n", strings.Repeat("  ", depth)+Plain(name), whole(n))
+	}
+}
+
+// note writes a line under a row of the account, unless it is empty.
+func (s *summary) note(text string) {
+	if text != "" {
+		s.printf("      %s\n", text)
 	}
 }
 

@@ -76,6 +76,17 @@ func (f *Findings) Info(code, format string, args ...any) {
 	f.add(remark, result.Info, code, format, args)
 }
 
+// Append adds text to the end of the findings with a code.
+func (f *Findings) Append(code, text string) {
+	for _, findings := range f.byWeight {
+		for i := range findings {
+			if findings[i].Code == code {
+				findings[i].Message += text
+			}
+		}
+	}
+}
+
 // All returns the findings, the heaviest first and otherwise in the order in which they came; none are an empty list.
 func (f *Findings) All() []result.Finding {
 	all := []result.Finding{}
@@ -123,13 +134,14 @@ type expectation struct {
 	limit *int64 // nil is not checked
 	found int64
 	exact bool
+	where string // the queues that hold the messages; "" if unknown
 }
 
 func expectations(e *profile.Expect, m *result.Messages) []expectation {
 	all := []expectation{
 		{name: "shed", limit: e.Shed, found: m.Shed},
-		{name: "queued_at_end", limit: e.Queued, found: m.QueuedAtEnd},
-		{name: "parked", limit: e.Parked, found: m.Parked, exact: true},
+		{name: "queued_at_end", limit: e.Queued, found: m.QueuedAtEnd, where: m.WhereQueued()},
+		{name: "parked", limit: e.Parked, found: m.Parked, exact: true, where: m.WhereParked()},
 		{name: "offered - confirmed", limit: e.ConfirmedShortage, found: m.Offered - m.Confirmed},
 	}
 	if m.WithoutEffect != nil {
@@ -154,7 +166,11 @@ func (e expectation) String() string {
 	if e.exact {
 		bound = "exactly"
 	}
-	return fmt.Sprintf("%s is %d, expected %s %d", e.name, e.found, bound, *e.limit)
+	text := fmt.Sprintf("%s is %d, expected %s %d", e.name, e.found, bound, *e.limit)
+	if e.where != "" {
+		text += "; " + e.where
+	}
+	return text
 }
 
 // Above reports whether a figure is known, and above its bound.

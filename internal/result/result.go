@@ -45,7 +45,7 @@ type Result struct {
 	Process     Process            `json:"process"`
 	Traces      *Traces            `json:"traces"` // null when none were asked for
 
-	NotMeasured []string `json:"not_measured,omitempty"` // paths of counts that are null in JSON, and 0 here
+	NotMeasured []string `json:"not_measured,omitempty" result:"nullable"` // paths of counts that are null in JSON, and 0 here
 
 	Dir   string   `json:"-"` // the folder that the result was read from or written to
 	Files []string `json:"-"` // the run's files in it, for the summary

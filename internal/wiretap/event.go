@@ -1,5 +1,9 @@
 // Package wiretap is a TCP proxy between a service and RabbitMQ that reads AMQP 0-9-1 frames as they pass. It forwards every byte unchanged, keeps
 // TCP backpressure, and reports what the service does with each message. What it cannot parse it still forwards, and reports as Blind.
+//
+// A frame is reported before it is forwarded, so no response can overtake it. The events say what passed the proxy: an ack that the broker never
+// processes, because its channel or connection fails first, is Acked and then Delivered again. A frame or message that is cut off by the end of its
+// connection has no effect on either peer, and so has no event.
 package wiretap
 
 import "time"
@@ -12,13 +16,13 @@ const (
 	_ Kind = iota
 	// Connected: the broker has accepted a connection.
 	Connected
-	// Disconnected: a connection has ended, after Released for its unacked deliveries. Text is the broker's reason, if it gave one.
+	// Disconnected: a connection that was Connected has ended, after Released for its unacked deliveries. Text is the broker's reason, if it gave one.
 	Disconnected
 	// ChannelFailed: the broker has closed a channel. Text is its reason.
 	ChannelFailed
-	// Declared: the broker has confirmed a queue.declare that is not passive. Queue.
+	// Declared: the broker has confirmed a queue.declare that is not passive; with no-wait, the service has sent it. Queue.
 	Declared
-	// Consuming: a consumer has started. Queue, AutoAck, Prefetch.
+	// Consuming: a consumer has started. Queue, AutoAck, Prefetch (0 with AutoAck, which no limit applies to).
 	Consuming
 	// PrefetchChanged: basic.qos has changed the limit of a running consumer. Queue, Prefetch.
 	PrefetchChanged
@@ -32,7 +36,7 @@ const (
 	Rejected
 	// Released: an unacked delivery is back in its queue, since its channel has ended or by basic.recover. Seq, Queue, DeliveredAt.
 	Released
-	// Published: by the service; in a transaction, at its commit. Seq, Exchange, RoutingKey, Mandatory, Confirming.
+	// Published: by the service; in a transaction, at its commit. Seq, Exchange, RoutingKey, Mandatory, Confirming, Transacted.
 	Published
 	// Confirmed: the broker has acked a publish that it did not return. Seq, Exchange, RoutingKey.
 	Confirmed
@@ -64,10 +68,11 @@ type Event struct {
 	Requeue     bool
 	Mandatory   bool
 	Confirming  bool // the channel has publisher confirms, so Confirmed, Nacked or Returned follows unless it ends first
+	Transacted  bool // the publish is part of a transaction
 }
 
 // Observer receives events one at a time. An effect never comes before its cause, such as an ack before its delivery. Observe must not block, and
-// must not keep the pointer.
+// must not keep the pointer. Of the Proxy, it may call only Unacked and Incomplete.
 type Observer interface {
 	Observe(e *Event)
 }

@@ -4,7 +4,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unsafe"
 )
 
 // Route is what basic.deliver and basic.return say of a message.
@@ -19,7 +18,7 @@ type Route struct {
 
 // Read reads a Deliver or a Return. It keeps the texts that are the same as before, so a stream of messages holds one copy of them.
 func (to *Route) Read(f *Frame) error {
-	r := reader{rest: unsafe.String(unsafe.SliceData(f.Payload), len(f.Payload))[4:]} // the payload's own bytes: only keep may store them
+	r := reader{rest: f.View()[4:]} // the payload's own bytes: only keep may store them
 	if f.Kind() == Return {
 		to.Tag, to.Redelivered, to.Code = 0, false, int(r.uint(2))
 		keep(&to.Text, r.short())

@@ -1,6 +1,6 @@
 // Package frame writes and reads the few AMQP 0-9-1 frames of which a busy connection has thousands a second: basic.publish,
 // basic.deliver, basic.return, basic.ack, basic.nack and basic.reject, with the content that follows them. Everything else
-// (login, channels, declarations, heartbeats, closing) is the client library's.
+// (login, channels, declarations, heartbeats, closing) is the client library's; Method reads as much of it as an observer needs.
 //
 // The package is pure: bytes in, values out. Readers take bytes from anyone and never panic; they are fuzzed. Layouts and
 // numbers are those of the AMQP 0-9-1 specification, sections 2.3.5 and 4.2, and of RabbitMQ's list of field types
@@ -15,9 +15,10 @@ import (
 
 // Types of a frame.
 const (
-	TypeMethod = 1
-	TypeHeader = 2
-	TypeBody   = 3
+	TypeMethod    = 1
+	TypeHeader    = 2
+	TypeBody      = 3
+	TypeHeartbeat = 8
 )
 
 // Sizes on the wire, in bytes.

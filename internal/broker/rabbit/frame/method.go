@@ -1,0 +1,134 @@
+package frame
+
+import "unsafe"
+
+// MethodID is the class of a method in the upper 16 bits, and its number in the lower.
+type MethodID uint32
+
+// The methods that an observer of a connection needs.
+const (
+	ConnectionStart   MethodID = 10<<16 | 10
+	ConnectionOpenOk  MethodID = 10<<16 | 41
+	ConnectionClose   MethodID = 10<<16 | 50
+	ConnectionCloseOk MethodID = 10<<16 | 51
+	ChannelOpen       MethodID = classChannel<<16 | methodOpen
+	ChannelClose      MethodID = classChannel<<16 | 40
+	ChannelCloseOk    MethodID = classChannel<<16 | 41
+	QueueDeclare      MethodID = 50<<16 | 10
+	QueueDeclareOk    MethodID = 50<<16 | 11
+	BasicQos          MethodID = classBasic<<16 | 10
+	BasicConsume      MethodID = classBasic<<16 | 20
+	BasicConsumeOk    MethodID = classBasic<<16 | 21
+	BasicCancel       MethodID = classBasic<<16 | 30
+	BasicCancelOk     MethodID = classBasic<<16 | 31
+	BasicPublish      MethodID = classBasic<<16 | methodPublish
+	BasicReturn       MethodID = classBasic<<16 | methodReturn
+	BasicDeliver      MethodID = classBasic<<16 | methodDeliver
+	BasicGet          MethodID = classBasic<<16 | 70
+	BasicGetOk        MethodID = classBasic<<16 | 71
+	BasicGetEmpty     MethodID = classBasic<<16 | 72
+	BasicAck          MethodID = classBasic<<16 | methodAck
+	BasicReject       MethodID = classBasic<<16 | methodReject
+	BasicRecoverAsync MethodID = classBasic<<16 | 100
+	BasicRecover      MethodID = classBasic<<16 | 110
+	BasicRecoverOk    MethodID = classBasic<<16 | 111
+	BasicNack         MethodID = classBasic<<16 | methodNack
+	ConfirmSelect     MethodID = 85<<16 | 10
+	TxSelect          MethodID = 90<<16 | 10
+	TxCommit          MethodID = 90<<16 | 20
+	TxRollback        MethodID = 90<<16 | 30
+)
+
+// Method has the arguments of a method frame that an observer needs. Its strings share the frame's memory: clone those that outlive it.
+type Method struct {
+	ID          MethodID
+	Queue       string
+	ConsumerTag string
+	Exchange    string
+	RoutingKey  string
+	Text        string // the reply text of a close or a return; the server's version in connection.start
+	Tag         uint64 // delivery tag, or sequence number of a confirm
+	Prefetch    int
+
+	Passive, NoWait, NoAck, Global, Multiple, Requeue, Redelivered, Mandatory bool
+}
+
+// View returns the payload without a copy. The string is valid only as long as the bytes that the frame was split from are unchanged.
+func (f *Frame) View() string { return unsafe.String(unsafe.SliceData(f.Payload), len(f.Payload)) }
+
+// Read reads a method frame. For a method that is not listed above it sets only ID, so it never reads credentials.
+func (m *Method) Read(f *Frame) error {
+	r := reader{rest: f.View()}
+	*m = Method{ID: MethodID(r.uint(4))}
+	if !m.readMessage(&r) {
+		m.readControl(&r)
+	}
+	return r.err
+}
+
+// readMessage reads a method that carries or settles a message, and reports whether it is one.
+func (m *Method) readMessage(r *reader) bool {
+	switch m.ID {
+	case BasicDeliver:
+		m.ConsumerTag = r.short()
+		fallthrough
+	case BasicGetOk:
+		m.Tag, m.Redelivered = r.uint(8), bit(r.octet(), 0)
+		m.Exchange, m.RoutingKey = r.short(), r.short()
+	case BasicPublish:
+		r.take(2) // reserved
+		m.Exchange, m.RoutingKey, m.Mandatory = r.short(), r.short(), bit(r.octet(), 0)
+	case BasicReturn:
+		r.take(2) // reply code
+		m.Text, m.Exchange, m.RoutingKey = r.short(), r.short(), r.short()
+	case BasicAck:
+		m.Tag, m.Multiple = r.uint(8), bit(r.octet(), 0)
+	case BasicReject:
+		m.Tag, m.Requeue = r.uint(8), bit(r.octet(), 0)
+	case BasicNack:
+		m.Tag = r.uint(8)
+		flags := r.octet()
+		m.Multiple, m.Requeue = bit(flags, 0), bit(flags, 1)
+	default:
+		return false
+	}
+	return true
+}
+
+func (m *Method) readControl(r *reader) {
+	switch m.ID {
+	case ConnectionStart:
+		r.take(2) // protocol version
+		version := wanted{name: "version"}
+		_ = eachField(r.long(), &version) // the version is optional
+		m.Text = version.text
+	case ConnectionClose, ChannelClose:
+		r.take(2) // reply code
+		m.Text = r.short()
+	case QueueDeclare:
+		r.take(2) // reserved
+		m.Queue = r.short()
+		flags := r.octet()
+		m.Passive, m.NoWait = bit(flags, 0), bit(flags, 4)
+	case QueueDeclareOk:
+		m.Queue = r.short()
+	case BasicQos:
+		r.take(4) // prefetch size
+		m.Prefetch, m.Global = int(r.uint(2)), bit(r.octet(), 0)
+	case BasicConsume:
+		r.take(2) // reserved
+		m.Queue, m.ConsumerTag = r.short(), r.short()
+		flags := r.octet()
+		m.NoAck, m.NoWait = bit(flags, 1), bit(flags, 3)
+	case BasicConsumeOk, BasicCancelOk:
+		m.ConsumerTag = r.short()
+	case BasicCancel:
+		m.ConsumerTag, m.NoWait = r.short(), bit(r.octet(), 0)
+	case BasicGet:
+		r.take(2) // reserved
+		m.Queue, m.NoAck = r.short(), bit(r.octet(), 0)
+	}
+}
+
+// bit returns one of the flags that are packed into an octet, from the lowest.
+func bit(flags byte, n int) bool { return flags>>n&1 != 0 }

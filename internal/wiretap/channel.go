@@ -1,0 +1,175 @@
+package wiretap
+
+import (
+	"errors"
+	"strings"
+
+	"spillway/internal/broker/rabbit/frame"
+	"spillway/internal/envelope"
+)
+
+var (
+	errUnrequested  = errors.New("the broker responded to a request that was not seen")
+	errRecoverAsync = errors.New("the service uses basic.recover-async, which does not show which deliveries it requeues")
+)
+
+// channel is the state of one channel, from channel.open to its close. A number that is used again gets a new one.
+type channel struct {
+	session *session
+	tracker *tracker
+	number  uint16
+	charged int
+
+	closing  bool       // the service has closed it, and the broker has not confirmed that yet
+	ignored  bool       // the broker discards the service's frames: the channel is closing, or about to fail
+	ended    bool       // it is no longer in the session
+	incoming [2]content // by direction
+
+	declares  []bool // whether each unanswered queue.declare is passive
+	lastQueue string // the last one declared, which an empty queue name stands for
+
+	consumers consumers
+	gets      []get // unanswered
+	lastTag   uint64
+	unacked   pending[delivery]
+
+	confirming  bool
+	published   uint64 // since confirm.select
+	unconfirmed pending[publish]
+
+	tx transaction
+}
+
+// frame handles a frame of this channel. m is zero unless it is a method.
+func (c *channel) frame(from direction, f *frame.Frame, m *frame.Method) error {
+	switch {
+	case from == fromService && m.ID == frame.ChannelClose:
+		c.startClosing()
+		return nil
+	case from == fromService && c.ignored:
+		return nil
+	case f.Type != frame.TypeMethod:
+		return c.contentFrame(&c.incoming[from], f)
+	case c.incoming[from].awaits != 0:
+		return errContentOrder
+	case from == fromService:
+		return c.serviceMethod(m)
+	default:
+		return c.brokerMethod(m)
+	}
+}
+
+func (c *channel) serviceMethod(m *frame.Method) error {
+	switch m.ID {
+	case frame.BasicAck, frame.BasicNack, frame.BasicReject:
+		return c.settle(m)
+	case frame.BasicPublish:
+		c.incoming[fromService].begin(Published, Event{Exchange: c.tracker.intern(m.Exchange), RoutingKey: c.tracker.intern(m.RoutingKey), Mandatory: m.Mandatory})
+	case frame.QueueDeclare:
+		c.declare(m)
+	case frame.BasicQos:
+		c.qos(m)
+	case frame.BasicConsume:
+		return c.consume(m)
+	case frame.BasicCancel:
+		if m.NoWait {
+			c.cancel(m.ConsumerTag)
+		}
+	case frame.BasicGet:
+		c.gets = append(c.gets, get{queue: c.tracker.intern(m.Queue), autoAck: m.NoAck})
+	case frame.BasicRecover:
+		c.release()
+	case frame.BasicRecoverAsync:
+		return errRecoverAsync
+	case frame.ConfirmSelect:
+		c.confirming = true
+	default:
+		c.txMethod(m.ID)
+	}
+	return nil
+}
+
+func (c *channel) brokerMethod(m *frame.Method) error {
+	switch m.ID {
+	case frame.BasicDeliver:
+		return c.deliver(m)
+	case frame.BasicGetOk, frame.BasicGetEmpty:
+		return c.getResponse(m)
+	case frame.BasicAck, frame.BasicNack:
+		c.confirm(m)
+	case frame.BasicReturn:
+		c.incoming[fromBroker].begin(Returned, Event{Exchange: c.tracker.intern(m.Exchange), RoutingKey: c.tracker.intern(m.RoutingKey)})
+	case frame.QueueDeclareOk:
+		return c.declareOk(m)
+	case frame.BasicConsumeOk:
+		return c.consumeOk(m.ConsumerTag)
+	case frame.BasicCancel, frame.BasicCancelOk:
+		c.cancel(m.ConsumerTag)
+	case frame.BasicRecoverOk:
+		c.release() // those that were in flight when the service sent basic.recover
+	case frame.ChannelClose:
+		c.emit(&Event{Kind: ChannelFailed, Seq: envelope.NoSeq, Text: strings.Clone(m.Text)})
+		c.end()
+	case frame.ChannelCloseOk:
+		if c.closing { // otherwise both sides closed an earlier channel with this number at once
+			c.end()
+		}
+	}
+	return nil
+}
+
+func (c *channel) declare(m *frame.Method) {
+	if m.NoWait {
+		c.declared(m.Queue, m.Passive)
+	} else {
+		c.declares = append(c.declares, m.Passive)
+	}
+}
+
+func (c *channel) declareOk(m *frame.Method) error {
+	if len(c.declares) == 0 {
+		return errUnrequested
+	}
+	c.declared(m.Queue, c.declares[0])
+	c.declares = c.declares[1:]
+	return nil
+}
+
+func (c *channel) declared(queue string, passive bool) {
+	c.lastQueue = c.tracker.intern(queue)
+	if !passive && queue != "" { // with no-wait, the broker never tells a name that it chose
+		c.emit(&Event{Kind: Declared, Seq: envelope.NoSeq, Queue: c.lastQueue})
+	}
+}
+
+// startClosing releases the deliveries before the broker learns of the close, and so before it can deliver them again.
+func (c *channel) startClosing() {
+	c.closing, c.ignored = true, true
+	c.rollback()
+	c.release()
+}
+
+func (c *channel) end() {
+	c.startClosing()
+	c.cancelAll()
+	c.ended = true
+	delete(c.session.channels, c.number)
+	c.recharge()
+}
+
+// recharge updates the estimate of the channel's memory.
+func (c *channel) recharge() {
+	size := 0
+	if !c.ended {
+		size = channelCost + len(c.declares) + cap(c.incoming[fromService].body) + cap(c.incoming[fromBroker].body)
+		size += entryCost * (cap(c.unacked.entries) + cap(c.unconfirmed.entries) + cap(c.tx.settlements) + cap(c.tx.publishes))
+		size += heldCost * (c.unacked.live + len(c.tx.settlements))
+		size += namedCost * (c.unconfirmed.live + len(c.tx.publishes) + len(c.gets) + c.consumers.count())
+	}
+	c.tracker.charge(&c.charged, size)
+}
+
+func (c *channel) emit(e *Event) {
+	e.Channel = c.number
+	c.session.emit(e)
+}

@@ -1,0 +1,143 @@
+package wiretap
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"spillway/internal/broker/rabbit/frame"
+	"spillway/internal/envelope"
+)
+
+var errUnknownConsumer = errors.New("the queue of a delivery is unknown, since the broker never told the name of the queue or consumer")
+
+type consumer struct {
+	tag      string
+	queue    string
+	autoAck  bool
+	prefetch int // its own limit; 0 is none
+}
+
+// consumers are those of one channel.
+type consumers struct {
+	prefetch       int // for each new consumer
+	globalPrefetch int // for all together
+
+	starting  []*consumer          // until basic.consume-ok
+	running   map[string]*consumer // by tag; under "" is one with no-wait whose tag the broker chose, until its first delivery
+	cancelled []*consumer          // the last maxCancelled, oldest first
+}
+
+func (all *consumers) count() int { return len(all.starting) + len(all.running) + len(all.cancelled) }
+
+// limit returns the most deliveries that a consumer can have unacked; 0 is unlimited.
+func (all *consumers) limit(one *consumer) int {
+	if one.autoAck {
+		return 0
+	}
+	return min(cmp.Or(one.prefetch, all.globalPrefetch), cmp.Or(all.globalPrefetch, one.prefetch))
+}
+
+func (all *consumers) runningTags() []string { return slices.Sorted(maps.Keys(all.running)) }
+
+// qos follows RabbitMQ (rabbit_channel.erl): a limit per consumer applies only to new consumers, and removes the global limit.
+func (c *channel) qos(m *frame.Method) {
+	all := &c.consumers
+	before := *all
+	if m.Global && !c.session.noGlobalQos {
+		all.globalPrefetch = m.Prefetch
+	} else {
+		all.prefetch, all.globalPrefetch = m.Prefetch, 0
+	}
+	if all.globalPrefetch == before.globalPrefetch {
+		return
+	}
+	for _, tag := range all.runningTags() {
+		if one := all.running[tag]; all.limit(one) != before.limit(one) {
+			c.emit(&Event{Kind: PrefetchChanged, Seq: envelope.NoSeq, Queue: one.queue, Prefetch: all.limit(one)})
+		}
+	}
+}
+
+func (c *channel) consume(m *frame.Method) error {
+	one := &consumer{tag: strings.Clone(m.ConsumerTag), queue: c.tracker.intern(m.Queue), autoAck: m.NoAck, prefetch: c.consumers.prefetch}
+	switch {
+	case !m.NoWait:
+		c.consumers.starting = append(c.consumers.starting, one)
+	case one.queue == "" && len(c.declares) > 0, one.tag == "" && c.consumers.running[""] != nil:
+		return errUnknownConsumer
+	default:
+		c.start(one)
+	}
+	return nil
+}
+
+// consumeOk matches by tag first: queues send these responses themselves, in any order.
+func (c *channel) consumeOk(tag string) error {
+	all := &c.consumers
+	i := slices.IndexFunc(all.starting, func(one *consumer) bool { return one.tag == tag })
+	if i < 0 {
+		i = slices.IndexFunc(all.starting, func(one *consumer) bool { return one.tag == "" })
+	}
+	if i < 0 {
+		return errUnrequested
+	}
+	one := all.starting[i]
+	all.starting = slices.Delete(all.starting, i, i+1)
+	one.tag = strings.Clone(tag)
+	c.start(one)
+	return nil
+}
+
+func (c *channel) start(one *consumer) {
+	all := &c.consumers
+	c.cancel(one.tag) // the broker has cancelled the tag's last consumer, if the client asked not to be notified
+	if all.running == nil {
+		all.running = map[string]*consumer{}
+	}
+	one.queue = cmp.Or(one.queue, c.lastQueue)
+	all.running[one.tag] = one
+	c.emit(&Event{Kind: Consuming, Seq: envelope.NoSeq, Queue: one.queue, AutoAck: one.autoAck, Prefetch: all.limit(one)})
+}
+
+// find returns the consumer of a delivery, or nil.
+func (all *consumers) find(tag string) *consumer {
+	if one := all.running[tag]; one != nil {
+		return one
+	}
+	for _, one := range slices.Backward(all.cancelled) {
+		if one.tag == tag {
+			return one
+		}
+	}
+	one := all.running[""]
+	if one != nil {
+		delete(all.running, "")
+		one.tag = strings.Clone(tag)
+		all.running[one.tag] = one
+	}
+	return one
+}
+
+// cancel ends a consumer. Its deliveries stay unacked.
+func (c *channel) cancel(tag string) {
+	all := &c.consumers
+	one := all.running[tag]
+	if one == nil {
+		return
+	}
+	delete(all.running, tag)
+	if len(all.cancelled) == maxCancelled {
+		all.cancelled = slices.Delete(all.cancelled, 0, 1)
+	}
+	all.cancelled = append(all.cancelled, one)
+	c.emit(&Event{Kind: Cancelled, Seq: envelope.NoSeq, Queue: one.queue})
+}
+
+func (c *channel) cancelAll() {
+	for _, tag := range c.consumers.runningTags() {
+		c.cancel(tag)
+	}
+}

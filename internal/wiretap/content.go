@@ -1,0 +1,104 @@
+package wiretap
+
+import (
+	"cmp"
+	"errors"
+
+	"spillway/internal/broker/rabbit/frame"
+	"spillway/internal/envelope"
+)
+
+var errContentOrder = errors.New("the frames of a message are out of order")
+
+// content is a message between its method frame and its last body frame.
+type content struct {
+	event     Event  // to report when it is complete
+	awaits    byte   // the type of its next frame; 0 between messages
+	remaining uint64 // bytes of the body
+	keepsBody bool
+	body      []byte
+}
+
+func (in *content) begin(kind Kind, e Event) {
+	e.Kind = kind
+	in.event, in.awaits = e, frame.TypeHeader
+}
+
+func (c *channel) contentFrame(in *content, f *frame.Frame) error {
+	switch {
+	case f.Type != in.awaits:
+		return errContentOrder
+	case f.Type == frame.TypeHeader:
+		if err := c.tracker.readHeader(in, f); err != nil {
+			return err
+		}
+	case uint64(len(f.Payload)) > in.remaining:
+		return errContentOrder
+	default:
+		in.remaining -= uint64(len(f.Payload))
+		if in.keepsBody {
+			in.body = append(in.body, f.Payload...)
+		}
+	}
+	if in.remaining == 0 {
+		c.complete(in)
+	}
+	return nil
+}
+
+// readHeader identifies a message as the audit does: by the id in its place, or else by the property message_id.
+func (t *tracker) readHeader(in *content, f *frame.Frame) error {
+	var h frame.Header
+	t.header.text = ""
+	if err := h.Read(f.View(), &t.header); err != nil {
+		return err
+	}
+	id := h.MessageID
+	if t.place.Body == nil {
+		id = cmp.Or(t.place.Find(h.MessageID, h.CorrelationID, func(string) string { return t.header.text }, nil), id)
+	}
+	in.event.Seq = t.sequence(id)
+	in.awaits, in.remaining, in.keepsBody = frame.TypeBody, h.Size, t.place.Body != nil && h.Size <= maxBody
+	if t.place.Body != nil && !in.keepsBody && in.event.Seq == envelope.NoSeq {
+		return errBodySize
+	}
+	return nil
+}
+
+func (c *channel) complete(in *content) {
+	in.awaits = 0
+	if in.keepsBody {
+		if id := c.tracker.place.Find("", "", nil, in.body); id != "" {
+			in.event.Seq = c.tracker.sequence(id)
+		}
+		in.body = reuse(in.body, keptBody)
+	}
+	switch in.event.Kind {
+	case Delivered:
+		c.delivered(&in.event)
+	case Published:
+		c.publish(&in.event)
+	default:
+		c.returned(&in.event)
+	}
+}
+
+// keptBody is the size up to which a channel keeps its body buffer between messages, in bytes.
+const keptBody = 8 << 10
+
+func (t *tracker) sequence(id string) int64 {
+	return envelope.Sequence(t.run, &envelope.Headers{Seq: envelope.NoSeq}, id)
+}
+
+// headerSink keeps the text of the header with one name, as a view of the frame.
+type headerSink struct{ name, text string }
+
+// Text implements frame.Sink.
+func (h *headerSink) Text(key, value string) {
+	if key == h.name {
+		h.text = value
+	}
+}
+
+// Integer implements frame.Sink.
+func (*headerSink) Integer(string, int64) {}

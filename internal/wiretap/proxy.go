@@ -1,0 +1,120 @@
+package wiretap
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+	"sync"
+	"time"
+
+	"spillway/internal/envelope"
+)
+
+const (
+	// dialTimeout bounds the wait for a broker that neither accepts nor refuses a connection.
+	dialTimeout = 5 * time.Second
+	// acceptRetry is the delay after a failed accept, as when no file descriptor is free.
+	acceptRetry = 50 * time.Millisecond
+)
+
+// Config is what a Proxy needs.
+type Config struct {
+	Host     string           // to listen on; it must be a loopback address or name; default 127.0.0.1
+	Upstream string           // the broker, as host:port
+	Run      string           // the id of the run whose messages are identified
+	ID       envelope.IDPlace // where messages have their id
+}
+
+// Proxy forwards connections to the broker and observes them. Its methods are safe for concurrent use.
+type Proxy struct {
+	tracker  *tracker
+	upstream string
+	listener *net.TCPListener
+	stop     context.CancelFunc
+	stopped  <-chan struct{}
+	running  sync.WaitGroup
+}
+
+// Listen starts a proxy on a free port. The caller must Close it.
+func Listen(c Config) (*Proxy, error) {
+	if _, _, err := net.SplitHostPort(c.Upstream); err != nil {
+		return nil, fmt.Errorf("start the AMQP proxy: broker %w", err)
+	}
+	listener, err := listenOnLoopback(cmp.Or(c.Host, "127.0.0.1"))
+	if err != nil {
+		return nil, fmt.Errorf("start the AMQP proxy: %w", err)
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	p := &Proxy{tracker: newTracker(c.Run, c.ID), upstream: c.Upstream, listener: listener, stop: stop, stopped: ctx.Done()}
+	p.running.Go(func() { p.accept(ctx) })
+	return p, nil
+}
+
+// listenOnLoopback refuses other addresses: the broker would take remote clients for local ones, which may log in as guest.
+func listenOnLoopback(host string) (*net.TCPListener, error) {
+	address, err := net.ResolveTCPAddr("tcp", net.JoinHostPort(host, "0"))
+	if err != nil {
+		return nil, err
+	}
+	if !address.IP.IsLoopback() {
+		return nil, fmt.Errorf("%s is not a loopback address", host)
+	}
+	return net.ListenTCP("tcp", address)
+}
+
+func (p *Proxy) accept(ctx context.Context) {
+	for id := 1; ; {
+		client, err := p.listener.AcceptTCP()
+		switch {
+		case errors.Is(err, net.ErrClosed):
+			return
+		case err != nil:
+			select {
+			case <-ctx.Done():
+			case <-time.After(acceptRetry):
+			}
+		default:
+			s := newSession(p.tracker, id)
+			id++
+			p.running.Go(func() { p.serve(ctx, client, s) })
+		}
+	}
+}
+
+func (p *Proxy) serve(ctx context.Context, client *net.TCPConn, s *session) {
+	dialer := net.Dialer{Timeout: dialTimeout}
+	broker, err := dialer.DialContext(ctx, "tcp", p.upstream)
+	if err != nil {
+		reset(client)
+		return
+	}
+	r := relay{session: s, conns: [2]*net.TCPConn{fromService: client, fromBroker: broker.(*net.TCPConn)}}
+	r.run(ctx)
+}
+
+// Port returns the port that the proxy listens on.
+func (p *Proxy) Port() string { return strconv.Itoa(p.listener.Addr().(*net.TCPAddr).Port) }
+
+// Attach sets the observer, and replays the earlier events to it. Call it once.
+func (p *Proxy) Attach(o Observer) { p.tracker.attach(o) }
+
+// Unacked returns the number of unsettled deliveries of the run's messages by queue. Queues without any are left out, and so are Blind connections.
+func (p *Proxy) Unacked() map[string]int { return p.tracker.unacked.snapshot() }
+
+// Incomplete returns the reason of the first Blind event, or "" if all traffic was parsed.
+func (p *Proxy) Incomplete() string {
+	if reason := p.tracker.incomplete.Load(); reason != nil {
+		return *reason
+	}
+	return ""
+}
+
+// Close ends all connections, and returns after their last events. It can be called more than once.
+func (p *Proxy) Close() {
+	_ = p.listener.Close()
+	p.stop()
+	p.running.Wait()
+}

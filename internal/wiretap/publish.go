@@ -1,0 +1,62 @@
+package wiretap
+
+import "spillway/internal/broker/rabbit/frame"
+
+// publish is one that awaits its confirm or its commit.
+type publish struct {
+	seq        int64
+	exchange   string
+	routingKey string
+	mandatory  bool
+	returned   bool
+}
+
+// publish handles a publish whose content is complete.
+func (c *channel) publish(e *Event) {
+	c.tracker.notePublish(e.Seq)
+	p := publish{seq: e.Seq, exchange: e.Exchange, routingKey: e.RoutingKey, mandatory: e.Mandatory}
+	if c.tx.selected {
+		c.tx.publishes = append(c.tx.publishes, p)
+		return
+	}
+	if c.confirming {
+		c.published++
+		c.unconfirmed.add(c.published, p)
+	}
+	c.emitPublished(&p)
+}
+
+func (c *channel) emitPublished(p *publish) {
+	c.emit(&Event{
+		Kind: Published, Seq: p.seq, Exchange: p.exchange, RoutingKey: p.routingKey,
+		Mandatory: p.mandatory, Confirming: c.confirming, Transacted: c.tx.selected,
+	})
+}
+
+// returned handles a basic.return whose content is complete. It has no sequence number, but comes before the publish's ack, and in the order of
+// publishing: so it belongs to the oldest unconfirmed publish that matches.
+func (c *channel) returned(e *Event) {
+	wanted := publish{seq: e.Seq, exchange: e.Exchange, routingKey: e.RoutingKey, mandatory: true}
+	all := c.unconfirmed.all()
+	for i := range all {
+		if !all[i].removed && all[i].value == wanted {
+			all[i].value.returned = true
+			break
+		}
+	}
+	c.emit(e)
+}
+
+// confirm handles the broker's ack or nack.
+func (c *channel) confirm(m *frame.Method) {
+	kind := Confirmed
+	if m.ID == frame.BasicNack {
+		kind = Nacked
+	}
+	covered, _ := c.unconfirmed.covered(m.Tag, m.Multiple)
+	c.unconfirmed.remove(covered, func(_ uint64, p *publish) {
+		if !p.returned {
+			c.emit(&Event{Kind: kind, Seq: p.seq, Exchange: p.exchange, RoutingKey: p.routingKey})
+		}
+	})
+}

@@ -1,0 +1,175 @@
+package wiretap
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"spillway/internal/broker/rabbit/frame"
+	"spillway/internal/envelope"
+)
+
+var errFrameType = errors.New("a frame has an unknown type")
+
+// session is the protocol state of one connection. It does no I/O. Only observe and closed take the tracker's lock; the other methods need it held.
+type session struct {
+	tracker  *tracker
+	id       int
+	at       time.Time // of the read that is being parsed
+	streams  [2]stream // by direction
+	channels map[uint16]*channel
+	charged  int // memory of the streams
+
+	noGlobalQos bool // the broker takes a global basic.qos for one per consumer
+	connected   bool
+	done        bool // ended or Blind: no more events
+}
+
+func newSession(t *tracker, id int) *session {
+	return &session{tracker: t, id: id, streams: [2]stream{fromService: {needsHeader: true}}, channels: map[uint16]*channel{}}
+}
+
+// observe reports the events of one read, and returns how many of its bytes to forward: all, unless an ack is dropped. The caller must then end the
+// connection. If the start of that ack was forwarded with an earlier read, the broker discards it as an incomplete frame.
+func (s *session) observe(from direction, chunk []byte) (forward int, dropped bool) {
+	s.tracker.mu.Lock()
+	defer s.tracker.mu.Unlock()
+	s.at = s.tracker.now()
+	for offset := 0; offset < len(chunk) && !s.done; {
+		used, err := s.step(from, chunk[offset:])
+		if errors.Is(err, errAckDropped) {
+			s.end("")
+			return offset, true
+		}
+		if err != nil && !s.done {
+			s.blind(err.Error())
+		}
+		offset += used
+	}
+	return len(chunk), false
+}
+
+// step consumes at most one frame.
+func (s *session) step(from direction, chunk []byte) (used int, err error) {
+	var f frame.Frame
+	used, whole, err := s.streams[from].next(chunk, &f)
+	s.tracker.charge(&s.charged, cap(s.streams[fromService].partial)+cap(s.streams[fromBroker].partial))
+	if whole {
+		err = s.frame(from, &f)
+	}
+	if err != nil {
+		return used, err
+	}
+	return used, s.tracker.checkLimits()
+}
+
+func (s *session) frame(from direction, f *frame.Frame) error {
+	var m frame.Method
+	switch f.Type {
+	case frame.TypeHeartbeat:
+		return nil
+	case frame.TypeHeader, frame.TypeBody:
+	case frame.TypeMethod:
+		if err := m.Read(f); err != nil {
+			return err
+		}
+	default:
+		return errFrameType
+	}
+	if f.Channel == 0 {
+		s.connectionMethod(from, &m)
+		return nil
+	}
+	if m.ID == frame.ChannelOpen && from == fromService {
+		s.openChannel(f.Channel)
+	}
+	c := s.channels[f.Channel]
+	if c == nil { // the broker has closed it, and discards what the service still sends
+		return nil
+	}
+	err := c.frame(from, f, &m)
+	c.recharge()
+	return err
+}
+
+func (s *session) connectionMethod(from direction, m *frame.Method) {
+	if from == fromService {
+		if m.ID == frame.ConnectionClose {
+			s.eachChannel((*channel).startClosing)
+		}
+		return
+	}
+	switch m.ID {
+	case frame.ConnectionStart:
+		s.noGlobalQos = deniesGlobalQos(m.Text)
+	case frame.ConnectionOpenOk:
+		if !s.connected {
+			s.connected = true
+			s.emit(&Event{Kind: Connected, Seq: envelope.NoSeq})
+		}
+	case frame.ConnectionClose, frame.ConnectionCloseOk:
+		s.end(strings.Clone(m.Text))
+	}
+}
+
+// deniesGlobalQos reports whether a version of RabbitMQ denies the deprecated feature global_qos by default.
+func deniesGlobalQos(version string) bool {
+	var major, minor int
+	_, _ = fmt.Sscanf(version, "%d.%d", &major, &minor) // an unknown version is 0.0
+	return major > 4 || major == 4 && minor >= 3
+}
+
+func (s *session) openChannel(number uint16) {
+	if old := s.channels[number]; old != nil {
+		old.end()
+	}
+	s.channels[number] = &channel{session: s, tracker: s.tracker, number: number}
+}
+
+// eachChannel visits the channels in the order of their numbers, so that the events have a fixed order.
+func (s *session) eachChannel(visit func(*channel)) {
+	for _, number := range slices.Sorted(maps.Keys(s.channels)) {
+		c := s.channels[number]
+		visit(c)
+		c.recharge()
+	}
+}
+
+// closed handles the end of one direction. Without the service's, deliveries may still arrive, but none can be acked.
+func (s *session) closed(from direction) {
+	s.tracker.mu.Lock()
+	defer s.tracker.mu.Unlock()
+	s.at = s.tracker.now()
+	if from == fromService {
+		s.eachChannel((*channel).startClosing)
+	} else {
+		s.end("")
+	}
+}
+
+// end releases the state of the session.
+func (s *session) end(reason string) {
+	s.eachChannel((*channel).end)
+	if s.connected {
+		s.emit(&Event{Kind: Disconnected, Seq: envelope.NoSeq, Text: reason})
+	}
+	s.done, s.streams = true, [2]stream{}
+	s.tracker.charge(&s.charged, 0)
+}
+
+func (s *session) blind(reason string) {
+	s.tracker.incomplete.CompareAndSwap(nil, &reason)
+	s.emit(&Event{Kind: Blind, Seq: envelope.NoSeq, Text: reason})
+	s.done = true // what becomes of its deliveries is unknown, so none is Released
+	s.end("")
+}
+
+func (s *session) emit(e *Event) {
+	if !s.done {
+		e.At, e.Connection = s.at, s.id
+		s.tracker.emit(e)
+	}
+}

@@ -1,0 +1,82 @@
+package wiretap
+
+import (
+	"errors"
+	"strings"
+
+	"spillway/internal/broker/rabbit/frame"
+)
+
+// protocolHeaderSize is the number of bytes that a client sends before its first frame.
+const protocolHeaderSize = 8
+
+var (
+	errTLS      = errors.New("the service uses TLS")
+	errVersion  = errors.New("the service uses another version of AMQP than 0-9-1")
+	errProtocol = errors.New("the service uses another protocol than AMQP")
+)
+
+// stream splits the bytes of one direction into frames.
+type stream struct {
+	needsHeader bool   // the protocol header is not complete yet
+	partial     []byte // the start of a frame, or of the protocol header, from earlier reads
+}
+
+// next consumes bytes of chunk up to the end of the next frame. If whole, f is that frame, and is valid until the next call.
+func (s *stream) next(chunk []byte, f *frame.Frame) (used int, whole bool, err error) {
+	if s.needsHeader {
+		used, err = s.readHeader(chunk)
+		return used, false, err
+	}
+	if len(s.partial) == 0 {
+		if whole, err = split(f, chunk); whole {
+			return f.Size, true, nil
+		}
+		s.partial = append(s.partial, chunk...)
+		return len(chunk), false, err
+	}
+	for {
+		whole, err = split(f, s.partial)
+		if whole {
+			s.partial = s.partial[:0]
+		}
+		if whole || err != nil || used == len(chunk) {
+			return used, whole, err
+		}
+		used += s.fill(max(f.Size, frame.Overhead), chunk[used:])
+	}
+}
+
+// fill appends to partial until it has size bytes, and returns the number appended.
+func (s *stream) fill(size int, chunk []byte) int {
+	n := min(size-len(s.partial), len(chunk))
+	s.partial = append(s.partial, chunk[:n]...)
+	return n
+}
+
+func split(f *frame.Frame, b []byte) (whole bool, err error) {
+	whole, err = f.Split(b)
+	if f.Size > maxFrame {
+		return false, errFrameSize
+	}
+	return whole, err
+}
+
+func (s *stream) readHeader(chunk []byte) (used int, err error) {
+	used = s.fill(protocolHeaderSize, chunk)
+	if len(s.partial) < protocolHeaderSize {
+		return used, nil
+	}
+	header := string(s.partial)
+	s.needsHeader, s.partial = false, s.partial[:0]
+	switch {
+	case header == "AMQP\x00\x00\x09\x01", header == "AMQP\x01\x01\x00\x09": // RabbitMQ speaks 0-9-1 with clients that announce 0-9
+		return used, nil
+	case strings.HasPrefix(header, "AMQP"):
+		return used, errVersion
+	case strings.HasPrefix(header, "\x16\x03"): // a handshake record, RFC 8446 section 5.1
+		return used, errTLS
+	default:
+		return used, errProtocol
+	}
+}

@@ -1,0 +1,154 @@
+package wiretap
+
+import (
+	"maps"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"spillway/internal/envelope"
+)
+
+// tracker is the state that all connections share.
+type tracker struct {
+	run         string
+	place       envelope.IDPlace
+	now         func() time.Time
+	memoryLimit int
+
+	// These two do not need mu, so an observer can read them, and so can a caller that holds an observer's lock.
+	incomplete atomic.Pointer[string]
+	unacked    queueCounts
+
+	mu       sync.Mutex // guards all below, and every session
+	observer Observer
+	backlog  []Event // before Attach
+	event    Event   // the one being observed; a field, so that it is not allocated
+	header   headerSink
+	memory   int // estimated, of all sessions
+	names    map[string]string
+	held     map[int64]heldMessage // by sequence
+	drops    []*drop
+}
+
+// heldMessage is one of the run's messages with unsettled deliveries.
+type heldMessage struct {
+	deliveries int32
+	publishes  uint32 // by the service, while it was held
+}
+
+func newTracker(run string, place envelope.IDPlace) *tracker {
+	return &tracker{
+		run: run, place: place, now: time.Now, memoryLimit: maxMemory, header: headerSink{name: place.Header},
+		unacked: queueCounts{counts: map[string]int{}}, names: map[string]string{}, held: map[int64]heldMessage{},
+	}
+}
+
+func (t *tracker) attach(o Observer) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for i := range t.backlog {
+		o.Observe(&t.backlog[i])
+	}
+	t.observer, t.backlog = o, nil
+}
+
+func (t *tracker) emit(e *Event) {
+	switch {
+	case t.observer != nil:
+		t.event = *e
+		t.observer.Observe(&t.event)
+	case e.Kind != Blind || len(t.backlog) < 2*maxBacklog: // a full backlog gets another Blind from each new connection
+		t.backlog = append(t.backlog, *e)
+	}
+}
+
+// checkLimits returns the shared limit that is exceeded, if any.
+func (t *tracker) checkLimits() error {
+	switch {
+	case t.memory > t.memoryLimit:
+		return errMemory
+	case len(t.backlog) > maxBacklog:
+		return errBacklog
+	default:
+		return nil
+	}
+}
+
+// charge updates the memory of one owner, whose last estimate is in charged.
+func (t *tracker) charge(charged *int, size int) {
+	t.memory += size - *charged
+	*charged = size
+}
+
+// intern returns a copy of a name that is safe to keep. It allocates only for a new one.
+func (t *tracker) intern(name string) string {
+	if known, ok := t.names[name]; ok {
+		return known
+	}
+	if len(t.names) == maxNames {
+		clear(t.names)
+	}
+	name = strings.Clone(name)
+	t.names[name] = name
+	return name
+}
+
+// hold counts a delivery as unsettled.
+func (t *tracker) hold(d *delivery) {
+	if d.seq == envelope.NoSeq {
+		return
+	}
+	m := t.held[d.seq]
+	m.deliveries++
+	t.held[d.seq], d.publishes = m, m.publishes
+	t.unacked.add(d.queue, 1)
+}
+
+// unhold reverses hold.
+func (t *tracker) unhold(d *delivery) {
+	if d.seq == envelope.NoSeq {
+		return
+	}
+	if m := t.held[d.seq]; m.deliveries > 1 {
+		m.deliveries--
+		t.held[d.seq] = m
+	} else {
+		delete(t.held, d.seq)
+	}
+	t.unacked.add(d.queue, -1)
+}
+
+// notePublish records a publish of a message on any connection, for republished.
+func (t *tracker) notePublish(seq int64) {
+	if m, ok := t.held[seq]; ok {
+		m.publishes++
+		t.held[seq] = m
+	}
+}
+
+// republished reports whether the service has published the message of an unsettled delivery since it was delivered.
+func (t *tracker) republished(d *delivery) bool { return t.held[d.seq].publishes != d.publishes }
+
+// queueCounts is a number for each queue. It is safe for concurrent use.
+type queueCounts struct {
+	mu     sync.Mutex
+	counts map[string]int // without zeros
+}
+
+func (q *queueCounts) add(queue string, n int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if n += q.counts[queue]; n == 0 {
+		delete(q.counts, queue)
+	} else {
+		q.counts[queue] = n
+	}
+}
+
+func (q *queueCounts) snapshot() map[string]int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return maps.Clone(q.counts)
+}

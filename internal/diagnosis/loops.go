@@ -1,0 +1,37 @@
+package diagnosis
+
+import "time"
+
+const (
+	// maxLoops bounds the messages whose requeues are counted, to about 5 MiB. A loop shows in the first ones.
+	maxLoops = 1 << 16
+	// loopAt is the number of requeues that makes a loop of a message that was never handled.
+	loopAt = 3
+	// A loop is hot from hotAt requeues on, if they are less than hotInterval apart on average. A backoff is slower than that.
+	hotAt       = 10
+	hotInterval = 500 * time.Millisecond
+)
+
+// loops counts the requeues of each message that had one.
+type loops map[int64]loop
+
+type loop struct {
+	requeues    int64
+	first, last time.Time
+}
+
+func (l loops) add(seq int64, at time.Time) {
+	one, known := l[seq]
+	if !known {
+		if len(l) == maxLoops {
+			return
+		}
+		one.first = at
+	}
+	one.requeues, one.last = one.requeues+1, at
+	l[seq] = one
+}
+
+func (l loop) hot() bool {
+	return l.requeues >= hotAt && l.last.Sub(l.first) < time.Duration(l.requeues-1)*hotInterval
+}

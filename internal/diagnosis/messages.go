@@ -1,0 +1,118 @@
+package diagnosis
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"spillway/internal/result"
+)
+
+// Remedies that several causes share.
+const (
+	ackAfterCommit  = "turn on manual acks, and ack after the commit"
+	addDeadLetter   = "give the queue a dead-letter exchange with a queue bound to it"
+	limitAttempts   = "retry after a delay, limit the attempts, and then dead-letter the message"
+	ackAfterConfirm = "publish with the mandatory flag and confirms, and ack only when the copy was confirmed and not returned"
+	recordID        = "record the message id under a unique key in the transaction of the effect"
+	claimWithEffect = "commit id and effect in one transaction"
+	findCrash       = "find the crash in the service's log, and let a delivery limit dead-letter such a message"
+)
+
+// texts has the message of each cause. The first "; " starts the remedy. placeholders lists what is in braces.
+var texts = [causes]string{
+	lostByAutoAck:     "{messages} lost from {queue} under auto-ack: the broker forgets a message on delivery, so a failed one never comes back; " + ackAfterCommit,
+	lostByAck:         "{messages} acked and lost from {queue}: the service acks before its commit, or after an error; ack after the commit, and retry or dead-letter a message that fails",
+	lostByReject:      "{messages} rejected and lost from {queue}: the queue has no dead-letter route; " + addDeadLetter,
+	lostAfterRequeue:  "{messages} requeued and lost from {queue}: the queue has a delivery limit or TTL, and no dead-letter route; " + addDeadLetter,
+	lostInRequeueLoop: "{messages} requeued {repeats} times and lost from {queue}: the loop ran into a delivery limit or TTL without a dead-letter route; retry after a delay, and " + addDeadLetter,
+	lostInCrashLoop:   "{messages} lost from {queue} after up to {repeats} deliveries without an ack: the service {crashes} until a delivery limit drops the message; " + findCrash,
+
+	copyWasReturned:   "{messages} lost as a copy to {route}: the broker returned it as unroutable, and the service acked the original; bind a queue to that route, " + ackAfterConfirm,
+	copyWasNacked:     "{messages} lost as a copy to {route}: the broker refused it, and the service acked the original; " + ackAfterConfirm,
+	copyClosedChannel: "{messages} lost as a copy to {route}: the broker closed the channel ({failure}), and the service acked the original; fix that error, " + ackAfterConfirm,
+	copyWasDropped:    "{messages} lost as a copy to {route}: a queue took it, and dropped it by a TTL or length limit without a dead-letter route; " + addDeadLetter,
+	copyVanished:      "{messages} lost as a copy to {route}: no queue is bound to that route, or the queue dropped it; check the route, " + ackAfterConfirm,
+
+	doubledByPublish:     "{messages} applied more than once after a duplicate publish: the service is not idempotent; " + recordID,
+	doubledByRedelivery:  "{messages} applied more than once after a redelivery: the service is not idempotent; " + recordID,
+	doubledByRetry:       "{messages} applied more than once after a retry: the service is not idempotent; " + recordID,
+	doubledInOneDelivery: "{messages} applied more than once in a single delivery: a retry inside the service is not idempotent, or service.done counts one effect twice; " + recordID,
+	doubled:              "{messages} applied more than once: the service is not idempotent; " + recordID,
+
+	stuckInCrashLoop:   "{messages} delivered up to {repeats} times from {queue} and never settled{behind}: the service {crashes}; " + findCrash,
+	stuckInRequeueLoop: "{messages} requeued {repeats} times to {queue} and never handled{behind}: the service requeues a failing message without a limit; " + limitAttempts,
+	heldUnsettled:      "{messages} held from {queue} for {idle} without an ack or reject{behind}: {stall}; settle every delivery, also after an error, and give the handler a timeout",
+	withoutConsumer:    "{messages} left in {queue} without a consumer for {abandoned}: the service did not consume again after its consumer ended{reason}; reconnect and consume again, or exit so that a supervisor restarts it",
+	withoutEffect:      "{messages} recorded as handled without an effect{retried}: the service commits the id before the effect, or refuses more than expect.without_effect allows; " + claimWithEffect,
+
+	withoutEffectAfterRetry: "{messages} recorded as handled without an effect, each after a second delivery: the service seems to commit the id before the effect; " + claimWithEffect + ", and set expect.without_effect to fail on this",
+	parkedAfterCrashLoop:    "{messages} parked after up to {repeats} deliveries from {queue} without an ack: the service {crashes}; find the crash in the service's log",
+	hotLoop:                 "{messages} requeued {repeats} times to {queue} without a backoff: each failure loads broker and database at once again; " + limitAttempts,
+	usesAutoAck:             "{messages} delivered from {queue} under auto-ack: a crash or an error loses what the service holds; " + ackAfterCommit,
+	ackedBeforeConfirm:      "{messages} acked before the broker had confirmed the copy: a refused copy or a lost connection loses the message; " + ackAfterConfirm,
+	unlimitedPrefetch:       "{messages} delivered from {queue} without a prefetch limit: one consumer takes a whole backlog into its memory; set a prefetch count (basic.qos)",
+}
+
+func (j *join) message(c cause) string { return j.placeholders(&j.groups[c], c).Replace(texts[c]) }
+
+func (j *join) placeholders(g *group, c cause) *strings.Replacer {
+	state := g.queue.atStop
+	var route, failure string
+	if g.route != nil {
+		route, failure = g.route.String()+when(g.several, " and others"), g.route.failure
+	}
+	retried := j.groups[withoutEffectAfterRetry].messages
+	stall := "the service leaves some deliveries unanswered"
+	if state.full > 0 {
+		stall = fmt.Sprintf("the prefetch of %d is full, so the broker delivers no more", state.full)
+	}
+	crashes := "closes its channel or connection each time it holds such a message"
+	if j.audit.Exits >= crashAt {
+		crashes = "crashes each time it holds such a message"
+	}
+	return strings.NewReplacer(
+		"{messages}", g.subject(kinds[c].problem != 0),
+		"{queue}", clause(g.queue.counts.Queue)+when(g.several, " and other queues"),
+		"{route}", clause(route),
+		"{failure}", clause(failure),
+		"{repeats}", number(g.repeats),
+		"{behind}", when(j.behind(g) > 0, ", with "+number(j.behind(g))+" more waiting"),
+		"{retried}", when(retried > 0, ", "+number(retried)+" after a second delivery"),
+		"{idle}", span(state.idle),
+		"{abandoned}", span(state.abandoned),
+		"{reason}", when(state.reason != "", " ("+clause(state.reason)+")"),
+		"{stall}", stall,
+		"{crashes}", crashes,
+	)
+}
+
+// subject counts the messages of a group, with its verb. Of harmed ones it says how many were broken on purpose.
+func (g *group) subject(harmed bool) string {
+	noun, verb := " messages", " were"
+	if g.messages == 1 {
+		noun, verb = " message", " was"
+	}
+	switch {
+	case !harmed || g.bad == 0:
+	case g.bad == g.messages:
+		noun += " that load.bad broke on purpose"
+	default:
+		noun += " (" + number(g.bad) + " broken on purpose by load.bad)"
+	}
+	return number(g.messages) + noun + verb
+}
+
+func when(condition bool, text string) string {
+	if condition {
+		return text
+	}
+	return ""
+}
+
+// clause keeps a name or a reason from ending the headline of a message.
+func clause(text string) string { return strings.ReplaceAll(text, "; ", ", ") }
+
+func number(n int64) string { return result.NumberText(float64(n)) }
+
+func span(d time.Duration) string { return result.SpanText(d.Seconds()) }

@@ -67,6 +67,7 @@ func (r *run) assemble() error {
 	if err := r.faults.Prepare(r.workers); err != nil {
 		return environment("%w", err)
 	}
+	r.attachTap()
 	return r.openMonitor()
 }
 
@@ -116,7 +117,7 @@ func (r *run) addFaults() error {
 	r.faults = faults.New(faults.Config{
 		Profile: r.o.Profile, Plan: r.plan, Base: r.base, Messages: r.ledger, Links: r.monitor, Changed: r.monitor.Fault, Unobserved: r.o.Unobserved,
 		Control: r.controlOf, Login: r.broker.About, Depths: r.readyDepths, Broker: r.site, DeclaredAt: r.declaredAt,
-		Service: r.service, Database: r.db, BrokerLink: r.brokerLink, DatabaseLink: r.databaseLink,
+		Service: r.service, Tap: r.tap, Database: r.db, BrokerLink: r.brokerLink, DatabaseLink: r.databaseLink,
 	})
 	r.parts = append(r.parts, r.faults)
 	return nil

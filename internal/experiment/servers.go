@@ -13,6 +13,7 @@ import (
 	"spillway/internal/fault"
 	"spillway/internal/stack"
 	"spillway/internal/topology"
+	"spillway/internal/wiretap"
 )
 
 // servers owns all connections of a run to broker and database, and what it has made there.
@@ -32,6 +33,7 @@ type servers struct {
 	inDatabase cleanup.Resource // what the run has there; the zero value without a database
 
 	service     *service.Service  // the user's own, which works on them; nil in a run of our workers
+	tap         *wiretap.Proxy    // between the service and the broker; nil unless it is observed on the wire
 	watchdog    *cleanup.Watchdog // nil in a run whose leftovers may stay
 	serverExits serverExits
 	logEnds     map[string]string // of the servers' logs, when the run began
@@ -45,6 +47,9 @@ func (r *servers) say(format string, args ...any) {
 func (r *servers) close() {
 	if r.service != nil {
 		r.service.Close()
+	}
+	if r.tap != nil {
+		r.tap.Close()
 	}
 	if r.site != nil {
 		r.site.Close()

@@ -34,6 +34,9 @@ func (r *run) serversOfService() (*service.Servers, error) {
 		return nil, err
 	}
 	s.Trust.Moved = moved && trust.ServerName != ""
+	if err := r.startTap(&s.AMQP); err != nil {
+		return nil, err
+	}
 	if moved, err = lead(r.databaseLink, &s.Postgres.Host); err == nil && moved && postgres.ChecksName(database) {
 		err = environment("delays and faults of the network at the database: %w: the service finds a proxy at %s, whose name is not that in the certificate of %s; "+
 			"set sslmode to verify-ca in the address of the database", fault.ErrUnavailable, s.Postgres.Host, database.Hostname())

@@ -16,6 +16,7 @@ import (
 	"spillway/internal/stack"
 	"spillway/internal/storm"
 	"spillway/internal/topology"
+	"spillway/internal/wiretap"
 	"spillway/workers"
 	"spillway/workers/service"
 )
@@ -32,6 +33,8 @@ type Runner struct {
 	debtMax  int             // messages in tiers, at most
 	evidence evidence
 	slow     *slowAnswers // nil when no fault asks for it
+
+	watchers []wiretap.Observer // faults that take their evidence from the wire; appended to in Prepare only
 }
 
 // Config is what a Runner needs.
@@ -51,8 +54,9 @@ type Config struct {
 	Broker                   admin.Breakable
 	DeclaredAt               time.Time // when its queues were
 	Database                 Database
-	Service                  Service     // the user's own; of no use in a run without
-	BrokerLink, DatabaseLink *fault.Link // nil when no fault asks for one
+	Service                  Service        // the user's own; of no use in a run without
+	Tap                      *wiretap.Proxy // nil unless that service is observed on the wire
+	BrokerLink, DatabaseLink *fault.Link    // nil when no fault asks for one
 }
 
 // Messages is what the ledger knows of them.
@@ -149,6 +153,13 @@ func (r *Runner) WorkObservers() event.Work {
 		all = append(all, r.slow)
 	}
 	return all
+}
+
+// Observe implements wiretap.Observer.
+func (r *Runner) Observe(e *wiretap.Event) {
+	for _, w := range r.watchers {
+		w.Observe(e)
+	}
 }
 
 // Meter returns the source of the retry storm size, or nil if it cannot be measured. The result has the peak of what was polled from it.

@@ -1,0 +1,66 @@
+package experiment
+
+import (
+	"net"
+	"net/url"
+
+	"spillway/internal/envelope"
+	"spillway/internal/profile"
+	"spillway/internal/wiretap"
+)
+
+// startTap starts the wire observer in front of the broker, if the profile and the address allow it, and points the address at it.
+func (r *run) startTap(broker *url.URL) error {
+	wire, err := observesWire(r.o.Profile.Service.Observe, broker.Scheme)
+	if !wire {
+		return err
+	}
+	id, _ := envelope.ParseIDPlace(r.o.Profile.Message.ID) // validated with the profile
+	r.tap, err = wiretap.Listen(wiretap.Config{Host: proxyHost, Upstream: broker.Host, Run: r.o.RunID, ID: id})
+	if err != nil {
+		return environment("service.observe: %w", err)
+	}
+	broker.Host = net.JoinHostPort(proxyHost, r.tap.Port())
+	return nil
+}
+
+// observesWire resolves service.observe for a service that the run starts.
+func observesWire(mode, scheme string) (bool, error) {
+	plain := scheme == "amqp"
+	if mode == profile.ObserveWire && !plain {
+		return false, environment("service.observe: wire cannot read frames inside TLS; give the broker's amqp:// address, or set service.observe to outside")
+	}
+	return plain && mode != profile.ObserveOutside, nil
+}
+
+// attachTap passes the proxy's events to every part that observes them.
+func (r *run) attachTap() {
+	if r.tap == nil {
+		return
+	}
+	var all wireObservers
+	for _, p := range r.parts {
+		if o, ok := p.(wiretap.Observer); ok {
+			all = append(all, o)
+		}
+	}
+	r.tap.Attach(all)
+}
+
+// wireIncomplete says why the proxy has not seen all of the service's traffic; "" if it has, or if there is none.
+func (r *run) wireIncomplete() string {
+	if r.tap == nil {
+		return ""
+	}
+	return r.tap.Incomplete()
+}
+
+// wireObservers fans events out to several observers, in order.
+type wireObservers []wiretap.Observer
+
+// Observe implements wiretap.Observer.
+func (all wireObservers) Observe(e *wiretap.Event) {
+	for _, o := range all {
+		o.Observe(e)
+	}
+}

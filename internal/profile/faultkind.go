@@ -113,6 +113,7 @@ var (
 	evidenceRounds      = Evidence{Name: "rounds", Doc: "times that something was killed or closed", Informative: true}
 	evidenceBlocked     = Evidence{Name: "blocked_seconds", Doc: "time in which a publishing connection was blocked"}
 	evidenceCopies      = Evidence{Name: "copies_refused", Doc: "copies to a retry tier or to parking that the broker returned or nacked"}
+	evidenceNotEnqueued = Evidence{Name: "not_enqueued", Doc: "messages that your own service rejected, or published without confirms, and that the unavailable queue did not take"}
 	evidenceService     = Evidence{Name: "service_packets", Doc: "packets between your own service and the target; with such a service the only evidence of `network.*`"}
 	evidenceSlow        = Evidence{Name: "slow_answers", Doc: "confirms, or for faults of the database handler calls, that took longer than the delay; for `network.bandwidth`, than 0.1 s"}
 )
@@ -144,6 +145,9 @@ func serviceFaultKinds() []FaultKind {
 		{Name: FaultServiceFreeze, Doc: "A process of your own service is frozen.",
 			Evidence: []Evidence{{Name: "processes_frozen", Doc: "frozen processes of your own service"}}},
 		{Name: FaultServiceStop, Doc: "Your own service is stopped normally (SIGTERM).", Evidence: ended},
+		{Name: FaultServiceLostAck, Takes: []string{"times", "point"},
+			Doc:      "An ack of your own service is dropped and its connection closed, one or more `times`; `point` says whether it must follow a retry.",
+			Evidence: []Evidence{{Name: "acks_dropped", Doc: "acks of your own service that did not reach the broker"}, evidenceRounds}},
 	}
 }
 
@@ -201,9 +205,9 @@ func clusterFaultKinds() []FaultKind {
 func topologyFaultKinds() []FaultKind {
 	return []FaultKind{
 		{Name: FaultBindingRemoved, Takes: []string{"binding"}, Doc: "New messages or retries have no route, since their `binding` is removed.",
-			Evidence: []Evidence{{Name: "returned", Doc: "messages from the producer that the broker returned"}, evidenceCopies}},
+			Evidence: []Evidence{{Name: "returned", Doc: "messages from the producer that the broker returned"}, evidenceCopies, evidenceNotEnqueued}},
 		{Name: FaultParkingUnavailable, Takes: []string{"by"}, Doc: "Nothing can be parked: the parking queue has no binding, or is full (`by`).",
-			Evidence: []Evidence{evidenceCopies, {Name: "dead_letters_held", Doc: "messages that the broker still held for parking at the end"}}},
+			Evidence: []Evidence{evidenceCopies, {Name: "dead_letters_held", Doc: "messages that the broker still held for parking at the end"}, evidenceNotEnqueued}},
 		{Name: FaultPolicyRemoved, Doc: "The policies of the retry tiers are removed, so messages in the tiers are lost.",
 			Evidence: []Evidence{{Name: "overdue_retries", Doc: "messages that were in a tier for longer than its delay at the end"}}},
 	}

@@ -255,7 +255,7 @@ var table = []Field{
 	{Path: "faults[].fail.refused", Doc: "Share that ends in a business refusal, which is a result.", Default: "0", Range: from(0, 1)},
 	{Path: "faults[].fail.dies", Alias: "crashes", Doc: "Share of messages whose handler always crashes.", Default: "0", Range: from(0, 1)},
 	{Path: "faults[].fail.unknown", Doc: "Share that fails with an error of no known class.", Default: "0", Range: from(0, 1)},
-	{Path: "faults[].times", Doc: "Of broker.close-connections, workers.kill and service.kill: how often, evenly over the window.", Default: "1", Range: from(1, 1000)},
+	{Path: "faults[].times", Doc: "Of broker.close-connections, workers.kill, service.kill and service.lost-ack: how often, evenly over the window.", Default: "1", Range: from(1, 1000)},
 	{Path: "faults[].side", Doc: "Of broker.close-connections: whose. workers are those of your own service, if there is one.", Default: SideBoth, Choices: []string{SideProducer, SideWorkers, SideBoth}},
 	{Path: "faults[].point", Doc: "Of workers.kill and service.lost-ack: where a delivery must have come to. before-commit (not for a service): claim and stock are in an open transaction. after-commit: committed, not acked. after-retry: the copy in a tier is confirmed, the original not acked.", Default: PointAfterCommit, Choices: []string{PointBeforeCommit, PointAfterCommit, PointAfterRetry}},
 	{Path: "faults[].leave", Doc: "Of postgres.pool-squeeze: connections of the workers' pool that are left.", Unit: "connections", Default: "1", Range: from(1, 10_000)},

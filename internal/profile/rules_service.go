@@ -123,7 +123,7 @@ func userServiceIsAlone(j *ruleContext) {
 		j.keysFit(at(j.Profile, s.path).Addr().Interface(), without, s.takes, s.path, s.why)
 	}
 	for i, f := range j.Faults {
-		if why := notForAUserService(f.Kind); why != "" {
+		if why := notForAUserService(f); why != "" {
 			j.report(fmt.Sprintf("faults.%d.kind", i), "%s %s", f.Kind, why)
 		}
 	}

@@ -37,9 +37,10 @@ var makers = map[string]func(*Runner, profile.Fault) fault.Fault{
 	profile.FaultReset:     (*Runner).networkFault,
 	profile.FaultBandwidth: (*Runner).networkFault,
 
-	profile.FaultServiceKill:   (*Runner).serviceKill,
-	profile.FaultServiceFreeze: (*Runner).serviceFreeze,
-	profile.FaultServiceStop:   (*Runner).serviceStop,
+	profile.FaultServiceKill:    (*Runner).serviceKill,
+	profile.FaultServiceFreeze:  (*Runner).serviceFreeze,
+	profile.FaultServiceStop:    (*Runner).serviceStop,
+	profile.FaultServiceLostAck: (*Runner).lostAck,
 
 	profile.FaultWorkersFail:   (*Runner).workersFail,
 	profile.FaultWorkersKill:   (*Runner).workersKill,

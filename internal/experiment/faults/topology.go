@@ -17,6 +17,9 @@ func (r *Runner) bindingRemoved(f profile.Fault) fault.Fault {
 	if f.Binding == profile.BindingRetry {
 		target = admin.RetryTiers
 	}
+	if r.Profile.Service.Given() {
+		return r.blockQueues(f, target)
+	}
 	unbound := r.Broker.Unbind(target)
 	return &fault.HeldFault{
 		Name: f.Kind, Unavailable: Unsupported(r.Profile, f), Ping: unbound.Ping,
@@ -55,6 +58,9 @@ const answerPoll = 5 * time.Millisecond
 
 // parkingUnavailable keeps messages from the parking lot. With park_via reject the broker holds them, and says how many.
 func (r *Runner) parkingUnavailable(f profile.Fault) fault.Fault {
+	if r.Profile.Service.Given() {
+		return r.blockQueues(f, admin.Parking)
+	}
 	var held atomic.Int64
 	closed := r.Broker.Unbind(admin.Parking)
 	if f.By == profile.ByLength {

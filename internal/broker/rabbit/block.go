@@ -1,0 +1,127 @@
+package rabbit
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"net/http"
+	"regexp"
+	"slices"
+
+	"spillway/internal/broker/admin"
+	"spillway/internal/topology"
+)
+
+var _ admin.Blocker = (*site)(nil)
+
+// blockPolicyPrefix starts the name of the policy that blocks a queue.
+const blockPolicyPrefix = "spillway-blocked."
+
+var (
+	errDropsHead     = errors.New("it is declared with x-overflow drop-head, so a length limit would delete its messages")
+	errPolicyUnknown = errors.New("the broker does not report its policy")
+)
+
+// Block implements admin.Blocker with a length limit of 0. Only one policy applies to a queue, so the limit is in a policy of the highest priority that
+// repeats the effective one. The user's policies are never changed, and apply again when that one is deleted.
+func (s *site) Block(queues []string) admin.Disruption {
+	forEach := func(do func(ctx context.Context, queue string) error) func(context.Context) error {
+		return func(ctx context.Context) error {
+			if s.Management == nil {
+				return errNoManagement
+			}
+			return together(ctx, queues, func(_ int, queue string) error { return do(ctx, queue) })
+		}
+	}
+	unblock := func(ctx context.Context, queue string) error {
+		return s.DeletePolicy(ctx, s.Scope(), blockPolicyPrefix+queue)
+	}
+	exists := func(ctx context.Context, queue string) error {
+		_, err := s.Depth(ctx, queue)
+		return err
+	}
+	return admin.Disruption{Hold: admin.Hold(forEach(s.block), forEach(unblock)), Ping: forEach(exists)}
+}
+
+// block sets the overflow behaviour before the limit. A classic queue that gets both at once applies the limit first, and drops its messages.
+func (s *site) block(ctx context.Context, queue string) error {
+	definition, err := s.policyToExtend(ctx, queue)
+	if err != nil {
+		return fmt.Errorf("block queue %q: %w", queue, err)
+	}
+	policy := topology.Policy{
+		Name: blockPolicyPrefix + queue, Pattern: "^" + regexp.QuoteMeta(queue) + "$", ApplyTo: "queues", Priority: math.MaxInt32, Definition: definition,
+	}
+	apply := func(key string, value any) error {
+		definition[key] = value
+		if err := s.PutPolicy(ctx, s.Scope(), policy); err != nil {
+			return err
+		}
+		_, err := s.Depth(ctx, queue) // the queue responds after it has applied the policy
+		return err
+	}
+	if err := apply("overflow", "reject-publish"); err != nil {
+		return err
+	}
+	return apply("max-length", 0)
+}
+
+// policyToExtend returns the effective policy of a queue, with the JSON types of its values.
+func (s *site) policyToExtend(ctx context.Context, queue string) (map[string]any, error) {
+	q, err := s.describe(ctx, queue)
+	if err != nil {
+		return nil, err
+	}
+	definition := map[string]any{}
+	switch {
+	case q.Type != topology.Quorum && q.Arguments["x-overflow"] == "drop-head": // in a classic queue, the argument overrides the policy
+		return nil, errDropsHead
+	case !bytes.HasPrefix(q.Policy, []byte("{")): // the API writes an empty object as an empty list
+		return definition, nil
+	}
+	decoder := json.NewDecoder(bytes.NewReader(q.Policy))
+	decoder.UseNumber()
+	err = decoder.Decode(&definition)
+	return definition, err
+}
+
+// queueWithPolicy is a queue as the management API lists it.
+type queueWithPolicy struct {
+	Name      string          `json:"name"`
+	Type      string          `json:"type"`
+	Arguments settings        `json:"arguments"`
+	Policy    json.RawMessage `json:"effective_policy_definition"`
+}
+
+// describe finds a queue in the list of all: only that has the policy of a new classic queue (RabbitMQ 4.3). Version 3.10 needs the statistics.
+func (s *site) describe(ctx context.Context, queue string) (*queueWithPolicy, error) {
+	for _, query := range []string{"?disable_stats=true&", "?"} {
+		var all []queueWithPolicy
+		if err := s.do(ctx, http.MethodGet, path(KindQueues, s.Scope())+query+"columns=name,type,arguments,effective_policy_definition", nil, &all); err != nil {
+			return nil, err
+		}
+		if i := slices.IndexFunc(all, func(q queueWithPolicy) bool { return q.Name == queue && q.Policy != nil }); i >= 0 {
+			return &all[i], nil
+		}
+	}
+	return nil, errPolicyUnknown
+}
+
+// BindingsOf implements admin.Blocker.
+func (s *site) BindingsOf(ctx context.Context, queue string) ([]topology.Binding, error) {
+	if s.Management == nil {
+		return nil, errNoManagement
+	}
+	listed, err := read[[]struct {
+		Source string `json:"source"`
+		Key    string `json:"routing_key"`
+	}](ctx, s.Management, fmt.Sprintf("list the bindings of queue %q", queue), KindQueues, s.Scope(), queue, "bindings")
+	bindings := make([]topology.Binding, len(listed))
+	for i, b := range listed {
+		bindings[i] = topology.Binding{Exchange: b.Source, Queue: queue, Key: b.Key}
+	}
+	return bindings, err
+}

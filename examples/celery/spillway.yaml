@@ -1,0 +1,19 @@
+name: celery
+description: A Celery task with late acks, retries with backoff, and a dead-letter queue.
+load: {rate: 50, duration: 10s}
+message:
+  exchange: celery
+  routing_key: celery
+  body: message.json
+  properties: {content_type: application/json, content_encoding: utf-8}
+  headers: {task: tasks.reserve}
+  id: header:id
+service:
+  command: [celery, --workdir, examples/celery, --app, tasks, worker, --concurrency, "2"]
+  env: {CELERY_BROKER_URL: "{{amqp}}", DATABASE_URL: "{{postgres}}", QUEUE_TYPE: classic}
+  queue: celery
+  done:
+    sql: select message_id, processed_at from processed_messages where processed_at >= $1
+    effects: select message_id, count(*) from reservations group by message_id
+setup:
+  sql: [schema.sql]

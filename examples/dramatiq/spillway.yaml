@@ -1,0 +1,17 @@
+name: dramatiq
+description: A Dramatiq actor, whose retries wait unacked in default.DQ and whose failures go to default.XQ.
+load: {rate: 50, duration: 10s}
+message:
+  routing_key: default
+  body: message.json
+  properties: {content_type: application/json}
+  id: body:/message_id
+service:
+  command: [dramatiq, actors, --path, examples/dramatiq, --processes, "1", --threads, "4"]
+  env: {AMQP_URL: "{{amqp}}", DATABASE_URL: "{{postgres}}"}
+  queue: default
+  done:
+    sql: select message_id, processed_at from processed_messages where processed_at >= $1
+    effects: select message_id, count(*) from reservations group by message_id
+setup:
+  sql: [schema.sql]

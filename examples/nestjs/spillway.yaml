@@ -1,0 +1,17 @@
+name: nestjs
+description: A NestJS microservice with manual acks, a retry queue with a TTL, and a dead-letter queue.
+load: {rate: 50, duration: 10s}
+message:
+  routing_key: orders
+  body: message.json
+  properties: {content_type: application/json}
+  id: body:/data/id
+service:
+  command: [node, examples/nestjs/dist/main.js]
+  env: {AMQP_URL: "{{amqp}}", DATABASE_URL: "{{postgres}}"}
+  queue: orders
+  done:
+    sql: select message_id, processed_at from processed_messages where processed_at >= $1
+    effects: select message_id, count(*) from reservations group by message_id
+setup:
+  sql: [schema.sql]

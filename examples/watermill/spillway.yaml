@@ -1,0 +1,17 @@
+name: watermill
+description: A Watermill router with the Retry and PoisonQueue middleware.
+load: {rate: 50, duration: 10s}
+message:
+  routing_key: orders
+  body: message.json
+  properties: {content_type: application/json}
+  id: header:_watermill_message_uuid
+service:
+  command: [examples/watermill/inventory]
+  env: {AMQP_URL: "{{amqp}}", DATABASE_URL: "{{postgres}}"}
+  queue: orders
+  done:
+    sql: select message_id, processed_at from processed_messages where processed_at >= $1
+    effects: select message_id, count(*) from reservations group by message_id
+setup:
+  sql: [schema.sql]

@@ -83,18 +83,3 @@ func TestDefinitions_brokerDecidesPolicies(t *testing.T) {
 		t.Errorf("the kept profile ran with %v, want %v", again.Run.Replays, r.Run.Replays)
 	}
 }
-
-func TestDefinitions_unknownParkingIsNotLoss(t *testing.T) {
-	t.Parallel()
-	long(t)
-	bind := func(queue string) string {
-		return `{"vhost": "/", "source": "amq.fanout", "destination": "` + queue + `", "destination_type": "queue", "routing_key": "", "arguments": {}},`
-	}
-	args, _ := shortExample(t, badOrders,
-		change{"definitions.json", `"dead-letter-exchange": ""`, `"dead-letter-exchange": "amq.fanout"`},
-		change{"definitions.json", `"bindings": [`, `"bindings": [` + bind("inventory.orders.parking") + bind("inventory.events")})
-	r := runProfile(t, sharedServers(t).call(append(args, "--keep=false", "--set", "drain.timeout=3s")...), 5)
-	if text := r.finding(t, "account"); r.Messages.Lost != 0 || !strings.Contains(text, "name their queue in service.parking") {
-		t.Errorf("%d lost: %s", r.Messages.Lost, text)
-	}
-}

@@ -12,6 +12,7 @@ import (
 	"spillway/internal/experiment/part"
 	"spillway/internal/ledger"
 	"spillway/internal/postgres"
+	"spillway/internal/result"
 )
 
 // auditTimeout bounds the reading of the truth of so many messages. The database gives ten million rows a minute, and this is five times that, beside
@@ -40,13 +41,16 @@ func (r *run) audit() {
 		truth.Unaudited(what)
 	}
 	r.on = r.environment() // the last messages may still be on their way from one queue to the next
-	if r.plan.InUse {
+	switch vhost := r.vhost(); {
+	case r.plan.InUse:
 		r.readInUse(ctx, truth)
-	} else {
+	case vhost != nil:
+		r.readVhost(ctx, vhost, truth)
+	default:
 		r.readBroker(ctx, truth)
 	}
 	r.Account = r.ledger.Account(truth)
-	r.Exceptions = func(func(ledger.Exception) bool) {}
+	r.Exceptions = r.ledger.Exceptions(truth, r.Account)
 	r.phases = append(r.phases, phase(part.PhaseAudit, start, r.base.Now()))
 }
 
@@ -132,6 +136,7 @@ func (r *run) readBroker(ctx context.Context, truth *ledger.Truth) {
 	}
 	reading.note(contents.Found)
 	truth.Kept(contents.Kept)
+	truth.QueuesRead()
 	for _, p := range r.parts {
 		if reads, ok := p.(eventReader); ok {
 			r.readEvents(contents.Found, reads, truth)
@@ -178,7 +183,7 @@ func (r *queueReading) note(found map[string][]admin.Stored) {
 		}
 		where := r.run.placeOf(queue)
 		for _, m := range messages[r.noted[queue]:] {
-			r.truth.Stored(m.Sequence(r.run.o.RunID), where)
+			r.truth.StoredIn(queue, m.Sequence(r.run.o.RunID), where)
 		}
 		r.noted[queue] = len(messages)
 	}
@@ -190,6 +195,24 @@ func (r *queueReading) missing(found map[string][]admin.Stored) bool {
 	r.note(found)
 	account := r.run.ledger.Account(r.truth)
 	return account.Absent > 0
+}
+
+// queuesAtEnd returns where the parked and queued messages are; nil if that is unknown.
+func (r *run) queuesAtEnd() []result.QueueAtEnd {
+	a := &r.Account
+	counts := a.Queues
+	if r.plan.InUse && a.Queued == 0 && a.Parked > 0 { // of a running service, only the parking queue is known
+		counts = []ledger.QueueCount{{Name: r.plan.Parking, Role: ledger.InParking, Messages: a.Parked}}
+	}
+	if counts == nil || r.o.Unobserved {
+		return nil
+	}
+	roles := [...]string{ledger.InWork: result.RoleWork, ledger.InTier: result.RoleRetry, ledger.InParking: result.RoleParking}
+	queues := make([]result.QueueAtEnd, len(counts))
+	for i, c := range counts {
+		queues[i] = result.QueueAtEnd{Name: c.Name, Role: roles[c.Role], Messages: c.Messages}
+	}
+	return queues
 }
 
 // left tells where the run's messages are.

@@ -1,6 +1,7 @@
 package experiment
 
 import (
+	"iter"
 	"sync/atomic"
 	"time"
 
@@ -17,6 +18,8 @@ type messageLog interface {
 	View(now time.Duration) ledger.View
 	Span() int64
 	Account(t *ledger.Truth) ledger.Account
+	Exceptions(t *ledger.Truth, a ledger.Account) iter.Seq[ledger.Exception]
+	Unresolved(seq int64) bool
 	Redriven(seq int64, at time.Duration)
 	Expired(now time.Duration, f func(seq int64))
 	Emptied(at time.Duration)
@@ -78,6 +81,14 @@ func (t *countsOnly) Keep(int, time.Duration) {}
 
 // Expired calls nobody, for the same reason.
 func (t *countsOnly) Expired(time.Duration, func(int64)) {}
+
+// Exceptions returns none, for the same reason.
+func (t *countsOnly) Exceptions(*ledger.Truth, ledger.Account) iter.Seq[ledger.Exception] {
+	return func(func(ledger.Exception) bool) {}
+}
+
+// Unresolved returns false, for the same reason.
+func (t *countsOnly) Unresolved(int64) bool { return false }
 
 // Acked implements event.WorkObserver.
 func (t *countsOnly) Acked(n int, _ time.Duration) { t.acked.Add(int64(n)) }

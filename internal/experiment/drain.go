@@ -9,6 +9,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/envelope"
 	"spillway/internal/experiment/part"
+	"spillway/internal/experiment/service"
 	"spillway/internal/ledger"
 	"spillway/internal/redrive"
 	"spillway/internal/result"
@@ -37,6 +38,11 @@ func (r *run) drain(ctx context.Context) bool {
 		return false
 	}
 	r.Drained = r.settle(ctx, "drain")
+	if vhost := r.vhost(); vhost != nil { // the last count of the queues that go away with the service
+		polling, cancel := context.WithTimeout(ctx, closeTimeout)
+		defer cancel()
+		_, _ = vhost.Poll(polling, 0) // the audit reports a broker that does not respond
+	}
 	return true
 }
 
@@ -48,7 +54,7 @@ func (r *run) settle(ctx context.Context, what string) bool {
 	switch ending {
 	case ledger.Settled:
 	case ledger.Silent:
-		r.say("%s: the queues are empty, but of %d messages nobody has told the end", what, v.Backlog+v.Pending)
+		r.say("%s: the queues are empty, but of %d messages nobody has told the end", what, v.Backlog+v.Pending+v.Unreported)
 	default:
 		why := fmt.Sprintf("not done after %v", r.o.Profile.Drain.Timeout)
 		if ctx.Err() == nil {
@@ -65,6 +71,9 @@ type path struct {
 	messageLog messageLog
 	ready      func(ctx context.Context) (int, error) // in the work queues and tiers
 
+	// parked returns the number of unresolved messages in parking queues of which no event tells; nil where there are no such queues.
+	parked func(ctx context.Context) int
+
 	shared     bool         // others use the queues, too: what lies there need not be the run's
 	unattended *atomic.Bool // whether all workers have ended
 
@@ -73,16 +82,44 @@ type path struct {
 }
 
 func (r *run) path() *path {
-	return &path{now: r.base.Now, messageLog: r.ledger, since: r.base.Now(), shared: r.plan.InUse, unattended: &r.unattended, ready: func(ctx context.Context) (int, error) {
-		ready, err := r.readyDepths(ctx)
-		delete(ready, r.plan.Parking)
-		delete(ready, r.plan.EventsQueue)
-		total := 0
-		for _, n := range ready {
-			total += n
+	p := &path{now: r.base.Now, messageLog: r.ledger, since: r.base.Now(), shared: r.plan.InUse, unattended: &r.unattended, ready: r.readyInPlan}
+	if vhost := r.vhost(); vhost != nil {
+		p.ready = func(ctx context.Context) (int, error) { return r.pendingIn(ctx, vhost) }
+		p.parked = func(ctx context.Context) int { return r.parkedIn(ctx, vhost) }
+	}
+	return p
+}
+
+// readyInPlan returns the ready messages in the plan's work queues and tiers.
+func (r *run) readyInPlan(ctx context.Context) (total int, err error) {
+	ready, err := r.readyDepths(ctx)
+	delete(ready, r.plan.Parking)
+	delete(ready, r.plan.EventsQueue)
+	for _, n := range ready {
+		total += n
+	}
+	return total, err
+}
+
+// pendingIn returns the messages to wait for in a virtual host. Those that may be foreign or output events count only while the run has unresolved ones.
+func (r *run) pendingIn(ctx context.Context, vhost *service.Vhost) (int, error) {
+	onPath, others, err := vhost.Pending(ctx)
+	v := r.ledger.View(r.base.Now())
+	return onPath + min(others, unresolved(&v)), err
+}
+
+func (r *run) parkedIn(ctx context.Context, vhost *service.Vhost) (n int) {
+	for seq := range vhost.Parked(ctx) {
+		if r.ledger.Unresolved(seq) {
+			n++
 		}
-		return total, err
-	}}
+	}
+	return n
+}
+
+// unresolved returns the number of messages that are not known to be handled or parked.
+func unresolved(v *ledger.View) int {
+	return v.Backlog + v.Pending + v.Unreported + v.Held + v.RetryDebt
 }
 
 // settle looks until the path has come to its end, or ctx has, or there is work left and nobody to do it.
@@ -93,19 +130,30 @@ func (p *path) settle(ctx context.Context) (ledger.Ending, ledger.View) {
 		if ending := signs.Ending(); ending != ledger.Going {
 			return ending, signs.View
 		}
+		if p.restIsParked(ctx, &signs) {
+			return ledger.Settled, signs.View
+		}
 		if unattended && signs.Work() || !broker.Wait(ctx, drainPoll(p.now()-began)) {
 			return ledger.Going, signs.View
 		}
 	}
 }
 
+// peekAfter is how long nothing must have moved before parking queues are peeked into. Most drains end before that.
+const peekAfter = 500 * time.Millisecond
+
+// restIsParked reports whether all work and retry queues are empty, and every unresolved message is in a parking queue.
+func (p *path) restIsParked(ctx context.Context, s *ledger.Signs) bool {
+	return p.parked != nil && s.Ready == 0 && !s.Work() && s.Still >= peekAfter && p.parked(ctx) >= unresolved(&s.View)
+}
+
 // look takes the signs. The broker is not asked while the events tell that there is work.
 func (p *path) look(ctx context.Context) ledger.Signs {
 	c := p.messageLog.Counts()
-	moved := c.Delivered + c.Acked + c.Released + c.Confirmed + c.Retried
+	moved := c.Delivered + c.Acked + c.Released + c.Confirmed + c.Retried + c.Applied
 	v := p.messageLog.View(p.now())
 	s := ledger.Signs{View: v, Ready: ledger.Unread}
-	if v.Held+v.RetryDebt == 0 && (v.Backlog+v.Pending == 0 || moved == p.moved) {
+	if v.Held+v.RetryDebt == 0 && (unresolved(&v) == 0 || moved == p.moved) {
 		if ready, err := p.ready(ctx); err == nil {
 			s.Ready = ready
 			if p.shared {

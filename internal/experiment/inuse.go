@@ -151,7 +151,7 @@ func (r *run) readParking(ctx context.Context, truth *ledger.Truth) (unread int6
 	}
 	for _, m := range found {
 		if seq := m.Sequence(r.o.RunID); seq != envelope.NoSeq {
-			truth.Stored(seq, ledger.InParking)
+			truth.StoredIn(queue, seq, ledger.InParking)
 			more--
 		}
 	}

@@ -16,6 +16,7 @@ import (
 // judge gives the verdict on what was measured.
 func (r *run) judge(res *result.Result) {
 	f := &verdict.Findings{BusyMachine: r.o.Profile.Expect.BusyMachine}
+	res.Messages.Queues = r.queuesAtEnd()
 	r.findBroken(f)
 	r.findInvalid(f)
 	r.ClosedLoad, r.MeasuredUntil = r.o.Profile.Load.Closed(), r.measured.over()

@@ -132,7 +132,7 @@ func (r *run) addService() error {
 	watcher := service.NewWatcher(service.WatcherConfig{Service: r.service, Done: done, Base: r.base, Observer: observer, Traffic: r.traffic, Plan: r.plan,
 		Parked: func() int64 { return r.ledger.Counts().Parked }})
 	queues := service.NewQueues(service.QueuesConfig{
-		Run: r.o.RunID, Plan: r.plan, Base: r.base, Observer: observer, Lies: lies, Site: r.site,
+		Run: r.o.RunID, Plan: r.plan, Base: r.base, Observer: observer, Lies: lies, Site: r.site, Vhost: r.newVhost(),
 		Peek: r.peek(), Parked: r.before.ready[r.plan.Parking],
 	})
 	r.workers = workergroup.GroupOf(r.service)

@@ -41,6 +41,8 @@ type Account struct {
 	NotAudited       int64 // ids found nowhere while a place could not be read: lost or not, nobody can say
 	Absent           int64 // ids found nowhere that may lie where nobody can read: the lost ones, and those that wait at the broker unconfirmed
 
+	Queues []QueueCount // where the parked and queued messages are; nil if the queues were not read
+
 	// Samples names up to ten sequences for each broken guarantee.
 	LostSamples, DuplicateSamples, MissingSamples []int64
 }
@@ -50,7 +52,7 @@ func (l *Ledger) Account(t *Truth) Account {
 	c := l.Counts()
 	a := Account{
 		Offered: c.Offered, Publishes: c.Publishes, Republished: c.Republished,
-		DuplicateEffects: t.excess, Foreign: t.foreign, Unaudited: t.unaudited,
+		DuplicateEffects: t.excess, Foreign: t.foreign, Unaudited: t.unaudited, Queues: t.queueCounts(),
 	}
 	pages := l.table()
 	var waiting absent
@@ -131,9 +133,9 @@ func (a *Account) settle(t *Truth) {
 
 // doubtAbsences takes back what is concluded from not finding something, where a place could not be read.
 func (a *Account) doubtAbsences(t *Truth) {
-	silent := t.silent != "" && a.Lost > 0
+	silent := len(t.silent) > 0 && a.Lost > 0
 	if silent {
-		a.Unaudited = append(slices.Clip(a.Unaudited), t.silent)
+		a.Unaudited = append(slices.Clip(a.Unaudited), t.silent...)
 	}
 	if len(t.unaudited) == 0 && !silent {
 		return

@@ -21,6 +21,8 @@ type View struct {
 	Pending   int // due, not known to be at the broker
 	RetryDebt int // in the tiers
 
+	Unreported int // settled with the broker by a user's service, and not known to be done or parked
+
 	Patience time.Duration // after which a message is given up that no queue shows and of which nothing is heard
 }
 
@@ -69,7 +71,7 @@ func (l *Ledger) view(now time.Duration, total pageSummary) View {
 		Pending: total.inFlight, Tiers: make(map[string]time.Duration, len(l.tiers)), InTier: make(map[string]int, len(l.tiers)),
 	}
 	for i, name := range l.tiers {
-		t := total.tiers[i]
+		t := total.tier(i)
 		v.Tiers[name], v.InTier[name] = age(now, t.oldest), t.count
 		v.Retry = max(v.Retry, v.Tiers[name])
 		v.RetryDebt += t.count
@@ -125,7 +127,7 @@ func (s *Signs) Ending() Ending {
 	switch {
 	case s.Work():
 		return Going
-	case v.Backlog+v.Pending == 0:
+	case v.Backlog+v.Pending+v.Unreported == 0:
 		return Settled
 	case s.Ready == 0 && s.Still >= v.Patience:
 		return Silent

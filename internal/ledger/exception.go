@@ -1,5 +1,13 @@
 package ledger
 
+import (
+	"iter"
+	"maps"
+	"slices"
+
+	"spillway/internal/broker"
+)
+
 // Problem is why a message needs a follow-up. A message can have several.
 type Problem uint8
 
@@ -26,4 +34,88 @@ type Exception struct {
 	Seq      int64
 	Problems Problem
 	Queues   []string // in which the audit found it
+}
+
+// Exceptions returns the exceptions in the order of their sequences. a is the account of the same truth. Where the account knows only how many of
+// the absent messages are lost, and not which, they are NotAudited.
+func (l *Ledger) Exceptions(t *Truth, a Account) iter.Seq[Exception] {
+	names := slices.Sorted(maps.Keys(t.queues))
+	return func(yield func(Exception) bool) {
+		for seq := range t.span {
+			e := Exception{Seq: seq, Problems: l.problems(seq, t, &a)}
+			if e.Problems == 0 {
+				continue
+			}
+			for _, name := range names {
+				if t.queues[name].has.At(seq) {
+					e.Queues = append(e.Queues, name)
+				}
+			}
+			if !yield(e) {
+				return
+			}
+		}
+	}
+}
+
+func (l *Ledger) problems(seq int64, t *Truth, a *Account) Problem {
+	m := t.marks.At(seq)
+	p := m.problems()
+	if t.databaseUnread { // then a claim without an effect proves nothing
+		p &^= WithoutEffect
+	}
+	if p == 0 && m&markHandled != 0 { // nearly all: the page is not locked for them
+		return 0
+	}
+	switch s := l.stateOf(seq); {
+	case s&stateOffered == 0:
+		return 0
+	case s.absent(m):
+		return p | a.absence(s, t)
+	default:
+		return p
+	}
+}
+
+// problems returns those that follow from where a message was found.
+func (m mark) problems() (p Problem) {
+	if m&markEffects != 0 {
+		p |= Duplicated
+	}
+	if m&markIdle != 0 || m&markClaimed != 0 && m&markEffect == 0 {
+		p |= WithoutEffect
+	}
+	switch {
+	case m&markHandled != 0 && m&markWork != 0:
+		p |= Unacked
+	case m&markHandled != 0:
+	case m&markParked != 0:
+		p |= Parked
+	case m&(markWork|markTier) != 0:
+		p |= Stuck
+	}
+	return p
+}
+
+// absent reports whether a confirmed message was found nowhere, and has not expired.
+func (s state) absent(m mark) bool {
+	expired := m&markExpirable != 0 && s.reportedResult() == reportedParked
+	return s.outcome() == broker.Confirmed && m&(markHandled|markParked|markWork|markTier) == 0 && !expired
+}
+
+// absence returns what the account has made of an absent message.
+func (a *Account) absence(s state, t *Truth) Problem {
+	queued := a.Kept + a.UnreadQueued
+	switch {
+	case a.Settled > 0:
+		return 0
+	case a.NotAudited+queued+a.UnreadParked == 0, len(a.LostSamples) > 0 && t.kept > 0 && !s.waits():
+		return Lost
+	case a.Lost+a.NotAudited+a.UnreadParked == 0:
+		return Stuck
+	case a.Lost+a.NotAudited+queued == 0:
+		return Parked
+	default:
+		return NotAudited
+	}
 }

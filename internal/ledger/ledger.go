@@ -33,7 +33,7 @@ const maxPages = 1 << 18
 // for concurrent use.
 type Ledger struct {
 	tiers    []string
-	tier     map[string]uint8 // name -> index; read-only after New
+	tier     map[string]uint16 // name -> index; read-only after New
 	patience time.Duration
 
 	mu       sync.Mutex              // held to make a page; guards reopened
@@ -58,9 +58,9 @@ type Ledger struct {
 // expire, 0 for never. delayed is for how long at most a message may be where no number shows it: the broker keeps what came back before it gives it out
 // again, or counts late what workers hold.
 func New(tiers []string, retention, delayed time.Duration) *Ledger {
-	index := make(map[string]uint8, len(tiers))
+	index := make(map[string]uint16, len(tiers))
 	for i, name := range tiers {
-		index[name] = uint8(i)
+		index[name] = uint16(i)
 	}
 	l := &Ledger{tiers: tiers, tier: index, patience: MinPatience + delayed, parkedCounts: parkedCounts{reasons: map[string]int64{}, retention: retention}}
 	l.counts.retriedTo = make([]atomic.Int64, len(tiers)+1)

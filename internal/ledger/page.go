@@ -35,7 +35,7 @@ type pageSummary struct {
 	inFlight  int           // pending: due and not known to be at the broker
 	backlog   int           // in the work queue
 	held      int
-	tiers     [maxTiers]tierLook
+	tiers     []tierLook // up to the last tier that has a message
 }
 
 type tierLook struct {
@@ -43,8 +43,13 @@ type tierLook struct {
 	count  int
 }
 
-// maxTiers bounds the retry tiers of a topology. Three are usual.
-const maxTiers = 16
+// tier returns the i-th tier, which may be new.
+func (l *pageSummary) tier(i int) *tierLook {
+	for len(l.tiers) <= i {
+		l.tiers = append(l.tiers, tierLook{oldest: never})
+	}
+	return &l.tiers[i]
+}
 
 func newPage() *page { return &page{dirty: true} }
 
@@ -171,11 +176,7 @@ func (p *page) pageSummary(now, emptied time.Duration) (l pageSummary, done bool
 }
 
 func emptySummary() pageSummary {
-	l := pageSummary{unsettled: never, ready: never, nextDue: never, longest: never}
-	for i := range l.tiers {
-		l.tiers[i].oldest = never
-	}
-	return l
+	return pageSummary{unsettled: never, ready: never, nextDue: never, longest: never}
 }
 
 func (p *page) survey(now, emptied time.Duration) pageSummary {
@@ -218,7 +219,7 @@ func (l *pageSummary) addWaiting(r *record, now time.Duration) {
 		return
 	}
 	l.nextDue = min(l.nextDue, r.due)
-	t := &l.tiers[r.tier]
+	t := l.tier(int(r.tier))
 	t.count++
 	t.oldest = min(t.oldest, r.entered)
 }
@@ -231,8 +232,8 @@ func (l *pageSummary) merge(o pageSummary) {
 	l.inFlight += o.inFlight
 	l.backlog += o.backlog
 	l.held += o.held
-	for i := range l.tiers {
-		l.tiers[i].count += o.tiers[i].count
-		l.tiers[i].oldest = min(l.tiers[i].oldest, o.tiers[i].oldest)
+	for i, other := range o.tiers {
+		t := l.tier(i)
+		t.count, t.oldest = t.count+other.count, min(t.oldest, other.oldest)
 	}
 }

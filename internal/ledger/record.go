@@ -34,8 +34,8 @@ type record struct {
 	scheduled      time.Duration // when it was due or, after a redrive, when that put it back
 	entered        time.Duration // when it entered its place; for ready, the work queue
 	due            time.Duration // waiting: when its tier lets it go, which no event tells; ready: since when it has been there without a break
+	tier           uint16
 	place          place
-	tier           uint8
 	attempt        uint8 // the last attempt delivered, capped
 	outcome        broker.Outcome
 	reportedResult reportedResult
@@ -112,7 +112,7 @@ func (r *record) deliver(attempt int) (first bool) {
 
 // retry notes a confirmed copy in a tier. With a short tier the copy may have been delivered already; then it says nothing
 // new.
-func (r *record) retry(tier uint8, attempt int, at, due time.Duration) {
+func (r *record) retry(tier uint16, attempt int, at, due time.Duration) {
 	if r.reportedResult != reportedNone || int(r.attempt) > attempt {
 		return
 	}

@@ -14,14 +14,17 @@ type Truth struct {
 	ordered bool  // there are orders
 	foreign int64 // things found that carry no sequence of this run
 
+	queues     map[string]*foundQueue // by name
+	queuesRead bool
+
 	kept int64 // messages that the broker keeps where nobody can read them
 
 	unreadParked, unreadQueued int64 // messages more than before the run, in queues of others
 
 	unaudited      []string
 	databaseUnread bool
-	silent         string // why it proves nothing that there is no effect; "" where it does
-	unwatched      bool   // nobody was to tell of effects
+	silent         []string // why the absence of a message proves nothing
+	unwatched      bool     // nobody was to tell of effects
 }
 
 // mark says where a message was found.
@@ -43,7 +46,8 @@ const (
 	markEffect    // the effect log has a row of it
 	markEffects   // and another one
 
-	markRows = markEffect | markEffects
+	markRows    = markEffect | markEffects
+	markHandled = markApplied | markRefused | markIgnored
 )
 
 // Place is a kind of queue in which the audit found a message.
@@ -57,7 +61,7 @@ const (
 )
 
 // NewTruth makes room for the sequences 0 to span-1; see Ledger.Span.
-func NewTruth(span int64) *Truth { return &Truth{span: span} }
+func NewTruth(span int64) *Truth { return &Truth{span: span, queues: map[string]*foundQueue{}} }
 
 // Effects notes the rows of one message in the effect log.
 func (t *Truth) Effects(seq int64, applied, refused int64) {
@@ -133,8 +137,9 @@ func (t *Truth) Unread(parked, queued int64) { t.unreadParked, t.unreadQueued = 
 // Unaudited notes a place that could not be read. A run with one is never passed.
 func (t *Truth) Unaudited(what string) { t.unaudited = append(t.unaudited, what) }
 
-// Silent notes that who should tell of effects has told of no message at all. So a message that is found nowhere may have been handled all the same.
-func (t *Truth) Silent(why string) { t.silent = why }
+// Silent notes why a message that is found nowhere need not be lost: the source of effects knows no message at all, or a place cannot be read. Unlike
+// Unaudited, it changes nothing if every message is found.
+func (t *Truth) Silent(why string) { t.silent = append(t.silent, why) }
 
 // Unwatched notes that nobody was to tell of effects. So of a message that is found nowhere it is known that it has left the queues, and no more.
 func (t *Truth) Unwatched() { t.unwatched = true }

@@ -3,6 +3,7 @@ package rabbit
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -108,10 +109,12 @@ type audit struct {
 
 // auditQueue is what was found in one queue.
 type auditQueue struct {
-	name    string
-	current *auditReader // the one that still has room
-	mu      sync.Mutex
-	stored  []admin.Stored // guarded by mu
+	name     string
+	waiting  bool         // it had ready messages at the last poll
+	consumed bool         // it has had a reader
+	current  *auditReader // the one that still has room
+	mu       sync.Mutex
+	stored   []admin.Stored // guarded by mu
 }
 
 // auditReader is one channel with one consumer, which takes up to broker.MaxPrefetch messages and holds them.
@@ -147,6 +150,9 @@ func (r *audit) run(ctx context.Context) (map[string][]admin.Stored, error) {
 }
 
 func (r *audit) readUntilQuiet(ctx context.Context) error {
+	if _, err := r.ready(ctx); err != nil {
+		return err
+	}
 	before, quiet := int64(-1), 0
 	for quiet < auditQuiet {
 		if err := r.makeRoom(); err != nil {
@@ -171,10 +177,10 @@ func (r *audit) readUntilQuiet(ctx context.Context) error {
 	return nil
 }
 
-// makeRoom sees to it that every queue has a consumer that can take more.
+// makeRoom gives every queue with ready messages a consumer that can take more. Empty queues get none, since a connection has only 2,047 channels.
 func (r *audit) makeRoom() error {
 	for _, q := range r.queues {
-		if q.current != nil && q.current.taken.Load() < broker.MaxPrefetch {
+		if !q.waiting || q.current != nil && q.current.taken.Load() < broker.MaxPrefetch {
 			continue
 		}
 		if err := r.addReader(q); err != nil {
@@ -197,7 +203,7 @@ func (r *audit) addReader(q *auditQueue) error {
 	if err != nil {
 		return err
 	}
-	q.current = reader
+	q.current, q.consumed = reader, true
 	r.readers = append(r.readers, reader)
 	go r.take(q, reader, deliveries)
 	return nil
@@ -239,9 +245,10 @@ func (r *audit) ready(ctx context.Context) (int, error) {
 	total := 0
 	for _, q := range r.queues {
 		depth, err := r.admin.Depth(ctx, q.name)
-		if err != nil {
+		if err != nil && (!q.consumed || !errors.Is(err, admin.ErrNotFound)) { // an auto-delete queue ends with its reader
 			return 0, err
 		}
+		q.waiting = depth.Ready > 0
 		total += depth.Ready
 	}
 	return total, nil

@@ -45,7 +45,7 @@ func (a *Admin) peek(ctx context.Context, queue string) ([]admin.Stored, error) 
 	if !returnsFreely(version) {
 		return nil, errors.Join(errCounted, conn.close(ctx))
 	}
-	q := &auditQueue{name: queue}
+	q := &auditQueue{name: queue, waiting: true}
 	r := &audit{admin: a, conn: conn, queues: []*auditQueue{q}}
 	err = r.hold(ctx, min(depth.Ready, broker.MaxPrefetch))
 	if err == nil {

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/topology"
 	"spillway/internal/verdict"
+	"spillway/internal/wiretap"
 )
 
 // Queues is the part of a run that watches the queues of the user's service. The broker says how many messages wait, are held or were given up; which of
@@ -37,6 +39,7 @@ type QueuesConfig struct {
 	Observer event.WorkObserver
 	Lies     func(at time.Duration, where ledger.Lying) // hears where messages are
 	Site     Site
+	Vhost    *Vhost // nil for a running service, of which only the plan's queues are watched
 
 	Peek   func(ctx context.Context, queue string) ([]admin.Stored, error) // see admin.Peeker; nil where a look has a price
 	Parked int                                                             // messages that lay in parking before the run
@@ -51,16 +54,34 @@ type Site interface {
 // NewQueues makes what watches the queues from Start on.
 func NewQueues(cfg QueuesConfig) *Queues {
 	cfg.Lies(0, ledger.Lying{}) // so that nobody takes silence for empty tiers
+	if cfg.Vhost != nil && cfg.Peek != nil {
+		cfg.Peek = cfg.Vhost.Peek
+	}
 	return &Queues{cfg: cfg, parking: parking{run: cfg.Run, queue: cfg.Plan.Parking, peek: cfg.Peek, seen: cfg.Parked, told: map[int64]struct{}{}}}
 }
 
+// Vhost returns the one of the configuration.
+func (q *Queues) Vhost() *Vhost { return q.cfg.Vhost }
+
+// Observe implements wiretap.Observer.
+func (q *Queues) Observe(e *wiretap.Event) {
+	if q.cfg.Vhost != nil {
+		q.cfg.Vhost.Observe(e)
+	}
+}
+
+// queuesEvery is the pause between two polls. Where hundreds of queues make a poll slow, it is three times the duration of the poll.
 const queuesEvery = time.Second
 
 // Start implements part.Part.
 func (q *Queues) Start(hard context.Context) error {
 	q.looking.Begin(hard, func(ctx context.Context) {
-		for q.look(ctx); broker.Wait(ctx, queuesEvery); {
+		for {
+			began := time.Now()
 			q.look(ctx)
+			if !broker.Wait(ctx, max(queuesEvery, rest(time.Since(began))/3)) {
+				return
+			}
 		}
 	})
 	return nil
@@ -73,16 +94,23 @@ func (q *Queues) Finish(ctx context.Context) {
 	q.look(ctx)
 }
 
-// Audit implements part.Part. While the queue of dead letters is unknown, a message that is found nowhere is not known to be lost.
+// Audit implements part.Part. While the dead-letter queue of a running service is unknown, a message that is found nowhere is not known to be lost.
 func (q *Queues) Audit(_ context.Context, truth *ledger.Truth) error {
-	if why := q.cfg.Plan.ParkingUnknown; why != "" {
+	if why := q.cfg.Plan.ParkingUnknown; why != "" && q.cfg.Vhost == nil {
 		truth.Silent("messages that were found nowhere may be dead letters, since " + why + "; name their queue in service.parking")
 	}
 	return nil
 }
 
 // Report implements part.Part.
-func (q *Queues) Report(_ *part.Outcome, _ *result.Result, f *verdict.Findings) {
+func (q *Queues) Report(_ *part.Outcome, res *result.Result, f *verdict.Findings) {
+	unseen := res.Messages.Parked // in queues that were not watched during the load
+	for _, n := range res.Messages.ParkedByReason {
+		unseen -= n
+	}
+	if unseen > 0 && q.cfg.Vhost != nil {
+		res.Messages.ParkedByReason[event.ReasonUnseen] += unseen
+	}
 	const named = 5
 	omitted := q.cfg.Plan.Omitted
 	if more := len(omitted) - named; more > 0 {
@@ -97,7 +125,11 @@ func (q *Queues) Report(_ *part.Outcome, _ *result.Result, f *verdict.Findings) 
 func (q *Queues) look(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
-	where, err := q.count(ctx)
+	count := q.count
+	if q.cfg.Vhost != nil {
+		count = q.countAll
+	}
+	where, err := count(ctx)
 	if err != nil {
 		return
 	}
@@ -113,7 +145,34 @@ func (q *Queues) look(ctx context.Context) {
 	}
 }
 
-// count asks how many messages are where, parking left out.
+// countAll counts the messages in all work and retry queues of the virtual host. It also tells q.parking whether its queue can be peeked into.
+func (q *Queues) countAll(ctx context.Context) (where ledger.Lying, err error) {
+	census, err := q.cfg.Vhost.Poll(ctx, listEvery)
+	if err != nil {
+		return where, err
+	}
+	tierOf := map[string]string{}
+	for _, tier := range q.cfg.Plan.Tiers {
+		for _, one := range tier.Queues {
+			tierOf[one.Queue] = tier.Name
+		}
+	}
+	where.Tiers, q.parking.queue = map[string]int{}, ""
+	for _, c := range census {
+		switch {
+		case c.Stream:
+		case c.Role == ledger.InWork:
+			where.Ready, where.Held = where.Ready+c.Ready, where.Held+c.Unacked
+		case c.Role == ledger.InTier:
+			where.Tiers[cmp.Or(tierOf[c.Name], c.Name)] += c.Ready + c.Unacked
+		case c.Name == q.cfg.Plan.Parking && c.Unreadable == "" && !c.AutoDelete:
+			q.parking.queue = c.Name
+		}
+	}
+	return where, nil
+}
+
+// count counts the messages in the work queue and the tiers of the plan.
 func (q *Queues) count(ctx context.Context) (where ledger.Lying, err error) {
 	work, err := q.cfg.Site.Depth(ctx, q.cfg.Plan.Work)
 	if err != nil {

@@ -1,0 +1,166 @@
+package rabbit
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+
+	"spillway/internal/broker/admin"
+)
+
+var _ admin.Lister = (*site)(nil)
+
+// listedQueue is a queue in the management API's list.
+type listedQueue struct {
+	effective
+
+	Name       string `json:"name"`
+	Exclusive  bool   `json:"exclusive"`
+	AutoDelete bool   `json:"auto_delete"`
+}
+
+// delayedExchange is the exchange type of the plugin rabbitmq_delayed_message_exchange.
+const delayedExchange = "x-delayed-message"
+
+// Layout implements admin.Lister.
+func (s *site) Layout(ctx context.Context) (admin.Layout, error) {
+	if s.Management == nil {
+		return admin.Layout{}, errNoManagement
+	}
+	queues, err := s.listQueues(ctx, s.Scope())
+	if err != nil {
+		return admin.Layout{}, err
+	}
+	routes, err := s.listRoutes(ctx, s.Scope())
+	if err != nil {
+		return admin.Layout{}, err
+	}
+	layout := admin.Layout{Route: routes.certain}
+	for _, q := range queues {
+		layout.Queues = append(layout.Queues, routes.describe(&q))
+	}
+	for _, name := range slices.Sorted(maps.Keys(routes)) {
+		if routes[name].kind == delayedExchange {
+			layout.Delaying = append(layout.Delaying, name)
+		}
+	}
+	return layout, nil
+}
+
+// Total implements admin.Lister.
+func (s *site) Total(ctx context.Context, queue string) (int, error) {
+	if s.Management == nil {
+		return 0, errNoManagement
+	}
+	var q QueueDetails
+	if err := s.do(ctx, http.MethodGet, path(KindQueues, s.Scope(), queue)+asTheQueueSays, nil, &q); err != nil {
+		return 0, fmt.Errorf("count the messages of queue %q: %w", queue, err)
+	}
+	return q.Total, nil
+}
+
+// listQueues asks without statistics, which a new queue lacks for some seconds. RabbitMQ 3.10 reports policies only in statistics.
+func (m *Management) listQueues(ctx context.Context, vhost string) (queues []listedQueue, err error) {
+	const columns = "columns=name,type,exclusive,auto_delete,arguments,effective_policy_definition"
+	for _, query := range []string{"?disable_stats=true&" + columns, "?" + columns} {
+		queues = nil
+		if err := m.do(ctx, http.MethodGet, path(KindQueues, vhost)+query, nil, &queues); err != nil {
+			return nil, fmt.Errorf("list the queues of virtual host %q: %w", vhost, err)
+		}
+		if !slices.ContainsFunc(queues, func(q listedQueue) bool { return q.Policy == nil && !q.Exclusive }) {
+			break
+		}
+	}
+	return queues, nil
+}
+
+// routeTable is the exchanges of a virtual host, by name.
+type routeTable map[string]exchangeRoute
+
+func (m *Management) listRoutes(ctx context.Context, vhost string) (routeTable, error) {
+	var exchanges []struct {
+		Name      string   `json:"name"`
+		Type      string   `json:"type"`
+		Arguments settings `json:"arguments"`
+	}
+	if err := m.do(ctx, http.MethodGet, path(KindExchanges, vhost)+"?disable_stats=true", nil, &exchanges); err != nil {
+		return nil, fmt.Errorf("list the exchanges of virtual host %q: %w", vhost, err)
+	}
+	bindings, err := read[[]struct {
+		sourceBinding
+
+		Source string `json:"source"`
+	}](ctx, m, fmt.Sprintf("list the bindings of virtual host %q", vhost), "bindings", vhost)
+	if err != nil {
+		return nil, err
+	}
+	routes := routeTable{}
+	for _, e := range exchanges {
+		routes[e.Name] = exchangeRoute{kind: e.Type, alternate: e.Arguments["alternate-exchange"]}
+	}
+	for _, b := range bindings {
+		e := routes[b.Source]
+		e.bindings = append(e.bindings, b.sourceBinding)
+		routes[b.Source] = e
+	}
+	return routes, nil
+}
+
+func (t routeTable) describe(q *listedQueue) admin.Queue {
+	out := admin.Queue{Name: q.Name, Stream: q.Type == "stream", Exclusive: q.Exclusive, AutoDelete: q.AutoDelete}
+	all := settings{}
+	for _, source := range q.sources() { // arguments come last, and override the policy
+		maps.Copy(all, source)
+	}
+	exchange, deadLetters := all["dead-letter-exchange"]
+	key, keyed := all["dead-letter-routing-key"]
+	switch {
+	case !deadLetters:
+	case exchange != "":
+		out.DeadLettersTo = t.reached(exchange, func(e *exchangeRoute, binding string) bool { return !keyed || e.matches(binding, key) })
+	case keyed:
+		out.DeadLettersTo = []string{key}
+	default:
+		out.DeadLettersByKey = true
+	}
+	return out
+}
+
+// certain returns the queues that a publish reaches through exchanges that route by the key alone.
+func (t routeTable) certain(exchange, key string) []string {
+	if exchange == "" {
+		return []string{key}
+	}
+	return t.reached(exchange, func(e *exchangeRoute, binding string) bool {
+		return slices.Contains([]string{"direct", "topic", "fanout"}, e.kind) && e.matches(binding, key)
+	})
+}
+
+// reached returns the queues behind the bindings that are taken, also through other exchanges.
+func (t routeTable) reached(exchange string, taken func(e *exchangeRoute, binding string) bool) (queues []string) {
+	visited := map[string]bool{"": true}
+	for next := []string{exchange}; len(next) > 0; next = next[1:] {
+		if visited[next[0]] {
+			continue
+		}
+		visited[next[0]] = true
+		e, matched := t[next[0]], false
+		for _, b := range e.bindings {
+			if !taken(&e, b.Key) {
+				continue
+			}
+			if matched = true; b.Type == "queue" {
+				queues = append(queues, b.Destination)
+			} else {
+				next = append(next, b.Destination)
+			}
+		}
+		if !matched {
+			next = append(next, e.alternate)
+		}
+	}
+	slices.Sort(queues)
+	return slices.Compact(queues)
+}

@@ -1,0 +1,120 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"spillway/internal/must"
+	"spillway/internal/result"
+)
+
+var shapesBinary = sync.OnceValues(func() (string, error) {
+	binary := filepath.Join(suite.scratch, "shapes")
+	return binary, build(suite.repository, "./internal/e2e/testdata/shapes", binary)
+})
+
+const shapesProfile = `name: shapes
+load: {rate: 100, duration: 1s}
+message: {exchange: "", routing_key: orders, body: message.txt}
+service:
+  command: [%q, %q]
+  env: {AMQP_URL: "{{amqp}}", DATABASE_URL: "{{postgres}}"}
+  queue: orders
+  retry: [%s]
+  done: {sql: "select id, at from done where at >= $1"}
+setup: {definitions: definitions.json, sql: [schema.sql]}
+drain: {timeout: 60s}
+`
+
+// shapesRun returns the arguments that send 100 messages to a shape of testdata/shapes. The profile names the work queue and some retry queues.
+func shapesRun(t *testing.T, shape string, retryQueues int) []string {
+	t.Helper()
+	queues, retry := []string{`{"name": "orders", "durable": true, "auto_delete": false, "arguments": {}}`}, []string{}
+	for i := range retryQueues {
+		retry = append(retry, fmt.Sprint("retry.", i))
+		queues = append(queues, fmt.Sprintf(`{"name": %q, "durable": true, "auto_delete": false, "arguments": {"x-message-ttl": %d, `+
+			`"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "orders"}}`, retry[i], (i+1)*1000))
+	}
+	dir := t.TempDir()
+	for name, text := range map[string]string{
+		"spillway.yaml":    fmt.Sprintf(shapesProfile, must.Get(shapesBinary())(t), shape, strings.Join(retry, ", ")),
+		"definitions.json": `{"queues": [` + strings.Join(queues, ", ") + `]}`,
+		"schema.sql":       "create table done (id text primary key, at timestamptz not null default now());",
+		"message.txt":      "{{seq}}",
+	} {
+		must.Do(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+	}
+	return []string{"run", filepath.Join(dir, "spillway.yaml"), "--keep=false"}
+}
+
+// fates is the part of an account that the shapes differ in.
+type fates struct{ applied, parked, queued, lost, notAudited int64 }
+
+func TestAccountCoversTheVirtualHost(t *testing.T) {
+	t.Parallel()
+	const cutShort = "drain.timeout=4s"
+	for _, tt := range []struct {
+		shape       string
+		retryQueues int
+		sets        []string
+		exit        int
+		want        fates
+		queues      string // the prefix of "name role" of every queue that has messages
+		unreadable  string // in the finding
+		drained     bool
+	}{
+		{shape: "error-queue", sets: []string{"thresholds=[messages.parked<=10]"}, want: fates{applied: 90, parked: 10}, queues: "errors parking", drained: true},
+		{shape: "delay-chain", sets: []string{cutShort}, exit: 3, want: fates{applied: 90, queued: 10}},
+		{shape: "long-delay", retryQueues: 300, sets: []string{cutShort}, exit: 3, want: fates{applied: 90, queued: 10}, queues: "retry.299 retry"},
+		{shape: "held", want: fates{applied: 100}, drained: true},
+		{shape: "two-inputs", sets: []string{cutShort, "message.routing_key=second"}, exit: 3, want: fates{queued: 100}, queues: "second work"},
+		{shape: "in-a-row", sets: []string{cutShort}, exit: 3, want: fates{applied: 90, queued: 10}, queues: "second work"},
+		{shape: "downstream", want: fates{applied: 100}, drained: true},
+		{shape: "events", exit: 4, want: fates{applied: 90, lost: 10}, drained: true},
+		{shape: "subscriber", sets: []string{cutShort, "message.exchange=amq.direct"}, exit: 4, want: fates{applied: 10, lost: 90}},
+		{shape: "empty-exclusive", sets: []string{cutShort}, exit: 4, want: fates{applied: 90, lost: 10}},
+		{shape: "stream", sets: []string{cutShort}, exit: 5, want: fates{applied: 90, notAudited: 10}, unreadable: `queue "errors", which is a stream`},
+		{shape: "exclusive", sets: []string{cutShort}, exit: 5, want: fates{applied: 90, notAudited: 10}, unreadable: `queue "private", which was deleted`},
+		{shape: "auto-delete", sets: []string{cutShort}, exit: 5, want: fates{applied: 90, notAudited: 10}, unreadable: `queue "temporary", which was deleted`},
+	} {
+		t.Run(tt.shape, func(t *testing.T) {
+			t.Parallel()
+			if tt.shape != "error-queue" {
+				long(t)
+			}
+			r := runProfile(t, sharedServers(t).call(append(shapesRun(t, tt.shape, tt.retryQueues), set(tt.sets...)...)...), tt.exit)
+			m := r.Messages
+			if got := (fates{m.Applied, m.Parked, m.QueuedAtEnd, m.Lost, m.NotAudited}); got != tt.want || m.Overlaps != 0 {
+				t.Errorf("account %+v with %d overlaps, want %+v and none\n%s", got, m.Overlaps, tt.want, r.said())
+			}
+			checkQueues(t, m.Queues, tt.queues, m.Parked+m.QueuedAtEnd)
+			if tt.unreadable != "" && !strings.Contains(r.finding(t, "account"), tt.unreadable) {
+				t.Errorf("%q is not in the finding: %s", tt.unreadable, r.finding(t, "account"))
+			}
+			if tt.drained && slices.ContainsFunc(r.Findings, func(f result.Finding) bool { return f.Code == "not-drained" }) {
+				t.Errorf("the drain timed out\n%s", r.said())
+			}
+			if tt.shape == "error-queue" && strings.Contains(r.said(), "the queues are empty, but") {
+				t.Errorf("the drain did not find the parked messages\n%s", r.said())
+			}
+		})
+	}
+}
+
+func checkQueues(t *testing.T, queues []result.QueueAtEnd, prefix string, want int64) {
+	t.Helper()
+	for _, q := range queues {
+		want -= q.Messages
+		if !strings.HasPrefix(q.Name+" "+q.Role, prefix) {
+			t.Errorf("messages are in %+v, want them in %s", q, prefix)
+		}
+	}
+	if queues == nil || want != 0 {
+		t.Errorf("queues %+v leave out %d parked or queued messages", queues, want)
+	}
+}

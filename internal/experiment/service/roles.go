@@ -1,0 +1,128 @@
+package service
+
+import (
+	"slices"
+
+	"spillway/internal/broker/admin"
+	"spillway/internal/ledger"
+)
+
+// Route is an exchange and a routing key that the load publishes to.
+type Route struct{ Exchange, Key string }
+
+// Queue is a queue of the run's virtual host, with what the evidence says of it.
+type Queue struct {
+	admin.Queue
+
+	Role ledger.Place
+	// OnPath means that whatever has a message's id there is that message: the queue is named, is an input, returns messages to one, or takes
+	// their dead letters. Elsewhere the id may be that of an output event.
+	OnPath bool
+	// Subscriber means that nothing consumes the queue, and the load reaches it only together with a work queue. Its copies prove nothing.
+	Subscriber bool
+}
+
+// evidence is what decides the roles of queues.
+type evidence struct {
+	layout   admin.Layout
+	named    map[string]ledger.Place // by the profile or the plan
+	consumed map[string]bool         // it had a consumer at some time
+	work     string                  // the queue that the profile names
+	load     []Route
+}
+
+// queues gives each queue its role: work if it had a consumer, retry if its dead letters reach a work or retry queue, else parking.
+func (e *evidence) queues() []Queue {
+	all := make([]Queue, len(e.layout.Queues))
+	byName := make(map[string]*Queue, len(all))
+	for i, listed := range e.layout.Queues {
+		role, named := e.named[listed.Name]
+		switch {
+		case named:
+		case e.consumed[listed.Name], listed.Exclusive:
+			role = ledger.InWork
+		default:
+			role = ledger.InParking
+		}
+		if listed.DeadLettersByKey {
+			listed.DeadLettersTo = []string{e.work}
+		}
+		all[i] = Queue{Queue: listed, Role: role, OnPath: named}
+		byName[listed.Name] = &all[i]
+	}
+	e.markInputs(byName)
+	for e.followDeadLetters(all, byName) { //nolint:revive // until nothing changes
+	}
+	for i := range all {
+		all[i].Subscriber = all[i].Subscriber && !all[i].OnPath && all[i].Role == ledger.InParking
+	}
+	return all
+}
+
+// markInputs marks the queues that the load reaches: those beside the named work queue belong to others.
+func (e *evidence) markInputs(byName map[string]*Queue) {
+	for _, route := range e.load {
+		reached := e.layout.Route(route.Exchange, route.Key)
+		consumed := slices.ContainsFunc(reached, func(name string) bool { return byName[name] != nil && byName[name].Role == ledger.InWork })
+		for _, name := range reached {
+			switch q := byName[name]; {
+			case q == nil:
+			case consumed && q.Role == ledger.InParking:
+				q.Subscriber = true
+			case !slices.Contains(reached, e.work):
+				q.OnPath = true
+			}
+		}
+	}
+}
+
+// followDeadLetters takes one step along every dead-letter route, and reports whether that changed a queue.
+func (e *evidence) followDeadLetters(all []Queue, byName map[string]*Queue) (changed bool) {
+	for i := range all {
+		from := &all[i]
+		_, named := e.named[from.Name]
+		for _, name := range from.DeadLettersTo {
+			to := byName[name]
+			if to == nil || to == from {
+				continue
+			}
+			if !named && from.Role == ledger.InParking && to.Role != ledger.InParking {
+				from.Role, changed = ledger.InTier, true
+			}
+			if joinPath(from, to) {
+				changed = true
+			}
+		}
+	}
+	return changed
+}
+
+// joinPath puts a retry queue on the path to which it returns messages, and a parking queue on the path whose dead letters it takes.
+func joinPath(from, to *Queue) (changed bool) {
+	switch {
+	case !from.OnPath && to.OnPath && from.Role == ledger.InTier && to.Role != ledger.InParking:
+		from.OnPath = true
+	case from.OnPath && !to.OnPath && to.Role == ledger.InParking && len(from.DeadLettersTo) == 1:
+		to.OnPath = true
+	default:
+		return false
+	}
+	return true
+}
+
+// minEvents is the number of handled messages from which a queue can be told to hold output events.
+const minEvents = 10
+
+// Overlap compares the ids in a parking queue off the path with the messages that were handled.
+type Overlap struct {
+	Handled, Unhandled int64 // distinct ids in the queue
+	AllHandled         int64 // messages of the run
+	Repeats            int64 // repeated publishes and deliveries, each of which can leave a parked copy of a handled message
+}
+
+// IsOutput reports whether the queue holds the service's output events. The event of a message that was not handled then does not make it a
+// parked one. In doubt it is a parking queue, so that no message is lost by mistake.
+func (o Overlap) IsOutput() bool {
+	nearlyAll := 10*o.Handled >= 9*o.AllHandled
+	return o.Handled >= minEvents && (nearlyAll || o.Handled > o.Unhandled && o.Handled > 2*o.Repeats)
+}

@@ -1,0 +1,69 @@
+package service
+
+import (
+	"testing"
+
+	"spillway/internal/broker/admin"
+	"spillway/internal/ledger"
+)
+
+func TestQueueRoles(t *testing.T) {
+	t.Parallel()
+	type want struct {
+		role               ledger.Place
+		onPath, subscriber bool
+	}
+	to := func(names ...string) admin.Queue { return admin.Queue{DeadLettersTo: names} }
+	queues := map[string]struct {
+		admin.Queue
+		want
+	}{
+		"work":             {to("dead"), want{role: ledger.InWork, onPath: true}},
+		"second input":     {to(), want{role: ledger.InWork, onPath: true}},
+		"dead":             {to("expired"), want{role: ledger.InParking, onPath: true}},
+		"expired":          {to(), want{role: ledger.InParking, onPath: true}},
+		"errors":           {to("dead"), want{role: ledger.InParking}},
+		"long delay":       {to("short delay"), want{role: ledger.InTier, onPath: true}},
+		"short delay":      {to("work"), want{role: ledger.InTier, onPath: true}},
+		"by key":           {admin.Queue{DeadLettersByKey: true}, want{role: ledger.InTier, onPath: true}},
+		"named parking":    {to("work"), want{role: ledger.InParking, onPath: true}},
+		"downstream":       {to(), want{role: ledger.InWork}},
+		"downstream delay": {to("downstream"), want{role: ledger.InTier}},
+		"archive":          {to(), want{role: ledger.InParking, subscriber: true}},
+		"another service":  {to(), want{role: ledger.InWork}},
+		"loop":             {to("loop"), want{role: ledger.InParking}},
+	}
+	routes := map[string][]string{"a": {"work", "archive", "another service"}, "b": {"second input", "missing"}}
+	e := evidence{
+		layout: admin.Layout{Route: func(_, key string) []string { return routes[key] }}, work: "work", load: []Route{{Key: "a"}, {Key: "b"}},
+		named:    map[string]ledger.Place{"work": ledger.InWork, "named parking": ledger.InParking},
+		consumed: map[string]bool{"second input": true, "downstream": true, "another service": true, "named parking": true},
+	}
+	for name, q := range queues {
+		q.Name = name
+		e.layout.Queues = append(e.layout.Queues, q.Queue)
+	}
+	for _, q := range e.queues() {
+		if got := (want{q.Role, q.OnPath, q.Subscriber}); got != queues[q.Name].want {
+			t.Errorf("%s: %+v, want %+v", q.Name, got, queues[q.Name].want)
+		}
+	}
+}
+
+func TestOverlap_IsOutput(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		Overlap
+		want bool
+	}{
+		"an event for each message":            {Overlap{Handled: 90, Unhandled: 10, AllHandled: 90, Repeats: 500}, true},
+		"an event for each refusal":            {Overlap{Handled: 20, Unhandled: 1, AllHandled: 400}, true},
+		"an error queue":                       {Overlap{Unhandled: 10, AllHandled: 90}, false},
+		"parked copies of replayed messages":   {Overlap{Handled: 40, Unhandled: 5, AllHandled: 400, Repeats: 80}, false},
+		"too few handled messages to conclude": {Overlap{Handled: 2, Unhandled: 1, AllHandled: 2}, false},
+	} {
+		if got := tt.IsOutput(); got != tt.want {
+			t.Errorf("%s: %v, want %v", name, got, tt.want)
+		}
+	}
+}

@@ -1,0 +1,278 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/broker/admin"
+	"spillway/internal/ledger"
+	"spillway/internal/wiretap"
+)
+
+// Vhost watches every queue of a virtual host that is the run's own. It is safe for concurrent use.
+type Vhost struct {
+	cfg VhostConfig
+
+	wire     sync.Mutex      // guards the next two; never held during I/O
+	consumed map[string]bool // queues that had a consumer
+	declared bool            // the service has declared a queue since the last listing
+
+	mu        sync.Mutex // guards all below, and is held during a poll
+	layout    admin.Layout
+	listedAt  time.Time
+	last      Census
+	polledAt  time.Time
+	took      time.Duration      // the last poll
+	transient map[string]int     // messages in exclusive and auto-delete queues at the last poll
+	deleted   map[string]int     // those of them that were gone at the next, and were not empty
+	peeked    map[string]peeking // queues that the run itself has consumed
+}
+
+// VhostConfig is what a Vhost needs.
+type VhostConfig struct {
+	Run     string
+	Site    VhostSite
+	Work    string                  // the queue that the profile names
+	Named   map[string]ledger.Place // queues whose role is given; they need not exist
+	Own     []string                // the run's own queues, which are left out
+	Load    func() []Route          // called from the first poll on
+	Unacked func() map[string]int   // exact counts by queue; it returns nil where only the broker's statistics have them
+}
+
+// VhostSite is what a Vhost asks of the broker.
+type VhostSite interface {
+	Site
+	admin.Lister
+	admin.Peeker
+}
+
+// Census is the queues of the virtual host at one poll.
+type Census []Count
+
+// Count is the messages in one queue.
+type Count struct {
+	Queue
+
+	Ready, Unacked int
+	Unreadable     string // why its messages cannot be read; "" if they can
+}
+
+// peeking is the last peek into a queue.
+type peeking struct {
+	depth     int
+	sequences []int64
+}
+
+// NewVhost returns a Vhost. It asks the broker nothing yet.
+func NewVhost(cfg VhostConfig) *Vhost {
+	return &Vhost{cfg: cfg, consumed: map[string]bool{}, transient: map[string]int{}, deleted: map[string]int{}, peeked: map[string]peeking{}}
+}
+
+// Observe implements wiretap.Observer. The wire also shows consumers between two polls, and basic.get.
+func (v *Vhost) Observe(e *wiretap.Event) {
+	if e.Kind != wiretap.Declared && e.Kind != wiretap.Consuming && e.Kind != wiretap.Delivered {
+		return
+	}
+	v.wire.Lock()
+	defer v.wire.Unlock()
+	if e.Kind == wiretap.Declared {
+		v.declared = true
+	} else {
+		v.consumed[e.Queue] = true
+	}
+}
+
+// A listing is three requests to the management API. It is repeated after listEvery, or after listAfterDeclare if a queue was declared.
+const (
+	listEvery        = 5 * time.Second
+	listAfterDeclare = 500 * time.Millisecond
+)
+
+// Poll counts the messages in every queue. maxAge bounds the age of the list of queues.
+func (v *Vhost) Poll(ctx context.Context, maxAge time.Duration) (Census, error) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	began := time.Now()
+	if err := v.list(ctx, maxAge); err != nil {
+		return v.last, err
+	}
+	counts, exact := map[string]Count{}, v.cfg.Unacked()
+	for _, q := range v.layout.Queues {
+		switch c, err := v.count(ctx, q, exact); {
+		case err == nil:
+			counts[q.Name] = c
+		case !errors.Is(err, admin.ErrNotFound):
+			return v.last, err
+		}
+	}
+	v.noteDeleted(counts)
+	v.last = nil
+	for _, q := range v.evidence().queues() {
+		if c, exists := counts[q.Name]; exists {
+			c.Queue = q
+			v.last = append(v.last, c)
+		}
+	}
+	v.polledAt, v.took = time.Now(), time.Since(began)
+	return v.last, nil
+}
+
+func (v *Vhost) list(ctx context.Context, maxAge time.Duration) error {
+	v.wire.Lock()
+	age := time.Since(v.listedAt)
+	due := age >= maxAge || v.declared && age >= listAfterDeclare
+	v.declared = v.declared && !due
+	v.wire.Unlock()
+	if !due {
+		return nil
+	}
+	layout, err := v.cfg.Site.Layout(ctx)
+	if err != nil {
+		return err
+	}
+	layout.Queues = slices.DeleteFunc(layout.Queues, func(q admin.Queue) bool { return slices.Contains(v.cfg.Own, q.Name) })
+	v.layout, v.listedAt = layout, time.Now()
+	return nil
+}
+
+func (v *Vhost) evidence() *evidence {
+	v.wire.Lock()
+	consumed := maps.Clone(v.consumed)
+	v.wire.Unlock()
+	return &evidence{layout: v.layout, named: v.cfg.Named, consumed: consumed, work: v.cfg.Work, load: v.cfg.Load()}
+}
+
+// count asks for the messages of one queue, and notes its consumers.
+func (v *Vhost) count(ctx context.Context, q admin.Queue, exact map[string]int) (c Count, err error) {
+	if q.Exclusive {
+		c.Unreadable = "is exclusive"
+		c.Unacked, err = v.cfg.Site.Total(ctx, q.Name)
+		return c, err
+	}
+	depth, err := v.cfg.Site.Depth(ctx, q.Name)
+	if errors.Is(err, broker.ErrRightMissing) || errors.Is(err, admin.ErrExclusive) {
+		c.Unreadable = "refuses access"
+		c.Unacked, err = v.cfg.Site.Total(ctx, q.Name)
+		return c, err
+	}
+	if err != nil {
+		return c, err
+	}
+	c.Ready = depth.Ready
+	if _, peeked := v.peeked[q.Name]; depth.Consumers > 0 && !peeked { // the broker may still count the consumer of a peek
+		v.Observe(&wiretap.Event{Kind: wiretap.Consuming, Queue: q.Name})
+	}
+	switch {
+	case q.Stream:
+		c.Unreadable = "is a stream"
+	case exact != nil:
+		c.Unacked = exact[q.Name]
+	case q.AutoDelete:
+		var total int
+		total, err = v.cfg.Site.Total(ctx, q.Name)
+		c.Unacked = max(0, total-c.Ready)
+	case depth.Consumers > 0:
+		traffic, _ := v.cfg.Site.Traffic(ctx, q.Name) // without statistics, unacked messages are unknown
+		c.Unacked = traffic.Unacked
+	}
+	return c, err
+}
+
+// noteDeleted notes the exclusive and auto-delete queues that went away with messages.
+func (v *Vhost) noteDeleted(counts map[string]Count) {
+	for name, n := range v.transient {
+		if _, exists := counts[name]; !exists && n > 0 {
+			v.deleted[name] = n
+		}
+	}
+	clear(v.transient)
+	for _, q := range v.layout.Queues {
+		if c := counts[q.Name]; q.Exclusive || q.AutoDelete {
+			v.transient[q.Name] = c.Ready + c.Unacked
+		}
+	}
+}
+
+// Peek is admin.Peeker's. Its consumer does not count as evidence of a work queue.
+func (v *Vhost) Peek(ctx context.Context, queue string) ([]admin.Stored, error) {
+	v.mu.Lock()
+	v.peeked[queue] = peeking{}
+	v.mu.Unlock()
+	return v.cfg.Site.Peek(ctx, queue)
+}
+
+// Pending returns what a drain has to wait for: the ready messages of the path, and all others in work and retry queues, which may be unacked,
+// foreign or output events. While there are some, the broker is asked at most a quarter of the time.
+func (v *Vhost) Pending(ctx context.Context) (path, others int, err error) {
+	v.mu.Lock()
+	census, fresh := v.last, time.Since(v.polledAt) < 3*v.took
+	v.mu.Unlock()
+	if path, others = census.pending(); fresh && path+others > 0 {
+		return path, others, nil
+	}
+	census, err = v.Poll(ctx, time.Second)
+	path, others = census.pending()
+	return path, others, err
+}
+
+func (c Census) pending() (path, others int) {
+	for _, q := range c {
+		switch {
+		case q.Role == ledger.InParking, q.Stream:
+		case q.OnPath:
+			path, others = path+q.Ready, others+q.Unacked
+		default:
+			others += q.Ready + q.Unacked
+		}
+	}
+	return path, others
+}
+
+// Parked returns the sequences in the parking queues at the last poll. A queue is peeked into once for each depth. One that
+// cannot be peeked into for free is left out: before RabbitMQ 4.3 all are, and an auto-delete queue would be deleted.
+func (v *Vhost) Parked(ctx context.Context) map[int64]struct{} {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	parked := map[int64]struct{}{}
+	for _, q := range v.last {
+		if q.Role != ledger.InParking || q.Subscriber || q.AutoDelete || q.Unreadable != "" || q.Ready == 0 {
+			continue
+		}
+		if v.peeked[q.Name].depth != q.Ready {
+			found, _ := v.cfg.Site.Peek(ctx, q.Name) // the audit finds what this misses
+			p := peeking{depth: q.Ready}
+			for _, m := range found {
+				p.sequences = append(p.sequences, m.Sequence(v.cfg.Run))
+			}
+			v.peeked[q.Name] = p
+		}
+		for _, seq := range v.peeked[q.Name].sequences {
+			parked[seq] = struct{}{}
+		}
+	}
+	return parked
+}
+
+// Unreadable returns the places, as of the last poll, in which messages may be or have been that no audit can read.
+func (v *Vhost) Unreadable() (places []string) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for _, q := range v.last {
+		if q.Unreadable != "" && !q.Subscriber && q.Ready+q.Unacked > 0 {
+			places = append(places, fmt.Sprintf("queue %q, which %s", q.Name, q.Unreadable))
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(v.deleted)) {
+		places = append(places, fmt.Sprintf("queue %q, which was deleted with its consumer and %d messages (declare it without exclusive and auto-delete)", name, v.deleted[name]))
+	}
+	for _, name := range v.layout.Delaying {
+		places = append(places, fmt.Sprintf("exchange %q, which holds delayed messages", name))
+	}
+	return places
+}

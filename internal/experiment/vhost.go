@@ -1,0 +1,160 @@
+package experiment
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"spillway/internal/broker/admin"
+	"spillway/internal/envelope"
+	"spillway/internal/experiment/service"
+	"spillway/internal/ledger"
+)
+
+// newVhost returns what watches every queue of a service that the run starts; nil for a running service, whose virtual host has the queues of others.
+func (r *run) newVhost() *service.Vhost {
+	site, lists := r.site.(service.VhostSite)
+	if !lists || r.plan.InUse {
+		return nil
+	}
+	c := service.VhostConfig{Run: r.o.RunID, Site: site, Work: r.plan.Work, Named: r.namedQueues(), Load: sync.OnceValue(r.loadRoutes), Unacked: r.exactUnacked}
+	if r.plan.Beside != nil {
+		c.Own = r.plan.Beside.QueueNames()
+	}
+	return service.NewVhost(c)
+}
+
+// vhost returns what newVhost has made; nil with built-in workers, too.
+func (r *run) vhost() *service.Vhost {
+	for _, p := range r.parts {
+		if queues, is := p.(*service.Queues); is {
+			return queues.Vhost()
+		}
+	}
+	return nil
+}
+
+// namedQueues returns the roles that the profile gives. Those that the plan has inferred yield to the evidence of the run.
+func (r *run) namedQueues() map[string]ledger.Place {
+	p := &r.o.Profile.Service
+	named := map[string]ledger.Place{}
+	for _, name := range p.Retry {
+		named[name] = ledger.InTier
+	}
+	if p.Parking != "" {
+		named[p.Parking] = ledger.InParking
+	}
+	named[r.plan.Work] = ledger.InWork
+	return named
+}
+
+// routeSample is the number of messages whose routes stand for those of the load.
+const routeSample = 500
+
+func (r *run) loadRoutes() (routes []service.Route) {
+	for seq := range int64(routeSample) {
+		m := r.load.Message(seq, 0)
+		if route := (service.Route{Exchange: m.Exchange, Key: m.RoutingKey}); !slices.Contains(routes, route) {
+			routes = append(routes, route)
+		}
+	}
+	return routes
+}
+
+// exactUnacked returns the unacked messages by queue as the wire shows them; nil if it does not.
+func (r *run) exactUnacked() map[string]int { return nil }
+
+// readVhost reads the ids in every queue of the run's virtual host.
+func (r *run) readVhost(ctx context.Context, vhost *service.Vhost, truth *ledger.Truth) {
+	census, err := vhost.Poll(ctx, 0)
+	if err != nil {
+		truth.Unaudited(fmt.Sprintf("the queues: %v", err))
+		return
+	}
+	reading := &vhostReading{run: r, truth: truth, queues: map[string]service.Queue{}, noted: map[string]int{}, output: map[string]bool{}}
+	var names []string
+	for _, q := range census {
+		if q.Unreadable == "" && !q.Subscriber {
+			names, reading.queues[q.Name] = append(names, q.Name), q.Queue
+		}
+	}
+	contents, err := r.site.Read(ctx, names, reading.missing)
+	if err != nil {
+		truth.Unaudited(fmt.Sprintf("the queues: %v", err))
+		return
+	}
+	reading.note(contents.Found)
+	truth.Kept(contents.Kept)
+	truth.QueuesRead()
+	places := vhost.Unreadable()
+	if slices.ContainsFunc(census, func(q service.Count) bool { return q.Stream }) && r.ledger.Account(truth).Lost > 0 {
+		_, _ = vhost.Poll(ctx, 0) // the depth of a stream is seconds old; after an error the last poll holds
+		places = vhost.Unreadable()
+	}
+	if len(places) > 0 {
+		truth.Silent("messages that were found nowhere may be in " + strings.Join(places[:min(len(places), maxPlacesNamed)], ", or in "))
+	}
+}
+
+// maxPlacesNamed bounds the unreadable places in a finding.
+const maxPlacesNamed = 5
+
+// vhostReading tells the truth of the ids in queues. Off the path, the id of a handled message is that of an output event.
+type vhostReading struct {
+	run    *run
+	truth  *ledger.Truth
+	queues map[string]service.Queue
+	noted  map[string]int  // by queue, the number of messages that the truth knows of
+	output map[string]bool // parking queues that hold output events
+}
+
+func (r *vhostReading) note(found map[string][]admin.Stored) {
+	for name, messages := range found {
+		q := r.queues[name]
+		if r.noted[name] == 0 && len(messages) > 0 && q.Role == ledger.InParking && !q.OnPath {
+			r.output[name] = r.overlap(messages).IsOutput()
+		}
+		for _, m := range messages[r.noted[name]:] {
+			if seq := m.Sequence(r.run.o.RunID); r.isMessage(&q, seq) {
+				r.truth.StoredIn(name, seq, q.Role)
+			}
+		}
+		r.noted[name] = len(messages)
+	}
+}
+
+// isMessage reports whether an id in a queue counts in the account.
+func (r *vhostReading) isMessage(q *service.Queue, seq int64) bool {
+	return q.OnPath || seq != envelope.NoSeq && !r.output[q.Name] && !r.truth.Handled(seq)
+}
+
+// overlap compares the ids in a queue with the handled messages. If the service reports none, all count as handled.
+func (r *vhostReading) overlap(messages []admin.Stored) service.Overlap {
+	c, unchecked := r.run.ledger.Counts(), r.run.o.Profile.Service.Unchecked()
+	o := service.Overlap{AllHandled: r.truth.AllHandled(), Repeats: c.Republished + c.Redelivered}
+	if unchecked {
+		o.AllHandled = c.Confirmed - c.Repeated
+		o.Repeats = o.AllHandled // only a queue with nearly all of them is known to be an output
+	}
+	seen := map[int64]bool{envelope.NoSeq: true}
+	for _, m := range messages {
+		seq := m.Sequence(r.run.o.RunID)
+		switch {
+		case seen[seq]:
+		case unchecked || r.truth.Handled(seq):
+			o.Handled++
+		default:
+			o.Unhandled++
+		}
+		seen[seq] = true
+	}
+	return o
+}
+
+// missing reports whether some messages are not found yet.
+func (r *vhostReading) missing(found map[string][]admin.Stored) bool {
+	r.note(found)
+	return r.run.ledger.Account(r.truth).Absent > 0
+}

@@ -68,7 +68,7 @@ func (a *app) newRoot() *cobra.Command {
 	}
 	root.SetOut(a.stdout) // before finish: completion scripts go where output goes at that moment
 	root.SetErr(a.stderr)
-	root.AddCommand(a.newRun(), a.newJoin(), a.newInit(), a.newDrill(), a.newRedrive(), a.newCompare(), a.newGate(), a.newPlan(), a.newSearch(), a.newSweep(), a.newReport(), a.newPush(), a.newDashboards(), a.newVersion(), a.newStack(), a.newDoctor(), a.newProfile(), a.newMan())
+	root.AddCommand(a.newRun(), a.newJoin(), a.newInit(), a.newDrill(), a.newRedrive(), a.newCompare(), a.newGate(), a.newPlan(), a.newSearch(), a.newSweep(), a.newReport(), a.newExplain(), a.newPush(), a.newDashboards(), a.newVersion(), a.newStack(), a.newDoctor(), a.newProfile(), a.newMan())
 	a.finish(root)
 	return root
 }

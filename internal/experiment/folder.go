@@ -16,6 +16,7 @@ import (
 
 	"spillway/internal/experiment/service"
 	"spillway/internal/intake"
+	"spillway/internal/journal"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/stack"
@@ -97,7 +98,7 @@ func tryToWrite(dir string) error {
 // foreign returns the first name in a folder that a run might write to and that no run has written; "" for none. text is the profile
 // of the run, whose very copy may lie there.
 func foreign(dir string, text []byte) string {
-	names := []string{result.FileResult, result.FileProfile, result.FileSeries, result.FileReport}
+	names := []string{result.FileResult, result.FileProfile, result.FileSeries, result.FileReport, journal.FileMessages, journal.FileTimelines}
 	for _, pattern := range []string{filepath.Join(result.DirLatency, "*.hlog"), filepath.Join(result.DirStackLogs, "*.log")} {
 		paths, _ := fs.Glob(os.DirFS(dir), filepath.ToSlash(pattern)) // the patterns are sound
 		names = append(names, paths...)
@@ -115,6 +116,8 @@ func foreign(dir string, text []byte) string {
 			ours = true
 		case name == result.FileProfile:
 			ours = isProfileOf(path, text, dir)
+		case name == journal.FileMessages:
+			ours = begins(path, messagesMark)
 		case filepath.Ext(name) == ".log": // it says nothing of who has copied it
 			ours = earlier || !isServerLog(name)
 		default:
@@ -129,11 +132,15 @@ func foreign(dir string, text []byte) string {
 
 // marks are what the files of runs have near their beginning, by the end of their names.
 var marks = map[string]string{
-	".json": `"schema": "spillway.result/`,
-	".csv":  "elapsed_seconds,phase,",
-	".html": `<meta name="generator" content="spillway">`,
-	".hlog": "#[spillway ",
+	".json":  `"schema": "spillway.result/`,
+	".csv":   "elapsed_seconds,phase,",
+	".html":  `<meta name="generator" content="spillway">`,
+	".hlog":  "#[spillway ",
+	".jsonl": `"spillway.timelines/`,
 }
+
+// messagesMark starts the header of messages.csv.
+const messagesMark = "id,problem,seq,"
 
 // headBytes is how far marks are looked for.
 const headBytes = 4096
@@ -211,6 +218,7 @@ func (r *run) takePlace() error {
 	logs, _ := fs.Glob(os.DirFS(r.o.Dir), result.DirStackLogs+"/*.log") // the pattern is sound
 	old, _ := fs.Glob(os.DirFS(r.o.Dir), service.Logs)                  // the same
 	old = append(old, result.FileReport)                                // this run's is made when all else is there
+	old = append(old, journal.FileMessages, journal.FileTimelines)      // this run may have none
 	for _, name := range append(old, slices.DeleteFunc(logs, func(name string) bool { return !isServerLog(name) })...) {
 		if err := os.Remove(filepath.Join(r.o.Dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err

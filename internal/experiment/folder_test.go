@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"spillway/internal/journal"
 	"spillway/internal/must"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -80,6 +81,8 @@ func TestARunIsRefusedWhereItWouldWriteOverWhatNoRunHasLeft(t *testing.T) {
 		"a result of another program":       {map[string]string{"result.json": "{}"}, "result.json"},
 		"a table of the user":               {map[string]string{"series.csv": "a,b\n"}, "series.csv"},
 		"what a killed run has left":        {map[string]string{"series.csv": "elapsed_seconds,phase,offered\n", "latency/confirm.hlog": "#[spillway confirm latency]\n"}, ""},
+		"messages of the user":              {map[string]string{"messages.csv": "id,body\n"}, "messages.csv"},
+		"timelines of the user":             {map[string]string{"timelines.jsonl": "{}"}, "timelines.jsonl"},
 		"a page of the user":                {map[string]string{"report.html": "<html>"}, "report.html"},
 		"logs of the user":                  {map[string]string{"stack-logs/postgres.log": "x"}, "stack-logs/postgres.log"},
 		"a latency log of the user":         {map[string]string{"latency/confirm.hlog": "x"}, "latency/confirm.hlog"},
@@ -105,6 +108,7 @@ func TestAnEarlierRunIsReplacedByAResultOnly(t *testing.T) {
 	before, now := steady(t, "200"), steady(t, "100")
 	old := map[string]string{
 		"profile.yaml": string(profile.Marshal(before)), "result.json": resultOf(t, before), "report.html": marks[".html"], "series.csv": marks[".csv"] + "old",
+		"messages.csv": journal.MessagesHeader, "timelines.jsonl": `{"schema":"` + journal.Schema + `"}`,
 		"stack-logs/postgres.log": "old", "stack-logs/mine.txt": "mine", "notes.txt": "mine",
 	}
 	for name, saved := range map[string]bool{"with a result": true, "without": false} {

@@ -1,4 +1,58 @@
 package experiment
 
+import (
+	"strings"
+
+	"spillway/internal/experiment/part"
+	"spillway/internal/journal"
+	"spillway/internal/journal/recorder"
+	"spillway/internal/result"
+	"spillway/internal/verdict"
+)
+
+// maxNamedIDs is the number of message ids in a finding.
+const maxNamedIDs = 3
+
+// problemsByCode maps the finding of a broken guarantee to the problem of its messages.
+var problemsByCode = map[string]string{"lost": journal.Lost, "duplicate-effects": journal.Duplicated, "missing-effects": journal.WithoutEffect}
+
+// journalPart records the timelines of messages, and saves those of the messages with a problem. It reports after the faults.
+type journalPart struct {
+	part.None
+	*recorder.Recorder
+
+	folder *folder // its directory changes if an interrupted run replaces an earlier result
+}
+
 // addJournal makes the part that keeps the timeline of each message.
-func (r *run) addJournal() error { return nil }
+func (r *run) addJournal() error {
+	if !r.o.Unobserved {
+		r.parts = append(r.parts, &journalPart{folder: &r.folder, Recorder: recorder.New(recorder.Config{
+			Run: r.o.RunID, Clock: r.base, Start: part.LeadTime, TempDir: r.o.Dir, Service: r.o.Profile.Service.Given(), Redact: r.secrets.Redact,
+		})})
+	}
+	return nil
+}
+
+// Close implements part.Part.
+func (j *journalPart) Close() { j.Recorder.Close() }
+
+// Report implements part.Part. A failure to write the files does not change the verdict.
+func (j *journalPart) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
+	summary, messages := j.Extract(recorder.Audit{Exceptions: o.Exceptions, Messages: &res.Messages, Faults: res.Faults, OfferedUntil: o.OfferedUntil})
+	if summary == nil {
+		return
+	}
+	details := "; run `" + journal.Command(res.Dir) + "`"
+	if err := journal.Write(j.folder.dir, summary, messages); err != nil {
+		f.Warn("timelines-unsaved", "the timelines of the messages with a problem were not saved: %v", err)
+		details = ""
+	}
+	for _, p := range summary.Problems {
+		for code, problem := range problemsByCode {
+			if problem == p.Name && len(p.FirstIDs) > 0 {
+				f.Append(code, "; first ids "+strings.Join(p.FirstIDs[:min(maxNamedIDs, len(p.FirstIDs))], ", ")+details)
+			}
+		}
+	}
+}

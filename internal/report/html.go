@@ -158,6 +158,9 @@ func drawn(runs []*Run) data {
 		d.Charts = overTime(r.Series)
 	}
 	d.Charts = addLatencyCharts(d.Charts, r)
+	if c, ok := dueChart(r.Journal); ok {
+		d.Charts = slices.Insert(d.Charts, 0, c)
+	}
 	lines, of := make([]line, len(latencies)), make([]*History, len(latencies))
 	for i, name := range latencies {
 		lines[i], of[i] = latencyLines[name], r.Latency[name]

@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"spillway/internal/journal"
 	"spillway/internal/latency"
 	"spillway/internal/result"
 )
@@ -24,6 +25,8 @@ type Run struct {
 	Result  *result.Result
 	Series  *result.Series      // nil without series.csv
 	Latency map[string]*History // by the names in latencies; one without a log or without samples is missing
+	Journal *journal.Summary    // nil without timelines.jsonl
+	Logs    []string            // names of the service's logs
 	Notes   []string            // what could not be read, for the reader
 }
 
@@ -62,6 +65,10 @@ func Open(path string) (*Run, error) {
 	if r.Series, err = result.ReadSeries(res.Dir); err != nil {
 		r.note(err)
 	}
+	if r.Journal, err = journal.ReadSummary(res); err != nil {
+		r.note(err)
+	}
+	r.Logs = journal.ServiceLogs(res.Dir)
 	read := make([]*History, len(latencies))
 	damage := make([]error, len(latencies))
 	var all errgroup.Group // decoding is most of the work, and each log is on its own

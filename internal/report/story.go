@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"unicode"
 	"unicode/utf8"
 
@@ -16,7 +17,7 @@ const maxTold = 3
 // story says in some sentences what happened and what it cost, for readers who will look at nothing else.
 func story(run *Run) []string {
 	r := run.Result
-	out := reasons(r)
+	out := append(reasons(r), dueSentences(run.Journal)...)
 	for i, f := range r.Faults {
 		if i == maxTold {
 			out = append(out, fmt.Sprintf("%d more faults followed.", len(r.Faults)-maxTold))
@@ -27,10 +28,28 @@ func story(run *Run) []string {
 	if s := costSentence(r); s != "" {
 		out = append(out, s)
 	}
-	if s := r.Latency.Sojourn; s != nil {
-		out = append(out, fmt.Sprintf("Half of the messages were processed within %s of being due, 99 %% within %s.", span(s.P50), span(s.P99)))
+	if r.Latency.Sojourn != nil {
+		out = append(out, sojournSentence(r))
 	}
 	return out
+}
+
+// sojournSentence gives the latency, which only processed messages have, and says how many it leaves out.
+func sojournSentence(r *result.Result) string {
+	m, s := &r.Messages, r.Latency.Sojourn
+	within := fmt.Sprintf("within %s of being due, 99 %% within %s.", span(s.P50), span(s.P99))
+	never := m.Offered - m.Applied - m.Refused - m.Ignored - m.Settled - m.NotAudited
+	var missing []string
+	if never > 0 {
+		missing = append(missing, fmt.Sprintf("%s of %s messages (%s) were never processed.", count(never), count(m.Offered), percent(never, m.Offered)))
+	}
+	if m.NotAudited > 0 {
+		missing = append(missing, fmt.Sprintf("For %s of %s messages it is unknown whether they were processed.", count(m.NotAudited), count(m.Offered)))
+	}
+	if len(missing) == 0 {
+		return "Half of the messages were processed " + within
+	}
+	return strings.Join(missing, " ") + " Of those that were processed, half were " + within
 }
 
 func span(seconds float64) string { return result.ValueText("_seconds", seconds) }

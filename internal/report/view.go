@@ -23,6 +23,9 @@ type view struct {
 	Findings   []result.Finding
 	Thresholds []row
 	Errors     []row
+	FollowUp   *followUp
+	Service    *serviceView
+	Queues     []row
 	Flow       flow
 	Account    []row
 	Latencies  []row
@@ -45,7 +48,7 @@ func newView(r *Run) view {
 		Verdict: res.Verdict.Word(), Class: cmp.Or(map[result.Verdict]string{result.Pass: "good", result.Fail: "bad"}[res.Verdict], "warn"),
 		Facts: facts(res), Findings: res.Findings, Thresholds: thresholdRows(res), Flow: flowOf(&res.Messages), Account: accountRows(&res.Messages),
 		Latencies: latencyRows(&res.Latency), Storms: stormRows(res), Traces: traceRows(res.Traces), Notes: r.Notes,
-		Main: measureTiles(res), Errors: errorRows(res.Errors),
+		Main: measureTiles(res), Errors: errorRows(res.Errors), FollowUp: followUpOf(r), Service: serviceOf(res.Service), Queues: queueRows(res.Messages.Queues),
 	}
 	settings := settingsOf(res)
 	for _, key := range slices.Sorted(maps.Keys(settings)) {

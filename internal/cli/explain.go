@@ -1,0 +1,97 @@
+package cli
+
+import (
+	"errors"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"spillway/internal/journal"
+	"spillway/internal/report"
+	"spillway/internal/result"
+)
+
+func (a *app) newExplain() *cobra.Command {
+	var asJSON bool
+	cmd := &cobra.Command{
+		Use:   "explain RESULT [ID]",
+		Short: "Show what happened to lost, duplicated, stuck or parked messages",
+		Long: `Show what happened to the messages of a run that did not simply take effect once. RESULT is the directory of a run, or its result.json.
+
+Without ID, it prints for each problem how many messages had it, when they were due, during which fault, and their first ids.
+With ID, it prints the timeline of that message, the active faults, and the lines of your service's logs that contain the id.
+ID is a message id, a unique prefix of one, or a sequence number. messages.csv in the run's directory lists up to 100,000 of them.
+
+Exit codes: 0 printed, also for a message without a problem; 2 usage, not the directory of a run, or an unknown or ambiguous id;
+6 the timelines are missing or cannot be read.`,
+		Example: `  spillway explain results/20261201t101500-1a2b
+  spillway explain results/20261201t101500-1a2b 01a2ad33-5e10-7000-8f3c-5d000000031c
+  spillway explain results/20261201t101500-1a2b 796 --json`,
+		Args:              cobra.RangeArgs(1, 2),
+		ValidArgsFunction: completeExplain,
+		RunE: func(_ *cobra.Command, args []string) error {
+			return onlyReading(a, func() error { return a.explain(args, asJSON) })
+		},
+	}
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	return cmd
+}
+
+func (a *app) explain(args []string, asJSON bool) error {
+	run, err := openRun(args[0], report.Read)
+	if err != nil {
+		return err
+	}
+	document, text, err := explanationOf(run.Result, args[1:])
+	switch {
+	case errors.Is(err, journal.ErrID):
+		return usageError(err)
+	case err != nil:
+		return environmentError(err)
+	case asJSON:
+		return printJSON(a.stdout, document)
+	}
+	_, err = io.WriteString(a.stdout, text)
+	return err
+}
+
+// explanationOf returns the summary of a run, or the explanation of the message in ids, as a document and as text.
+func explanationOf(res *result.Result, ids []string) (document any, text string, err error) {
+	if len(ids) == 0 {
+		s, err := journal.Summarise(res)
+		if err != nil {
+			return nil, "", err
+		}
+		return s, s.Text(res.Dir), nil
+	}
+	e, err := journal.Explain(res, ids[0])
+	if err != nil {
+		return nil, "", err
+	}
+	return e, e.Text(), nil
+}
+
+// completeExplain completes the directory of a run, and then the first ids of each problem.
+func completeExplain(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+	if len(args) == 0 {
+		return completeRuns(cmd, args, typed)
+	}
+	res, err := result.Read(args[0])
+	if err != nil || len(args) > 1 {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	s, err := journal.ReadSummary(res)
+	if err != nil {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	var ids []string
+	for _, p := range s.Problems {
+		for _, id := range p.FirstIDs {
+			if strings.HasPrefix(id, typed) {
+				ids = append(ids, cobra.CompletionWithDesc(result.Plain(id), result.Plain(p.Name)))
+			}
+		}
+	}
+	return ids, cobra.ShellCompDirectiveNoFileComp
+}

@@ -1,0 +1,126 @@
+package recorder
+
+import (
+	"encoding/binary"
+	"errors"
+	"time"
+)
+
+// Sizes in bytes.
+const (
+	blockSize    = 64 << 10
+	maxTextSize  = 2 << 10 // of a text before it is redacted; far more than a timeline shows
+	maxEntrySize = 1 + 5*binary.MaxVarintLen64 + 2*maxTextSize
+)
+
+// Bits of an entry's first byte, above its kind.
+const (
+	kindMask   = 1<<5 - 1
+	flagBit    = 1 << 5
+	numberBit  = 1 << 6 // a number follows; otherwise it is that of the previous entry of the kind
+	stringsBit = 1 << 7 // text and extra follow; otherwise the same
+)
+
+// block holds encoded entries: a first byte, then sequence and time as differences from the previous entry. It decodes without other blocks.
+type block struct {
+	data           []byte
+	minSeq, maxSeq int64
+
+	seq      int64
+	at       time.Duration
+	previous [kindCount]entry
+}
+
+func (b *block) full() bool { return len(b.data) > blockSize-maxEntrySize }
+
+func (b *block) append(seq int64, e *entry) {
+	if len(b.data) == 0 {
+		b.minSeq, b.maxSeq = seq, seq
+	}
+	b.minSeq, b.maxSeq = min(b.minSeq, seq), max(b.maxSeq, seq)
+	previous, first := &b.previous[e.kind], byte(e.kind)
+	if e.flag {
+		first |= flagBit
+	}
+	if e.number != previous.number {
+		first |= numberBit
+	}
+	if e.text != previous.text || e.extra != previous.extra {
+		first |= stringsBit
+	}
+	data := binary.AppendVarint(binary.AppendVarint(append(b.data, first), seq-b.seq), int64(e.at-b.at))
+	if first&numberBit != 0 {
+		data, previous.number = binary.AppendVarint(data, e.number), e.number
+	}
+	if first&stringsBit != 0 {
+		data = appendText(appendText(data, e.text), e.extra)
+		previous.text, previous.extra = e.text, e.extra
+	}
+	b.data, b.seq, b.at = data, seq, e.at
+}
+
+func appendText(data []byte, text string) []byte {
+	text = text[:min(len(text), maxTextSize)]
+	return append(binary.AppendVarint(data, int64(len(text))), text...)
+}
+
+var errCorrupt = errors.New("corrupt block")
+
+// decoder reads the fields of a block. After an error it has no data left.
+type decoder struct {
+	data []byte
+	err  error
+}
+
+func (d *decoder) varint() int64 {
+	x, n := binary.Varint(d.data)
+	if n <= 0 {
+		d.data, d.err = nil, errCorrupt
+		return 0
+	}
+	d.data = d.data[n:]
+	return x
+}
+
+func (d *decoder) text() string {
+	n := d.varint()
+	if n < 0 || n > int64(len(d.data)) {
+		d.data, d.err = nil, errCorrupt
+		return ""
+	}
+	text := string(d.data[:n])
+	d.data = d.data[n:]
+	return text
+}
+
+// decode calls visit for each entry of a block. visit must not keep or change the entry.
+func decode(data []byte, visit func(seq int64, e *entry)) error {
+	var (
+		d        = decoder{data: data}
+		previous [kindCount]entry
+		seq      int64
+		at       time.Duration
+	)
+	for len(d.data) > 0 {
+		first := d.data[0]
+		d.data = d.data[1:]
+		k := kind(first & kindMask)
+		if k >= kindCount {
+			return errCorrupt
+		}
+		seq += d.varint()
+		at += time.Duration(d.varint())
+		e := &previous[k]
+		e.kind, e.at, e.flag = k, at, first&flagBit != 0
+		if first&numberBit != 0 {
+			e.number = d.varint()
+		}
+		if first&stringsBit != 0 {
+			e.text, e.extra = d.text(), d.text()
+		}
+		if d.err == nil {
+			visit(seq, e)
+		}
+	}
+	return d.err
+}

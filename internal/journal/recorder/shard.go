@@ -1,0 +1,99 @@
+package recorder
+
+import "sync"
+
+const (
+	// shardCount keeps producers and workers from meeting at one lock. All events of a message go to the same shard, in order.
+	shardCount = 16
+	// slotCount is the number of messages whose events a shard counts. Messages that are shardCount*slotCount apart share a slot.
+	slotCount = 1024
+)
+
+// The events that are kept of a message in a loop: its first and its last.
+const (
+	headLength = 48
+	tailLength = 16
+)
+
+// shard records the events of every shardCount-th message.
+type shard struct {
+	spool *spool
+
+	mu     sync.Mutex // guards the rest
+	closed bool
+	block  block
+	slots  [slotCount]slot
+}
+
+// slot counts the events of a message. Those beyond headLength go to tail instead of the block, so a hot loop takes no space from other messages.
+type slot struct {
+	seq   int64
+	count int64
+	tail  *[tailLength]entry // a ring, allocated for the first message that needs it
+}
+
+func (s *shard) record(seq int64, e *entry) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed {
+		return
+	}
+	if e.kind == due || e.kind == confirmed { // they are columns of the list, so they are never omitted
+		s.append(seq, e)
+		return
+	}
+	slot := &s.slots[seq/shardCount%slotCount]
+	if slot.seq != seq {
+		slot.flush(s.append)
+		slot.seq, slot.count = seq, 0
+	}
+	slot.count++
+	if slot.count <= headLength {
+		s.append(seq, e)
+		return
+	}
+	if slot.tail == nil {
+		slot.tail = new([tailLength]entry)
+	}
+	slot.tail[slot.count%tailLength] = *e
+}
+
+// flush passes on the entries in the tail, after one that counts those that were overwritten.
+func (s *slot) flush(to func(seq int64, e *entry)) {
+	if s.count <= headLength {
+		return
+	}
+	first := max(headLength, s.count-tailLength) + 1
+	if n := first - 1 - headLength; n > 0 {
+		to(s.seq, &entry{kind: omitted, number: n})
+	}
+	for i := first; i <= s.count; i++ {
+		to(s.seq, &s.tail[i%tailLength])
+	}
+}
+
+func (s *shard) append(seq int64, e *entry) {
+	if s.block.data == nil {
+		s.block.data = s.spool.buffer()
+	}
+	s.block.append(seq, e)
+	if s.block.full() {
+		s.spool.submit(chunk{data: s.block.data, minSeq: s.block.minSeq, maxSeq: s.block.maxSeq})
+		s.block = block{}
+	}
+}
+
+func (s *shard) close() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.closed = true
+}
+
+// scan visits the entries that a closed shard has not passed to the spool.
+func (s *shard) scan(visit func(seq int64, e *entry)) error {
+	err := decode(s.block.data, visit)
+	for i := range s.slots {
+		s.slots[i].flush(visit)
+	}
+	return err
+}

@@ -1,0 +1,114 @@
+package journal
+
+import (
+	"bufio"
+	"encoding/csv"
+	"encoding/json"
+	"errors"
+	"io"
+	"iter"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"spillway/internal/result"
+)
+
+// MessagesHeader is the first line of messages.csv.
+const MessagesHeader = "id,problem,seq,due,due_seconds,confirmed_seconds,last_seen_seconds,last_event,queue,fault,incomplete"
+
+// timeLayout is RFC 3339 with milliseconds.
+const timeLayout = "2006-01-02T15:04:05.000Z07:00"
+
+// resultReserve is the disk space, in bytes, that Write leaves for the result and the report, which are written later.
+const resultReserve = 4 << 20
+
+// Write writes both files to dir. It iterates over messages twice. A file that cannot be written whole is removed.
+func Write(dir string, s *Summary, messages iter.Seq[*Message]) error {
+	err := writeFile(filepath.Join(dir, FileMessages), func(w io.Writer) error { return writeMessages(w, s, messages) })
+	if err != nil {
+		return err
+	}
+	return writeFile(filepath.Join(dir, FileTimelines), func(w io.Writer) error { return writeTimelines(w, s, messages) })
+}
+
+func writeFile(path string, write func(io.Writer) error) error {
+	file, err := os.Create(path)
+	if err != nil {
+		return err
+	}
+	w := bufio.NewWriterSize(Reserving{File: file, Reserve: resultReserve}, 256<<10)
+	if err = write(w); err == nil {
+		err = w.Flush()
+	}
+	if err = errors.Join(err, file.Close()); err != nil {
+		_ = os.Remove(path) // the write error is the one to report
+	}
+	return err
+}
+
+func writeTimelines(w io.Writer, s *Summary, messages iter.Seq[*Message]) error {
+	encoder := json.NewEncoder(w)
+	encoder.SetEscapeHTML(false)
+	if err := encoder.Encode(s); err != nil {
+		return err
+	}
+	for m := range messages {
+		if err := encoder.Encode(m); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func writeMessages(w io.Writer, s *Summary, messages iter.Seq[*Message]) error {
+	table := csv.NewWriter(w)
+	if err := table.Write(strings.Split(MessagesHeader, ",")); err != nil {
+		return err
+	}
+	for m := range messages {
+		if err := table.Write(rowOf(s, m)); err != nil {
+			return err
+		}
+	}
+	table.Flush()
+	return table.Error()
+}
+
+func rowOf(s *Summary, m *Message) []string {
+	var due, lastSeen, lastEvent string
+	if m.DueSeconds != nil {
+		due = s.wallTime(*m.DueSeconds).Format(timeLayout)
+	}
+	if n := len(m.Events); n > 0 {
+		lastSeen, lastEvent = secondsCell(&m.Events[n-1].AtSeconds), m.Events[n-1].String()
+	}
+	return []string{
+		m.ID, strings.Join(m.Problems, " "), strconv.FormatInt(m.Seq, 10), due, secondsCell(m.DueSeconds), secondsCell(m.ConfirmedSeconds), lastSeen,
+		textCell(lastEvent), textCell(strings.Join(m.Queues, " ")), strings.Join(m.Faults, " "), strconv.FormatBool(m.Incomplete),
+	}
+}
+
+// wallTime converts seconds on the run's clock to UTC.
+func (s *Summary) wallTime(seconds float64) time.Time {
+	return s.ClockStart.Add(time.Duration(seconds * float64(time.Second))).UTC()
+}
+
+func secondsCell(seconds *float64) string {
+	if seconds == nil {
+		return ""
+	}
+	return strconv.FormatFloat(*seconds, 'f', 6, 64)
+}
+
+// textCell keeps a spreadsheet from evaluating untrusted text as a formula (OWASP, CSV Injection). Semicolons are replaced, because a spreadsheet
+// that splits at them would start a new cell there.
+func textCell(text string) string {
+	text = strings.ReplaceAll(result.Plain(text), ";", ",")
+	if trimmed := strings.TrimSpace(text); trimmed != "" && strings.ContainsRune("=+-@", rune(trimmed[0])) {
+		return "'" + text
+	}
+	return text
+}

@@ -1,0 +1,60 @@
+package report
+
+import (
+	"cmp"
+
+	"spillway/internal/result"
+)
+
+// serviceView is what a user's service did on its broker connections.
+type serviceView struct {
+	Sentence  string
+	Consumers []row
+	Publishes []row
+}
+
+func serviceOf(s *result.UserService) *serviceView {
+	switch {
+	case s == nil:
+		return nil
+	case s.Observed != result.ObservedWire:
+		return &serviceView{Sentence: "The service was observed from outside, so its deliveries, acks and publishes were " + result.NotMeasured + "."}
+	case s.Incomplete != "":
+		return &serviceView{Sentence: "Deliveries, acks and publishes were " + result.NotMeasured + ", because some traffic could not be parsed: " + s.Incomplete + "."}
+	}
+	v := &serviceView{Sentence: "Observed on the wire. The counts are of this run's messages. Connections: " + optionalCount(s.Connections) + "."}
+	for _, c := range s.Consumers {
+		prefetch, ack := "unlimited", "manual"
+		if c.Prefetch > 0 {
+			prefetch = count(int64(c.Prefetch))
+		}
+		if c.AutoAck {
+			ack = "auto"
+		}
+		v.Consumers = append(v.Consumers, row{Name: c.Queue, Cells: []string{
+			prefetch, ack, count(c.Deliveries), count(c.Acked), count(c.Requeued), count(c.Rejected), count(c.Released),
+		}})
+	}
+	for _, p := range s.Publishes {
+		v.Publishes = append(v.Publishes, row{Name: cmp.Or(p.Exchange, "(default)"), Cells: []string{
+			p.RoutingKey, count(p.Published), optionalCount(p.Confirmed), optionalCount(p.Nacked), optionalCount(p.Returned),
+		}})
+	}
+	return v
+}
+
+// queueRows has a line for each queue in which the audit found messages.
+func queueRows(queues []result.QueueAtEnd) []row {
+	var out []row
+	for _, q := range queues {
+		out = append(out, row{Name: q.Name, Cells: []string{q.Role, count(q.Messages)}})
+	}
+	return out
+}
+
+func optionalCount(n *int64) string {
+	if n == nil {
+		return result.NotMeasured
+	}
+	return count(*n)
+}

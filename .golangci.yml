@@ -515,6 +515,7 @@ linters:
             - $gostd
             - spillway/internal/broker$
             - spillway/internal/broker/admin$
+            - spillway/internal/envelope$
             - spillway/internal/event$
             - spillway/internal/experiment/part$
             - spillway/internal/fault$
@@ -527,6 +528,7 @@ linters:
             - spillway/internal/storm$
             - spillway/internal/topology$
             - spillway/internal/verdict$
+            - spillway/internal/wiretap$
             - spillway/workers$
             - spillway/workers/service$
         workergroup: # and another: the workers, in this process or in others
@@ -632,6 +634,27 @@ linters:
           list-mode: strict
           files: ["**/internal/result/*.go", "!$test"]
           allow: [$gostd, spillway/internal/intake$, spillway/internal/latency$, spillway/internal/profile$, spillway/internal/secret$]
+        diagnoses: # an observer
+          list-mode: strict
+          files: ["**/internal/diagnosis/*.go", "!$test"]
+          allow: [$gostd, spillway/internal/event$, spillway/internal/ledger$, spillway/internal/result$, spillway/internal/sparse$, spillway/internal/wiretap$]
+        journals: # the files of the messages with a problem; it never imports running code
+          list-mode: strict
+          files: ["**/internal/journal/*.go", "!$test"]
+          allow: [$gostd, spillway/internal/envelope$, spillway/internal/intake$, spillway/internal/profile$, spillway/internal/result$, spillway/internal/secret$]
+        recording: # an observer
+          list-mode: strict
+          files: ["**/internal/journal/recorder/*.go", "!$test"]
+          allow:
+            - $gostd
+            - spillway/internal/broker$
+            - spillway/internal/envelope$
+            - spillway/internal/event$
+            - spillway/internal/journal$
+            - spillway/internal/ledger$
+            - spillway/internal/result$
+            - spillway/internal/sparse$
+            - spillway/internal/wiretap$
         reports:
           list-mode: strict
           files: ["**/internal/report/*.go", "!$test"]
@@ -640,6 +663,7 @@ linters:
             - github.com/yuin/goldmark # the definitions are a page of docs
             - golang.org/x/sync/errgroup$
             - spillway/docs$
+            - spillway/internal/journal$
             - spillway/internal/latency$
             - spillway/internal/profile$
             - spillway/internal/result$

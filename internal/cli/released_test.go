@@ -20,6 +20,7 @@ import (
 
 	"spillway/internal/drill"
 	"spillway/internal/gate"
+	"spillway/internal/journal"
 	"spillway/internal/must"
 	"spillway/internal/plan"
 	"spillway/internal/profile"
@@ -140,7 +141,8 @@ func profileLines() (lines []string) {
 // resultLines lists the files of a run, the keys of every JSON document that spillway writes, the columns of series.csv, and
 // words that stand in them: reasons for parking, outcomes of a storm.
 func resultLines() (lines []string) {
-	for _, name := range []string{result.FileResult, result.FileProfile, result.FileSeries, result.FileReport, result.DirLatency + "/"} {
+	for _, name := range []string{result.FileResult, result.FileProfile, result.FileSeries, result.FileReport, result.DirLatency + "/",
+		journal.FileMessages, journal.FileTimelines} {
 		lines = append(lines, "file "+name)
 	}
 	for _, path := range result.Paths() {
@@ -156,13 +158,15 @@ func resultLines() (lines []string) {
 		lines = append(lines, "storm "+outcome)
 	}
 	for name, document := range map[string]reflect.Type{
-		"baseline": reflect.TypeFor[gate.Baseline](),
-		"doctor":   reflect.TypeFor[check](),
-		"drills":   reflect.TypeFor[drill.Outcome](),
-		"outages":  reflect.TypeFor[search.OutageReport](),
-		"plan":     reflect.TypeFor[plan.Plan](),
-		"rates":    reflect.TypeFor[search.RateReport](),
-		"sweep":    reflect.TypeFor[sweep.Report](),
+		"baseline":  reflect.TypeFor[gate.Baseline](),
+		"doctor":    reflect.TypeFor[check](),
+		"drills":    reflect.TypeFor[drill.Outcome](),
+		"explain":   reflect.TypeFor[journal.Explanation](),
+		"timelines": reflect.TypeFor[journal.Summary](),
+		"outages":   reflect.TypeFor[search.OutageReport](),
+		"plan":      reflect.TypeFor[plan.Plan](),
+		"rates":     reflect.TypeFor[search.RateReport](),
+		"sweep":     reflect.TypeFor[sweep.Report](),
 	} {
 		for _, path := range result.PathsOf(document) {
 			lines = append(lines, name+" "+path)

@@ -25,24 +25,22 @@ service:
   command: [%q, %q]
   env: {AMQP_URL: "{{amqp}}", DATABASE_URL: "{{postgres}}"}
   queue: orders
-  retry: [%s]
   done: {sql: "select id, at from done where at >= $1"}
 setup: {definitions: definitions.json, sql: [schema.sql]}
 drain: {timeout: 60s}
 `
 
-// shapesRun returns the arguments that send 100 messages to a shape of testdata/shapes. The profile names the work queue and some retry queues.
+// shapesRun returns the arguments that send 100 messages to a shape of testdata/shapes. The definitions have the work queue, and retry queues with a tier each.
 func shapesRun(t *testing.T, shape string, retryQueues int) []string {
 	t.Helper()
-	queues, retry := []string{`{"name": "orders", "durable": true, "auto_delete": false, "arguments": {}}`}, []string{}
+	queues := []string{`{"name": "orders", "durable": true, "auto_delete": false, "arguments": {}}`}
 	for i := range retryQueues {
-		retry = append(retry, fmt.Sprint("retry.", i))
-		queues = append(queues, fmt.Sprintf(`{"name": %q, "durable": true, "auto_delete": false, "arguments": {"x-message-ttl": %d, `+
-			`"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "orders"}}`, retry[i], (i+1)*1000))
+		queues = append(queues, fmt.Sprintf(`{"name": "retry.%d", "durable": true, "auto_delete": false, "arguments": {"x-message-ttl": %d, `+
+			`"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "orders"}}`, i, (i+1)*1000))
 	}
 	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"spillway.yaml":    fmt.Sprintf(shapesProfile, must.Get(shapesBinary())(t), shape, strings.Join(retry, ", ")),
+		"spillway.yaml":    fmt.Sprintf(shapesProfile, must.Get(shapesBinary())(t), shape),
 		"definitions.json": `{"queues": [` + strings.Join(queues, ", ") + `]}`,
 		"schema.sql":       "create table done (id text primary key, at timestamptz not null default now());",
 		"message.txt":      "{{seq}}",

@@ -13,9 +13,7 @@ from kombu import Exchange, Message, Queue
 DEFECT = os.environ.get("DEFECT")
 QUEUE_TYPE = os.environ.get("QUEUE_TYPE", "classic")
 ON_CONFLICT = (
-    "DO UPDATE SET message_id = excluded.message_id"
-    if DEFECT == "not-idempotent"
-    else "DO NOTHING"
+    "DO UPDATE SET message_id = excluded.message_id" if DEFECT == "not-idempotent" else "DO NOTHING"
 )
 # One statement, so the task id and the reservation are committed together.
 RESERVE = f"""
@@ -53,9 +51,10 @@ class ParkingConsumer(Consumer):
     """Dead-letters a message that cannot be decoded. Celery's own consumer acks it."""
 
     def on_decode_error(self, message: Message, exc: Exception) -> None:
-        log("delivered", message.headers.get("id"))
+        task_id = str(message.headers.get("id"))
+        log("delivered", task_id)
         message.reject()
-        log("parked", message.headers.get("id"))
+        log("parked", task_id)
 
 
 class DatabaseTask(Task):

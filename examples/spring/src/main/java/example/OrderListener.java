@@ -25,6 +25,7 @@ class OrderListener {
 
   OrderListener(JdbcTemplate jdbc, Environment defects) {
     this.jdbc = jdbc;
+    jdbc.execute("SELECT FROM reservations LIMIT 0"); // fail at startup if the database is not set up
     reserve = RESERVE.formatted(defects.matchesProfiles("not-idempotent") ? "DO UPDATE SET message_id = excluded.message_id" : "DO NOTHING");
     swallowErrors = defects.matchesProfiles("swallow-errors");
   }

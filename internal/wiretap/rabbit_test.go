@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	amqp "github.com/rabbitmq/amqp091-go"
+	"golang.org/x/sync/errgroup"
 
 	"spillway/internal/broker/rabbit/rabbittest"
 	"spillway/internal/must"
@@ -271,9 +272,19 @@ func testThousandChannels(l *live) {
 	for seq := range int64(n) {
 		must.Do(t, l.direct.Publish("", "q", false, false, own(seq)))
 	}
+	l.awaitReady(n)
+	var opening errgroup.Group
+	opening.SetLimit(50)
 	for range n {
-		l.get(must.Get(l.conn.Channel())(t), false)
+		opening.Go(func() error {
+			channel, err := l.conn.Channel()
+			if err == nil {
+				_, _, err = channel.Get("q", false)
+			}
+			return err
+		})
 	}
+	must.Do(t, opening.Wait())
 	l.expectUnacked(t, map[string]int{"q": n})
 	must.Do(t, l.conn.Close())
 	if released := l.count(Released); released != n {

@@ -1,9 +1,11 @@
 package wiretap
 
 import (
+	"math/rand/v2"
 	"slices"
 	"testing"
 
+	"spillway/internal/broker/rabbit/frame"
 	"spillway/internal/envelope"
 )
 
@@ -78,4 +80,46 @@ func expectBalanced(t *testing.T, events []Event) {
 			t.Errorf("%d of %+v never ended", n, k)
 		}
 	}
+}
+
+// TestRandomTraffic plays well-formed methods in random order and random reads, which reaches states that mutated bytes rarely do.
+func TestRandomTraffic(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(200) {
+		random, traffic := rand.New(rand.NewPCG(seed, 2)), slices.Clone(consuming)
+		for step := range uint64(100) {
+			traffic = append(traffic, randomStep(random, step+1)...)
+		}
+		whole, parts := newOffline(envelope.IDPlace{}), newOffline(envelope.IDPlace{})
+		play(t, whole.session, traffic, nil)
+		play(t, parts.session, traffic, func() int { return 1 + random.IntN(40) })
+		expectEmpty(t, whole.session)
+		expectEmpty(t, parts.session)
+		if !slices.Equal(whole.all(), parts.all()) || whole.count(Blind) > 0 {
+			t.Fatalf("seed %d: events %+v\nin parts %+v", seed, whole.all(), parts.all())
+		}
+		expectBalanced(t, whole.all())
+	}
+}
+
+func randomStep(random *rand.Rand, tag uint64) script {
+	c, seq, flags := ch(1+random.IntN(2)), random.Int64N(4)-1, random.IntN(4)
+	steps := []script{
+		service(c.open(), c.consume("q", "c", consumeNoWait)),
+		broker(c.deliver(tag, seq)),
+		service(c.ack(tag-1, flags)),
+		service(c.method(frame.BasicNack, uint64(0), flags|multiple)),
+		service(c.publish(seq, flags)),
+		broker(c.ack(random.Uint64N(3), flags)),
+		service(c.method([]frame.MethodID{frame.TxSelect, frame.TxCommit, frame.TxRollback, frame.ConfirmSelect}[flags])),
+		service(c.qos(uint16(seq+1), flags)),
+		join(service(c.method(frame.BasicRecover, 1)), broker(c.method(frame.BasicRecoverOk))),
+		broker(c.method(frame.BasicCancel, "c", 1)),
+		service(c.close("")),
+		broker(c.close("failed")),
+	}
+	if random.IntN(2) == 0 {
+		return steps[1+random.IntN(6)] // favour messages, so that channels live for a while
+	}
+	return steps[random.IntN(len(steps))]
 }

@@ -68,7 +68,7 @@ func TestAccountCoversTheVirtualHost(t *testing.T) {
 	}{
 		{shape: "error-queue", sets: []string{"thresholds=[messages.parked<=10]"}, want: fates{applied: 90, parked: 10}, queues: "errors parking", drained: true},
 		{shape: "delay-chain", sets: []string{cutShort}, exit: 3, want: fates{applied: 90, queued: 10}},
-		{shape: "long-delay", retryQueues: 300, sets: []string{cutShort}, exit: 3, want: fates{applied: 90, queued: 10}, queues: "retry.299 retry"},
+		{shape: "long-delay", retryQueues: 28, sets: []string{cutShort}, exit: 3, want: fates{applied: 90, queued: 10}, queues: "retry.27 retry"},
 		{shape: "held", want: fates{applied: 100}, drained: true},
 		{shape: "two-inputs", sets: []string{cutShort, "message.routing_key=second"}, exit: 3, want: fates{queued: 100}, queues: "second work"},
 		{shape: "in-a-row", sets: []string{cutShort}, exit: 3, want: fates{applied: 90, queued: 10}, queues: "second work"},

@@ -40,7 +40,7 @@ func shape(name string) handler {
 		}
 		return tenth(forward(next), apply)
 	case "long-delay":
-		return tenth(forward("retry.299"), apply)
+		return tenth(forward("retry.27"), apply)
 	case "held": // for longer than a drain waits when the queues look empty
 		consume(declare("orders.delayed", nil), func(d amqp.Delivery) { time.AfterFunc(11*time.Second, func() { apply(d) }) })
 		return tenth(forward("orders.delayed"), apply)

@@ -112,7 +112,7 @@ func eachNumber(r *result.Result, tell func(path, number string)) error {
 	bare.Profile = nil
 	text, err := json.Marshal(&bare)
 	flatten(text, func(path string, value any) {
-		if n, ok := value.(json.Number); ok {
+		if n, ok := value.(json.Number); ok && !slices.Contains(r.NotMeasured, path) {
 			tell(path, n.String())
 		}
 	})

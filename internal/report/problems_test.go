@@ -75,3 +75,14 @@ func TestThePageShowsWhatAServiceDid(t *testing.T) {
 	res.Service = &result.UserService{Observed: result.ObservedOutside}
 	wantInPage(t, pageOf(t, &Run{Result: res}), "from outside, so its deliveries, acks and publishes were not measured")
 }
+
+func TestAnUnmeasuredCountIsNotShownAsZero(t *testing.T) {
+	t.Parallel()
+	run := &Run{Result: &result.Result{NotMeasured: []string{"messages.delivered"}, Faults: []result.Fault{{Kind: "postgres.stop", Storm: &result.Storm{}}}}}
+	wantInPage(t, pageOf(t, run), "deliveries</a></th><td>not measured</td>", "<td>not measured</td><td>–</td><td>not measured</td>")
+	var table strings.Builder
+	must.Do(t, CSV(&table, run))
+	if got := table.String(); strings.Contains(got, "messages.delivered,") || !strings.Contains(got, "messages.redelivered,0") {
+		t.Errorf("CSV:\n%s", got)
+	}
+}

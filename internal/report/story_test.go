@@ -47,7 +47,7 @@ func TestEffectsThatNobodyCheckedAreNotSaidToBeRight(t *testing.T) {
 	t.Parallel()
 	for settled, want := range map[int64][]string{0: {"confirmed by the broker", "duplicate effects", "missing effects"}, 5: {"confirmed by the broker"}} {
 		var names []string
-		for _, r := range accountRows(&result.Messages{Offered: 5, Confirmed: 5, Settled: settled}) {
+		for _, r := range accountRows(&result.Result{Messages: result.Messages{Offered: 5, Confirmed: 5, Settled: settled}}) {
 			names = append(names, r.Name)
 		}
 		if !slices.Equal(names, want) {

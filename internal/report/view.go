@@ -46,7 +46,7 @@ func newView(r *Run) view {
 	v := view{
 		ID: res.Run.ID, Name: res.Run.Name, Sentence: res.Sentence(), Story: story(r), When: res.Run.StartedAt.UTC().Format("2 January 2006, 15:04 UTC"),
 		Verdict: res.Verdict.Word(), Class: cmp.Or(map[result.Verdict]string{result.Pass: "good", result.Fail: "bad"}[res.Verdict], "warn"),
-		Facts: facts(res), Findings: res.Findings, Thresholds: thresholdRows(res), Flow: flowOf(&res.Messages), Account: accountRows(&res.Messages),
+		Facts: facts(res), Findings: res.Findings, Thresholds: thresholdRows(res), Flow: flowOf(&res.Messages), Account: accountRows(res),
 		Latencies: latencyRows(&res.Latency), Storms: stormRows(res), Traces: traceRows(res.Traces), Notes: r.Notes,
 		Main: measureTiles(res), Errors: errorRows(res.Errors), FollowUp: followUpOf(r), Service: serviceOf(res.Service), Queues: queueRows(res.Messages.Queues),
 	}
@@ -81,7 +81,8 @@ func errorRows(errs *result.Errors) []row {
 }
 
 // accountRows are the counts beside the picture: how messages were published and delivered.
-func accountRows(m *result.Messages) []row {
+func accountRows(r *result.Result) []row {
+	m := &r.Messages
 	var rows []row
 	always := func(name, definition string, n int64) {
 		rows = append(rows, row{name, definitionID(definition), []string{count(n)}})
@@ -91,6 +92,13 @@ func accountRows(m *result.Messages) []row {
 			always(name, definition, n)
 		}
 	}
+	observed := func(name, path string, n int64) {
+		if slices.Contains(r.NotMeasured, path) {
+			rows = append(rows, row{name, definitionID("The account"), []string{result.NotMeasured}})
+			return
+		}
+		add(name, "The account", n)
+	}
 	always("confirmed by the broker", "confirmed", m.Confirmed)
 	add("returned, no queue bound", "returned", m.Returned)
 	add("nacked by the broker", "nacked", m.Nacked)
@@ -98,9 +106,9 @@ func accountRows(m *result.Messages) []row {
 	add("shed, never sent", "The schedule", m.Shed)
 	add("waiting in the outbox", "The account", m.OutboxPending)
 	add("publishes", "The account", m.Publishes)
-	add("deliveries", "The account", m.Delivered)
-	add("retries", "The account", m.RetriesScheduled)
-	add("duplicates absorbed", "The account", m.DuplicateDeliveries)
+	observed("deliveries", "messages.delivered", m.Delivered)
+	observed("retries", "messages.retries_scheduled", m.RetriesScheduled)
+	observed("duplicates absorbed", "messages.duplicate_deliveries", m.DuplicateDeliveries)
 	for _, reason := range slices.Sorted(maps.Keys(m.ParkedByReason)) {
 		add("parkings: "+reason, "parked", m.ParkedByReason[reason])
 	}
@@ -163,7 +171,7 @@ func stormRows(r *result.Result) []row {
 			recovery = span(*s.RecoverySeconds)
 		}
 		out = append(out, row{f.Kind, "", []string{
-			span(f.StartSeconds) + " to " + span(f.EndSeconds), s.Outcome, recovery, maybe(s.Amplification), maybe(s.BaselinePerSecond),
+			span(f.StartSeconds) + " to " + span(f.EndSeconds), cmp.Or(s.Outcome, result.NotMeasured), recovery, maybe(s.Amplification), maybe(s.BaselinePerSecond),
 			maybe(s.PeakReturnsPerSecond), maybe(s.Synchronisation), maybe(s.DebtMax), maybe(s.AreaMessages),
 		}})
 	}
@@ -172,7 +180,7 @@ func stormRows(r *result.Result) []row {
 
 func maybe(x *float64) string {
 	if x == nil {
-		return "–"
+		return result.NotMeasured
 	}
 	return number(*x)
 }

@@ -54,15 +54,17 @@ type Summary struct {
 type Problem struct {
 	Name            string       `json:"name"`
 	Count           int64        `json:"count"`
+	Listed          int64        `json:"listed"`      // of Count, in the files
 	DueUnknown      int64        `json:"due_unknown"` // of Count; the fields below leave these out
 	FirstDueSeconds *float64     `json:"first_due_seconds"`
 	LastDueSeconds  *float64     `json:"last_due_seconds"`
-	DueDuring       []FaultCount `json:"due_during"` // by kind of fault, the highest count first
+	DueDuring       []FaultCount `json:"due_during"`   // by kind of fault, the highest count first
+	InFlightAt      []FaultCount `json:"in_flight_at"` // the same for listed messages that were due before a fault, and last seen after its start
 	DueHistogram    Histogram    `json:"due_histogram"`
 	FirstIDs        []string     `json:"first_ids"`
 }
 
-// FaultCount is the number of messages that were due while a kind of fault was active.
+// FaultCount is the number of messages that a kind of fault may have affected.
 type FaultCount struct {
 	Fault string `json:"fault"`
 	Count int64  `json:"count"`
@@ -117,6 +119,17 @@ func ActiveFaults(faults []result.Fault, start, end float64) []string {
 
 // Sentence says when the messages were due, without a full stop: "585 of 585 lost messages were due during postgres.stop, from 8.46 s to 14.3 s".
 func (p *Problem) Sentence() string {
+	sentence, bound := p.dueSentence(), ""
+	if p.Listed < p.Count {
+		bound = "at least "
+	}
+	for _, f := range p.InFlightAt {
+		sentence += fmt.Sprintf("; %s%s %s in flight when %s started", bound, count(f.Count), was(f.Count), f.Fault)
+	}
+	return sentence
+}
+
+func (p *Problem) dueSentence() string {
 	all := p.noun()
 	if p.FirstDueSeconds == nil || p.LastDueSeconds == nil {
 		return "The due time of " + all + " was not recorded"

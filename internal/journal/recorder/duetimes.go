@@ -43,17 +43,23 @@ func (d *dueTimes) add(at time.Duration, faults []result.Fault) {
 // problem returns the summary of count messages, without their ids.
 func (d *dueTimes) problem(name string, count int64) journal.Problem {
 	p := journal.Problem{
-		Name: name, Count: count, DueUnknown: count - d.count, DueDuring: []journal.FaultCount{}, FirstIDs: []string{},
+		Name: name, Count: count, DueUnknown: count - d.count, DueDuring: byCount(d.byFault), FirstIDs: []string{},
 		DueHistogram: journal.Histogram{StartSeconds: seconds(d.start), StepSeconds: seconds(d.step), Counts: d.buckets},
 	}
 	if d.count > 0 {
 		p.FirstDueSeconds, p.LastDueSeconds = new(seconds(d.first)), new(seconds(d.last))
 	}
-	for kind, n := range d.byFault {
-		p.DueDuring = append(p.DueDuring, journal.FaultCount{Fault: kind, Count: n})
+	return p
+}
+
+// byCount returns counts by kind of fault, the highest first.
+func byCount(byFault map[string]int64) []journal.FaultCount {
+	counts := []journal.FaultCount{}
+	for kind, n := range byFault {
+		counts = append(counts, journal.FaultCount{Fault: kind, Count: n})
 	}
-	slices.SortFunc(p.DueDuring, func(a, b journal.FaultCount) int {
+	slices.SortFunc(counts, func(a, b journal.FaultCount) int {
 		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Fault, b.Fault))
 	})
-	return p
+	return counts
 }

@@ -116,18 +116,30 @@ func (x *extraction) summary(offered int64) *journal.Summary {
 		Offered: offered, Sequences: max(x.sequences, offered), Messages: x.total, Listed: int64(len(x.listed)),
 	}
 	for i, name := range problemNames {
-		if x.counts[i] == 0 {
-			continue
+		if x.counts[i] > 0 {
+			p := x.due[i].problem(name, x.counts[i])
+			x.addListed(&p, 1<<i)
+			s.Problems = append(s.Problems, p)
 		}
-		p := x.due[i].problem(name, x.counts[i])
-		for _, t := range x.listed {
-			if t.Problems&(1<<i) != 0 && len(p.FirstIDs) < maxFirstIDs {
-				p.FirstIDs = append(p.FirstIDs, x.id(t))
-			}
-		}
-		s.Problems = append(s.Problems, p)
 	}
 	return s
+}
+
+// addListed adds to the summary of a problem what only timelines show.
+func (x *extraction) addListed(p *journal.Problem, problem ledger.Problem) {
+	inFlight := map[string]int64{}
+	for _, t := range x.listed {
+		if t.Problems&problem == 0 {
+			continue
+		}
+		if p.Listed++; p.Listed <= maxFirstIDs {
+			p.FirstIDs = append(p.FirstIDs, x.id(t))
+		}
+		for _, kind := range t.laterFaults(x.faults) {
+			inFlight[kind]++
+		}
+	}
+	p.InFlightAt = byCount(inFlight)
 }
 
 // notes say what the timelines cannot show.

@@ -93,7 +93,7 @@ func TestTimelineOfBuiltInWorkers(t *testing.T) {
 		t.Errorf("message %+v, want id %s, due before the fault and last seen during it", m, id)
 	}
 	p := s.Problems[0]
-	if got, want := p.Sentence(), "1 of 2 lost messages was due during postgres.stop; all were due from 999 ms to 1.50 s"; got != want {
+	if got, want := p.Sentence(), "1 of 2 lost messages was due during postgres.stop; all were due from 999 ms to 1.50 s; 1 was in flight when postgres.stop started"; got != want {
 		t.Errorf("sentence %q, want %q", got, want)
 	}
 	if !slices.Equal(p.DueHistogram.Counts, []int64{1, 1, 0, 0}) || len(s.Notes) > 0 {
@@ -280,6 +280,23 @@ func FuzzDecode(f *testing.F) {
 	f.Fuzz(func(_ *testing.T, data []byte) {
 		_ = decode(data, func(_ int64, e *entry) { _ = fmt.Sprint(e.event()) })
 	})
+}
+
+// BenchmarkExtract saves the largest list: more messages with a problem than are listed, each with a full timeline.
+func BenchmarkExtract(b *testing.B) {
+	for b.Loop() {
+		r := setup(b, false)
+		var all []ledger.Exception
+		for seq := range int64(journal.MaxListed + 1000) {
+			at := publish(r, seq)
+			for attempt := range 20 {
+				r.Delivered(event.Delivered{Seq: seq, Attempt: attempt, At: at + ms})
+			}
+			all = append(all, ledger.Exception{Seq: seq, Problems: ledger.Stuck})
+		}
+		s, messages := r.Extract(Audit{Exceptions: slices.Values(all), Messages: &result.Messages{}, Faults: outage, OfferedUntil: time.Hour})
+		must.Do(b, journal.Write(r.cfg.TempDir, s, messages))
+	}
 }
 
 // BenchmarkMessage records the five events of a message that is applied at once.

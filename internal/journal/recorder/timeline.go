@@ -7,6 +7,7 @@ import (
 
 	"spillway/internal/journal"
 	"spillway/internal/ledger"
+	"spillway/internal/result"
 )
 
 // maxEvents is the number of events in all timelines together, which bounds the memory to extract them.
@@ -47,6 +48,20 @@ func (t *timeline) add(e entry, l limits) {
 		t.tail = append(slices.Delete(t.tail, 0, 1), e)
 		t.omitted++
 	}
+}
+
+// laterFaults returns the kinds of the faults that were not active when the message was due, but before it was last seen.
+func (t *timeline) laterFaults(faults []result.Fault) []string {
+	if t.due == nil {
+		return nil
+	}
+	last := *t.due
+	for _, e := range slices.Concat(t.head, t.tail) {
+		last = max(last, e.at)
+	}
+	start := seconds(*t.due)
+	atDue := journal.ActiveFaults(faults, start, start)
+	return slices.DeleteFunc(journal.ActiveFaults(faults, start, seconds(last)), func(kind string) bool { return slices.Contains(atDue, kind) })
 }
 
 // events returns the timeline in the order of time. Goroutines report events in another order, and service.done is polled.

@@ -53,7 +53,8 @@ func TestPassMeansThatTheWorkWasDone(t *testing.T) {
 		},
 		"it handles messages without an effect": {
 			sets: []string{noEffects, "expect.without_effect=3"},
-			exit: 3, line: "FAIL  inventory: without_effect is 120, expected at most 3; " + accounted + "; 0 parked",
+			exit: 3, line: "FAIL  inventory: 120 messages were recorded as handled without an effect: the service commits the id before the effect, " +
+				"or refuses more than expect.without_effect allows; " + accounted + "; 0 parked",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

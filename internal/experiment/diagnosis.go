@@ -1,4 +1,96 @@
 package experiment
 
-// addDiagnosis makes the part that names the defects of a user's service.
-func (r *run) addDiagnosis() error { return nil }
+import (
+	"strings"
+	"time"
+
+	"spillway/internal/diagnosis"
+	"spillway/internal/event"
+	"spillway/internal/experiment/part"
+	"spillway/internal/ledger"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/verdict"
+)
+
+// diagnoser is the part that names the defects of a user's service. Its recorder observes the wire and the load.
+type diagnoser struct {
+	part.None
+	*diagnosis.Recorder
+
+	profile    *profile.Profile
+	bad        func(seq int64) bool
+	exits      func() int
+	incomplete func() string
+	base       *event.Clock
+}
+
+func (r *run) addDiagnosis() error {
+	r.parts = append(r.parts, &diagnoser{
+		Recorder: diagnosis.NewRecorder(r.tap != nil), profile: r.o.Profile, incomplete: r.wireIncomplete, base: r.base,
+		bad:   func(seq int64) bool { return r.load.Bad(seq) }, // the load is made after its observers
+		exits: func() int { return len(r.service.Ends()) },
+	})
+	return nil
+}
+
+// recorder returns the evidence about a user's service; nil in a run without one.
+func (r *run) recorder() *diagnosis.Recorder {
+	for _, p := range r.parts {
+		if d, ok := p.(*diagnoser); ok {
+			return d.Recorder
+		}
+	}
+	return nil
+}
+
+// Report implements part.Part.
+func (d *diagnoser) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
+	d.Missed(d.incomplete())
+	res.Service = d.Summary()
+	audit := diagnosis.Audit{
+		Exceptions: o.Exceptions, Bad: d.bad, Failing: failing(&d.profile.Expect, &o.Account), Refusals: d.profile.Expect.WithoutEffect,
+		Disruptions: disruptions(d.profile.Faults), Healed: d.healed(res.Faults), Exits: d.exits(),
+	}
+	for _, found := range d.Diagnose(audit) {
+		if found.Failing {
+			f.Cause(found.Code, "%s", found.Message)
+		} else {
+			f.Warn(found.Code, "%s", found.Message)
+		}
+	}
+}
+
+// healed returns when the last fault ended. The faults have reported before.
+func (d *diagnoser) healed(faults []result.Fault) time.Time {
+	seconds := 0.0
+	for _, f := range faults {
+		seconds = max(seconds, f.EndSeconds)
+	}
+	return d.base.Start().Add(time.Duration(seconds * float64(time.Second)))
+}
+
+// failing returns the problems of which the account has more than the profile allows.
+func failing(e *profile.Expect, a *ledger.Account) (problems ledger.Problem) {
+	for problem, exceeded := range map[ledger.Problem]bool{
+		ledger.Lost:          a.Lost > e.Lost,
+		ledger.Duplicated:    a.DuplicateEffects > e.DuplicateEffects,
+		ledger.Stuck:         e.Queued != nil && a.Queued > *e.Queued,
+		ledger.WithoutEffect: e.WithoutEffect != nil && a.WithoutEffect > *e.WithoutEffect,
+	} {
+		if exceeded {
+			problems |= problem
+		}
+	}
+	return problems
+}
+
+// disruptions returns how often the faults may close a service's connections to the broker.
+func disruptions(faults []profile.Fault) (n int) {
+	for _, f := range faults {
+		if !strings.HasPrefix(f.Kind, "postgres.") && f.Target != profile.TargetDatabase {
+			n += max(1, f.Times)
+		}
+	}
+	return n
+}

@@ -19,7 +19,10 @@ import (
 // findUndone fails a run whose account is complete, but whose work was not done.
 func (r *run) findUndone(res *result.Result, f *verdict.Findings) {
 	p, m := r.o.Profile, &res.Messages
-	if n := unexplainedParked(p, m, r.load.InvalidParked(m.Offered)); n > 0 {
+	invalid := r.load.InvalidParked(m.Offered)
+	valid := validParked(p, m, invalid)
+	m.ParkedValid = &valid
+	if n := unexplainedParked(p, m, invalid); n > 0 {
 		f.Missed(result.CodeExpectation, "%s valid messages were parked without a fault or failure setting%s; %s, or allow it with the threshold messages.parked<=%d",
 			result.NumberText(float64(n)), parkingReasons(m), parkedRemedy(p), m.Parked)
 	}
@@ -27,9 +30,9 @@ func (r *run) findUndone(res *result.Result, f *verdict.Findings) {
 		return
 	}
 	m.Unacked = &r.Account.Unacked
-	if neverAcked(p, m, r.Drained) {
+	if n := neverAcked(p, m, r.Drained, r.heldWithoutAck()); n > 0 {
 		f.Missed(result.CodeExpectation, "%s applied messages were never acked; they were back in the work queue when the service had stopped, "+
-			"so make it ack within %v of its commit, or on SIGTERM", result.NumberText(float64(*m.Unacked)), ackGrace)
+			"so make it ack within %v of its commit, or on SIGTERM", result.NumberText(float64(n)), ackGrace)
 	}
 }
 
@@ -39,13 +42,23 @@ func unexplainedParked(p *profile.Profile, m *result.Messages, invalid int64) in
 	if expectsParking(p) {
 		return 0
 	}
+	return max(0, m.Parked+m.Expired-doomed(p, m, invalid))
+}
+
+// validParked returns how many of the parked messages could have been handled.
+func validParked(p *profile.Profile, m *result.Messages, invalid int64) int64 {
+	return max(0, m.Parked-doomed(p, m, invalid))
+}
+
+// doomed returns how many parked messages no consumer could have handled.
+func doomed(p *profile.Profile, m *result.Messages, invalid int64) int64 {
 	if p.Load.Schemas.V3 > 0 {
 		invalid += m.ParkedByReason[string(retry.UnknownSchema)]
 	}
 	if invalid > 0 || m.Confirmed < m.Offered { // later events of the same order wait for these in vain
 		invalid += m.ParkedByReason[string(retry.VersionMissing)]
 	}
-	return max(0, m.Parked+m.Expired-invalid)
+	return invalid
 }
 
 // expectsParking reports whether the profile makes valid messages fail, or states how many may be parked.
@@ -86,11 +99,26 @@ func parkedRemedy(p *profile.Profile) string {
 	}
 }
 
-// neverAcked reports whether more applied messages are back in the work queue than expect.queued allows. After a drain that timed out, a fault or a
-// replay, some may be duplicates that the service had not reached yet: the drain cannot see what it has prefetched. Then only all of them prove it.
-func neverAcked(p *profile.Profile, m *result.Messages, drained bool) bool {
-	duplicates := !drained || len(p.Faults) > 0 || p.Publish.Replay.Share > 0
-	return p.Expect.Queued != nil && *m.Unacked > *p.Expect.Queued && (!duplicates || *m.Unacked == m.Applied)
+// neverAcked returns the number of applied messages that were never acked, if it is more than expect.queued allows, else 0. After a drain that timed
+// out, a fault or a replay, some of those in the work queue may be duplicates that the service had not reached yet. Then only those count that the wire
+// showed it to hold while it was idle; without the wire, only all of them prove it.
+func neverAcked(p *profile.Profile, m *result.Messages, drained bool, held int64) int64 {
+	n := *m.Unacked
+	if duplicates := !drained || len(p.Faults) > 0 || p.Publish.Replay.Share > 0; duplicates && n < m.Applied {
+		n = held
+	}
+	if p.Expect.Queued == nil || n <= *p.Expect.Queued {
+		return 0
+	}
+	return n
+}
+
+// heldWithoutAck returns the number of applied messages that an idle service held to the end; 0 if the wire does not tell.
+func (r *run) heldWithoutAck() int64 {
+	if recorder := r.recorder(); recorder != nil {
+		return recorder.NeverAcked(r.Exceptions)
+	}
+	return 0
 }
 
 // stopsService reports whether the run stops a user's service before the audit, so that the broker requeues what it has not acked.
@@ -99,8 +127,24 @@ func (r *run) stopsService() bool { return r.service != nil && !r.plan.InUse }
 // ackGrace is how long a user's service has to ack after its last commit was seen, before it gets SIGTERM. Many exit at once on that signal.
 const ackGrace = time.Second
 
+// ackPoll is how often the run checks whether a service has settled what it holds.
+const ackPoll = 20 * time.Millisecond
+
+// awaitAcks gives a drained service the time to ack, and then records the state of its consumers for the diagnosis.
 func (r *run) awaitAcks(ctx context.Context) {
-	if r.stopsService() && r.Drained {
-		broker.Wait(ctx, ackGrace)
+	if !r.stopsService() {
+		return
 	}
+	recorder := r.recorder()
+	switch {
+	case !r.Drained:
+	case r.tap == nil || r.wireIncomplete() != "":
+		broker.Wait(ctx, ackGrace)
+	default:
+		ctx, cancel := context.WithTimeout(ctx, max(ackGrace, r.o.Profile.Drain.Timeout))
+		defer cancel()
+		for recorder.Busy(time.Now(), ackGrace) && broker.Wait(ctx, ackPoll) { //nolint:revive // the condition does the waiting
+		}
+	}
+	recorder.Stopping(time.Now(), ackGrace)
 }

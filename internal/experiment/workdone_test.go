@@ -48,23 +48,25 @@ func TestUnexplainedParked(t *testing.T) {
 
 func TestNeverAcked(t *testing.T) {
 	t.Parallel()
+	const replay, outage = "publish: {replay: {share: 0.5, after: 1s}}", "faults: [{kind: postgres.stop, from: 1s, for: 1s}]"
 	for name, row := range map[string]struct {
-		expect        string
-		unacked       int64
-		drained, want bool
+		keys                string
+		unacked, held, want int64
+		drained             bool
 	}{
 		"all acked":                   {unacked: 0, drained: true},
-		"one is not":                  {unacked: 1, drained: true, want: true},
+		"one is not":                  {unacked: 1, drained: true, want: 1},
 		"a duplicate in a backlog":    {unacked: 1},
-		"a consumer stalled":          {unacked: 16, want: true},
-		"a replay in the prefetch":    {expect: "publish: {replay: {share: 0.5, after: 1s}}", unacked: 5, drained: true},
-		"a redelivery after a fault":  {expect: "faults: [{kind: postgres.stop, from: 1s, for: 1s}]", unacked: 5, drained: true},
-		"none is acked in a replay":   {expect: "publish: {replay: {share: 0.5, after: 1s}}", unacked: 16, drained: true, want: true},
-		"expect.queued allows it":     {expect: "expect: {queued: 5}", unacked: 5, drained: true},
-		"expect.queued is not tested": {expect: "expect: {queued: any}", unacked: 16, drained: true},
+		"a consumer stalled":          {unacked: 16, want: 16},
+		"a replay in the prefetch":    {keys: replay, unacked: 5, drained: true},
+		"a redelivery after a fault":  {keys: outage, unacked: 5, drained: true},
+		"held after a fault":          {keys: outage, unacked: 5, held: 3, drained: true, want: 3},
+		"none is acked in a replay":   {keys: replay, unacked: 16, drained: true, want: 16},
+		"expect.queued allows it":     {keys: "expect: {queued: 5}", unacked: 5, drained: true},
+		"expect.queued is not tested": {keys: "expect: {queued: any}", unacked: 16, drained: true},
 	} {
-		if got := neverAcked(profileWith(t, plainLoad+row.expect), &result.Messages{Applied: 16, Unacked: &row.unacked}, row.drained); got != row.want {
-			t.Errorf("%s: %v, want %v", name, got, row.want)
+		if got := neverAcked(profileWith(t, plainLoad+row.keys), &result.Messages{Applied: 16, Unacked: &row.unacked}, row.drained, row.held); got != row.want {
+			t.Errorf("%s: %d, want %d", name, got, row.want)
 		}
 	}
 }

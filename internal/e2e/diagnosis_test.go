@@ -1,0 +1,138 @@
+//go:build linux
+
+package e2e
+
+import (
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"spillway/internal/must"
+	"spillway/internal/result"
+)
+
+const defectiveService = "internal/e2e/testdata/defective"
+
+var defectiveBinary = sync.OnceValues(func() (string, error) {
+	binary := filepath.Join(suite.scratch, "defective")
+	return binary, build(suite.repository, "./"+defectiveService, binary)
+})
+
+// runDefective runs the test service with some defects, separated by commas.
+func runDefective(t *testing.T, defects string, exit int, sets ...string) run {
+	t.Helper()
+	s := sharedServers(t)
+	command := "service.command=[" + must.Get(defectiveBinary())(t) + ", " + defects + "]"
+	args := slices.Concat([]string{"run", filepath.Join(suite.repository, defectiveService, "spillway.yaml")}, set(command), set(sets...))
+	r := runProfile(t, call{args: args, env: s.env()}, exit)
+	s.discard(t, r.Run.ID)
+	return r
+}
+
+func TestDiagnoses(t *testing.T) {
+	t.Parallel()
+	const replay = "publish.replay={share: 1, after: 200ms}"
+	for name, row := range map[string]struct {
+		defects string
+		sets    []string
+		exit    int
+		want    []string // patterns of "severity code message", in order
+	}{
+		"each harmed message has its own cause": {
+			defects: "swallows=10, rejects=20, ignores-returns=30, retries-nowhere=40, doubles=50, claims-first=60",
+			sets:    []string{"expect.without_effect=0"}, exit: 4,
+			want: []string{
+				"error acked-without-effect 2 messages were acked and lost from orders",
+				"error rejected-without-dead-letter 2 messages were rejected and lost from orders",
+				`error retry-unroutable 2 messages were lost as a copy to routing key "returned" .* returned it as unroutable`,
+				`error retry-unroutable 2 messages were lost as a copy to routing key "nowhere" .* no queue is bound`,
+				"error not-idempotent 2 messages were applied more than once after a redelivery",
+				"error claimed-without-effect 2 messages were recorded as handled without an effect, 2 after a second delivery",
+			},
+		},
+		"auto-ack": {
+			defects: "auto-ack, swallows=10", exit: 4, want: []string{"error auto-ack 2 messages were lost from orders under auto-ack"},
+		},
+		"requeue loop": {
+			defects: "requeues=118", sets: []string{"drain.timeout=3s"}, exit: 3,
+			want: []string{`error requeue-loop 2 messages were requeued [\d,]+ times to orders and never handled`},
+		},
+		"full prefetch": {
+			defects: "forgets=2", sets: []string{"drain.timeout=4s"}, exit: 3,
+			want: []string{"error prefetch-stalled 2 messages were held from orders .* with 116 more waiting: the prefetch of 2 is full"},
+		},
+		"no reconnect": {
+			defects: "acks-twice=2", sets: []string{"drain.timeout=4s"}, exit: 3,
+			want: []string{`error no-reconnect \d+ messages? \w+ left in orders without a consumer .*PRECONDITION_FAILED`},
+		},
+		"crash loop": {
+			defects: "crashes=2", sets: []string{"drain.timeout=4s"}, exit: 3,
+			want: []string{`error crash-loop \d messages? \w+ delivered up to \d times from orders and never settled, with 11\d more waiting: the service crashes`},
+		},
+		"not idempotent, from outside": {
+			defects: "doubles", sets: []string{replay, "service.observe=outside"}, exit: 4,
+			want: []string{`error not-idempotent \d+ messages were applied more than once after a duplicate publish`},
+		},
+		"risks and an allowed loss are warnings": {
+			defects: "unlimited-prefetch, requeues-a-while=118, retries-unconfirmed=2",
+			sets:    []string{"load.bad=[{kind: bad-json, share: 0.03}]", "expect.lost=120"},
+			want: []string{
+				`warning rejected-without-dead-letter \d+ messages that load.bad broke on purpose were rejected and lost`,
+				"warning requeue-loop 2 messages were requeued 24 times to orders without a backoff",
+				"warning ack-before-confirm 2 messages were acked before",
+				"warning unlimited-prefetch .* from orders without a prefetch limit",
+			},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			if len(row.want) < 6 {
+				long(t)
+			}
+			r := runDefective(t, row.defects, row.exit, row.sets...)
+			found := r.Diagnoses()
+			if len(found) != len(row.want) {
+				t.Fatalf("%d diagnoses, want %d:\n%s", len(found), len(row.want), r.stdout)
+			}
+			for i, f := range found {
+				if got := string(f.Severity) + " " + f.Code + " " + f.Message; !regexp.MustCompile("^" + row.want[i]).MatchString(got) {
+					t.Errorf("got  %s\nwant %s", got, row.want[i])
+				}
+			}
+			if want := "FAIL  defective: " + found[0].Headline(); row.exit != 0 && !strings.Contains(r.stdout, want) {
+				t.Errorf("the first line lacks %q:\n%s", want, r.stdout)
+			}
+			t.Log(r.Sentence())
+		})
+	}
+}
+
+// TestMissingAcksAreFoundAmongDuplicates has a service that acks each message once, and forgets to ack its duplicate.
+func TestMissingAcksAreFoundAmongDuplicates(t *testing.T) {
+	t.Parallel()
+	long(t)
+	r := runDefective(t, "unlimited-prefetch, forgets-duplicates", 3, "publish.replay={share: 0.2, after: 100ms}", "drain.timeout=5s")
+	if got := r.finding(t, result.CodeExpectation); !strings.Contains(got, "applied messages were never acked") {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestTheSoundExampleHasNoDiagnosis(t *testing.T) {
+	t.Parallel()
+	long(t)
+	args := slices.Concat(inventoryExample(t), []string{"-r", "50", "-z", "4s"}, set(
+		"load.bad=[{kind: bad-json, share: 0.05}]", "publish.replay={share: 0.2, after: 500ms}",
+		"faults=[{kind: network.reset, target: database, from: 500ms, for: 1s}, {kind: service.kill, from: 2s, for: 1s}]",
+	))
+	r := runProfile(t, call{args: args, env: sharedServers(t).env()}, 0)
+	if found := r.Diagnoses(); len(found) > 0 {
+		t.Errorf("diagnoses of a sound service: %v", found)
+	}
+	s := r.Service
+	if s.Observed != result.ObservedWire || len(s.Consumers) != 1 || s.Consumers[0].Prefetch != 16 || s.Consumers[0].Deliveries < 200 || len(s.Publishes) == 0 {
+		t.Errorf("service %+v, want one consumer with prefetch 16, and retries", s)
+	}
+}

@@ -13,6 +13,7 @@ func TestAFieldIsFoundInItsText(t *testing.T) {
 	for path, want := range map[string][2]string{ // the whole field, and its value
 		"/a": {`"a" : 1`, "1"}, "/b/a": {`"a":"two"`, `"two"`}, "/b/c": {`, "c" : [ {"a": 3} ]`, `[ {"a": 3} ]`},
 		"/a~0~1b": {`,"a~/b":null`, "null"}, "/d": {`,"d" : true`, "true"}, "/e": {}, "/b/c/a": {}, "/a/a": {},
+		"/b/c/0": {`{"a": 3}`, `{"a": 3}`}, "/b/c/0/a": {`"a": 3`, "3"}, "/b/c/1": {}, "/b/c/00": {}, "/0": {},
 	} {
 		place := must.Get(ParseIDPlace("body:" + path))(t)
 		f, ok := FindField([]byte(text), place.Body)
@@ -29,6 +30,7 @@ func TestAFieldIsFoundInItsText(t *testing.T) {
 func FuzzFindField(f *testing.F) {
 	f.Add("/a", []byte(`{"a": "x"}`))
 	f.Add("/a/b", []byte(` {"a" : {"c":1,"b" :"\u00e4" }}`))
+	f.Add("/0/1", []byte(`[[1 , "x"], {"0": 2}, {}]`))
 	f.Fuzz(func(t *testing.T, path string, body []byte) {
 		place, err := ParseIDPlace("body:" + path)
 		if err != nil || !json.Valid(body) {

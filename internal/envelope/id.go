@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"hash/fnv"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -133,7 +134,7 @@ func (id UUID) text() (out [36]byte) {
 type IDPlace struct {
 	Correlation bool     // in the property correlation_id
 	Header      string   // in the header with this name
-	Body        []string // in a body of JSON: the names that lead to the field, from the outside in
+	Body        []string // in a body of JSON: the names and array indexes that lead to the field, from the outside in
 }
 
 // ErrBadIDPlace is returned for a text that names no place.
@@ -145,7 +146,7 @@ const maxHeaderName = 255
 // pointerNames takes the escapes of JSON Pointer (RFC 6901) out of a name.
 var pointerNames = strings.NewReplacer("~1", "/", "~0", "~")
 
-// ParseIDPlace reads a place as profiles write it; "" is message_id. The path into a body is a JSON Pointer that goes through objects alone.
+// ParseIDPlace reads a place as profiles write it; "" is message_id. The path into a body is a JSON Pointer, through objects and arrays.
 func ParseIDPlace(text string) (IDPlace, error) {
 	form, rest, _ := strings.Cut(text, ":")
 	switch {
@@ -180,15 +181,35 @@ func (p *IDPlace) Find(messageID, correlationID string, header func(name string)
 	}
 }
 
-// fieldOf returns a text in a JSON object, "" where there is none.
+// fieldOf returns a string in a JSON document, "" where there is none.
 func fieldOf(body []byte, path []string) (text string) {
 	for _, name := range path {
-		var fields map[string]json.RawMessage
-		if json.Unmarshal(body, &fields) != nil {
-			return ""
-		}
-		body = fields[name]
+		body = childOf(body, name)
 	}
 	_ = json.Unmarshal(body, &text) // anything but a text is no id
 	return text
+}
+
+// childOf returns a field of an object or an element of an array; nil for none.
+func childOf(parent []byte, name string) []byte {
+	if index, ok := parseNumber(name); ok {
+		var elements []json.RawMessage
+		if json.Unmarshal(parent, &elements) == nil && index < int64(len(elements)) {
+			return elements[index]
+		}
+	}
+	var fields map[string]json.RawMessage
+	if json.Unmarshal(parent, &fields) != nil {
+		return nil
+	}
+	return fields[name]
+}
+
+// parseNumber reads a decimal number without a sign or leading zeros.
+func parseNumber(text string) (n int64, ok bool) {
+	if text == "" || text[0] < '0' || text[0] > '9' || text[0] == '0' && len(text) > 1 {
+		return 0, false
+	}
+	n, err := strconv.ParseInt(text, 10, 64)
+	return n, err == nil
 }

@@ -14,7 +14,8 @@ func TestAnIDIsFoundWhereTheProfileSays(t *testing.T) {
 		"": "m", "message_id": "m", "correlation_id": "c",
 		"header:x-order": "h", "header:a:b": "colon", "header:other": "",
 		"body:/id": "b", "body:/data/order/id": "deep", "body:/data/a~1b~0c": "escaped",
-		"body:/data": "", "body:/data/number": "", "body:/data/nothing": "", "body:/data/nothing/id": "", "body:/data/list/0/id": "", "body:/other/id": "", "body:/id/id": "",
+		"body:/data": "", "body:/data/number": "", "body:/data/nothing": "", "body:/data/nothing/id": "", "body:/data/list/0/id": "x",
+		"body:/data/list/1/id": "", "body:/data/list/00/id": "", "body:/data/list/-/id": "", "body:/data/list/+0/id": "", "body:/other/id": "", "body:/id/id": "",
 	} {
 		p, err := ParseIDPlace(place)
 		if err != nil {

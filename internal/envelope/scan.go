@@ -3,6 +3,7 @@ package envelope
 import (
 	"bytes"
 	"encoding/json"
+	"strconv"
 	"strings"
 	"time"
 	"unsafe"
@@ -99,7 +100,7 @@ func (s *scanner) instant() time.Time {
 
 // Field is where a field stands in a text of JSON, in bytes.
 type Field struct {
-	Begin int // of its name, or of the comma before that
+	Begin int // of its name or, in an array, its value; or of the comma before that
 	Value int // where its value begins
 	End   int // of both
 }
@@ -118,15 +119,19 @@ func FindField(text []byte, path []string) (f Field, ok bool) {
 	return f, len(path) > 0
 }
 
-func fieldIn(object []byte, name string) (f Field, ok bool) {
-	d := json.NewDecoder(bytes.NewReader(object))
-	if first, err := d.Token(); err != nil || first != json.Delim('{') {
+// fieldIn finds a field of an object, or an element of an array.
+func fieldIn(parent []byte, name string) (f Field, ok bool) {
+	d := json.NewDecoder(bytes.NewReader(parent))
+	first, err := d.Token()
+	if err != nil || first != json.Delim('{') && first != json.Delim('[') {
 		return f, false
 	}
-	for d.More() {
+	for i := 0; d.More(); i++ {
 		begin := int(d.InputOffset())
-		key, err := d.Token()
-		if err != nil {
+		var key json.Token
+		if first == json.Delim('[') {
+			key = strconv.Itoa(i)
+		} else if key, err = d.Token(); err != nil {
 			return Field{}, false
 		}
 		var value json.RawMessage

@@ -48,7 +48,7 @@ func cut(body []byte) ([]byte, error) {
 	return text[:len(text)/2], nil
 }
 
-// without takes a field out of its object, with one of the commas around it.
+// without takes a field out of its object or array, with one of the commas around it.
 func without(body []byte, f envelope.Field) []byte {
 	end := f.End
 	if body[f.Begin] != ',' { // it is the first

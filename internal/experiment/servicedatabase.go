@@ -81,14 +81,17 @@ func (d *serviceDatabase) fill(ctx context.Context) error {
 		return nil
 	}
 	err = d.queries().Check(ctx)
-	if refused, ok := errors.AsType[*pgconn.PgError](err); ok && refused.Code == undefinedTable {
+	if isUndefinedTable(err) {
 		return nil // the service may make its tables itself: they are looked at again when it is ready
 	}
 	return err
 }
 
-// undefinedTable is PostgreSQL's code for it.
-const undefinedTable = "42P01"
+func isUndefinedTable(err error) bool {
+	const undefinedTable = "42P01" // PostgreSQL's code for it
+	refused, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && refused.Code == undefinedTable
+}
 
 // applyScripts runs setup.sql, and returns the search_path that it left set. The profile's queries may rely on that.
 func (d *serviceDatabase) applyScripts(ctx context.Context, own postgres.Config) (searchPath string, err error) {

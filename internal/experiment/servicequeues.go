@@ -17,9 +17,14 @@ func (r *servers) servicePath() topology.Path {
 	return path
 }
 
-// planDefined plans the import of setup.definitions. followPolicies completes the plan after the import.
+// planDefined plans the import of setup.definitions. followPolicies completes the plan after the import. Without definitions the service
+// declares its own queues, and startDeclaring completes the plan.
 func (r *servers) planDefined(ctx context.Context) (err error) {
 	path := r.servicePath()
+	if r.o.Profile.Setup.Definitions == "" {
+		r.plan = topology.Undeclared(path)
+		return nil
+	}
 	if importer, ok := r.broker.(admin.Importer); ok {
 		switch target, err := importer.Target(ctx); {
 		case err == nil:

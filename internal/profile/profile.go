@@ -101,7 +101,7 @@ type DoneEvent struct {
 
 // Setup is what the service needs before it starts.
 type Setup struct {
-	Definitions string   `yaml:"definitions"` // a file in the broker's own format; required
+	Definitions string   `yaml:"definitions"` // a file in the broker's own format; without it the service declares its queues
 	SQL         []string `yaml:"sql"`         // files and directories, in the order in which they are run
 	Command     []string `yaml:"command"`     // a migration tool and its arguments; runs after SQL
 }

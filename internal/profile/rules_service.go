@@ -41,7 +41,6 @@ func userServiceIsWhole(j *ruleContext) {
 		{"service.command", len(s.Command) == 0 && !j.InUse(), "the program and its arguments, such as [java, -jar, inventory.jar]; for one that runs already, set topology.isolation to predeclared"},
 		{"message.body", j.Message.Body == "", "a file with the text of a message"},
 		{"message.routing_key", j.Message.RoutingKey == "" && j.Message.Exchange == "", "the name of a queue, since message.exchange is empty"},
-		{"setup.definitions", j.Setup.Definitions == "" && !j.InUse(), "the broker's export of the queues; `spillway init` writes one"},
 	})
 	for _, name := range slices.Sorted(maps.Keys(j.Message.Properties)) {
 		if !slices.Contains(MessageProperties, name) {
@@ -111,7 +110,7 @@ func userServiceIsAlone(j *ruleContext) {
 	}{
 		{"workers", nil, ofWorkers}, {"inbox", nil, ofWorkers}, {"retry", nil, ofWorkers}, {"order", nil, ofWorkers}, {"effect", nil, ofWorkers},
 		{"redrive", nil, "is not possible in a run of your own service; run with --keep, and use `spillway redrive` after it"},
-		{"topology", taken, "is for the queues that spillway makes up; those of your service come from setup.definitions"},
+		{"topology", taken, "is for the queues that spillway makes up; your service declares its own, or they come from setup.definitions"},
 		{"publish", []string{"replay"}, "is for orders in spillway's own tables; messages for your service are published directly"},
 		{"load", []string{"mode", "rate", "duration", "warmup", "arrivals", "shape", "catch_up", "publishers", "confirm_window", "shed_after", "skus", "sku_draw", "aggregates", "bad"}, ofMessages},
 	} {

@@ -37,13 +37,26 @@ func Defined(text []byte, path Path) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	d.usePolicies(path.Policies)
-	p := &Plan{Orders: path.Exchange, Work: path.Work, Parking: path.Parking}
-	for _, b := range d.Bindings {
-		if b.Destination == path.Work && b.Kind == "queue" && b.Source != "" {
-			p.Bindings = append(p.Bindings, Binding{Exchange: b.Source, Queue: b.Destination, Key: b.Key})
+	p, missing := d.plan(path)
+	if len(missing) > 0 {
+		return nil, fmt.Errorf("%w: there is no queue %q among %s", ErrBadDefinitions, missing[0], d.names())
+	}
+	if err := d.haveExchanges(path.Exchange, path.Events.Exchange); err != nil {
+		return nil, err
+	}
+	if path.Target != nil {
+		if p.Omitted, err = d.fit(*path.Target, p.QueueNames(), path.Exchange, path.Events.Exchange); err != nil {
+			return nil, err
 		}
 	}
+	p.Definitions, err = json.Marshal(d.items)
+	return p, err
+}
+
+// plan finds the queues of a path. missing are those that the definitions lack.
+func (d *definitions) plan(path Path) (p *Plan, missing []string) {
+	d.usePolicies(path.Policies)
+	p = &Plan{Orders: path.Exchange, Work: path.Work, Parking: path.Parking, Bindings: d.bindingsOf(path.Work), Beside: gathering(path.Events)}
 	retry := path.Retry
 	if len(retry) == 0 {
 		retry = d.returning(path.Work)
@@ -59,23 +72,23 @@ func Defined(text []byte, path Path) (*Plan, error) {
 		names = append(names, p.Parking)
 	}
 	for _, name := range names {
-		q, there := d.queue(name)
-		if !there {
-			return nil, fmt.Errorf("%w: there is no queue %q among %s", ErrBadDefinitions, name, d.names())
-		}
-		p.Queues = append(p.Queues, Queue{Name: name, Arguments: q.Arguments})
-	}
-	if err := d.haveExchanges(path.Exchange, path.Events.Exchange); err != nil {
-		return nil, err
-	}
-	p.Beside = gathering(path.Events)
-	if path.Target != nil {
-		if p.Omitted, err = d.fit(*path.Target, names, path.Exchange, path.Events.Exchange); err != nil {
-			return nil, err
+		if q, exists := d.queue(name); exists {
+			p.Queues = append(p.Queues, Queue{Name: name, Arguments: q.Arguments})
+		} else {
+			missing = append(missing, name)
 		}
 	}
-	p.Definitions, err = json.Marshal(d.items)
-	return p, err
+	return p, missing
+}
+
+// bindingsOf returns the bindings of a queue to named exchanges.
+func (d *definitions) bindingsOf(queue string) (all []Binding) {
+	for _, b := range d.Bindings {
+		if b.Destination == queue && b.Kind == "queue" && b.Source != "" {
+			all = append(all, Binding{Exchange: b.Source, Queue: b.Destination, Key: b.Key})
+		}
+	}
+	return all
 }
 
 // Existing makes a plan of queues that others use, from what the broker exports of them.

@@ -40,6 +40,8 @@ type Plan struct {
 	Omitted []string `json:"-"`
 	// ParkingUnknown says why the queue of dead letters is not known, where there may be one; else it is "".
 	ParkingUnknown string `json:"-"`
+	// SelfDeclared says that the service declares its own queues. Parking and Tiers may then name queues that do not exist yet, and are not in Queues.
+	SelfDeclared bool `json:"-"`
 	// InUse says that others use the queues: none is made, changed or emptied, and only parking is looked into.
 	InUse bool `json:"-"`
 	// Beside is what a run makes of its own beside somebody else's queues; nil for nothing.

@@ -95,10 +95,10 @@ func (s *site) make(ctx context.Context, runID string) error {
 	switch {
 	case s.plan.Definitions != nil:
 		steps = []func(context.Context) error{s.takeDefinitions}
-	case s.plan.InUse:
+	case s.plan.InUse, s.plan.SelfDeclared:
 		steps = nil
 	}
-	for _, step := range append(steps, s.addBeside) {
+	for _, step := range append(steps, s.AddBeside) {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -110,8 +110,16 @@ func (s *site) takeDefinitions(ctx context.Context) error {
 	return s.Import(ctx, s.Scope(), s.plan.Definitions)
 }
 
-// addBeside makes what the run has of its own beside somebody else's queues.
-func (s *site) addBeside(ctx context.Context) error {
+// Export returns the definitions of the run's virtual host.
+func (s *site) Export(ctx context.Context) ([]byte, error) {
+	if s.Management == nil {
+		return nil, errNoManagement
+	}
+	return s.Definitions(ctx, s.Scope())
+}
+
+// AddBeside makes what the run has of its own beside somebody else's queues.
+func (s *site) AddBeside(ctx context.Context) error {
 	own := s.plan.Beside
 	if own == nil {
 		return nil

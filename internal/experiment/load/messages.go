@@ -48,6 +48,26 @@ func (all Files) templates(p *profile.Profile) (t publish.Templates, problems ma
 	return t, r
 }
 
+// RoutingKeys returns the distinct routing keys of a sample of a profile's messages.
+func (all Files) RoutingKeys(p *profile.Profile) (keys []string) {
+	const samples = 1000
+	t, _ := all.templates(p) // they were checked when the profile was read
+	m := anyMessage()
+	for m.Seq = 0; m.Seq < samples && len(t.Bodies) > 0; m.Seq++ {
+		key := ""
+		m.Order, m.SKU = m.Seq, envelope.SKU(int(m.Seq))
+		if t.RoutingKey != nil {
+			key = t.RoutingKey.Text(m)
+		} else if head := t.Bodies[m.Seq%int64(len(t.Bodies))].Of; head != nil {
+			key = head.RoutingKey
+		}
+		if !slices.Contains(keys, key) {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
 // checkFirst renders and checks the first message, unless its body has a problem already.
 func checkFirst(t *publish.Templates, file string, messages []captured.Message) error {
 	if len(t.Bodies) == 0 || file == "" {

@@ -1,0 +1,65 @@
+// Command declaring is a service for tests that declares its own queues. It runs the statement in INSERT with the order of each message, and
+// declares its error queue only when it first needs it.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"os"
+
+	"github.com/jackc/pgx/v5"
+	amqp "github.com/rabbitmq/amqp091-go"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/wrapperspb"
+)
+
+func main() {
+	ctx := context.Background()
+	db := must(pgx.Connect(ctx, os.Getenv("DATABASE_URL")))
+	ch := must(must(amqp.Dial(os.Getenv("AMQP_URL"))).Channel())
+	check(ch.Confirm(false))
+	check(ch.Qos(10, 0, false))
+	check(ch.ExchangeDeclare("shop", "direct", true, false, false, false, nil))
+	check(ch.ExchangeDeclare("shop.events", "topic", true, false, false, false, nil))
+	must(ch.QueueDeclare("orders", true, false, false, false, nil))
+	check(ch.QueueBind("orders", "created", "shop", false, nil))
+	for d := range must(ch.Consume("orders", "", false, false, false, false, nil)) {
+		exchange, key, out := "shop.events", "reserved", amqp.Publishing{MessageId: "event-" + d.MessageId, CorrelationId: d.MessageId}
+		if order, err := orderOf(&d); err == nil {
+			must(db.Exec(ctx, os.Getenv("INSERT"), order))
+		} else {
+			must(ch.QueueDeclare("orders.error", true, false, false, false, nil))
+			exchange, key, out = "", "orders.error", amqp.Publishing{MessageId: d.MessageId, Body: d.Body}
+		}
+		must(ch.PublishWithDeferredConfirm(exchange, key, false, false, out)).Wait()
+		check(d.Ack(false))
+	}
+}
+
+// orderOf reads a Protobuf string, or JSON in the form [[order, count], {}, {}].
+func orderOf(d *amqp.Delivery) (string, error) {
+	if d.ContentType == "application/x-protobuf" {
+		var order wrapperspb.StringValue
+		err := proto.Unmarshal(d.Body, &order)
+		return order.GetValue(), err
+	}
+	var parts [1][]json.RawMessage
+	if err := json.Unmarshal(d.Body, &parts); err != nil || len(parts[0]) != 2 {
+		return "", errors.New("want two arguments")
+	}
+	order := string(parts[0][0]) // a number, unless it is a string
+	_ = json.Unmarshal(parts[0][0], &order)
+	return order, nil
+}
+
+func must[T any](value T, err error) T {
+	check(err)
+	return value
+}
+
+func check(err error) {
+	if err != nil {
+		panic(err)
+	}
+}

@@ -1,0 +1,205 @@
+package experiment
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"spillway/internal/broker/admin"
+	"spillway/internal/experiment/service"
+	"spillway/internal/topology"
+)
+
+// startAndCheck starts the service, and returns when it is ready, the plan has its queues, and the queries fit its tables. After an error
+// nothing of it runs.
+func (r *servers) startAndCheck(ctx context.Context, c service.Config) (*service.Service, error) {
+	start := service.Start
+	if r.plan.SelfDeclared {
+		start = r.startDeclaring
+	}
+	s, err := start(ctx, c)
+	if err != nil {
+		return nil, environment("%w", err)
+	}
+	if err := r.checkQueries(ctx); err != nil {
+		s.Close()
+		return nil, environment("%w", err)
+	}
+	return s, nil
+}
+
+// checkQueries checks service.done again, since the service may have created its tables only now.
+func (r *servers) checkQueries(ctx context.Context) error {
+	db, own := r.db.(*serviceDatabase)
+	if !own || r.o.Profile.Service.Done.SQL == "" {
+		return nil
+	}
+	err := db.queries().Check(ctx)
+	if isUndefinedTable(err) {
+		return fmt.Errorf("%w; want the tables made by setup.sql or setup.command, or by the service before it is ready", err)
+	}
+	return err
+}
+
+// declaredSite is a site in which a service declares its own queues.
+type declaredSite interface {
+	Depth(ctx context.Context, queue string) (admin.Depth, error)
+	Export(ctx context.Context) ([]byte, error)
+	AddBeside(ctx context.Context) error
+}
+
+// startDeclaring starts a service that declares its own queues, and completes the plan from them.
+func (r *servers) startDeclaring(ctx context.Context, c service.Config) (*service.Service, error) {
+	site, ok := r.site.(declaredSite)
+	if !ok {
+		return nil, fmt.Errorf("a service that declares its own queues: %w by this broker", errors.ErrUnsupported)
+	}
+	starting, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
+	d := &declarations{site: site, path: r.servicePath(), keys: r.o.Files.RoutingKeys(r.o.Profile), ready: c.Ready, abort: abort, now: time.Now}
+	c.Ready = d.poll
+	s, err := service.Start(starting, c)
+	if err != nil {
+		if ctx.Err() != nil {
+			return nil, err
+		}
+		return nil, fmt.Errorf("%w%s", err, d.explain())
+	}
+	*r.plan = *d.plan // in place, since the site has it, too
+	if err := site.AddBeside(ctx); err != nil {
+		s.Close()
+		return nil, fmt.Errorf("broker: %w", err)
+	}
+	r.declaredAt = time.Now()
+	r.say("service: declared %s", d.summary())
+	return s, nil
+}
+
+const (
+	// exportEvery limits the requests to the management API while a service starts.
+	exportEvery = 250 * time.Millisecond
+	// routeTimeout is how long a service that is ready has to declare the route of the run's messages.
+	routeTimeout = 5 * time.Second
+	// queueTimeout is how long a service that consumes other queues, and declares nothing new, has to declare its work queue.
+	queueTimeout = 20 * time.Second
+	// maxListed limits the names in a message, and maxProbed the queues that are checked for consumers.
+	maxListed = 10
+	maxProbed = 100
+)
+
+// declarations follows what a starting service declares. One goroutine uses it.
+type declarations struct {
+	site  declaredSite
+	path  topology.Path
+	keys  []string                        // routing keys of the run's messages
+	ready func(ctx context.Context) error // the check of service.ready
+	abort context.CancelCauseFunc         // ends the start before its timeout
+	now   func() time.Time
+
+	polled            time.Time
+	pending           error // of the last poll
+	queues, exchanges []string
+	changed           time.Time      // when they last changed
+	readySince        time.Time      // zero until the service is ready
+	plan              *topology.Plan // nil until all is declared
+}
+
+// poll returns nil when the load may begin, and else what is missing.
+func (d *declarations) poll(ctx context.Context) error {
+	if d.now().Sub(d.polled) >= exportEvery {
+		d.pending = d.check(ctx)
+		d.polled = d.now()
+	}
+	return d.pending
+}
+
+func (d *declarations) check(ctx context.Context) error {
+	text, err := d.export(ctx)
+	if err != nil {
+		return err
+	}
+	if !slices.Contains(d.queues, d.path.Work) {
+		return d.missingQueue(ctx)
+	}
+	if err := d.ready(ctx); err != nil {
+		return err
+	}
+	if d.readySince.IsZero() {
+		d.readySince = d.now()
+	}
+	if text, err = d.export(ctx); err != nil { // again, for what it declared just before it became ready
+		return err
+	}
+	if d.plan, err = topology.Declared(text, d.path, d.keys); err != nil && d.now().Sub(d.readySince) >= routeTimeout {
+		d.abort(err)
+	}
+	return err
+}
+
+func (d *declarations) export(ctx context.Context) ([]byte, error) {
+	text, err := d.site.Export(ctx)
+	if err != nil {
+		return nil, err
+	}
+	queues, exchanges, err := topology.Names(text)
+	if err != nil {
+		return nil, err
+	}
+	if d.changed.IsZero() || !slices.Equal(queues, d.queues) || !slices.Equal(exchanges, d.exchanges) {
+		d.queues, d.exchanges, d.changed = queues, exchanges, d.now()
+	}
+	return text, nil
+}
+
+// missingQueue returns the error for a work queue that is not in the export, and aborts the start if waiting is unlikely to help.
+func (d *declarations) missingQueue(ctx context.Context) error {
+	missing := fmt.Errorf("service.queue: queue %q does not exist", d.path.Work)
+	if d.now().Sub(d.changed) < queueTimeout {
+		return missing
+	}
+	d.changed = d.now()                                                               // the probes below are repeated only after another timeout
+	if _, err := d.site.Depth(ctx, d.path.Work); errors.Is(err, admin.ErrExclusive) { // no export has these
+		missing = fmt.Errorf("service.queue: queue %q is exclusive, so the run cannot read it", d.path.Work)
+		d.abort(missing)
+		return missing
+	}
+	consumed := slices.DeleteFunc(slices.Clone(d.queues[:min(len(d.queues), maxProbed)]), func(queue string) bool {
+		depth, err := d.site.Depth(ctx, queue)
+		return err != nil || depth.Consumers == 0
+	})
+	if len(consumed) > 0 {
+		missing = fmt.Errorf("%w, and the service consumes %s", missing, topology.List(consumed, maxListed))
+		d.abort(missing)
+	}
+	return missing
+}
+
+// explain returns the end of the error of a failed start: what the service declared, and what to set if its work queue is missing.
+func (d *declarations) explain() string {
+	switch {
+	case d.changed.IsZero(): // the broker never responded
+		return ""
+	case len(d.queues) == 0:
+		return "; it declared no queue: check that service.env gives it {{amqp}}, and if it expects its queues to exist, set setup.definitions (`spillway init --uri` writes them)"
+	case !slices.Contains(d.queues, d.path.Work):
+		return "; it declared " + d.summary() + ": set service.queue to the one that it consumes, which must not be exclusive"
+	default:
+		return "; it declared " + d.summary()
+	}
+}
+
+func (d *declarations) summary() string {
+	list := func(noun string, names []string) string {
+		switch len(names) {
+		case 0:
+			return "no " + noun
+		case 1:
+			return "the " + noun + " " + topology.List(names, maxListed)
+		default:
+			return "the " + noun + "s " + topology.List(names, maxListed)
+		}
+	}
+	return list("queue", d.queues) + ", and " + list("exchange", d.exchanges)
+}

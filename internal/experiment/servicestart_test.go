@@ -1,0 +1,65 @@
+package experiment
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"spillway/internal/broker/admin"
+	"spillway/internal/topology"
+)
+
+// fixedSite has one queue, "orders".
+type fixedSite struct {
+	declaredSite
+	consumers int
+}
+
+func (fixedSite) Export(context.Context) ([]byte, error) {
+	return []byte(`{"queues": [{"name": "orders"}]}`), nil
+}
+
+func (s fixedSite) Depth(_ context.Context, queue string) (admin.Depth, error) {
+	switch queue {
+	case "orders":
+		return admin.Depth{Consumers: s.consumers}, nil
+	case "private":
+		return admin.Depth{}, admin.ErrExclusive
+	default:
+		return admin.Depth{}, admin.ErrNotFound
+	}
+}
+
+func TestAStartIsAbortedWhenWaitingCannotHelp(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		queue, key string
+		consumers  int
+		after      time.Duration
+		want       string
+	}{
+		"another queue is consumed": {"order", "order", 1, queueTimeout,
+			`queue "order" does not exist, and the service consumes "orders"; it declared the queue "orders", and no exchange: set service.queue`},
+		"the queue is exclusive":  {"private", "private", 0, queueTimeout, `queue "private" is exclusive`},
+		"no route":                {"orders", "order", 1, routeTimeout, `set message.exchange to "" and message.routing_key to "orders"`},
+		"nothing is consumed yet": {"order", "order", 0, time.Minute, ""},
+	} {
+		ctx, abort := context.WithCancelCause(t.Context())
+		began := time.Now()
+		now := began
+		d := &declarations{
+			site: fixedSite{consumers: row.consumers}, path: topology.Path{Work: row.queue}, keys: []string{row.key},
+			ready: func(context.Context) error { return nil }, abort: abort, now: func() time.Time { return now },
+		}
+		for ; now.Sub(began) <= row.after; now = now.Add(time.Second) {
+			if ctx.Err() != nil || d.poll(ctx) == nil {
+				t.Fatalf("%s: the start ended after %v: %v", name, now.Sub(began), context.Cause(ctx))
+			}
+		}
+		if err := context.Cause(ctx); (err == nil) != (row.want == "") || err != nil && !strings.Contains(err.Error()+d.explain(), row.want) {
+			t.Errorf("%s: %v%s, want %q", name, err, d.explain(), row.want)
+		}
+		abort(nil)
+	}
+}

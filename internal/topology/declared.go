@@ -1,0 +1,109 @@
+package topology
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// ErrNoRoute is wrapped when the messages of a run would reach none of the queues that a service has declared.
+var ErrNoRoute = errors.New("messages would reach no queue")
+
+// Undeclared returns the plan of a service that is yet to declare its queues. Declared makes the complete one.
+func Undeclared(path Path) *Plan {
+	return &Plan{Orders: path.Exchange, Work: path.Work, SelfDeclared: true}
+}
+
+// Declared makes a plan from the export of a virtual host in which a service has declared its queues. keys are routing keys of the run's
+// messages, at least one of which must reach a queue. Retry and parking queues that do not exist yet are left out of Queues.
+func Declared(text []byte, path Path, keys []string) (*Plan, error) {
+	d, err := readDefinitions(text, path.Work)
+	if err != nil {
+		return nil, err
+	}
+	if err := d.checkRoute(path, keys); err != nil {
+		return nil, err
+	}
+	if _, exists := d.kinds[path.Events.Exchange]; !exists && path.Events.Exchange != "" {
+		return nil, fmt.Errorf("service.done.event.exchange: exchange %q does not exist; correct the name, or define the exchange and the queues in setup.definitions",
+			path.Events.Exchange)
+	}
+	p, _ := d.plan(path)
+	p.SelfDeclared = true
+	return p, nil
+}
+
+// checkRoute returns an error that wraps ErrNoRoute if no key reaches a queue.
+func (d *definitions) checkRoute(path Path, keys []string) error {
+	if len(keys) == 0 {
+		return nil
+	}
+	if _, exists := d.kinds[path.Exchange]; !exists && path.Exchange != "" {
+		return fmt.Errorf("message.exchange: %w, since exchange %q does not exist; %s", ErrNoRoute, path.Exchange, d.routeRemedy(path.Work))
+	}
+	over := d.bindingsBySource(func(string) bool { return true })
+	routed := func(key string) bool {
+		if path.Exchange == "" {
+			_, exists := d.queue(key)
+			return exists
+		}
+		return d.hasAlternateExchange() || len(reached(path.Exchange, over, func(b definedBinding) bool { return routes(d.kinds[b.Source], b.Key, key) })) > 0
+	}
+	if slices.ContainsFunc(keys, routed) {
+		return nil
+	}
+	return fmt.Errorf("message.routing_key: %w, since exchange %q has no route for the key %q; %s", ErrNoRoute, path.Exchange, keys[0], d.routeRemedy(path.Work))
+}
+
+// hasAlternateExchange reports whether any exchange passes on what its bindings do not route.
+func (d *definitions) hasAlternateExchange() bool {
+	return slices.ContainsFunc(d.items["exchanges"], func(e map[string]any) bool {
+		arguments, _ := e["arguments"].(map[string]any)
+		return arguments["alternate-exchange"] != nil
+	})
+}
+
+// routeRemedy names settings that reach the work queue.
+func (d *definitions) routeRemedy(work string) string {
+	to := Binding{Key: work}
+	if all := d.bindingsOf(work); len(all) > 0 {
+		to = all[0]
+	}
+	if to.Exchange != "" && strings.ContainsAny(to.Key, "*#") {
+		return fmt.Sprintf("set message.exchange to %q and message.routing_key to a key that matches %q", to.Exchange, to.Key)
+	}
+	return fmt.Sprintf("set message.exchange to %q and message.routing_key to %q", to.Exchange, to.Key)
+}
+
+// Names returns the sorted names of the queues and exchanges in an export.
+func Names(text []byte) (queues, exchanges []string, err error) {
+	var d definitions
+	if err := json.Unmarshal(text, &d); err != nil {
+		return nil, nil, invalidJSON(text, err)
+	}
+	for _, q := range d.Queues {
+		queues = append(queues, q.Name)
+	}
+	for _, e := range d.Exchanges {
+		exchanges = append(exchanges, e.Name)
+	}
+	slices.Sort(queues)
+	slices.Sort(exchanges)
+	return queues, exchanges, nil
+}
+
+// List quotes at most limit names, and counts the rest.
+func List(names []string, limit int) string {
+	var quoted []string
+	for _, name := range names[:min(limit, len(names))] {
+		quoted = append(quoted, strconv.Quote(name))
+	}
+	text := strings.Join(quoted, ", ")
+	if more := len(names) - limit; more > 0 {
+		text += fmt.Sprintf(" and %d more", more)
+	}
+	return text
+}

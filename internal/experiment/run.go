@@ -75,10 +75,10 @@ func (r *run) prepare(ctx context.Context) error {
 	if err := r.provision(ctx); err != nil {
 		return err
 	}
-	if err := r.verifyInstances(ctx); err != nil {
+	if err := r.startService(ctx); err != nil { // first, since it may declare the queue that instances look for
 		return errors.Join(err, r.remove())
 	}
-	if err := r.startService(ctx); err != nil {
+	if err := r.verifyInstances(ctx); err != nil {
 		return errors.Join(err, r.remove())
 	}
 	if err := r.assemble(); err != nil {

@@ -35,15 +35,8 @@ func (r *run) startService(ctx context.Context) error {
 		}
 		r.say("service: %d of %s", p.Count, filepath.Base(p.Command[0]))
 	}
-	if r.service, err = service.Start(ctx, c); err != nil {
-		return environment("%w", err)
-	}
-	if db, own := r.db.(*serviceDatabase); own && p.Done.SQL != "" { // again, since the service may have made its tables only now
-		if err := db.queries().Check(ctx); err != nil {
-			return environment("%w; want the tables made by setup.sql or setup.command, or by the service before it is ready", err)
-		}
-	}
-	return nil
+	r.service, err = r.startAndCheck(ctx, c)
+	return err
 }
 
 // runSetupCommand runs setup.command, if the profile has one, with the service's environment.

@@ -91,7 +91,7 @@ func (r *File) readAlike(path string) (other File, err error) {
 // ofARun reports whether a run, or a baseline, writes something of its own under a name.
 func ofARun(name string) bool {
 	first, _, _ := strings.Cut(filepath.ToSlash(filepath.Clean(name)), "/")
-	return slices.Contains([]string{result.FileResult, result.FileProfile, result.FileSeries, result.FileReport, result.DirLatency, result.DirStackLogs, "baseline.json", "runs"}, first)
+	return slices.Contains([]string{result.FileResult, result.FileProfile, result.FileSeries, result.FileReport, result.DirLatency, result.DirStackLogs, "baseline.json", "runs", "messages.csv", "timelines.jsonl"}, first)
 }
 
 func sumOf(path string) (string, error) {

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"spillway/internal/envelope"
 	"spillway/internal/experiment/service"
 	"spillway/internal/migration"
 	"spillway/internal/postgres"
@@ -37,17 +37,13 @@ func (r *servers) openServiceDatabase(ctx context.Context, name string) (databas
 	return d, nil
 }
 
-// clocksDiffer is by how much the clock of somebody else's database may be behind.
-const clocksDiffer = 10 * time.Minute
-
 // queries returns what reads the messages that the service has handled.
 func (d *serviceDatabase) queries() *service.Queries {
 	told := &d.run.o.Profile.Service.Done
-	q := &service.Queries{Run: d.run.o.RunID, SQL: told.SQL, Effects: told.Effects, Pool: d.Pool(), Settled: d.AwaitTransactions}
-	if d.run.plan.InUse { // there may be years of other messages
-		q.From = time.Now().Add(-clocksDiffer)
+	key, _ := envelope.ParseKey(told.Key) // the profile has a rule for it
+	return &service.Queries{
+		Run: d.run.o.RunID, SQL: told.SQL, Effects: told.Effects, Key: key, Pool: d.Pool(), Settled: d.AwaitTransactions, Shared: d.run.plan.InUse,
 	}
-	return q
 }
 
 // Provision makes the database, runs the profile's SQL in it, and holds the profile's queries to the tables.

@@ -17,6 +17,6 @@ func (r *run) done() service.Done {
 		})
 	}
 	q := r.db.(interface{ queries() *service.Queries }).queries()
-	q.Began = r.base.Start()
+	q.Began, q.Span = r.base.Start(), r.ledger.Span
 	return q
 }

@@ -40,7 +40,10 @@ func (r *servers) checkQueries(ctx context.Context) error {
 	if isUndefinedTable(err) {
 		return fmt.Errorf("%w; want the tables made by setup.sql or setup.command, or by the service before it is ready", err)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return db.queries().CheckUnused(ctx)
 }
 
 // declaredSite is a site in which a service declares its own queues.

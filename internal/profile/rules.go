@@ -55,6 +55,7 @@ func rules() []rule {
 		{[]string{"service"}, userServiceIsAlone},
 		{[]string{"service", "setup", "topology"}, serviceInUseIsLeftAlone},
 		{[]string{"service.done"}, oneTellsWhatIsDone},
+		{[]string{"service.done.key", "service.command", "topology.isolation", "load.aggregates"}, businessKeyIsUnique},
 		{[]string{"service.done", "expect.without_effect"}, effectsAreCounted},
 		{nil, sweepFits},
 		{[]string{"broker", "topology.strategy"}, brokerCan},

@@ -139,9 +139,24 @@ func oneTellsWhatIsDone(j *ruleContext) {
 		j.report("service.done.event.exchange", "is required: the exchange to which the service publishes what it has done")
 	case d.Effects != "" && d.SQL == "":
 		j.report("service.done.effects", "has no meaning without service.done.sql")
+	case d.Key != "" && d.SQL == "":
+		j.report("service.done.key", "has no meaning without service.done.sql")
 	}
 	if _, err := envelope.ParseIDPlace(d.Event.ID); err != nil {
 		j.report("service.done.event.id", "%s names no place: %v", shown(d.Event.ID), err)
+	}
+}
+
+// businessKeyIsUnique refuses a key that two messages may share, in one run or in two.
+func businessKeyIsUnique(j *ruleContext) {
+	const path = "service.done.key"
+	switch key, err := envelope.ParseKey(j.Service.Done.Key); {
+	case err != nil:
+		j.report(path, "%v", err)
+	case key.Value == envelope.KeyOrder && j.Load.Aggregates.Versions > 1:
+		j.report(path, "{{order}} is the same for %d messages (load.aggregates.versions); use a key with {{seq}}", j.Load.Aggregates.Versions)
+	case j.InUse() && !key.UniqueToRun():
+		j.report(path, "is the same in every run, so a service that runs already may have rows with it; start it with {{run}}, here and in the message, as in {{run}}{{seq}}")
 	}
 }
 

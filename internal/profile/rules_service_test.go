@@ -37,3 +37,18 @@ func TestAServiceThatRunsAlreadyIsNeitherStartedNorBroken(t *testing.T) {
 		", command: [x]}\nsetup: {definitions: d.json}\n":                    "topology.isolation: is for the queues that spillway makes up",
 	})
 }
+
+func TestABusinessKeyIsUniqueForEachMessage(t *testing.T) {
+	t.Parallel()
+	const service = "name: a\nmessage: {exchange: e, body: b.json}\n"
+	const load, started, running = "load: {rate: 1, duration: 1s}\n", "service: {queue: q, command: [x], done: ", "topology: {isolation: predeclared}\nservice: {queue: q, done: "
+	parseText(t, service+load+started+"{sql: s, key: 'order-{{order}}'}}\n")
+	parseText(t, service+load+running+"{sql: s, key: '{{run}}{{seq}}'}}\n")
+	refused(t, service, map[string]string{
+		load + started + "{key: '{{seq}}'}}\n":                                                                   "service.done.key: has no meaning without service.done.sql",
+		load + started + "{sql: s, key: order_id}}\n":                                                            "service.done.key: is the same for every message",
+		load + started + "{sql: s, key: '{{sku}}'}}\n":                                                           `service.done.key: "{{sku}}" does not identify a message`,
+		load + running + "{sql: s, key: '{{seq}}'}}\n":                                                           "service.done.key: is the same in every run",
+		"load: {rate: 1, duration: 1s, aggregates: {versions: 3}}\n" + started + "{sql: s, key: '{{order}}'}}\n": "{{order}} is the same for 3 messages",
+	})
+}

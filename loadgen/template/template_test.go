@@ -109,7 +109,7 @@ func TestATextStaysATextInXML(t *testing.T) {
 func TestWhatIsWrongIsSaidWithItsLine(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
-		"\n{{nothing}}":        "body:2:2: {{nothing}} is unknown. Known are id, int, now, order, pick, seq, sku, uuid, version",
+		"\n{{nothing}}":        "body:2:2: {{nothing}} is unknown. Known are id, int, now, now_ms, order, pick, run, seq, sku, uuid, version",
 		"{{seq 1}}":            "it takes nothing behind its name",
 		"{{int 1}}":            "give the lowest and the highest number",
 		"{{int 5 1}}":          "from 5 to 1 is no range",

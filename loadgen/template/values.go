@@ -29,6 +29,8 @@ var kinds = map[string]kind{
 	"order":   {number: true, make: plain(func(dst []byte, m *Message, _ uint64) []byte { return strconv.AppendInt(dst, m.Order, 10) })},
 	"version": {number: true, make: plain(func(dst []byte, m *Message, _ uint64) []byte { return strconv.AppendInt(dst, m.Version, 10) })},
 	"now":     {make: plain(func(dst []byte, m *Message, _ uint64) []byte { return m.Due.UTC().AppendFormat(dst, time.RFC3339Nano) })},
+	"now_ms":  {number: true, make: plain(func(dst []byte, m *Message, _ uint64) []byte { return strconv.AppendInt(dst, m.Due.UnixMilli(), 10) })},
+	"run":     {number: true, make: plain(appendRun)},
 	"sku":     {make: plain(func(dst []byte, m *Message, _ uint64) []byte { return append(dst, m.SKU...) })},
 	"uuid":    {make: plain(appendUUID)},
 	"int":     {number: true, make: integer},
@@ -49,6 +51,11 @@ func plain(v value) func([]parse.Node, Format) (value, error) {
 }
 
 func appendID(dst []byte, m *Message, _ uint64) []byte { return append(dst, m.ID...) }
+
+func appendRun(dst []byte, m *Message, _ uint64) []byte {
+	id, _ := envelope.ParseUUID(m.ID) // messages of a run have no other ids
+	return strconv.AppendInt(dst, id.RunNumber(), 10)
+}
 
 func appendUUID(dst []byte, m *Message, draw uint64) []byte {
 	id, _ := envelope.ParseUUID(m.ID) // messages of a run have no other ids

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -39,6 +40,9 @@ func (all Files) templates(p *profile.Profile) (t publish.Templates, problems ma
 		delete(r, "message.id") // no field can be found in it
 		r["message.body"] = fmt.Errorf("%s: %w", profile.Printable(m.Body), err)
 		return t, r
+	}
+	if err := hasKey(&t, p.Service.Done.Key); err != nil && len(r) == 0 {
+		r["service.done.key"] = err
 	}
 	for i, b := range badOf(p) {
 		if err := canSpoil(&b, t.Bodies); err != nil {
@@ -140,6 +144,32 @@ func hasID(body *template.Template, place *envelope.IDPlace) error {
 		return errNoID
 	}
 	return nil
+}
+
+// hasKey checks that messages have the values of a business key. Its fixed text may come from the service or the query.
+func hasKey(t *publish.Templates, text string) error {
+	key, err := envelope.ParseKey(text)
+	if err != nil || key.Value == "" || len(t.Bodies) == 0 { // the profile has a rule for the first, and every message has its id
+		return nil //nolint:nilerr // see above
+	}
+	m := anyMessage()
+	m.Seq, m.Order = envelope.MaxSeq, envelope.MaxSeq
+	rendered := t.Bodies[0].Text.Append(nil, m)
+	for _, part := range slices.Concat(t.Properties, t.Headers, []publish.Named{{Text: t.RoutingKey}}) {
+		if part.Text != nil {
+			rendered = part.Text.Append(append(rendered, ' '), m)
+		}
+	}
+	has := func(n int64) bool { return strings.Contains(string(rendered), strconv.FormatInt(n, 10)) }
+	id, _ := envelope.ParseUUID(m.ID)
+	switch {
+	case !has(m.Seq):
+		return fmt.Errorf("no message has {{%s}}; write the key into the template of the body, or into a header", key.Value)
+	case key.HasRun() && !has(id.RunNumber()):
+		return errors.New("no message has {{run}}; write the key into the template of the body, or into a header")
+	default:
+		return nil
+	}
 }
 
 // anyMessage returns one to try a template with.

@@ -182,3 +182,18 @@ func (z *zeros) Read(p []byte) (int, error) {
 	z.read += len(p)
 	return len(p), nil
 }
+
+func TestABusinessKeyIsInTheMessage(t *testing.T) {
+	t.Parallel()
+	for _, row := range []struct{ key, body, headers, want string }{
+		{"order-{{seq}}", `{"order": {{order}}}`, "{}", ""},
+		{"{{run}}{{seq}}", `{}`, `{order: "{{run}}{{seq}}"}`, ""},
+		{"{{seq}}", `{"order": "{{id}}"}`, "{}", "service.done.key: no message has {{seq}}"},
+		{"{{run}}{{seq}}", `{"order": {{seq}}}`, "{}", "service.done.key: no message has {{run}}"},
+	} {
+		_, _, got := checkExample(t, map[string]string{"order.json": row.body}, map[string]string{"service.done.key": `"` + row.key + `"`, "message.headers": row.headers})
+		if (got == "") != (row.want == "") || !strings.HasPrefix(got, row.want) {
+			t.Errorf("%s in %s: %q, want %q", row.key, row.body, got, row.want)
+		}
+	}
+}

@@ -1,14 +1,11 @@
 package service
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"spillway/internal/envelope"
@@ -22,53 +19,26 @@ import (
 // Queries read from the service's own database what it has done. They are the profile's, and run in transactions that can only read.
 type Queries struct {
 	Run     string
-	SQL     string // see profile.Done
-	Effects string // the same; "" is none
+	SQL     string       // see profile.Done
+	Effects string       // the same; "" is none
+	Key     envelope.Key // what their first column is
 	Pool    *pgxpool.Pool
 	Settled func(ctx context.Context) error // returns when no transaction is under way that could add to what they read
+	Span    func() int64                    // above every sequence that was sent
 	Began   time.Time                       // nothing was done before
-	From    time.Time                       // of the rows that the audit reads; the zero value is all of them
+	Shared  bool                            // the database is not the run's own, and may have years of other rows
 
-	newest  time.Time // of all that was read
+	retired sparse.Table[bool] // messages that Look returns no more
+	known   int64              // the span at the last far look
+	newest  time.Time          // of the run's rows; zero while there is none, and if times are unknown
+	offset  time.Duration      // of the first row whose time cannot be true; 0 for none
+	matched bool               // Look has returned a row
 	looks   int
 	audited bool
 }
 
-// Bounds of one query: while the service works it must not take the database from it, and after that it reads everything.
-const (
-	lookTimeout  = 5 * time.Second
-	checkTimeout = 30 * time.Second
-)
-
-var errQuery = errors.New("wants other columns")
-
-// Check holds the queries to the tables that there are now.
-func (q *Queries) Check(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
-	defer cancel()
-	conn, err := q.Pool.Acquire(ctx)
-	if err != nil {
-		return err
-	}
-	defer conn.Release()
-	found, err := conn.Conn().Prepare(ctx, "", q.SQL)
-	switch {
-	case err != nil:
-		return fmt.Errorf("service.done.sql: %w", err)
-	case len(found.Fields) != 2 || found.Fields[1].DataTypeOID != pgtype.TimestamptzOID || len(found.ParamOIDs) > 1:
-		return fmt.Errorf("service.done.sql %w: the message id and its time (timestamptz), and at most $1, the time to begin from", errQuery)
-	case q.Effects == "":
-		return nil
-	}
-	found, err = conn.Conn().Prepare(ctx, "", q.Effects)
-	switch {
-	case err != nil:
-		return fmt.Errorf("service.done.effects: %w", err)
-	case len(found.Fields) != 2 || len(found.ParamOIDs) > 0:
-		return fmt.Errorf("service.done.effects %w: the message id and the number of its effects", errQuery)
-	}
-	return nil
-}
+// lookTimeout bounds a query while the service works: it must not take the database from it.
+const lookTimeout = 5 * time.Second
 
 // A row shows when its transaction commits, and its time may be that of the beginning. So each look goes back a little, and some go back far.
 const (
@@ -77,39 +47,90 @@ const (
 	farEvery = 20 // looks
 )
 
-// Look implements Done.
+const (
+	// maxSkew is by how much the clock of the database may differ from the run's.
+	maxSkew = 10 * time.Minute
+	// maxZoneError is by how much a time can be wrong that was read in another zone: these range from UTC-12 to UTC+14.
+	maxZoneError = 26 * time.Hour
+)
+
+// Look implements Done. At is zero if the query has no time column, or its times cannot be true.
 func (q *Queries) Look(ctx context.Context, last bool) ([]Row, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
-	back := lookBack
-	if q.looks++; last || q.looks%farEvery == 0 {
-		back = farBack
-	}
-	since := q.newest
-	if since.IsZero() {
-		since = q.Began
-	}
-	rows, err := q.since(ctx, since.Add(-back))
+	q.looks++
+	var rows []Row
+	match, span := q.Key.Matcher(q.Run), int64(0)
+	err := q.read(ctx, func(tx pgx.Tx) error {
+		return q.handled(ctx, tx, q.since(last || q.looks%farEvery == 0), func(key string, at time.Time) {
+			if span == 0 { // only now, so that it covers every row of the snapshot
+				span = q.Span()
+			}
+			if seq := match(key); seq >= 0 && seq < span && !q.retired.At(seq) {
+				rows = append(rows, Row{Seq: seq, At: at})
+			}
+		})
+	})
 	if err != nil {
 		return nil, err
 	}
-	now := time.Now()
-	for _, r := range rows {
-		if r.At.After(q.newest) && r.At.Before(now) { // a time to come would hide what is done until then
-			q.newest = r.At
-		}
+	q.checkTimes(rows, time.Now())
+	if q.looks%farEvery == 0 {
+		q.retire(rows, span)
 	}
 	return rows, nil
 }
 
-// since returns every message that was handled since an instant.
-func (q *Queries) since(ctx context.Context, since time.Time) (rows []Row, err error) {
-	var id string
-	var at time.Time
-	err = q.read(ctx, func(tx pgx.Tx) error {
-		return q.rows(ctx, tx, q.SQL, []any{&id, &at}, func() { rows = append(rows, Row{q.sequence(id), at}) }, since)
-	})
-	return rows, err
+// retire keeps the result of a look small where it reads all rows. A message is retired only one far look after it was sent, since the caller may
+// hear late of what other instances publish.
+func (q *Queries) retire(rows []Row, span int64) {
+	for _, r := range rows {
+		if r.Seq < q.known {
+			q.retired.Set(r.Seq, true)
+		}
+	}
+	q.known = span
+}
+
+// since returns the value of $1 for a look. Without true times, it has to read every row that may be the run's.
+func (q *Queries) since(far bool) time.Time {
+	switch {
+	case !q.matched && q.Shared && !far: // only far looks search a large table for rows in another zone
+		return q.Began.Add(-maxSkew)
+	case q.newest.IsZero():
+		return q.earliest()
+	case far:
+		return q.newest.Add(-farBack)
+	default:
+		return q.newest.Add(-lookBack)
+	}
+}
+
+// earliest returns a time before every row of the run.
+func (q *Queries) earliest() time.Time {
+	if q.Shared {
+		return q.Began.Add(-maxZoneError - maxSkew)
+	}
+	return time.Unix(0, 0)
+}
+
+// checkTimes follows the newest time of the rows, and removes all times once one of them is outside the run.
+func (q *Queries) checkTimes(rows []Row, now time.Time) {
+	for i := range rows {
+		at := rows[i].At
+		q.matched = true
+		if q.offset == 0 && !at.IsZero() && (at.Before(q.Began.Add(-maxSkew)) || at.After(now.Add(maxSkew))) {
+			q.offset = at.Sub(now)
+		}
+		switch {
+		case q.offset != 0:
+			rows[i].At, q.newest = time.Time{}, time.Time{}
+		case at.After(now): // a time to come would hide what is done until then
+			q.newest = now
+		case at.After(q.newest):
+			q.newest = at
+		}
+	}
 }
 
 // Audit implements Done.
@@ -117,8 +138,8 @@ func (q *Queries) Audit(ctx context.Context, truth *ledger.Truth) error {
 	err := q.Settled(ctx)
 	known, others := false, false
 	if err == nil {
-		err = q.effects(ctx, truth.Span(), func(seq, n int64, idle bool) {
-			known, others = known || seq != envelope.NoSeq, others || seq == envelope.NoSeq
+		others, err = q.effects(ctx, truth.Span(), func(seq, n int64, idle bool) {
+			known = known || seq != envelope.NoSeq
 			truth.Effects(seq, n, 0)
 			if idle {
 				truth.Idle(seq)
@@ -130,28 +151,53 @@ func (q *Queries) Audit(ctx context.Context, truth *ledger.Truth) error {
 	}
 	q.audited = true
 	if others && !known {
-		truth.Silent("service.done.sql knows no message of this run")
+		truth.Silent("service.done.sql knows no message of this run; " + q.wanted())
 	}
 	return nil
 }
 
+// wanted says what the first column has to be.
+func (q *Queries) wanted() string {
+	if q.Key == (envelope.Key{}) {
+		return "return the message id as it came, or set service.done.key to the template of a business key"
+	}
+	return "its first column must be exactly service.done.key"
+}
+
 // effects gives every message that was handled, with the number of its effects, and at least one for each. Idle are those that had none, where that is
-// known. Messages that are none of the run's, whose sequences are below span, are one with the sequence envelope.NoSeq.
-func (q *Queries) effects(ctx context.Context, span int64, each func(seq, n int64, idle bool)) error {
+// known. Messages that are none of the run's, whose sequences are below span, are one with the sequence envelope.NoSeq; in a shared database only
+// those count that are known to be recent. others reports whether there are any that may be recent.
+func (q *Queries) effects(ctx context.Context, span int64, each func(seq, n int64, idle bool)) (others bool, err error) {
 	var rows, effects perMessage
-	var id string
-	var at time.Time
-	var n int64
-	err := q.read(ctx, func(tx pgx.Tx) error {
-		err := q.rows(ctx, tx, q.SQL, []any{&id, &at}, func() { rows.add(q.sequence(id), span, 1) }, cmp.Or(q.From, time.Unix(0, 0)))
-		if err != nil || q.Effects == "" {
+	match, recent := q.Key.Matcher(q.Run), q.Began.Add(-maxSkew)
+	err = q.read(ctx, func(tx pgx.Tx) error {
+		err := q.handled(ctx, tx, q.earliest(), func(key string, at time.Time) {
+			if seq := match(key); !q.Shared || at.After(recent) || seq >= 0 && seq < span {
+				rows.add(seq, span, 1)
+			} else if at.IsZero() {
+				others = true
+			}
+		})
+		if err != nil {
 			return err
 		}
-		return q.rows(ctx, tx, q.Effects, []any{&id, &n}, func() { effects.add(q.sequence(id), span, n) })
+		return q.counted(ctx, tx, func(key string, n int64) { effects.add(match(key), span, n) })
 	})
 	if err != nil {
-		return err
+		return false, err
 	}
+	foreign := rows.others
+	if !q.Shared { // else the effects of others may be those of years
+		foreign = max(foreign, effects.others)
+	}
+	q.eachOwn(&rows, &effects, each)
+	if foreign > 0 {
+		each(envelope.NoSeq, foreign, q.Effects != "" && effects.others == 0)
+	}
+	return others || foreign > 0, nil
+}
+
+func (q *Queries) eachOwn(rows, effects *perMessage, each func(seq, n int64, idle bool)) {
 	for seq, n := range rows.own.All() {
 		had := effects.own.At(seq)
 		each(seq, max(n, had), q.Effects != "" && had == 0)
@@ -161,14 +207,6 @@ func (q *Queries) effects(ctx context.Context, span int64, each func(seq, n int6
 			each(seq, n, false)
 		}
 	}
-	others := rows.others
-	if q.From.IsZero() { // else the effects of others may be those of years
-		others = max(others, effects.others)
-	}
-	if others > 0 {
-		each(envelope.NoSeq, others, q.Effects != "" && effects.others == 0)
-	}
-	return nil
 }
 
 // perMessage is a number for each message.
@@ -191,14 +229,30 @@ func (q *Queries) Report(o *part.Outcome, res *result.Result, f *verdict.Finding
 		res.Messages.WithoutEffect = &o.Account.WithoutEffect
 	}
 	if a := &o.Account; a.Applied == 0 && a.Foreign > 0 {
-		f.Warn("no-known-id", "service.done.sql gave %d rows, and none with an id that this run has sent: want the message id as it came", a.Foreign)
+		f.Warn("no-known-id", "service.done.sql gave %d rows, and none with an id that this run has sent: %s", a.Foreign, q.wanted())
 	}
+	if q.offset != 0 {
+		f.Warn("row-times-off", "%s", offsetText(q.offset))
+	}
+}
+
+// offsetText explains times that are off. All time zones differ by multiples of 15 minutes.
+func offsetText(offset time.Duration) string {
+	const zoneStep, tolerance = 15 * time.Minute, 2 * time.Minute
+	direction, size := "ahead of", offset.Abs()
+	if offset < 0 {
+		direction = "behind"
+	}
+	if zone := size.Round(zoneStep); size <= maxZoneError+tolerance && (size-zone).Abs() <= tolerance {
+		return fmt.Sprintf("the times of service.done.sql are %g h %s the run's clock, and were ignored: they are read in the wrong time zone; "+
+			"name the zone in which the service writes them, as in processed_at at time zone 'America/New_York'", zone.Hours(), direction)
+	}
+	return fmt.Sprintf("the times of service.done.sql are %.1f h %s the run's clock, and were ignored: "+
+		"return the time at which the message was handled, or leave out the column", size.Hours(), direction)
 }
 
 // Close implements Done: the pool is the run's.
 func (q *Queries) Close() {}
-
-func (q *Queries) sequence(id string) int64 { return sequence(q.Run, id) }
 
 // sequence returns which message of the run an id is of.
 func sequence(run, id string) int64 {
@@ -209,14 +263,34 @@ func (q *Queries) read(ctx context.Context, f func(pgx.Tx) error) error {
 	return pgx.BeginTxFunc(ctx, q.Pool, pgx.TxOptions{AccessMode: pgx.ReadOnly, IsoLevel: pgx.RepeatableRead}, f)
 }
 
-// rows runs a query that may or may not take the instant to begin from. The first column comes as text, whatever its type.
-func (q *Queries) rows(ctx context.Context, tx pgx.Tx, query string, into []any, each func(), since ...any) error {
+// handled gives each row of service.done.sql; at is zero without a time column.
+func (q *Queries) handled(ctx context.Context, tx pgx.Tx, since time.Time, each func(key string, at time.Time)) error {
+	var at time.Time
+	return eachRow(ctx, tx, q.SQL, &at, func(key string) { each(key, at) }, since)
+}
+
+// counted gives each row of service.done.effects, if there is such a query.
+func (q *Queries) counted(ctx context.Context, tx pgx.Tx, each func(key string, n int64)) error {
+	if q.Effects == "" {
+		return nil
+	}
+	var n int64
+	return eachRow(ctx, tx, q.Effects, &n, func(key string) { each(key, n) })
+}
+
+// eachRow runs a query that may or may not take the instant to begin from, and scans its second column, if it has one. The first comes as text,
+// whatever its type, and as "" for null: rows of others may have no key.
+func eachRow(ctx context.Context, tx pgx.Tx, query string, second any, each func(key string), since ...any) error {
 	prepared, err := tx.Prepare(ctx, query, query) // once on each connection, and known by its text
 	if err != nil {
 		return err
 	}
-	args := []any{pgx.QueryResultFormats{pgx.TextFormatCode, pgx.BinaryFormatCode}}
+	columns := min(2, len(prepared.Fields))
+	args := []any{pgx.QueryResultFormats{pgx.TextFormatCode, pgx.BinaryFormatCode}[:columns]}
 	rows, _ := tx.Query(ctx, query, append(args, since[:min(len(since), len(prepared.ParamOIDs))]...)...) // the rows have its error, too
-	_, err = pgx.ForEachRow(rows, into, func() error { each(); return nil })
+	_, err = pgx.ForEachRow(rows, []any{nil, second}[:columns], func() error {
+		each(string(rows.RawValues()[0]))
+		return nil
+	})
 	return err
 }

@@ -28,7 +28,7 @@ func inboxOf(t *testing.T, run string, began time.Time) *Queries {
 	}
 	execute(`insert into handled select id, at from handled order by at limit 1`)
 	execute(`insert into handled values (gen_random_uuid(), $1)`, began)
-	return &Queries{Run: run, SQL: "select id, at from handled where at >= $1", Pool: db.Pool()}
+	return &Queries{Run: run, SQL: "select id, at from handled where at >= $1", Pool: db.Pool(), Began: began, Span: func() int64 { return 3 }}
 }
 
 func TestWhatAServiceHasDoneIsReadByItsOwnQueries(t *testing.T) {
@@ -36,14 +36,15 @@ func TestWhatAServiceHasDoneIsReadByItsOwnQueries(t *testing.T) {
 	began := time.Now().Add(-time.Hour)
 	d := inboxOf(t, "r", began)
 	must.Do(t, d.Check(t.Context()))
-	late, err := d.since(t.Context(), began.Add(90*time.Second))
+	d.newest = began.Add(90 * time.Second)
+	late, err := d.Look(t.Context(), false)
 	if err != nil || len(late) != 1 || late[0].Seq != 2 || late[0].At.Sub(began).Round(time.Second) != 2*time.Minute {
 		t.Errorf("since then %v, %v", late, err)
 	}
 	check := func(want map[int64]int64, without ...int64) {
 		t.Helper()
 		got, idle := map[int64]int64{}, []int64(nil)
-		err := d.effects(t.Context(), 3, func(seq, n int64, none bool) {
+		_, err := d.effects(t.Context(), 3, func(seq, n int64, none bool) {
 			if got[seq] = n; none {
 				idle = append(idle, seq)
 			}
@@ -63,7 +64,9 @@ func TestAQueryThatDoesNotFitIsNamed(t *testing.T) {
 	t.Parallel()
 	d := inboxOf(t, "r", time.Now())
 	for query, want := range map[string]string{
-		"select id from handled":                        "wants other columns: the message id and its time",
+		"select id, at, at from handled":                "wants other columns: the message id or service.done.key",
+		"select id, at::timestamp from handled":         "as in processed_at at time zone 'UTC', or leave out the time column",
+		"select 1, at from handled":                     "set service.done.key",
 		"select id, at::text from handled":              "wants other columns",
 		"select id, at from handled where at > $1 + $2": "service.done.sql",
 		"select id, at from elsewhere":                  `"elsewhere" does not exist`,
@@ -74,7 +77,7 @@ func TestAQueryThatDoesNotFitIsNamed(t *testing.T) {
 		}
 	}
 	d.SQL = "delete from handled returning id, at"
-	if _, err := d.since(t.Context(), time.Now()); err == nil || !strings.Contains(err.Error(), "read-only") {
+	if _, err := d.Look(t.Context(), false); err == nil || !strings.Contains(err.Error(), "read-only") {
 		t.Errorf("a query that writes: %v", err)
 	}
 }

@@ -1,0 +1,36 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+)
+
+// TestABusinessKeyFindsDoubleEffects has a table with nothing but an integer order id, and a service that is not idempotent.
+func TestABusinessKeyFindsDoubleEffects(t *testing.T) {
+	t.Parallel()
+	long(t)
+	r := runProfile(t, declaringService(t, "id integer", `[[{{seq}}, 1], {}, {}]`,
+		`service.done={sql: select id from orders, key: "{{seq}}"}`, "publish.replay={share: 0.2, after: 200ms}"), 4)
+	r.finding(t, "duplicate-effects")
+	if m := r.Messages; m.Applied != 100 || m.Lost != 0 || m.DuplicateEffects == 0 {
+		t.Errorf("account %+v, want 100 applied, some of them twice", m)
+	}
+	sharedServers(t).discard(t, r.Run.ID)
+}
+
+// TestRowsInAnotherTimeZoneGiveAFinding also has a text key that is unique to the run.
+func TestRowsInAnotherTimeZoneGiveAFinding(t *testing.T) {
+	t.Parallel()
+	long(t)
+	r := runProfile(t, declaringService(t, "id text, at timestamp default (clock_timestamp() at time zone 'America/Bogota')", `[["order-{{run}}-{{seq}}", 1], {}, {}]`,
+		`service.done={sql: "select id, at at time zone 'UTC' from orders where at at time zone 'UTC' >= $1", key: "order-{{run}}-{{seq}}"}`), 0)
+	if found := r.finding(t, "row-times-off"); !strings.Contains(found, "5 h behind") || r.Messages.Applied != 100 {
+		t.Errorf("%q, account %+v", found, r.Messages)
+	}
+	if rate := r.Rates.Applied; rate != nil && *rate <= 0 {
+		t.Errorf("%v applied a second, want a true rate or none", *rate)
+	}
+	if s := r.Latency.Sojourn; s != nil && s.Max > patience.Seconds() {
+		t.Errorf("sojourn %+v", s)
+	}
+}

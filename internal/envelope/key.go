@@ -1,0 +1,91 @@
+package envelope
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// RunNumber returns a number of nine digits that is the same for all message ids of a run. With seven more digits it is still exact in a float64.
+func (id UUID) RunNumber() int64 {
+	const lowest, step = 100_000_000, 190
+	return lowest + step*int64(binary.BigEndian.Uint64(id[8:])>>40&(1<<22-1))
+}
+
+// Key is the template of a business key, such as order-{{seq}}: one value that is unique for each message, with fixed text and {{run}} around it.
+// The zero value is the message id. A key is parsed back into its sequence, so nothing is stored for each message.
+type Key struct {
+	Value          string // KeySeq, KeyOrder, or "" for the message id
+	prefix, suffix string
+}
+
+// Values in a key.
+const (
+	KeySeq   = "seq"
+	KeyOrder = "order" // the same as the sequence, where each order has one message
+	keyRun   = "{{run}}"
+)
+
+// ErrBadKey is wrapped for a template that does not identify a message.
+var ErrBadKey = errors.New("want one of {{seq}}, {{order}} and {{id}}, with any text and {{run}} around it, such as order-{{seq}}")
+
+var keyValue = regexp.MustCompile(`\{\{\s*([^{}]*?)\s*\}\}`)
+
+// ParseKey reads the template of a key; "" is the message id.
+func ParseKey(template string) (k Key, err error) {
+	if template == "" {
+		return k, nil
+	}
+	text := keyValue.ReplaceAllString(template, "{{$1}}")
+	unique := 0
+	for _, at := range keyValue.FindAllStringSubmatchIndex(text, -1) {
+		switch name := text[at[2]:at[3]]; name {
+		case "run":
+		case "id":
+			unique, k = unique+1, Key{prefix: text[:at[0]], suffix: text[at[1]:]}
+		case KeySeq, KeyOrder:
+			unique, k = unique+1, Key{Value: name, prefix: text[:at[0]], suffix: text[at[1]:]}
+		default:
+			return Key{}, fmt.Errorf("%q does not identify a message; %w", text[at[0]:at[1]], ErrBadKey)
+		}
+	}
+	if unique == 0 {
+		return Key{}, fmt.Errorf("is the same for every message; %w", ErrBadKey)
+	}
+	if unique > 1 || strings.Contains(strings.ReplaceAll(k.prefix+" "+k.suffix, keyRun, " "), "{{") {
+		return Key{}, ErrBadKey
+	}
+	return k, nil
+}
+
+// HasRun reports whether the template has {{run}}.
+func (k Key) HasRun() bool {
+	return strings.Contains(k.prefix, keyRun) || strings.Contains(k.suffix, keyRun)
+}
+
+// UniqueToRun reports whether other runs have other keys.
+func (k Key) UniqueToRun() bool { return k.Value == "" || k.HasRun() }
+
+// Matcher returns a function that gives the sequence of the message of a run that has a key, and NoSeq for any other text.
+func (k Key) Matcher(run string) func(key string) int64 {
+	number := strconv.FormatInt(Identity{Run: run}.UUID(time.Time{}).RunNumber(), 10)
+	prefix, suffix := strings.ReplaceAll(k.prefix, keyRun, number), strings.ReplaceAll(k.suffix, keyRun, number)
+	return func(key string) int64 {
+		key, begins := strings.CutPrefix(key, prefix)
+		key, ends := strings.CutSuffix(key, suffix)
+		if !begins || !ends {
+			return NoSeq
+		}
+		if k.Value == "" {
+			return Sequence(run, &Headers{Seq: NoSeq}, key)
+		}
+		if seq, ok := parseNumber(key); ok && seq <= MaxSeq {
+			return seq
+		}
+		return NoSeq
+	}
+}

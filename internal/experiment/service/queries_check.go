@@ -1,0 +1,109 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"spillway/internal/envelope"
+)
+
+// checkTimeout bounds the checks before the load.
+const checkTimeout = 30 * time.Second
+
+var (
+	errQuery  = errors.New("wants other columns")
+	errNoZone = errors.New("returns a timestamp without time zone; name the zone in which the service writes it, in select and in where, " +
+		"as in processed_at at time zone 'UTC', or leave out the time column")
+	errNumberID = errors.New(`returns a number, which is no message id; set service.done.key to its template in the message, such as "{{seq}}"`)
+	errKeyInUse = errors.New("before the first message, and would count it as this run's; start the keys with {{run}}, in the message and in service.done.key, or remove the row")
+)
+
+// Check holds the queries to the tables that there are now.
+func (q *Queries) Check(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	conn, err := q.Pool.Acquire(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Release()
+	found, err := conn.Conn().Prepare(ctx, "", q.SQL)
+	if err != nil {
+		return fmt.Errorf("service.done.sql: %w", err)
+	}
+	if err := q.checkColumns(found); err != nil {
+		return fmt.Errorf("service.done.sql %w", err)
+	}
+	if q.Effects == "" {
+		return nil
+	}
+	found, err = conn.Conn().Prepare(ctx, "", q.Effects)
+	switch {
+	case err != nil:
+		return fmt.Errorf("service.done.effects: %w", err)
+	case len(found.Fields) != 2 || len(found.ParamOIDs) > 0:
+		return fmt.Errorf("service.done.effects %w: the message id or service.done.key, and the number of its effects", errQuery)
+	case q.lacksKey(found):
+		return fmt.Errorf("service.done.effects %w", errNumberID)
+	}
+	return nil
+}
+
+func (q *Queries) checkColumns(found *pgconn.StatementDescription) error {
+	n := len(found.Fields)
+	switch {
+	case n == 2 && found.Fields[1].DataTypeOID == pgtype.TimestampOID:
+		return errNoZone
+	case n < 1, n > 2, n == 2 && found.Fields[1].DataTypeOID != pgtype.TimestamptzOID, len(found.ParamOIDs) > 1:
+		return fmt.Errorf("%w: the message id or service.done.key, optionally its time (timestamptz), and at most $1, the time to begin from", errQuery)
+	case q.lacksKey(found):
+		return errNumberID
+	default:
+		return nil
+	}
+}
+
+// lacksKey reports whether the first column is a number, although message ids are expected.
+func (q *Queries) lacksKey(found *pgconn.StatementDescription) bool {
+	return q.Key.Value == "" && slices.Contains([]uint32{pgtype.Int2OID, pgtype.Int4OID, pgtype.Int8OID, pgtype.NumericOID}, found.Fields[0].DataTypeOID)
+}
+
+// CheckUnused refuses tables that have a key of the run before its first message, such as from seed data.
+func (q *Queries) CheckUnused(ctx context.Context) error {
+	if q.Key.UniqueToRun() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	match, used := q.Key.Matcher(q.Run), ""
+	note := func(key string) {
+		if used == "" && match(key) != envelope.NoSeq {
+			used = key
+		}
+	}
+	err := q.read(ctx, func(tx pgx.Tx) error {
+		if err := q.handled(ctx, tx, q.earliest(), func(key string, _ time.Time) { note(key) }); err != nil {
+			return err
+		}
+		return q.counted(ctx, tx, func(key string, n int64) {
+			if n > 0 {
+				note(key)
+			}
+		})
+	})
+	switch {
+	case err != nil:
+		return fmt.Errorf("service.done: %w", err)
+	case used != "":
+		return fmt.Errorf("service.done returns the key %q %w", used, errKeyInUse)
+	default:
+		return nil
+	}
+}

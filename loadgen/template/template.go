@@ -7,6 +7,7 @@
 package template
 
 import (
+	"errors"
 	"fmt"
 	"hash/fnv"
 	"slices"
@@ -44,6 +45,9 @@ func Parse(name, text string, f Format) (*Template, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s", strings.TrimPrefix(err.Error(), "template: "))
 	}
+	if err := unfilled(tree); err != nil {
+		return nil, err
+	}
 	c := &compiler{format: f}
 	for _, node := range tree.Root.Nodes {
 		if err := c.add(node); err != nil {
@@ -53,6 +57,27 @@ func Parse(name, text string, f Format) (*Template, error) {
 	}
 	c.flush()
 	return &c.out, nil
+}
+
+// unfilled names every placeholder, {{fill "what belongs here"}}, that is left in a draft.
+func unfilled(tree *parse.Tree) error {
+	const maxNamed = 10 // finding a position takes time in proportion to the text
+	var left []string
+	for _, node := range tree.Root.Nodes {
+		action, ok := node.(*parse.ActionNode)
+		if !ok || len(left) == maxNamed {
+			continue
+		}
+		args := action.Pipe.Cmds[0].Args
+		if what, ok := args[len(args)-1].(*parse.StringNode); ok && args[0].String() == "fill" {
+			where, _ := tree.ErrorContext(node)
+			left = append(left, fmt.Sprintf("%s: replace {{fill ...}} with %s", where, what.Text))
+		}
+	}
+	if left == nil {
+		return nil
+	}
+	return errors.New(strings.Join(left, "; "))
 }
 
 // Independent returns a copy whose random values are independent of those of other templates, for the same message. key tells it from the others,

@@ -109,19 +109,20 @@ func TestATextStaysATextInXML(t *testing.T) {
 func TestWhatIsWrongIsSaidWithItsLine(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
-		"\n{{nothing}}":        "body:2:2: {{nothing}} is unknown. Known are id, int, now, now_ms, order, pick, run, seq, sku, uuid, version",
-		"{{seq 1}}":            "it takes nothing behind its name",
-		"{{int 1}}":            "give the lowest and the highest number",
-		"{{int 5 1}}":          "from 5 to 1 is no range",
-		"{{int 1 2.5}}":        "2.5 is no whole number",
-		"{{pick}}":             "give the texts to choose from",
-		"{{pick 1}}":           "put quotes around 1",
-		"{{if seq}}x{{end}}":   "is no value",
-		"{{seq | printf}}":     "is no value",
-		"{{$x := 1}}":          "is no value",
-		"{{.Seq}}":             "is no value",
-		"{{seq":                "body:1: unclosed action",
-		`{{template "other"}}`: "is no value",
+		`{{fill "a"}} {{fill "b"}}`: "body:1:2: replace {{fill ...}} with a; body:1:15: replace {{fill ...}} with b",
+		"\n{{nothing}}":             "body:2:2: {{nothing}} is unknown. Known are id, int, now, now_ms, order, pick, run, seq, sku, uuid, version",
+		"{{seq 1}}":                 "it takes nothing behind its name",
+		"{{int 1}}":                 "give the lowest and the highest number",
+		"{{int 5 1}}":               "from 5 to 1 is no range",
+		"{{int 1 2.5}}":             "2.5 is no whole number",
+		"{{pick}}":                  "give the texts to choose from",
+		"{{pick 1}}":                "put quotes around 1",
+		"{{if seq}}x{{end}}":        "is no value",
+		"{{seq | printf}}":          "is no value",
+		"{{$x := 1}}":               "is no value",
+		"{{.Seq}}":                  "is no value",
+		"{{seq":                     "body:1: unclosed action",
+		`{{template "other"}}`:      "is no value",
 	} {
 		if _, err := Parse("body", text, Plain); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", text, err, want)

@@ -1,0 +1,98 @@
+package cli
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// framework is what a consumer framework expects of a message, and how its services are usually started. Texts are YAML, except body.
+type framework struct {
+	queue      string // its default queue; "" if it has none
+	queueHint  string // where a service names its queue
+	Properties string
+	Headers    string // "" for none
+	ID         string // value of message.id; "" for the default
+	Command    string // an example
+	Env        string
+	DoneHint   string // where a handler finds the message id
+	// body is the template of a message. <queue> stands for the name of the queue, as a JSON string.
+	body string
+	// Suffixes of the queues that it declares beside the work queue; "" for none.
+	retrySuffix, parkingSuffix string
+}
+
+const (
+	jsonProperties = "{content_type: application/json}"
+	genericEnv     = `{AMQP_URL: "{{amqp}}", DATABASE_URL: "{{postgres}}"} # rename them to the variables that your service reads`
+	fillPayload    = `{{fill "a message of your producer, such as {\"order_id\": \"order-{{seq}}\"}"}}`
+)
+
+// noFramework is a service of which only the broker tells.
+var noFramework = framework{
+	Properties: jsonProperties, Command: "[./inventory]", DoneHint: "the property message_id",
+	Env:  `{} # how it finds its servers, such as AMQP_URL: "{{amqp}}" and DATABASE_URL: "{{postgres}}"`,
+	body: `{"id": "{{id}}", "order": {{order}}}`,
+}
+
+var frameworks = map[string]framework{
+	// Spring AMQP's Jackson converter takes the type from the listener's parameter, so __TypeId__ is needed only with @RabbitHandler.
+	"spring": {
+		queueHint: "the queue of its @RabbitListener", Properties: jsonProperties,
+		Headers: "{} # with @RabbitHandler, name the class: {__TypeId__: com.example.OrderCreated}",
+		Command: "[java, -jar, target/inventory.jar]", Env: `{SPRING_RABBITMQ_ADDRESSES: "{{amqp}}", SPRING_DATASOURCE_URL: "{{jdbc}}"}`,
+		DoneHint: "@Header(AmqpHeaders.MESSAGE_ID)", body: fillPayload,
+	},
+	// Version 2 of Celery's task protocol (celery.app.amqp.AMQP.as_task_v2).
+	"celery": {
+		queue: "celery", Properties: `{content_type: application/json, content_encoding: utf-8, correlation_id: "{{id}}"}`,
+		Headers: `{lang: py, task: '{{fill "the name of the task, such as tasks.reserve"}}'}`, ID: "header:id",
+		Command: "[celery, -A, tasks, worker]", Env: `{CELERY_BROKER_URL: "{{amqp}}", DATABASE_URL: "{{postgres}}"}`,
+		DoneHint: "self.request.id",
+		body: `[[{{fill "the arguments of the task, such as \"order-{{seq}}\", 3"}}], {}, ` +
+			`{"callbacks": null, "errbacks": null, "chain": null, "chord": null}]`,
+	},
+	// dramatiq.Message, and the queue names of dramatiq.common.
+	"dramatiq": {
+		queue: "default", Properties: jsonProperties, ID: "body:/message_id", retrySuffix: ".DQ", parkingSuffix: ".XQ",
+		Command: "[dramatiq, actors]", Env: genericEnv, DoneHint: "CurrentMessage.get_current_message().message_id",
+		body: `{
+  "queue_name": <queue>,
+  "actor_name": "{{fill "the name of the actor, such as reserve"}}",
+  "args": [{{fill "the arguments of the actor, such as \"order-{{seq}}\", 3"}}],
+  "kwargs": {},
+  "options": {},
+  "message_id": "{{id}}",
+  "message_timestamp": {{now_ms}}
+}`,
+	},
+	// An event for ServerRMQ. A field "id" beside these two would make it a request that expects a reply. Version 11 has no default queue.
+	"nestjs": {
+		queueHint: "options.queue of its microservice", Properties: jsonProperties,
+		Command: "[node, dist/main.js]", Env: genericEnv, DoneHint: "context.getMessage().properties.messageId",
+		body: `{
+  "pattern": "{{fill "the pattern of @EventPattern, such as order_created"}}",
+  "data": ` + fillPayload + `
+}`,
+	},
+	// DefaultMarshaler of watermill-amqp.
+	"watermill": {
+		queueHint: "the topic of its handler, with NewDurableQueueConfig", Properties: jsonProperties, ID: "header:_watermill_message_uuid",
+		Command: "[./inventory]", Env: genericEnv, DoneHint: "msg.UUID", body: fillPayload,
+	},
+}
+
+func frameworkNames() string { return strings.Join(slices.Sorted(maps.Keys(frameworks)), ", ") }
+
+// frameworkOf returns the framework of a flag's value; "" is none.
+func frameworkOf(name string) (framework, error) {
+	if name == "" {
+		return noFramework, nil
+	}
+	f, known := frameworks[strings.ToLower(name)]
+	if !known {
+		return f, fmt.Errorf("%w: --framework %q: want one of %s; for any other service, give --queue and --uri", errFlag, name, frameworkNames())
+	}
+	return f, nil
+}

@@ -32,6 +32,8 @@ func TestValuesAreThoseOfTheMessage(t *testing.T) {
 		"{{id}}":                        "01973b5c-0000-7000-8000-000000000001",
 		"{{seq}} {{order}}.{{version}}": "5 42.3",
 		"{{ now }}":                     "2026-07-21T07:00:00.005Z",
+		"{{now_ms}}":                    "1784617200005",
+		"{{run}}{{seq}}":                "1000000005",
 		"{{sku}}":                       "sku-0007",
 		`{{"{{"}}seq{{"}}"}}`:           "{{seq}}",
 		`{{pick "only"}}`:               "only",

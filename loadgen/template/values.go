@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -39,6 +40,21 @@ var kinds = map[string]kind{
 
 func known() string {
 	return "Known are " + strings.Join(slices.Sorted(maps.Keys(kinds)), ", ")
+}
+
+// action matches what may be a value: a name in braces, with any arguments.
+var action = regexp.MustCompile(`\{\{-?\s*([a-z_]+)(?:\s[^{}]*)?\}\}`)
+
+// FirstValue returns the name of the first value in a text that is not parsed as a template; "" if it has none.
+func FirstValue(text []byte) string {
+	for at := action.FindSubmatchIndex(text); at != nil; at = action.FindSubmatchIndex(text) {
+		name := string(text[at[2]:at[3]])
+		if _, ok := kinds[name]; ok {
+			return name
+		}
+		text = text[at[1]:]
+	}
+	return ""
 }
 
 func plain(v value) func([]parse.Node, Format) (value, error) {

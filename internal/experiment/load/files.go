@@ -96,6 +96,9 @@ func (all Files) Describe(p *profile.Profile) (lines []string) {
 	if messages := all[p.Message.Body].captured; messages != nil {
 		lines = append(lines, profile.Printable(p.Message.Body)+": "+describeCaptured(messages))
 	}
+	if text := all.bodyWarning(p); text != "" {
+		lines = append(lines, "warning: "+text)
+	}
 	for _, name := range p.Setup.SQL {
 		if script := all.Script(name); script != nil && !script.Verbatim() {
 			lines = append(lines, profile.Printable(name+": "+script.String()))

@@ -215,3 +215,30 @@ func describeCaptured(messages []captured.Message) string {
 	}
 	return fmt.Sprintf("captured messages, which are sent in turn: %d; of these with their own key, properties and headers: %d", len(messages), whole)
 }
+
+// literalValues returns a warning about template values in captured messages, where they are not filled in; "" if there is none.
+func literalValues(messages []captured.Message, id envelope.IDPlace) string {
+	for _, m := range messages {
+		body := m.Body
+		if template.FirstValue(body) == "" {
+			continue
+		}
+		if field, ok := envelope.FindField(body, id.Body); ok { // that one is replaced
+			body = slices.Concat(body[:field.Value], body[field.End:])
+		}
+		if name := template.FirstValue(body); name != "" {
+			return fmt.Sprintf("line %d has {{%s}}, which is sent as it stands: captured messages are not templates; "+
+				"for values use a .json file, or set message.id to body:/path/to/field for the id", m.Line, name)
+		}
+	}
+	return ""
+}
+
+// bodyWarning returns what may be a mistake in message.body; "" for nothing.
+func (all Files) bodyWarning(p *profile.Profile) string {
+	id, _ := envelope.ParseIDPlace(p.Message.ID) // the profile has a rule for it
+	if text := literalValues(all[p.Message.Body].captured, id); text != "" {
+		return profile.Printable(p.Message.Body) + ": " + text
+	}
+	return ""
+}

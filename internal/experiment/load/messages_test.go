@@ -197,3 +197,21 @@ func TestABusinessKeyIsInTheMessage(t *testing.T) {
 		}
 	}
 }
+
+func TestValuesInCapturedMessagesGiveAWarning(t *testing.T) {
+	t.Parallel()
+	for _, row := range []struct{ line, id, want string }{
+		{`{"text": "Hello {{name}}", "order": "order-{{ order }}"}`, "message_id", "warning: a.jsonl: line 2 has {{order}}, which is sent as it stands"},
+		{`{"id": "{{id}}", "sku": "{{pick \"a\" \"b\"}}"}`, "body:/id", "line 2 has {{pick}}"},
+		{`{"id": "{{id}}"}`, "body:/id", ""},
+		{`{"text": "Hello {{name}}, {{order.id}}"}`, "message_id", ""},
+	} {
+		p, all, problems := checkExample(t, map[string]string{"a.jsonl": `{"id": "a"}` + "\n" + row.line}, map[string]string{"message.body": "a.jsonl", "message.id": row.id})
+		if problems != "" {
+			t.Fatal(problems)
+		}
+		if said := strings.Join(all.Describe(p), "\n"); strings.Contains(said, "warning") != (row.want != "") || !strings.Contains(said, row.want) {
+			t.Errorf("%s: %q, want %q", row.line, said, row.want)
+		}
+	}
+}

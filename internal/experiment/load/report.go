@@ -28,6 +28,9 @@ func (r *Load) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) 
 	r.reportPunctuality(o.Account.Offered, res, f)
 	part.SkippedRows(res.Publish.Relay, f)
 	r.judgeBad(&o.Account, res, f)
+	if text := r.cfg.Files.bodyWarning(r.cfg.Profile); text != "" {
+		f.Warn("literal-values", "%s", text)
+	}
 	r.unwritten.warn(f, o.Account.Offered)
 }
 

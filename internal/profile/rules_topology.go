@@ -132,5 +132,5 @@ func faultsDoNotOverlap(j *ruleContext) {
 	}
 }
 
-// maxTiers is as many as the ledger keeps ages of; three are usual.
+// maxTiers bounds topology.tiers; three are usual.
 const maxTiers = 16

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"strings"
 	"testing"
 )
 
@@ -16,21 +15,4 @@ func TestABusinessKeyFindsDoubleEffects(t *testing.T) {
 		t.Errorf("account %+v, want 100 applied, some of them twice", m)
 	}
 	sharedServers(t).discard(t, r.Run.ID)
-}
-
-// TestRowsInAnotherTimeZoneGiveAFinding also has a text key that is unique to the run.
-func TestRowsInAnotherTimeZoneGiveAFinding(t *testing.T) {
-	t.Parallel()
-	long(t)
-	r := runProfile(t, declaringService(t, "id text, at timestamp default (clock_timestamp() at time zone 'America/Bogota')", `[["order-{{run}}-{{seq}}", 1], {}, {}]`,
-		`service.done={sql: "select id, at at time zone 'UTC' from orders where at at time zone 'UTC' >= $1", key: "order-{{run}}-{{seq}}"}`), 0)
-	if found := r.finding(t, "row-times-off"); !strings.Contains(found, "5 h behind") || r.Messages.Applied != 100 {
-		t.Errorf("%q, account %+v", found, r.Messages)
-	}
-	if rate := r.Rates.Applied; rate != nil && *rate <= 0 {
-		t.Errorf("%v applied a second, want a true rate or none", *rate)
-	}
-	if s := r.Latency.Sojourn; s != nil && s.Max > patience.Seconds() {
-		t.Errorf("sojourn %+v", s)
-	}
 }

@@ -14,11 +14,12 @@ import (
 	"spillway/internal/stats"
 )
 
-// row is a figure, or the ratio of two, and the bound that it has to keep.
+// row is a figure, or the ratio or difference of two, and the bound that it has to keep.
 type row struct {
 	measure string
 	ours    string // figure of a turn
 	against string // what it is divided by; "" is nothing
+	minus   bool   // against is subtracted instead
 	wanted  string // atLeast, atMost, or "" without a bound
 	bound   float64
 	digits  int // after the point
@@ -67,7 +68,7 @@ func (r *row) value(turns []turn) (stats.Interval, error) {
 			if x <= 0 || t[r.against] <= 0 {
 				return stats.Interval{}, fmt.Errorf("%s or %s %w", r.ours, r.against, errNoFigure)
 			}
-			x /= t[r.against]
+			x = r.compare(x, t[r.against])
 		}
 		values = append(values, x)
 	}
@@ -75,6 +76,13 @@ func (r *row) value(turns []turn) (stats.Interval, error) {
 		return r.summary(values), nil
 	}
 	return stats.MedianInterval(values), nil
+}
+
+func (r *row) compare(ours, against float64) float64 {
+	if r.minus {
+		return ours - against
+	}
+	return ours / against
 }
 
 func (r *row) result(value stats.Interval, turns int) string {
@@ -112,7 +120,7 @@ func (r *row) keeps(x float64) bool {
 }
 
 func (r *row) withUnit(number string) string {
-	if r.against != "" {
+	if r.against != "" && !r.minus {
 		return number + "x"
 	}
 	return number + " " + unitOf(r.ours)

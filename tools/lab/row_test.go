@@ -70,3 +70,12 @@ func TestASideThatDidNothingIsNoWin(t *testing.T) {
 		}
 	}
 }
+
+func TestARowCanBeADifference(t *testing.T) {
+	t.Parallel()
+	r := row{measure: "added", ours: "wire ms", against: "outside ms", minus: true, wanted: atMost, bound: 0.3, digits: 2, exact: true, turns: 3}
+	cells, err := r.cells([]turn{{"wire ms": 1.5, "outside ms": 1.6}, {"wire ms": 2.2, "outside ms": 2}, {"wire ms": 3.9, "outside ms": 3}})
+	if got, want := strings.Join(cells, "|"), "added|0.20 ms|at most 0.3 ms: met|2.2 ms, 2.0 ms"; err != nil || got != want {
+		t.Errorf("%s, %v; want %s", got, err, want)
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 
 	"spillway/internal/result"
@@ -25,6 +26,9 @@ func ofService(changes ...string) []string {
 func services() []benchmark {
 	const p50 = "latency_seconds.sojourn.p50"
 	overload := ofService("load.duration=4s", "load.rate=4000", "drain.timeout=1s", "expect.queued=any")
+	steady := ofService("load.duration=5s")
+	const wire, outside = "service.observe=wire", "service.observe=outside"
+	with := func(changes []string, more ...string) []string { return slices.Concat(changes, more) }
 	return []benchmark{
 		{
 			name: "service-times", times: 0.6,
@@ -39,11 +43,31 @@ func services() []benchmark {
 		{
 			name: "service-watched", times: 2.4, // the machine changes by more than watching costs, so pairs are short and many
 			sides: []side{
-				ofRun("watched", exampleService, overload, handled),
-				ofRun("alone", exampleService, append(overload, "service.done=null"), handled),
+				ofRun("watched", exampleService, with(overload, outside), handled),
+				ofRun("alone", exampleService, with(overload, outside, "service.done=null"), handled),
 			},
 			rows: []row{
 				{measure: "throughput of a service, watched against alone", ours: "watched msg/s", against: "alone msg/s", wanted: atLeast, bound: 0.95, digits: 3, exact: true, turns: 5},
+			},
+		},
+		{
+			name: "proxy-latency",
+			sides: []side{
+				oneFigure("wire", "ms", exampleService, p50, 1000, with(steady, wire)...),
+				oneFigure("outside", "ms", exampleService, p50, 1000, with(steady, outside)...),
+			},
+			rows: []row{
+				{measure: "due to done (p50) of a service, added by the proxy", ours: "wire ms", against: "outside ms", minus: true, wanted: atMost, bound: 0.3, digits: 2, exact: true, turns: 5},
+			},
+		},
+		{
+			name: "proxy-throughput", times: 2.4, // as for service-watched
+			sides: []side{
+				ofRun("wire", exampleService, with(overload, wire), handled),
+				ofRun("outside", exampleService, with(overload, outside), handled),
+			},
+			rows: []row{
+				{measure: "throughput of a service, with the proxy against without", ours: "wire msg/s", against: "outside msg/s", wanted: atLeast, bound: 0.95, digits: 3, exact: true, turns: 5},
 			},
 		},
 		{

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"golang.org/x/term"
 
 	"spillway/internal/experiment"
+	"spillway/internal/ledger"
 	"spillway/internal/live"
 )
 
@@ -184,7 +186,7 @@ func line(s experiment.Progress) string {
 	text := fmt.Sprintf("%6.1fs %-7s offered %s/s confirmed %s/s applied %s/s | oldest %s backlog %d retry %d | parked %d",
 		s.Elapsed.Seconds(), s.Phase, per.offered, per.confirmed, per.applied,
 		short(s.View.Unsettled), s.View.Backlog, s.View.RetryDebt, s.Counts.Parked)
-	if s.Breaker != "closed" {
+	if s.Breaker != "closed" && s.Breaker != "" {
 		text += " | breaker " + s.Breaker
 	}
 	if len(s.Faults) > 0 {
@@ -201,7 +203,7 @@ func lines(s experiment.Progress) []string {
 		fmt.Sprintf("  offered %6s/s  confirmed %6s/s  delivered %6s/s  applied %6s/s", per.offered, per.confirmed, per.delivered, per.applied),
 		fmt.Sprintf("  oldest: unsettled %8s  in queue %8s  in tiers %8s", short(s.View.Unsettled), short(s.View.Work), short(s.View.Retry)),
 		fmt.Sprintf("  backlog %8d  unacked   %8d  retrying  %8d  parked  %8d", s.View.Backlog, s.View.Held, s.View.RetryDebt, s.Counts.Parked),
-		fmt.Sprintf("  breaker %8s  fault     %s", s.Breaker, orNone(strings.Join(s.Faults, "+"))),
+		fmt.Sprintf("  breaker %8s  fault     %s", cmp.Or(s.Breaker, "-"), orNone(strings.Join(s.Faults, "+"))),
 	}
 }
 
@@ -236,6 +238,9 @@ func rates(s experiment.Progress) perSecond {
 	}
 	if s.Unchecked {
 		all.applied = "-"
+	}
+	if s.Gaps.Has(ledger.NoDeliveries) {
+		all.delivered = "-"
 	}
 	return all
 }

@@ -18,6 +18,8 @@ var habits = []defect{
 	{"acks-early", "consume.go", "	ctx = context.WithoutCancel(ctx)", "	if is(\"acks-early\") {\n		ackFirst(d)\n	}\n	ctx = context.WithoutCancel(ctx)"},
 	{"never-acks", "consume.go", "	order, err := readOrder(d)\n", "	if is(\"never-acks\") {\n		d.Acknowledger = quiet{}\n	}\n	order, err := readOrder(d)\n"},
 	{"acks-late", "consume.go", "		return d.Ack(false)\n", "		if is(\"acks-late\") {\n			return ackLate(*d)\n		}\n		return d.Ack(false)\n"},
+	{"logs", "consume.go", "	order, err := readOrder(d)\n", "	logTry(d)\n	order, err := readOrder(d)\n"},
+	{"discards", "consume.go", "	tier := nextTier(d)\n", "	if is(\"discards\") {\n		return d.Ack(false)\n	}\n	tier := nextTier(d)\n"},
 	{"requeues", "consume.go", "	tier := nextTier(d)\n", "	if is(\"requeues\") {\n		return d.Nack(false, true)\n	}\n	tier := nextTier(d)\n"},
 	{
 		"parks-nothing", "consume.go", "		return d.Reject(false) // to the parking lot\n",
@@ -35,6 +37,7 @@ var habits = []defect{
 const habitsCode = `package main
 
 import (
+	"fmt"
 	"os"
 	"time"
 
@@ -42,6 +45,13 @@ import (
 )
 
 func is(habit string) bool { return len(os.Args) > 1 && os.Args[1] == habit }
+
+// logTry prints the time and the message of each delivery, if LOG_TRIES is set.
+func logTry(d *amqp.Delivery) {
+	if os.Getenv("LOG_TRIES") != "" {
+		fmt.Println("try", time.Now().Unix(), d.MessageId)
+	}
+}
 
 // ackFirst acks a delivery before anything is done, and once only.
 func ackFirst(d *amqp.Delivery) {

@@ -12,8 +12,8 @@ import (
 	"spillway/internal/trace/tracetest"
 )
 
-// TestAServiceOfOnesOwnIsAccountedFor has an outage of the database that lasts longer than the first retry queue's delay. So the run goes on for longer than the
-// broker's statistics of the load need, which are up to 5 s old. The password is that of a broker to which nobody asks it to go, such as the one of init.
+// TestAServiceOfOnesOwnIsAccountedFor has an outage of the database that lasts longer than the first retry queue's delay.
+// The password is that of a broker to which nobody asks it to go, such as the one of init.
 func TestAServiceOfOnesOwnIsAccountedFor(t *testing.T) {
 	t.Parallel()
 	to := tracetest.Start(t)
@@ -196,11 +196,12 @@ func TestThePageOfAServiceLeadsToAVerdict(t *testing.T) {
 	}
 }
 
-// firstVerdict returns the indented blocks of the page's first section.
+// firstVerdict returns the indented blocks of the section on init --uri.
 func firstVerdict(t *testing.T) (blocks []string) {
 	t.Helper()
 	page := must.Get(os.ReadFile(filepath.Join(suite.repository, "docs", "service.md")))(t)
-	section := strings.SplitN(string(page), "\n## ", 3)[1]
+	sections := strings.Split(string(page), "\n## ")
+	section := sections[slices.IndexFunc(sections, func(s string) bool { return strings.Contains(s, "--queue inventory.orders load\n") })]
 	for _, block := range regexp.MustCompile(`(?m)(^    .*\n)+`).FindAllString(section, -1) {
 		blocks = append(blocks, regexp.MustCompile(`(?m)^    `).ReplaceAllString(block, ""))
 	}

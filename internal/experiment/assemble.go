@@ -36,7 +36,8 @@ type assembly struct {
 	calls   *inventory.ExternalCalls // nil in a run without effects beyond the database
 	lead    *instances.Lead          // nil in a run of one instance
 
-	unattended atomic.Bool // all workers have ended, so that what is queued stays there
+	watcher    atomic.Pointer[service.Watcher] // of a user's service; scrapes read it while the run is assembled
+	unattended atomic.Bool                     // all workers have ended, so that what is queued stays there
 }
 
 // assemble makes and joins the parts of the run. Nothing is connected yet. The run's clock shows already what begin will set it to.
@@ -94,7 +95,7 @@ func order(p part.Part) int {
 
 func (r *run) addMonitor() (err error) {
 	c := monitor.Config{
-		Run: r.id, Profile: r.o.Profile, Plan: r.plan, Base: r.base, Messages: r.ledger, Unobserved: r.o.Unobserved,
+		Run: r.id, Profile: r.o.Profile, Plan: r.plan, Base: r.base, Messages: r.ledger, Gaps: r.gaps, Revised: r.service != nil,
 		Endpoint: r.o.Metrics, TargetsDir: r.o.Servers.TargetsDir, Persistent: r.o.Servers.Persistent, Page: r.o.Page, Progress: r.o.Progress, Say: r.say,
 	}
 	if r.lead != nil {
@@ -115,7 +116,7 @@ func (r *run) addMonitor() (err error) {
 
 func (r *run) addFaults() error {
 	r.faults = faults.New(faults.Config{
-		Profile: r.o.Profile, Plan: r.plan, Base: r.base, Messages: r.ledger, Links: r.monitor, Changed: r.monitor.Fault, Unobserved: r.o.Unobserved,
+		Profile: r.o.Profile, Plan: r.plan, Base: r.base, Messages: r.ledger, Links: r.monitor, Changed: r.monitor.Fault, Gaps: r.gaps,
 		Control: r.controlOf, Login: r.broker.About, Depths: r.readyDepths, Broker: r.site, DeclaredAt: r.declaredAt,
 		Service: r.service, Tap: r.tap, Database: r.db, BrokerLink: r.brokerLink, DatabaseLink: r.databaseLink,
 	})

@@ -28,7 +28,7 @@ func (r *run) begin(ctx context.Context) {
 	if r.lead != nil {
 		ahead = part.LeadTime // other machines hear of it later, and the clock of none shows less than nothing
 	}
-	start := time.Now().Add(ahead - part.LeadTime)
+	start := r.alignClock(ctx, part.LeadTime-ahead)
 	r.base.Restart(start, start)
 	r.workers.Synchronise(gathering)
 	r.load.Begin()

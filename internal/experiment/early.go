@@ -55,6 +55,7 @@ func (r *run) soFar() *result.Result {
 		},
 	}
 	res.Phases = r.loadPhases(part.LeadTime+r.o.Profile.Load.Warmup, now)
+	r.omitUnmeasured(res)
 	f := &verdict.Findings{}
 	f.Invalid(result.CodeInterrupted, "the run was interrupted, and killed before it had drained its queues and read what became of each message; "+
 		"these are the figures of the moment of the interruption")

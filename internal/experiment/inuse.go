@@ -17,10 +17,9 @@ import (
 	"spillway/internal/verdict"
 )
 
-// before is what the queues of a service held and had counted when the run began. It is empty where the queues are the run's own.
+// before is what the queues of a service held when the run began. It is empty where the queues are the run's own.
 type before struct {
-	ready   map[string]int
-	traffic map[string]admin.Traffic
+	ready map[string]int
 }
 
 // planInUse finds the queues of a service that runs already, and refuses those that cannot be measured.
@@ -48,14 +47,13 @@ func (r *run) planInUse(ctx context.Context, path topology.Path) (*topology.Plan
 	if err != nil {
 		return nil, err
 	}
-	r.before = before{ready: map[string]int{}, traffic: map[string]admin.Traffic{}}
+	r.before = before{ready: map[string]int{}}
 	for _, name := range plan.QueueNames() {
 		depth, err := site.Depth(ctx, name)
 		if err != nil {
 			return nil, environment("broker: %w", err)
 		}
 		r.before.ready[name] = depth.Ready
-		r.before.traffic[name], _ = site.Traffic(ctx, name) // without statistics there is nothing to take away
 	}
 	return plan, nil
 }
@@ -97,16 +95,6 @@ func (r *run) existing(ctx context.Context, path topology.Path) (*topology.Plan,
 		return nil, environment("broker: %w", err)
 	}
 	return plan, nil
-}
-
-// traffic returns what went through a queue of the service since the run began.
-func (r *run) traffic(ctx context.Context, queue string) (admin.Traffic, error) {
-	now, err := r.site.Traffic(ctx, queue)
-	if old := r.before.traffic[queue]; old.Delivered <= now.Delivered { // else the broker was restarted, and counts anew
-		now.Published, now.Delivered = max(0, now.Published-old.Published), now.Delivered-old.Delivered
-		now.Redelivered, now.Acked = max(0, now.Redelivered-old.Redelivered), max(0, now.Acked-old.Acked)
-	}
-	return now, err
 }
 
 // manyParked is how many messages of others may lie in parking for a look inside to be short.

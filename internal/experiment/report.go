@@ -29,6 +29,7 @@ func (r *run) result() (*result.Result, error) {
 		Schema: result.Schema, Run: r.identity(), Environment: r.on, Profile: effective, Phases: r.phases,
 		Messages: r.messages(), Rates: r.rates(), Inbox: r.inbox(), Dir: r.o.Dir,
 	}
+	r.omitUnmeasured(res)
 	r.judge(res)
 	return res, nil
 }
@@ -107,10 +108,23 @@ func (r *run) rates() result.Rates {
 	}
 	per := perSecond(end.at - start.at)
 	s, e := start.counts, end.counts
-	return result.Rates{
+	rates := result.Rates{
 		Offered: per(e.Offered - s.Offered), Confirmed: per(e.Confirmed - e.Repeated - s.Confirmed + s.Repeated), Delivered: per(e.Delivered - s.Delivered),
-		Acked: per(e.Acked - s.Acked), Applied: per(e.Applied - s.Applied), Parked: per(e.Parked - s.Parked),
+		Acked: per(e.Acked - s.Acked), Applied: per(r.doneBetween(&start, &end)), Parked: per(e.Parked - s.Parked),
 	}
+	if r.History != nil && r.gaps().Has(ledger.NoEffects) {
+		rates.Settled = rates.Applied
+	}
+	return rates
+}
+
+// doneBetween returns the number of messages that were applied between two readings, or settled where effects are not checked.
+func (r *run) doneBetween(start, end *reading) int64 {
+	if r.History == nil {
+		return end.counts.Applied - start.counts.Applied
+	}
+	_, done := r.History.Count(start.at, end.at)
+	return done
 }
 
 func perSecond(over time.Duration) func(int64) *float64 {
@@ -130,7 +144,7 @@ func (r *run) inbox() result.Inbox {
 		return out
 	}
 	per := perSecond(end.at - start.at)
-	applied := end.counts.Applied - start.counts.Applied
+	applied := r.doneBetween(&start, &end)
 	claims := applied + end.counts.Refused - start.counts.Refused + end.counts.Handled[event.Ignored] - start.counts.Handled[event.Ignored]
 	out.AppliedPerSecond, out.ClaimsPerSecond = per(applied), per(claims)
 	if start.known && end.known {

@@ -96,6 +96,9 @@ func (r *run) measure(ctx context.Context) (*result.Result, error) {
 		return nil, environment("interrupted before the first message")
 	}
 	r.audit()
+	if w := r.watcher.Load(); w != nil && !r.o.Unobserved {
+		r.History = w.History(&r.Outcome)
+	}
 	res, err := r.result()
 	if err == nil && r.o.Judged != nil {
 		r.o.Judged(context.WithoutCancel(ctx), res, r.left())

@@ -10,6 +10,7 @@ import (
 
 	"spillway/internal/experiment/service"
 	"spillway/internal/experiment/workergroup"
+	"spillway/internal/ledger"
 	"spillway/internal/profile"
 )
 
@@ -117,15 +118,18 @@ func healthy(ctx context.Context, address string) error {
 
 // addService adds the user's own service in place of workers, and what watches it.
 func (r *run) addService() error {
-	observer := r.workObserver()
-	done, lies := r.done(), r.ledger.Lies
-	if unchecked, is := done.(*service.Unchecked); is {
-		lies = unchecked.Lies
+	c := service.WatcherConfig{Service: r.service, Done: r.done(), Base: r.base, Observer: r.workObserver(), Plan: r.plan, Lies: r.ledger.Lies}
+	records, observed := r.ledger.(*ledger.Ledger)
+	if observed && r.tap != nil {
+		c.Left = records.Left
 	}
-	watcher := service.NewWatcher(service.WatcherConfig{Service: r.service, Done: done, Base: r.base, Observer: observer, Traffic: r.traffic, Plan: r.plan,
-		Parked: func() int64 { return r.ledger.Counts().Parked }})
+	watcher := service.NewWatcher(c)
+	if observed {
+		records.Watch(watcher.Polled)
+	}
+	r.watcher.Store(watcher)
 	queues := service.NewQueues(service.QueuesConfig{
-		Run: r.o.RunID, Plan: r.plan, Base: r.base, Observer: observer, Lies: lies, Site: r.site, Vhost: r.newVhost(),
+		Run: r.o.RunID, Plan: r.plan, Base: r.base, Observer: watcher.Parking(), Lies: watcher.Lies, Site: r.site, Vhost: r.newVhost(),
 		Peek: r.peek(), Parked: r.before.ready[r.plan.Parking],
 	})
 	r.workers = workergroup.GroupOf(r.service)

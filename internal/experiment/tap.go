@@ -1,26 +1,30 @@
 package experiment
 
 import (
+	"cmp"
+	"context"
 	"net"
 	"net/url"
+	"time"
 
+	"spillway/internal/broker"
 	"spillway/internal/envelope"
 	"spillway/internal/profile"
 	"spillway/internal/wiretap"
 )
 
 // startTap starts the wire observer in front of the broker, if the profile and the address allow it, and points the address at it.
-func (r *run) startTap(broker *url.URL) error {
-	wire, err := observesWire(r.o.Profile.Service.Observe, broker.Scheme)
+func (r *run) startTap(address *url.URL) error {
+	wire, err := observesWire(r.o.Profile.Service.Observe, address.Scheme)
 	if !wire {
 		return err
 	}
 	id, _ := envelope.ParseIDPlace(r.o.Profile.Message.ID) // validated with the profile
-	r.tap, err = wiretap.Listen(wiretap.Config{Host: proxyHost, Upstream: broker.Host, Run: r.o.RunID, ID: id})
+	r.tap, err = wiretap.Listen(wiretap.Config{Host: proxyHost, Upstream: address.Host, Run: r.o.RunID, ID: id})
 	if err != nil {
 		return environment("service.observe: %w", err)
 	}
-	broker.Host = net.JoinHostPort(proxyHost, r.tap.Port())
+	address.Host = net.JoinHostPort(proxyHost, r.tap.Port())
 	return nil
 }
 
@@ -45,6 +49,9 @@ func (r *run) attachTap() {
 		}
 	}
 	r.tap.Attach(all)
+	if r.o.Profile.Service.Ready == profile.ReadyConsumers {
+		r.watcher.Load().CheckConnected()
+	}
 }
 
 // wireIncomplete says why the proxy has not seen all of the service's traffic; "" if it has, or if there is none.
@@ -52,7 +59,27 @@ func (r *run) wireIncomplete() string {
 	if r.tap == nil {
 		return ""
 	}
+	if w := r.watcher.Load(); w != nil {
+		return cmp.Or(w.Incomplete(), r.tap.Incomplete())
+	}
 	return r.tap.Incomplete()
+}
+
+// alignClock waits until the run's clock can start at a whole second of the wall clock, if the service is observed on the wire. The rows of the series and
+// the bins of a storm are then the seconds of the service's own log. lead is how far the start lies in the past when the clock is set.
+func (r *run) alignClock(ctx context.Context, lead time.Duration) time.Time {
+	start := time.Now().Add(-lead)
+	if r.tap == nil {
+		return start
+	}
+	wait := time.Second - time.Duration(start.Nanosecond())
+	if !broker.Wait(ctx, wait) {
+		return time.Now().Add(-lead)
+	}
+	if aligned := start.Add(wait); time.Since(aligned) < lead+notice { // else the first messages would be late
+		return aligned
+	}
+	return time.Now().Add(-lead)
 }
 
 // wireObservers fans events out to several observers, in order.

@@ -64,7 +64,12 @@ func (r *run) loadRoutes() (routes []service.Route) {
 }
 
 // exactUnacked returns the unacked messages by queue as the wire shows them; nil if it does not.
-func (r *run) exactUnacked() map[string]int { return nil }
+func (r *run) exactUnacked() map[string]int {
+	if r.tap == nil || r.wireIncomplete() != "" {
+		return nil
+	}
+	return r.tap.Unacked()
+}
 
 // readVhost reads the ids in every queue of the run's virtual host.
 func (r *run) readVhost(ctx context.Context, vhost *service.Vhost, truth *ledger.Truth) {

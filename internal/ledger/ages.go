@@ -14,6 +14,7 @@ type View struct {
 	Retry     time.Duration            // oldest in any tier
 	Parking   time.Duration            // oldest in the parking lot
 	Unsettled time.Duration            // oldest not settled anywhere, from scheduled
+	WorkBound time.Duration            // of a service seen from outside: Work, if nothing has ended since the last poll; else 0
 	Tiers     map[string]time.Duration // by nominal tier
 	InTier    map[string]int
 	Backlog   int // in the work queue, as far as events tell
@@ -78,7 +79,7 @@ func (l *Ledger) view(now time.Duration, total pageSummary) View {
 	}
 	v.Parking = age(now, l.parkedCounts.oldest(now))
 	if where := l.lying.Load(); where != nil {
-		v.spread(where)
+		l.complete(&v, where)
 	}
 	return v
 }

@@ -52,6 +52,8 @@ type Ledger struct {
 
 	lying atomic.Pointer[Lying] // nil where workers tell of every message
 	lay   atomic.Int64          // offset in nanoseconds at which it was seen last that something lay anywhere
+
+	polled func() Polled // nil without a user's service
 }
 
 // New returns an empty ledger. tiers are the nominal names of the retry tiers; retention is after what time the parking lot lets messages

@@ -50,7 +50,10 @@ func (v *View) spread(where *Lying) {
 	}
 	take(where.Parked)
 	for name := range v.Tiers {
-		v.InTier[name], v.Tiers[name] = take(where.Tiers[name]), Unknown
+		v.Tiers[name] = Unknown
+	}
+	for name, counted := range where.Tiers {
+		v.InTier[name] = take(counted)
 		v.RetryDebt += v.InTier[name]
 	}
 	v.Held, v.Retry = take(where.Held), Unknown

@@ -51,6 +51,7 @@ const (
 	delivered                   // once at least
 	counted                     // its retries are
 	risked                      // the broker counts it as settled before its work is done: if the worker dies, it is gone
+	awaited                     // a user's service has settled it, and a result or another delivery may follow
 )
 
 func (r *record) is(m marks) bool { return r.marks&m != 0 }
@@ -136,6 +137,14 @@ func (r *record) release(at time.Duration) {
 	}
 }
 
+// leave notes that a user's service has settled the message with the broker. If it is delivered again, it goes on with its old times.
+func (r *record) leave(expected bool) {
+	if r.reportedResult == reportedNone {
+		r.place = finished
+		r.set(awaited, expected)
+	}
+}
+
 // finish notes what came of a message at an attempt, which need not have been a delivery of its own, and returns its retries; first is false
 // when they were counted before.
 func (r *record) finish(attempt int, f reportedResult) (retries int, first bool) {
@@ -143,6 +152,7 @@ func (r *record) finish(attempt int, f reportedResult) (retries int, first bool)
 		return 0, false
 	}
 	r.reportedResult, r.place = f, finished
+	r.set(awaited, false)
 	r.attempt = uint8(min(max(attempt, int(r.attempt)), 255))
 	first = !r.is(counted)
 	r.set(counted, true)
@@ -161,7 +171,7 @@ func (r *record) redrive(at time.Duration) {
 
 // closed reports whether nothing more is expected: the producer is through with the message, and it was worked on, or it
 // never reached a queue.
-func (r *record) closed() bool { return r.is(final) && r.place == finished }
+func (r *record) closed() bool { return r.marks&(final|awaited) == final && r.place == finished }
 
 // state is what stays of a closed record, and what the account needs of any: one byte.
 type state byte

@@ -80,11 +80,11 @@ type Step struct {
 	Returned   int64    `json:"returned"`
 	Nacked     int64    `json:"nacked"`
 	Unknown    int64    `json:"unknown"`
-	Delivered  int64    `json:"delivered"`
-	Applied    *float64 `json:"applied"` // first-time effects; null where nobody tells
+	Delivered  *float64 `json:"delivered"` // null if not measured, like duplicates and retried
+	Applied    *float64 `json:"applied"`   // first-time effects; null where nobody tells
 	Refused    int64    `json:"refused"`
-	Duplicates int64    `json:"duplicates"`
-	Retried    int64    `json:"retried"`
+	Duplicates *float64 `json:"duplicates"`
+	Retried    *float64 `json:"retried"`
 	Parked     int64    `json:"parked"`
 
 	Pending int   `json:"pending"` // messages due and not known to be at the broker

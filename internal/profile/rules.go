@@ -54,6 +54,7 @@ func rules() []rule {
 		{[]string{"message", "service", "setup"}, userServiceIsWhole},
 		{[]string{"service"}, userServiceIsAlone},
 		{[]string{"service", "setup", "topology"}, serviceInUseIsLeftAlone},
+		{[]string{"service.observe", "service.command", "topology.isolation"}, wireNeedsStartedService},
 		{[]string{"service.done"}, oneTellsWhatIsDone},
 		{[]string{"service.done.key", "service.command", "topology.isolation", "load.aggregates"}, businessKeyIsUnique},
 		{[]string{"service.done", "expect.without_effect"}, effectsAreCounted},

@@ -6,6 +6,7 @@ import (
 	"io"
 	"math"
 	"reflect"
+	"slices"
 	"strconv"
 )
 
@@ -71,10 +72,14 @@ func NewSeriesWriter(w io.Writer) (*SeriesWriter, error) {
 	return s, nil
 }
 
-// Write writes one row.
-func (s *SeriesWriter) Write(r Row) error {
+// Write writes one row. The cells of the columns that were not measured stay empty.
+func (s *SeriesWriter) Write(r Row, notMeasured ...string) error {
 	var cells []string
-	for _, v := range reflect.ValueOf(r).Fields() {
+	for f, v := range reflect.ValueOf(r).Fields() {
+		if slices.Contains(notMeasured, f.Tag.Get("csv")) {
+			cells = append(cells, "")
+			continue
+		}
 		cells = append(cells, cell(v.Interface()))
 	}
 	return s.line(cells)

@@ -72,8 +72,7 @@ func (s *summary) account() {
 	if b := s.r.Subscriber; b != nil {
 		s.printf("  %s deliveries to another service, %s of them retries of this one\n", whole(b.Deliveries), whole(b.Retries))
 	}
-	s.printf("  %s publishes (%s again), %s deliveries (%s again), %s duplicates absorbed, %s retries\n",
-		whole(m.Publishes), whole(m.Republished), whole(m.Delivered), whole(m.Redelivered), whole(m.DuplicateDeliveries), whole(m.RetriesScheduled))
+	s.traffic()
 }
 
 // row writes one line of the account, indented by depth.

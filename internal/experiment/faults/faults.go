@@ -39,13 +39,13 @@ type Runner struct {
 
 // Config is what a Runner needs.
 type Config struct {
-	Profile    *profile.Profile
-	Plan       *topology.Plan
-	Base       *event.Clock
-	Messages   Messages
-	Links      Links
-	Unobserved bool                                             // no events are reported
-	Changed    func(kind string, active bool, at time.Duration) // hears when a fault begins and when it is healed
+	Profile  *profile.Profile
+	Plan     *topology.Plan
+	Base     *event.Clock
+	Messages Messages
+	Links    Links
+	Gaps     func() ledger.Gaps                               // what cannot be measured, as far as is known by now; nil for nothing
+	Changed  func(kind string, active bool, at time.Duration) // hears when a fault begins and when it is healed
 
 	// What can be broken.
 	Control                  func(service string) stack.Control                             // nil for a server that is not ours
@@ -105,10 +105,15 @@ type Database interface {
 
 // New returns a runner that can be told of messages.
 func New(c Config) *Runner {
+	if c.Gaps == nil {
+		c.Gaps = func() ledger.Gaps { return 0 }
+	}
 	width := storm.BinWidth(c.Plan.ShortestTier())
+	if c.Tap != nil { // returns are counted as in the service's log, whichever of its delays are known
+		width = time.Second
+	}
 	r := &Runner{Config: c, storm: storm.NewRecorder(width)}
-	// The retries of a user's service are visible only in its retry queues.
-	if !c.Unobserved && (!c.Profile.Service.Given() || len(c.Plan.Tiers) > 0) {
+	if !c.Gaps().Has(ledger.NoDeliveries) {
 		r.meter = storm.NewMeter(width)
 	}
 	if c.BrokerLink != nil || c.DatabaseLink != nil {
@@ -144,15 +149,23 @@ func (r *Runner) LoadObservers() event.Load {
 func (r *Runner) WorkObservers() event.Work {
 	var all event.Work
 	if r.meter != nil {
-		all = append(all, r.meter)
+		all = append(all, r.returnsTo(r.meter))
 	}
 	if len(r.Profile.Faults) > 0 {
-		all = append(all, r.storm, &r.evidence)
+		all = append(all, r.returnsTo(r.storm), &r.evidence)
 	}
 	if r.slow != nil {
 		all = append(all, r.slow)
 	}
 	return all
+}
+
+// returnsTo adapts a counter of returns to the wire, where only a delivery shows one.
+func (r *Runner) returnsTo(counter event.WorkObserver) event.WorkObserver {
+	if r.Tap != nil {
+		return storm.OnDelivery{WorkObserver: counter}
+	}
+	return counter
 }
 
 // Observe implements wiretap.Observer.

@@ -89,8 +89,8 @@ func TestStormPeakWithoutFaults(t *testing.T) {
 	if size := res.RetryStorm.SizePerSecond; size == nil || *size != polled || polled == 0 || res.RetryStorm.PeakReturnsPerSecond != nil {
 		t.Errorf("storm = %+v, want the polled peak %v as its size, and no peak of a fault", res.RetryStorm, polled)
 	}
-	if New(Config{Profile: r.Profile, Plan: r.Plan, Unobserved: true}).Meter() != nil {
-		t.Error("a run without observers has a meter, so its storm size would be 0 instead of null")
+	if New(Config{Profile: r.Profile, Plan: r.Plan, Gaps: func() ledger.Gaps { return ledger.NoDeliveries }}).Meter() != nil {
+		t.Error("a run that sees no deliveries has a meter, so its storm size would be 0 instead of null")
 	}
 }
 
@@ -110,26 +110,18 @@ func TestWithoutFaultsTheRetriesUnderWayAreKnownAtTheirMost(t *testing.T) {
 	}
 }
 
-// TestParkedMessagesOfAServiceWereDeliveredToo though only the broker's counters tell of it.
-func TestParkedMessagesOfAServiceWereDeliveredToo(t *testing.T) {
+func TestStormIsNullOnceDeliveriesAreUnknown(t *testing.T) {
 	t.Parallel()
-	for name, row := range map[string]struct {
-		service  profile.UserService
-		messages result.Messages
-		want     float64
-	}{
-		"nothing was retried":                        {profile.UserService{Queue: "q"}, result.Messages{Delivered: 400, Applied: 300, Parked: 100}, 1},
-		"the parked ones had four attempts":          {profile.UserService{Queue: "q"}, result.Messages{Delivered: 700, Applied: 299, Lost: 1, Parked: 100}, 1.75},
-		"nobody tells, and half of them came twice":  {profile.UserService{Queue: "q"}, result.Messages{Delivered: 600, Settled: 300, Parked: 100}, 1.5},
-		"workers of ours tell of each delivery here": {profile.UserService{}, result.Messages{Delivered: 4, Applied: 1}, 2},
-	} {
-		r := of(&profile.Profile{Service: row.service})
-		for _, seq := range []int64{0, 0, 1, 1} {
-			r.Messages.(*ledger.Ledger).Delivered(event.Delivered{Seq: seq, Attempt: 1})
-		}
-		if got := r.amplification(&row.messages); got == nil || *got != row.want {
-			t.Errorf("%s: %v, want %v", name, got, row.want)
-		}
+	r := of(&profile.Profile{})
+	for _, seq := range []int64{0, 0, 1, 1} {
+		r.Messages.(*ledger.Ledger).Delivered(event.Delivered{Seq: seq, Attempt: 1})
+	}
+	if _, s := r.storms(&part.Outcome{}, &result.Result{}); s.Amplification == nil || *s.Amplification != 2 || s.SizePerSecond == nil {
+		t.Errorf("%+v, want an amplification of 2, and a size", s)
+	}
+	r.Gaps = func() ledger.Gaps { return ledger.NoDeliveries }
+	if _, s := r.storms(&part.Outcome{}, &result.Result{}); s.Amplification != nil || s.SizePerSecond != nil {
+		t.Errorf("%+v, want neither amplification nor size", s)
 	}
 }
 

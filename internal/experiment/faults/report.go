@@ -8,6 +8,7 @@ import (
 
 	"spillway/internal/experiment/part"
 	"spillway/internal/fault"
+	"spillway/internal/ledger"
 	"spillway/internal/result"
 	"spillway/internal/storm"
 	"spillway/internal/verdict"
@@ -62,9 +63,14 @@ func evidenceText(evidence []fault.Evidence) string {
 // storms measures each fault window, and returns the worst for the run: the one with the largest area, then the longest
 // recovery. Amplification and size are those of the whole run, with or without a fault.
 func (r *Runner) storms(o *part.Outcome, res *result.Result) ([]result.Fault, result.Storm) {
-	amplification := r.amplification(&res.Messages)
+	amplification, gaps := r.amplification(), r.Gaps()
 	worst := result.Storm{Amplification: amplification}
 	series := r.storm.Series()
+	if o.History != nil {
+		for i, s := range series.Samples {
+			series.Samples[i].Age = o.History.Age(s.At)
+		}
+	}
 	var worstArea, worstRecovery float64 = -1, -1
 	windows := r.timeline.Windows()
 	faults, spans := make([]result.Fault, len(windows)), make([]storm.Window, len(windows))
@@ -72,19 +78,25 @@ func (r *Runner) storms(o *part.Outcome, res *result.Result) ([]result.Fault, re
 		spans[i] = storm.Window{Start: w.Start, End: w.End, LoadStart: part.LeadTime, LoadEnd: o.OfferedUntil, RunEnd: drainEnd(o, res), Drained: o.Drained}
 	}
 	for i, measured := range storm.AnalyseAll(series, spans) {
-		s := stormOf(measured)
+		if gaps.Has(ledger.NoHandlers) && o.Account.Lost > 0 && measured.Outcome == storm.Recovered { // its ages fell because messages were gone
+			measured.Outcome = storm.Undecided
+		}
+		s := stormOf(measured, gaps)
 		s.Amplification, s.SizePerSecond = amplification, s.PeakReturnsPerSecond
 		faults[i] = faultResult(windows[i], &s)
-		area, recovery := *s.AreaMessages, orInfinite(s.RecoverySeconds)
+		area, recovery := measured.AreaMessages, orInfinite(s.RecoverySeconds)
+		if s.AreaMessages == nil {
+			area = 0
+		}
 		if area > worstArea || (area == worstArea && recovery > worstRecovery) {
 			worstArea, worstRecovery, worst = area, recovery, s
 		}
 	}
-	if len(faults) == 0 {
+	if len(faults) == 0 && !gaps.Has(ledger.NoMessages) {
 		worst.DebtMax = result.Number(float64(r.debtMax))
 	}
 	worst.SizePerSecond = nil
-	if r.meter != nil {
+	if r.meter != nil && !gaps.Has(ledger.NoDeliveries) {
 		worst.SizePerSecond = result.Number(r.meter.Peak())
 	}
 	return faults, worst
@@ -100,11 +112,14 @@ func orInfinite(x *float64) float64 {
 	return *x
 }
 
-func stormOf(s storm.Storm) result.Storm {
-	out := result.Storm{
-		BaselinePerSecond: result.Number(s.BaselinePerSecond), PeakReturnsPerSecond: result.Number(s.PeakReturnsPerSecond),
-		Synchronisation: result.Number(s.Synchronisation), DebtMax: result.Number(float64(s.DebtMax)),
-		AreaMessages: result.Number(s.AreaMessages), Outcome: string(s.Outcome),
+func stormOf(s storm.Storm, gaps ledger.Gaps) result.Storm {
+	if gaps.Has(ledger.NoMessages) {
+		return result.Storm{}
+	}
+	out := result.Storm{BaselinePerSecond: result.Number(s.BaselinePerSecond), DebtMax: result.Number(float64(s.DebtMax)), Outcome: string(s.Outcome)}
+	if !gaps.Has(ledger.NoDeliveries) {
+		out.PeakReturnsPerSecond, out.Synchronisation = result.Number(s.PeakReturnsPerSecond), result.Number(s.Synchronisation)
+		out.AreaMessages = result.Number(s.AreaMessages)
 	}
 	if s.Back() {
 		out.RecoverySeconds = result.Seconds(s.Recovery)
@@ -122,17 +137,13 @@ func drainEnd(o *part.Outcome, res *result.Result) time.Duration {
 	return o.OfferedUntil
 }
 
-// amplification is deliveries per distinct message delivered; nil when none was. A service of the user's own does not tell of each delivery: there, what
-// has left the work queue was delivered.
-func (r *Runner) amplification(m *result.Messages) *float64 {
-	distinct := r.Messages.Counts().Distinct
-	if r.Profile.Service.Given() {
-		distinct = m.Applied + m.Parked + m.Expired + m.Settled + m.Lost + m.NotAudited
+// amplification is deliveries per distinct message delivered; nil when none was, or when deliveries are unknown.
+func (r *Runner) amplification() *float64 {
+	c := r.Messages.Counts()
+	if c.Distinct == 0 || r.Gaps().Has(ledger.NoDeliveries) {
+		return nil
 	}
-	if distinct > 0 {
-		return result.Number(float64(m.Delivered) / float64(distinct))
-	}
-	return nil
+	return result.Number(float64(c.Delivered) / float64(c.Distinct))
 }
 
 func faultResult(w fault.Window, s *result.Storm) result.Fault {

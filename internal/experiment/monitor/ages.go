@@ -11,6 +11,7 @@ import (
 // ages keeps the samples of the oldest-message age in each place. It belongs to the probe's goroutine until Run has returned.
 type ages struct {
 	work, retry, parking, unsettled samples
+	times                           samples // of the samples of work
 	tiers                           map[string]*samples
 
 	last time.Duration // of the last sample
@@ -22,7 +23,8 @@ func (a *ages) add(v ledger.View) {
 		a.gap = max(a.gap, v.At-a.last)
 	}
 	a.last = v.At
-	a.work.add(v.Work)
+	a.times.add(max(0, v.At))
+	a.work.add(max(v.Work, v.WorkBound)) // which the history lowers
 	a.retry.add(v.Retry)
 	a.parking.add(v.Parking)
 	a.unsettled.add(v.Unsettled)

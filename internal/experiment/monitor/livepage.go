@@ -9,6 +9,7 @@ import (
 	"spillway/internal/latency"
 	"spillway/internal/ledger"
 	"spillway/internal/live"
+	"spillway/internal/result"
 	"spillway/loadgen/arrival"
 )
 
@@ -39,10 +40,12 @@ func (w *seriesWriter) stepAt(v ledger.View) live.Step {
 	for i, t := range w.cfg.Plan.Tiers {
 		tiers[i] = v.InTier[t.Name]
 	}
+	count := func(gaps ledger.Gaps, n int64) *float64 { return w.unless(gaps, result.Number(float64(n))) }
 	return live.Step{
 		At: v.At.Seconds(), Expected: expectedBy(w.from.Shape, v.At-part.LeadTime),
 		Offered: c.Offered, Shed: c.Shed, Confirmed: c.Confirmed, Returned: c.Returned, Nacked: c.Nacked, Unknown: c.Unknown,
-		Delivered: c.Delivered, Applied: w.effects(c.Applied), Refused: c.Refused, Duplicates: c.Duplicates, Retried: c.Retried, Parked: c.Parked,
+		Delivered: count(ledger.NoDeliveries, c.Delivered), Applied: w.effects(c.Applied), Refused: c.Refused,
+		Duplicates: count(ledger.NoHandlers, c.Duplicates), Retried: count(ledger.NoDeliveries, c.Retried), Parked: c.Parked,
 		Pending: v.Pending, Ready: v.Backlog, Unacked: v.Held, Tiers: tiers,
 		Oldest: live.Ages{
 			Work: v.Work.Seconds(), Retry: secondsOf(v.Retry), Parking: v.Parking.Seconds(), Unsettled: v.Unsettled.Seconds(),
@@ -51,7 +54,7 @@ func (w *seriesWriter) stepAt(v ledger.View) live.Step {
 			Acceptance: recent(s.Acceptance), AcceptanceUncorrected: recent(s.AcceptanceUncorrected),
 			Sojourn: recent(s.Sojourn), SojournUncorrected: recent(s.SojournUncorrected),
 		},
-		Breaker: w.breakerNow(), StormReturns: w.storm.take(&w.storm.step),
+		Breaker: w.breakerOr(result.NotMeasured), StormReturns: w.unless(ledger.NoDeliveries, w.storm.take(&w.storm.step)),
 	}
 }
 

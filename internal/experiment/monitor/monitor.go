@@ -44,10 +44,11 @@ type Config struct {
 	Plan       *topology.Plan
 	Base       *event.Clock
 	Messages   Messages
-	Unobserved bool      // no message is heard of, so no age is known
-	Endpoint   *Endpoint // exports the metrics; nil for none
-	TargetsDir string    // where Prometheus looks for what to scrape; "" is nowhere
-	Persistent bool      // the servers outlive the run
+	Gaps       func() ledger.Gaps // what cannot be measured, as far as is known by now; nil for nothing
+	Revised    bool               // the series is written again after the audit
+	Endpoint   *Endpoint          // exports the metrics; nil for none
+	TargetsDir string             // where Prometheus looks for what to scrape; "" is nowhere
+	Persistent bool               // the servers outlive the run
 
 	Instances func() []metrics.Instance // others that share the run; nil for a run of one
 
@@ -89,7 +90,7 @@ func New(c Config) (*Monitor, error) {
 	if err != nil {
 		return nil, fmt.Errorf("metrics: %w", err)
 	}
-	if m.endExport, err = c.Endpoint.begin(&m.cfg, registry); err != nil {
+	if m.endExport, err = c.Endpoint.begin(&m.cfg, metrics.Measured(registry, m.gaps)); err != nil {
 		return nil, err
 	}
 	return m, nil

@@ -5,6 +5,7 @@ import (
 
 	"spillway/internal/experiment/part"
 	"spillway/internal/latency"
+	"spillway/internal/ledger"
 	"spillway/internal/result"
 	"spillway/internal/verdict"
 )
@@ -19,12 +20,18 @@ const (
 // Report implements part.Part.
 func (m *Monitor) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
 	res.Latency = m.LatencySummaries()
-	if !m.cfg.Unobserved {
-		res.OldestAge = m.probe.ages.summary()
+	gaps := m.gaps()
+	if !gaps.Has(ledger.NoMessages) {
+		res.OldestAge = m.probe.ages.revised(o.History)
+	}
+	if m.cfg.Revised {
+		m.series.revise(o.History, gaps)
 	}
 	now, counts, s := m.cfg.Base.Now(), m.cfg.Messages.Counts(), &res.Signals
 	s.BlockedSeconds, s.Reconnects, s.ConsumerCancels = result.Seconds(m.BlockedFor(now)), m.reconnects.Load(), m.cancels.Load()
-	s.BreakerOpens, s.BreakerOpenSeconds = m.breakerOpens.Load(), result.Seconds(m.breakerOpenFor(now))
+	if !gaps.Has(ledger.NoInternals) {
+		s.BreakerOpens, s.BreakerOpenSeconds = m.breakerOpens.Load(), result.Seconds(m.breakerOpenFor(now))
+	}
 	s.Nacks, s.Unknowns = counts.Nacked, counts.Unknown
 	res.Process.ProbeGapMaxSeconds, res.Process.ClockDriftSeconds = result.Seconds(m.probe.ages.gap), result.Seconds(m.probe.drift)
 

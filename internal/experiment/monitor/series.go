@@ -43,6 +43,7 @@ type seriesWriter struct {
 	faults []string
 	last   second
 	ready  map[string]int // by queue, as of the last round
+	kept   []result.Row   // all so far, if the series is revised
 	err    error          // the first error of writing
 }
 
@@ -148,7 +149,12 @@ func (w *seriesWriter) tick(v ledger.View) Progress {
 	if row.StormReturns != nil {
 		w.Metrics.SetRetryStorm(*row.StormReturns)
 	}
-	w.keep(w.rows.Write(row))
+	gaps := w.gaps()
+	w.keep(w.rows.Write(row, emptyColumns(gaps)...))
+	if w.cfg.Revised {
+		row.OldestWork = result.Seconds(max(v.Work, v.WorkBound)) // which the history lowers
+		w.kept = append(w.kept, row)
+	}
 	if w.rotated+logInterval <= v.At {
 		w.keep(w.logs.Rotate(v.At))
 		w.rotated = v.At
@@ -157,8 +163,8 @@ func (w *seriesWriter) tick(v ledger.View) Progress {
 	l := &w.cfg.Profile.Load
 	return Progress{
 		Phase: w.phase, Elapsed: max(0, v.At-part.LeadTime), Planned: l.Warmup + l.Duration, Counts: counts, Since: before.counts,
-		View: v, Breaker: w.breakerNow(), Faults: slices.Clone(w.faults), Interval: v.At - before.at,
-		Unchecked: w.cfg.Profile.Service.Unchecked(),
+		View: v, Breaker: w.breakerOr(""), Faults: slices.Clone(w.faults), Interval: v.At - before.at,
+		Unchecked: gaps.Has(ledger.NoEffects), Gaps: gaps,
 	}
 }
 
@@ -188,10 +194,7 @@ func (w *seriesWriter) row(v ledger.View, now second) result.Row {
 
 // effects returns a number of effects; nil where nobody tells of them.
 func (w *seriesWriter) effects(n int64) *float64 {
-	if w.cfg.Profile.Service.Unchecked() {
-		return nil
-	}
-	return result.Number(float64(n))
+	return w.unless(ledger.NoEffects, result.Number(float64(n)))
 }
 
 // secondsOf returns an age in seconds, nil for one that nobody can tell.
@@ -254,9 +257,10 @@ type Progress struct {
 	Counts   ledger.Counts
 	Since    ledger.Counts // the counts a second ago
 	View     ledger.View
-	Breaker  string
+	Breaker  string   // "" if it is not known
 	Faults   []string // under way
 	Interval time.Duration
 
 	Unchecked bool // nobody tells of effects, so none is counted
+	Gaps      ledger.Gaps
 }

@@ -49,6 +49,7 @@ const (
 type Outcome struct {
 	Account       ledger.Account
 	Exceptions    iter.Seq[ledger.Exception] // in the order of their sequences; it can be read more than once
+	History       *ledger.History            // when each message of a user's service ended; nil where the events have told it in time
 	Commits       int64                      // transactions with an effect
 	OfferedUntil  time.Duration              // when the offering ended, an offset on the run's clock
 	MeasuredUntil time.Duration              // when the measured load ended, the same; 0 when the run did not get that far

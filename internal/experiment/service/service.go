@@ -1,8 +1,8 @@
-// Package service is the user's own service as part of a run: its processes, and what it has done, as far as that can be seen from outside.
+// Package service is the user's own service as part of a run: its processes, and what it has done.
 //
 // The processes start before the run's clock, since the load must not begin before the service is ready, and end with the run whatever becomes of
-// that. A Watcher learns what was handled, from the service's own database or from its events (see Done), and tells it in the words of spillway's
-// workers.
+// that. A Watcher learns what was handled, from the service's own database or from its events (see Done), and what was delivered, from the
+// wire. It reports both in the events of spillway's workers.
 package service
 
 import (

@@ -20,6 +20,9 @@ type Unchecked struct {
 	left      []leaving
 }
 
+// StatisticsWithin is after how long the broker's statistics have everything: channels report every 5 s, and when they end.
+const StatisticsWithin = 6 * time.Second
+
 // Records are what a run knows of its messages.
 type Records interface {
 	Counts() ledger.Counts
@@ -59,12 +62,11 @@ func (*Unchecked) Audit(_ context.Context, truth *ledger.Truth) error {
 	return nil
 }
 
-// Report implements Done. The broker's counters are too old for rates.
+// Report implements Done. Without a history from the wire, the settled rate comes from the depths of the queues.
 func (u *Unchecked) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
 	r := &res.Rates
-	r.Applied, r.Delivered, r.Acked, res.Inbox.AppliedPerSecond, res.Inbox.ClaimsPerSecond = nil, nil, nil, nil, nil
 	for _, p := range res.Phases {
-		if p.Name == part.PhaseLoad {
+		if p.Name == part.PhaseLoad && o.History == nil {
 			r.Settled = u.rate(p.StartSeconds, p.EndSeconds)
 		}
 	}

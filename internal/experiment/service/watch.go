@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"spillway/internal/broker"
-	"spillway/internal/broker/admin"
 	"spillway/internal/event"
 	"spillway/internal/experiment/part"
 	"spillway/internal/ledger"
@@ -16,21 +15,23 @@ import (
 	"spillway/internal/verdict"
 )
 
-// Watcher is the part of a run that learns what the service does, and tells it as workers do. Each message is told once, when it is seen to be
-// done: who sees it from outside knows neither when its handler began nor how often it failed.
+// Watcher is the part of a run that reports what the service does, in the events of spillway's own workers. It polls Done for the messages that took
+// effect. With a proxy, it also translates the deliveries, acks and publishes on the wire (see Observe).
 type Watcher struct {
 	part.None
 	event.NopLoad
 
-	cfg     WatcherConfig
-	traffic traffic
-	reading part.Background
-	seen    bool  // a look was answered; the reading goroutine owns it, and the next
-	blind   error // why the first was not
+	cfg       WatcherConfig
+	unchecked *Unchecked // cfg.Done, if effects are not checked
+	polling   part.Background
+	answered  bool  // a poll has succeeded; the polling goroutine owns it and firstErr
+	firstErr  error // of a poll
 
-	mu      sync.Mutex
-	arrived int64          // messages; guarded by mu
-	open    map[int64]sent // those that are not known to be done, where anybody tells; guarded by mu
+	mu       sync.Mutex         // guards all below; held while events are reported, to keep their order
+	open     map[int64]*message // by sequence, until they are booked
+	history  *ledger.History
+	polledAt time.Time // when the last poll began; zero if it failed
+	wire     wire
 }
 
 // WatcherConfig is what a watcher needs.
@@ -39,30 +40,31 @@ type WatcherConfig struct {
 	Done     Done
 	Base     *event.Clock
 	Observer event.WorkObserver
-	Plan     *topology.Plan // of its queues
-	Traffic  func(ctx context.Context, queue string) (admin.Traffic, error)
-	Parked   func() int64 // messages that are known to be parked
+	Plan     *topology.Plan                             // of its queues
+	Lies     func(at time.Duration, where ledger.Lying) // see ledger.Ledger.Lies
+	Left     func(seq int64, expected bool)             // see ledger.Ledger.Left; nil to observe from outside
 }
 
-// sent is what the run knows of a message.
-type sent struct {
-	due, at time.Duration
-	warmup  bool
+// message is what is known of one that has no result yet. Instants are 0 until they have happened.
+type message struct {
+	due, sent time.Duration
+	warmup    bool
+	parked    time.Duration // when it was found in the parking queue
+	delivery                // the latest one on the wire
 }
 
-// NewWatcher makes a watcher that is to hear of the load.
+// NewWatcher returns a watcher, which must receive the events of the load.
 func NewWatcher(cfg WatcherConfig) *Watcher {
-	_, unchecked := cfg.Done.(*Unchecked)
-	return &Watcher{cfg: cfg, traffic: traffic{cfg: &cfg, unchecked: unchecked, last: map[string]admin.Traffic{}}, open: map[int64]sent{}}
+	unchecked, _ := cfg.Done.(*Unchecked)
+	return &Watcher{cfg: cfg, unchecked: unchecked, open: map[int64]*message{}, history: ledger.NewHistory(), wire: newWire(cfg.Plan)}
 }
 
 // Arrived implements event.LoadObserver.
 func (w *Watcher) Arrived(e event.Arrival) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.arrived++
-	if !w.traffic.unchecked {
-		w.open[e.Seq] = sent{due: e.Scheduled, warmup: e.Warmup}
+	if w.unchecked == nil || w.onWire() { // else nothing would ever remove it
+		w.open[e.Seq] = &message{due: e.Scheduled, warmup: e.Warmup}
 	}
 }
 
@@ -70,44 +72,86 @@ func (w *Watcher) Arrived(e event.Arrival) {
 func (w *Watcher) Sent(e event.Sent) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if m, open := w.open[e.Seq]; open && m.at == 0 {
-		m.at = e.At
-		w.open[e.Seq] = m
+	if m := w.open[e.Seq]; m != nil && m.sent == 0 {
+		m.sent = e.At
+	}
+}
+
+// Settled implements event.LoadObserver.
+func (w *Watcher) Settled(e event.Settled) {
+	if e.Final && !e.Replay && e.Outcome == broker.Returned {
+		w.Shed(e.Seq, e.At)
 	}
 }
 
 // Shed implements event.LoadObserver.
-func (w *Watcher) Shed(seq int64, _ time.Duration) { w.done(seq) }
-
-// done returns what is known of a message that is done now; false for one that was done before, or is not of this run.
-func (w *Watcher) done(seq int64) (m sent, first bool) {
+func (w *Watcher) Shed(seq int64, _ time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	m, first = w.open[seq]
-	delete(w.open, seq)
-	return m, first
+	w.forget(seq)
 }
 
-// A look that took long is followed by a pause of nine times as long: watching must not take its servers from the service. The pause is no longer than a
-// look may be: a server that stood still makes the look long, too, and the drain waits for the next one.
+func (w *Watcher) forget(seq int64) {
+	delete(w.open, seq)
+	delete(w.wire.unreported, seq)
+}
+
+// Parking returns the observer for those who find messages in the parking queue.
+func (w *Watcher) Parking() event.WorkObserver { return parkings{w.cfg.Observer, w} }
+
+type parkings struct {
+	event.WorkObserver
+	w *Watcher
+}
+
+// Parked implements event.WorkObserver.
+func (p parkings) Parked(e event.Parked) {
+	p.w.mu.Lock()
+	defer p.w.mu.Unlock()
+	if m := p.w.open[e.Seq]; m != nil {
+		m.parked = e.At
+		delete(p.w.wire.unreported, e.Seq)
+	}
+	p.WorkObserver.Parked(e)
+}
+
+// Lies passes the broker's counts on to the ledger.
+func (w *Watcher) Lies(at time.Duration, where ledger.Lying) {
+	if w.unchecked != nil && !w.Polled().Wire {
+		w.unchecked.Lies(at, where)
+		return
+	}
+	w.cfg.Lies(at, where)
+}
+
+// Polled returns what the ledger cannot know from events; see ledger.Ledger.Watch.
+func (w *Watcher) Polled() ledger.Polled {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	p := ledger.Polled{Wire: w.onWire(), Unreported: len(w.wire.unreported), Working: w.wire.working, Copied: w.wire.copied}
+	if !w.polledAt.IsZero() && w.unchecked == nil {
+		p.Lag = time.Since(w.polledAt)
+	}
+	return p
+}
+
+// A slow poll is followed by a pause nine times as long, so that polling does not take the servers from the service. The pause is at most the timeout
+// of a poll: a frozen server makes the poll slow, too, and the drain waits for the next one.
 const (
 	lookEvery = 250 * time.Millisecond
 	restFor   = 9
 	maxRest   = lookTimeout
 )
 
-// rest returns the pause after a look that took so long.
+// rest returns the pause after a poll of that duration.
 func rest(took time.Duration) time.Duration { return min(restFor*took, maxRest) }
 
 // Start implements part.Part.
 func (w *Watcher) Start(hard context.Context) error {
-	w.reading.Begin(hard, func(ctx context.Context) {
-		for n := 1; ; n++ {
+	w.polling.Begin(hard, func(ctx context.Context) {
+		for {
 			began := time.Now()
-			w.look(ctx, false)
-			if n%trafficEvery == 0 {
-				w.traffic.look(ctx)
-			}
+			w.poll(ctx, false)
 			if !broker.Wait(ctx, max(lookEvery, rest(time.Since(began)))) {
 				return
 			}
@@ -116,45 +160,68 @@ func (w *Watcher) Start(hard context.Context) error {
 	return nil
 }
 
-// Finish implements part.Part: the service has ended, so this look sees the last that it did.
+// Finish implements part.Part: the service has ended, so this poll sees the last that it did.
 func (w *Watcher) Finish(ctx context.Context) {
-	w.reading.End()
-	w.look(ctx, true)
-	w.traffic.finish(ctx, w.delivered())
+	w.polling.End()
+	w.awaitDisconnect(ctx)
+	w.CheckConnected()
+	w.poll(ctx, true)
 }
 
-// delivered returns how many deliveries there were at least, without those of retries.
-func (w *Watcher) delivered() int64 {
+// poll reports the new results. What a failed poll misses, the next one finds, or else the audit.
+func (w *Watcher) poll(ctx context.Context, last bool) {
+	began := time.Now()
+	rows, err := w.cfg.Done.Look(ctx, last)
+	w.answered, w.firstErr = w.answered || err == nil, cmp.Or(w.firstErr, err)
+	for _, r := range rows {
+		w.handled(r)
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.traffic.unchecked {
-		return w.arrived // unless some were never sent, or still lie in a queue
+	if w.polledAt = began; err != nil {
+		w.polledAt = time.Time{}
 	}
-	return w.traffic.told + min(w.cfg.Parked(), int64(len(w.open))) // some that are parked may be known to be done
+	w.review(w.cfg.Base.Offset(began))
 }
 
-// look tells what is new. While a server is away there is nothing new, and the next look sees it; what none sees the audit finds.
-func (w *Watcher) look(ctx context.Context, last bool) {
-	rows, err := w.cfg.Done.Look(ctx, last)
-	w.seen = w.seen || err == nil
-	w.blind = cmp.Or(w.blind, err)
-	told := 0
-	for _, r := range rows {
-		if m, first := w.done(r.Seq); first {
-			w.tell(r, m)
-			told++
-		}
+// handled reports the first row of a message.
+func (w *Watcher) handled(r Row) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	m := w.open[r.Seq]
+	if m == nil {
+		return
 	}
-	if told > 0 {
-		w.cfg.Observer.Acked(told, w.cfg.Base.Now())
+	w.forget(r.Seq)
+	now := w.cfg.Base.Now()
+	at, dated := w.timeOf(r, m, now)
+	w.history.Done(m.due, min(at, now))
+	w.history.Undated = w.history.Undated || !dated
+	w.cfg.Observer.Handled(event.Handled{
+		Seq: r.Seq, Attempt: max(1, m.attempt), Scheduled: m.due, SentAt: m.sent, Finished: at, Result: event.Applied,
+		Warmup: m.warmup || !dated, // either keeps it out of the latencies
+	})
+	if w.cfg.Left == nil {
+		w.cfg.Observer.Acked(1, now) // not published, but a run without a ledger drains by it
+		return
 	}
+	w.wire.handled(r.Seq, m)
 }
 
-func (w *Watcher) tell(r Row, m sent) {
-	at := w.cfg.Base.Offset(r.At)
-	w.cfg.Observer.Delivered(event.Delivered{Seq: r.Seq, Attempt: 1, At: at})
-	w.traffic.told++
-	w.cfg.Observer.Handled(event.Handled{Seq: r.Seq, Attempt: 1, Scheduled: m.due, SentAt: m.at, Finished: at, Result: event.Applied, Warmup: m.warmup})
+// timeOf returns when a message took effect, or false and the time of the poll if that is unknown.
+func (w *Watcher) timeOf(r Row, m *message, now time.Duration) (time.Duration, bool) {
+	switch {
+	case !r.At.IsZero():
+		return w.cfg.Base.Offset(r.At), true
+	case m.attempt == 0:
+		return now, false
+	case m.held: // the row has overtaken the ack
+		return now, true
+	case w.polledAt.IsZero():
+		return m.settled, true
+	default: // after an early ack, the previous poll has not found the row
+		return max(m.settled, w.cfg.Base.Offset(w.polledAt)), true
+	}
 }
 
 // Audit implements part.Part.
@@ -162,20 +229,56 @@ func (w *Watcher) Audit(ctx context.Context, truth *ledger.Truth) error {
 	return w.cfg.Done.Audit(ctx, truth)
 }
 
+// History books the messages that have no result by what the audit has found, and returns when each message ended; nil if that is unknown. Call it once.
+func (w *Watcher) History(o *part.Outcome) *ledger.History {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.unchecked != nil && !w.onWire() || !w.answered {
+		return nil
+	}
+	for e := range o.Exceptions {
+		if m := w.open[e.Seq]; m != nil {
+			w.book(m, e.Problems, o)
+			w.forget(e.Seq)
+		}
+	}
+	for _, m := range w.open {
+		w.book(m, 0, o)
+	}
+	return w.history
+}
+
+// book ends a message without a result when it was last seen. One that vanished unseen has no age.
+func (w *Watcher) book(m *message, problems ledger.Problem, o *part.Outcome) {
+	end := cmp.Or(m.settled, m.parked)
+	gone := problems&ledger.Parked != 0 || problems&ledger.Lost != 0 && o.Account.Lost > 0
+	switch {
+	case problems&ledger.Stuck != 0, end == 0 && !gone && !o.Drained:
+		w.history.Open(m.due)
+	case w.unchecked != nil && end > 0 && m.parked == 0 && !gone:
+		w.history.Done(m.due, end)
+	default:
+		w.history.Dropped(m.due, end)
+	}
+}
+
 // Report implements part.Part.
 func (w *Watcher) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
-	res.Messages.RetriesPerMessage = map[string]int64{} // nobody outside the service knows
 	for _, how := range w.cfg.Service.Ends() {
 		f.Warn("service-ended", "%s", how)
 	}
-	if !w.seen && w.blind != nil {
-		f.Warn("service-unseen", "service.done had no answer while the service worked, so nobody knows when messages were handled: %v", w.blind)
+	if !w.answered && w.firstErr != nil {
+		f.Warn("service-unseen", "service.done had no answer while the service worked, so nobody knows when messages were handled: %v", w.firstErr)
+	}
+	if why := w.Incomplete(); why != "" {
+		f.Warn("wire-incomplete", "deliveries, retries and storm size were not measured: %s; let the service reach the broker by AMQP 0-9-1 at {{amqp}}, "+
+			"or set service.observe to outside", why)
 	}
 	w.cfg.Done.Report(o, res, f)
 }
 
 // Close implements part.Part.
 func (w *Watcher) Close() {
-	w.reading.End()
+	w.polling.End()
 	w.cfg.Done.Close()
 }

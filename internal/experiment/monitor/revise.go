@@ -1,0 +1,77 @@
+package monitor
+
+import (
+	"errors"
+	"os"
+	"time"
+
+	"spillway/internal/ledger"
+	"spillway/internal/result"
+)
+
+// revised returns the ages by the times at which messages really ended. With a nil history, the samples are right as they are.
+func (a *ages) revised(h *ledger.History) result.OldestAges {
+	out := a.summary()
+	switch {
+	case h == nil || a.times.n == 0:
+		return out
+	case h.Undated:
+		out.Work, out.Unsettled = nil, nil
+		return out
+	}
+	var work, unsettled samples
+	longest := h.MaxAge(a.last)
+	for i, at := range a.times.kept {
+		age := min(h.Age(at), longest)
+		unsettled.add(age)
+		work.add(min(a.work.kept[i], age))
+	}
+	if a.times.halved > 0 { // the highest sample may have been dropped
+		work.longest = min(a.work.longest, longest)
+	}
+	unsettled.longest, unsettled.last = longest, min(h.Age(a.last), longest)
+	work.last = min(a.work.last, unsettled.last)
+	out.Work, out.Unsettled = work.summary(), unsettled.summary()
+	return out
+}
+
+// revise writes the series again, with the ages and effects of the history, which may be nil, and without what turned out to be unknown.
+func (w *seriesWriter) revise(h *ledger.History, gaps ledger.Gaps) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if h != nil {
+		reviseRows(w.kept, h)
+	}
+	w.keep(replaceSeries(w.file.Name(), w.kept, emptyColumns(gaps)))
+}
+
+func reviseRows(rows []result.Row, h *ledger.History) {
+	var before time.Duration
+	for i := range rows {
+		row := &rows[i]
+		at := time.Duration(row.Elapsed * float64(time.Second))
+		_, done := h.Count(before, at)
+		age := h.Age(at).Seconds()
+		row.Applied, row.OldestUnsettled, row.OldestWork = result.Number(float64(done)), &age, result.Number(min(*row.OldestWork, age))
+		if h.Undated {
+			row.OldestUnsettled, row.OldestWork = nil, nil
+		}
+		before = at
+	}
+}
+
+// replaceSeries writes a series beside its file and renames it, so that a failure leaves the old one.
+func replaceSeries(path string, rows []result.Row, empty []string) error {
+	file, err := os.Create(path + ".new")
+	if err != nil {
+		return err
+	}
+	series, err := result.NewSeriesWriter(file)
+	for i := 0; err == nil && i < len(rows); i++ {
+		err = series.Write(rows[i], empty...)
+	}
+	if err = errors.Join(err, file.Close()); err != nil {
+		return errors.Join(err, os.Remove(file.Name()))
+	}
+	return os.Rename(file.Name(), path)
+}

@@ -1,0 +1,86 @@
+package service
+
+import (
+	"strings"
+	"time"
+
+	"spillway/internal/sparse"
+	"spillway/internal/topology"
+)
+
+// routes tells first deliveries, returns and onward deliveries apart, by the queues that have delivered each message.
+type routes struct {
+	plan   *topology.Plan
+	bits   map[string]uint64    // by queue; more than 64 queues share them
+	inputs uint64               // queues from which some message had its first delivery
+	seen   sparse.Table[uint64] // queues that have delivered each message; those behind an input queue only since its last return
+}
+
+func newRoutes(plan *topology.Plan) *routes { return &routes{plan: plan, bits: map[string]uint64{}} }
+
+// hop is what a delivery means for its message.
+type hop uint8
+
+const (
+	hopFirst  hop = iota
+	hopReturn     // a return: the same queue has delivered it before
+	hopOnward     // from a delay queue that the service consumes, or from the next service's queue
+)
+
+// maxQueues bounds the names that are kept, for a service that consumes from ever new queues.
+const maxQueues = 4096
+
+func (r *routes) bit(queue string) uint64 {
+	bit, known := r.bits[queue]
+	if !known {
+		bit = 1 << (len(r.bits) % 64)
+		if len(r.bits) < maxQueues {
+			r.bits[queue] = bit
+		}
+	}
+	return bit
+}
+
+// deliver notes a delivery and classifies it.
+func (r *routes) deliver(seq int64, queue string, redelivered bool) hop {
+	if r.delays(queue) {
+		return hopOnward
+	}
+	bit, seen := r.bit(queue), r.seen.At(seq)
+	switch {
+	case seen == 0:
+		r.inputs |= bit
+		r.seen.Set(seq, bit)
+		return hopFirst
+	case seen&bit == 0 && !redelivered:
+		r.seen.Set(seq, seen|bit)
+		return hopOnward
+	case r.inputs&bit != 0: // a new pass, in which the queues behind it may deliver it again
+		seen &= r.inputs
+	}
+	r.seen.Set(seq, seen|bit)
+	return hopReturn
+}
+
+func (r *routes) isInput(queue string) bool { return r.inputs&r.bits[queue] != 0 }
+
+// delays reports whether messages only wait in a queue.
+func (r *routes) delays(queue string) bool {
+	_, _, known := r.retry(queue)
+	return known
+}
+
+// dramatiqDelay ends the names of the queues whose messages Dramatiq holds unacked until their retry is due.
+const dramatiqDelay = ".DQ"
+
+// retry returns the tier of the retry queue with that name, and its delay; 0 if the queue has none of its own.
+func (r *routes) retry(queue string) (tier string, delay time.Duration, known bool) {
+	for _, t := range r.plan.Tiers {
+		for _, q := range t.Queues {
+			if q.Queue == queue {
+				return t.Name, q.Delay, true
+			}
+		}
+	}
+	return "", 0, strings.HasSuffix(queue, dramatiqDelay)
+}

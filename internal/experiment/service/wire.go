@@ -1,0 +1,266 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/event"
+	"spillway/internal/topology"
+	"spillway/internal/wiretap"
+)
+
+// wire is the watcher's state of the service's broker connections.
+type wire struct {
+	routes *routes
+
+	connects, connected int    // connections so far, and now
+	incomplete          string // why some traffic was not seen
+
+	unreported      map[int64]*message // settled with the broker, and neither done, parked nor in a known tier
+	lastHandled     time.Duration      // latest delivery among the messages that are done
+	working, copied time.Duration      // see ledger.Polled
+	acked           []int64            // where effects are not checked: messages to be booked, in the order of their acks
+}
+
+func newWire(plan *topology.Plan) wire {
+	return wire{routes: newRoutes(plan), unreported: map[int64]*message{}}
+}
+
+// delivery is the latest first delivery or return of a message.
+type delivery struct {
+	attempt   int
+	queue     string
+	delivered time.Duration
+	settled   time.Duration // when the service last gave up any delivery of the message
+	held      bool
+	copied    bool // published again, or rejected, since the delivery
+	retried   bool // and that was reported as a retry
+}
+
+// onWire reports whether deliveries are known. The caller holds mu.
+func (w *Watcher) onWire() bool { return w.cfg.Left != nil && w.wire.incomplete == "" }
+
+// Incomplete says why the proxy has not seen all of the service's traffic; "" if it has, or if there is none.
+func (w *Watcher) Incomplete() string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.wire.incomplete
+}
+
+// Observe implements wiretap.Observer.
+func (w *Watcher) Observe(e *wiretap.Event) {
+	if w.cfg.Left == nil {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch e.Kind {
+	case wiretap.Connected:
+		w.wire.connects++
+		w.wire.connected++
+	case wiretap.Disconnected:
+		w.wire.connected--
+	case wiretap.Blind:
+		w.wire.incomplete = cmp.Or(w.wire.incomplete, e.Text)
+	default:
+		if e.Seq >= 0 && w.onWire() {
+			w.translate(e)
+		}
+	}
+}
+
+func (w *Watcher) translate(e *wiretap.Event) {
+	m, at := w.open[e.Seq], w.cfg.Base.Offset(e.At)
+	if m == nil {
+		m = &message{} // a copy of one that is booked: it only counts
+	}
+	switch e.Kind {
+	case wiretap.Delivered:
+		w.delivered(e, m, at)
+	case wiretap.Acked, wiretap.Rejected, wiretap.Released:
+		w.settled(e, m, at, w.cfg.Base.Offset(e.DeliveredAt))
+	case wiretap.Published:
+		w.published(e, m, at)
+	case wiretap.Confirmed:
+		w.cfg.Observer.Republished(broker.Confirmed, at)
+		w.stored(e, m, at)
+	case wiretap.Nacked:
+		w.cfg.Observer.Republished(broker.Nacked, at)
+	case wiretap.Returned:
+		w.cfg.Observer.Republished(broker.Returned, at)
+	default:
+	}
+}
+
+func (w *Watcher) delivered(e *wiretap.Event, m *message, at time.Duration) {
+	if hop := w.wire.routes.deliver(e.Seq, e.Queue, e.Redelivered); hop != hopOnward {
+		attempt := 1
+		if hop == hopReturn {
+			attempt = max(1, m.attempt) + 1
+		}
+		if hop == hopReturn && m.copied && !m.retried { // only its return shows that the copy was a retry
+			since := max(m.delivered, m.settled)
+			w.cfg.Observer.Retried(event.Retried{Seq: e.Seq, Attempt: m.attempt, Delay: at - since, At: since})
+		}
+		m.delivery = delivery{attempt: attempt, queue: e.Queue, delivered: at, held: true}
+		delete(w.wire.unreported, e.Seq)
+		w.cfg.Observer.Delivered(event.Delivered{Seq: e.Seq, Attempt: attempt, Redelivered: e.Redelivered, At: at})
+	}
+	if e.AutoAck {
+		w.settled(e, m, at, at)
+	}
+}
+
+// settled handles the end of a delivery: an ack, also an automatic one, a reject, or the loss of its channel.
+func (w *Watcher) settled(e *wiretap.Event, m *message, at, delivered time.Duration) {
+	if !w.wire.routes.delays(e.Queue) { // after which the message only goes on
+		m.settled = at
+	}
+	input := w.wire.routes.isInput(e.Queue)
+	current := m.held && m.queue == e.Queue && m.delivered == delivered
+	if current {
+		m.held = false
+	}
+	reported := current || input && w.open[e.Seq] == nil
+	switch {
+	case e.Kind == wiretap.Released:
+		if reported {
+			w.cfg.Observer.Released(event.Released{Seq: e.Seq, Attempt: m.attempt, Delivered: delivered, At: at})
+		}
+		return
+	case e.Requeue:
+		if reported {
+			m.retried = true
+			w.cfg.Observer.Retried(event.Retried{Seq: e.Seq, Attempt: m.attempt, At: at})
+		}
+	case reported:
+		m.copied = m.copied || e.Kind == wiretap.Rejected // the broker may dead-letter it
+		w.leave(e.Seq, m)
+	}
+	if input {
+		w.cfg.Observer.Acked(1, at)
+	}
+}
+
+// leave notes that the service has settled a message, and that no queue is known to have it.
+func (w *Watcher) leave(seq int64, m *message) {
+	switch {
+	case w.open[seq] == nil:
+		w.cfg.Left(seq, false)
+	case m.retried && !m.copied, m.parked > 0:
+	case w.unchecked != nil && !m.copied:
+		w.cfg.Left(seq, false)
+		w.wire.acked = append(w.wire.acked, seq)
+	default:
+		w.cfg.Left(seq, true)
+		w.wire.unreported[seq] = m
+	}
+}
+
+func (w *Watcher) published(e *wiretap.Event, m *message, at time.Duration) {
+	if m.attempt == 0 || m.retried {
+		return
+	}
+	m.copied = true
+	if !m.held { // it was acked before
+		w.leave(e.Seq, m)
+	}
+	if !e.Confirming {
+		w.stored(e, m, at)
+	}
+}
+
+// stored reports a copy as a retry if its route leads to a retry queue.
+func (w *Watcher) stored(e *wiretap.Event, m *message, at time.Duration) {
+	tier, delay, known := w.wire.routes.retry(e.RoutingKey)
+	if !known || !m.copied || m.retried {
+		return
+	}
+	m.retried = true
+	w.cfg.Observer.Retried(event.Retried{Seq: e.Seq, Attempt: m.attempt, Tier: tier, Delay: delay, At: at})
+	if delay == 0 { // the ledger cannot tell when it returns
+		w.leave(e.Seq, m)
+		return
+	}
+	m.copied = false // the ledger follows it from here
+	delete(w.wire.unreported, e.Seq)
+}
+
+// handled notes the row of a message. The proxy reports a delivery before it forwards it.
+func (s *wire) handled(seq int64, m *message) {
+	s.lastHandled = max(s.lastHandled, m.delivered)
+	if m.attempt == 0 && s.incomplete == "" {
+		s.incomplete = fmt.Sprintf("message %d took effect, but its delivery did not pass the proxy", seq)
+	}
+}
+
+// lateCopy is how long after an early ack a copy is still taken for a retry of the message, where effects are not checked.
+const lateCopy = 30 * time.Second
+
+// review ages the unreported messages after a poll that began at the given instant. One that a later delivery has overtaken was probably discarded.
+// These ages are only for watching: the history has the exact ones.
+func (w *Watcher) review(at time.Duration) {
+	s := &w.wire
+	if w.unchecked != nil {
+		w.bookAcked(at - lateCopy)
+		return
+	}
+	s.working, s.copied = 0, 0
+	for _, m := range s.unreported {
+		if m.delivered > s.lastHandled && m.settled < at {
+			s.working = max(s.working, at-m.due)
+		}
+		if m.copied {
+			s.copied = max(s.copied, at-m.due)
+		}
+	}
+}
+
+// bookAcked books the messages that were acked before an instant, and have not been seen since.
+func (w *Watcher) bookAcked(before time.Duration) {
+	for s := &w.wire; len(s.acked) > 0; s.acked = s.acked[1:] {
+		m := w.open[s.acked[0]]
+		switch {
+		case m == nil || m.held || m.copied || m.retried:
+		case m.settled >= before:
+			return
+		default:
+			w.history.Done(m.due, m.settled)
+			w.forget(s.acked[0])
+		}
+	}
+}
+
+// Bounds of the wait for the proxy to pass on the last frames of a service that has ended.
+const (
+	disconnectTimeout = 2 * time.Second
+	disconnectPoll    = 5 * time.Millisecond
+)
+
+func (w *Watcher) awaitDisconnect(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, disconnectTimeout)
+	defer cancel()
+	for w.connections() > 0 {
+		if !broker.Wait(ctx, disconnectPoll) {
+			return
+		}
+	}
+}
+
+func (w *Watcher) connections() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.wire.connected
+}
+
+// CheckConnected marks the wire as incomplete if no connection has passed the proxy. Call it when the service must have connected.
+func (w *Watcher) CheckConnected() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.onWire() && w.wire.connects == 0 {
+		w.wire.incomplete = "the service did not connect through the proxy"
+	}
+}

@@ -1,0 +1,96 @@
+package ledger
+
+import "time"
+
+// History books each message at the time when it ended. A user's service reports that time later, by a polled query, so the ages and rates that are
+// sampled during a run are revised from it afterwards. It is not safe for concurrent use; call NewHistory.
+type History struct {
+	// Undated is set if some ends were booked at the time of a poll. Ages are upper bounds then, and are not reported.
+	Undated bool
+
+	width   time.Duration // of a slot
+	slots   []slot        // by the time of the end
+	open    time.Duration // earliest due time of the messages that never ended
+	longest time.Duration // from due to end
+	sealed  bool
+}
+
+// slot has the messages that ended in it.
+type slot struct {
+	due         time.Duration // the earliest; once sealed, also of all later slots
+	ended, done int32
+}
+
+// Slots are 10 ms wide for the first 2.9 hours, which take 16 MiB. Then their width doubles as often as needed.
+const (
+	slotWidth = 10 * time.Millisecond
+	maxSlots  = 1 << 20
+)
+
+// NewHistory returns an empty history.
+func NewHistory() *History { return &History{width: slotWidth, open: never} }
+
+// Done books a message that was applied or, where effects are not checked, settled.
+func (h *History) Done(due, at time.Duration) { h.end(due, at).done++ }
+
+// Dropped books a message that was parked, discarded or lost.
+func (h *History) Dropped(due, at time.Duration) { h.end(due, at) }
+
+// Open books a message that was still waiting at the end of the run.
+func (h *History) Open(due time.Duration) { h.open = min(h.open, due) }
+
+func (h *History) end(due, at time.Duration) *slot {
+	at = max(0, due, at)
+	for at/h.width >= maxSlots {
+		h.widen()
+	}
+	for len(h.slots) <= int(at/h.width) {
+		h.slots = append(h.slots, slot{due: never})
+	}
+	h.longest = max(h.longest, at-due)
+	s := &h.slots[at/h.width]
+	s.due = min(s.due, due)
+	s.ended++
+	return s
+}
+
+// widen merges each pair of slots.
+func (h *History) widen() {
+	for i, s := range h.slots {
+		if i%2 == 1 {
+			first := h.slots[i/2]
+			s = slot{min(first.due, s.due), first.ended + s.ended, first.done + s.done}
+		}
+		h.slots[i/2] = s
+	}
+	h.slots, h.width = h.slots[:(len(h.slots)+1)/2], 2*h.width
+}
+
+// Age returns the age of the oldest unsettled message at an instant. It leaves out messages that end in the same slot. Nothing may be booked after the
+// first call.
+func (h *History) Age(at time.Duration) time.Duration {
+	if !h.sealed {
+		for i := len(h.slots) - 2; i >= 0; i-- {
+			h.slots[i].due = min(h.slots[i].due, h.slots[i+1].due)
+		}
+		h.sealed = true
+	}
+	due := h.open
+	if next := int(max(0, at)/h.width) + 1; next < len(h.slots) {
+		due = min(due, h.slots[next].due)
+	}
+	return age(at, due)
+}
+
+// MaxAge returns the highest age of any message, in whole milliseconds. Those that never ended age until the given instant.
+func (h *History) MaxAge(until time.Duration) time.Duration {
+	return max(h.longest, age(until, h.open)).Truncate(time.Millisecond)
+}
+
+// Count returns how many messages ended in [from, until), and how many of these were done.
+func (h *History) Count(from, until time.Duration) (ended, done int64) {
+	for i := int(max(0, from) / h.width); i < min(int(until/h.width), len(h.slots)); i++ {
+		ended, done = ended+int64(h.slots[i].ended), done+int64(h.slots[i].done)
+	}
+	return ended, done
+}

@@ -1,0 +1,59 @@
+package result
+
+import (
+	"bytes"
+	"encoding/json"
+	"reflect"
+	"slices"
+	"strings"
+)
+
+// counted reports whether the count at a path was taken. It is for integer fields, which cannot be nil.
+func (r *Result) counted(path string) bool { return !slices.Contains(r.NotMeasured, path) }
+
+// MarshalJSON writes null for the counts that were not measured.
+func (r *Result) MarshalJSON() ([]byte, error) {
+	type plain Result // without this method
+	var out bytes.Buffer
+	err := r.encodeAt(&out, reflect.ValueOf((*plain)(r)).Elem(), "")
+	return out.Bytes(), err
+}
+
+// encodeAt writes the value at a path.
+func (r *Result) encodeAt(out *bytes.Buffer, v reflect.Value, path string) error {
+	if !r.counted(path) {
+		out.WriteString("null")
+		return nil
+	}
+	below := func(null string) bool { return path == "" || strings.HasPrefix(null, path+".") }
+	if v.Kind() != reflect.Struct || !slices.ContainsFunc(r.NotMeasured, below) {
+		e := json.NewEncoder(out)
+		e.SetEscapeHTML(false) // the caller's encoder decides
+		return e.Encode(v.Addr().Interface())
+	}
+	separator := "{"
+	for _, k := range keysOf(v.Type()) {
+		out.WriteString(separator + `"` + k.name + `":`)
+		if err := r.encodeAt(out, v.Field(k.index), join(path, k.name)); err != nil {
+			return err
+		}
+		separator = ","
+	}
+	out.WriteString("}")
+	return nil
+}
+
+// traffic prints the counts that come from events.
+func (s *summary) traffic() {
+	m := &s.r.Messages
+	s.printf("  %s publishes (%s again), ", whole(m.Publishes), whole(m.Republished))
+	switch {
+	case !s.r.counted("messages.delivered"):
+		s.printf("deliveries and retries %s\n", NotMeasured)
+	case !s.r.counted("messages.duplicate_deliveries"):
+		s.printf("%s deliveries (%s again), %s retries through the broker\n", whole(m.Delivered), whole(m.Redelivered), whole(m.RetriesScheduled))
+	default:
+		s.printf("%s deliveries (%s again), %s duplicates absorbed, %s retries\n",
+			whole(m.Delivered), whole(m.Redelivered), whole(m.DuplicateDeliveries), whole(m.RetriesScheduled))
+	}
+}

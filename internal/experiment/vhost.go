@@ -2,11 +2,14 @@ package experiment
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
+	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
 	"spillway/internal/envelope"
 	"spillway/internal/experiment/service"
@@ -73,7 +76,7 @@ func (r *run) exactUnacked() map[string]int {
 
 // readVhost reads the ids in every queue of the run's virtual host.
 func (r *run) readVhost(ctx context.Context, vhost *service.Vhost, truth *ledger.Truth) {
-	census, err := vhost.Poll(ctx, 0)
+	census, err := pollForAudit(ctx, vhost)
 	if err != nil {
 		truth.Unaudited(fmt.Sprintf("the queues: %v", err))
 		return
@@ -100,6 +103,17 @@ func (r *run) readVhost(ctx context.Context, vhost *service.Vhost, truth *ledger
 	}
 	if len(places) > 0 {
 		truth.Silent("messages that were found nowhere may be in " + strings.Join(places[:min(len(places), maxPlacesNamed)], ", or in "))
+	}
+}
+
+// pollForAudit tries again after a timeout: the management API of a busy broker, or of one that was just restarted, responds late.
+func pollForAudit(ctx context.Context, vhost *service.Vhost) (service.Census, error) {
+	const attempts, pause = 4, time.Second
+	for attempt := 1; ; attempt++ {
+		census, err := vhost.Poll(ctx, 0)
+		if !errors.Is(err, broker.ErrUnreachable) || attempt == attempts || !broker.Wait(ctx, pause) {
+			return census, err
+		}
 	}
 }
 

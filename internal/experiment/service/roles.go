@@ -51,7 +51,8 @@ func (e *evidence) queues() []Queue {
 		byName[listed.Name] = &all[i]
 	}
 	e.markInputs(byName)
-	for e.followDeadLetters(all, byName) { //nolint:revive // until nothing changes
+	for changed := true; changed; {
+		changed = e.followDeadLetters(all, byName)
 	}
 	for i := range all {
 		all[i].Subscriber = all[i].Subscriber && !all[i].OnPath && all[i].Role == ledger.InParking

@@ -1,0 +1,48 @@
+package rabbit
+
+import (
+	"slices"
+	"testing"
+)
+
+var testRoutes = routeTable{
+	"topic":   {kind: "topic", alternate: "rest", bindings: []sourceBinding{{"order.*", "orders", "queue"}, {"order.#", "headers", "exchange"}}},
+	"headers": {kind: "headers", bindings: []sourceBinding{{"", "by header", "queue"}, {"", "topic", "exchange"}}},
+	"rest":    {kind: "fanout", bindings: []sourceBinding{{"", "unrouted", "queue"}}},
+}
+
+func TestRouteTable_certain(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		exchange, key string
+		want          []string
+	}{
+		{"", "orders", []string{"orders"}},
+		{"topic", "order.created", []string{"orders"}},
+		{"topic", "other", []string{"unrouted"}},
+		{"missing", "order.created", nil},
+	} {
+		if got := testRoutes.certain(tt.exchange, tt.key); !slices.Equal(got, tt.want) {
+			t.Errorf("%q with key %q reaches %q, want %q", tt.exchange, tt.key, got, tt.want)
+		}
+	}
+}
+
+func TestRouteTable_deadLetters(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		policy, arguments settings
+		want              []string
+		byKey             bool
+	}{
+		"none":                     {},
+		"any key":                  {policy: settings{"dead-letter-exchange": "topic"}, want: []string{"by header", "orders"}},
+		"a key without a binding":  {policy: settings{"dead-letter-exchange": "topic", "dead-letter-routing-key": "x"}, want: []string{"unrouted"}},
+		"an argument takes effect": {policy: settings{"dead-letter-exchange": "topic"}, arguments: settings{"x-dead-letter-exchange": ""}, byKey: true},
+	} {
+		got := testRoutes.describe(&listedQueue{effective: effective{Policy: tt.policy, Arguments: tt.arguments}})
+		if !slices.Equal(got.DeadLettersTo, tt.want) || got.DeadLettersByKey != tt.byKey {
+			t.Errorf("%s: %+v, want %q and by key %v", name, got, tt.want, tt.byKey)
+		}
+	}
+}

@@ -98,7 +98,7 @@ func main() {
 `
 
 const droppingProfile = `name: dropping
-load: {rate: 50, warmup: 0s, duration: 3s}
+load: {rate: 50, warmup: 0s, duration: 4s}
 message: {routing_key: orders, body: order.json}
 service:
   command: [%s]
@@ -107,7 +107,7 @@ service:
   done: {sql: "select id, at from done where at >= $1"}
 setup: {definitions: definitions.json, sql: [schema.sql]}
 drain: {timeout: 20s}
-faults: [{kind: network.reset, target: database, from: 1s, for: 1s}]
+faults: [{kind: network.reset, target: database, from: 1s, for: 2s}]
 `
 
 func TestExplainFollowsAMessageThatAServiceLost(t *testing.T) {

@@ -118,12 +118,10 @@ func (j *join) add(e ledger.Exception) {
 	case !j.complete():
 	case e.Problems&ledger.Lost != 0:
 		j.addLooping(j.whyLost(e.Seq, &t), e.Seq, &t)
-	case e.Problems&ledger.Stuck != 0:
+	case e.Problems&(ledger.Stuck|ledger.Unacked) != 0:
 		j.addStuck(e, &t)
 	case e.Problems&ledger.Parked != 0:
 		j.addParked(e.Seq, &t)
-	case e.Problems&ledger.Unacked != 0 && j.forgotten(&t):
-		j.note(heldUnsettled, e.Seq, &t).handled++
 	}
 }
 
@@ -203,15 +201,19 @@ func (j *join) addLooping(c cause, seq int64, t *trail) {
 	}
 }
 
+// addStuck sorts a message that is still in a queue. One that was handled before can block its queue just as well.
 func (j *join) addStuck(e ledger.Exception, t *trail) {
+	handled := e.Problems&ledger.Unacked != 0
 	switch {
 	case j.forgotten(t):
-		j.note(heldUnsettled, e.Seq, t)
+		if g := j.note(heldUnsettled, e.Seq, t); handled {
+			g.handled++
+		}
 	case j.loops[e.Seq].requeues >= loopAt && j.loops[e.Seq].last.After(j.audit.Healed):
 		j.addLooping(stuckInRequeueLoop, e.Seq, t)
 	case j.crashed(t):
 		j.addLooping(stuckInCrashLoop, e.Seq, t)
-	default:
+	case !handled:
 		j.addWaiting(e)
 	}
 }
@@ -219,12 +221,10 @@ func (j *join) addStuck(e ledger.Exception, t *trail) {
 // addWaiting notes a stuck message that shows no cause of its own. Its queue may have lost its consumer.
 func (j *join) addWaiting(e ledger.Exception) {
 	for _, name := range e.Queues {
-		q := j.queues.byName[name]
-		if q == nil {
-			continue
+		if j.queues.byName[name] != nil {
+			j.waiting[name]++
+			return
 		}
-		j.waiting[name]++
-		return
 	}
 }
 

@@ -126,7 +126,8 @@ func TestDiagnose(t *testing.T) {
 		"copy dropped":  {script: "consume deliver publish-safe confirm ack", problem: lost, want: "error retry-unroutable: .*a queue took it"},
 		"no exchange":   {script: "consume deliver publish ack channel-error", problem: lost, want: `error retry-unroutable: .*closed the channel \(no exchange\)`},
 
-		"requeue loop":            {script: loop + "stop", problem: stuck, next: stuck, want: "error requeue-loop: 1 message was requeued 12 times to orders and never handled, with 1 more waiting:"},
+		"requeue loop":            {script: loop + "stop", problem: stuck, next: stuck, want: "error requeue-loop: 1 message was requeued 12 times to orders and never acked, with 1 more waiting:"},
+		"a handled message loops": {script: loop + "stop", problem: ledger.Unacked, next: stuck, want: "error requeue-loop: .* with 1 more waiting:"},
 		"loop to the limit":       {script: loop, problem: lost, want: "error requeue-loop: 1 message was requeued 12 times and lost"},
 		"hot loop that ended":     {script: loop + "redeliver ack", want: "warning requeue-loop: 1 message was requeued 12 times to orders without a backoff"},
 		"backlog after an outage": {script: loop + "stop", problem: stuck, change: func(a *Audit) { a.Healed = epoch.Add(time.Second) }, want: "warning requeue-loop"},

@@ -41,7 +41,7 @@ var texts = [causes]string{
 	doubled:              "{messages} applied more than once: the service is not idempotent; " + recordID,
 
 	stuckInCrashLoop:   "{messages} delivered up to {repeats} times from {queue} and never settled{behind}: the service {crashes}; " + findCrash,
-	stuckInRequeueLoop: "{messages} requeued {repeats} times to {queue} and never handled{behind}: the service requeues a failing message without a limit; " + limitAttempts,
+	stuckInRequeueLoop: "{messages} requeued {repeats} times to {queue} and never acked{behind}: the service requeues a failing message without a limit; " + limitAttempts,
 	heldUnsettled:      "{messages} held from {queue} for {idle} without an ack or reject{behind}: {stall}; settle every delivery, also after an error, and give the handler a timeout",
 	withoutConsumer:    "{messages} left in {queue} without a consumer for {abandoned}: the service did not consume again after its consumer ended{reason}; reconnect and consume again, or exit so that a supervisor restarts it",
 	withoutEffect:      "{messages} recorded as handled without an effect{retried}: the service commits the id before the effect, or refuses more than expect.without_effect allows; " + claimWithEffect,

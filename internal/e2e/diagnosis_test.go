@@ -58,7 +58,7 @@ func TestDiagnoses(t *testing.T) {
 		},
 		"requeue loop": {
 			defects: "requeues=118", sets: []string{"drain.timeout=3s"}, exit: 3,
-			want: []string{`error requeue-loop 2 messages were requeued [\d,]+ times to orders and never handled`},
+			want: []string{`error requeue-loop 2 messages were requeued [\d,]+ times to orders and never acked`},
 		},
 		"full prefetch": {
 			defects: "forgets=2", sets: []string{"drain.timeout=4s"}, exit: 3,

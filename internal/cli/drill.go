@@ -25,6 +25,7 @@ type drillFlags struct {
 	servers serverFlags
 	export  exportFlags
 	sets    []string
+	only    []string
 	broker  string
 	all     bool
 	list    bool
@@ -41,9 +42,13 @@ type drillFlags struct {
 func (a *app) newDrill() *cobra.Command {
 	var f drillFlags
 	cmd := &cobra.Command{
-		Use:   "drill NAME... | --all | --random N",
+		Use:   "drill PROFILE | NAME... | --all | --random N",
 		Short: "Break the path on purpose, and prove what came of every message",
-		Long: `Run drills: each is a run under load with a fault in it, and with the conditions under which it passes. They
+		Long: `With a PROFILE that has a service of your own, run that service through duplicates, crashes, poison messages, outages
+and restarts, and name each defect. The drills take the profile's message, service and setup, and bring their own load and
+faults. "spillway drill PROFILE --list" names them. A drill whose fault did not occur, or whose harm would not show, is skipped.
+
+With names, run built-in drills on spillway's own workers: each is a run under load with a fault in it, and with the conditions under which it passes. They
 share servers (those that need a cluster come last) and run one after the other. A drill whose fault left no mark is inconclusive,
 and fails; one that this machine cannot run is skipped, with the reason.
 
@@ -56,7 +61,9 @@ passed in that folder before, by the same build, are not run again.
 
 Exit codes: 0 all passed, 1 two accounts of one drill differ, 3 a condition missed, 4 a guarantee broken, 5 inconclusive or all skipped,
 6 environment.`,
-		Example: `  spillway drill crash-after-commit
+		Example: `  spillway drill load/spillway.yaml --junit drills.xml
+  spillway drill load/spillway.yaml --only poison-message,database-outage
+  spillway drill crash-after-commit
   spillway drill reorder contract-migration
   spillway drill --all -o results/drills --junit drills.xml
   spillway drill --all --broker jetstream
@@ -64,12 +71,13 @@ Exit codes: 0 all passed, 1 two accounts of one drill differ, 3 a condition miss
   spillway drill --random 10 --seed 1
   spillway drill --random 10 --broker jetstream`,
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-			return profiles.Drills(), cobra.ShellCompDirectiveNoFileComp
+			return profiles.Drills(), cobra.ShellCompDirectiveDefault
 		},
 		RunE: func(cmd *cobra.Command, args []string) error { return a.drill(cmd, args, &f) },
 	}
 	flags := cmd.Flags()
 	flags.BoolVar(&f.all, "all", false, "every drill")
+	flags.StringSliceVar(&f.only, "only", nil, "with a PROFILE: run only these drills, separated by commas")
 	flags.IntVar(&f.random, "random", 0, "so many random drills")
 	flags.Uint64Var(&f.seed, "seed", 1, "of the first random drill")
 	flags.IntVar(&f.again, "again", 0, "run a drill that proved nothing (inconclusive) again, at most so many times")
@@ -91,10 +99,17 @@ Exit codes: 0 all passed, 1 two accounts of one drill differ, 3 a condition miss
 type one struct {
 	name    string
 	profile *profile.Profile
-	lacks   error // why its broker cannot have it; nil when it can
+	lacks   error         // why its broker cannot have it; nil when it can
+	trial   *serviceTrial // nil for a built-in drill
 }
 
 func (a *app) drill(cmd *cobra.Command, names []string, f *drillFlags) error {
+	if slices.ContainsFunc(names, isProfileFile) {
+		return a.drillService(cmd, names, f)
+	}
+	if len(f.only) > 0 && f.servers.typed("only") {
+		return usageError(fmt.Errorf("%w: --only needs a profile with a service; give built-in drills by their names", errFlag))
+	}
 	if f.list {
 		return a.listProfiles(profiles.Drills(), profiles.Drill)
 	}
@@ -124,7 +139,7 @@ func (a *app) drill(cmd *cobra.Command, names []string, f *drillFlags) error {
 	if len(run.outcomes) == 0 && err != nil {
 		return err // there is nothing to tell
 	}
-	err = errors.Join(err, a.printDrills(run.outcomes, f))
+	err = errors.Join(err, a.printDrills(run.outcomes, f, func(w io.Writer) error { return drill.Table(w, run.outcomes) }))
 	if f.random > 0 && f.json != "-" {
 		fmt.Fprintln(a.stdout)
 		err = errors.Join(err, run.coverage.Table(a.stdout))
@@ -142,7 +157,7 @@ func (a *app) chosenDrills(names []string, f *drillFlags) (all []one, err error)
 	}
 	switch {
 	case ways == 0:
-		return nil, usageError(fmt.Errorf("%w: which drill? give names (see --list), --all or --random N", errFlag))
+		return nil, usageError(fmt.Errorf("%w: which drill? give a profile with a service, names (see --list), --all or --random N", errFlag))
 	case ways > 1:
 		return nil, usageError(fmt.Errorf("%w: names, --all and --random do not go together; give one of them", errFlag))
 	case f.random < 0 || f.again < 0:
@@ -199,18 +214,18 @@ func (a *app) add(all []one, name string, source profile.Source, f *drillFlags) 
 	}
 	there, err := a.profileToRun(source, overrides{sets: f.sets, flags: []profile.Set{{Path: "broker", Value: f.broker}}})
 	if wrong, is := errors.AsType[profile.Problems](err); is && wrong[0].Path != "broker" {
-		return append(all, one{name, p, fmt.Errorf("%w: %s: %s", fault.ErrUnavailable, wrong[0].Path, wrong[0].Message)}), nil
+		return append(all, one{name: name, profile: p, lacks: fmt.Errorf("%w: %s: %s", fault.ErrUnavailable, wrong[0].Path, wrong[0].Message)}), nil
 	}
 	return append(all, one{name: name, profile: there}), err
 }
 
-func (a *app) printDrills(all []drill.Outcome, f *drillFlags) error {
+func (a *app) printDrills(all []drill.Outcome, f *drillFlags, asText func(io.Writer) error) error {
 	asJSON := func(w io.Writer) error { return drill.JSON(w, all) }
 	asJUnit := func(w io.Writer) error { return drill.JUnit(w, all) }
 	if f.json == "-" {
 		return errors.Join(asJSON(a.stdout), writeFile(f.junit, asJUnit))
 	}
-	return errors.Join(drill.Table(a.stdout, all), writeFile(f.json, asJSON), writeFile(f.junit, asJUnit))
+	return errors.Join(asText(a.stdout), writeFile(f.json, asJSON), writeFile(f.junit, asJUnit))
 }
 
 // files returns the names of the files that are written at the end.

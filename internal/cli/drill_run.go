@@ -15,6 +15,7 @@ import (
 	"spillway/internal/fault"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/secret"
 	"spillway/internal/stack"
 )
 
@@ -94,8 +95,11 @@ func (r *drillRun) once(ctx context.Context, d one, servers experiment.Servers) 
 		p, left = keepForInspection(p)
 	}
 	began := time.Now()
-	ctx, cancel := context.WithTimeoutCause(ctx, drillBound, errHung)
-	defer cancel()
+	if d.trial == nil { // --set may lengthen the drill of a service, and each of its steps has a timeout
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, drillBound, errHung)
+		defer cancel()
+	}
 	options := experiment.Options{
 		Profile: p, Servers: servers, RunID: newRunID(began), Dir: filepath.Join(r.folder, d.name), Version: version, Revision: revision(),
 		Keep: keepOf(r.flags.keep, experiment.KeepNone), AllowHosts: r.flags.servers.allowHosts, Files: r.app.files, Log: r.panel, Progress: r.panel.show,
@@ -103,6 +107,9 @@ func (r *drillRun) once(ctx context.Context, d one, servers experiment.Servers) 
 	r.export.add(&options, d.name)
 	if random(d.name) {
 		withAuditor(&options)
+	}
+	if d.trial != nil {
+		d.trial.attach(&options)
 	}
 	res, err := experiment.Run(ctx, options)
 	o := drill.Of(d.name, res, err, time.Since(began).Seconds())
@@ -112,11 +119,10 @@ func (r *drillRun) once(ctx context.Context, d one, servers experiment.Servers) 
 	if res != nil && err != nil {
 		o.Notes = append(o.Notes, err.Error())
 	}
-	if errors.Is(context.Cause(ctx), errHung) {
-		o.Status, o.Reasons = drill.Fail, append(o.Reasons, errHung.Error())
-		if o.ExitCode != result.ExitBroken && o.ExitCode != result.ExitInternal {
-			o.ExitCode = result.ExitMissed
-		}
+	if d.trial != nil {
+		d.trial.finish(&o, secret.From(ctx))
+	} else if errors.Is(context.Cause(ctx), errHung) {
+		failAsHung(&o)
 	}
 	if o.Status != drill.Pass && random(d.name) {
 		o.Reasons = append(o.Reasons, "again: "+replayOf(d.name, r.flags))
@@ -126,6 +132,13 @@ func (r *drillRun) once(ctx context.Context, d one, servers experiment.Servers) 
 	}
 	r.panel.say("drill %s: %s", d.name, o.Status)
 	return o
+}
+
+func failAsHung(o *drill.Outcome) {
+	o.Status, o.Reasons = drill.Fail, append(o.Reasons, errHung.Error())
+	if o.ExitCode != result.ExitBroken && o.ExitCode != result.ExitInternal {
+		o.ExitCode = result.ExitMissed
+	}
 }
 
 // drillBound is how long a drill may take; the offering ends then, and what was offered is drained within the profile's bound.

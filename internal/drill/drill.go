@@ -1,5 +1,5 @@
 // Package drill says what came of drills: runs whose fault is the point, each with its passing conditions in its own profile.
-// It reads results and runs nothing.
+// It also derives the drills of a user's service from its profile, and judges them. It reads results and runs nothing.
 package drill
 
 import (
@@ -42,6 +42,22 @@ type Outcome struct {
 	Messages *result.Messages   `json:"messages"` // null without a result
 	RunID    string             `json:"run_id"`
 	Folder   string             `json:"folder"` // of the run's files
+
+	// Of the drills of a user's service.
+	Title       string           `json:"title,omitempty"`
+	Description string           `json:"description,omitempty"`
+	Summary     string           `json:"summary,omitempty"` // the diagnosis, or what the drill showed
+	Remedies    []string         `json:"remedies,omitempty"`
+	Warnings    []result.Finding `json:"warnings,omitempty"`
+	Details     string           `json:"details,omitempty"`   // command that explains an affected message
+	Reproduce   string           `json:"reproduce,omitempty"` // command that runs the drill alone
+}
+
+// Skip returns the outcome of a drill that was not run.
+func Skip(name, reason string) Outcome {
+	o := Of(name, nil, nil, 0)
+	o.Status, o.Reasons, o.Attempts = Skipped, []string{reason}, 0
+	return o
 }
 
 // Of makes the outcome of a drill from its run's result, or from the error that kept it from having one.
@@ -153,6 +169,11 @@ func (o *Outcome) attempts() []string {
 	return all
 }
 
+// commands returns those that follow up a drill.
+func (o *Outcome) commands() []string {
+	return slices.DeleteFunc([]string{o.Details, o.Reproduce}, func(command string) bool { return command == "" })
+}
+
 // plain keeps what a server said on one line, and from drawing on the terminal.
 func plain(text string) string { return result.Plain(strings.ReplaceAll(text, "\n", " ")) }
 
@@ -171,7 +192,7 @@ func JUnit(w io.Writer, all []Outcome) error {
 	s := result.Suite{Name: "spillway drill"}
 	for i := range all {
 		o := &all[i]
-		c := result.Case{Name: o.Name, Class: "spillway.drill", Seconds: o.Seconds, Output: plain(strings.Join(slices.Concat(o.attempts(), []string{o.words()}, o.Notes), "; "))}
+		c := result.Case{Name: o.Name, Class: "spillway.drill", Seconds: o.Seconds, Output: plain(strings.Join(slices.Concat(o.attempts(), []string{cmp.Or(o.Summary, o.words())}, o.Notes, o.commands()), "; "))}
 		why := cmp.Or(plain(strings.Join(o.Reasons, "; ")), string(o.Status))
 		switch o.Status {
 		case Skipped:

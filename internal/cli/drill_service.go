@@ -1,0 +1,209 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"spillway/internal/drill"
+	"spillway/internal/experiment"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/stack"
+	"spillway/profiles"
+)
+
+// isProfileFile reports whether an argument of drill is a profile of the user's. The name of a built-in drill never is, whatever files there are.
+func isProfileFile(arg string) bool {
+	if _, err := profiles.Drill(profiles.DrillsOf(arg)[0]); err == nil {
+		return false
+	}
+	info, err := os.Stat(arg)
+	return arg == stdinArg || err == nil && !info.IsDir() || strings.HasSuffix(arg, ".yaml") || strings.HasSuffix(arg, ".yml")
+}
+
+// suiteRun runs the drills of a user's service.
+type suiteRun struct {
+	drillRun
+	source profile.Source
+	sets   []profile.Set // of the command line, for every drill
+	suite  drill.Suite
+}
+
+func (a *app) drillService(cmd *cobra.Command, args []string, f *drillFlags) error {
+	ctx := cmd.Context()
+	drills, err := chosenServiceDrills(args, f)
+	if err != nil {
+		return err
+	}
+	if f.list {
+		return listServiceDrills(a.stdout, drills)
+	}
+	a.warnOfInstances()
+	r := &suiteRun{drillRun: drillRun{app: a, flags: f, folder: cmp.Or(f.out, filepath.Join("results", "drill-"+newRunID(time.Now())))}}
+	if err := r.readProfile(args[0], cmd.InOrStdin()); err != nil {
+		return err
+	}
+	page := filepath.Join(r.folder, drill.FilePage)
+	if err := experiment.CheckFolder(r.folder); err != nil {
+		return environmentError(err)
+	}
+	if err := canWrite(f.files()...); err != nil {
+		return err
+	}
+	if r.export, err = a.newExporter(ctx, &f.export, "drill"); err != nil {
+		return err
+	}
+	defer r.export.close()
+	r.panel = a.newPanel(f.quiet || f.json == "-")
+	defer r.panel.close()
+	r.grounds = &drillServers{app: a, flags: f.servers, panel: r.panel}
+	err = r.runAll(ctx, drills)
+	r.export.stopServing()
+	err = errors.Join(err, r.grounds.leave())
+	r.panel.close()
+	r.export.close()
+	r.export.printLink(a.stderr, r.export.runIDs, time.Now())
+	if len(r.outcomes) == 0 {
+		return err
+	}
+	report := &drill.Report{Name: r.suite.Profile.Name, Drills: r.outcomes}
+	pageErr := cmp.Or(canWrite(page), writeFile(page, report.HTML))
+	if pageErr == nil {
+		report.Page = page
+	}
+	return withWriteError(exitOf(ctx, r.outcomes), errors.Join(err, pageErr, a.printDrills(r.outcomes, f, report.Text)))
+}
+
+// chosenServiceDrills returns the drills of --only, or all, in the order of the suite.
+func chosenServiceDrills(args []string, f *drillFlags) ([]drill.ServiceDrill, error) {
+	switch {
+	case len(args) > 1 || f.all || f.random != 0:
+		return nil, usageError(fmt.Errorf("%w: a profile does not go with other names, --all or --random; choose among its drills with --only", errFlag))
+	case f.again < 0:
+		return nil, usageError(fmt.Errorf("%w: --again %d: want 0 or more", errFlag, f.again))
+	}
+	all := drill.ServiceDrills()
+	var names []string
+	for i := range all {
+		names = append(names, all[i].Name)
+	}
+	for _, name := range f.only {
+		if !slices.Contains(names, name) {
+			return nil, usageError(fmt.Errorf("%w: --only %q: want one of %s", errFlag, name, strings.Join(names, ", ")))
+		}
+	}
+	return slices.DeleteFunc(all, func(d drill.ServiceDrill) bool { return len(f.only) > 0 && !slices.Contains(f.only, d.Name) }), nil
+}
+
+func listServiceDrills(to io.Writer, drills []drill.ServiceDrill) error {
+	w := tabwriter.NewWriter(to, 0, 0, 2, ' ', 0)
+	for i := range drills {
+		fmt.Fprintf(w, "%s\t%s\n", drills[i].Name, drills[i].Doc)
+	}
+	return w.Flush()
+}
+
+// readProfile reads the user's profile, without the faults and thresholds that the drills replace.
+func (r *suiteRun) readProfile(arg string, stdin io.Reader) (err error) {
+	if r.source, err = r.app.profileSource(arg, stdin); err != nil {
+		return err
+	}
+	sets, err := parseSets(r.flags.sets)
+	if err != nil {
+		return usageError(err)
+	}
+	if r.flags.broker != "" {
+		sets = append(sets, profile.Set{Path: "broker", Value: r.flags.broker, Words: "--broker " + r.flags.broker})
+	}
+	for _, s := range sets {
+		switch {
+		case isAtOrBelow(s.Path, "faults") && s.Value != "[]":
+			return usageError(fmt.Errorf("%w: --set %s: each drill has its own faults; choose drills with --only, or use spillway run", errFlag, s.Path))
+		case !isAtOrBelow(s.Path, "faults") && !isAtOrBelow(s.Path, "load.bad"): // only the drills with poison take load.bad
+			r.sets = append(r.sets, s)
+		}
+	}
+	replaced := []profile.Set{{Path: "faults", Value: "[]"}, {Path: "thresholds", Value: "[]"}}
+	if r.suite.Profile, err = r.parse(replaced, sets); err != nil {
+		return err
+	}
+	if !r.suite.Profile.Service.Given() {
+		return usageError(fmt.Errorf("%w: %s has no service of your own (service.queue); use spillway run for it, or a drill of --list",
+			errFlag, profile.Printable(r.source.Name)))
+	}
+	return nil
+}
+
+func isAtOrBelow(path, key string) bool { return path == key || strings.HasPrefix(path, key+".") }
+
+// parse applies settings to the user's profile. Later ones win.
+func (r *suiteRun) parse(sets ...[]profile.Set) (*profile.Profile, error) {
+	return r.app.profileToRun(r.source, overrides{servers: &r.flags.servers, flags: slices.Concat(sets...)})
+}
+
+// runAll starts the servers, unless no drill can run, and gives every drill an outcome. The error is that of the servers.
+func (r *suiteRun) runAll(ctx context.Context, drills []drill.ServiceDrill) (err error) {
+	var servers experiment.Servers
+	if r.suite.Obstacle() == "" {
+		if servers, err = r.grounds.of(ctx, r.suite.Profile); err != nil {
+			return runError(ctx, err)
+		}
+	}
+	if servers.Control != nil {
+		own := servers.Control.Versions()
+		r.suite.OwnBroker, r.suite.OwnDatabase = own[stack.RabbitMQ] != "", own[stack.PostgreSQL] != ""
+	}
+	for i := range drills {
+		d := &drills[i]
+		p, skip := r.derive(ctx, d)
+		o := drill.Skip(d.Name, skip)
+		if skip == "" {
+			r.panel.say("drill %d of %d: %s", i+1, len(drills), d.Title())
+			trial := &serviceTrial{Trial: drill.Trial{Drill: d, Profile: p}, servers: &r.flags.servers}
+			o = r.untilProved(ctx, one{name: d.Name, profile: p, trial: trial}, servers)
+			r.suite.Record(&o, trial.Result)
+		}
+		if ctx.Err() != nil && o.Status != drill.Pass && o.Status != drill.Fail && !slices.ContainsFunc(r.outcomes, wasInterrupted) {
+			o.Status, o.ExitCode = drill.Inconclusive, result.ExitInterrupted // so that the suite does not pass
+		}
+		o.Title, o.Description = d.Title(), d.Doc
+		r.outcomes = append(r.outcomes, o)
+	}
+	return nil
+}
+
+func wasInterrupted(o drill.Outcome) bool { return o.ExitCode == result.ExitInterrupted }
+
+// derive returns the profile of a drill, or the reason to skip it.
+func (r *suiteRun) derive(ctx context.Context, d *drill.ServiceDrill) (p *profile.Profile, skip string) {
+	if ctx.Err() != nil {
+		return nil, "interrupted"
+	}
+	sets, skip := r.suite.Settings(d)
+	if skip != "" {
+		return nil, skip
+	}
+	p, err := r.parse(sets, r.sets)
+	problems, invalid := errors.AsType[profile.Problems](err)
+	switch {
+	case invalid && isAtOrBelow(problems[0].Path, "load.bad"):
+		return nil, "set load.bad to a kind that fits the body: " + problems[0].Message
+	case invalid:
+		return nil, problems[0].Path + ": " + problems[0].Message
+	case err != nil:
+		return nil, err.Error()
+	default:
+		return p, ""
+	}
+}

@@ -1,0 +1,48 @@
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"spillway/internal/must"
+	"spillway/internal/result"
+)
+
+const exampleProfile = "../../examples/inventory/spillway.yaml"
+
+func TestDrillProfileUsage(t *testing.T) {
+	t.Parallel()
+	for want, args := range map[string][]string{
+		"want one of steady-load,":     {exampleProfile, "--only", "steady"},
+		"does not go with other names": {exampleProfile, "poison"},
+		"has its own faults":           {exampleProfile, "--set", "faults.0.for=1s"},
+		"has no service of your own":   {"../../profiles/steady.yaml"},
+		"--only needs a profile":       {"poison", "--only", "steady-load"},
+		"is neither a file":            {"missing.yaml"},
+	} {
+		if code, _, said := runVerb(t, "", append([]string{"drill"}, args...)...); code != result.ExitUsage || !strings.Contains(said, want) {
+			t.Errorf("%v: exit %d, want %d and %q in\n%s", args, code, result.ExitUsage, want, said)
+		}
+	}
+}
+
+func TestASuiteThatIsSkippedDoesNotPass(t *testing.T) {
+	t.Parallel()
+	code, out, said := runVerb(t, "", "drill", exampleProfile, "--set", "service.done={}", "-o", t.TempDir())
+	if code != result.ExitInvalid || !strings.HasPrefix(out, "INVALID  inventory: 11 of 11 drills skipped") {
+		t.Errorf("exit %d\n%s%s", code, out, said)
+	}
+}
+
+func TestBuiltInDrillNamesWinOverFiles(t *testing.T) { //nolint:paralleltest // it changes the directory
+	dir := t.TempDir()
+	for _, name := range []string{"poison", "reorder", "mine"} {
+		must.Do(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
+	}
+	t.Chdir(dir)
+	if isProfileFile("poison") || isProfileFile("reorder") || !isProfileFile("mine") {
+		t.Error("want only the file that has no drill's name taken as a profile")
+	}
+}

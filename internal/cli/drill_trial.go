@@ -1,0 +1,89 @@
+package cli
+
+import (
+	"context"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"spillway/internal/drill"
+	"spillway/internal/experiment"
+	"spillway/internal/journal"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/secret"
+)
+
+// serviceTrial follows the run of a service drill, and judges it before its result is saved.
+type serviceTrial struct {
+	drill.Trial
+	servers *serverFlags
+}
+
+// workingWithin is the longest pause between two applied messages of a service that still works.
+const workingWithin = 5 * time.Second
+
+// attach adds the callbacks of the trial to a run.
+func (t *serviceTrial) attach(o *experiment.Options) {
+	t.Result = nil // of an earlier attempt
+	var appliedAt, now atomic.Int64
+	show := o.Progress
+	o.Progress = func(p experiment.Progress) {
+		now.Store(int64(p.Elapsed))
+		if p.Counts.Applied > p.Since.Applied {
+			appliedAt.Store(int64(p.Elapsed))
+		}
+		show(p)
+	}
+	o.Judged = func(_ context.Context, res *result.Result, _ experiment.Left) {
+		t.Result, t.Working = res, time.Duration(now.Load()-appliedAt.Load()) < workingWithin
+		t.Judge().Align(res)
+	}
+}
+
+// finish completes the outcome of the run. Its texts go into files, so they are redacted here.
+func (t *serviceTrial) finish(o *drill.Outcome, secrets *secret.Set) {
+	if t.Result != nil {
+		t.Judge().Apply(o) // again, since the findings are redacted by now
+	}
+	if t.Result != nil && (o.Status == drill.Fail || o.Status == drill.Inconclusive) {
+		o.Details = explainCommand(t.Result)
+		o.Reproduce = secrets.Redact("spillway run " + profile.ShellWord(filepath.Join(o.Folder, result.FileProfile)) + t.servers.typedFlags())
+	}
+	for _, texts := range [][]string{o.Reasons, o.Notes} {
+		for i := range texts {
+			texts[i] = secrets.Redact(texts[i])
+		}
+	}
+}
+
+// explainCommand returns the command that shows a message with the run's worst problem; "" if no message has one.
+func explainCommand(res *result.Result) string {
+	summary, err := journal.ReadSummary(res)
+	if err != nil || len(summary.Problems) == 0 || len(summary.Problems[0].FirstIDs) == 0 {
+		return ""
+	}
+	return journal.Command(res.Dir) + " " + profile.ShellWord(summary.Problems[0].FirstIDs[0])
+}
+
+// typedFlags returns the server flags of the command line, each after a space.
+func (f *serverFlags) typedFlags() string {
+	var b strings.Builder
+	for _, flag := range []struct {
+		name   string
+		values []string
+	}{
+		{"uri", f.uris}, {"management", f.management}, {"postgres", []string{f.postgres}}, {"username", []string{f.username}},
+		{"password-file", []string{f.passwordFile}}, {"tls-ca", []string{f.tls.CAFile}}, {"tls-cert", []string{f.tls.CertFile}},
+		{"tls-key", []string{f.tls.KeyFile}}, {"tls-server-name", []string{f.tls.ServerName}}, {"allow-host", f.allowHosts},
+		{"source", []string{f.source}}, {"root", []string{f.root}},
+	} {
+		for _, value := range flag.values {
+			if f.typed(flag.name) {
+				b.WriteString(" --" + flag.name + " " + profile.ShellWord(value))
+			}
+		}
+	}
+	return b.String()
+}

@@ -1,0 +1,241 @@
+package drill
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// Trial is one run of a service drill.
+type Trial struct {
+	Drill   *ServiceDrill
+	Profile *profile.Profile
+	Result  *result.Result
+	// Working reports whether the service still applied messages in the last seconds of the drain.
+	Working bool
+}
+
+// Judgement is what a trial shows.
+type Judgement struct {
+	Status   Status
+	Summary  string           // one line
+	Failures []result.Finding // of a failed drill, the diagnoses first
+	Warnings []result.Finding
+}
+
+// Codes of findings that the judgement uses.
+const (
+	codeFaultFailed      = "fault-failed"
+	codeFaultWithoutMark = "fault-without-mark"
+	codeNotDrained       = "not-drained"
+)
+
+// Judge decides a trial. It differs from the run's verdict in two ways: messages may still wait for a retry, and only the drill's main fault needs evidence.
+func (t *Trial) Judge() Judgement {
+	j := t.decide()
+	j.Warnings = t.findings(func(f result.Finding) bool {
+		return f.Severity == result.Warning && !t.fails(f) && (result.IsDiagnosis(f.Code) || slices.Contains(setupWarnings, f.Code))
+	})
+	return j
+}
+
+// setupWarnings are about the profile or the service. The others describe a measurement, which a drill is not.
+var setupWarnings = []string{
+	"no-known-id", "no-events", "events-without-id", "event-kinds", "definitions-omitted", "masked-secret", "left-behind", "service-ended",
+}
+
+func (t *Trial) decide() Judgement {
+	res := t.Result
+	if res.BrokeGuarantee() {
+		return t.fail(t.findings(func(f result.Finding) bool { return f.Severity == result.Error && slices.Contains(guarantees, f.Code) })...)
+	}
+	if why := t.untrusted(); why != "" {
+		return Judgement{Status: Inconclusive, Summary: why}
+	}
+	harm := t.findings(func(f result.Finding) bool {
+		return f.Severity == result.Error && (f.Code == result.CodeThreshold || f.Code == result.CodeExpectation && !aboutQueued(f))
+	})
+	if len(harm)+len(t.diagnoses()) > 0 {
+		return t.fail(harm...)
+	}
+	if stuck := t.stuck(); stuck > 0 && t.Working {
+		return Judgement{Status: Inconclusive, Summary: "the service still worked on " + count(stuck, "message") + " at the end: lower load.rate or raise drain.timeout with --set"}
+	}
+	if why := cmp.Or(t.stalled(), t.looping(), t.notRecovered()); why != "" {
+		return t.fail(result.Finding{Severity: result.Error, Code: result.CodeExpectation, Message: why})
+	}
+	if why := t.Drill.unproved(res); why != "" {
+		return Judgement{Status: Skipped, Summary: why}
+	}
+	return Judgement{Status: Pass, Summary: t.Drill.shown(res) + t.leftovers()}
+}
+
+var guarantees = []string{"lost", "duplicate-effects", "missing-effects"}
+
+// aboutQueued reports whether a finding is that of expect.queued, which has no code of its own.
+func aboutQueued(f result.Finding) bool { return strings.HasPrefix(f.Message, "queued_at_end ") }
+
+func (t *Trial) findings(keep func(result.Finding) bool) []result.Finding {
+	return slices.DeleteFunc(slices.Clone(t.Result.Findings), func(f result.Finding) bool { return !keep(f) })
+}
+
+func (t *Trial) diagnoses() []result.Finding { return t.findings(t.fails) }
+
+// fails reports whether a finding is a diagnosis that fails the drill. A run only warns of a requeue loop that ended. A drill tolerates one only while a
+// queue is blocked, since the service then has nowhere else to put the message.
+func (t *Trial) fails(f result.Finding) bool {
+	return f.Severity == result.Error && result.IsDiagnosis(f.Code) || f.Code == result.CodeRequeueLoop && !t.Drill.blocksQueue
+}
+
+func (t *Trial) fail(harm ...result.Finding) Judgement {
+	j := Judgement{Status: Fail, Failures: append(t.diagnoses(), harm...), Summary: t.Result.Sentence()}
+	if len(t.diagnoses()) > 0 || !t.Result.BrokeGuarantee() {
+		j.Summary = j.Failures[0].Headline()
+	}
+	return j
+}
+
+// untrusted returns why the run says nothing about the service; "" if it does.
+func (t *Trial) untrusted() string {
+	res, m := t.Result, &t.Result.Messages
+	invalid := t.findings(func(f result.Finding) bool {
+		if f.Code == codeFaultFailed {
+			return t.Drill.stopsServer
+		}
+		judged := []string{result.CodeThreshold, result.CodeExpectation, codeFaultWithoutMark, "fault-missing", "too-few-samples"}
+		return f.Severity == result.Error && !f.OfMachine() && !result.IsDiagnosis(f.Code) && !slices.Contains(judged, f.Code)
+	})
+	switch {
+	case res.Interrupted():
+		return "interrupted"
+	case m.Returned > 0:
+		return count(m.Returned, "message") + " had no route to a queue: check message.exchange and message.routing_key"
+	case len(invalid) > 0:
+		return invalid[0].Message
+	case m.Confirmed < m.Offered:
+		return "the broker confirmed only " + number(m.Confirmed) + " of " + count(m.Offered, "message")
+	case m.NotAudited > 0:
+		return count(m.NotAudited, "message") + " could not be audited"
+	default:
+		return ""
+	}
+}
+
+// stuck returns the number of queued messages that do not wait for a retry. Without a fault or poison, no message has a reason to wait.
+func (t *Trial) stuck() (n int64) {
+	m := &t.Result.Messages
+	if m.Queues == nil || len(t.Profile.Faults) == 0 && !t.Drill.poisons {
+		return m.QueuedAtEnd
+	}
+	for _, q := range m.Queues {
+		if q.Role == result.RoleWork && q.Messages > t.copiesTo(q.Name) {
+			n += q.Messages
+		}
+	}
+	return min(n, m.QueuedAtEnd)
+}
+
+// copiesTo returns how many retries the service published to a queue that it consumes. Celery and Dramatiq hold them unacked until they are due.
+func (t *Trial) copiesTo(queue string) (n int64) {
+	for _, route := range publishesOf(t.Result) {
+		if route.RoutingKey == queue {
+			n += route.Published
+		}
+	}
+	return n
+}
+
+func (t *Trial) stalled() string {
+	if stuck := t.stuck(); stuck > 0 {
+		return fmt.Sprintf("%s still queued %v after the load: the service does not finish them; see service-1.log", count(stuck, "message"), t.Profile.Drain.Timeout)
+	}
+	return ""
+}
+
+// maxPoisonDeliveries is more than a back-off allows during a drill: one that doubles from 0.1 s needs 50 s for as many.
+const maxPoisonDeliveries = 10
+
+// looping finds poison messages that circle through a retry queue.
+func (t *Trial) looping() string {
+	m := &t.Result.Messages
+	if !t.Drill.poisons || m.QueuedAtEnd == 0 || len(t.Profile.Faults) > 0 {
+		return ""
+	}
+	each := 1 + (m.Delivered-m.Offered)/(m.QueuedAtEnd+m.Parked)
+	if each < maxPoisonDeliveries {
+		return ""
+	}
+	return fmt.Sprintf("%s still retried after about %s deliveries each: the service does not give up on poison; limit the attempts, and park what fails",
+		count(m.QueuedAtEnd, "message"), number(each))
+}
+
+// minRecoveryLoad is the load after a fault, in seconds, that a service needs to show its recovery.
+const minRecoveryLoad = 3
+
+// notRecovered finds a service that parks or retries the messages which arrive after the fault, too.
+func (t *Trial) notRecovered() string {
+	res := t.Result
+	i := slices.IndexFunc(res.Phases, func(p result.Phase) bool { return p.Name == "load" })
+	if !t.Drill.mustRecover || i < 0 || len(res.Faults) == 0 {
+		return ""
+	}
+	before, after := res.Faults[0].StartSeconds-res.Phases[i].StartSeconds, res.Phases[i].EndSeconds-res.Faults[0].EndSeconds
+	if after < minRecoveryLoad || float64(res.Messages.Applied) >= t.Profile.Load.Rate*(before+after/4) {
+		return ""
+	}
+	return fmt.Sprintf("only %s: the service still failed %.0f s after the database was back; make it replace broken connections",
+		shownApplied(res), after*3/4)
+}
+
+// leftovers names the messages of a passed drill that were not applied.
+func (t *Trial) leftovers() (text string) {
+	m := &t.Result.Messages
+	if m.Parked > 0 && !t.Drill.poisons {
+		text += "; " + count(m.Parked, "valid message") + " parked" + parkedIn(t.Result)
+	}
+	if m.QueuedAtEnd > 0 {
+		text += "; " + number(m.QueuedAtEnd) + " still waiting for a retry"
+	}
+	return text
+}
+
+// Align gives the run the verdict of the drill, so that its report does not contradict the suite.
+func (j Judgement) Align(res *result.Result) {
+	switch {
+	case j.Status == Pass:
+		for i := range res.Findings {
+			if res.Findings[i].Severity == result.Error {
+				res.Findings[i].Severity = result.Warning
+			}
+		}
+		res.Verdict, res.Run.ExitCode = result.Pass, result.ExitPass
+	case j.Status == Fail && res.Verdict == result.Pass:
+		failure := j.Failures[0]
+		others := slices.DeleteFunc(res.Findings, func(f result.Finding) bool { return f == failure })
+		failure.Severity = result.Error
+		res.Findings, res.Verdict, res.Run.ExitCode = append([]result.Finding{failure}, others...), result.Fail, result.ExitMissed
+	}
+}
+
+// Apply writes the judgement into the outcome of the run.
+func (j Judgement) Apply(o *Outcome) {
+	o.Status, o.Summary, o.Reasons = j.Status, j.Summary, []string{}
+	for _, f := range j.Failures {
+		o.Reasons = append(o.Reasons, f.Message)
+		if remedy := f.Remedy(); remedy != "" && (result.IsDiagnosis(f.Code) || f.Headline() == j.Summary) {
+			o.Remedies = append(o.Remedies, remedy)
+		}
+	}
+	o.Warnings = j.Warnings
+	switch {
+	case j.Status == Pass:
+	case j.Status == Fail && o.ExitCode != result.ExitBroken:
+		o.ExitCode = result.ExitMissed
+	case j.Status != Fail:
+		o.Reasons, o.ExitCode = []string{j.Summary}, result.ExitInvalid
+	}
+}

@@ -1,0 +1,174 @@
+package drill
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// ServiceDrill is one drill of the suite for a user's service.
+type ServiceDrill struct {
+	Name string // of its directory, and for --only
+	Doc  string
+
+	plan func(*Suite) plan
+	// unproved returns why a run without harm proves nothing, such as a fault that did not occur; "" if it proves something.
+	unproved func(*result.Result) string
+	shown    func(*result.Result) string // summarises a pass
+
+	poisons     bool // some messages are invalid
+	blocksQueue bool // a retry or parking queue rejects publishes
+	stopsServer bool // its fault can fail for reasons that are not the service's
+	mustRecover bool // its load goes on long enough after the fault to show whether the service works again
+}
+
+// Title returns the name as words.
+func (d *ServiceDrill) Title() string { return strings.ReplaceAll(d.Name, "-", " ") }
+
+// The drills whose results later ones use.
+const (
+	steadyLoad     = "steady-load"
+	poisonMessage  = "poison-message"
+	databaseOutage = "database-outage"
+)
+
+// ServiceDrills returns the suite in the order in which it runs.
+func ServiceDrills() []ServiceDrill {
+	return []ServiceDrill{
+		{Name: steadyLoad, Doc: "Valid messages arrive, and nothing fails.",
+			plan: func(*Suite) plan { return plan{duration: 4 * time.Second} }, unproved: func(*result.Result) string { return "" }, shown: shownApplied},
+		{Name: "duplicate-delivery", Doc: "One message in five is published again with the same id.",
+			plan: (*Suite).planDuplicates, unproved: unprovedDuplicates, shown: shownDuplicates},
+		{Name: "crash-before-ack", Doc: "Acks are lost with their connection, and then the service is killed while it works.",
+			plan: (*Suite).planCrash, unproved: unprovedCrash, shown: shownCrash},
+		{Name: poisonMessage, Doc: "Some messages are invalid.", poisons: true,
+			plan: (*Suite).planPoison, unproved: unprovedPoison, shown: shownPoison},
+		{Name: databaseOutage, Doc: "The database is down for 3 s.", stopsServer: true, mustRecover: true,
+			plan: (*Suite).planOutage, unproved: unfelt("the service did not notice the outage"), shown: shownOutage},
+		{Name: "broker-restart", Doc: "The broker is stopped and started again.", stopsServer: true,
+			plan: (*Suite).planBrokerRestart, unproved: unfelt("the restart interrupted no connection"), shown: shownAs("reconnected, nothing lost")},
+		{Name: "rolling-restart", Doc: "The service gets SIGTERM while it works, and is started again.",
+			plan: (*Suite).planRollingRestart, unproved: lacks("the service did not exit on SIGTERM in time", "processes_ended"), shown: shownAs("nothing lost after SIGTERM")},
+		{Name: "lost-ack-after-retry", Doc: "The service publishes a retry, and its ack of the original is lost.",
+			plan: (*Suite).planLostRetryAck, unproved: unprovedLostRetryAck, shown: shownAs("original and retry both delivered, no double effect")},
+		{Name: "retry-queue-unavailable", Doc: "The retry queues reject publishes during a database outage.", blocksQueue: true,
+			plan: (*Suite).planRetryUnavailable, unproved: lacks("no retry queue rejected a message", blockEvidence...), shown: shownBlocked},
+		{Name: "parking-unavailable", Doc: "The parking queue rejects publishes while invalid messages arrive.", poisons: true, blocksQueue: true,
+			plan: (*Suite).planParkingUnavailable, unproved: lacks("the parking queue rejected no message", blockEvidence...), shown: shownBlocked},
+		{Name: "reordering", Doc: "Events about one order arrive out of order.", plan: (*Suite).planReordering},
+	}
+}
+
+// blockEvidence is that of a queue which rejects publishes.
+var blockEvidence = []string{"copies_refused", "not_enqueued"}
+
+func (s *Suite) planDuplicates() plan {
+	return plan{skip: s.needsDoubles(), duration: 4 * time.Second, sets: []profile.Set{set("publish.replay", "{share: 0.2, after: 500ms}")}}
+}
+
+func (s *Suite) planCrash() plan {
+	return plan{
+		skip: cmp.Or(s.needsStarted(), s.needsDoubles(), s.needsWire()), duration: 5 * time.Second,
+		faults: append(s.slowDatabase("3s"), "{kind: service.lost-ack, from: 500ms, for: 2s, times: 2}", "{kind: service.kill, from: 4s, for: 500ms}"),
+	}
+}
+
+// slowDatabase delays the database for 1.5 s, so that a process which ends in that time has uncommitted work.
+func (s *Suite) slowDatabase(from string) []string {
+	if s.needsDatabase() != "" {
+		return nil
+	}
+	return []string{"{kind: network.delay, target: database, delay: 50ms, from: " + from + ", for: 1500ms}"}
+}
+
+func (s *Suite) planPoison() plan {
+	p := plan{duration: 4 * time.Second, sets: []profile.Set{s.poison()}}
+	if len(s.Profile.Load.Bad) == 0 && s.Profile.InUse() {
+		p.skip = "a service that already runs gets only the invalid messages that you choose: set load.bad"
+	}
+	return p
+}
+
+// poisonShare gives a drill about ten invalid messages. More would delay a service that retries them in its handler.
+const poisonShare = 0.06
+
+// poison returns the profile's kinds of invalid message, scaled to poisonShare, or else a truncated body.
+func (s *Suite) poison() profile.Set {
+	kinds := s.Profile.Load.Bad
+	if len(kinds) == 0 {
+		kinds = []profile.Bad{{Kind: "bad-json"}}
+	}
+	items := make([]string, len(kinds))
+	for i, bad := range kinds {
+		items[i] = fmt.Sprintf("{kind: %s, field: %q, share: %.4f}", bad.Kind, bad.Field, max(poisonShare/float64(len(kinds)), poisonShare/3))
+	}
+	return set("load.bad", "["+strings.Join(items, ", ")+"]")
+}
+
+func (s *Suite) planOutage() plan {
+	outage := "{kind: postgres.stop, from: 1s, for: 3s}"
+	if !s.OwnDatabase {
+		outage = "{kind: network.reset, target: database, from: 1s, for: 3s}"
+	}
+	return plan{skip: cmp.Or(s.needsStarted(), s.needsDatabase()), duration: 10 * time.Second, faults: []string{outage}}
+}
+
+func (s *Suite) planBrokerRestart() plan {
+	return plan{skip: cmp.Or(s.needsStarted(), s.needsOwnBroker()), duration: 4 * time.Second, faults: []string{"{kind: broker.restart, from: 1s, for: 500ms}"}}
+}
+
+func (s *Suite) planRollingRestart() plan {
+	return plan{skip: s.needsStarted(), duration: 4 * time.Second, faults: append(s.slowDatabase("500ms"), "{kind: service.stop, from: 1500ms, for: 2s}")}
+}
+
+// shortOutage makes the service retry. It ends before the usual first retry tier does, which keeps the drain short.
+const shortOutage = "{kind: network.reset, target: database, from: 1500ms, for: 1700ms}"
+
+func (s *Suite) planLostRetryAck() plan {
+	return plan{
+		skip: cmp.Or(s.needsStarted(), s.needsDoubles(), s.needsWire(), s.needsDatabase(), s.needsRetries()), duration: 4 * time.Second,
+		faults: []string{shortOutage, "{kind: service.lost-ack, point: after-retry, from: 1s, for: 2500ms}"},
+	}
+}
+
+func (s *Suite) planRetryUnavailable() plan {
+	p := plan{
+		skip: cmp.Or(s.needsStarted(), s.needsWire(), s.needsDatabase(), s.needsRetries()), duration: 4 * time.Second,
+		faults: []string{shortOutage, "{kind: topology.binding-removed, binding: retry, from: 0s, for: 3500ms}"},
+	}
+	if names := s.retryQueues(); len(s.Profile.Service.Retry) == 0 && len(names) > 0 {
+		for i, name := range names {
+			names[i] = strconv.Quote(name)
+		}
+		p.sets = []profile.Set{set("service.retry", "["+strings.Join(names, ", ")+"]")}
+	}
+	return p
+}
+
+func (s *Suite) planParkingUnavailable() plan {
+	p := plan{
+		skip: cmp.Or(s.needsStarted(), s.needsWire()), duration: 5 * time.Second, sets: []profile.Set{s.poison()},
+		faults: []string{"{kind: topology.parking-unavailable, from: 0s, for: 4500ms}"},
+	}
+	poisoned := s.results[poisonMessage]
+	if poisoned != nil && poisoned.Messages.Parked == 0 {
+		p.skip = cmp.Or(p.skip, "the service parked no poison message")
+	}
+	if names := queuesOf(poisoned, result.RoleParking); s.Profile.Service.Parking == "" && len(names) > 0 {
+		p.sets = append(p.sets, set("service.parking", names[0]))
+	}
+	return p
+}
+
+// planReordering always skips: a run counts order violations only in the tables of the built-in workers.
+func (s *Suite) planReordering() plan {
+	if s.Profile.Load.Aggregates.Versions <= 1 {
+		return plan{skip: "the profile's messages have no order"}
+	}
+	return plan{skip: "service.done does not show which version of an order the service kept"}
+}

@@ -1,0 +1,157 @@
+package drill
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"spillway/internal/result"
+)
+
+// evidence sums the named evidence over all faults of a run.
+func evidence(res *result.Result, names ...string) (sum int64) {
+	for _, f := range res.Faults {
+		for _, name := range names {
+			sum += int64(f.Evidence[name])
+		}
+	}
+	return sum
+}
+
+// lacks returns why for a run without any of the named evidence.
+func lacks(why string, names ...string) func(*result.Result) string {
+	return func(res *result.Result) string {
+		if evidence(res, names...) > 0 {
+			return ""
+		}
+		failure, _ := res.Said(codeFaultFailed)
+		return cmp.Or(failure, why)
+	}
+}
+
+// unfelt returns why for a run whose only fault was left out or had no effect.
+func unfelt(why string) func(*result.Result) string {
+	return func(res *result.Result) string {
+		if len(res.Faults) == 0 || said(res, codeFaultWithoutMark, "fault-unseen") {
+			return why
+		}
+		return ""
+	}
+}
+
+func said(res *result.Result, codes ...string) bool {
+	return slices.ContainsFunc(res.Findings, func(f result.Finding) bool { return slices.Contains(codes, f.Code) })
+}
+
+// unseenDoubles returns why the events of a service do not show double effects; "" if they do.
+func unseenDoubles(res *result.Result) string {
+	if said(res, "events-unnamed") {
+		return "a double effect would not show: the service's events have no message_id"
+	}
+	return ""
+}
+
+func unprovedDuplicates(res *result.Result) string {
+	if res.Messages.Republished == 0 {
+		return "no message was published twice"
+	}
+	return unseenDoubles(res)
+}
+
+func unprovedCrash(res *result.Result) string {
+	return cmp.Or(lacks("the service sent no ack to drop", "acks_dropped")(res), unseenDoubles(res))
+}
+
+func unprovedLostRetryAck(res *result.Result) string {
+	if evidence(res, "acks_dropped") == 0 {
+		return "the service acked no message after publishing a retry"
+	}
+	if res.Messages.QueuedAtEnd > 0 || said(res, codeNotDrained) {
+		return "retries still waited at the end, so a double effect would not show yet: raise drain.timeout with --set"
+	}
+	return unseenDoubles(res)
+}
+
+func unprovedPoison(res *result.Result) string {
+	m := &res.Messages
+	switch {
+	case said(res, "bad-not-judged"):
+		return "the service handled the invalid messages, and only service.done.effects shows whether they took effect"
+	case m.Parked+m.QueuedAtEnd+refused(m) == 0:
+		return "no invalid message was seen"
+	default:
+		return ""
+	}
+}
+
+// refused returns the number of messages that the service handled without an effect.
+func refused(m *result.Messages) int64 {
+	if m.WithoutEffect == nil {
+		return 0
+	}
+	return *m.WithoutEffect
+}
+
+func number(n int64) string { return result.NumberText(float64(n)) }
+
+// count returns a number with its noun.
+func count(n int64, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return number(n) + " " + noun + "s"
+}
+
+func shownAs(text string) func(*result.Result) string {
+	return func(*result.Result) string { return text }
+}
+
+func shownApplied(res *result.Result) string {
+	return number(res.Messages.Applied) + " of " + number(res.Messages.Offered) + " applied"
+}
+
+func shownDuplicates(res *result.Result) string {
+	return count(res.Messages.Republished, "duplicate") + ", no double effect"
+}
+
+func shownCrash(res *result.Result) string {
+	text := count(evidence(res, "acks_dropped"), "ack") + " dropped"
+	if evidence(res, "processes_ended") > 0 {
+		text += ", then SIGKILL"
+	}
+	return text + ": nothing lost, no double effect"
+}
+
+func shownPoison(res *result.Result) string {
+	var parts []string
+	if res.Messages.Parked > 0 {
+		parts = append(parts, number(res.Messages.Parked)+" parked"+parkedIn(res))
+	}
+	if n := refused(&res.Messages); n > 0 {
+		parts = append(parts, number(n)+" handled without effect")
+	}
+	return strings.Join(append(parts, "nothing lost"), ", ")
+}
+
+func parkedIn(res *result.Result) string {
+	if names := queuesOf(res, result.RoleParking); len(names) > 0 {
+		return " in " + strings.Join(names, " and ")
+	}
+	return ""
+}
+
+func shownOutage(res *result.Result) string {
+	text := "nothing lost"
+	if s := res.RetryStorm.RecoverySeconds; s != nil && *s > 0 && res.Messages.QueuedAtEnd == 0 {
+		text += fmt.Sprintf(", recovered in %.1f s", *s)
+	}
+	if a := res.RetryStorm.Amplification; a != nil {
+		text += fmt.Sprintf(", %.1f deliveries per message", *a)
+	}
+	return text
+}
+
+func shownBlocked(res *result.Result) string {
+	return "the queue rejected " + count(evidence(res, blockEvidence...), "message") + ", nothing lost"
+}

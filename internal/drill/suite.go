@@ -1,0 +1,203 @@
+package drill
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// Suite derives the drills of a user's service from its profile. Later drills use what earlier ones saw, so call Settings and Record for each drill in
+// the order of ServiceDrills.
+type Suite struct {
+	// Profile is the user's. Its message, service and setup apply to every drill.
+	Profile *profile.Profile
+	// OwnBroker and OwnDatabase report whether spillway started that server, and so may stop it.
+	OwnBroker, OwnDatabase bool
+
+	results map[string]*result.Result // by drill
+	startup time.Duration             // of the steady load: all the time outside its phases
+	aborted string                    // why the remaining drills are skipped
+}
+
+const (
+	// maxRate is a rate that a service sustains on a busy machine, and minRate gives the shortest drill the 100 messages that a run needs.
+	minRate, maxRate = 30.0, 50.0
+	// minDrain covers the usual reconnect delays and the first retry tiers. A drain ends early when the queues are empty.
+	minDrain = 30 * time.Second
+)
+
+// plan is what a drill adds to the profile, or why it is skipped.
+type plan struct {
+	skip     string
+	duration time.Duration
+	faults   []string
+	sets     []profile.Set
+}
+
+// Settings returns the settings that turn the user's profile into a drill, or the reason to skip it.
+func (s *Suite) Settings(d *ServiceDrill) (sets []profile.Set, skip string) {
+	if skip = s.Obstacle(); skip != "" {
+		return nil, skip
+	}
+	p := d.plan(s)
+	if p.skip != "" {
+		return nil, p.skip
+	}
+	expect := "{busy_machine: true}"
+	if n := s.Profile.Expect.WithoutEffect; n != nil && !d.poisons { // a refused poison message has no effect
+		expect = fmt.Sprintf("{busy_machine: true, without_effect: %d}", *n)
+	}
+	return append([]profile.Set{
+		set("description", d.Doc), set("load.mode", "open"), set("load.arrivals", "constant"), set("load.shape", "[]"), set("load.warmup", "0s"),
+		set("load.rate", strconv.FormatFloat(s.rate(), 'f', -1, 64)), set("load.duration", p.duration.String()), set("load.bad", "[]"),
+		set("publish.replay", "{}"), set("faults", "["+strings.Join(p.faults, ", ")+"]"), set("thresholds", "[]"), set("expect", expect),
+		set("drain.timeout", s.drainTimeout(p.duration).String()),
+	}, p.sets...), ""
+}
+
+func set(path, value string) profile.Set {
+	return profile.Set{Path: path, Value: value, Words: "the drill"}
+}
+
+// Obstacle returns why no further drill can prove anything; "" if one can.
+func (s *Suite) Obstacle() string {
+	if s.Profile.Service.Unchecked() {
+		return "a lost message would not show: set service.done.sql or service.done.event"
+	}
+	return s.aborted
+}
+
+// Record stores the outcome of a drill that was run. res is nil if the run has no result.
+func (s *Suite) Record(o *Outcome, res *result.Result) {
+	if s.results == nil {
+		s.results = map[string]*result.Result{}
+	}
+	s.results[o.Name] = res
+	switch {
+	case o.Name != steadyLoad:
+	case o.Status != Pass:
+		s.aborted = "steady load did not pass"
+	case len(res.Phases) > 0:
+		s.startup = time.Duration(max(0, o.Seconds-res.Phases[len(res.Phases)-1].EndSeconds) * float64(time.Second))
+	}
+}
+
+func (s *Suite) rate() float64 {
+	if s.Profile.Load.Rate == 0 { // a closed load or a replay
+		return maxRate
+	}
+	return min(max(minRate, s.Profile.Load.Rate), maxRate)
+}
+
+// drainTimeout leaves time for a restart of the service, and for the backlog of one whose profile has a lower rate than the drill.
+func (s *Suite) drainTimeout(load time.Duration) time.Duration {
+	timeout := minDrain + 2*s.startup
+	if own := s.Profile.Load.Rate; own > 0 && own < minRate {
+		timeout += time.Duration(float64(load) * minRate / max(own, 1))
+	}
+	return timeout.Round(time.Second)
+}
+
+// The methods below return why a drill is skipped, or "" if the service meets the condition.
+
+func (s *Suite) needsStarted() string {
+	if s.Profile.InUse() {
+		return "not safe for a service that already runs: set service.command"
+	}
+	return ""
+}
+
+func (s *Suite) needsDoubles() string {
+	if done := &s.Profile.Service.Done; done.Effects == "" && done.Event.Exchange == "" {
+		return "a double effect would not show: set service.done.effects"
+	}
+	return ""
+}
+
+func (s *Suite) needsWire() string {
+	steady := s.results[steadyLoad]
+	if s.Profile.Service.Observe == profile.ObserveOutside || steady != nil && steady.Service != nil && steady.Service.Observed != result.ObservedWire {
+		return "the service is not observed on the wire: see service.observe"
+	}
+	return ""
+}
+
+// databaseTemplate matches the values of service.env that lead to the run's database.
+var databaseTemplate = regexp.MustCompile(`\{\{[^}"]*\b(postgres|jdbc)`)
+
+func (s *Suite) needsDatabase() string {
+	for _, value := range s.Profile.Service.Env {
+		if databaseTemplate.MatchString(value) {
+			return ""
+		}
+	}
+	return "the service does not use the run's database: service.env has no {{postgres}} or {{jdbc}}"
+}
+
+func (s *Suite) needsOwnBroker() string {
+	if !s.OwnBroker {
+		return "spillway restarts only a broker that it started: leave out --uri"
+	}
+	return ""
+}
+
+// needsRetries goes by the database outage, if that was run and its publishes were seen. Copies that were parked are no retries.
+func (s *Suite) needsRetries() string {
+	outage := s.results[databaseOutage]
+	if outage == nil || outage.Service == nil || outage.Service.Observed != result.ObservedWire || outage.Service.Incomplete != "" {
+		return ""
+	}
+	var copies int64
+	for _, route := range s.outageRoutes() {
+		copies += route.Published
+	}
+	if copies <= outage.Messages.Parked {
+		return "the service published no retries in the database outage"
+	}
+	return ""
+}
+
+// outageRoutes returns the routes to which the service published in the database outage, and not under steady load.
+func (s *Suite) outageRoutes() []result.ServicePublishes {
+	usual := publishesOf(s.results[steadyLoad])
+	return slices.DeleteFunc(slices.Clone(publishesOf(s.results[databaseOutage])), func(p result.ServicePublishes) bool {
+		return slices.ContainsFunc(usual, func(u result.ServicePublishes) bool { return u.Exchange == p.Exchange && u.RoutingKey == p.RoutingKey })
+	})
+}
+
+func publishesOf(res *result.Result) []result.ServicePublishes {
+	if res == nil || res.Service == nil {
+		return nil
+	}
+	return res.Service.Publishes
+}
+
+// retryQueues returns the queues to which the service published retries by name. The work queue is not among them: to block it would block the load.
+func (s *Suite) retryQueues() (names []string) {
+	parking := slices.Concat(queuesOf(s.results[poisonMessage], result.RoleParking), queuesOf(s.results[databaseOutage], result.RoleParking))
+	for _, route := range s.outageRoutes() {
+		if name := route.RoutingKey; route.Exchange == "" && name != s.Profile.Service.Queue && !slices.Contains(parking, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// queuesOf returns the queues of a role that held messages at the end of a run.
+func queuesOf(res *result.Result, role string) (names []string) {
+	if res == nil {
+		return nil
+	}
+	for _, q := range res.Messages.Queues {
+		if q.Role == role && q.Messages > 0 {
+			names = append(names, q.Name)
+		}
+	}
+	return names
+}

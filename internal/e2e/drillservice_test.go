@@ -1,0 +1,77 @@
+package e2e
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"spillway/internal/drill"
+	"spillway/internal/must"
+)
+
+// drillExample runs drills on the example service, and returns their outcomes and directory.
+func drillExample(t *testing.T, env []string, want int, changes []change, flags ...string) (outcomes []drill.Outcome, dir string) {
+	t.Helper()
+	example, dir := inventoryExample(t, changes...)[1], t.TempDir()
+	file := filepath.Join(dir, "drills.json")
+	args := slices.Concat([]string{"drill", example, "--quiet", "-o", dir, "--json", file}, flags, set("service.command=["+filepath.Join(filepath.Dir(example), "service")+"]"))
+	p := start(t, call{args: args, env: env})
+	<-p.done // a suite may take longer than one run; each of its steps has a timeout
+	end := p.wait()
+	t.Log(end.stdout)
+	if end.code != want {
+		t.Fatalf("exit %d, want %d\n%s", end.code, want, end.said())
+	}
+	var document struct{ Drills []drill.Outcome }
+	must.Do(t, json.Unmarshal(must.Get(os.ReadFile(file))(t), &document))
+	return document.Drills, dir
+}
+
+func TestDrillsPassOnASoundService(t *testing.T) {
+	t.Parallel()
+	long(t)
+	outcomes, dir := drillExample(t, sharedServers(t).env(), 0, nil, "--only", "crash-before-ack,broker-restart,retry-queue-unavailable")
+	page := string(must.Get(os.ReadFile(filepath.Join(dir, drill.FilePage)))(t))
+	for i, want := range []drill.Status{drill.Pass, drill.Skipped, drill.Pass} { // the broker is given by address
+		o := outcomes[i]
+		_, err := os.Stat(filepath.Join(dir, o.Name, "report.html"))
+		linked := err == nil && strings.Contains(page, o.Name+"/report.html")
+		if o.Status != want || linked != (want == drill.Pass) {
+			t.Errorf("%s: %s (%s), want %s; report linked: %v", o.Name, o.Status, o.Line(), want, linked)
+		}
+	}
+}
+
+func TestDrillNamesADefectAndItsCommandsWork(t *testing.T) {
+	t.Parallel()
+	long(t)
+	env := sharedServers(t).env()
+	noUniqueKey := change{"schema.sql", "text PRIMARY KEY,\n    processed_at", "text NOT NULL,\n    processed_at"}
+	outcomes, _ := drillExample(t, env, 4, []change{noUniqueKey}, "--only", "duplicate-delivery")
+	o := outcomes[0]
+	if o.Status != drill.Fail || !strings.Contains(o.Summary, "idempotent") || o.Details == "" {
+		t.Fatalf("outcome %+v, want the diagnosis and a message to explain", o)
+	}
+	details := strings.Fields(o.Details)[1:]
+	if end := spillway(t, call{args: details}); end.code != 0 || !strings.Contains(end.stdout, details[2]) {
+		t.Errorf("%s: exit %d\n%s", o.Details, end.code, end.said())
+	}
+	again := runProfile(t, call{args: strings.Fields(o.Reproduce)[1:], env: env}, 4)
+	sharedServers(t).discard(t, again.Run.ID)
+}
+
+func TestWholeDrillSuite(t *testing.T) {
+	t.Parallel()
+	if os.Getenv("NIGHTLY") == "" {
+		t.Skip("set NIGHTLY=1 to run it")
+	}
+	outcomes, _ := drillExample(t, takeStack(t).env(), 0, nil)
+	for _, o := range outcomes {
+		if o.Status != drill.Pass && o.Name != "reordering" {
+			t.Errorf("%s: %s: %s", o.Name, o.Status, o.Line())
+		}
+	}
+}

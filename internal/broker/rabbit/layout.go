@@ -2,11 +2,14 @@ package rabbit
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
 	"slices"
+	"time"
 
+	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
 )
 
@@ -49,13 +52,28 @@ func (s *site) Layout(ctx context.Context) (admin.Layout, error) {
 	return layout, nil
 }
 
+// RabbitMQ 4.3 responds with status 500 while it deletes an exclusive queue, and with 404 after that.
+const (
+	totalRetries    = 10
+	totalRetryPause = 200 * time.Millisecond
+)
+
 // Total implements admin.Lister.
 func (s *site) Total(ctx context.Context, queue string) (int, error) {
 	if s.Management == nil {
 		return 0, errNoManagement
 	}
+	return s.total(ctx, s.Scope(), queue)
+}
+
+func (m *Management) total(ctx context.Context, vhost, queue string) (int, error) {
 	var q QueueDetails
-	if err := s.do(ctx, http.MethodGet, path(KindQueues, s.Scope(), queue)+asTheQueueSays, nil, &q); err != nil {
+	get := func() error { return m.do(ctx, http.MethodGet, path(KindQueues, vhost, queue)+asTheQueueSays, nil, &q) }
+	err := get()
+	for retries := 0; errors.Is(err, ErrManagement) && retries < totalRetries && broker.Wait(ctx, totalRetryPause); retries++ {
+		err = get()
+	}
+	if err != nil {
 		return 0, fmt.Errorf("count the messages of queue %q: %w", queue, err)
 	}
 	return q.Total, nil

@@ -1,8 +1,15 @@
 package rabbit
 
 import (
+	"errors"
+	"net/http"
+	"net/http/httptest"
 	"slices"
+	"sync/atomic"
 	"testing"
+
+	"spillway/internal/broker/admin"
+	"spillway/internal/must"
 )
 
 var testRoutes = routeTable{
@@ -44,5 +51,23 @@ func TestRouteTable_deadLetters(t *testing.T) {
 		if !slices.Equal(got.DeadLettersTo, tt.want) || got.DeadLettersByKey != tt.byKey {
 			t.Errorf("%s: %+v, want %q and by key %v", name, got, tt.want, tt.byKey)
 		}
+	}
+}
+
+func TestTotal_queueIsBeingDeleted(t *testing.T) {
+	t.Parallel()
+	var requests atomic.Int64
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if requests.Add(1) == 1 {
+			w.WriteHeader(http.StatusInternalServerError)
+			return
+		}
+		w.WriteHeader(http.StatusNotFound)
+	}))
+	defer server.Close()
+	m := must.Get(NewManagement(ManagementConfig{URL: server.URL}))(t)
+	defer m.Close()
+	if _, err := m.total(t.Context(), "/", "private"); !errors.Is(err, admin.ErrNotFound) {
+		t.Errorf("got %v, want not found", err)
 	}
 }

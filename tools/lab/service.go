@@ -24,7 +24,6 @@ func ofService(changes ...string) []string {
 
 // services measure what spillway says of a service of the user's own, and what that costs.
 func services() []benchmark {
-	const p50 = "latency_seconds.sojourn.p50"
 	overload := ofService("load.duration=4s", "load.rate=4000", "drain.timeout=1s", "expect.queued=any")
 	steady := ofService("load.duration=5s")
 	const wire, outside = "service.observe=wire", "service.observe=outside"
@@ -33,8 +32,8 @@ func services() []benchmark {
 		{
 			name: "service-times", times: 0.6,
 			sides: []side{
-				oneFigure("service", "ms", exampleService, p50, 1000, ofService("load.duration=10s")...),
-				oneFigure("own workers", "ms", "tools/lab/profiles/service.yaml", p50, 1000),
+				dueToDone("service", exampleService, ofService("load.duration=10s")...),
+				dueToDone("own workers", "tools/lab/profiles/service.yaml"),
 			},
 			rows: []row{
 				{measure: "due to done (p50), a service against own workers", ours: "service ms", against: "own workers ms", digits: 3},
@@ -53,8 +52,8 @@ func services() []benchmark {
 		{
 			name: "proxy-latency",
 			sides: []side{
-				oneFigure("wire", "ms", exampleService, p50, 1000, with(steady, wire)...),
-				oneFigure("outside", "ms", exampleService, p50, 1000, with(steady, outside)...),
+				dueToDone("wire", exampleService, with(steady, wire)...),
+				dueToDone("outside", exampleService, with(steady, outside)...),
 			},
 			rows: []row{
 				{measure: "due to done (p50) of a service, added by the proxy", ours: "wire ms", against: "outside ms", minus: true, wanted: atMost, bound: 0.3, digits: 2, exact: true, turns: 5},
@@ -80,13 +79,14 @@ func services() []benchmark {
 	}
 }
 
-// oneFigure returns a side that has one figure of a run, in a unit that is so much smaller.
-func oneFigure(name, unit, profile, path string, factor float64, changes ...string) side {
+// dueToDone returns a side with the median sojourn of a run, in milliseconds.
+func dueToDone(name, profile string, changes ...string) side {
+	const path = "latency_seconds.sojourn.p50"
 	of := resultSide(name, profile, []string{path}, changes...)
 	return side{name, func(ctx context.Context) (turn, error) {
 		figures, err := of.measure(ctx)
 		if x, measured := figures[path]; measured {
-			return turn{unit: factor * x}, err
+			return turn{"ms": 1000 * x}, err
 		}
 		return nil, err
 	}}

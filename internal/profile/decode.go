@@ -102,8 +102,8 @@ func (d *decoder) list(n *node, v reflect.Value, path string) {
 		d.fail(n.at, path, "is %s; want a list", n.kind)
 		return
 	}
-	if len(n.items) > maxItems {
-		d.fail(n.at, path, "has %d items; at most %d are allowed", len(n.items), maxItems)
+	if limit := maxItemsAt(path); len(n.items) > limit {
+		d.fail(n.at, path, "has %d items; at most %d are allowed", len(n.items), limit)
 		return
 	}
 	out := reflect.MakeSlice(v.Type(), len(n.items), len(n.items))

@@ -40,6 +40,14 @@ const (
 	maxText  = 4096
 )
 
+// maxItemsAt returns the maximum length of a list. That of service.retry is written by `spillway init`, and may be longer.
+func maxItemsAt(path string) int {
+	if path == "service.retry" {
+		return 1000
+	}
+	return maxItems
+}
+
 func from(low, high float64) Range  { return Range{Low: low, High: high} }
 func above(low, high float64) Range { return Range{Low: low, High: high, Above: true} }
 

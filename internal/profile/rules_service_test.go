@@ -1,6 +1,10 @@
 package profile
 
-import "testing"
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
 
 func TestOneSourceTellsWhatIsDone(t *testing.T) {
 	t.Parallel()
@@ -51,4 +55,15 @@ func TestABusinessKeyIsUniqueForEachMessage(t *testing.T) {
 		load + running + "{sql: s, key: '{{seq}}'}}\n":                                                           "service.done.key: is the same in every run",
 		"load: {rate: 1, duration: 1s, aggregates: {versions: 3}}\n" + started + "{sql: s, key: '{{order}}'}}\n": "{{order}} is the same for 3 messages",
 	})
+}
+
+func TestAServiceMayHaveAThousandRetryQueues(t *testing.T) {
+	t.Parallel()
+	var names []string
+	for i := range 1000 {
+		names = append(names, fmt.Sprintf("r%d", i))
+	}
+	service := sound + "message: {exchange: e, body: b.json}\nservice: {queue: q, command: [x], retry: [" + strings.Join(names, ", ")
+	parseText(t, service+"]}\n")
+	refused(t, service, map[string]string{", more]}\n": "service.retry: has 1001 items; at most 1000 are allowed"})
 }

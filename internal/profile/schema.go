@@ -41,7 +41,7 @@ func schemaOf(t reflect.Type, path string) orderedObject {
 	case t.Kind() == reflect.Struct:
 		return append(out, sectionSchema(t, path)...)
 	case t.Kind() == reflect.Slice:
-		out = append(out, property{"type", []string{"array", "null"}}, property{"maxItems", maxItems},
+		out = append(out, property{"type", []string{"array", "null"}}, property{"maxItems", maxItemsAt(path)},
 			property{"items", schemaOf(t.Elem(), path+"[]")})
 	case t.Kind() == reflect.Map:
 		return append(out, property{"type", []string{"object", "null"}}, property{"maxProperties", maxItems},

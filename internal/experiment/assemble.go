@@ -45,20 +45,7 @@ func (r *run) assemble() error {
 	start := time.Now().Add(-part.LeadTime)
 	r.base.Restart(start, start)
 	r.ledger = r.newMessageLog()
-	adds := []func() error{
-		r.addMonitor,
-		r.addInventory, // some of it hears what workers do
-		r.addFaults,
-		r.addTraces, // they hear of load and workers
-		r.addJournal,
-		r.addErrors,
-		r.addWorkers,
-		r.addLoad,
-	}
-	if r.service != nil { // it is inventory and workers in one
-		adds = []func() error{r.addMonitor, r.addFaults, r.addTraces, r.addJournal, r.addDiagnosis, r.addService, r.addLoad}
-	}
-	for _, add := range adds {
+	for _, add := range r.system().parts(r) {
 		if err := add(); err != nil {
 			return err
 		}
@@ -95,7 +82,7 @@ func order(p part.Part) int {
 
 func (r *run) addMonitor() (err error) {
 	c := monitor.Config{
-		Run: r.id, Profile: r.o.Profile, Plan: r.plan, Base: r.base, Messages: r.ledger, Gaps: r.gaps, Revised: r.service != nil,
+		Run: r.id, Profile: r.o.Profile, Plan: r.plan, Base: r.base, Messages: r.ledger, Gaps: r.gaps, Revised: r.system().polled(),
 		Endpoint: r.o.Metrics, TargetsDir: r.o.Servers.TargetsDir, Persistent: r.o.Servers.Persistent, Page: r.o.Page, Progress: r.o.Progress, Say: r.say,
 	}
 	if r.lead != nil {
@@ -159,11 +146,7 @@ func (r *run) newMessageLog() messageLog {
 	if r.o.Unobserved {
 		return &countsOnly{}
 	}
-	unseen := r.plan.LongestDelayed()
-	if r.o.Profile.Service.Given() {
-		unseen = service.StatisticsWithin // what it holds shows so late
-	}
-	return ledger.New(r.plan.TierNames(), r.o.Profile.Topology.ParkingRetention, unseen)
+	return ledger.New(r.plan.TierNames(), r.o.Profile.Topology.ParkingRetention, r.system().unseenFor(r))
 }
 
 // loadObserver returns who hears of the load; more are those of the load itself.

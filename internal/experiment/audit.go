@@ -30,8 +30,7 @@ func (r *run) audit() {
 	ctx, cancel := context.WithTimeout(context.Background(), auditTimeout(r.ledger.Span()))
 	defer cancel()
 	truth := ledger.NewTruth(r.ledger.Span())
-	r.noteStillness(ctx)
-	r.readDatabase(ctx, truth)
+	r.system().readDatabase(ctx, r, truth)
 	for _, p := range r.parts {
 		if err := p.Audit(ctx, truth); err != nil {
 			truth.Unaudited(err.Error())
@@ -41,14 +40,7 @@ func (r *run) audit() {
 		truth.Unaudited(what)
 	}
 	r.on = r.environment() // the last messages may still be on their way from one queue to the next
-	switch vhost := r.vhost(); {
-	case r.plan.InUse:
-		r.readInUse(ctx, truth)
-	case vhost != nil:
-		r.readVhost(ctx, vhost, truth)
-	default:
-		r.readBroker(ctx, truth)
-	}
+	r.system().readQueues(ctx, r, truth)
 	r.Account = r.ledger.Account(truth)
 	r.Exceptions = r.ledger.Exceptions(truth, r.Account)
 	r.phases = append(r.phases, phase(part.PhaseAudit, start, r.base.Now()))
@@ -58,7 +50,7 @@ func (r *run) audit() {
 // no delay is under way. The database is read in the time that the last messages may need.
 func (r *run) noteStillness(ctx context.Context) {
 	site, moves := r.site.(admin.Mover)
-	if !moves || !r.Drained || r.service != nil {
+	if !moves || !r.Drained {
 		return
 	}
 	ready, err := r.readyDepths(ctx)
@@ -73,9 +65,9 @@ func (r *run) noteStillness(ctx context.Context) {
 // effectReader is a part that reads the effects with the audit.
 type effectReader interface{ Effect(e postgres.EffectRow) }
 
-// readDatabase reads claims, then effects: an effect that commits between the two shows as one whose claim was not seen,
+// readInbox reads claims, then effects: an effect that commits between the two shows as one whose claim was not seen,
 // never as a claim without its effect.
-func (r *run) readDatabase(ctx context.Context, truth *ledger.Truth) {
+func (r *run) readInbox(ctx context.Context, truth *ledger.Truth) {
 	var readers []effectReader
 	for _, p := range r.parts {
 		if reads, ok := p.(effectReader); ok {
@@ -104,9 +96,7 @@ func (r *run) readDatabase(ctx context.Context, truth *ledger.Truth) {
 	}
 	switch {
 	case errors.Is(err, errNoDatabase):
-		if !r.o.Profile.Service.Given() { // what a user's own service has done is told elsewhere
-			truth.Unaudited(err.Error())
-		}
+		truth.Unaudited(err.Error())
 	case err != nil:
 		truth.UnreadDatabase(err.Error())
 	}

@@ -20,7 +20,7 @@ const (
 func (r *run) begin(ctx context.Context) {
 	gathering, cancel := context.WithTimeout(ctx, gatherTimeout)
 	defer cancel()
-	want := r.connections()
+	want := r.load.Connections() + r.system().connections(r)
 	if have := r.monitor.Gather(gathering, want); have < want && ctx.Err() == nil {
 		r.say("the load begins with %d of %d connections: the others are not there after %v", have, want, gatherTimeout)
 	}
@@ -32,16 +32,4 @@ func (r *run) begin(ctx context.Context) {
 	r.base.Restart(start, start)
 	r.workers.Synchronise(gathering)
 	r.load.Begin()
-}
-
-// connections returns how many the run opens at its beginning, as its links tell.
-func (r *run) connections() int {
-	p, n := r.o.Profile, r.load.Connections()
-	if p.RelaysEvents() && r.service == nil {
-		n += p.Inbox.Events.Relays
-	}
-	if r.plan.Subscriber != "" {
-		n++
-	}
-	return n + r.workers.Connections()
 }

@@ -44,11 +44,7 @@ func (r *run) carryOut(ctx context.Context) error {
 	var serving, loading, aside errgroup.Group
 	aside.Go(func() error { r.serverExits.follow(watching, &r.servers, died); return nil })
 	aside.Go(func() error { r.followInstances(watching, died); return nil })
-	serving.Go(func() error {
-		err := r.workers.Run(hard)
-		r.unattended.Store(r.service == nil) // of a service, other processes may go on
-		return err
-	})
+	serving.Go(func() error { return r.system().serve(hard, r) })
 	loading.Go(func() error { r.load.Run(sending); return nil })
 	r.begin(gentle)
 	aside.Go(func() error { r.monitor.Run(watching); return nil })

@@ -6,7 +6,6 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"spillway/internal/cleanup"
 	"spillway/internal/experiment/faults"
 	"spillway/internal/postgres"
 )
@@ -39,20 +38,7 @@ func (r *servers) openDatabase(ctx context.Context) (database, error) {
 	if !r.o.Profile.NeedsDatabase() {
 		return noDatabase{}, nil
 	}
-	if r.o.Profile.InUse() {
-		return r.openDatabaseInUse(ctx)
-	}
-	name := schemaPrefix + r.o.RunID
-	if r.o.Profile.Service.Given() {
-		r.inDatabase = cleanup.Resource{Database: name}
-		return r.openServiceDatabase(ctx, name)
-	}
-	r.inDatabase = cleanup.Resource{Schema: name}
-	db, err := postgres.Open(ctx, r.databaseConfig(name, DatabaseConnections(r.o.Profile), "spillway"))
-	if err != nil {
-		return nil, environment("database: %w", err)
-	}
-	return db, nil
+	return r.system().openDatabase(ctx, r)
 }
 
 // databaseConfig returns how to reach the database.

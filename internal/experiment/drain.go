@@ -50,7 +50,7 @@ func (r *run) drain(ctx context.Context) bool {
 func (r *run) settle(ctx context.Context, what string) bool {
 	ctx, cancel := context.WithTimeout(ctx, r.o.Profile.Drain.Timeout)
 	defer cancel()
-	ending, v := r.path().settle(ctx)
+	ending, v := r.system().path(r).settle(ctx)
 	switch ending {
 	case ledger.Settled:
 	case ledger.Silent:
@@ -81,13 +81,9 @@ type path struct {
 	moved int64         // events of movement by then
 }
 
-func (r *run) path() *path {
-	p := &path{now: r.base.Now, messageLog: r.ledger, since: r.base.Now(), shared: r.plan.InUse, unattended: &r.unattended, ready: r.readyInPlan}
-	if vhost := r.vhost(); vhost != nil {
-		p.ready = func(ctx context.Context) (int, error) { return r.pendingIn(ctx, vhost) }
-		p.parked = func(ctx context.Context) int { return r.parkedIn(ctx, vhost) }
-	}
-	return p
+// plannedPath returns the path through the plan's queues.
+func (r *run) plannedPath() *path {
+	return &path{now: r.base.Now, messageLog: r.ledger, since: r.base.Now(), unattended: &r.unattended, ready: r.readyInPlan}
 }
 
 // readyInPlan returns the ready messages in the plan's work queues and tiers.

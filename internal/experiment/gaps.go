@@ -11,19 +11,10 @@ import (
 )
 
 // gaps returns what the run cannot measure, as far as is known by now. It is safe for concurrent use.
-func (r *run) gaps() (gaps ledger.Gaps) {
+func (r *run) gaps() ledger.Gaps {
+	gaps := r.system().gaps(r)
 	if r.o.Unobserved {
-		gaps = ledger.NoDeliveries | ledger.NoHandlers | ledger.NoMessages
-	}
-	if r.service == nil {
-		return gaps
-	}
-	gaps |= ledger.NoHandlers | ledger.NoInternals
-	if r.tap == nil || r.o.Unobserved || r.wireIncomplete() != "" {
-		gaps |= ledger.NoDeliveries | ledger.NoAcks
-	}
-	if r.o.Profile.Service.Unchecked() {
-		gaps |= ledger.NoEffects
+		gaps |= ledger.NoDeliveries | ledger.NoHandlers | ledger.NoMessages
 	}
 	return gaps
 }

@@ -2,8 +2,11 @@ package experiment
 
 import (
 	"testing"
+	"time"
 
+	"spillway/internal/ledger"
 	"spillway/internal/profile"
+	"spillway/internal/verdict"
 )
 
 func TestUsesDatabase(t *testing.T) {
@@ -13,5 +16,19 @@ func TestUsesDatabase(t *testing.T) {
 		if got := usesDatabase(p); got != want {
 			t.Errorf("%s: %t, want %t", address, got, want)
 		}
+	}
+}
+
+func TestDiscardedMessagesDoNotFallBehind(t *testing.T) {
+	t.Parallel()
+	r, f := &run{servers: servers{o: &Options{Profile: &profile.Profile{}}}}, &verdict.Findings{}
+	r.measured.set(&r.measured.start, reading{taken: true})
+	r.measured.set(&r.measured.end, reading{taken: true, at: 10 * time.Second, counts: ledger.Counts{Offered: 1000}})
+	r.History = ledger.NewHistory()
+	for range 1000 {
+		r.History.Dropped(time.Second, time.Second)
+	}
+	if r.warnBehind(f); len(f.All()) > 0 {
+		t.Errorf("findings %v, want none", f.All())
 	}
 }

@@ -170,9 +170,6 @@ func (r *run) underWay(ctx context.Context) (n int64) {
 // warnInUse says what the run has left in queues of others, and what nobody has read there.
 func (r *run) warnInUse(f *verdict.Findings) {
 	a := &r.Account
-	if !r.plan.InUse {
-		return
-	}
 	if a.UnreadParked > 0 {
 		f.Warn("not-read", "%d messages count as parked since queue %q holds so many more than before the run; which they are was not read, as that counts as a failed delivery "+
 			"before RabbitMQ 4.3, or takes long where more than %d lie", a.UnreadParked, r.plan.Parking, manyParked)

@@ -80,12 +80,11 @@ func (r *run) warnings(f *verdict.Findings) {
 		f.Warn("events-not-relayed", "the events of %d refusals were left in the database: no relay runs with "+
 			"inbox.events.relay %s", r.Account.Refused, r.o.Profile.Inbox.Events.Relay)
 	}
-	r.warnIsolation(f)
 	if r.Account.Kept > 0 {
 		f.Warn("held-by-broker", "the broker holds %d messages until a delay of its own is over or a dead-letter target takes them; "+
 			"their ids cannot be read, so they are counted as queued by number alone", r.Account.Kept)
 	}
-	r.warnInUse(f)
+	r.system().warn(r, f)
 	if r.Account.Foreign > 0 {
 		f.Warn("foreign", "%d things were found that this run did not send", r.Account.Foreign)
 	}
@@ -103,11 +102,14 @@ const (
 // as many as they get.
 func (r *run) warnBehind(f *verdict.Findings) {
 	start, end, ok := r.measured.span()
-	if !ok || r.o.Profile.Service.Unchecked() { // of a service that tells nothing it is not known
+	if !ok || r.History == nil && r.gaps().Has(ledger.NoEffects) { // only the depths of its queues are known
 		return
 	}
 	over := end.at - start.at
 	offered, done := end.counts.Offered-start.counts.Offered, workedOffBy(&end.counts)-workedOffBy(&start.counts)
+	if r.History != nil { // it also has discarded messages, which are no backlog
+		done, _ = r.History.Count(start.at, end.at)
+	}
 	if !behind(offered, done+int64(end.waiting-start.waiting), over) {
 		return
 	}

@@ -201,7 +201,7 @@ func (p *Parking) redriveAndWork(ctx context.Context, o redrive.Options, site ad
 		takeUp(messageLog, envelope.Sequence(p.RunID, &d.Headers, d.MessageID), base.Now())
 	}
 	sum, err = redrive.Run(ctx, o)
-	if ending, _ := r.path().settle(ctx); ending == ledger.Going {
+	if ending, _ := r.system().path(r).settle(ctx); ending == ledger.Going {
 		err = errors.Join(err, context.Cause(ctx))
 	}
 	service.Stop()

@@ -3,12 +3,9 @@ package experiment
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 
 	"spillway/internal/address"
-	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/open"
 	"spillway/internal/experiment/faults"
@@ -59,24 +56,7 @@ func (r *run) preflight(ctx context.Context) error {
 }
 
 // makePlan makes the plan of the queues, as this broker can have them.
-func (r *run) makePlan(ctx context.Context) (err error) {
-	if p := r.o.Profile; p.Service.Given() {
-		if p.InUse() {
-			r.plan, err = r.planInUse(ctx, r.servicePath())
-			return err
-		}
-		return r.planDefined(ctx)
-	}
-	r.plan, err = r.broker.Plan(r.brokerAt, r.topologySettings())
-	switch {
-	case errors.Is(err, broker.ErrUnavailable), errors.Is(err, errors.ErrUnsupported):
-		return environment("%w", err)
-	case err != nil:
-		return fmt.Errorf("topology: %w", err)
-	default:
-		return nil
-	}
-}
+func (r *run) makePlan(ctx context.Context) error { return r.system().makePlan(ctx, r) }
 
 // connect connects to the servers, so that what is wrong with them is said in one sentence before anything is made.
 func (r *servers) connect(ctx context.Context) error {

@@ -75,7 +75,7 @@ func (r *run) prepare(ctx context.Context) error {
 	if err := r.provision(ctx); err != nil {
 		return err
 	}
-	if err := r.startService(ctx); err != nil { // first, since it may declare the queue that instances look for
+	if err := r.system().start(ctx, r); err != nil { // first, since it may declare the queue that instances look for
 		return errors.Join(err, r.remove())
 	}
 	if err := r.verifyInstances(ctx); err != nil {
@@ -96,9 +96,7 @@ func (r *run) measure(ctx context.Context) (*result.Result, error) {
 		return nil, environment("interrupted before the first message")
 	}
 	r.audit()
-	if w := r.watcher.Load(); w != nil && !r.o.Unobserved {
-		r.History = w.History(&r.Outcome)
-	}
+	r.History = r.system().history(r)
 	res, err := r.result()
 	if err == nil && r.o.Judged != nil {
 		r.o.Judged(context.WithoutCancel(ctx), res, r.left())

@@ -14,30 +14,10 @@ import (
 	"spillway/internal/profile"
 )
 
-// startService starts the user's own service, where the profile has one, and returns when it is ready. The run's clock starts after that.
-func (r *run) startService(ctx context.Context) error {
-	p := &r.o.Profile.Service
-	if !p.Given() {
-		return nil
-	}
+// serviceConfig returns the settings that every user's service has.
+func (r *run) serviceConfig() (service.Config, error) {
 	ready, err := r.readiness()
-	if err != nil {
-		return err
-	}
-	c := service.Config{Command: p.Command, Dir: r.dir, Ready: ready, Say: r.say}
-	if r.plan.InUse { // none of its processes is the run's
-		r.say("service: whoever consumes %s", profile.Printable(p.Queue))
-	} else {
-		if err := r.ownProcesses(&c); err != nil {
-			return err
-		}
-		if err := r.runSetupCommand(ctx, c.Env); err != nil {
-			return err
-		}
-		r.say("service: %d of %s", p.Count, filepath.Base(p.Command[0]))
-	}
-	r.service, err = r.startAndCheck(ctx, c)
-	return err
+	return service.Config{Command: r.o.Profile.Service.Command, Dir: r.dir, Ready: ready, Say: r.say}, err
 }
 
 // runSetupCommand runs setup.command, if the profile has one, with the service's environment.
@@ -117,7 +97,7 @@ func healthy(ctx context.Context, address string) error {
 }
 
 // addService adds the user's own service in place of workers, and what watches it.
-func (r *run) addService() error {
+func (r *run) addService(vhost *service.Vhost) error {
 	c := service.WatcherConfig{Service: r.service, Done: r.done(), Base: r.base, Observer: r.workObserver(), Plan: r.plan, Lies: r.ledger.Lies}
 	records, observed := r.ledger.(*ledger.Ledger)
 	if observed && r.tap != nil {
@@ -129,7 +109,7 @@ func (r *run) addService() error {
 	}
 	r.watcher.Store(watcher)
 	queues := service.NewQueues(service.QueuesConfig{
-		Run: r.o.RunID, Plan: r.plan, Base: r.base, Observer: watcher.Parking(), Lies: watcher.Lies, Site: r.site, Vhost: r.newVhost(),
+		Run: r.o.RunID, Plan: r.plan, Base: r.base, Observer: watcher.Parking(), Lies: watcher.Lies, Site: r.site, Vhost: vhost,
 		Peek: r.peek(), Parked: r.before.ready[r.plan.Parking],
 	})
 	r.workers = workergroup.GroupOf(r.service)

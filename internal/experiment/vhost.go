@@ -16,10 +16,10 @@ import (
 	"spillway/internal/ledger"
 )
 
-// newVhost returns what watches every queue of a service that the run starts; nil for a running service, whose virtual host has the queues of others.
+// newVhost returns what watches every queue of a service that the run starts; nil if the broker cannot list them.
 func (r *run) newVhost() *service.Vhost {
 	site, lists := r.site.(service.VhostSite)
-	if !lists || r.plan.InUse {
+	if !lists {
 		return nil
 	}
 	c := service.VhostConfig{Run: r.o.RunID, Site: site, Work: r.plan.Work, Named: r.namedQueues(), Load: sync.OnceValue(r.loadRoutes), Unacked: r.exactUnacked}

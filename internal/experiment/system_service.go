@@ -1,0 +1,146 @@
+package experiment
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"time"
+
+	"spillway/internal/cleanup"
+	"spillway/internal/experiment/service"
+	"spillway/internal/ledger"
+	"spillway/internal/profile"
+	"spillway/internal/verdict"
+)
+
+// userService has the steps that a started and a running service share.
+type userService struct{}
+
+// partsWith returns the parts of a run whose queues are watched by the result of vhost, which may be nil.
+func (userService) partsWith(r *run, vhost func() *service.Vhost) []func() error {
+	addService := func() error { return r.addService(vhost()) }
+	return []func() error{r.addMonitor, r.addFaults, r.addTraces, r.addJournal, r.addDiagnosis, addService, r.addLoad}
+}
+
+// unseenFor is the delay of the broker's count of unacked messages.
+func (userService) unseenFor(*run) time.Duration { return service.StatisticsWithin }
+
+func (userService) gaps(r *run) ledger.Gaps {
+	gaps := ledger.NoHandlers | ledger.NoInternals
+	if r.tap == nil || r.o.Unobserved || r.wireIncomplete() != "" {
+		gaps |= ledger.NoDeliveries | ledger.NoAcks
+	}
+	if r.o.Profile.Service.Unchecked() {
+		gaps |= ledger.NoEffects
+	}
+	return gaps
+}
+
+func (userService) polled() bool { return true }
+
+// connections is 0: the service was ready before the parts were made.
+func (userService) connections(*run) int { return 0 }
+
+// serve never leaves the queues unattended, since processes that are not the run's may go on.
+func (userService) serve(hard context.Context, r *run) error { return r.workers.Run(hard) }
+
+// readDatabase only waits for it: the watcher's audit runs the profile's queries.
+func (userService) readDatabase(ctx context.Context, r *run, truth *ledger.Truth) {
+	if err := r.awaitDatabase(ctx); err != nil && !errors.Is(err, errNoDatabase) {
+		truth.UnreadDatabase(err.Error())
+	}
+}
+
+func (userService) history(r *run) *ledger.History {
+	if r.o.Unobserved {
+		return nil
+	}
+	return r.watcher.Load().History(&r.Outcome)
+}
+
+// startedService is a user's service whose processes, virtual host and database are the run's.
+type startedService struct{ userService }
+
+func (startedService) openDatabase(ctx context.Context, r *servers) (database, error) {
+	name := schemaPrefix + r.o.RunID
+	r.inDatabase = cleanup.Resource{Database: name}
+	return r.openServiceDatabase(ctx, name)
+}
+
+func (startedService) makePlan(ctx context.Context, r *run) error { return r.planDefined(ctx) }
+
+func (startedService) start(ctx context.Context, r *run) error {
+	c, err := r.serviceConfig()
+	if err != nil {
+		return err
+	}
+	if err := r.ownProcesses(&c); err != nil {
+		return err
+	}
+	if err := r.runSetupCommand(ctx, c.Env); err != nil {
+		return err
+	}
+	r.say("service: %d of %s", c.Count, filepath.Base(c.Command[0]))
+	r.service, err = r.startAndCheck(ctx, c)
+	return err
+}
+
+func (s startedService) parts(r *run) []func() error { return s.partsWith(r, r.newVhost) }
+
+func (startedService) path(r *run) *path {
+	p := r.plannedPath()
+	if vhost := r.vhost(); vhost != nil {
+		p.ready = func(ctx context.Context) (int, error) { return r.pendingIn(ctx, vhost) }
+		p.parked = func(ctx context.Context) int { return r.parkedIn(ctx, vhost) }
+	}
+	return p
+}
+
+func (startedService) readQueues(ctx context.Context, r *run, truth *ledger.Truth) {
+	if vhost := r.vhost(); vhost != nil {
+		r.readVhost(ctx, vhost, truth)
+		return
+	}
+	r.readBroker(ctx, truth)
+}
+
+func (startedService) warn(*run, *verdict.Findings) {}
+
+// runningService is a user's service that already runs, with queues and a database that others use. The run changes nothing there.
+type runningService struct{ userService }
+
+func (runningService) openDatabase(ctx context.Context, r *servers) (database, error) {
+	return r.openDatabaseInUse(ctx)
+}
+
+func (runningService) makePlan(ctx context.Context, r *run) (err error) {
+	r.plan, err = r.planInUse(ctx, r.servicePath())
+	return err
+}
+
+func (runningService) start(ctx context.Context, r *run) error {
+	c, err := r.serviceConfig()
+	if err != nil {
+		return err
+	}
+	r.say("service: whoever consumes %s", profile.Printable(r.o.Profile.Service.Queue))
+	r.service, err = r.startAndCheck(ctx, c)
+	return err
+}
+
+// parts watches only the plan's queues, since the virtual host has those of others.
+func (s runningService) parts(r *run) []func() error {
+	return s.partsWith(r, func() *service.Vhost { return nil })
+}
+
+func (runningService) path(r *run) *path {
+	p := r.plannedPath()
+	p.shared = true
+	return p
+}
+
+func (runningService) readQueues(ctx context.Context, r *run, truth *ledger.Truth) {
+	r.readInUse(ctx, truth)
+}
+
+func (runningService) warn(r *run, f *verdict.Findings) { r.warnInUse(f) }

@@ -1,0 +1,92 @@
+package experiment
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/cleanup"
+	"spillway/internal/ledger"
+	"spillway/internal/postgres"
+	"spillway/internal/verdict"
+)
+
+// builtInWorkers are spillway's own, on queues and a schema that the run makes. They report every step themselves.
+type builtInWorkers struct{}
+
+func (builtInWorkers) openDatabase(ctx context.Context, r *servers) (database, error) {
+	name := schemaPrefix + r.o.RunID
+	r.inDatabase = cleanup.Resource{Schema: name}
+	db, err := postgres.Open(ctx, r.databaseConfig(name, DatabaseConnections(r.o.Profile), "spillway"))
+	if err != nil {
+		return nil, environment("database: %w", err)
+	}
+	return db, nil
+}
+
+func (builtInWorkers) makePlan(_ context.Context, r *run) (err error) {
+	r.plan, err = r.broker.Plan(r.brokerAt, r.topologySettings())
+	switch {
+	case errors.Is(err, broker.ErrUnavailable), errors.Is(err, errors.ErrUnsupported):
+		return environment("%w", err)
+	case err != nil:
+		return fmt.Errorf("topology: %w", err)
+	default:
+		return nil
+	}
+}
+
+// start does nothing: the workers are a part, and connect with the load.
+func (builtInWorkers) start(context.Context, *run) error { return nil }
+
+func (builtInWorkers) parts(r *run) []func() error {
+	return []func() error{
+		r.addMonitor,
+		r.addInventory, // some of it hears what workers do
+		r.addFaults,
+		r.addTraces, // they hear of load and workers
+		r.addJournal,
+		r.addErrors,
+		r.addWorkers,
+		r.addLoad,
+	}
+}
+
+func (builtInWorkers) unseenFor(r *run) time.Duration { return r.plan.LongestDelayed() }
+
+func (builtInWorkers) gaps(*run) ledger.Gaps { return 0 }
+
+func (builtInWorkers) polled() bool { return false }
+
+func (builtInWorkers) connections(r *run) int {
+	n := r.workers.Connections()
+	if p := r.o.Profile; p.RelaysEvents() {
+		n += p.Inbox.Events.Relays
+	}
+	if r.plan.Subscriber != "" {
+		n++
+	}
+	return n
+}
+
+func (builtInWorkers) serve(hard context.Context, r *run) error {
+	defer r.unattended.Store(true)
+	return r.workers.Run(hard)
+}
+
+func (builtInWorkers) path(r *run) *path { return r.plannedPath() }
+
+func (builtInWorkers) readDatabase(ctx context.Context, r *run, truth *ledger.Truth) {
+	r.noteStillness(ctx)
+	r.readInbox(ctx, truth)
+}
+
+func (builtInWorkers) readQueues(ctx context.Context, r *run, truth *ledger.Truth) {
+	r.readBroker(ctx, truth)
+}
+
+func (builtInWorkers) history(*run) *ledger.History { return nil }
+
+func (builtInWorkers) warn(r *run, f *verdict.Findings) { r.warnIsolation(f) }

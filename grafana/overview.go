@@ -142,7 +142,7 @@ func errorShare() panel {
 func messageRetries() panel {
 	return graph{
 		title: "Retries per message", axis: "retries", unit: units.Short,
-		needs: retryReturns, empty: "No retries seen. Those of your own service are not counted by message.",
+		needs: retryReturns, empty: "No retries seen. Those of a service observed from outside are not measured.",
 		about: "Of the messages that were done in this moment. At the limit of attempts a message is parked.",
 		series: []series{
 			{"mean", mean("spillway_message_retries")},

@@ -69,11 +69,11 @@ func (r *run) openMonitor() error {
 	return err
 }
 
-// order is 1 for a part that reports after all others: traces that are made when the run is over are no cost of its messages, and whether the clocks of
+// order is 1 for a part that reports after all others: traces and timelines that are made when the run is over are no cost of its messages, and whether the clocks of
 // other instances spoil latencies shows when these are known.
 func order(p part.Part) int {
 	switch p.(type) {
-	case *tracing.Traces, *instances.Lead:
+	case *tracing.Traces, *journalPart, *instances.Lead:
 		return 1
 	default:
 		return 0

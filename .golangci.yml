@@ -770,7 +770,7 @@ linters:
           deny: [{ pkg: github.com/rabbitmq/amqp091-go, desc: speak the port in internal/broker }]
         who-knows-brokers:
           list-mode: lax
-          files: ["**/*.go", "!**/internal/broker/**", "!**/tools/**", "!$test"]
+          files: ["**/*.go", "!**/internal/broker/**", "!**/internal/wiretap/**", "!**/tools/**", "!$test"]
           deny:
             - { pkg: spillway/internal/broker/rabbit, desc: open a broker with internal/broker/open }
             - { pkg: spillway/internal/broker/jetstream, desc: the same }

@@ -37,6 +37,7 @@ func (r *Recorder) Diagnose(a Audit) []Diagnosis {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	j := &join{Recorder: r, audit: a, waiting: map[string]int64{}, explained: map[int64]bool{}}
+	j.countOutputs()
 	for e := range a.Exceptions {
 		j.add(e)
 	}
@@ -72,9 +73,10 @@ type join struct {
 
 	audit     Audit
 	groups    [causes]group
-	waiting   map[string]int64 // stuck messages without a cause of their own, by queue
-	explained map[int64]bool   // messages of loops that have a cause
-	refusals  int64            // valid messages without an effect whose first delivery was their last
+	waiting   map[string]int64     // stuck messages without a cause of their own, by queue
+	explained map[int64]bool       // messages of loops that have a cause
+	outputs   [maxPlaces + 1]int64 // by route: messages that were published to it, and took effect at their only delivery
+	refusals  int64                // valid messages without an effect whose first delivery was their last
 }
 
 // group is the messages with one cause.
@@ -86,6 +88,28 @@ type group struct {
 	queue    *queue
 	route    *route
 	several  bool // they are from more than that queue or route
+}
+
+// outputAt is the number of sound messages that makes their route one of output events, which reuse the id of their message. A retry route may have
+// a few: those whose commit succeeded with an error.
+const outputAt = 10
+
+func (j *join) countOutputs() {
+	for _, t := range j.trails.All() {
+		if !t.has(deliveredAgain) {
+			j.outputs[t.route]++
+		}
+	}
+	for e := range j.audit.Exceptions {
+		if t := j.trails.At(e.Seq); !t.has(deliveredAgain) {
+			j.outputs[t.route]--
+		}
+	}
+}
+
+// copied reports whether the service published the message again after its last delivery, and not just an event about it.
+func (j *join) copied(t *trail) bool {
+	return t.copy == copyNacked || t.copy != noCopy && j.outputs[t.route] < outputAt
 }
 
 func (j *join) note(c cause, seq int64, t *trail) *group {
@@ -163,7 +187,7 @@ func (j *join) whyLost(seq int64, t *trail) cause {
 		return lostInCrashLoop
 	case !t.has(acked | autoAcked):
 		return unknown // the broker still had it
-	case t.copy != noCopy:
+	case j.copied(t):
 		return j.whyCopyLost(t)
 	case t.has(autoAcked):
 		return lostByAutoAck
@@ -233,7 +257,7 @@ func (j *join) addParked(seq int64, t *trail) {
 	switch {
 	case t.has(released) && j.crashed(t) && j.audit.Exits >= crashAt:
 		j.addLooping(parkedAfterCrashLoop, seq, t)
-	case t.has(ackedUnconfirmed) && !t.has(ackedEarly):
+	case t.has(ackedUnconfirmed) && !t.has(ackedEarly) && j.copied(t):
 		j.note(ackedBeforeConfirm, seq, t)
 	}
 }

@@ -190,6 +190,25 @@ func TestDiagnose(t *testing.T) {
 	}
 }
 
+func TestAnOutputEventIsNoRetryCopy(t *testing.T) {
+	t.Parallel()
+	r := play(t, true, "consume")
+	for seq := range int64(outputAt + 1) {
+		for _, e := range []wiretap.Event{steps["deliver"], steps["publish"], steps["ack"]} {
+			e.Seq, e.Queue = seq, "orders"
+			r.Observe(&e)
+		}
+	}
+	for want, a := range map[string]Audit{
+		result.CodeAckedWithoutEffect: audit(ledger.Lost),
+		result.CodeRetryUnroutable:    audit(slices.Repeat([]ledger.Problem{ledger.Lost}, outputAt)...),
+	} {
+		if got := r.Diagnose(a); len(got) != 1 || got[0].Code != want {
+			t.Errorf("got %q, want %s", lines(got), want)
+		}
+	}
+}
+
 func TestEveryCauseHasACodeACountAndARemedy(t *testing.T) {
 	t.Parallel()
 	j := &join{}

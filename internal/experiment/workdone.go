@@ -143,7 +143,8 @@ func (r *run) awaitAcks(ctx context.Context) {
 	default:
 		ctx, cancel := context.WithTimeout(ctx, max(ackGrace, r.o.Profile.Drain.Timeout))
 		defer cancel()
-		for recorder.Busy(time.Now(), ackGrace) && broker.Wait(ctx, ackPoll) { //nolint:revive // the condition does the waiting
+		for ctx.Err() == nil && recorder.Busy(time.Now(), ackGrace) {
+			broker.Wait(ctx, ackPoll)
 		}
 	}
 	recorder.Stopping(time.Now(), ackGrace)

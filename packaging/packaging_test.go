@@ -108,7 +108,7 @@ var sourceOnly = regexp.MustCompile(`^(internal/|docker-compose.yml$)`)
 func checkManual(t *testing.T, prefix string) {
 	t.Helper()
 	docs := filepath.Join(prefix, "share/doc/spillway")
-	for _, example := range []string{"inventory", "inventory-python"} {
+	for _, example := range []string{"inventory", "inventory-python", "spring", "celery", "dramatiq", "nestjs", "watermill"} {
 		run(t, nil, filepath.Join(prefix, "bin/spillway"), "profile", "validate", filepath.Join(docs, "examples", example, "spillway.yaml"))
 	}
 	pages := append(must.Get(fs.Glob(os.DirFS(docs), "docs/*.md"))(t), "README.md", "METRICS.md")

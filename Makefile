@@ -10,7 +10,7 @@ WEB := internal/web/node_modules/.package-lock.json
 LINT := go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./...
 
 .DEFAULT_GOAL := help
-.PHONY: help build needs install uninstall package web setup bench calibrate bench-self peers bench-memory growth gate-builds answers gate-power check-search validate-plan study study-brokers test test-needs test-all test-java test-again verify schema released metrics dashboards lint vuln fmt fmt-check tidy-check api api-data smoke drills drills-random drills-nightly drills-jetstream compose-nightly workflows-nightly machines-nightly kube clean
+.PHONY: help build needs install uninstall package web setup bench calibrate bench-self peers bench-memory growth gate-builds answers gate-power check-search validate-plan study study-brokers test test-needs test-all test-java test-again verify schema released metrics dashboards lint vuln fmt fmt-check tidy-check api api-data smoke drills drills-random drills-nightly drills-jetstream frameworks-nightly compose-nightly workflows-nightly machines-nightly kube clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-17s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -95,7 +95,7 @@ test: setup ## run the unit tests and the main paths on real RabbitMQ and Postgr
 test-needs: # before the build and the downloads, which take longer
 	@tools/test-needs.sh
 
-test-all: test-needs setup $(WEB) ## run every test: also race detector, browser, Python, other brokers, long scenarios (TESTFLAGS=-v)
+test-all: test-needs setup $(WEB) ## run every test: also race detector, browser, Spring, Python, other brokers, long scenarios (TESTFLAGS=-v)
 	@failed=0; tools/test.sh all $(TESTFLAGS) || failed=1; tools/test-host.sh || failed=1; exit $$failed
 
 test-java: setup ## only the tests of Kafka and SQS, whose servers run on Java: 0.3 GB more
@@ -125,9 +125,10 @@ metrics: ## write the table of METRICS.md from the code
 dashboards: ## write grafana/dashboards from the code
 	go test ./grafana -count=1 -update
 
-lint: ## golangci-lint, hadolint and actionlint, pinned
+lint: ## golangci-lint, hadolint, actionlint and the linters of the examples, pinned
 	$(LINT)
 	cd tools/api && $(LINT)
+	@tools/examples.sh lint $(LINT)
 	@tools/hadolint.sh
 	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 docs/gate-workflow.yml
 
@@ -163,6 +164,9 @@ drills-jetstream: setup ## steady, outage and fifty random drills on NATS JetStr
 	bin/spillway run outage --broker jetstream --quiet
 	bin/spillway drill --random $(or $(N),50) --seed $(or $(SEED),1) --broker jetstream --quiet --again 1 --junit results/drills-jetstream.xml \
 		--set workers.ack=after-commit --set 'thresholds=[messages.lost==0, messages.duplicate_effects==0]'
+
+frameworks-nightly: setup ## six set-ups of five frameworks in four scenarios, each compared with the service's own log; the whole drill suite
+	@tools/test-frameworks.sh
 
 compose-nightly: setup ## bring the compose file up ten times, each time with a run, on Docker or Podman: ten minutes
 	@tools/compose.sh 10

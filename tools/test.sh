@@ -148,7 +148,7 @@ if [ "$tier" = short ]; then
 		Left to make test-all:
 		  the race detector
 		  pages in a browser, and their bundle (Chromium, Node.js)
-		  services and effects in Python
+		  services and effects in Python; the Spring and Celery examples
 		  other brokers: NATS JetStream, Kafka, SQS
 		  long scenarios: most faults and defects, clusters, dashboards, example workflows
 		  servers on PATH, from conda-forge

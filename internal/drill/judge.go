@@ -150,10 +150,28 @@ func (t *Trial) copiesTo(queue string) (n int64) {
 }
 
 func (t *Trial) stalled() string {
-	if stuck := t.stuck(); stuck > 0 {
-		return fmt.Sprintf("%s still queued %v after the load: the service does not finish them; see service-1.log", count(stuck, "message"), t.Profile.Drain.Timeout)
+	stuck := t.stuck()
+	if stuck == 0 {
+		return ""
 	}
-	return ""
+	what := fmt.Sprintf("%s still queued %v after the load: ", count(stuck, "message"), t.Profile.Drain.Timeout)
+	if prefetch := t.prefetchOfRetries(); prefetch > 0 {
+		return what + fmt.Sprintf("retries that are not due yet fill the prefetch of %d; let retries wait in a queue of their own", prefetch)
+	}
+	return what + "the service does not finish them; look for the cause in service-1.log in the drill's directory"
+}
+
+// prefetchOfRetries returns the prefetch of a consumer that held as many deliveries at its end, after publishing as many retries to its own queue; else 0.
+func (t *Trial) prefetchOfRetries() int {
+	if t.Result.Service == nil {
+		return 0
+	}
+	for _, c := range t.Result.Service.Consumers {
+		if c.Prefetch > 0 && min(c.Released, t.copiesTo(c.Queue)) >= int64(c.Prefetch) {
+			return c.Prefetch
+		}
+	}
+	return 0
 }
 
 // maxPoisonDeliveries is more than a back-off allows during a drill: one that doubles from 0.1 s needs 50 s for as many.

@@ -80,6 +80,11 @@ func TestJudge(t *testing.T) {
 			leave(m, 150, "work", result.RoleWork)
 			t.Result.Service.Publishes = []result.ServicePublishes{{RoutingKey: "work", Published: 150}}
 		}, Pass, "150 still waiting"},
+		"retries block the work queue": {databaseOutage, func(t *Trial, m *result.Messages, _ *verdict.Findings) {
+			leave(m, 396, "work", result.RoleWork)
+			t.Result.Service.Publishes = []result.ServicePublishes{{RoutingKey: "work", Published: 18}}
+			t.Result.Service.Consumers = []result.ServiceConsumer{{Queue: "work", Prefetch: 8, Released: 8}}
+		}, Fail, "fill the prefetch of 8"},
 		"a slow service": {steadyLoad, func(t *Trial, m *result.Messages, _ *verdict.Findings) {
 			leave(m, 150, "work", result.RoleWork)
 			t.Working = true

@@ -56,6 +56,9 @@ func (r *Runner) entries() []fault.Entry {
 		if held, holds := e.Fault.(*fault.HeldFault); holds && held.Server != "" {
 			e.Server = held.Server
 		}
+		if f.Kind == profile.FaultServiceLostAck { // it waits for acks, which a service that is killed meanwhile does not send
+			e.Server = profile.FaultServiceKill + " " + f.Target
+		}
 		entries = append(entries, e)
 	}
 	return entries

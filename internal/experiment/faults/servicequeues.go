@@ -45,7 +45,8 @@ type blockWatch struct {
 	countsRejects bool // a reject without requeue sends a message to the queues
 	depths        func(ctx context.Context) (map[string]int, error)
 
-	routes      atomic.Pointer[[]topology.Binding] // to the queues; nil while they are not blocked
+	routes      atomic.Pointer[[]topology.Binding] // to the queues; nil outside the fault
+	blocked     atomic.Bool                        // all queues are; blocking many takes a while
 	refused     atomic.Int64                       // nacked or returned
 	unconfirmed atomic.Int64                       // sent in a way that has no response
 	missing     atomic.Int64                       // of the unconfirmed, those that did not arrive
@@ -60,7 +61,9 @@ func (w *blockWatch) Observe(e *wiretap.Event) {
 	switch {
 	case e.Kind == wiretap.Rejected && !e.Requeue && w.countsRejects,
 		e.Kind == wiretap.Published && !e.Confirming && mayRoute(*routes, e):
-		w.unconfirmed.Add(1)
+		if w.blocked.Load() {
+			w.unconfirmed.Add(1)
+		}
 	case (e.Kind == wiretap.Nacked || e.Kind == wiretap.Returned) && mayRoute(*routes, e):
 		w.refused.Add(1)
 	}
@@ -84,12 +87,14 @@ func (w *blockWatch) hold(blocker admin.Blocker) holdFunc {
 			}
 			routes = append(routes, bindings...)
 		}
+		w.routes.Store(&routes)
 		unblock, err := blocker.Block(w.queues).Hold(ctx)
 		if err != nil {
+			w.routes.Store(nil)
 			return nil, err
 		}
 		start, startErr := w.depth(ctx)
-		w.routes.Store(&routes)
+		w.blocked.Store(true)
 		return func(ctx context.Context) error {
 			w.routes.Store(nil)
 			broker.Wait(ctx, arrivalGrace)

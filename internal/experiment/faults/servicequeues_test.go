@@ -16,11 +16,14 @@ import (
 )
 
 // blockable is a broker whose queues are bound to the exchange "errors" with the key "error".
-type blockable struct{ admin.Breakable }
+type blockable struct {
+	admin.Breakable
+	whileBlocking func()
+}
 
-func (blockable) Block([]string) admin.Disruption {
+func (b blockable) Block([]string) admin.Disruption {
 	nothing := func(context.Context) error { return nil }
-	return admin.Disruption{Hold: admin.Hold(nothing, nothing), Ping: nothing}
+	return admin.Disruption{Hold: admin.Hold(func(context.Context) error { b.whileBlocking(); return nil }, nothing), Ping: nothing}
 }
 
 func (blockable) BindingsOf(_ context.Context, queue string) ([]topology.Binding, error) {
@@ -35,7 +38,7 @@ func TestBlockedQueueEvidence(t *testing.T) {
 		arrived              int
 		refused, notEnqueued float64
 	}{
-		"a nacked copy":                {event: wiretap.Event{Kind: wiretap.Nacked, RoutingKey: "parking"}, refused: 1},
+		"a nacked copy":                {event: wiretap.Event{Kind: wiretap.Nacked, RoutingKey: "parking"}, refused: 2},
 		"a nack from another queue":    {event: wiretap.Event{Kind: wiretap.Nacked, RoutingKey: "other"}},
 		"a copy without confirms":      {event: published, notEnqueued: 1},
 		"a copy that arrived anyway":   {event: published, arrived: 1},
@@ -46,9 +49,10 @@ func TestBlockedQueueEvidence(t *testing.T) {
 		"a message that is not a copy": {event: wiretap.Event{Kind: wiretap.Nacked, RoutingKey: "parking", Seq: envelope.NoSeq}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			depth := 3
-			r := New(Config{
-				Profile: &profile.Profile{Service: profile.UserService{Queue: "q"}}, Plan: &topology.Plan{Parking: "parking"}, Broker: blockable{}, Tap: &wiretap.Proxy{},
+			var r *Runner
+			depth, b := 3, blockable{whileBlocking: func() { r.watchers[0].Observe(&row.event) }} // only a nack proves anything then
+			r = New(Config{
+				Profile: &profile.Profile{Service: profile.UserService{Queue: "q"}}, Plan: &topology.Plan{Parking: "parking"}, Broker: b, Tap: &wiretap.Proxy{},
 				Depths: func(context.Context) (map[string]int, error) { return map[string]int{"parking": depth}, nil },
 			})
 			f := r.parkingUnavailable(profile.Fault{Kind: profile.FaultParkingUnavailable})
@@ -79,5 +83,13 @@ func TestBlockingQueuesIsUnavailable(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want a mention of %s", row.kind, err, want)
 		}
+	}
+}
+
+func TestAKillWaitsForALostAck(t *testing.T) {
+	t.Parallel()
+	p := &profile.Profile{Faults: []profile.Fault{{Kind: profile.FaultServiceLostAck}, {Kind: profile.FaultServiceKill}}}
+	if e := New(Config{Profile: p, Plan: &topology.Plan{}, Service: readyService{}}).entries(); e[0].Server != e[1].Server {
+		t.Errorf("the faults wait for %q and %q, want the same", e[0].Server, e[1].Server)
 	}
 }

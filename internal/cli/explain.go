@@ -63,13 +63,15 @@ func explanationOf(res *result.Result, ids []string) (document any, text string,
 		if err != nil {
 			return nil, "", err
 		}
-		return s, s.Text(res.Dir), nil
+		text = s.Text(res.Dir)
+		return s, text, nil
 	}
 	e, err := journal.Explain(res, ids[0])
 	if err != nil {
 		return nil, "", err
 	}
-	return e, e.Text(), nil
+	text = e.Text()
+	return e, text, nil
 }
 
 // completeExplain completes the directory of a run, and then the first ids of each problem.

@@ -217,8 +217,8 @@ func (r *run) takePlace() error {
 	}
 	logs, _ := fs.Glob(os.DirFS(r.o.Dir), result.DirStackLogs+"/*.log") // the pattern is sound
 	old, _ := fs.Glob(os.DirFS(r.o.Dir), service.Logs)                  // the same
-	old = append(old, result.FileReport)                                // this run's is made when all else is there
-	old = append(old, journal.FileMessages, journal.FileTimelines)      // this run may have none
+	// This run's report is made last, and it may have no journal.
+	old = append(old, result.FileReport, journal.FileMessages, journal.FileTimelines)
 	for _, name := range append(old, slices.DeleteFunc(logs, func(name string) bool { return !isServerLog(name) })...) {
 		if err := os.Remove(filepath.Join(r.o.Dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err

@@ -74,6 +74,7 @@ func TestAccountCoversTheVirtualHost(t *testing.T) {
 		{shape: "in-a-row", sets: []string{cutShort}, exit: 3, want: fates{applied: 90, queued: 10}, queues: "second work"},
 		{shape: "downstream", want: fates{applied: 100}, drained: true},
 		{shape: "events", exit: 4, want: fates{applied: 90, lost: 10}, drained: true},
+		{shape: "refusal-events", exit: 5, want: fates{applied: 90, notAudited: 10}, unreadable: `queue "events" has the ids of 10 handled and 10 unhandled`},
 		{shape: "subscriber", sets: []string{cutShort, "message.exchange=amq.direct"}, exit: 4, want: fates{applied: 10, lost: 90}},
 		{shape: "empty-exclusive", sets: []string{cutShort}, exit: 4, want: fates{applied: 90, lost: 10}},
 		{shape: "stream", sets: []string{cutShort}, exit: 5, want: fates{applied: 90, notAudited: 10}, unreadable: `queue "errors", which is a stream`},

@@ -126,14 +126,14 @@ type vhostReading struct {
 	truth  *ledger.Truth
 	queues map[string]service.Queue
 	noted  map[string]int  // by queue, the number of messages that the truth knows of
-	output map[string]bool // parking queues that hold output events
+	output map[string]bool // parking queues that hold output events, or may
 }
 
 func (r *vhostReading) note(found map[string][]admin.Stored) {
 	for name, messages := range found {
 		q := r.queues[name]
 		if r.noted[name] == 0 && len(messages) > 0 && q.Role == ledger.InParking && !q.OnPath {
-			r.output[name] = r.overlap(messages).IsOutput()
+			r.classify(name, r.overlap(messages))
 		}
 		for _, m := range messages[r.noted[name]:] {
 			if seq := m.Sequence(r.run.o.RunID); r.isMessage(&q, seq) {
@@ -141,6 +141,15 @@ func (r *vhostReading) note(found map[string][]admin.Stored) {
 			}
 		}
 		r.noted[name] = len(messages)
+	}
+}
+
+func (r *vhostReading) classify(queue string, o service.Overlap) {
+	content := o.Content()
+	r.output[queue] = content != service.Copies
+	if content == service.Ambiguous && o.Unhandled > 0 {
+		r.truth.Silent(fmt.Sprintf("queue %q has the ids of %d handled and %d unhandled messages, so the latter are parked there, or lost after an output event; "+
+			"if it is a parking queue, name it in service.parking", queue, o.Handled, o.Unhandled))
 	}
 }
 

@@ -121,9 +121,29 @@ type Overlap struct {
 	Repeats            int64 // repeated publishes and deliveries, each of which can leave a parked copy of a handled message
 }
 
-// IsOutput reports whether the queue holds the service's output events. The event of a message that was not handled then does not make it a
-// parked one. In doubt it is a parking queue, so that no message is lost by mistake.
-func (o Overlap) IsOutput() bool {
-	nearlyAll := 10*o.Handled >= 9*o.AllHandled
-	return o.Handled >= minEvents && (nearlyAll || o.Handled > o.Unhandled && o.Handled > 2*o.Repeats)
+// Content is what the ids in a parking queue off the path stand for.
+type Content uint8
+
+// The contents.
+const (
+	// Copies: parked messages. Repeats explain the handled ones among them.
+	Copies Content = iota
+	// OutputEvents: the service publishes one for every message. That of an unhandled message does not make it a parked one.
+	OutputEvents
+	// Ambiguous: events about some messages, such as refusals, or parked messages of which some are also recorded as handled.
+	Ambiguous
+)
+
+// Content tells what the queue holds.
+func (o Overlap) Content() Content {
+	switch {
+	case o.Handled < minEvents:
+		return Copies
+	case 10*o.Handled >= 9*o.AllHandled:
+		return OutputEvents
+	case o.Handled > 2*o.Repeats:
+		return Ambiguous
+	default:
+		return Copies
+	}
 }

@@ -50,19 +50,19 @@ func TestQueueRoles(t *testing.T) {
 	}
 }
 
-func TestOverlap_IsOutput(t *testing.T) {
+func TestOverlap_Content(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		Overlap
-		want bool
+		want Content
 	}{
-		"an event for each message":            {Overlap{Handled: 90, Unhandled: 10, AllHandled: 90, Repeats: 500}, true},
-		"an event for each refusal":            {Overlap{Handled: 20, Unhandled: 1, AllHandled: 400}, true},
-		"an error queue":                       {Overlap{Unhandled: 10, AllHandled: 90}, false},
-		"parked copies of replayed messages":   {Overlap{Handled: 40, Unhandled: 5, AllHandled: 400, Repeats: 80}, false},
-		"too few handled messages to conclude": {Overlap{Handled: 2, Unhandled: 1, AllHandled: 2}, false},
+		"an event for each message":            {Overlap{Handled: 90, Unhandled: 10, AllHandled: 90, Repeats: 500}, OutputEvents},
+		"an event for each refusal":            {Overlap{Handled: 20, Unhandled: 1, AllHandled: 400}, Ambiguous},
+		"an error queue":                       {Overlap{Unhandled: 10, AllHandled: 90}, Copies},
+		"parked copies of replayed messages":   {Overlap{Handled: 40, Unhandled: 5, AllHandled: 400, Repeats: 80}, Copies},
+		"too few handled messages to conclude": {Overlap{Handled: 2, Unhandled: 1, AllHandled: 2}, Copies},
 	} {
-		if got := tt.IsOutput(); got != tt.want {
+		if got := tt.Content(); got != tt.want {
 			t.Errorf("%s: %v, want %v", name, got, tt.want)
 		}
 	}

@@ -19,8 +19,9 @@ import (
 type Vhost struct {
 	cfg VhostConfig
 
-	wire     sync.Mutex      // guards the next two; never held during I/O
+	wire     sync.Mutex      // guards the next three; never held during I/O
 	consumed map[string]bool // queues that had a consumer
+	carried  map[string]bool // queues that delivered a message of the run
 	declared bool            // the service has declared a queue since the last listing
 
 	mu        sync.Mutex // guards all below, and is held during a poll
@@ -29,8 +30,8 @@ type Vhost struct {
 	last      Census
 	polledAt  time.Time
 	took      time.Duration      // the last poll
-	transient map[string]int     // messages in exclusive and auto-delete queues at the last poll
-	deleted   map[string]int     // those of them that were gone at the next, and were not empty
+	transient map[string]bool    // exclusive and auto-delete queues that had messages at the last poll, or were about to get some
+	deleted   map[string]bool    // those of them that were gone at the next
 	peeked    map[string]peeking // queues that the run itself has consumed
 }
 
@@ -71,7 +72,7 @@ type peeking struct {
 
 // NewVhost returns a Vhost. It asks the broker nothing yet.
 func NewVhost(cfg VhostConfig) *Vhost {
-	return &Vhost{cfg: cfg, consumed: map[string]bool{}, transient: map[string]int{}, deleted: map[string]int{}, peeked: map[string]peeking{}}
+	return &Vhost{cfg: cfg, consumed: map[string]bool{}, carried: map[string]bool{}, transient: map[string]bool{}, deleted: map[string]bool{}, peeked: map[string]peeking{}}
 }
 
 // Observe implements wiretap.Observer. The wire also shows consumers between two polls, and basic.get.
@@ -85,6 +86,9 @@ func (v *Vhost) Observe(e *wiretap.Event) {
 		v.declared = true
 	} else {
 		v.consumed[e.Queue] = true
+	}
+	if e.Kind == wiretap.Delivered && e.Seq >= 0 {
+		v.carried[e.Queue] = true
 	}
 }
 
@@ -111,7 +115,6 @@ func (v *Vhost) Poll(ctx context.Context, maxAge time.Duration) (Census, error) 
 			return v.last, err
 		}
 	}
-	v.noteDeleted(counts)
 	v.last = nil
 	for _, q := range v.evidence().queues() {
 		if c, exists := counts[q.Name]; exists {
@@ -119,6 +122,7 @@ func (v *Vhost) Poll(ctx context.Context, maxAge time.Duration) (Census, error) 
 			v.last = append(v.last, c)
 		}
 	}
+	v.noteDeleted(counts)
 	v.polledAt, v.took = time.Now(), time.Since(began)
 	return v.last, nil
 }
@@ -184,17 +188,21 @@ func (v *Vhost) count(ctx context.Context, q admin.Queue, exact map[string]int) 
 	return c, err
 }
 
-// noteDeleted notes the exclusive and auto-delete queues that went away with messages.
+// noteDeleted notes the exclusive and auto-delete queues that went away with messages. One that was empty at the last poll may have got some after
+// it, if it is on their way and other queues had work.
 func (v *Vhost) noteDeleted(counts map[string]Count) {
-	for name, n := range v.transient {
-		if _, exists := counts[name]; !exists && n > 0 {
-			v.deleted[name] = n
+	for name := range v.transient {
+		if _, exists := counts[name]; !exists {
+			v.deleted[name] = true
 		}
 	}
 	clear(v.transient)
-	for _, q := range v.layout.Queues {
-		if c := counts[q.Name]; q.Exclusive || q.AutoDelete {
-			v.transient[q.Name] = c.Ready + c.Unacked
+	path, others := v.last.pending()
+	v.wire.Lock()
+	defer v.wire.Unlock()
+	for _, q := range v.last {
+		if (q.Exclusive || q.AutoDelete) && (q.Ready+q.Unacked > 0 || v.carried[q.Name] && path+others > 0) {
+			v.transient[q.Name] = true
 		}
 	}
 }
@@ -269,7 +277,7 @@ func (v *Vhost) Unreadable() (places []string) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(v.deleted)) {
-		places = append(places, fmt.Sprintf("queue %q, which was deleted with its consumer and %d messages (declare it without exclusive and auto-delete)", name, v.deleted[name]))
+		places = append(places, fmt.Sprintf("queue %q, which was deleted with its consumer (declare it without exclusive and auto-delete)", name))
 	}
 	for _, name := range v.layout.Delaying {
 		places = append(places, fmt.Sprintf("exchange %q, which holds delayed messages", name))

@@ -56,6 +56,15 @@ func shape(name string) handler {
 	case "events":
 		declare("events", nil)
 		return announce(tenth(ack, apply))
+	case "refusal-events": // for every fifth message
+		declare("events", nil)
+		return func(d amqp.Delivery) {
+			if get(strconv.Atoi(string(d.Body)))%5 == 0 {
+				announce(tenth(ack, apply))(d)
+			} else {
+				apply(d)
+			}
+		}
 	case "subscriber":
 		check(ch.QueueBind("orders", "orders", "amq.direct", false, nil))
 		check(ch.QueueBind(declare("archive", nil), "orders", "amq.direct", false, nil))

@@ -139,6 +139,15 @@ func TestDiscardedMessagesAreNoBacklog(t *testing.T) {
 	}
 }
 
+func TestConnectionsAreClosedThroughTheProxy(t *testing.T) {
+	t.Parallel()
+	long(t)
+	r := observed(t, "none", 0, "faults=[{kind: broker.close-connections, side: workers, from: 1s, for: 1s}]")
+	if s := r.Service; r.evidence(t, "broker.close-connections", "connections_closed") < 1 || s.Incomplete != "" || *s.Connections < 3 || r.Messages.Applied != 150 {
+		t.Errorf("service %+v, %d applied; want reconnects on the wire, and 150", s, r.Messages.Applied)
+	}
+}
+
 func TestAcksGiveTheSettledRate(t *testing.T) {
 	t.Parallel()
 	long(t)

@@ -42,7 +42,7 @@ func (r *run) vhost() *service.Vhost {
 // namedQueues returns the roles that the profile gives. Those that the plan has inferred yield to the evidence of the run.
 func (r *run) namedQueues() map[string]ledger.Place {
 	p := &r.o.Profile.Service
-	named := map[string]ledger.Place{}
+	named := map[string]ledger.Place{r.plan.Work + service.DramatiqDelay: ledger.InTier} // although the service consumes it
 	for _, name := range p.Retry {
 		named[name] = ledger.InTier
 	}

@@ -16,9 +16,9 @@ func TestHistory(t *testing.T) {
 		h.Done(1*unit, 5*unit)
 		h.Dropped(6*unit, 8*unit)
 		h.Open(9 * unit)
-		for at, want := range []time.Duration{0, 0, 1, 2, 3, 0, 0, 1, 0, 0, 1} {
-			if got := h.Age(time.Duration(at) * unit); got != want*unit {
-				t.Errorf("%s: age at %d is %v, want %v", name, at, got, want*unit)
+		for at, units := range []int{0, 0, 1, 2, 3, 0, 0, 1, 0, 0, 1} {
+			if got, want := h.Age(time.Duration(at)*unit), time.Duration(units)*unit; got != want {
+				t.Errorf("%s: age at %d is %v, want %v", name, at, got, want)
 			}
 		}
 		if ended, done := h.Count(5*unit, 9*unit); ended != 2 || done != 1 {

@@ -20,6 +20,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/stack"
+	"spillway/internal/storm"
 	"spillway/internal/topology"
 	"spillway/internal/verdict"
 	"spillway/workers/service"
@@ -122,6 +123,22 @@ func TestStormIsNullOnceDeliveriesAreUnknown(t *testing.T) {
 	r.Gaps = func() ledger.Gaps { return ledger.NoDeliveries }
 	if _, s := r.storms(&part.Outcome{}, &result.Result{}); s.Amplification != nil || s.SizePerSecond != nil {
 		t.Errorf("%+v, want neither amplification nor size", s)
+	}
+}
+
+func TestLosingMessagesIsNoRecovery(t *testing.T) {
+	t.Parallel()
+	r, o := of(&profile.Profile{}), &part.Outcome{History: ledger.NewHistory()}
+	for at := range 10 {
+		r.storm.Sample(storm.Sample{At: time.Duration(at) * time.Second})
+	}
+	o.History.Dropped(time.Second, 3*time.Second)
+	windows := []storm.Window{{Start: time.Second, End: 3 * time.Second, LoadEnd: 5 * time.Second, RunEnd: 10 * time.Second, Drained: true}}
+	for lost, want := range []storm.Outcome{storm.Recovered, storm.Undecided} {
+		o.Account.Lost = int64(lost)
+		if got := r.analyse(o, windows)[0].Outcome; got != want {
+			t.Errorf("%d lost: %s, want %s", lost, got, want)
+		}
 	}
 }
 

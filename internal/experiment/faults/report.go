@@ -65,22 +65,13 @@ func evidenceText(evidence []fault.Evidence) string {
 func (r *Runner) storms(o *part.Outcome, res *result.Result) ([]result.Fault, result.Storm) {
 	amplification, gaps := r.amplification(), r.Gaps()
 	worst := result.Storm{Amplification: amplification}
-	series := r.storm.Series()
-	if o.History != nil {
-		for i, s := range series.Samples {
-			series.Samples[i].Age = o.History.Age(s.At)
-		}
-	}
 	var worstArea, worstRecovery float64 = -1, -1
 	windows := r.timeline.Windows()
 	faults, spans := make([]result.Fault, len(windows)), make([]storm.Window, len(windows))
 	for i, w := range windows {
 		spans[i] = storm.Window{Start: w.Start, End: w.End, LoadStart: part.LeadTime, LoadEnd: o.OfferedUntil, RunEnd: drainEnd(o, res), Drained: o.Drained}
 	}
-	for i, measured := range storm.AnalyseAll(series, spans) {
-		if gaps.Has(ledger.NoHandlers) && o.Account.Lost > 0 && measured.Outcome == storm.Recovered { // its ages fell because messages were gone
-			measured.Outcome = storm.Undecided
-		}
+	for i, measured := range r.analyse(o, spans) {
 		s := stormOf(measured, gaps)
 		s.Amplification, s.SizePerSecond = amplification, s.PeakReturnsPerSecond
 		faults[i] = faultResult(windows[i], &s)
@@ -100,6 +91,24 @@ func (r *Runner) storms(o *part.Outcome, res *result.Result) ([]result.Fault, re
 		worst.SizePerSecond = result.Number(r.meter.Peak())
 	}
 	return faults, worst
+}
+
+// analyse measures the windows. Of a user's service it takes the ages from the history, in which they also fall when messages are lost: that is no recovery.
+func (r *Runner) analyse(o *part.Outcome, windows []storm.Window) []storm.Storm {
+	series := r.storm.Series()
+	if o.History == nil {
+		return storm.AnalyseAll(series, windows)
+	}
+	for i, s := range series.Samples {
+		series.Samples[i].Age = o.History.Age(s.At)
+	}
+	all := storm.AnalyseAll(series, windows)
+	for i := range all {
+		if o.Account.Lost > 0 && all[i].Outcome == storm.Recovered {
+			all[i].Outcome = storm.Undecided
+		}
+	}
+	return all
 }
 
 // never stands for a recovery that did not come, when recoveries are compared.

@@ -70,8 +70,8 @@ func (r *routes) delays(queue string) bool {
 	return known
 }
 
-// dramatiqDelay ends the names of the queues whose messages Dramatiq holds unacked until their retry is due.
-const dramatiqDelay = ".DQ"
+// DramatiqDelay ends the names of the queues whose messages Dramatiq holds unacked until their retry is due.
+const DramatiqDelay = ".DQ"
 
 // retry returns the tier of the retry queue with that name, and its delay; 0 if the queue has none of its own.
 func (r *routes) retry(queue string) (tier string, delay time.Duration, known bool) {
@@ -82,5 +82,5 @@ func (r *routes) retry(queue string) (tier string, delay time.Duration, known bo
 			}
 		}
 	}
-	return "", 0, strings.HasSuffix(queue, dramatiqDelay)
+	return "", 0, strings.HasSuffix(queue, DramatiqDelay)
 }

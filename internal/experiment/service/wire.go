@@ -161,12 +161,11 @@ func (w *Watcher) leave(seq int64, m *message) {
 }
 
 func (w *Watcher) published(e *wiretap.Event, m *message, at time.Duration) {
-	if m.attempt == 0 || m.retried {
-		return
-	}
-	m.copied = true
-	if !m.held { // it was acked before
-		w.leave(e.Seq, m)
+	if m.attempt > 0 && !m.retried {
+		m.copied = true
+		if !m.held { // it was acked before
+			w.leave(e.Seq, m)
+		}
 	}
 	if !e.Confirming {
 		w.stored(e, m, at)
@@ -176,7 +175,8 @@ func (w *Watcher) published(e *wiretap.Event, m *message, at time.Duration) {
 // stored reports a copy as a retry if its route leads to a retry queue.
 func (w *Watcher) stored(e *wiretap.Event, m *message, at time.Duration) {
 	tier, delay, known := w.wire.routes.retry(e.RoutingKey)
-	if !known || !m.copied || m.retried {
+	booked := w.open[e.Seq] == nil // a service retries a message that took effect if it has missed the response to its commit
+	if !known || !booked && (!m.copied || m.retried) {
 		return
 	}
 	m.retried = true

@@ -101,6 +101,7 @@ func TestWireCounts(t *testing.T) {
 		"unknown delay queue, twice":  {"get copy:d ack get:d copy ack:d get copy:d ack get:d copy ack:d get row ack", 3, 2, 2},
 		"two services in a row":       {"get copy:next ack get:next row ack:next", 1, 0, 0},
 		"loop in the second service":  {"get copy:next ack get:next requeue:next get:next row ack:next", 2, 1, 1},
+		"retry of a done message":     {"get row poll copy:retry ack get ack", 2, 1, 1},
 		"output event":                {"get row copy:event ack", 1, 0, 0},
 		"duplicate of a done message": {"get row ack poll get ack", 2, 1, 0},
 	} {
@@ -122,7 +123,7 @@ func TestMessagesAgeUntilTheyEnd(t *testing.T) {
 	for name, row := range map[string]struct {
 		mode, steps string
 		problems    ledger.Problem
-		seconds     time.Duration
+		seconds     float64
 		done        int64
 	}{
 		"row before a late ack":      {"wire", "get row wait ack wait", 0, 2, 1},
@@ -144,7 +145,7 @@ func TestMessagesAgeUntilTheyEnd(t *testing.T) {
 				t.Errorf("%s: %d held", name, v.Held)
 			}
 			h := s.history(row.problems)
-			if _, done := h.Count(0, time.Minute); h.MaxAge(time.Minute) != row.seconds*time.Second || done != row.done || h.Undated {
+			if _, done := h.Count(0, time.Minute); h.MaxAge(time.Minute).Seconds() != row.seconds || done != row.done || h.Undated {
 				t.Errorf("%s: age %v, %d done, undated %t; want %+v", name, h.MaxAge(time.Minute), done, h.Undated, row)
 			}
 		})

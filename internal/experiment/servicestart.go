@@ -92,7 +92,7 @@ const (
 	maxProbed = 100
 )
 
-// declarations follows what a starting service declares. One goroutine uses it.
+// declarations follows what a starting service declares. One goroutine uses it until plan is set; after that it is only read.
 type declarations struct {
 	site  declaredSite
 	path  topology.Path
@@ -111,6 +111,9 @@ type declarations struct {
 
 // poll returns nil when the load may begin, and else what is missing.
 func (d *declarations) poll(ctx context.Context) error {
+	if d.plan != nil { // the start is over, and a fault asks whether the service is back
+		return d.ready(ctx)
+	}
 	if d.now().Sub(d.polled) >= exportEvery {
 		d.pending = d.check(ctx)
 		d.polled = d.now()
@@ -119,8 +122,7 @@ func (d *declarations) poll(ctx context.Context) error {
 }
 
 func (d *declarations) check(ctx context.Context) error {
-	text, err := d.export(ctx)
-	if err != nil {
+	if _, err := d.export(ctx); err != nil {
 		return err
 	}
 	if !slices.Contains(d.queues, d.path.Work) {
@@ -132,7 +134,8 @@ func (d *declarations) check(ctx context.Context) error {
 	if d.readySince.IsZero() {
 		d.readySince = d.now()
 	}
-	if text, err = d.export(ctx); err != nil { // again, for what it declared just before it became ready
+	text, err := d.export(ctx) // again, for what it declared just before it became ready
+	if err != nil {
 		return err
 	}
 	if d.plan, err = topology.Declared(text, d.path, d.keys); err != nil && d.now().Sub(d.readySince) >= routeTimeout {

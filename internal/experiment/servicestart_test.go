@@ -63,3 +63,16 @@ func TestAStartIsAbortedWhenWaitingCannotHelp(t *testing.T) {
 		abort(nil)
 	}
 }
+
+func TestReadinessIsNotCachedAfterTheStart(t *testing.T) {
+	t.Parallel()
+	var down error
+	now := time.Now()
+	d := &declarations{site: fixedSite{}, path: topology.Path{Work: "orders"}, ready: func(context.Context) error { return down }, now: func() time.Time { return now }}
+	if err := d.poll(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if down = admin.ErrNotFound; d.poll(t.Context()) == nil {
+		t.Error("a service that has gone is still ready")
+	}
+}

@@ -30,7 +30,7 @@ func TestDeclaredChecksTheRoute(t *testing.T) {
 		"one key of several": {declaredExport, "shop", "a order.created", "", ""},
 		"through exchanges":  {declaredExport, "outer", "order.created", "", ""},
 		"alternate exchange": {alternate, "shop", "a", "", ""},
-		"no such queue":      {declaredExport, "", "wrok", "", `exchange "" has no route for the key "wrok"; ` + remedy},
+		"no such queue":      {declaredExport, "", "jobs", "", `exchange "" has no route for the key "jobs"; ` + remedy},
 		"no such exchange":   {declaredExport, "shops", "a", "", `exchange "shops" does not exist; ` + remedy},
 		"no binding":         {declaredExport, "shop", "order", "", `exchange "shop" has no route for the key "order"; ` + remedy},
 		"no event exchange":  {declaredExport, "", "work", "events", `service.done.event.exchange: exchange "events" does not exist`},

@@ -202,7 +202,7 @@ func (t *Trial) notRecovered() string {
 		return ""
 	}
 	before, after := res.Faults[0].StartSeconds-res.Phases[i].StartSeconds, res.Phases[i].EndSeconds-res.Faults[0].EndSeconds
-	if after < minRecoveryLoad || float64(res.Messages.Applied) >= t.Profile.Load.Rate*(before+after/4) {
+	if after < minRecoveryLoad || float64(res.Messages.Applied) >= t.Profile.Load.Rate*(t.Profile.Load.Warmup.Seconds()+before+after/4) {
 		return ""
 	}
 	return fmt.Sprintf("only %s: the service still failed %.0f s after the database was back; make it replace broken connections",

@@ -3,6 +3,7 @@ package drill
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"spillway/internal/result"
 	"spillway/internal/verdict"
@@ -85,6 +86,10 @@ func TestJudge(t *testing.T) {
 			t.Result.Service.Publishes = []result.ServicePublishes{{RoutingKey: "work", Published: 18}}
 			t.Result.Service.Consumers = []result.ServiceConsumer{{Queue: "work", Prefetch: 8, Released: 8}}
 		}, Fail, "fill the prefetch of 8"},
+		"a warm-up hides no failure to recover": {databaseOutage, func(t *Trial, m *result.Messages, _ *verdict.Findings) {
+			t.Profile.Load.Warmup = 4 * time.Second
+			leave(m, 250, "error", result.RoleParking)
+		}, Fail, "only 250 of 500 applied"},
 		"a slow service": {steadyLoad, func(t *Trial, m *result.Messages, _ *verdict.Findings) {
 			leave(m, 150, "work", result.RoleWork)
 			t.Working = true

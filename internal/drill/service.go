@@ -57,9 +57,9 @@ func ServiceDrills() []ServiceDrill {
 		{Name: "lost-ack-after-retry", Doc: "The service publishes a retry, and its ack of the original is lost.",
 			plan: (*Suite).planLostRetryAck, unproved: unprovedLostRetryAck, shown: shownAs("original and retry both delivered, no double effect")},
 		{Name: "retry-queue-unavailable", Doc: "The retry queues reject publishes during a database outage.", blocksQueue: true,
-			plan: (*Suite).planRetryUnavailable, unproved: lacks("no retry queue rejected a message", blockEvidence...), shown: shownBlocked},
+			plan: (*Suite).planRetryUnavailable, unproved: unblocked("no retry queue rejected a message"), shown: shownBlocked},
 		{Name: "parking-unavailable", Doc: "The parking queue rejects publishes while invalid messages arrive.", poisons: true, blocksQueue: true,
-			plan: (*Suite).planParkingUnavailable, unproved: lacks("the parking queue rejected no message", blockEvidence...), shown: shownBlocked},
+			plan: (*Suite).planParkingUnavailable, unproved: unblocked("the parking queue rejected no message"), shown: shownBlocked},
 		{Name: "reordering", Doc: "Events about one order arrive out of order.", plan: (*Suite).planReordering},
 	}
 }

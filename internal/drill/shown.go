@@ -25,8 +25,15 @@ func lacks(why string, names ...string) func(*result.Result) string {
 		if evidence(res, names...) > 0 {
 			return ""
 		}
+		return why
+	}
+}
+
+// unblocked returns why no queue rejected a message: the reason that it could not be blocked, or else why.
+func unblocked(why string) func(*result.Result) string {
+	return func(res *result.Result) string {
 		failure, _ := res.Said(codeFaultFailed)
-		return cmp.Or(failure, why)
+		return lacks(cmp.Or(failure, why), blockEvidence...)(res)
 	}
 }
 

@@ -49,15 +49,19 @@ func (s *Suite) Settings(d *ServiceDrill) (sets []profile.Set, skip string) {
 	if p.skip != "" {
 		return nil, p.skip
 	}
+	var warmup time.Duration
+	if len(p.faults) > 0 {
+		warmup = s.warmup()
+	}
 	expect := "{busy_machine: true}"
 	if n := s.Profile.Expect.WithoutEffect; n != nil && !d.poisons { // a refused poison message has no effect
 		expect = fmt.Sprintf("{busy_machine: true, without_effect: %d}", *n)
 	}
 	return append([]profile.Set{
-		set("description", d.Doc), set("load.mode", "open"), set("load.arrivals", "constant"), set("load.shape", "[]"), set("load.warmup", "0s"),
+		set("description", d.Doc), set("load.mode", "open"), set("load.arrivals", "constant"), set("load.shape", "[]"), set("load.warmup", warmup.String()),
 		set("load.rate", strconv.FormatFloat(s.rate(), 'f', -1, 64)), set("load.duration", p.duration.String()), set("load.bad", "[]"),
 		set("publish.replay", "{}"), set("faults", "["+strings.Join(p.faults, ", ")+"]"), set("thresholds", "[]"), set("expect", expect),
-		set("drain.timeout", s.drainTimeout(p.duration).String()),
+		set("drain.timeout", s.drainTimeout(warmup+p.duration).String()),
 	}, p.sets...), ""
 }
 
@@ -93,6 +97,18 @@ func (s *Suite) rate() float64 {
 		return maxRate
 	}
 	return min(max(minRate, s.Profile.Load.Rate), maxRate)
+}
+
+// maxWarmup limits the time that a slow service adds to each drill.
+const maxWarmup = 10 * time.Second
+
+// warmup returns the load before the faults: as long as the slowest message of the steady load took. A cold service would miss a short fault.
+func (s *Suite) warmup() time.Duration {
+	steady := s.results[steadyLoad]
+	if steady == nil || steady.Latency.Sojourn == nil {
+		return 0
+	}
+	return min(time.Duration(steady.Latency.Sojourn.Max)*time.Second, maxWarmup)
 }
 
 // drainTimeout leaves time for a restart of the service, and for the backlog of one whose profile has a lower rate than the drill.

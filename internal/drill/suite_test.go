@@ -178,3 +178,16 @@ func TestLaterDrillsUseEarlierResults(t *testing.T) {
 		t.Errorf("after a failed steady load only %v are skipped", got)
 	}
 }
+
+func TestFaultsWaitForAColdService(t *testing.T) {
+	t.Parallel()
+	s := newSuite(t)
+	for slowest, want := range map[float64]time.Duration{0.9: 0, 4.2: 4 * time.Second, 60: maxWarmup} {
+		s.Record(&Outcome{Name: steadyLoad, Status: Pass}, &result.Result{Latency: result.Latencies{Sojourn: &result.Latency{Max: slowest}}})
+		outage, _ := s.derive(t, databaseOutage)
+		poison, _ := s.derive(t, poisonMessage)
+		if outage.Load.Warmup != want || poison.Load.Warmup != 0 {
+			t.Errorf("slowest message %v s: warm-up of %v with a fault and %v without, want %v and 0", slowest, outage.Load.Warmup, poison.Load.Warmup, want)
+		}
+	}
+}

@@ -20,8 +20,9 @@ func (a *app) newExplain() *cobra.Command {
 		Long: `Show what happened to the messages of a run that did not simply take effect once. RESULT is the directory of a run, or its result.json.
 
 Without ID, it prints for each problem how many messages had it, when they were due, during which fault, and their first ids.
-With ID, it prints the timeline of that message, the active faults, and the lines of your service's logs that contain the id.
-ID is a message id, a unique prefix of one, or a sequence number. messages.csv in the run's directory lists up to 100,000 of them.
+With ID, it prints the timeline of that message, the active faults, and the lines of your service's logs that contain its id or key.
+ID is a message id, a unique prefix of one, a sequence number, or the business key of service.done.key.
+messages.csv in the run's directory lists up to 100,000 of them.
 
 Exit codes: 0 printed, also for a message without a problem; 2 usage, not the directory of a run, or an unknown or ambiguous id;
 6 the timelines are missing or cannot be read.`,

@@ -74,7 +74,7 @@ func TestExplainSummarisesARun(t *testing.T) {
 func TestMessagesCSVIsSafeForSpreadsheets(t *testing.T) {
 	t.Parallel()
 	lines := strings.Split(string(must.Get(os.ReadFile(filepath.Join(explainedRun(t, 0), journal.FileMessages)))(t)), "\n")
-	want := explainedID(3) + `,lost,3,2026-12-01T10:15:03.000Z,3.000000,3.125000,3.250000,acked from \x1b[2Jorders,"'=cmd,=1",postgres.stop,false`
+	want := explainedID(3) + `,lost,3,2026-12-01T10:15:03.000Z,3.000000,3.125000,3.250000,acked from \x1b[2Jorders,"'=cmd,=1",postgres.stop,false,`
 	if !strings.HasPrefix(lines[0], "id,problem,seq,") || lines[1] != want {
 		t.Errorf("lines %q, want the second to be %q", lines, want)
 	}
@@ -115,7 +115,7 @@ func TestExplainOfAMessageWithoutATimeline(t *testing.T) {
 	wantExplained(t, []string{dir, explainedID(5)}, 0, "Message 5 of run run-1 was not found lost")
 	wantExplained(t, []string{explainedRun(t, 1), "5"}, 0, "may have had a problem: only 2 of the 3")
 	for id, want := range map[string]string{
-		"10": "has no message 10", "order-7": "want an id from messages.csv", "": "want an id", "0fff": "no listed message starts with 0fff",
+		"10": "has no message 10", "order-7": "want an id or key from messages.csv", "": "want an id", "0fff": "no listed message starts with 0fff",
 		explainedID(3)[:4]: "several messages start with", envelope.Identity{Run: "other", Seq: 3}.MessageID(explainedStart): "is not a message of run run-1",
 	} {
 		wantExplained(t, []string{dir, id}, result.ExitUsage, want)

@@ -89,8 +89,9 @@ func main() {
 	db := must(pgxpool.New(context.Background(), os.Getenv("DATABASE_URL")))
 	ch := must(must(amqp.Dial(os.Getenv("AMQP_URL"))).Channel())
 	for d := range must(ch.Consume("orders", "", false, false, false, false, nil)) {
-		if _, err := db.Exec(context.Background(), "insert into done values ($1, now())", d.MessageId); err != nil {
+		if _, err := db.Exec(context.Background(), "insert into done values ($1, now())", d.CorrelationId); err != nil {
 			log.Printf("dropped %s: %v", d.MessageId, err)
+			log.Printf("gave up on %s", d.CorrelationId)
 		}
 		_ = d.Ack(false)
 	}
@@ -99,12 +100,12 @@ func main() {
 
 const droppingProfile = `name: dropping
 load: {rate: 50, warmup: 0s, duration: 4s}
-message: {routing_key: orders, body: order.json}
+message: {routing_key: orders, body: order.json, properties: {correlation_id: "order-{{seq}}"}}
 service:
   command: [%s]
   env: {AMQP_URL: "{{amqp}}", DATABASE_URL: "{{postgres}}"}
   queue: orders
-  done: {sql: "select id, at from done where at >= $1"}
+  done: {sql: "select id, at from done where at >= $1", key: "order-{{seq}}"}
 setup: {definitions: definitions.json, sql: [schema.sql]}
 drain: {timeout: 20s}
 faults: [{kind: network.reset, target: database, from: 1s, for: 2s}]
@@ -116,7 +117,7 @@ func TestExplainFollowsAMessageThatAServiceLost(t *testing.T) {
 	s, dir := sharedServers(t), t.TempDir()
 	service := must.Get(buildChanged("dropping", ".", "./internal/dropping", map[string]string{"internal/dropping/main.go": droppingService}))(t)
 	for name, text := range map[string]string{
-		"spillway.yaml": fmt.Sprintf(droppingProfile, service), "order.json": `{"order": {{seq}}}`, "schema.sql": "create table done (id text, at timestamptz);",
+		"spillway.yaml": fmt.Sprintf(droppingProfile, service), "order.json": `{"order": "order-{{seq}}"}`, "schema.sql": "create table done (id text, at timestamptz);",
 		"definitions.json": `{"queues": [{"name": "orders", "durable": true, "auto_delete": false, "arguments": {}}]}`,
 	} {
 		must.Do(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
@@ -132,8 +133,9 @@ func TestExplainFollowsAMessageThatAServiceLost(t *testing.T) {
 			t.Errorf("the service did not log that it dropped %q", row)
 		}
 	}
-	id := rows[0][0]
-	wantExplanation(t, []string{r.dir, id}, "active fault: network.reset", "delivered  from orders", "acked      by the service", "service-1.log:", "dropped "+id)
+	id, key := rows[0][0], rows[0][len(rows[0])-1]
+	wantExplanation(t, []string{r.dir, key, "--json"}, id, `"key": "order-`+rows[0][2]+`"`, "gave up on "+key+`"`)
+	wantExplanation(t, []string{r.dir, id}, "business key "+key, "active fault: network.reset", "delivered  from orders", "acked      by the service", "service-1.log:", "dropped "+id, "gave up on "+key)
 	page := string(must.Get(os.ReadFile(filepath.Join(r.dir, result.FileReport)))(t))
 	for _, want := range []string{"never processed", "by due time", "service-1.log", "spillway explain " + r.dir + " " + id} {
 		if !strings.Contains(page, want) {

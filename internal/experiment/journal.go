@@ -29,6 +29,7 @@ func (r *run) addJournal() error {
 	if !r.o.Unobserved {
 		r.parts = append(r.parts, &journalPart{folder: &r.folder, Recorder: recorder.New(recorder.Config{
 			Run: r.o.RunID, Clock: r.base, Start: part.LeadTime, TempDir: r.o.Dir, Service: r.o.Profile.Service.Given(), Redact: r.secrets.Redact,
+			Key: journal.KeyTemplate(r.o.Profile.Service.Done.Key),
 		})})
 	}
 	return nil

@@ -104,9 +104,10 @@ func problemsOf(m *result.Messages) string {
 	return strings.Join(problems, ", ")
 }
 
-// Explain explains the message that text names: an id, a sequence number, or a unique prefix of the id of a listed message.
+// Explain explains the message that text names: a business key, an id, a sequence number, or a unique prefix of the id of a listed message.
 func Explain(res *result.Result, text string) (*Explanation, error) {
-	q, err := parseQuery(res.Run.ID, text)
+	keys := keyTemplateOf(res)
+	q, err := parseQuery(res.Run.ID, keys, text)
 	if err != nil {
 		return nil, err
 	}
@@ -133,7 +134,7 @@ func Explain(res *result.Result, text string) (*Explanation, error) {
 	default:
 		e.Status = StatusNoProblem
 	}
-	e.Log = searchLogs(res.Dir, IDSuffix(s.Run, e.Seq))
+	e.Log = searchLogs(res.Dir, IDSuffix(s.Run, e.Seq), keys.withoutID(s.Run, e.Seq))
 	return e, nil
 }
 
@@ -162,7 +163,10 @@ var (
 )
 
 // parseQuery accepts ids as logs and databases print them: in upper case, without dashes, in quotes or braces.
-func parseQuery(run, text string) (query, error) {
+func parseQuery(run string, keys KeyTemplate, text string) (query, error) {
+	if seq := keys.sequence(run, text); seq != envelope.NoSeq {
+		return query{seq: seq}, nil
+	}
 	trimmed := strings.Trim(text, " \t\r\n\"'{},….")
 	if sequenceNumber.MatchString(trimmed) {
 		seq, err := strconv.ParseInt(trimmed, 10, 64)
@@ -181,7 +185,7 @@ func parseQuery(run, text string) (query, error) {
 		}
 		return query{seq: seq}, nil
 	default:
-		return query{}, fmt.Errorf("%w: %.60q; want an id from %s, a unique prefix of one, or a sequence number", ErrID, text, FileMessages)
+		return query{}, fmt.Errorf("%w: %.60q; want an id or key from %s, a unique prefix of an id, or a sequence number", ErrID, text, FileMessages)
 	}
 }
 

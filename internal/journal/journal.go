@@ -79,7 +79,8 @@ type Histogram struct {
 
 // Message is one message with a problem. A time that is unknown is null.
 type Message struct {
-	ID               string   `json:"id"` // starts with UnknownTime if the due time was not recorded
+	ID               string   `json:"id"`            // starts with UnknownTime if the due time was not recorded
+	Key              string   `json:"key,omitempty"` // by service.done.key
 	Seq              int64    `json:"seq"`
 	Problems         []string `json:"problems"`
 	Queues           []string `json:"queues"` // where the audit found it

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"spillway/internal/intake"
@@ -20,15 +19,19 @@ const (
 	maxLineLength = 1000 // bytes shown of a line
 )
 
+// distinctDigits is the length from which a number in a log is unlikely to be anything but the key.
+const distinctDigits = 8
+
 // logTruncated is what a run writes at the end of a log that exceeded its limit.
 const logTruncated = " more bytes were left out)"
 
-// Log holds the lines of a service's logs that contain the id of a message.
+// Log holds the lines of a service's logs that contain the id or the key of a message.
 type Log struct {
-	Files   []string  `json:"files"`   // that were searched
-	Matches int64     `json:"matches"` // lines
-	Lines   []LogLine `json:"lines"`   // the first of them
-	Notes   []string  `json:"notes"`   // what could not be searched
+	Key     string    `json:"key,omitempty"` // that was searched for, besides the id
+	Files   []string  `json:"files"`         // that were searched
+	Matches int64     `json:"matches"`       // lines
+	Lines   []LogLine `json:"lines"`         // the first of them
+	Notes   []string  `json:"notes"`         // what could not be searched
 }
 
 // LogLine is a line of a log, shortened if it is long.
@@ -44,15 +47,18 @@ func ServiceLogs(dir string) []string {
 	return names
 }
 
-// searchLogs searches for a part of an id, in lower and upper case, with and without dashes. It returns nil if there are no logs.
-func searchLogs(dir, id string) *Log {
+// searchLogs searches for a part of an id, in lower and upper case, with and without dashes, and for a key as a whole word. It returns nil if there are no logs.
+func searchLogs(dir, id, key string) *Log {
 	names := ServiceLogs(dir)
 	if len(names) == 0 {
 		return nil
 	}
 	compact := compactID(id)
 	spellings := [][]byte{[]byte(id), []byte(strings.ToUpper(id)), []byte(compact), []byte(strings.ToUpper(compact))}
-	l := &Log{Files: []string{}, Lines: []LogLine{}, Notes: []string{}}
+	l := &Log{Key: key, Files: []string{}, Lines: []LogLine{}, Notes: []string{}}
+	if len(key) < distinctDigits && sequenceNumber.MatchString(key) {
+		l.Notes = append(l.Notes, "The key is a short number, so a line may match by chance.")
+	}
 	for _, name := range names {
 		text, err := readLog(filepath.Join(dir, name))
 		if err != nil {
@@ -80,15 +86,18 @@ func (l *Log) search(name string, text []byte, spellings [][]byte) {
 	if bytes.Contains(text, []byte(logTruncated)) {
 		l.Notes = append(l.Notes, name+" was truncated during the run, so later lines are missing.")
 	}
-	number := 0
+	number, key := 0, []byte(l.Key)
 	for line := range bytes.Lines(text) {
 		number++
-		i := slices.IndexFunc(spellings, func(id []byte) bool { return bytes.Contains(line, id) })
-		if i < 0 {
+		offset := indexWord(line, key)
+		for _, id := range spellings {
+			offset = max(offset, bytes.Index(line, id))
+		}
+		if offset < 0 {
 			continue
 		}
 		if l.Matches++; len(l.Lines) < maxLogLines {
-			l.Lines = append(l.Lines, LogLine{File: name, Line: number, Text: excerpt(line, bytes.Index(line, spellings[i]))})
+			l.Lines = append(l.Lines, LogLine{File: name, Line: number, Text: excerpt(line, offset)})
 		}
 	}
 }

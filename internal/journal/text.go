@@ -86,6 +86,9 @@ func (e *Explanation) describe(p *page) {
 	for _, problem := range m.Problems {
 		p.line("  %s: %s", problem, meanings[problem])
 	}
+	if m.Key != "" {
+		p.line("  business key %s", m.Key)
+	}
 	if len(m.Queues) > 0 {
 		p.line("  found in: %s", strings.Join(m.Queues, ", "))
 	}
@@ -129,7 +132,11 @@ func (l *Log) print(p *page) {
 		p.line("  and %s more lines", count(more))
 	}
 	if l.Matches == 0 && len(l.Files) > 0 {
-		p.line("  No line of %s contains the id.", strings.Join(l.Files, ", "))
+		searched := "the id"
+		if l.Key != "" {
+			searched += " or " + l.Key
+		}
+		p.line("  No line of %s contains %s.", strings.Join(l.Files, ", "), searched)
 	}
 	for _, note := range l.Notes {
 		p.line("  %s", note)

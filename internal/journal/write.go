@@ -17,7 +17,7 @@ import (
 )
 
 // MessagesHeader is the first line of messages.csv.
-const MessagesHeader = "id,problem,seq,due,due_seconds,confirmed_seconds,last_seen_seconds,last_event,queue,fault,incomplete"
+const MessagesHeader = "id,problem,seq,due,due_seconds,confirmed_seconds,last_seen_seconds,last_event,queue,fault,incomplete,key"
 
 // timeLayout is RFC 3339 with milliseconds.
 const timeLayout = "2006-01-02T15:04:05.000Z07:00"
@@ -87,7 +87,7 @@ func rowOf(s *Summary, m *Message) []string {
 	}
 	return []string{
 		m.ID, strings.Join(m.Problems, " "), strconv.FormatInt(m.Seq, 10), due, secondsCell(m.DueSeconds), secondsCell(m.ConfirmedSeconds), lastSeen,
-		textCell(lastEvent), textCell(strings.Join(m.Queues, " ")), strings.Join(m.Faults, " "), strconv.FormatBool(m.Incomplete),
+		textCell(lastEvent), textCell(strings.Join(m.Queues, " ")), strings.Join(m.Faults, " "), strconv.FormatBool(m.Incomplete), textCell(m.Key),
 	}
 }
 

@@ -183,6 +183,7 @@ func (x *extraction) message(t *timeline) *journal.Message {
 		ID: x.id(t), Seq: t.Seq, Queues: []string{}, Faults: []string{}, Events: t.events(),
 		DueSeconds: optionalSeconds(t.due), ConfirmedSeconds: optionalSeconds(t.confirmed), Incomplete: x.lost.affects(t.Seq) || x.blind != nil,
 	}
+	m.Key = x.cfg.Key.Format(x.cfg.Run, t.Seq, m.ID)
 	for i := range indexes(t.Problems) {
 		m.Problems = append(m.Problems, problemNames[i])
 	}

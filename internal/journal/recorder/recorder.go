@@ -11,6 +11,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/event"
+	"spillway/internal/journal"
 	"spillway/internal/wiretap"
 )
 
@@ -20,6 +21,7 @@ type Config struct {
 	Clock   *event.Clock
 	Start   time.Duration // when the first message is due
 	TempDir string
+	Key     journal.KeyTemplate
 	Service bool                // a user's service consumes the messages, and not the built-in workers
 	Redact  func(string) string // masks secrets
 }

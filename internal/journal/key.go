@@ -1,0 +1,89 @@
+package journal
+
+import (
+	"bytes"
+	"encoding/json"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"spillway/internal/envelope"
+	"spillway/internal/result"
+)
+
+// KeyTemplate is service.done.key, by which a service knows a message. It is "" if the service uses the message id.
+type KeyTemplate string
+
+var keyValue = regexp.MustCompile(`\{\{\s*(run|seq|order|id)\s*\}\}`)
+
+// keyTemplateOf returns the template in the profile of a result.
+func keyTemplateOf(res *result.Result) KeyTemplate {
+	var p struct {
+		Service struct{ Done struct{ Key KeyTemplate } }
+	}
+	_ = json.Unmarshal(res.Profile, &p) // without a readable profile, ids and sequence numbers still work
+	return p.Service.Done.Key
+}
+
+// Format returns the key of a message.
+func (t KeyTemplate) Format(run string, seq int64, id string) string {
+	return keyValue.ReplaceAllStringFunc(string(t), func(value string) string {
+		switch strings.Trim(value, "{} \t\r\n") {
+		case "run":
+			return strconv.FormatInt(envelope.Identity{Run: run}.UUID(time.Time{}).RunNumber(), 10)
+		case "id":
+			return id
+		default:
+			return strconv.FormatInt(seq, 10)
+		}
+	})
+}
+
+// sequence returns the sequence number of the message with a key, or envelope.NoSeq.
+func (t KeyTemplate) sequence(run, text string) int64 {
+	key, err := envelope.ParseKey(string(t))
+	if t == "" || err != nil {
+		return envelope.NoSeq
+	}
+	return key.Matcher(run)(strings.Trim(text, " \t\r\n\"'"))
+}
+
+// withoutID returns the key of a message, or "" if there is none or it contains the id.
+func (t KeyTemplate) withoutID(run string, seq int64) string {
+	if key, err := envelope.ParseKey(string(t)); err != nil || key.Value == "" {
+		return ""
+	}
+	return t.Format(run, seq, "")
+}
+
+// indexWord returns the offset of a word in a line, or -1. A part of a time, date, address or decimal number is not a word.
+func indexWord(line, word []byte) int {
+	for from := 0; len(word) > 0; {
+		i := bytes.Index(line[from:], word)
+		if i < 0 {
+			break
+		}
+		start := from + i
+		if !continues(line, start-1, -1) && !continues(line, start+len(word), 1) {
+			return start
+		}
+		from = start + 1
+	}
+	return -1
+}
+
+// continues reports whether the byte at i continues a word in a direction.
+func continues(line []byte, i, direction int) bool {
+	at := func(i int) byte {
+		if i < 0 || i >= len(line) {
+			return ' '
+		}
+		return line[i]
+	}
+	isDigit := func(c byte) bool { return '0' <= c && c <= '9' }
+	c := at(i)
+	isLetter := 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || c == '_'
+	inNumber := strings.IndexByte(".:/-", c) >= 0 && isDigit(at(i+direction)) && isDigit(at(i-direction))
+	return isDigit(c) || isLetter || inNumber
+}

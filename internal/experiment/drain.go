@@ -120,6 +120,7 @@ func unresolved(v *ledger.View) int {
 
 // settle looks until the path has come to its end, or ctx has, or there is work left and nobody to do it.
 func (p *path) settle(ctx context.Context) (ledger.Ending, ledger.View) {
+	atTimeout := ledger.Going
 	for began := p.now(); ; {
 		unattended := p.unattended.Load()
 		signs := p.look(ctx)
@@ -129,10 +130,24 @@ func (p *path) settle(ctx context.Context) (ledger.Ending, ledger.View) {
 		if p.restIsParked(ctx, &signs) {
 			return ledger.Settled, signs.View
 		}
+		if ctx.Err() == nil { // else the broker was not asked
+			atTimeout = endingAtTimeout(&signs)
+		}
 		if unattended && signs.Work() || !broker.Wait(ctx, drainPoll(p.now()-began)) {
-			return ledger.Going, signs.View
+			return atTimeout, signs.View
 		}
 	}
+}
+
+// idleFor is how long no result must have come for a service to count as idle when the drain times out.
+const idleFor = time.Second
+
+// endingAtTimeout is Silent if an idle service has settled all that is left: discarded messages are no backlog.
+func endingAtTimeout(s *ledger.Signs) ledger.Ending {
+	if v := &s.View; s.Ready == 0 && !s.Work() && v.Backlog+v.Pending == 0 && s.Still >= idleFor {
+		return ledger.Silent
+	}
+	return ledger.Going
 }
 
 // peekAfter is how long nothing must have moved before parking queues are peeked into. Most drains end before that.

@@ -32,3 +32,20 @@ func TestDiscardedMessagesDoNotFallBehind(t *testing.T) {
 		t.Errorf("findings %v, want none", f.All())
 	}
 }
+
+func TestDiscardedMessagesAreNoBacklogAtTheDrainTimeout(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		signs ledger.Signs
+		want  ledger.Ending
+	}{
+		"discarded":           {ledger.Signs{View: ledger.View{Unreported: 5}, Still: time.Second}, ledger.Silent},
+		"results keep coming": {ledger.Signs{View: ledger.View{Unreported: 5}}, ledger.Going},
+		"some are held":       {ledger.Signs{View: ledger.View{Unreported: 5, Held: 1}, Still: time.Second}, ledger.Going},
+		"some are not seen":   {ledger.Signs{View: ledger.View{Backlog: 5}, Still: time.Second}, ledger.Going},
+	} {
+		if got := endingAtTimeout(&row.signs); got != row.want {
+			t.Errorf("%s: %v, want %v", name, got, row.want)
+		}
+	}
+}

@@ -71,7 +71,8 @@ func TestFrameworkMatrix(t *testing.T) {
 func TestFrameworkDefects(t *testing.T) {
 	t.Parallel()
 	skipUnlessNightly(t)
-	outage, lostAck, poison := frameworkScenario{fault: frameworkOutage}, frameworkScenario{fault: frameworkLostAck}, frameworkScenario{poison: true}
+	outage := frameworkScenario{fault: "{kind: network.reset, target: database, from: 1s, for: 4s}"} // longer than Spring waits for a connection
+	lostAck, poison := frameworkScenario{fault: frameworkLostAck}, frameworkScenario{poison: true}
 	for _, c := range []struct {
 		framework
 		defect   string
@@ -86,7 +87,7 @@ func TestFrameworkDefects(t *testing.T) {
 		{celeryClassic, "crash", poison, "requeue-loop"}, // only a child process ends, and the worker requeues its task
 		{nestJS, "auto-ack", outage, "auto-ack"},
 		{nestJS, "no-nack", outage, "prefetch-stalled"},
-		{nestJS, "requeue", outage, "requeue-loop"},
+		{nestJS, "requeue", poison, "requeue-loop"},
 		{watermill, "quorum-headers", lostAck, "requeue-loop"},
 	} {
 		t.Run(c.name+"/"+c.defect, func(t *testing.T) {
@@ -199,11 +200,12 @@ func compareDeliveries(t *testing.T, r run, log serviceLog, queue string) (cell 
 }
 
 // compareStorm checks the peak rate of returns to within 5 %. The service logs a delivery a little after the proxy saw it, so one at the edge of
-// a bin may count on either side. And the log takes a return for a first delivery if a killed process had only prefetched the message.
+// a bin may count on either side. Messages that were unacked at a kill may differ, too: the log has no first delivery of those
+// that were only prefetched, and the new process logs them after they have waited in its prefetch buffer.
 func compareStorm(t *testing.T, r run, log serviceLog) (cell string) {
 	t.Helper()
 	const bin = time.Second
-	margin := 20 * time.Millisecond
+	margin := 50 * time.Millisecond
 	if r.onBusyMachine() {
 		margin = busyMargin
 	}
@@ -212,8 +214,11 @@ func compareStorm(t *testing.T, r run, log serviceLog) (cell string) {
 		return "null"
 	}
 	got := *r.RetryStorm.SizePerSecond
-	unlogged := float64(r.Messages.Delivered - log.deliveries)
-	if low, high := 0.95*log.peakReturns(bin, -margin), 1.05*log.peakReturns(bin, margin)+unlogged; got < low || got > high {
+	released := 0.0
+	for _, c := range r.Service.Consumers {
+		released += float64(c.Released)
+	}
+	if low, high := 0.95*log.peakReturns(bin, -margin)-released, 1.05*log.peakReturns(bin, margin)+released; got < low || got > high {
 		t.Errorf("storm peak %v/s, want %.1f to %.1f", got, low, high)
 	}
 	return fmt.Sprintf("%.0f / %.0f", got, log.peakReturns(bin, 0))

@@ -36,7 +36,7 @@ func TestASuiteThatIsSkippedDoesNotPass(t *testing.T) {
 	}
 }
 
-func TestBuiltInDrillNamesWinOverFiles(t *testing.T) { //nolint:paralleltest // it changes the directory
+func TestBuiltInDrillNamesWinOverFiles(t *testing.T) {
 	dir := t.TempDir()
 	for _, name := range []string{"poison", "reorder", "mine"} {
 		must.Do(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))

@@ -159,7 +159,7 @@ func (s *Suite) planParkingUnavailable() plan {
 	if poisoned != nil && poisoned.Messages.Parked == 0 {
 		p.skip = cmp.Or(p.skip, "the service parked no poison message")
 	}
-	if names := queuesOf(poisoned, result.RoleParking); s.Profile.Service.Parking == "" && len(names) > 0 {
+	if names := parkingQueues(poisoned); s.Profile.Service.Parking == "" && len(names) > 0 {
 		p.sets = append(p.sets, set("service.parking", names[0]))
 	}
 	return p

@@ -142,7 +142,7 @@ func shownPoison(res *result.Result) string {
 }
 
 func parkedIn(res *result.Result) string {
-	if names := queuesOf(res, result.RoleParking); len(names) > 0 {
+	if names := parkingQueues(res); len(names) > 0 {
 		return " in " + strings.Join(names, " and ")
 	}
 	return ""

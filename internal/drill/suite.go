@@ -196,7 +196,7 @@ func publishesOf(res *result.Result) []result.ServicePublishes {
 
 // retryQueues returns the queues to which the service published retries by name. The work queue is not among them: to block it would block the load.
 func (s *Suite) retryQueues() (names []string) {
-	parking := slices.Concat(queuesOf(s.results[poisonMessage], result.RoleParking), queuesOf(s.results[databaseOutage], result.RoleParking))
+	parking := slices.Concat(parkingQueues(s.results[poisonMessage]), parkingQueues(s.results[databaseOutage]))
 	for _, route := range s.outageRoutes() {
 		if name := route.RoutingKey; route.Exchange == "" && name != s.Profile.Service.Queue && !slices.Contains(parking, name) {
 			names = append(names, name)
@@ -205,13 +205,13 @@ func (s *Suite) retryQueues() (names []string) {
 	return names
 }
 
-// queuesOf returns the queues of a role that held messages at the end of a run.
-func queuesOf(res *result.Result, role string) (names []string) {
+// parkingQueues returns the parking queues that held messages at the end of a run.
+func parkingQueues(res *result.Result) (names []string) {
 	if res == nil {
 		return nil
 	}
 	for _, q := range res.Messages.Queues {
-		if q.Role == role && q.Messages > 0 {
+		if q.Role == result.RoleParking && q.Messages > 0 {
 			names = append(names, q.Name)
 		}
 	}

@@ -53,6 +53,6 @@ func TestReportHTML(t *testing.T) {
 	var page strings.Builder
 	must.Do(t, r.HTML(&page))
 	if got := page.String(); strings.Contains(got, "<script") || strings.Count(got, "<a href") != 1 || !strings.Contains(got, `<a href="poison-message/report.html">`) {
-		t.Errorf("want no markup from texts, and one relative link:\n%s", got[strings.Index(got, "<body>"):])
+		t.Errorf("want no markup from texts, and one relative link:\n%s", got)
 	}
 }

@@ -24,7 +24,7 @@ type framework struct {
 	settings      []string
 }
 
-// quickJVM leaves out the optimizing compiler, as mvn spring-boot:run does: it takes CPU time that a short run does not get back.
+// quickJVM leaves out the second JIT compiler, as mvn spring-boot:run does: it takes CPU time that a short run does not get back.
 const quickJVM = "service.env.JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
 
 var (
@@ -147,7 +147,7 @@ func (f framework) run(t *testing.T, s frameworkScenario, settings ...string) ru
 	return readRun(t, end, out, end.code)
 }
 
-// frameworkBuilds serializes the builds, which share a virtual environment.
+// frameworkBuilds allows one build at a time, since they share a virtual environment.
 var frameworkBuilds sync.Mutex
 
 // buildFramework builds an example unless it is up to date, and returns the directory to run it from.

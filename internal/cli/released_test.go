@@ -219,7 +219,7 @@ func findingLines(t *testing.T) (lines []string) {
 			return true
 		})
 	}
-	for _, code := range []string{result.CodeExpectation, result.CodeThreshold, result.CodeInterrupted, result.CodeFellBehind, result.CodeAuditor} {
+	for _, code := range append(result.DiagnosisCodes(), result.CodeExpectation, result.CodeThreshold, result.CodeInterrupted, result.CodeFellBehind, result.CodeAuditor) {
 		lines = append(lines, "finding "+code)
 	}
 	slices.Sort(lines)

@@ -5,7 +5,6 @@ import (
 	"math"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
 	"spillway/internal/result"
@@ -56,13 +55,6 @@ func checkTable(dir string, table *result.Series) error {
 			return invalid(row, result.ElapsedColumn+" does not increase")
 		}
 		previous = seconds
-	}
-	for _, c := range columns {
-		for row, cell := range table.Words[c.name] {
-			if _, err := strconv.ParseFloat(cell, 64); err != nil && cell != "" {
-				return invalid(row, fmt.Sprintf("%s is %.40q, not a number", c.name, cell))
-			}
-		}
 	}
 	return nil
 }

@@ -43,9 +43,6 @@ func Load(res *result.Result) (*Run, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		table, err, r.Missing = &result.Series{}, nil, []string{result.FileSeries}
 	}
-	if errors.Is(err, result.ErrSeries) {
-		return nil, fmt.Errorf("%w; restore the file as the run wrote it", err)
-	}
 	if err == nil {
 		err = checkTable(res.Dir, table)
 	}

@@ -112,7 +112,7 @@ func TestStoredNamesAreThoseOfALiveRun(t *testing.T) {
 func TestDamagedFilesAreNamed(t *testing.T) {
 	t.Parallel()
 	_, err := Load(storedRun(t, strings.Replace(table, "load,20", "load,many", 1)))
-	wantError(t, err, `series.csv: line 3: offered is "many"`)
+	wantError(t, err, `line 3: offered is "many"`)
 	_, err = Load(storedRun(t, strings.Replace(table, "3,drain", "2,drain", 1)))
 	wantError(t, err, "series.csv: line 4: elapsed_seconds does not increase")
 	res := storedRun(t, table)

@@ -62,15 +62,14 @@ func decodeSeries(from io.Reader) (*Series, error) {
 		columns, err = seriesColumns(table, head, maxSeriesCells)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrSeries, err)
+		return nil, fmt.Errorf("%w: %w; restore the file as the run wrote it", ErrSeries, err)
 	}
 	return asSeries(head, columns), nil
 }
 
 var (
-	errNoHeader    = errors.New("it has no header with the column " + ElapsedColumn)
-	errSpreadsheet = errors.New("use the file as the run wrote it")
-	errSeriesSize  = errors.New("it has more than 100 million cells")
+	errNoHeader   = errors.New("it has no header with the column " + ElapsedColumn)
+	errSeriesSize = errors.New("it has more than 100 million cells")
 )
 
 // seriesHeader skips a title. It refuses other separators than the comma, since a spreadsheet that writes them changes the numbers, too.
@@ -84,7 +83,7 @@ func seriesHeader(table *intake.Table) ([]string, error) {
 			return nil, err
 		case !slices.Contains(row.Cells, ElapsedColumn):
 		case table.Separator() != ',':
-			return nil, fmt.Errorf("its cells are separated by %q, not by commas; %w", table.Separator(), errSpreadsheet)
+			return nil, fmt.Errorf("its cells are separated by %q, not by commas", table.Separator())
 		default:
 			return slices.Clone(row.Cells), nil
 		}
@@ -105,7 +104,7 @@ func seriesColumns(table *intake.Table, head []string, maxCells int) ([]column, 
 		case short != nil:
 			return nil, short
 		case len(row.Cells) != len(head):
-			short = fmt.Errorf("line %d has %d cells, the header has %d; %w", row.Line, len(row.Cells), len(head), errSpreadsheet)
+			short = fmt.Errorf("line %d has %d cells, the header has %d", row.Line, len(row.Cells), len(head))
 			if len(row.Cells) > len(head) {
 				return nil, short
 			}
@@ -113,7 +112,7 @@ func seriesColumns(table *intake.Table, head []string, maxCells int) ([]column, 
 		}
 		for i, cell := range row.Cells {
 			if columns[i].add(cell); columns[i].words != nil && numeric[head[i]] {
-				return nil, fmt.Errorf("line %d: %s is %.40q, which is not a number; %w", row.Line, head[i], cell, errSpreadsheet)
+				return nil, fmt.Errorf("line %d: %s is %.40q, which is not a number", row.Line, head[i], cell)
 			}
 		}
 	}

@@ -14,6 +14,7 @@ const (
 	lostByAutoAck
 	lostByAck
 	lostByReject
+	lostAsDeadLetter
 	lostAfterRequeue
 	lostInRequeueLoop
 	lostInCrashLoop
@@ -53,6 +54,7 @@ var kinds = [causes]struct {
 	lostByAutoAck:           {result.CodeAutoAck, ledger.Lost},
 	lostByAck:               {result.CodeAckedWithoutEffect, ledger.Lost},
 	lostByReject:            {result.CodeRejectedWithoutDeadLetter, ledger.Lost},
+	lostAsDeadLetter:        {result.CodeRejectedWithoutDeadLetter, ledger.Lost},
 	lostAfterRequeue:        {result.CodeRejectedWithoutDeadLetter, ledger.Lost},
 	lostInRequeueLoop:       {result.CodeRequeueLoop, ledger.Lost},
 	lostInCrashLoop:         {result.CodeCrashLoop, ledger.Lost},

@@ -20,6 +20,8 @@ type Audit struct {
 	Healed time.Time
 	// Exits is how often a process of the service ended by itself.
 	Exits int
+	// DeadLettering names the queues whose dead letters have a route to a queue.
+	DeadLettering map[string]bool
 }
 
 // Diagnosis is one defect or risk.
@@ -177,6 +179,8 @@ func (j *join) addWithoutEffect(seq int64, t *trail) {
 // whyLost goes by how the last delivery ended.
 func (j *join) whyLost(seq int64, t *trail) cause {
 	switch {
+	case t.has(rejected|requeued) && j.audit.DeadLettering[j.queues.at(t.queue).counts.Queue]:
+		return lostAsDeadLetter
 	case t.has(rejected):
 		return lostByReject
 	case t.has(requeued) && j.loops[seq].requeues >= loopAt:

@@ -116,7 +116,11 @@ func TestDiagnose(t *testing.T) {
 		"lost by broker":  {script: "consume deliver release", problem: lost},
 		"not audited":     {script: "consume deliver ack", problem: ledger.NotAudited},
 
-		"rejected":             {script: "consume deliver reject", problem: lost, want: "error rejected-without-dead-letter: 1 message was rejected"},
+		"rejected": {script: "consume deliver reject", problem: lost, want: "error rejected-without-dead-letter: 1 message was rejected"},
+		"dead letter dropped": {
+			script: "consume deliver reject", problem: lost, change: func(a *Audit) { a.DeadLettering = map[string]bool{"orders": true} },
+			want: "error rejected-without-dead-letter: 1 message was rejected and lost from orders: the dead-letter queue refused",
+		},
 		"rejected and parked":  {script: "consume deliver reject", problem: parked},
 		"dropped at a requeue": {script: "consume deliver requeue", problem: lost, want: "error rejected-without-dead-letter: 1 message was requeued and lost"},
 

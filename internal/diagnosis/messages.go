@@ -24,6 +24,7 @@ var texts = [causes]string{
 	lostByAutoAck:     "{messages} lost from {queue} under auto-ack: the broker forgets a message on delivery, so a failed one never comes back; " + ackAfterCommit,
 	lostByAck:         "{messages} acked and lost from {queue}: the service acks before its commit, or after an error; ack after the commit, and retry or dead-letter a message that fails",
 	lostByReject:      "{messages} rejected and lost from {queue}: the queue has no dead-letter route; " + addDeadLetter,
+	lostAsDeadLetter:  "{messages} rejected and lost from {queue}: the dead-letter queue refused or dropped them, and dead-lettering is at-most-once by default; check its limits, and use a quorum queue with dead-letter-strategy at-least-once",
 	lostAfterRequeue:  "{messages} requeued and lost from {queue}: the queue has a delivery limit or TTL, and no dead-letter route; " + addDeadLetter,
 	lostInRequeueLoop: "{messages} requeued {repeats} times and lost from {queue}: the loop ran into a delivery limit or TTL without a dead-letter route; retry after a delay, and " + addDeadLetter,
 	lostInCrashLoop:   "{messages} lost from {queue} after up to {repeats} deliveries without an ack: the service {crashes} until a delivery limit drops the message; " + findCrash,

@@ -7,6 +7,7 @@ import (
 	"spillway/internal/diagnosis"
 	"spillway/internal/event"
 	"spillway/internal/experiment/part"
+	"spillway/internal/experiment/service"
 	"spillway/internal/ledger"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -22,12 +23,13 @@ type diagnoser struct {
 	bad        func(seq int64) bool
 	exits      func() int
 	incomplete func() string
+	vhost      func() *service.Vhost
 	base       *event.Clock
 }
 
 func (r *run) addDiagnosis() error {
 	r.parts = append(r.parts, &diagnoser{
-		Recorder: diagnosis.NewRecorder(r.tap != nil), profile: r.o.Profile, incomplete: r.wireIncomplete, base: r.base,
+		Recorder: diagnosis.NewRecorder(r.tap != nil), profile: r.o.Profile, incomplete: r.wireIncomplete, vhost: r.vhost, base: r.base,
 		bad:   func(seq int64) bool { return r.load.Bad(seq) }, // the load is made after its observers
 		exits: func() int { return len(r.service.Ends()) },
 	})
@@ -50,7 +52,7 @@ func (d *diagnoser) Report(o *part.Outcome, res *result.Result, f *verdict.Findi
 	res.Service = d.Summary()
 	audit := diagnosis.Audit{
 		Exceptions: o.Exceptions, Bad: d.bad, Failing: failing(&d.profile.Expect, &o.Account), Refusals: d.profile.Expect.WithoutEffect,
-		Disruptions: disruptions(d.profile.Faults), Healed: d.healed(res.Faults), Exits: d.exits(),
+		Disruptions: disruptions(d.profile.Faults), Healed: d.healed(res.Faults), Exits: d.exits(), DeadLettering: d.vhost().DeadLettering(),
 	}
 	for _, found := range d.Diagnose(audit) {
 		if found.Failing {

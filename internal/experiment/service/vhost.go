@@ -284,3 +284,17 @@ func (v *Vhost) Unreadable() (places []string) {
 	}
 	return places
 }
+
+// DeadLettering returns the queues whose dead letters have a route to a queue, as of the last poll. A nil Vhost knows none.
+func (v *Vhost) DeadLettering() map[string]bool {
+	if v == nil {
+		return nil
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	routed := map[string]bool{}
+	for _, q := range v.layout.Queues {
+		routed[q.Name] = len(q.DeadLettersTo) > 0
+	}
+	return routed
+}

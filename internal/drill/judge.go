@@ -31,6 +31,7 @@ type Judgement struct {
 const (
 	codeFaultFailed      = "fault-failed"
 	codeFaultWithoutMark = "fault-without-mark"
+	codeOrderViolations  = "order-violations"
 	codeNotDrained       = "not-drained"
 )
 
@@ -74,7 +75,7 @@ func (t *Trial) decide() Judgement {
 	return Judgement{Status: Pass, Summary: t.Drill.shown(res) + t.leftovers()}
 }
 
-var guarantees = []string{"lost", "duplicate-effects", "missing-effects"}
+var guarantees = []string{"lost", "duplicate-effects", "missing-effects", codeOrderViolations}
 
 // aboutQueued reports whether a finding is that of expect.queued, which has no code of its own.
 func aboutQueued(f result.Finding) bool { return strings.HasPrefix(f.Message, "queued_at_end ") }
@@ -93,7 +94,7 @@ func (t *Trial) fails(f result.Finding) bool {
 
 func (t *Trial) fail(harm ...result.Finding) Judgement {
 	j := Judgement{Status: Fail, Failures: append(t.diagnoses(), harm...), Summary: t.Result.Sentence()}
-	if len(t.diagnoses()) > 0 || !t.Result.BrokeGuarantee() {
+	if len(t.diagnoses()) > 0 || !t.Result.BrokeGuarantee() || said(t.Result, codeOrderViolations) {
 		j.Summary = j.Failures[0].Headline()
 	}
 	return j

@@ -60,7 +60,8 @@ func ServiceDrills() []ServiceDrill {
 			plan: (*Suite).planRetryUnavailable, unproved: unblocked("no retry queue rejected a message"), shown: shownBlocked},
 		{Name: "parking-unavailable", Doc: "The parking queue rejects publishes while invalid messages arrive.", poisons: true, blocksQueue: true,
 			plan: (*Suite).planParkingUnavailable, unproved: unblocked("the parking queue rejected no message"), shown: shownBlocked},
-		{Name: "reordering", Doc: "Events about one order arrive out of order.", plan: (*Suite).planReordering},
+		{Name: "reordering", Doc: "Events about one order arrive out of order.",
+			plan: (*Suite).planReordering, unproved: unprovedReordering, shown: shownAs("every order kept its newest version")},
 	}
 }
 
@@ -165,10 +166,24 @@ func (s *Suite) planParkingUnavailable() plan {
 	return p
 }
 
-// planReordering always skips: a run counts order violations only in the tables of the built-in workers.
+// planReordering sends versions 1, 3 and 2 of 40 orders. The load ends with a complete order, so a service that waits for a gap gets every version.
 func (s *Suite) planReordering() plan {
-	if s.Profile.Load.Aggregates.Versions <= 1 {
-		return plan{skip: "the profile's messages have no order"}
+	p := plan{duration: 4 * time.Second, sets: []profile.Set{
+		set("load.rate", "30"), set("load.aggregates", "{versions: 3, open: 10, reorder: true}"),
+	}}
+	switch done := &s.Profile.Service.Done; {
+	case done.Versions == "":
+		p.skip = "an old version would not show: set service.done.versions"
+	case strings.Contains(done.Key, "{{order}}"):
+		p.skip = "service.done.key has {{order}}, which the events of an order share: use {{seq}}"
 	}
-	return plan{skip: "service.done does not show which version of an order the service kept"}
+	return p
+}
+
+func unprovedReordering(res *result.Result) string {
+	if res.Messages.OrderViolations != nil {
+		return ""
+	}
+	why, _ := res.Said("no-known-order")
+	return cmp.Or(why, "service.done.versions was not read")
 }

@@ -42,7 +42,8 @@ func (d *serviceDatabase) queries() *service.Queries {
 	told := &d.run.o.Profile.Service.Done
 	key, _ := envelope.ParseKey(told.Key) // the profile has a rule for it
 	return &service.Queries{
-		Run: d.run.o.RunID, SQL: told.SQL, Effects: told.Effects, Key: key, Pool: d.Pool(), Settled: d.AwaitTransactions, Shared: d.run.plan.InUse,
+		Run: d.run.o.RunID, SQL: told.SQL, Effects: told.Effects, Versions: told.Versions, Key: key,
+		Pool: d.Pool(), Settled: d.AwaitTransactions, Shared: d.run.plan.InUse,
 	}
 }
 

@@ -16,7 +16,19 @@ func (r *run) done() service.Done {
 			Run: r.o.RunID, From: told.Event, Queue: queue, Driver: r.driverBeside(), Header: r.site.Header, Ready: readyIn(r.site, queue), Span: r.ledger.Span, GoesOn: r.plan.InUse,
 		})
 	}
-	q := r.db.(interface{ queries() *service.Queries }).queries()
+	q := r.queries()
 	q.Began, q.Span = r.base.Start(), r.ledger.Span
 	return q
+}
+
+// addVersions makes the part that checks the order of a service's events, if the profile can show it.
+func (r *run) addVersions() error {
+	if p := r.o.Profile; p.Service.Done.Versions != "" && p.WatchesOrder() {
+		r.parts = append(r.parts, &service.Versions{Queries: r.queries(), Event: r.load.Event, Bad: r.load.Bad, Allowed: p.Expect.OrderViolations})
+	}
+	return nil
+}
+
+func (r *run) queries() *service.Queries {
+	return r.db.(interface{ queries() *service.Queries }).queries()
 }

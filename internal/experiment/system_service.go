@@ -19,7 +19,7 @@ type userService struct{}
 // partsWith returns the parts of a run whose queues are watched by the result of vhost, which may be nil.
 func (userService) partsWith(r *run, vhost func() *service.Vhost) []func() error {
 	addService := func() error { return r.addService(vhost()) }
-	return []func() error{r.addMonitor, r.addFaults, r.addTraces, r.addJournal, r.addDiagnosis, addService, r.addLoad}
+	return []func() error{r.addMonitor, r.addFaults, r.addTraces, r.addJournal, r.addDiagnosis, addService, r.addLoad, r.addVersions}
 }
 
 // unseenFor is the delay of the broker's count of unacked messages.

@@ -86,8 +86,9 @@ type SKUDraw struct {
 
 // Aggregates says how many events there are about one order, and how close to each other they come.
 type Aggregates struct {
-	Versions int `yaml:"versions"` // events about each order, with rising versions; 1 (default) is one order for each message
-	Open     int `yaml:"open"`     // orders under way at once, so many messages lie between two versions; default 100
+	Versions int  `yaml:"versions"` // events about each order, with rising versions; 1 (default) is one order for each message
+	Open     int  `yaml:"open"`     // orders under way at once, so many messages lie between two versions; default 100
+	Reorder  bool `yaml:"reorder"`  // the last two events of each order are sent in reverse; default false
 }
 
 // Schemas says how many messages have a later schema than the first.

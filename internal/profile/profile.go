@@ -84,10 +84,11 @@ func (s *UserService) Unchecked() bool { return s.Given() && !s.Done.Given() }
 
 // Done says how a run learns what the service has done: by a query, by events, or not at all.
 type Done struct {
-	SQL     string    `yaml:"sql"`     // gives the id, and optionally the time, of each message that is done since $1
-	Effects string    `yaml:"effects"` // gives id and number of effects; default: the rows of sql
-	Key     string    `yaml:"key"`     // template of a business key that they give in place of the id, see envelope.Key
-	Event   DoneEvent `yaml:"event"`
+	SQL      string    `yaml:"sql"`      // gives the id, and optionally the time, of each message that is done since $1
+	Effects  string    `yaml:"effects"`  // gives id and number of effects; default: the rows of sql
+	Key      string    `yaml:"key"`      // template of a business key that they give in place of the id, see envelope.Key
+	Versions string    `yaml:"versions"` // gives each order and the version that the service has kept
+	Event    DoneEvent `yaml:"event"`
 }
 
 // Given reports whether anybody tells what the service has done.

@@ -75,6 +75,7 @@ func orderKeysHaveMeaning(j *ruleContext) {
 		{"order.waiters", o.Waiters != 100 && o.Policy != OrderWaitForGap, policy},
 		{"order.shards", o.Shards != 2 && o.Policy != OrderSharded, policy},
 		{"load.aggregates.open", j.Load.Aggregates.Open != 100 && !j.WatchesOrder(), "load.aggregates.versions is 1, so every order has one event"},
+		{"load.aggregates.reorder", j.Load.Aggregates.Reorder && (!j.WatchesOrder() || !j.Service.Given()), "it needs a service of your own, and load.aggregates.versions of 2 or more"},
 		{"load.schemas.v3_type", j.Load.Schemas.V3Type != SchemaTypeSame && j.Load.Schemas.V3 == 0, "load.schemas.v3 is 0"},
 		{"expect.order_violations", j.Expect.OrderViolations != nil && !j.WatchesOrder(), "load.aggregates.versions is 1, so no event can overtake another"},
 	})

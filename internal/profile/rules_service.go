@@ -139,6 +139,8 @@ func oneTellsWhatIsDone(j *ruleContext) {
 		j.report("service.done.event.exchange", "is required: the exchange to which the service publishes what it has done")
 	case d.Effects != "" && d.SQL == "":
 		j.report("service.done.effects", "has no meaning without service.done.sql")
+	case d.Versions != "" && d.SQL == "":
+		j.report("service.done.versions", "has no meaning without service.done.sql")
 	case d.Key != "" && d.SQL == "":
 		j.report("service.done.key", "has no meaning without service.done.sql")
 	}
@@ -170,6 +172,9 @@ func serviceInUseIsLeftAlone(j *ruleContext) {
 	defaults(&usual, "service")
 	j.keysFit(&j.Service, &usual, []string{"ready", "queue", "retry", "parking", "observe", "done"}, "service", running)
 	j.keysFit(&j.Setup, &Setup{}, nil, "setup", running)
+	if j.Service.Done.Versions != "" {
+		j.report("service.done.versions", "needs a database of the run's own, since {{order}} is the same in every run; set service.command")
+	}
 	j.keysFit(&j.Network, &Network{}, nil, "network", "does not reach a service that runs already, by addresses of its own; set service.command for one that the run starts")
 	for i, f := range j.Faults {
 		if f.Kind != FaultCloseConnections || f.Side != SideProducer {

@@ -67,3 +67,13 @@ func TestAServiceMayHaveAThousandRetryQueues(t *testing.T) {
 	parseText(t, service+"]}\n")
 	refused(t, service, map[string]string{", more]}\n": "service.retry: has 1001 items; at most 1000 are allowed"})
 }
+
+func TestVersionsNeedAStartedServiceWithSQL(t *testing.T) {
+	t.Parallel()
+	const load = "load: {rate: 1, duration: 1s}\n"
+	refused(t, "name: a\nmessage: {exchange: e, body: b.json}\n", map[string]string{
+		load + "service: {queue: q, command: [x], done: {versions: v}}\n":                                 "service.done.versions: has no meaning without service.done.sql",
+		load + "topology: {isolation: predeclared}\nservice: {queue: q, done: {sql: s, versions: v}}\n":   "service.done.versions: needs a database of the run's own",
+		"load: {rate: 1, duration: 1s, aggregates: {reorder: true}}\nservice: {queue: q, command: [x]}\n": "load.aggregates.reorder: does nothing here",
+	})
+}

@@ -44,6 +44,7 @@ type Factory struct {
 
 	Versions int     // events about one order; below 2 is one
 	Open     int     // orders under way at once, where there are several
+	Reorder  bool    // the last two events of each order change places
 	Schemas  Schemas // beside the first
 	// Key returns the routing key of an event of a type about an order; nil is the type.
 	Key func(event, order string) string
@@ -160,8 +161,15 @@ func (f *Factory) aggregate(seq int64) (order, version int64) {
 	}
 	open := int64(f.Open)
 	group, place := seq/(open*int64(f.Versions)), seq%(open*int64(f.Versions))
-	return group*open + place%open, 1 + place/open
+	order, version = group*open+place%open, 1+place/open
+	if last := int64(f.Versions); f.Reorder && version >= last-1 {
+		version = 2*last - 1 - version
+	}
+	return order, version
 }
+
+// Event returns the number of the order that a message is about, and its version.
+func (f *Factory) Event(seq int64) (order, version int64) { return f.aggregate(seq) }
 
 // eventType names what happens to an order with a version.
 func (f *Factory) eventType(version int64) string {

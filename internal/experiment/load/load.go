@@ -210,7 +210,7 @@ func (r *Load) factory() (*publish.Factory, error) {
 		CountMin: l.CountMin, CountMax: l.CountMax,
 	}
 	r.messages, r.orders, f.Traced = f, f, r.cfg.Traced
-	f.Versions, f.Open = l.Aggregates.Versions, l.Aggregates.Open
+	f.Versions, f.Open, f.Reorder = l.Aggregates.Versions, l.Aggregates.Open, l.Aggregates.Reorder
 	f.Schemas = publish.Schemas{V2: l.Schemas.V2, V3: l.Schemas.V3, Own: l.Schemas.V3Type == profile.SchemaTypeOwn}
 	if len(r.cfg.Plan.Shards) > 0 {
 		f.Key = r.cfg.Plan.Key

@@ -44,6 +44,11 @@ func (all Files) templates(p *profile.Profile) (t publish.Templates, problems ma
 	if err := hasKey(&t, p.Service.Done.Key); err != nil && len(r) == 0 {
 		r["service.done.key"] = err
 	}
+	if p.Service.Done.Versions != "" && len(r) == 0 && len(t.Bodies) > 0 {
+		if err := hasVersion(&t); err != nil {
+			r["service.done.versions"] = err
+		}
+	}
 	for i, b := range badOf(p) {
 		if err := canSpoil(&b, t.Bodies); err != nil {
 			r[fmt.Sprintf("load.bad.%d.kind", i)] = fmt.Errorf("%s: %w", profile.Printable(m.Body), err)
@@ -154,13 +159,7 @@ func hasKey(t *publish.Templates, text string) error {
 	}
 	m := anyMessage()
 	m.Seq, m.Order = envelope.MaxSeq, envelope.MaxSeq
-	rendered := t.Bodies[0].Text.Append(nil, m)
-	for _, part := range slices.Concat(t.Properties, t.Headers, []publish.Named{{Text: t.RoutingKey}}) {
-		if part.Text != nil {
-			rendered = part.Text.Append(append(rendered, ' '), m)
-		}
-	}
-	has := func(n int64) bool { return strings.Contains(string(rendered), strconv.FormatInt(n, 10)) }
+	has := numbersIn(t, m)
 	id, _ := envelope.ParseUUID(m.ID)
 	switch {
 	case !has(m.Seq):
@@ -170,6 +169,27 @@ func hasKey(t *publish.Templates, text string) error {
 	default:
 		return nil
 	}
+}
+
+// hasVersion refuses messages without {{order}} or {{version}}: every order would seem to end at an old version.
+func hasVersion(t *publish.Templates) error {
+	m := anyMessage()
+	m.Order, m.Version = envelope.MaxSeq, envelope.MaxSeq-1
+	if has := numbersIn(t, m); !has(m.Order) || !has(m.Version) {
+		return errors.New("needs messages with {{order}} and {{version}}; write them into the template of the body, or into headers")
+	}
+	return nil
+}
+
+// numbersIn renders all parts of a message, and returns a function that reports whether they contain a number.
+func numbersIn(t *publish.Templates, m *template.Message) func(n int64) bool {
+	rendered := t.Bodies[0].Text.Append(nil, m)
+	for _, part := range slices.Concat(t.Properties, t.Headers, []publish.Named{{Text: t.RoutingKey}}) {
+		if part.Text != nil {
+			rendered = part.Text.Append(append(rendered, ' '), m)
+		}
+	}
+	return func(n int64) bool { return strings.Contains(string(rendered), strconv.FormatInt(n, 10)) }
 }
 
 // anyMessage returns one to try a template with.

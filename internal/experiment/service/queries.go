@@ -18,15 +18,16 @@ import (
 
 // Queries read from the service's own database what it has done. They are the profile's, and run in transactions that can only read.
 type Queries struct {
-	Run     string
-	SQL     string       // see profile.Done
-	Effects string       // the same; "" is none
-	Key     envelope.Key // what their first column is
-	Pool    *pgxpool.Pool
-	Settled func(ctx context.Context) error // returns when no transaction is under way that could add to what they read
-	Span    func() int64                    // above every sequence that was sent
-	Began   time.Time                       // nothing was done before
-	Shared  bool                            // the database is not the run's own, and may have years of other rows
+	Run      string
+	SQL      string       // see profile.Done
+	Effects  string       // the same; "" is none
+	Versions string       // the same
+	Key      envelope.Key // what the first column of SQL and Effects is
+	Pool     *pgxpool.Pool
+	Settled  func(ctx context.Context) error // returns when no transaction is under way that could add to what they read
+	Span     func() int64                    // above every sequence that was sent
+	Began    time.Time                       // nothing was done before
+	Shared   bool                            // the database is not the run's own, and may have years of other rows
 
 	retired sparse.Table[bool] // messages that Look returns no more
 	known   int64              // the span at the last far look

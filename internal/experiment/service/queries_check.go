@@ -41,8 +41,8 @@ func (q *Queries) Check(ctx context.Context) error {
 	if err := q.checkColumns(found); err != nil {
 		return fmt.Errorf("service.done.sql %w", err)
 	}
-	if q.Effects == "" {
-		return nil
+	if err := q.checkVersions(ctx, conn.Conn()); err != nil || q.Effects == "" {
+		return err
 	}
 	found, err = conn.Conn().Prepare(ctx, "", q.Effects)
 	switch {
@@ -54,6 +54,25 @@ func (q *Queries) Check(ctx context.Context) error {
 		return fmt.Errorf("service.done.effects %w", errNumberID)
 	}
 	return nil
+}
+
+func (q *Queries) checkVersions(ctx context.Context, conn *pgx.Conn) error {
+	if q.Versions == "" {
+		return nil
+	}
+	found, err := conn.Prepare(ctx, "", q.Versions)
+	switch {
+	case err != nil:
+		return fmt.Errorf("service.done.versions: %w", err)
+	case len(found.Fields) != 2 || len(found.ParamOIDs) > 0 || !isNumber(found.Fields[1]):
+		return fmt.Errorf("service.done.versions %w: the order, and its version as an integer", errQuery)
+	default:
+		return nil
+	}
+}
+
+func isNumber(column pgconn.FieldDescription) bool {
+	return slices.Contains([]uint32{pgtype.Int2OID, pgtype.Int4OID, pgtype.Int8OID, pgtype.NumericOID}, column.DataTypeOID)
 }
 
 func (q *Queries) checkColumns(found *pgconn.StatementDescription) error {
@@ -72,7 +91,7 @@ func (q *Queries) checkColumns(found *pgconn.StatementDescription) error {
 
 // lacksKey reports whether the first column is a number, although message ids are expected.
 func (q *Queries) lacksKey(found *pgconn.StatementDescription) bool {
-	return q.Key.Value == "" && slices.Contains([]uint32{pgtype.Int2OID, pgtype.Int4OID, pgtype.Int8OID, pgtype.NumericOID}, found.Fields[0].DataTypeOID)
+	return q.Key.Value == "" && isNumber(found.Fields[0])
 }
 
 // CheckUnused refuses tables that have a key of the run before its first message, such as from seed data.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"net/url"
 	"os/exec"
 	"regexp"
@@ -46,12 +45,13 @@ func perfTestBenchmarks() (all []benchmark) {
 	})
 }
 
-// atRate repeats a measurement that missed its rate by more than 5 %, and then fails: CPU time per message depends on the rate.
+// atRate repeats a measurement that is more than 5 % below its rate, and then fails: CPU time per message depends on the rate. PerfTest may be above
+// it, while it makes up for its start. That is allowed up to 20 %, since it lowers PerfTest's CPU time per message.
 func atRate(s side, rate int) side {
 	return side{s.name, func(ctx context.Context) (turn, error) {
 		return untilUsable(ctx, func() (turn, error) {
 			figures, err := s.measure(ctx)
-			if got := figures["msg/s"]; err == nil && math.Abs(got/float64(rate)-1) > 0.05 {
+			if got := figures["msg/s"]; err == nil && (got < 0.95*float64(rate) || got > 1.2*float64(rate)) {
 				return nil, fmt.Errorf("%w: %s reached %.0f of %d msg/s; use an idle or faster machine", errUnusable, s.name, got, rate)
 			}
 			return figures, err

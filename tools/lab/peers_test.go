@@ -44,7 +44,7 @@ func TestAPeerThatIsMissingIsNamedAndNoWin(t *testing.T) {
 
 func TestASideThatMissesItsRateIsNotCompared(t *testing.T) {
 	t.Parallel()
-	for reached, want := range map[float64]error{940: errUnusable, 960: nil, 1060: errUnusable} {
+	for reached, want := range map[float64]error{940: errUnusable, 960: nil, 1060: nil, 1210: errUnusable} {
 		s := atRate(side{"peer", func(context.Context) (turn, error) { return turn{"msg/s": reached}, nil }}, 1000)
 		if _, err := s.measure(t.Context()); !errors.Is(err, want) {
 			t.Errorf("%v of 1000 msg/s: %v, want %v", reached, err, want)

@@ -31,6 +31,9 @@ type Result struct {
 	Messages    Messages           `json:"messages"`
 	Rates       Rates              `json:"rates"`
 	Latency     Latencies          `json:"latency_seconds"`
+	Stages      *Stages            `json:"stages_seconds"` // null in results of earlier releases, like the next two
+	Utilization *Utilization       `json:"utilization"`
+	Bottleneck  *Bottleneck        `json:"bottleneck"`
 	OldestAge   OldestAges         `json:"oldest_age_seconds"`
 	RetryStorm  Storm              `json:"retry_storm"`
 	Errors      *Errors            `json:"errors"`  // null where the handlers cannot be seen

@@ -1,0 +1,55 @@
+package result
+
+// Values of Bottleneck.Name.
+const (
+	BottleneckNone    = "none"
+	BottleneckUnclear = "unclear"
+
+	BottleneckPrefetch         = "prefetch"
+	BottleneckConcurrency      = "concurrency"
+	BottleneckRateLimit        = "rate-limit"
+	BottleneckPool             = "pool"
+	BottleneckRowLock          = "row-lock"
+	BottleneckDatabaseDistance = "database-distance"
+	BottleneckDatabase         = "database" // the server is saturated
+	BottleneckConfirmWindow    = "confirm-window"
+	BottleneckBrokerAlarm      = "broker-alarm"
+	BottleneckBroker           = "broker" // the server is saturated
+	BottleneckOutboxRelay      = "outbox-relay"
+	BottleneckRetries          = "retries"
+)
+
+// Bottleneck is what limited a run.
+type Bottleneck struct {
+	Name     string `json:"name"`
+	Evidence string `json:"evidence"` // whole sentences, with the measured numbers
+	Advice   string `json:"advice"`   // a sentence; "" if there is none
+	// Set is the advice as arguments of --set, such as workers.prefetch=20; empty if no profile key helps.
+	Set []string `json:"set"`
+	// Candidates are the names that fit the evidence, if the bottleneck is unclear.
+	Candidates []string `json:"candidates"`
+}
+
+// Named reports whether there is a bottleneck and it is known. It is false for nil, as in a result of an earlier release.
+func (b *Bottleneck) Named() bool {
+	return b != nil && b.Name != BottleneckNone && b.Name != BottleneckUnclear
+}
+
+// Server reports whether the broker or the database server was saturated. Only such a run shows a server's limit.
+func (b *Bottleneck) Server() bool {
+	return b != nil && (b.Name == BottleneckBroker || b.Name == BottleneckDatabase)
+}
+
+// String returns the bottleneck as it is printed.
+func (b *Bottleneck) String() string {
+	if b == nil {
+		return "Bottleneck: unknown. This result has no stages; run the profile again."
+	}
+	text := "Bottleneck: " + b.Name + "."
+	for _, sentence := range []string{b.Evidence, b.Advice} {
+		if sentence != "" {
+			text += " " + sentence
+		}
+	}
+	return text
+}

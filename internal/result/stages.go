@@ -1,0 +1,77 @@
+package result
+
+// Stages splits the time from due to done. Each stage is a mean in seconds over the same messages: those of the measured load that took effect.
+// The stages that are not null add up to Total. A stage that cannot be seen is null, and its time is part of Unseen.
+type Stages struct {
+	Messages int64    `json:"messages"`
+	Total    *float64 `json:"total"`
+
+	BeforePublish *float64 `json:"before_publish"` // due to sent: confirm window, blocked connection, outbox
+	Broker        *float64 `json:"broker"`         // in transit to and from the broker, and being stored
+	Ready         *float64 `json:"ready"`          // in the work queue, until a consumer had room
+	Prefetch      *float64 `json:"prefetch"`       // delivered, waiting for a free handler
+	Admission     *float64 `json:"admission"`      // waiting for the rate limit, the concurrency limit or the breaker
+	Pool          *float64 `json:"pool"`           // waiting for a database connection
+	Handler       *float64 `json:"handler"`        // the handler's own work, without pool and database
+	Database      *float64 `json:"database"`       // statements and commit, with their round trips
+	RetryDelay    *float64 `json:"retry_delay"`    // between a failed attempt and the end of its delay
+	Unseen        *float64 `json:"unseen"`         // what no stage above can be charged with
+}
+
+// Stage is one row of Stages.
+type Stage struct {
+	Key     string // in result.json
+	Title   string
+	Seconds *float64
+}
+
+// List returns the stages in the order in which a message passes them.
+func (s *Stages) List() []Stage {
+	return []Stage{
+		{"before_publish", "before publishing", s.BeforePublish},
+		{"broker", "broker", s.Broker},
+		{"ready", "ready in the queue", s.Ready},
+		{"prefetch", "prefetch buffer", s.Prefetch},
+		{"admission", "rate limit or breaker", s.Admission},
+		{"pool", "connection pool", s.Pool},
+		{"handler", "handler", s.Handler},
+		{"database", "database", s.Database},
+		{"retry_delay", "retry delay", s.RetryDelay},
+		{"unseen", "not attributed", s.Unseen},
+	}
+}
+
+// Utilization says how busy each resource was during the measured load. Ratios are means over that time, from 0 to 1, and null where not measured.
+// Unlike Stages, it includes the work on messages that never finished.
+type Utilization struct {
+	// Shares of the time of all handlers; the rest is idle.
+	Handlers  *float64 `json:"handlers"`  // in an attempt, with pool and database
+	Admission *float64 `json:"admission"` // holding a message that waits for the rate limit, the concurrency limit or the breaker
+	// Shares of Handlers.
+	PoolWait *float64 `json:"pool_wait"`
+	Database *float64 `json:"database"`
+	Retries  *float64 `json:"retries"` // in attempts that failed
+
+	Prefetch      *float64 `json:"prefetch"`       // unacked deliveries / the sum of all prefetch limits
+	Pool          *float64 `json:"pool"`           // connections in use / pool size
+	ConfirmWindow *float64 `json:"confirm_window"` // unconfirmed publishes / their limit
+	Relay         *float64 `json:"relay"`          // share of time in which the outbox relays had rows to publish
+
+	BrokerBlocked *float64 `json:"broker_blocked"` // share of time in which an alarm or a quota blocked a publisher
+	BrokerFlow    *float64 `json:"broker_flow"`    // share of samples in which the broker reported flow control
+
+	ReadyMean *float64 `json:"ready_mean"` // messages in the work queue that no consumer held
+
+	DatabaseRoundTripSeconds *float64 `json:"database_round_trip_seconds"` // median of a statement that does no work
+	// DatabaseWaits are the sampled states of the handlers' sessions in pg_stat_activity, largest first; null if they could not be read.
+	DatabaseWaits []DatabaseWait `json:"database_waits" result:"nullable"`
+	// Unknown says why a measure is null that such a run usually has, such as a missing privilege.
+	Unknown []string `json:"unknown"`
+}
+
+// DatabaseWait is one wait event of PostgreSQL.
+type DatabaseWait struct {
+	Type     string  `json:"type"`     // wait_event_type, such as Lock or Client; "CPU" for an active session without a wait event
+	Event    string  `json:"event"`    // wait_event, such as transactionid
+	Sessions float64 `json:"sessions"` // mean number of sessions in this state; idle sessions outside a transaction are not counted
+}

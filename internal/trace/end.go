@@ -38,7 +38,7 @@ const (
 // that they parked it, which a redrive may have undone.
 func (r *Recorder) End(fate func(seq int64, told bool) string) Summary {
 	within := r.endWithin
-	if _, _, why := r.receiver.state(); why != nil {
+	if r.receiver.isFailing() {
 		within = deafWithin
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), within)

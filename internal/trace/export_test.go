@@ -1,6 +1,7 @@
 package trace
 
 import (
+	"testing"
 	"time"
 	"unsafe"
 )
@@ -38,3 +39,19 @@ func Answered(r *Recorder) bool {
 
 // Places is after how many messages two share one.
 const Places = places
+
+// SendBatches sends n batches of one span each.
+func SendBatches(t *testing.T, url string, n int) (sent, unsent int64, why error) {
+	t.Helper()
+	e, err := ParseEndpoint(url, func(string) string { return "" })
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := newReceiver(e)
+	r.timeout = time.Minute
+	defer r.close()
+	for range n {
+		r.take(nil, 1)
+	}
+	return r.state()
+}

@@ -8,6 +8,8 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -23,10 +25,11 @@ type receiver struct {
 	life     context.Context
 	abort    context.CancelFunc // ends what is under way; all that comes after is given up at once
 
-	mu     sync.Mutex // guards the next three
-	sent   int64      // spans
-	unsent int64
-	why    error // the last spans were not taken; nil when they were
+	mu      sync.Mutex // guards all below
+	sent    int64      // spans
+	unsent  int64
+	why     error // of the last batch that failed
+	failing bool  // the latest batch failed, or the first has no response yet
 }
 
 // sendTimeout usually bounds the sending of one batch.
@@ -53,21 +56,18 @@ func (r *receiver) close() {
 // take sends a batch with so many spans.
 func (r *receiver) take(batch []byte, spans int64) {
 	r.mu.Lock()
-	if r.sent+r.unsent == 0 {
-		r.why = errSilent // until it answers for the first time
-	}
+	r.failing = r.failing || r.sent+r.unsent == 0 // until its first response
 	r.mu.Unlock()
 	refused, err := r.send(batch)
 	if err != nil {
 		refused = spans
+	} else if refused > 0 {
+		err = errRefused
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.sent, r.unsent = r.sent+spans-refused, r.unsent+refused
-	switch {
-	case err == nil && refused > 0:
-		r.why = errRefused
-	case r.why == nil || !errors.Is(err, errSilent): // what was wrong before says more than that the time was over
+	r.sent, r.unsent, r.failing = r.sent+spans-refused, r.unsent+refused, err != nil
+	if err != nil && (r.why == nil || !errors.Is(err, errSilent)) { // an earlier cause says more than a timeout
 		r.why = err
 	}
 }
@@ -75,12 +75,40 @@ func (r *receiver) take(batch []byte, spans int64) {
 var (
 	errRefused = errors.New("it refused them")
 	errSilent  = errors.New("it did not answer in time")
+	errWebPage = errors.New("it answered with a web page, so it is no OTLP receiver; receivers of OTLP over HTTP usually have port 4318")
 )
 
-// send posts a batch, and returns how many of its spans the receiver did not want.
+// A batch is retried with exponential backoff, within its timeout (OTLP 1.0, "Retryable Response Codes" and "OTLP/HTTP Throttling").
+const (
+	maxAttempts  = 4
+	firstBackoff = 100 * time.Millisecond
+)
+
+// retryableError is a failure that a later attempt may not meet.
+type retryableError struct {
+	error
+	after time.Duration // from Retry-After; 0 without
+}
+
+// send posts a batch, and returns how many of its spans the receiver rejected.
 func (r *receiver) send(batch []byte) (refused int64, err error) {
 	ctx, cancel := context.WithTimeout(r.life, r.timeout)
 	defer cancel()
+	for attempt, backoff := 1, firstBackoff; ; attempt, backoff = attempt+1, 2*backoff {
+		refused, err = r.post(ctx, batch)
+		retry, ok := errors.AsType[retryableError](err)
+		if !ok || attempt == maxAttempts {
+			return refused, err
+		}
+		select {
+		case <-time.After(max(retry.after, backoff)):
+		case <-ctx.Done():
+			return 0, err
+		}
+	}
+}
+
+func (r *receiver) post(ctx context.Context, batch []byte) (refused int64, err error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, r.endpoint.url, bytes.NewReader(batch))
 	if err != nil {
 		return 0, err
@@ -89,20 +117,44 @@ func (r *receiver) send(batch []byte) (refused int64, err error) {
 	request.Header.Set("Content-Type", "application/x-protobuf")
 	response, err := r.client.Do(request)
 	if where, ok := errors.AsType[*url.Error](err); ok {
-		err = where.Err // without the address, which is told anyway
+		err = where.Err // without the address, which the finding has anyway
 	}
-	if ctx.Err() != nil {
-		err = errSilent
-	}
-	if err != nil {
-		return 0, err
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return 0, errSilent
+	case err != nil:
+		return 0, retryableError{error: err}
 	}
 	defer response.Body.Close()
-	answer, err := io.ReadAll(io.LimitReader(response.Body, answerBytes))
-	if response.StatusCode/100 != 2 {
-		return 0, fmt.Errorf("it answered %d %s", response.StatusCode, http.StatusText(response.StatusCode))
+	body, err := io.ReadAll(io.LimitReader(response.Body, answerBytes))
+	if err := responseError(response); err != nil {
+		return 0, err
 	}
-	return refusedOf(answer), err
+	return refusedOf(body), err
+}
+
+// responseError returns nil for a response that accepts the batch, in whole or in part.
+func responseError(response *http.Response) error {
+	err := fmt.Errorf("it answered %d %s", response.StatusCode, http.StatusText(response.StatusCode))
+	switch code := response.StatusCode; {
+	case code == http.StatusTooManyRequests, code == http.StatusBadGateway, code == http.StatusServiceUnavailable, code == http.StatusGatewayTimeout:
+		return retryableError{err, retryAfter(response.Header.Get("Retry-After"))}
+	case code/100 != 2:
+		return err
+	case strings.HasPrefix(strings.ToLower(response.Header.Get("Content-Type")), "text/html"):
+		return errWebPage
+	default:
+		return nil
+	}
+}
+
+// retryAfter parses the header of that name: seconds, or a date. It returns 0 or less for anything else.
+func retryAfter(header string) time.Duration {
+	if seconds, err := strconv.ParseUint(header, 10, 32); err == nil {
+		return time.Duration(seconds) * time.Second
+	}
+	at, _ := http.ParseTime(header)
+	return time.Until(at)
 }
 
 // refusedOf reads the number of refused spans from an ExportTraceServiceResponse: the first field of its first (OTLP 1.0, partial success).
@@ -138,9 +190,15 @@ func field(message []byte, want protowire.Type) (value []byte, ok bool) {
 	return nil, false
 }
 
-// state returns how many spans were taken and how many were not, and why the last were not; nil when they were.
+// state returns how many spans were accepted, how many were not, and why.
 func (r *receiver) state() (sent, unsent int64, why error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.sent, r.unsent, r.why
+}
+
+func (r *receiver) isFailing() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.failing
 }

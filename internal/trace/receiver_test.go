@@ -4,7 +4,9 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"runtime"
+	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -66,6 +68,8 @@ func TestAReceiverThatTakesNothingHoldsNobodyUp(t *testing.T) {
 		"it never answers":    {silent.URL, "did not answer in time"},
 		"it wants a login":    {answering(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }), "403 Forbidden"},
 		"it sends us on":      {answering(http.RedirectHandler("http://"+porttest.Closed(t), http.StatusFound).ServeHTTP), "302 Found"},
+		"it is a web page":    {answering(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("<html>Sign in</html>")) }), "web page"},
+		"it stays busy":       {answering(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) }), "503 Service Unavailable"},
 		"it refuses the rest": {answering(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte{0x0a, 0x03, 0x08, 0x80, 0x04}) }), "refused them"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -90,6 +94,35 @@ func TestAReceiverThatTakesNothingHoldsNobodyUp(t *testing.T) {
 			}
 			if sum.Made+sum.LeftOut != 10_000 {
 				t.Errorf("%d traces and %d left out of 10,000", sum.Made, sum.LeftOut)
+			}
+		})
+	}
+}
+
+func TestReceiverRetries(t *testing.T) {
+	t.Parallel()
+	for status, wantRetry := range map[int]bool{429: true, 502: true, 503: true, 504: true, 400: false, 500: false} {
+		t.Run(strconv.Itoa(status), func(t *testing.T) {
+			t.Parallel()
+			requests := make(chan time.Time, 100)
+			var failed atomic.Bool
+			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+				requests <- time.Now()
+				if !failed.Swap(true) {
+					w.Header().Set("Retry-After", "1")
+					w.WriteHeader(status)
+				}
+			}))
+			t.Cleanup(server.Close)
+			sent, unsent, why := trace.SendBatches(t, server.URL, 2)
+			if !wantRetry {
+				if sent != 1 || unsent != 1 || why == nil || !strings.Contains(why.Error(), strconv.Itoa(status)) {
+					t.Errorf("%d sent, %d unsent (%v); want one of each, and the status although a later batch was accepted", sent, unsent, why)
+				}
+				return
+			}
+			if first, second := <-requests, <-requests; sent != 2 || unsent != 0 || second.Sub(first) < time.Second {
+				t.Errorf("%d sent, %d unsent (%v), retried after %v; want all sent, after Retry-After", sent, unsent, why, second.Sub(first))
 			}
 		})
 	}

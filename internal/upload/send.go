@@ -1,6 +1,7 @@
 package upload
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -121,5 +122,6 @@ func (r *refusal) Error() string {
 // mayPass reports whether another try may do better: after lost connections, and answers that are about the moment.
 func mayPass(err error) bool {
 	r, is := errors.AsType[*refusal](err)
-	return !is || r.status/100 == 5 || r.status == http.StatusTooManyRequests || r.status == http.StatusRequestTimeout
+	return !is || r.status/100 == 5 || r.status == http.StatusTooManyRequests || r.status == http.StatusRequestTimeout ||
+		bytes.Contains(r.text, []byte("<Code>RequestTimeout</Code>")) // S3 sends it with status 400, and its SDK retries it
 }

@@ -143,6 +143,7 @@ func TestARefusalSaysWhyAndNothingOfTheAddress(t *testing.T) {
 		"another region":          {http.StatusTemporaryRedirect, "TemporaryRedirect", 1, "it answered 307 Temporary Redirect (TemporaryRedirect); sign an address of the host"},
 		"another host":            {http.StatusFound, "", 1, "it answered 302 Found; sign an address of the host"},
 		"something else":          {http.StatusBadRequest, "", 1, "it answered 400 Bad Request"},
+		"S3's timeout":            {http.StatusBadRequest, "RequestTimeout", tries, "it answered 400 Bad Request (RequestTimeout)"},
 		"a storage that is down":  {http.StatusInternalServerError, "InternalError", tries, "it answered 500 Internal Server Error (InternalError)"},
 		"a storage that is asked": {http.StatusTooManyRequests, "SlowDown", tries, "it answered 429 Too Many Requests (SlowDown)"},
 	} {

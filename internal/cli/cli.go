@@ -24,6 +24,7 @@ type app struct {
 	stdout io.Writer
 	stderr io.Writer
 	getenv func(string) string
+	status *statusLine // nil unless stdout is a terminal
 
 	interrupted <-chan struct{} // closed at the end of the call's context; nil for never
 	files       load.Files      // that the profiles of this call name
@@ -35,8 +36,9 @@ type app struct {
 func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	out := &output{to: stdout}
 	secrets := secretsOf(args)
-	ctx, stderr = secret.NewContext(ctx, secrets), secrets.Messages(stderr)
-	a := &app{stdout: secrets.Documents(out), stderr: stderr, getenv: os.Getenv, interrupted: ctx.Done(), files: load.Files{}}
+	status := newStatusLine(stdout, os.Getenv, secrets.Redact)
+	ctx, stderr = secret.NewContext(ctx, secrets), secrets.Messages(status.above(stderr))
+	a := &app{stdout: secrets.Documents(out), stderr: stderr, getenv: os.Getenv, status: status, interrupted: ctx.Done(), files: load.Files{}}
 	root := a.newRoot()
 	root.SetArgs(args)
 	err := out.finish(root.ExecuteContext(ctx))

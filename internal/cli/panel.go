@@ -18,7 +18,8 @@ import (
 )
 
 // panel shows a run while it goes on: on a terminal a few lines that are drawn anew each second, in a pipe one line a
-// second. As a Writer it takes the run's words, a line each. It is safe for concurrent use.
+// second. As a Writer it takes the run's log, a line each. A command of several runs calls progress, and gets a progress bar instead.
+// It is safe for concurrent use.
 //
 // One goroutine writes. Nobody else waits for the output: a reader that stalls (a full pipe, Ctrl-S) must hold up neither
 // the probe nor a fault. Words that find no room are left out and counted; of the states only the latest is kept.
@@ -34,11 +35,18 @@ type panel struct {
 	stop     chan struct{}
 	done     chan struct{}
 
+	status      *statusLine                  // for the progress bar; nil in a pipe
+	step        atomic.Pointer[progressStep] // nil for a single run
+	stepped     chan struct{}                // room for one redraw
+	shown       sync.Map                     // log lines that are shown only once
+	interrupted <-chan struct{}
+
 	page    *live.Page // is told all words, too; nil without one. Like the next it is set before the run begins
 	address string     // of the live page
 
-	drawn int      // lines of the panel on the screen; the goroutine owns it and the next
-	last  []string // the panel
+	drawn    int      // lines of the panel on the screen; the goroutine owns it and the next two
+	last     []string // the panel
+	stopping bool     // after Ctrl-C
 }
 
 // wordsBuffer is some lines more than a run with a fault says, and a minute of lines in a pipe.
@@ -46,8 +54,12 @@ const wordsBuffer = 256
 
 func (a *app) newPanel(quiet bool) *panel {
 	p := &panel{
-		out: a.stdout, terminal: isTerminal(a.stdout), quiet: quiet, words: make(chan string, wordsBuffer),
+		out: a.stdout, terminal: canRedraw(a.stdout, a.getenv), quiet: quiet, words: make(chan string, wordsBuffer),
 		states: make(chan experiment.Progress, 1), stop: make(chan struct{}), done: make(chan struct{}),
+		stepped: make(chan struct{}, 1), interrupted: a.interrupted,
+	}
+	if !quiet {
+		p.status = a.status
 	}
 	go p.run()
 	return p
@@ -60,22 +72,29 @@ func isTerminal(w io.Writer) bool {
 
 // Write implements io.Writer for lines of words; the panel, if one is drawn, stays below them. It never blocks.
 func (p *panel) Write(line []byte) (int, error) {
-	_, _ = p.page.Write(line) // it never fails
-	if !p.quiet {
-		select {
-		case p.words <- string(line):
-		default:
-			p.dropped.Add(1)
-		}
+	if text := string(line); !p.isNoise(text) {
+		p.enqueue(text)
 	}
 	return len(line), nil
 }
 
-func (p *panel) say(format string, args ...any) { fmt.Fprintf(p, format+"\n", args...) }
+func (p *panel) say(format string, args ...any) { p.enqueue(fmt.Sprintf(format+"\n", args...)) }
+
+func (p *panel) enqueue(line string) {
+	_, _ = p.page.Write([]byte(line)) // it never fails
+	if p.quiet {
+		return
+	}
+	select {
+	case p.words <- line:
+	default:
+		p.dropped.Add(1)
+	}
+}
 
 // show takes the state of the run, once a second. It never blocks.
 func (p *panel) show(s experiment.Progress) {
-	if p.quiet {
+	if p.quiet || p.step.Load() != nil {
 		return
 	}
 	select {
@@ -96,12 +115,20 @@ func (p *panel) close() {
 
 func (p *panel) run() {
 	defer close(p.done)
+	ticker := time.NewTicker(time.Second)
+	defer ticker.Stop()
 	for {
 		select {
 		case words := <-p.words:
 			p.write(words)
 		case s := <-p.states:
 			p.state(s)
+		case <-p.stepped:
+			p.drawBar()
+		case <-ticker.C:
+			p.drawBar()
+		case <-p.interrupted:
+			p.interrupt()
 		case <-p.stop:
 			p.finish()
 			return
@@ -109,8 +136,30 @@ func (p *panel) run() {
 	}
 }
 
+func (p *panel) drawBar() {
+	s := p.step.Load()
+	if s == nil || p.status == nil || p.stopping {
+		return
+	}
+	p.erase() // the panel of a run before the first step
+	p.last = nil
+	p.status.set(s.bar(time.Now(), widthOf(p.out)))
+}
+
+// interrupt erases the progress bar at the first Ctrl-C, since the second one ends the process without cleanup.
+func (p *panel) interrupt() {
+	p.interrupted, p.stopping = nil, true
+	if p.status != nil && p.step.Load() != nil {
+		p.status.set("")
+		p.write("stopping after the current run is saved; press Ctrl-C again to abort\n")
+	}
+}
+
 // finish writes the words that are left.
 func (p *panel) finish() {
+	if p.status != nil {
+		p.status.set("")
+	}
 	p.erase()
 	p.last = nil
 	for len(p.words) > 0 {
@@ -123,11 +172,14 @@ func (p *panel) finish() {
 
 func (p *panel) write(words string) {
 	p.erase()
-	_, _ = io.WriteString(p.out, words) // a screen that is gone ends with the run
+	_, _ = io.WriteString(p.status.above(p.out), words) // a screen that is gone ends with the run
 	p.draw()
 }
 
 func (p *panel) state(s experiment.Progress) {
+	if p.step.Load() != nil { // sent before the first step
+		return
+	}
 	if !p.terminal {
 		p.write(line(s) + "\n")
 		return
@@ -172,13 +224,6 @@ func widthOf(out io.Writer) int {
 }
 
 const defaultWidth = 80
-
-func cut(line string, width int) string {
-	if runes := []rune(line); len(runes) > width {
-		return string(runes[:width])
-	}
-	return line
-}
 
 // line is the state of a run in a pipe.
 func line(s experiment.Progress) string {

@@ -1,0 +1,54 @@
+package cli
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"spillway/internal/experiment"
+)
+
+func TestProgressInAPipeIsOneLineForEachStep(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	p := (&app{stdout: &out}).newPanel(false)
+	for i := range 2 {
+		p.progress(fmt.Sprintf("run %d of 2: a\x1b[2J", i+1), i, 2, time.Duration(2-i)*40*time.Second)
+		fmt.Fprintln(p, "provision: a virtual host")
+		fmt.Fprintln(p, "warning: the same in each run")
+		p.show(experiment.Progress{Phase: "load"})
+	}
+	fmt.Fprintln(p, "clean up: connection refused")
+	p.close()
+	lines := strings.Split(out.String(), "\n")
+	if len(lines) != 5 || !strings.HasSuffix(lines[0], " (1m20s left)") || lines[1] != "warning: the same in each run" ||
+		!strings.HasSuffix(lines[2], " (40s left)") || lines[3] != "clean up: connection refused" || strings.Contains(out.String(), "\x1b") {
+		t.Errorf("output:\n%q", lines)
+	}
+}
+
+func TestProgressBar(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		done, total   int
+		left, elapsed time.Duration
+		columns       int
+		want          string
+	}{
+		{1, 4, time.Minute, 0, 60, "[===         ] 25%  1m0s left  step"},
+		{1, 4, time.Minute, 10 * time.Second, 60, "[====        ] 37%  50s left  step"},
+		{1, 4, time.Minute, time.Hour, 60, "[======      ] 50%  step"},
+		{1, 4, -1, time.Second, 39, "25%  step"},
+		{5, 4, 0, 0, 40, "[======= ] 99%  step"},
+		{0, 0, time.Second, 0, 20, " 0%  1s left  step"},
+	} {
+		s := progressStep{text: "step", done: c.done, total: c.total, left: c.left}
+		if got := s.bar(s.began.Add(c.elapsed), c.columns); got != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+	if got := cut("注文a", 3); got != "注" {
+		t.Errorf("wide characters are cut to %q", got)
+	}
+}

@@ -54,6 +54,7 @@ type Lag interface {
 type Generator struct {
 	cfg      Config
 	schedule arrival.Process // of Run
+	firstSeq int64
 	stopOnce sync.Once
 	stopped  chan struct{}
 	walked   chan struct{}
@@ -89,6 +90,12 @@ func (g *Generator) Run(ctx context.Context) error {
 	g.walk(ctx)
 	close(g.walked)
 	return group.Wait()
+}
+
+// Postpone moves the schedule by a delay, and numbers its arrivals from firstSeq. Call it before Config.Begin is closed.
+func (g *Generator) Postpone(delay time.Duration, firstSeq int64) {
+	g.cfg.Start += delay
+	g.firstSeq = firstSeq
 }
 
 // Walked is closed when no more arrivals come: the schedule is over, or the offering was stopped.
@@ -129,7 +136,7 @@ func (g *Generator) walk(ctx context.Context) {
 	}
 	pacer := newPacer(g.cfg.Base, g.stopped, g.cfg.alarm())
 	defer pacer.close()
-	for seq := int64(0); ; seq++ {
+	for seq := g.firstSeq; ; seq++ {
 		due, more := g.schedule.Next()
 		if !more {
 			return

@@ -15,12 +15,15 @@ const (
 	notice = 10 * time.Millisecond
 )
 
-// begin lets the load begin as soon as everybody has a connection: the latencies of the first messages are then those of any other. The run's
-// clock is set for it, so the first message is due at the same reading in every run, and for every process of it.
+// begin sets the run's clock as soon as everybody has a connection: the latencies of the first messages are then those of any other, and
+// the first message is due at the same reading in every run, and for every process of it.
 func (r *run) begin(ctx context.Context) {
 	gathering, cancel := context.WithTimeout(ctx, gatherTimeout)
 	defer cancel()
 	want := r.load.Connections() + r.system().connections(r)
+	if r.backlog != nil { // the workers start later
+		want -= r.workers.Connections()
+	}
 	if have := r.monitor.Gather(gathering, want); have < want && ctx.Err() == nil {
 		r.say("the load begins with %d of %d connections: the others are not there after %v", have, want, gatherTimeout)
 	}
@@ -31,5 +34,4 @@ func (r *run) begin(ctx context.Context) {
 	start := r.alignClock(ctx, part.LeadTime-ahead)
 	r.base.Restart(start, start)
 	r.workers.Synchronise(gathering)
-	r.load.Begin()
 }

@@ -44,20 +44,23 @@ func (r *run) carryOut(ctx context.Context) error {
 	var serving, loading, aside errgroup.Group
 	aside.Go(func() error { r.serverExits.follow(watching, &r.servers, died); return nil })
 	aside.Go(func() error { r.followInstances(watching, died); return nil })
-	serving.Go(func() error { return r.system().serve(hard, r) })
+	serving.Go(func() error { r.backlog.awaitRelease(); return r.system().serve(hard, r) })
 	loading.Go(func() error { r.load.Run(sending); return nil })
 	r.begin(gentle)
 	aside.Go(func() error { r.monitor.Run(watching); return nil })
+	finishEarly := r.saveWhenInterrupted(ctx)
+	r.fillBacklog(gentle, sending)
+	r.load.Begin()
 	aside.Go(func() error {
-		r.measured.follow(watching, part.LeadTime+r.o.Profile.Load.Warmup-r.base.Now(), r.load.Walked(), r.read)
+		r.measured.follow(watching, r.loadStart()-r.base.Now(), r.load.Walked(), r.read)
 		return nil
 	})
 
-	finishEarly := r.saveWhenInterrupted(ctx)
 	r.offer(gentle, sending, giveUp, &loading)
 	if !r.serverExits.any() && r.drain(hard) { // what a dead server holds does not drain
 		r.redriveParked(alive, hard)
 	}
+	r.backlog.stopWatching(hard)
 	r.awaitAcks(hard)
 	r.Interrupted = ctx.Err() != nil // in the drain, too, which goes on: it is bounded anyway
 	r.stopWorkers(hardStop, &serving)
@@ -102,7 +105,7 @@ func (r *run) offer(gentle, sending context.Context, giveUp context.CancelFunc, 
 	var breaking, bounding errgroup.Group
 	breaking.Go(func() error { r.faults.Run(gentle); return nil })
 
-	loadStart := part.LeadTime + r.o.Profile.Load.Warmup
+	loadStart := r.loadStart()
 	r.monitor.Enter(part.PhaseWarmup)
 	entering := time.AfterFunc(loadStart-r.base.Now(), func() { r.monitor.Enter(part.PhaseLoad) })
 	defer entering.Stop()
@@ -128,12 +131,20 @@ func (r *run) boundConfirms(gentle, sending context.Context, giveUp context.Canc
 	}
 }
 
-// loadPhases splits the offering into warm-up and load.
+// loadStart returns when the measured load starts on the run's clock: after the warm-up, or after the backlog is published.
+func (r *run) loadStart() time.Duration {
+	if r.backlog != nil {
+		return time.Duration(r.backlog.start.Load())
+	}
+	return part.LeadTime + r.o.Profile.Load.Warmup
+}
+
+// loadPhases splits the offering into warm-up and load. Publishing a backlog counts as warm-up.
 func (r *run) loadPhases(loadStart, end time.Duration) []result.Phase {
 	switch {
 	case end <= loadStart:
 		return []result.Phase{phase(part.PhaseWarmup, part.LeadTime, end)}
-	case r.o.Profile.Load.Warmup == 0:
+	case loadStart == part.LeadTime:
 		return []result.Phase{phase(part.PhaseLoad, loadStart, end)}
 	default:
 		return []result.Phase{phase(part.PhaseWarmup, part.LeadTime, loadStart), phase(part.PhaseLoad, loadStart, end)}

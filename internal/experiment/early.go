@@ -6,7 +6,6 @@ import (
 	"runtime"
 
 	"spillway/internal/event"
-	"spillway/internal/experiment/part"
 	"spillway/internal/result"
 	"spillway/internal/verdict"
 )
@@ -54,7 +53,7 @@ func (r *run) soFar() *result.Result {
 			NotAudited: max(0, c.Offered-c.Applied-c.Refused-ignored-c.Parked), RetriesPerMessage: byNumber(c.RetriesPerMessage),
 		},
 	}
-	res.Phases = r.loadPhases(part.LeadTime+r.o.Profile.Load.Warmup, now)
+	res.Phases = r.loadPhases(r.loadStart(), now)
 	r.omitUnmeasured(res)
 	f := &verdict.Findings{}
 	f.Invalid(result.CodeInterrupted, "the run was interrupted, and killed before it had drained its queues and read what became of each message; "+

@@ -37,6 +37,9 @@ func DatabaseConnections(p *profile.Profile) int {
 
 // handlersConnections returns how many connections the handlers of one process use at most.
 func handlersConnections(p *profile.Profile) int {
+	if p.Workers.PoolSize > 0 {
+		return p.Workers.PoolSize
+	}
 	if p.Inbox.Strategy == inbox.StrategyBatch { // handlers wait for a lane, and only lanes work on the database
 		return p.Inbox.Batch.Lanes
 	}
@@ -46,6 +49,9 @@ func handlersConnections(p *profile.Profile) int {
 
 // preflight finds everything that would keep the run from its load, before anything is made on a server.
 func (r *run) preflight(ctx context.Context) error {
+	if r.o.Profile.Load.Backlog > 0 && r.o.Instances.Load+r.o.Instances.Work > 0 {
+		return environment("load.backlog is not supported with load or work instances; run it in one instance")
+	}
 	if err := r.makeDir(); err != nil {
 		return err
 	}

@@ -30,6 +30,7 @@ type run struct {
 	ledger   messageLog
 	phases   []result.Phase
 	measured measured
+	backlog  *backlog           // nil without load.backlog
 	on       result.Environment // what it ran on, from the audit on
 
 	assembly
@@ -82,6 +83,9 @@ func (r *run) prepare(ctx context.Context) error {
 		return errors.Join(err, r.remove())
 	}
 	if err := r.assemble(); err != nil {
+		return errors.Join(err, r.remove())
+	}
+	if err := r.prepareBacklog(ctx); err != nil {
 		return errors.Join(err, r.remove())
 	}
 	return nil

@@ -19,6 +19,9 @@ type builtInWorkers struct{}
 func (builtInWorkers) openDatabase(ctx context.Context, r *servers) (database, error) {
 	name := schemaPrefix + r.o.RunID
 	r.inDatabase = cleanup.Resource{Schema: name}
+	if w := &r.o.Profile.Workers; w.PoolSize > 0 && w.Processes == 0 {
+		return r.openTwoPools(ctx, name)
+	}
 	db, err := postgres.Open(ctx, r.databaseConfig(name, DatabaseConnections(r.o.Profile), "spillway"))
 	if err != nil {
 		return nil, environment("database: %w", err)

@@ -8,6 +8,7 @@ type Load struct {
 	Rate          float64       `yaml:"rate"`           // messages per second in total, above 0; required in mode open, ignored in mode closed
 	Duration      time.Duration `yaml:"duration"`       // measured part, above 0; required
 	Warmup        time.Duration `yaml:"warmup"`         // before it, at the same rate, apart in rates and latencies, inside the account; default 0
+	Backlog       int64         `yaml:"backlog"`        // messages that are published and confirmed before any consumer starts; default 0
 	Arrivals      string        `yaml:"arrivals"`       // "constant" (default) or "poisson"
 	Shape         []ShapePart   `yaml:"shape"`          // how the rate moves over the measured part, one part after the other; default flat
 	CatchUp       string        `yaml:"catch_up"`       // what becomes of late arrivals: "bounded" (default), "shed" or "burst"
@@ -27,6 +28,11 @@ type Load struct {
 
 // Closed reports whether the load has no schedule.
 func (l *Load) Closed() bool { return l.Mode == LoadClosed }
+
+// BacklogOnly reports whether nothing is offered after the backlog.
+func (l *Load) BacklogOnly() bool {
+	return l.Backlog > 0 && l.Rate == 0 && !l.Closed() && !l.ReplaysOnly()
+}
 
 // LoadClosed is the mode of loads without a schedule.
 const LoadClosed = "closed"

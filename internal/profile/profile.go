@@ -115,6 +115,7 @@ type Workers struct {
 	Ack                 string        `yaml:"ack"`                   // "after-commit" (default), "before-commit", "on-delivery" or "auto"
 	Prefetch            int           `yaml:"prefetch"`              // unacked deliveries per worker, 1 to 65535; default 50
 	Concurrency         int           `yaml:"concurrency"`           // handlers at once per worker, at most prefetch; default 8, or prefetch when lower
+	PoolSize            int           `yaml:"pool_size"`             // database connections for the handlers of each worker process; 0 (default) is one for each handler
 	AckBatch            int           `yaml:"ack_batch"`             // acks gathered before a flush, at most prefetch; default 16, or prefetch when lower
 	AckInterval         time.Duration `yaml:"ack_interval"`          // a partial batch is flushed after this; default 5ms
 	HandlerTimeout      time.Duration `yaml:"handler_timeout"`       // default 10s

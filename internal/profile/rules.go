@@ -19,7 +19,9 @@ type rule struct {
 // rules returns every rule over several keys. Simple ranges are in the table, and so is "not above another key".
 func rules() []rule {
 	return []rule{
-		{[]string{"load.mode", "load.rate", "load.shape"}, openHasARate},
+		{[]string{"load.mode", "load.rate", "load.shape", "load.backlog"}, openHasARate},
+		{[]string{"load", "publish.mode", "topology.max_length", "service", "topology.isolation"}, backlogFits},
+		{[]string{"workers.pool_size", "inbox.strategy", "faults"}, poolFits},
 		{[]string{"load.mode", "load.rate", "load.duration", "load.warmup"}, offersMessages},
 		{[]string{"load.mode", "load.shape", "load.arrivals", "publish.mode"}, closedHasNoSchedule},
 		{[]string{"load.shape", "load.arrivals"}, shapeFits},
@@ -174,7 +176,7 @@ func at(p *Profile, path string) reflect.Value {
 }
 
 func openHasARate(j *ruleContext) {
-	if !j.Load.Closed() && !j.Load.ReplaysOnly() && j.Load.Rate == 0 {
+	if !j.Load.Closed() && !j.Load.ReplaysOnly() && j.Load.Rate == 0 && j.Load.Backlog == 0 {
 		j.report("load.rate", "is required, above 0, unless load.mode is closed or every part of load.shape is a replay")
 	}
 }
@@ -187,7 +189,7 @@ func offersMessages(j *ruleContext) {
 	if total < 1 {
 		j.report("load.rate", "%v messages/s over %s offer no message at all", j.Load.Rate, durationText(j.Load.Warmup+j.Load.Duration))
 	}
-	if total > maxOffered {
+	if total+float64(j.Load.Backlog) > maxOffered {
 		j.report("load.rate", "%v messages/s over %s offer more messages than one run accounts for (2^30)", j.Load.Rate, durationText(j.Load.Warmup+j.Load.Duration))
 	}
 }

@@ -108,7 +108,7 @@ func (l *Load) offeredAtMost() float64 {
 	for i := range l.Shape {
 		peak = max(peak, l.Shape[i].peak())
 	}
-	return math.Ceil(l.Rate * peak * span)
+	return math.Ceil(l.Rate*peak*span) + float64(l.Backlog)
 }
 
 // peak returns the highest level of the part.

@@ -112,7 +112,7 @@ func userServiceIsAlone(j *ruleContext) {
 		{"redrive", nil, "is not possible in a run of your own service; run with --keep, and use `spillway redrive` after it"},
 		{"topology", taken, "is for the queues that spillway makes up; your service declares its own, or they come from setup.definitions"},
 		{"publish", []string{"replay"}, "is for orders in spillway's own tables; messages for your service are published directly"},
-		{"load", []string{"mode", "rate", "duration", "warmup", "arrivals", "shape", "catch_up", "publishers", "confirm_window", "shed_after", "skus", "sku_draw", "aggregates", "bad"}, ofMessages},
+		{"load", []string{"mode", "rate", "duration", "warmup", "backlog", "arrivals", "shape", "catch_up", "publishers", "confirm_window", "shed_after", "skus", "sku_draw", "aggregates", "bad"}, ofMessages},
 	} {
 		if !j.sound(s.path) {
 			continue

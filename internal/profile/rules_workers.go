@@ -128,3 +128,14 @@ func effectsAreCounted(j *ruleContext) {
 		j.report("expect.without_effect", "needs service.done.effects, a query that counts the effects of each message")
 	}
 }
+
+// poolFits rejects a pool without a database, and a squeeze that leaves the whole pool.
+func poolFits(j *ruleContext) {
+	size := j.Workers.PoolSize
+	j.refuse(doNothing, []refusal{{"workers.pool_size", size > 0 && !j.NeedsDatabase(), "inbox.strategy is none, so there is no database"}})
+	for i, f := range j.Faults {
+		if f.Kind == FaultPoolSqueeze && size > 0 && f.Leave >= size {
+			j.report(fmt.Sprintf("faults.%d.leave", i), "%d takes no connection from the pool; want less than workers.pool_size, which is %d", f.Leave, size)
+		}
+	}
+}

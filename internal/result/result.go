@@ -35,6 +35,7 @@ type Result struct {
 	Utilization *Utilization       `json:"utilization"`
 	Bottleneck  *Bottleneck        `json:"bottleneck"`
 	OldestAge   OldestAges         `json:"oldest_age_seconds"`
+	Backlog     *Backlog           `json:"backlog"` // null without load.backlog
 	RetryStorm  Storm              `json:"retry_storm"`
 	Errors      *Errors            `json:"errors"`  // null where the handlers cannot be seen
 	Service     *UserService       `json:"service"` // null without a user's own

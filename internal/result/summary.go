@@ -20,6 +20,7 @@ func Summary(w io.Writer, r *Result) error {
 	s.findings()
 	s.thresholds()
 	s.account()
+	s.backlog()
 	s.rates()
 	s.latencies()
 	s.ages()

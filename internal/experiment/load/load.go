@@ -4,6 +4,7 @@ package load
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"spillway/internal/broker"
@@ -32,6 +33,7 @@ type Load struct {
 	cfg        Config
 	begin      chan struct{} // closed by Begin
 	generator  generator
+	filling    sync.WaitGroup // the publishers of the backlog
 	messages   publish.Messages
 	orders     *publish.Factory // what the messages are about, and which are bad
 	truth      *ledger.Truth    // what the audit found
@@ -89,6 +91,8 @@ func New(cfg Config) (*Load, error) {
 	switch {
 	case cfg.Elsewhere != nil:
 		r.generator, err = r.newElsewhere()
+	case l.BacklogOnly():
+		r.generator, err = r.newIdle()
 	case l.Closed():
 		r.generator, err = r.newClosed()
 	default:
@@ -112,11 +116,14 @@ func (r *Load) Begin() {
 // Run connects, waits for Begin, and offers until the schedule is over and every message has its last outcome, or ctx ends.
 func (r *Load) Run(ctx context.Context) {
 	_ = r.generator.Run(ctx) // its only error is the end of ctx, and what it could not send is counted
+	r.filling.Wait()
 }
 
 // Connections returns how many there are to the broker.
 func (r *Load) Connections() int {
 	switch p := r.cfg.Profile; {
+	case p.Load.BacklogOnly():
+		return 0
 	case r.outbox != nil:
 		return p.Publish.Outbox.Relays
 	case p.Publish.Mode == modeDirect:
@@ -173,11 +180,14 @@ func (r *Load) newGenerator() (*loadgen.Generator, error) {
 		return nil, fmt.Errorf("load.shape: %w", err)
 	}
 	r.shape = shape
+	if l.Backlog > 0 {
+		r.shape = newPostponed(shape)
+	}
 	cfg := loadgen.Config{
 		Base: r.cfg.Base, Begin: r.begin, Start: part.LeadTime, Warmup: l.Warmup, Shape: shape, Arrivals: l.Arrivals, Seed: r.cfg.Seed, Lag: r.lag,
 		Of: l.Publishers, Alarm: rawio.NewAlarm,
 	}
-	if cfg.Sinks, err = r.sinks(shape); err != nil {
+	if cfg.Sinks, err = r.sinks(r.shape); err != nil {
 		return nil, err
 	}
 	return loadgen.New(cfg)

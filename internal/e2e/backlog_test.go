@@ -1,0 +1,113 @@
+package e2e
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+// fourHandlers process at most 200 messages a second.
+func fourHandlers(settings ...string) []string {
+	return slices.Concat([]string{"run", "steady"}, set("thresholds=[]", "inbox.strategy=transaction", "workers.count=2", "workers.concurrency=2",
+		"workers.prefetch=4", "workers.ack_batch=1", "workers.service.mean=20ms"), set(settings...))
+}
+
+// lacksFindings fails for each of the codes that the run has.
+func (r run) lacksFindings(t *testing.T, codes ...string) {
+	t.Helper()
+	for _, f := range r.Findings {
+		if slices.Contains(codes, f.Code) {
+			t.Errorf("unexpected finding %+v", f)
+		}
+	}
+}
+
+func TestBacklog_aloneEndsWhenDrained(t *testing.T) {
+	t.Parallel()
+	for _, processes := range []string{"0", "2"} {
+		t.Run(processes+" processes", func(t *testing.T) {
+			t.Parallel()
+			r := runProfile(t, sharedServers(t).call(fourHandlers("load.backlog=200", "load.rate=0", "load.duration=1h", "workers.processes="+processes)...), 0)
+			r.noErrors(t)
+			r.lacksFindings(t, "generator-lagged", "publisher-slow", "fell-behind", "not-drained")
+			b := r.Backlog
+			if m := r.Messages; m.Offered != 200 || m.Applied != 200 || b.Messages != 200 {
+				t.Fatalf("account %+v, backlog %+v; want 200 of each", m, b)
+			}
+			if number(b.DrainSeconds) < 0.9 || number(b.DrainPerSecond) != 200/number(b.DrainSeconds) || b.OutlastedLoad {
+				t.Errorf("drained in %v s at %v/s; the handlers need 1 s", number(b.DrainSeconds), number(b.DrainPerSecond))
+			}
+			if !strings.Contains(r.stdout, "drained in ") || r.Latency.Confirm.Count != 200 {
+				t.Errorf("want the drain time, and the confirm latencies of the backlog:\n%s", r.stdout)
+			}
+		})
+	}
+}
+
+func TestBacklog_loadAndFaultsStartWithTheConsumers(t *testing.T) {
+	t.Parallel()
+	// A window of 1 makes publishing the backlog take a while.
+	args := fourHandlers("load.backlog=200", "load.rate=50", "load.duration=2s", "load.confirm_window=1", "network.broker_delay=5ms", "topology.tiers=[100ms]",
+		"faults=[{kind: workers.fail, from: 500ms, for: 1s, fail: {transient: 0.3}}]")
+	r := runProfile(t, sharedServers(t).call(args...), 0)
+	r.noErrors(t)
+	b := r.Backlog
+	if m := r.Messages; m.Offered != 300 || m.Applied != 300 || r.Latency.Confirm.Count != 100 {
+		t.Fatalf("account %+v with %d confirm latencies; want 300 and 100", m, r.Latency.Confirm.Count)
+	}
+	if b.FillSeconds < 1 || number(b.DrainSeconds) < 1 || number(b.ProcessedPerSecond) <= number(b.DrainPerSecond) {
+		t.Errorf("filled in %v s, drained in %v s at %v/s, %v/s processed", b.FillSeconds, number(b.DrainSeconds), number(b.DrainPerSecond), number(b.ProcessedPerSecond))
+	}
+	load := r.Phases[1]
+	if load.Name != "load" || load.StartSeconds < 0.5+b.FillSeconds || load.EndSeconds-load.StartSeconds < 1.9 || r.Faults[0].StartSeconds < load.StartSeconds+0.499 {
+		t.Errorf("phases %+v, fault at %v s; want both after the backlog", r.Phases, r.Faults[0].StartSeconds)
+	}
+	for _, row := range series(t, r) {
+		if row["phase"] == "warm-up" && row["delivered"] != "0" {
+			t.Errorf("deliveries while the backlog was published: %v", row)
+		}
+	}
+}
+
+func TestBacklog_notDrainedIsNull(t *testing.T) {
+	t.Parallel()
+	args := fourHandlers("load.backlog=2000", "load.rate=0", "load.duration=300ms", "drain.timeout=100ms", "expect.queued=any")
+	r := runProfile(t, sharedServers(t).call(args...), 0)
+	if m, b := r.Messages, r.Backlog; m.Applied+m.QueuedAtEnd != 2000 || b.DrainSeconds != nil || b.DrainPerSecond != nil {
+		t.Errorf("account %+v, backlog %+v", m, b)
+	}
+	if !strings.Contains(r.stdout, "not drained when the run ended") {
+		t.Error(r.stdout)
+	}
+}
+
+func TestBacklog_ofAService(t *testing.T) {
+	t.Parallel()
+	long(t)
+	args, _ := shortExample(t)
+	r := runProfile(t, sharedServers(t).call(slices.Concat(args, set("load.backlog=300", "thresholds=[]"))...), 0)
+	r.noErrors(t)
+	r.lacksFindings(t, "service-ended", "wire-incomplete")
+	if m, b := r.Messages, r.Backlog; m.Offered != 450 || m.Applied != 450 || b.Messages != 300 || b.DrainSeconds == nil {
+		t.Errorf("account %+v, backlog %+v", m, b)
+	}
+}
+
+func TestPoolSize_handlersWait(t *testing.T) {
+	t.Parallel()
+	for name, settings := range map[string][]string{
+		"one process": {"workers.pool_size=1"},
+		"processes":   {"workers.pool_size=1", "workers.processes=2"},
+		"squeezed":    {"workers.pool_size=4", "faults=[{kind: postgres.pool-squeeze, from: 0s, for: 1s}]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			args := fourHandlers(append(settings, "load.backlog=400", "load.rate=0", "load.duration=1s", "workers.service.mean=0s")...)
+			r := runProfile(t, sharedServers(t).call(args...), 0)
+			r.noErrors(t)
+			if wait := number(r.Signals.PoolWaitSeconds); r.Messages.Applied != 400 || wait < 0.02 {
+				t.Errorf("%d applied after %v s of waiting for connections", r.Messages.Applied, wait)
+			}
+		})
+	}
+}

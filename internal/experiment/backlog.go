@@ -1,0 +1,157 @@
+package experiment
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/experiment/part"
+	"spillway/internal/ledger"
+	"spillway/internal/result"
+	"spillway/internal/verdict"
+)
+
+const (
+	// backlogPoll is the resolution of a backlog's drain time.
+	backlogPoll = 20 * time.Millisecond
+	// caughtUpWithin is how much of the load on top may be in the work queue when it counts as caught up: a queue in use is never empty for long.
+	caughtUpWithin = 100 * time.Millisecond
+)
+
+// backlog is the part of a run with load.backlog. It holds the consumers back while the backlog is published, and then watches it drain.
+// awaitRelease and stopWatching do nothing on nil.
+type backlog struct {
+	part.None
+
+	run      *run
+	released chan struct{} // closed when spillway's workers may start
+	resume   func()        // starts a user's service again; nil without one
+	start    atomic.Int64  // of the consumers and the measured load, on the run's clock
+
+	filled             time.Duration // when publishing ended, the same
+	offered, confirmed int64         // by then
+
+	watching part.Background // owns the fields below until it has ended
+	resolved int64           // all sequences below it are handled or parked
+	drained  time.Duration   // on the run's clock; 0 is not yet
+	onTop    int64           // messages of the schedule that were confirmed by then
+}
+
+// prepareBacklog stops a user's service, which has declared its queues and tables by now.
+func (r *run) prepareBacklog(ctx context.Context) error {
+	if r.o.Profile.Load.Backlog == 0 {
+		return nil
+	}
+	r.backlog = &backlog{run: r, released: make(chan struct{})}
+	r.backlog.start.Store(int64(part.LeadTime))
+	r.parts = append(r.parts, r.backlog)
+	if r.service == nil {
+		return nil
+	}
+	r.say("backlog: stopping the service")
+	r.backlog.resume = r.service.Pause(ctx)
+	if _, err := r.site.Depth(ctx, r.plan.Work); err != nil && ctx.Err() == nil {
+		return environment("load.backlog: queue %q is gone while the service is stopped: %w; declare it durable and without auto-delete", r.plan.Work, err)
+	}
+	return nil
+}
+
+// fillBacklog publishes the backlog, starts the consumers, and moves schedule and faults to that moment.
+func (r *run) fillBacklog(gentle, sending context.Context) {
+	b := r.backlog
+	if b == nil {
+		return
+	}
+	r.say("backlog: publishing %d messages", r.o.Profile.Load.Backlog)
+	r.monitor.Enter(part.PhaseWarmup)
+	b.offered, b.confirmed = r.load.Fill(gentle, sending)
+	b.filled = r.base.Now()
+	r.say("backlog: %d confirmed, starting the consumers", b.confirmed)
+	close(b.released)
+	if b.resume != nil {
+		b.resume()
+		if err := r.service.AwaitResumed(gentle); err != nil && gentle.Err() == nil {
+			r.say("backlog: the service is not ready again: %v", err)
+		}
+	}
+	start := max(part.LeadTime, r.base.Now())
+	b.start.Store(int64(start))
+	r.load.Postpone(start-part.LeadTime, b.offered)
+	r.faults.Postpone(start - part.LeadTime)
+	b.watching.Begin(context.WithoutCancel(sending), b.watch)
+}
+
+func (b *backlog) awaitRelease() {
+	if b != nil {
+		<-b.released
+	}
+}
+
+// watch polls until the backlog has drained. That ends a load which has nothing else to do.
+func (b *backlog) watch(ctx context.Context) {
+	for b.drained == 0 {
+		if !broker.Wait(ctx, backlogPoll) {
+			return
+		}
+		b.poll(ctx)
+	}
+	if p := b.run.o.Profile; p.Load.BacklogOnly() && len(p.Faults) == 0 {
+		b.run.load.Stop()
+	}
+}
+
+// poll notes the time if the backlog has drained. Where effects are not checked, only the queue's depth tells.
+func (b *backlog) poll(ctx context.Context) {
+	r := b.run
+	for b.resolved < b.offered && !r.ledger.Unresolved(b.resolved) {
+		b.resolved++
+	}
+	if b.resolved < b.offered && !r.gaps().Has(ledger.NoEffects) {
+		return
+	}
+	ready := 0
+	for _, queue := range r.plan.WorkQueues() {
+		depth, err := r.site.Depth(ctx, queue)
+		if err != nil { // the next poll asks again
+			return
+		}
+		ready += depth.Ready
+	}
+	if float64(ready) <= r.o.Profile.Load.Rate*caughtUpWithin.Seconds() {
+		counts := r.ledger.Counts()
+		b.drained, b.onTop = r.base.Now(), max(0, counts.Confirmed-counts.Repeated-b.confirmed)
+	}
+}
+
+// stopWatching polls a last time, when the run's drain is over.
+func (b *backlog) stopWatching(ctx context.Context) {
+	if b == nil {
+		return
+	}
+	b.watching.End()
+	if b.drained == 0 && b.run.Drained {
+		ctx, cancel := context.WithTimeout(ctx, closeTimeout)
+		defer cancel()
+		b.poll(ctx)
+	}
+}
+
+// Report implements part.Part.
+func (b *backlog) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
+	l := &b.run.o.Profile.Load
+	res.Backlog = &result.Backlog{Messages: b.confirmed, FillSeconds: max(0, b.filled-part.LeadTime).Seconds()}
+	if took := (b.drained - time.Duration(b.start.Load())).Seconds(); took > 0 {
+		res.Backlog.DrainSeconds = result.Number(took)
+		res.Backlog.DrainPerSecond = result.Number(float64(b.confirmed) / took)
+		res.Backlog.ProcessedPerSecond = result.Number(float64(b.confirmed+b.onTop) / took)
+		res.Backlog.OutlastedLoad = !l.BacklogOnly() && b.drained > o.OfferedUntil
+	}
+	if b.confirmed < l.Backlog && !o.Interrupted && !o.OutOfTime {
+		f.Invalid("backlog-incomplete", "only %d of the %d messages of load.backlog were confirmed when the consumers started; check the "+
+			"broker's alarms and the queue's length limit and bindings, or raise load.shed_after (%v)", b.confirmed, l.Backlog, l.ShedAfter)
+	}
+}
+
+// Close implements part.Part.
+func (b *backlog) Close() { b.watching.End() }

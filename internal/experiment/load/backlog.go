@@ -1,0 +1,179 @@
+package load
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"sync/atomic"
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/event"
+	"spillway/internal/experiment/part"
+	"spillway/loadgen"
+	"spillway/loadgen/arrival"
+	"spillway/loadgen/publish"
+)
+
+// Fill publishes load.backlog as fast as the broker confirms it, on connections of its own, and returns how many messages it offered and how
+// many were confirmed. It gives up when gentle ends, or when nothing is confirmed for load.shed_after; open publishes then go on until
+// sending ends, and Run waits for them. Call it once, before Begin.
+func (r *Load) Fill(gentle, sending context.Context) (offered, confirmed int64) {
+	l := &r.cfg.Profile.Load
+	window := &fillWindow{LoadObserver: r.cfg.Observers(), open: make(chan struct{}, l.Publishers*l.ConfirmWindow), timeout: l.ShedAfter, warmup: !l.BacklogOnly()}
+	publishers := make([]*publish.Publisher, l.Publishers)
+	for i := range publishers {
+		p := publish.New(publish.Config{
+			Name: fmt.Sprintf("spillway-producer-backlog-%d", i), Driver: r.cfg.Driver, Base: r.cfg.Base, Factory: r.messages,
+			Window: l.ConfirmWindow, ShedAfter: l.ShedAfter, Observer: window, Links: r.cfg.Links,
+		})
+		publishers[i] = p
+		r.filling.Go(func() { _ = p.Run(sending) }) // as in Run
+	}
+	defer func() {
+		for _, p := range publishers {
+			p.Finish()
+		}
+	}()
+	broker.Wait(gentle, part.LeadTime-r.cfg.Base.Now())
+	for ; offered < l.Backlog; offered++ {
+		if gentle.Err() != nil || !window.take(gentle) {
+			return offered, window.confirmed.Load()
+		}
+		publishers[offered%int64(len(publishers))].Offer(publish.Arrival{Seq: offered, Scheduled: r.cfg.Base.Now()})
+	}
+	for range cap(window.open) { // all slots are free when the last message has its outcome
+		if !window.take(gentle) {
+			break
+		}
+	}
+	return offered, window.confirmed.Load()
+}
+
+// fillWindow limits the messages of a backlog that have no outcome yet. It is safe for concurrent use.
+type fillWindow struct {
+	event.LoadObserver
+	open      chan struct{} // one token for each message without an outcome
+	timeout   time.Duration
+	warmup    bool // keeps the publishes out of the latencies of a load on top, since their window is always full
+	confirmed atomic.Int64
+}
+
+// take waits for a free slot, and reports false at the timeout or the end of ctx.
+func (w *fillWindow) take(ctx context.Context) bool {
+	select {
+	case w.open <- struct{}{}:
+		return true
+	default:
+	}
+	select {
+	case w.open <- struct{}{}:
+		return true
+	case <-time.After(w.timeout):
+		return false
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// Sent implements event.LoadObserver.
+func (w *fillWindow) Sent(e event.Sent) {
+	e.Warmup = w.warmup
+	w.LoadObserver.Sent(e)
+}
+
+// Settled implements event.LoadObserver.
+func (w *fillWindow) Settled(e event.Settled) {
+	e.Warmup = w.warmup
+	w.LoadObserver.Settled(e)
+	if !e.Final {
+		return
+	}
+	if e.Outcome == broker.Confirmed {
+		w.confirmed.Add(1)
+	}
+	<-w.open
+}
+
+// Shed implements event.LoadObserver.
+func (w *fillWindow) Shed(seq int64, at time.Duration) {
+	w.LoadObserver.Shed(seq, at)
+	<-w.open
+}
+
+// Postpone moves the schedule behind a backlog: by a delay, and to the sequences from firstSeq. Call it before Begin.
+func (r *Load) Postpone(delay time.Duration, firstSeq int64) {
+	if g, ok := r.generator.(*loadgen.Generator); ok {
+		g.Postpone(delay, firstSeq)
+	}
+	if shape, ok := r.shape.(*postponed); ok {
+		shape.delay.Store(int64(delay))
+	}
+	if r.sent != nil {
+		r.sent.start += delay
+	}
+}
+
+// postponed is a shape with rate 0 until a delay that becomes known during the run. It is safe for concurrent use.
+type postponed struct {
+	shape arrival.Shape
+	delay atomic.Int64 // a time.Duration
+}
+
+func newPostponed(shape arrival.Shape) *postponed {
+	p := &postponed{shape: shape}
+	p.delay.Store(math.MaxInt64 / 2) // not yet; half, so that sums do not overflow
+	return p
+}
+
+func (p *postponed) start() time.Duration { return time.Duration(p.delay.Load()) }
+
+// Rate implements arrival.Shape.
+func (p *postponed) Rate(t time.Duration) float64 {
+	if t -= p.start(); t >= 0 {
+		return p.shape.Rate(t)
+	}
+	return 0
+}
+
+// Integral implements arrival.Shape.
+func (p *postponed) Integral(t time.Duration) float64 { return p.shape.Integral(max(0, t-p.start())) }
+
+// Invert implements arrival.Shape.
+func (p *postponed) Invert(n float64) time.Duration { return p.start() + p.shape.Invert(n) }
+
+// Span implements arrival.Shape.
+func (p *postponed) Span() time.Duration { return p.start() + p.shape.Span() }
+
+// idle is the load after a backlog where load.rate is 0: it offers nothing, and lasts for load.duration or until Stop.
+type idle struct {
+	begin    <-chan struct{}
+	duration time.Duration
+	ended    context.Context
+	end      context.CancelFunc
+}
+
+func (r *Load) newIdle() (*idle, error) {
+	g := &idle{begin: r.begin, duration: r.cfg.Profile.Load.Duration}
+	g.ended, g.end = context.WithCancel(context.Background())
+	_, err := r.makeMessages() // for the backlog
+	return g, err
+}
+
+// Run implements generator.
+func (g *idle) Run(ctx context.Context) error {
+	defer g.end()
+	defer context.AfterFunc(ctx, g.end)()
+	select {
+	case <-g.begin:
+		broker.Wait(g.ended, g.duration)
+	case <-g.ended.Done():
+	}
+	return ctx.Err()
+}
+
+// Walked implements generator.
+func (g *idle) Walked() <-chan struct{} { return g.ended.Done() }
+
+// Stop implements generator.
+func (g *idle) Stop() { g.end() }

@@ -1,0 +1,43 @@
+package service
+
+import (
+	"context"
+	"time"
+
+	"spillway/internal/broker"
+)
+
+const (
+	// pauseGrace is how long the processes have to exit after SIGTERM, as at the end of a run.
+	pauseGrace = 10 * time.Second
+	pausePoll  = 10 * time.Millisecond
+)
+
+// Pause stops every process and returns when all have exited, or ctx has ended. resume starts them again.
+func (s *Service) Pause(ctx context.Context) (resume func()) {
+	resume = s.Halt()
+	force := time.AfterFunc(pauseGrace, func() { s.each(kill) })
+	defer force.Stop()
+	for s.anyRuns() {
+		if !broker.Wait(ctx, pausePoll) {
+			break
+		}
+	}
+	return resume
+}
+
+func (s *Service) anyRuns() (runs bool) {
+	s.each(func(*process) { runs = true })
+	return runs
+}
+
+// AwaitResumed returns when the service is ready again after Pause. The error says what is missing at the timeout.
+func (s *Service) AwaitResumed(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, readyWithin)
+	defer cancel()
+	for {
+		if err := s.Ready(ctx); err == nil || !broker.Wait(ctx, pausePoll) {
+			return err
+		}
+	}
+}

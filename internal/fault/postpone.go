@@ -1,0 +1,11 @@
+package fault
+
+import "time"
+
+// Postpone moves all faults and the end of the load by a delay. Call it before Run.
+func (t *Timeline) Postpone(delay time.Duration) {
+	t.end += delay
+	for i := range t.entries {
+		t.entries[i].From += delay
+	}
+}

@@ -19,7 +19,7 @@ import (
 	"spillway/internal/web"
 )
 
-//go:embed page.html sweep.html
+//go:embed *.html
 var pages embed.FS
 
 // MaxRuns is how many runs one page holds side by side: so many colours are told apart.
@@ -95,7 +95,7 @@ func HTML(w io.Writer, runs ...*Run) error {
 
 // write fills in one of the pages, and writes it when it is whole.
 func write(w io.Writer, name string, with any) error {
-	t, err := template.New(name).Funcs(template.FuncMap{"anchor": definitionID}).ParseFS(pages, name)
+	t, err := template.New(name).Funcs(template.FuncMap{"anchor": definitionID}).ParseFS(pages, name, "parts.html")
 	if err != nil {
 		return err
 	}

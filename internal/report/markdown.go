@@ -15,12 +15,13 @@ import (
 )
 
 // Markdown writes runs as a comment for a pull request: the verdict of each, and a table of where they ran, as far as it differs, and of
-// figures, held against the first run.
+// figures, held against the first run. The stages follow, collapsed.
 func Markdown(w io.Writer, runs ...*Run) error {
 	var b strings.Builder
 	for _, r := range runs {
 		b.WriteString("**" + r.Result.Verdict.Word() + "** " + result.Markdown(r.Result.Run.Name+": "+r.Result.Sentence()) + "  \n")
-		for _, s := range reasons(r.Result) {
+		bottleneck := bottleneckOf(r.Result.Bottleneck)
+		for _, s := range append(reasons(r.Result), strings.TrimSpace("Bottleneck: "+bottleneck.Name+". "+bottleneck.Text)) {
 			b.WriteString("- " + result.Markdown(s) + "\n")
 		}
 		b.WriteString("\n")
@@ -40,6 +41,7 @@ func Markdown(w io.Writer, runs ...*Run) error {
 		}
 		b.WriteString("\n")
 	}
+	markdownStages(&b, runs)
 	_, err := io.WriteString(w, b.String())
 	return err
 }

@@ -51,6 +51,7 @@ func folder(tb testing.TB, steps, moreColumns int) string {
 		OldestAge:  result.OldestAges{Unsettled: &result.Age{Max: 21.7}},
 		RetryStorm: result.Storm{Amplification: x(2.16), DebtMax: x(5452), BaselinePerSecond: x(400), PeakReturnsPerSecond: x(4125), SizePerSecond: x(4125), Outcome: result.StormRecovered},
 	}
+	addStages(res)
 	must.Do(tb, result.Write(dir, res))
 	writeSeries(tb, dir, steps, moreColumns)
 	writeLatencies(tb, dir, started, steps, max(5, steps/12)) // longer intervals make a smaller log and the same page
@@ -110,6 +111,8 @@ func written(tb testing.TB, write func(io.Writer, ...*report.Run) error, runs ..
 	return golden.Written(tb, func(w io.Writer) error { return write(w, runs...) })
 }
 
+var ownTags = strings.NewReplacer("<details><summary>", "", "</summary>", "", "</details>", "")
+
 func TestHostileTextsAreTextInEveryFormat(t *testing.T) {
 	t.Parallel()
 	run := open(t, folder(t, 10, 0))
@@ -118,7 +121,7 @@ func TestHostileTextsAreTextInEveryFormat(t *testing.T) {
 			t.Errorf("HTML of %s: the script is not text", name)
 		}
 	}
-	if md := written(t, report.Markdown, run, run); strings.ContainsAny(md, "<@") || strings.Contains(md, "'|") {
+	if md := written(t, report.Markdown, run, run); strings.ContainsAny(ownTags.Replace(md), "<@") || strings.Contains(md, "'|") {
 		t.Errorf("markdown holds markup:\n%s", md)
 	}
 	rows := must.Get(csv.NewReader(strings.NewReader(written(t, report.CSV, run, run))).ReadAll())(t)

@@ -18,6 +18,8 @@ type view struct {
 	Class      string // good, bad or warn
 	Sentence   string
 	Story      []string
+	Bottleneck *bottleneckView
+	Stages     *stagesView
 	When       string
 	Facts      []row // what it ran on
 	Findings   []result.Finding
@@ -48,6 +50,7 @@ func newView(r *Run) view {
 		Verdict: res.Verdict.Word(), Class: cmp.Or(map[result.Verdict]string{result.Pass: "good", result.Fail: "bad"}[res.Verdict], "warn"),
 		Facts: facts(res), Findings: res.Findings, Thresholds: thresholdRows(res), Flow: flowOf(&res.Messages), Account: accountRows(res),
 		Latencies: latencyRows(&res.Latency), Storms: stormRows(res), Traces: traceRows(res.Traces), Notes: r.Notes,
+		Bottleneck: bottleneckOf(res.Bottleneck), Stages: stagesOf(res),
 		Main: measureTiles(res), Errors: errorRows(res.Errors), FollowUp: followUpOf(r), Service: serviceOf(res.Service), Queues: queueRows(res.Messages.Queues),
 	}
 	settings := settingsOf(res)

@@ -35,6 +35,8 @@ import _ "embed"
 var (
 	//go:embed src/page.css
 	shared string
+	//go:embed src/figures.css
+	figures string
 	//go:embed dist/report.js
 	reportScript string
 	//go:embed dist/report.css
@@ -52,7 +54,7 @@ type Page struct {
 }
 
 // Report returns the style and script of report.html.
-func Report() Page { return Page{Style: reportStyle + shared, Script: reportScript} }
+func Report() Page { return Page{Style: reportStyle + shared + figures, Script: reportScript} }
 
 // Live returns the style and script of the live page.
 func Live() Page { return Page{Style: liveStyle + shared, Script: liveScript} }

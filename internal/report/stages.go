@@ -1,0 +1,218 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// bottleneckView is the box below a verdict.
+type bottleneckView struct {
+	Name  string
+	Text  string // evidence and advice
+	Try   string // the advice as flags; "" without any
+	Named bool
+}
+
+func bottleneckOf(b *result.Bottleneck) *bottleneckView {
+	if b == nil {
+		return &bottleneckView{Name: "unknown", Text: noStages}
+	}
+	v := &bottleneckView{Name: b.Name, Text: strings.TrimSpace(b.Evidence + " " + b.Advice), Named: b.Named()}
+	flags := make([]string, len(b.Set))
+	for i, set := range b.Set {
+		flags[i] = "--set " + profile.ShellWord(set)
+	}
+	v.Try = strings.Join(flags, " ")
+	return v
+}
+
+const noStages = "This result has no stages: it is from an earlier release, or its run was aborted. Run the profile again to get them."
+
+// stagesView says where the time of a run went.
+type stagesView struct {
+	Sentence    string
+	Stages      []stageRow
+	Utilization []gauge
+	Waits       []row  // of the database
+	NoWaits     string // why there are none
+	Unknown     []string
+}
+
+// stageRow is one segment of the stacked bar, and one row of the table below it.
+type stageRow struct {
+	Key, Title, Mean, Share string
+	Percent                 float64 // 0 has no segment
+}
+
+// gauge is one measure of utilization.
+type gauge struct {
+	Name, Value string
+	IsRatio     bool // and measured
+	Percent     float64
+}
+
+// stagesOf returns nil for a result that has neither stages nor utilization.
+func stagesOf(r *result.Result) *stagesView {
+	if r.Stages == nil && r.Utilization == nil {
+		return nil
+	}
+	v := &stagesView{Sentence: "The stages were not measured: no message of the measured load is known to have been processed.", NoWaits: result.NotMeasured}
+	if s := r.Stages; s != nil && s.Total != nil {
+		v.Sentence = fmt.Sprintf("A message took %s from due to done, as the mean of %s processed messages.", span(*s.Total), count(s.Messages))
+		v.Stages = stageRows(s)
+	}
+	u := r.Utilization
+	if u == nil {
+		return v
+	}
+	v.Utilization, v.Unknown = gauges(u), u.Unknown
+	if u.DatabaseWaits != nil {
+		v.NoWaits = "no session was active in any sample"
+	}
+	for _, w := range u.DatabaseWaits {
+		v.Waits = append(v.Waits, row{Name: strings.TrimSuffix(w.Type+": "+w.Event, ": "), Cells: []string{number(w.Sessions)}})
+	}
+	return v
+}
+
+func stageRows(s *result.Stages) []stageRow {
+	var rows []stageRow
+	for _, stage := range s.List() {
+		r := stageRow{Key: stage.Key, Title: stage.Title, Mean: result.NotMeasured}
+		if stage.Seconds != nil {
+			r.Mean = span(*stage.Seconds)
+		}
+		if stage.Seconds != nil && s.Total != nil && *s.Total > 0 {
+			share := *stage.Seconds / *s.Total
+			r.Share, r.Percent = shareText(share), percentOf(share)
+		}
+		rows = append(rows, r)
+	}
+	return rows
+}
+
+func gauges(u *result.Utilization) []gauge {
+	ratio := func(name string, x *float64) gauge {
+		if x == nil {
+			return gauge{Name: name, Value: result.NotMeasured}
+		}
+		return gauge{Name: name, Value: shareText(*x), IsRatio: true, Percent: percentOf(*x)}
+	}
+	roundTrip := result.NotMeasured
+	if u.DatabaseRoundTripSeconds != nil {
+		roundTrip = span(*u.DatabaseRoundTripSeconds)
+	}
+	return []gauge{
+		ratio("handlers busy", u.Handlers),
+		ratio("of that, waiting for a connection", u.PoolWait),
+		ratio("of that, in the database", u.Database),
+		ratio("of that, in failed attempts", u.Retries),
+		ratio("handlers held by a limit or the breaker", u.Admission),
+		ratio("prefetch window in use", u.Prefetch),
+		ratio("connection pool in use", u.Pool),
+		ratio("confirm window in use", u.ConfirmWindow),
+		ratio("outbox relay busy", u.Relay),
+		ratio("publishers blocked by the broker", u.BrokerBlocked),
+		ratio("broker in flow control", u.BrokerFlow),
+		{Name: "messages ready, mean", Value: maybe(u.ReadyMean)},
+		{Name: "database round trip, median", Value: roundTrip},
+	}
+}
+
+// shareText writes a ratio as a percentage, and never rounds a part to nothing.
+func shareText(share float64) string {
+	switch {
+	case share == 0:
+		return "0 %"
+	case share > 0 && share < 0.001:
+		return "< 0.1 %"
+	default:
+		return fmt.Sprintf("%.1f %%", 100*share)
+	}
+}
+
+// percentOf returns a ratio as a length in a page, from 0 to 100.
+func percentOf(share float64) float64 { return math.Round(10000*max(0, min(1, share))) / 100 }
+
+// markdownStages writes the stages, utilization and wait events, with a column for each run.
+func markdownStages(b *strings.Builder, runs []*Run) {
+	var stages, utilization, waits columns
+	for i, r := range runs {
+		v := stagesOf(r.Result)
+		if v == nil {
+			continue
+		}
+		for _, s := range v.Stages {
+			stages.set(s.Title, i, s.markdown())
+		}
+		for _, g := range v.Utilization {
+			utilization.set(g.Name, i, g.Value)
+		}
+		for _, w := range v.Waits {
+			waits.set(w.Name, i, w.Cells[0])
+		}
+	}
+	if len(stages)+len(utilization) == 0 {
+		return
+	}
+	notMeasured := func(*result.Result) string { return result.NotMeasured }
+	b.WriteString("\n<details><summary>Where the time went</summary>\n")
+	stages.markdown(b, "stage, mean", runs, notMeasured)
+	utilization.markdown(b, "utilization", runs, notMeasured)
+	waits.markdown(b, "database wait event, mean sessions", runs, func(r *result.Result) string {
+		if r.Utilization == nil || r.Utilization.DatabaseWaits == nil {
+			return result.NotMeasured
+		}
+		return "0"
+	})
+	b.WriteString("\n</details>\n")
+}
+
+// markdown returns the mean, its share and a bar of up to 20 blocks.
+func (s stageRow) markdown() string {
+	if s.Share == "" {
+		return s.Mean
+	}
+	return strings.TrimSpace(fmt.Sprintf("%s (%s) %s", s.Mean, s.Share, strings.Repeat("█", int(math.Round(s.Percent/5)))))
+}
+
+// columns is a table whose rows are in the order in which they were first set.
+type columns []sparseRow
+
+type sparseRow struct {
+	name  string
+	cells map[int]string
+}
+
+func (c *columns) set(name string, column int, text string) {
+	i := slices.IndexFunc(*c, func(r sparseRow) bool { return r.name == name })
+	if i < 0 {
+		i, *c = len(*c), append(*c, sparseRow{name, map[int]string{}})
+	}
+	(*c)[i].cells[column] = text
+}
+
+// markdown writes the table, if it has rows. missing gives the text of a cell that was not set.
+func (c columns) markdown(b *strings.Builder, title string, runs []*Run, missing func(*result.Result) string) {
+	if len(c) == 0 {
+		return
+	}
+	b.WriteString("\n| " + title + " |")
+	for _, r := range runs {
+		b.WriteString(" " + result.Markdown(r.Result.Run.ID) + " |")
+	}
+	b.WriteString("\n|---|" + strings.Repeat("---|", len(runs)) + "\n")
+	for _, row := range c {
+		b.WriteString("| " + result.Markdown(row.name) + " |")
+		for i, r := range runs {
+			b.WriteString(" " + result.Markdown(cmp.Or(row.cells[i], missing(r.Result))) + " |")
+		}
+		b.WriteString("\n")
+	}
+}

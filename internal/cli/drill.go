@@ -6,15 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"spillway/internal/drill"
+	"spillway/internal/drill/audit"
 	"spillway/internal/fault"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -95,14 +93,6 @@ Exit codes: 0 all passed, 1 two accounts of one drill differ, 3 a condition miss
 	return cmd
 }
 
-// one is a drill that is to be run.
-type one struct {
-	name    string
-	profile *profile.Profile
-	lacks   error         // why its broker cannot have it; nil when it can
-	trial   *serviceTrial // nil for a built-in drill
-}
-
 func (a *app) drill(cmd *cobra.Command, names []string, f *drillFlags) error {
 	if slices.ContainsFunc(names, isProfileFile) {
 		return a.drillService(cmd, names, f)
@@ -126,29 +116,22 @@ func (a *app) drill(cmd *cobra.Command, names []string, f *drillFlags) error {
 	if err != nil {
 		return err
 	}
-	panel := a.newPanel(f.quiet || f.json == "-")
-	defer panel.close()
-	run := &drillRun{app: a, export: export, flags: f, panel: panel, grounds: &drillServers{app: a, flags: f.servers, panel: panel}}
-	run.folder = cmp.Or(f.out, filepath.Join("results", "drill-"+newRunID(time.Now())))
-	err = run.all(cmd.Context(), drills)
-	export.stopServing()
-	err = errors.Join(err, run.grounds.leave())
-	panel.close()
-	export.close()
-	export.printLink(a.stderr, export.runIDs, time.Now())
-	if len(run.outcomes) == 0 && err != nil {
+	runner := a.newDrillRunner(f, export)
+	series := runner.series(f.dir())
+	err = errors.Join(series.Run(cmd.Context(), drills), runner.close())
+	if len(series.Outcomes) == 0 && err != nil {
 		return err // there is nothing to tell
 	}
-	err = errors.Join(err, a.printDrills(run.outcomes, f, func(w io.Writer) error { return drill.Table(w, run.outcomes) }))
+	err = errors.Join(err, a.printDrills(series.Outcomes, f, func(w io.Writer) error { return drill.Table(w, series.Outcomes) }))
 	if f.random > 0 && f.json != "-" {
 		fmt.Fprintln(a.stdout)
-		err = errors.Join(err, run.coverage.Table(a.stdout))
+		err = errors.Join(err, series.Coverage.Table(a.stdout))
 	}
-	return withWriteError(exitOf(cmd.Context(), run.outcomes), err)
+	return withWriteError(exitOf(cmd.Context(), series.Outcomes), err)
 }
 
 // chosenDrills parses what is asked for, those that need more servers last. Each has a database.
-func (a *app) chosenDrills(names []string, f *drillFlags) (all []one, err error) {
+func (a *app) chosenDrills(names []string, f *drillFlags) (all []drill.Job, err error) {
 	ways := 0
 	for _, way := range []bool{f.all, len(names) > 0, f.random != 0} {
 		if way {
@@ -167,7 +150,7 @@ func (a *app) chosenDrills(names []string, f *drillFlags) (all []one, err error)
 	}
 	for i := range f.random {
 		seed := f.seed + uint64(i)
-		if all, err = a.add(all, randomPrefix+strconv.FormatUint(seed, 10), drill.Random(seed, f.drawnFor()), f); err != nil {
+		if all, err = a.add(all, drill.RandomName(seed), drill.Random(seed, f.drawnFor()), f); err != nil {
 			return nil, err
 		}
 	}
@@ -180,7 +163,7 @@ func (a *app) chosenDrills(names []string, f *drillFlags) (all []one, err error)
 			return nil, err
 		}
 	}
-	slices.SortStableFunc(all, func(a, b one) int { return a.profile.Topology.Nodes - b.profile.Topology.Nodes })
+	slices.SortStableFunc(all, func(a, b drill.Job) int { return a.Profile.Topology.Nodes - b.Profile.Topology.Nodes })
 	return all, nil
 }
 
@@ -207,16 +190,16 @@ func drillsOf(names []string) (all []string) {
 	return all
 }
 
-func (a *app) add(all []one, name string, source profile.Source, f *drillFlags) ([]one, error) {
+func (a *app) add(all []drill.Job, name string, source profile.Source, f *drillFlags) ([]drill.Job, error) {
 	p, err := a.profileToRun(source, overrides{sets: f.sets})
 	if err != nil || f.broker == "" {
-		return append(all, one{name: name, profile: p}), err
+		return append(all, drill.Job{Name: name, Profile: p}), err
 	}
 	there, err := a.profileToRun(source, overrides{sets: f.sets, flags: []profile.Set{{Path: "broker", Value: f.broker}}})
 	if wrong, is := errors.AsType[profile.Problems](err); is && wrong[0].Path != "broker" {
-		return append(all, one{name: name, profile: p, lacks: fmt.Errorf("%w: %s: %s", fault.ErrUnavailable, wrong[0].Path, wrong[0].Message)}), nil
+		return append(all, drill.Job{Name: name, Profile: p, Unsupported: fmt.Errorf("%w: %s: %s", fault.ErrUnavailable, wrong[0].Path, wrong[0].Message)}), nil
 	}
-	return append(all, one{name: name, profile: there}), err
+	return append(all, drill.Job{Name: name, Profile: there}), err
 }
 
 func (a *app) printDrills(all []drill.Outcome, f *drillFlags, asText func(io.Writer) error) error {
@@ -242,7 +225,7 @@ func exitOf(ctx context.Context, all []drill.Outcome) error {
 	skipped, codes := 0, map[int]bool{}
 	for _, o := range all {
 		switch {
-		case twoAccounts(&o):
+		case audit.Disagrees(&o):
 			return exitWith(result.ExitInternal)
 		case o.Status == drill.Skipped:
 			skipped++

@@ -1,9 +1,8 @@
 package cli
 
 import (
-	"bytes"
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -11,157 +10,101 @@ import (
 	"time"
 
 	"spillway/internal/drill"
+	"spillway/internal/drill/audit"
 	"spillway/internal/experiment"
 	"spillway/internal/fault"
 	"spillway/internal/profile"
-	"spillway/internal/result"
 	"spillway/internal/secret"
 	"spillway/internal/stack"
 )
 
-// drillRun runs drills, one after the other. What came of those that are over stands in outcomes, whatever becomes of the next.
-type drillRun struct {
-	app      *app
-	flags    *drillFlags
-	panel    *panel
-	grounds  *drillServers
-	export   *exporter
-	folder   string // each drill has one of its own in it
-	outcomes []drill.Outcome
-	coverage drill.Coverage // of drills that proved something
+// drillRunner implements drill.Runner with real servers.
+type drillRunner struct {
+	app     *app
+	flags   *drillFlags
+	panel   *panel
+	servers *drillServers
+	export  *exporter
 }
 
-// all runs the drills, up to one for which there are no servers: those after it would need them too. Where that is the first, it returns
-// the error.
-func (r *drillRun) all(ctx context.Context, drills []one) error {
-	for i := 0; i < len(drills) && ctx.Err() == nil; i++ {
-		d := drills[i]
-		if d.lacks != nil {
-			r.outcomes = append(r.outcomes, drill.Of(d.name, nil, d.lacks, 0))
-			continue
-		}
-		if before, done := r.finished(d); done {
-			r.outcomes = append(r.outcomes, before)
-			r.coverage.Cover(d.profile)
-			continue
-		}
-		r.panel.say("drill %d of %d: %s", i+1, len(drills), d.name)
-		servers, err := r.grounds.of(ctx, d.profile)
-		if errors.Is(err, fault.ErrUnavailable) {
-			r.outcomes = append(r.outcomes, drill.Of(d.name, nil, err, 0))
-			continue
-		}
-		if err != nil {
-			return r.notBegun(d.name, runError(ctx, err), len(drills)-i-1)
-		}
-		o := r.untilProved(ctx, d, servers)
-		if o.Status == drill.Pass || o.Status == drill.Fail {
-			r.coverage.Cover(d.profile)
-		}
-		r.outcomes = append(r.outcomes, o)
-	}
-	return nil
+// newDrillRunner opens the progress panel. Close the runner in the end.
+func (a *app) newDrillRunner(f *drillFlags, export *exporter) *drillRunner {
+	panel := a.newPanel(f.quiet || f.json == "-")
+	return &drillRunner{app: a, flags: f, panel: panel, export: export, servers: &drillServers{app: a, flags: f.servers, panel: panel}}
 }
 
-// notBegun notes a drill that has no servers, and that it keeps others from beginning too. Where nothing came before it, it returns the
-// error.
-func (r *drillRun) notBegun(name string, err error, others int) error {
-	if len(r.outcomes) == 0 {
-		return err
-	}
-	o := drill.Of(name, nil, err, 0)
-	o.ExitCode, o.Attempts = exitCode(err), 0
-	if others > 0 {
-		o.Reasons = append(o.Reasons, "not run for the same reason: "+plural(others, "drill")+" after it")
-	}
-	r.outcomes = append(r.outcomes, o)
-	return nil
+// close stops the servers, and leaves the screen to the answer.
+func (r *drillRunner) close() error {
+	r.export.stopServing()
+	err := r.servers.leave()
+	r.panel.close()
+	r.export.close()
+	r.export.printLink(r.app.stderr, r.export.runIDs, time.Now())
+	return err
 }
 
-// untilProved runs a drill, and again for as long as it proves nothing and --again allows it.
-func (r *drillRun) untilProved(ctx context.Context, d one, servers experiment.Servers) drill.Outcome {
-	o := r.once(ctx, d, servers)
-	for again := 0; o.Status == drill.Inconclusive && again < r.flags.again && ctx.Err() == nil; again++ {
-		next := r.once(ctx, d, servers)
-		next.Follow(&o)
-		o = next
-	}
-	return o
+// dir returns the directory for the drills.
+func (f *drillFlags) dir() string {
+	return cmp.Or(f.out, filepath.Join("results", "drill-"+newRunID(time.Now())))
 }
 
-func (r *drillRun) once(ctx context.Context, d one, servers experiment.Servers) drill.Outcome {
-	p, left := d.profile, []string(nil)
-	if r.flags.keep && servers.Persistent {
-		p, left = keepForInspection(p)
+func (r *drillRunner) series(dir string) *drill.Series {
+	f := r.flags
+	s := &drill.Series{Runner: r, Dir: dir, Again: f.again, Keep: f.keep, ReplayFlags: f.replayFlags(), Progress: r.panel.progress, Log: r.panel.say}
+	if f.out != "" {
+		s.Resume = &drill.Build{Version: version, Revision: revision()}
 	}
+	return s
+}
+
+// replayFlags returns the flags that changed what random drills drew, each after a space.
+func (f *drillFlags) replayFlags() string {
+	var flags strings.Builder
+	if f.broker != "" {
+		flags.WriteString(" --broker " + f.broker)
+	}
+	for _, set := range f.sets {
+		flags.WriteString(" --set " + profile.ShellWord(set))
+	}
+	return flags.String()
+}
+
+func (r *drillRunner) Prepare(ctx context.Context, p *profile.Profile) (persistent bool, err error) {
+	servers, err := r.servers.of(ctx, p)
+	if err != nil && !errors.Is(err, fault.ErrUnavailable) {
+		err = runError(ctx, err)
+	}
+	return servers.Persistent, err
+}
+
+func (r *drillRunner) ExitCode(err error) int { return exitCode(err) }
+
+func (r *drillRunner) Run(ctx context.Context, job drill.Job, dir string) drill.Outcome {
 	began := time.Now()
-	if d.trial == nil { // --set may lengthen the drill of a service, and each of its steps has a timeout
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, drillBound, errHung)
-		defer cancel()
-	}
 	options := experiment.Options{
-		Profile: p, Servers: servers, RunID: newRunID(began), Dir: filepath.Join(r.folder, d.name), Version: version, Revision: revision(),
+		Profile: job.Profile, Servers: r.servers.servers, RunID: newRunID(began), Dir: dir, Version: version, Revision: revision(),
 		Keep: keepOf(r.flags.keep, experiment.KeepNone), AllowHosts: r.flags.servers.allowHosts, Files: r.app.files, Log: r.panel, Progress: r.panel.show,
 	}
-	r.export.add(&options, d.name)
-	if random(d.name) {
-		withAuditor(&options)
+	r.export.add(&options, job.Name)
+	if drill.IsRandom(job.Name) {
+		audit.Attach(&options)
 	}
-	if d.trial != nil {
-		d.trial.attach(&options)
+	trial := &serviceTrial{Trial: job.Trial, servers: &r.flags.servers}
+	if job.Trial != nil {
+		trial.attach(&options)
 	}
 	res, err := experiment.Run(ctx, options)
-	o := drill.Of(d.name, res, err, time.Since(began).Seconds())
+	o := drill.Of(job.Name, res, err, time.Since(began).Seconds())
 	if res == nil && err != nil {
 		o.ExitCode = exitCode(runError(ctx, err))
 	}
 	if res != nil && err != nil {
 		o.Notes = append(o.Notes, err.Error())
 	}
-	if d.trial != nil {
-		d.trial.finish(&o, secret.From(ctx))
-	} else if errors.Is(context.Cause(ctx), errHung) {
-		failAsHung(&o)
+	if job.Trial != nil {
+		trial.finish(&o, secret.From(ctx))
 	}
-	if o.Status != drill.Pass && random(d.name) {
-		o.Reasons = append(o.Reasons, "again: "+replayOf(d.name, r.flags))
-	}
-	if r.flags.keep {
-		printKept(&o, servers.Persistent, left)
-	}
-	r.panel.say("drill %s: %s", d.name, o.Status)
 	return o
-}
-
-func failAsHung(o *drill.Outcome) {
-	o.Status, o.Reasons = drill.Fail, append(o.Reasons, errHung.Error())
-	if o.ExitCode != result.ExitBroken && o.ExitCode != result.ExitInternal {
-		o.ExitCode = result.ExitMissed
-	}
-}
-
-// drillBound is how long a drill may take; the offering ends then, and what was offered is drained within the profile's bound.
-const drillBound = 4 * time.Minute
-
-var errHung = fmt.Errorf("the drill was not over after %v", drillBound)
-
-// randomPrefix starts the name of a random drill; its seed follows.
-const randomPrefix = "random-"
-
-func random(name string) bool { return strings.HasPrefix(name, randomPrefix) }
-
-// replayOf returns the command that runs a random drill again, on the same broker and with the settings that it had over what was drawn.
-func replayOf(name string, f *drillFlags) string {
-	var command strings.Builder
-	command.WriteString("spillway drill --random 1 --seed " + strings.TrimPrefix(name, randomPrefix))
-	if f.broker != "" {
-		command.WriteString(" --broker " + f.broker)
-	}
-	for _, set := range f.sets {
-		command.WriteString(" --set " + profile.ShellWord(set))
-	}
-	return command.String()
 }
 
 // drillServers are the servers that drills share, one set at a time: those with a larger cluster come when the first drill needs it.
@@ -201,53 +144,4 @@ func (g *drillServers) leave() error {
 	stop := g.stop
 	g.nodes, g.stop = 0, nil
 	return stop()
-}
-
-// keepForInspection returns the profile of a drill whose parking lot somebody wants to look at, and redrive: without the phase that would empty it, and
-// without the thresholds on what that leaves, which it returns, too.
-func keepForInspection(p *profile.Profile) (kept *profile.Profile, left []string) {
-	if p.Redrive.Rate == 0 {
-		return p, nil
-	}
-	look := *p
-	look.Redrive.Rate, look.Thresholds = 0, nil
-	for _, t := range p.Thresholds {
-		if strings.HasPrefix(t, "redrive.") || strings.HasPrefix(t, "messages.parked") {
-			left = append(left, t)
-		} else {
-			look.Thresholds = append(look.Thresholds, t)
-		}
-	}
-	return &look, left
-}
-
-// printKept says in the outcome of a drill that was to be kept what was left out of it, and how to go on.
-func printKept(o *drill.Outcome, lasting bool, left []string) {
-	switch {
-	case !lasting:
-		o.Notes = append(o.Notes, "not kept, as its servers end with it: start some that last with `spillway stack up --detach`, or give addresses")
-	case len(left) > 0 && o.Folder != "":
-		o.Notes = append(o.Notes, "not redriven, as it is kept, so not held to "+strings.Join(left, ", "),
-			"to go on: spillway redrive "+profile.ShellWord(o.Folder)+" --dry-run")
-	}
-}
-
-// finished returns what came of a random drill that this build has run before, into the folder that was given. Only one that passed counts: the
-// others are run again.
-func (r *drillRun) finished(d one) (drill.Outcome, bool) {
-	if r.flags.out == "" || !random(d.name) {
-		return drill.Outcome{}, false
-	}
-	res, err := result.Read(filepath.Join(r.folder, d.name))
-	if err != nil || res.Verdict != result.Pass || res.Run.ExitCode != result.ExitPass || res.Run.Version != version || res.Run.Revision != revision() {
-		return drill.Outcome{}, false
-	}
-	var then bytes.Buffer
-	now, err := json.Marshal(d.profile)
-	if err != nil || json.Compact(&then, res.Profile) != nil || !bytes.Equal(then.Bytes(), now) {
-		return drill.Outcome{}, false
-	}
-	o := drill.Of(d.name, res, nil, res.Run.FinishedAt.Sub(res.Run.StartedAt).Seconds())
-	o.Notes = append(o.Notes, "run before, with the same build and the same settings")
-	return o, true
 }

@@ -11,14 +11,12 @@ import (
 	"slices"
 	"strings"
 	"text/tabwriter"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"spillway/internal/drill"
 	"spillway/internal/experiment"
 	"spillway/internal/profile"
-	"spillway/internal/result"
 	"spillway/internal/stack"
 	"spillway/profiles"
 )
@@ -34,7 +32,8 @@ func isProfileFile(arg string) bool {
 
 // suiteRun runs the drills of a user's service.
 type suiteRun struct {
-	drillRun
+	app    *app
+	flags  *drillFlags
 	source profile.Source
 	sets   []profile.Set // of the command line, for every drill
 	suite  drill.Suite
@@ -50,39 +49,33 @@ func (a *app) drillService(cmd *cobra.Command, args []string, f *drillFlags) err
 		return listServiceDrills(a.stdout, drills)
 	}
 	a.warnOfInstances()
-	r := &suiteRun{drillRun: drillRun{app: a, flags: f, folder: cmp.Or(f.out, filepath.Join("results", "drill-"+newRunID(time.Now())))}}
+	r, dir := &suiteRun{app: a, flags: f}, f.dir()
 	if err := r.readProfile(args[0], cmd.InOrStdin()); err != nil {
 		return err
 	}
-	page := filepath.Join(r.folder, drill.FilePage)
-	if err := experiment.CheckFolder(r.folder); err != nil {
+	page := filepath.Join(dir, drill.FilePage)
+	if err := experiment.CheckFolder(dir); err != nil {
 		return environmentError(err)
 	}
 	if err := canWrite(f.files()...); err != nil {
 		return err
 	}
-	if r.export, err = a.newExporter(ctx, &f.export, "drill"); err != nil {
+	export, err := a.newExporter(ctx, &f.export, "drill")
+	if err != nil {
 		return err
 	}
-	defer r.export.close()
-	r.panel = a.newPanel(f.quiet || f.json == "-")
-	defer r.panel.close()
-	r.grounds = &drillServers{app: a, flags: f.servers, panel: r.panel}
-	err = r.runAll(ctx, drills)
-	r.export.stopServing()
-	err = errors.Join(err, r.grounds.leave())
-	r.panel.close()
-	r.export.close()
-	r.export.printLink(a.stderr, r.export.runIDs, time.Now())
-	if len(r.outcomes) == 0 {
+	runner := a.newDrillRunner(f, export)
+	outcomes, err := r.runAll(ctx, runner, dir, drills)
+	err = errors.Join(err, runner.close())
+	if len(outcomes) == 0 {
 		return err
 	}
-	report := &drill.Report{Name: r.suite.Profile.Name, Drills: r.outcomes}
+	report := &drill.Report{Name: r.suite.Profile.Name, Drills: outcomes}
 	pageErr := cmp.Or(canWrite(page), writeFile(page, report.HTML))
 	if pageErr == nil {
 		report.Page = page
 	}
-	return withWriteError(exitOf(ctx, r.outcomes), errors.Join(err, pageErr, a.printDrills(r.outcomes, f, report.Text)))
+	return withWriteError(exitOf(ctx, outcomes), errors.Join(err, pageErr, a.printDrills(outcomes, f, report.Text)))
 }
 
 // chosenServiceDrills returns the drills of --only, or all, in the order of the suite.
@@ -153,43 +146,24 @@ func (r *suiteRun) parse(sets ...[]profile.Set) (*profile.Profile, error) {
 }
 
 // runAll starts the servers, unless no drill can run, and gives every drill an outcome. The error is that of the servers.
-func (r *suiteRun) runAll(ctx context.Context, drills []drill.ServiceDrill) (err error) {
+func (r *suiteRun) runAll(ctx context.Context, runner *drillRunner, dir string, drills []drill.ServiceDrill) (_ []drill.Outcome, err error) {
 	var servers experiment.Servers
 	if r.suite.Obstacle() == "" {
-		if servers, err = r.grounds.of(ctx, r.suite.Profile); err != nil {
-			return runError(ctx, err)
+		if servers, err = runner.servers.of(ctx, r.suite.Profile); err != nil {
+			return nil, runError(ctx, err)
 		}
 	}
 	if servers.Control != nil {
 		own := servers.Control.Versions()
 		r.suite.OwnBroker, r.suite.OwnDatabase = own[stack.RabbitMQ] != "", own[stack.PostgreSQL] != ""
 	}
-	for i := range drills {
-		d := &drills[i]
-		p, skip := r.derive(ctx, d)
-		o := drill.Skip(d.Name, skip)
-		if skip == "" {
-			r.panel.say("drill %d of %d: %s", i+1, len(drills), d.Title())
-			trial := &serviceTrial{Trial: drill.Trial{Drill: d, Profile: p}, servers: &r.flags.servers}
-			o = r.untilProved(ctx, one{name: d.Name, profile: p, trial: trial}, servers)
-			r.suite.Record(&o, trial.Result)
-		}
-		if ctx.Err() != nil && o.Status != drill.Pass && o.Status != drill.Fail && !slices.ContainsFunc(r.outcomes, wasInterrupted) {
-			o.Status, o.ExitCode = drill.Inconclusive, result.ExitInterrupted // so that the suite does not pass
-		}
-		o.Title, o.Description = d.Title(), d.Doc
-		r.outcomes = append(r.outcomes, o)
-	}
-	return nil
+	series := runner.series(dir)
+	series.RunSuite(ctx, &r.suite, drills, servers.Persistent, r.derive)
+	return series.Outcomes, nil
 }
 
-func wasInterrupted(o drill.Outcome) bool { return o.ExitCode == result.ExitInterrupted }
-
 // derive returns the profile of a drill, or the reason to skip it.
-func (r *suiteRun) derive(ctx context.Context, d *drill.ServiceDrill) (p *profile.Profile, skip string) {
-	if ctx.Err() != nil {
-		return nil, "interrupted"
-	}
+func (r *suiteRun) derive(d *drill.ServiceDrill) (p *profile.Profile, skip string) {
 	sets, skip := r.suite.Settings(d)
 	if skip != "" {
 		return nil, skip

@@ -17,7 +17,7 @@ import (
 
 // serviceTrial follows the run of a service drill, and judges it before its result is saved.
 type serviceTrial struct {
-	drill.Trial
+	*drill.Trial
 	servers *serverFlags
 }
 

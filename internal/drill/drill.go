@@ -1,5 +1,6 @@
 // Package drill says what came of drills: runs whose fault is the point, each with its passing conditions in its own profile.
-// It also derives the drills of a user's service from its profile, and judges them. It reads results and runs nothing.
+// It also derives the drills of a user's service from its profile, and judges them. Series runs them through a Runner; the package
+// itself connects to no server.
 package drill
 
 import (

@@ -1,4 +1,6 @@
-package cli
+// Package audit connects the auditor to the run of a random drill: it tells the auditor where the messages are, and records in the result whether
+// both accounts agree.
+package audit
 
 import (
 	"cmp"
@@ -22,8 +24,8 @@ import (
 // publishLog is the file of a random drill's publishes, in its folder.
 const publishLog = "publishes.log"
 
-// withAuditor lets an auditor make an account of his own of a run, and hold the run's against it.
-func withAuditor(o *experiment.Options) {
+// Attach has the auditor make a second account of a run, and compare it with the run's own.
+func Attach(o *experiment.Options) {
 	log := auditor.NewLog(filepath.Join(o.Dir, publishLog))
 	servers, id, path := o.Servers, o.RunID, filepath.Join(o.Dir, publishLog)
 	o.Publishes = log
@@ -142,7 +144,7 @@ func noteAuditor(res *result.Result, severity result.Severity, message string) {
 	res.Findings = append(res.Findings, result.Finding{Severity: severity, Code: result.CodeAuditor, Message: message})
 }
 
-// twoAccounts reports whether the auditor had another account of a drill: nothing else fails with this code.
-func twoAccounts(o *drill.Outcome) bool {
+// Disagrees reports whether the auditor had another account of a drill: nothing else fails with this code.
+func Disagrees(o *drill.Outcome) bool {
 	return o.Status == drill.Fail && o.ExitCode == result.ExitInternal
 }

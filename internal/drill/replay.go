@@ -1,0 +1,45 @@
+package drill
+
+import (
+	"bytes"
+	"encoding/json"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"spillway/internal/result"
+)
+
+const randomPrefix = "random-"
+
+// RandomName returns the name of the random drill with a seed.
+func RandomName(seed uint64) string { return randomPrefix + strconv.FormatUint(seed, 10) }
+
+// IsRandom reports whether a name is that of a random drill.
+func IsRandom(name string) bool { return strings.HasPrefix(name, randomPrefix) }
+
+func replayCommand(name string) string {
+	return "spillway drill --random 1 --seed " + strings.TrimPrefix(name, randomPrefix)
+}
+
+// Build identifies a build of spillway, as results record it.
+type Build struct{ Version, Revision string }
+
+// passedBefore returns the outcome of a random drill that this build has passed in the directory, with the same profile.
+func (s *Series) passedBefore(job Job) (Outcome, bool) {
+	if s.Resume == nil || !IsRandom(job.Name) {
+		return Outcome{}, false
+	}
+	res, err := result.Read(filepath.Join(s.Dir, job.Name))
+	if err != nil || res.Verdict != result.Pass || res.Run.ExitCode != result.ExitPass || *s.Resume != (Build{res.Run.Version, res.Run.Revision}) {
+		return Outcome{}, false
+	}
+	var then bytes.Buffer
+	now, err := json.Marshal(job.Profile)
+	if err != nil || json.Compact(&then, res.Profile) != nil || !bytes.Equal(then.Bytes(), now) {
+		return Outcome{}, false
+	}
+	o := Of(job.Name, res, nil, res.Run.FinishedAt.Sub(res.Run.StartedAt).Seconds())
+	o.Notes = append(o.Notes, "run before, with the same build and the same settings")
+	return o, true
+}

@@ -1,0 +1,201 @@
+package drill
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"spillway/internal/fault"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// Job is a drill that is to be run.
+type Job struct {
+	Name        string
+	Profile     *profile.Profile
+	Unsupported error  // why its broker cannot run it; nil if it can
+	Trial       *Trial // nil for a built-in drill
+}
+
+// Runner makes the runs of a Series.
+type Runner interface {
+	// Prepare provides the servers for a profile, and reports whether they outlive the command. The error wraps fault.ErrUnavailable if this
+	// machine cannot have them.
+	Prepare(ctx context.Context, p *profile.Profile) (persistent bool, err error)
+	// Run makes one run into dir, on the servers of the last Prepare.
+	Run(ctx context.Context, job Job, dir string) Outcome
+	// ExitCode returns the exit code for an error of Prepare.
+	ExitCode(err error) int
+}
+
+// Series runs drills one after the other. Outcomes has those that have ended, whatever becomes of the next.
+type Series struct {
+	Runner      Runner
+	Dir         string // each drill has a directory in it
+	Again       int    // how often an inconclusive drill is repeated at most
+	Keep        bool   // the runs leave their queues and schemas for inspection
+	Resume      *Build // random drills that this build has passed in Dir are not run again; nil runs all
+	ReplayFlags string // ends the command that replays a random drill; each flag follows a space
+
+	Progress func(step string, done, total int, left time.Duration) // called before each drill
+	Log      func(format string, args ...any)
+
+	Outcomes []Outcome
+	Coverage Coverage // of drills that proved something
+
+	persistent bool
+	runs       int
+	overhead   time.Duration // of all runs, beyond their load
+}
+
+// Run runs built-in drills, up to one for which there are no servers: those after it would need them too. If that is the first, it returns the
+// error.
+func (s *Series) Run(ctx context.Context, jobs []Job) error {
+	for i := 0; i < len(jobs) && ctx.Err() == nil; i++ {
+		job := jobs[i]
+		if job.Unsupported != nil {
+			s.Outcomes = append(s.Outcomes, Of(job.Name, nil, job.Unsupported, 0))
+			continue
+		}
+		if before, ok := s.passedBefore(job); ok {
+			s.Outcomes = append(s.Outcomes, before)
+			s.Coverage.Cover(job.Profile)
+			continue
+		}
+		s.Progress(stepText(i, len(jobs), job.Name), i, len(jobs), s.timeLeft(jobs[i:]))
+		var err error
+		if s.persistent, err = s.Runner.Prepare(ctx, job.Profile); errors.Is(err, fault.ErrUnavailable) {
+			s.Outcomes = append(s.Outcomes, Of(job.Name, nil, err, 0))
+			continue
+		}
+		if err != nil {
+			return s.notStarted(job.Name, err, len(jobs)-i-1)
+		}
+		o := s.untilConclusive(ctx, job)
+		if o.Status == Pass || o.Status == Fail {
+			s.Coverage.Cover(job.Profile)
+		}
+		s.Outcomes = append(s.Outcomes, o)
+	}
+	return nil
+}
+
+// RunSuite gives every drill of a user's service an outcome, on servers that the caller has prepared. derive returns the profile of a drill, or the
+// reason to skip it.
+func (s *Series) RunSuite(ctx context.Context, suite *Suite, drills []ServiceDrill, persistent bool, derive func(*ServiceDrill) (p *profile.Profile, skip string)) {
+	s.persistent = persistent
+	for i := range drills {
+		d := &drills[i]
+		p, skip := (*profile.Profile)(nil), "interrupted"
+		if ctx.Err() == nil {
+			p, skip = derive(d)
+		}
+		o := Skip(d.Name, skip)
+		if skip == "" {
+			job := Job{Name: d.Name, Profile: p, Trial: &Trial{Drill: d, Profile: p}}
+			ahead := slices.Repeat([]Job{job}, len(drills)-i) // later profiles depend on this run
+			s.Progress(stepText(i, len(drills), d.Title()), i, len(drills), s.timeLeft(ahead))
+			o = s.untilConclusive(ctx, job)
+			suite.Record(&o, job.Trial.Result)
+		}
+		if ctx.Err() != nil && o.Status != Pass && o.Status != Fail && !slices.ContainsFunc(s.Outcomes, wasInterrupted) {
+			o.Status, o.ExitCode = Inconclusive, result.ExitInterrupted // so that the suite does not pass
+		}
+		o.Title, o.Description = d.Title(), d.Doc
+		s.Outcomes = append(s.Outcomes, o)
+	}
+}
+
+func wasInterrupted(o Outcome) bool { return o.ExitCode == result.ExitInterrupted }
+
+func stepText(i, total int, name string) string {
+	return fmt.Sprintf("drill %d of %d: %s", i+1, total, name)
+}
+
+// defaultOverhead is the estimate of provisioning, drain and audit until a run has been timed.
+const defaultOverhead = 5 * time.Second
+
+func (s *Series) timeLeft(jobs []Job) (left time.Duration) {
+	overhead := defaultOverhead
+	if s.runs > 0 {
+		overhead = s.overhead / time.Duration(s.runs)
+	}
+	for _, job := range jobs {
+		if job.Unsupported == nil {
+			left += loadTime(job.Profile) + overhead
+		}
+	}
+	return left
+}
+
+func loadTime(p *profile.Profile) time.Duration { return p.Load.Warmup + p.Load.Duration }
+
+// notStarted records a drill without servers, which keeps the remaining ones from starting too. If it is the first, it returns the error instead.
+func (s *Series) notStarted(name string, err error, remaining int) error {
+	if len(s.Outcomes) == 0 {
+		return err
+	}
+	o := Of(name, nil, err, 0)
+	o.ExitCode, o.Attempts = s.Runner.ExitCode(err), 0
+	switch {
+	case remaining == 1:
+		o.Reasons = append(o.Reasons, "not run for the same reason: 1 drill after it")
+	case remaining > 1:
+		o.Reasons = append(o.Reasons, fmt.Sprintf("not run for the same reason: %d drills after it", remaining))
+	}
+	s.Outcomes = append(s.Outcomes, o)
+	return nil
+}
+
+// untilConclusive runs a drill, and repeats it while it is inconclusive and Again allows.
+func (s *Series) untilConclusive(ctx context.Context, job Job) Outcome {
+	o := s.once(ctx, job)
+	for again := 0; o.Status == Inconclusive && again < s.Again && ctx.Err() == nil; again++ {
+		next := s.once(ctx, job)
+		next.Follow(&o)
+		o = next
+	}
+	return o
+}
+
+// timeout ends the load of a built-in drill; the backlog is then drained within the profile's own timeout.
+const timeout = 4 * time.Minute
+
+var errTimeout = fmt.Errorf("the drill was not over after %v", timeout)
+
+func (s *Series) once(ctx context.Context, job Job) Outcome {
+	var dropped []string
+	if s.Keep && s.persistent {
+		job.Profile, dropped = withoutRedrive(job.Profile)
+	}
+	if job.Trial == nil { // --set may lengthen the drill of a service, and each of its steps has a timeout
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, timeout, errTimeout)
+		defer cancel()
+	}
+	o := s.Runner.Run(ctx, job, filepath.Join(s.Dir, job.Name))
+	s.runs++
+	s.overhead += max(0, time.Duration(o.Seconds*float64(time.Second))-loadTime(job.Profile))
+	if errors.Is(context.Cause(ctx), errTimeout) {
+		o.failOnTimeout()
+	}
+	if o.Status != Pass && IsRandom(job.Name) {
+		o.Reasons = append(o.Reasons, "again: "+replayCommand(job.Name)+s.ReplayFlags)
+	}
+	if s.Keep {
+		o.noteKept(s.persistent, dropped)
+	}
+	s.Log("drill %s: %s", job.Name, o.Status)
+	return o
+}
+
+func (o *Outcome) failOnTimeout() {
+	o.Status, o.Reasons = Fail, append(o.Reasons, errTimeout.Error())
+	if o.ExitCode != result.ExitBroken && o.ExitCode != result.ExitInternal {
+		o.ExitCode = result.ExitMissed
+	}
+}

@@ -487,6 +487,24 @@ linters:
             - spillway/internal/event$
             - spillway/internal/postgres$
             - spillway/workers
+        stages: # an observer
+          list-mode: strict
+          files: ["**/internal/stages/*.go", "!$test"]
+          allow: [$gostd, spillway/internal/broker$, spillway/internal/event$, spillway/internal/result$]
+        utilization: # a part
+          list-mode: strict
+          files: ["**/internal/experiment/utilization/*.go", "!$test"]
+          allow:
+            - $gostd
+            - spillway/internal/broker$
+            - spillway/internal/experiment/part$
+            - spillway/internal/ledger$
+            - spillway/internal/postgres$
+            - spillway/internal/profile$
+            - spillway/internal/result$
+            - spillway/internal/stages$
+            - spillway/internal/verdict$
+            - spillway/internal/wiretap$
         monitor: # and another
           list-mode: strict
           files: ["**/internal/experiment/monitor/*.go", "!$test"]

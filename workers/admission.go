@@ -96,6 +96,9 @@ func fared(r event.Result) handlerFared {
 	}
 }
 
+// limits reports whether enter can wait at all.
+func (g *admission) limits() bool { return g.rate != nil || g.breaker != nil || g.permits != nil }
+
 // enter waits for permission, or for the end of ctx. The rate limit comes first, so that nobody starts on a permission
 // that was given before the breaker opened.
 func (g *admission) enter(ctx context.Context) (permit, error) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync/atomic"
+	"time"
 
 	"spillway/internal/broker"
 	"spillway/internal/envelope"
@@ -27,11 +28,15 @@ func (s *Service) attempt(abort, channel context.Context, d *broker.Delivery, co
 }
 
 func (s *Service) attemptOnce(abort, channel context.Context, d *broker.Delivery, commit func()) settlement {
+	taken := s.cfg.Base.Now()
 	permit, err := s.admission.enter(channel)
 	if err != nil {
 		return release
 	}
-	started := s.cfg.Base.Now()
+	started := taken
+	if s.admission.limits() {
+		started = s.cfg.Base.Now()
+	}
 	if d.Headers.Retries == 0 && d.Headers.WaitingSince == 0 {
 		s.tokens.First(started)
 	}
@@ -51,6 +56,7 @@ func (s *Service) attemptOnce(abort, channel context.Context, d *broker.Delivery
 		Conflict: h.class == retry.Transient && postgres.NotSerializable(h.err),
 		Error:    errorText(h.err, d.MessageID),
 		Warmup:   s.cfg.Base.FromMicros(d.Headers.ScheduledAt) < s.cfg.MeasureFrom,
+		Redriven: d.Headers.RedrivenAt != 0, Admission: started - taken, PoolWait: h.poolWait, Database: h.database(finished),
 	})
 	if h.class == 0 {
 		s.atPoint(AfterCommit, d.Headers.Seq)
@@ -68,6 +74,17 @@ type handled struct {
 	simulated bool
 	dead      bool            // the handler ended without a result
 	order     *envelope.Order // of a failure, as far as it could be read
+
+	applying time.Duration // when the inbox was called; 0 if it was not, or has no database
+	poolWait time.Duration
+}
+
+// database returns how long an attempt that has finished was at the database.
+func (h *handled) database(finished time.Duration) time.Duration {
+	if h.applying == 0 {
+		return 0
+	}
+	return max(0, finished-h.applying-h.poolWait)
 }
 
 // handle is the business code of a worker: it turns one delivery into an effect in the database, or into a classed
@@ -128,11 +145,17 @@ func (s *Service) apply(ctx context.Context, d *broker.Delivery, o *envelope.Ord
 	c.MessageID, c.Seq, c.Instance = d.MessageID, d.Headers.Seq, d.Headers.Instance
 	c.SKU, c.Count = o.Data.SKU, o.Data.Count
 	c.OrderID, c.Version, c.CorrelationID = o.Aggregate.ID, o.Aggregate.Version, o.CorrelationID
-	result, err := s.cfg.Inbox.Apply(ctx, c)
-	if err != nil {
-		return databaseFailure(err)
+	var applying time.Duration
+	if _, none := s.cfg.Inbox.(inbox.None); !none {
+		applying = s.cfg.Base.Now()
 	}
-	return handled{result: result}
+	result, poolWait, err := inbox.ApplyTimed(ctx, s.cfg.Inbox, c)
+	h := handled{result: result}
+	if err != nil {
+		h = databaseFailure(err)
+	}
+	h.applying, h.poolWait = applying, poolWait
+	return h
 }
 
 // effectFailure classes an answer from outside the database; done and refused are none.

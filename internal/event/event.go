@@ -115,6 +115,11 @@ type Handled struct {
 	Simulated bool   // the profile's failure model asked for this result
 	Conflict  bool   // the database undid the attempt since others changed the same rows meanwhile
 	Warmup    bool
+	Redriven  bool // the message was parked, and a redrive has brought it back
+
+	Admission time.Duration // how long a handler held the message before Started: rate limit, concurrency limit, breaker
+	PoolWait  time.Duration // how long the attempt waited for a database connection, or for its batch to start
+	Database  time.Duration // from then until Finished
 }
 
 // Retried is a message whose copy was confirmed in a retry tier. Tier is the nominal name ("5s"), Delay the TTL of the

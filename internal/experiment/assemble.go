@@ -19,9 +19,11 @@ import (
 	"spillway/internal/experiment/part"
 	"spillway/internal/experiment/service"
 	"spillway/internal/experiment/tracing"
+	"spillway/internal/experiment/utilization"
 	"spillway/internal/experiment/workergroup"
 	"spillway/internal/ledger"
 	"spillway/internal/postgres"
+	"spillway/internal/stages"
 	"spillway/internal/trace"
 )
 
@@ -35,6 +37,8 @@ type assembly struct {
 	faults  *faults.Runner
 	calls   *inventory.ExternalCalls // nil in a run without effects beyond the database
 	lead    *instances.Lead          // nil in a run of one instance
+	tracker *stages.Tracker          // nil in a run without observers, like the next
+	meter   *utilization.Meter
 
 	watcher    atomic.Pointer[service.Watcher] // of a user's service; scrapes read it while the run is assembled
 	unattended atomic.Bool                     // all workers have ended, so that what is queued stays there
@@ -44,12 +48,13 @@ type assembly struct {
 func (r *run) assemble() error {
 	start := time.Now().Add(-part.LeadTime)
 	r.base.Restart(start, start)
-	r.ledger = r.newMessageLog()
+	r.ledger, r.tracker = r.newMessageLog(), r.newTracker()
 	for _, add := range r.system().parts(r) {
 		if err := add(); err != nil {
 			return err
 		}
 	}
+	r.addMeter()
 	r.parts = append(r.parts, r.usage) // that the machine was busy explains less than what others have to say
 	slices.SortStableFunc(r.parts, func(a, b part.Part) int { return order(a) - order(b) })
 	if err := r.faults.Prepare(r.workers); err != nil {
@@ -61,12 +66,20 @@ func (r *run) assemble() error {
 
 func (r *run) openMonitor() error {
 	err := r.monitor.Open(r.dir, monitor.Sources{
-		Shape: r.load.Shape(), Pool: r.workers.Pool, Depths: r.readyDepths, Viewed: r.faults.Viewed, Waiting: r.workers.Waiting,
+		Shape: r.load.Shape(), Pool: r.workers.Pool, Depths: r.readyDepths, Viewed: r.faults.Viewed, Waiting: r.polledReady,
 	})
 	if meter := r.faults.Meter(); err == nil && meter != nil {
 		r.monitor.WatchStorm(meter)
 	}
 	return err
+}
+
+// polledReady passes a poll of the work queue's depth to the scaler and the meter.
+func (r *run) polledReady(at time.Duration, ready int) {
+	r.workers.Waiting(at, ready)
+	if r.meter != nil {
+		r.meter.Polled(ready, r.workers.Count())
+	}
 }
 
 // order is 1 for a part that reports after all others: traces and timelines that are made when the run is over are no cost of its messages, and whether the clocks of
@@ -154,7 +167,7 @@ func (r *run) loadObserver(more ...event.LoadObserver) event.LoadObserver {
 	if r.o.Unobserved {
 		return r.ledger
 	}
-	all := append(event.Load{r.ledger, r.monitor.Latencies}, r.faults.LoadObservers()...)
+	all := append(event.Load{r.ledger, r.monitor.Latencies, r.tracker}, r.faults.LoadObservers()...)
 	all = append(all, more...)
 	for _, p := range r.parts {
 		if hears, ok := p.(event.LoadObserver); ok {
@@ -172,7 +185,7 @@ func (r *run) workObserver() event.WorkObserver {
 	if r.o.Unobserved {
 		return r.ledger
 	}
-	all := append(event.Work{r.ledger, r.monitor.Latencies}, r.faults.WorkObservers()...)
+	all := append(event.Work{r.ledger, r.monitor.Latencies, r.tracker}, r.faults.WorkObservers()...)
 	for _, p := range r.parts {
 		if hears, ok := p.(event.WorkObserver); ok {
 			all = append(all, hears)

@@ -101,7 +101,8 @@ func ValueText(expression string, x float64) string {
 	if end := strings.IndexAny(expression, "<=>"); end >= 0 {
 		path = expression[:end]
 	}
-	if strings.Contains(path, "_seconds") && !strings.HasSuffix(strings.TrimSpace(path), ".count") {
+	path = strings.TrimSpace(path)
+	if strings.Contains(path, "_seconds") && !strings.HasSuffix(path, ".count") && !strings.HasSuffix(path, ".messages") {
 		return SpanText(x)
 	}
 	return NumberText(x)

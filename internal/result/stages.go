@@ -7,15 +7,15 @@ type Stages struct {
 	Total    *float64 `json:"total"`
 
 	BeforePublish *float64 `json:"before_publish"` // due to sent: confirm window, blocked connection, outbox
-	Broker        *float64 `json:"broker"`         // in transit to and from the broker, and being stored
-	Ready         *float64 `json:"ready"`          // in the work queue, until a consumer had room
+	Broker        *float64 `json:"broker"`         // sent to confirmed, or to delivered if that came first
+	Ready         *float64 `json:"ready"`          // from then, or from the end of a retry delay, to the delivery
 	Prefetch      *float64 `json:"prefetch"`       // delivered, waiting for a free handler
 	Admission     *float64 `json:"admission"`      // waiting for the rate limit, the concurrency limit or the breaker
-	Pool          *float64 `json:"pool"`           // waiting for a database connection
+	Pool          *float64 `json:"pool"`           // waiting for a database connection, or for a batch to start
 	Handler       *float64 `json:"handler"`        // the handler's own work, without pool and database
 	Database      *float64 `json:"database"`       // statements and commit, with their round trips
 	RetryDelay    *float64 `json:"retry_delay"`    // between a failed attempt and the end of its delay
-	Unseen        *float64 `json:"unseen"`         // what no stage above can be charged with
+	Unseen        *float64 `json:"unseen"`         // what no stage above can be charged with, such as the time inside a user's service
 }
 
 // Stage is one row of Stages.
@@ -27,6 +27,14 @@ type Stage struct {
 
 // List returns the stages in the order in which a message passes them.
 func (s *Stages) List() []Stage {
+	unseen := "not attributed"
+	switch {
+	case s.Total == nil || s.Handler != nil:
+	case s.Ready != nil:
+		unseen = "inside the service"
+	default:
+		unseen = "queue and service"
+	}
 	return []Stage{
 		{"before_publish", "before publishing", s.BeforePublish},
 		{"broker", "broker", s.Broker},
@@ -37,7 +45,7 @@ func (s *Stages) List() []Stage {
 		{"handler", "handler", s.Handler},
 		{"database", "database", s.Database},
 		{"retry_delay", "retry delay", s.RetryDelay},
-		{"unseen", "not attributed", s.Unseen},
+		{"unseen", unseen, s.Unseen},
 	}
 }
 
@@ -50,12 +58,12 @@ type Utilization struct {
 	// Shares of Handlers.
 	PoolWait *float64 `json:"pool_wait"`
 	Database *float64 `json:"database"`
-	Retries  *float64 `json:"retries"` // in attempts that failed
+	Retries  *float64 `json:"retries"` // in attempts that failed, and in scheduling their retries
 
-	Prefetch      *float64 `json:"prefetch"`       // unacked deliveries / the sum of all prefetch limits
+	Prefetch      *float64 `json:"prefetch"`       // unacked deliveries at the consumers / the sum of their prefetch limits
 	Pool          *float64 `json:"pool"`           // connections in use / pool size
 	ConfirmWindow *float64 `json:"confirm_window"` // unconfirmed publishes / their limit
-	Relay         *float64 `json:"relay"`          // share of time in which the outbox relays had rows to publish
+	Relay         *float64 `json:"relay"`          // share of the relay lanes' time in claiming, publishing and marking rows
 
 	BrokerBlocked *float64 `json:"broker_blocked"` // share of time in which an alarm or a quota blocked a publisher
 	BrokerFlow    *float64 `json:"broker_flow"`    // share of samples in which the broker reported flow control

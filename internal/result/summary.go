@@ -23,6 +23,8 @@ func Summary(w io.Writer, r *Result) error {
 	s.backlog()
 	s.rates()
 	s.latencies()
+	s.stages()
+	s.utilization()
 	s.ages()
 	s.storm()
 	s.faults()

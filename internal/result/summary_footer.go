@@ -9,14 +9,19 @@ import (
 // The footer fits a terminal of 80 by 24, with room for the links that a command prints after it.
 const (
 	footerWidth    = 78 // columns after the indent
+	maxTextLines   = 11 // of reason and bottleneck together
 	maxReasonLines = 6
 )
 
-// footer repeats verdict and reason at the end, where they do not scroll away, with the four measures and the report's path.
+// footer repeats verdict and reason at the end, where they do not scroll away, with the bottleneck, the four measures and the report's path.
 func (s *summary) footer() {
 	r := s.r
 	s.section("Verdict: " + r.Verdict.Word())
-	for _, line := range wrap(r.Sentence(), footerWidth, maxReasonLines) {
+	lines := wrap(r.Sentence(), footerWidth, maxReasonLines)
+	if r.Bottleneck != nil {
+		lines = append(lines, bottleneckLines(r.Bottleneck, maxTextLines-len(lines))...)
+	}
+	for _, line := range lines {
 		s.printf("  %s\n", line)
 	}
 	s.printf("\n")
@@ -30,6 +35,20 @@ func (s *summary) footer() {
 	if r.Dir != "" && slices.Contains(r.Files, FileReport) {
 		s.printf("\nReport: %s\n", Plain(filepath.Join(r.Dir, FileReport)))
 	}
+}
+
+// bottleneckLines wraps a bottleneck into at most maxLines, 3 or more. If it is too long, the evidence is cut before the advice.
+func bottleneckLines(b *Bottleneck, maxLines int) []string {
+	lines := wrap(Plain(b.String()), footerWidth, maxLines+1)
+	if len(lines) <= maxLines {
+		return lines
+	}
+	var advice []string
+	if b.Advice != "" {
+		advice = wrap(Plain(b.Advice), footerWidth, maxLines-2)
+	}
+	evidence := Bottleneck{Name: b.Name, Evidence: b.Evidence}
+	return append(wrap(Plain(evidence.String()), footerWidth, maxLines-len(advice)), advice...)
 }
 
 // wrap breaks text at spaces into at most maxLines lines of at most width runes. An ellipsis marks truncation.

@@ -30,7 +30,9 @@ func (l *lane) run(ctx context.Context, s *session) {
 	idle := time.NewTimer(0)
 	defer idle.Stop()
 	for failures := 0; l.goOn(ctx, s); {
+		l.relay.cfg.RelayTracker.busyLanes.Add(1)
 		n, err := l.turn(ctx, s)
+		l.relay.cfg.RelayTracker.busyLanes.Add(-1)
 		switch {
 		case err != nil:
 			failures++

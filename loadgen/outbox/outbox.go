@@ -99,6 +99,9 @@ func (s *Sink) Run(ctx context.Context) error {
 // Counts returns what the relays did so far.
 func (s *Sink) Counts() Counts { return s.tracker.Counts() }
 
+// BusyLanes returns how many lanes of all relays are claiming, publishing or marking rows now.
+func (s *Sink) BusyLanes() int { return int(s.tracker.busyLanes.Load()) }
+
 // Kills returns how many relays died and were replaced.
 func (s *Sink) Kills() int64 { return s.relays.Kills() }
 

@@ -18,6 +18,7 @@ type RelayTracker struct {
 	claims, published, republished, duplicates, overlaps atomic.Int64
 	outcomes                                             [broker.Unknown + 1]atomic.Int64
 	claimed, marked, lostClaims                          atomic.Int64
+	busyLanes                                            atomic.Int64 // that claim, publish or mark rows now
 }
 
 // entry is one row that was published.

@@ -117,31 +117,41 @@ func NewBatch(pool *pgxpool.Pool, o BatchOptions) *Batch {
 // batch is under way gets postgres.ErrCommitUnknown at once, unless the result is there; the batch goes on for as long as
 // any of its callers waits.
 func (b *Batch) Apply(ctx context.Context, c Claim) (event.Result, error) {
+	result, _, err := b.applyTimed(ctx, c)
+	return result, err
+}
+
+func (b *Batch) applyTimed(ctx context.Context, c Claim) (event.Result, time.Duration, error) {
 	if c.Ignore {
-		return (&single{b.pool, ignore}).Apply(ctx, c)
+		return (&single{b.pool, ignore}).applyTimed(ctx, c)
 	}
 	k, err := c.key()
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
-	one := &call{claim: c, key: k, done: outcomes.Get().(chan outcome)}
+	one := &call{claim: c, key: k, arrived: time.Now(), done: outcomes.Get().(chan outcome)}
 	if err := b.enter(ctx, one); err != nil {
-		return 0, fmt.Errorf("apply message %s: %w", c.MessageID, err)
+		return 0, 0, fmt.Errorf("apply message %s: %w", c.MessageID, err)
 	}
 	o := b.await(ctx, one)
 	if o.err != nil {
-		return 0, fmt.Errorf("apply message %s: %w", c.MessageID, o.err)
+		return 0, one.waited(), fmt.Errorf("apply message %s: %w", c.MessageID, o.err)
 	}
-	return o.result, nil
+	return o.result, one.waited(), nil
+}
+
+// waited returns how long a call that is over was in the queue. Nobody writes its flight any more.
+func (c *call) waited() time.Duration {
+	if c.flight == nil {
+		return time.Since(c.arrived)
+	}
+	return c.flight.began.Sub(c.arrived)
 }
 
 // enter puts the call into the queue.
 func (b *Batch) enter(ctx context.Context, one *call) error {
 	if ctx.Err() != nil {
 		return notSent(context.Cause(ctx))
-	}
-	if b.o.Linger > 0 {
-		one.arrived = time.Now()
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -3,6 +3,7 @@ package inbox
 import (
 	"context"
 	"sync/atomic"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -14,13 +15,14 @@ import (
 type flight struct {
 	calls   []*call
 	order   Order
+	began   time.Time
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
 	present atomic.Int64 // callers that wait for an outcome
 }
 
 func newFlight(ctx context.Context, order Order, calls []*call) *flight {
-	f := &flight{calls: calls, order: order}
+	f := &flight{calls: calls, order: order, began: time.Now()}
 	f.ctx, f.cancel = context.WithCancelCause(ctx)
 	f.present.Store(int64(len(calls)))
 	return f

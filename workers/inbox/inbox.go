@@ -17,6 +17,7 @@ import (
 	"fmt"
 	"math"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5"
@@ -62,6 +63,20 @@ type Inbox interface {
 	// (Claim.Ignore, or overtaken, see Order) or Duplicate (the id was claimed before; nothing changed), each final. With an
 	// error there is no result, and nothing was committed unless the error wraps postgres.ErrCommitUnknown. ctx bounds the whole.
 	Apply(ctx context.Context, c Claim) (event.Result, error)
+}
+
+// ApplyTimed is i.Apply that also returns how long the message waited for a connection or, with NewBatch, for its batch to start. The wait is 0
+// for an inbox of another package.
+func ApplyTimed(ctx context.Context, i Inbox, c Claim) (result event.Result, wait time.Duration, err error) {
+	switch i := i.(type) {
+	case *single:
+		return i.applyTimed(ctx, c)
+	case *Batch:
+		return i.applyTimed(ctx, c)
+	default:
+		result, err = i.Apply(ctx, c)
+		return result, 0, err
+	}
 }
 
 // Option configures New. BatchOptions is one, and replaces all options before it.
@@ -114,13 +129,20 @@ type single struct {
 
 // Apply implements Inbox.
 func (s *single) Apply(ctx context.Context, c Claim) (event.Result, error) {
+	result, _, err := s.applyTimed(ctx, c)
+	return result, err
+}
+
+func (s *single) applyTimed(ctx context.Context, c Claim) (event.Result, time.Duration, error) {
 	k, err := c.key()
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
+	began := time.Now()
 	conn, err := postgres.Acquire(ctx, s.pool)
+	wait := time.Since(began)
 	if err != nil {
-		return 0, fmt.Errorf("apply message %s: %w", c.MessageID, err)
+		return 0, wait, fmt.Errorf("apply message %s: %w", c.MessageID, err)
 	}
 	defer conn.Release() // a connection that is closed or still in a transaction is not used again
 	apply := s.apply
@@ -129,9 +151,9 @@ func (s *single) Apply(ctx context.Context, c Claim) (event.Result, error) {
 	}
 	result, err := apply(ctx, conn.Conn(), c, k)
 	if err != nil {
-		return 0, fmt.Errorf("apply message %s: %w", c.MessageID, err)
+		return 0, wait, fmt.Errorf("apply message %s: %w", c.MessageID, err)
 	}
-	return result, nil
+	return result, wait, nil
 }
 
 // sqlIgnore claims an id and notes that nothing came of it.

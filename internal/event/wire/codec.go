@@ -55,6 +55,12 @@ func (c *codec) times(all ...*time.Duration) {
 	}
 }
 
+func (c *codec) durations(all ...*time.Duration) {
+	for _, d := range all {
+		*d = time.Duration(c.number(int64(*d)))
+	}
+}
+
 func (c *codec) ints(all ...*int) {
 	for _, n := range all {
 		*n = int(c.number(int64(*n)))

@@ -77,7 +77,8 @@ func (c *codec) handled(e *event.Handled) bool {
 	c.ints(&e.Attempt)
 	c.times(&e.Scheduled, &e.SentAt, &e.Delivered, &e.Started, &e.Finished)
 	oneOf(c, &e.Result, event.UnknownError)
-	c.flags(&e.Simulated, &e.Conflict, &e.Warmup)
+	c.flags(&e.Simulated, &e.Conflict, &e.Warmup, &e.Redriven)
+	c.durations(&e.Admission, &e.PoolWait, &e.Database)
 	c.texts(&e.Error)
 	return !c.broken
 }

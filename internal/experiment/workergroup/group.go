@@ -146,6 +146,14 @@ func (g *Group) Freeze(ctx context.Context) (silent func() time.Duration, releas
 // Waiting hears how many messages lie ready for the workers. The monitor calls it.
 func (g *Group) Waiting(at time.Duration, ready int) { g.scaler.measured(at, ready) }
 
+// Count returns how many workers there are now. It is for the goroutine that calls Waiting.
+func (g *Group) Count() int {
+	if g.scaler != nil {
+		return g.scaler.now
+	}
+	return g.workers.Count
+}
+
 // Command returns the command that deliveries are given to; nil without one in this process.
 func (g *Group) Command() *effect.Command {
 	if g.service == nil {

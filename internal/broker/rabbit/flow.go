@@ -1,0 +1,28 @@
+package rabbit
+
+import (
+	"context"
+	"fmt"
+	"strings"
+)
+
+// InFlow reports whether flow control throttles one of the connections whose names begin with one of the prefixes. known is false without the
+// management API, and while that has no state for any of them: it collects statistics every 5 s by default.
+func (s *site) InFlow(ctx context.Context, prefixes ...string) (flow, known bool, err error) {
+	if s.Management == nil {
+		return false, false, nil
+	}
+	type connection struct {
+		Name  string `json:"user_provided_name"`
+		State string `json:"state"`
+	}
+	all, err := read[[]connection](ctx, s.Management, fmt.Sprintf("list the connections of virtual host %q", s.Scope()), "vhosts", s.Scope(), "connections")
+	for _, c := range all {
+		for _, prefix := range prefixes {
+			if c.State != "" && strings.HasPrefix(c.Name, prefix) {
+				flow, known = flow || c.State == "flow", true
+			}
+		}
+	}
+	return flow, known, err
+}

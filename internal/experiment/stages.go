@@ -1,0 +1,125 @@
+package experiment
+
+import (
+	"context"
+
+	"spillway/internal/experiment/utilization"
+	"spillway/internal/ledger"
+	"spillway/internal/postgres"
+	"spillway/internal/profile"
+	"spillway/internal/stages"
+	"spillway/internal/wiretap"
+	"spillway/workers/inbox"
+)
+
+// newTracker returns the observer that splits the time of messages into stages; nil in a run without observers.
+func (r *run) newTracker() *stages.Tracker {
+	if r.o.Unobserved {
+		return nil
+	}
+	p := r.o.Profile
+	if p.Service.Given() || p.InUse() {
+		return stages.New(stages.Config{Service: !p.Service.Unchecked()})
+	}
+	return stages.New(stages.Config{Sleep: p.Topology.Strategy == profile.StrategySleep})
+}
+
+// hiddenStages returns the stages that the run cannot see, as far as is known by now.
+func (r *run) hiddenStages() (hidden []stages.Stage) {
+	gaps := r.gaps()
+	if gaps.Has(ledger.NoDeliveries) {
+		hidden = append(hidden, stages.Ready, stages.RetryDelay)
+	}
+	if gaps.Has(ledger.NoHandlers) {
+		hidden = append(hidden, stages.Prefetch, stages.Admission, stages.Pool, stages.Handler, stages.Database)
+	}
+	return hidden
+}
+
+// flowReporter is a site whose broker has flow control; see rabbit's.
+type flowReporter interface {
+	InFlow(ctx context.Context, prefixes ...string) (flow, known bool, err error)
+}
+
+// wiredMeter is the meter of a service behind the proxy.
+type wiredMeter struct {
+	*utilization.Meter
+	wiretap.Observer
+}
+
+// addMeter adds the part that reports stages and utilization. Workers and load must have been made.
+func (r *run) addMeter() {
+	if r.tracker == nil {
+		return
+	}
+	c := utilization.Config{
+		Tracker: r.tracker, Hidden: r.hiddenStages, Window: confirmWindows(r.o.Profile), Blocked: r.monitor.BlockedFor, Relay: r.load.RelayBusy(),
+		Redact: r.secrets.Redact,
+	}
+	if site, ok := r.site.(flowReporter); ok {
+		c.Flow = func(ctx context.Context) (bool, bool, error) {
+			return site.InFlow(ctx, "spillway-producer", "spillway-relay")
+		}
+	}
+	if r.service == nil {
+		r.meterWorkers(&c)
+	} else {
+		c.Database = r.serviceSampler()
+	}
+	if r.tap == nil {
+		r.meter = utilization.New(c)
+		r.parts = append(r.parts, r.meter)
+		return
+	}
+	limits := utilization.NewWirePrefetch(r.plan.Work, r.tap.Unacked)
+	c.Prefetch = func(workers int) (float64, bool) {
+		share, ok := limits.Share(workers)
+		return share, ok && r.wireIncomplete() == ""
+	}
+	r.meter = utilization.New(c)
+	r.parts = append(r.parts, wiredMeter{r.meter, limits})
+}
+
+// meterWorkers adds the limits and sources of the built-in workers.
+func (r *run) meterWorkers(c *utilization.Config) {
+	p := r.o.Profile
+	c.Workers, c.Concurrency = p.Workers.Count, p.Workers.Concurrency
+	c.Prefetch = utilization.WorkerPrefetch(p, r.ledger.Counts, func() int { return r.ledger.View(r.base.Now()).Held }, r.monitor.Reconnects)
+	if r.db.Schema() == "" {
+		return
+	}
+	c.Database = postgres.NewHandlerSampler(r.databaseConfig(r.db.Schema(), 1, "spillway-sampler"))
+	perProcess := handlersConnections(p)
+	switch p.Inbox.Strategy {
+	case inbox.StrategyNone:
+		perProcess = 0
+	case inbox.StrategyBatch:
+		perProcess = min(perProcess, p.Inbox.Batch.Lanes)
+		c.Acquired = func() int { return r.workers.Pool().Acquired }
+	}
+	c.PoolSize = perProcess * max(1, p.Workers.Processes)
+}
+
+// serviceSampler returns the sampler of a started service's own database; nil without one. In the database of a running service, its sessions
+// cannot be told from those of others.
+func (r *run) serviceSampler() *postgres.Sampler {
+	db, own := r.db.(*serviceDatabase)
+	if !own || !usesDatabase(r.o.Profile) {
+		return nil
+	}
+	c := r.databaseConfig("", 1, "spillway-sampler")
+	c.URI, _ = postgres.InDatabase(c.URI, db.name) // Provision has done the same
+	return postgres.NewServiceSampler(c)
+}
+
+// confirmWindows returns how many publishes of the load may be unconfirmed at once.
+func confirmWindows(p *profile.Profile) int {
+	switch p.Publish.Mode {
+	case "direct":
+		return p.Load.Publishers * p.Load.ConfirmWindow
+	case "outbox":
+		return p.Publish.Outbox.Relays * p.Load.ConfirmWindow
+	default:
+		return p.Load.ConfirmWindow
+	}
+}

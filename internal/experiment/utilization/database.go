@@ -1,0 +1,91 @@
+package utilization
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/postgres"
+	"spillway/internal/result"
+)
+
+// databaseSamples sums the samples of pg_stat_activity.
+type databaseSamples struct {
+	n          int // that have succeeded
+	sessions   map[postgres.Wait]int
+	err        error // of the first that has failed
+	hidden     bool  // sessions were hidden in one, so the others prove nothing
+	trips      int
+	roundTrips []time.Duration // a uniform sample of the trips
+}
+
+// maxRoundTrips bounds the memory of a long run.
+const maxRoundTrips = 1024
+
+// errorPause follows a failed sample, so that a server that refuses it does not log ten errors a second.
+const errorPause = time.Second
+
+func (m *Meter) watchDatabase(ctx context.Context) {
+	m.every(ctx, databaseInterval, func(bounded context.Context) {
+		a, err := m.cfg.Database.Sample(bounded)
+		if ctx.Err() != nil {
+			return
+		}
+		m.database.add(a, err)
+		if err != nil {
+			broker.Wait(ctx, errorPause)
+		}
+	})
+	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	defer cancel()
+	m.cfg.Database.Close(closing)
+}
+
+func (d *databaseSamples) add(a postgres.Activity, err error) {
+	if a.RoundTrip > 0 {
+		if d.trips++; d.trips <= maxRoundTrips {
+			d.roundTrips = append(d.roundTrips, a.RoundTrip)
+		} else if i := rand.N(d.trips); i < maxRoundTrips {
+			d.roundTrips[i] = a.RoundTrip
+		}
+	}
+	switch {
+	case errors.Is(err, postgres.ErrActivityHidden), errors.Is(err, postgres.ErrActivityDisabled):
+		d.err, d.hidden = err, true
+	case err != nil:
+		d.err = cmp.Or(d.err, err)
+	default:
+		if d.n++; d.sessions == nil {
+			d.sessions = map[postgres.Wait]int{}
+		}
+		for _, w := range a.Waits {
+			d.sessions[w]++
+		}
+	}
+}
+
+func (d *databaseSamples) report(u *result.Utilization) {
+	if n := len(d.roundTrips); n > 0 {
+		slices.Sort(d.roundTrips)
+		u.DatabaseRoundTripSeconds = result.Seconds(d.roundTrips[n/2])
+	}
+	if d.n == 0 || d.hidden {
+		why := "no sample was completed during the measured load"
+		if d.err != nil {
+			why = d.err.Error()
+		}
+		u.Unknown = append(u.Unknown, "PostgreSQL's wait events are unknown: "+why+".")
+		return
+	}
+	u.DatabaseWaits = []result.DatabaseWait{}
+	for w, sessions := range d.sessions {
+		u.DatabaseWaits = append(u.DatabaseWaits, result.DatabaseWait{Type: w.Type, Event: w.Event, Sessions: float64(sessions) / float64(d.n)})
+	}
+	slices.SortFunc(u.DatabaseWaits, func(a, b result.DatabaseWait) int {
+		return cmp.Or(cmp.Compare(b.Sessions, a.Sessions), cmp.Compare(a.Type, b.Type), cmp.Compare(a.Event, b.Event))
+	})
+}

@@ -1,0 +1,233 @@
+// Package utilization is the part of a run that reports where the time went: the stages of its messages, and how busy each resource was during the
+// measured load. What has events is summed exactly by package stages; the rest is sampled here. A source that fails leaves its measure null, and never
+// fails the run.
+package utilization
+
+import (
+	"context"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/experiment/part"
+	"spillway/internal/postgres"
+	"spillway/internal/result"
+	"spillway/internal/stages"
+	"spillway/internal/verdict"
+)
+
+// Config is what a Meter measures. A limit of 0 or a nil source leaves its measure null.
+type Config struct {
+	Tracker *stages.Tracker
+	Hidden  func() []stages.Stage // the stages that cannot be seen, as far as is known by now
+	Redact  func(string) string   // masks secrets in the text of an error
+
+	Workers     int // at the start
+	Concurrency int // handlers of each worker
+	PoolSize    int // connections of all handlers
+	Window      int // unconfirmed publishes of all publishers
+
+	Blocked  func(now time.Duration) time.Duration // the total so far
+	Prefetch func(workers int) (float64, bool)     // unacked deliveries / their limit; false if there is none now
+	Acquired func() int                            // connections in use, where handlers share them; nil if each holds its own
+	Relay    func() float64                        // share of lanes at work
+	Flow     func(ctx context.Context) (flow, known bool, err error)
+	Database *postgres.Sampler
+}
+
+// Meter implements part.Part.
+type Meter struct {
+	part.None
+	cfg      Config
+	sampling part.Background
+	database databaseSamples // its goroutine owns it until Finish
+
+	mu          sync.Mutex // guards all below
+	measures    int        // calls of Measure: 1 during the measured load
+	span        time.Duration
+	blocked     time.Duration
+	workers     int
+	meanWorkers mean
+	prefetch    mean
+	pool        mean
+	relay       mean
+	ready       mean
+	flow        mean
+	flowErr     error
+}
+
+// New returns a meter that samples from Start on.
+func New(c Config) *Meter { return &Meter{cfg: c, workers: c.Workers} }
+
+// Mean intervals of sampling. A request to the management API costs the broker milliseconds, and its answer changes only every 5 s.
+const (
+	levelInterval    = 50 * time.Millisecond
+	databaseInterval = 100 * time.Millisecond
+	flowInterval     = 2 * time.Second
+)
+
+// sampleTimeout bounds one request to a server.
+const sampleTimeout = 5 * time.Second
+
+// Start implements part.Part.
+func (m *Meter) Start(hard context.Context) error {
+	m.sampling.Begin(hard, func(ctx context.Context) {
+		var group sync.WaitGroup
+		group.Go(func() { m.every(ctx, levelInterval, m.sampleLevels) })
+		if m.cfg.Flow != nil {
+			group.Go(func() { m.every(ctx, flowInterval, m.sampleFlow) })
+		}
+		if m.cfg.Database != nil {
+			group.Go(func() { m.watchDatabase(ctx) })
+		}
+		group.Wait()
+	})
+	return nil
+}
+
+// every samples during the measured load. The intervals are random, so that they cannot fall into step with a constant rate.
+func (m *Meter) every(ctx context.Context, interval time.Duration, sample func(context.Context)) {
+	for broker.Wait(ctx, interval/2+rand.N(interval)) {
+		m.mu.Lock()
+		measures := m.measures
+		m.mu.Unlock()
+		switch measures {
+		case 0:
+		case 1:
+			bounded, cancel := context.WithTimeout(ctx, sampleTimeout)
+			sample(bounded)
+			cancel()
+		default:
+			return
+		}
+	}
+}
+
+func (m *Meter) sampleLevels(context.Context) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	c := &m.cfg
+	m.meanWorkers.add(float64(m.workers))
+	if c.Prefetch != nil {
+		if share, ok := c.Prefetch(m.workers); ok {
+			m.prefetch.add(min(1, share))
+		}
+	}
+	if c.Acquired != nil {
+		m.pool.add(min(1, float64(c.Acquired())/float64(c.PoolSize)))
+	}
+	if c.Relay != nil {
+		m.relay.add(c.Relay())
+	}
+}
+
+func (m *Meter) sampleFlow(ctx context.Context) {
+	flow, known, err := m.cfg.Flow(ctx)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	switch {
+	case err != nil && ctx.Err() == nil:
+		m.flowErr = err
+	case known && flow:
+		m.flow.add(1)
+	case known:
+		m.flow.add(0)
+	}
+}
+
+// Polled takes a poll of the work queue's depth, and the number of workers from now on.
+func (m *Meter) Polled(ready, workers int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.workers = workers
+	if m.measures == 1 {
+		m.ready.add(float64(ready))
+	}
+}
+
+// Measure implements part.Part.
+func (m *Meter) Measure(_ context.Context, at time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.measures++; m.measures == 1 {
+		m.cfg.Tracker.Begin(at)
+	} else {
+		m.cfg.Tracker.End(at)
+	}
+	m.span, m.blocked = at-m.span, m.cfg.Blocked(at)-m.blocked // the second call leaves the differences
+}
+
+// Finish implements part.Part.
+func (m *Meter) Finish(context.Context) { m.sampling.End() }
+
+// Close implements part.Part.
+func (m *Meter) Close() { m.sampling.End() }
+
+// Report implements part.Part.
+func (m *Meter) Report(_ *part.Outcome, res *result.Result, _ *verdict.Findings) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	res.Stages = m.cfg.Tracker.Totals().Means(m.cfg.Hidden()...)
+	u := &result.Utilization{Unknown: []string{}}
+	res.Utilization = u
+	if m.measures < 2 || m.span <= 0 {
+		u.Unknown = append(u.Unknown, "Utilization is unknown: the run ended before its measured load.")
+		return
+	}
+	m.reportBusy(u)
+	u.Prefetch, u.Relay, u.ReadyMean, u.BrokerFlow = m.prefetch.value(), m.relay.value(), m.ready.value(), m.flow.value()
+	u.BrokerBlocked = share(m.blocked, m.span.Seconds())
+	if u.BrokerFlow == nil && m.flowErr != nil {
+		u.Unknown = append(u.Unknown, "The broker's flow state is unknown: "+m.flowErr.Error()+".")
+	}
+	if m.cfg.Database != nil {
+		m.database.report(u)
+	}
+	for i, text := range u.Unknown {
+		u.Unknown[i] = m.cfg.Redact(text)
+	}
+}
+
+func (m *Meter) reportBusy(u *result.Utilization) {
+	c, busy, span := &m.cfg, m.cfg.Tracker.Busy(), m.span.Seconds()
+	workers := float64(c.Workers)
+	if sampled := m.meanWorkers.value(); sampled != nil {
+		workers = *sampled
+	}
+	capacity := span * workers * float64(c.Concurrency)
+	u.Handlers, u.Admission = share(busy.Handlers, capacity), share(busy.Admission, capacity)
+	u.Retries = share(busy.Failed, busy.Handlers.Seconds())
+	u.ConfirmWindow = share(busy.Unconfirmed, span*float64(c.Window))
+	if c.PoolSize == 0 {
+		return
+	}
+	u.PoolWait, u.Database = share(busy.PoolWait, busy.Handlers.Seconds()), share(busy.Database, busy.Handlers.Seconds())
+	if u.Pool = m.pool.value(); c.Acquired == nil {
+		u.Pool = share(busy.Database, span*float64(c.PoolSize))
+	}
+}
+
+// share returns a ratio from 0 to 1; nil of no time.
+func share(d time.Duration, ofSeconds float64) *float64 {
+	if ofSeconds <= 0 {
+		return nil
+	}
+	return new(min(1, max(0, d.Seconds()/ofSeconds)))
+}
+
+// mean is that of samples.
+type mean struct {
+	sum float64
+	n   int
+}
+
+func (m *mean) add(x float64) { m.sum, m.n = m.sum+x, m.n+1 }
+
+// value is nil without samples.
+func (m *mean) value() *float64 {
+	if m.n == 0 {
+		return nil
+	}
+	return new(m.sum / float64(m.n))
+}

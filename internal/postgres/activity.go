@@ -1,0 +1,103 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// Reasons why the server does not show what sessions wait for.
+var (
+	// ErrActivityDenied is returned when the role may not read pg_stat_activity at all.
+	ErrActivityDenied = errors.New("the role may not read pg_stat_activity; grant it SELECT on that view and EXECUTE on pg_stat_get_activity")
+	// ErrActivityHidden is returned for sessions of another role. A role always sees its own.
+	ErrActivityHidden = errors.New("the sessions belong to another role; grant pg_read_all_stats to spillway's")
+	// ErrActivityDisabled is returned when the server does not track the state of sessions.
+	ErrActivityDisabled = errors.New("track_activities is off")
+)
+
+// Wait is a wait event of pg_stat_activity. An active session without one has the type "CPU".
+type Wait struct{ Type, Event string }
+
+// Activity is one sample of sessions.
+type Activity struct {
+	RoundTrip time.Duration // of a statement that does no work; 0 if it failed
+	Waits     []Wait        // one for each session that is not idle
+}
+
+// Sampler samples pg_stat_activity on a connection of its own, which it opens when it has none. It belongs to one goroutine.
+type Sampler struct {
+	cfg    Config
+	query  string
+	params [][]byte
+	conn   *pgconn.PgConn
+}
+
+const (
+	sqlActivity = `
+select coalesce(state, ''), coalesce(wait_event_type, 'CPU'), coalesce(wait_event, '')
+  from pg_stat_activity
+ where datname = current_database() and pid <> pg_backend_pid() and state is distinct from 'idle' and `
+	// The server truncates application_name as it does a name.
+	sqlHandlers = sqlActivity + `application_name in ($1::text::name::text, $2::text::name::text)`
+	// Autovacuum has no user.
+	sqlOthers = sqlActivity + `usesysid is not null and not starts_with(application_name, 'spillway')`
+)
+
+// NewHandlerSampler samples the sessions of the built-in handlers on the config's schema, in this process and in others.
+func NewHandlerSampler(c Config) *Sampler {
+	params := [][]byte{[]byte(applicationName(c.Schema, "")), []byte(applicationName(c.Schema, "spillway-worker"))}
+	return &Sampler{cfg: c, query: sqlHandlers, params: params}
+}
+
+// NewServiceSampler samples the sessions in the config's database that are not spillway's.
+func NewServiceSampler(c Config) *Sampler { return &Sampler{cfg: c, query: sqlOthers} }
+
+// Sample takes one sample. RoundTrip may be set despite an error. The transaction is rolled back, so that it is not among the commits of a run.
+func (s *Sampler) Sample(ctx context.Context) (a Activity, err error) {
+	if s.conn == nil || s.conn.IsClosed() {
+		if s.conn, err = Connect(ctx, s.cfg); err != nil {
+			return a, err
+		}
+	}
+	began := time.Now()
+	if err := s.conn.Exec(ctx, "begin").Close(); err != nil {
+		return a, fmt.Errorf("begin: %w", err)
+	}
+	a.RoundTrip = time.Since(began)
+	rows := s.conn.ExecParams(ctx, s.query, s.params, nil, nil, nil).Read()
+	if err := s.conn.Exec(ctx, "rollback").Close(); err != nil {
+		return a, fmt.Errorf("roll back: %w", err)
+	}
+	if e, ok := errors.AsType[*pgconn.PgError](rows.Err); ok && e.Code == "42501" { // insufficient_privilege
+		return a, ErrActivityDenied
+	}
+	if rows.Err != nil {
+		return a, fmt.Errorf("read pg_stat_activity: %w", rows.Err)
+	}
+	a.Waits, err = waitsOf(rows.Rows)
+	return a, err
+}
+
+func waitsOf(rows [][][]byte) (waits []Wait, err error) {
+	for _, row := range rows {
+		switch string(row[0]) {
+		case "":
+			return nil, ErrActivityHidden
+		case "disabled":
+			return nil, ErrActivityDisabled
+		}
+		waits = append(waits, Wait{Type: string(row[1]), Event: string(row[2])})
+	}
+	return waits, nil
+}
+
+// Close closes the connection, if there is one.
+func (s *Sampler) Close(ctx context.Context) {
+	if s.conn != nil {
+		_ = s.conn.Close(ctx) // it has written nothing
+	}
+}

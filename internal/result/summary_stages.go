@@ -1,0 +1,74 @@
+package result
+
+import (
+	"fmt"
+	"strings"
+)
+
+// minStageShare hides stages that would be shown as 0 %.
+const minStageShare = 0.005
+
+// stages shows where the time from due to done went.
+func (s *summary) stages() {
+	st := s.r.Stages
+	if st == nil || st.Total == nil || *st.Total <= 0 {
+		return
+	}
+	rows := [][]string{{"Time from due to done", "share", "mean"}}
+	for _, stage := range st.List() {
+		if x := stage.Seconds; x != nil && *x / *st.Total >= minStageShare {
+			rows = append(rows, []string{stage.Title, percentText(*x / *st.Total), SpanText(*x)})
+		}
+	}
+	s.table(append(rows, []string{"total", "", SpanText(*st.Total)}))
+}
+
+func percentText(share float64) string { return fmt.Sprintf("%.0f %%", share*100) }
+
+// utilization shows how busy the resources were. Conditions that did not occur are left out.
+func (s *summary) utilization() {
+	u := s.r.Utilization
+	if u == nil {
+		return
+	}
+	var parts []string
+	for _, m := range []struct {
+		name   string
+		share  *float64
+		always bool
+	}{
+		{"handlers", u.Handlers, true}, {"rate limit or breaker", u.Admission, false}, {"prefetch", u.Prefetch, true}, {"pool", u.Pool, true},
+		{"confirm window", u.ConfirmWindow, true}, {"relay", u.Relay, true},
+		{"broker blocked", u.BrokerBlocked, false}, {"flow control", u.BrokerFlow, false},
+	} {
+		if m.share != nil && (m.always || *m.share >= minStageShare) {
+			parts = append(parts, m.name+" "+percentText(*m.share))
+		}
+	}
+	s.section("Utilization under load")
+	for _, text := range append([]string{strings.Join(parts, ", "), databaseText(u)}, u.Unknown...) {
+		if text != "" {
+			s.printf("  %s\n", Plain(text))
+		}
+	}
+}
+
+// The summary names the largest wait events, if they hold a tenth of a session.
+const (
+	maxWaitsShown   = 3
+	minWaitSessions = 0.1
+)
+
+func databaseText(u *Utilization) string {
+	if u.DatabaseRoundTripSeconds == nil {
+		return ""
+	}
+	text, separator := "database round trip "+SpanText(*u.DatabaseRoundTripSeconds), "; sessions in "
+	for _, w := range u.DatabaseWaits[:min(len(u.DatabaseWaits), maxWaitsShown)] {
+		if w.Sessions >= minWaitSessions {
+			text += fmt.Sprintf("%s%s %.1f", separator, strings.TrimSuffix(w.Type+":"+w.Event, ":"), w.Sessions)
+			separator = ", "
+		}
+	}
+	return text
+}

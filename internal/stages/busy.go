@@ -1,0 +1,67 @@
+package stages
+
+import (
+	"time"
+
+	"spillway/internal/event"
+)
+
+// Busy sums the time within the window that attempts and publishes took, also those of messages that never took effect.
+type Busy struct {
+	Handlers    time.Duration // in attempts, and in scheduling their retries
+	PoolWait    time.Duration // part of Handlers, like the next two
+	Database    time.Duration
+	Failed      time.Duration
+	Admission   time.Duration
+	Unconfirmed time.Duration // from each publish to its outcome
+}
+
+// Begin starts the window of Busy.
+func (t *Tracker) Begin(at time.Duration) { t.from.Store(int64(at)) }
+
+// End ends the window. Work that is reported later still counts with its part inside.
+func (t *Tracker) End(at time.Duration) { t.until.Store(int64(at)) }
+
+// inWindow returns how much of an interval lies in the window.
+func (t *Tracker) inWindow(start, end time.Duration) time.Duration {
+	start, end = max(start, time.Duration(t.from.Load())), min(end, time.Duration(t.until.Load()))
+	if end <= start {
+		return 0
+	}
+	return end - start
+}
+
+func (t *Tracker) addAttempt(b *Busy, e *event.Handled) {
+	if e.Started == 0 {
+		return
+	}
+	connected := e.Finished - e.Database
+	b.Admission += t.inWindow(e.Started-e.Admission, e.Started)
+	b.PoolWait += t.inWindow(connected-e.PoolWait, connected)
+	b.Database += t.inWindow(connected, e.Finished)
+	if d := t.inWindow(e.Started, e.Finished); failed(e.Result) {
+		b.addFailed(d)
+	} else {
+		b.Handlers += d
+	}
+}
+
+func (b *Busy) addFailed(d time.Duration) {
+	b.Handlers += d
+	b.Failed += d
+}
+
+// Busy returns the sums so far.
+func (t *Tracker) Busy() (sum Busy) {
+	for i := range t.shards {
+		s := t.lock(int64(i))
+		sum.Handlers += s.busy.Handlers
+		sum.PoolWait += s.busy.PoolWait
+		sum.Database += s.busy.Database
+		sum.Failed += s.busy.Failed
+		sum.Admission += s.busy.Admission
+		sum.Unconfirmed += s.busy.Unconfirmed
+		s.mu.Unlock()
+	}
+	return sum
+}

@@ -1,0 +1,85 @@
+package stages
+
+import "time"
+
+// ringSize is the number of slots in a shard. All shards together take 4 MiB, and hold a backlog of 262,144 messages.
+const ringSize = 4096
+
+// confirms splits the transit of a message, from sent to delivered, at its confirm latency. Either may be known first, so the earlier one waits in a
+// ring. A message whose slot was reused is split at the shard's mean confirm latency.
+type confirms struct {
+	ring    [ringSize]slot
+	pending time.Duration // the transits that wait in the ring
+	sum     time.Duration // of n confirm latencies
+	n       int64
+}
+
+// slot holds a confirm latency or a transit.
+type slot struct {
+	length time.Duration
+	lap    uint32 // of the ring, from 1; 0 is an unused slot
+	holds  content
+	stage  Stage // of a transit: where the time after the confirm belongs
+}
+
+type content uint8
+
+const (
+	empty content = iota
+	confirmLatency
+	transitTime
+)
+
+// transit is a split one: the broker's part, and the rest with its stage.
+type transit struct {
+	broker, rest time.Duration
+	stage        Stage
+}
+
+func split(length, confirm time.Duration, stage Stage) transit {
+	return transit{broker: min(length, confirm), rest: max(0, length-confirm), stage: stage}
+}
+
+func (c *confirms) slot(seq int64) (s *slot, lap uint32) {
+	i := seq / numShards
+	return &c.ring[i%ringSize], uint32(i/ringSize) + 1
+}
+
+// confirmed notes a confirm, and returns the transit that has waited in its slot, if any.
+func (c *confirms) confirmed(seq int64, latency time.Duration) transit {
+	c.sum, c.n = c.sum+latency, c.n+1
+	s, lap := c.slot(seq)
+	switch {
+	case s.lap > lap:
+		return transit{}
+	case s.lap == lap && s.holds == transitTime:
+		old := c.replace(s, slot{lap: lap})
+		return split(old.broker, latency, old.stage)
+	default:
+		return c.replace(s, slot{length: latency, lap: lap, holds: confirmLatency})
+	}
+}
+
+// arrived notes a transit, and returns it if it can be split by now.
+func (c *confirms) arrived(seq int64, length time.Duration, stage Stage) transit {
+	s, lap := c.slot(seq)
+	switch {
+	case s.lap == lap && s.holds == confirmLatency:
+		return split(length, s.length, stage)
+	case s.lap > lap:
+		return split(length, c.sum/time.Duration(max(1, c.n)), stage)
+	default:
+		c.pending += length
+		return c.replace(s, slot{length: length, lap: lap, holds: transitTime, stage: stage})
+	}
+}
+
+// replace overwrites a slot. A transit in it is returned as the broker's.
+func (c *confirms) replace(s *slot, with slot) (old transit) {
+	if s.holds == transitTime {
+		c.pending -= s.length
+		old = transit{broker: s.length, stage: s.stage}
+	}
+	*s = with
+	return old
+}

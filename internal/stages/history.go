@@ -1,0 +1,85 @@
+package stages
+
+import (
+	"math"
+	"time"
+
+	"spillway/internal/event"
+)
+
+// never is an instant after all others.
+const never time.Duration = math.MaxInt64
+
+// history is the time of one message from its first known delivery on. Its cursor only moves forward, and each move is charged to one stage:
+// spent always adds up to at - first.
+type history struct {
+	first   time.Duration // 0 if no delivery was seen
+	at      time.Duration // the cursor
+	readyAt time.Duration // while waiting: when it is back in the work queue
+	waiting bool          // it has failed or was released, and has not been delivered since
+	partial bool          // there were attempts before first
+	spent   [numStages]time.Duration
+}
+
+func (h *history) advance(to time.Duration, stage Stage) {
+	if to > h.at {
+		h.spent[stage] += to - h.at
+		h.at = to
+	}
+}
+
+// deliver advances to a delivery. taken is when a handler took it, which ends the delay of a retry in place: that has no new delivery.
+func (h *history) deliver(delivered, taken time.Duration) {
+	switch {
+	case !h.waiting:
+		h.advance(delivered, Unseen)
+	case delivered > h.at:
+		h.advance(min(h.readyAt, delivered), RetryDelay)
+		h.advance(delivered, Ready)
+	default:
+		h.advance(min(h.readyAt, taken), RetryDelay)
+	}
+	h.waiting = false
+}
+
+// attempt advances to the end of an attempt.
+func (h *history) attempt(e *event.Handled) {
+	if e.Started == 0 { // only its end was seen
+		return
+	}
+	taken := e.Started - e.Admission
+	h.deliver(e.Delivered, taken)
+	h.advance(taken, Prefetch)
+	h.advance(e.Started, Admission)
+	h.advance(e.Finished-e.Database-e.PoolWait, Handler)
+	h.advance(e.Finished-e.Database, Pool)
+	h.advance(e.Finished, Database)
+	h.waiting, h.readyAt = true, never // until Retried gives the delay
+}
+
+// release advances to the moment when a consumer let go of the message. What it did with it until then is unknown.
+func (h *history) release(e *event.Released) {
+	if e.Delivered > h.at {
+		h.deliver(e.Delivered, e.Delivered)
+	}
+	stage := Unseen
+	if h.waiting {
+		stage = RetryDelay
+	}
+	h.advance(e.At, stage)
+	h.waiting, h.readyAt = true, e.At
+}
+
+// fit makes the history last exactly from first to end. It can be longer if two copies were handled at once, or if clocks differ; the excess is
+// taken from the stages that come first.
+func (h *history) fit(first, end time.Duration) {
+	excess := h.at - h.first - (end - first)
+	if excess <= 0 {
+		h.spent[Unseen] -= excess
+		return
+	}
+	for stage, d := range h.spent {
+		cut := min(d, excess)
+		h.spent[stage], excess = d-cut, excess-cut
+	}
+}

@@ -1,0 +1,235 @@
+// Package stages splits the time from due to done into stages, and sums how long handlers and publishes were busy. It only observes events;
+// docs/measurement.md describes the method.
+//
+// Invariants: no stage is negative, and the stages of a message add up to its sojourn time, in whatever order its events arrive and whatever the
+// clocks say. Memory is constant, except for one history for each message that is being retried or that a user's service holds.
+package stages
+
+import (
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/event"
+)
+
+// Stage is a part of the time from due to done.
+type Stage uint8
+
+// The stages, in the order of result.Stages.List.
+const (
+	BeforePublish Stage = iota
+	Broker
+	Ready
+	Prefetch
+	Admission
+	Pool
+	Handler
+	Database
+	RetryDelay
+	Unseen
+	numStages
+)
+
+// Config describes the consumers.
+type Config struct {
+	// Service is set for a user's service whose effects are checked. Its Handled events have only an end, so its deliveries are tracked.
+	Service bool
+	// Sleep is set if a handler holds a failed message during its retry delay.
+	Sleep bool
+}
+
+// Tracker implements event.LoadObserver and event.WorkObserver. It is safe for concurrent use.
+type Tracker struct {
+	event.NopLoad
+	event.NopWork
+
+	cfg         Config
+	from, until atomic.Int64 // the window of Busy, on the run's clock
+	shards      [numShards]shard
+}
+
+// numShards spreads consecutive messages, which are handled at the same time, over different locks.
+const numShards = 64
+
+// shard has the state of every numShards-th message.
+type shard struct {
+	mu        sync.Mutex // guards all below
+	messages  int64
+	seconds   [numStages]float64 // not a Duration, which ten million waits of 20 minutes would overflow
+	busy      Busy
+	histories map[int64]history
+	confirms  confirms
+}
+
+// New returns a tracker whose window has not begun.
+func New(cfg Config) *Tracker {
+	t := &Tracker{cfg: cfg}
+	t.from.Store(math.MaxInt64)
+	t.until.Store(math.MaxInt64)
+	for i := range t.shards {
+		t.shards[i].histories = map[int64]history{}
+	}
+	return t
+}
+
+// lock returns the locked shard of a message, which may have no sequence.
+func (t *Tracker) lock(seq int64) *shard {
+	s := &t.shards[uint64(seq)%numShards]
+	s.mu.Lock()
+	return s
+}
+
+// Settled implements event.LoadObserver.
+func (t *Tracker) Settled(e event.Settled) {
+	s := t.lock(e.Seq)
+	defer s.mu.Unlock()
+	s.busy.Unconfirmed += t.inWindow(e.Sent, e.At)
+	if e.Outcome == broker.Confirmed && !e.Replay && !e.Warmup && e.Seq >= 0 {
+		s.charge(s.confirms.confirmed(e.Seq, max(0, e.At-e.Sent)))
+	}
+}
+
+// Delivered implements event.WorkObserver.
+func (t *Tracker) Delivered(e event.Delivered) {
+	if !t.cfg.Service || e.Seq < 0 {
+		return
+	}
+	s := t.lock(e.Seq)
+	defer s.mu.Unlock()
+	h := s.history(e.Seq, e.Attempt, e.At)
+	h.deliver(e.At, e.At)
+	s.histories[e.Seq] = h
+}
+
+// Handled implements event.WorkObserver.
+func (t *Tracker) Handled(e event.Handled) {
+	s := t.lock(e.Seq)
+	defer s.mu.Unlock()
+	t.addAttempt(&s.busy, &e)
+	if e.Seq < 0 {
+		return
+	}
+	h := s.history(e.Seq, e.Attempt, e.Delivered)
+	h.attempt(&e)
+	if failed(e.Result) {
+		s.histories[e.Seq] = h
+		return
+	}
+	delete(s.histories, e.Seq)
+	if !e.Warmup && (e.Result == event.Applied || e.Result == event.Refused) && e.Finished >= e.Scheduled { // as for the sojourn time
+		s.finish(&h, &e)
+	}
+}
+
+// failed reports whether a message is retried or parked after a result.
+func failed(r event.Result) bool {
+	return r != event.Applied && r != event.Refused && r != event.Duplicate && r != event.Ignored
+}
+
+// Retried implements event.WorkObserver.
+func (t *Tracker) Retried(e event.Retried) {
+	s := t.lock(e.Seq)
+	defer s.mu.Unlock()
+	h, ok := s.histories[e.Seq]
+	if !ok {
+		return
+	}
+	h.readyAt = e.At + e.Delay
+	switch {
+	case t.cfg.Service:
+		h.advance(e.At, Unseen)
+		if e.Tier != "" && e.Delay == 0 { // a retry queue whose delay is unknown
+			h.readyAt = never
+		}
+	case t.cfg.Sleep:
+		s.busy.addFailed(t.inWindow(h.at, h.readyAt))
+	default:
+		s.busy.addFailed(t.inWindow(h.at, e.At)) // the handler waited for the confirm of the copy
+	}
+	h.waiting = true
+	s.histories[e.Seq] = h
+}
+
+// Released implements event.WorkObserver.
+func (t *Tracker) Released(e event.Released) {
+	if e.Seq < 0 {
+		return
+	}
+	s := t.lock(e.Seq)
+	defer s.mu.Unlock()
+	if _, ok := s.histories[e.Seq]; !ok && t.cfg.Service { // it has taken effect
+		return
+	}
+	h := s.history(e.Seq, e.Attempt, e.Delivered)
+	h.release(&e)
+	s.histories[e.Seq] = h
+}
+
+// Parked implements event.WorkObserver.
+func (t *Tracker) Parked(e event.Parked) {
+	s := t.lock(e.Seq)
+	defer s.mu.Unlock()
+	delete(s.histories, e.Seq)
+}
+
+// history returns that of a message, or a new one that begins with a delivery.
+func (s *shard) history(seq int64, attempt int, delivered time.Duration) history {
+	if h, ok := s.histories[seq]; ok {
+		return h
+	}
+	return history{first: delivered, at: delivered, partial: attempt > 1}
+}
+
+// finish adds a message that took effect.
+func (s *shard) finish(h *history, e *event.Handled) {
+	sent := min(max(e.SentAt, e.Scheduled), e.Finished)
+	first := min(max(h.first, sent), e.Finished)
+	seen := h.first != 0
+	if !seen {
+		first = e.Finished
+	}
+	h.fit(first, e.Finished)
+	h.spent[BeforePublish] = sent - e.Scheduled
+	switch {
+	case e.SentAt == 0, seen && (h.partial || e.Redriven):
+		h.spent[Unseen] += first - sent
+	case seen:
+		s.charge(s.confirms.arrived(e.Seq, first-sent, Ready))
+	default:
+		s.charge(s.confirms.arrived(e.Seq, first-sent, Unseen))
+	}
+	s.messages++
+	for stage, d := range h.spent {
+		s.seconds[stage] += float64(d) / float64(time.Second)
+	}
+}
+
+func (s *shard) charge(t transit) {
+	s.seconds[Broker] += t.broker.Seconds()
+	s.seconds[t.stage] += t.rest.Seconds()
+}
+
+// Totals are the seconds that the messages of the measured load which took effect have spent in each stage.
+type Totals struct {
+	Messages int64
+	Seconds  [numStages]float64 // by Stage; none ever decreases
+	// Unconfirmed is the transit of messages whose confirm has not been seen. It is not in Seconds, and belongs to Broker if none comes.
+	Unconfirmed float64
+}
+
+// Totals returns the sums so far.
+func (t *Tracker) Totals() (sum Totals) {
+	for i := range t.shards {
+		s := t.lock(int64(i))
+		sum.Messages += s.messages
+		sum.Unconfirmed += s.confirms.pending.Seconds()
+		for stage, seconds := range s.seconds {
+			sum.Seconds[stage] += seconds
+		}
+		s.mu.Unlock()
+	}
+	return sum
+}

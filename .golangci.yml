@@ -681,10 +681,15 @@ linters:
             - github.com/yuin/goldmark # the definitions are a page of docs
             - golang.org/x/sync/errgroup$
             - spillway/docs$
+            - spillway/internal/compare$
+            - spillway/internal/gate$
+            - spillway/internal/intake$
             - spillway/internal/journal$
             - spillway/internal/latency$
+            - spillway/internal/plan$
             - spillway/internal/profile$
             - spillway/internal/result$
+            - spillway/internal/search$
             - spillway/internal/sweep$
             - spillway/internal/web$
         pages: # scripts and styles; what they show is written by others

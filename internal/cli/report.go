@@ -62,11 +62,15 @@ against the first.
   json      result.json; of several runs, a list
   hdr       the percentile distribution of one latency, for plotters of HdrHistogram
 
+Given the directory of a search, plan, compare or gate, it renders that answer's page from answer.json, as report.html in the directory
+or to --out. There, --format html and json print the page and the answer.
+
 --format openmetrics writes the samples that "spillway push" sends, for "promtool tsdb create-blocks-from openmetrics". With it, RUN may
 also be the directory of a sweep, search, gate or drill.
 
 Exit codes: 0 written, whatever the runs' verdicts; 2 usage, or not the folder of a run; 6 a file cannot be read or written.`,
 		Example: `  spillway report results/20261201t101500-1a2b
+  spillway report results/search-20261201t101500-1a2b
   spillway report results/before results/after --format html -o comparison.html
   spillway report results/after --format markdown | gh pr comment --body-file -
   spillway report results/after --format hdr --latency acceptance -o acceptance.hgrm`,
@@ -95,15 +99,23 @@ func (a *app) report(args []string, f *reportFlags) error {
 		}
 		return usageError(fmt.Errorf("%w: --format %q: %s", errFlag, f.format, advice))
 	}
+	if dir, ok := answerDir(args[0]); ok && len(args) == 1 {
+		return a.reportAnswer(dir, f)
+	}
 	text, err := reading(a, func() ([]byte, error) { return reportOf(args, f, format) })
 	if err != nil { // nothing is written when something is wrong
 		return err
 	}
-	if f.out == "" {
+	return a.writeReport(text, f.out)
+}
+
+// writeReport writes to the file of --out, or to standard output if that is "".
+func (a *app) writeReport(text []byte, out string) error {
+	if out == "" {
 		_, err := a.stdout.Write(text)
 		return err
 	}
-	if err := os.WriteFile(f.out, text, 0o644); err != nil {
+	if err := os.WriteFile(out, text, 0o644); err != nil {
 		return environmentError(fmt.Errorf("--out: %w", err))
 	}
 	return nil
@@ -165,7 +177,7 @@ func openRun(path string, read func(path string) (*report.Run, error)) (*report.
 	case err == nil:
 		return run, nil
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, usageError(fmt.Errorf("%s is not the folder of a run: there is no %s in it", profile.Printable(path), result.FileResult))
+		return nil, usageError(notARunError(path))
 	case errors.Is(err, result.ErrSchema):
 		return nil, usageError(err)
 	default:

@@ -1,0 +1,158 @@
+package cli
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"spillway/internal/profile"
+	"spillway/internal/report"
+	"spillway/internal/result"
+	"spillway/internal/secret"
+)
+
+// saveAnswer writes answer.json with its secrets masked, and report.html from that file. It returns the path of the page, or "" if none was
+// written.
+func saveAnswer(ctx context.Context, dir string, answer any) (page string, err error) {
+	var text bytes.Buffer
+	if err := printJSON(secret.From(ctx).Documents(&text), answer); err != nil {
+		return "", err
+	}
+	if _, err := report.ReadAnswer(dir); errors.Is(err, report.ErrNotAnswer) && !isEmptyFile(filepath.Join(dir, report.FileAnswer)) {
+		return "", foreignFileError(filepath.Join(dir, report.FileAnswer))
+	}
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return "", environmentError(err)
+	}
+	if err := os.WriteFile(filepath.Join(dir, report.FileAnswer), text.Bytes(), 0o644); err != nil {
+		return "", environmentError(err)
+	}
+	saved, err := report.ReadAnswer(dir)
+	if err != nil {
+		return "", err
+	}
+	page = filepath.Join(dir, result.FileReport)
+	switch _, err = savePage(saved, page, false); {
+	case errors.Is(err, report.ErrNoPage):
+		return "", nil
+	case err != nil:
+		return "", err
+	}
+	return page, nil
+}
+
+// savePage writes the page of an answer and returns its headline. Unless overwrite is set, it replaces only the page of an answer.
+func savePage(answer *report.Answer, path string, overwrite bool) (headline string, err error) {
+	var html bytes.Buffer
+	if headline, err = answer.HTML(&html, filepath.Dir(path)); err != nil {
+		return "", err
+	}
+	if !overwrite && !report.IsReplaceable(path) {
+		return "", foreignFileError(path)
+	}
+	return headline, writeFile(path, func(w io.Writer) error {
+		_, err := html.WriteTo(w)
+		return err
+	})
+}
+
+// isEmptyFile finds what a full disk leaves of a file.
+func isEmptyFile(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Size() == 0
+}
+
+func foreignFileError(path string) error {
+	return environmentError(fmt.Errorf("%s is not from an earlier answer and was not replaced; remove it, or use -o to write elsewhere", profile.Printable(path)))
+}
+
+// answerDir returns the directory of the answer that an argument of report names, if it does.
+func answerDir(path string) (dir string, ok bool) {
+	if filepath.Base(path) == report.FileAnswer {
+		path = filepath.Dir(path)
+	} else if fileExists(filepath.Join(path, result.FileResult)) {
+		return "", false
+	}
+	return path, fileExists(filepath.Join(path, report.FileAnswer))
+}
+
+func fileExists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+// reportAnswer renders the saved answer of search, plan, compare or gate.
+func (a *app) reportAnswer(dir string, f *reportFlags) error {
+	answer, err := reading(a, func() (*report.Answer, error) { return report.ReadAnswer(dir) })
+	if err == nil {
+		err = a.writeAnswer(answer, dir, f)
+	}
+	_, hasCode := errors.AsType[*exitError](err)
+	switch page := filepath.Join(dir, result.FileReport); {
+	case err == nil || hasCode:
+		return err
+	case errors.Is(err, report.ErrNoPage) && fileExists(page):
+		return usageError(fmt.Errorf("the page of this %s cannot be rendered again; open %s", profile.Printable(answer.Command), profile.Printable(page)))
+	case errors.Is(err, report.ErrNoPage) || errors.Is(err, report.ErrNotAnswer):
+		return usageError(fmt.Errorf("%w; %s", err, repeatAdvice(dir)))
+	default:
+		return environmentError(err)
+	}
+}
+
+func (a *app) writeAnswer(answer *report.Answer, dir string, f *reportFlags) error {
+	switch {
+	case f.format == "json":
+		return a.writeReport(answer.JSON, f.out)
+	case f.format == "html" && f.out == "":
+		_, err := answer.HTML(a.stdout, ".")
+		return err
+	case f.format != "html" && f.format != "text":
+		return usageError(fmt.Errorf("%w: --format %s is for single runs, and %s holds the answer of a %s; use html or json, or name one of its runs",
+			errFlag, f.format, profile.Printable(dir), profile.Printable(answer.Command)))
+	}
+	page := cmp.Or(f.out, filepath.Join(dir, result.FileReport))
+	headline, err := savePage(answer, page, f.out != "")
+	if err == nil && f.format == "text" {
+		_, err = fmt.Fprintf(a.stdout, "%s\nReport: %s\n", result.Plain(headline), result.Plain(page))
+	}
+	return err
+}
+
+func repeatAdvice(dir string) string {
+	return "repeat the command with -o " + profile.ShellWord(dir) + ", which reuses the finished runs and writes the page"
+}
+
+// notARunError says what a directory without a result is, and what to do with it.
+func notARunError(path string) error {
+	name, page := profile.Printable(path), filepath.Join(path, result.FileReport)
+	run := firstRunBelow(path)
+	_, isAnswer := answerDir(path)
+	switch {
+	case isAnswer:
+		return fmt.Errorf("%s holds the answer of a command, not one run; give it as the only argument", name)
+	case run == "":
+		return fmt.Errorf("%s is not the folder of a run: there is no %s in it", name, result.FileResult)
+	case fileExists(page):
+		return fmt.Errorf("%s holds several runs; open %s, or name one run, such as %s", name, profile.Printable(page), profile.Printable(run))
+	default:
+		return fmt.Errorf("%s holds runs but no %s. Name one run, such as %s. If it is from a search, compare or gate that was interrupted or of an earlier release, %s",
+			name, report.FileAnswer, profile.Printable(run), repeatAdvice(path))
+	}
+}
+
+// firstRunBelow returns the directory of a run that a command may have left below dir, or "".
+func firstRunBelow(dir string) string {
+	for _, levels := range []string{"*/", "*/*/", "*/*/*/"} {
+		if found, _ := fs.Glob(os.DirFS(dir), levels+result.FileResult); len(found) > 0 { // the pattern is valid
+			return filepath.Join(dir, filepath.Dir(found[0]))
+		}
+	}
+	return ""
+}

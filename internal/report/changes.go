@@ -1,0 +1,85 @@
+package report
+
+import (
+	"fmt"
+	"math"
+	"slices"
+)
+
+// change is one metric of a comparison. Its numbers are ratios of the second side to the first.
+type change struct {
+	name, outcome, class string
+	median               *float64 // nil without data
+	low, high            *float64 // of the interval; nil if there is none
+	pairs                []float64
+	limit                *float64 // beyond which the metric fails; nil for none
+}
+
+// changesView is a forest plot: each change with its interval, on one axis. Positions are percentages of its width.
+type changesView struct {
+	Title  string
+	Height int // pixels
+	Ticks  []tick
+	Rows   []changeRow
+}
+
+type changeRow struct {
+	Name, Outcome, Class string
+	Y                    int // pixels
+	Median, Limit        *float64
+	Interval, Beyond     *extent
+	Pairs                []float64
+}
+
+const (
+	changeHeight = 46   // pixels
+	linearChange = 0.03 // the axis is linear for smaller changes, and logarithmic for larger ones
+	maxRatio     = 10   // larger changes are drawn at the edge
+)
+
+// changePosition compresses large changes, so that a limit of 2 % and a fivefold wait are both visible.
+func changePosition(ratio float64) float64 {
+	compress := func(ratio float64) float64 { return math.Asinh(math.Log(ratio) / linearChange) }
+	const halfWidth = 0.48 // leaves room for a dot at the edge
+	return percentOf(0.5 + halfWidth*compress(max(1.0/maxRatio, min(maxRatio, ratio)))/compress(maxRatio))
+}
+
+// changesOf returns nil if no change has data.
+func changesOf(title string, changes []change) *changesView {
+	if !slices.ContainsFunc(changes, func(c change) bool { return c.median != nil }) {
+		return nil
+	}
+	v := &changesView{Title: title, Height: changeHeight * len(changes)}
+	for _, percent := range []float64{-50, -20, -5, 0, 5, 20, 100} {
+		t := tick{At: changePosition(1 + percent/100), Text: "0", Zero: percent == 0}
+		if !t.Zero {
+			t.Text = signed(percent, fmt.Sprint(math.Abs(percent)))
+		}
+		v.Ticks = append(v.Ticks, t)
+	}
+	for i, c := range changes {
+		v.Rows = append(v.Rows, c.row(i*changeHeight))
+	}
+	return v
+}
+
+func (c *change) row(y int) changeRow {
+	r := changeRow{Name: c.name, Outcome: c.outcome, Class: c.class, Y: y}
+	if c.median != nil {
+		r.Median = new(changePosition(*c.median))
+	}
+	if c.low != nil && c.high != nil {
+		r.Interval = between(changePosition(*c.low), changePosition(*c.high))
+	}
+	for _, ratio := range c.pairs {
+		r.Pairs = append(r.Pairs, changePosition(ratio))
+	}
+	if c.limit != nil {
+		at := changePosition(*c.limit)
+		r.Limit, r.Beyond = &at, between(at, 100)
+		if *c.limit < 1 {
+			r.Beyond = between(0, at)
+		}
+	}
+	return r
+}

@@ -1,0 +1,199 @@
+package report
+
+import (
+	"math"
+	"slices"
+)
+
+// plot is a chart of a few points, drawn as SVG. Both axes begin at 0, unless the y axis is logarithmic.
+type plot struct {
+	title      string
+	x, y       axis
+	lines      []plotLine
+	marks      []mark
+	shadedFrom *float64 // the x from which the plot is shaded
+}
+
+type axis struct {
+	title  string // with the unit
+	format func(float64) string
+	log    bool
+}
+
+type plotLine struct {
+	name, colour string
+	dashed       bool // a reference, without dots
+	points       []point
+}
+
+type point struct {
+	x      float64
+	y      *float64 // nil breaks the line
+	hollow bool
+}
+
+// mark is a labelled vertical line.
+type mark struct {
+	x    float64
+	text string
+}
+
+// plotView is a plot as answer.html draws it. Positions are percentages of its area, from the top left corner.
+type plotView struct {
+	Title, XTitle, YTitle string
+	Height, Top           int // pixels: of the area, and above it for the labels of marks
+	XTicks, YTicks        []tick
+	Marks                 []markView
+	Shade                 *extent
+	Lines                 []lineView
+}
+
+type tick struct {
+	At   float64
+	Text string
+	Zero bool
+}
+
+type markView struct {
+	At   float64
+	Y    int // pixels
+	Text string
+}
+
+type extent struct{ From, Width float64 }
+
+func between(from, to float64) *extent { return &extent{from, math.Round(100*(to-from)) / 100} }
+
+type lineView struct {
+	Name, Colour string
+	Dashed       bool
+	Segments     []segment
+	Dots         []dot
+}
+
+type segment struct{ X1, Y1, X2, Y2 float64 }
+
+type dot struct {
+	X, Y   float64
+	Hollow bool
+	Text   string
+}
+
+// Sizes of a plot, in pixels.
+const (
+	plotHeight = 220
+	markHeight = 16
+)
+
+// views lays out the plots that have something to draw.
+func views(plots ...plot) (out []plotView) {
+	for _, p := range plots {
+		if v, ok := p.view(); ok {
+			out = append(out, v)
+		}
+	}
+	return out
+}
+
+func (p *plot) view() (plotView, bool) {
+	var xs, ys []float64
+	measured := false
+	for _, l := range p.lines {
+		for _, pt := range l.points {
+			xs = append(xs, pt.x)
+			if p.drawable(pt) {
+				ys, measured = append(ys, *pt.y), measured || !l.dashed
+			}
+		}
+	}
+	if !measured {
+		return plotView{}, false
+	}
+	x, y := newScale(xs, false), newScale(ys, p.y.log)
+	v := plotView{Title: p.title, XTitle: p.x.title, YTitle: p.y.title, Height: plotHeight, Top: markHeight*len(p.marks) + markHeight/2}
+	for _, at := range x.ticks {
+		v.XTicks = append(v.XTicks, tick{At: percentOf(x.share(at)), Text: p.x.format(at)})
+	}
+	for _, at := range y.ticks {
+		v.YTicks = append(v.YTicks, tick{At: percentOf(1 - y.share(at)), Text: p.y.format(at)})
+	}
+	for i, m := range p.marks {
+		v.Marks = append(v.Marks, markView{At: percentOf(x.share(m.x)), Y: -markHeight * (i + 1), Text: m.text})
+	}
+	if p.shadedFrom != nil {
+		v.Shade = between(percentOf(x.share(*p.shadedFrom)), 100)
+	}
+	for _, l := range p.lines {
+		v.Lines = append(v.Lines, p.lineView(l, x, y))
+	}
+	return v, true
+}
+
+// maxPlotted keeps the arithmetic of a scale finite, whatever a file holds.
+const maxPlotted = 1e15
+
+func (p *plot) drawable(pt point) bool {
+	return pt.y != nil && *pt.y < maxPlotted && (!p.y.log || *pt.y > 1/maxPlotted)
+}
+
+func (p *plot) lineView(l plotLine, x, y scale) lineView {
+	v := lineView{Name: l.name, Colour: l.colour, Dashed: l.dashed}
+	var last *dot
+	for _, pt := range l.points {
+		if !p.drawable(pt) {
+			last = nil
+			continue
+		}
+		d := dot{percentOf(x.share(pt.x)), percentOf(1 - y.share(*pt.y)), pt.hollow, l.name + " at " + p.x.format(pt.x) + ": " + p.y.format(*pt.y)}
+		if last != nil {
+			v.Segments = append(v.Segments, segment{last.X, last.Y, d.X, d.Y})
+		}
+		if last = &d; !l.dashed {
+			v.Dots = append(v.Dots, d)
+		}
+	}
+	return v
+}
+
+// scale maps values to an axis that begins and ends at a tick.
+type scale struct {
+	ticks []float64 // at least two, ascending
+	log   bool
+}
+
+// maxIntervals is the number of intervals between ticks whose labels fit on a phone.
+const maxIntervals = 5
+
+func newScale(values []float64, log bool) scale {
+	s, most := scale{log: log}, min(slices.Max(values), maxPlotted)
+	if log {
+		first := math.Floor(math.Log10(slices.Min(values)))
+		for e := first; e <= max(first+1, math.Ceil(math.Log10(most))); e++ {
+			s.ticks = append(s.ticks, math.Pow(10, e))
+		}
+		return s
+	}
+	if most < 1/maxPlotted {
+		most = 1
+	}
+	power := math.Pow(10, math.Floor(math.Log10(most/maxIntervals)))
+	step := 10 * power
+	for _, factor := range []float64{5, 2, 1} {
+		if factor*power*maxIntervals >= most {
+			step = factor * power
+		}
+	}
+	for i := 0.0; i <= math.Ceil(most/step); i++ {
+		s.ticks = append(s.ticks, i*step)
+	}
+	return s
+}
+
+// share returns the position of a value, from 0 to 1.
+func (s scale) share(x float64) float64 {
+	low, high := s.ticks[0], s.ticks[len(s.ticks)-1]
+	if s.log {
+		return math.Log(x/low) / math.Log(high/low)
+	}
+	return x / high
+}

@@ -149,12 +149,12 @@ func (a *app) validateOne(arg string, sets []string, stdin io.Reader) error {
 		return err
 	}
 	files := load.Files{}
-	p, err := profile.Parse(source, settings, result.CheckThresholds, files.Reader(folderOf(source)), service.CheckEnvironment)
+	p, err := profiles.Parse(source, settings, result.CheckThresholds, files.Reader(folderOf(source)), service.CheckEnvironment)
 	if err != nil {
 		return err
 	}
 	fmt.Fprintf(a.stdout, "%s: ok\n", profile.Printable(source.Name))
-	for _, line := range files.Describe(p) {
+	for _, line := range append(files.Describe(p), adaptations(p)...) {
 		fmt.Fprintf(a.stdout, "  %s\n", line)
 	}
 	return nil
@@ -210,7 +210,7 @@ func parseProfile(source profile.Source, o overrides, more ...profile.Check) (*p
 	if of := o.servers.named(); of != "" && !slices.Contains(profile.Written(source), "broker") {
 		settings = append([]profile.Set{{Path: "broker", Value: of, Words: o.servers.place("uri")}}, settings...) // the weakest
 	}
-	p, err := profile.Parse(source, settings, append(more, result.CheckThresholds)...)
+	p, err := profiles.Parse(source, settings, append(more, result.CheckThresholds)...)
 	if problems, are := errors.AsType[profile.Problems](err); are {
 		return nil, usageError(fmt.Errorf("%s in the profile:\n%w", plural(len(problems), "problem"), err))
 	}
@@ -234,13 +234,21 @@ func (a *app) profileToRun(source profile.Source, o overrides, more ...profile.C
 	if err != nil {
 		return nil, err
 	}
-	for _, line := range a.files.Describe(p) {
+	for _, line := range append(a.files.Describe(p), adaptations(p)...) {
 		if !slices.Contains(a.described, line) {
 			fmt.Fprintln(a.stderr, line)
 			a.described = append(a.described, line)
 		}
 	}
 	return p, nil
+}
+
+// adaptations returns a line for each change that has fitted a built-in profile to its broker.
+func adaptations(p *profile.Profile) (lines []string) {
+	for _, change := range p.Adapted {
+		lines = append(lines, fmt.Sprintf("%s adapted to %s: %s", p.Name, p.Broker, result.Plain(change)))
+	}
+	return lines
 }
 
 func plural(n int, what string) string {

@@ -10,6 +10,8 @@ var table = []Field{
 	{Path: "labels", Doc: "Free text by name, copied to the result."},
 	{Path: "seed", Doc: "Seeds every draw. 0 lets the run take one from the clock and record it.", Default: "0", Range: from(0, 1<<64)},
 	{Path: "broker", Doc: "What messages go through: RabbitMQ, NATS with JetStream, Kafka, or Amazon SQS. Without this key, the address in --uri decides.", Default: BrokerRabbitMQ, Choices: []string{BrokerRabbitMQ, BrokerJetStream, BrokerKafka, BrokerSQS}},
+	{Path: "adapted", Doc: "What spillway has changed in a built-in profile to fit the broker, and why. It fills this in; it has no effect."},
+	{Path: "adapted[]", Doc: "The changed keys with their values, and the reason."},
 
 	{Path: "load", Doc: "The offered load. Exactly rate x (warmup + duration) messages are offered, rounded down, and the backlog, unless the mode is closed."},
 	{Path: "load.mode", Doc: "open: arrivals keep to a schedule, whatever the broker does. closed: no schedule, every publisher keeps its window full for warmup + duration; it finds a ceiling, and latencies count from the sending. Then rate, catch_up and shed_after are ignored.", Default: "open", Choices: []string{"open", LoadClosed}},

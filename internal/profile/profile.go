@@ -17,6 +17,7 @@ type Profile struct {
 	Labels      map[string]string `yaml:"labels"`      // free text, copied to the result
 	Seed        uint64            `yaml:"seed"`        // seeds every draw; 0 (default) takes one from the clock and records it
 	Broker      string            `yaml:"broker"`      // BrokerRabbitMQ (default), BrokerJetStream, BrokerKafka or BrokerSQS
+	Adapted     []string          `yaml:"adapted"`     // what ParseAdapted has changed for the broker, and why
 	Load        Load              `yaml:"load"`
 	Publish     Publish           `yaml:"publish"`
 	Message     Message           `yaml:"message"` // of a service of the user's own; the next two also

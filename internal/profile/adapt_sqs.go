@@ -1,0 +1,101 @@
+package profile
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// fitHandlerTimeout ends a handler within the visibility timeout.
+func fitHandlerTimeout(a *adapter) {
+	if lease := LeaseOf(a.Workers.Heartbeat); a.Workers.HandlerTimeout > lease {
+		a.change("a handler must end within the visibility timeout, three heartbeats", setTo("workers.handler_timeout", lease))
+	}
+}
+
+const wholeSeconds = "Amazon SQS delays a retry by whole seconds"
+
+// wholeSecondDelays rounds retry delays up to whole seconds, and extends outages by as much as the retry budget has grown.
+func wholeSecondDelays(a *adapter) {
+	budget := a.retryBudget()
+	wrong := func() bool {
+		key, _ := a.Topology.notInSeconds()
+		return key != ""
+	}
+	if wrong() && a.Topology.Jitter {
+		a.change(wholeSeconds, setTo("topology.jitter", false))
+	}
+	if !wrong() {
+		return
+	}
+	t := a.Topology
+	var sets []Set
+	if tiers := t.roundedTiers(); !slices.Equal(tiers, t.Tiers) {
+		sets = append(sets, setTo("topology.tiers", tiers))
+	}
+	if t.TimeScale != 1 {
+		sets = append(sets, setTo("topology.time_scale", 1))
+	}
+	if a.given("topology.time_scale") { // other tiers would change what it means
+		return
+	}
+	if scale := nearestScale(t.Tiers, t.TimeScale); !a.change(wholeSeconds, sets...) && scale != 0 && scale != t.TimeScale {
+		a.change(wholeSeconds, setTo("topology.time_scale", scale))
+	}
+	a.extendOutages(budget)
+}
+
+// wholeSecondSweeps rounds the tiers that a sweep tries, and drops those that become equal.
+func wholeSecondSweeps(a *adapter) {
+	for i, axis := range a.Sweep.Vary {
+		if axis.Key != "topology.tiers" {
+			continue
+		}
+		var values []string
+		for _, value := range axis.Values {
+			cell := adapter{source: a.source, user: []Set{{Path: axis.Key, Value: value}}}
+			if !cell.decode() {
+				return
+			}
+			if rounded := strconv.Quote(setTo(axis.Key, cell.Topology.roundedTiers()).Value); !slices.Contains(values, rounded) {
+				values = append(values, rounded)
+			}
+		}
+		a.change(wholeSeconds, setTo(fmt.Sprintf("sweep.vary.%d.values", i), "["+strings.Join(values, ", ")+"]"))
+	}
+}
+
+// roundedTiers returns the scaled delays, rounded up to whole seconds that still rise.
+func (t *Topology) roundedTiers() []time.Duration {
+	tiers, previous := make([]time.Duration, len(t.Tiers)), time.Duration(0)
+	for i, tier := range t.Tiers {
+		tiers[i] = max(ceilSecond(time.Duration(float64(tier)*t.TimeScale).Round(time.Millisecond)), previous+time.Second)
+		previous = tiers[i]
+	}
+	return tiers
+}
+
+func ceilSecond(d time.Duration) time.Duration { return (d + time.Second - 1).Truncate(time.Second) }
+
+// retryBudget returns the total delay of a message that fails all its attempts, without jitter.
+func (a *adapter) retryBudget() (total time.Duration) {
+	t := a.Topology
+	t.Jitter = false
+	for i := range a.Retry.Attempts - 1 {
+		total += t.Delays(i)[0]
+	}
+	return total
+}
+
+// extendOutages keeps a database outage that parks messages for a redrive as much longer than the new retry budget as it was than the old one.
+func (a *adapter) extendOutages(oldBudget time.Duration) {
+	more := ceilSecond(a.retryBudget() - oldBudget)
+	for i, f := range a.Faults {
+		if f.Kind == FaultPostgresStop && a.Redrive.Rate > 0 && f.For > oldBudget && more > 0 {
+			a.change("the outage must outlast the longer retries",
+				setTo(fmt.Sprintf("faults.%d.for", i), f.For+more), setTo("load.duration", a.Load.Duration+more))
+		}
+	}
+}

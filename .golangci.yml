@@ -710,6 +710,10 @@ linters:
           list-mode: strict
           files: ["**/grafana/*.go", "!$test"]
           allow: [$gostd, github.com/grafana/grafana-foundation-sdk/go]
+        bottlenecks: # pure
+          list-mode: strict
+          files: ["**/internal/bottleneck/*.go", "!$test"]
+          allow: [$gostd, spillway/internal/profile$, spillway/internal/result$]
         searching: # the same
           list-mode: strict
           files: ["**/internal/search/*.go", "!$test"]

@@ -10,7 +10,7 @@ WEB := internal/web/node_modules/.package-lock.json
 LINT := go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./...
 
 .DEFAULT_GOAL := help
-.PHONY: help build needs install uninstall package web setup bench calibrate bench-self peers bench-memory growth gate-builds answers gate-power check-search validate-plan study study-brokers test test-needs test-all test-java test-again verify schema released metrics dashboards lint vuln fmt fmt-check tidy-check api api-data smoke drills drills-random drills-nightly drills-jetstream frameworks-nightly compose-nightly workflows-nightly machines-nightly kube clean
+.PHONY: help build needs install uninstall package web setup bench calibrate bench-self peers bench-memory growth gate-builds answers gate-power check-bottlenecks check-search validate-plan study study-brokers test test-needs test-all test-java test-again verify schema released metrics dashboards lint vuln fmt fmt-check tidy-check api api-data smoke drills drills-random drills-nightly drills-jetstream frameworks-nightly compose-nightly workflows-nightly machines-nightly kube clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-17s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -76,6 +76,9 @@ answers: build ## how often gate, sweep, search and plan are right in simulation
 
 gate-power: setup ## how often a gate is wrong, from 100 runs: 20 minutes
 	@tools/lab.sh gate
+
+check-bottlenecks: setup ## plant ten bottlenecks, count how often they are named, and follow the advice: 46 runs; raises broker alarms (ONLY=pool,calm)
+	@tools/lab.sh bottlenecks $(if $(ONLY),-only '$(ONLY)')
 
 check-search: setup ## compare searches with runs at every value around their answers: 200 runs (ONLY=outage)
 	@tools/lab.sh search $(if $(ONLY),-only '$(ONLY)')

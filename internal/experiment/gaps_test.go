@@ -6,6 +6,7 @@ import (
 
 	"spillway/internal/ledger"
 	"spillway/internal/profile"
+	"spillway/internal/result"
 	"spillway/internal/verdict"
 )
 
@@ -28,7 +29,7 @@ func TestDiscardedMessagesDoNotFallBehind(t *testing.T) {
 	for range 1000 {
 		r.History.Dropped(time.Second, time.Second)
 	}
-	if r.warnBehind(f); len(f.All()) > 0 {
+	if r.warnBehind(&result.Result{}, f); len(f.All()) > 0 {
 		t.Errorf("findings %v, want none", f.All())
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"spillway/internal/bottleneck"
 	"spillway/internal/broker/admin"
 	"spillway/internal/event"
 	"spillway/internal/ledger"
@@ -24,8 +25,10 @@ func (r *run) judge(res *result.Result) {
 		p.Report(&r.Outcome, res, f)
 	}
 	r.findUndone(res, f)
+	r.warnings(res, f)
+	res.Findings = f.All()
+	res.Bottleneck = bottleneck.Find(res, r.o.Profile)
 	f.Hold(res, r.o.Profile)
-	r.warnings(f)
 	f.Decide(res, r.Interrupted)
 	res.Run.Kept = r.keeps(res.Verdict == result.Pass)
 }
@@ -62,7 +65,7 @@ func (r *run) findInvalid(f *verdict.Findings) {
 }
 
 // warnings are findings that decide nothing.
-func (r *run) warnings(f *verdict.Findings) {
+func (r *run) warnings(res *result.Result, f *verdict.Findings) {
 	if r.Interrupted {
 		f.Warn(result.CodeInterrupted, "the run was interrupted; what had been offered was drained and audited")
 	}
@@ -71,7 +74,7 @@ func (r *run) warnings(f *verdict.Findings) {
 			"count from the sending and leave out the wait of messages that a slow broker kept from being sent; read the rates")
 	}
 	r.warnMaskedSecrets(f)
-	r.warnBehind(f)
+	r.warnBehind(res, f)
 	r.warnStandIn(f)
 	if !r.Drained {
 		f.Warn("not-drained", "a backlog was left when the drain ended, which takes %v at most", r.o.Profile.Drain.Timeout)
@@ -99,8 +102,8 @@ const (
 
 // warnBehind says when the messages were processed more slowly than they came. All of them may be applied by the end of the drain, and every
 // threshold met, since the load ended: one that goes on is never caught up with. What waits in retry tiers is not behind: these fill up and then give back
-// as many as they get.
-func (r *run) warnBehind(f *verdict.Findings) {
+// as many as they get. Nor is what slow handlers or a long way to the broker hold at any time.
+func (r *run) warnBehind(res *result.Result, f *verdict.Findings) {
 	start, end, ok := r.measured.span()
 	if !ok || r.History == nil && r.gaps().Has(ledger.NoEffects) { // only the depths of its queues are known
 		return
@@ -110,12 +113,14 @@ func (r *run) warnBehind(f *verdict.Findings) {
 	if r.History != nil { // it also has discarded messages, which are no backlog
 		done, _ = r.History.Count(start.at, end.at)
 	}
-	if !behind(offered, done+int64(end.waiting-start.waiting), over) {
+	inProgress := int64(bottleneck.InProgress(res, r.o.Profile, float64(offered)/over.Seconds()))
+	if !behind(offered, done+int64(end.waiting-start.waiting)+inProgress, over) {
 		return
 	}
 	perSecond := func(n int64) string { return result.NumberText(float64(n) / over.Seconds()) }
 	f.Warn(result.CodeFellBehind, "of %s messages offered a second, %s were processed while the load lasted, and %s were left for after it: "+
-		"ages and sojourn times grow for as long as such a load lasts; offer less, or look for what holds the work up", perSecond(offered), perSecond(done), result.NumberText(float64(offered-done)))
+		"ages and sojourn times grow for as long as such a load lasts; %s",
+		perSecond(offered), perSecond(done), result.NumberText(float64(offered-done)), bottleneck.Waits(res))
 }
 
 // workedOffBy counts the messages that had come to an end.
@@ -131,8 +136,8 @@ func behind(offered, done int64, over time.Duration) bool {
 // warnStandIn says of whose speed the run tells nothing.
 func (r *run) warnStandIn(f *verdict.Findings) {
 	if b, can := r.broker.(admin.StandIn); can && b.StandsInFor(r.product) != "" {
-		f.Warn("stand-in", "%[1]s stood in for %[2]s: the account holds there, too, but all rates and times are those of %[1]s; where it did not keep up, "+
-			"offer less", r.product, b.StandsInFor(r.product))
+		f.Warn("stand-in", "%[1]s stood in for %[2]s: all rates and times are those of %[1]s, and it has none of that service's late counts, "+
+			"duplicates and quotas", r.product, b.StandsInFor(r.product))
 	}
 }
 

@@ -50,7 +50,7 @@ func (small) StandsInFor(product string) string {
 
 func TestTheSpeedOfAStandInIsSaidToBeItsOwn(t *testing.T) {
 	t.Parallel()
-	for product, want := range map[string]string{"small": "small stood in for large: the account holds there, too, but all rates and times are those of small", "large": ""} {
+	for product, want := range map[string]string{"small": "small stood in for large: all rates and times are those of small", "large": ""} {
 		r, f := &run{servers: servers{broker: small{}, product: product}}, &verdict.Findings{}
 		r.warnStandIn(f)
 		said := ""
@@ -86,7 +86,7 @@ func TestALoadThatWasNotWorkedOffWhileItLastedIsRemarked(t *testing.T) {
 			end.Handled[event.Ignored] = 1
 			r.measured.set(&r.measured.start, reading{taken: true, at: time.Second, counts: ledger.Counts{Offered: 100, Applied: 100}})
 			r.measured.set(&r.measured.end, reading{taken: true, at: time.Second + tt.over, counts: end, waiting: tt.waiting})
-			r.warnBehind(f)
+			r.warnBehind(&result.Result{}, f)
 			said := ""
 			for _, found := range f.All() {
 				said += found.Message
@@ -96,8 +96,45 @@ func TestALoadThatWasNotWorkedOffWhileItLastedIsRemarked(t *testing.T) {
 			}
 			p.Service.Queue = "of a service that tells nothing"
 			before := len(f.All())
-			if r.warnBehind(f); len(f.All()) > before {
+			if r.warnBehind(&result.Result{}, f); len(f.All()) > before {
 				t.Error("it is said of a service of which nobody knows")
+			}
+		})
+	}
+}
+
+func TestMessagesInProgressAreNoBacklog(t *testing.T) {
+	t.Parallel()
+	const waits = "of a mean 20.0 s, messages spent 60 % ready in the queue and 40 % in the handler"
+	for name, tt := range map[string]struct {
+		change  func(*profile.Profile, *result.Result)
+		applied int64 // of 1000, in 20 s
+		want    string
+	}{
+		"504 handlers of 8 s hold 400 messages": {func(*profile.Profile, *result.Result) {}, 600, ""},
+		"so does a user's service": {func(p *profile.Profile, r *result.Result) {
+			p.Service = profile.UserService{Queue: "work", Done: profile.Done{SQL: "select"}}
+			r.Latency.Service = &result.Latency{Min: 8}
+		}, 600, ""},
+		"and a broker that is 8 s away": {func(p *profile.Profile, r *result.Result) {
+			p.Workers.Service.Mean, r.Stages.Handler, r.Latency.Confirm = 0, nil, &result.Latency{Min: 8}
+		}, 600, ""},
+		"200 handlers hold only 200":        {func(p *profile.Profile, _ *result.Result) { p.Workers.Concurrency = 25 }, 400, waits},
+		"200 slots of a service as well":    {func(p *profile.Profile, _ *result.Result) { p.Workers.Service.Slots = 200 }, 400, waits},
+		"a warm-up has filled the handlers": {func(p *profile.Profile, _ *result.Result) { p.Load.Warmup = 8 * time.Second }, 600, waits},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := &profile.Profile{Workers: profile.Workers{Count: 8, Concurrency: 63, Service: profile.Service{Mean: 8 * time.Second}}}
+			res := &result.Result{Stages: &result.Stages{Total: new(20.0), Ready: new(12.0), Handler: new(8.0)}}
+			tt.change(p, res)
+			r, f := &run{servers: servers{o: &Options{Profile: p}}}, &verdict.Findings{}
+			r.measured.set(&r.measured.start, reading{taken: true})
+			r.measured.set(&r.measured.end, reading{taken: true, at: 20 * time.Second, counts: ledger.Counts{Offered: 1000, Applied: tt.applied}})
+			r.warnBehind(res, f)
+			res.Findings = f.All()
+			if said, warned := res.Said(result.CodeFellBehind); warned != (tt.want != "") || !strings.HasSuffix(said, tt.want) {
+				t.Errorf("warning %q, want one that ends with %q", said, tt.want)
 			}
 		})
 	}

@@ -45,14 +45,14 @@ func main() {
 }
 
 var (
-	errUsage     = errors.New("usage: lab answers|brokers|calibrate|gate|installed|memory|plan|retries|search|speed [-only NAME,NAME] [-again] [-pairs N] [-o FOLDER] [-servers]")
+	errUsage     = errors.New("usage: lab answers|bottlenecks|brokers|calibrate|gate|installed|memory|plan|retries|search|speed [-only NAME,NAME] [-again] [-pairs N] [-o FOLDER] [-servers]")
 	errNoSetting = errors.New("-only has none of these names")
 	errMissed    = errors.New("a bound was missed, or is undecided: see the table")
 )
 
 func run(ctx context.Context, args []string) error {
 	commands := map[string]command{
-		"answers": answers, "brokers": brokers, "calibrate": calibrateMeasures, "gate": gateErrors, "installed": installed, "memory": memory, "plan": planErrors,
+		"answers": answers, "bottlenecks": checkBottlenecks, "brokers": brokers, "calibrate": calibrateMeasures, "gate": gateErrors, "installed": installed, "memory": memory, "plan": planErrors,
 		"retries": retries, "search": searchErrors, "speed": speed,
 	}
 	if len(args) == 0 || commands[args[0]] == nil {
@@ -85,7 +85,7 @@ func parse(args []string) (o options, err error) {
 	only := flags.String("only", "", "settings to measure: expressions that their names match, with commas")
 	flags.BoolVar(&o.again, "again", false, "speed, memory, retries: measure anew what was measured")
 	flags.IntVar(&o.pairs, "pairs", 0, "speed, brokers: how often each side is measured")
-	flags.StringVar(&o.folder, "o", "", "brokers: folder of the runs; those that it has are not made again")
+	flags.StringVar(&o.folder, "o", "", "bottlenecks, brokers: folder of the runs; those that it has are not made again")
 	flags.BoolVar(&o.servers, "servers", false, "speed: measure nothing, and print which servers it takes beside RabbitMQ, PostgreSQL and Prometheus")
 	if err := flags.Parse(args); err != nil || *only == "" {
 		return o, err

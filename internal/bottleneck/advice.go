@@ -1,0 +1,125 @@
+package bottleneck
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"spillway/internal/profile"
+)
+
+// advice is what to do about a finding.
+type advice struct {
+	text string   // whole sentences; may be empty
+	set  []string // key=value
+}
+
+func (a *advice) put(key string, value any) { a.set = append(a.set, fmt.Sprintf("%s=%v", key, value)) }
+
+// raise advises a whole number for a key, rounded up and within the key's range, if that is more than it has. It returns the resulting value.
+func (a *advice) raise(key string, current int, need float64) int {
+	fields := profile.Fields()
+	i := slices.IndexFunc(fields, func(f profile.Field) bool { return f.Path == key })
+	n := int(min(math.Ceil(known(need)), fields[i].Range.High))
+	if n <= current {
+		return current
+	}
+	a.put(key, n)
+	return n
+}
+
+// sentence returns the advice with those of its settings that are valid.
+func (a *advice) sentence(set []string) string {
+	if len(set) == 0 {
+		return a.text
+	}
+	return sentences(a.text, "Try "+strings.Join(set, " ")+".")
+}
+
+// target returns the rate of messages that advice provides for: the offered one, with headroom. A closed load and a backlog take
+// all that they get, so the advice at least doubles that.
+func (m *run) target() float64 {
+	switch {
+	case m.p.Load.Closed():
+		return 2 * m.done
+	case m.p.Load.Backlog > 0:
+		return max(2*m.done, m.offered/targetUtilization)
+	}
+	return m.offered / targetUtilization
+}
+
+func (m *run) targetAttempts() float64 { return m.target() / (1 - m.retried) }
+
+// size advises every limit of the workers that is too low for the target, if an attempt takes service seconds. To raise only the
+// bottleneck would often just move it to the next limit.
+func (m *run) size(service float64) advice {
+	return m.sizeWith(service, known(m.roundTrip)+m.p.Workers.AckInterval.Seconds())
+}
+
+// sizeWith applies Little's law to each limit: slots = rate x the time for which a slot is held. A prefetch slot is also held for away seconds.
+func (m *run) sizeWith(service, away float64) (a advice) {
+	w, rate, workers := &m.p.Workers, m.targetAttempts(), m.workers()
+	if math.IsNaN(service) { // no attempt has ended
+		service = simulatedWork(m.p)
+	}
+	if w.RateLimit > 0 {
+		a.raise("workers.rate_limit", int(w.RateLimit), rate)
+	}
+	if workers < float64(w.Count) {
+		workers = float64(a.raise("kafka.partitions", m.p.Kafka.Partitions, float64(w.Count)))
+	}
+	concurrency := a.raise("workers.concurrency", w.Concurrency, rate*service/workers)
+	a.raise("workers.prefetch", w.Prefetch, max(float64(concurrency), rate*(service+away)/workers))
+	if !m.p.NeedsDatabase() || m.p.Inbox.Strategy == strategyBatch {
+		return a
+	}
+	processes, limit := float64(max(1, w.Processes)), m.connectionLimit()
+	connections := min(rate*min(m.databaseTime(), service), limit) / processes
+	switch {
+	case w.PoolSize > 0:
+		a.raise("workers.pool_size", w.PoolSize, connections)
+	case concurrency > w.Concurrency && workers*float64(concurrency) > limit: // by default each handler has a connection
+		a.put("workers.pool_size", int(max(1, limit/processes)))
+	}
+	return a
+}
+
+// connectionLimit returns how many database connections advice may use: half of the server's, which has other clients.
+func (m *run) connectionLimit() float64 {
+	n, err := strconv.Atoi(m.r.Environment.Postgres.Settings["max_connections"])
+	if err != nil {
+		n = 100 // PostgreSQL's default
+	}
+	return float64(n / 2)
+}
+
+func (m *run) lowerPrefetch(n int) (a advice) {
+	a.put("workers.prefetch", n)
+	if m.p.Workers.AckBatch > n {
+		a.put("workers.ack_batch", n)
+	}
+	return a
+}
+
+// valid returns the settings, or none if the profile's rules refuse them.
+func (m *run) valid(set []string) []string {
+	var sets []profile.Set
+	for _, text := range set {
+		key, value, _ := strings.Cut(text, "=")
+		sets = append(sets, profile.Set{Path: key, Value: value})
+	}
+	if len(sets) > 0 {
+		if _, err := profile.Parse(profile.Source{Data: profile.MarshalWithSecrets(m.p)}, sets); err == nil {
+			return set
+		}
+	}
+	return []string{}
+}
+
+// duration writes seconds as a profile does, to the millisecond.
+func duration(seconds float64) string {
+	return (time.Duration(math.Ceil(seconds*1000)) * time.Millisecond).String()
+}

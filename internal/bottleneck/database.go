@@ -1,0 +1,146 @@
+package bottleneck
+
+import (
+	"fmt"
+	"strings"
+
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// rowLock: most sessions wait for a row.
+func rowLock(m *run) *finding {
+	if !m.rowsContended() {
+		return nil
+	}
+	f := &finding{
+		names: []string{result.BottleneckRowLock}, evidence: m.lockEvidence(), byProfile: m.attempts*m.delay(profile.TargetDatabase) >= most,
+		advice: advice{text: "More handlers or connections do not help. Spread the writes over more rows."},
+	}
+	trip := orZero(m.u.DatabaseRoundTripSeconds)
+	switch strategy := m.p.Inbox.Strategy; {
+	case strategy == strategyTransaction && m.attempts*trip >= most: // the lock is mostly held across a round trip
+		f.advice = m.size(m.service - m.databaseTime() - m.poolTime() + trip)
+		f.advice.text = "More handlers alone do not help. Hold the lock for no round trip, or spread the writes over more rows."
+		f.advice.put("inbox.strategy", strategyStatement)
+	case strategy != strategyBatch:
+		f.advice.text = "More handlers or connections do not help. Update the row once for many messages, or spread the writes over more rows."
+		f.advice.put("inbox.strategy", strategyBatch)
+	}
+	if orZero(m.u.Database)+orZero(m.u.PoolWait) < most && m.handlersFull() { // the handlers' own work fills them as well
+		f.names = append(f.names, result.BottleneckConcurrency)
+	}
+	return f
+}
+
+// rowsContended reports whether a row has a queue: on average at least one session waits, and most of those in the database do.
+func (m *run) rowsContended() bool {
+	return m.sessions.locked >= 1 && m.sessions.locked >= most*m.sessions.all
+}
+
+func (m *run) lockEvidence() string {
+	return fmt.Sprintf("On average %s of %s busy database sessions wait for a row that another has locked.", number(m.sessions.locked), number(m.sessions.all))
+}
+
+// inflated is how many times its fastest an attempt must take before its time counts as queueing: a server at 75 % does that (M/M/1: 1/(1-ρ)).
+const inflated = 4
+
+// databaseServer: handlers spend their time in the server, more sessions are active than it can run, and each is slowed by the others.
+func databaseServer(m *run) *finding {
+	if value(m.u.Database) >= most && m.serverContended() && m.databaseTime() >= inflated*latency(m.r.Latency.Service).Min {
+		f := &finding{
+			names: []string{result.BottleneckDatabase},
+			evidence: fmt.Sprintf("Handlers spend %s of their time in the database, with %s sessions active (%s). An attempt takes %s there, and the fastest took %s.",
+				percent(*m.u.Database), number(m.sessions.active), m.topWait(), span(m.databaseTime()), span(m.r.Latency.Service.Min)),
+			advice: advice{text: "More handlers do not help. Commit less often, or give the database more CPU and faster disks."},
+		}
+		if m.p.Inbox.Strategy != strategyBatch {
+			f.advice.put("inbox.strategy", strategyBatch)
+		}
+		return f
+	}
+	return nil
+}
+
+// serverContended reports whether most sessions are active, and at least one for each CPU. Of another machine the CPUs are unknown.
+func (m *run) serverContended() bool {
+	const assumedCPUs = 8
+	cpus := assumedCPUs
+	if e := &m.r.Environment; e.Colocated {
+		cpus = max(2, e.Host.CPUs)
+	}
+	return m.sessions.active >= float64(cpus) && m.sessions.active >= most*m.sessions.all
+}
+
+// topWait returns the most frequent state of the sessions, of which there is at least one.
+func (m *run) topWait() string {
+	w := m.u.DatabaseWaits[0]
+	return "mostly " + strings.TrimSuffix(w.Type+":"+w.Event, ":")
+}
+
+// pool: all connections are in use, and handlers wait for one.
+func pool(m *run) *finding {
+	if value(m.u.Pool) >= saturated && value(m.u.PoolWait) >= material && m.poolLimits() {
+		f := &finding{
+			names: []string{result.BottleneckPool}, advice: m.size(m.service - m.poolTime()),
+			byProfile: m.databaseTrips()*m.delay(profile.TargetDatabase) >= most*m.databaseTime(),
+			evidence: fmt.Sprintf("The database connections are in use %s of the time, %s for each attempt, and handlers wait for one %s of their time.",
+				percent(*m.u.Pool), span(m.databaseTime()), percent(*m.u.PoolWait)),
+		}
+		if b := &m.p.Inbox.Batch; m.p.Inbox.Strategy == strategyBatch {
+			f.advice.raise("inbox.batch.lanes", b.Lanes, m.targetAttempts()*m.databaseTime()/float64(b.Size))
+		}
+		m.doubtDatabase(f)
+		return f
+	}
+	return nil
+}
+
+// poolLimits reports whether more connections would do more. The lanes of batches are always in use under load, and limit only if batches are full.
+func (m *run) poolLimits() bool {
+	if b := &m.p.Inbox.Batch; m.p.Inbox.Strategy == strategyBatch {
+		return m.attempts*m.databaseTime() >= saturated*float64(b.Lanes*b.Size)
+	}
+	return true
+}
+
+func (m *run) poolTime() float64 { return m.service * orZero(m.u.PoolWait) }
+
+// sameSite is the round trip, in seconds, below which a database cannot be moved closer.
+const sameSite = 0.001
+
+// databaseDistance: all handlers are busy, mostly with round trips to the database.
+func databaseDistance(m *run) *finding {
+	trip, trips := value(m.u.DatabaseRoundTripSeconds), m.databaseTrips()
+	if trip >= sameSite && m.handlersFull() && trips*trip >= most*(m.service-m.poolTime()) {
+		a := m.size(m.service - (trips-1)*trip)
+		a.text = "Move the workers closer to the database, or overlap more round trips."
+		if trips > 1 {
+			a.text = "Move the workers closer to the database, or make fewer round trips."
+			a.put("inbox.strategy", strategyStatement)
+		}
+		return &finding{
+			names: []string{result.BottleneckDatabaseDistance}, advice: a, byProfile: m.delay(profile.TargetDatabase) >= most*trip,
+			evidence: fmt.Sprintf("Handlers are busy %s of the time, mostly with the way to the database: a round trip takes %s, and an attempt of %s makes %s.",
+				percent(m.busy()), span(trip), span(m.service), number(trips)),
+		}
+	}
+	return nil
+}
+
+// doubtDatabase adds the database to a finding whose advice would put more load on it, unless it is known to have room.
+func (m *run) doubtDatabase(f *finding) {
+	switch {
+	case m.databaseTrips()*value(m.u.DatabaseRoundTripSeconds) >= max(most*m.databaseTime(), sameSite): // the time is spent on the way
+	case m.u.DatabaseWaits == nil:
+		f.names = append(f.names, result.BottleneckRowLock, result.BottleneckDatabase)
+		f.evidence = sentences(f.evidence, m.waitsUnknown())
+	case m.sessions.all > 1 && m.databaseTime() >= inflated*latency(m.r.Latency.Service).Min:
+		f.names = append(f.names, result.BottleneckDatabase)
+		f.evidence += fmt.Sprintf(" An attempt takes %s in the database (%s), and the fastest took %s.", span(m.databaseTime()), m.topWait(), span(m.r.Latency.Service.Min))
+	}
+}
+
+func (m *run) waitsUnknown() string {
+	return sentences(append([]string{"A lock or a saturated server cannot be ruled out without PostgreSQL's wait events."}, m.u.Unknown...)...)
+}

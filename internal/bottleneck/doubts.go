@@ -1,0 +1,72 @@
+package bottleneck
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// doubts returns the reasons for which a finding may be wrong, as sentences.
+func (m *run) doubts(f *finding) (doubts []string) {
+	if kinds := m.faultWindows(f); len(kinds) > 0 {
+		doubts = append(doubts, fmt.Sprintf("The figures mix the time of a fault (%s) with the rest; a run without faults shows the limit.", strings.Join(kinds, ", ")))
+	}
+	if shortage := m.cpuShortage(); shortage != "" && !f.byProfile {
+		doubts = append(doubts, shortage+", which may be the real cause.")
+	}
+	if len(f.names) > 0 {
+		return doubts
+	}
+	if len(m.p.Load.Shape) > 0 {
+		doubts = append(doubts, "Utilizations are means over a load that varies; a flat load at its peak rate shows the limit.")
+	}
+	if m.p.Load.Backlog > 0 {
+		doubts = append(doubts, "The initial backlog may have been gone before the load ended; one that outlasts the load shows the limit.")
+	}
+	return doubts
+}
+
+// faultWindows returns the kinds of the faults that the finding does not account for.
+func (m *run) faultWindows(f *finding) (kinds []string) {
+	if m.r.RetryStorm.Outcome == result.StormMetastable && slices.Equal(f.names, []string{result.BottleneckRetries}) { // seen after the fault
+		return nil
+	}
+	for _, fault := range m.p.Faults {
+		alarm := fault.Kind == profile.FaultMemoryAlarm || fault.Kind == profile.FaultDiskAlarm
+		named := alarm && slices.Contains(f.names, result.BottleneckBrokerAlarm)
+		if !named && !m.lasting(fault) && !slices.Contains(kinds, fault.Kind) {
+			kinds = append(kinds, fault.Kind)
+		}
+	}
+	return kinds
+}
+
+// cpuShortage says who lacked CPU time; "" if nobody did.
+func (m *run) cpuShortage() string {
+	for _, f := range m.r.Findings {
+		if f.OwnLimit() || f.Code == "stolen-cpu" {
+			return "Spillway itself was short of CPU (" + f.Code + ")"
+		}
+	}
+	if others := value(m.r.Process.OthersShareOfMachine); others >= most {
+		return "Other programs used " + percent(others) + " of the machine's CPU"
+	}
+	return ""
+}
+
+// notes returns what a reader of a named bottleneck should know.
+func (m *run) notes(b *result.Bottleneck) (notes []string) {
+	if b.Server() && m.r.Environment.Colocated {
+		notes = append(notes, "The servers share this machine's CPUs with spillway, so the limit is that of this setup.")
+	}
+	if m.p.Load.Closed() {
+		notes = append(notes, "A closed load always saturates something.")
+	}
+	if n := m.p.Load.Backlog; n > 0 {
+		notes = append(notes, fmt.Sprintf("The run began with a backlog of %s.", number(float64(n))))
+	}
+	return notes
+}

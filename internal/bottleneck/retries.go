@@ -1,0 +1,63 @@
+package bottleneck
+
+import (
+	"fmt"
+	"strings"
+
+	"spillway/internal/result"
+)
+
+// retryBudget is the advised number of retries for each first attempt (Site Reliability Engineering, "Handling Overload").
+const retryBudget = 0.1
+
+// metastable: retries alone keep the system overloaded after a fault.
+func metastable(m *run) *finding {
+	if m.r.RetryStorm.Outcome != result.StormMetastable || m.retried < material {
+		return nil
+	}
+	a := advice{text: "Limit the retries of all messages together."}
+	if !m.p.Service.Given() {
+		a.put("retry.tokens.ratio", retryBudget)
+		a.put("retry.tokens.floor", 1)
+	}
+	return &finding{
+		names: []string{result.BottleneckRetries}, advice: a, byProfile: true,
+		evidence: fmt.Sprintf("%s of the attempts fail and are retried, and goodput did not return after the fault.", percent(m.retried)),
+	}
+}
+
+// orRetries charges a saturated resource to the retries, if it would suffice without them. If it would not, there are two bottlenecks.
+func orRetries(resource rule) rule {
+	return func(m *run) *finding {
+		f := resource(m)
+		if f == nil || m.retried < material {
+			return f
+		}
+		f.evidence = sentences(fmt.Sprintf("%s of the attempts fail and are retried, so a message takes %s attempts.",
+			percent(m.retried), number(1/(1-m.retried))), f.evidence)
+		f.advice.text = sentences("Fix what fails, or add capacity for the retries.", f.advice.text)
+		if m.attempts >= m.offered && m.p.Load.Backlog == 0 {
+			f.names = nil
+		}
+		f.names = append(f.names, result.BottleneckRetries)
+		return f
+	}
+}
+
+// retryDelays: so many attempts fail that the delays between them are a large part of the time.
+func retryDelays(m *run) *finding {
+	f := &finding{
+		names: []string{result.BottleneckRetries}, byProfile: true,
+		evidence: fmt.Sprintf("%s of the attempts fail and are retried, and a message spends %s in retry delays on average.", percent(m.retried), span(m.wait.retry)),
+		advice:   advice{text: "Fix what fails. Shorter delays lower the latency, but make the storm after an outage larger."},
+	}
+	if !m.p.Service.Given() {
+		const shorter = 4
+		var tiers []string
+		for _, t := range m.p.Topology.Tiers {
+			tiers = append(tiers, duration(t.Seconds()/shorter))
+		}
+		f.advice.put("topology.tiers", "["+strings.Join(tiers, ",")+"]")
+	}
+	return f
+}

@@ -1,0 +1,195 @@
+package bottleneck
+
+import (
+	"math"
+	"slices"
+
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// run is a result in the terms of the rules. Times are in seconds and rates per second. A measure that is unknown is NaN, for which
+// every comparison is false: so a rule states what it needs, never the negation.
+type run struct {
+	r *result.Result
+	u *result.Utilization
+	p *profile.Profile
+
+	seconds  float64 // of the measured load
+	offered  float64
+	done     float64 // messages that came to an end
+	retried  float64 // share of the attempts that led to another
+	attempts float64
+	behind   bool // the backlog grew, or messages were shed
+
+	service   float64 // that an attempt holds its handler
+	roundTrip float64 // to the broker: the median confirm
+	sessions  sessions
+
+	work float64 // per message, without waits
+	wait struct{ publish, consume, retry float64 }
+}
+
+// sessions are mean numbers of PostgreSQL sessions.
+type sessions struct {
+	all    float64 // in a statement or a transaction
+	locked float64 // waiting for a row
+	active float64 // running, or waiting for the server's own I/O and internal locks
+}
+
+func newRun(r *result.Result, p *profile.Profile) *run {
+	m := &run{r: r, u: r.Utilization, p: p, seconds: p.Load.Duration.Seconds(), offered: value(r.Rates.Offered), sessions: countSessions(r.Utilization)}
+	m.done = max(orZero(r.Rates.Applied), orZero(r.Inbox.ClaimsPerSecond)) + orZero(r.Rates.Parked)
+	if n := &r.Messages; n.RetriesScheduled > 0 {
+		m.retried = float64(n.RetriesScheduled) / float64(n.RetriesScheduled+max(1, n.Applied+n.Refused+n.Ignored+n.Settled+n.Parked))
+	}
+	m.attempts = m.done / (1 - m.retried)
+	_, fell := r.Said(result.CodeFellBehind)
+	m.behind = fell || r.Messages.Shed > 0
+	m.service, m.roundTrip = latency(r.Latency.Service).Mean, latency(r.Latency.Confirm).P50
+	m.splitTime()
+	return m
+}
+
+// splitTime sums the stages by path. Stages leave out messages that never finished, so what was seen during the load is a lower bound.
+func (m *run) splitTime() {
+	s, p := m.r.Stages, m.p
+	handler, database := orZero(s.Handler), orZero(s.Database)
+	hidden := 0.0 // waits inside the handler
+	if m.sessions.locked > 0 {
+		hidden = database * m.sessions.locked / m.sessions.all
+	}
+	if p.Workers.Service.Slots > 0 {
+		hidden += max(0, handler-simulatedWork(p)/(1-m.retried))
+	}
+	if p.Service.Given() {
+		handler = orZero(s.Unseen)
+		if m.behind || p.Load.Backlog > 0 { // its prefetch buffer cannot be told from its work
+			hidden = max(0, handler-fastestWork(m.r))
+		}
+	}
+	m.work = handler + database - hidden
+
+	inBroker := max(0, orZero(s.Broker)-2*known(latency(m.r.Latency.Confirm).Min)) // without the way there and back
+	blocked := orZero(m.u.BrokerBlocked)
+	m.wait.publish = max(orZero(s.BeforePublish)+inBroker, blocked*blocked*m.seconds/2) // that share of the messages waits for half of the block
+	if m.r.Messages.Shed > 0 {
+		m.wait.publish = max(m.wait.publish, minWait)
+	}
+	ready := max(orZero(s.Ready), known(orZero(m.u.ReadyMean)/max(m.offered, m.done))) // Little's law
+	m.wait.consume = ready + orZero(s.Prefetch) + orZero(s.Admission) + orZero(s.Pool) + hidden
+	m.wait.retry = orZero(s.RetryDelay)
+	if p.Topology.MaxLength > 0 && m.r.Signals.Nacks > 0 { // a full queue hands the consumers' wait back to the publisher
+		m.wait.consume, m.wait.publish = m.wait.consume+m.wait.publish, 0
+	}
+}
+
+// countSessions sorts the wait events (PostgreSQL manual, "The Cumulative Statistics System", wait event types).
+func countSessions(u *result.Utilization) sessions {
+	if u.DatabaseWaits == nil {
+		return sessions{math.NaN(), math.NaN(), math.NaN()}
+	}
+	var s sessions
+	for _, w := range u.DatabaseWaits {
+		s.all += w.Sessions
+		switch {
+		case w.Type == "Lock" && (w.Event == "transactionid" || w.Event == "tuple"):
+			s.locked += w.Sessions
+		case slices.Contains([]string{"CPU", "IO", "LWLock"}, w.Type):
+			s.active += w.Sessions
+		}
+	}
+	return s
+}
+
+// workers returns how many built-in workers got messages at most.
+func (m *run) workers() float64 {
+	n := m.p.Workers.Count
+	if scaled := m.r.Signals.WorkersMax; scaled != nil {
+		n = max(n, int(*scaled))
+	}
+	if k := &m.p.Kafka; m.p.Broker == profile.BrokerKafka && k.Group != profile.GroupShare && k.Partitions > 0 {
+		n = min(n, k.Partitions)
+	}
+	return float64(n)
+}
+
+func (m *run) handlers() float64 { return m.workers() * float64(m.p.Workers.Concurrency) }
+
+// busy returns the share of time in which the handlers of those workers held a message.
+func (m *run) busy() float64 {
+	return min(1, (value(m.u.Handlers)+orZero(m.u.Admission))*max(1, float64(m.p.Workers.Count)/m.workers()))
+}
+
+// databaseTime returns the time of an attempt in the database.
+func (m *run) databaseTime() float64 { return m.service * orZero(m.u.Database) }
+
+// databaseTrips returns the round trips of an attempt.
+func (m *run) databaseTrips() float64 {
+	if m.p.Inbox.Strategy == strategyTransaction {
+		return 3
+	}
+	return 1
+}
+
+// Values of inbox.strategy.
+const (
+	strategyTransaction = "transaction"
+	strategyStatement   = "statement"
+	strategyBatch       = "batch"
+)
+
+// simulatedWork returns the mean time that the profile gives a handler before its transaction.
+func simulatedWork(p *profile.Profile) float64 {
+	s := &p.Workers.Service
+	t := s.Mean
+	if s.Distribution == "uniform" {
+		t = (s.Min + s.Max) / 2
+	}
+	if p.Effect.OwnService() && p.Effect.Via == profile.ViaHandler {
+		t += p.Effect.Service.Time
+	}
+	return t.Seconds()
+}
+
+// delay returns what the profile adds to each round trip to a target during the whole load.
+func (m *run) delay(target string) float64 {
+	d := m.p.Network.Delay(target)
+	for _, f := range m.p.Faults {
+		if m.lasting(f) && f.Kind != profile.FaultWorkersFail && f.Target == target {
+			d += f.Delay
+		}
+	}
+	return d.Seconds()
+}
+
+// lasting reports whether a fault is a condition of the whole load, like a key of the profile.
+func (m *run) lasting(f profile.Fault) bool {
+	const whole = 0.9
+	return slices.Contains([]string{profile.FaultDelay, profile.FaultJitter, profile.FaultWorkersFail}, f.Kind) &&
+		min(f.For, m.p.Load.Duration-f.From).Seconds() >= whole*m.seconds
+}
+
+func value(x *float64) float64 {
+	if x == nil {
+		return math.NaN()
+	}
+	return *x
+}
+
+func orZero(x *float64) float64 { return known(value(x)) }
+
+// known returns 0 for what is not a finite number.
+func known(x float64) float64 {
+	if math.IsNaN(x) || math.IsInf(x, 0) {
+		return 0
+	}
+	return x
+}
+
+func latency(l *result.Latency) result.Latency {
+	if l == nil {
+		return result.Latency{Min: math.NaN(), Mean: math.NaN(), P50: math.NaN()}
+	}
+	return *l
+}

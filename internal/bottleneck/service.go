@@ -1,0 +1,79 @@
+package bottleneck
+
+import (
+	"fmt"
+	"math"
+
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// serviceRules explain waits in front of a user's service, of which only the outside is seen. The first that applies counts.
+var serviceRules = []rule{metastable, orRetries(serviceRowLock), orRetries(servicePrefetch), orRetries(serviceCapacity)}
+
+// serviceRowLock: most of the service's sessions wait for a row.
+func serviceRowLock(m *run) *finding {
+	if !m.rowsContended() {
+		return nil
+	}
+	return &finding{
+		names: []string{result.BottleneckRowLock}, evidence: m.lockEvidence(),
+		advice: advice{text: "More instances do not help. Take the lock later in the transaction, or spread the writes over more rows."},
+	}
+}
+
+// servicePrefetch: a prefetch slot spends more time on the way to the broker and back than in the service.
+func servicePrefetch(m *run) *finding {
+	prefetch, inside := m.servicePrefetch(), value(m.r.Stages.Unseen)*(1-m.retried)
+	if prefetch > 0 && m.done > 0 && value(m.u.ReadyMean) >= 1 && m.roundTrip >= inside {
+		return m.windowOrBroker(m.attempts*m.roundTrip, &finding{
+			names: []string{result.BottleneckPrefetch}, byProfile: m.delay(profile.TargetBroker) >= most*m.roundTrip,
+			evidence: fmt.Sprintf("The service's prefetch is %d while %s messages are ready. It acks a message after %s, and a round trip to the broker takes %s.",
+				prefetch, number(math.Round(*m.u.ReadyMean)), span(inside), span(m.roundTrip)),
+			advice: advice{text: fmt.Sprintf("Try a prefetch of %.0f in the service.", math.Ceil(float64(prefetch)*m.target()/m.done))},
+		})
+	}
+	return nil
+}
+
+// servicePrefetch returns the prefetch of the service's work queue; 0 if it is unknown or unlimited.
+func (m *run) servicePrefetch() int {
+	if s := m.r.Service; s != nil {
+		for _, c := range s.Consumers {
+			if c.Queue == m.p.Service.Queue && !c.AutoAck {
+				return c.Prefetch
+			}
+		}
+	}
+	return 0
+}
+
+// serviceCapacity: the service does less than it is offered. It is named only if its database, which all instances share, is mostly idle.
+func serviceCapacity(m *run) *finding {
+	if !m.behind && m.p.Load.Backlog == 0 {
+		return nil
+	}
+	f := &finding{
+		names:    []string{result.BottleneckConcurrency},
+		evidence: fmt.Sprintf("The service does %s msg/s%s.", number(m.done), m.whileWaiting()),
+		advice:   advice{text: "Let it work on more messages at once, with a prefetch to match, or run more instances. That helps unless they share a limit."},
+	}
+	instances := max(1, m.p.Service.Count)
+	if !m.p.InUse() {
+		f.advice.raise("service.count", instances, float64(instances)*m.target()/m.done)
+	}
+	switch {
+	case m.r.Stages.Ready == nil:
+		f.names = append(f.names, result.BottleneckPrefetch, result.BottleneckDatabase)
+		f.evidence += " Its deliveries were not observed, so it is unknown where it spends its time."
+	case m.sessions.all < most*float64(instances):
+		f.evidence += " Its database sessions are mostly idle; its handlers and what else they call cannot be seen."
+	case m.u.DatabaseWaits == nil:
+		f.names = append(f.names, result.BottleneckRowLock, result.BottleneckDatabase)
+		f.evidence = sentences(f.evidence, "Its handlers cannot be seen.", m.waitsUnknown())
+	default:
+		f.names = append(f.names, result.BottleneckPool, result.BottleneckDatabase)
+		f.evidence += fmt.Sprintf(" On average %s of its database sessions are busy (%s); its handlers and its pool cannot be seen.", number(m.sessions.all), m.topWait())
+	}
+	return f
+}

@@ -1,0 +1,91 @@
+package bottleneck
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// places say where a message is during each stage.
+var places = map[string]string{
+	"before_publish": "before publishing", "broker": "in the broker", "ready": "ready in the queue", "prefetch": "in a prefetch buffer",
+	"admission": "at the rate limit or breaker", "pool": "waiting for a database connection", "handler": "in the handler",
+	"database": "in the database", "retry_delay": "in retry delays", "unseen": "where it could not be observed",
+}
+
+// Waits says where messages spent most of their time, as a clause: "of a mean 2.10 s, messages spent 81 % ready in the queue".
+func Waits(r *result.Result) string {
+	if r.Stages == nil || orZero(r.Stages.Total) <= 0 {
+		return "it is unknown where messages waited"
+	}
+	total, stages := *r.Stages.Total, r.Stages.List()
+	slices.SortStableFunc(stages, func(a, b result.Stage) int { return cmp.Compare(orZero(b.Seconds), orZero(a.Seconds)) })
+	var parts []string
+	for i, s := range stages[:2] {
+		if share := orZero(s.Seconds) / total; i == 0 || share >= material {
+			parts = append(parts, percent(share)+" "+place(r, s))
+		}
+	}
+	return fmt.Sprintf("of a mean %s, messages spent %s", span(total), strings.Join(parts, " and "))
+}
+
+func place(r *result.Result, s result.Stage) string {
+	switch {
+	case s.Key != "unseen" || r.Service == nil:
+		return cmp.Or(places[s.Key], s.Title)
+	case r.Stages.Ready == nil:
+		return "in the queues or the service"
+	default:
+		return "in the service"
+	}
+}
+
+// InProgress returns by how many the messages grew during the measured load that were under way without waiting, at a rate per second.
+// They are unfinished at its end and yet no backlog: a load of 50/s always has 400 messages in handlers of 8 s (Little's law).
+func InProgress(r *result.Result, p *profile.Profile, rate float64) float64 {
+	transit := known(latency(r.Latency.Confirm).Min)
+	work := fastestWork(r) // in a user's service, all beyond that may be a wait
+	room := rate * work
+	if !p.Service.Given() {
+		w := &p.Workers
+		work = max(work, simulatedWork(p))
+		if r.Stages != nil && w.Service.Slots == 0 {
+			work = max(work, orZero(r.Stages.Handler))
+		}
+		room = min(rate*work, float64(cmp.Or(w.Service.Slots, max(w.Count, w.Scale.Max)*w.Concurrency)))
+	}
+	return max(0, rate*transit+room-rate*p.Load.Warmup.Seconds())
+}
+
+// fastestWork returns the shortest time that a message took in a consumer; 0 if it is unknown.
+func fastestWork(r *result.Result) float64 {
+	if s := r.Latency.Service; s != nil {
+		return s.Min
+	}
+	return max(0, known(latency(r.Latency.Sojourn).Min)-known(latency(r.Latency.Confirm).Min))
+}
+
+// calm is the evidence of a run without a bottleneck.
+func (m *run) calm() string {
+	if m.p.Service.Given() {
+		return "The service kept up: " + Waits(m.r) + ". Waits inside it cannot be seen."
+	}
+	text := "No queue built up: " + Waits(m.r) + "."
+	if busy := m.busy(); busy >= 0 {
+		text += " Handlers are busy " + percent(busy) + " of the time."
+	}
+	return text
+}
+
+// nothingSaturated is the evidence of waits that no rule explains.
+func (m *run) nothingSaturated() string {
+	return sentences(append([]string{"Nothing that was measured is saturated on average, but " + Waits(m.r) + "."}, m.u.Unknown...)...)
+}
+
+func percent(share float64) string { return fmt.Sprintf("%.0f %%", 100*share) }
+func number(x float64) string      { return result.NumberText(x) }
+func span(seconds float64) string  { return result.SpanText(seconds) }

@@ -1,0 +1,180 @@
+package bottleneck
+
+import (
+	"fmt"
+	"math"
+
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// workerRules explain waits between the queue and the commit of the built-in workers. The first that applies counts.
+var workerRules = []rule{
+	metastable,
+	orRetries(rateLimit),
+	orRetries(rowLock),
+	orRetries(databaseServer),
+	orRetries(pool),
+	orRetries(serviceSlots),
+	breaker,
+	shards,
+	orRetries(prefetchTooLow),
+	prefetchHidesBacklog,
+	orRetries(databaseDistance),
+	orRetries(adaptiveLimit),
+	orRetries(concurrency),
+	prefetchTooHigh,
+}
+
+// rateLimit: attempts start as fast as the limit allows, and handlers wait for it.
+func rateLimit(m *run) *finding {
+	limit := m.p.Workers.RateLimit
+	if limit > 0 && m.attempts >= saturated*limit && (value(m.u.Admission) >= material || orZero(m.r.Stages.Admission) >= most*m.wait.consume) {
+		a := m.size(m.service)
+		a.text = "If the limit protects nothing that needs it, raise it."
+		return &finding{
+			names: []string{result.BottleneckRateLimit}, advice: a, byProfile: true,
+			evidence: fmt.Sprintf("The limit is %s attempts/s, and handlers wait for it %s of the time%s.", number(limit), percent(orZero(m.u.Admission)), m.whileWaiting()),
+		}
+	}
+	return nil
+}
+
+// serviceSlots: the simulated service that the handlers call is full.
+func serviceSlots(m *run) *finding {
+	slots, call := m.p.Workers.Service.Slots, simulatedWork(m.p)
+	if slots == 0 || m.attempts*call < saturated*float64(slots) {
+		return nil
+	}
+	a := m.size(call + m.databaseTime())
+	a.text = "More handlers alone do not help: the called service needs more capacity."
+	a.raise("workers.service.slots", slots, m.targetAttempts()*call)
+	return &finding{
+		names: []string{result.BottleneckConcurrency}, advice: a, byProfile: true,
+		evidence: fmt.Sprintf("The service that the handlers call works on %d calls at once, which is %s calls/s.", slots, number(float64(slots)/call)),
+	}
+}
+
+// breaker: an open breaker is the effect of failures, and no limit of its own.
+func breaker(m *run) *finding {
+	open := orZero(m.r.Signals.BreakerOpenSeconds)
+	if open < material*m.seconds {
+		return nil
+	}
+	return &finding{
+		unsure: true, byProfile: true, evidence: fmt.Sprintf("The circuit breaker was open for %s.", span(open)),
+		advice: advice{text: "Fix what makes the handlers fail; see the errors of the run."},
+	}
+}
+
+// shards: each shard is worked on in order, and the utilization of a single one is not measured.
+func shards(m *run) *finding {
+	if !m.p.Sharded() {
+		return nil
+	}
+	var a advice
+	a.raise("order.shards", m.p.Order.Shards, m.targetAttempts()*(m.service+m.roundTrip))
+	return &finding{
+		names: []string{result.BottleneckConcurrency}, unsure: true, advice: a,
+		evidence: fmt.Sprintf("Each of %d shards is worked on in order; the load of a single shard is not measured.", m.p.Order.Shards),
+	}
+}
+
+// prefetchTooLow: handlers are idle while messages are ready, and the round trip from an ack to the next delivery explains it.
+func prefetchTooLow(m *run) *finding {
+	w, s := &m.p.Workers, m.r.Stages
+	slots := m.workers() * float64(w.Prefetch)
+	cycle := slots / m.attempts // Little's law: from one delivery of a prefetch slot to its next
+	away := cycle - m.service - (orZero(s.Prefetch)+orZero(s.Admission))*(1-m.retried)
+	expected := latency(m.r.Latency.Confirm).Mean + w.AckInterval.Seconds()
+	if w.Ack != profile.AckAuto && m.busy() < saturated && value(m.u.ReadyMean) >= 1 && away >= material*cycle && away <= 2*expected {
+		f := &finding{
+			names: []string{result.BottleneckPrefetch}, advice: m.sizeWith(m.service, away), byProfile: m.delay(profile.TargetBroker) >= most*away,
+			evidence: fmt.Sprintf("Handlers are idle %s of the time while %s messages are ready: the prefetch is %d, and the next delivery comes %s after a handler is done.",
+				percent(1-m.busy()), number(math.Round(*m.u.ReadyMean)), w.Prefetch, span(away)),
+		}
+		return m.windowOrBroker(m.attempts*away, f)
+	}
+	return nil
+}
+
+// prefetchHidesBacklog: a scaler counts ready messages, and those in prefetch buffers are not ready.
+func prefetchHidesBacklog(m *run) *finding {
+	w := &m.p.Workers
+	ready, buffered := orZero(m.u.ReadyMean), m.attempts*orZero(m.r.Stages.Prefetch)
+	enough := 2 * w.Concurrency // one message in work and one at hand for each handler
+	if float64(w.Scale.Max) > m.workers() && m.handlersFull() && w.Prefetch > enough && buffered >= ready {
+		a := m.lowerPrefetch(enough)
+		if need := m.targetAttempts() * m.service / float64(w.Concurrency); float64(w.Scale.Depth)*need > ready+buffered {
+			a.put("workers.scale.depth", max(1, int((ready+buffered)/need)))
+		}
+		return &finding{
+			names: []string{result.BottleneckPrefetch}, advice: a, byProfile: simulatedWork(m.p) >= most*m.service,
+			evidence: fmt.Sprintf("Prefetch hides the backlog from the scaler, which ran %s of %d workers: it sees %s ready messages, and not the %s in prefetch buffers.",
+				number(m.workers()), w.Scale.Max, number(math.Round(ready)), number(math.Round(buffered))),
+		}
+	}
+	return nil
+}
+
+// prefetchTooHigh: with uneven handler times, messages wait in one worker's buffer while another worker is idle.
+func prefetchTooHigh(m *run) *finding {
+	w, buffered := &m.p.Workers, orZero(m.r.Stages.Prefetch)
+	uneven := w.Service.Distribution != "fixed" && len(m.p.Load.Shape) == 0 && m.p.Load.Backlog == 0
+	enough := max(w.Concurrency, int(math.Round(known(float64(w.Concurrency)*(m.service+m.roundTrip)/m.service))))
+	if uneven && m.workers() > 1 && m.busy() < saturated && buffered >= saturated*m.wait.consume && buffered >= most*m.work && w.Prefetch > enough {
+		return &finding{
+			names: []string{result.BottleneckPrefetch}, advice: m.lowerPrefetch(enough), byProfile: simulatedWork(m.p) >= most*m.service,
+			evidence: fmt.Sprintf("The prefetch is too high: messages wait %s in a worker's buffer behind slow ones, while handlers are idle %s of the time.",
+				span(buffered), percent(1-m.busy())),
+		}
+	}
+	return nil
+}
+
+// adaptiveLimit: the limit holds handlers back, since calls take longer than its target even without contention.
+func adaptiveLimit(m *run) *finding {
+	w := &m.p.Workers
+	if w.Adaptive.Enabled && value(m.u.Admission) >= material && m.service >= most*w.Adaptive.Target.Seconds() {
+		a := m.size(m.service)
+		a.put("workers.adaptive.target", duration(2*max(m.r.Latency.Service.P99, w.Adaptive.Target.Seconds())))
+		return &finding{
+			names: []string{result.BottleneckConcurrency}, advice: a, byProfile: simulatedWork(m.p) >= most*m.service,
+			evidence: fmt.Sprintf("The adaptive limit holds handlers back %s of the time: an attempt takes %s, and its target is %v.",
+				percent(*m.u.Admission), span(m.service), w.Adaptive.Target),
+		}
+	}
+	return nil
+}
+
+// concurrency: all handlers are busy, and nothing that they use is saturated.
+func concurrency(m *run) *finding {
+	if !m.handlersFull() {
+		return nil
+	}
+	f := &finding{
+		names: []string{result.BottleneckConcurrency}, advice: m.size(m.service),
+		byProfile: simulatedWork(m.p)+m.databaseTrips()*m.delay(profile.TargetDatabase) >= most*m.service,
+		evidence:  fmt.Sprintf("Handlers are busy %s of the time%s.", percent(m.busy()), m.whileWaiting()),
+	}
+	if m.service > 0 {
+		f.evidence += fmt.Sprintf(" With %s at once and %s each, they do at most %s attempts/s.", number(m.handlers()), span(m.service), number(m.handlers()/m.service))
+	}
+	if orZero(m.u.Database)+orZero(m.u.PoolWait) >= most {
+		m.doubtDatabase(f)
+	}
+	return f
+}
+
+// handlersFull reports whether there are too few handlers. The second test, the utilization law, also holds while slow handlers still fill up.
+func (m *run) handlersFull() bool {
+	return m.busy() >= saturated || !m.p.Load.Closed() && m.offered*m.service/(1-m.retried) >= m.handlers()
+}
+
+// whileWaiting returns a clause with the number of messages that wait for a handler, or "".
+func (m *run) whileWaiting() string {
+	if n := math.Round(orZero(m.u.ReadyMean) + m.attempts*orZero(m.r.Stages.Prefetch)); n >= 2 {
+		return " while " + number(n) + " messages wait"
+	}
+	return ""
+}

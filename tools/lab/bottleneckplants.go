@@ -1,0 +1,78 @@
+package main
+
+import "spillway/internal/result"
+
+const bottleneckProfile = "tools/lab/profiles/bottleneck.yaml"
+
+// plant is one bottleneck in three sizes. Each size is changes to bottleneckProfile, with spaces between them.
+type plant struct {
+	name   string
+	sizes  [3]string
+	remedy string // changes that follow the advice, where no profile key is advised
+}
+
+// plants are sized so that the limit is half to three quarters of the offered 100 msg/s, which keeps the drain short.
+var plants = []plant{
+	{name: result.BottleneckPrefetch, sizes: [3]string{
+		"workers.count=1 workers.prefetch=1 workers.service.mean=2ms network.broker_delay=12ms",
+		"workers.count=1 workers.prefetch=2 workers.service.mean=4ms network.broker_delay=25ms",
+		"workers.count=2 workers.prefetch=1 workers.service.mean=10ms network.broker_delay=20ms",
+	}},
+	{name: result.BottleneckConcurrency, sizes: [3]string{
+		"workers.concurrency=2 workers.service.mean=70ms",
+		"workers.count=4 workers.concurrency=1 workers.prefetch=10 workers.service.mean=60ms workers.service.distribution=exponential",
+		"workers.service.mean=250ms",
+	}},
+	{name: result.BottleneckRateLimit, sizes: [3]string{
+		"workers.rate_limit=50",
+		"workers.rate_limit=60 workers.service.mean=50ms",
+		"workers.rate_limit=70 workers.concurrency=50",
+	}},
+	{name: result.BottleneckPool, sizes: [3]string{
+		"workers.pool_size=2 network.database_delay=10ms",
+		"workers.pool_size=1 network.database_delay=15ms inbox.strategy=statement",
+		"workers.pool_size=4 network.database_delay=20ms workers.service.mean=20ms",
+	}},
+	{name: result.BottleneckRowLock, sizes: [3]string{
+		"load.sku_draw.hot_share=1 network.database_delay=15ms",
+		"load.sku_draw.hot_share=0.8 network.database_delay=20ms workers.concurrency=16",
+		"load.skus=1 network.database_delay=12ms workers.pool_size=10",
+	}},
+	{name: result.BottleneckDatabaseDistance, sizes: [3]string{
+		"workers.concurrency=2 network.database_delay=20ms",
+		"workers.concurrency=1 network.database_delay=10ms",
+		"workers.concurrency=1 network.database_delay=30ms inbox.strategy=statement",
+	}},
+	{name: result.BottleneckConfirmWindow, sizes: [3]string{
+		"load.confirm_window=1 network.broker_delay=15ms",
+		"load.confirm_window=2 network.broker_delay=25ms",
+		"load.confirm_window=1 load.publishers=2 network.broker_delay=30ms",
+	}},
+	{name: result.BottleneckBrokerAlarm, remedy: "faults=[]", sizes: [3]string{
+		"faults.0.kind=broker.memory-alarm faults.0.from=0.5s faults.0.for=2s",
+		"faults.0.kind=broker.disk-alarm faults.0.from=0.5s faults.0.for=2.5s",
+		"faults.0.kind=broker.memory-alarm faults.0.from=0.2s faults.0.for=3s load.confirm_window=16",
+	}},
+	{name: result.BottleneckOutboxRelay, sizes: [3]string{
+		"publish.mode=outbox publish.outbox.batch=1 network.database_delay=15ms",
+		"publish.mode=outbox publish.outbox.batch=2 publish.outbox.lanes=1 network.database_delay=15ms",
+		"publish.mode=outbox publish.outbox.batch=1 publish.outbox.lanes=1 network.broker_delay=12ms",
+	}},
+	{name: result.BottleneckRetries, sizes: [3]string{
+		"workers.fail.transient=0.5 workers.concurrency=4 workers.service.mean=60ms",
+		"workers.fail.transient=0.3 topology.tiers=[600ms]",
+		"workers.fail.transient=0.5 workers.rate_limit=130",
+	}},
+}
+
+// calmRun has no bottleneck, but something that could be taken for one.
+type calmRun struct{ name, changes string }
+
+var calmRuns = []calmRun{
+	{"batches at 1,000 msg/s", "load.rate=1000 inbox.strategy=batch workers.prefetch=256 workers.concurrency=64"},
+	{"handlers 60 % busy, rate limit twice the load", "workers.service.mean=95ms workers.service.distribution=exponential workers.rate_limit=200"},
+	{"handlers of 2 s", "workers.service.mean=2s workers.concurrency=150 workers.prefetch=150 inbox.strategy=batch"},
+	{"distant servers", "network.broker_delay=20ms network.database_delay=20ms"},
+	{"outbox, distant database", "publish.mode=outbox network.database_delay=20ms"},
+	{"a hot row, 3 % retries", "load.sku_draw.hot_share=0.5 workers.fail.transient=0.03 topology.tiers=[1s]"},
+}

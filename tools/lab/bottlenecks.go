@@ -1,0 +1,136 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"spillway/internal/result"
+	"spillway/tools/lab/evidence"
+	"spillway/tools/lab/runs"
+)
+
+const (
+	wantNamed = 0.9 // share of the runs with a planted bottleneck
+	wantAfter = 0.5 // of the sojourn p95, for advice to count as a help
+)
+
+var errNoBottleneck = errors.New("the result has no bottleneck or no sojourn times")
+
+// plantRuns are the runs of one plant.
+type plantRuns struct {
+	name    string
+	runs    []*result.Result
+	advice  []string // that the first run gave
+	advised *result.Result
+}
+
+// checkBottlenecks plants bottlenecks on real servers, counts how often they are named, and follows the advice.
+func checkBottlenecks(ctx context.Context, o options) (table string, complete bool, err error) {
+	const calmName = "calm"
+	picked, err := pick(o, append(slices.Clone(plants), plant{name: calmName}), func(p plant) string { return p.name })
+	if err != nil {
+		return "", false, err
+	}
+	dir := o.folder
+	if dir == "" { // the answer is stored with a run, so runs of an earlier build are of no use
+		if dir, err = os.MkdirTemp("", "spillway-lab-"); err != nil {
+			return "", false, err
+		}
+		defer os.RemoveAll(dir)
+	}
+	var planted []plantRuns
+	var calm []*result.Result
+	for _, p := range picked {
+		if p.name == calmName {
+			calm, err = runCalm(ctx, dir)
+		} else {
+			planted = append(planted, plantRuns{name: p.name})
+			err = planted[len(planted)-1].measure(ctx, dir, p)
+		}
+		if err != nil {
+			return "", false, err
+		}
+	}
+	return bottleneckTable(planted, calm), o.only == nil, nil
+}
+
+func (m *plantRuns) measure(ctx context.Context, dir string, p plant) error {
+	for i, size := range p.sizes {
+		r, err := runBottleneck(ctx, filepath.Join(dir, fmt.Sprintf("%s-%d", p.name, i+1)), i+1, strings.Fields(size))
+		if err != nil {
+			return err
+		}
+		m.runs = append(m.runs, r)
+	}
+	var err error
+	m.advice = slices.Concat(m.runs[0].Bottleneck.Set, strings.Fields(p.remedy))
+	m.advised, err = runBottleneck(ctx, filepath.Join(dir, p.name+"-advised"), 1, slices.Concat(strings.Fields(p.sizes[0]), m.advice))
+	return err
+}
+
+func runCalm(ctx context.Context, dir string) (all []*result.Result, err error) {
+	for i, c := range calmRuns {
+		r, err := runBottleneck(ctx, filepath.Join(dir, fmt.Sprintf("calm-%d", i+1)), i+1, strings.Fields(c.changes))
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, r)
+	}
+	return all, nil
+}
+
+func runBottleneck(ctx context.Context, dir string, seed int, changes []string) (*result.Result, error) {
+	p, err := runs.Profile(bottleneckProfile, append(changes, fmt.Sprintf("seed=%d", seed))...)
+	if err != nil {
+		return nil, err
+	}
+	r, err := runs.Make(ctx, dir, p)
+	if err != nil {
+		return nil, err
+	}
+	if r.Bottleneck == nil || r.Latency.Sojourn == nil {
+		return nil, fmt.Errorf("%s: %w", dir, errNoBottleneck)
+	}
+	fmt.Fprintln(os.Stderr, " ", r.Bottleneck)
+	return r, nil
+}
+
+// bottleneckTable writes what the runs named, and holds it to the targets. There is at least one run.
+func bottleneckTable(planted []plantRuns, calm []*result.Result) string {
+	rows := [][]string{{"planted", "answers", "advice", "sojourn p95 before", "after", "at most half"}}
+	all, named, wrong := slices.Clone(calm), 0, 0
+	for _, p := range planted {
+		var answers []string
+		for _, r := range p.runs {
+			answers = append(answers, r.Bottleneck.Name)
+			switch {
+			case r.Bottleneck.Name == p.name:
+				named++
+			case r.Bottleneck.Named():
+				wrong++
+			}
+		}
+		all = append(all, p.runs...)
+		before, after := p.runs[0].Latency.Sojourn.P95, p.advised.Latency.Sojourn.P95
+		helped := after <= wantAfter*before && p.advised.Verdict == result.Pass
+		rows = append(rows, []string{
+			p.name, strings.Join(answers, ", "), "`" + strings.Join(p.advice, " ") + "`", result.SpanText(before), result.SpanText(after), verdict(helped),
+		})
+	}
+	alarms := 0
+	for i, r := range calm {
+		if r.Bottleneck.Named() {
+			alarms++
+		}
+		rows = append(rows, []string{"nothing: " + calmRuns[i].name, r.Bottleneck.Name, "", result.SpanText(r.Latency.Sojourn.P95), "", ""})
+	}
+	e, total := all[0].Environment, len(all)-len(calm)
+	return evidence.Table(measuredOn(all[0].Run.StartedAt, e.Host.CPUs, e.Broker.Version, e.Postgres.Version)+".", rows) + fmt.Sprintf(
+		"\nNamed: %d of %d (at least %g %%: %s). Named wrongly: %d (none: %s). Named in a calm run: %d of %d (none: %s).\n",
+		named, total, 100*wantNamed, verdict(float64(named) >= wantNamed*float64(total)), wrong, verdict(wrong == 0), alarms, len(calm), verdict(alarms == 0))
+}

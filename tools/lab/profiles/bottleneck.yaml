@@ -1,0 +1,5 @@
+# A calm run, into which make check-bottlenecks plants one bottleneck at a time.
+name: bottleneck
+load: {rate: 100, duration: 4s, arrivals: poisson}
+topology: {tiers: [100ms], jitter: false}
+expect: {busy_machine: true}  # the answer allows for a busy machine by itself

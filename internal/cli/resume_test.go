@@ -56,7 +56,7 @@ func TestSearchResumesReleasedDirectory(t *testing.T) {
 		forms := func(sets ...string) []*profile.Profile {
 			p := metastable(t, a, append(sets, "drain.timeout=20s")...)
 			p.Thresholds = nil
-			return search.ForRate(p).Forms(30)
+			return search.ForRate(p, search.Fixed{}).Forms(30)
 		}
 		dir = filepath.Join(dir, "search")
 		if p, err := claim(a, dir, forms()...); err != nil || p.Load.Duration != duration {
@@ -74,10 +74,10 @@ func TestSweepResumesReleasedDirectory(t *testing.T) {
 		t.Helper()
 		cmd := a.newSweep()
 		s := must.Get(a.planSweep(cmd, "metastable", &sweepFlags{vary: []string{"workers.ack_batch=4,8"}, pairs: 1}))(t)
-		if p, err := claim(a, filepath.Join(dir, "sweep"), s.profiles[0]); err != nil || p.Load.Duration != duration {
+		if p, err := claim(a, filepath.Join(dir, "sweep"), s.Profiles[0]); err != nil || p.Load.Duration != duration {
 			t.Errorf("load.duration = %v, %v, want %v", p.Load.Duration, err, duration)
 		}
-		if _, err := claim(a, filepath.Join(dir, "sweep"), s.profiles[1]); !errors.Is(err, compare.ErrOther) {
+		if _, err := claim(a, filepath.Join(dir, "sweep"), s.Profiles[1]); !errors.Is(err, compare.ErrOther) {
 			t.Errorf("another cell: %v, want ErrOther", err)
 		}
 	})

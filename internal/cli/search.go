@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -34,8 +35,8 @@ type searchFlags struct {
 
 // Values of --for.
 const (
-	forRate   = "rate"
-	forOutage = "outage"
+	forRate   = search.ForRates
+	forOutage = search.ForOutages
 )
 
 func (a *app) newSearch() *cobra.Command {
@@ -46,7 +47,9 @@ func (a *app) newSearch() *cobra.Command {
 		Long: fmt.Sprintf(`Run a profile again and again, at most %d times, and answer between which two values the limit lies. Both are run twice, unless
 one run is clear, and a third time when the runs disagree. The profile's thresholds are left out: what has to hold is said by --slo, in the same syntax.
 
---for rate (default): the highest load. It is sustained when work does not wait longer and longer for a handler, every objective holds, every message was sent and none given up, and the account is as the profile expects. The profile's own rate comes first.
+--for rate (default): the highest load. A rate is sustained if no backlog grows, every objective holds, every message was sent, none was parked
+after its retries, and the account is as the profile expects. The profile's own rate comes first. Runs at low rates or with slow
+handlers are lengthened, to at most 5 minutes, unless you give --set load.duration.
 
 --for outage: the longest outage at the profile's rate, or at each of --rates. It is survived when the retries that it causes die down
 while load goes on, or the backlog at least becomes smaller; no message is parked for it; every objective holds; and every
@@ -55,7 +58,7 @@ length, and more where retries wait in long tiers: topology.time_scale shortens 
 
 Ctrl-C prints what is known so far; run the same command with -o to continue.
 
-Exit codes: 0 found, 2 usage or profile, 3 nothing holds, 4 a guarantee broke, 5 a run that says nothing, 6 environment,
+Exit codes: 0 found, 2 usage or profile, 3 no tested value holds, 4 a guarantee broke, 5 a run that says nothing, 6 environment,
 130 interrupted.`, search.MaxProbes),
 		Example: `  spillway search steady --slo 'oldest_age_seconds.work.p99<1s'
   spillway search steady --slo 'latency_seconds.confirm.p99<50ms' --set load.duration=20s
@@ -122,19 +125,35 @@ func (a *app) search(cmd *cobra.Command, arg string, f *searchFlags) error {
 	if err != nil {
 		return err
 	}
-	h := searchRun{slos: slos, dir: cmp.Or(f.out, filepath.Join("results", "search-"+newRunID(time.Now())))}
+	s := &search.Series{Searches: searches, SLOs: slos, Dir: cmp.Or(f.out, filepath.Join("results", "search-"+newRunID(time.Now())))}
+	if err := checkSearchDir(s.Dir); err != nil {
+		return err
+	}
 	export, err := a.newExporter(cmd.Context(), &f.export, "search")
 	if err != nil {
 		return err
 	}
-	if h.runner, err = a.newRunner(cmd.Context(), f.servers, export, f.quiet || f.json, searches[0].Try(searches[0].First)); err != nil {
+	b, err := a.newRunner(cmd.Context(), f.servers, export, f.quiet || f.json, searches[0].Try(searches[0].First))
+	if err != nil {
 		return err
 	}
-	verdict := seriesError(cmd.Context(), h.all(cmd.Context(), searches), h.dir)
-	if verdict == nil && !search.Found(searches) {
+	s.Run, s.Progress, s.Say = b.runProbe, b.panel.progress, b.panel.say
+	verdict := seriesError(cmd.Context(), searchError(s.Go(cmd.Context())), s.Dir)
+	next := afterSearch(s, newRerun(arg, cmd.Flags()), f, verdict == nil)
+	if verdict == nil && !s.Found() {
 		verdict = exitWith(result.ExitMissed)
 	}
-	return withWriteError(verdict, errors.Join(h.runner.close(), a.printSearch(searches, f.json)))
+	return withWriteError(verdict, errors.Join(b.close(), a.printSearch(s, next, f.json)))
+}
+
+// fixedLengths returns which lengths of a run the settings give.
+func fixedLengths(sets []string) (fixed search.Fixed) {
+	for _, set := range sets {
+		key, value, _ := strings.Cut(set, "=")
+		fixed.Duration = fixed.Duration || key == "load.duration" || key == "load" && strings.Contains(value, "duration")
+		fixed.Warmup = fixed.Warmup || key == "load.warmup" || key == "load" && strings.Contains(value, "warmup")
+	}
+	return fixed
 }
 
 // searches returns what is asked: one search, or one for each of the loads.
@@ -144,7 +163,12 @@ func (a *app) searches(f *searchFlags, source profile.Source) ([]*search.Search,
 		if err != nil {
 			return nil, err
 		}
-		return []*search.Search{search.ForRate(p)}, nil
+		fixed := fixedLengths(f.sets)
+		if fixed.Duration && p.Load.Duration < search.MinDuration {
+			return nil, usageError(fmt.Errorf("%w: --set load.duration=%v: a search needs %v or more to see whether a backlog grows; leave it out, and the search chooses",
+				errFlag, p.Load.Duration, search.MinDuration))
+		}
+		return []*search.Search{search.ForRate(p, fixed)}, nil
 	}
 	loads := [][]profile.Set{nil} // the profile's own
 	if len(f.rates) > 0 {

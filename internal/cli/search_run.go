@@ -2,11 +2,13 @@ package cli
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"os"
 	"path/filepath"
 	"strconv"
-	"time"
 
 	"spillway/internal/compare"
 	"spillway/internal/profile"
@@ -14,100 +16,56 @@ import (
 	"spillway/internal/search"
 )
 
-type searchRun struct {
-	runner *runner
-	slos   []profile.Threshold
-	dir    string // of all runs: by load where there are several, then by value, then numbered
-
-	runs   int           // so far
-	beside time.Duration // what they took beyond their load
+// runOnce returns the run in dir, and makes it unless it is stored there. forms are the profile, followed by those
+// that earlier releases used for the same run.
+func (b *runner) runOnce(ctx context.Context, dir, settings string, hopeless func(dir string) bool, forms ...*profile.Profile) (*result.Result, error) {
+	p, err := b.claim(filepath.Dir(dir), forms...)
+	if err != nil {
+		return nil, err
+	}
+	res, err := compare.Once(ctx, dir, func(ctx context.Context, dir string) (*result.Result, error) {
+		return b.run(ctx, p, settings, dir, hopeless)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return res, b.sameMachine(res)
 }
 
-// usuallyBeside is what a run takes beyond its load, as long as none was made: queues and audit, and a drain to its end where messages wait in
-// retry tiers.
-func usuallyBeside(p *profile.Profile) time.Duration {
-	const always = 5 * time.Second
-	if p.Workers.Fail.Transient == 0 {
-		return always
-	}
-	return always + p.Drain.Timeout
+// claim reserves a directory for the runs of one profile, and returns that.
+func (b *runner) claim(dir string, forms ...*profile.Profile) (*profile.Profile, error) {
+	p := b.resumed(dir, forms...)
+	return p, compare.Claim(dir, b.text(dir, p))
 }
 
-// all carries out one search after the other. What was found stays in them, whatever the error.
-func (h *searchRun) all(ctx context.Context, searches []*search.Search) error {
-	for i, s := range searches {
-		dir := h.dir
-		if len(searches) > 1 {
-			dir = filepath.Join(dir, plainNumber(s.Try(s.First).Load.Rate))
-		}
-		if i > 0 {
-			s.Follow(searches[i-1])
-		}
-		for at, more := s.Next(); more; at, more = s.Next() {
-			h.runner.panel.say("run %d of about %d: %s (%s left)", len(s.Probes)+1, len(s.Probes)+len(s.Ahead()), s.Value(at), short(h.left(searches[i:])))
-			probe, err := h.probe(ctx, s, at, filepath.Join(dir, plainNumber(at)))
-			if err != nil {
-				return err
-			}
-			s.Probes = append(s.Probes, probe)
-			h.runner.panel.say("%s: %s", s.Value(at), s.Verdict(probe))
-		}
+// runProbe implements search.Series.Run.
+func (b *runner) runProbe(ctx context.Context, job search.Job) (*result.Result, *result.Series, error) {
+	hopeless := func(dir string) bool {
+		series, err := result.ReadSeries(dir)
+		return err == nil && job.Search.Hopeless(series, job.At)
 	}
-	return nil
+	forms := job.Search.Forms(job.At)
+	res, err := b.runOnce(ctx, job.Dir, probeSettings(job.Search, forms[0], job.At), hopeless, forms...)
+	if err != nil || res.BrokeGuarantee() {
+		return res, nil, err
+	}
+	series, err := result.ReadSeries(job.Dir)
+	return res, series, err
+}
+
+// searchError gives the errors of a search their exit codes.
+func searchError(err error) error {
+	switch {
+	case errors.Is(err, search.ErrBroken):
+		return &exitError{result.ExitBroken, err}
+	case errors.Is(err, search.ErrUndecided):
+		return invalidError(err)
+	default:
+		return err
+	}
 }
 
 func plainNumber(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) }
-
-// left estimates how long the searches still take.
-func (h *searchRun) left(searches []*search.Search) (left time.Duration) {
-	for _, s := range searches {
-		for _, at := range s.Ahead() {
-			p := s.Try(at)
-			beside := usuallyBeside(p)
-			if h.runs > 0 {
-				beside = h.beside / time.Duration(h.runs)
-			}
-			left += lengthOf(p) + beside
-		}
-	}
-	return left.Round(time.Second)
-}
-
-func lengthOf(p *profile.Profile) time.Duration { return p.Load.Warmup + p.Load.Duration }
-
-// probe tries a value, in the next run of its folder. A run that is there already is not made again.
-func (h *searchRun) probe(ctx context.Context, s *search.Search, at float64, dir string) (probe search.Probe, err error) {
-	p := h.runner.resumed(dir, s.Forms(at)...)
-	if err := compare.Claim(dir, h.runner.text(dir, p)); err != nil {
-		return probe, err
-	}
-	hopeless := func(dir string) bool {
-		series, err := result.ReadSeries(dir)
-		return err == nil && s.Hopeless(series, at)
-	}
-	run := filepath.Join(dir, fmt.Sprintf("%02d", s.Tries(at)+1))
-	res, err := compare.Once(ctx, run, func(ctx context.Context, dir string) (*result.Result, error) {
-		return h.runner.run(ctx, p, probeSettings(s, p, at), dir, hopeless)
-	})
-	if err == nil {
-		err = h.runner.sameMachine(res)
-	}
-	switch {
-	case err != nil:
-		return probe, err
-	case res.BrokeGuarantee():
-		return probe, &exitError{result.ExitBroken, fmt.Errorf("at %s a guarantee broke: see %s", s.Value(at), run)}
-	}
-	h.runs, h.beside = h.runs+1, h.beside+max(0, res.Run.FinishedAt.Sub(res.Run.StartedAt)-lengthOf(p))
-	series, err := result.ReadSeries(run)
-	if err != nil {
-		return probe, err
-	}
-	if probe, err = s.Judge(res, series, h.slos, at); errors.Is(err, search.ErrUndecided) {
-		err = invalidError(fmt.Errorf("at %s: %w", s.Value(at), err))
-	}
-	return probe, err
-}
 
 // probeSettings names a run of a search by the value tried, with the rate unless that is the value.
 func probeSettings(s *search.Search, p *profile.Profile, at float64) string {
@@ -118,10 +76,46 @@ func probeSettings(s *search.Search, p *profile.Profile, at float64) string {
 	return value + " at " + rate
 }
 
-// printSearch prints what was found, also before an error ended the search.
-func (a *app) printSearch(searches []*search.Search, asJSON bool) error {
-	if asJSON {
-		return printJSON(a.stdout, search.Report(searches))
+// printSearch prints what was found, also after an error, and saves it beside the runs if there are any.
+func (a *app) printSearch(s *search.Series, next []search.Next, asJSON bool) error {
+	answer := s.Report(next)
+	begun := len(s.Searches[0].Probes) > 0
+	var saved error
+	if begun {
+		saved = saveSearch(s.Dir, answer)
 	}
-	return search.Write(a.stdout, searches)
+	if asJSON {
+		return errors.Join(printJSON(a.stdout, answer), saved)
+	}
+	err := s.Text(a.stdout)
+	if !begun {
+		return err
+	}
+	fmt.Fprintf(a.stdout, "\nResults: %s\n\nNext\n", result.Plain(s.Dir))
+	for _, n := range next {
+		printNextCommand(a.stdout, n.Why, n.Command)
+	}
+	return errors.Join(err, saved)
+}
+
+const fileSearchAnswer = "answer.json"
+
+func saveSearch(dir string, answer any) error {
+	return writeFile(filepath.Join(dir, fileSearchAnswer), func(w io.Writer) error { return printJSON(w, answer) })
+}
+
+// checkSearchDir refuses a directory in which the answer would overwrite files that are not from a search.
+func checkSearchDir(dir string) error {
+	var stored struct {
+		Command string `json:"command"`
+	}
+	if data, err := os.ReadFile(filepath.Join(dir, fileSearchAnswer)); err == nil && json.Unmarshal(data, &stored) == nil && stored.Command == search.Command {
+		return nil
+	}
+	for _, name := range []string{fileSearchAnswer, result.FileReport} {
+		if _, err := os.Lstat(filepath.Join(dir, name)); err == nil {
+			return environmentError(fmt.Errorf("results directory %s: its %s is not from a search; use another directory with -o", dir, name))
+		}
+	}
+	return nil
 }

@@ -15,7 +15,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"spillway/internal/compare"
 	"spillway/internal/profile"
 	"spillway/internal/report"
 	"spillway/internal/result"
@@ -42,6 +41,8 @@ type sweepFlags struct {
 // finalSpare is how many pairs a final has beyond the least that can decide: with these alone, one that a neighbour spoils would leave it open.
 const finalSpare = 2
 
+func defaultFinalPairs() int { return stats.MinPairs(1) + finalSpare }
+
 func (a *app) newSweep() *cobra.Command {
 	var f sweepFlags
 	cmd := &cobra.Command{
@@ -52,8 +53,9 @@ section sweep.
 
 Each combination is judged by its goodput, the 99th percentile of its sojourn, deliveries and commits per message, and memory. Goodput weighs most:
 3 % of it count as much as a wait three times as long. Keys of the load, the network or the faults are conditions: the recommended
-setting has to be good under each. Only load.publishers, load.confirm_window and load.catch_up are settings. At the end the two best settings
-run again in turn. If chance could explain the difference, the answer is undecided.
+setting has to be good under each. Only load.publishers, load.confirm_window and load.catch_up are settings. At the end two settings
+run again in pairs: the best, and the second best or the cheapest that is level with it. If they tie, the cheaper one is recommended: the one
+with fewer workers, handlers or prefetched messages, or else with fewer deliveries, commits or less memory.
 
 Run the same command with the same --out to continue.
 
@@ -71,7 +73,7 @@ measured, 6 environment, 130 interrupted.`,
 	flags.StringArrayVar(&f.vary, "vary", nil, "a key of the profile and the `values` that it takes, key=v1,v2; repeatable (default: the profile's own sweep)")
 	flags.IntVar(&f.repeat, "repeat", 0, "runs of each combination (default: the profile's own, or 2)")
 	flags.IntVar(&f.sample, "sample", 0, "try only so many settings, a Latin hypercube sample; 0 is all")
-	flags.IntVar(&f.pairs, "pairs", stats.MinPairs(1)+finalSpare, "pairs of runs, at most, in which the two best are held against each other")
+	flags.IntVar(&f.pairs, "pairs", defaultFinalPairs(), "pairs of runs, at most, in which the two best are held against each other")
 	flags.Uint64Var(&f.seed, "seed", 1, "seeds the order and the sample")
 	flags.BoolVar(&f.early, "stop-early", true, "make no more runs of what is far behind, and end the final when it is decided")
 	durationVar(flags, &f.budget, "budget", 0, "time for all runs; what would not end within it is left out, and said to be")
@@ -93,18 +95,20 @@ func (a *app) sweep(cmd *cobra.Command, arg string, f *sweepFlags) error {
 	if err != nil {
 		return err
 	}
-	if s.runner, err = a.newRunner(cmd.Context(), f.servers, export, f.quiet || f.json, s.profiles...); err != nil {
+	b, err := a.newRunner(cmd.Context(), f.servers, export, f.quiet || f.json, s.Profiles...)
+	if err != nil {
 		return err
 	}
-	r, err := s.carryOut(cmd.Context())
-	if err = errors.Join(seriesError(cmd.Context(), err, s.dir), s.runner.close()); err != nil {
+	r, err := b.runSweep(cmd.Context(), s)
+	if err = errors.Join(seriesError(cmd.Context(), err, s.Dir), b.close()); err != nil {
 		return err
 	}
-	return withWriteError(sweepExit(r), a.printSweep(r, s.dir, f.json))
+	r.Next = afterSweep(s, r, newRerun(arg, cmd.Flags()))
+	return withWriteError(sweepExit(r), a.printSweep(r, s.Dir, f.json))
 }
 
 // planSweep finds everything that would keep a sweep from its first run.
-func (a *app) planSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*sweepRun, error) {
+func (a *app) planSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*sweep.Series, error) {
 	if f.repeat < 0 || f.sample < 0 || f.pairs < 1 || f.budget < 0 {
 		return nil, usageError(fmt.Errorf("%w: --repeat %d, --sample %d, --pairs %d, --budget %v: want 1 pair or more, and nothing below 0", errFlag, f.repeat, f.sample, f.pairs, f.budget))
 	}
@@ -126,45 +130,36 @@ func (a *app) planSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*sweepRu
 	if err != nil {
 		return nil, err
 	}
-	s := &sweepRun{name: base.Name, axes: base.Sweep.Vary, repeat: base.Sweep.Repeat, pairs: f.pairs, budget: f.budget, stopEarly: f.early, dir: f.out}
-	s.dir = cmp.Or(s.dir, filepath.Join("results", "sweep-"+newRunID(time.Now())))
-	if err := notOurs(s.dir); err != nil {
+	s := &sweep.Series{
+		Name: base.Name, Axes: base.Sweep.Vary, Repeat: base.Sweep.Repeat, Pairs: f.pairs, Seed: f.seed, Budget: f.budget, StopEarly: f.early,
+		Dir: cmp.Or(f.out, filepath.Join("results", "sweep-"+newRunID(time.Now()))),
+	}
+	if err := notOurs(s.Dir); err != nil {
 		return nil, err
 	}
-	if len(s.axes) == 0 {
+	if len(s.Axes) == 0 {
 		return nil, usageError(errNothingToVary)
 	}
-	if s.cells, err = sweep.Cells(s.axes, f.sample, f.seed); err != nil {
+	if s.Cells, err = sweep.Cells(s.Axes, f.sample, f.seed); err != nil {
 		return nil, usageError(err)
 	}
-	for _, c := range s.cells {
-		p, err := a.profileToRun(source, overrides{servers: &f.servers, sets: f.sets, flags: append(axes[:len(axes):len(axes)], c.Sets(s.axes)...)})
-		if err != nil {
-			return nil, usageError(fmt.Errorf("no run was made, since one combination cannot be run, %s: %w", c.Name(s.axes), err))
-		}
-		p.Sweep = profile.Sweep{Repeat: 1} // a cell is one of these, and its folder must not depend on the others
-		s.profiles = append(s.profiles, p)
-	}
-	s.untried = a.untried(base, s)
-	err = s.check(f.seed)
-	return s, err
+	return s, a.addCellProfiles(s, source, f, axes)
 }
 
-// untried returns the keys that somebody can choose, and whose value in the profile is not among those that a sweep tries.
-func (a *app) untried(base *profile.Profile, s *sweepRun) (keys []string) {
-	for i, axis := range s.axes {
-		tried, seen := sweep.IsGiven(axis), map[int]bool{}
-		for k, cell := range s.cells {
-			if !tried && !seen[cell[i]] {
-				seen[cell[i]] = true
-				tried = !slices.ContainsFunc(a.differences(base, s.profiles[k]), func(d compare.Difference) bool { return strings.HasPrefix(d.Path+".", axis.Key+".") })
-			}
+// addCellProfiles gives a series the profile of each cell, and checks it.
+func (a *app) addCellProfiles(s *sweep.Series, source profile.Source, f *sweepFlags, axes []profile.Set) error {
+	for _, c := range s.Cells {
+		p, err := a.profileToRun(source, overrides{servers: &f.servers, sets: f.sets, flags: slices.Concat(axes, c.Sets(s.Axes))})
+		if err != nil {
+			return usageError(fmt.Errorf("no run was made, since one combination cannot be run, %s: %w", c.Name(s.Axes), err))
 		}
-		if !tried {
-			keys = append(keys, axis.Key)
-		}
+		p.Sweep = profile.Sweep{Repeat: 1} // a cell is one of these, and its folder must not depend on the others
+		s.Profiles = append(s.Profiles, p)
 	}
-	return keys
+	if err := s.Check(); err != nil {
+		return usageError(err)
+	}
+	return nil
 }
 
 var errNothingToVary = errors.New("nothing to vary: give --vary KEY=VALUE,VALUE, or a profile with a section sweep")
@@ -206,7 +201,7 @@ func notOurs(dir string) error {
 	if _, err := os.Stat(filepath.Join(dir, "cells")); err == nil {
 		return nil
 	}
-	for _, name := range []string{fileSweep, fileCells, result.FileReport} {
+	for _, name := range []string{fileSearchAnswer, fileSweep, fileCells, result.FileReport} {
 		if _, err := os.Lstat(filepath.Join(dir, name)); err == nil {
 			return environmentError(fmt.Errorf("results folder %s: its %s is not from a sweep; it is left alone, so give another folder with -o", dir, name))
 		}
@@ -217,6 +212,7 @@ func notOurs(dir string) error {
 // printSweep prints the report, and writes it into the folder as JSON, as CSV and as a page.
 func (a *app) printSweep(r *sweep.Report, dir string, asJSON bool) error {
 	written := errors.Join(
+		writeFile(filepath.Join(dir, fileSearchAnswer), r.JSON),
 		writeFile(filepath.Join(dir, fileSweep), r.JSON),
 		writeFile(filepath.Join(dir, fileCells), r.CSV),
 		writeFile(filepath.Join(dir, result.FileReport), func(w io.Writer) error { return report.Sweep(w, r) }))
@@ -224,7 +220,10 @@ func (a *app) printSweep(r *sweep.Report, dir string, asJSON bool) error {
 		return errors.Join(r.JSON(a.stdout), written)
 	}
 	err := r.Text(a.stdout)
-	fmt.Fprintf(a.stdout, "\nFiles\n  %s\n  %s  %s  %s  cells\n", dir, result.FileReport, fileSweep, fileCells)
+	fmt.Fprintf(a.stdout, "\nResults: %s\nReport:  %s\n\nNext\n", result.Plain(dir), result.Plain(filepath.Join(dir, result.FileReport)))
+	for _, n := range r.Next {
+		printNextCommand(a.stdout, n.Why, n.Command)
+	}
 	return errors.Join(err, written)
 }
 

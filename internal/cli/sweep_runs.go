@@ -1,178 +1,84 @@
 package cli
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"path/filepath"
-	"time"
+	"slices"
+	"strconv"
 
-	"spillway/internal/compare"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/sweep"
 )
 
-type sweepRun struct {
-	name      string
-	axes      []profile.Axis
-	repeat    int
-	pairs     int
-	budget    time.Duration // 0 is none
-	stopEarly bool          // leave out what would hardly change the answer
-	dir       string
-	untried   []string // keys of which the profile's own value is not tried
-	cells     []sweep.Cell
-	profiles  []*profile.Profile // of each cell
-	steps     []sweep.Step
-	pace      *sweep.Pace
-	runner    *runner
-}
-
-var (
-	errBudget = errors.New("the budget is too small for one run")
-	errNodes  = errors.New("all runs of a sweep share their servers, and so the number of nodes; make a sweep for each")
-)
-
-// check makes the order, and refuses what would end without an answer.
-func (s *sweepRun) check(seed uint64) error {
-	s.steps, s.pace = sweep.Order(len(s.cells), s.repeat, seed), sweep.NewPace(s.profiles)
-	for _, p := range s.profiles {
-		if p.Topology.Nodes != s.profiles[0].Topology.Nodes {
-			return usageError(fmt.Errorf("topology.nodes: %w", errNodes))
-		}
-	}
-	if first := s.steps[0]; !s.pace.Fits(first, 0, s.budget, s.pairs) {
-		return usageError(fmt.Errorf("%w: --budget %v, and a run takes about %s, with as much kept for the end", errBudget, s.budget, short(s.pace.Of(first.Cell))))
-	}
-	return nil
-}
-
-// carryOut makes the runs that the budget has time for, and then those that decide between the two best.
-func (s *sweepRun) carryOut(ctx context.Context) (*sweep.Report, error) {
-	for i, p := range s.profiles {
-		s.profiles[i] = s.runner.resumed(s.folder(i), p)
-		if err := compare.Claim(s.folder(i), s.runner.text(s.folder(i), s.profiles[i])); err != nil {
+// runSweep claims the directories of all cells, so that one of another profile is found before the first run, and
+// makes the runs.
+func (b *runner) runSweep(ctx context.Context, s *sweep.Series) (*sweep.Report, error) {
+	for i, p := range s.Profiles {
+		var err error
+		if s.Profiles[i], err = b.claim(cellFolder(s.Dir, i), cellForms(p)...); err != nil {
 			return nil, err
 		}
 	}
-	began, runs, round := time.Now(), make([][]*result.Result, len(s.cells)), 1
-	behind := make([]bool, len(s.cells)) // cells that are not run again
-	for i, step := range s.steps {
-		if s.stopEarly && step.Round > round {
-			behind, round = sweep.Read(s.name, s.axes, round, s.cells, runs, behind).Behind(), step.Round
-		}
-		if behind[step.Cell] {
-			continue
-		}
-		if !s.pace.Fits(step, time.Since(began), s.budget, s.pairs) {
-			s.runner.panel.say("no time for %s more", plural(len(s.steps)-i, "run"))
-			break
-		}
-		r, err := s.run(ctx, i)
-		if err != nil {
-			return nil, err
-		}
-		runs[step.Cell] = append(runs[step.Cell], r)
+	s.Progress, s.Say = b.panel.progress, b.panel.say
+	s.Run = func(ctx context.Context, job sweep.Job) (*result.Result, error) {
+		return b.runOnce(ctx, job.Dir, s.Cells[job.Cell].Name(s.Axes), nil, job.Profile)
 	}
-	report := sweep.Read(s.name, s.axes, s.repeat, s.cells, runs, behind)
-	report.Untried = s.untried
-	return report, s.decide(ctx, report, began)
+	return s.Go(ctx)
 }
-
-func (s *sweepRun) folder(cell int) string { return cellFolder(s.dir, cell) }
 
 // cellFolder returns where a sweep's runs of one cell lie.
-func cellFolder(dir string, cell int) string {
-	return filepath.Join(dir, "cells", fmt.Sprintf("%02d", cell+1))
+func cellFolder(dir string, cell int) string { return filepath.Join(dir, sweep.CellDir(cell)) }
+
+// earlierRetryTiers is the description of tune-retry-tiers in the releases fa378d8 and 9b83f011.
+const earlierRetryTiers = "The service behind the handlers is away for 3 s. Short tiers bring messages back soon after it is there again, and many times before; " +
+	"long ones spare the broker and the database, and let messages wait for nothing. The delays are a tenth of what they would be in production, and so is the " +
+	"outage: multiply both by ten, or set your own."
+
+// cellForms returns the profile of a cell, followed by those that earlier releases had for it. There, tune-retry-tiers
+// had no time scale: its own tiers were a tenth as long, and those of --vary ran as given.
+func cellForms(p *profile.Profile) []*profile.Profile {
+	if p.Name != "tune-retry-tiers" {
+		return []*profile.Profile{p}
+	}
+	given := *p
+	given.Description, given.Topology.TimeScale = earlierRetryTiers, 1
+	own := given
+	own.Topology.Tiers = nil
+	for _, tier := range p.Topology.Tiers {
+		own.Topology.Tiers = append(own.Topology.Tiers, tier/10)
+	}
+	return []*profile.Profile{p, &own, &given}
 }
 
-// run makes the i-th run, unless it was made before.
-func (s *sweepRun) run(ctx context.Context, i int) (*result.Result, error) {
-	step := s.steps[i]
-	var took time.Duration // with what a run does after its result
-	r, err := compare.Once(ctx, filepath.Join(s.folder(step.Cell), fmt.Sprintf("%02d", step.Round)), func(ctx context.Context, dir string) (*result.Result, error) {
-		s.runner.panel.say("run %d of %d: %s (%s left)", i+1, len(s.steps), s.cells[step.Cell].Name(s.axes), short(s.pace.Left(s.steps[i:], s.pairs)))
-		began := time.Now()
-		defer func() { took = time.Since(began) }()
-		return s.runner.run(ctx, s.profiles[step.Cell], s.cells[step.Cell].Name(s.axes), dir, nil)
-	})
-	if err == nil {
-		err = s.runner.sameMachine(r)
+// afterSweep returns the command that follows a sweep.
+func afterSweep(s *sweep.Series, report *sweep.Report, r rerun) []sweep.Next {
+	outcome, cell := report.Outcome()
+	again := r.with("out", s.Dir).without("budget")
+	switch c := report.Choice; {
+	case outcome == sweep.Recommended:
+		return []sweep.Next{withRecommended(s, report, cell, r)}
+	case report.Unmeasured() > 0 || outcome == sweep.Undecided && (c.Final == nil || c.Final.Pairs == 0) && !report.Broken():
+		return []sweep.Next{{Why: "Make the runs that are missing or invalid", Command: again.command("sweep")}}
+	case outcome == sweep.Undecided && !report.Broken() && len(c.Final.Missed) == 0:
+		return []sweep.Next{{Why: "Continue the final with more pairs", Command: again.with("pairs", strconv.Itoa(max(2*s.Pairs, defaultFinalPairs()))).command("sweep")}}
 	}
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", s.cells[step.Cell].Name(s.axes), err)
-	}
-	s.pace.Add(step.Cell, cmp.Or(took, r.Run.FinishedAt.Sub(r.Run.StartedAt)))
-	return r, nil
+	cell = max(0, slices.IndexFunc(report.Rows, func(row sweep.Row) bool { return row.Broken || !report.Broken() && !row.Eligible }))
+	return []sweep.Next{{Why: "Look at a run of cell " + strconv.Itoa(cell+1), Command: shellCommand("report", filepath.Join(cellFolder(s.Dir, cell), "01"))}}
 }
 
-// finals is how often the final is gone through: what a neighbour of this machine made invalid is made again, since a pair fewer may be
-// one too few to decide.
-const finals = 2
-
-// decide runs the two best in pairs and lets the report know. Without time for one pair it stays undecided.
-func (s *sweepRun) decide(ctx context.Context, report *sweep.Report, began time.Time) error {
-	c := report.Choice
-	if c == nil || c.RunnerUp == nil {
-		return nil
+// withRecommended returns the command that finds the limit of the recommended setting.
+func withRecommended(s *sweep.Series, report *sweep.Report, cell int, r rerun) sweep.Next {
+	if r.profile == stdinArg { // the runs have a copy
+		r.profile = filepath.Join(cellFolder(s.Dir, cell), result.FileProfile)
 	}
-	finalists, settings := map[string]*profile.Profile{}, map[string]string{}
-	for side, cell := range map[string]int{compare.A: c.Best, compare.B: *c.RunnerUp} {
-		p := *s.profiles[cell]
-		p.Seed = 0 // each run takes one of its own
-		finalists[side], settings[side] = &p, s.cells[cell].Name(s.axes)
+	r = r.without("vary", "repeat", "sample", "pairs", "seed", "stop-early", "budget").set(report.Settings(cell)...)
+	switch p := s.Profiles[cell]; {
+	case p.Load.Closed() || p.Load.ReplaysOnly():
+		return sweep.Next{Why: "Run the recommended setting", Command: r.command("run")}
+	case len(p.Faults) > 0:
+		return sweep.Next{Why: "Find the longest outage that the recommended setting survives", Command: r.with("for", forOutage).command("search")}
+	default: // a search chooses the length of its runs
+		return sweep.Next{Why: "Find the highest rate that the recommended setting sustains", Command: r.unset("load.duration").command("search")}
 	}
-	dir := filepath.Join(s.dir, "final", fmt.Sprintf("%02d-%02d", c.Best+1, *c.RunnerUp+1))
-	series := s.runner.series(dir, s.pairs, finalists, settings, s.settled(report))
-	for range finals {
-		if s.budget > 0 {
-			series.Budget = s.budget - time.Since(began)
-			if series.Budget < s.pace.Final(1) {
-				return nil
-			}
-		}
-		if err := series.Go(ctx); err != nil {
-			return err
-		}
-		best, second, err := sidesOf(series)
-		if err != nil {
-			return err
-		}
-		comparison, err := s.compare(best, second, report)
-		if err != nil {
-			return err
-		}
-		if report.Decide(comparison); c.Final.Broken || c.Final.Pairs == s.pairs || s.stopEarly && report.Settled(comparison) {
-			return nil
-		}
-	}
-	return nil
-}
-
-// settled says when the final may end; nil when every pair is to be run.
-func (s *sweepRun) settled(report *sweep.Report) func(best, second compare.Side) bool {
-	if !s.stopEarly {
-		return nil
-	}
-	return func(best, second compare.Side) bool {
-		c, err := s.compare(best, second, report)
-		return err == nil && report.Settled(c)
-	}
-}
-
-// compare holds the finalists against each other by what is contested between them. Without a pair that can be trusted the comparison has no rows.
-func (s *sweepRun) compare(best, second compare.Side, report *sweep.Report) (*compare.Comparison, error) {
-	c := report.Choice
-	best.Name, second.Name = s.cells[c.Best].Name(s.axes), s.cells[*c.RunnerUp].Name(s.axes)
-	var by []compare.Metric
-	for _, o := range report.Contested() {
-		by = append(by, o.Metric())
-	}
-	comparison, err := compare.Of(best, second, compare.Options{Metrics: by, Paired: true})
-	if errors.Is(err, compare.ErrNoUsableRuns) { // an outcome of the final, and no error
-		err = nil
-	}
-	return comparison, err
 }

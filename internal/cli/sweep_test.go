@@ -7,9 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/spf13/cobra"
-
-	"spillway/internal/experiment/load"
 	"spillway/internal/must"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
@@ -51,18 +48,6 @@ func numbers(n int) string {
 		out = append(out, strings.Repeat("1", i/9)+string(rune('1'+i%9)))
 	}
 	return strings.Join(out, ",")
-}
-
-// TestASweepWithoutTheProfilesOwnValueSaysSo for what somebody can choose. Steady has a prefetch of 256, and another load.
-func TestASweepWithoutTheProfilesOwnValueSaysSo(t *testing.T) {
-	t.Parallel()
-	for want, values := range map[string]string{"workers.prefetch": "64,128", "": "256,128"} {
-		f := sweepFlags{vary: []string{"workers.prefetch=" + values, "load.rate=100,200", "workers.count=2,4"}, pairs: 1, out: filepath.Join(t.TempDir(), "out")}
-		s := must.Get((&app{files: load.Files{}}).planSweep(&cobra.Command{}, "steady", &f))(t)
-		if got := strings.Join(s.untried, " "); got != want {
-			t.Errorf("with a prefetch of %s: %q, want %q", values, got, want)
-		}
-	}
 }
 
 // TestRunsFromElsewhereAreNotForOneAnswer has a folder that was moved to a larger machine.

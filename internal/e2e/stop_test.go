@@ -128,7 +128,7 @@ func TestAnInterruptedSearchTellsWhatItKnows(t *testing.T) {
 	p.signal(syscall.SIGINT)
 	end := p.wait()
 	// On a busy machine messages may wait longer and longer even at this rate.
-	if answer := regexp.MustCompile(`(?m)sustained, .* \(1 run\)$`); end.code != 130 || !answer.MatchString(end.stdout) {
+	if answer := regexp.MustCompile(`(?s)sustained.*Based on 1 run: .*Continue the search`); end.code != 130 || !answer.MatchString(end.stdout) {
 		t.Errorf("exit %d, want 130 and %v in\n%s", end.code, answer, end.said())
 	}
 }

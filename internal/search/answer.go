@@ -1,74 +1,179 @@
 package search
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
-	"text/tabwriter"
 
 	"spillway/internal/result"
 )
 
-// Found reports whether any of the searches knows a value that holds.
-func Found(searches []*Search) bool {
-	return slices.ContainsFunc(searches, func(s *Search) bool {
-		low, _ := s.Answer()
-		return low > 0
-	})
+// Text writes the answer for people: each search with a table of its values, and a table of the loads if there are
+// several. A search without a run is left out.
+func (s *Series) Text(w io.Writer) error {
+	var b strings.Builder
+	begun := s.begun()
+	for i, one := range begun {
+		if i > 0 {
+			b.WriteString("\n")
+		}
+		fmt.Fprintln(&b, result.Plain(one.headline()))
+		for _, line := range one.details() {
+			fmt.Fprintf(&b, "  %s\n", result.Plain(line))
+		}
+		one.table(&b)
+	}
+	switch {
+	case len(begun) == 0:
+		fmt.Fprintln(&b, noRun)
+	case len(begun) > 1:
+		fmt.Fprintf(&b, "\n%s\n", strings.Join(result.Align(curve(begun)), "\n"))
+	}
+	result.List(&b, "Notes", s.notes())
+	_, err := io.WriteString(w, b.String())
+	return err
 }
 
-// Write tells people what was found: each answer with its runs, and a table when there are several. A search without a run is left out.
-func Write(w io.Writer, searches []*Search) error {
-	begun := slices.DeleteFunc(slices.Clone(searches), func(s *Search) bool { return len(s.Probes) == 0 })
-	for _, s := range begun {
-		low, high := s.Answer()
-		answer := s.Sentence(low, high, s.Own(high))
-		if low == 0 && !s.Own(high) {
-			answer += ": " + s.because(high) + "; ask for less, or change the settings"
-		}
-		fmt.Fprintf(w, "%s (%s)\n", answer, result.Runs(len(s.Probes)))
-		fmt.Fprintf(w, "How sure: %s\n", s.certainty(low, high))
-		for _, p := range s.Probes {
-			fmt.Fprintf(w, "  %14s  %s\n", s.Value(p.At), s.Verdict(p))
-		}
-	}
-	switch len(begun) {
-	case 0:
-		_, err := fmt.Fprintln(w, "nothing is known yet: no run came to its end")
-		return err
-	case 1:
-		return nil
-	default:
-		return curve(w, begun)
-	}
+const noRun = "No answer: no run was completed."
+
+func (s *Series) begun() []*Search {
+	return slices.DeleteFunc(slices.Clone(s.Searches), func(one *Search) bool { return len(one.Probes) == 0 })
 }
 
-// certainty says how many runs speak for each end of an answer.
-func (s *Search) certainty(low, high float64) string {
+// summary has the headline of the first search; those of further loads are among the details.
+func (s *Series) summary(next []Next) Summary {
+	first := s.Searches[0]
+	out := Summary{Name: first.Try(first.First).Name, Dir: s.Dir, Headline: noRun, Details: []string{}, Notes: s.notes(), Next: append([]Next{}, next...)}
+	for i, one := range s.begun() {
+		if i == 0 {
+			out.Headline = one.headline()
+		} else {
+			out.Details = append(out.Details, one.headline())
+		}
+		out.Details = append(out.Details, one.details()...)
+	}
+	return out
+}
+
+func (s *Series) notes() []string {
+	notes, first := []string{}, s.Searches[0]
+	if q, ok := first.Goal.(Rate); ok && len(first.Probes) > 0 {
+		notes = append(notes, q.lengthNotes(first.values())...)
+	}
+	return notes
+}
+
+func (s *Search) headline() string {
+	low, high := s.Answer()
+	return s.Sentence(low, high, s.Own(high))
+}
+
+// details returns the lines below the headline.
+func (s *Search) details() []string {
+	low, high := s.Answer()
+	lines := []string{s.confidence(low, high)}
+	if low == 0 && !s.Own(high) {
+		lines = append(lines, fmt.Sprintf("At %s: %s.", s.Value(high), s.because(high)))
+	}
+	q, ok := s.Goal.(Rate)
+	if !ok {
+		return lines
+	}
+	if s.LongerRuns() > 0 {
+		lines = append(lines, fmt.Sprintf("The system's limit is unknown. spillway cannot test a lower rate in runs of %v, since a run needs %d messages.", q.longest(), minMessages))
+	}
+	if knee := s.knee(); knee != nil && *knee < low {
+		lines = append(lines, fmt.Sprintf("Knee: %s. Above it, the sojourn p99 is more than twice that at %s.", s.Value(*knee), s.Value(s.values()[0])))
+	}
+	if b, at := s.Bottleneck(); b != nil {
+		lines = append(lines, strings.Replace(b.String(), ":", " at "+s.Value(at)+":", 1))
+	}
+	return lines
+}
+
+// confidence says how many runs support each end of the answer.
+func (s *Search) confidence(low, high float64) string {
 	var ends []string
 	if low > 0 {
 		held, failed := s.votes(low)
-		ends = append(ends, fmt.Sprintf("%s held in %d of %s", s.Value(low), held, result.Runs(held+failed)))
+		ends = append(ends, fmt.Sprintf("%s passed %s", s.Value(low), times(held, held+failed)))
 	}
 	if !math.IsInf(high, 1) {
 		held, failed := s.votes(high)
-		ends = append(ends, fmt.Sprintf("%s did not in %d of %s", s.Value(high), failed, result.Runs(held+failed)))
+		ends = append(ends, fmt.Sprintf("%s failed %s", s.Value(high), times(failed, held+failed)))
 	}
-	return strings.Join(ends, ", ")
+	return fmt.Sprintf("Based on %s: %s.", result.Runs(len(s.Probes)), strings.Join(ends, ", "))
 }
 
-// curve writes the answers over the loads.
-func curve(w io.Writer, searches []*Search) error {
-	table := tabwriter.NewWriter(w, 0, 0, 3, ' ', tabwriter.AlignRight)
-	fmt.Fprint(table, "\nload\tsurvived\tnot survived\truns\t\n")
+func times(n, of int) string {
+	switch {
+	case n < of:
+		return fmt.Sprintf("%d of %d times", n, of)
+	case n == 1:
+		return "once"
+	default:
+		return fmt.Sprintf("%d times", n)
+	}
+}
+
+// table writes the tested values in ascending order. The outcome is the last column, and left-aligned.
+func (s *Search) table(b *strings.Builder) {
+	rows, outcomes := s.outageRows()
+	if _, ok := s.Goal.(Rate); ok {
+		rows, outcomes = s.rateRows()
+	}
+	b.WriteString("\n")
+	for i, line := range result.Align(rows) {
+		fmt.Fprintf(b, "%s  %s\n", line, result.Plain(outcomes[i]))
+	}
+}
+
+func (s *Search) rateRows() (rows [][]string, outcomes []string) {
+	rows, outcomes = [][]string{{"offered/s", "goodput/s", "sojourn p50", "p95", "p99", "runs", "bottleneck"}}, []string{"outcome"}
+	for _, p := range s.points() {
+		rows = append(rows, []string{
+			result.NumberText(p.Rate), orDash(p.Goodput, result.NumberText), orDash(p.P50, result.SpanText), orDash(p.P95, result.SpanText),
+			orDash(p.P99, result.SpanText), strconv.Itoa(len(p.Dirs)), nameOf(p.Bottleneck),
+		})
+		outcomes = append(outcomes, s.Verdict(Probe{Holds: p.Holds, Because: p.Because}))
+	}
+	return rows, outcomes
+}
+
+func (s *Search) outageRows() (rows [][]string, outcomes []string) {
+	rows, outcomes = [][]string{{"outage", "bottleneck"}}, []string{"outcome"}
+	for _, p := range slices.SortedStableFunc(slices.Values(s.Probes), func(a, b Probe) int { return cmp.Compare(a.At, b.At) }) {
+		rows, outcomes = append(rows, []string{s.Value(p.At), nameOf(p.Bottleneck)}), append(outcomes, s.Verdict(p))
+	}
+	return rows, outcomes
+}
+
+func orDash(x *float64, text func(float64) string) string {
+	if x == nil {
+		return "-"
+	}
+	return text(*x)
+}
+
+func nameOf(b *result.Bottleneck) string {
+	if b == nil {
+		return "-"
+	}
+	return b.Name
+}
+
+// curve returns the answers by load, as the rows of a table.
+func curve(searches []*Search) [][]string {
+	rows := [][]string{{"load", "survived", "failed", "runs"}}
 	for _, s := range searches {
 		low, high := s.Answer()
-		rate := s.Try(s.First).Load.Rate
-		fmt.Fprintf(table, "%s\t%s\t%s\t%d\t\n", Rate{}.Value(rate), known(s, low), known(s, high), len(s.Probes))
+		rows = append(rows, []string{Rate{}.Value(s.Try(s.First).Load.Rate), known(s, low), known(s, high), strconv.Itoa(len(s.Probes))})
 	}
-	return table.Flush()
+	return rows
 }
 
 // known writes an end of an answer, unless it was not found.
@@ -77,68 +182,4 @@ func known(s *Search, at float64) string {
 		return "-"
 	}
 	return s.Value(at)
-}
-
-// RateReport is the answer to a search for a rate, for programs.
-type RateReport struct {
-	Sustained float64     `json:"sustained_per_second"` // 0 for none
-	Missed    *float64    `json:"missed_per_second"`    // null when every rate was sustained
-	OwnLimit  bool        `json:"own_limit"`            // what was missed is spillway's own limit on its machine
-	Probes    []RateProbe `json:"probes"`
-}
-
-// RateProbe is one run of it.
-type RateProbe struct {
-	Rate    float64 `json:"rate_per_second"`
-	Holds   bool    `json:"holds"`
-	Growth  float64 `json:"age_growth"` // seconds per second, by which messages waited longer
-	Because string  `json:"because"`    // why it does not hold; "" when it does
-	Run     string  `json:"run"`
-}
-
-// OutageReport is the answer to a search for outages, for programs.
-type OutageReport struct {
-	Fault string       `json:"fault"`
-	Loads []LoadReport `json:"loads"`
-}
-
-// LoadReport is the answer at one load.
-type LoadReport struct {
-	Rate     float64       `json:"rate_per_second"`
-	Survived float64       `json:"survived_seconds"` // 0 for none
-	Missed   *float64      `json:"missed_seconds"`   // null when every outage was survived
-	Probes   []OutageProbe `json:"probes"`
-}
-
-// OutageProbe is one run of it.
-type OutageProbe struct {
-	Outage  float64  `json:"outage_seconds"`
-	Holds   bool     `json:"holds"`
-	Back    *float64 `json:"recovery_seconds"` // from the outage's end; null when it was not seen
-	Rest    *float64 `json:"backlog_seconds"`  // from the end of the load until the backlog would be gone; null when it was, or grew
-	Because string   `json:"because"`
-	Run     string   `json:"run"`
-}
-
-// Report returns what was found as a value for JSON: a RateReport, or an OutageReport with every load.
-func Report(searches []*Search) any {
-	outages := OutageReport{Loads: []LoadReport{}}
-	for _, s := range searches {
-		low, high := s.Answer()
-		q, ok := s.Goal.(Outage)
-		if !ok {
-			out := RateReport{low, result.Number(high), s.Own(high), make([]RateProbe, len(s.Probes))}
-			for i, p := range s.Probes {
-				out.Probes[i] = RateProbe{p.At, p.Holds, p.Growth, p.Because, p.Run}
-			}
-			return out
-		}
-		outages.Fault = q.Fault.Kind
-		load := LoadReport{q.Profile.Load.Rate, low, result.Number(high), make([]OutageProbe, len(s.Probes))}
-		for i, p := range s.Probes {
-			load.Probes[i] = OutageProbe{p.At, p.Holds, p.Back, p.Rest, p.Because, p.Run}
-		}
-		outages.Loads = append(outages.Loads, load)
-	}
-	return outages
 }

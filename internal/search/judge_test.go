@@ -11,6 +11,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/search"
+	"spillway/internal/stats"
 )
 
 func TestTheLoadGoesOnUntilTheOutcomeIsDecided(t *testing.T) {
@@ -87,10 +88,10 @@ func TestAnOutageIsSurvivedWhenTheLoadGoesOnWithoutIt(t *testing.T) {
 		"nothing is felt":                            {"stable", 0, 100, nil, "", nil},
 		"back under load":                            {"recovered", 12, 100, nil, "", nil},
 		"metastable":                                 {"metastable", -1, 3, nil, "metastable", nil},
-		"back only when the load was over":           {"recovered", 45, 95, nil, "did not become smaller", nil},
+		"back only when the load was over":           {"recovered", 45, 95, nil, "did not shrink", nil},
 		"the same, while the backlog became smaller": {"recovered", 45, 105, nil, "", nil},
 		"not back, and the backlog became smaller":   {"undecided", -1, 105, nil, "", nil},
-		"not back, and the backlog stayed":           {"undecided", -1, 100, nil, "did not become smaller", nil},
+		"not back, and the backlog stayed":           {"undecided", -1, 100, nil, "did not shrink", nil},
 		"messages whose attempts were used up":       {"recovered", 12, 100, func(r *result.Result) { r.Messages.Parked = 7 }, "7 messages were parked", nil},
 		"messages that were parked for what is in them": {"recovered", 12, 100, func(r *result.Result) {
 			r.Messages.Parked, r.Messages.ParkedByReason = 7, map[string]int64{"bad-json": 7}
@@ -129,7 +130,7 @@ func TestABacklogIsSmallerWhenItIsByMoreThanChance(t *testing.T) {
 	if err != nil || !p.Holds || p.Rest == nil || *p.Rest != 70 { // 1000 messages less 10 in each of 30 seconds, at 10 a second
 		t.Errorf("%+v, %v; want the rest gone in 70 s", p, err)
 	}
-	if said := (search.Outage{}).Verdict(p); said != "survived, the backlog would be gone 70.0 s after the load that was tried" {
+	if said := (search.Outage{}).Verdict(p); said != "survived, the backlog needs 70.0 s more to drain" {
 		t.Error(said)
 	}
 }
@@ -172,7 +173,7 @@ func TestARateHoldsWhileNoMessageGrowsOlder(t *testing.T) {
 		err     error
 	}{
 		"steady":                         {good(), 0, "", nil},
-		"a queue that grows":             {good(), 0.2, "work waits longer", nil},
+		"a queue that grows":             {good(), 0.2, "queue wait grows", nil},
 		"a late message":                 {late, 0, "does not hold", nil},
 		"messages not sent":              {shed, 0, "never sent", nil},
 		"messages given up":              {parked, 0, "5 messages were parked", nil},
@@ -216,7 +217,7 @@ func TestOnlyAQueueThatGrowsFastIsHopeless(t *testing.T) {
 // TestMessagesThatPileUpBeforeTheBrokerAreNotSustained has an empty work queue all the time, as workers get everything that is published.
 func TestMessagesThatPileUpBeforeTheBrokerAreNotSustained(t *testing.T) {
 	t.Parallel()
-	for more, want := range map[float64]string{0: "", 30: "messages are confirmed later by 0.30 s each second"} {
+	for more, want := range map[float64]string{0: "", 30: "publishers fall behind: confirm wait grows by 0.30 s per second"} {
 		s := series(0)
 		for i := range s.Numbers[result.ElapsedColumn] {
 			s.Numbers["in_flight"] = append(s.Numbers["in_flight"], 5+more*float64(i))
@@ -250,7 +251,7 @@ func TestATierOfMinutesIsNotWaitedFor(t *testing.T) {
 		Load: profile.Load{Rate: 100, Duration: 10 * time.Second}, Expect: profile.Expect{Queued: &none},
 		Drain: profile.Drain{Timeout: time.Minute}, Redrive: profile.Redrive{Rate: 500},
 	}
-	try := search.ForRate(own).Try(200)
+	try := search.ForRate(own, search.Fixed{}).Try(200)
 	if try.Expect.Queued != nil || own.Expect.Queued == nil {
 		t.Errorf("queued: %v is expected of the run, and %v in the profile", try.Expect.Queued, own.Expect.Queued)
 	}
@@ -258,7 +259,7 @@ func TestATierOfMinutesIsNotWaitedFor(t *testing.T) {
 		t.Errorf("after the load a run drains for %v and redrives %v/s; want 10s and nothing", try.Drain.Timeout, try.Redrive.Rate)
 	}
 	own.Drain.Timeout = time.Second
-	if got := search.ForRate(own).Try(200).Drain.Timeout; got != time.Second {
+	if got := search.ForRate(own, search.Fixed{}).Try(200).Drain.Timeout; got != time.Second {
 		t.Errorf("a drain of 1s became one of %v", got)
 	}
 }
@@ -273,5 +274,26 @@ func TestOneMessageWithoutAConfirmDecidesNothingAlone(t *testing.T) {
 	r.Findings = []result.Finding{{Severity: result.Error, Code: result.CodeExpectation, Message: "offered - confirmed is 1, expected at most 0"}}
 	if p, err := (search.Rate{}).Judge(r, series(0), nil, 100); err != nil || p.Holds || p.Clear {
 		t.Errorf("one message without a confirm: %+v, %v; want it tried again", p, err)
+	}
+}
+
+// TestNoiseIsNotGrowth has a flat series whose noise leaves room for a slope far above the limit. Only growth that is
+// certain may fail a rate, and the run is not clear, so that it is repeated.
+func TestNoiseIsNotGrowth(t *testing.T) {
+	t.Parallel()
+	s := series(0)
+	ages := s.Numbers["oldest_work_seconds"]
+	for i := range ages {
+		ages[i] = 4 + 3*math.Sin(2.4*float64(i))
+	}
+	if slope := stats.Slope(s.Numbers[result.ElapsedColumn], ages); slope.Low > 0 || slope.High < 0.1 {
+		t.Fatalf("slope = %+v, want an interval from below 0 to above 0.1", slope)
+	}
+	p, err := search.Rate{}.Judge(&result.Result{Verdict: result.Pass}, s, nil, 100)
+	if err != nil || !p.Holds || p.Behind || p.Clear {
+		t.Errorf("Judge = %+v, %v, want a rate that holds and is not clear", p, err)
+	}
+	if (search.Rate{}).Hopeless(s, 100) {
+		t.Error("Hopeless = true, want false")
 	}
 }

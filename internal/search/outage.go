@@ -51,7 +51,7 @@ const (
 	jittered = 0.2             // by which a delay is longer or shorter than its tier's
 )
 
-// Try implements Question. The load goes on until the outcome is decided: for three times the outage, and until the last message that
+// Try implements Goal. The load goes on until the outcome is decided: for three times the outage, and until the last message that
 // failed in it may have come back from its tier.
 func (q Outage) Try(seconds float64) *profile.Profile {
 	p, f := *q.Profile, q.Fault
@@ -78,7 +78,7 @@ func (q Outage) longestWait(outage time.Duration) (wait time.Duration) {
 	return wait
 }
 
-// Judge implements Question.
+// Judge implements Goal.
 func (q Outage) Judge(r *result.Result, s *result.Series, slos []profile.Threshold, at float64) (Probe, error) {
 	p, err := meets(r, slos, at)
 	if err != nil {
@@ -91,16 +91,16 @@ func (q Outage) Judge(r *result.Result, s *result.Series, slos []profile.Thresho
 	over := r.Faults[0].EndSeconds
 	switch {
 	case r.RetryStorm.Outcome == result.StormMetastable:
-		p.fail("metastable: the retries that it left kept goodput down")
+		p.fail("metastable: retries kept goodput low after the outage")
 	case !backUnderLoad(r, over):
 		if p.Rest = rest(s, over); p.Rest == nil {
-			p.fail("the backlog did not become smaller by more than chance while the load went on")
+			p.fail("the backlog did not shrink while the load continued")
 		}
 	}
 	return p, nil
 }
 
-// Hopeless implements Question. What an outage left is judged by when the last of it comes back.
+// Hopeless implements Goal. What an outage left is judged by when the last of it comes back.
 func (Outage) Hopeless(*result.Series, float64) bool { return false }
 
 // backUnderLoad tells a recovery from one that came only when nothing more was offered. Over is the end of the outage.
@@ -140,32 +140,32 @@ func gained(s *result.Series, after float64) []float64 {
 	return out
 }
 
-// Value implements Question.
+// Value implements Goal.
 func (Outage) Value(at float64) string { return result.SpanText(at) }
 
-// Verdict implements Question.
+// Verdict implements Goal.
 func (Outage) Verdict(p Probe) string {
 	switch {
 	case !p.Holds:
 		return p.Because
 	case p.Rest != nil:
-		return "survived, the backlog would be gone " + result.SpanText(*p.Rest) + " after the load that was tried"
+		return "survived, the backlog needs " + result.SpanText(*p.Rest) + " more to drain"
 	case p.Back == nil:
 		return "survived"
 	default:
-		return "survived, back after " + result.SpanText(*p.Back)
+		return "survived, recovered after " + result.SpanText(*p.Back)
 	}
 }
 
-// Sentence implements Question.
+// Sentence implements Goal.
 func (q Outage) Sentence(low, high float64, _ bool) string {
-	at := fmt.Sprintf("at %s %s", Rate{}.Value(q.Profile.Load.Rate), q.Fault.Kind)
+	what := fmt.Sprintf("%s at %s", q.Fault.Kind, Rate{}.Value(q.Profile.Load.Rate))
 	switch {
 	case low == 0:
-		return fmt.Sprintf("%s is not survived, down to %s", at, q.Value(high))
+		return fmt.Sprintf("No tested outage was survived (%s; the shortest was %s)", what, q.Value(high))
 	case math.IsInf(high, 1):
-		return fmt.Sprintf("%s may last for %s, the longest that was tried: so much is survived", at, q.Value(low))
+		return fmt.Sprintf("Longest survived outage: at least %s (%s; no tested outage failed)", q.Value(low), what)
 	default:
-		return fmt.Sprintf("%s may last for %s: so much is survived, and %s is not", at, q.Value(low), q.Value(high))
+		return fmt.Sprintf("Longest survived outage: %s (%s; %s failed)", q.Value(low), what, q.Value(high))
 	}
 }

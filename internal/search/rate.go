@@ -12,25 +12,36 @@ import (
 
 // Rate asks whether a load is sustained: messages wait no longer and longer for the broker or for a handler, every objective is met, and nothing is
 // shed or parked for it. What waits in retry tiers or in a long handler ages, too, while these fill up; that is no sign that workers fall behind.
-type Rate struct{ Profile *profile.Profile }
+type Rate struct {
+	Profile *profile.Profile
+	Fixed   Fixed
 
-// ForRate begins a search for the highest rate, in messages per second, at the profile's own. It tries none at which a run would have too few
-// messages to say anything.
-func ForRate(p *profile.Profile) *Search {
-	least := new(Search).Within(minMessages / p.Load.Duration.Seconds())
-	return &Search{Goal: Rate{p}, First: max(p.Load.Rate, least), Min: least, Close: closeRates}
+	measured time.Duration // handler time in the first run, if that made the runs longer
 }
 
-// minMessages is twice what a run needs to be no invalid one.
-const minMessages = 200
+// ForRate begins a search for the highest rate, in messages per second, at the profile's own. It tries none at which even the longest
+// run would have too few messages.
+func ForRate(p *profile.Profile, fixed Fixed) *Search {
+	q := Rate{Profile: p, Fixed: fixed}
+	least := new(Search).Within(minMessages / q.longest().Seconds())
+	return &Search{Goal: q, First: max(p.Load.Rate, least), Min: least, Slow: minMessages / shortestLoad.Seconds(), Close: closeRates}
+}
 
 // closeRates is by how much runs of one setting differ.
 const closeRates = 1.05
 
-// Try implements Question. How many messages are parked for what is in them goes with the rate, so the profile's own number says nothing. Nor does
+// Try implements Goal. How many messages are parked for what is in them goes with the rate, so the profile's own number says nothing. Nor does
 // one that is in a tier of minutes when the drain ends: whether handlers keep up is seen while the load lasts. So the drain is short, and nothing is
 // redriven after it.
 func (q Rate) Try(at float64) *profile.Profile {
+	p := q.unlengthened(at)
+	p.Load.Duration, p.Load.Warmup = q.duration(at), max(p.Load.Warmup, q.warmup())
+	p.Drain.Timeout = min(q.Profile.Drain.Timeout, max(longestDrain, handlersPerWarmup*q.handlerTime()))
+	return p
+}
+
+// unlengthened is Try without longer runs for slow consumers.
+func (q Rate) unlengthened(at float64) *profile.Profile {
 	p := *q.Profile
 	p.Load.Rate, p.Expect.Parked, p.Expect.Queued = at, nil, nil
 	p.Load.Warmup = max(p.Load.Warmup, returning(&p))
@@ -38,14 +49,15 @@ func (q Rate) Try(at float64) *profile.Profile {
 	return &p
 }
 
-// Forms returns the profile that tries a value, followed by the one that release fa378d8 used for it. That
-// release left warm-up, drain, redrive and expect.queued of a rate search as the profile had them.
+// Forms returns the profile that tries a value, followed by those that earlier releases used for it. Release
+// 9b83f011 did not lengthen runs. Release fa378d8 also left warm-up, drain, redrive and expect.queued as the
+// profile had them.
 func (s *Search) Forms(at float64) []*profile.Profile {
 	forms := []*profile.Profile{s.Try(at)}
 	if q, ok := s.Goal.(Rate); ok {
 		earlier := *q.Profile
 		earlier.Load.Rate, earlier.Expect.Parked = at, nil
-		forms = append(forms, &earlier)
+		forms = append(forms, q.unlengthened(at), &earlier)
 	}
 	return forms
 }
@@ -79,10 +91,10 @@ const clearly = 0.1
 // minSeconds is how many seconds of load a trend needs.
 const minSeconds = 8
 
-// Judge implements Question.
+// Judge implements Goal.
 func (q Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshold, at float64) (Probe, error) {
 	if r.OnlyOwnLimit() {
-		return Probe{At: at, Run: r.Run.ID, Own: true, Because: "more than this machine can offer: " + r.FirstError()}, nil
+		return Probe{At: at, Run: r.Run.ID, Own: true, Because: "spillway's own limit: " + r.FirstError()}, nil
 	}
 	p, err := meets(r, slos, at)
 	if err != nil {
@@ -90,11 +102,11 @@ func (q Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshold
 	}
 	trend, seconds := q.trend(s, at)
 	if seconds < minSeconds {
-		return p, fmt.Errorf("run %s %w: the age of its oldest message is known for %d s, want %d", r.Run.ID, ErrUndecided, seconds, minSeconds)
+		return p, fmt.Errorf("run %s %w: it has %d s of samples, and a trend needs %d s; use a longer --set load.duration", r.Run.ID, ErrUndecided, seconds, minSeconds)
 	}
-	p.Growth = trend.Mid
-	if trend.Low > growth {
-		p.fail("%s by %.2f s each second", trend.what, trend.Mid)
+	p.Growth, p.Behind = trend.Mid, trend.Low > growth
+	if p.Behind {
+		p.fail("%s grows by %.2f s per second", trend.what, trend.Mid)
 	}
 	if message, said := r.Said(result.CodeExpectation); said {
 		p.fail("%s", message)
@@ -103,11 +115,13 @@ func (q Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshold
 	return p, nil
 }
 
-// Hopeless implements Question.
+// Hopeless implements Goal.
 func (q Rate) Hopeless(s *result.Series, at float64) bool {
 	trend, seconds := q.trend(s, at)
 	return seconds >= minSeconds && trend.Low > clearly
 }
+
+const queueWait = "consumers fall behind: queue wait"
 
 // trend is by how much longer messages wait for something each second.
 type trend struct {
@@ -119,7 +133,7 @@ type trend struct {
 // trend returns the wait that grows most surely, and for how many seconds of load it is known.
 func (q Rate) trend(s *result.Series, rate float64) (most trend, seconds int) {
 	times, ages := loaded(s, "oldest_work_seconds", 0)
-	most = trend{stats.Slope(times, ages), "work waits longer"}
+	most = trend{stats.Slope(times, ages), queueWait}
 	for _, other := range []trend{q.forHandler(s, rate), forBroker(s, rate)} {
 		if other.Low > most.Low {
 			most = other
@@ -139,13 +153,13 @@ func (q Rate) forHandler(s *result.Series, rate float64) trend {
 		w := &q.Profile.Workers
 		waiting[i] = max(0, waiting[i]+unacked[i]-float64(max(w.Count, w.Scale.Max)*w.Concurrency))
 	}
-	return trend{slower(times, waiting, rate), "work waits longer"}
+	return trend{slower(times, waiting, rate), queueWait}
 }
 
 // forBroker goes by how many messages are due and not confirmed: when publishing is too slow, the work queue stays empty.
 func forBroker(s *result.Series, rate float64) trend {
 	times, waiting := loaded(s, "in_flight", 0)
-	return trend{slower(times, waiting, rate), "messages are confirmed later"}
+	return trend{slower(times, waiting, rate), "publishers fall behind: confirm wait"}
 }
 
 // slower returns by how much longer messages wait each second when so many of them do; NaN if that is known for too short a time.
@@ -177,10 +191,10 @@ func loaded(s *result.Series, column string, from float64) (times, values []floa
 	return times, values
 }
 
-// Value implements Question.
+// Value implements Goal.
 func (Rate) Value(at float64) string { return result.NumberText(at) + " msg/s" }
 
-// Verdict implements Question.
+// Verdict implements Goal.
 func (Rate) Verdict(p Probe) string {
 	if p.Holds {
 		return "sustained"
@@ -188,18 +202,18 @@ func (Rate) Verdict(p Probe) string {
 	return p.Because
 }
 
-// Sentence implements Question.
+// Sentence implements Goal.
 func (q Rate) Sentence(low, high float64, own bool) string {
 	switch {
 	case low == 0 && own:
-		return fmt.Sprintf("nothing is known of what is sustained, as %s are more than this machine can offer: give spillway more processors, or a machine of its own", q.Value(high))
+		return fmt.Sprintf("Maximum sustained rate: unknown (spillway cannot offer %s on this machine; give it more CPUs, or a machine of its own)", q.Value(high))
 	case low == 0:
-		return "no rate is sustained, down to " + q.Value(high)
+		return fmt.Sprintf("No tested rate was sustained (the lowest was %s)", q.Value(high))
 	case math.IsInf(high, 1):
-		return fmt.Sprintf("offer up to %s, or try more: so many are sustained, and the limit lies above", q.Value(low))
+		return fmt.Sprintf("Maximum sustained rate: at least %s (no tested rate failed)", q.Value(low))
 	case own:
-		return fmt.Sprintf("offer up to %s: so many are sustained, and %s are more than this machine can offer, so the limit may lie above", q.Value(low), result.NumberText(high))
+		return fmt.Sprintf("Maximum sustained rate: at least %s (spillway cannot offer %s on this machine; the system's limit is unknown)", q.Value(low), q.Value(high))
 	default:
-		return fmt.Sprintf("offer up to %s: so many are sustained, and %s are not", q.Value(low), result.NumberText(high))
+		return fmt.Sprintf("Maximum sustained rate: %s (%s failed)", q.Value(low), q.Value(high))
 	}
 }

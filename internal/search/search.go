@@ -1,6 +1,6 @@
 // Package search finds the edge between what a system sustains and what it does not, over one number: the rate of a load, or the length
-// of an outage. It says which value to try next, which profile tries it, and what a run says of it, and answers with an interval. It
-// runs nothing and is pure.
+// of an outage. It says which value to try next, which profile tries it, and what a run says of it, and answers with an interval.
+// Series is the loop. It makes its runs through a function, so that simulations test the same code as real runs.
 package search
 
 import (
@@ -51,6 +51,12 @@ type Probe struct {
 	Rest    *float64 // of an outage: seconds from the end of the load until the backlog would be gone; nil when it is, or grows
 	Growth  float64  // of a rate: seconds by which messages waited longer each second
 	Back    *float64 // of an outage: seconds from its end to the recovery; nil when that was not seen
+	Behind  bool     // of a rate: the backlog grew
+
+	Dir           string   // of the run, relative to that of the series
+	Goodput       *float64 // nil without samples, as are the next
+	P50, P95, P99 *float64 // of the sojourn, in seconds
+	Bottleneck    *result.Bottleneck
 }
 
 // Search is what is asked, and the probes so far.
@@ -59,6 +65,7 @@ type Search struct {
 
 	First    float64 // is tried first
 	Min, Max float64 // nothing beyond them is tried; a Max of 0 is no bound
+	Slow     float64 // values below it take longer runs
 	Close    float64 // ratio of the answer's two ends at which it is close enough, above 1
 	Probes   []Probe
 }
@@ -78,13 +85,27 @@ func (s *Search) Next() (at float64, more bool) {
 		return 0, false
 	case math.IsInf(high, 1):
 		return s.Within(low * stride), true
-	case low == 0 && high > s.Min:
+	case low == 0 && high > s.Min && !s.futile(high):
 		return s.Within(high / stride), true
 	case low > 0 && high/low > s.Close:
 		return s.Within(math.Sqrt(low * high)), true
 	default:
 		return s.again(low, high)
 	}
+}
+
+// futileAfter is the number of values, each half the one before, that must fail without a growing backlog.
+const futileAfter = 3
+
+// futile reports whether the next lower value would take a long run and fail all the same: load is not the reason
+// for the failures, as with an objective below the handler time.
+func (s *Search) futile(high float64) bool {
+	return high/stride < s.Slow && len(slices.DeleteFunc(s.values(), s.behind)) >= futileAfter
+}
+
+// behind reports whether the backlog grew in a run of the value.
+func (s *Search) behind(at float64) bool {
+	return slices.ContainsFunc(s.Probes, func(p Probe) bool { return p.At == at && p.Behind })
 }
 
 // Within rounds a value, through its text so that it is the number that a person would write, and keeps it between the bounds.
@@ -191,7 +212,7 @@ func (s *Search) Ahead() []float64 {
 	guess.Probes = slices.Clone(s.Probes)
 	edge := s.middle()
 	for at, more := guess.Next(); more; at, more = guess.Next() {
-		guess.Probes = append(guess.Probes, Probe{At: at, Holds: at <= edge})
+		guess.Probes = append(guess.Probes, Probe{At: at, Holds: at <= edge, Behind: at > edge})
 		ahead = append(ahead, at)
 	}
 	return ahead
@@ -221,6 +242,10 @@ func meets(r *result.Result, slos []profile.Threshold, at float64) (Probe, error
 	p := Probe{At: at, Holds: true, Run: r.Run.ID}
 	if r.Verdict == result.Invalid {
 		return p, fmt.Errorf("run %s %w: %s", r.Run.ID, ErrUndecided, cmp.Or(r.FirstError(), "its measurement is invalid"))
+	}
+	p.Goodput, p.Bottleneck = cmp.Or(r.Rates.Settled, r.Rates.Applied), r.Bottleneck
+	if l := r.Latency.Sojourn; l != nil {
+		p.P50, p.P95, p.P99 = result.Number(l.P50), result.Number(l.P95), result.Number(l.P99)
 	}
 	for _, o := range result.Evaluate(slos, r) {
 		switch {

@@ -2,7 +2,6 @@ package search_test
 
 import (
 	"encoding/json"
-	"io"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -151,11 +150,22 @@ func TestASearchAgreesWithAFineSweep(t *testing.T) {
 
 // rates is a search for a rate that has ended.
 func rates() []*search.Search {
-	s := search.ForRate(&profile.Profile{Load: profile.Load{Rate: 1200}})
-	s.Probes = []search.Probe{
-		{At: 1200, Holds: true, Run: "a"}, {At: 2400, Because: "the oldest message grows older by 0.31 s each second", Growth: 0.31, Run: "b"},
-		{At: 1700, Holds: true, Growth: 0.002, Run: "c"},
+	s := search.ForRate(&profile.Profile{Name: "mine", Load: profile.Load{Rate: 1200, Duration: 10 * time.Second}}, search.Fixed{})
+	probe := func(at, goodput, p99 float64, dir, bottleneck string) search.Probe {
+		p := search.Probe{
+			At: at, Holds: goodput == at, Run: "run-" + dir, Dir: dir, Goodput: &goodput, P50: result.Number(p99 / 4), P95: result.Number(p99 / 2), P99: &p99,
+			Bottleneck: &result.Bottleneck{Name: bottleneck},
+		}
+		if !p.Holds {
+			p.Because, p.Growth = "consumers fall behind: queue wait grows by 0.31 s per second", 0.31
+		}
+		return p
 	}
+	s.Probes = []search.Probe{
+		probe(1200, 1200, 0.04, "1200/01", "none"), probe(2400, 1750, 4, "2400/01", "concurrency"), probe(1700, 1700, 0.2, "1700/01", "none"),
+		probe(1780, 1750, 0.8, "1780/01", "unclear"), probe(1700, 1700, 0.4, "1700/02", "none"),
+	}
+	s.Probes[1].Bottleneck.Evidence = "All handlers are busy."
 	return []*search.Search{s}
 }
 
@@ -171,29 +181,29 @@ func outages() []*search.Search {
 	return all
 }
 
-func TestAnswersReadAsTheyDid(t *testing.T) {
+func TestAnswerGoldens(t *testing.T) {
 	t.Parallel()
 	own := rates()
-	own[0].Probes[1].Own, own[0].Probes[1].Because = true, "more than this machine can offer: the generator lagged"
+	own[0].Probes = own[0].Probes[:3]
+	own[0].Probes[1] = search.Probe{At: 2400, Own: true, Because: "spillway's own limit: the generator lagged"}
 	for name, searches := range map[string][]*search.Search{"rates": rates(), "own-limit": own, "outages": outages(), "nothing": outages()[2:]} {
-		golden.Equal(t, name+".txt", golden.Written(t, func(w io.Writer) error { return search.Write(w, searches) }))
-		data := must.Get(json.MarshalIndent(search.Report(searches), "", "  "))(t)
+		s := search.Series{Searches: searches, Dir: "results/search"}
+		golden.Equal(t, name+".txt", golden.Written(t, s.Text))
+		data := must.Get(json.MarshalIndent(s.Report([]search.Next{{Why: "why", Command: "spillway plan"}}), "", "  "))(t)
 		golden.Equal(t, name+".json", string(data)+"\n")
 	}
 }
 
-// TestWhereNothingHoldsTheReasonAndWhatHelpsAreSaid has an objective that nothing can meet, and a machine that can offer nothing.
-func TestWhereNothingHoldsTheReasonAndWhatHelpsAreSaid(t *testing.T) {
+// TestAnswerWithoutASustainedRate has an objective that nothing can meet, and a machine that can offer nothing.
+func TestAnswerWithoutASustainedRate(t *testing.T) {
 	t.Parallel()
 	for want, probe := range map[string]search.Probe{
-		"no rate is sustained, down to 20 msg/s: latency_seconds.sojourn.p99<1ms does not hold; ask for less, or change the settings (1 run)\n": {
-			At: 20, Because: "latency_seconds.sojourn.p99<1ms does not hold"},
-		"nothing is known of what is sustained, as 20 msg/s are more than this machine can offer: give spillway more processors, or a machine of its own (1 run)\n": {
-			At: 20, Because: "the generator lagged", Own: true},
+		"At 20 msg/s: latency_seconds.sojourn.p99<1ms does not hold.\n":                    {At: 20, Because: "latency_seconds.sojourn.p99<1ms does not hold"},
+		"Maximum sustained rate: unknown (spillway cannot offer 20 msg/s on this machine;": {At: 20, Because: "the generator lagged", Own: true},
 	} {
-		s := rates()
-		s[0].Probes = []search.Probe{probe}
-		if got := golden.Written(t, func(w io.Writer) error { return search.Write(w, s) }); !strings.HasPrefix(got, want) {
+		s := search.Series{Searches: rates()}
+		s.Searches[0].Probes = []search.Probe{probe}
+		if got := golden.Written(t, s.Text); !strings.Contains(got, want) {
 			t.Errorf("%s\nwant %s", got, want)
 		}
 	}
@@ -201,8 +211,8 @@ func TestWhereNothingHoldsTheReasonAndWhatHelpsAreSaid(t *testing.T) {
 
 func TestOnlyAValueThatHoldsIsFound(t *testing.T) {
 	t.Parallel()
-	all := outages()
-	if !search.Found(all) || search.Found(all[1:]) {
+	all, rest := search.Series{Searches: outages()}, search.Series{Searches: outages()[1:]}
+	if !all.Found() || rest.Found() {
 		t.Error("want the first load's outage found, and none at the others")
 	}
 }

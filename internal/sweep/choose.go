@@ -9,7 +9,7 @@ import (
 	"spillway/internal/profile"
 )
 
-// Choice is the two best settings, and what came of runs of both in turn.
+// Choice is the best setting and its challenger, and what came of runs of both in turn.
 type Choice struct {
 	Best     int    `json:"best"`      // index of the cell
 	RunnerUp *int   `json:"runner_up"` // the same; null when no other may be taken
@@ -101,7 +101,7 @@ func (r *Report) choose() {
 	if len(options) == 1 {
 		return
 	}
-	second := options[1]
+	second := r.challenger(options)
 	by := r.decisive(first, second)
 	where := r.widest(first, second, by)
 	r.Choice = &Choice{Best: first.rows[where], RunnerUp: &second.rows[where], By: by}

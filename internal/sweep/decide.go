@@ -20,6 +20,7 @@ type Final struct {
 	Broken   bool           `json:"guarantee_broken"`
 	Missed   []int          `json:"missed"` // indices of the cells with a run that missed what the profile asks for
 	Warnings []string       `json:"warnings"`
+	Tie      *Tie           `json:"tie"` // null unless the final found no difference
 
 	bounds string // of Ratio, in words; "" where there are too few pairs for any
 	alike  bool   // they surely differ by no more than runs of one setting do
@@ -29,12 +30,13 @@ type Final struct {
 // decides nothing, and has the broken guarantees all the same.
 func (r *Report) Decide(c *compare.Comparison) {
 	f := &Final{Ratio: stats.Exactly(1), P: 1, Broken: len(c.Broken) > 0, Missed: []int{}, Warnings: append([]string{}, c.Warnings...)}
+	f.Warnings = slices.DeleteFunc(f.Warnings, func(warning string) bool { return warning == c.TooFew() }) // its advice is for compare
 	r.Choice.Final = f
 	cells := []int{r.Choice.Best, *r.Choice.RunnerUp}
 	for i, side := range []compare.Side{c.A, c.B} {
 		if missed := failed(side.Runs); missed > 0 {
 			f.Missed = append(f.Missed, cells[i])
-			f.Warnings = append(f.Warnings, fmt.Sprintf("%s missed what the profile asks for in %d of %d runs", side.Name, missed, len(side.Runs)))
+			f.Warnings = append(f.Warnings, fmt.Sprintf("%s failed the profile's checks in %d of %d runs", side.Name, missed, len(side.Runs)))
 		}
 	}
 	if len(c.Rows) == 0 {
@@ -46,8 +48,9 @@ func (r *Report) Decide(c *compare.Comparison) {
 	if bounds := compare.Bounds(row.Ratio); bounds != "-" {
 		f.bounds = c.Interval() + " " + bounds
 	}
-	if f.Verdict != compare.Undecided || f.alike { // there were enough for that
-		f.Warnings = slices.DeleteFunc(f.Warnings, func(warning string) bool { return warning == c.TooFew() })
+	f.Tie = r.tie(c, f)
+	if f.Verdict == compare.Undecided && f.Tie == nil && f.Pairs < stats.MinPairs(1) {
+		f.Warnings = append(f.Warnings, fmt.Sprintf("too few pairs to find a small difference or a tie: that takes %d", stats.MinPairs(1)))
 	}
 	f.Ratio = stats.Interval{Low: bounded(row.Ratio.Low), Mid: bounded(row.Ratio.Mid), High: bounded(row.Ratio.High)}
 	r.Choice.By = r.index(row.Metric)
@@ -129,8 +132,8 @@ type Outcome string
 // The outcomes. None is the empty one, so that a forgotten report recommends nothing.
 const (
 	None        Outcome = ""            // no cell may be taken
-	Undecided   Outcome = "undecided"   // two are as good as each other, as far as can be told
-	Recommended Outcome = "recommended" // one is better than all others
+	Undecided   Outcome = "undecided"   // the final was too short or too noisy, or a finalist failed in it
+	Recommended Outcome = "recommended" // one is better than all others, or the cheaper one of a tie
 	Mapped      Outcome = "mapped"      // every axis is a circumstance: there was nothing to choose
 )
 
@@ -144,7 +147,7 @@ func (r *Report) Outcome() (Outcome, int) {
 		return None, 0
 	case c.RunnerUp == nil && r.Unmeasured() == 0:
 		return Recommended, c.Best
-	case c.Final == nil || c.Final.Broken || c.Final.Verdict == compare.Undecided || slices.Contains(c.Final.Missed, c.Taken()):
+	case c.Final == nil || c.Final.Broken || c.Final.Verdict == compare.Undecided && c.Final.Tie == nil || slices.Contains(c.Final.Missed, c.Taken()):
 		return Undecided, c.Best
 	default:
 		return Recommended, c.Taken()
@@ -153,10 +156,25 @@ func (r *Report) Outcome() (Outcome, int) {
 
 // Taken returns the index of the cell that the final put first, or the choice where there was none.
 func (c *Choice) Taken() int {
-	if c.Final != nil && c.Final.Verdict == compare.Better {
+	switch {
+	case c.Final != nil && c.Final.Tie != nil:
+		return c.Final.Tie.Cheaper
+	case c.Final != nil && c.Final.Verdict == compare.Better:
 		return *c.RunnerUp
+	default:
+		return c.Best
 	}
-	return c.Best
+}
+
+// shown returns the index of the cell that the answer is about, or 0 if there is none.
+func (r *Report) shown() int {
+	_, cell := r.Outcome()
+	return cell
+}
+
+// Settings returns the values of a cell that somebody can choose, as arguments of --set with their secrets masked.
+func (r *Report) Settings(cell int) []string {
+	return r.words(r.Rows[cell].Cell, func(a profile.Axis) bool { return !IsGiven(a) })
 }
 
 // Broken reports whether any run broke a guarantee.
@@ -186,11 +204,14 @@ func (r *Report) chosen(c Cell) string {
 func (r *Report) given(c Cell) string { return r.name(c, IsGiven) }
 
 func (r *Report) name(c Cell, of func(profile.Axis) bool) string {
-	var words []string
+	return strings.Join(r.words(c, of), " ")
+}
+
+func (r *Report) words(c Cell, of func(profile.Axis) bool) (words []string) {
 	for i, v := range c {
 		if of(r.Axes[i]) {
 			words = append(words, r.Axes[i].Key+"="+r.Axes[i].Values[v])
 		}
 	}
-	return strings.Join(words, " ")
+	return words
 }

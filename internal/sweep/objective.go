@@ -18,6 +18,8 @@ type Objective struct {
 	Alike float64 `json:"alike"` // by how much runs of one setting differ anyhow: 0.05 for 5 %
 	// Weight is what a difference by Alike counts for, against one of the first objective.
 	Weight float64 `json:"weight"`
+
+	cost bool // it is a use of resources, which may decide a tie
 }
 
 const goodput = "rates.applied_per_second"
@@ -28,9 +30,9 @@ func Objectives() []Objective {
 	return []Objective{
 		{Name: "goodput/s", Path: goodput, Alike: 0.03, Weight: 1},
 		{Name: "sojourn p99", Path: "latency_seconds.sojourn.p99", Alike: 0.15, Weight: 1. / 8},
-		{Name: "deliveries/message", Path: "retry_storm.amplification", Alike: 0.05, Weight: 1. / 16},
-		{Name: "commits/message", Path: "inbox.commits_per_message", Alike: 0.05, Weight: 1. / 32},
-		{Name: "memory", Path: "process.max_rss_bytes", Alike: 0.15, Weight: 1. / 64},
+		{Name: "deliveries/message", Path: "retry_storm.amplification", Alike: 0.05, Weight: 1. / 16, cost: true},
+		{Name: "commits/message", Path: "inbox.commits_per_message", Alike: 0.05, Weight: 1. / 32, cost: true},
+		{Name: "memory", Path: "process.max_rss_bytes", Alike: 0.15, Weight: 1. / 64, cost: true},
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/stats"
 )
 
 // Schema is the version of the JSON of a Report.
@@ -17,14 +16,23 @@ const Schema = "spillway.sweep/1"
 // Report is what the runs of a sweep say.
 type Report struct {
 	Schema     string         `json:"schema"`
-	Name       string         `json:"name"` // of the profile
+	Command    string         `json:"command"`
+	Dir        string         `json:"directory"` // of all runs
+	Name       string         `json:"name"`      // of the profile
 	Axes       []profile.Axis `json:"axes"`
 	Repeat     int            `json:"repeat"`
 	Objectives []Objective    `json:"objectives"` // those that any run has samples of
 	Rows       []Row          `json:"cells"`
 	LeftOut    int            `json:"runs_left_out"` // that the budget had no time for
 	Choice     *Choice        `json:"choice"`        // null when no cell may be taken
-	Untried    []string       `json:"-"`             // keys whose value in the profile is not among those that were tried
+	RealTime   string         `json:"real_time"`     // the retry delays in production, as a sentence; "" unless the profile scales time
+	Next       []Next         `json:"next"`
+}
+
+// Next is a command to run after this one.
+type Next struct {
+	Why     string `json:"why"`
+	Command string `json:"command"` // quoted for a POSIX shell
 }
 
 // Row is one cell.
@@ -36,7 +44,10 @@ type Row struct {
 	Broken   bool       `json:"guarantee_broken"`
 	Notes    []string   `json:"notes"` // what was wrong with its runs
 	// Unbeaten says that no other cell is as good in everything and better in something, under the same circumstances.
-	Unbeaten bool `json:"unbeaten"`
+	Unbeaten   bool               `json:"unbeaten"`
+	Dir        string             `json:"directory"`  // of its runs, relative to that of the sweep
+	Retries    *Retries           `json:"retries"`    // null unless the sweep varies retries, or has a fault
+	Bottleneck *result.Bottleneck `json:"bottleneck"` // of the first run that names one; null for runs of an earlier release
 
 	failed  bool      // a run missed what the profile asks for, or broke a guarantee
 	regrets []float64 // for each objective how many times worse than the best under the same circumstances
@@ -45,18 +56,20 @@ type Row struct {
 // Read makes a report of the runs of each cell. A cell without runs was left out. Behind are the cells that were not run again on purpose, see
 // Behind; it may be nil.
 func Read(name string, axes []profile.Axis, repeat int, cells []Cell, runs [][]*result.Result, behind []bool) *Report {
-	r := &Report{Schema: Schema, Name: name, Axes: profile.RedactedAxes(axes), Repeat: repeat}
+	r := &Report{Schema: Schema, Command: "sweep", Next: []Next{}, Name: name, Axes: profile.RedactedAxes(axes), Repeat: repeat}
 	for _, o := range Objectives() {
 		if slices.ContainsFunc(slices.Concat(runs...), func(run *result.Result) bool { return run.Measured() && has(run, o) }) {
 			r.Objectives = append(r.Objectives, o)
 		}
 	}
+	retries := aboutRetries(axes, slices.Concat(runs...))
 	for i, cell := range cells {
-		row, missing := r.row(cell, runs[i]), repeat-len(runs[i])
+		row, missing := r.row(cell, runs[i], retries), repeat-len(runs[i])
+		row.Dir = CellDir(i)
 		switch {
 		case missing == 0:
 		case len(behind) > 0 && behind[i]:
-			row.note("not run again: it is far behind, or may not be taken")
+			row.note("not run again: its setting is far behind the best, or failed")
 		default:
 			r.LeftOut += missing
 			row.note("%d of %d runs left out", missing, repeat)
@@ -103,12 +116,15 @@ func has(r *result.Result, o Objective) bool {
 }
 
 // row takes the medians of the runs that can be trusted, and notes what speaks against the cell.
-func (r *Report) row(cell Cell, runs []*result.Result) Row {
+func (r *Report) row(cell Cell, runs []*result.Result, retries bool) Row {
 	row := Row{Cell: cell, Medians: make([]*float64, len(r.Objectives)), Notes: []string{}}
 	var measured []*result.Result
 	for _, run := range runs {
 		if run.Measured() {
 			measured = append(measured, run)
+			if !row.Bottleneck.Named() {
+				row.Bottleneck = cmp.Or(run.Bottleneck, row.Bottleneck)
+			}
 		}
 		if run.Verdict != result.Pass {
 			row.note("%s: %s", run.Verdict, cmp.Or(run.FirstError(), run.Sentence()))
@@ -117,6 +133,9 @@ func (r *Report) row(cell Cell, runs []*result.Result) Row {
 		row.failed = row.failed || run.Verdict == result.Fail
 	}
 	row.Runs = len(measured)
+	if retries {
+		row.Retries = retriesOf(measured)
+	}
 	for i, o := range r.Objectives {
 		row.Medians[i] = median(o, measured)
 		if row.Medians[i] == nil && row.Runs > 0 {
@@ -146,8 +165,5 @@ func median(o Objective, runs []*result.Result) *float64 {
 			values = append(values, x)
 		}
 	}
-	if len(values) == 0 {
-		return nil
-	}
-	return result.Number(stats.Median(values))
+	return medianOf(values)
 }

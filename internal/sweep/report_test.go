@@ -110,7 +110,7 @@ func TestWhatIsRecommendedIsGoodUnderEveryCircumstance(t *testing.T) {
 			t.Errorf("cell %d: unbeaten %v", i+1, r.Rows[i].Unbeaten)
 		}
 	}
-	if r := read([]profile.Axis{delay}, measured(500, 10, 1), measured(500, 20, 1)); r.Headline() != "MEASURED  mine: every axis is a circumstance, so there is nothing to choose" {
+	if r := read([]profile.Axis{delay}, measured(500, 10, 1), measured(500, 20, 1)); r.Headline() != "MEASURED  mine: only conditions were varied, so there is no setting to recommend" {
 		t.Error(r.Headline())
 	}
 }
@@ -184,7 +184,7 @@ func TestAFinalistThatMissesWhatIsAskedForIsNotTaken(t *testing.T) {
 		if outcome, cell := r.Outcome(); outcome != row.want || cell != 1 {
 			t.Errorf("%s: %q, cell %d", name, outcome, cell+1)
 		}
-		if said := strings.Join(r.Margin(), "\n"); !strings.Contains(said, "missed what the profile asks for in 1 of 6 runs") {
+		if said := strings.Join(r.Margin(), "\n"); !strings.Contains(said, "failed the profile's checks in 1 of 6 runs") {
 			t.Errorf("%s: %s", name, said)
 		}
 	}
@@ -197,10 +197,11 @@ func TestTheFinalDecides(t *testing.T) {
 		want  Outcome
 		cell  int
 	}{
-		"the best stays it":                   {[]float64{1.4, 1.5, 1.3, 1.6, 1.4, 1.5}, Recommended, 1},
-		"the sweep had it the wrong way":      {[]float64{0.7, 0.6, 0.8, 0.7, 0.9, 0.7}, Recommended, 2},
-		"intervals that overlap":              {[]float64{1.1, 0.9, 1.2, 0.8, 1.1, 1}, Undecided, 1},
-		"so few pairs that chance may be all": {[]float64{1.5, 1.5}, Undecided, 1},
+		"the best stays it":                      {[]float64{1.4, 1.5, 1.3, 1.6, 1.4, 1.5}, Recommended, 1},
+		"the sweep had it the wrong way":         {[]float64{0.7, 0.6, 0.8, 0.7, 0.9, 0.7}, Recommended, 2},
+		"a tie":                                  {[]float64{1.1, 0.9, 1.2, 0.8, 1.1, 1}, Recommended, 1},
+		"noise that may hide a large difference": {[]float64{0.3, 1.6, 0.4, 0.5, 1.5, 0.4}, Undecided, 1},
+		"so few pairs that chance may be all":    {[]float64{1.5, 1.5}, Undecided, 1},
 	} {
 		r := closeRace()
 		final(t, r, row.times...)
@@ -261,7 +262,7 @@ func TestWhatIsFarBehindIsNotRunAgain(t *testing.T) {
 		t.Errorf("behind: %v, want the one that failed alone", got)
 	}
 	again := Read("mine", r.Axes, 2, []Cell{{0}, {1}}, [][]*result.Result{{measured(200, 20, 1)}, {measured(500, 20, 1), measured(500, 20, 1)}}, []bool{true, false})
-	if notes := strings.Join(again.Notes(), "\n"); again.LeftOut != 0 || !strings.Contains(notes, "cell 1: not run again: it is far behind") {
+	if notes := strings.Join(again.Notes(), "\n"); again.LeftOut != 0 || !strings.Contains(notes, "cell 1: not run again: its setting is far behind") {
 		t.Errorf("%d left out, notes %q", again.LeftOut, notes)
 	}
 }
@@ -271,19 +272,17 @@ func TestWhatIsLeftToDoIsSaid(t *testing.T) {
 	t.Parallel()
 	late := func() *result.Result { return fails(result.Fail, 3, "latency_seconds.sojourn.p99<1ms does not hold") }
 	for want, runs := range map[string][]*result.Result{
-		"NONE  mine: with every setting latency_seconds.sojourn.p99<1ms does not hold: ask for less, or vary something else": {late(), late(), late()},
-		"NONE  mine: no setting may be taken under every circumstance that was tried; the notes say why":                     {late(), late(), fails(result.Fail, 4, "2 messages were lost")},
-		"NONE  mine: no run can be trusted; the notes say why":                                                               {fails(result.Invalid, 5, ""), nil, nil},
+		"NONE  mine: with every setting latency_seconds.sojourn.p99<1ms does not hold; relax the requirement, or vary another key": {late(), late(), late()},
+		"NONE  mine: no setting passed under every tested condition; see the notes":                                                {late(), late(), fails(result.Fail, 4, "2 messages were lost")},
+		"NONE  mine: no run is valid; see the notes":                                                                               {fails(result.Invalid, 5, ""), nil, nil},
 	} {
 		if got := read([]profile.Axis{prefetch}, runs...).Headline(); got != want {
 			t.Errorf("%s\nwant %s", got, want)
 		}
 	}
 	for want, change := range map[string]func(best, second *result.Result){
-		", whichever you like":                            func(_, _ *result.Result) {},
-		"; more --pairs may tell":                         func(_, second *result.Result) { second.Latency.Sojourn.P99 *= 1.5 },
-		", of which one misses what the profile asks for": func(best, _ *result.Result) { best.Verdict, best.Run.ExitCode = result.Fail, 3 },
-		", of which one broke a guarantee":                func(best, _ *result.Result) { best.Verdict, best.Run.ExitCode = result.Fail, 4 },
+		", of which one failed the profile's checks": func(best, _ *result.Result) { best.Verdict, best.Run.ExitCode = result.Fail, 3 },
+		", of which one broke a guarantee":           func(best, _ *result.Result) { best.Verdict, best.Run.ExitCode = result.Fail, 4 },
 	} {
 		r := closeRace()
 		var a, b compare.Side
@@ -300,7 +299,7 @@ func TestWhatIsLeftToDoIsSaid(t *testing.T) {
 
 func TestReportsForPeopleAndPrograms(t *testing.T) {
 	t.Parallel()
-	// docs/guide.md shows this answer with its command, so a profile has to take every combination.
+	// docs/sweep.md shows this answer with its command, so a profile has to take every combination.
 	prefetch := profile.Axis{Key: "workers.prefetch", Values: []string{"16", "64", "256"}}
 	concurrency := profile.Axis{Key: "workers.concurrency", Values: []string{"1", "8"}}
 	r := read([]profile.Axis{prefetch, concurrency},
@@ -310,6 +309,8 @@ func TestReportsForPeopleAndPrograms(t *testing.T) {
 	golden.Equal(t, "recommended.json", golden.Written(t, r.JSON))
 	golden.Equal(t, "recommended.csv", golden.Written(t, r.CSV))
 	final(t, r, 1.1, 0.9, 1.2, 0.8, 1.1, 1)
+	golden.Equal(t, "tie.txt", golden.Written(t, r.Text))
+	final(t, r, 1.1, 0.9)
 	golden.Equal(t, "undecided.txt", golden.Written(t, r.Text))
 	golden.Equal(t, "none.txt", golden.Written(t, read([]profile.Axis{prefetch}, fails(result.Fail, 3, "messages.parked==0 does not hold"), nil, fails(result.Invalid, 5, "the generator lagged")).Text))
 }

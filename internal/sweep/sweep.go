@@ -1,13 +1,13 @@
 // Package sweep tries settings against each other: it says which combinations there are and in which order to run them, how long that
-// takes, what their runs say, and which one to take. It runs nothing and is pure.
+// takes, what their runs say, and which one to take. Series is the loop. It makes its runs through a function, so that
+// simulations test the same code as real runs.
 //
 // One weighted sum orders the settings. Those that no other beats are several, and so no answer: the table only marks them.
 // Circumstances count by the worst case, because an average would hide that a setting starves at one distance. The best of
-// many cells is partly the luckiest, so the two best run again with seeds that had no part in choosing them. The third best
-// never does.
+// many cells is partly the luckiest, so the best and one challenger run again with seeds that had no part in choosing them.
 //
 // Invariants: a cell whose runs cannot be trusted, broke a guarantee, or missed what the profile asks for is never recommended, and always
-// listed with the reason; a choice that chance could have made is undecided.
+// listed with the reason; a difference that chance could explain is a tie or undecided, and never a win.
 package sweep
 
 import (

@@ -24,23 +24,25 @@ func (r *Report) Headline() string {
 func (r *Report) answer(outcome Outcome, cell int) string {
 	switch {
 	case outcome == Mapped:
-		return "every axis is a circumstance, so there is nothing to choose"
+		return "only conditions were varied, so there is no setting to recommend"
 	case outcome == None && r.Unmeasured() == len(r.Rows):
-		return "no run can be trusted; the notes say why"
+		return "no run is valid; see the notes"
 	case outcome == None && r.failsEverywhere() != "":
-		return "with every setting " + r.failsEverywhere() + ": ask for less, or vary something else"
+		return "with every setting " + r.failsEverywhere() + "; relax the requirement, or vary another key"
 	case outcome == None:
-		return "no setting may be taken under every circumstance that was tried; the notes say why"
+		return "no setting passed under every tested condition; see the notes"
 	case outcome == Undecided && r.Choice.RunnerUp == nil:
-		return r.chosen(r.Rows[cell].Cell) + " is the only one that was measured and may be taken"
+		return r.chosen(r.Rows[cell].Cell) + " is the only setting that was measured and passed"
 	case outcome == Undecided:
 		return r.between(r.chosen(r.Rows[cell].Cell) + " or " + r.chosen(r.Rows[*r.Choice.RunnerUp].Cell))
+	case r.Choice.Final != nil && r.Choice.Final.Tie != nil:
+		return r.chosen(r.Rows[cell].Cell) + " (a tie with " + r.chosen(r.Rows[r.Choice.Best+*r.Choice.RunnerUp-cell].Cell) + ")"
 	default:
 		return r.chosen(r.Rows[cell].Cell)
 	}
 }
 
-// between says what to do about two settings of which none was found to be the better one.
+// between says why neither of two settings is recommended.
 func (r *Report) between(both string) string {
 	switch f := r.Choice.Final; {
 	case f == nil || f.Pairs == 0 && !f.Broken:
@@ -48,11 +50,9 @@ func (r *Report) between(both string) string {
 	case f.Broken:
 		return both + ", of which one broke a guarantee"
 	case len(f.Missed) > 0:
-		return both + ", of which one misses what the profile asks for"
-	case f.alike:
-		return both + ", whichever you like"
+		return both + ", of which one failed the profile's checks"
 	default:
-		return both + "; more --pairs may tell"
+		return both + "; more --pairs may decide"
 	}
 }
 
@@ -78,13 +78,31 @@ func (r *Report) Text(w io.Writer) error {
 	for _, line := range result.Align(r.Table()) {
 		fmt.Fprintln(&b, line)
 	}
-	fmt.Fprintf(&b, "\n  medians of up to %s; *: no other cell is as good in everything and better in something; !: may not be taken\n", result.Runs(r.Repeat))
+	b.WriteString("\n")
+	for _, line := range r.Legend() {
+		fmt.Fprintf(&b, "  %s\n", line)
+	}
 	result.List(&b, "Notes", r.Notes())
 	_, err := io.WriteString(w, b.String())
 	return err
 }
 
-// Reasons says how the recommended setting fares against the best cell under the same circumstances, where it does worst.
+// Legend explains the table, and those of its marks that occur.
+func (r *Report) Legend() []string {
+	lines := []string{"Each value is from one run."}
+	if r.Repeat > 1 {
+		lines[0] = fmt.Sprintf("Each value is the median of up to %d runs.", r.Repeat)
+	}
+	if r.count(func(row Row) bool { return row.mark() == "*" }) > 0 {
+		lines = append(lines, "* Pareto-optimal: under the same conditions, no other cell is better in one metric without being worse in another.")
+	}
+	if r.Refused() > 0 {
+		lines = append(lines, "! Not eligible: the cell failed, or has no valid run. See the notes.")
+	}
+	return lines
+}
+
+// Reasons says how the recommended setting compares with the best cell under the same conditions, where it does worst.
 func (r *Report) Reasons() []string {
 	outcome, cell := r.Outcome()
 	if outcome != Recommended && outcome != Undecided {
@@ -92,22 +110,25 @@ func (r *Report) Reasons() []string {
 	}
 	options := r.options()
 	taken := options[slices.IndexFunc(options, func(o option) bool { return slices.Contains(o.rows, cell) })]
-	everywhere, worst := "", ""
+	name, everywhere, worst := r.chosen(r.Rows[cell].Cell), "", ""
 	if len(taken.rows) > 1 {
-		everywhere, worst = ", under every circumstance", " under the same circumstances, where it does worst"
+		everywhere, worst = ", under every condition", ", under its worst condition"
 	}
-	var alike, worse []string
+	var alike, lines []string
 	for k, o := range r.Objectives {
 		if o.alike(taken.regrets[k]) {
 			alike = append(alike, fmt.Sprintf("%s (within %.0f %%)", o.Name, 100*o.Alike))
 		} else {
-			worse = append(worse, fmt.Sprintf("%s: %.3g times worse than the best%s", o.Name, taken.regrets[k], worst))
+			lines = append(lines, fmt.Sprintf("In %s, %s is %.3g times worse than the best setting%s.", o.Name, name, taken.regrets[k], worst))
 		}
 	}
 	if len(alike) > 0 {
-		worse = append([]string{"as good as any in " + strings.Join(alike, ", ") + everywhere}, worse...)
+		lines = slices.Insert(lines, 0, name+" matches the best setting in "+strings.Join(alike, ", ")+everywhere+".")
 	}
-	return worse
+	if r.RealTime != "" {
+		lines = append(lines, r.RealTime)
+	}
+	return lines
 }
 
 // Margin says what came of the final.
@@ -116,14 +137,18 @@ func (r *Report) Margin() []string {
 		return nil
 	}
 	first, second, by := r.Rows[r.Choice.Best].Cell, r.Rows[*r.Choice.RunnerUp].Cell, r.Objectives[r.Choice.By]
-	f := r.Choice.Final
+	both, f := r.chosen(first)+" and "+r.chosen(second), r.Choice.Final
 	if f == nil {
-		return []string{"the two best, " + r.chosen(first) + " and " + r.chosen(second) + ", were not run against each other: chance may have put one first"}
+		return []string{"The final between " + both + " was not run, so their order may be chance."}
 	}
 	if f.Pairs == 0 {
-		return append([]string{"no pair of runs of the two best, " + r.chosen(first) + " and " + r.chosen(second) + ", could be trusted: chance may have put one first"}, f.Warnings...)
+		return append([]string{"The final between " + both + " had no valid pair of runs, so their order may be chance."}, f.Warnings...)
 	}
-	words := fmt.Sprintf("in %d pairs of runs with fresh seeds, %s had %s %s against %s", f.Pairs, r.chosen(second), compare.Percent(f.Ratio.Mid-1), by.Name, r.chosen(first))
+	pairs := fmt.Sprintf("%d pairs", f.Pairs)
+	if f.Pairs == 1 {
+		pairs = "1 pair"
+	}
+	words := fmt.Sprintf("Final, %s of runs: %s had %s %s compared with %s", pairs, r.chosen(second), compare.Percent(f.Ratio.Mid-1), by.Name, r.chosen(first))
 	if given := r.given(first); given != "" {
 		words += " at " + given
 	}
@@ -131,9 +156,20 @@ func (r *Report) Margin() []string {
 		words += " (" + f.bounds + ")"
 	}
 	if f.Verdict == compare.Undecided {
-		words += ", which may be chance"
+		words += ". That is not significant"
 	}
-	return append([]string{words}, f.Warnings...)
+	return slices.Concat(r.tieLines(), []string{words + "."}, f.Warnings)
+}
+
+func (r *Report) tieLines() []string {
+	switch tie := r.Choice.Final.Tie; {
+	case tie == nil:
+		return nil
+	case tie.Because == "":
+		return []string{"Tie: the final found no difference, and neither setting is cheaper. The one listed first is recommended."}
+	default:
+		return []string{"Tie: the final found no difference. The cheaper setting is recommended: " + tie.Because + "."}
+	}
 }
 
 // Table returns the cells of the report as text, a row of heads first.
@@ -145,19 +181,43 @@ func (r *Report) Table() [][]string {
 	for _, o := range r.Objectives {
 		head = append(head, o.Name)
 	}
+	if r.Rows[0].Retries != nil {
+		head = append(head, "recovery", "peak returns/s", "parked")
+	}
+	bottlenecks := r.count(func(row Row) bool { return row.Bottleneck != nil }) > 0
+	if bottlenecks {
+		head = append(head, "bottleneck")
+	}
 	rows := [][]string{append(head, "mark")}
 	for i, row := range r.Rows {
 		cells := append([]string{strconv.Itoa(i + 1)}, r.values(row.Cell)...)
 		for k, o := range r.Objectives {
-			text := "-"
-			if x := row.Medians[k]; x != nil {
-				text = o.Text(*x)
-			}
-			cells = append(cells, text)
+			cells = append(cells, orDash(row.Medians[k], o.Text))
+		}
+		if x := row.Retries; x != nil {
+			cells = append(cells, orDash(x.Recovery, result.SpanText), orDash(x.PeakReturns, result.NumberText), orDash(x.Parked, result.NumberText))
+		}
+		if bottlenecks {
+			cells = append(cells, cmp.Or(row.bottleneck(), "-"))
 		}
 		rows = append(rows, append(cells, row.mark()))
 	}
 	return rows
+}
+
+func orDash(x *float64, text func(float64) string) string {
+	if x == nil {
+		return "-"
+	}
+	return text(*x)
+}
+
+// bottleneck returns its name, or "" if the runs have none.
+func (r *Row) bottleneck() string {
+	if r.Bottleneck == nil {
+		return ""
+	}
+	return r.Bottleneck.Name
 }
 
 // mark is "*" for a cell that no other beats, and "!" for one that may not be taken.
@@ -178,9 +238,6 @@ func (r *Report) Notes() (out []string) {
 		for _, note := range row.Notes {
 			out = append(out, fmt.Sprintf("cell %d: %s", i+1, note))
 		}
-	}
-	for _, key := range r.Untried {
-		out = append(out, fmt.Sprintf("the profile's own %s was not tried: add it to --vary to see whether the answer is better than what you have", key))
 	}
 	return out
 }
@@ -209,8 +266,8 @@ func (r *Report) JSON(w io.Writer) error {
 	return e.Encode(a)
 }
 
-// CSV writes a line for each cell, for spreadsheets: its settings, the medians in the units of result.json, how many runs these are of, and
-// whether the cell may be taken and is unbeaten. What has no samples is empty.
+// CSV writes a line for each cell, for spreadsheets: its settings, the medians in the units of result.json, how many runs these are of,
+// whether the cell is eligible and unbeaten, its retries and its bottleneck. What has no samples is empty.
 func (r *Report) CSV(w io.Writer) error {
 	var head []string
 	for _, a := range r.Axes {
@@ -219,10 +276,12 @@ func (r *Report) CSV(w io.Writer) error {
 	for _, o := range r.Objectives {
 		head = append(head, o.Path)
 	}
-	lines := [][]string{append(head, "runs", "eligible", "unbeaten")}
+	lines := [][]string{append(head, "runs", "eligible", "unbeaten", "retry_storm.recovery_seconds", "retry_storm.peak_returns_per_second", "messages.parked", "bottleneck")}
 	for _, row := range r.Rows {
 		line := slices.Concat(r.values(row.Cell), texts(row.Medians))
-		lines = append(lines, append(line, strconv.Itoa(row.Runs), strconv.FormatBool(row.Eligible), strconv.FormatBool(row.Unbeaten)))
+		line = append(line, strconv.Itoa(row.Runs), strconv.FormatBool(row.Eligible), strconv.FormatBool(row.Unbeaten))
+		x := cmp.Or(row.Retries, &Retries{})
+		lines = append(lines, slices.Concat(line, texts([]*float64{x.Recovery, x.PeakReturns, x.Parked}), []string{row.bottleneck()}))
 	}
 	return csv.NewWriter(w).WriteAll(lines)
 }

@@ -59,7 +59,7 @@ func (q *question) search() (*search.Search, error) {
 	if q.outage {
 		return search.ForOutage(search.Outage{Profile: p, Fault: p.Faults[0]}, longestOutage), nil
 	}
-	return search.ForRate(p), nil
+	return search.ForRate(p, search.Fixed{Duration: true}), nil
 }
 
 func databaseStopped(seconds float64) string {

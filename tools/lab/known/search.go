@@ -1,6 +1,7 @@
 package known
 
 import (
+	"context"
 	"math/rand/v2"
 	"time"
 
@@ -34,6 +35,7 @@ func searches() []Question {
 	return []Question{
 		ask("20 ms handlers", searched{16, 20 * time.Millisecond, "lognormal", 0, "[5s]"}),
 		ask("2 s handlers", searched{200, 2 * time.Second, "exponential", 0, "[5s]"}),
+		ask("10 handlers of 630 ms", searched{10, 630 * time.Millisecond, "fixed", 0, "[5s]"}),
 		ask("2 % fail and wait 15 s", searched{16, 20 * time.Millisecond, "lognormal", 0.02, "[15s]"}),
 		ask("20 % fail and wait 2 s", searched{16, 20 * time.Millisecond, "lognormal", 0.2, "[2s]"}),
 	}
@@ -52,7 +54,7 @@ func (s searched) find(source *rand.Rand) (Verdict, int, error) {
 	}
 	limit := s.limit(p)
 	p.Load.Rate = limit * (0.25 + 3.75*source.Float64())
-	asked := search.ForRate(p)
+	asked := search.ForRate(p, search.Fixed{})
 	if err := play(asked, source); err != nil {
 		return Undecided, 0, err
 	}
@@ -62,23 +64,19 @@ func (s searched) find(source *rand.Rand) (Verdict, int, error) {
 	return Right, len(asked.Probes), nil
 }
 
-// play makes the runs that a search asks for, each on a machine that is a little faster or slower.
+// play runs a search on a simulated machine that is a little faster or slower in each run.
 func play(asked *search.Search, source *rand.Rand) error {
-	for at, more := asked.Next(); more; at, more = asked.Next() {
-		try := asked.Try(at)
+	series := search.Series{Searches: []*search.Search{asked}, Run: func(_ context.Context, job search.Job) (*result.Result, *result.Series, error) {
+		try := asked.Try(job.At)
 		try.Seed = source.Uint64()
 		speed := 1 + straysSpeed*source.NormFloat64()
 		forecast, err := plan.Play(try, &plan.Calibration{Database: sim.Same(time.Duration(float64(withDatabase) * speed)), Confirm: time.Millisecond}, 0, simulated)
 		if err != nil {
-			return err
+			return nil, nil, err
 		}
-		probe, err := asked.Judge(whole(try, forecast.Result), seriesOf(try, forecast.Outcome), nil, at)
-		if err != nil {
-			return err
-		}
-		asked.Probes = append(asked.Probes, probe)
-	}
-	return nil
+		return whole(try, forecast.Result), seriesOf(try, forecast.Outcome), nil
+	}}
+	return series.Go(context.Background())
 }
 
 // whole adds to a forecast when its load and its faults began and ended, as a run tells it.

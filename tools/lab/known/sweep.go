@@ -1,12 +1,12 @@
 package known
 
 import (
-	"errors"
+	"context"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 
-	"spillway/internal/compare"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/sweep"
@@ -24,29 +24,32 @@ const (
 )
 
 func sweeps() []Question {
-	ask := func(known string, one, others cell, want sweep.Outcome, least float64) Question {
+	ask := func(known string, one, others cell, least float64) Question {
 		return Question{Verb: "`sweep`", Known: known, Costs: 5, Min: least, Max: 0.02, answer: func(source *rand.Rand) (Verdict, int, error) {
 			best := source.IntN(settings)
-			cells := make([]cell, settings)
-			for i := range cells {
-				cells[i] = others
-			}
+			cells := slices.Repeat([]cell{others}, settings)
 			cells[best] = one
-			outcome, taken, runs, err := choose(source, cells)
-			switch {
-			case outcome == sweep.Undecided && want == sweep.Undecided, outcome == sweep.Recommended && taken == best:
-				return Right, runs, err
-			case outcome == sweep.Recommended && want == sweep.Recommended:
-				return Wrong, runs, err
-			default: // of settings that are alike, none is a wrong one
+			r, runs, err := choose(source, cells)
+			if err != nil {
 				return Undecided, runs, err
+			}
+			outcome, taken := r.Outcome()
+			switch alike := one == others; {
+			case outcome != sweep.Recommended:
+				return Undecided, runs, nil
+			case alike && r.Choice.Final.Tie != nil, !alike && taken == best:
+				return Right, runs, nil
+			case alike: // of settings that are alike, none is a wrong one
+				return Undecided, runs, nil
+			default:
+				return Wrong, runs, nil
 			}
 		}}
 	}
 	return []Question{
-		ask("16 settings get as much done, one with a tenth of the wait", cell{500, 0.1}, cell{500, 1}, sweep.Recommended, 0.95),
-		ask("one of 16 gets 10 % more done", cell{550, 0.1}, cell{500, 0.1}, sweep.Recommended, 0.95),
-		ask("16 settings are alike", cell{500, 0.1}, cell{500, 0.1}, sweep.Undecided, 0.9),
+		ask("16 settings get as much done, one with a tenth of the wait", cell{500, 0.1}, cell{500, 1}, 0.95),
+		ask("one of 16 gets 10 % more done", cell{550, 0.1}, cell{500, 0.1}, 0.95),
+		ask("16 settings are alike, which is a tie", cell{500, 0.1}, cell{500, 0.1}, 0.9),
 	}
 }
 
@@ -57,40 +60,17 @@ func (c cell) run(source *rand.Rand) *result.Result {
 	}
 }
 
-// choose plays a sweep with its final, and returns which cell it takes.
-func choose(source *rand.Rand, truth []cell) (outcome sweep.Outcome, taken, runs int, err error) {
-	axis := profile.Axis{Key: "workers.prefetch"}
-	cells, made := make([]sweep.Cell, len(truth)), make([][]*result.Result, len(truth))
+// choose runs a sweep of simulated cells, and returns its report and the number of its runs.
+func choose(source *rand.Rand, truth []cell) (r *sweep.Report, runs int, err error) {
+	s := sweep.Series{Name: "known", Axes: []profile.Axis{{Key: "workers.prefetch"}}, Repeat: repeats, Pairs: maxFinals, StopEarly: true}
 	for i := range truth {
-		axis.Values, cells[i] = append(axis.Values, strconv.Itoa(i)), sweep.Cell{i}
+		s.Axes[0].Values = append(s.Axes[0].Values, strconv.Itoa(i+1))
+		s.Cells, s.Profiles = append(s.Cells, sweep.Cell{i}), append(s.Profiles, &profile.Profile{})
 	}
-	behind := make([]bool, len(truth))
-	for round := 1; round <= repeats; round++ {
-		for i, c := range truth {
-			if !behind[i] {
-				made[i], runs = append(made[i], c.run(source)), runs+1
-			}
-		}
-		behind = sweep.Read("known", []profile.Axis{axis}, round, cells, made, behind).Behind()
+	s.Run = func(_ context.Context, job sweep.Job) (*result.Result, error) {
+		runs++
+		return truth[job.Cell].run(source), nil
 	}
-	r := sweep.Read("known", []profile.Axis{axis}, repeats, cells, made, behind)
-	var metrics []compare.Metric
-	for _, o := range r.Contested() {
-		metrics = append(metrics, o.Metric())
-	}
-	var a, b compare.Side
-	for pair := 1; pair <= maxFinals; pair++ {
-		a.Runs, b.Runs = append(a.Runs, truth[r.Choice.Best].run(source)), append(b.Runs, truth[*r.Choice.RunnerUp].run(source))
-		runs += 2
-		c, err := compare.Of(a, b, compare.Options{Metrics: metrics, Paired: true})
-		if err != nil && !errors.Is(err, compare.ErrNoUsableRuns) {
-			return "", 0, runs, err
-		}
-		if pair == maxFinals || r.Settled(c) {
-			r.Decide(c)
-			break
-		}
-	}
-	outcome, taken = r.Outcome()
-	return outcome, taken, runs, nil
+	r, err = s.Go(context.Background())
+	return r, runs, err
 }

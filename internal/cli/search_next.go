@@ -1,0 +1,162 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/search"
+	"spillway/internal/secret"
+)
+
+// rerun is a command line that can be varied and printed. Flags from the environment are not part of it, since
+// they still apply to the next command.
+type rerun struct {
+	profile string
+	flags   [][2]string // name and value, with secrets masked
+}
+
+// newRerun returns the flags that were typed, except those that say where the output goes.
+func newRerun(arg string, flags *pflag.FlagSet) rerun {
+	output := pflag.NewFlagSet("", pflag.ContinueOnError)
+	new(exportFlags).register(output)
+	r := rerun{profile: arg}
+	flags.Visit(func(f *pflag.Flag) {
+		if variableFrom(f) != "" || output.Lookup(f.Name) != nil || slices.Contains([]string{"out", "json", "quiet"}, f.Name) {
+			return
+		}
+		values := []string{f.Value.String()}
+		if list, ok := f.Value.(pflag.SliceValue); ok {
+			values = list.GetSlice()
+		}
+		if rates, err := flags.GetFloat64Slice(f.Name); err == nil { // GetSlice pads them with zeros
+			values = nil
+			for _, rate := range rates {
+				values = append(values, plainNumber(rate))
+			}
+		}
+		for _, value := range values {
+			r.flags = append(r.flags, [2]string{f.Name, maskFlag(f.Name, value)})
+		}
+	})
+	return r
+}
+
+func maskFlag(name, value string) string {
+	if key, setting, ok := strings.Cut(value, "="); ok && (name == "set" || name == "vary") {
+		value = key + "=" + profile.RedactedAxes([]profile.Axis{{Key: key, Values: []string{setting}}})[0].Values[0]
+	}
+	return secret.Mask(name, value)
+}
+
+// without returns the command line without some flags.
+func (r rerun) without(names ...string) rerun {
+	r.flags = slices.DeleteFunc(slices.Clone(r.flags), func(f [2]string) bool { return slices.Contains(names, f[0]) })
+	return r
+}
+
+// unset returns it without the --set of some keys.
+func (r rerun) unset(keys ...string) rerun {
+	r.flags = slices.DeleteFunc(slices.Clone(r.flags), func(f [2]string) bool {
+		key, _, _ := strings.Cut(f[1], "=")
+		return f[0] == "set" && slices.Contains(keys, key)
+	})
+	return r
+}
+
+// with returns it with a flag, in place of any earlier value.
+func (r rerun) with(name, value string) rerun {
+	r = r.without(name)
+	r.flags = append(r.flags, [2]string{name, value})
+	return r
+}
+
+// set returns it with settings of the form key=value, in place of earlier ones of the same keys.
+func (r rerun) set(settings ...string) rerun {
+	for _, setting := range settings {
+		key, _, _ := strings.Cut(setting, "=")
+		r = r.unset(key)
+		r.flags = append(r.flags, [2]string{"set", setting})
+	}
+	return r
+}
+
+// command returns it for a subcommand, quoted for a shell.
+func (r rerun) command(subcommand string) string {
+	words := []string{subcommand, r.profile}
+	for _, f := range r.flags {
+		if f[1] == "true" || f[1] == "false" { // a boolean takes no separate value
+			words = append(words, "--"+f[0]+"="+f[1])
+		} else {
+			words = append(words, "--"+f[0], f[1])
+		}
+	}
+	return shellCommand(words...)
+}
+
+func shellCommand(args ...string) string {
+	line := "spillway"
+	for _, arg := range args {
+		line += " " + profile.ShellWord(arg)
+	}
+	return line
+}
+
+// printNextCommand prints a command under the reason for running it.
+func printNextCommand(w io.Writer, why, command string) {
+	fmt.Fprintf(w, "  # %s\n  %s\n", result.Plain(why), result.Plain(command))
+}
+
+// afterSearch returns the commands that follow a search. One that was cut short is continued.
+func afterSearch(s *search.Series, r rerun, f *searchFlags, complete bool) []search.Next {
+	one := s.Searches[len(s.Searches)-1]
+	if !complete || len(one.Probes) == 0 {
+		return []search.Next{{Why: "Continue the search", Command: r.with("out", s.Dir).command("search")}}
+	}
+	if r.profile == stdinArg { // the runs have a copy
+		r.profile = filepath.Join(s.Dir, one.Probes[0].Dir, result.FileProfile)
+	}
+	next := higherLimit(one, r, f)
+	p := one.Try(one.First)
+	if low, _ := one.Answer(); low > 0 && f.asked == forRate && p.Broker == profile.BrokerRabbitMQ && !p.Service.Given() {
+		args := []string{"plan", "--from", s.Dir, "--rate", plainNumber(one.Within(2 * low))}
+		for _, slo := range f.slos {
+			args = append(args, "--slo", slo)
+		}
+		next = append(next, search.Next{Why: "Size the system for twice this rate, or for your own", Command: shellCommand(args...)})
+	}
+	if len(next) > 0 {
+		return next
+	}
+	_, high := one.Answer()
+	failed := max(0, slices.IndexFunc(one.Probes, func(p search.Probe) bool { return p.At == high && !p.Holds }))
+	return []search.Next{{Why: "Look at the run at " + one.Value(one.Probes[failed].At), Command: shellCommand("report", filepath.Join(s.Dir, one.Probes[failed].Dir))}}
+}
+
+// higherLimit returns a search that may get further than this one, if there is any.
+func higherLimit(one *search.Search, r rerun, f *searchFlags) []search.Next {
+	low, high := one.Answer()
+	b, _ := one.Bottleneck()
+	var why string
+	switch unbounded := result.Number(high) == nil; {
+	case one.LongerRuns() > 0:
+		why, r = "Test lower rates with longer runs", r.set("load.duration="+one.LongerRuns().String())
+	case unbounded && f.asked == forOutage:
+		why, r = "Test longer outages", r.with("longest", (2*f.longest).String())
+	case unbounded:
+		why, r = "Test higher rates", r.set("load.rate="+plainNumber(one.Within(2*low)))
+	case b.Named() && len(b.Set) > 0:
+		if why, r = "Search again with the advised setting", r.set(b.Set...); f.asked == forRate {
+			r = r.set("load.rate=" + plainNumber(high))
+		}
+	default:
+		return nil
+	}
+	return []search.Next{{Why: why, Command: r.command("search")}}
+}

@@ -1,0 +1,146 @@
+package search
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"time"
+
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// ErrBroken is returned when a run broke a guarantee.
+var ErrBroken = errors.New("a guarantee broke")
+
+// Series is the runs of one search, or of one search for each of several loads.
+type Series struct {
+	Searches []*Search // at least one
+	SLOs     []profile.Threshold
+	Dir      string // of all runs: by load where there are several, then by value, then numbered
+	// Run makes a run, or reads the stored one.
+	Run func(ctx context.Context, job Job) (*result.Result, *result.Series, error)
+	// Progress is called before each run, and Say after it. Both may be nil.
+	Progress func(step string, done, total int, left time.Duration)
+	Say      func(format string, args ...any)
+
+	runs     int           // so far
+	overhead time.Duration // of these runs, beyond their load
+}
+
+// Job is one run of a series.
+type Job struct {
+	Search *Search
+	At     float64
+	Dir    string // of the run; its parent has all runs of the same profile
+}
+
+// Go runs the searches in turn. Their probes are kept, whatever the error. It returns the first error of Run, or one
+// that wraps ErrBroken or ErrUndecided.
+func (s *Series) Go(ctx context.Context) error {
+	for i, one := range s.Searches {
+		if i > 0 {
+			one.Follow(s.Searches[i-1])
+		}
+		for at, more := one.Next(); more; at, more = one.Next() {
+			s.announce(s.Searches[i:], at)
+			if err := s.probe(ctx, one, at); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// Found reports whether any search found a value that holds.
+func (s *Series) Found() bool {
+	return slices.ContainsFunc(s.Searches, func(one *Search) bool {
+		low, _ := one.Answer()
+		return low > 0
+	})
+}
+
+// announce reports the next run of the first of the remaining searches, with an estimate of the rest.
+func (s *Series) announce(remaining []*Search, at float64) {
+	if s.Progress == nil {
+		return
+	}
+	total, left := s.runs, time.Duration(0)
+	for _, one := range remaining {
+		for _, ahead := range one.Ahead() {
+			total, left = total+1, left+s.estimate(one.Try(ahead))
+		}
+	}
+	one := remaining[0]
+	step := fmt.Sprintf("run %d of about %d: %s", s.runs+1, total, one.Value(at))
+	if q, ok := one.Goal.(Rate); ok && q.duration(at) != q.Profile.Load.Duration {
+		step += fmt.Sprintf(", lengthened to %v", q.duration(at))
+	}
+	s.Progress(step, s.runs, total, left.Round(time.Second))
+}
+
+// defaultOverhead is what a run takes beyond its load, until one was measured: provisioning and the audit.
+const defaultOverhead = 5 * time.Second
+
+// estimate returns how long a run will take.
+func (s *Series) estimate(p *profile.Profile) time.Duration {
+	switch {
+	case s.runs > 0:
+		return lengthOf(p) + s.overhead/time.Duration(s.runs)
+	case p.Workers.Fail.Transient > 0: // messages in retry tiers keep the drain going
+		return lengthOf(p) + defaultOverhead + p.Drain.Timeout
+	default:
+		return lengthOf(p) + defaultOverhead
+	}
+}
+
+func lengthOf(p *profile.Profile) time.Duration { return p.Load.Warmup + p.Load.Duration }
+
+// probe runs a value once more, and adds the outcome to the search.
+func (s *Series) probe(ctx context.Context, one *Search, at float64) error {
+	dir := s.runDir(one, at)
+	r, series, err := s.Run(ctx, Job{Search: one, At: at, Dir: filepath.Join(s.Dir, dir)})
+	if err != nil {
+		return err
+	}
+	if r.BrokeGuarantee() {
+		return fmt.Errorf("at %s %w: see %s", one.Value(at), ErrBroken, filepath.Join(s.Dir, dir))
+	}
+	s.runs++
+	s.overhead += max(0, r.Run.FinishedAt.Sub(r.Run.StartedAt)-lengthOf(one.Try(at)))
+	if handler, longer := one.lengthen(r, at); longer {
+		s.say("%s: handlers take %v, so the search starts again with longer runs", one.Value(at), handler)
+		return nil
+	}
+	p, err := one.Judge(r, series, s.SLOs, at)
+	if err != nil {
+		return fmt.Errorf("at %s: %w", one.Value(at), err)
+	}
+	p.Dir = filepath.ToSlash(dir)
+	one.Probes = append(one.Probes, p)
+	s.say("%s: %s", one.Value(at), one.Verdict(p))
+	return nil
+}
+
+// runDir returns the directory of the next run of a value, relative to s.Dir.
+func (s *Series) runDir(one *Search, at float64) string {
+	dir := plainNumber(at)
+	if q, ok := one.Goal.(Rate); ok && q.measured > 0 {
+		dir += "-longer" // the first run, which was too short, keeps its directory
+	}
+	if len(s.Searches) > 1 {
+		dir = filepath.Join(plainNumber(one.Try(one.First).Load.Rate), dir)
+	}
+	return filepath.Join(dir, fmt.Sprintf("%02d", one.Tries(at)+1))
+}
+
+func plainNumber(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) }
+
+func (s *Series) say(format string, args ...any) {
+	if s.Say != nil {
+		s.Say(format, args...)
+	}
+}

@@ -126,24 +126,22 @@ func (a *app) search(cmd *cobra.Command, arg string, f *searchFlags) error {
 		return err
 	}
 	s := &search.Series{Searches: searches, SLOs: slos, Dir: cmp.Or(f.out, filepath.Join("results", "search-"+newRunID(time.Now())))}
-	if err := checkSearchDir(s.Dir); err != nil {
-		return err
-	}
 	export, err := a.newExporter(cmd.Context(), &f.export, "search")
 	if err != nil {
 		return err
 	}
-	b, err := a.newRunner(cmd.Context(), f.servers, export, f.quiet || f.json, searches[0].Try(searches[0].First))
+	first := searches[0].Try(searches[0].First)
+	b, err := a.newRunner(cmd.Context(), f.servers, export, f.quiet || f.json, first)
 	if err != nil {
 		return err
 	}
 	s.Run, s.Progress, s.Say = b.runProbe, b.panel.progress, b.panel.say
 	verdict := seriesError(cmd.Context(), searchError(s.Go(cmd.Context())), s.Dir)
-	next := afterSearch(s, newRerun(arg, cmd.Flags()), f, verdict == nil)
+	next := afterSearch(s, newRerun(arg, cmd.Flags(), first), f, verdict == nil)
 	if verdict == nil && !s.Found() {
 		verdict = exitWith(result.ExitMissed)
 	}
-	return withWriteError(verdict, errors.Join(b.close(), a.printSearch(s, next, f.json)))
+	return withWriteError(verdict, errors.Join(b.close(), a.printSearch(cmd.Context(), s, next, f.json)))
 }
 
 // fixedLengths returns which lengths of a run the settings give.

@@ -22,8 +22,13 @@ type rerun struct {
 	flags   [][2]string // name and value, with secrets masked
 }
 
-// newRerun returns the flags that were typed, except those that say where the output goes.
-func newRerun(arg string, flags *pflag.FlagSet) rerun {
+// newRerun returns the flags that were typed, except those that say where the output goes. The profiles that
+// they gave show which values are secrets.
+func newRerun(arg string, flags *pflag.FlagSet, profiles ...*profile.Profile) rerun {
+	var secrets secret.Set
+	for _, p := range profiles {
+		p.AddSecrets(&secrets)
+	}
 	output := pflag.NewFlagSet("", pflag.ContinueOnError)
 	new(exportFlags).register(output)
 	r := rerun{profile: arg}
@@ -42,7 +47,7 @@ func newRerun(arg string, flags *pflag.FlagSet) rerun {
 			}
 		}
 		for _, value := range values {
-			r.flags = append(r.flags, [2]string{f.Name, maskFlag(f.Name, value)})
+			r.flags = append(r.flags, [2]string{f.Name, secrets.Redact(maskFlag(f.Name, value))})
 		}
 	})
 	return r
@@ -106,6 +111,15 @@ func shellCommand(args ...string) string {
 		line += " " + profile.ShellWord(arg)
 	}
 	return line
+}
+
+// printResults prints where the runs and the page are, and the heading of the next commands. page may be "".
+func printResults(w io.Writer, dir, page string) {
+	fmt.Fprintf(w, "\nResults: %s\n", result.Plain(dir))
+	if page != "" {
+		fmt.Fprintf(w, "Report:  %s\n", result.Plain(page))
+	}
+	fmt.Fprint(w, "\nNext\n")
 }
 
 // printNextCommand prints a command under the reason for running it.

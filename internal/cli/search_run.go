@@ -2,11 +2,7 @@ package cli
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
-	"io"
-	"os"
 	"path/filepath"
 	"strconv"
 
@@ -77,45 +73,19 @@ func probeSettings(s *search.Search, p *profile.Profile, at float64) string {
 }
 
 // printSearch prints what was found, also after an error, and saves it beside the runs if there are any.
-func (a *app) printSearch(s *search.Series, next []search.Next, asJSON bool) error {
-	answer := s.Report(next)
-	begun := len(s.Searches[0].Probes) > 0
-	var saved error
+func (a *app) printSearch(ctx context.Context, s *search.Series, next []search.Next, asJSON bool) (err error) {
+	answer, page, begun := s.Report(next), "", len(s.Searches[0].Probes) > 0
 	if begun {
-		saved = saveSearch(s.Dir, answer)
+		page, err = saveAnswer(ctx, s.Dir, answer)
 	}
 	if asJSON {
-		return errors.Join(printJSON(a.stdout, answer), saved)
+		return errors.Join(printJSON(a.stdout, answer), err)
 	}
-	err := s.Text(a.stdout)
-	if !begun {
-		return err
-	}
-	fmt.Fprintf(a.stdout, "\nResults: %s\n\nNext\n", result.Plain(s.Dir))
-	for _, n := range next {
-		printNextCommand(a.stdout, n.Why, n.Command)
-	}
-	return errors.Join(err, saved)
-}
-
-const fileSearchAnswer = "answer.json"
-
-func saveSearch(dir string, answer any) error {
-	return writeFile(filepath.Join(dir, fileSearchAnswer), func(w io.Writer) error { return printJSON(w, answer) })
-}
-
-// checkSearchDir refuses a directory in which the answer would overwrite files that are not from a search.
-func checkSearchDir(dir string) error {
-	var stored struct {
-		Command string `json:"command"`
-	}
-	if data, err := os.ReadFile(filepath.Join(dir, fileSearchAnswer)); err == nil && json.Unmarshal(data, &stored) == nil && stored.Command == search.Command {
-		return nil
-	}
-	for _, name := range []string{fileSearchAnswer, result.FileReport} {
-		if _, err := os.Lstat(filepath.Join(dir, name)); err == nil {
-			return environmentError(fmt.Errorf("results directory %s: its %s is not from a search; use another directory with -o", dir, name))
+	if err = errors.Join(s.Text(a.stdout), err); begun {
+		printResults(a.stdout, s.Dir, page)
+		for _, n := range next {
+			printNextCommand(a.stdout, n.Why, n.Command)
 		}
 	}
-	return nil
+	return err
 }

@@ -103,7 +103,7 @@ func (a *app) sweep(cmd *cobra.Command, arg string, f *sweepFlags) error {
 	if err = errors.Join(seriesError(cmd.Context(), err, s.Dir), b.close()); err != nil {
 		return err
 	}
-	r.Next = afterSweep(s, r, newRerun(arg, cmd.Flags()))
+	r.Next = afterSweep(s, r, newRerun(arg, cmd.Flags(), s.Profiles...))
 	return withWriteError(sweepExit(r), a.printSweep(r, s.Dir, f.json))
 }
 
@@ -201,7 +201,7 @@ func notOurs(dir string) error {
 	if _, err := os.Stat(filepath.Join(dir, "cells")); err == nil {
 		return nil
 	}
-	for _, name := range []string{fileSearchAnswer, fileSweep, fileCells, result.FileReport} {
+	for _, name := range []string{report.FileAnswer, fileSweep, fileCells, result.FileReport} {
 		if _, err := os.Lstat(filepath.Join(dir, name)); err == nil {
 			return environmentError(fmt.Errorf("results folder %s: its %s is not from a sweep; it is left alone, so give another folder with -o", dir, name))
 		}
@@ -212,7 +212,7 @@ func notOurs(dir string) error {
 // printSweep prints the report, and writes it into the folder as JSON, as CSV and as a page.
 func (a *app) printSweep(r *sweep.Report, dir string, asJSON bool) error {
 	written := errors.Join(
-		writeFile(filepath.Join(dir, fileSearchAnswer), r.JSON),
+		writeFile(filepath.Join(dir, report.FileAnswer), r.JSON),
 		writeFile(filepath.Join(dir, fileSweep), r.JSON),
 		writeFile(filepath.Join(dir, fileCells), r.CSV),
 		writeFile(filepath.Join(dir, result.FileReport), func(w io.Writer) error { return report.Sweep(w, r) }))
@@ -220,7 +220,7 @@ func (a *app) printSweep(r *sweep.Report, dir string, asJSON bool) error {
 		return errors.Join(r.JSON(a.stdout), written)
 	}
 	err := r.Text(a.stdout)
-	fmt.Fprintf(a.stdout, "\nResults: %s\nReport:  %s\n\nNext\n", result.Plain(dir), result.Plain(filepath.Join(dir, result.FileReport)))
+	printResults(a.stdout, dir, filepath.Join(dir, result.FileReport))
 	for _, n := range r.Next {
 		printNextCommand(a.stdout, n.Why, n.Command)
 	}

@@ -116,7 +116,7 @@ func TestAPlanForAnOutage(t *testing.T) {
 func TestTheGuideShowsAnswersOfTheProgram(t *testing.T) {
 	t.Parallel()
 	page := must.Get(os.ReadFile("../../docs/guide.md"))(t)
-	for _, recorded := range []string{"testdata/outage.txt", "../sweep/testdata/recommended.txt", "../gate/testdata/slowed.txt"} {
+	for _, recorded := range []string{"testdata/outage.txt", "../gate/testdata/slowed.txt"} {
 		answer := must.Get(os.ReadFile(recorded))(t)
 		first, _, _ := strings.Cut(string(answer), "\n")
 		_, after, found := strings.Cut(string(page), "\n    "+first+"\n")

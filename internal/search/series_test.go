@@ -3,6 +3,7 @@ package search_test
 import (
 	"context"
 	"errors"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -124,5 +125,22 @@ func TestBrokenGuaranteeEndsASearch(t *testing.T) {
 	}}
 	if err := s.Go(t.Context()); !errors.Is(err, search.ErrBroken) || !s.Found() {
 		t.Errorf("Go = %v, found %t; want ErrBroken, and the earlier probes kept", err, s.Found())
+	}
+}
+
+// TestDocsShowRecordedAnswer holds the example of docs/search.md to a golden file. The page leaves lines out, and changes none.
+func TestDocsShowRecordedAnswer(t *testing.T) {
+	t.Parallel()
+	page, answer := string(must.Get(os.ReadFile("../../docs/search.md"))(t)), string(must.Get(os.ReadFile("testdata/rates.txt"))(t))
+	first, _, _ := strings.Cut(answer, "\n")
+	_, after, found := strings.Cut(page, "\n    "+first+"\n")
+	if !found {
+		t.Fatalf("the page lacks %q", first)
+	}
+	example, _, _ := strings.Cut(after, "\n\n")
+	for line := range strings.Lines(example) {
+		if text := strings.TrimSpace(line); !strings.Contains(answer, text+"\n") {
+			t.Errorf("the page shows %q, which is not in the answer", text)
+		}
 	}
 }

@@ -2,6 +2,7 @@ package sweep
 
 import (
 	"context"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -110,4 +111,21 @@ func TestRetryTiers(t *testing.T) {
 	s.Profiles[1].Topology = profile.Topology{Tiers: []time.Duration{5 * time.Second, 30 * time.Second}, TimeScale: 0.1}
 	s.Profiles[1].Faults = []profile.Fault{{For: 3 * time.Second}}
 	golden.Equal(t, "tiers.txt", golden.Written(t, must.Get(s.Go(t.Context()))(t).Text))
+}
+
+// TestDocsShowRecordedAnswer holds the example of docs/sweep.md to a golden file. The page leaves lines out, and changes none.
+func TestDocsShowRecordedAnswer(t *testing.T) {
+	t.Parallel()
+	page, answer := string(must.Get(os.ReadFile("../../docs/sweep.md"))(t)), string(must.Get(os.ReadFile("testdata/recommended.txt"))(t))
+	first, _, _ := strings.Cut(answer, "\n")
+	_, after, found := strings.Cut(page, "\n    "+first+"\n")
+	if !found {
+		t.Fatalf("the page lacks %q", first)
+	}
+	example, _, _ := strings.Cut(after, "\n\n")
+	for line := range strings.Lines(example) {
+		if text := strings.TrimSpace(line); !strings.Contains(answer, text+"\n") {
+			t.Errorf("the page shows %q, which is not in the answer", text)
+		}
+	}
 }

@@ -1,0 +1,123 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"spillway/internal/experiment/load"
+	"spillway/internal/must"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/search"
+	"spillway/internal/sweep"
+	"spillway/profiles"
+)
+
+func TestRerunQuotesAndMasks(t *testing.T) {
+	t.Parallel()
+	a := &app{getenv: func(name string) string { return map[string]string{"SPILLWAY_FAULT": "broker.kill"}[name] }}
+	cmd := a.newSearch()
+	must.Do(t, cmd.ParseFlags([]string{
+		"--slo", "messages.parked<1", "--set", "description=it's $HOME", "--set", "workers.count=2", "--rates", "20,30.5", "--prefer-env-login",
+		"--uri", "amqp://app:correct-horse@broker.test/", "--set", "service.env={DB_PASSWORD: battery-staple}", "-o", "out", "--json", "--label", "a=b",
+	}))
+	must.Do(t, a.applyEnvironment(cmd))
+	p := &profile.Profile{}
+	p.Service.Env = map[string]string{"DB_PASSWORD": "battery-staple"}
+	got := newRerun("my profile.yaml", cmd.Flags(), p).set("workers.count=4").command("search")
+	for _, want := range []string{
+		"spillway search 'my profile.yaml' ", " --slo 'messages.parked<1'", ` --set 'description=it'\''s $HOME'`, " --rates 20 --rates 30.5",
+		" --prefer-env-login=true", " --uri amqp://app:xxxxx@broker.test/", " --set workers.count=4",
+	} {
+		if !strings.Contains(got, want) {
+			t.Errorf("%s\nlacks %q", got, want)
+		}
+	}
+	for _, unwanted := range []string{"correct-horse", "battery-staple", "workers.count=2", "--out", "--json", "--label", "--fault"} {
+		if strings.Contains(got, unwanted) {
+			t.Errorf("%s\nhas %q", got, unwanted)
+		}
+	}
+}
+
+func TestAfterSearch(t *testing.T) {
+	t.Parallel()
+	prefetch := &result.Bottleneck{Name: result.BottleneckPrefetch, Set: []string{"workers.prefetch=20"}}
+	for name, tt := range map[string]struct {
+		probes   []search.Probe
+		complete bool
+		want     string
+	}{
+		"a bottleneck": {[]search.Probe{{At: 50, Holds: true}, {At: 52, Bottleneck: prefetch}}, true,
+			"spillway search mine.yaml --set workers.prefetch=20 --set load.rate=52\nspillway plan --from out --rate 100\n"},
+		"runs too short": {[]search.Probe{{At: 20, Behind: true}}, true, "spillway search mine.yaml --set load.duration=40s\n"},
+		"nothing holds":  {[]search.Probe{{At: 40, Dir: "40/01"}, {At: 20, Dir: "20/01"}}, true, "spillway report out/20/01\n"},
+		"interrupted":    {[]search.Probe{{At: 50, Holds: true}}, false, "spillway search mine.yaml --out out\n"},
+	} {
+		p := &profile.Profile{Broker: profile.BrokerRabbitMQ, Load: profile.Load{Rate: 50, Duration: 10 * time.Second}}
+		one := search.ForRate(p, search.Fixed{Duration: true})
+		one.Probes = tt.probes
+		var got strings.Builder
+		for _, n := range afterSearch(&search.Series{Searches: []*search.Search{one}, Dir: "out"}, rerun{profile: "mine.yaml"}, &searchFlags{asked: forRate}, tt.complete) {
+			got.WriteString(n.Command + "\n")
+		}
+		if got.String() != tt.want {
+			t.Errorf("%s:\n%swant\n%s", name, &got, tt.want)
+		}
+	}
+}
+
+func TestAfterSweep(t *testing.T) {
+	t.Parallel()
+	second := 1
+	for name, tt := range map[string]struct {
+		final sweep.Final
+		want  string
+	}{
+		"a tie":         {sweep.Final{Pairs: 6, Tie: &sweep.Tie{Cheaper: 1}}, "spillway search mine.yaml --set load.rate=90 --set 'topology.tiers=[1s, 5s]'"},
+		"too few pairs": {sweep.Final{Pairs: 2}, "spillway sweep mine.yaml --set load.rate=90 --set load.duration=4s --out out --pairs 8"},
+	} {
+		s := &sweep.Series{Dir: "out", Pairs: 2, Profiles: []*profile.Profile{{}, {}}}
+		report := &sweep.Report{
+			Axes:   []profile.Axis{{Key: "topology.tiers", Values: []string{"[1s]", "[1s, 5s]"}}},
+			Rows:   []sweep.Row{{Cell: sweep.Cell{0}, Runs: 1}, {Cell: sweep.Cell{1}, Runs: 1}},
+			Choice: &sweep.Choice{RunnerUp: &second, Final: &tt.final},
+		}
+		typed := rerun{profile: "mine.yaml"}.with("pairs", "2").set("load.rate=90", "load.duration=4s")
+		if got := afterSweep(s, report, typed)[0].Command; got != tt.want {
+			t.Errorf("%s: %s\nwant %s", name, got, tt.want)
+		}
+	}
+}
+
+func TestSearchKeepsGivenDuration(t *testing.T) {
+	t.Parallel()
+	source := must.Get(profiles.Resolve("tune-prefetch"))(t)
+	for set, want := range map[string]time.Duration{"workers.count=4": 10 * time.Second, "load.duration=8s": 8 * time.Second} {
+		all := must.Get((&app{files: load.Files{}}).searches(&searchFlags{asked: forRate, sets: []string{set}}, source))(t)
+		if got := all[0].Try(280).Load.Duration; got != want {
+			t.Errorf("--set %s: load.duration = %v, want %v", set, got, want)
+		}
+	}
+	if code, _, errs := runVerb(t, "", "search", "tune-prefetch", "--set", "load.duration=5s"); code != result.ExitUsage || !strings.Contains(errs, "a search needs 8s or more") {
+		t.Errorf("exit %d with %q", code, errs)
+	}
+}
+
+// TestRetryTiersResumeReleasedDirectory has the profile of both releases, whose tiers were a tenth as long.
+func TestRetryTiersResumeReleasedDirectory(t *testing.T) {
+	t.Parallel()
+	a := &app{stdout: t.Output(), stderr: t.Output(), getenv: func(string) string { return "" }, files: load.Files{}}
+	for _, vary := range [][]string{nil, {"topology.tiers=[200ms],[2s]"}} {
+		f := sweepFlags{vary: vary, pairs: 1}
+		released := must.Get(a.planSweep(a.newSweep(), "testdata/releases/tune-retry-tiers.yaml", &f))(t)
+		for i, p := range must.Get(a.planSweep(a.newSweep(), "tune-retry-tiers", &f))(t).Profiles {
+			dir := t.TempDir()
+			must.Get(claim(a, dir, released.Profiles[i]))(t)
+			if _, err := claim(a, dir, cellForms(p)...); err != nil {
+				t.Errorf("--vary %v, cell %d: %v", vary, i+1, err)
+			}
+		}
+	}
+}

@@ -254,10 +254,12 @@ linters:
           allow:
             - $gostd
             - github.com/nats-io/nats.go
+            - github.com/nats-io/nkeys
             - spillway/internal/address$
             - spillway/internal/broker$
             - spillway/internal/broker/admin$
             - spillway/internal/envelope$
+            - spillway/internal/intake$
             - spillway/internal/rawio$
             - spillway/internal/topology$
         kafka: # the same for Kafka

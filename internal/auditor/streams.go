@@ -1,9 +1,12 @@
 package auditor
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,13 +18,7 @@ import (
 // readStreams notes which messages lie in the streams of NATS JetStream, and leaves them there. A message stays in its stream until it is acked, and
 // can be read whoever has it, so none is held back.
 func (b book) readStreams(ctx context.Context, r Run) (held int64, err error) {
-	options := nats.Options{Url: r.NATS, Name: "spillway auditor", TLSConfig: r.TLS, Timeout: readTimeout, IgnoreDiscoveredServers: true}
-	if r.Credentials != "" {
-		if err := nats.UserCredentials(r.Credentials)(&options); err != nil {
-			return 0, err
-		}
-	}
-	conn, err := options.Connect()
+	conn, err := connectToNATS(r)
 	if err != nil {
 		return 0, err
 	}
@@ -37,6 +34,40 @@ func (b book) readStreams(ctx context.Context, r Run) (held int64, err error) {
 		}
 	}
 	return 0, all.Err()
+}
+
+func connectToNATS(r Run) (*nats.Conn, error) {
+	at, err := url.Parse(r.NATS)
+	if err != nil {
+		return nil, errors.New("invalid NATS address") // the parser's error has the password
+	}
+	options := []nats.Option{nats.Name("spillway auditor"), nats.Timeout(readTimeout), nats.NoReconnect(), nats.IgnoreDiscoveredServers()}
+	if r.TLS != nil {
+		options = append(options, nats.Secure(r.TLS))
+	}
+	if at.Query().Get("tls_first") == "true" {
+		options = append(options, nats.TLSHandshakeFirst())
+	}
+	if password, _ := at.User.Password(); at.User != nil && password == "" { // a token
+		at.User = url.User(at.User.Username())
+	}
+	if r.Credentials != "" {
+		login, err := credentialsOf(r.Credentials)
+		if err != nil {
+			return nil, err
+		}
+		at.User, options = nil, append(options, login)
+	}
+	return nats.Connect(at.String(), options...)
+}
+
+// credentialsOf reads a .creds file or an nkey seed.
+func credentialsOf(file string) (nats.Option, error) {
+	text, err := os.ReadFile(file)
+	if err != nil || bytes.Contains(text, []byte("JWT")) && bytes.Contains(text, []byte("---")) {
+		return nats.UserCredentialBytes(text), err
+	}
+	return nats.NkeyOptionFromSeed(file)
 }
 
 // readStream reads one message after the other. What moves meanwhile, since its delay is over, comes again at the end.

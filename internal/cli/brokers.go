@@ -129,10 +129,10 @@ func (f *serverFlags) openGiven(a open.Address) (admin.Broker, error) {
 	return nil, usageError(fmt.Errorf("%s: %w", place, err))
 }
 
-// tlsPlaces names where the files for TLS were given; "" for nowhere but in an address.
+// tlsPlaces names where the TLS settings were given; "" for nowhere but in an address.
 func (f *serverFlags) tlsPlaces() string {
 	var places []string
-	for _, one := range [][2]string{{"tls-ca", f.tls.CAFile}, {"tls-cert", f.tls.CertFile}, {"tls-key", f.tls.KeyFile}} {
+	for _, one := range [][2]string{{"tls-ca", f.tls.CAFile}, {"tls-cert", f.tls.CertFile}, {"tls-key", f.tls.KeyFile}, {"tls-server-name", f.tls.ServerName}} {
 		if one[1] != "" {
 			places = append(places, f.place(one[0]))
 		}

@@ -57,7 +57,7 @@ func (f *serverFlags) registerGiven(flags *pflag.FlagSet) {
 	flags.StringVar(&f.username, "username", "", "broker user, in place of the one in --uri")
 	flags.StringVar(&f.passwordFile, "password-file", "", "file with the broker password ($SPILLWAY_PASSWORD holds the password itself)")
 	flags.BoolVar(&f.preferEnvLogin, "prefer-env-login", false, "use $SPILLWAY_USERNAME and $SPILLWAY_PASSWORD even if --uri has a login")
-	flags.StringVar(&f.credentials, "credentials", "", "file with the login of a NATS user (.creds), in place of user and password")
+	flags.StringVar(&f.credentials, "credentials", "", ".creds file or nkey seed of a NATS user, in place of user and password")
 	flags.StringVar(&f.tls.CAFile, "tls-ca", "", "certificate authority of the broker (PEM file)")
 	flags.StringVar(&f.tls.CertFile, "tls-cert", "", "client certificate for the broker (PEM file)")
 	flags.StringVar(&f.tls.KeyFile, "tls-key", "", "its key (PEM file)")
@@ -192,6 +192,9 @@ func (a *app) given(f serverFlags, p *profile.Profile) (experiment.Servers, erro
 		return experiment.Servers{}, err
 	}
 	s := experiment.Servers{Broker: open.Address{Broker: p.Broker}, Postgres: f.postgres}
+	if len(f.uris) == 0 && slices.ContainsFunc([]string{"tls-ca", "tls-cert", "tls-key", "tls-server-name"}, f.typed) {
+		return s, usageError(fmt.Errorf("%w: %s: spillway's own servers have no TLS; give your broker's address with --uri", errFlag, f.tlsPlaces()))
+	}
 	if len(f.uris) == 0 { // then name and password are for a broker that is not used
 		return s, nil
 	}

@@ -24,7 +24,7 @@ var listeningOn = regexp.MustCompile(`Listening on.*address=(127\.0\.0\.1:\d+)`)
 
 func prometheusProgram(t *testing.T) string {
 	t.Helper()
-	return must.Get(stack.PrometheusProgram(suite.servers.Source, suite.servers.Root))(t)
+	return must.Get(stack.Program(suite.servers.Source, suite.servers.Root, stack.Prometheus))(t)
 }
 
 // startReceiver starts a Prometheus that scrapes nothing.

@@ -29,6 +29,7 @@ type Profile struct {
 	Retry       Retry             `yaml:"retry"`
 	Order       Order             `yaml:"order"`
 	Topology    Topology          `yaml:"topology"`
+	JetStream   JetStream         `yaml:"jetstream"`
 	Kafka       Kafka             `yaml:"kafka"`
 	Network     Network           `yaml:"network"`
 	Drain       Drain             `yaml:"drain"`
@@ -284,6 +285,13 @@ type Kafka struct {
 	Replicas    int           `yaml:"replicas"`     // brokers that have each message; default 1
 	MinReplicas int           `yaml:"min_replicas"` // of these, that must have it before it is confirmed; default 1
 	Retention   time.Duration `yaml:"retention"`    // after which messages are removed, read or not; 0 (default) is never
+}
+
+// JetStream is how streams and consumers are made, where the broker is that.
+type JetStream struct {
+	MaxBytes      int64 `yaml:"max_bytes"`       // of each stream; 0 (default) is no limit, unless the account requires one
+	MaxAckPending int   `yaml:"max_ack_pending"` // of the work queue; 0 (default) is no limit
+	MaxDeliver    bool  `yaml:"max_deliver"`     // the server enforces topology.delivery_limit; default false
 }
 
 // Network is how far away the servers are, over the whole run.

@@ -118,10 +118,3 @@ func exchangesRefuse(j *ruleContext, title string) []refusal {
 			FaultParkingUnavailable + " has kept them from; want publish, or workers.processes 0"},
 	}
 }
-
-func jetStreamRefuses(j *ruleContext) []refusal {
-	t := &j.Topology
-	return append(exchangesRefuse(j, "NATS JetStream"), []refusal{
-		{"topology.max_length", t.MaxLength > 0 && t.Copies(), "a stream of NATS JetStream with retry tiers has no limit; set topology.strategy to " + StrategyDelayedRetry},
-	}...)
-}

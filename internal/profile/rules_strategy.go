@@ -13,6 +13,7 @@ const (
 	StrategyRequeue      = "requeue"
 	StrategySleep        = "sleep"
 	StrategyMessageTTL   = "message-ttl"
+	StrategyBackoff      = "backoff"
 	// StrategyDelayedExchange is known by name and refused.
 	StrategyDelayedExchange = "delayed-exchange"
 )

@@ -238,11 +238,12 @@ const (
 
 // Codes of findings that other packages look for.
 const (
-	CodeExpectation = "expectation" // the account is not what the profile expects
-	CodeThreshold   = "threshold"
-	CodeInterrupted = "interrupted"
-	CodeFellBehind  = "fell-behind"
-	CodeAuditor     = "auditor" // what a second account of the run says of it
+	CodeExpectation  = "expectation" // the account is not what the profile expects
+	CodeThreshold    = "threshold"
+	CodeInterrupted  = "interrupted"
+	CodeFellBehind   = "fell-behind"
+	CodeDisconnected = "disconnected" // connections ended without a fault
+	CodeAuditor      = "auditor"      // what a second account of the run says of it
 )
 
 // Finding is one thing that a reader should know.

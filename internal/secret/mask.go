@@ -31,6 +31,8 @@ type position struct {
 var positions = []position{
 	// scheme://user:password@host. A password may have a raw @ or /, but host:8080/a@b is a port and a path.
 	{[]string{"@"}, regexp.MustCompile(`://[^\s:/@"'\[]*:(?:\d+[/?#]|([^\s"@]+(?:@[^\s"'/,;?&@]*)*)@)`)},
+	// nats://token@host
+	{[]string{"nats://", "tls://"}, regexp.MustCompile(`(?i)(?:^|[^\w+])(?:nats|tls)://([^\s:/@"']+)@`)},
 	// user:password@tcp(host), as Go's MySQL driver has it.
 	{[]string{"@tcp("}, regexp.MustCompile(`\w:([^\s"']+)@tcp\(`)},
 	// name=value in a query, a connection string or a flag.

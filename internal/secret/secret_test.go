@@ -19,6 +19,7 @@ func TestMask(t *testing.T) {
 	t.Parallel()
 	for _, row := range []struct{ name, text, want string }{
 		{"", "mysql://app:hunter2@db:3306/app", "mysql://app:xxxxx@db:3306/app"},
+		{"", "--uri=nats://hunter2@a:4222,tls://hunter2@b", "--uri=nats://xxxxx@a:4222,tls://xxxxx@b"},
 		{"", "redis://:hunter2@cache", "redis://:xxxxx@cache"},
 		{"", "postgres://app:a@b@db/app", "postgres://app:xxxxx@db/app"},
 		{"", "postgres://app:ab/cd+e=@db/app", "postgres://app:xxxxx@db/app"},
@@ -49,7 +50,7 @@ func TestMask(t *testing.T) {
 func TestMaskLeavesWhatIsNoSecret(t *testing.T) {
 	t.Parallel()
 	for _, row := range [][2]string{
-		{"", "http://host:8080/users/ann@example.org"}, {"", "amqp://guest@localhost:5672/"}, {"", "http://[::1]:80/@x"},
+		{"", "http://host:8080/users/ann@example.org"}, {"", "amqp://guest@localhost:5672/"}, {"", "http://[::1]:80/@x"}, {"", "kafka+tls://app@host"},
 		{"", "amqp://{{amqp_user}}:{{amqp_password}}@{{amqp_host}}"}, {"", `mysql://app:{{env "DB"}}@db`}, {"", `password={{env "DB"}}`},
 		{"DB_PASSWORD", "{{postgres_password}}"}, {"DB_PASSWORD", ""}, {"TOKEN_TTL", "60"}, {"ROUTING_KEY", "orders"}, {"BYPASS", "1"}, {"PWD", "/srv"},
 		{"VERIFY_SIGNATURE", "false"}, {"", "--use-token=True"}, {"", "psql --no-password --file a.sql"}, {"", "migrate --password-file secret.txt"},

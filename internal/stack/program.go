@@ -1,14 +1,14 @@
 package stack
 
-// PrometheusProgram returns the path of the Prometheus that a stack would start, for callers that
-// need one with other flags. promtool is in the same directory. It installs nothing.
-func PrometheusProgram(source Source, root string) (string, error) {
-	l, err := locate(Options{Services: []string{Prometheus}, Source: source, Root: root})
+// Program returns the path of the server program that a stack would start for a service, for callers that need one with other settings. promtool is in
+// the directory of prometheus. It installs nothing.
+func Program(source Source, root, service string) (string, error) {
+	l, err := locate(Options{Services: []string{service}, Source: source, Root: root})
 	if err != nil {
 		return "", err
 	}
 	if l.pending() {
 		return "", ErrNoServers
 	}
-	return l.programs["prometheus"], nil
+	return l.programs[requirements[service].programs[0]], nil
 }

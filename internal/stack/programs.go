@@ -25,7 +25,7 @@ var requirements = map[string]requirement{
 	RabbitMQ:   {"rabbitmq-server (>= 4.3)", []string{"rabbitmq-server", "erl", "epmd"}},
 	PostgreSQL: {"postgresql (>= 18)", []string{"postgres", "initdb"}},
 	Prometheus: {"prometheus (>= 3)", []string{"prometheus"}},
-	JetStream:  {"nats-server (>= 2.11)", []string{"nats-server"}},
+	JetStream:  {"nats-server (>= 2.12)", []string{"nats-server"}},
 	Kafka:      java,
 	SQS:        java,
 }

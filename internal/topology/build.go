@@ -181,6 +181,7 @@ func (b *builder) workSettings(p *Plan) map[string]any {
 	}
 	b.putDeliveryLimit(s, b.settings.DeliveryLimit)
 	b.putDelayedRetry(s, p)
+	b.putBackoff(s, p)
 	if t := b.settings.ConsumerTimeout; t > 0 {
 		s[keyConsumerTimeout] = t.Milliseconds()
 	}

@@ -1,6 +1,9 @@
 package topology
 
-import "time"
+import (
+	"strings"
+	"time"
+)
 
 // What is intended for a queue stands under RabbitMQ's names, in plans that were stored too. These methods say what it means, for brokers
 // that have other names for it.
@@ -38,6 +41,16 @@ func (q *Queue) SingleActive() bool { return q.Intended[keySingleActive] == true
 func (q *Queue) DelayedRetry() (kind string, least, most time.Duration) {
 	kind, _ = q.Intended[keyDelayedRetryType].(string)
 	return kind, q.milliseconds(keyDelayedRetryMin), q.milliseconds(keyDelayedRetryMax)
+}
+
+// Backoff returns how long each delivery of a message may stay unacked before the next; nil with another strategy.
+func (q *Queue) Backoff() (delays []time.Duration) {
+	list, _ := q.Intended[keyBackoff].(string)
+	for text := range strings.FieldsSeq(list) {
+		delay, _ := time.ParseDuration(text) // putBackoff wrote it
+		delays = append(delays, delay)
+	}
+	return delays
 }
 
 // ReturnedTooOften reports whether a message has come back more often than the queue allows.

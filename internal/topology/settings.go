@@ -55,7 +55,7 @@ type Settings struct {
 	QueueType string
 	// Subscriber adds a queue of another service to the orders exchange.
 	Subscriber bool
-	// Strategy is how a failed message comes back: TTLTiers, DelayedRetry, Requeue, Sleep or MessageTTL; "" is TTLTiers.
+	// Strategy is how a failed message comes back: TTLTiers, DelayedRetry, Requeue, Sleep, MessageTTL or Backoff; "" is TTLTiers.
 	Strategy string
 	// DelayedRetryType is of DelayedRetry, which returns it delays: DelayAll, DelayFailed or DelayReturned.
 	DelayedRetryType string

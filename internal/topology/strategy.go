@@ -15,10 +15,13 @@ const (
 	Requeue      = "requeue"       // it is returned, and comes again at once
 	Sleep        = "sleep"         // the handler holds it for the delay, then returns it
 	MessageTTL   = "message-ttl"   // a copy waits in one queue for all delays, with the delay as its own TTL
+	Backoff      = "backoff"       // it is left unacked, and the broker redelivers it after the tier's delay (BackOff of NATS JetStream)
 )
 
 // Strategies returns every strategy, in the order in which they are reported.
-func Strategies() []string { return []string{TTLTiers, DelayedRetry, Requeue, Sleep, MessageTTL} }
+func Strategies() []string {
+	return []string{TTLTiers, DelayedRetry, Requeue, Sleep, MessageTTL, Backoff}
+}
 
 // Types of delayed retry: which returns wait. A return counts as failed when it raises the delivery count: a reject or a lost
 // channel does, a nack does not (RabbitMQ 4.3).
@@ -83,7 +86,7 @@ func (b *builder) tierQueues(nominal time.Duration) []TierQueue {
 
 func (b *builder) tierQueue(key string, shard int, delay time.Duration) TierQueue {
 	switch {
-	case b.settings.strategy() == Sleep:
+	case b.settings.strategy() == Sleep, b.settings.strategy() == Backoff:
 		return TierQueue{Delay: delay}
 	case b.settings.strategy() == MessageTTL:
 		key = sharedKey
@@ -91,6 +94,21 @@ func (b *builder) tierQueue(key string, shard int, delay time.Duration) TierQueu
 		key += "." + shardName(shard)
 	}
 	return TierQueue{Queue: b.name(retryExchange) + "." + key, RoutingKey: key, Delay: delay}
+}
+
+// keyBackoff is the setting of a work queue with strategy Backoff: its delays, such as "1s 10s".
+const keyBackoff = "backoff"
+
+// putBackoff gives the work queue the delay of each tier.
+func (b *builder) putBackoff(s map[string]any, p *Plan) {
+	if b.settings.strategy() != Backoff {
+		return
+	}
+	var delays []string
+	for _, tier := range p.Tiers {
+		delays = append(delays, tier.Queues[0].Delay.String())
+	}
+	s[keyBackoff] = strings.Join(delays, " ")
 }
 
 // putDelayedRetry lets the broker hold back what is returned to the work queue.

@@ -9,7 +9,7 @@ import (
 )
 
 // TLS says how to trust the broker and how to be trusted by it. The zero value trusts the system's roots, shows no
-// certificate, and expects the host name of the URI. Addresses without TLS do not use it.
+// certificate, and expects the host name of the URI.
 type TLS struct {
 	CAFile     string // PEM; replaces the system's roots
 	CertFile   string // PEM; client certificate, together with KeyFile
@@ -19,6 +19,9 @@ type TLS struct {
 
 // ErrBadTLS is returned for files that cannot be read or hold no certificate.
 var ErrBadTLS = errors.New("the TLS settings are wrong")
+
+// Given reports whether any setting differs from the default.
+func (t TLS) Given() bool { return t != TLS{} }
 
 // Load reads the files. The result is to be cloned for each connection.
 func (t TLS) Load() (*tls.Config, error) {

@@ -12,7 +12,7 @@ import (
 
 // ErrBadURI is returned for text that is not the address of a NATS server. The text itself is never part of the error: it may hold a
 // password in a place where no parser can find it.
-var ErrBadURI = errors.New("not the address of a NATS server: want nats://user:password@host:port or tls://...; " + address.Hint)
+var ErrBadURI = errors.New("not the address of a NATS server: want nats://user:password@host:port, or tls://host:port with the option ?tls_first=true; " + address.Hint)
 
 const (
 	schemePlain = "nats"
@@ -24,17 +24,37 @@ const (
 type endpoint struct {
 	scheme, host, port string
 	username, password string
+	token              string      // in place of both
 	secure             *tls.Config // nil for a plain one
+	tlsFirst           bool        // the TLS handshake precedes the server's INFO
 }
 
 func parseEndpoint(text string) (endpoint, error) {
 	u, err := url.Parse(text)
-	if err != nil || address.Torn(text) || u.Scheme != schemePlain && u.Scheme != schemeTLS || u.Hostname() == "" || u.Path != "" && u.Path != "/" || u.RawQuery != "" {
+	if err != nil || address.Torn(text) || u.Scheme != schemePlain && u.Scheme != schemeTLS || u.Hostname() == "" || u.Path != "" && u.Path != "/" {
 		return endpoint{}, ErrBadURI // not wrapped: the parser quotes its input
 	}
 	e := endpoint{scheme: u.Scheme, host: u.Hostname(), port: cmp.Or(u.Port(), defaultPort), username: u.User.Username()}
 	e.password, _ = u.User.Password()
+	switch u.RawQuery {
+	case "", "tls_first=false":
+	case "tls_first=true":
+		e.scheme, e.tlsFirst = schemeTLS, true
+	default:
+		return endpoint{}, ErrBadURI
+	}
 	return e, nil
+}
+
+// setLogin replaces the login of the address. A password without a user is a token. So is a name alone in the address, as in the NATS clients.
+func (e *endpoint) setLogin(username, password string) {
+	e.username, e.password = cmp.Or(username, e.username), cmp.Or(password, e.password)
+	switch {
+	case e.username == "":
+		e.token, e.password = e.password, ""
+	case e.password == "" && username == "":
+		e.token = e.username
+	}
 }
 
 // String returns the address without user and password.

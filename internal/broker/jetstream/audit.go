@@ -21,9 +21,9 @@ const (
 	auditBytes = 8 << 20
 )
 
-// Read implements admin.Site. A message stays in its stream until it is acked, whoever holds it, so everything can be read, and nobody needs to
-// be asked what is missing. Streams are read from their beginning: what is moved meanwhile, by the end of a delay, comes again at the end.
-func (s *site) Read(ctx context.Context, queues []string, _ func(map[string][]admin.Stored) bool) (admin.Contents, error) {
+// Read implements admin.Site. A message stays in its stream until it is acked, whoever holds it, so everything can be read.
+// Streams are read from their beginning: what is moved meanwhile, by the end of a delay, comes again at the end.
+func (s *site) Read(ctx context.Context, queues []string, missing func(map[string][]admin.Stored) bool) (admin.Contents, error) {
 	c, api, err := s.client.open(ctx)
 	if err != nil {
 		return admin.Contents{}, err
@@ -47,6 +47,9 @@ func (s *site) Read(ctx context.Context, queues []string, _ func(map[string][]ad
 		if err := r.read(ctx, stream); err != nil {
 			return admin.Contents{}, fmt.Errorf("audit: %w", err)
 		}
+	}
+	if err := checkNoDiscard(ctx, c, api, s.Scope()); err != nil && missing != nil && missing(r.found) {
+		return admin.Contents{}, fmt.Errorf("audit: %w", err)
 	}
 	return admin.Contents{Found: r.found}, nil
 }

@@ -27,6 +27,10 @@ const Product = "NATS JetStream"
 type Options struct {
 	Lease    time.Duration // 0 is DefaultLease
 	Replicas int           // servers that have each stream; 0 is 1
+	MaxBytes int64         // of each stream; 0 is no limit, unless the account requires one
+
+	MaxAckPending int  // of the work queue's consumer; 0 is no limit
+	MaxDeliver    bool // the server enforces the work queue's delivery limit, and not the workers
 }
 
 // Broker is one NATS server or cluster behind the control port.
@@ -61,13 +65,16 @@ func (b *Broker) About(ctx context.Context) (product, version string, err error)
 	if err != nil {
 		return "", "", err
 	}
+	if err := checkVersion(c); err != nil {
+		return "", "", err
+	}
 	if _, err := retryInCluster(ctx, c, api.AccountInfo); err != nil {
 		return "", "", apiError(c, "ask for the account", err)
 	}
 	return Product, c.ConnectedServerVersion(), nil
 }
 
-// Plan implements admin.Broker. What depends on the version is found when the streams are made.
+// Plan implements admin.Broker.
 func (*Broker) Plan(_ string, s topology.Settings) (*topology.Plan, error) {
 	plan, err := topology.Build(s)
 	if err == nil {

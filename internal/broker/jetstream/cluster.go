@@ -171,7 +171,7 @@ func ackedIn(ctx context.Context, c *connection, api jetstream.JetStream, q *que
 		return 0, nil
 	}
 	there, err := q.look(ctx, c, api)
-	if err != nil {
+	if err != nil || there.Config.MaxDeliver > 0 { // the floor also passes messages that have reached MaxDeliver
 		return 0, err
 	}
 	return there.AckFloor.Stream, nil

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -34,22 +35,36 @@ func (d *Driver) connect(ctx context.Context, name string) (*connection, error) 
 	return broker.FirstOf(ctx, d.endpoints, d.next, func(e endpoint) (*connection, error) { return d.connectTo(ctx, e, name) })
 }
 
-// connectTo logs in. The context bounds it by closing the socket.
+// connectTo logs in. A name alone in the address is a token, or else a user without a password.
 func (d *Driver) connectTo(ctx context.Context, e endpoint, name string) (*connection, error) {
+	c, err := d.logIn(ctx, e, name)
+	if errors.Is(err, broker.ErrLoginRefused) && e.token != "" && e.username != "" {
+		e.token = ""
+		return d.logIn(ctx, e, name)
+	}
+	return c, err
+}
+
+// logIn makes one attempt. The context bounds it by closing the socket.
+func (d *Driver) logIn(ctx context.Context, e endpoint, name string) (*connection, error) {
 	ctx, cancel := context.WithTimeout(ctx, d.config.DialTimeout)
 	defer cancel()
 	c := &connection{at: e, bound: d.config.DialTimeout, silence: d.config.Heartbeat * 3 / 2, closed: make(chan struct{})}
 	options := nats.Options{ // what is not named is off, reconnecting above all
-		TLSConfig: e.secure, Url: e.String(), Name: name, User: e.username, Password: e.password, Timeout: d.config.DialTimeout,
+		TLSConfig: e.secure, TLSHandshakeFirst: e.tlsFirst, Url: e.String(), Name: name, Timeout: d.config.DialTimeout,
 		PingInterval: c.silence / 3, MaxPingsOut: 2, FlusherTimeout: c.silence,
 		IgnoreDiscoveredServers: true, SkipHostLookup: true,
 		CustomDialer: dialer(func(network, address string) (net.Conn, error) { return c.dial(ctx, d.config.Dial, network, address) }),
 		ClosedCB:     func(*nats.Conn) { close(c.closed) },
 		AsyncErrorCB: func(_ *nats.Conn, _ *nats.Subscription, err error) { c.fail(err) },
 	}
-	if d.login != nil {
-		options.User, options.Password = "", ""
+	switch {
+	case d.login != nil:
 		_ = d.login(&options) // it was tried before
+	case e.token != "":
+		options.Token = e.token
+	default:
+		options.User, options.Password = e.username, e.password
 	}
 	stop := context.AfterFunc(ctx, c.cut)
 	conn, err := options.Connect()
@@ -150,8 +165,13 @@ func unreachable(e endpoint, err error) error {
 }
 
 func loginError(e endpoint, err error) error {
-	if errors.Is(err, nats.ErrAuthorization) {
-		return fmt.Errorf("%w at %s: check user and password, or the credentials file", broker.ErrLoginRefused, e)
+	switch {
+	case errors.Is(err, nats.ErrAuthorization):
+		return fmt.Errorf("%w at %s: check user and password, the token, or the credentials file", broker.ErrLoginRefused, e)
+	case errors.Is(err, io.EOF) && !e.tlsFirst:
+		return fmt.Errorf("%w at %s (%w): if the server has tls.handshake_first, add ?tls_first=true to the address; else check that a NATS server runs there",
+			broker.ErrUnreachable, e, err)
+	default:
+		return unreachable(e, err)
 	}
-	return unreachable(e, err)
 }

@@ -1,6 +1,7 @@
 package jetstream
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,9 +20,11 @@ import (
 type consumer struct {
 	epoch
 	*unsettled
-	layout  *layout
-	autoAck bool
-	lease   time.Duration // after which the server gives a delivery to somebody else
+	layout   *layout
+	autoAck  bool
+	backoff  bool          // the server's BackOff delays retries
+	lease    time.Duration // after which the server gives a delivery to somebody else
+	maxBatch int           // messages of one pull request; the server's max_request_batch may limit it
 
 	inbox   string // messages are asked for to come here
 	next    string // subject that takes such a request
@@ -33,6 +36,8 @@ type consumer struct {
 	out     chan []*broker.Delivery // has room for as many batches as there can be unsettled deliveries: twice the prefetch, see led
 	noMore  chan struct{}           // closed with out
 	room    chan struct{}           // one token: something was settled
+
+	advisories *advisories // nil unless the server enforces the delivery limit
 
 	asking    sync.Mutex // held while the server is asked, and by Cancel
 	cancelled bool       // guarded by asking
@@ -77,11 +82,16 @@ func (d *Driver) consume(ctx context.Context, conn *connection, o broker.Consume
 	}
 	c := &consumer{
 		epoch: epoch{conn: conn, done: make(chan struct{})}, unsettled: newUnsettled(o.Prefetch, q), layout: l, autoAck: o.AutoAck,
-		lease: there.Config.AckWait, inbox: nats.NewInbox(), next: jetstream.DefaultAPIPrefix + "CONSUMER.MSG.NEXT." + q.stream + "." + q.consumer,
+		lease: there.Config.AckWait, inbox: nats.NewInbox(), next: q.pullSubject(),
 		in: make(chan *nats.Msg, 2*o.Prefetch+statusRoom), drained: make(chan struct{}), out: make(chan []*broker.Delivery, 2*o.Prefetch), noMore: make(chan struct{}),
-		room: make(chan struct{}, 1),
+		room: make(chan struct{}, 1), maxBatch: cmp.Or(there.Config.MaxRequestBatch, o.Prefetch), backoff: len(there.Config.BackOff) > 0,
 	}
 	c.lead.by = leaderOf(there.Cluster)
+	if there.Config.MaxDeliver > 0 {
+		if err := c.subscribeToAdvisories(ctx, api); err != nil {
+			return nil, err
+		}
+	}
 	if c.sub, err = conn.ChanSubscribe(c.inbox, c.in); err != nil {
 		return nil, err
 	}
@@ -97,15 +107,14 @@ func (c *consumer) ask() {
 	if c.cancelled {
 		return
 	}
-	n := c.unsettled.ask()
-	if n == 0 {
-		return
+	for wanted := c.unsettled.ask(); wanted > 0; wanted -= c.maxBatch {
+		n := min(wanted, c.maxBatch)
+		request := fmt.Appendf(nil, `{"batch":%d}`, n)
+		if c.queue.SingleActive() {
+			request = fmt.Appendf(nil, `{"batch":%d,"group":%q,"id":%q}`, n, singleGroup, c.pin)
+		}
+		_ = c.conn.PublishRequest(c.next, c.inbox, request)
 	}
-	request := fmt.Appendf(nil, `{"batch":%d}`, n)
-	if c.queue.SingleActive() {
-		request = fmt.Appendf(nil, `{"batch":%d,"group":%q,"id":%q}`, n, singleGroup, c.pin)
-	}
-	_ = c.conn.PublishRequest(c.next, c.inbox, request)
 }
 
 // run hands over what comes, and renews leases in time, until the connection or the server's consumer has ended.
@@ -276,7 +285,8 @@ func (c *consumer) Close(ctx context.Context) error {
 	case <-c.noMore:
 	case <-ctx.Done():
 	}
-	_ = c.returnAll()           // an error is the end of the connection
+	_ = c.returnAll() // an error is the end of the connection
+	c.advisories.drain(ctx, c.conn)
 	if c.queue.SingleActive() { // else the next one would have to wait
 		_, _ = c.conn.RequestWithContext(ctx, jetstream.DefaultAPIPrefix+"CONSUMER.UNPIN."+c.queue.stream+"."+c.queue.consumer, fmt.Appendf(nil, `{"group":%q}`, singleGroup))
 	}

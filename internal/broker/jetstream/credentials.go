@@ -1,13 +1,19 @@
 package jetstream
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+
+	"spillway/internal/intake"
 )
+
+// maxCredentialsBytes is the size of the largest JWT that NATS accepts.
+const maxCredentialsBytes = 1 << 20
 
 // ErrCredentials is returned for a credentials file that cannot be read, or holds no login. What is in it is never part of the error.
 var ErrCredentials = errors.New("the credentials file cannot be used")
@@ -17,15 +23,23 @@ func (d *Driver) readCredentials() error {
 	if d.config.Credentials == "" {
 		return nil
 	}
-	text, err := os.ReadFile(d.config.Credentials)
+	text, err := intake.ReadFile(d.config.Credentials, maxCredentialsBytes)
+	if err == nil {
+		text, err = intake.Bytes(text)
+	}
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrCredentials, err)
 	}
-	d.login = nats.UserCredentialBytes(text)
-	if !complete(d.login) {
-		return fmt.Errorf("%w: %s does not hold a user and its key, as nsc writes them", ErrCredentials, d.config.Credentials)
+	if d.login = nats.UserCredentialBytes(text); complete(d.login) {
+		return nil
 	}
-	return nil
+	key, err := nkeys.ParseDecoratedUserNKey(text)
+	if err != nil || bytes.Contains(text, []byte("JWT---")) {
+		return fmt.Errorf("%w: %s is neither a .creds file, as nsc writes it, nor the nkey seed of a user (SU...)", ErrCredentials, d.config.Credentials)
+	}
+	public, err := key.PublicKey()
+	d.login = nats.Nkey(public, key.Sign)
+	return err
 }
 
 // complete reports whether a login has both its parts: a token for the server, and the key that stays here. The client library takes any text

@@ -38,8 +38,8 @@ type Config struct {
 	URIs        []string      // at least one, nats:// or tls://; each new connection starts with the next one and tries the others in turn
 	Username    string        // replaces the one in the URIs; "" keeps it
 	Password    string        // replaces the one in the URIs; "" keeps it
-	Credentials string        // file with the login of a user, in place of name and password (NATS calls it .creds); "" is none
-	TLS         admin.TLS     // for tls:// addresses
+	Credentials string        // .creds file or nkey seed of a user, in place of name and password; "" is none
+	TLS         admin.TLS     // for tls:// addresses; if given, nats:// requires TLS, too
 	Scope       string        // of the run whose queues are used; "" is none
 	DialTimeout time.Duration // for connection, TLS and login together, and for an orderly close when its caller allows more; 0 is 10 s
 	Heartbeat   time.Duration // a server that is silent for half as long again is gone; 0 is 2 s
@@ -74,13 +74,14 @@ func New(c Config) (*Driver, error) {
 	}
 	for i, uri := range c.URIs {
 		e, err := parseEndpoint(uri)
-		if err == nil && e.scheme == schemeTLS {
+		if err == nil && (e.scheme == schemeTLS || c.TLS.Given()) {
+			e.scheme = schemeTLS
 			e.secure, err = c.TLS.Load()
 		}
 		if err != nil {
 			problems = append(problems, fmt.Errorf("broker address %d: %w", i+1, err))
 		}
-		e.username, e.password = cmp.Or(c.Username, e.username), cmp.Or(c.Password, e.password)
+		e.setLogin(c.Username, c.Password)
 		d.endpoints = append(d.endpoints, e)
 	}
 	return d, errors.Join(problems...)

@@ -100,6 +100,11 @@ func unwritten(part string) string {
 	return strings.Join(words, ".")
 }
 
+// pullSubject returns the subject that takes pull requests.
+func (q *queue) pullSubject() string {
+	return jetstream.DefaultAPIPrefix + "CONSUMER.MSG.NEXT." + q.stream + "." + q.consumer
+}
+
 // origin returns how a message was routed to the queue.
 func (q *queue) origin(subject string) (exchange, key string) {
 	key = unwritten(strings.TrimPrefix(subject, q.subject+"."))

@@ -1,12 +1,12 @@
 package jetstream
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 
@@ -23,8 +23,8 @@ const (
 	metadataMade = "spillway-made"
 )
 
-// schedulesSince is the first version whose streams can schedule messages.
-var schedulesSince = [2]int{2, 12}
+// minVersion is the first server that schedules messages, and names the subject of a publish that no stream took.
+var minVersion = [2]int{2, 12}
 
 // Provision implements admin.Broker.
 func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Plan) (admin.Site, error) {
@@ -60,15 +60,20 @@ func (s *site) make(ctx context.Context, o Options) (made []string, err error) {
 		return nil, err
 	}
 	l := s.driver.scope.layout
-	if err := checkVersion(c, l.plan); err != nil {
+	if err := checkVersion(c); err != nil {
 		return nil, err
 	}
 	streams, err := l.streams(s.Scope())
 	if err != nil {
 		return nil, err
 	}
+	account, err := retryInCluster(ctx, c, api.AccountInfo)
+	if err != nil {
+		return nil, apiError(c, "ask for the account", err)
+	}
 	for _, config := range streams {
 		config.Replicas = o.Replicas
+		limitSize(&config, cmp.Or(o.MaxBytes, requiredSize(account, len(streams), o.Replicas)))
 		_, err := api.CreateStream(ctx, config)
 		if errors.Is(err, jetstream.ErrStreamNameAlreadyInUse) {
 			return made, fmt.Errorf("%w: stream %q exists already: choose another run id", admin.ErrOccupied, config.Name)
@@ -79,19 +84,18 @@ func (s *site) make(ctx context.Context, o Options) (made []string, err error) {
 		}
 	}
 	for _, q := range l.queues {
-		if _, err := api.CreateConsumer(ctx, q.stream, q.consumerConfig(o.Lease)); err != nil {
+		if _, err := api.CreateConsumer(ctx, q.stream, l.consumerConfig(q, o)); err != nil {
 			return made, apiError(c, fmt.Sprintf("make consumer %q of stream %q", q.consumer, q.stream), err)
 		}
 	}
-	return made, nil
+	return made, l.probeRights(ctx, c, o)
 }
 
-func checkVersion(c *connection, plan *topology.Plan) error {
+func checkVersion(c *connection) error {
 	var version [2]int
 	known, _ := fmt.Sscanf(c.ConnectedServerVersion(), "%d.%d", &version[0], &version[1])
-	if len(plan.TierQueues()) > 0 && (known < 2 || slices.Compare(version[:], schedulesSince[:]) < 0) {
-		return fmt.Errorf("%w: topology.strategy %s needs a NATS server of version %d.%d or later, and this one is %s; use %s",
-			broker.ErrTooOld, topology.TTLTiers, schedulesSince[0], schedulesSince[1], c.ConnectedServerVersion(), topology.DelayedRetry)
+	if known < 2 || slices.Compare(version[:], minVersion[:]) < 0 {
+		return fmt.Errorf("%w: spillway needs NATS %d.%d or later, and %s is %s; upgrade it", broker.ErrTooOld, minVersion[0], minVersion[1], c.at, c.ConnectedServerVersion())
 	}
 	return nil
 }
@@ -134,16 +138,23 @@ func (q *queue) addTo(c *jetstream.StreamConfig) {
 // singleGroup is what the server calls those of whom one has a queue.
 const singleGroup = "workers"
 
-// consumerConfig returns the consumer that all workers of a queue share. The limit on deliveries is not the server's: it would leave a message
-// where nobody finds it.
-func (q *queue) consumerConfig(lease time.Duration) jetstream.ConsumerConfig {
+// consumerConfig returns the consumer that all workers of a queue share. By default the workers enforce the delivery limit: the server would leave the
+// message in the stream, and only an advisory says so.
+func (l *layout) consumerConfig(q *queue, o Options) jetstream.ConsumerConfig {
 	c := jetstream.ConsumerConfig{
-		Durable: q.consumer, FilterSubject: q.subject + ".>", AckPolicy: jetstream.AckExplicitPolicy, AckWait: lease,
-		MaxDeliver: -1, MaxAckPending: -1, MaxWaiting: maxRequests,
+		Durable: q.consumer, FilterSubject: q.subject + ".>", AckPolicy: jetstream.AckExplicitPolicy, AckWait: o.Lease,
+		MaxDeliver: -1, MaxAckPending: -1, MaxWaiting: maxRequests, BackOff: q.Backoff(),
+	}
+	if slices.Contains(l.plan.WorkQueues(), q.Name) {
+		c.MaxAckPending = cmp.Or(o.MaxAckPending, -1)
+		if limit := q.DeliveryLimit(); o.MaxDeliver && limit != topology.Unlimited {
+			c.MaxDeliver = int(limit) + 1
+			c.BackOff = c.BackOff[:min(len(c.BackOff), c.MaxDeliver)] // the server refuses more
+		}
 	}
 	if q.SingleActive() { // one delivery at a time keeps the order, also when another consumer takes over
 		c.MaxAckPending = 1
-		c.PriorityPolicy, c.PriorityGroups, c.PinnedTTL = jetstream.PriorityPolicyPinned, []string{singleGroup}, lease
+		c.PriorityPolicy, c.PriorityGroups, c.PinnedTTL = jetstream.PriorityPolicyPinned, []string{singleGroup}, o.Lease
 	}
 	return c
 }

@@ -1,8 +1,14 @@
 package jetstream_test
 
 import (
+	"bufio"
+	"errors"
+	"io"
+	"net"
+	"strings"
 	"testing"
 
+	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/jetstream"
@@ -34,4 +40,29 @@ func TestAnAddressIsTakenOrRefusedWithoutItsSecrets(t *testing.T) {
 		"tls://nats.example/":          "nats.example",
 		"nats://[::1]:4222":            "::1",
 	})
+}
+
+func TestAbout_oldServer(t *testing.T) {
+	t.Parallel()
+	listener := must.Get(net.Listen("tcp", "127.0.0.1:0"))(t)
+	defer listener.Close()
+	served := make(chan struct{})
+	go func() {
+		defer close(served)
+		if conn, err := listener.Accept(); err == nil {
+			defer conn.Close()
+			_, _ = io.WriteString(conn, `INFO {"server_id":"S","version":"2.11.9","max_payload":1048576,"headers":true}`+"\r\n")
+			for lines := bufio.NewScanner(conn); lines.Scan(); {
+				if lines.Text() == "PING" {
+					_, _ = io.WriteString(conn, "PONG\r\n")
+				}
+			}
+		}
+	}()
+	b := must.Get(openAt("nats://" + listener.Addr().String()))(t)
+	if _, _, err := b.About(t.Context()); !errors.Is(err, broker.ErrTooOld) || !strings.Contains(err.Error(), "2.12 or later") {
+		t.Errorf("got %v, want it refused with the version that is needed", err)
+	}
+	b.Close()
+	<-served
 }

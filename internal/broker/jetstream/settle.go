@@ -58,7 +58,13 @@ func (c *consumer) Reject(tag uint64, requeue bool) error {
 }
 
 // Nack implements broker.Consumer. The server counts it as a delivery, like everything that comes back.
-func (c *consumer) Nack(tag uint64) error { return c.settle("nack", c.take(tag, false), c.again) }
+// With BackOff the message gets no NAK, which would bring it back at once. Its ack wait restarts, so that the delay counts from the failure.
+func (c *consumer) Nack(tag uint64) error {
+	if c.backoff {
+		return c.settle("nack", c.take(tag, false), func(*nats.Msg) []byte { return ackProgress })
+	}
+	return c.settle("nack", c.take(tag, false), c.again)
+}
 
 // NackAll implements broker.Consumer.
 func (c *consumer) NackAll() error {

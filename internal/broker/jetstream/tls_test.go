@@ -45,7 +45,8 @@ func TestTLSWithClientCertificateAndServerName(t *testing.T) {
 		"another name than expected": {secure, admin.TLS{CAFile: trusted.File, CertFile: cert, KeyFile: key}, broker.ErrUnreachable},
 		"no client certificate":      {secure, admin.TLS{CAFile: trusted.File, ServerName: "nats.test"}, broker.ErrUnreachable},
 		"a server without TLS":       {unnamed, good, broker.ErrUnreachable},
-		"an address that has no TLS": {unmarked, good, broker.ErrUnreachable},
+		"nats:// with TLS settings":  {unmarked, good, nil},
+		"nats:// with TLS settings, and a server without TLS": {*plain, good, broker.ErrUnreachable},
 	} {
 		b, err := jetstream.Open(jetstream.Config{
 			URIs: []string{row.at.String()}, TLS: row.tls, DialTimeout: brokertest.Patience, Heartbeat: time.Minute,

@@ -53,8 +53,9 @@ type Run struct {
 	ID        string // which is in the names of its connections
 	MessageID string // where messages of others have their id; "" is for spillway's own
 
-	Heartbeat time.Duration // of the workers; 0 is the usual one
-	Kafka     profile.Kafka // how topics are made
+	Heartbeat time.Duration     // of the workers; 0 is the usual one
+	Kafka     profile.Kafka     // how topics are made
+	JetStream profile.JetStream // how streams and consumers are made
 }
 
 func (r *Run) lease() time.Duration { return profile.LeaseOf(r.Heartbeat) }
@@ -65,7 +66,7 @@ func (a Address) For(p *profile.Profile, runID, prefix string) Address {
 	// A closed load looks for a ceiling, and its latencies are no answer to anything.
 	a.Run = Run{
 		Isolation: t.Isolation, Declare: t.Declare, Management: t.Management, Prefix: prefix, Nodes: t.Nodes,
-		ID: runID, Heartbeat: p.Workers.Heartbeat,
+		ID: runID, Heartbeat: p.Workers.Heartbeat, JetStream: p.JetStream,
 	}
 	switch a.Run.Kafka = p.Kafka; {
 	case p.Kafka.Partitions > 0:
@@ -84,7 +85,7 @@ func (a Address) For(p *profile.Profile, runID, prefix string) Address {
 type driver struct {
 	name    string   // in profiles
 	system  string   // in traces: messaging.system of OpenTelemetry
-	schemes []string // of its URIs
+	schemes []string // of its URIs: without TLS, and with
 	open    func(*Address) (admin.Broker, error)
 	// management returns the usual addresses of the management API beside the URIs; nil for a broker that has none.
 	management func(uris []string) []string
@@ -141,11 +142,27 @@ func Broker(a Address) (admin.Broker, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := a.checkTLS(d); err != nil {
+		return nil, err
+	}
 	b, err := d.open(&a)
 	if err != nil {
 		return nil, err // b is no nil interface
 	}
 	return b, nil
+}
+
+// checkTLS refuses TLS settings that no address would use: the user expects encryption.
+func (a *Address) checkTLS(d driver) error {
+	plain, secure := d.schemes[0], d.schemes[1]
+	usesTLS := func(uri string) bool {
+		scheme, _, _ := strings.Cut(strings.ToLower(uri), ":")
+		return scheme != plain && scheme != "http"
+	}
+	if !a.TLS.Given() || d.name == profile.BrokerJetStream || slices.ContainsFunc(slices.Concat(a.URIs, a.Management), usesTLS) { // NATS clients upgrade nats://
+		return nil
+	}
+	return fmt.Errorf("%w: %s:// is not encrypted, so they would be ignored; use %s://, or leave them out", admin.ErrBadTLS, plain, secure)
 }
 
 // Driver returns what opens connections for messages to the queues of a scope. A heartbeat of 0 is the usual one.

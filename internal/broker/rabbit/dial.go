@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -54,9 +55,10 @@ func (d *Driver) dialTo(ctx context.Context, e endpoint, name string) (*connecti
 
 // login speaks AMQP on a fresh wire. The context bounds it by closing the socket.
 func (d *Driver) login(ctx context.Context, e endpoint, w *wire, name string) (*connection, error) {
+	sasl, _ := e.sasl() // New has checked it
 	stop := context.AfterFunc(ctx, w.abort)
 	c, err := amqp.Open(w, amqp.Config{
-		SASL:       []amqp.Authentication{&amqp.PlainAuth{Username: e.Username, Password: e.Password}},
+		SASL:       sasl,
 		Vhost:      e.Vhost,
 		Heartbeat:  d.config.Heartbeat,
 		FrameSize:  128 << 10, // RabbitMQ's default frame_max
@@ -98,6 +100,10 @@ func loginError(e endpoint, err, lost error) error {
 	switch {
 	case errors.As(err, &reply) && reply.Server && (reply.Code == amqp.AccessRefused || reply.Code == amqp.NotAllowed):
 		return fmt.Errorf("%w at %s (%s): check user, password and virtual host, the user's right to it, and the limits on connections", broker.ErrLoginRefused, e, reply.Reason)
+	case errors.Is(err, amqp.ErrSASL):
+		return fmt.Errorf("%w at %s: it does not offer the mechanism %s; check its auth_mechanisms, and auth_mechanism in the address", broker.ErrLoginRefused, e, strings.Join(e.mechanisms(), " or "))
+	case errors.Is(err, amqp.ErrCredentials) && e.mechanisms()[0] == "external":
+		return fmt.Errorf("%w at %s: check that the client certificate names a user, as the broker's ssl_cert_login_from says", broker.ErrLoginRefused, e)
 	case errors.Is(err, amqp.ErrCredentials) && (errors.Is(lost, io.EOF) || errors.Is(lost, syscall.ECONNRESET)):
 		return fmt.Errorf("%w at %s: check user and password; the user guest may log in from the broker's own machine only", broker.ErrLoginRefused, e)
 	case errors.Is(err, amqp.ErrClosed) && lost != nil: // the wire ended before the library asked for anything: only the wire knows why

@@ -95,6 +95,9 @@ func (d *Driver) addEndpoint(uri string) error {
 			return err
 		}
 	}
+	if _, err := e.sasl(); err != nil {
+		return err
+	}
 	d.endpoints = append(d.endpoints, e)
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/url"
 	"strconv"
+	"strings"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
@@ -33,11 +34,47 @@ func parseEndpoint(text string) (endpoint, error) {
 	return endpoint{URI: u}, nil
 }
 
+// mechanisms returns the URI's auth_mechanism parameters, in the order of preference.
+func (e endpoint) mechanisms() []string {
+	if len(e.AuthMechanism) == 0 {
+		return []string{"plain"}
+	}
+	return strings.Fields(strings.ToLower(strings.Join(e.AuthMechanism, " ")))
+}
+
+// sasl returns the logins of one connection: the client library erases their passwords. EXTERNAL logs in by the client certificate.
+func (e endpoint) sasl() (all []amqp.Authentication, err error) {
+	for _, name := range e.mechanisms() {
+		switch name {
+		case "plain":
+			all = append(all, e.PlainAuth())
+		case "amqplain":
+			all = append(all, e.AMQPlainAuth())
+		case "external":
+			if e.trust.CertFile == "" {
+				return nil, fmt.Errorf("%w: auth_mechanism=external needs amqps:// and a client certificate, from --tls-cert and --tls-key", ErrBadTLS)
+			}
+			all = append(all, &amqp.ExternalAuth{})
+		default:
+			return nil, errMechanism
+		}
+	}
+	if all == nil {
+		return nil, errMechanism
+	}
+	return all, nil
+}
+
+var errMechanism = errors.New("unsupported auth_mechanism: want plain, amqplain or external")
+
 func (e endpoint) address() string { return net.JoinHostPort(e.Host, strconv.Itoa(e.Port)) }
 
 // whole returns the address with all that a client needs but its TLS settings: few clients look for these there, and some refuse them.
 func (e endpoint) whole() *url.URL {
-	return &url.URL{Scheme: e.Scheme, User: url.UserPassword(e.Username, e.Password), Host: e.address(), Path: "/" + e.Vhost, RawPath: "/" + url.PathEscape(e.Vhost)}
+	return &url.URL{
+		Scheme: e.Scheme, User: url.UserPassword(e.Username, e.Password), Host: e.address(), Path: "/" + e.Vhost, RawPath: "/" + url.PathEscape(e.Vhost),
+		RawQuery: url.Values{"auth_mechanism": e.AuthMechanism}.Encode(),
+	}
 }
 
 // String returns the address with user and virtual host, without the password.

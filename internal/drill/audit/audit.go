@@ -101,7 +101,10 @@ func addressOf(a *open.Address) (address string, secure *tls.Config, err error) 
 		return "", nil, errNoAddress
 	}
 	at.User = userOf(at.User, a.Username, a.Password)
-	if strings.HasSuffix(at.Scheme, "tls") || strings.HasSuffix(at.Scheme, "https") { // settings alone would ask for TLS, too
+	if at.User == nil && a.Password != "" { // a token
+		at.User = url.User(a.Password)
+	}
+	if a.TLS.Given() || strings.HasSuffix(at.Scheme, "tls") || strings.HasSuffix(at.Scheme, "https") {
 		secure, err = a.TLS.Load()
 	}
 	return at.String(), secure, err

@@ -39,6 +39,9 @@ func (m *Monitor) Report(o *part.Outcome, res *result.Result, f *verdict.Finding
 	m.distrustLatencies(f)
 	m.distrust(o.MeasuredUntil, f.Invalid)
 	m.warn(f, o.MeasuredUntil, &res.Messages)
+	if len(m.cfg.Profile.Faults) == 0 {
+		m.warnDrops(f)
+	}
 }
 
 // distrustMachine names what says that this process had too little of the machine, or a clock that was set. Latencies and rates are

@@ -11,6 +11,7 @@ import (
 	"spillway/internal/latency"
 	"spillway/internal/ledger"
 	"spillway/internal/metrics"
+	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/verdict"
 )
@@ -19,7 +20,7 @@ import (
 func trusted() *Monitor {
 	m := &Monitor{
 		signals: newSignals(), Latencies: latency.NewSet(), probe: newProbe(probeConfig{}),
-		cfg: Config{Base: event.NewClock(), Messages: ledger.New(nil, 0, 0)},
+		cfg: Config{Base: event.NewClock(), Messages: ledger.New(nil, 0, 0), Profile: &profile.Profile{}},
 	}
 	for range 200 {
 		m.Latencies.Confirm.Record(time.Millisecond)

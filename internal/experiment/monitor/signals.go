@@ -1,7 +1,10 @@
 package monitor
 
 import (
+	"cmp"
 	"context"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -124,6 +127,9 @@ type linkState struct {
 	why    string        // it is not open now; "" is no trouble
 	since  time.Duration // when it was first without a connection after the last one
 	last   time.Duration // when it last failed to get one
+
+	drops      int    // open connections that ended with an error
+	dropReason string // of the first
 }
 
 func newTroubles() *troubles {
@@ -145,6 +151,9 @@ func (t *troubles) Linked(e event.Link) {
 	}
 	if l.why == "" {
 		l.since = e.At
+	}
+	if l.opened && l.why == "" && e.Why != "" {
+		l.drops, l.dropReason = l.drops+1, cmp.Or(l.dropReason, e.Why)
 	}
 	l.opened, l.why, l.last = l.opened || e.Why == "", e.Why, e.At
 }
@@ -218,6 +227,24 @@ func (t *troubles) warn(f *verdict.Findings, loadEnd time.Duration, m *result.Me
 		if why := t.unconfirmed[o.outcome]; why != "" && o.messages > 0 {
 			f.Warn("publishes-failed", "%d messages ended %s; of the first publish that did, this is known: %s",
 				o.messages, o.outcome, why)
+		}
+	}
+}
+
+// warnDrops says why open connections ended, for a run in which no fault explains that.
+func (t *troubles) warnDrops(f *verdict.Findings) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, r := range linkRoles {
+		drops, reason := 0, ""
+		for _, name := range slices.Sorted(maps.Keys(t.links)) {
+			if l := t.links[name]; l.role == r.role {
+				drops, reason = drops+l.drops, cmp.Or(reason, l.dropReason)
+			}
+		}
+		if drops > 0 {
+			f.Warn(result.CodeDisconnected, "%d connection(s) of %s ended, although the profile has no fault: %s; this can explain duplicates, delays and a backlog",
+				drops, r.are, reason)
 		}
 	}
 }

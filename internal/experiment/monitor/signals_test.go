@@ -106,3 +106,20 @@ func TestWhoNeverGotToWorkIsNamedWithTheBrokersWords(t *testing.T) {
 		t.Errorf("found\n%q\nwant\n%q", got, want)
 	}
 }
+
+func TestWarnDrops(t *testing.T) {
+	t.Parallel()
+	troubles := newTroubles()
+	refused := errors.New("409 Exceeded MaxRequestBatch of 100")
+	for _, why := range []error{errors.New("not yet up"), nil, refused, errors.New("still down"), nil, errors.New("closed"), nil} {
+		troubles.Linked(event.LinkOf("worker", "w0", 0, why))
+	}
+	troubles.Linked(event.LinkOf("producer", "p", 0, nil))
+	f := &verdict.Findings{}
+	troubles.warnDrops(f)
+	want := []result.Finding{{Severity: result.Warning, Code: "disconnected", Message: "2 connection(s) of workers ended, although the profile has no fault: " +
+		"409 Exceeded MaxRequestBatch of 100; this can explain duplicates, delays and a backlog"}}
+	if got := f.All(); !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}

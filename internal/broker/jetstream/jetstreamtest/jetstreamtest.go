@@ -1,0 +1,48 @@
+// Package jetstreamtest starts NATS servers with settings of a test's choice.
+package jetstreamtest
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"syscall"
+	"testing"
+	"time"
+
+	"spillway/internal/must"
+	"spillway/internal/stack"
+)
+
+var ready = regexp.MustCompile(`(?s)client connections on (127\.0\.0\.1:\d+).*Server is ready`)
+
+// Start starts a server that ends with the test, and returns its host and port. It has NATS's defaults, the lines of jetstream in that block, and
+// those of config beside it. With -short it skips the test.
+func Start(t *testing.T, jetstream, config string) string {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("starts its own NATS server: run make test-all")
+	}
+	dir := t.TempDir()
+	file, log := filepath.Join(dir, "nats.conf"), filepath.Join(dir, "log")
+	text := fmt.Sprintf("listen: \"127.0.0.1:-1\"\nlog_file: %q\njetstream { store_dir: %q, %s }\n%s\n", log, dir, jetstream, config)
+	must.Do(t, os.WriteFile(file, []byte(text), 0o600))
+	program := must.Get(stack.Program(stack.SourceAuto, os.Getenv("SPILLWAY_STACK_ROOT"), stack.JetStream))(t)
+	cmd := exec.CommandContext(context.WithoutCancel(t.Context()), program, "--config", file) // cleanups still need it
+	cmd.Stderr, cmd.SysProcAttr = os.Stderr, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	must.Do(t, cmd.Start())
+	t.Cleanup(func() { _, _ = cmd.Process.Kill(), cmd.Wait() })
+	for timeout, poll := time.After(time.Minute), time.Tick(10*time.Millisecond); ; {
+		logged, _ := os.ReadFile(log) // it may not exist yet
+		if found := ready.FindSubmatch(logged); found != nil {
+			return string(found[1])
+		}
+		select {
+		case <-poll:
+		case <-timeout:
+			t.Fatalf("NATS is not ready:\n%s", logged)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # This tree against another revision of it: both are built, run the profile `gate` in turn on the same servers, and the gate decides, with
-# its exit codes. FROM names the revision (where this branch left main), PAIRS how many runs of each there are at most (15); it ends as soon as more
+# its exit codes, also by spillway's own CPU time and allocations.
+# FROM names the revision (where this branch left main), PAIRS how many runs of each there are at most (15); it ends as soon as more
 # would hardly change the answer.
 # Arguments go to every run.
 set -euo pipefail
@@ -47,7 +48,7 @@ once() {
 # decided asks the gate whether the pairs so far are enough.
 decided() {
 	local code=0
-	bin/spillway gate --against "$runs/before" --results "$runs/after" --more-to-come >/dev/null 2>&1 || code=$?
+	bin/spillway gate --own-cost --against "$runs/before" --results "$runs/after" --more-to-come >/dev/null 2>&1 || code=$?
 	[ "$code" -ne 5 ]
 }
 
@@ -63,4 +64,4 @@ for ((pair = 1; pair <= pairs; pair++)); do
 done
 
 echo
-bin/spillway gate --against "$runs/before" --results "$runs/after"
+bin/spillway gate --own-cost --against "$runs/before" --results "$runs/after"

@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -57,53 +59,65 @@ func (a *app) compare(cmd *cobra.Command, args []string, f *compareFlags) error 
 			return usageError(fmt.Errorf("--metric: %w", err))
 		}
 	}
+	folders := args
 	if f.run {
-		folders, err := a.comparePairs(cmd, args, f)
-		if err != nil {
+		var err error
+		if folders, err = a.comparePairs(cmd, args, f, o.Metrics); err != nil {
 			return err
 		}
-		args = folders
 	}
-	return onlyReading(a, func() error { return a.compareFolders(args, f.metrics, o) })
+	var all []*compare.Comparison
+	verdict := onlyReading(a, func() (err error) {
+		all, err = compareFolders(folders, f.metrics, o)
+		return err
+	})
+	if errors.Is(verdict, errCutShort) || len(all) == 0 {
+		return verdict
+	}
+	next := inspect(all[len(all)-1])
+	if f.run && errors.Is(verdict, errUndecided) {
+		next = morePairs(cmd, args, f.pairs.out, max(f.pairs.pairs+1, compare.MinPairs(o.Metrics)))
+	}
+	return withWriteError(verdict, a.printComparisons(cmd.Context(), all, next, &f.pairs))
 }
 
-// compareFolders holds the runs in each folder against those in the first.
-func (a *app) compareFolders(args, metrics []string, o compare.Options) error {
-	first, err := loadSide(args[0])
+// compareFolders compares the runs in each folder with those in the first. It returns what there is to show, also with an error.
+func compareFolders(folders, metrics []string, o compare.Options) (all []*compare.Comparison, err error) {
+	first, err := loadSide(folders[0])
 	if err != nil {
-		return err
+		return nil, err
 	}
 	broke := false
 	var tooFew error
-	for _, path := range args[1:] {
+	for _, path := range folders[1:] {
 		other, err := loadSide(path)
 		if err != nil {
-			return err
+			return all, err
 		}
 		c, err := compare.Of(first, other, o)
 		broke = broke || len(c.Broken) > 0
-		if err != nil {
-			return comparedError(a.printBroken(c, err), broke)
+		if err == nil || len(c.Broken) > 0 { // what broke is named even if there is nothing to compare
+			all = append(all, c)
 		}
-		if err := c.Text(a.stdout); err != nil {
-			return err
-		}
-		if err := noData(c, metrics); err != nil {
-			return comparedError(err, broke)
+		if err := cmp.Or(err, noData(c, metrics)); err != nil {
+			return all, comparedError(err, broke)
 		}
 		if words := c.TooFew(); words != "" {
 			tooFew = fmt.Errorf("%w: %s", errUndecided, words)
 		}
 	}
-	return comparedError(tooFew, broke)
+	return all, comparedError(tooFew, broke)
 }
 
-// printBroken names what broke where there is nothing to compare.
-func (a *app) printBroken(c *compare.Comparison, err error) error {
-	if len(c.Broken) == 0 {
-		return err
+func (a *app) printComparisons(ctx context.Context, all []*compare.Comparison, next followUp, f *pairFlags) (err error) {
+	answer := compare.Answer{Command: "compare", Next: next.command}
+	for _, c := range all {
+		answer.Comparisons = append(answer.Comparisons, c.Summary(f.out))
+		if !f.json {
+			err = errors.Join(err, c.Text(a.stdout))
+		}
 	}
-	return errors.Join(c.Text(a.stdout), err)
+	return errors.Join(err, a.endAnswer(ctx, f.out, answer, next, f.json))
 }
 
 // comparedError gives what kept a comparison from its answer, if anything did, the exit code for it. A broken guarantee outweighs it.
@@ -119,23 +133,26 @@ func comparedError(err error, broke bool) error {
 }
 
 // comparePairs runs two profiles in pairs, and returns the folders of both sides.
-func (a *app) comparePairs(cmd *cobra.Command, args []string, f *compareFlags) ([]string, error) {
+func (a *app) comparePairs(cmd *cobra.Command, args []string, f *compareFlags, metrics []compare.Metric) (folders []string, err error) {
 	if len(args) != 2 {
 		return nil, usageError(fmt.Errorf("%w: --run takes two profiles, not %d", errFlag, len(args)))
 	}
 	profiles := map[string]*profile.Profile{}
 	for i, side := range []string{compare.A, compare.B} {
-		var err error
 		if profiles[side], err = a.profileOf(cmd, args[i], overrides{servers: &f.pairs.servers, sets: f.sets}); err != nil {
 			return nil, err
 		}
 	}
 	profiles[compare.A] = profiles[compare.A].WithSecretsOf(profiles[compare.B])
-	s, err := a.runPairs(cmd.Context(), &f.pairs, "compare", profiles, map[string]string{compare.A: "a: " + args[0], compare.B: "b: " + args[1]}, nil)
-	if err != nil {
-		return nil, err
+	if need := compare.MinPairs(metrics); f.pairs.pairs > 0 && f.pairs.pairs < need {
+		a.warn("--pairs %d is too few to rule out chance: use %d, or choose fewer metrics with --metric", f.pairs.pairs, need)
 	}
-	return []string{s.Folder(compare.A), s.Folder(compare.B)}, nil
+	settings := map[string]string{compare.A: "a: " + args[0], compare.B: "b: " + args[1]}
+	err = a.runPairs(cmd.Context(), &f.pairs, "compare", profiles, settings, func(s *compare.Series) error {
+		folders = []string{s.Folder(compare.A), s.Folder(compare.B)}
+		return s.Go(cmd.Context())
+	})
+	return folders, err
 }
 
 // loadSide gives a folder that is not there the exit code of a usage error; results that cannot be read are no measurement.

@@ -1,11 +1,12 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -49,7 +50,7 @@ func (a *app) newGate() *cobra.Command {
 	f := gateFlags{policy: gate.Default()}
 	cmd := &cobra.Command{
 		Use:   "gate --baseline FOLDER [PROFILE] | --against FOLDER --results FOLDER",
-		Short: "Fail when a change made things slower, dearer or unsafe",
+		Short: "Fail when a change made things slower, more costly or unsafe",
 		Long: `Decide whether a change may be merged. The baseline's profile and the changed one run in pairs on the same servers, so it does not matter
 which machine the job got. The changed one is PROFILE, or the baseline's with --set. Without either, the baseline runs against itself:
 this shows whether the machine is quiet enough for a gate.
@@ -57,6 +58,10 @@ this shows whether the machine is quiet enough for a gate.
 The gate fails if a metric is worse by more than --min-effect, by more than twice its noise, and in nearly all pairs; and if the change broke
 a guarantee. The time from due to done must also be longer by more than --min-wait-effect. Too few or too noisy pairs are undecided, which is no
 pass unless --undecided says so. The gate stops as soon as more pairs would hardly change the answer.
+
+Tail latency, oldest-message age, retry storm size and recovery time are always shown. They fail the gate when they are clearly worse: by
+more than --min-tail-effect plus 50 ms, 250 ms, 10 returns/s and 1 s, in that order. spillway's own CPU time and allocations are shown, and
+judged only with --own-cost.
 
 Both sides are run by this build of spillway. To compare two builds or two programs of yours, make the runs with each, in the order A B, B A, A B, and
 give both folders with --against and --results. With --results alone, the runs are compared with those that were recorded with the baseline.
@@ -79,11 +84,13 @@ interrupted.`,
 	flags.StringVar(&f.results, "results", "", "folder of runs that were made before, in place of running any")
 	flags.StringVar(&f.against, "against", "", "in place of a baseline: folder of runs that were made in turn with those of --results, pair by pair")
 	addSetFlag(cmd, &f.sets)
-	flags.StringArrayVar(&f.metrics, "metric", nil, "gate by this path into result.json, repeatable (default: goodput, handler time, and what a message costs)")
+	flags.StringArrayVar(&f.metrics, "metric", nil, "gate by this path into result.json, repeatable (default: goodput, handler time, what a message costs, and the four tails)")
 	flags.Var((*share)(&f.policy.MinEffect), "min-effect", "by how much a time or a rate may be worse")
-	flags.Var((*share)(&f.policy.MinCountedEffect), "min-counted-effect", "by how much a count for each message may be: allocations, bytes of WAL, commits, deliveries, CPU")
+	flags.Var((*share)(&f.policy.MinCountedEffect), "min-counted-effect", "by how much a count for each message may be: bytes of WAL, commits, deliveries; with --own-cost, CPU and allocations")
+	flags.Var((*share)(&f.policy.MinTailEffect), "min-tail-effect", "by how much tail latency, oldest age, storm size and recovery may be worse, on top of their floors")
+	flags.BoolVar(&f.policy.OwnCost, "own-cost", false, "also judge spillway's own CPU time and allocations, as between two builds of it")
 	durationVar(flags, &f.policy.MinWaitEffect, "min-wait-effect", f.policy.MinWaitEffect, "by how much longer a message may take from due to done, whatever the share")
-	flags.Var((*share)(&f.policy.MaxNoise), "max-noise", "how much runs that should be alike may differ, before nothing is decided by them")
+	flags.Var((*share)(&f.policy.MaxNoise), "max-noise", "run-to-run noise above which a metric is undecided")
 	flags.StringVar(&f.undecided, "undecided", undecidedFails, "what an undecided gate does: fail (exit 5) or pass")
 	flags.BoolVar(&f.stopEarly, "stop-early", true, "end as soon as more pairs would hardly change the answer")
 	flags.BoolVar(&f.more, "more-to-come", false, "for a script that makes the runs of --against and --results itself: exit 5 as long as more pairs could change the answer")
@@ -133,7 +140,6 @@ func (a *app) gate(cmd *cobra.Command, args []string, f *gateFlags) error {
 	if err := f.check(); err != nil {
 		return err
 	}
-	f.policy.Asked = len(f.metrics) > 0
 	outside, err := reading(a, func() (bool, error) { return f.ofUserService(), nil })
 	if err != nil {
 		return err
@@ -148,36 +154,44 @@ func (a *app) gate(cmd *cobra.Command, args []string, f *gateFlags) error {
 	if err := f.checkFiles(metrics); err != nil {
 		return err
 	}
-	was, now, err := a.sides(cmd, args, f)
+	g := gate.Gate{Policy: f.policy, StopEarly: f.stopEarly}
+	if len(f.metrics) > 0 {
+		g.Metrics = metrics
+	}
+	var report *gate.Report
+	if f.results == "" {
+		report, err = a.gatePairs(cmd, args, f, g)
+	} else {
+		report, err = reading(a, func() (*gate.Report, error) { return gateRecorded(args, f, g) })
+	}
 	if err != nil {
 		return err
 	}
-	report, err := reading(a, func() (*gate.Report, error) { return f.judge(was, now) })
-	if errors.Is(err, errCutShort) {
-		return err
-	}
-	if err != nil {
-		return invalidError(err)
-	}
-	if f.more && !report.Settled() {
-		return invalidError(fmt.Errorf("%w by %s: more may change the answer", errUndecided, plural(len(was.Runs), "pair")))
-	}
-	return withWriteError(gateExit(report.Status, f.undecided), a.printGate(report, f))
+	return withWriteError(gateExit(report.Status, f.undecided), a.printGate(cmd.Context(), report, f.next(cmd, args, report), f))
 }
 
-// judge holds the runs of both sides against each other. It has an error when there is nothing to judge by, and nothing broke either.
-func (f *gateFlags) judge(was, now compare.Side) (*gate.Report, error) {
-	was.Name, now.Name = "the baseline", "the candidate"
-	metrics, err := gatedMetrics(f.metrics, gate.Outside(now.Runs))
-	if err != nil {
-		return nil, err
+// next returns the command to go on with.
+func (f *gateFlags) next(cmd *cobra.Command, args []string, r *gate.Report) followUp {
+	const morePairsBy = 10
+	switch {
+	case r.Status == gate.Undecided && f.results == "":
+		return morePairs(cmd, args, f.pairs.out, len(r.Comparison.A.Runs)+morePairsBy)
+	case r.Status == gate.Fail && f.baseline != "":
+		words := []string{"gate", "--baseline", f.baseline, "--accept", "REASON"}
+		switch {
+		case f.results != "":
+			words = append(words, "--results", f.results)
+		case len(args) == 0:
+			words = append(words, filepath.Join(f.baseline, result.FileProfile))
+		}
+		words = append(words, args...)
+		for _, set := range f.sets {
+			words = append(words, "--set", set)
+		}
+		return newFollowUp("if the change is intended", words...)
+	default:
+		return inspect(r.Comparison)
 	}
-	paired := f.results == "" || f.against != ""
-	c, err := compare.Of(was, now, compare.Options{Metrics: metrics, IfPresent: len(f.metrics) == 0, Paired: paired})
-	if err != nil && !errors.Is(err, compare.ErrNoUsableRuns) && !c.Broke(now) { // else the gate says it, with what broke
-		return nil, err
-	}
-	return gate.Judge(now.Runs[0].Run.Name, c, f.policy, time.Now()), nil
 }
 
 // checkFiles finds before any run what could not be written after it.
@@ -220,8 +234,13 @@ func gatedMetrics(paths []string, outside bool) ([]compare.Metric, error) {
 }
 
 // printGate prints the report and writes it to where it was asked for.
-func (a *app) printGate(r *gate.Report, f *gateFlags) error {
-	err := errors.Join(r.Text(a.stdout), writeFile(f.markdown, r.Markdown), writeFile(f.junit, r.JUnit), writeFile(f.runner, r.Benchmarks))
+func (a *app) printGate(ctx context.Context, r *gate.Report, next followUp, f *gateFlags) (err error) {
+	if !f.pairs.json {
+		err = r.Text(a.stdout)
+	}
+	answer := r.Answer(f.pairs.out)
+	answer.Next = next.command
+	err = errors.Join(err, a.endAnswer(ctx, f.pairs.out, answer, next, f.pairs.json), writeFile(f.markdown, r.Markdown), writeFile(f.junit, r.JUnit), writeFile(f.runner, r.Benchmarks))
 	if f.csv != "" {
 		if csvErr := r.AppendHistory(f.csv, revision()); csvErr != nil {
 			err = errors.Join(err, usageError(fmt.Errorf("--csv: %w", csvErr)))

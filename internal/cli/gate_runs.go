@@ -1,28 +1,39 @@
 package cli
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"spillway/internal/compare"
+	"spillway/internal/experiment/load"
 	"spillway/internal/gate"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
-// sides returns the runs of the baseline and of the candidate, made now in pairs or read.
-func (a *app) sides(cmd *cobra.Command, args []string, f *gateFlags) (was, now compare.Side, err error) {
-	if f.results == "" {
-		return a.gatePairs(cmd, args, f)
+// gateRecorded judges runs that were made before.
+func gateRecorded(args []string, f *gateFlags, g gate.Gate) (*gate.Report, error) {
+	both, err := recorded(args, f)
+	if err != nil {
+		return nil, err
 	}
-	both, err := reading(a, func() ([2]compare.Side, error) { return recorded(args, f) })
-	return both[0], both[1], err
+	report, err := g.Judge(both[0], both[1], f.against != "")
+	switch {
+	case err != nil:
+		return nil, invalidError(err)
+	case f.more && !report.Settled():
+		return nil, invalidError(fmt.Errorf("%w by %s: more may change the answer", errUndecided, plural(len(both[0].Runs), "pair")))
+	default:
+		return report, nil
+	}
 }
 
 // recorded reads the runs of both sides, those of the baseline first.
@@ -42,42 +53,48 @@ func recorded(args []string, f *gateFlags) (both [2]compare.Side, err error) {
 	return both, err
 }
 
-func (a *app) gatePairs(cmd *cobra.Command, args []string, f *gateFlags) (was, now compare.Side, err error) {
+// gatePairs runs baseline and candidate in pairs, and judges them.
+func (a *app) gatePairs(cmd *cobra.Command, args []string, f *gateFlags, g gate.Gate) (report *gate.Report, err error) {
+	both, err := a.gateProfiles(cmd, args, f)
+	if err != nil {
+		return nil, err
+	}
+	var notComparable error
+	err = a.runPairs(cmd.Context(), &f.pairs, "gate", both, map[string]string{compare.A: "baseline", compare.B: "candidate"}, func(s *compare.Series) (err error) {
+		if report, err = g.RunSeries(cmd.Context(), s); errors.Is(err, gate.ErrNotComparable) {
+			notComparable, err = invalidError(err), nil
+		}
+		return err
+	})
+	return report, cmp.Or(err, notComparable)
+}
+
+// gateProfiles returns the profiles of baseline and candidate, if a gate can compare them.
+func (a *app) gateProfiles(cmd *cobra.Command, args []string, f *gateFlags) (map[string]*profile.Profile, error) {
 	b, err := openBaseline(f.baseline)
 	if err != nil {
-		return was, now, err
+		return nil, err
 	}
 	both := map[string]*profile.Profile{}
 	if both[compare.A], err = a.profileOf(cmd, b.Profile(), overrides{servers: &f.pairs.servers}); err != nil {
-		return was, now, err
+		return nil, err
 	}
 	candidate := b.Profile()
 	if len(args) > 0 {
 		candidate = args[0]
 	}
 	if both[compare.B], err = a.profileOf(cmd, candidate, overrides{servers: &f.pairs.servers, sets: f.sets}); err != nil {
-		return was, now, err
+		return nil, err
 	}
 	both[compare.A] = both[compare.A].WithSecretsOf(both[compare.B])
 	a.matchEarlierBuiltIn(both)
 	if d := a.otherLoad(both); d != nil {
-		return was, now, invalidError(fmt.Errorf("%w, %s: accept a new one with --accept REASON", errOtherSettings, d))
+		return nil, invalidError(fmt.Errorf("%w, %s: accept a new one with --accept REASON", errOtherSettings, d))
 	}
 	if len(f.metrics) == 0 && (both[compare.A].Service.Unchecked() || both[compare.B].Service.Unchecked()) {
-		return was, now, invalidError(fmt.Errorf("%w, or choose with --metric what to judge", gate.ErrUntold))
+		return nil, invalidError(fmt.Errorf("%w, or choose with --metric what to judge", gate.ErrUntold))
 	}
-	var settled func(was, now compare.Side) bool
-	if f.stopEarly {
-		settled = func(was, now compare.Side) bool {
-			report, err := f.judge(was, now)
-			return err == nil && report.Settled()
-		}
-	}
-	s, err := a.runPairs(cmd.Context(), &f.pairs, "gate", both, map[string]string{compare.A: "baseline", compare.B: "candidate"}, settled)
-	if err != nil {
-		return was, now, err
-	}
-	return sidesOf(s)
+	return both, nil
 }
 
 var errOtherSettings = errors.New("the baseline is from other settings")
@@ -155,6 +172,7 @@ func (a *app) acceptBaseline(cmd *cobra.Command, args []string, f *gateFlags) er
 		return err
 	}
 	as.Name = p.Name
+	unlisted := unlistedCopies(f.baseline)
 	switch err := gate.Accept(f.baseline, profile.Marshal(p), side.Runs, as); {
 	case errors.Is(err, gate.ErrSchema):
 		return invalidError(fmt.Errorf("%w; to begin anew, without its history, remove that folder", err))
@@ -163,18 +181,44 @@ func (a *app) acceptBaseline(cmd *cobra.Command, args []string, f *gateFlags) er
 	case err != nil:
 		return environmentError(err)
 	}
-	if err := a.keepArrivals(f.baseline, p); err != nil {
+	if err := a.keepFiles(f.baseline, p, unlisted); err != nil {
 		return environmentError(err)
 	}
 	fmt.Fprintf(a.stdout, "%s is the baseline until %s: %s, with %d recorded runs\n", f.baseline, as.Until.Format(time.DateOnly), p.Name, len(side.Runs))
 	return nil
 }
 
-// keepArrivals copies the files that a profile names beside it, without which it cannot be run again.
-func (a *app) keepArrivals(dir string, p *profile.Profile) error {
+// unlistedCopies returns the files of the baseline in dir that are copies by their names, since earlier releases listed none.
+func unlistedCopies(dir string) []string {
+	b, err := gate.Open(dir)
+	if err != nil {
+		return nil // Accept reports it
+	}
+	p, err := readProfile(b.Profile(), nil)
+	if err != nil {
+		return nil // it is replaced anyway
+	}
+	return slices.DeleteFunc(load.Names(p), func(name string) bool { return !gate.IsCopyName(name) })
+}
+
+// keepFiles copies the files that a profile names into its baseline, which cannot run without them, and removes the copies that it no longer needs.
+func (a *app) keepFiles(dir string, p *profile.Profile, copies []string) error {
+	there := slices.DeleteFunc(load.Names(p), func(name string) bool { return !fileExists(filepath.Join(dir, name)) }) // may be the user's own
 	kept, err := a.files.Keep(dir, p)
-	if err != nil || kept == p {
+	if err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(dir, result.FileProfile), profile.Marshal(kept), 0o644)
+	if err := os.WriteFile(filepath.Join(dir, result.FileProfile), profile.Marshal(kept), 0o644); err != nil {
+		return err
+	}
+	b, err := gate.Open(dir)
+	if err != nil {
+		return err
+	}
+	for _, name := range load.Names(kept) {
+		if !slices.Contains(there, name) {
+			copies = append(copies, name)
+		}
+	}
+	return b.UpdateCopies(copies, load.Names(kept))
 }

@@ -79,7 +79,7 @@ func TestABaselineHasTheArrivalsOfItsProfile(t *testing.T) {
 		t.Fatalf("exit %d\n%s%s", code, out, errs)
 	}
 	must.Do(t, os.RemoveAll(home))
-	const want = "the baseline is from other settings, load.duration: 3 against 4"
+	const want = "the baseline is from other settings, load.duration: 3s against 4s"
 	for _, candidate := range [][]string{nil, {filepath.Join(moved, "p.yaml")}} {
 		args := append([]string{"gate", "--baseline", baseline, "--set", "load.duration=4s"}, candidate...)
 		if code, out, errs := runVerb(t, "", args...); code != result.ExitInvalid || !strings.Contains(errs, want) {
@@ -116,7 +116,7 @@ func TestNothingToDecideByIsNeverAPass(t *testing.T) {
 			for _, run := range []string{"03", "04", "05", "06", "07", "08", "09", "10"} {
 				must.Do(t, os.RemoveAll(filepath.Join(g.same, run)))
 			}
-		}, "", result.ExitInvalid, "10 and 2 runs are too few to tell these metrics apart"},
+		}, "", result.ExitInvalid, "10 and 2 runs are too few to rule out chance"},
 		"a metric without samples": {nil, "gate --baseline BASELINE --results SAME --metric latency_seconds.relay_lag.p99",
 			result.ExitInvalid, "latency_seconds.relay_lag.p99: no samples in 10 of 10 runs of the baseline"},
 		"a metric that no result has": {nil, "gate --baseline BASELINE --results SAME --metric latency_seconds.sojurn.p99",

@@ -14,10 +14,12 @@ import (
 
 	"spillway/internal/compare"
 	"spillway/internal/experiment"
+	"spillway/internal/experiment/instances"
 	"spillway/internal/experiment/load"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/stack"
+	"spillway/internal/topology"
 )
 
 // runner is where a verb makes runs that are held against each other: servers that serve all of them, and a machine that no other such
@@ -28,15 +30,22 @@ type runner struct {
 	files      load.Files
 	panel      *panel
 	export     *exporter
-	release    []func() error // in the order in which things were taken
-	first      *result.Result // of all runs that were made or read
-	resuming   bool           // a directory of an earlier release was found and reported
+	release    []func() error   // in the order in which things were taken
+	instances  instances.Config // of the runs; the zero value is this machine alone
+	first      *result.Result   // of all runs that were made or read
+	resuming   bool             // a directory of an earlier release was found and reported
 }
 
 // newRunner waits for the machine and has servers for every profile. Close it in the end.
 func (a *app) newRunner(ctx context.Context, f serverFlags, export *exporter, quiet bool, profiles ...*profile.Profile) (*runner, error) {
-	a.warnOfInstances()
+	if f.flags == nil || f.flags.Lookup("load-instances") == nil {
+		a.warnOfInstances()
+	}
 	for _, p := range profiles {
+		if err := f.checkInUse(p); err != nil { // of each: the servers are chosen for all together
+			export.close()
+			return nil, err
+		}
 		if keys := p.MaskedKeys(); len(keys) > 0 { // the findings of single runs are not shown
 			a.warn("%s: a secret was masked when this profile was saved; pass your own profile, or the value with --set", result.Plain(strings.Join(keys, ", ")))
 		}
@@ -70,12 +79,20 @@ func (a *app) newRunner(ctx context.Context, f serverFlags, export *exporter, qu
 
 var errTwoBrokers = errors.New("the profiles are for different brokers, and all runs go to the same servers: run each by itself, and compare the folders of the runs")
 
-// needsMore returns the profile whose servers serve the other one too.
+// needsMore returns a profile that needs the servers of both: a database if one does, the larger cluster, and the management API if one uses it.
+// It is only for choosing servers.
 func needsMore(a, b *profile.Profile) *profile.Profile {
-	if b.Topology.Nodes > a.Topology.Nodes || b.NeedsDatabase() && !a.NeedsDatabase() {
-		return b
+	union := *a
+	if b.NeedsDatabase() && !a.NeedsDatabase() {
+		union = *b
 	}
-	return a
+	union.Topology.Nodes = max(a.Topology.Nodes, b.Topology.Nodes)
+	for _, p := range []*profile.Profile{a, b} {
+		if p.Topology.Management != topology.ManagementNone {
+			union.Topology.Management = p.Topology.Management
+		}
+	}
+	return &union
 }
 
 // close gives everything back, the last taken first. A second call does nothing.
@@ -93,6 +110,7 @@ func (b *runner) run(ctx context.Context, p *profile.Profile, settings, dir stri
 	options := experiment.Options{
 		Profile: p, Servers: b.servers, RunID: newRunID(time.Now()), Dir: dir, Version: version, Revision: revision(),
 		Keep: experiment.KeepNone, AllowHosts: b.allowHosts, Files: b.files, Log: b.panel, Progress: b.panel.show, Hopeless: hopeless,
+		Instances: b.instances,
 	}
 	b.export.add(&options, settings)
 	res, err := experiment.Run(ctx, options)
@@ -118,37 +136,23 @@ func (b *runner) sameMachine(r *result.Result) error {
 // series is two profiles to be run in pairs below a folder. It ends early, without an error, when settled says of the runs so far that no more are
 // needed; nil makes all pairs.
 func (b *runner) series(dir string, n int, profiles map[string]*profile.Profile, settings map[string]string, settled func(a, b compare.Side) bool) *compare.Series {
-	s := &compare.Series{Dir: dir, Pairs: n, Profiles: map[string][]byte{}}
+	s := &compare.Series{Dir: dir, Pairs: n, Profiles: map[string][]byte{}, Settled: settled}
 	for side, p := range profiles {
 		profiles[side] = b.resumed(s.Folder(side), p)
 		s.Profiles[side] = b.text(s.Folder(side), profiles[side])
+		s.Expected = max(s.Expected, p.Load.Warmup+p.Load.Duration+time.Second)
 	}
 	s.Run = func(ctx context.Context, step compare.Step, dir string) (*result.Result, error) {
-		b.panel.say("pair %d of %s%d, %s", step.Pair, atMost(settled != nil), n, step.Side)
 		return b.run(ctx, profiles[step.Side], settings[step.Side], dir, nil)
 	}
-	if settled != nil {
-		s.Settled = func(pairs int) (bool, error) {
-			first, second, err := sidesOf(s)
-			if err != nil || min(len(first.Runs), len(second.Runs)) < pairs {
-				return false, err
-			}
-			first.Runs, second.Runs = first.Runs[:pairs], second.Runs[:pairs] // a resumed series may have more
-			enough := settled(first, second)
-			if enough && pairs < n {
-				b.panel.say("decided after %d of %d pairs; --stop-early=false runs them all", pairs, n)
-			}
-			return enough, nil
+	s.Progress = func(step compare.Step, done int, left time.Duration) {
+		of := "of"
+		if s.Settled != nil {
+			of = "of at most"
 		}
+		b.panel.progress(fmt.Sprintf("pair %d %s %d: %s", step.Pair, of, n, cmp.Or(settings[step.Side], step.Side)), done, 2*n, left)
 	}
 	return s
-}
-
-func atMost(early bool) string {
-	if early {
-		return "at most "
-	}
-	return ""
 }
 
 // sidesOf reads the runs of both sides of a series.
@@ -191,13 +195,15 @@ type pairFlags struct {
 	out     string
 	maxTime time.Duration
 	quiet   bool
+	json    bool
 }
 
 func (f *pairFlags) register(flags *pflag.FlagSet, getenv func(string) string, usual int, what string) {
 	flags.IntVar(&f.pairs, "pairs", usual, what)
-	flags.StringVarP(&f.out, "out", "o", "", "folder for the runs; what is there already is not run again (default results/<verb>-<time>)")
+	flags.StringVarP(&f.out, "out", "o", "", "folder for the runs, answer.json and report.html; what is there already is not run again (default results/<verb>-<time>)")
 	durationVar(flags, &f.maxTime, "max-time", 0, "begin no pair that would not end within this time")
 	flags.BoolVar(&f.quiet, "quiet", false, "no progress, only the answer")
+	flags.BoolVar(&f.json, "json", false, "print JSON")
 	f.export.register(flags)
 	f.servers.register(flags, getenv)
 }
@@ -209,23 +215,23 @@ func (f *pairFlags) check() error {
 	return nil
 }
 
-// runPairs runs both profiles in pairs, alone on the machine as far as other series go, into --out or a directory named after the command. It ends
-// early, without an error, when the runs so far settle it.
-func (a *app) runPairs(ctx context.Context, f *pairFlags, command string, profiles map[string]*profile.Profile, settings map[string]string, settled func(a, b compare.Side) bool) (s *compare.Series, err error) {
+// runPairs makes the series of both profiles, in --out or a directory named after the command, and lets run carry it out, alone on the machine
+// as far as other series go. It leaves that directory in f.out.
+func (a *app) runPairs(ctx context.Context, f *pairFlags, command string, profiles map[string]*profile.Profile, settings map[string]string, run func(*compare.Series) error) (err error) {
 	if err := f.check(); err != nil {
-		return nil, err
+		return err
 	}
 	export, err := a.newExporter(ctx, &f.export, command)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	b, err := a.newRunner(ctx, f.servers, export, f.quiet, profiles[compare.A], profiles[compare.B])
+	b, err := a.newRunner(ctx, f.servers, export, f.quiet || f.json, profiles[compare.A], profiles[compare.B])
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer func() { err = errors.Join(err, b.close()) }()
-	dir := cmp.Or(f.out, filepath.Join("results", command+"-"+newRunID(time.Now())))
-	s = b.series(dir, f.pairs, profiles, settings, settled)
+	f.out = cmp.Or(f.out, filepath.Join("results", command+"-"+newRunID(time.Now())))
+	s := b.series(f.out, f.pairs, profiles, settings, nil)
 	s.Budget = f.maxTime
-	return s, seriesError(ctx, s.Go(ctx), dir)
+	return seriesError(ctx, run(s), f.out)
 }

@@ -61,7 +61,8 @@ type Row struct {
 	Noise  float64        // by how much Ratio strays from 1 when nothing has changed, 0.02 for 2 %
 	NoData string         // why there is nothing to compare, "" when there is; the other fields are then 0
 
-	SplitA, SplitB *stats.Parts // the two groups into which the runs of a side fall; nil when they do not
+	ValuesA, ValuesB []float64    // of each run
+	SplitA, SplitB   *stats.Parts // the two groups into which the runs of a side fall; nil when they do not
 }
 
 // Change is what a row says.
@@ -222,11 +223,16 @@ func (c *Comparison) row(m Metric) (row Row, present bool) {
 	case missingB > 0:
 		row.NoData = fmt.Sprintf("no samples in %d of %d runs of %s", missingB, len(c.B.Runs), c.B.Name)
 	default:
-		row.A, row.B = stats.Median(a), stats.Median(b)
-		c.estimate(&row, a, b)
-		row.SplitA, row.SplitB = stats.Split(a), stats.Split(b)
+		row = c.RowOf(m, a, b)
 	}
 	return row, len(a)+len(b) > 0
+}
+
+// RowOf compares values, one for each run of both sides. Its P is not corrected for other metrics.
+func (c *Comparison) RowOf(m Metric, a, b []float64) Row {
+	row := Row{Metric: m, A: stats.Median(a), B: stats.Median(b), ValuesA: a, ValuesB: b, SplitA: stats.Split(a), SplitB: stats.Split(b)}
+	c.estimate(&row, a, b)
+	return row
 }
 
 // defaultPairs is what Noise is told for when there are fewer pairs: of four it would be so large that nothing could be too slow.

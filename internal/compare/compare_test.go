@@ -71,7 +71,7 @@ func TestSingleRunsDecideNothing(t *testing.T) {
 			t.Errorf("%s is %s by one run of each", row.Metric.Path, row.Change())
 		}
 	}
-	if want := "1 and 1 runs are too few to tell these metrics apart: it takes 5 of each, or fewer metrics"; c.TooFew() != want {
+	if want := "1 and 1 runs are too few to rule out chance: at least 5 of each are needed"; c.TooFew() != want {
 		t.Errorf("got %q, want %q", c.TooFew(), want)
 	}
 }
@@ -274,7 +274,7 @@ func TestProfilesOfOtherVersionsDifferInWhatTheyMean(t *testing.T) {
 	}{
 		"keys that the older version did not have": {`{"load": {"rate": 900}, "faults": [{"kind": "broker.kill"}]}`, nil},
 		"a later key with another value than its default": {`{"load": {"rate": 900}, "workers": {"prefetch": 40}, "faults": [{"kind": "broker.kill"}]}`,
-			[]Difference{{"workers.prefetch", "40", "50"}}},
+			[]Difference{{"workers.prefetch", "40", "50", "messages"}}},
 		"keys that only a later version has":             {`{"load": {"rate": 900, "colour": "red"}, "faults": [{"kind": "broker.kill", "depth": 3}], "further": {"key": true}}`, nil},
 		"a whole number written as another program does": {`{"load": {"rate": 900.0}, "faults": [{"kind": "broker.kill"}]}`, nil},
 	} {
@@ -291,7 +291,7 @@ func TestProfilesOfOtherVersionsDifferInWhatTheyMean(t *testing.T) {
 func TestALaterKeyThatBothSidesHaveIsCompared(t *testing.T) {
 	t.Parallel()
 	a, b := of(`{"load": {"colour": "red"}}`), of(`{"load": {"colour": "blue"}}`)
-	if got, want := Settings(a, b), []Difference{{"load.colour", "red", "blue"}}; !slices.Equal(got, want) {
+	if got, want := Settings(a, b), []Difference{{"load.colour", "red", "blue", ""}}; !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}
 }
@@ -303,7 +303,7 @@ func TestFilesOfArrivalsAreToldApartByTheirContent(t *testing.T) {
 	if got := Settings(was, of(strings.Replace(shape, "%s", "day-aa.csv", 1), result.Replay{File: "day-aa.csv", SHA256: "aa"})); len(got) > 0 {
 		t.Errorf("a copy: %v", got)
 	}
-	if got := Settings(was, of(strings.Replace(shape, "%s", "../day.csv", 1), result.Replay{File: "../day.csv", SHA256: "bb"})); len(got) != 1 || got[0].Path != "load.shape" {
+	if got := Settings(was, of(strings.Replace(shape, "%s", "../day.csv", 1), result.Replay{File: "../day.csv", SHA256: "bb"})); len(got) != 1 || got[0].Path != "load.shape.0.file" {
 		t.Errorf("another day under the same name: %v", got)
 	}
 }

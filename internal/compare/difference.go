@@ -19,10 +19,19 @@ import (
 type Difference struct {
 	Path string // into environment or profile
 	A, B string // the values; several with " or "
+	Unit string // of both, where they are plain numbers
 }
 
 // String says it in words.
-func (d Difference) String() string { return fmt.Sprintf("%s: %s against %s", d.Path, d.A, d.B) }
+func (d Difference) String() string {
+	if d.Unit != "" && d.B != absent {
+		return fmt.Sprintf("%s: %s against %s %s", d.Path, d.A, d.B, d.Unit)
+	}
+	return fmt.Sprintf("%s: %s against %s", d.Path, d.A, d.B)
+}
+
+// absent is the value of a path that a side lacks.
+const absent = "nothing"
 
 // Settings returns where the profiles of two sides differ, apart from what only names or judges them. Any version may have written them: a
 // key that one did not have yet has its default. One that this build does not know, and that a side lacks altogether, makes no
@@ -34,8 +43,8 @@ func Settings(a, b []*result.Result) []Difference {
 	}
 	settingsA, unknownA := settingsOf(a)
 	settingsB, unknownB := settingsOf(b)
-	out := differences(settingsA, settingsB, "name", "description", "labels", "seed", "fault_order", "thresholds", "expect", "sweep")
-	return append(out, differences(both(unknownA, unknownB), both(unknownB, unknownA))...)
+	out := differences(settingsA, settingsB, "name", "description", "adapted", "labels", "seed", "fault_order", "thresholds", "expect", "sweep")
+	return append(withUnits(out), differences(both(unknownA, unknownB), both(unknownB, unknownA))...)
 }
 
 // settingsOf returns what the profiles of a side say, apart from what only a later version understands.
@@ -47,7 +56,7 @@ func settingsOf(runs []*result.Result) (settings, unknown values) {
 		}
 		known, further := profile.Recorded(r.Profile)
 		nameByContent(known, r.Run.Replays)
-		settings.add("", known)
+		settings.add("", readable(known, reflect.TypeFor[profile.Profile]()))
 		for path, value := range further {
 			unknown.add(path, value)
 		}
@@ -115,11 +124,11 @@ func environments(a, b []*result.Result) []Difference {
 	out := differences(both(here, there), both(there, here), "host.steal_ratio", "host.fsync_seconds")
 	out = slices.DeleteFunc(out, func(d Difference) bool { return d.Path == pathMemory && likeMemory(a, b) })
 	if i := slices.IndexFunc(out, func(d Difference) bool { return d.Path == pathProduct }); i >= 0 { // the versions of two products are no difference
-		out[i] = Difference{pathProduct, brokers(a), brokers(b)}
+		out[i] = Difference{Path: pathProduct, A: brokers(a), B: brokers(b)}
 		out = slices.DeleteFunc(out, func(d Difference) bool { return d.Path == pathBrokerVersion })
 	}
 	for _, path := range slices.Sorted(maps.Keys(here)) { // sides that are alike in that each has runs from the same several machines
-		if d := (Difference{path, here.text(path), there.text(path)}); d.A == d.B && len(here[path]) > 1 && d.OtherMachine() && !(path == pathMemory && likeMemory(a, b)) {
+		if d := (Difference{Path: path, A: here.text(path), B: there.text(path)}); d.A == d.B && len(here[path]) > 1 && d.OtherMachine() && !(path == pathMemory && likeMemory(a, b)) {
 			out = append(out, d)
 		}
 	}
@@ -213,7 +222,7 @@ func differences(a, b values, without ...string) []Difference {
 	var out []Difference
 	for _, path := range slices.Sorted(maps.Keys(paths)) {
 		skip := slices.ContainsFunc(without, func(w string) bool { return path == w || strings.HasPrefix(path, w+".") })
-		if d := (Difference{path, a.text(path), b.text(path)}); !skip && d.A != d.B {
+		if d := (Difference{Path: path, A: a.text(path), B: b.text(path)}); !skip && d.A != d.B {
 			out = append(out, d)
 		}
 	}
@@ -222,7 +231,7 @@ func differences(a, b values, without ...string) []Difference {
 
 func (v values) text(path string) string {
 	if len(v[path]) == 0 {
-		return "nothing"
+		return absent
 	}
 	return strings.Join(slices.Sorted(slices.Values(v[path])), " or ")
 }

@@ -29,7 +29,9 @@ var directions = map[string]Direction{
 	"rates.": MoreIsBetter, "rates.parked_per_second": LessIsBetter,
 	"latency_seconds.":    LessIsBetter,
 	"oldest_age_seconds.": LessIsBetter,
-	"retry_storm.":        LessIsBetter, "retry_storm.baseline_per_second": Neither,
+	"stages_seconds.":     LessIsBetter, "stages_seconds.messages": Neither, "utilization.": LessIsBetter,
+	"backlog.drain_seconds": LessIsBetter, "backlog.drain_per_second": MoreIsBetter, "backlog.processed_per_second": MoreIsBetter,
+	"retry_storm.": LessIsBetter, "retry_storm.baseline_per_second": Neither,
 
 	"messages.": LessIsBetter, "messages.offered": Neither, "messages.publishes": Neither, "messages.delivered": Neither,
 	"messages.confirmed": MoreIsBetter, "messages.applied": MoreIsBetter, "messages.refused": Neither, "messages.ignored": Neither,

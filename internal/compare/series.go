@@ -31,7 +31,11 @@ type Series struct {
 	// Budget bounds the time: no pair is begun that would not end within it, going by the longest so far. 0 is no bound.
 	Budget time.Duration
 	// Settled is asked after each pair whether those so far are enough. nil is no.
-	Settled func(pairs int) (bool, error)
+	Settled func(a, b Side) bool
+	// Progress hears of each run that begins, after so many are done, with the time that all pairs still take. nil is nobody.
+	Progress func(step Step, done int, left time.Duration)
+	// Expected is how long a run takes, until one has been timed.
+	Expected time.Duration
 	// Run makes one run into a folder and returns its result.
 	Run func(ctx context.Context, step Step, dir string) (*result.Result, error)
 }
@@ -61,32 +65,49 @@ func (s *Series) Folder(side string) string { return filepath.Join(s.Dir, side) 
 
 // Go runs what has not been run yet. It returns the first error of a run, ErrOther, or what the file system says.
 func (s *Series) Go(ctx context.Context) error {
+	loop, err := s.Loop()
+	if err == nil {
+		_, _, err = loop.Go(ctx)
+	}
+	return err
+}
+
+// Loop claims the directories, and returns the loop that reads each run from there or makes it. Its errors are ErrOther and those of the
+// file system.
+func (s *Series) Loop() (Loop, error) {
 	for _, side := range []string{A, B} {
 		if err := Claim(s.Folder(side), s.Profiles[side]); err != nil {
-			return err
+			return Loop{}, err
 		}
 	}
-	began, longest := time.Now(), time.Duration(0)
-	steps := Order(s.Pairs)
-	for i := 0; i < len(steps); i += 2 {
-		start := time.Now()
-		if s.Budget > 0 && time.Since(began)+longest > s.Budget {
-			return nil
-		}
-		for _, step := range steps[i : i+2] {
-			dir := filepath.Join(s.Folder(step.Side), fmt.Sprintf("%02d", step.Pair))
-			if _, err := Once(ctx, dir, func(ctx context.Context, dir string) (*result.Result, error) { return s.Run(ctx, step, dir) }); err != nil {
-				return fmt.Errorf("pair %d, %s: %w", step.Pair, step.Side, err)
+	began, done := time.Now(), 0
+	spent, made := time.Duration(0), 0 // by runs that were not there
+	run := func(ctx context.Context, step Step) (*result.Result, error) {
+		defer func() { done++ }()
+		dir := filepath.Join(s.Folder(step.Side), fmt.Sprintf("%02d", step.Pair))
+		return Once(ctx, dir, func(ctx context.Context, dir string) (*result.Result, error) {
+			each := s.Expected
+			if made > 0 {
+				each = spent / time.Duration(made)
 			}
-		}
-		if s.Settled != nil {
-			if enough, err := s.Settled(steps[i].Pair); enough || err != nil {
-				return err
-			}
-		}
-		longest = max(longest, time.Since(start))
+			s.report(step, done, each, time.Since(began))
+			defer func(start time.Time) { spent, made = spent+time.Since(start), made+1 }(time.Now())
+			return s.Run(ctx, step, dir)
+		})
 	}
-	return nil
+	return Loop{Pairs: s.Pairs, Budget: s.Budget, Settled: s.Settled, Run: run}, nil
+}
+
+// report tells of the step that begins, given how long each run takes.
+func (s *Series) report(step Step, done int, each, elapsed time.Duration) {
+	if s.Progress == nil {
+		return
+	}
+	left := each * time.Duration(2*s.Pairs-done)
+	if s.Budget > 0 {
+		left = min(left, max(each, s.Budget-elapsed))
+	}
+	s.Progress(step, done, left)
 }
 
 // Claim writes a profile into the folder of its runs, or finds it there. With another there the error wraps ErrOther.

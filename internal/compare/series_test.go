@@ -138,8 +138,28 @@ func TestASeriesEndsWhenThereIsNothingMoreToSee(t *testing.T) {
 	t.Parallel()
 	r := &recorder{}
 	s := series(t, r)
-	s.Settled = func(pairs int) (bool, error) { return pairs == 2, nil }
+	s.Settled = func(a, b Side) bool { return len(a.Runs) == 2 && len(b.Runs) == 2 }
 	if err := s.Go(t.Context()); err != nil || len(r.made) != 4 {
 		t.Errorf("%v, %v", r.made, err)
 	}
+}
+
+func TestSeries_progressCountsStoredRunsAndTimesNewOnes(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := &recorder{failAt: 3}
+		s := series(t, r)
+		_ = s.Go(t.Context()) // leaves three runs
+		r.failAt, s.Expected = 0, time.Second
+		s.Run = func(ctx context.Context, step Step, dir string) (*result.Result, error) {
+			time.Sleep(time.Minute)
+			return r.run(ctx, step, dir)
+		}
+		var got []time.Duration
+		s.Progress = func(_ Step, done int, left time.Duration) { got = append(got, time.Duration(done), left) }
+		must.Do(t, s.Go(t.Context()))
+		if want := []time.Duration{3, 3 * time.Second, 4, 2 * time.Minute, 5, time.Minute}; !slices.Equal(got, want) {
+			t.Errorf("done and left are %v, want %v", got, want)
+		}
+	})
 }

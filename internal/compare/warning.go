@@ -54,7 +54,7 @@ func (c *Comparison) TooFew() string {
 	n, m, metrics := len(c.A.Runs), len(c.B.Runs), c.most()
 	if c.Paired {
 		if least := stats.MinPairs(metrics); n < least {
-			return fmt.Sprintf("%s to tell these metrics apart: it takes %d pairs, or fewer metrics", TooFewPairs(n), least)
+			return fmt.Sprintf("%s to rule out chance: at least %d are needed", TooFewPairs(n), least)
 		}
 		return ""
 	}
@@ -65,7 +65,18 @@ func (c *Comparison) TooFew() string {
 	for !stats.CanTell(least, least, metrics) {
 		least++
 	}
-	return fmt.Sprintf("%d and %d runs are too few to tell these metrics apart: it takes %d of each, or fewer metrics", n, m, least)
+	return fmt.Sprintf("%d and %d runs are too few to rule out chance: at least %d of each are needed", n, m, least)
+}
+
+// MinPairs returns the number of pairs from which a difference in the metrics can be told from chance.
+func MinPairs(metrics []Metric) int {
+	counted := 0
+	for _, m := range metrics {
+		if m.Counted {
+			counted++
+		}
+	}
+	return stats.MinPairs(max(counted, len(metrics)-counted))
 }
 
 // TooFewPairs says that so many are.

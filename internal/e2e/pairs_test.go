@@ -33,7 +33,7 @@ func TestPairsAreRunOnceAndComparedAgain(t *testing.T) {
 	must.Do(t, errors.Join(err, os.WriteFile(slower, append(text, "workers: {service: {mean: 60ms}}\n"...), 0o600)))
 	args := slices.Concat([]string{"compare", "--run", profile, slower, "--pairs", "1", "-o", dir, "--set", "load.duration=1s"}, busy)
 	first := spillway(t, call{args: args, env: s.env()})
-	if first.code != 5 || !strings.Contains(first.stdout, "1 pair is too few to tell") || !strings.Contains(first.stdout, "workers.service.mean: 0 against 0.06") {
+	if first.code != 5 || !strings.Contains(first.stdout, "1 pair is too few to rule out chance") || !strings.Contains(first.stdout, "workers.service.mean: 0s against 60ms") {
 		t.Fatalf("exit %d\n%s", first.code, first.said())
 	}
 	before, err := result.Read(filepath.Join(dir, "b", "01"))

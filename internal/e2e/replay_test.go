@@ -78,7 +78,7 @@ func TestABadRecordingIsToldByItsLines(t *testing.T) {
 func TestTwoRecordingsOfOneNameAreRefused(t *testing.T) {
 	t.Parallel()
 	end := spillway(t, call{args: []string{"compare", "--run", replaying(t, "1\n2\n"), replaying(t, "1\n3\n")}})
-	if end.code != 2 || !strings.Contains(end.stderr, "another profile has this name for another file") {
+	if end.code != 2 || !strings.Contains(end.stderr, "give the changed file a new name") {
 		t.Errorf("exit %d\n%s", end.code, end.said())
 	}
 }

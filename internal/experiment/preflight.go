@@ -29,6 +29,12 @@ func DatabaseConnections(p *profile.Profile) int {
 	if !p.NeedsDatabase() {
 		return 0
 	}
+	const sampler = 1 // of wait events, outside any pool
+	return pooledConnections(p) + sampler
+}
+
+// pooledConnections returns how many of them are in pools.
+func pooledConnections(p *profile.Profile) int {
 	if n := p.Workers.Processes; n > 0 {
 		return n*handlersConnections(p) + connsBesideHandlers
 	}

@@ -22,7 +22,7 @@ func (builtInWorkers) openDatabase(ctx context.Context, r *servers) (database, e
 	if w := &r.o.Profile.Workers; w.PoolSize > 0 && w.Processes == 0 {
 		return r.openTwoPools(ctx, name)
 	}
-	db, err := postgres.Open(ctx, r.databaseConfig(name, DatabaseConnections(r.o.Profile), "spillway"))
+	db, err := postgres.Open(ctx, r.databaseConfig(name, pooledConnections(r.o.Profile), "spillway"))
 	if err != nil {
 		return nil, environment("database: %w", err)
 	}

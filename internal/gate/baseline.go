@@ -45,7 +45,8 @@ var (
 type Baseline struct {
 	Schema   string       `json:"schema"`
 	Accepted Acceptance   `json:"accepted"`
-	History  []Acceptance `json:"history"` // what it replaced, the newest first
+	History  []Acceptance `json:"history"`          // what it replaced, the newest first
+	Copies   []string     `json:"copies,omitempty"` // of the profile's files, which spillway made in the directory
 
 	Dir string `json:"-"`
 }
@@ -115,12 +116,12 @@ func Accept(dir string, profile []byte, runs []*result.Result, as Acceptance) er
 			return fmt.Errorf("run %s %w: %s", r.Run.ID, ErrUnfit, why)
 		}
 	}
-	history, err := replace(dir)
+	next, err := replace(dir)
 	if err != nil {
 		return err
 	}
 	as.Runs, as.Medians = len(runs), medians(runs)
-	next := &Baseline{Schema: Schema, Accepted: as, History: history}
+	next.Accepted = as
 	for i, r := range runs {
 		run := filepath.Join(dir, dirRuns, fmt.Sprintf("%02d", i+1))
 		if err := os.MkdirAll(run, 0o755); err != nil {
@@ -130,11 +131,15 @@ func Accept(dir string, profile []byte, runs []*result.Result, as Acceptance) er
 			return err
 		}
 	}
-	data, err := json.MarshalIndent(next, "", "  ")
+	return errors.Join(os.WriteFile(next.Profile(), profile, 0o644), next.write())
+}
+
+func (b *Baseline) write() error {
+	data, err := json.MarshalIndent(b, "", "  ")
 	if err != nil {
 		return err
 	}
-	return errors.Join(os.WriteFile(filepath.Join(dir, result.FileProfile), profile, 0o644), os.WriteFile(filepath.Join(dir, fileBaseline), append(data, '\n'), 0o644))
+	return os.WriteFile(filepath.Join(b.Dir, fileBaseline), append(data, '\n'), 0o644)
 }
 
 // unfit returns why a run cannot stand in a baseline; "" when it can.
@@ -149,9 +154,9 @@ func unfit(r *result.Result) string {
 	}
 }
 
-// replace makes room for a new baseline in a folder, and returns the history that it goes on with. It removes nothing but the runs of the one
+// replace makes room for a new baseline in a folder, and returns it with what it takes over. It removes nothing but the runs of the one
 // before.
-func replace(dir string) (history []Acceptance, err error) {
+func replace(dir string) (*Baseline, error) {
 	runs := filepath.Join(dir, dirRuns)
 	before, err := Open(dir)
 	switch {
@@ -159,18 +164,23 @@ func replace(dir string) (history []Acceptance, err error) {
 		if _, err := os.Lstat(runs); err == nil {
 			return nil, fmt.Errorf("%s %w", runs, ErrNotOurs)
 		}
-		return []Acceptance{}, os.MkdirAll(dir, 0o755)
+		return &Baseline{Schema: Schema, History: []Acceptance{}, Dir: dir}, os.MkdirAll(dir, 0o755)
 	case err != nil:
 		return nil, err
 	default:
-		return append([]Acceptance{before.Accepted}, before.History...), os.RemoveAll(runs)
+		before.History = append([]Acceptance{before.Accepted}, before.History...)
+		return before, os.RemoveAll(runs)
 	}
 }
 
 // medians returns those of the gated metrics that every run has.
 func medians(runs []*result.Result) map[string]float64 {
 	out := map[string]float64{}
-	for _, m := range Gated(Outside(runs)) {
+	metrics := Gated(Outside(runs))
+	for _, t := range tails {
+		metrics = append(metrics, compare.Metric{Path: t.path})
+	}
+	for _, m := range metrics {
 		if values, missing := m.Values(runs); len(values) > 0 && missing == 0 {
 			out[m.Path] = stats.Median(values)
 		}

@@ -39,9 +39,9 @@ func (p Policy) check(row *compare.Row, metrics int) Check {
 	case high < least:
 		c.Sure = true // however noisy
 	case row.Noise > maxNoise:
-		c.Status, c.Reason = open, fmt.Sprintf("runs that should be alike differ by %s, more than the %s within which a gate can decide", compare.Share(row.Noise), compare.Share(maxNoise))
+		c.Status, c.Reason = open, fmt.Sprintf("run-to-run noise is %s, above the %s of --max-noise", compare.Share(row.Noise), compare.Share(maxNoise))
 	case tooMuch:
-		c.Status, c.Reason = open, fmt.Sprintf("worse by %s, which chance may have done", c.size(c.Worse))
+		c.Status, c.Reason = open, fmt.Sprintf("worse by %s, which may be chance", c.size(c.Worse))
 	case row.SplitB != nil && row.SplitA == nil && high > c.Allowed:
 		c.Status, c.Reason = open, "in the candidate "+compare.Groups(*row.SplitB)
 	case high < c.Allowed:
@@ -72,12 +72,16 @@ func (p Policy) wait(row *compare.Row) float64 {
 	return p.MinWaitEffect.Seconds() / row.A
 }
 
-// size writes a share of the baseline, as a time where a time decides.
+// size writes a share of the baseline, in the metric's unit where that decides.
 func (c *Check) size(share float64) string {
-	if c.ByWait {
+	switch {
+	case c.Tail:
+		return result.ValueText(c.Name, share*c.scale)
+	case c.ByWait:
 		return result.SpanText(share * c.Row.A)
+	default:
+		return compare.Share(share)
 	}
-	return compare.Share(share)
 }
 
 // open returns what a metric is about which nothing can be said.

@@ -28,6 +28,8 @@ type Policy struct {
 	MinEffect        float64       // of times and rates
 	MinCountedEffect float64       // of counts for each message, which hardly stray
 	MinWaitEffect    time.Duration // of the time from due to done, beside MinEffect: both have to be exceeded
+	MinTailEffect    float64       // of tail latency, oldest age, storm size and recovery, on top of the floor of each
+	OwnCost          bool          // whether spillway's own CPU time and allocations decide, as between two builds of it
 	MaxNoise         float64       // beyond which a metric is undecided
 	// Asked is for metrics that somebody chose. Of others a count that is too noisy here (CPU time on a shared machine, WAL of a shared
 	// server) decides nothing, and is said to; the times always decide.
@@ -40,7 +42,7 @@ type Policy struct {
 // Of a wait of 1 or 2 ms a share says nothing. In 30 runs of one service on two busy processors its median was 1.2 to 2.3 ms, and that of neighbouring
 // runs differed by up to 0.57 ms. Nobody notices half a millisecond.
 func Default() Policy {
-	return Policy{MinEffect: 0.05, MinCountedEffect: 0.02, MinWaitEffect: 500 * time.Microsecond, MaxNoise: 0.04}
+	return Policy{MinEffect: 0.05, MinCountedEffect: 0.02, MinWaitEffect: 500 * time.Microsecond, MinTailEffect: 0.3, MaxNoise: 0.04}
 }
 
 // Status is what came of a check, or of the gate.
@@ -50,14 +52,16 @@ type Status string
 const (
 	Pass      Status = "pass"
 	Noisy     Status = "noisy"     // a count that decides nothing here, see Policy.Asked
+	Info      Status = "info"      // shown, and not judged
+	Unknown   Status = "unknown"   // a tail without values to compare
 	Undecided Status = "undecided" // measured, and not clear
 	Fail      Status = "fail"
 	Invalid   Status = "invalid" // there is nothing to decide by
 	Broken    Status = "broken"  // a run broke a guarantee
 )
 
-// order lists the statuses by weight.
-var order = []Status{Pass, Noisy, Undecided, Fail, Invalid, Broken}
+// order lists the statuses that decide, by weight.
+var order = []Status{Pass, Undecided, Fail, Invalid, Broken}
 
 // Check is one thing that the gate looks at.
 type Check struct {
@@ -70,6 +74,9 @@ type Check struct {
 	Clear   bool         // chance does not explain the change
 	ByWait  bool         // Allowed is Policy.MinWaitEffect, as a share
 	Sure    bool         // more runs would hardly change it
+	Tail    bool         // Worse and Allowed are shares of scale
+
+	scale float64 // the baseline's value of a tail, plus the offset of its floor
 }
 
 // Report is what the gate says.
@@ -81,9 +88,8 @@ type Report struct {
 	Comparison *compare.Comparison // A is the baseline, B the candidate
 }
 
-// Gated are the metrics of a gate that asks for none: how much is done, how long a handler takes, and what a message costs. How long a
-// message waits is not among them: under a load that fills the workers it is the queue's length, and under another the machine's mood. Of a
-// service of the user's own, which is seen from outside, it is all that is known.
+// Gated are the metrics with narrow limits in a gate that asks for none: goodput, handler time, and what a message costs. Of a user's service,
+// whose handlers cannot be seen, the median sojourn time takes the place of handler time. The tails are judged beside them.
 func Gated(outside bool) []compare.Metric {
 	took := "latency_seconds.service.p50"
 	if outside {
@@ -117,15 +123,17 @@ func Judge(name string, c *compare.Comparison, p Policy, at time.Time) *Report {
 	r := &Report{Comparison: c, At: at, Name: name}
 	r.Checks = append(r.Checks, guarantee(c), alikeEnough(c))
 	r.Checks = append(r.Checks, missing(c)...)
-	outside := Outside(c.B.Runs) && !p.Asked
+	var own []Check // shown last
 	for i := range c.Rows {
 		check := p.check(&c.Rows[i], len(c.Rows))
-		if outside && strings.HasPrefix(check.Name, ownCosts) {
-			check.decideNothing()
+		if !strings.HasPrefix(check.Name, ownCosts) || p.Asked || p.OwnCost {
+			r.Checks = append(r.Checks, check)
+			continue
 		}
-		r.Checks = append(r.Checks, check)
+		check.decideNothing("it is spillway's own cost, which only --own-cost judges")
+		own = append(own, check)
 	}
-	r.Checks = append(r.Checks, thresholds(c)...)
+	r.Checks = slices.Concat(r.Checks, p.tails(c), own, thresholds(c))
 	r.Status = worst(r.Checks)
 	return r
 }
@@ -134,9 +142,6 @@ func worst(checks []Check) Status {
 	weight := 0
 	for _, c := range checks {
 		weight = max(weight, slices.Index(order, c.Status))
-	}
-	if order[weight] == Noisy {
-		return Pass
 	}
 	return order[weight]
 }
@@ -181,7 +186,7 @@ func alikeEnough(c *compare.Comparison) Check {
 		}
 	}
 	if pairs := len(c.A.Runs); c.Paired && pairs < firstLook {
-		return refuse("%s: it takes %d that can be trusted, and %d to find a small change", compare.TooFewPairs(pairs), firstLook, defaultPairs)
+		return refuse("%s: at least %d valid pairs are needed, and %d to find a small change", compare.TooFewPairs(pairs), firstLook, defaultPairs)
 	}
 	if words := c.TooFew(); words != "" && !c.Paired {
 		return refuse("%s", words)
@@ -192,9 +197,10 @@ func alikeEnough(c *compare.Comparison) Check {
 	return check
 }
 
-// orSet names the flag that gives the candidate the baseline's value, if that is a number.
+// orSet names the flag that gives the candidate the baseline's value, if that is a number or a duration.
 func orSet(d *compare.Difference) string {
-	if _, err := strconv.ParseFloat(d.A, 64); err != nil {
+	_, noNumber := strconv.ParseFloat(d.A, 64)
+	if _, noDuration := time.ParseDuration(d.A); noNumber != nil && noDuration != nil {
 		return ""
 	}
 	return fmt.Sprintf(", or make the runs with --set %s=%s", d.Path, d.A)
@@ -206,12 +212,13 @@ var ErrUntold = errors.New("nobody tells what the service has done; set service.
 // ownCosts begins the paths of what spillway itself takes from the machine.
 const ownCosts = "process."
 
-// decideNothing leaves the figures of a check, and neither its verdict nor a reason to go on: they are not about the service that is gated.
-func (c *Check) decideNothing() {
-	c.Sure = true
+// decideNothing keeps the figures of a check, and takes its verdict away. One that would have failed says why it does not.
+func (c *Check) decideNothing(why string) {
+	reason := ""
 	if c.Status == Fail {
-		c.Status, c.Reason = Noisy, c.Reason+"; it is spillway's own, and not the service's"
+		reason = c.Reason + "; " + why
 	}
+	c.Status, c.Reason, c.Sure = Info, reason, true
 }
 
 // missing names the metrics that always decide, and that no run has. A count that nobody has is one that this setup cannot take.

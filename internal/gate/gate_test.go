@@ -67,7 +67,7 @@ func TestASlowedHandlerFailsInEveryFormat(t *testing.T) {
 	if err != nil || len(suites) != 1 {
 		t.Fatalf("%d suites, %v", len(suites), err)
 	}
-	if got, want := suites[0].Totals, (junit.Totals{Tests: len(r.Checks), Passed: len(r.Checks) - 2, Failed: 2}); got != want {
+	if got, want := suites[0].Totals, (junit.Totals{Tests: len(r.Checks), Passed: len(r.Checks) - 6, Failed: 2, Skipped: 4}); got != want {
 		t.Errorf("a JUnit reader sees %+v, want %+v", got, want)
 	}
 }
@@ -162,7 +162,7 @@ func TestWhatTheGateSays(t *testing.T) {
 		}, false, Invalid, "the baseline has no run whose measurement can be trusted"},
 		"noise beyond the bound is undecided": {func(was, now *result.Result, i int) {
 			[]*result.Result{was, now}[i%4/2].Latency.Service.P50 *= 1.3
-		}, false, Undecided, "more than the 4.0 %"},
+		}, false, Undecided, "above the 4.0 %"},
 		"noise that both runs of a pair share keeps nobody from seeing that they are alike": {func(was, now *result.Result, i int) {
 			x := 1 + 0.3*float64(i%4/2)
 			was.Latency.Service.P50, now.Latency.Service.P50 = was.Latency.Service.P50*x, now.Latency.Service.P50*x
@@ -185,7 +185,7 @@ func TestWhatTheGateSays(t *testing.T) {
 			if i < 7 {
 				now.Verdict = result.Invalid
 			}
-		}, false, Invalid, "3 pairs are too few: it takes 4 that can be trusted, and 10 to find a small change"},
+		}, false, Invalid, "3 pairs are too few: at least 4 valid pairs are needed, and 10 to find a small change"},
 		"a neighbour of one baseline run hides no slowdown": {func(was, now *result.Result, i int) {
 			*now = *resulttest.Runs(10, 44, 2)[i]
 			if i == 3 {
@@ -219,10 +219,10 @@ func TestWhatTheGateSays(t *testing.T) {
 		}, false, Pass, "is worse by"},
 		"a threshold that the candidate misses now and then": {func(_, now *result.Result, i int) {
 			now.Thresholds[0].OK = i >= 4
-		}, false, Pass, "merged; messages.retries_scheduled==0: missed in 4 of 10 runs, and in 0 of 10 of the baseline, which chance may have done"},
+		}, false, Pass, "merged; messages.retries_scheduled==0: missed in 4 of 10 runs, and in 0 of 10 of the baseline, which may be chance"},
 		"another load cannot be compared": {func(was, _ *result.Result, _ int) {
 			was.Profile = json.RawMessage(`{"load":{"rate":400}}`)
-		}, false, Invalid, "from other settings, load.rate: 400 against 900: accept a new one, or make the runs with --set load.rate=400"},
+		}, false, Invalid, "from other settings, load.rate: 400 against 900 messages/s: accept a new one, or make the runs with --set load.rate=400"},
 		"a key that the baseline's version did not have, and one that only that of the candidate has": {func(_, now *result.Result, _ int) {
 			now.Profile = json.RawMessage(`{"name":"busy","load":{"rate":900,"arrivals":"constant","later":5},"workers":{"service":{"mean":0.04}},"faults":[]}`)
 		}, true, Pass, "no worse"},
@@ -264,7 +264,7 @@ func TestWhatTheGateSays(t *testing.T) {
 		}, false, Fail, "missed in 6 of 10 runs, and in 0 of 10 of the baseline"},
 		"a threshold that the baseline missed nearly as often": {func(was, now *result.Result, i int) {
 			was.Thresholds[0].OK, now.Thresholds[0].OK = i == 0 || i >= 6, i >= 6
-		}, false, Undecided, "missed in 6 of 10 runs, and in 5 of 10 of the baseline, which chance may have done"},
+		}, false, Undecided, "missed in 6 of 10 runs, and in 5 of 10 of the baseline, which may be chance"},
 		"a threshold that the baseline's profile lacks is held against its runs": {func(was, now *result.Result, _ int) {
 			was.Thresholds, was.Messages.RetriesScheduled = nil, 3
 			now.Thresholds[0].OK = false
@@ -336,7 +336,7 @@ func TestAWaitIsWorseByAShareAndByATime(t *testing.T) {
 		says           string
 	}{
 		"the same":                        {500 * time.Microsecond, 1.6, 1.6, apart, Pass, "no worse than its baseline in 5 metrics, where latency_seconds.sojourn.p50 may be longer by 500 µs"},
-		"the same, by shares alone":       {0, 1.6, 1.6, apart, Undecided, "runs that should be alike differ by 9.2 %, more than the 4.0 %"},
+		"the same, by shares alone":       {0, 1.6, 1.6, apart, Undecided, "run-to-run noise is 9.2 %, above the 4.0 %"},
 		"0.4 ms longer":                   {500 * time.Microsecond, 1.6, 2, calm, Pass, "latency_seconds.sojourn.p50 is worse by 400 µs, within the 500 µs allowed"},
 		"0.4 ms longer, and as far apart": {500 * time.Microsecond, 1.6, 2, apart, Pass, "is worse by 400 µs, within the 500 µs allowed"},
 		"0.4 ms longer, by shares alone":  {0, 1.6, 2, calm, Fail, "worse by 25.0 %, where 5.0 % is allowed"},

@@ -97,17 +97,19 @@ func (r *Report) AppendHistory(path, revision string) error {
 
 func (r *Report) historyRow(revision string) (head, row []string, err error) {
 	head, row = []string{"time", "revision", "status"}, []string{r.At.UTC().Format(time.RFC3339), revision, string(r.Status)}
-	for _, c := range r.Checks {
-		if c.Row == nil {
-			continue
-		}
+	checks := slices.DeleteFunc(slices.Clone(r.Checks), func(c Check) bool { return c.Row == nil || c.Tail }) // a tail may have no value, or no ratio
+	place := func(c Check) int {
+		return slices.IndexFunc(r.Comparison.Rows, func(row compare.Row) bool { return row.Metric.Path == c.Name })
+	}
+	slices.SortStableFunc(checks, func(a, b Check) int { return place(a) - place(b) })
+	for _, c := range checks {
 		if c.Row.NoData != "" {
 			return nil, nil, fmt.Errorf("%w: %s has %s", ErrNoFigures, c.Name, c.Row.NoData)
 		}
 		head = append(head, c.Name, c.Name+ratioSuffix)
 		row = append(row, strconv.FormatFloat(c.Row.B, 'g', 6, 64), strconv.FormatFloat(c.Row.Ratio.Mid, 'g', 6, 64))
 	}
-	if r.metrics() == 0 {
+	if len(checks) == 0 {
 		return nil, nil, fmt.Errorf("%w: nothing was measured", ErrNoFigures)
 	}
 	return head, row, nil

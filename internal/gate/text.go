@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -26,7 +27,7 @@ func (r *Report) Headline() string {
 func (r *Report) reason() string {
 	if r.Status == Pass {
 		if c := r.most(func(c *Check) bool {
-			return c.Status == Pass && c.Worse >= minWorse && (c.Clear || c.Worse > c.Row.Noise)
+			return c.Status == Pass && c.Worse >= minWorse && (c.Clear || !c.Tail && c.Worse > c.Row.Noise)
 		}); c != nil {
 			return fmt.Sprintf("%s is worse by %s, within the %s allowed", c.Name, c.size(c.Worse), c.size(c.Allowed))
 		}
@@ -34,7 +35,7 @@ func (r *Report) reason() string {
 			return r.Checks[i].Name + ": " + r.Checks[i].Reason
 		}
 		words := fmt.Sprintf("no worse than its baseline in %d metrics", r.metrics())
-		if c := r.most(func(c *Check) bool { return c.ByWait }); c != nil {
+		if c := r.most(func(c *Check) bool { return c.ByWait && c.Status == Pass }); c != nil {
 			words += fmt.Sprintf(", where %s may be longer by %s", c.Name, c.size(c.Allowed))
 		}
 		return words
@@ -73,9 +74,9 @@ func (r *Report) Certainty() string {
 		return "How sure: " + r.against(of)
 	case Pass:
 		if r.Settled() && !slices.ContainsFunc(r.Checks, func(c Check) bool { return !c.Sure }) {
-			return fmt.Sprintf("How sure: very, after %s; a metric that was worse by more than is allowed would pass like this in 1 of %.0f gates", of, 1/passRisk)
+			return fmt.Sprintf("How sure: very, after %s; a regression beyond the limits has at most a %.0f %% chance of such a result", of, 100*passRisk)
 		}
-		return fmt.Sprintf("How sure: by the medians of %s, which stray by up to %s when nothing has changed", of, compare.Share(r.noise()))
+		return fmt.Sprintf("How sure: judged by the medians of %s; their noise, measured between runs of the same side, is up to %s", of, compare.Share(r.noise()))
 	default:
 		return ""
 	}
@@ -99,16 +100,17 @@ func (r *Report) against(of string) string {
 // noise returns the largest noise of the times.
 func (r *Report) noise() (noise float64) {
 	for _, c := range r.Checks {
-		if c.Row != nil && !c.Row.Metric.Counted {
+		if c.Row != nil && !c.Row.Metric.Counted && !c.Tail {
 			noise = max(noise, c.Row.Noise)
 		}
 	}
 	return noise
 }
 
+// metrics returns how many were judged.
 func (r *Report) metrics() (n int) {
 	for _, c := range r.Checks {
-		if c.Row != nil {
+		if c.Row != nil && c.Status != Info && c.Status != Unknown {
 			n++
 		}
 	}
@@ -122,19 +124,28 @@ func (r *Report) cells() [][]string {
 		if c.Row == nil {
 			continue
 		}
-		by, allowed := "-", "-"
-		if c.Row.NoData == "" {
-			by, allowed = c.change(), c.size(c.Allowed)
-		}
+		by, allowed := c.margins()
 		rows = append(rows, append(c.Row.Cells(), by, allowed, string(c.Status)))
 	}
 	return rows
 }
 
+// margins writes by how much a metric is worse, and may be.
+func (c *Check) margins() (worseBy, allowed string) {
+	switch {
+	case c.Row.NoData != "":
+		return "-", "-"
+	case c.Status == Info:
+		return c.change(), "-"
+	default:
+		return c.change(), c.size(c.Allowed)
+	}
+}
+
 // change writes by how much a metric is worse, with its sign.
 func (c *Check) change() string {
 	switch {
-	case !c.ByWait:
+	case !c.ByWait && !c.Tail:
 		return compare.Percent(c.Worse)
 	case c.Worse > 0:
 		return "+" + c.size(c.Worse)
@@ -208,9 +219,9 @@ func (r *Report) JUnit(w io.Writer) error {
 	s := result.Suite{Name: "spillway gate " + result.Plain(r.Name)}
 	for _, c := range r.Checks {
 		one := result.Case{Name: result.Plain(c.Name), Class: "spillway.gate"}
-		switch why := result.Plain(fmt.Sprintf("%s: %s", c.Status, c.Reason)); c.Status {
+		switch why := result.Plain(fmt.Sprintf("%s: %s", c.Status, cmp.Or(c.Reason, "not judged"))); c.Status {
 		case Pass:
-		case Noisy:
+		case Noisy, Unknown, Info:
 			one.Skipped = &result.Reason{Message: why}
 		default:
 			one.Failure = &result.Reason{Message: why}

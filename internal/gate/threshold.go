@@ -93,9 +93,9 @@ func (c counted) check(p float64) Check {
 	case more && p < stats.Alpha:
 		check.Status, check.Reason = Fail, said
 	case c.now.maxMissed() && !c.was.maxMissed():
-		check.Status, check.Reason = Undecided, said+", which chance may have done"
+		check.Status, check.Reason = Undecided, said+", which may be chance"
 	case more:
-		check.Reason = said + ", which chance may have done"
+		check.Reason = said + ", which may be chance"
 	case c.now.maxMissed():
 		check.Reason = said + ", so it tells nothing of the change: ask for what the baseline meets"
 	}

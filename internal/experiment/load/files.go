@@ -119,7 +119,7 @@ func (r File) describe(span time.Duration) string {
 	return text
 }
 
-var errTwoFiles = errors.New("another profile has this name for another file; rename one")
+var errTwoFiles = errors.New("both profiles use this name, for files with different content")
 
 func (all Files) read(name, folder string, how func(path string) (File, error)) error {
 	path := name
@@ -134,7 +134,8 @@ func (all Files) read(name, folder string, how func(path string) (File, error)) 
 		switch {
 		case err != nil:
 		case other.SHA256 != known.SHA256:
-			err = errTwoFiles
+			err = fmt.Errorf("%w: %s and %s; to compare them, give the changed file a new name, in its profile too; "+
+				"if the first is a gate's baseline and the change is intended, run gate with --accept REASON", errTwoFiles, profile.Printable(known.path), profile.Printable(path))
 		case known.reduced: // the original has the passwords that the service may need
 			all[name] = other
 		}

@@ -38,6 +38,16 @@ func (all Files) Keep(dir string, p *profile.Profile) (*profile.Profile, error) 
 	return &kept, nil
 }
 
+// Names returns the files and directories that a profile names.
+func Names(p *profile.Profile) (names []string) {
+	for _, f := range filesOf(p) {
+		if *f.name != "" {
+			names = append(names, *f.name)
+		}
+	}
+	return names
+}
+
 // keep copies a file into a folder, unless it is there, and returns its name in it. queue is that of the service.
 func (r *File) keep(dir, name, queue string) (string, error) {
 	ending := filepath.Ext(name)

@@ -1,9 +1,9 @@
 package known
 
 import (
+	"context"
 	"encoding/json"
 	"math/rand/v2"
-	"time"
 
 	"spillway/internal/compare"
 	"spillway/internal/gate"
@@ -100,16 +100,15 @@ func decide(runs sides, source *rand.Rand) (gate.Status, int, error) {
 	return r.Status, pairs, nil
 }
 
-// Decide lets a gate look at pairs of runs one after the other, as the verb does, and returns what it says and after how many it ended.
-func Decide(was, now []*result.Result) (*gate.Report, int, error) {
-	for pairs := min(compare.FewestPairs, len(was)); ; pairs++ {
-		c, err := compare.Of(compare.Side{Name: "the baseline", Runs: was[:pairs]}, compare.Side{Name: "the candidate", Runs: now[:pairs]},
-			compare.Options{Metrics: gate.Gated(gate.Outside(now)), IfPresent: true, Paired: true})
-		if err != nil {
-			return nil, pairs, err
-		}
-		if r := gate.Judge(now[0].Run.Name, c, gate.Default(), time.Time{}); pairs == len(was) || r.Settled() {
-			return r, pairs, nil
-		}
-	}
+// Decide runs the loop of a default gate over runs that were made before, and returns its report and after how many pairs it ended.
+func Decide(was, now []*result.Result) (r *gate.Report, pairs int, err error) {
+	made := map[string][]*result.Result{compare.A: was, compare.B: now}
+	r, err = gate.Gate{Policy: gate.Default(), StopEarly: true}.Run(context.Background(), compare.Loop{
+		Pairs: len(was),
+		Run: func(_ context.Context, step compare.Step) (*result.Result, error) {
+			pairs = step.Pair
+			return made[step.Side][step.Pair-1], nil
+		},
+	})
+	return r, pairs, err
 }

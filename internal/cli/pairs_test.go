@@ -1,0 +1,111 @@
+package cli
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"spillway/internal/compare"
+	"spillway/internal/gate"
+	"spillway/internal/must"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+func TestNeedsMore_takesTheUnion(t *testing.T) {
+	t.Parallel()
+	cluster := &profile.Profile{Inbox: profile.Inbox{Strategy: profile.InboxNone}, Topology: profile.Topology{Nodes: 3, Management: "full"}}
+	database := &profile.Profile{Inbox: profile.Inbox{Strategy: "batch"}, Topology: profile.Topology{Nodes: 1, Management: "none"}}
+	for _, union := range []*profile.Profile{needsMore(cluster, database), needsMore(database, cluster)} {
+		if union.Topology.Nodes != 3 || !union.NeedsDatabase() || union.Topology.Management != "full" {
+			t.Errorf("%d nodes, database %v, management %s", union.Topology.Nodes, union.NeedsDatabase(), union.Topology.Management)
+		}
+	}
+	if cluster.NeedsDatabase() || database.Topology.Nodes != 1 {
+		t.Error("a profile was changed")
+	}
+}
+
+func TestGate_savesWhatJSONPrints(t *testing.T) {
+	t.Parallel()
+	g := newGrounds(t)
+	out := filepath.Join(filepath.Dir(g.same), "out")
+	args := []string{"gate", "--baseline", g.baseline, "--results", g.slowed, "-o", out}
+	code, printed, errs := runVerb(t, "", append(args, "--json")...)
+	var answer gate.Answer
+	if err := json.Unmarshal([]byte(printed), &answer); err != nil || code != result.ExitMissed {
+		t.Fatalf("exit %d, %v\n%s%s", code, err, printed, errs)
+	}
+	if saved := string(must.Get(os.ReadFile(filepath.Join(out, "answer.json")))(t)); saved != printed {
+		t.Errorf("saved\n%s\nprinted\n%s", saved, printed)
+	}
+	if answer.Command != "gate" || answer.Status != gate.Fail || answer.Candidate.Dirs[0] != "../slowed/01" || len(answer.Metrics[0].ValuesB) != 10 {
+		t.Errorf("%+v", answer)
+	}
+	if _, text, _ := runVerb(t, "", args...); !strings.HasSuffix(text, "Next, if the change is intended: "+answer.Next+"\n") || !strings.Contains(answer.Next, "--accept REASON --results") {
+		t.Errorf("the next command is %q, and the text\n%s", answer.Next, text)
+	}
+}
+
+func TestCompare_json(t *testing.T) {
+	t.Parallel()
+	g := newGrounds(t)
+	code, printed, errs := runVerb(t, "", "compare", g.same, g.slowed, "--json")
+	var answer compare.Answer
+	if err := json.Unmarshal([]byte(printed), &answer); err != nil || code != result.ExitPass {
+		t.Fatalf("exit %d, %v\n%s%s", code, err, printed, errs)
+	}
+	if row := answer.Comparisons[0].Rows[0]; answer.Command != "compare" || row.Outcome != "worse" || *row.Change > -0.05 {
+		t.Errorf("%+v", answer)
+	}
+}
+
+func TestAccept_removesOnlyItsOwnOldCopies(t *testing.T) {
+	t.Parallel()
+	home, baseline := t.TempDir(), t.TempDir()
+	accept := func(dir, file, arrivals string) (files []string) {
+		t.Helper()
+		writeFor(t, filepath.Join(dir, "p.yaml"), "name: day\nload: {duration: 3s, shape: [{kind: replay, file: "+file+"}]}\n")
+		must.Do(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, file)), 0o755))
+		writeFor(t, filepath.Join(dir, file), arrivals)
+		if code, out, errs := runVerb(t, "", "gate", "--baseline", baseline, "--accept", "why", filepath.Join(dir, "p.yaml")); code != result.ExitPass {
+			t.Fatalf("exit %d\n%s%s", code, out, errs)
+		}
+		for _, entry := range must.Get(os.ReadDir(baseline))(t) {
+			if name := entry.Name(); name != "baseline.json" && name != "profile.yaml" {
+				files = append(files, name)
+			}
+		}
+		return files
+	}
+	accept(home, "data/day.csv", "1\n2\n")
+	second := accept(home, "data/day.csv", "1\n1.5\n")
+	if len(second) != 1 || !gate.IsCopyName(second[0]) {
+		t.Errorf("after a change of the file: %v", second)
+	}
+	list := filepath.Join(baseline, "baseline.json") // as an earlier release wrote it
+	writeFor(t, list, strings.Replace(string(must.Get(os.ReadFile(list))(t)), `"copies"`, `"other"`, 1))
+	if got := accept(baseline, "mine.csv", "1\n"); !slices.Equal(got, []string{"mine.csv", "p.yaml"}) {
+		t.Errorf("with a profile in the baseline's directory: %v", got)
+	}
+	if got := accept(home, "night.csv", "2\n"); !slices.Equal(got, []string{"mine.csv", "night.csv", "p.yaml"}) {
+		t.Errorf("the user's own file must stay: %v", got)
+	}
+}
+
+func TestGate_namesBothFilesOfOneName(t *testing.T) {
+	t.Parallel()
+	home, baseline := t.TempDir(), t.TempDir()
+	file, arrivals := filepath.Join(home, "p.yaml"), filepath.Join(home, "day.csv")
+	writeFor(t, file, "name: day\nload: {duration: 3s, shape: [{kind: replay, file: day.csv}]}\n")
+	writeFor(t, arrivals, "1\n2\n")
+	runVerb(t, "", "gate", "--baseline", baseline, "--accept", "first", file)
+	writeFor(t, arrivals, "1\n1.5\n")
+	code, _, errs := runVerb(t, "", "gate", "--baseline", baseline, file)
+	if want := filepath.Join(baseline, "day.csv") + " and " + arrivals; code != result.ExitUsage || !strings.Contains(errs, want) || !strings.Contains(errs, "--accept REASON") {
+		t.Errorf("exit %d, want %q in\n%s", code, want, errs)
+	}
+}

@@ -1,0 +1,104 @@
+package compare
+
+import (
+	"cmp"
+	"math"
+	"path/filepath"
+
+	"spillway/internal/result"
+)
+
+// Answer is what `compare --json` prints, and answer.json holds.
+type Answer struct {
+	Command     string    `json:"command"`     // "compare"
+	Comparisons []Summary `json:"comparisons"` // the first side against each of the others
+	Next        string    `json:"next"`        // a command; "" for none
+}
+
+// Summary is a comparison as JSON.
+type Summary struct {
+	Headline  string       `json:"headline"`
+	Certainty string       `json:"certainty"`
+	Paired    bool         `json:"paired"`
+	Broken    bool         `json:"guarantee_broken"` // by a run of either side
+	A         SideSummary  `json:"a"`
+	B         SideSummary  `json:"b"`
+	Interval  string       `json:"interval"` // the name of the rows' bounds, such as "98 % interval"
+	Rows      []RowSummary `json:"rows"`
+	Settings  []string     `json:"settings"` // that differ, in words
+	Warnings  []string     `json:"warnings"`
+}
+
+// SideSummary names the runs of one side that were used.
+type SideSummary struct {
+	Name string   `json:"name"`
+	Dirs []string `json:"dirs"` // relative to the answer's directory, where it has one
+}
+
+// RowSummary is one metric. A number that is unknown or infinite is null. Changes are shares: 0.1 is 10 % more in B.
+type RowSummary struct {
+	Metric         string    `json:"metric"` // a path into result.json
+	HigherIsBetter bool      `json:"higher_is_better"`
+	A              *float64  `json:"a"` // medians
+	B              *float64  `json:"b"`
+	Change         *float64  `json:"change"`
+	Low            *float64  `json:"change_low"`
+	High           *float64  `json:"change_high"`
+	Noise          *float64  `json:"noise"`
+	P              *float64  `json:"p"`
+	Outcome        string    `json:"outcome"`  // "better", "worse", "more", "less", "undecided" or "unknown"; in a gate, the check's status
+	Reason         string    `json:"reason"`   // "" if there is nothing to add
+	ValuesA        []float64 `json:"values_a"` // of each run, in the order of Dirs; empty if a run has none
+	ValuesB        []float64 `json:"values_b"`
+}
+
+// Summary returns the comparison for an answer that is saved in dir; "" is none.
+func (c *Comparison) Summary(dir string) Summary {
+	s := Summary{
+		Headline: c.headline(), Certainty: c.certainty(), Paired: c.Paired, Broken: len(c.Broken) > 0,
+		A: c.A.summary(dir), B: c.B.summary(dir), Interval: c.Interval(),
+		Rows: make([]RowSummary, len(c.Rows)), Settings: words(c.Settings), Warnings: append([]string{}, c.Warnings...),
+	}
+	for i := range c.Rows {
+		s.Rows[i] = c.Rows[i].Summary()
+	}
+	return s
+}
+
+func (s Side) summary(dir string) SideSummary {
+	out := SideSummary{Name: s.Name, Dirs: make([]string, len(s.Runs))}
+	for i, r := range s.Runs {
+		out.Dirs[i] = relative(dir, r)
+	}
+	return out
+}
+
+func relative(dir string, r *result.Result) string {
+	from, errFrom := filepath.Abs(dir)
+	to, errTo := filepath.Abs(r.Dir)
+	path, err := filepath.Rel(from, to)
+	if dir == "" || cmp.Or(errFrom, errTo, err) != nil {
+		return r.Dir
+	}
+	return filepath.ToSlash(path)
+}
+
+// Summary returns the row as JSON.
+func (r Row) Summary() RowSummary {
+	s := RowSummary{Metric: r.Metric.Path, HigherIsBetter: r.Metric.HigherIsBetter(), Outcome: "unknown", Reason: r.NoData, ValuesA: []float64{}, ValuesB: []float64{}}
+	if r.NoData != "" {
+		return s
+	}
+	s.A, s.B, s.Noise, s.P = Finite(r.A), Finite(r.B), Finite(r.Noise), Finite(r.P)
+	s.Change, s.Low, s.High = Finite(r.Ratio.Mid-1), Finite(r.Ratio.Low-1), Finite(r.Ratio.High-1)
+	s.Outcome, s.ValuesA, s.ValuesB = cmp.Or(string(r.Change()), "undecided"), r.ValuesA, r.ValuesB
+	return s
+}
+
+// Finite returns nil for a number that JSON cannot hold.
+func Finite(x float64) *float64 {
+	if math.IsInf(x, 0) || math.IsNaN(x) {
+		return nil
+	}
+	return &x
+}

@@ -1,0 +1,78 @@
+package compare
+
+import (
+	"math"
+	"reflect"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"spillway/internal/profile"
+)
+
+// readable returns recorded settings of a type as people write them: durations with their unit, and the items of a list of sections by
+// their index, so that a difference names one field. Empty lists are left out.
+func readable(node any, t reflect.Type) any {
+	switch node := node.(type) {
+	case float64:
+		if t == reflect.TypeFor[time.Duration]() {
+			return time.Duration(math.Round(node * float64(time.Second))).String()
+		}
+	case map[string]any:
+		if t.Kind() == reflect.Struct {
+			for i := range t.NumField() {
+				if key := t.Field(i).Tag.Get("yaml"); node[key] != nil {
+					node[key] = readable(node[key], t.Field(i).Type)
+				}
+			}
+		}
+	case []any:
+		if t.Kind() == reflect.Slice {
+			return readableList(node, t.Elem())
+		}
+	}
+	return node
+}
+
+func readableList(list []any, item reflect.Type) any {
+	switch {
+	case len(list) == 0 || item.Kind() == reflect.Struct:
+		byIndex := map[string]any{}
+		for i := range list {
+			byIndex[strconv.Itoa(i)] = readable(list[i], item)
+		}
+		return byIndex
+	case item == reflect.TypeFor[time.Duration]():
+		texts := make([]string, len(list))
+		for i := range list {
+			texts[i], _ = readable(list[i], item).(string)
+		}
+		return "[" + strings.Join(texts, ", ") + "]"
+	default:
+		return list
+	}
+}
+
+// index is that of a list's item in a path.
+var index = regexp.MustCompile(`\.\d+(\.|$)`)
+
+// withUnits adds the units of the settings. Of an item that only one side has, it keeps the required fields: the others are mostly defaults.
+func withUnits(all []Difference) (out []Difference) {
+	if len(all) == 0 {
+		return nil
+	}
+	fields := profile.Fields()
+	for _, d := range all {
+		path := index.ReplaceAllString(d.Path, "[]$1")
+		if i := slices.IndexFunc(fields, func(f profile.Field) bool { return f.Path == path }); i >= 0 {
+			if path != d.Path && !fields[i].Need && (d.A == absent || d.B == absent) {
+				continue
+			}
+			d.Unit = fields[i].Unit
+		}
+		out = append(out, d)
+	}
+	return out
+}

@@ -74,7 +74,7 @@ growth: ## what ten times the usual input costs in CPU time and memory: some min
 answers: build ## how often gate, sweep, search and plan are right in simulations: a minute, without servers
 	@go run ./tools/lab answers
 
-gate-power: setup ## how often a gate is wrong, from 100 runs: 20 minutes
+gate-power: setup ## how often a gate is wrong, from 154 runs: 20 minutes
 	@tools/lab.sh gate
 
 check-bottlenecks: setup ## plant ten bottlenecks, count how often they are named, and follow the advice: 46 runs; raises broker alarms (ONLY=pool,calm)

@@ -1,16 +1,16 @@
-# For GitLab CI/CD: a merge request that makes your service slower or unsafe fails. docs/guide.md#may-this-change-be-merged of spillway
+# For GitLab CI/CD: a merge request that makes your service slower or unsafe fails. docs/gate.md of spillway
 # explains the gate. Copy this job to .gitlab-ci.yml of your repository. It needs:
 #
 #   SPILLWAY_REPOSITORY, SPILLWAY_COMMIT   below: which spillway, at which commit. A newer one is then a change of its own
 #   load/service.yaml                      the profile with the settings that you deploy: prefetch, inbox strategy, retry tiers
 #   load/baseline/                         made once: spillway gate --baseline load/baseline --accept "first measure" load/service.yaml
+#   load/build.sh DIRECTORY                only for a service of your own: builds it. The baseline starts build/before/..., the profile build/after/...
 #
 # The job says first what is missing. A change that is slower on purpose is accepted in its own merge request, with --accept.
 gate:
   image: golang:1.26-bookworm
   rules:
-    - if: $CI_PIPELINE_SOURCE == "merge_request_event"
-      changes: ["load/**/*", ".gitlab-ci.yml"]
+    - if: $CI_PIPELINE_SOURCE == "merge_request_event" # any change may be to the service's code or its settings
   timeout: 25 minutes
   variables:
     SPILLWAY_REPOSITORY: "" # an address that git can fetch from
@@ -25,6 +25,15 @@ gate:
       test -f load/baseline/baseline.json || missing "load/baseline is missing: spillway gate --baseline load/baseline --accept 'first measure' load/service.yaml"
       test "$code" -eq 0 || exit "$code"
   script:
+    - |
+      if test -f load/build.sh; then
+        top=$PWD before=$(mktemp -d)
+        mkdir -p build/before build/after
+        git fetch --quiet --depth 1 origin "$CI_MERGE_REQUEST_DIFF_BASE_SHA"
+        git worktree add --quiet --detach "$before" FETCH_HEAD
+        (cd "$before" && "$top/load/build.sh" "$top/build/before")
+        load/build.sh "$top/build/after"
+      fi
     - git init --quiet spillway
     - git -C spillway fetch --quiet --depth 1 "$SPILLWAY_REPOSITORY" "$SPILLWAY_COMMIT"
     - git -C spillway checkout --quiet FETCH_HEAD
@@ -33,6 +42,6 @@ gate:
       --junit gate.xml --markdown gate.md --bench gate.txt -o gate-runs
   artifacts:
     when: always
-    paths: [gate.md, gate.txt, gate-runs/**/result.json]
+    paths: [gate.md, gate.txt, gate-runs/report.html, gate-runs/**/result.json]
     reports:
       junit: gate.xml

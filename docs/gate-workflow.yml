@@ -1,15 +1,16 @@
-# For GitHub Actions: a pull request that makes your service slower or unsafe fails. docs/guide.md#may-this-change-be-merged of spillway
+# For GitHub Actions: a pull request that makes your service slower or unsafe fails. docs/gate.md of spillway
 # explains the gate. Copy this file to .github/workflows/gate.yml of your repository. It needs:
 #
 #   SPILLWAY_REPOSITORY, SPILLWAY_COMMIT   below: which spillway, at which commit. A newer one is then a change of its own
 #   load/service.yaml                      the profile with the settings that you deploy: prefetch, inbox strategy, retry tiers
 #   load/baseline/                         made once: spillway gate --baseline load/baseline --accept "first measure" load/service.yaml
+#   load/build.sh DIRECTORY                only for a service of your own: builds it. The baseline starts build/before/..., the profile build/after/...
 #
 # The first step says what is missing. A change that is slower on purpose is accepted in its own pull request, with --accept.
 name: gate
 on:
   pull_request:
-    paths: ["load/**", ".github/workflows/gate.yml"]
+    paths-ignore: ["docs/**", "**.md"] # all else may be the service's code or its settings
 
 permissions:
   contents: read
@@ -26,6 +27,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
+          fetch-depth: 2 # the merge commit, and the target branch as its first parent
           persist-credentials: false
       - name: Say what is missing
         run: |
@@ -36,6 +38,14 @@ jobs:
           test -f load/service.yaml || missing "load/service.yaml is missing: it is the profile with the settings that you deploy"
           test -f load/baseline/baseline.json || missing "load/baseline is missing: spillway gate --baseline load/baseline --accept 'first measure' load/service.yaml"
           exit "$code"
+      - name: Build the service before and after the change
+        run: |
+          test -f load/build.sh || exit 0
+          top=$PWD
+          mkdir -p build/before build/after
+          git worktree add --quiet --detach "$RUNNER_TEMP/before" HEAD^
+          (cd "$RUNNER_TEMP/before" && "$top/load/build.sh" "$top/build/before")
+          load/build.sh "$top/build/after"
       - uses: actions/checkout@v7
         with:
           repository: ${{ env.SPILLWAY_REPOSITORY }}
@@ -62,4 +72,5 @@ jobs:
           path: |
             gate.xml
             gate.txt
+            gate-runs/report.html
             gate-runs/**/result.json

@@ -153,7 +153,7 @@ func (s server) run(t *testing.T, j job, environment ...string) (o outcome) {
 	workspace, home := t.TempDir(), t.TempDir()
 	summary := filepath.Join(home, "summary")
 	environment = append(environment, "CI=true", "HOME="+home, "PATH="+os.Getenv("PATH"), "GITHUB_STEP_SUMMARY="+summary,
-		"GITHUB_SERVER_URL=file://"+string(s), "CI_SERVER_URL=file://"+string(s), "CI_PROJECT_DIR="+workspace)
+		"GITHUB_SERVER_URL=file://"+string(s), "CI_SERVER_URL=file://"+string(s), "CI_PROJECT_DIR="+workspace, "RUNNER_TEMP="+home)
 	for name, value := range j.variables {
 		environment = append(environment, name+"="+value)
 	}
@@ -199,6 +199,38 @@ func TestAWorkflowSaysWhatIsMissing(t *testing.T) {
 		o = newServer(t, map[string]string{"load/service.yaml": "x", "load/baseline/baseline.json": "x"}).run(t, j)
 		if o.code != 128 || strings.Contains(o.log, "missing") || strings.Contains(o.log, "empty") {
 			t.Errorf("%s, with all but spillway: exit %d, want git's 128 in\n%s", service, o.code, o.log)
+		}
+	}
+}
+
+func TestWorkflows_triggerOnAnyCode(t *testing.T) {
+	t.Parallel()
+	allowList := regexp.MustCompile(`(?m)^ {4}paths: \["|changes:`)
+	for _, name := range []string{"gate-workflow.yml", "gate-workflow-gitlab.yml"} {
+		if found := allowList.Find(must.Get(os.ReadFile(name))(t)); found != nil {
+			t.Errorf("%s runs only for some paths: %s", name, found)
+		}
+	}
+}
+
+// The job ends when it does not find spillway, which is after the builds.
+func TestWorkflows_buildBothSides(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("needs Git: run make test-all")
+	}
+	s := newServer(t, map[string]string{"load/service.yaml": "x", "load/baseline/baseline.json": "x", "code": "old"})
+	repository := filepath.Join(string(s), "user", "service")
+	base := s.git(t, "-C", repository, "rev-parse", "HEAD")
+	const script = "#!/bin/sh\necho \"built $(cat code) into $(basename \"$1\")\"\n"
+	must.Do(t, errors.Join(os.WriteFile(filepath.Join(repository, "code"), []byte("new"), 0o644), os.WriteFile(filepath.Join(repository, "load", "build.sh"), []byte(script), 0o755)))
+	s.git(t, "-C", repository, "add", ".")
+	s.git(t, "-C", repository, "-c", "user.name=user", "-c", "user.email=user@localhost", "commit", "--quiet", "--message", "change")
+	for service, read := range workflows {
+		j := read(t)
+		j.variables = map[string]string{"SPILLWAY_REPOSITORY": "not/there", "SPILLWAY_COMMIT": "main"}
+		if o := s.run(t, j, "CI_MERGE_REQUEST_DIFF_BASE_SHA="+base); !strings.Contains(o.log, "built old into before\nbuilt new into after\n") {
+			t.Errorf("%s:\n%s", service, o.log)
 		}
 	}
 }

@@ -18,39 +18,65 @@ import (
 )
 
 const (
-	gateFolder    = "results/gate-power"
-	unchangedRuns = 60
-	slowedRuns    = 40
-	gatesEach     = 5000 // without a change, and as many with one
-	gatePairs     = 15   // of each gate at most
+	gateFolder = "results/gate-power"
+	gatesEach  = 5000 // without a change, and as many with one
+	gatePairs  = 15   // of each gate at most
 
 	falseAlarms = 0.025 // share of the gates that may fail without a change
 	detections  = 0.9   // and of those that have to fail with one
 )
 
-// gateErrors measures how often a gate is wrong. It makes real runs of two kinds: the profile of gates, and the same with a handler that
-// takes 10 % longer. The gate's own code then decides over many draws from them.
+// gateCase is a profile, and a change of it that a gate has to find.
+type gateCase struct {
+	dir               string // below gateFolder
+	same, changed     string // names of its rows
+	settings          []string
+	change            string
+	unchanged, slowed int // number of runs
+}
+
+var gateCases = []gateCase{
+	{"", "no change", "handler 10 % slower", []string{"load.duration=6s"}, "workers.service.mean=44ms", 60, 40}, // instead of 40 ms
+	{
+		"retries", "with retries, no change", "with retries, tier of 1.5 s for 300 ms", []string{
+			"load.rate=100", "load.warmup=0s", "load.duration=3s", "thresholds=[]", "topology.tiers=[300ms]", "topology.jitter=false",
+			"faults=[{kind: workers.fail, from: 500ms, for: 250ms, fail: {transient: 1}}]",
+		}, "topology.tiers=[1500ms]", 36, 18,
+	},
+}
+
+// gateSample is the runs of a case, each kind in the order in which they were made.
+type gateSample struct {
+	gateCase
+
+	was, is []*result.Result
+}
+
+// gateErrors measures how often a gate is wrong. It makes real runs of each case, unchanged and changed. The gate's own loop then decides over
+// many draws from them.
 func gateErrors(ctx context.Context, _ options) (table string, complete bool, err error) {
-	unchanged, slowed, err := gateRuns(ctx)
-	if err != nil {
-		return "", false, err
+	samples := make([]gateSample, len(gateCases))
+	for i, c := range gateCases {
+		samples[i].gateCase = c
+		if samples[i].was, samples[i].is, err = c.runs(ctx); err != nil {
+			return "", false, err
+		}
 	}
-	table, err = gateTable(unchanged, slowed, gatesEach)
+	table, err = gateTable(samples, gatesEach)
 	return table, true, err
 }
 
-// gateRuns returns the runs of both kinds, each in the order in which they were made.
-func gateRuns(ctx context.Context) (unchanged, slowed []*result.Result, err error) {
-	for i, slow := range mixed(unchangedRuns, slowedRuns) {
-		folder, into, changes := "now", &unchanged, []string{"load.duration=6s"}
+func (c gateCase) runs(ctx context.Context) (unchanged, slowed []*result.Result, err error) {
+	for i, slow := range mixed(c.unchanged, c.slowed) {
+		folder, into, changes := "now", &unchanged, slices.Clone(c.settings)
 		if slow {
-			folder, into, changes = "slowed", &slowed, append(changes, "workers.service.mean=44ms") // instead of 40 ms
+			folder, into, changes = "slowed", &slowed, append(changes, c.change)
 		}
 		p, err := runs.Profile("gate", changes...)
 		if err != nil {
 			return nil, nil, err
 		}
-		r, err := runs.Make(ctx, filepath.Join(gateFolder, folder, fmt.Sprintf("%03d", i+1)), p)
+		r, err := runs.Make(ctx, filepath.Join(gateFolder, c.dir, folder, fmt.Sprintf("%03d", i+1)), p)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -76,29 +102,36 @@ func mixed(unchanged, slowed int) []bool {
 }
 
 // gateTable lets gates decide over the runs, and writes what they said.
-func gateTable(unchanged, slowed []*result.Result, gates int) (string, error) {
-	same, err := decide(gates, func(source *rand.Rand) (was, is []*result.Result) {
-		return inTurn(neighbours(source, unchanged, 2*gatePairs))
-	})
-	if err != nil {
-		return "", err
+func gateTable(samples []gateSample, gates int) (string, error) {
+	rows := [][]string{{"", "gates", "pairs on average", "failed", "undecided", "passed", "wanted"}}
+	var caption string
+	for i, s := range samples {
+		same, err := decide(gates, func(source *rand.Rand) (was, is []*result.Result) {
+			return inTurn(neighbours(source, s.was, 2*gatePairs))
+		})
+		if err != nil {
+			return "", err
+		}
+		changed, err := decide(gates, func(source *rand.Rand) (was, is []*result.Result) {
+			is = neighbours(source, s.is, gatePairs)
+			return nearest(is, s.was), is
+		})
+		if err != nil {
+			return "", err
+		}
+		rows = append(rows,
+			gateRow(s.same, same, wantedAlarms(), float64(count(same, gate.Fail)) <= falseAlarms*float64(gates)),
+			gateRow(s.changed, changed, wantedDetections(), float64(count(changed, gate.Fail)) >= detections*float64(gates)))
+		if i > 0 {
+			caption += fmt.Sprintf(" With %s: %d and %d runs.", s.dir, len(s.was), len(s.is))
+			continue
+		}
+		e := s.was[0].Environment
+		caption = fmt.Sprintf("%s: %d runs as they are and %d with the slower handler. The noise of a gate was %s in goodput and %s in handler time (median).",
+			measuredOn(s.was[0].Run.StartedAt, e.Host.CPUs, e.Broker.Version, e.Postgres.Version), len(s.was), len(s.is),
+			compare.Share(noise(same, "rates.applied_per_second")), compare.Share(noise(same, "latency_seconds.service.p50")))
 	}
-	changed, err := decide(gates, func(source *rand.Rand) (was, is []*result.Result) {
-		is = neighbours(source, slowed, gatePairs)
-		return nearest(is, unchanged), is
-	})
-	if err != nil {
-		return "", err
-	}
-	e := unchanged[0].Environment
-	caption := fmt.Sprintf("%s: %d runs as they are and %d with the slower handler. The noise of a gate was %s in goodput and %s in handler time (median).",
-		measuredOn(unchanged[0].Run.StartedAt, e.Host.CPUs, e.Broker.Version, e.Postgres.Version), len(unchanged), len(slowed),
-		compare.Share(noise(same, "rates.applied_per_second")), compare.Share(noise(same, "latency_seconds.service.p50")))
-	return evidence.Table(caption, [][]string{
-		{"", "gates", "pairs on average", "failed", "undecided", "passed", "wanted"},
-		gateRow("no change", same, wantedAlarms(), float64(count(same, gate.Fail)) <= falseAlarms*float64(gates)),
-		gateRow("handler 10 % slower", changed, wantedDetections(), float64(count(changed, gate.Fail)) >= detections*float64(gates)),
-	}), nil
+	return evidence.Table(caption, rows), nil
 }
 
 func wantedAlarms() string     { return fmt.Sprintf("at most %g %% failed", 100*falseAlarms) }

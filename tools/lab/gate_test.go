@@ -11,6 +11,7 @@ import (
 	"spillway/internal/must"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
+	"spillway/tools/lab/runs"
 )
 
 func TestTheKindsAreMixedEvenly(t *testing.T) {
@@ -35,8 +36,13 @@ func TestTheKindsAreMixedEvenly(t *testing.T) {
 // TestGatesOverQuietRunsAreRight draws gates from made runs with 1 % of noise.
 func TestGatesOverQuietRunsAreRight(t *testing.T) {
 	t.Parallel()
-	table := must.Get(gateTable(resulttest.Runs(60, 40, 1), resulttest.Runs(40, 44, 2), 10))(t)
-	for _, want := range []string{"| no change | 10 | ", "at most 2.5 % failed: met", "at least 90 % failed: met", "60 runs as they are and 40"} {
+	longer := resulttest.Runs(18, 40, 4)
+	for _, r := range longer {
+		r.Latency.Sojourn.P99 *= 5
+	}
+	samples := []gateSample{{gateCases[0], resulttest.Runs(60, 40, 1), resulttest.Runs(40, 44, 2)}, {gateCases[1], resulttest.Runs(36, 40, 3), longer}}
+	table := must.Get(gateTable(samples, 10))(t)
+	for _, want := range []string{"for 300 ms | 10 | 4.0 | 100.00 % |", "With retries: 36 and 18 runs", "| no change | 10 | ", "at most 2.5 % failed: met", "at least 90 % failed: met", "60 runs as they are and 40"} {
 		if !strings.Contains(table, want) {
 			t.Errorf("no %q in\n%s", want, table)
 		}
@@ -86,5 +92,15 @@ func TestTheRunsOfAGateWereMadeNextToEachOther(t *testing.T) {
 	}
 	if got := nearest([]*result.Result{runs[58], runs[59]}, runs[:3]); got[0] != runs[1] || got[1] != runs[2] {
 		t.Error("not each once")
+	}
+}
+
+func TestGateCases_areValidProfiles(t *testing.T) {
+	t.Parallel()
+	for _, c := range gateCases {
+		must.Get(runs.Profile("gate", append(slices.Clone(c.settings), c.change)...))(t)
+		if c.unchanged < 2*gatePairs || c.slowed < gatePairs {
+			t.Errorf("%s: too few runs for a gate of %d pairs", c.same, gatePairs)
+		}
 	}
 }

@@ -692,6 +692,7 @@ linters:
             - spillway/internal/profile$
             - spillway/internal/result$
             - spillway/internal/search$
+            - spillway/internal/stats$
             - spillway/internal/sweep$
             - spillway/internal/web$
         pages: # scripts and styles; what they show is written by others

@@ -3,7 +3,7 @@ package cli
 import (
 	"fmt"
 	"io"
-	"slices"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -37,15 +37,15 @@ func (p *panel) progress(step string, done, total int, left time.Duration) {
 	}
 }
 
-// routinePrefixes begin the log lines that every healthy run has.
-var routinePrefixes = []string{"provision: ", "fault: ", "service: ", "setup.command: ", "traces: ", "drain: left out"}
+// routine matches the log lines that healthy runs have.
+var routine = regexp.MustCompile(`^(provision: |fault: |service: |setup\.command: |traces: |drain: left out|backlog: (stopping|publishing|\d))`)
 
 // isNoise reports whether a log line of one run among several is routine, or was shown for an earlier run.
 func (p *panel) isNoise(line string) bool {
 	if p.step.Load() == nil {
 		return false
 	}
-	if slices.ContainsFunc(routinePrefixes, func(prefix string) bool { return strings.HasPrefix(line, prefix) }) {
+	if routine.MatchString(line) {
 		return true
 	}
 	if !strings.HasPrefix(line, "warning: ") && !strings.HasPrefix(line, "metrics: ") {

@@ -136,7 +136,7 @@ func TestProgressBarIsErasedAtTheFirstInterrupt(t *testing.T) {
 	p.progress("run 2 of 4: workers.prefetch=32 workers.count=2", 1, 4, -1)
 	terminal.await(t, "25%  run 2 of 4: workers.pr")
 	terminal.master.WriteString("\x03")
-	terminal.await(t, `25%  run 2 of 4: workers.pr(\^C)?`)
+	terminal.await(t, `25%  run 2 of 4: workers.pr\^C`) // the terminal discards pending output before it echoes
 	close(interrupted)
 	terminal.await(t, "stopping after.*", ".*", ".*abort", "")
 	p.progress("run 3 of 4", 2, 4, -1)

@@ -16,14 +16,15 @@ func TestProgressInAPipeIsOneLineForEachStep(t *testing.T) {
 	for i := range 2 {
 		p.progress(fmt.Sprintf("run %d of 2: a\x1b[2J", i+1), i, 2, time.Duration(2-i)*40*time.Second)
 		fmt.Fprintln(p, "provision: a virtual host")
+		fmt.Fprintln(p, "backlog: 500 confirmed, starting the consumers")
 		fmt.Fprintln(p, "warning: the same in each run")
 		p.show(experiment.Progress{Phase: "load"})
 	}
-	fmt.Fprintln(p, "clean up: connection refused")
+	fmt.Fprintln(p, "backlog: the service is not ready again")
 	p.close()
 	lines := strings.Split(out.String(), "\n")
 	if len(lines) != 5 || !strings.HasSuffix(lines[0], " (1m20s left)") || lines[1] != "warning: the same in each run" ||
-		!strings.HasSuffix(lines[2], " (40s left)") || lines[3] != "clean up: connection refused" || strings.Contains(out.String(), "\x1b") {
+		!strings.HasSuffix(lines[2], " (40s left)") || lines[3] != "backlog: the service is not ready again" || strings.Contains(out.String(), "\x1b") {
 		t.Errorf("output:\n%q", lines)
 	}
 }

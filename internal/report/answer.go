@@ -13,6 +13,7 @@ import (
 
 	"spillway/internal/intake"
 	"spillway/internal/result"
+	"spillway/internal/search"
 	"spillway/internal/web"
 )
 
@@ -33,6 +34,7 @@ var (
 type Answer struct {
 	Command string
 	JSON    []byte
+	goal    string // of a search
 	dir     string
 }
 
@@ -45,6 +47,7 @@ func ReadAnswer(dir string) (*Answer, error) {
 	}
 	var head struct {
 		Command string `json:"command"`
+		For     string `json:"for"`
 	}
 	if err == nil {
 		err = intake.JSON(data, &head)
@@ -55,7 +58,7 @@ func ReadAnswer(dir string) (*Answer, error) {
 	case head.Command == "":
 		return nil, fmt.Errorf(`%s: %w: it has no key "command"`, path, ErrNotAnswer)
 	}
-	return &Answer{Command: head.Command, JSON: data, dir: dir}, nil
+	return &Answer{Command: head.Command, JSON: data, goal: head.For, dir: dir}, nil
 }
 
 // HTML writes the answer as one page that needs no script, server or network, and returns its headline. Links to runs are relative to pageDir,
@@ -71,8 +74,16 @@ func (a *Answer) HTML(w io.Writer, pageDir string) (headline string, err error) 
 
 func (a *Answer) page(links linker) (*answerPage, error) {
 	switch a.Command {
+	case search.Command:
+		if a.goal == search.ForOutages {
+			return decoded(a.JSON, links, outagePage)
+		}
+		return decoded(a.JSON, links, ratePage)
+	case "compare":
+		return decoded(a.JSON, links, comparePage)
+	case "gate":
+		return decoded(a.JSON, links, gatePage)
 	default:
-		_ = links
 		return nil, fmt.Errorf("the answer of %q %w", a.Command, ErrNoPage)
 	}
 }
@@ -192,4 +203,12 @@ func orUnmeasured(x *float64, format func(float64) string) string {
 func IsReplaceable(path string) bool {
 	page, err := intake.ReadFile(path, maxAnswerBytes)
 	return errors.Is(err, fs.ErrNotExist) || err == nil && (len(page) == 0 || bytes.Contains(page, []byte(`<body class="answer">`)))
+}
+
+// nextOf returns the next command of an answer that has at most one.
+func nextOf(command string) []nextCommand {
+	if command == "" {
+		return nil
+	}
+	return []nextCommand{{Command: command}}
 }

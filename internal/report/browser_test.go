@@ -57,6 +57,17 @@ func TestPagesInABrowser(t *testing.T) {
 		t.Parallel()
 		findsFaults(t, browser)
 	})
+	for name, answer := range answers() {
+		t.Run("the answer of "+name, func(t *testing.T) {
+			t.Parallel()
+			dir := answerDir(t, answer)
+			look := webtest.Look{Dark: true, Width: 360}
+			if name == "outage" || name == "compare" { // their figures are those of search and gate
+				look = webtest.Look{}
+			}
+			isForEverybody(t, browser.Open(t, file(t, render(t, dir, dir)), look), name)
+		})
+	}
 	for name, look := range map[string]webtest.Look{"sweep": {}, "sweep-phone": {Width: 360, Dark: true}} {
 		t.Run("the heat map of a "+name, func(t *testing.T) {
 			t.Parallel()

@@ -18,6 +18,7 @@ type axis struct {
 	title  string // with the unit
 	format func(float64) string
 	log    bool
+	whole  bool // it counts, so that only whole numbers get a tick
 }
 
 type plotLine struct {
@@ -112,7 +113,9 @@ func (p *plot) view() (plotView, bool) {
 	x, y := newScale(xs, false), newScale(ys, p.y.log)
 	v := plotView{Title: p.title, XTitle: p.x.title, YTitle: p.y.title, Height: plotHeight, Top: markHeight*len(p.marks) + markHeight/2}
 	for _, at := range x.ticks {
-		v.XTicks = append(v.XTicks, tick{At: percentOf(x.share(at)), Text: p.x.format(at)})
+		if !p.x.whole || at == math.Trunc(at) {
+			v.XTicks = append(v.XTicks, tick{At: percentOf(x.share(at)), Text: p.x.format(at)})
+		}
 	}
 	for _, at := range y.ticks {
 		v.YTicks = append(v.YTicks, tick{At: percentOf(1 - y.share(at)), Text: p.y.format(at)})

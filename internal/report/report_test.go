@@ -240,12 +240,24 @@ func sweepPage(t *testing.T) string {
 	for i := range cells {
 		goodput, sojourn := 500.0, 0.02*float64(1+i*i)
 		r := &result.Result{Verdict: result.Pass, Rates: result.Rates{Applied: &goodput}, Latency: result.Latencies{Sojourn: &result.Latency{Count: 9, P99: sojourn}}}
+		r.Bottleneck = &result.Bottleneck{Name: result.BottleneckPrefetch}
 		if i == 2 {
 			r.Verdict, r.Run.ExitCode, r.Findings = result.Fail, 4, []result.Finding{{Severity: result.Error, Message: hostile}}
 		}
 		runs[i] = []*result.Result{r}
 	}
-	return golden.Written(t, func(w io.Writer) error { return report.Sweep(w, sweep.Read(hostile, axes, 1, cells, runs, nil)) })
+	r := sweep.Read(hostile, axes, 1, cells, runs, nil)
+	r.Dir, r.Next = t.TempDir(), []sweep.Next{{Why: "Confirm it:", Command: hostile}}
+	first := filepath.Join(r.Dir, r.Rows[0].Dir, "01")
+	must.Do(t, os.MkdirAll(first, 0o755))
+	must.Do(t, os.WriteFile(filepath.Join(first, result.FileReport), nil, 0o600))
+	return golden.Written(t, func(w io.Writer) error { return report.Sweep(w, r) })
+}
+
+func TestSweepPageNamesItsAxesAndLinksToRuns(t *testing.T) {
+	t.Parallel()
+	contains(t, sweepPage(t), `colspan="3">workers.prefetch</th>`, `class="axis" scope="col">effect.url</th>`, `<th scope="col">bottleneck</th>`,
+		`<a href="./cells/01/01/report.html">20.0 ms</a>`, `<a href="./cells/01/01/report.html">run 1</a>`, "<h2>Next</h2>")
 }
 
 func TestThePageOfASweepEscapesWhatComesFromOutside(t *testing.T) {

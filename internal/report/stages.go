@@ -14,6 +14,7 @@ import (
 // bottleneckView is the box below a verdict.
 type bottleneckView struct {
 	Name  string
+	Where string // such as " at 400 msg/s"
 	Text  string // evidence and advice
 	Try   string // the advice as flags; "" without any
 	Named bool
@@ -23,13 +24,16 @@ func bottleneckOf(b *result.Bottleneck) *bottleneckView {
 	if b == nil {
 		return &bottleneckView{Name: "unknown", Text: noStages}
 	}
-	v := &bottleneckView{Name: b.Name, Text: strings.TrimSpace(b.Evidence + " " + b.Advice), Named: b.Named()}
-	flags := make([]string, len(b.Set))
-	for i, set := range b.Set {
+	return &bottleneckView{Name: b.Name, Text: strings.TrimSpace(b.Evidence + " " + b.Advice), Try: setFlags(b.Set), Named: b.Named()}
+}
+
+// setFlags returns settings as flags for a shell.
+func setFlags(sets []string) string {
+	flags := make([]string, len(sets))
+	for i, set := range sets {
 		flags[i] = "--set " + profile.ShellWord(set)
 	}
-	v.Try = strings.Join(flags, " ")
-	return v
+	return strings.Join(flags, " ")
 }
 
 const noStages = "This result has no stages: it is from an earlier release, or its run was aborted. Run the profile again to get them."
@@ -110,9 +114,9 @@ func gauges(u *result.Utilization) []gauge {
 	}
 	return []gauge{
 		ratio("handlers busy", u.Handlers),
-		ratio("of that, waiting for a connection", u.PoolWait),
-		ratio("of that, in the database", u.Database),
-		ratio("of that, in failed attempts", u.Retries),
+		ratio("busy time waiting for a connection", u.PoolWait),
+		ratio("busy time in the database", u.Database),
+		ratio("busy time in failed attempts", u.Retries),
 		ratio("handlers held by a limit or the breaker", u.Admission),
 		ratio("prefetch window in use", u.Prefetch),
 		ratio("connection pool in use", u.Pool),

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"html/template"
 	"io"
-	"strings"
+	"path/filepath"
 
 	"spillway/internal/sweep"
 	"spillway/internal/web"
@@ -12,16 +12,19 @@ import (
 
 // sweepView is what sweep.html shows. Its texts are as they were given; html/template escapes them.
 type sweepView struct {
-	Title        string
-	Style        template.CSS
-	Reasons      []string
-	Across, Down string
-	Fixed        string
-	Columns      []string
-	Maps         []heatMap
-	Head         []string
-	Table        [][]string
-	Notes        []string
+	Verdict, Class string
+	Title          string
+	Style          template.CSS
+	Reasons        []string
+	Across, Down   string
+	Fixed          string
+	Columns        []string
+	Maps           []heatMap
+	Head           []string
+	Table          []sweepRow
+	Legend         []string
+	Notes          []string
+	Next           []nextCommand
 }
 
 // heatMap is one objective over two axes.
@@ -35,9 +38,14 @@ type heatRow struct {
 	Cells []heatCell
 }
 
-type heatCell struct{ Class, Text string }
+type heatCell struct{ Class, Text, Href string }
 
-// Sweep writes a sweep as one page that needs nothing else, not even a script.
+type sweepRow struct {
+	Cells []string
+	Runs  []link
+}
+
+// Sweep writes a sweep as one page that needs nothing else, not even a script. Its links expect it in the sweep's directory.
 func Sweep(w io.Writer, r *sweep.Report) error {
 	return write(w, "sweep.html", newSweepView(r))
 }
@@ -45,22 +53,46 @@ func Sweep(w io.Writer, r *sweep.Report) error {
 func newSweepView(r *sweep.Report) *sweepView {
 	heat, table := r.Heat(), r.Table()
 	v := &sweepView{
-		Title: strings.Join(strings.Fields(r.Headline()), " "), Style: template.CSS(web.Report().Style), //nolint:gosec // our own
-		Reasons: append(r.Reasons(), r.Margin()...), Across: heat.Across, Down: heat.Down,
-		Fixed: heat.Fixed, Columns: heat.Columns, Head: table[0], Table: table[1:], Notes: r.Notes(),
+		Style:   template.CSS(web.Report().Style), //nolint:gosec // our own
+		Reasons: append(r.Margin(), r.Reasons()...), Across: heat.Across, Down: heat.Down,
+		Fixed: heat.Fixed, Columns: heat.Columns, Head: table[0], Legend: r.Legend(), Notes: r.Notes(),
+	}
+	v.Verdict, v.Title = splitHeadline(r.Headline())
+	outcome, _ := r.Outcome()
+	v.Class = map[sweep.Outcome]string{sweep.Recommended: "good", sweep.Undecided: "warn", sweep.None: "bad"}[outcome]
+	for i, cells := range table[1:] {
+		v.Table = append(v.Table, sweepRow{cells, cellRuns(r, i)})
+	}
+	for _, next := range r.Next {
+		v.Next = append(v.Next, nextCommand{next.Why, next.Command})
 	}
 	for k, o := range r.Objectives {
 		m := heatMap{Title: o.Name}
 		for y, cells := range heat.Cells {
 			row := heatRow{Name: heat.Rows[y]}
 			for _, cell := range cells {
-				row.Cells = append(row.Cells, heatCellOf(r, cell, k))
+				c := heatCellOf(r, cell, k)
+				if cell >= 0 && len(v.Table[cell].Runs) > 0 {
+					c.Href = v.Table[cell].Runs[0].Href
+				}
+				row.Cells = append(row.Cells, c)
 			}
 			m.Rows = append(m.Rows, row)
 		}
 		v.Maps = append(v.Maps, m)
 	}
 	return v
+}
+
+// cellRuns returns links to the reports of a cell's runs.
+func cellRuns(r *sweep.Report, cell int) (runs []link) {
+	dir := r.Rows[cell].Dir
+	for round := 1; round <= r.Repeat; round++ {
+		if href := (linker{r.Dir, r.Dir}).href(filepath.Join(dir, fmt.Sprintf("%02d", round))); href != "" {
+			runs = append(runs, link{fmt.Sprintf("run %d", round), href})
+		}
+	}
+	return runs
 }
 
 // heatCellOf returns one cell of the map of the k-th objective; -1 is a cell that the sample left out.

@@ -1,0 +1,98 @@
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"spillway/internal/gate"
+	"spillway/internal/must"
+	"spillway/internal/report"
+	"spillway/internal/result"
+	"spillway/internal/result/resulttest"
+	"spillway/internal/secret"
+)
+
+func passedGate() *gate.Answer {
+	return &gate.Answer{Command: "gate", Status: gate.Pass, Headline: "PASS  mine: no regression"}
+}
+
+func TestSaveAnswerMasksSecrets(t *testing.T) {
+	t.Parallel()
+	const password = `hunter2<&>"hunter2`
+	secrets, answer, dir := &secret.Set{}, passedGate(), filepath.Join(t.TempDir(), "new")
+	secrets.Add(password)
+	answer.Notes = []string{"connect with " + password}
+	page := must.Get(saveAnswer(secret.NewContext(t.Context(), secrets), dir, answer))(t)
+	for _, path := range []string{page, filepath.Join(dir, report.FileAnswer)} {
+		if text := string(must.Get(os.ReadFile(path))(t)); strings.Contains(text, "hunter2") || !strings.Contains(text, "connect with ") {
+			t.Errorf("%s has the password, or lacks the note", path)
+		}
+	}
+}
+
+func TestSaveAnswerReplacesOnlyItsOwnFiles(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{report.FileAnswer, result.FileReport} {
+		dir := t.TempDir()
+		must.Get(saveAnswer(t.Context(), dir, passedGate()))(t)
+		must.Get(saveAnswer(t.Context(), dir, passedGate()))(t)
+		path := filepath.Join(dir, name)
+		must.Do(t, os.WriteFile(path, []byte("mine"), 0o600))
+		_, err := saveAnswer(t.Context(), dir, passedGate())
+		if text := string(must.Get(os.ReadFile(path))(t)); exitCode(err) != result.ExitEnvironment || text != "mine" {
+			t.Errorf("%s: %v, and the file holds %.20q", name, err, text)
+		}
+	}
+}
+
+func TestReportRendersAnAnswer(t *testing.T) {
+	t.Parallel()
+	dir, elsewhere := t.TempDir(), filepath.Join(t.TempDir(), "page.html")
+	page := must.Get(saveAnswer(t.Context(), dir, passedGate()))(t)
+	want := string(must.Get(os.ReadFile(page))(t))
+	must.Do(t, os.Remove(page))
+	for _, c := range []struct {
+		args       []string
+		out, saved string
+	}{
+		{[]string{dir}, "PASS  mine: no regression\nReport: " + page + "\n", page},
+		{[]string{dir, "--format", "html"}, want, ""},
+		{[]string{filepath.Join(dir, report.FileAnswer), "--format", "html", "-o", elsewhere}, "", elsewhere},
+		{[]string{dir, "--format", "json"}, string(must.Get(os.ReadFile(filepath.Join(dir, report.FileAnswer)))(t)), ""},
+	} {
+		if code, out, errs := runVerb(t, "", append([]string{"report"}, c.args...)...); code != result.ExitPass || out != c.out {
+			t.Errorf("%v: exit %d, %.200q, %s", c.args, code, out, errs)
+		}
+		if c.saved != "" && string(must.Get(os.ReadFile(c.saved))(t)) != want {
+			t.Errorf("%v: the page differs from the one that the command wrote", c.args)
+		}
+	}
+}
+
+func TestReportSaysWhatToDoWithADirectoryWithoutAPage(t *testing.T) {
+	t.Parallel()
+	directory := func(files ...string) string {
+		dir := t.TempDir()
+		resulttest.Write(t, filepath.Join(dir, "a"), resulttest.Runs(1, 40, 1))
+		for i := 0; i < len(files); i += 2 {
+			must.Do(t, os.WriteFile(filepath.Join(dir, files[i]), []byte(files[i+1]), 0o600))
+		}
+		return dir
+	}
+	released, gated := directory(), directory(report.FileAnswer, `{"command":"gate"}`)
+	for want, args := range map[string][]string{
+		"earlier release, repeat the command with -o " + released: {released},
+		"holds several runs; open ":                               {directory(result.FileReport, "")},
+		"cannot be rendered again; open ":                         {directory(report.FileAnswer, `{"command":"sweep"}`, result.FileReport, "")},
+		"not an answer that this build reads":                     {directory(report.FileAnswer, `{"command":"gate","metrics":3}`)},
+		"--format csv is for single runs":                         {gated, "--format", "csv"},
+		"give it as the only argument":                            {gated, gated},
+		"is not the folder of a run":                              {t.TempDir()},
+	} {
+		if code, out, errs := runVerb(t, "", append([]string{"report"}, args...)...); code != result.ExitUsage || out != "" || !strings.Contains(errs, want) {
+			t.Errorf("exit %d, %q, want %q", code, errs, want)
+		}
+	}
+}

@@ -18,6 +18,7 @@ func overview() board {
 					about: "How long the broker took to confirm, from the sending. A second band above the first is a second kind of confirm: a disk, a queue's leader elsewhere.",
 				},
 			}},
+			{"Where the time went", []panel{stageMeans(), stageShares()}},
 			{"Failures and retries", []panel{errorShare(), messageRetries(), parkingRate(), breakerState()}},
 			{"Account", []panel{account()}},
 			{"Instances of a run on several machines", byInstance()},
@@ -117,6 +118,27 @@ func throughput() panel {
 			{"goodput", perSecond(`spillway_handled_total{@,result="applied"}`)},
 			{"shed", perSecond("spillway_shed_total{@}")},
 		},
+	}
+}
+
+const (
+	stageSeconds = "spillway_stage_seconds_total{@}"
+	noStages     = "No stages seen. spillway push reports none."
+)
+
+func stageMeans() panel {
+	return graph{
+		title: "Time from due to done by stage", axis: "mean time, seconds", unit: units.Seconds, stacked: true, empty: noStages,
+		about:  "Of the messages that took effect in each step; the stages add up to their mean sojourn time. The time inside your own service is unseen.",
+		series: []series{{"{{stage}}", meanRate(stageSeconds, "stage") + " / on () group_left () (" + countRate("spillway_sojourn_seconds") + " > 0)"}},
+	}
+}
+
+func stageShares() panel {
+	return graph{
+		title: "Share of each stage", axis: "share of the time from due to done", unit: units.PercentUnit, stacked: true, empty: noStages,
+		about:  "Messages wait in front of what limits them: a growing share of ready or prefetch means that the consumers do not keep up.",
+		series: []series{{"{{stage}}", meanRate(stageSeconds, "stage") + " / on () group_left () (" + meanRate(stageSeconds) + " > 0)"}},
 	}
 }
 

@@ -60,6 +60,11 @@ func mean(metric string) string {
 		" or sum(rate(%[1]s_sum{@}[$__rate_interval])) / (sum(rate(%[1]s_count{@}[$__rate_interval])) > 0)", metric)
 }
 
+// countRate is the mean number of samples a second that a histogram got in a step.
+func countRate(metric string) string {
+	return fmt.Sprintf("(histogram_count(%s) or %s)", meanRate(metric+"{@}"), meanRate(metric+"_count{@}"))
+}
+
 // quantileOfRun reads a quantile of all that was recorded so far.
 func quantileOfRun(q float64, metric string) string {
 	return fmt.Sprintf("histogram_quantile(%[1]v, sum(%[2]s)) or histogram_quantile(%[1]v, sum by (le) (%[3]s))",

@@ -31,7 +31,7 @@ func (s *Service) attemptOnce(abort, channel context.Context, d *broker.Delivery
 	taken := s.cfg.Base.Now()
 	permit, err := s.admission.enter(channel)
 	if err != nil {
-		return release
+		return s.notAdmitted(d, taken)
 	}
 	started := taken
 	if s.admission.limits() {
@@ -62,6 +62,18 @@ func (s *Service) attemptOnce(abort, channel context.Context, d *broker.Delivery
 		s.atPoint(AfterCommit, d.Headers.Seq)
 	}
 	return s.settle(channel, d, h)
+}
+
+// notAdmitted releases a delivery whose channel has ended before its attempt, and reports how long it waited.
+func (s *Service) notAdmitted(d *broker.Delivery, taken time.Duration) settlement {
+	if !s.admission.limits() {
+		return release
+	}
+	now, owner := s.cfg.Base.Now(), session{service: s}
+	event.LetGo(s.cfg.Observer, event.Released{
+		Seq: d.Headers.Seq, Attempt: d.Headers.Attempt(), Delivered: s.cfg.Base.Offset(d.ReceivedAt), At: now, Admission: now - taken,
+	}, owner.parkedFor(d))
+	return released
 }
 
 // handled is what came of one call.

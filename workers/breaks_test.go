@@ -191,6 +191,9 @@ func TestADeliveryThatWaitsAtTheBreakerGoesBackWithItsChannel(t *testing.T) {
 	b.eventually("three wait", delivered, 4)
 	proxy.Cut()
 	b.eventually("they went back", func(l *log) int { return l.released }, 3)
+	if n := b.log.read(func(l *log) int { return l.notAdmitted }); n < 2 {
+		t.Errorf("%d releases report their wait at the breaker, want those of both handlers", n)
+	}
 	b.eventually("and came again", delivered, 7)
 	for _, d := range b.log.delivered[4:] {
 		if d.Attempt != 1 || !d.Redelivered {

@@ -49,10 +49,11 @@ type settlement uint8
 const (
 	ack settlement = iota
 	reject
-	requeue // reject it, back to the queue: that counts towards the delivery limit, which a nack does not (RabbitMQ 4.3)
-	again   // the same, or a nack, of an attempt that is told as a retry already
-	inPlace // try it again, without letting go of it
-	release // leave it unsettled: it goes back to the queue when the channel ends
+	requeue  // reject it, back to the queue: that counts towards the delivery limit, which a nack does not (RabbitMQ 4.3)
+	again    // the same, or a nack, of an attempt that is told as a retry already
+	inPlace  // try it again, without letting go of it
+	release  // leave it unsettled: it goes back to the queue when the channel ends
+	released // the same, and it is reported already
 )
 
 // settle finds what is to be done with a delivery after its attempt. For a failure it publishes the copy first and waits

@@ -29,6 +29,7 @@ type log struct {
 	parked      []event.Parked
 	risked      int
 	released    int
+	notAdmitted int // of the released, those that report a wait for admission
 	acked       int
 	republished map[broker.Outcome]int
 	answered    []time.Duration // when, for each copy that was published
@@ -50,9 +51,16 @@ func (l *log) Handled(e event.Handled)           { l.note(func() { l.handled = a
 func (l *log) Retried(e event.Retried)           { l.note(func() { l.retried = append(l.retried, e) }) }
 func (l *log) Parked(e event.Parked)             { l.note(func() { l.parked = append(l.parked, e) }) }
 func (l *log) Risked(int64, time.Duration)       { l.note(func() { l.risked++ }) }
-func (l *log) Released(event.Released)           { l.note(func() { l.released++ }) }
 func (l *log) Acked(n int, _ time.Duration)      { l.note(func() { l.acked += n }) }
 func (l *log) ConsumerCancelled(_ time.Duration) { l.note(func() { l.cancelled++ }) }
+
+func (l *log) Released(e event.Released) {
+	l.note(func() {
+		if l.released++; e.Admission > 0 {
+			l.notAdmitted++
+		}
+	})
+}
 
 func (l *log) Republished(o broker.Outcome, at time.Duration) {
 	l.note(func() {

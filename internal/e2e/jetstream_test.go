@@ -22,6 +22,7 @@ func runOn(t *testing.T, name, variable, uri string, more ...string) {
 	args := append(short("--broker", name, "--set", "expect.parked=any", "--set", "workers.fail={transient: 0.2, permanent: 0.05}"), more...)
 	r := runProfile(t, call{args: args, env: append(s.env(), variable+"="+uri)}, 0)
 	r.noErrors(t)
+	r.stagesAddUp(t)
 	m := r.Messages
 	if m.Offered != shortOffers || m.Applied+m.Parked != m.Offered || m.Parked == 0 || m.RetriesScheduled == 0 {
 		t.Errorf("of %d messages %d are applied and %d parked after %d retries", m.Offered, m.Applied, m.Parked, m.RetriesScheduled)

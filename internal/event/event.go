@@ -149,6 +149,7 @@ type Released struct {
 	Attempt   int
 	Delivered time.Duration // as for Handled
 	At        time.Duration
+	Admission time.Duration // how long it had waited for admission by then
 }
 
 // ReasonUnseen is why a message was parked, as far as one can see from outside its service. Metrics have the name for all reasons that are not the

@@ -101,6 +101,9 @@ func (r *run) addMonitor() (err error) {
 	if r.lead != nil {
 		c.Instances = r.lead.Shown
 	}
+	if r.tracker != nil {
+		c.Stages = func() map[string]float64 { return r.tracker.Totals().Counters(r.hiddenStages()...) }
+	}
 	r.monitor, err = monitor.New(c)
 	var address *net.OpError
 	var file *fs.PathError

@@ -32,9 +32,10 @@ type Options struct {
 	Faults   []string          // kinds of faults, a closed set
 	Labels   map[string]string // free text by name; constant labels of every series as far as they are short, see tags
 
-	Latencies *latency.Set         // the run's recorders, shown as histograms
-	Counts    func() ledger.Counts // the ledger's sums, with the same tiers
-	Instances func() []Instance    // others that share the run; nil for a run of one
+	Latencies *latency.Set              // the run's recorders, shown as histograms
+	Counts    func() ledger.Counts      // the ledger's sums, with the same tiers
+	Instances func() []Instance         // others that share the run; nil for a run of one
+	Stages    func() map[string]float64 // seconds by stage; nil for a run without observers
 }
 
 // Metrics is the instruments of one run. It implements event.LinkObserver and event.BreakerObserver, is safe for concurrent use and
@@ -57,6 +58,7 @@ func New(reg prometheus.Registerer, o Options) (*Metrics, error) {
 	b := newBuilder(reg, o, runtime.Version())
 	b.sums(o.Counts, o.Tiers)
 	b.latencies(o.Latencies)
+	b.stages(o.Stages)
 	b.instances(o.Instances)
 	m := &Metrics{links: newLinks(b), breakerMetrics: newBreakerMetrics(b), state: newState(b, o), final: b.final()}
 	if b.err != nil {

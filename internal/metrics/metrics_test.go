@@ -18,6 +18,7 @@ import (
 	"spillway/internal/ledger"
 	"spillway/internal/metrics"
 	"spillway/internal/must"
+	"spillway/internal/stages"
 	"spillway/workers/retry"
 )
 
@@ -30,6 +31,11 @@ func options(counts func() ledger.Counts) metrics.Options {
 		RunID: "run-1", Profile: "steady", Broker: "jetstream", Version: "1.2.3", Revision: "abc",
 		Tiers: []string{"5s", "30s", "5m"}, Faults: []string{"postgres.stop", "workers.fail"}, Latencies: latency.NewSet(),
 		Labels: map[string]string{"team": "blue"}, Counts: counts,
+		Stages: func() map[string]float64 {
+			var totals stages.Totals
+			totals.Seconds[stages.Ready] = 22
+			return totals.Counters()
+		},
 		Instances: func() []metrics.Instance {
 			return []metrics.Instance{
 				{Name: "a", Role: "load", Messages: 19, Lag: 2 * time.Second, CPU: 3 * time.Second, ClockError: 20 * time.Microsecond, EventDelay: 3 * ms},
@@ -219,6 +225,7 @@ var shown = []struct {
 	{"spillway_postgres_dead_tuples", nil, 16},
 	{"spillway_postgres_lock_waits", nil, 17},
 	{"spillway_retry_storm_per_second", nil, 21},
+	{"spillway_stage_seconds_total", []string{"stage", "ready"}, 22},
 	{"spillway_verdict", []string{"verdict", "fail"}, 1},
 	{"spillway_verdict", []string{"verdict", "pass"}, 0},
 	{"spillway_account_messages", []string{"entry", "lost"}, 18},

@@ -57,7 +57,7 @@ func (h *history) attempt(e *event.Handled) {
 	h.waiting, h.readyAt = true, never // until Retried gives the delay
 }
 
-// release advances to the moment when a consumer let go of the message. What it did with it until then is unknown.
+// release advances to the moment when a consumer let go of the message. What it did with it is unknown, except for a wait for admission.
 func (h *history) release(e *event.Released) {
 	if e.Delivered > h.at {
 		h.deliver(e.Delivered, e.Delivered)
@@ -66,7 +66,8 @@ func (h *history) release(e *event.Released) {
 	if h.waiting {
 		stage = RetryDelay
 	}
-	h.advance(e.At, stage)
+	h.advance(e.At-e.Admission, stage)
+	h.advance(e.At, Admission)
 	h.waiting, h.readyAt = true, e.At
 }
 

@@ -8,25 +8,36 @@ import (
 
 // Means returns the stages of a result. The hidden ones are null, and their time is part of Unseen.
 func (t Totals) Means(hidden ...Stage) *result.Stages {
-	out := &result.Stages{Messages: t.Messages}
 	if t.Messages == 0 {
-		return out
+		return &result.Stages{}
 	}
 	t.Seconds[Broker] += t.Unconfirmed
-	for _, stage := range hidden {
-		t.Seconds[Unseen] += t.Seconds[stage]
-		t.Seconds[stage] = 0
-	}
-	fields := [numStages]**float64{
-		&out.BeforePublish, &out.Broker, &out.Ready, &out.Prefetch, &out.Admission, &out.Pool, &out.Handler, &out.Database, &out.RetryDelay, &out.Unseen,
-	}
-	total := 0.0
-	for stage, field := range fields {
-		if !slices.Contains(hidden, Stage(stage)) {
-			mean := t.Seconds[stage] / float64(t.Messages)
-			*field, total = &mean, total+mean
+	return t.dividedBy(float64(t.Messages), hidden)
+}
+
+// Counters returns the seconds of the stages that are not hidden, by their keys in a result.
+func (t Totals) Counters(hidden ...Stage) map[string]float64 {
+	out := map[string]float64{}
+	for _, stage := range t.dividedBy(1, hidden).List() {
+		if stage.Seconds != nil {
+			out[stage.Key] = *stage.Seconds
 		}
 	}
-	out.Total = &total
+	return out
+}
+
+func (t Totals) dividedBy(n float64, hidden []Stage) *result.Stages {
+	for _, stage := range hidden {
+		t.Seconds[Unseen] += t.Seconds[stage]
+	}
+	out := &result.Stages{Messages: t.Messages, Total: new(0.0)}
+	for stage, field := range [numStages]**float64{
+		&out.BeforePublish, &out.Broker, &out.Ready, &out.Prefetch, &out.Admission, &out.Pool, &out.Handler, &out.Database, &out.RetryDelay, &out.Unseen,
+	} {
+		if !slices.Contains(hidden, Stage(stage)) {
+			*field = new(t.Seconds[stage] / n)
+			*out.Total += **field
+		}
+	}
 	return out
 }

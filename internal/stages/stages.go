@@ -160,6 +160,7 @@ func (t *Tracker) Released(e event.Released) {
 	}
 	s := t.lock(e.Seq)
 	defer s.mu.Unlock()
+	s.busy.Admission += t.inWindow(e.At-e.Admission, e.At)
 	if _, ok := s.histories[e.Seq]; !ok && t.cfg.Service { // it has taken effect
 		return
 	}

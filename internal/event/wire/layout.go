@@ -105,6 +105,7 @@ func (c *codec) released(e *event.Released) bool {
 	c.sequence(&e.Seq)
 	c.ints(&e.Attempt)
 	c.times(&e.Delivered, &e.At)
+	c.durations(&e.Admission)
 	return !c.broken
 }
 

@@ -51,6 +51,7 @@ type Config struct {
 	Persistent bool               // the servers outlive the run
 
 	Instances func() []metrics.Instance // others that share the run; nil for a run of one
+	Stages    func() map[string]float64 // seconds by stage; nil for a run without observers
 
 	Page     *live.Page     // nil for none
 	Progress func(Progress) // nil for none
@@ -85,7 +86,7 @@ func New(c Config) (*Monitor, error) {
 	m.Metrics, err = metrics.New(registry, metrics.Options{
 		RunID: c.Run.ID, Profile: c.Run.Name, Broker: c.Profile.Broker, Version: c.Run.Version, Revision: c.Run.Revision,
 		Tiers: c.Plan.TierNames(), Faults: kinds, Labels: c.Run.Labels, Latencies: m.Latencies, Counts: c.Messages.Counts,
-		Instances: c.Instances,
+		Instances: c.Instances, Stages: c.Stages,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("metrics: %w", err)

@@ -1,0 +1,26 @@
+package metrics
+
+import "github.com/prometheus/client_golang/prometheus"
+
+// stageSeconds exports the sums of the stages, which it reads at each scrape.
+type stageSeconds struct {
+	read func() map[string]float64
+	desc *prometheus.Desc
+}
+
+func (b *builder) stages(read func() map[string]float64) {
+	if read != nil {
+		b.register(&stageSeconds{read, describe("stage_seconds_total",
+			"Time from due to done by stage, added when a message takes effect. Without the warm-up, and without stages that cannot be seen.", "stage")})
+	}
+}
+
+// Describe implements prometheus.Collector.
+func (s *stageSeconds) Describe(to chan<- *prometheus.Desc) { to <- s.desc }
+
+// Collect implements prometheus.Collector.
+func (s *stageSeconds) Collect(to chan<- prometheus.Metric) {
+	for stage, seconds := range s.read() {
+		to <- prometheus.MustNewConstMetric(s.desc, prometheus.CounterValue, seconds, stage)
+	}
+}

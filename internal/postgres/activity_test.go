@@ -1,0 +1,80 @@
+package postgres_test
+
+import (
+	"context"
+	"errors"
+	"net/url"
+	"slices"
+	"testing"
+
+	"spillway/internal/must"
+	"spillway/internal/postgres"
+	"spillway/internal/postgres/postgrestest"
+)
+
+// restricted returns the addresses of a new database for a superuser, and for a new role without any privilege.
+func restricted(t *testing.T) (superuser, role string) {
+	t.Helper()
+	admin, name := open(t, ""), postgrestest.SchemaName()
+	exec(t, admin, "create role "+name+" login password 'hush'")
+	exec(t, admin, "create database "+name)
+	t.Cleanup(func() {
+		for _, sql := range []string{"drop database " + name + " with (force)", "drop role " + name} {
+			if _, err := admin.Pool().Exec(context.WithoutCancel(t.Context()), sql); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+	return withURI(t, func(u *url.URL) { u.Path = "/" + name }),
+		withURI(t, func(u *url.URL) { u.Path, u.User = "/"+name, url.UserPassword(name, "hush") })
+}
+
+func TestSamplerWithARestrictedRole(t *testing.T) {
+	t.Parallel()
+	superuser, role := restricted(t)
+	config := func(uri, schema, name string) postgres.Config {
+		return postgres.Config{URI: uri, Schema: schema, ApplicationName: name, ConnectTimeout: postgrestest.Patience}
+	}
+	session := func(c postgres.Config, sql string) func(string) error {
+		conn := must.Get(postgres.Connect(t.Context(), c))(t)
+		t.Cleanup(func() { _ = conn.Close(context.WithoutCancel(t.Context())) })
+		run := func(sql string) error { return conn.Exec(context.WithoutCancel(t.Context()), sql).Close() }
+		must.Do(t, run(sql))
+		return run
+	}
+	sample := func(s *postgres.Sampler) (postgres.Activity, error) {
+		defer s.Close(t.Context())
+		return s.Sample(t.Context())
+	}
+	handlers := func(uri, schema string) *postgres.Sampler {
+		return postgres.NewHandlerSampler(config(uri, schema, "spillway-sampler"))
+	}
+
+	holder := session(config(role, "own", ""), "begin; select pg_advisory_xact_lock(1)")
+	waiter := session(config(role, "own", "spillway-worker"), "select 1")
+	session(config(role, "own", ""), "select 1")             // idle
+	session(config(role, "own", "spillway-orders"), "begin") // no handler
+	locked := make(chan error, 1)
+	go func() { locked <- waiter("select pg_advisory_xact_lock(1)") }()
+	postgrestest.Eventually(t, "the role sees its own sessions", func() bool {
+		a := must.Get(sample(handlers(role, "own")))(t)
+		return a.RoundTrip > 0 && len(a.Waits) == 2 &&
+			slices.Contains(a.Waits, postgres.Wait{Type: "Lock", Event: "advisory"}) && slices.Contains(a.Waits, postgres.Wait{Type: "Client", Event: "ClientRead"})
+	})
+	must.Do(t, holder("rollback"))
+	must.Do(t, <-locked)
+
+	admin := session(config(superuser, "other", ""), "begin")
+	if _, err := sample(handlers(role, "other")); !errors.Is(err, postgres.ErrActivityHidden) {
+		t.Errorf("sessions of another role: %v, want ErrActivityHidden", err)
+	}
+	must.Do(t, admin("rollback; set track_activities = off"))
+	must.Do(t, admin("select 1"))
+	if _, err := sample(handlers(superuser, "other")); !errors.Is(err, postgres.ErrActivityDisabled) {
+		t.Errorf("without track_activities: %v, want ErrActivityDisabled", err)
+	}
+	must.Do(t, admin("revoke select on pg_stat_activity from public"))
+	if a, err := sample(handlers(role, "own")); !errors.Is(err, postgres.ErrActivityDenied) || a.RoundTrip <= 0 {
+		t.Errorf("without the view: %+v, %v; want a round trip and ErrActivityDenied", a, err)
+	}
+}

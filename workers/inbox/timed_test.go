@@ -1,0 +1,44 @@
+package inbox_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"spillway/internal/event"
+	"spillway/internal/must"
+	"spillway/internal/postgres"
+	"spillway/internal/postgres/postgrestest"
+	"spillway/workers/inbox"
+)
+
+func TestApplyTimedSeparatesPoolWaitFromDatabaseTime(t *testing.T) {
+	t.Parallel()
+	const delay = 50 * time.Millisecond
+	for name, build := range strategies {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			pool := postgrestest.NewSized(t, postgres.Settings{SKUs: 1, Stock: 10}, 1).Pool()
+			box := build(t, pool)
+			must.Get(pool.Exec(t.Context(), `
+create function slow() returns trigger language plpgsql as 'begin perform pg_sleep(0.05); return null; end';
+create trigger slow after insert on inbox execute function slow()`))(t)
+
+			held := must.Get(pool.Acquire(t.Context()))(t)
+			began := time.Now()
+			short, cancel := context.WithTimeout(t.Context(), 4*delay)
+			defer cancel()
+			_, wait, err := inbox.ApplyTimed(short, box, claim(1))
+			if took := time.Since(began); err == nil || wait < took/4 || wait > took {
+				t.Errorf("without a free connection: waited %v of %v, %v; want nearly all of it, and an error", wait, took, err)
+			}
+			held.Release()
+
+			began = time.Now()
+			result, wait, err := inbox.ApplyTimed(t.Context(), box, claim(1))
+			if took := time.Since(began); result != event.Applied || wait <= 0 || wait > took-delay {
+				t.Errorf("with a slow statement: %v, %v; waited %v of %v, want at least %v at the database", result, err, wait, took, delay)
+			}
+		})
+	}
+}

@@ -70,7 +70,7 @@ func newState(b *builder, o Options) state {
 			"Commits in the whole database since the run began. A session reports its own up to 1 s late."),
 		dead: b.gauge("postgres_dead_tuples",
 			"Dead row versions in the run's tables, by each table's last report. NaN while the database does not answer."),
-		waiting: b.gauge("postgres_lock_waits", "Sessions of the run that wait for a lock. NaN while the database does not answer."),
+		waiting: b.gauge("postgres_lock_waits", "Sessions of the run that wait for a lock. NaN while the database does not answer, or without access to pg_stat_activity."),
 	}
 }
 
@@ -138,6 +138,10 @@ func (s *state) Wrote(walBytes, commits int64) {
 // SetDatabase says how many row versions of the run are dead, and how many of its sessions wait for a lock.
 func (s *state) SetDatabase(deadTuples, lockWaits int64) {
 	s.dead.Set(float64(deadTuples))
+	if lockWaits < 0 { // unknown
+		s.waiting.Set(math.NaN())
+		return
+	}
 	s.waiting.Set(float64(lockWaits))
 }
 

@@ -72,7 +72,7 @@ func (s *Sampler) Sample(ctx context.Context) (a Activity, err error) {
 	if err := s.conn.Exec(ctx, "rollback").Close(); err != nil {
 		return a, fmt.Errorf("roll back: %w", err)
 	}
-	if e, ok := errors.AsType[*pgconn.PgError](rows.Err); ok && e.Code == "42501" { // insufficient_privilege
+	if denied(rows.Err) {
 		return a, ErrActivityDenied
 	}
 	if rows.Err != nil {
@@ -80,6 +80,12 @@ func (s *Sampler) Sample(ctx context.Context) (a Activity, err error) {
 	}
 	a.Waits, err = waitsOf(rows.Rows)
 	return a, err
+}
+
+// denied reports whether an error is insufficient_privilege.
+func denied(err error) bool {
+	e, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && e.Code == "42501"
 }
 
 func waitsOf(rows [][][]byte) (waits []Wait, err error) {

@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"slices"
 	"testing"
+	"time"
 
 	"spillway/internal/must"
 	"spillway/internal/postgres"
@@ -77,4 +78,16 @@ func TestSamplerWithARestrictedRole(t *testing.T) {
 	if a, err := sample(handlers(role, "own")); !errors.Is(err, postgres.ErrActivityDenied) || a.RoundTrip <= 0 {
 		t.Errorf("without the view: %+v, %v; want a round trip and ErrActivityDenied", a, err)
 	}
+	db := postgrestest.Open(t, postgres.Config{URI: role})
+	if s, err := db.Stats(t.Context()); err != nil || s.LockWaits != -1 || s.WALBytes == 0 {
+		t.Errorf("statistics without the view: %+v, %v; want all but the lock waits", s, err)
+	}
+	must.Do(t, admin("begin; create table public.written ()"))
+	brief, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+	defer cancel()
+	if err := db.AwaitTransactions(brief); !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("an open transaction without the view: %v, want it awaited", err)
+	}
+	must.Do(t, admin("commit"))
+	must.Do(t, postgrestest.Open(t, postgres.Config{URI: role}).AwaitTransactions(t.Context()))
 }

@@ -67,7 +67,8 @@ type DB struct {
 	uri    string // as given, with its password; only ever shown through Redact
 	schema string
 
-	filled atomic.Pointer[PoolStats] // what the pool had counted when OpenAll was done
+	filled         atomic.Pointer[PoolStats] // what the pool had counted when OpenAll was done
+	activityDenied atomic.Bool               // the role may not read pg_stat_activity
 }
 
 // Open connects to the server and returns once one connection stands and the server's version is known. It tries once

@@ -156,17 +156,34 @@ select l.transactionid::text from pg_locks l join pg_stat_activity a using (pid)
  where l.locktype = 'transactionid' and l.mode = 'ExclusiveLock' and a.datname = current_database()
 union all select transaction::text from pg_prepared_xacts where database = current_database()`
 
+// sqlWritingByLocks is the same for a role that may not read pg_stat_activity: a transaction that has written holds a lock on its table.
+const sqlWritingByLocks = `
+select transactionid::text from pg_locks
+ where locktype = 'transactionid' and mode = 'ExclusiveLock'
+   and pid in (select pid from pg_locks where database = (select oid from pg_database where datname = current_database()))
+union all select transaction::text from pg_prepared_xacts where database = current_database()`
+
+func (db *DB) writing(ctx context.Context) ([]string, error) {
+	if !db.activityDenied.Load() {
+		if ids, err := column[string](ctx, db.pool, sqlWriting); !denied(err) {
+			return ids, err
+		}
+		db.activityDenied.Store(true)
+	}
+	return column[string](ctx, db.pool, sqlWritingByLocks)
+}
+
 // awaitPoll is how often the transactions under way are looked at.
 const awaitPoll = 50 * time.Millisecond
 
 // AwaitTransactions returns when every transaction has ended that is under way now and has written something in the database.
 func (db *DB) AwaitTransactions(ctx context.Context) error {
-	writing, err := column[string](ctx, db.pool, sqlWriting)
+	writing, err := db.writing(ctx)
 	for waited := writing; err == nil && len(waited) > 0; {
 		if !wait(ctx, awaitPoll) {
 			return fmt.Errorf("a transaction does not end: %w", context.Cause(ctx))
 		}
-		if writing, err = column[string](ctx, db.pool, sqlWriting); err == nil {
+		if writing, err = db.writing(ctx); err == nil {
 			waited = slices.DeleteFunc(waited, func(id string) bool { return !slices.Contains(writing, id) })
 		}
 	}

@@ -15,7 +15,7 @@ type Statistics struct {
 	WALBytes   int64 // bytes of write-ahead log since the cluster was made: exact, at once
 	Commits    int64 // commits in the database; a backend reports its own within about a second of going idle
 	DeadTuples int64 // dead row versions in the run's schema, as of each table's last report
-	LockWaits  int64 // sessions on the run's schema that wait for a lock now
+	LockWaits  int64 // sessions on the run's schema that wait for a lock now; -1 if the role may not read pg_stat_activity
 }
 
 // Since returns what came after an earlier reading; DeadTuples and LockWaits are levels and stay as they are. A counter that went back,
@@ -36,16 +36,25 @@ func since(now, earlier int64) int64 {
 	return now - earlier
 }
 
-const sqlStatistics = `
+const sqlCounters = `
 select pg_wal_lsn_diff(pg_current_wal_lsn(), '0/0')::bigint,
        (select xact_commit from pg_stat_database where datname = current_database()),
-       (select coalesce(sum(n_dead_tup), 0)::bigint from pg_stat_user_tables where schemaname = $1),
-       (select count(*) from pg_stat_activity where wait_event_type = 'Lock' and starts_with(application_name, $1 || ' '))`
+       (select coalesce(sum(n_dead_tup), 0)::bigint from pg_stat_user_tables where schemaname = $1), `
+
+const sqlLockWaits = `(select count(*) from pg_stat_activity where wait_event_type = 'Lock' and starts_with(application_name, $1 || ' '))`
 
 // Stats reads the server's counters in one round trip.
 func (db *DB) Stats(ctx context.Context) (Statistics, error) {
 	var s Statistics
-	err := db.pool.QueryRow(ctx, sqlStatistics, db.schema).Scan(&s.WALBytes, &s.Commits, &s.DeadTuples, &s.LockWaits)
+	lockWaits := sqlLockWaits
+	if db.activityDenied.Load() {
+		lockWaits = "-1"
+	}
+	err := db.pool.QueryRow(ctx, sqlCounters+lockWaits, db.schema).Scan(&s.WALBytes, &s.Commits, &s.DeadTuples, &s.LockWaits)
+	if denied(err) && lockWaits == sqlLockWaits {
+		db.activityDenied.Store(true)
+		return db.Stats(ctx)
+	}
 	if err != nil {
 		return Statistics{}, fmt.Errorf("read statistics: %w", err)
 	}

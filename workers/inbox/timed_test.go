@@ -18,7 +18,7 @@ func TestApplyTimedSeparatesPoolWaitFromDatabaseTime(t *testing.T) {
 	for name, build := range strategies {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			pool := postgrestest.NewSized(t, postgres.Settings{SKUs: 1, Stock: 10}, 1).Pool()
+			pool := postgrestest.NewSized(t, postgres.Settings{SKUs: 1, InitialStock: 10}, 1).Pool()
 			box := build(t, pool)
 			must.Get(pool.Exec(t.Context(), `
 create function slow() returns trigger language plpgsql as 'begin perform pg_sleep(0.05); return null; end';

@@ -61,7 +61,7 @@ func (a *app) isReportFile(path string) bool {
 func (a *app) warnOfInstances() {
 	for _, name := range []string{"SPILLWAY_LOAD_INSTANCES", "SPILLWAY_WORK_INSTANCES"} {
 		if value := a.getenv(name); value != "" && value != "0" {
-			a.warn(`$%s is ignored: only "spillway run" uses other instances, so these runs use this machine alone`, name)
+			a.warn(`$%s is ignored: only run, search and sweep use other instances, so these runs use this machine alone`, name)
 		}
 	}
 }

@@ -6,8 +6,10 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"spillway/internal/must"
@@ -139,13 +141,19 @@ func TestDiscardedMessagesAreNoBacklog(t *testing.T) {
 	}
 }
 
-// The broker may list a connection only after the load has ended, so the run need not last until the reconnect.
+// The broker lists a connection up to 5 s late, so the load lasts until the fault is over. What is offered after that needs a new connection.
 func TestConnectionsAreClosedThroughTheProxy(t *testing.T) {
 	t.Parallel()
 	long(t)
-	r := observed(t, "none", 0, "faults=[{kind: broker.close-connections, side: workers, from: 1s, for: 1s}]")
-	if s := r.Service; r.evidence(t, "broker.close-connections", "connections_closed") < 1 || s.Incomplete != "" || *s.Connections < 2 || r.Messages.Applied != 150 {
-		t.Errorf("service %+v, %d applied; want its connections on the wire, and 150", s, r.Messages.Applied)
+	s, dir := sharedServers(t), filepath.Join(t.TempDir(), "out")
+	fault := set("faults=[{kind: broker.close-connections, side: workers, from: 2s, for: 1s}]")
+	p := start(t, call{args: having("none", slices.Concat(inventoryExample(t), []string{"-r", "50", "-z", endless, "-o", dir}, fault, busy)), env: s.env()})
+	p.await(regexp.MustCompile(`(?s)fault: \S+ healed(.*\ds load ){2}`))
+	p.signal(syscall.SIGINT)
+	r := readRun(t, p.wait(), dir, result.ExitInterrupted)
+	s.discard(t, r.Run.ID)
+	if s, m := r.Service, r.Messages; r.evidence(t, "broker.close-connections", "connections_closed") < 1 || s.Incomplete != "" || *s.Connections < 3 || m.Applied != m.Offered {
+		t.Errorf("service %+v, %d of %d applied; want reconnects on the wire, and all", s, m.Applied, m.Offered)
 	}
 }
 

@@ -44,7 +44,7 @@ func TestAPeerThatIsMissingIsNamedAndNoWin(t *testing.T) {
 
 func TestASideThatMissesItsRateIsNotCompared(t *testing.T) {
 	t.Parallel()
-	for reached, want := range map[float64]error{940: errUnusable, 960: nil, 1060: nil, 1210: errUnusable} {
+	for reached, want := range map[float64]error{940: errUnusable, 960: nil, 1040: nil, 1060: errUnusable} {
 		s := atRate(side{"peer", func(context.Context) (turn, error) { return turn{"msg/s": reached}, nil }}, 1000)
 		if _, err := s.measure(t.Context()); !errors.Is(err, want) {
 			t.Errorf("%v of 1000 msg/s: %v, want %v", reached, err, want)
@@ -106,7 +106,7 @@ func TestPerfTestIsMeasuredWhenJavaHasCompiledIt(t *testing.T) {
 		used += 0.1
 		return used
 	}
-	got, err := figuresOfSeconds(readSeconds(output(15), clock))
+	got, err := figuresOfSeconds(readSeconds(output(15), clock), secondsBefore)
 	for figure, x := range got {
 		got[figure] = float64(int(x + 0.5))
 	}
@@ -117,12 +117,12 @@ func TestPerfTestIsMeasuredWhenJavaHasCompiledIt(t *testing.T) {
 		"it ended early":               readSeconds(output(9), clock),
 		"nobody tells processor times": readSeconds(output(15), func() float64 { return 0 }),
 	} {
-		if got, err := figuresOfSeconds(seen); !errors.Is(err, errNoFigure) {
+		if got, err := figuresOfSeconds(seen, secondsBefore); !errors.Is(err, errNoFigure) {
 			t.Errorf("%s: %v, %v", what, got, err)
 		}
 	}
 	script := "for i in 1 2 3; do echo 'time 1.000 s, sent: 9 msg/s, confirmed: 9 msg/s'; echo gone >&2; done; exit 3"
-	if got, err := perSecond(exec.Command("sh", "-c", script)); !errors.Is(err, errNoFigure) || strings.Count(err.Error(), "gone") != 3 || strings.Count(err.Error(), "time 1") != 3 {
+	if got, err := perSecond(exec.Command("sh", "-c", script), secondsBefore); !errors.Is(err, errNoFigure) || strings.Count(err.Error(), "gone") != 3 || strings.Count(err.Error(), "time 1") != 3 {
 		t.Errorf("it fails: %v, %v; want all that it said", got, err)
 	}
 	for began := time.Now(); processorSeconds(os.Getpid()) == 0; { // it is told in hundredths

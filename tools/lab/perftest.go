@@ -20,7 +20,7 @@ import (
 )
 
 // perfTestBenchmarks compare CPU time on a schedule, as users run spillway, and then in a closed load. Both sides are measured over ten seconds of
-// load, after five that do not count.
+// load, after a warm-up.
 func perfTestBenchmarks() (all []benchmark) {
 	const ours, theirs = "spillway load us/msg", "PerfTest us/msg"
 	length := []string{"load.warmup=" + strconv.Itoa(secondsBefore) + "s", "load.duration=10s"}
@@ -29,7 +29,7 @@ func perfTestBenchmarks() (all []benchmark) {
 		scheduled := append([]string{"load.rate=" + strconv.Itoa(rate)}, length...)
 		all = append(all, benchmark{
 			name: "perftest-" + strconv.Itoa(rate), peer: &perfTest,
-			sides: []side{atRate(spillway("spillway", "paced", scheduled...), rate), atRate(perfTestSide("--rate", strconv.Itoa(rate)), rate)},
+			sides: []side{atRate(spillway("spillway", "paced", scheduled...), rate), atRate(perfTestSide(perfTestWarmup(rate), "--rate", strconv.Itoa(rate)), rate)},
 			rows: []row{{
 				measure: fmt.Sprintf("CPU per message against PerfTest, at %d,000/s", thousands), ours: ours, against: theirs, wanted: atMost, bound: 0.5, digits: 3,
 			}},
@@ -37,7 +37,7 @@ func perfTestBenchmarks() (all []benchmark) {
 	}
 	return append(all, benchmark{
 		name: "perftest", peer: &perfTest,
-		sides: []side{spillway("spillway", "closed", append(length, "expect.busy_machine=true")...), perfTestSide()},
+		sides: []side{spillway("spillway", "closed", append(length, "expect.busy_machine=true")...), perfTestSide(secondsBefore)},
 		rows: []row{
 			{measure: "CPU per message against PerfTest, closed load", ours: ours, against: theirs, digits: 3},
 			{measure: "messages/s against PerfTest, closed load", ours: "spillway msg/s", against: "PerfTest msg/s", digits: 3},
@@ -45,13 +45,12 @@ func perfTestBenchmarks() (all []benchmark) {
 	})
 }
 
-// atRate repeats a measurement that is more than 5 % below its rate, and then fails: CPU time per message depends on the rate. PerfTest may be above
-// it, while it makes up for its start. That is allowed up to 20 %, since it lowers PerfTest's CPU time per message.
+// atRate repeats a measurement that is more than 5 % off its rate, and then fails: CPU time per message depends on the rate.
 func atRate(s side, rate int) side {
 	return side{s.name, func(ctx context.Context) (turn, error) {
 		return untilUsable(ctx, func() (turn, error) {
 			figures, err := s.measure(ctx)
-			if got := figures["msg/s"]; err == nil && (got < 0.95*float64(rate) || got > 1.2*float64(rate)) {
+			if got := figures["msg/s"]; err == nil && (got < 0.95*float64(rate) || got > 1.05*float64(rate)) {
 				return nil, fmt.Errorf("%w: %s reached %.0f of %d msg/s; use an idle or faster machine", errUnusable, s.name, got, rate)
 			}
 			return figures, err
@@ -59,22 +58,30 @@ func atRate(s side, rate int) side {
 	}}
 }
 
-func perfTestSide(flags ...string) side {
-	return side{perfTest.name, func(ctx context.Context) (turn, error) { return measurePerfTest(ctx, flags) }}
+// perfTestWarmup returns the seconds that do not count. At a high rate PerfTest falls behind while Java compiles, and then runs above the rate to catch up.
+func perfTestWarmup(rate int) int {
+	if rate >= 10_000 {
+		return 3 * secondsBefore
+	}
+	return secondsBefore
+}
+
+func perfTestSide(warmup int, flags ...string) side {
+	return side{perfTest.name, func(ctx context.Context) (turn, error) { return measurePerfTest(ctx, warmup, flags) }}
 }
 
 // measurePerfTest has it publish and consume, as the profile closed does, with properties and headers as spillway's messages have.
-func measurePerfTest(ctx context.Context, flags []string) (turn, error) {
+func measurePerfTest(ctx context.Context, warmup int, flags []string) (turn, error) {
 	address, err := url.Parse(perfTest.server())
 	if err != nil {
 		return nil, errAddress
 	}
 	return aside(ctx, perfTest.broker, func(site admin.Site, _ *topology.Plan) (turn, error) {
 		cmd := perfTest.command(ctx, "--message-properties", perfTestProperties(site.Scope()), "--quorum-queue", "--queue", "peer", "--flag", "persistent", "--flag", "mandatory", "--size", peerSize,
-			"--confirm", peerWindow, "--qos", peerWindow, "--multi-ack-every", "100", "--metrics-format", "default", "--time", "15")
+			"--confirm", peerWindow, "--qos", peerWindow, "--multi-ack-every", "100", "--metrics-format", "default", "--time", strconv.Itoa(warmup+10))
 		cmd.Args = append(cmd.Args, flags...)
 		cmd.Env = append(cmd.Env, "URI="+address.JoinPath(site.Scope()).String()) // with the virtual host; everybody sees arguments
-		return perSecond(cmd)
+		return perSecond(cmd, warmup)
 	})
 }
 
@@ -96,7 +103,7 @@ func perfTestProperties(run string) string {
 }
 
 // perSecond runs a command that writes a line each second.
-func perSecond(cmd *exec.Cmd) (turn, error) {
+func perSecond(cmd *exec.Cmd, warmup int) (turn, error) {
 	var said, complained strings.Builder // two, since both are written at once
 	cmd.Stderr = &complained
 	output, err := cmd.StdoutPipe()
@@ -108,7 +115,7 @@ func perSecond(cmd *exec.Cmd) (turn, error) {
 	}
 	seen := readSeconds(io.TeeReader(output, &said), func() float64 { return processorSeconds(cmd.Process.Pid) })
 	ended := cmd.Wait()
-	figures, err := figuresOfSeconds(seen)
+	figures, err := figuresOfSeconds(seen, warmup)
 	if err = errors.Join(err, ended); err != nil {
 		return nil, fmt.Errorf("%w\n%s%s", err, said.String(), complained.String())
 	}
@@ -134,12 +141,12 @@ func readSeconds(output io.Reader, used func() float64) (all []second) {
 // secondsBefore are left out. Java starts and compiles in them, which no message costs later.
 const secondsBefore = 5
 
-func figuresOfSeconds(all []second) (turn, error) {
-	if len(all) < 2*secondsBefore {
+func figuresOfSeconds(all []second, warmup int) (turn, error) {
+	if len(all) < warmup+secondsBefore {
 		return nil, errNoFigure
 	}
-	first, last, messages := all[secondsBefore-1], all[len(all)-1], 0.0
-	for i := secondsBefore; i < len(all); i++ {
+	first, last, messages := all[warmup-1], all[len(all)-1], 0.0
+	for i := warmup; i < len(all); i++ {
 		messages += all[i].confirmed * (all[i].at - all[i-1].at)
 	}
 	if messages == 0 || last.used <= first.used {

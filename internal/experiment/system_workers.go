@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"spillway/internal/broker"
+	"spillway/internal/broker/admin"
 	"spillway/internal/cleanup"
 	"spillway/internal/ledger"
 	"spillway/internal/postgres"
@@ -57,7 +58,12 @@ func (builtInWorkers) parts(r *run) []func() error {
 	}
 }
 
-func (builtInWorkers) unseenFor(r *run) time.Duration { return r.plan.LongestDelayed() }
+func (builtInWorkers) unseenFor(r *run) time.Duration {
+	if site, ok := r.site.(admin.Approximate); ok {
+		return r.plan.LongestDelayed() + site.HiddenFor()
+	}
+	return r.plan.LongestDelayed()
+}
 
 func (builtInWorkers) gaps(*run) ledger.Gaps { return 0 }
 

@@ -1,0 +1,73 @@
+// Command sqsproxy makes an SQS emulator behave as Amazon documents its service; see package sqstest. It listens on loopback, prints its address, and
+// at its end how often each fault has struck.
+//
+//	go run ./tools/sqsproxy -upstream "$SPILLWAY_SQS" -port 9325 -lag 60s -duplicate 0.02 -throttle 0.02
+//	spillway drill --random 20 --uri sqs+http://127.0.0.1:9325
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"os/signal"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"spillway/internal/broker/sqs/sqstest"
+)
+
+func main() {
+	if err := run(); err != nil {
+		fmt.Fprintln(os.Stderr, "sqsproxy:", err)
+		os.Exit(1)
+	}
+}
+
+func run() error {
+	var f sqstest.Faults
+	upstream := flag.String("upstream", "", "address of the emulator, such as sqs+http://127.0.0.1:9324")
+	port := flag.Int("port", 0, "port on 127.0.0.1; 0 is a free one")
+	flag.DurationVar(&f.Lag, "lag", 0, "age of the approximate counts")
+	flag.DurationVar(&f.Fresh, "fresh", 0, "how long a new queue does not exist")
+	flag.IntVar(&f.InFlight, "in-flight", 0, "maximum of received messages per queue")
+	flag.Float64Var(&f.Duplicate, "duplicate", 0, "share of messages that are stored twice")
+	flag.IntVar(&f.Drop, "drop", 0, "number of delayed messages that are confirmed and lost")
+	flag.Float64Var(&f.FailEntries, "fail-entries", 0, "share of the entries of deletes and visibility changes that fail")
+	flag.Float64Var(&f.FailSends, "fail-sends", 0, "share of the entries of sends that fail")
+	flag.Float64Var(&f.Throttle, "throttle", 0, "share of requests that are throttled")
+	flag.Float64Var(&f.Unavailable, "unavailable", 0, "share of requests that get status 503")
+	flag.Func("only", "`actions` that -throttle and -unavailable apply to, separated by commas", listInto(&f.Only))
+	flag.Func("deny", "`actions` without a right, separated by commas", listInto(&f.Deny))
+	flag.Parse()
+	if *upstream == "" {
+		return errors.New("-upstream is required")
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(*port)))
+	if err != nil {
+		return err
+	}
+	proxy := sqstest.New(*upstream, f)
+	defer proxy.Close()
+	server := &http.Server{Handler: proxy}
+	context.AfterFunc(ctx, func() { _ = server.Close() }) // Serve returns then
+	fmt.Fprintf(os.Stdout, "sqs+http://%s\n", listener.Addr())
+	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
+		return err
+	}
+	fmt.Fprintln(os.Stderr, "injected:", proxy.Injected())
+	return nil
+}
+
+func listInto(list *[]string) func(string) error {
+	return func(text string) error {
+		*list = strings.Split(text, ",")
+		return nil
+	}
+}

@@ -90,14 +90,17 @@ type absent struct {
 }
 
 // takeKept counts what the broker keeps where nobody can read it as queued. It is known by number only, and so it stands for those that were told to
-// wait at the broker. If it is fewer, some of these are lost. If it is more, a worker may have died before it told, or copies of messages
-// that are done are among it. Of how many nobody can say whether they are lost, the account says.
+// wait at the broker. If it is fewer, some of these are lost. If it is more, a worker may have died before it told. If it is more than all that is missing,
+// copies are among it, and any number of them may hide a loss: such a count proves nothing. Of how many nobody can say whether they are lost, the account says.
 func (a *Account) takeKept(waiting *absent, t *Truth) {
 	a.Kept = min(t.kept, waiting.confirmed+waiting.others)
 	missing := waiting.confirmed + waiting.others - a.Kept
 	least, most := max(0, waiting.confirmed-a.Kept), min(waiting.confirmed, missing)
 	elsewhere := min(t.kept-a.Kept, a.Lost-waiting.confirmed)
 	doubtful := most - least + elsewhere
+	if t.kept > a.Kept+elsewhere {
+		a.Kept, doubtful = a.Kept-waiting.confirmed, doubtful+waiting.confirmed
+	}
 	a.Queued += a.Kept
 	a.NeverSent += missing - most - waiting.others
 	a.Lost += least - waiting.confirmed - elsewhere
@@ -113,6 +116,9 @@ func (a *Account) takeKept(waiting *absent, t *Truth) {
 			"read them, and which these are cannot be told", doubtful, t.kept))
 	}
 }
+
+// OnlyCounted returns how many of the parked and queued messages are known by a count, and not by their ids.
+func (a *Account) OnlyCounted() int64 { return a.Kept + a.UnreadParked + a.UnreadQueued }
 
 // takeUnread takes what was found nowhere for as many messages as nobody has read in queues of others.
 func (a *Account) takeUnread(t *Truth) {

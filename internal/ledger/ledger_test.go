@@ -467,7 +467,7 @@ func TestWhatTheBrokerKeepsStandsForWhatWasToldToWait(t *testing.T) {
 		{"one of those that wait", 1, 2, 1, 0},
 		{"all that wait", 2, 1, 2, 0},
 		{"more than wait: nobody can say of the third", 3, 0, 2, 1},
-		{"copies of others too", 9, 0, 2, 1},
+		{"more than are missing: copies may hide a loss", 4, 0, 0, 3},
 	}
 	for _, tt := range tests {
 		b := setup(t)

@@ -27,6 +27,7 @@ type Messages struct {
 	ParkedValid         *int64           `json:"parked_valid"` // of these, not made invalid by the profile; null in older results
 	ParkedByReason      map[string]int64 `json:"parked_by_reason"`
 	QueuedAtEnd         int64            `json:"queued_at_end"`            // in the work queue or a tier
+	OnlyCounted         *int64           `json:"only_counted"`             // of the parked and queued, known by a count of the broker and not by id; null in older results
 	Queues              []QueueAtEnd     `json:"queues" result:"nullable"` // where parked and queued messages are; null if the queues were not read
 	Expired             int64            `json:"expired"`                  // by a TTL of parking
 	Settled             int64            `json:"settled"`                  // left the queues of a service of which nobody tells effects

@@ -47,6 +47,9 @@ func (r *Result) accountSentence() string {
 		return whole(m.NotAudited) + " of " + whole(m.Offered) + " messages could not be audited"
 	}
 	accounted := "every one of " + whole(m.Offered) + " messages is accounted for"
+	if m.OnlyCounted != nil && *m.OnlyCounted > 0 {
+		accounted += ", " + whole(*m.OnlyCounted) + " of them only by a count"
+	}
 	if m.Settled > 0 {
 		accounted = whole(m.Settled) + " of " + whole(m.Offered) + " messages left the queues, and their effects were not checked"
 	}

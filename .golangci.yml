@@ -284,7 +284,9 @@ linters:
             - spillway/internal/broker$
             - spillway/internal/broker/admin$
             - spillway/internal/envelope$
+            - spillway/internal/intake$
             - spillway/internal/rawio$
+            - spillway/internal/secret$
             - spillway/internal/topology$
         opening: # the only place that knows every driver
           list-mode: strict
@@ -649,6 +651,7 @@ linters:
             - spillway/internal/address$
             - spillway/internal/broker$ # the names of outcomes
             - spillway/internal/event$
+            - spillway/internal/intake$
             - spillway/internal/result$
         results: # analysis reads files; it never imports running code
           list-mode: strict

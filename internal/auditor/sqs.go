@@ -10,10 +10,15 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/aws/ratelimit"
+	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"spillway/internal/intake"
 )
 
 var errBadAddress = errors.New("the broker has an address that cannot be read")
@@ -23,11 +28,28 @@ const hidden = 120
 
 // readSQS notes which messages lie in the queues of an SQS service, and returns them at the end. Where confirmed messages are nowhere it also returns how
 // many the service has that it gives to nobody yet.
+// That count may be a minute late, so it is believed only after countsSettle.
 func (b book) readSQS(ctx context.Context, r Run) (held int64, err error) {
 	client, err := connectSQS(r)
 	if err != nil {
 		return 0, err
 	}
+	for settled := time.Now().Add(countsSettle); ; {
+		last := time.Now().After(settled)
+		if held, err = b.readAllSQS(ctx, r, client); err != nil || held == 0 || last {
+			return held, err
+		}
+	}
+}
+
+const (
+	countsSettle = 70 * time.Second
+	// sqsAttempts is how often the SDK sends a request that is throttled.
+	sqsAttempts = 10
+)
+
+// readAllSQS reads each queue once, which takes a second or more.
+func (b book) readAllSQS(ctx context.Context, r Run, client *sqs.Client) (held int64, err error) {
 	all, err := client.ListQueues(ctx, &sqs.ListQueuesInput{QueueNamePrefix: aws.String(r.Scope + "_")})
 	if err != nil {
 		return 0, err
@@ -67,14 +89,42 @@ func connectSQS(r Run) (*sqs.Client, error) {
 	}
 	o := sqs.Options{
 		BaseEndpoint: aws.String(at.Scheme + "://" + at.Host), Region: region,
+		Retryer: retry.NewStandard(func(o *retry.StandardOptions) {
+			o.MaxAttempts, o.MaxBackoff, o.RateLimiter = sqsAttempts, time.Second, ratelimit.None
+		}),
 		HTTPClient: &http.Client{Transport: &http.Transport{TLSClientConfig: r.TLS}, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
 	}
-	if secret, given := at.User.Password(); given {
-		o.Credentials = aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) {
-			return aws.Credentials{AccessKeyID: at.User.Username(), SecretAccessKey: secret}, nil
-		})
+	key, err := sqsKey(at.User, r.Credentials)
+	if key.AccessKeyID != "" {
+		o.Credentials = aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) { return key, nil })
 	}
-	return sqs.New(o), nil
+	return sqs.New(o), err
+}
+
+// maxKeyFile bounds a file of credentials.
+const maxKeyFile = 64 << 10
+
+var errBadKeyFile = errors.New("the credentials file cannot be read")
+
+// sqsKey returns the key in a file of credentials, or without one that of the address.
+func sqsKey(user *url.Userinfo, path string) (aws.Credentials, error) {
+	if path == "" {
+		secret, _ := user.Password()
+		return aws.Credentials{AccessKeyID: user.Username(), SecretAccessKey: secret}, nil
+	}
+	type key struct{ AccessKeyID, SecretAccessKey, SessionToken string }
+	var file struct {
+		key
+		Credentials *key
+	}
+	data, err := intake.ReadFile(path, maxKeyFile)
+	if err != nil || intake.JSON(data, &file) != nil {
+		return aws.Credentials{}, errBadKeyFile // the parser may quote its input
+	}
+	if file.Credentials != nil {
+		file.key = *file.Credentials
+	}
+	return aws.Credentials{AccessKeyID: file.AccessKeyID, SecretAccessKey: file.SecretAccessKey, SessionToken: file.SessionToken}, nil
 }
 
 // readQueue reads until a second has brought nothing, and returns how many messages are left that nobody gets.

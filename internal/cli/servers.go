@@ -57,7 +57,7 @@ func (f *serverFlags) registerGiven(flags *pflag.FlagSet) {
 	flags.StringVar(&f.username, "username", "", "broker user, in place of the one in --uri")
 	flags.StringVar(&f.passwordFile, "password-file", "", "file with the broker password ($SPILLWAY_PASSWORD holds the password itself)")
 	flags.BoolVar(&f.preferEnvLogin, "prefer-env-login", false, "use $SPILLWAY_USERNAME and $SPILLWAY_PASSWORD even if --uri has a login")
-	flags.StringVar(&f.credentials, "credentials", "", ".creds file or nkey seed of a NATS user, in place of user and password")
+	flags.StringVar(&f.credentials, "credentials", "", ".creds file or nkey seed of a NATS user, or with an AWS key and its session token (JSON), in place of user and password")
 	flags.StringVar(&f.tls.CAFile, "tls-ca", "", "certificate authority of the broker (PEM file)")
 	flags.StringVar(&f.tls.CertFile, "tls-cert", "", "client certificate for the broker (PEM file)")
 	flags.StringVar(&f.tls.KeyFile, "tls-key", "", "its key (PEM file)")

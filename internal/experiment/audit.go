@@ -42,6 +42,7 @@ func (r *run) audit() {
 	r.on = r.environment() // the last messages may still be on their way from one queue to the next
 	r.system().readQueues(ctx, r, truth)
 	r.Account = r.ledger.Account(truth)
+	r.parts = append(r.parts, &brokerReport{broker: r.broker, profile: r.o.Profile})
 	r.Exceptions = r.ledger.Exceptions(truth, r.Account)
 	r.phases = append(r.phases, phase(part.PhaseAudit, start, r.base.Now()))
 }
@@ -120,7 +121,9 @@ func (r *run) awaitDatabase(ctx context.Context) error {
 func (r *run) readBroker(ctx context.Context, truth *ledger.Truth) {
 	reading := &queueReading{run: r, truth: truth, noted: map[string]int{}}
 	contents, err := r.site.Read(ctx, r.plan.QueueNames(), reading.missing)
-	if err != nil {
+	if errors.Is(err, admin.ErrIncomplete) {
+		truth.Silent(err.Error())
+	} else if err != nil {
 		truth.Unaudited(fmt.Sprintf("the queues: %v", err))
 		return
 	}

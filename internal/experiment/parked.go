@@ -110,12 +110,18 @@ func (p *Parking) Redrive(ctx context.Context, o redrive.Options, work bool) (su
 	defer b.Close()
 	defer site.Close()
 	o.Driver, o.From, o.To, o.DiedAt, o.Ready = site.Driver(0), p.From, p.To, site.DiedAt, readyIn(site, p.From)
-	o.Header = site.Header
+	o.Header, o.Count = site.Header, countIn(site, p.From)
 	lot, err := site.Depth(ctx, p.From)
 	if err != nil {
 		return redrive.Summary{}, Processed{}, environment("broker: %w", err)
 	}
-	defer func() { sum.Others = lot.Consumers }()
+	defer func() {
+		sum.Others = lot.Consumers
+		if err == nil && o.Count != nil && int64(lot.Ready) > sum.Parked && p.Warn != nil {
+			p.Warn(fmt.Sprintf("%d parked messages could be received, and the broker estimates %d: its count is late, or another consumer holds the rest; "+
+				"try again in a minute", sum.Parked, lot.Ready))
+		}
+	}()
 	if o.DryRun && !o.Remove {
 		if _, err := site.Depth(ctx, p.To); errors.Is(err, admin.ErrNotFound) {
 			return redrive.Summary{}, Processed{}, environment("broker: nothing could be moved: %w", err)
@@ -131,6 +137,17 @@ func (p *Parking) Redrive(ctx context.Context, o redrive.Options, work bool) (su
 		return sum, done, err
 	}
 	return p.redriveAndWork(ctx, o, site)
+}
+
+// countIn returns what counts the messages of a queue by receiving them, where the broker's own count is approximate; nil elsewhere.
+func countIn(site admin.Site, queue string) func(context.Context) (int, error) {
+	if _, approximate := site.(admin.Approximate); !approximate {
+		return nil
+	}
+	return func(ctx context.Context) (int, error) {
+		contents, err := site.Read(ctx, []string{queue}, func(map[string][]admin.Stored) bool { return false })
+		return len(contents.Found[queue]), err
+	}
 }
 
 // checkEffect refuses an effect whose secret was masked: its calls would fail, and park the messages again.

@@ -190,6 +190,9 @@ const (
 
 // awaitReturn waits until what was not moved is ready again, which is some time after the end of the connections: who asks next must not miss it.
 func (r *redriver) awaitReturn(ctx context.Context) {
+	if r.o.Count != nil { // no count would show it
+		return
+	}
 	ctx, cancel := context.WithTimeout(ctx, returnWithin)
 	defer cancel()
 	for left := max(r.received, r.sum.Parked) - r.sum.Moved; left > 0; {

@@ -31,6 +31,8 @@ type Options struct {
 	From   string                                 // the parking lot
 	To     string                                 // the work queue; messages go straight to it, and to no other queue bound to their key
 	Ready  func(ctx context.Context) (int, error) // how many messages of From are ready
+	// Count is for a broker whose Ready is approximate; nil otherwise. It counts the messages of From by receiving them, once, and Ready is not called.
+	Count  func(ctx context.Context) (int, error)
 	Filter Filter
 	Rate   float64 // messages per second, above 0
 	Limit  int64   // most messages to be moved; 0 is all
@@ -97,7 +99,11 @@ const (
 // way arrive and leave parking, as far as the broker answers. The summary holds what was done, also with an error.
 func Run(ctx context.Context, o Options) (Summary, error) {
 	r := &redriver{o: o, limit: rate.NewLimiter(rate.Limit(o.Rate), 1), answers: make(chan broker.Settlement, window), absent: maps.Clone(o.Filter.IDs)}
-	ready, err := o.Ready(ctx)
+	count := o.Ready
+	if o.Count != nil {
+		count, r.o.Ready = o.Count, r.notReceived
+	}
+	ready, err := count(ctx)
 	if err != nil {
 		return r.sum, fmt.Errorf("redrive: %w", err)
 	}
@@ -148,6 +154,11 @@ func Run(ctx context.Context, o Options) (Summary, error) {
 }
 
 const closeTimeout = 5 * time.Second
+
+// notReceived stands in for an approximate count: the messages that were counted at the start and have not come yet.
+func (r *redriver) notReceived(context.Context) (int, error) {
+	return int(max(0, r.sum.Parked-r.received)), nil
+}
 
 // noteAbsent lists the ids that were asked for and are nowhere, once all was seen.
 func (r *redriver) noteAbsent() {

@@ -1,6 +1,7 @@
 package open
 
 import (
+	"errors"
 	"fmt"
 
 	"spillway/internal/broker/admin"
@@ -8,10 +9,11 @@ import (
 )
 
 func openSQS(a *Address) (admin.Broker, error) {
-	if a.Credentials != "" {
-		return nil, fmt.Errorf("%w: Amazon SQS has the id of an access key as user, and its secret as password", ErrCredentials)
-	}
-	return sqs.Open(sqs.Config{
-		URIs: a.URIs, Username: a.Username, Password: a.Password, TLS: a.TLS, Scope: a.Scope, DialTimeout: a.Timeout, Dial: a.Dial,
+	b, err := sqs.Open(sqs.Config{
+		URIs: a.URIs, Username: a.Username, Password: a.Password, Credentials: a.Credentials, TLS: a.TLS, Scope: a.Scope, DialTimeout: a.Timeout, Dial: a.Dial,
 	}, sqs.Options{Lease: a.Run.lease()})
+	if errors.Is(err, sqs.ErrBadCredentials) {
+		err = fmt.Errorf("%w: %w", ErrCredentials, err)
+	}
+	return b, err
 }

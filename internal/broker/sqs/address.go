@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"net/url"
+	"slices"
 	"strings"
 
 	"spillway/internal/address"
@@ -28,7 +29,7 @@ var defaultPorts = map[string]string{schemePlain: "80", schemeTLS: "443"}
 // endpoint is one service with credentials.
 type endpoint struct {
 	scheme, host, port, region string
-	keyID, secret              string
+	key                        accessKey
 	secure                     *tls.Config // nil for a plain one
 }
 
@@ -42,8 +43,9 @@ func parseEndpoint(text string) (endpoint, error) {
 	if delete(settings, "region"); err != nil || len(settings) > 0 {
 		return endpoint{}, ErrBadURI
 	}
-	e := endpoint{scheme: u.Scheme, host: u.Hostname(), port: cmp.Or(u.Port(), defaultPorts[u.Scheme]), region: region, keyID: u.User.Username()}
-	e.secret, _ = u.User.Password()
+	e := endpoint{scheme: u.Scheme, host: u.Hostname(), port: cmp.Or(u.Port(), defaultPorts[u.Scheme]), region: region}
+	e.key.ID = u.User.Username()
+	e.key.Secret, _ = u.User.Password()
 	return e, nil
 }
 
@@ -54,6 +56,13 @@ func regionIn(host string) string {
 		return ""
 	}
 	return parts[1]
+}
+
+// isAmazon reports whether a host is in one of Amazon's domains, as are its public and its VPC endpoints.
+func isAmazon(host string) bool {
+	host = strings.ToLower(strings.TrimSuffix(host, "."))
+	domains := []string{".amazonaws.com", ".amazonaws.com.cn", ".amazonaws.eu", ".api.aws", ".api.amazonwebservices.com.cn"}
+	return slices.ContainsFunc(domains, func(domain string) bool { return strings.HasSuffix(host, domain) })
 }
 
 // address returns where its sockets lead.

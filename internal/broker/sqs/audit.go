@@ -4,57 +4,65 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
+	"slices"
 	"sync"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
-	api "github.com/aws/aws-sdk-go-v2/service/sqs"
-	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
-
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
-	"spillway/internal/envelope"
 )
 
 const (
-	// auditHold is how long a message that was read stays hidden when it is not given back before.
-	auditHold = time.Minute
-	// auditReaders is how many read one queue.
-	auditReaders = 4
-	// auditWait bounds the wait for messages that are missing and may be among those that nobody can read yet, and auditPause is between two looks.
-	auditWait, auditPause = 70 * time.Second, 200 * time.Millisecond
+	// countsSettle is how long after the last change the counts of a queue are taken as settled. Amazon documents at least a minute.
+	countsSettle = 70 * time.Second
+	// maxAuditWait bounds the wait for a long visibility timeout.
+	maxAuditWait = 150 * time.Second
+	// visibleMargin allows for a timeout that began just before the audit, and ends late.
+	visibleMargin = time.Second
+	auditPause    = 200 * time.Millisecond
 	// returnBound bounds the giving back. What is left comes back by itself.
-	returnBound = 10 * time.Second
+	returnBound = 30 * time.Second
 )
 
-// Read implements admin.Site. A message is read by taking it, so all are held until everything is read, and then given back. Nobody can read what waits
-// for its delay, or what a dead worker had until its time is over: while messages are missing, it is waited for.
+var (
+	_ admin.Mover       = (*site)(nil)
+	_ admin.Approximate = (*site)(nil)
+)
+
+// Still implements admin.Mover: no retry waits for its delay.
+func (s *site) Still(time.Time) { s.still.Store(true) }
+
+// HiddenFor implements admin.Approximate.
+func (s *site) HiddenFor() time.Duration { return s.options.Lease }
+
+// Read implements admin.Site. It receives every message, holds it, and gives all back at the end; a count never stands for that. While messages are
+// missing it goes on until all that were hidden must have become visible. If a delay is too long for that, it waits for the counts to settle, and
+// returns them with admin.ErrIncomplete.
 func (s *site) Read(ctx context.Context, queues []string, missing func(found map[string][]admin.Stored) bool) (admin.Contents, error) {
-	l, err := s.driver.scope.of(ctx, s.client)
+	a, err := s.newAudit(ctx, queues)
 	if err != nil {
-		return admin.Contents{}, err
+		return admin.Contents{}, fmt.Errorf("audit: %w", err)
 	}
-	r := &audit{client: s.client, found: map[string][]admin.Stored{}, taken: map[string]bool{}}
-	for _, name := range queues {
-		q, err := l.queue(name)
-		if err != nil {
+	defer a.giveBack(context.WithoutCancel(ctx))
+	for began := time.Now(); ; {
+		waited := time.Since(began) // the round shows what was visible by then
+		if err := a.each(func(r *reader) error { return r.read(ctx) }); err != nil {
 			return admin.Contents{}, fmt.Errorf("audit: %w", err)
 		}
-		if r.found[name] = nil; !q.isTier() { // what was in a tier is found where it goes
-			r.queues = append(r.queues, q)
-		}
-	}
-	defer r.giveBack(context.WithoutCancel(ctx))
-	for until := time.Now().Add(auditWait); ; {
-		hidden, more, err := r.round(ctx, missing(r.found))
-		if err != nil {
+		wanted := missing(a.collect())
+		over, doubt := a.conclusion(waited)
+		more, err := a.makeRoom(ctx, wanted, over)
+		switch {
+		case err != nil:
 			return admin.Contents{}, fmt.Errorf("audit: %w", err)
-		}
-		if !more || !missing(r.found) || time.Now().After(until) {
-			return admin.Contents{Found: r.found, Kept: int64(hidden)}, nil
-		}
-		if !broker.Wait(ctx, auditPause) {
+		case more:
+		case !wanted:
+			return admin.Contents{Found: a.found}, nil
+		case over && doubt == "":
+			return admin.Contents{Found: a.found}, nil
+		case over:
+			return admin.Contents{Found: a.found, Kept: a.unread()}, fmt.Errorf("%w: %s", admin.ErrIncomplete, doubt)
+		case !broker.Wait(ctx, auditPause):
 			return admin.Contents{}, fmt.Errorf("audit: %w", context.Cause(ctx))
 		}
 	}
@@ -62,124 +70,115 @@ func (s *site) Read(ctx context.Context, queues []string, missing func(found map
 
 // audit is one reading of several queues.
 type audit struct {
-	client *client
-	queues []*queue
-
-	mu    sync.Mutex // guards the fields below
-	found map[string][]admin.Stored
-	taken map[string]bool // by the service's id of a message: one may come twice
-	held  []held
-	run   string // most messages are of one run: its id is kept once
+	readers []*reader
+	found   map[string][]admin.Stored
+	work    []string      // queues in which messages may be hidden
+	delay   time.Duration // the longest for which a retry is hidden
+	still   bool          // none is, as far as the run knows
+	settle  time.Duration
 }
 
-// held is a message that is to be given back.
-type held struct {
-	queue   *queue
-	receipt *string
-}
-
-// round reads what can be read, and returns how many messages there are that cannot, and whether any of these can be read later. While some are missing,
-// it also reads a queue that is said to be empty: at Amazon the numbers are late.
-func (r *audit) round(ctx context.Context, missing bool) (hidden int, more bool, err error) {
-	for _, q := range r.queues {
-		there, err := r.client.look(ctx, q)
-		if err != nil {
-			return 0, false, err
-		}
-		if there.ready > 0 || missing {
-			if err := r.read(ctx, q); err != nil {
-				return 0, false, err
-			}
-			if there, err = r.client.look(ctx, q); err != nil {
-				return 0, false, err
-			}
-		}
-		held := r.has(q)
-		left := max(0, there.ready+there.hidden+there.delayed-held)
-		hidden += left
-		more = more || left > 0 && (held == 0 || !q.SingleActive()) // a queue that keeps the order gives nothing out behind what is held
+func (s *site) newAudit(ctx context.Context, queues []string) (*audit, error) {
+	l, err := s.driver.scope.of(ctx, s.client)
+	if err != nil {
+		return nil, err
 	}
-	return hidden, more, nil
+	a := &audit{
+		found: map[string][]admin.Stored{}, work: l.plan.WorkQueues(), delay: l.plan.LongestDelayed(), still: s.still.Load(), settle: s.options.settle,
+	}
+	for _, tier := range l.plan.TierQueues() {
+		a.delay = max(a.delay, tier.Delay)
+	}
+	for _, name := range queues {
+		q, err := l.queue(name)
+		if err != nil {
+			return nil, err
+		}
+		if a.found[name] = nil; !q.isTier() { // what was in a tier is found where it goes
+			a.readers = append(a.readers, &reader{client: s.client, queue: q, seen: map[string]bool{}})
+		}
+	}
+	return a, nil
 }
 
-// has returns how many messages of a queue are held.
-func (r *audit) has(q *queue) (n int) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, one := range r.held {
-		if one.queue == q {
-			n++
+// each calls f for all queues concurrently.
+func (a *audit) each(f func(*reader) error) error {
+	problems := make([]error, len(a.readers))
+	var all sync.WaitGroup
+	for i, r := range a.readers {
+		all.Go(func() { problems[i] = f(r) })
+	}
+	all.Wait()
+	return errors.Join(problems...)
+}
+
+func (a *audit) collect() map[string][]admin.Stored {
+	for _, r := range a.readers {
+		a.found[r.queue.Name] = r.found
+	}
+	return a.found
+}
+
+// conclusion reports whether waiting longer is of no use, and why a message that was not received may exist all the same; "" if none can.
+func (a *audit) conclusion(waited time.Duration) (over bool, doubt string) {
+	lease := time.Duration(0)
+	for _, r := range a.readers {
+		lease = max(lease, r.counts.lease)
+	}
+	hidden := max(lease, a.delay)
+	if a.still && a.unread() == 0 {
+		hidden = lease
+	}
+	switch {
+	case waited >= hidden+visibleMargin:
+		if i := slices.IndexFunc(a.readers, func(r *reader) bool { return r.overLimit }); i >= 0 {
+			return true, fmt.Sprintf("queue %q has more messages than can be in flight", a.readers[i].queue.called)
+		}
+		return true, ""
+	case waited >= max(a.settle, lease+visibleMargin), waited >= maxAuditWait:
+		return true, fmt.Sprintf("%s hides a message for up to %v, the audit has waited %v, and the count of hidden messages (%d) is approximate",
+			Product, hidden, waited.Round(time.Second), a.unread())
+	default:
+		return false, ""
+	}
+}
+
+// unread estimates the messages in the work queues that were not received.
+func (a *audit) unread() (n int64) {
+	for _, r := range a.readers {
+		if c := r.counts; slices.Contains(a.work, r.queue.Name) && !r.rotated {
+			n += int64(max(0, c.ready+c.hidden+c.delayed-len(r.found)))
 		}
 	}
 	return n
 }
 
-// read takes messages out of a queue until none comes.
-func (r *audit) read(ctx context.Context, q *queue) error {
-	problems := make([]error, auditReaders)
-	var reading sync.WaitGroup
-	for i := range problems {
-		reading.Go(func() {
-			for more := true; more && problems[i] == nil; {
-				more, problems[i] = r.take(ctx, q)
-			}
-		})
-	}
-	reading.Wait()
-	return errors.Join(problems...)
-}
-
-func (r *audit) take(ctx context.Context, q *queue) (more bool, err error) {
-	out, err := ask(ctx, r.client, pollWait, r.client.ReceiveMessage, &api.ReceiveMessageInput{
-		QueueUrl: &q.url, MaxNumberOfMessages: maxBatch, VisibilityTimeout: int32(auditHold / time.Second), WaitTimeSeconds: int32(pollWait / time.Second),
-		MessageAttributeNames: []string{attribute},
-	})
-	if err != nil {
-		return false, fmt.Errorf("read queue %q: %w", q.called, err)
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for i := range out.Messages {
-		m := &out.Messages[i]
-		if id := aws.ToString(m.MessageId); !r.taken[id] {
-			r.taken[id] = true
-			r.held = append(r.held, held{q, m.ReceiptHandle})
-			r.found[q.Name] = append(r.found[q.Name], r.stored(m))
+// makeRoom lets go of held messages that may keep others from being received, and reports whether there were any. last says that no round follows
+// otherwise.
+func (a *audit) makeRoom(ctx context.Context, wanted, last bool) (more bool, err error) {
+	blocked := func(r *reader) bool {
+		if r.queue.SingleActive() {
+			return wanted && len(r.held) > 0
 		}
+		// The limit may show in no error and no count, so absence is never concluded without one try.
+		return len(r.found) > r.released && (r.overLimit || wanted && (last || r.counts.ready > 0))
 	}
-	return len(out.Messages) > 0, nil
+	more = slices.ContainsFunc(a.readers, blocked)
+	return more, a.each(func(r *reader) error {
+		switch {
+		case !blocked(r):
+			return nil
+		case r.queue.SingleActive():
+			return r.rotate(ctx)
+		default:
+			return r.release(ctx)
+		}
+	})
 }
 
-func (r *audit) stored(m *types.Message) admin.Stored {
-	all := headersIn(m)
-	var known envelope.HeaderReader
-	for key, value := range all {
-		known.Parse(key, unquoted(value))
-	}
-	h := known.Headers()
-	if h.Run != r.run {
-		r.run = h.Run
-	}
-	return admin.Stored{Seq: h.Seq, Run: r.run, MessageID: unquoted(all[broker.HeaderMessageID])}
-}
-
-// giveBack returns all that was taken.
-func (r *audit) giveBack(ctx context.Context) {
+// giveBack returns all that is held.
+func (a *audit) giveBack(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, returnBound)
 	defer cancel()
-	for _, q := range r.queues {
-		returning := newBatches(maxSends, nil, func(batch []held) {
-			entries := make([]types.ChangeMessageVisibilityBatchRequestEntry, len(batch))
-			for i, one := range batch {
-				entries[i] = types.ChangeMessageVisibilityBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), ReceiptHandle: one.receipt}
-			}
-			_, _ = ask(ctx, r.client, 0, r.client.ChangeMessageVisibilityBatch, &api.ChangeMessageVisibilityBatchInput{QueueUrl: &q.url, Entries: entries}) // else it comes back later
-		})
-		for _, one := range r.held {
-			if one.queue == q {
-				returning.add(one)
-			}
-		}
-		returning.flush()
-	}
+	_ = a.each(func(r *reader) error { return r.release(ctx) }) // else it comes back later
 }

@@ -26,9 +26,14 @@ const Product = "Amazon SQS"
 // StandIn is what ElasticMQ is called, which speaks the same protocol and can be had on any machine.
 const StandIn = "ElasticMQ"
 
+// Emulator is what any other server outside Amazon's domains is called, such as moto or LocalStack.
+const Emulator = "SQS-compatible server"
+
 // Options say how a run has its queues.
 type Options struct {
 	Lease time.Duration // visibility time-out, in whole seconds; 0 is DefaultLease
+
+	settle time.Duration // tests shorten it; 0 is countsSettle
 }
 
 // Broker is one SQS service behind the control port.
@@ -40,7 +45,10 @@ type Broker struct {
 	client  *client
 }
 
-var _ admin.Broker = (*Broker)(nil)
+var (
+	_ admin.Broker  = (*Broker)(nil)
+	_ admin.Retrier = (*Broker)(nil)
+)
 
 // Open checks the address. It dials nothing.
 func Open(c Config, o Options) (*Broker, error) {
@@ -48,7 +56,7 @@ func Open(c Config, o Options) (*Broker, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.Lease = cmp.Or(o.Lease, DefaultLease)
+	o.Lease, o.settle = cmp.Or(o.Lease, DefaultLease), cmp.Or(o.settle, countsSettle)
 	b := &Broker{driver: driver, options: o, client: driver.client("spillway-admin", driver.config.DialTimeout)}
 	b.Scoped = admin.Scoped{Usual: c.Scope, Open: func(scope string) admin.Site { return b.site(scope) }}
 	return b, nil
@@ -63,21 +71,28 @@ func (b *Broker) About(ctx context.Context) (product, version string, err error)
 	if err != nil {
 		return "", "", fmt.Errorf("list the queues: %w", err)
 	}
-	product = Product
-	if answer, is := middleware.GetRawResponse(found.ResultMetadata).(*smithyhttp.Response); is && isStandIn(answer.Header.Get("Server")) {
-		product = StandIn
+	server := ""
+	if answer, is := middleware.GetRawResponse(found.ResultMetadata).(*smithyhttp.Response); is {
+		server = answer.Header.Get("Server")
 	}
-	return product, "API " + api.ServiceAPIVersion, nil
+	return productOf(b.driver.at.host, server), "API " + api.ServiceAPIVersion, nil
 }
 
-// isStandIn reports whether a server is ElasticMQ by the name that it gives itself. Without settings it has that of its HTTP library.
-func isStandIn(server string) bool {
-	return strings.HasPrefix(server, StandIn) || strings.HasPrefix(server, "pekko-http")
+// productOf names a service by its host and its Server header. Without settings, ElasticMQ has that of its HTTP library; moto imitates Amazon's.
+func productOf(host, server string) string {
+	switch {
+	case isAmazon(host):
+		return Product
+	case strings.HasPrefix(server, StandIn) || strings.HasPrefix(server, "pekko-http"):
+		return StandIn
+	default:
+		return Emulator
+	}
 }
 
 // StandsInFor implements admin.StandIn.
 func (*Broker) StandsInFor(product string) string {
-	if product == StandIn {
+	if product == StandIn || product == Emulator {
 		return Product
 	}
 	return ""
@@ -107,7 +122,7 @@ func (b *Broker) Runs(ctx context.Context) (int, error) {
 func (b *Broker) Check(ctx context.Context) []admin.Check { return admin.Answers(b.About(ctx)) }
 
 func (b *Broker) site(scope string) *site {
-	return &site{Lacks: Product, client: b.client, driver: b.driver.withScope(scope)}
+	return &site{Lacks: Product, client: b.client, driver: b.driver.withScope(scope), options: b.options}
 }
 
 // Close implements admin.Broker.

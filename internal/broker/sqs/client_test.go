@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/sqs"
@@ -92,12 +93,20 @@ func TestWhatTheEnvironmentSaysIsNotUsed(t *testing.T) {
 
 func TestAServerThatStandsInForAmazonsIsCalledByItsName(t *testing.T) {
 	t.Parallel()
-	for server, want := range map[string]string{"": sqs.Product, "ElasticMQ/spillway": sqs.StandIn, "pekko-http/1.3.0": sqs.StandIn} {
+	for server, want := range map[string]string{
+		"": sqs.Emulator, "Werkzeug/3.1.3 Python/3.11.2": sqs.Emulator, "amazon.com": sqs.Emulator, // the last two are moto's
+		"ElasticMQ/spillway": sqs.StandIn, "pekko-http/1.3.0": sqs.StandIn,
+	} {
 		s := &service{status: http.StatusOK, header: http.Header{"Server": {server}}, body: "{}"}
 		b := s.open(t, "sqs+http://queues.test")
 		product, _, err := b.About(t.Context())
-		if err != nil || product != want || (b.StandsInFor(product) == sqs.Product) != (want == sqs.StandIn) {
+		if err != nil || product != want || b.StandsInFor(product) != sqs.Product {
 			t.Errorf("%q is %q in place of %q, %v; want %q", server, product, b.StandsInFor(product), err, want)
+		}
+	}
+	for host, amazon := range map[string]bool{"sqs.eu-west-1.amazonaws.com": true, "SQS.us-east-1.api.aws.": true, "amazonaws.com.test": false} {
+		if got := sqs.ProductOf(host, ""); (got == sqs.Product) != amazon {
+			t.Errorf("%s is %q", host, got)
 		}
 	}
 }
@@ -119,10 +128,10 @@ func TestARefusalSaysWhatHelps(t *testing.T) {
 		want   error
 		says   string
 	}{
-		"an unknown key":        {http.StatusForbidden, "InvalidClientTokenId", broker.ErrLoginRefused, "check key id, secret and region"},
-		"a wrong secret":        {http.StatusForbidden, "SignatureDoesNotMatch", broker.ErrLoginRefused, "check key id, secret and region"},
-		"a right that is away":  {http.StatusForbidden, "AccessDeniedException", broker.ErrRightMissing, "not for you"},
-		"a service that failed": {http.StatusServiceUnavailable, "ServiceUnavailable", broker.ErrUnreachable, "it failed"},
+		"an unknown key":       {http.StatusForbidden, "InvalidClientTokenId", broker.ErrLoginRefused, "check key id, secret and region"},
+		"a wrong secret":       {http.StatusForbidden, "SignatureDoesNotMatch", broker.ErrLoginRefused, "check key id, secret and region"},
+		"an expired token":     {http.StatusBadRequest, "ExpiredToken", broker.ErrLoginRefused, "write new credentials"},
+		"a right that is away": {http.StatusForbidden, "AccessDeniedException", broker.ErrRightMissing, "not for you"},
 	} {
 		s := &service{status: row.status, body: `{"__type":"com.amazon.coral.service#` + row.code + `","message":"not for you"}`}
 		_, _, err := s.open(t, "sqs+http://KEY:hush@queues.test").About(t.Context())
@@ -131,6 +140,31 @@ func TestARefusalSaysWhatHelps(t *testing.T) {
 		}
 		if len(s.asked) != 1 {
 			t.Errorf("%s: asked %d times", name, len(s.asked))
+		}
+	}
+}
+
+func TestTransientErrorsAreRetriedCountedAndNamed(t *testing.T) {
+	t.Parallel()
+	for code, row := range map[string]struct {
+		status    int
+		throttled bool
+		says      string
+	}{
+		"RequestThrottled":   {http.StatusForbidden, true, "throttles requests: RequestThrottled: later"},
+		"KmsThrottled":       {http.StatusBadRequest, true, "throttles requests: KmsThrottled: later"},
+		"ServiceUnavailable": {http.StatusServiceUnavailable, false, "it failed: ServiceUnavailable: later"},
+	} {
+		s := &service{status: row.status, body: `{"__type":"com.amazonaws.sqs#` + code + `","message":"later"}`}
+		b := s.open(t, "sqs+http://KEY:hush@queues.test")
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second) // it ends the retries, and must not hide their reason
+		_, _, err := b.About(ctx)
+		cancel()
+		if err == nil || errors.Is(err, broker.ErrLoginRefused) || !strings.Contains(err.Error(), row.says) {
+			t.Errorf("%s: %v, want %q", code, err, row.says)
+		}
+		if got := b.Retries(); len(got) != 1 || got[0].Cause != code+": later" || got[0].Throttled != row.throttled || got[0].Count == 0 {
+			t.Errorf("%s: retries %+v", code, got)
 		}
 	}
 }

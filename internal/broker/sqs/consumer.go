@@ -99,8 +99,13 @@ func (c *consumer) poll(helps bool) {
 		most = 1
 	}
 	wait := time.Duration(0) // only where nothing came: for each message that is sent meanwhile, ElasticMQ sorts the whole queue
+	var failingSince time.Time
 	for n := c.ask(most); n > 0; n = c.ask(most) {
-		came := c.receive(n, wait)
+		came, err := c.receive(n, wait)
+		if !c.survives(err, &failingSince) {
+			c.end(err)
+			return
+		}
 		if wait = 0; came == 0 {
 			wait = pollWait
 		}
@@ -125,22 +130,37 @@ func (c *consumer) help() {
 	})
 }
 
-// receive hands over what comes of a request for n messages, and returns how many it is. An error ends the epoch.
-func (c *consumer) receive(n int, wait time.Duration) (came int) {
+// survives reports whether the epoch goes on after a receive. A transient error leaves its deliveries valid, so it ends the epoch only when receives
+// have failed for a whole lease.
+func (c *consumer) survives(err error, failingSince *time.Time) bool {
+	switch {
+	case err == nil:
+		*failingSince = time.Time{}
+		return true
+	case failingSince.IsZero():
+		*failingSince = time.Now()
+	}
+	return isTransient(err) && time.Since(*failingSince) <= c.lease && broker.Wait(c.ctx, pause(1))
+}
+
+// receive hands over what comes of a request for n messages, and returns how many it is.
+func (c *consumer) receive(n int, wait time.Duration) (came int, err error) {
 	got, err := ask(c.ctx, c.client, wait, c.client.ReceiveMessage, &api.ReceiveMessageInput{
 		QueueUrl: &c.queue.url, MaxNumberOfMessages: int32(n), WaitTimeSeconds: int32(wait / time.Second), MessageAttributeNames: []string{"All"},
 		MessageSystemAttributeNames: []types.MessageSystemAttributeName{types.MessageSystemAttributeNameApproximateReceiveCount},
 	})
-	if err != nil {
-		if errors.Is(err, admin.ErrNotFound) {
-			err = fmt.Errorf("%w: its queue is gone", broker.ErrConsumerCancelled)
-		}
-		c.end(err)
-		return 0
+	switch {
+	case err == nil:
+		c.forget(n - len(got.Messages))
+		c.handOver(got.Messages)
+		return len(got.Messages), nil
+	case errors.Is(err, admin.ErrNotFound):
+		err = fmt.Errorf("%w: its queue is gone", broker.ErrConsumerCancelled)
+	case errors.Is(err, errOverLimit):
+		c.client.retries.add(codeOverLimit, errOverLimit.Error())
 	}
-	c.forget(n - len(got.Messages))
-	c.handOver(got.Messages)
-	return len(got.Messages)
+	c.forget(n)
+	return 0, err
 }
 
 func (c *consumer) handOver(messages []types.Message) {

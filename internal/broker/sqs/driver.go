@@ -9,7 +9,7 @@
 // consumer returns what it holds. A process that dies returns nothing, so its messages come again when their time is over.
 //
 // There are no connections that would tell of their end. An epoch here is a client with sockets of its own, and over with its first request that gets
-// no answer.
+// no answer. The SDK retries requests that are throttled or fail at the server. Counts are approximate and late, so only receiving proves anything.
 package sqs
 
 import (
@@ -35,6 +35,7 @@ type Config struct {
 	URIs        []string      // one, sqs+https:// or sqs+http://
 	Username    string        // id of the access key, in place of the one in the URI; "" keeps it
 	Password    string        // its secret, in place of the one in the URI; "" keeps it
+	Credentials string        // file with an access key and its session token, in place of all these; "" is none
 	TLS         admin.TLS     // for sqs+https://
 	Scope       string        // of the run whose queues are used; "" is none
 	DialTimeout time.Duration // for opening, for an orderly close when its caller allows more, and for each question; 0 is 10 s
@@ -45,14 +46,15 @@ type Config struct {
 
 // Driver opens epochs at one service, for the queues of one run. It implements broker.Driver and is safe for concurrent use.
 type Driver struct {
-	config Config
-	at     endpoint
-	scope  *scope
+	config  Config
+	at      endpoint
+	scope   *scope
+	retries *retryCounts // of all its clients
 }
 
 var _ broker.Driver = (*Driver)(nil)
 
-// New checks the configuration and reads the TLS files. It dials nothing. Its errors wrap ErrBadURI or admin.ErrBadTLS.
+// New checks the configuration and reads the TLS files. It dials nothing. Its errors wrap ErrBadURI, ErrBadCredentials or admin.ErrBadTLS.
 func New(c Config) (*Driver, error) {
 	if len(c.URIs) != 1 {
 		return nil, fmt.Errorf("%d addresses, and Amazon SQS has one: %w", len(c.URIs), ErrBadURI)
@@ -68,8 +70,13 @@ func New(c Config) (*Driver, error) {
 	if err != nil {
 		return nil, fmt.Errorf("broker address: %w", err)
 	}
-	e.keyID, e.secret = cmp.Or(c.Username, e.keyID), cmp.Or(c.Password, e.secret)
-	return &Driver{config: c, at: e, scope: &scope{name: c.Scope}}, nil
+	e.key.ID, e.key.Secret = cmp.Or(c.Username, e.key.ID), cmp.Or(c.Password, e.key.Secret)
+	if c.Credentials != "" {
+		if e.key, err = readAccessKey(c.Credentials); err != nil {
+			return nil, err
+		}
+	}
+	return &Driver{config: c, at: e, scope: &scope{name: c.Scope}, retries: &retryCounts{byCode: map[string]admin.Retries{}}}, nil
 }
 
 // withScope returns a driver for the queues of another run.

@@ -11,3 +11,12 @@ import (
 func (b *Broker) Idle(ctx context.Context, old func(runID string) bool, since time.Time) ([]admin.Leftover, error) {
 	return b.idle(ctx, old, since)
 }
+
+// ProductOf names a service without asking it.
+func ProductOf(host, server string) string { return productOf(host, server) }
+
+// WithSettle returns the options with another time for counts to settle.
+func (o Options) WithSettle(d time.Duration) Options {
+	o.settle = d
+	return o
+}

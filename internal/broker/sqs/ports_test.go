@@ -7,6 +7,7 @@ import (
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/sqs"
+	"spillway/internal/broker/sqs/sqstest"
 	"spillway/internal/stack"
 	"spillway/internal/topology"
 )
@@ -17,13 +18,30 @@ const lease = 2 * time.Second
 func TestSQSKeepsWhatThePortsPromise(t *testing.T) {
 	t.Parallel()
 	server(t) // else nothing of it can be tested, accidents neither
-	brokertest.Run(t, brokertest.Subject{
+	brokertest.Run(t, subject(openBroker))
+}
+
+// TestSQSKeepsItsPromisesWhenRequestsFail has no late counts or duplicates, since the promises compare exact numbers. audit_test.go has those.
+func TestSQSKeepsItsPromisesWhenRequestsFail(t *testing.T) {
+	t.Parallel()
+	proxy, uri := sqstest.Start(t, server(t), sqstest.Faults{Throttle: 0.05, Unavailable: 0.02, FailEntries: 0.05, Fresh: 1500 * time.Millisecond})
+	t.Cleanup(func() { t.Log("injected:", proxy.Injected()) })
+	brokertest.Run(t, subject(func(tb testing.TB, o brokertest.Options) admin.Broker {
+		if o.Server == nil {
+			o.Server = &stack.Addresses{SQS: uri}
+		}
+		return openBroker(tb, o)
+	}))
+}
+
+func subject(open func(testing.TB, brokertest.Options) admin.Broker) brokertest.Subject {
+	return brokertest.Subject{
 		Broker:  "Amazon SQS",
 		Service: stack.SQS,
-		Open:    openBroker,
+		Open:    open,
 		Spoil:   func(p *topology.Plan) { p.Queues[len(p.Queues)-1].Name = "no name" }, // a space is not allowed
 		Lease:   lease,
-	})
+	}
 }
 
 func TestSQSKeepsWhatItDoesItself(t *testing.T) {

@@ -36,9 +36,21 @@ func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Pla
 	if len(there) > 0 { // the service would give us these, too, as if it had made them
 		return nil, fmt.Errorf("%w: there are queues whose names begin with %q: choose another run id", admin.ErrOccupied, s.Scope()+separator)
 	}
-	if err := s.make(ctx, plan, b.options.Lease); err != nil {
-		return nil, admin.Undo(ctx, err, s.Remove)
+	l := newLayout(s.Scope(), "", plan)
+	created, err := s.make(ctx, l, b.options.Lease)
+	if err == nil {
+		err = s.awaitQueues(ctx, created)
 	}
+	if err == nil {
+		err = s.probeRights(ctx, l.queues[plan.Parking])
+	}
+	if err != nil {
+		return nil, admin.Undo(ctx, err, func(ctx context.Context) error {
+			_ = s.awaitQueues(ctx, created) // a queue cannot be deleted before it can be used
+			return s.Remove(ctx)
+		})
+	}
+	s.driver.scope.layout = l
 	return s, nil
 }
 
@@ -71,11 +83,11 @@ func check(plan *topology.Plan) error {
 func delays(by, longest time.Duration) bool { return by%time.Second == 0 && by <= longest }
 
 // make makes the queues. The one with the plan comes in its turn, so a run of which some queues are missing may have none.
-func (s *site) make(ctx context.Context, plan *topology.Plan, lease time.Duration) error {
-	l := newLayout(s.Scope(), "", plan)
+func (s *site) make(ctx context.Context, l *layout, lease time.Duration) (created []*queue, err error) {
+	plan := l.plan
 	tags, err := planTags(plan)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	maps.Copy(tags, seenNow())
 	for _, one := range plan.Queues {
@@ -89,12 +101,11 @@ func (s *site) make(ctx context.Context, plan *topology.Plan, lease time.Duratio
 		}
 		made, err := ask(ctx, s.client, 0, s.client.CreateQueue, in)
 		if err != nil {
-			return fmt.Errorf("make queue %q: %w", q.called, err)
+			return created, fmt.Errorf("make queue %q: %w", q.called, err)
 		}
-		q.url = aws.ToString(made.QueueUrl)
+		q.url, created = aws.ToString(made.QueueUrl), append(created, q)
 	}
-	s.driver.scope.layout = l
-	return nil
+	return created, nil
 }
 
 // attributes are what a queue is made with.

@@ -46,8 +46,8 @@ type publish struct {
 // maxSends is how many batches are under way to one queue. Ten messages take about as long as one.
 const maxSends = 16
 
-// OpenPublisher implements broker.Driver. SQS never asks a publisher to pause, so nobody hears of back pressure.
-func (d *Driver) OpenPublisher(ctx context.Context, name string, window int, settled func([]broker.Settlement), _ broker.Flow) (broker.Publisher, error) {
+// OpenPublisher implements broker.Driver. The publisher counts as blocked while one of its requests is throttled.
+func (d *Driver) OpenPublisher(ctx context.Context, name string, window int, settled func([]broker.Settlement), flow broker.Flow) (broker.Publisher, error) {
 	if err := broker.CheckWindow(window); err != nil {
 		return nil, err
 	}
@@ -61,6 +61,7 @@ func (d *Driver) OpenPublisher(ctx context.Context, name string, window int, set
 	if err != nil {
 		return nil, fmt.Errorf("open a publisher: %w", err)
 	}
+	e.client.pressure.flow = flow
 	p := &publisher{epoch: e, layout: l, window: window, settled: settled, batches: map[*queue]*batches[publish]{}, unique: rand.Text() + "-"}
 	p.room = sync.NewCond(&p.mu)
 	go p.run()
@@ -180,7 +181,7 @@ func outcomeOf(err error) (outcome broker.Outcome, reason string) {
 		return broker.Unknown, "the answer does not name it"
 	case errors.Is(err, admin.ErrNotFound):
 		return broker.Returned, "the queue is gone"
-	case errors.Is(err, errRefused):
+	case errors.Is(err, errRefused), errors.Is(err, errThrottled):
 		return broker.Nacked, err.Error()
 	default:
 		return broker.Unknown, err.Error()

@@ -1,6 +1,7 @@
 package sqs
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strconv"
@@ -82,27 +83,45 @@ func (c *consumer) renew() {
 	}
 }
 
-// change carries out changes of time-outs. One that fails is of a message that somebody else has by now.
+// change carries out changes of time-outs. It retries for a lease: after that, somebody else has the messages.
 func (c *consumer) change(batch []change) {
-	entries := make([]types.ChangeMessageVisibilityBatchRequestEntry, len(batch))
-	for i, one := range batch {
-		entries[i] = types.ChangeMessageVisibilityBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), ReceiptHandle: one.ReceiptHandle, VisibilityTimeout: int32(one.to / time.Second)}
-	}
-	_, err := ask(c.ctx, c.client, 0, c.client.ChangeMessageVisibilityBatch, &api.ChangeMessageVisibilityBatchInput{QueueUrl: &c.queue.url, Entries: entries})
-	c.endUnlessAnswered(err)
+	c.endUnlessAnswered(c.client.changeVisibility(c.ctx, c.queue, c.lease, batch))
 }
 
-// delete removes messages that are done. The receipt of one that somebody else has by now is refused.
+// delete removes messages that are done, and retries as change does.
 func (c *consumer) delete(batch []*message) {
-	entries := make([]types.DeleteMessageBatchRequestEntry, len(batch))
-	for i, m := range batch {
-		entries[i] = types.DeleteMessageBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), ReceiptHandle: m.ReceiptHandle}
-	}
-	_, err := ask(c.ctx, c.client, 0, c.client.DeleteMessageBatch, &api.DeleteMessageBatchInput{QueueUrl: &c.queue.url, Entries: entries})
-	c.endUnlessAnswered(err)
+	c.endUnlessAnswered(c.client.deleteMessages(c.ctx, c.queue, c.lease, batch))
 }
 
-// endUnlessAnswered ends the epoch after a request without an answer. What it was about comes again when its time is over.
+func (c *client) changeVisibility(ctx context.Context, q *queue, patience time.Duration, batch []change) error {
+	return retryEntries(ctx, c, patience, batch, func(batch []change) ([]types.BatchResultErrorEntry, error) {
+		entries := make([]types.ChangeMessageVisibilityBatchRequestEntry, len(batch))
+		for i, one := range batch {
+			entries[i] = types.ChangeMessageVisibilityBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), ReceiptHandle: one.ReceiptHandle, VisibilityTimeout: int32(one.to / time.Second)}
+		}
+		out, err := ask(ctx, c, 0, c.ChangeMessageVisibilityBatch, &api.ChangeMessageVisibilityBatchInput{QueueUrl: &q.url, Entries: entries})
+		if err != nil {
+			return nil, err
+		}
+		return out.Failed, nil
+	})
+}
+
+func (c *client) deleteMessages(ctx context.Context, q *queue, patience time.Duration, batch []*message) error {
+	return retryEntries(ctx, c, patience, batch, func(batch []*message) ([]types.BatchResultErrorEntry, error) {
+		entries := make([]types.DeleteMessageBatchRequestEntry, len(batch))
+		for i, m := range batch {
+			entries[i] = types.DeleteMessageBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), ReceiptHandle: m.ReceiptHandle}
+		}
+		out, err := ask(ctx, c, 0, c.DeleteMessageBatch, &api.DeleteMessageBatchInput{QueueUrl: &q.url, Entries: entries})
+		if err != nil {
+			return nil, err
+		}
+		return out.Failed, nil
+	})
+}
+
+// endUnlessAnswered ends the epoch after a request that got no answer, was denied, or failed for too long. What it was about comes again when its time is over.
 func (c *consumer) endUnlessAnswered(err error) {
 	if err != nil && !errors.Is(err, errRefused) && !errors.Is(err, admin.ErrNotFound) {
 		c.end(err)
@@ -131,5 +150,7 @@ func (c *consumer) park(batch []*message) {
 			c.changes.add(change{m, parkPause})
 		}
 	}
-	c.endUnlessAnswered(err)
+	if !isTransient(err) {
+		c.endUnlessAnswered(err)
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	api "github.com/aws/aws-sdk-go-v2/service/sqs"
@@ -19,8 +20,10 @@ import (
 type site struct {
 	admin.Lacks // there are no connections, and nothing comes between a message and its queue
 
-	client *client
-	driver *Driver
+	client  *client
+	driver  *Driver
+	options Options
+	still   atomic.Bool // no retry waits for its delay
 }
 
 var _ admin.Site = (*site)(nil)

@@ -1,0 +1,207 @@
+package sqs
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	api "github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"spillway/internal/broker"
+	"spillway/internal/broker/admin"
+	"spillway/internal/envelope"
+)
+
+const (
+	// auditHold is how long a message that was read stays hidden when it is not given back before. It is longer than maxAuditWait.
+	auditHold = 5 * time.Minute
+	// auditPolls is how many receives read one standard queue concurrently.
+	auditPolls = 4
+	// auditPatience bounds the retries of one batch, and the wait for the next message of a FIFO queue.
+	auditPatience = 30 * time.Second
+)
+
+// reader is the audit of one queue.
+type reader struct {
+	client *client
+	queue  *queue
+
+	counts    state // after the last read
+	overLimit bool  // the last read ended at the in-flight limit
+	released  int   // how many had been found when all were last given back
+	rotated   bool  // a FIFO queue was read to its end
+
+	mu    sync.Mutex      // guards the fields below during a read
+	seen  map[string]bool // by the service's id of a message: one may come twice
+	found []admin.Stored
+	held  []*message
+	run   string // most messages are of one run: its id is kept once
+}
+
+// read receives until nothing comes. A FIFO queue gives out nothing behind the first batch.
+func (r *reader) read(ctx context.Context) (err error) {
+	switch {
+	case r.rotated:
+		return nil
+	case r.queue.SingleActive():
+		_, err = r.take(ctx, pollWait)
+	default:
+		err = r.takeAll(ctx)
+	}
+	if r.overLimit = errors.Is(err, errOverLimit); err != nil && !r.overLimit {
+		return err
+	}
+	r.counts, err = r.client.look(ctx, r.queue)
+	return err
+}
+
+// takeAll ends with a short poll, since only that reports the in-flight limit.
+func (r *reader) takeAll(ctx context.Context) error {
+	problems := make([]error, auditPolls)
+	var polls sync.WaitGroup
+	for i := range problems {
+		polls.Go(func() {
+			for more := true; more && problems[i] == nil; {
+				more, problems[i] = r.take(ctx, pollWait)
+			}
+		})
+	}
+	polls.Wait()
+	if err := cmp.Or(problems...); err != nil || len(r.held) == 0 {
+		return err
+	}
+	_, err := r.take(ctx, 0)
+	return err
+}
+
+// take receives one batch and holds it.
+func (r *reader) take(ctx context.Context, wait time.Duration) (more bool, err error) {
+	out, err := ask(ctx, r.client, wait, r.client.ReceiveMessage, &api.ReceiveMessageInput{
+		QueueUrl: &r.queue.url, MaxNumberOfMessages: maxBatch, VisibilityTimeout: int32(auditHold / time.Second), WaitTimeSeconds: int32(wait / time.Second),
+		MessageAttributeNames: []string{"All"},
+	})
+	if err != nil {
+		return false, fmt.Errorf("read queue %q: %w", r.queue.called, err)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, m := range out.Messages {
+		if id := aws.ToString(m.MessageId); !r.seen[id] {
+			r.seen[id] = true
+			r.found = append(r.found, r.stored(&m))
+		}
+		if !r.queue.SingleActive() { // there may be millions, and none is copied
+			m = types.Message{ReceiptHandle: m.ReceiptHandle}
+		}
+		r.held = append(r.held, &message{Message: &m})
+	}
+	return len(out.Messages) > 0, nil
+}
+
+func (r *reader) stored(m *types.Message) admin.Stored {
+	all := headersIn(m)
+	var known envelope.HeaderReader
+	for key, value := range all {
+		known.Parse(key, unquoted(value))
+	}
+	h := known.Headers()
+	if h.Run != r.run {
+		r.run = h.Run
+	}
+	return admin.Stored{Seq: h.Seq, Run: r.run, MessageID: unquoted(all[broker.HeaderMessageID])}
+}
+
+// release gives back all that is held.
+func (r *reader) release(ctx context.Context) (err error) {
+	returning := newBatches(maxSends, nil, func(batch []change) {
+		failed := r.client.changeVisibility(ctx, r.queue, auditPatience, batch)
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		err = cmp.Or(err, failed)
+	})
+	for _, m := range r.held {
+		returning.add(change{message: m})
+	}
+	returning.flush()
+	r.held, r.released = nil, len(r.found)
+	if err != nil {
+		return fmt.Errorf("give back the messages of queue %q: %w", r.queue.called, err)
+	}
+	return nil
+}
+
+// rotate reads a FIFO queue to its end: it copies each message to the tail and then deletes it, until the first copy is at the head. The queue then has
+// the same messages in the same order, with new receive counts.
+func (r *reader) rotate(ctx context.Context) error {
+	copies := map[string]bool{}
+	for progress := time.Now(); ; {
+		originals := slices.IndexFunc(r.held, func(m *message) bool { return copies[aws.ToString(m.MessageId)] })
+		if r.rotated = originals >= 0; !r.rotated {
+			originals = len(r.held)
+		}
+		if err := r.moveToTail(ctx, r.held[:originals], copies); err != nil {
+			return fmt.Errorf("read on in queue %q: %w", r.queue.called, err)
+		}
+		if r.held = r.held[originals:]; r.rotated {
+			return r.release(ctx)
+		}
+		more, err := r.take(ctx, pollWait)
+		switch {
+		case err != nil:
+			return err
+		case more:
+			progress = time.Now()
+		case time.Since(progress) > auditPatience:
+			return fmt.Errorf("read on in queue %q: no message for %v", r.queue.called, auditPatience)
+		}
+	}
+}
+
+// moveToTail sends the copies one by one, since a failed entry of a batch would be overtaken. It adds their ids to copies.
+func (r *reader) moveToTail(ctx context.Context, batch []*message, copies map[string]bool) error {
+	if len(batch) == 0 {
+		return nil
+	}
+	for _, m := range batch {
+		entry := types.SendMessageBatchRequestEntry{
+			Id: aws.String("0"), MessageBody: m.Body, MessageAttributes: m.MessageAttributes,
+			MessageGroupId: aws.String(group), MessageDeduplicationId: aws.String(rand.Text()),
+		}
+		id, err := r.sendCopy(ctx, entry)
+		if err != nil {
+			return err
+		}
+		copies[id], r.seen[id] = true, true
+	}
+	return r.client.deleteMessages(ctx, r.queue, auditPatience, batch)
+}
+
+// sendCopy returns the id of the message that it has sent.
+func (r *reader) sendCopy(ctx context.Context, entry types.SendMessageBatchRequestEntry) (id string, err error) {
+	reason := ""
+	err = retryEntries(ctx, r.client, auditPatience, []types.SendMessageBatchRequestEntry{entry},
+		func(entries []types.SendMessageBatchRequestEntry) ([]types.BatchResultErrorEntry, error) {
+			out, err := ask(ctx, r.client, 0, r.client.SendMessageBatch, &api.SendMessageBatchInput{QueueUrl: &r.queue.url, Entries: entries})
+			if err != nil {
+				return nil, err
+			}
+			for _, sent := range out.Successful {
+				id = aws.ToString(sent.MessageId)
+			}
+			for _, failed := range out.Failed {
+				reason = aws.ToString(failed.Code) + ": " + aws.ToString(failed.Message)
+			}
+			return out.Failed, nil
+		})
+	if err == nil && id == "" {
+		err = fmt.Errorf("a copy was %w: %s", errRefused, reason)
+	}
+	return id, err
+}

@@ -1,0 +1,51 @@
+package experiment
+
+import (
+	"fmt"
+	"strings"
+
+	"spillway/internal/broker/admin"
+	"spillway/internal/experiment/part"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/verdict"
+)
+
+// brokerReport is the part that reports what the broker has changed about a run: an adapted profile, messages that were only counted, retried requests.
+type brokerReport struct {
+	part.None
+
+	broker  admin.Broker
+	profile *profile.Profile
+}
+
+// Report implements part.Part.
+func (p *brokerReport) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
+	res.Messages.OnlyCounted = new(o.Account.OnlyCounted())
+	if len(p.profile.Adapted) > 0 {
+		f.Info("adapted", "the profile was adapted to %s: %s", p.profile.Broker, result.Plain(strings.Join(p.profile.Adapted, "; ")))
+	}
+	retrier, ok := p.broker.(admin.Retrier)
+	if !ok {
+		return
+	}
+	var throttled, failed []string
+	for _, r := range retrier.Retries() {
+		text := fmt.Sprintf("%d after %q", r.Count, r.Cause)
+		if r.Throttled {
+			throttled = append(throttled, text)
+		} else {
+			failed = append(failed, text)
+		}
+	}
+	uncounted := ""
+	if p.profile.Workers.Processes > 0 {
+		uncounted = " (without those of worker processes)"
+	}
+	if len(throttled) > 0 {
+		f.Warn("broker-throttled", "the broker throttled requests, so rates and times show its quota; retries%s: %s", uncounted, strings.Join(throttled, ", "))
+	}
+	if len(failed) > 0 {
+		f.Info("broker-retries", "requests to the broker failed; retries%s: %s", uncounted, strings.Join(failed, ", "))
+	}
+}

@@ -195,7 +195,7 @@ func (r *run) redriveParked(ctx, hard context.Context) {
 	defer func() { r.phases = append(r.phases, phase(part.PhaseRedrive, start, r.base.Now())) }()
 	sum, err := redrive.Run(ctx, redrive.Options{
 		Driver: r.site.Driver(0), From: r.plan.Parking, To: r.plan.Work, Rate: cfg.Rate, StopShare: cfg.StopShare,
-		Ready: readyIn(r.site, r.plan.Parking),
+		Ready: readyIn(r.site, r.plan.Parking), Count: countIn(r.site, r.plan.Parking),
 		Moving: func(d *broker.Delivery) {
 			r.ledger.Redriven(envelope.Sequence(r.o.RunID, &d.Headers, d.MessageID), r.base.Now())
 		},

@@ -35,11 +35,11 @@ func TestOnlyWhatABrokerCannotDoIsRefused(t *testing.T) {
 	t.Parallel()
 	rabbitMQOnly := []string{"consumer-timeout", "memory-alarm", "partition"}
 	for broker, cannot := range map[string][]string{
-		profile.BrokerRabbitMQ:  nil,
-		profile.BrokerJetStream: rabbitMQOnly,
-		profile.BrokerKafka:     append([]string{"binding-removed", "leader-loss"}, rabbitMQOnly...),
+		profile.BrokerRabbitMQ:  {"offset-rewind"},
+		profile.BrokerJetStream: append([]string{"offset-rewind"}, rabbitMQOnly...),
+		profile.BrokerKafka:     append([]string{"binding-removed"}, rabbitMQOnly...),
 		profile.BrokerSQS: append([]string{
-			"binding-removed", "broker-kill", "broker-restart", "leader-loss", "parking-unavailable", "parking-unavailable-reject",
+			"binding-removed", "broker-kill", "broker-restart", "leader-loss", "offset-rewind", "parking-unavailable", "parking-unavailable-reject",
 		}, rabbitMQOnly...),
 	} {
 		for name, source := range builtIns(t) {

@@ -163,6 +163,11 @@ func (a *app) chosenDrills(names []string, f *drillFlags) (all []drill.Job, err 
 			return nil, err
 		}
 	}
+	for i, d := range all { // drills share their servers
+		if len(all) > 1 && d.Unsupported == nil && d.Profile.Broker != f.drawnFor() {
+			all[i].Unsupported = fmt.Errorf("%w: it needs --broker %s", fault.ErrUnavailable, d.Profile.Broker)
+		}
+	}
 	slices.SortStableFunc(all, func(a, b drill.Job) int { return a.Profile.Topology.Nodes - b.Profile.Topology.Nodes })
 	return all, nil
 }

@@ -183,7 +183,7 @@ func TestMistakesOnTheCommandLineExitTwoWithAdvice(t *testing.T) {
 		"a setting in vain":            {[]string{"profile", "show", "steady", "--set", "load.rat=5"}, `did you mean "rate"?`},
 		"a source that does not exist": {[]string{"stack", "up", "--source", "moon"}, `--source "moon": want root, host or compose`},
 		"a time to live below zero":    {[]string{"stack", "up", "--ttl", "-1s"}, "--ttl -1s: want 0 or more"},
-		"nodes of none that has some":  {[]string{"stack", "up", "--nodes", "3", "--services", "kafka"}, "--nodes 3: kafka has one node here"},
+		"nodes of none that has some":  {[]string{"stack", "up", "--nodes", "3", "--services", "sqs"}, "--nodes 3: sqs has one node here"},
 		"no such service":              {[]string{"stack", "up", "--services", "postgres,pigeon"}, `--services "pigeon"`},
 	} {
 		code, out, errs := runVerb(t, "", row.args...)

@@ -115,7 +115,7 @@ func (a *app) newStackUp() *cobra.Command {
 	durationVar(flags, &f.ttl, "ttl", 0, "end after this time; 0 means never, but an hour with --detach")
 	flags.StringVar(&f.source, "source", "", sourceUsage)
 	flags.StringVar(&f.stack.Root, "root", a.getenv("SPILLWAY_STACK_ROOT"), rootUsage)
-	flags.IntVar(&f.stack.Nodes, "nodes", 1, fmt.Sprintf("nodes of RabbitMQ and of JetStream, up to %d; several form a cluster (not with compose)", stack.MaxNodes))
+	flags.IntVar(&f.stack.Nodes, "nodes", 1, fmt.Sprintf("nodes of RabbitMQ, JetStream and Kafka, up to %d; several form a cluster (not with compose)", stack.MaxNodes))
 	flags.BoolVar(&f.stack.Fsync, "fsync", false, "JetStream and Kafka write a message to disk before they confirm it, as RabbitMQ does")
 	flags.StringSliceVar(&f.stack.Services, "services", nil, "rabbitmq, jetstream, kafka, sqs, postgres, prometheus; default: rabbitmq, postgres, prometheus")
 	flags.BoolVar(&f.asJSON, "json", false, "print the state as JSON, credentials included")
@@ -169,7 +169,7 @@ func checkStackFlags(f stackFlags) error {
 		return err
 	}
 	if f.stack.Nodes > 1 && !stack.HasClusterOf(f.stack.Services) {
-		return fmt.Errorf("%w: --nodes %d: %s has one node here; only rabbitmq and jetstream can have several", errFlag, f.stack.Nodes, strings.Join(f.stack.Services, ", "))
+		return fmt.Errorf("%w: --nodes %d: %s has one node here; only rabbitmq, jetstream and kafka can have several", errFlag, f.stack.Nodes, strings.Join(f.stack.Services, ", "))
 	}
 	return nil
 }

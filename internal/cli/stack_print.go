@@ -68,7 +68,7 @@ func uris(a stack.Addresses, broker, separator string) string {
 }
 
 func addressLines(a stack.Addresses) [][2]string {
-	return [][2]string{{"AMQP", uris(a, stack.RabbitMQ, " ")}, {"management", a.Management}, {"JetStream", uris(a, stack.JetStream, " ")}, {"Kafka", a.Kafka}, {"SQS", a.SQS},
+	return [][2]string{{"AMQP", uris(a, stack.RabbitMQ, " ")}, {"management", a.Management}, {"JetStream", uris(a, stack.JetStream, " ")}, {"Kafka", uris(a, stack.Kafka, " ")}, {"SQS", a.SQS},
 		{"PostgreSQL", a.Postgres}, {"Prometheus", a.Prometheus}}
 }
 
@@ -141,7 +141,7 @@ place of SPILLWAY_URI. The same goes for kafka and SPILLWAY_KAFKA, and for sqs a
 func printEnv(w io.Writer, prefix string, a stack.Addresses) {
 	for _, v := range [][2]string{
 		{"URI", uris(a, stack.RabbitMQ, ",")}, {"MANAGEMENT", a.Management},
-		{"JETSTREAM", uris(a, stack.JetStream, ",")}, {"KAFKA", a.Kafka}, {"SQS", a.SQS}, {"POSTGRES", a.Postgres}, {"PROMETHEUS", a.Prometheus},
+		{"JETSTREAM", uris(a, stack.JetStream, ",")}, {"KAFKA", uris(a, stack.Kafka, ",")}, {"SQS", a.SQS}, {"POSTGRES", a.Postgres}, {"PROMETHEUS", a.Prometheus},
 	} {
 		if v[1] != "" {
 			fmt.Fprintf(w, "export %s%s='%s'\n", prefix, v[0], v[1])

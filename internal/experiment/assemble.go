@@ -124,6 +124,7 @@ func (r *run) addFaults() error {
 		Service: r.service, Tap: r.tap, Database: r.db, BrokerLink: r.brokerLink, DatabaseLink: r.databaseLink,
 	})
 	r.parts = append(r.parts, r.faults)
+	r.watchQuotas()
 	return nil
 }
 

@@ -23,7 +23,6 @@ func ParseAdapted(source Source, sets []Set, checks ...Check) (*Profile, error) 
 // adaptations lists the steps for each broker. A step sees the changes of the steps before it.
 var adaptations = map[string][]func(*adapter){
 	BrokerJetStream: {resetConnections},
-	BrokerKafka:     {resetConnections},
 	BrokerSQS:       {resetConnections, shortenLease, fitHandlerTimeout, wholeSecondDelays, wholeSecondSweeps},
 }
 

@@ -19,6 +19,7 @@ const (
 	FaultMemoryAlarm        = "broker.memory-alarm"
 	FaultDiskAlarm          = "broker.disk-alarm"
 	FaultCloseConnections   = "broker.close-connections"
+	FaultOffsetRewind       = "broker.offset-rewind"
 	FaultNodeKill           = "broker.node-kill"
 	FaultLeaderLoss         = "broker.leader-loss"
 	FaultPartition          = "broker.partition"
@@ -177,9 +178,12 @@ func brokerFaultKinds() []FaultKind {
 			Evidence: []Evidence{evidenceBlocked}},
 		{Name: FaultDiskAlarm, Service: "rabbitmq", Doc: "RabbitMQ raises its disk alarm, and blocks connections that publish.",
 			Evidence: []Evidence{evidenceBlocked}},
-		{Name: FaultCloseConnections, Takes: []string{"times", "side"}, Doc: "RabbitMQ closes connections of one `side` or both, once or more `times`.",
+		{Name: FaultCloseConnections, Takes: []string{"times", "side"}, Doc: "RabbitMQ closes connections of one `side` or both, once or more `times`. Kafka removes the workers from their group.",
 			Evidence: []Evidence{evidenceReconnect, {Name: "connections_closed", Doc: "closed connections of your own service"},
 				evidenceRounds}},
+		{Name: FaultOffsetRewind, Takes: []string{"times"}, Doc: "Kafka's consumer group is reset to the start of the work topic, once or more `times`.",
+			Evidence: []Evidence{{Name: "duplicates_absorbed", Doc: "deliveries that the inbox recognized as duplicates", Informative: true},
+				{Name: "records_rewound", Doc: "committed records that the group has to consume again"}, evidenceRounds}},
 	}
 }
 

@@ -80,7 +80,7 @@ func TestTheDefaultsAreThoseOfTheDocumentation(t *testing.T) {
 			Retention: Retention{Policy: "none", Keep: 168 * time.Hour, Every: time.Minute, ReplayHorizon: 24 * time.Hour}},
 		Retry: Retry{Attempts: 10, UnknownAttempts: 3, MaxAge: time.Hour, Tokens: Tokens{Floor: 10, Over: OverPark}},
 		Order: Order{Policy: OrderNone, Wait: time.Minute, Waiters: 100, Shards: 2},
-		Kafka: Kafka{Group: GroupConsumer, Replicas: 1, MinReplicas: 1},
+		Kafka: Kafka{Group: GroupConsumer, Replicas: 1, MinReplicas: 1, Commit: CommitNotes, Membership: MembershipAuto},
 		Topology: Topology{Nodes: 1, QueueType: QueueQuorum, Strategy: StrategyTTLTiers, ReturnBy: ReturnByReject, DelayedRetryType: "all", Shards: 1, Isolation: "vhost", Declare: "policy", Management: "full", DeadLetterStrategy: "at-least-once",
 			DeliveryLimit: 8, DeliveryLimitTo: "parking", ReturnVia: "queue", ParkVia: "publish",
 			Tiers: []time.Duration{5 * time.Second, 30 * time.Second, 5 * time.Minute}, Jitter: true, TimeScale: 1},

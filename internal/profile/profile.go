@@ -282,9 +282,11 @@ type Topology struct {
 type Kafka struct {
 	Group       string        `yaml:"group"`        // that the workers are: GroupConsumer (default) or GroupShare
 	Partitions  int           `yaml:"partitions"`   // of the work queue and of each retry tier; 0 (default) is as many as workers
-	Replicas    int           `yaml:"replicas"`     // brokers that have each message; default 1
-	MinReplicas int           `yaml:"min_replicas"` // of these, that must have it before it is confirmed; default 1
+	Replicas    int           `yaml:"replicas"`     // brokers that have each message; 0 (default) is the cluster's default
+	MinReplicas int           `yaml:"min_replicas"` // of these, that must have it before it is confirmed; 0 (default) is the cluster's default
 	Retention   time.Duration `yaml:"retention"`    // after which messages are removed, read or not; 0 (default) is never
+	Commit      string        `yaml:"commit"`       // CommitNotes (default) or CommitPlain
+	Membership  string        `yaml:"membership"`   // MembershipAuto (default), MembershipDynamic or MembershipStatic
 }
 
 // JetStream is how streams and consumers are made, where the broker is that.

@@ -148,6 +148,7 @@ func (j *ruleContext) bounded(f Field) {
 // clampDefaults lowers and raises defaults that another key bounds: a prefetch of 1 alone is a sound profile. In queues that are there already there is
 // nothing to declare.
 func (d *decoder) clampDefaults(p *Profile) {
+	p.keepUnusedKafkaDefaults()
 	if _, written := d.given["topology.declare"]; !written && p.Topology.Isolation == "predeclared" {
 		p.Topology.Declare = "none"
 	}

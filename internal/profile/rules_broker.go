@@ -44,15 +44,21 @@ type refusal struct {
 
 var otherBrokers = map[string]otherBroker{
 	BrokerJetStream: {title: "NATS JetStream", clusters: true, refuses: jetStreamRefuses},
-	BrokerKafka: {title: "Kafka", refuses: kafkaRefuses, lacks: map[string]string{
-		FaultNodeKill: FaultBrokerKill, FaultLeaderLoss: FaultBrokerKill,
+	BrokerKafka: {title: "Kafka", clusters: true, refuses: kafkaRefuses, lacks: map[string]string{
 		FaultBindingRemoved: FaultBrokerFreeze, FaultPolicyRemoved: FaultParkingUnavailable,
 	}},
 	BrokerSQS: {title: "Amazon SQS", refuses: sqsRefuses, lacks: sqsLacks},
 }
 
 // Lacks returns why the profile's broker cannot have a fault; "" when it can.
-func (p *Profile) Lacks(kind string) string {
+func (p *Profile) Lacks(kind string) string { return p.LacksFault(Fault{Kind: kind}) }
+
+// LacksFault is Lacks for a fault with its keys, on which the answer may depend.
+func (p *Profile) LacksFault(f Fault) string {
+	if why, decided := p.groupFault(f); decided {
+		return why
+	}
+	kind := f.Kind
 	b, other := otherBrokers[p.Broker]
 	nearest := cmp.Or(b.lacks[kind], rabbitMQFaults[kind])
 	if !other || nearest == "" {
@@ -79,7 +85,7 @@ func brokerCan(j *ruleContext) {
 	t := &j.Topology
 	rabbits := "it is for RabbitMQ, and broker is " + j.Broker
 	j.refuse(doNothing, []refusal{
-		{"topology.nodes", t.Nodes != 1 && !b.clusters, "it is for RabbitMQ and NATS JetStream, and broker is " + j.Broker},
+		{"topology.nodes", t.Nodes != 1 && !b.clusters, "it is for RabbitMQ, NATS JetStream and Kafka, and broker is " + j.Broker},
 		{"topology.isolation", t.Isolation != "vhost", rabbits + ", where each run has queues of its own"},
 		{"topology.declare", t.Declare != "policy" && t.Isolation != "predeclared", rabbits},
 		{"topology.management", t.Management != "full", rabbits},
@@ -94,7 +100,7 @@ func brokerCan(j *ruleContext) {
 		"service.queue", j.Service.Given(), b.title + " takes no queues that RabbitMQ has exported; a service of your own needs broker " + BrokerRabbitMQ,
 	})
 	for i, f := range j.Faults {
-		why := j.Lacks(f.Kind)
+		why := j.LacksFault(f)
 		all = append(all, refusal{fmt.Sprintf("faults.%d.kind", i), why != "", why})
 	}
 	j.refuse("", all)

@@ -98,7 +98,7 @@ func TestWhatKafkaLacksIsRefusedWithTheNearestThatWorks(t *testing.T) {
 		"topology: {strategy: delayed-retry}":                           "topology.strategy: Kafka holds nothing back; want ttl-tiers",
 		"topology: {max_length: 5}":                                     "want 0",
 		"topology: {subscriber: true}":                                  "leave it out",
-		"kafka: {min_replicas: 2}":                                      "want at most 1, or more kafka.replicas",
+		"kafka: {replicas: 1, min_replicas: 2}":                         "want at most 1, or more kafka.replicas",
 		"kafka: {retention: 5m}":                                        "a retry that waits for up to 6m before it is due; want more than that, or 0",
 		"faults: [{kind: topology.binding-removed, from: 1s, for: 1s}]": "faults.0.kind: Kafka has no topology.binding-removed; use broker.freeze",
 		"faults: [{kind: topology.policy-removed, from: 1s, for: 1s}]":  "use topology.parking-unavailable",

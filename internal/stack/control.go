@@ -66,12 +66,15 @@ var (
 // Options says what to start. The zero value asks for the default services from whichever source serves.
 type Options struct {
 	Services     []string      // names from AllServices; empty means DefaultServices
-	Nodes        int           // of RabbitMQ and of JetStream, up to MaxNodes; 0 means 1. Several form a cluster, which compose does not offer
+	Nodes        int           // of RabbitMQ, JetStream and Kafka, up to MaxNodes; 0 means 1. Several form a cluster, which compose does not offer
 	Fsync        bool          // JetStream and Kafka have a message on disk before they confirm it
 	Source       Source        // SourceAuto by default
 	Root         string        // directory of a stack root, which is only read; empty means the one in WorkDir. Ignored if Source is another
 	ReadyTimeout time.Duration // bound for each server's readiness; 0 means two minutes
 	Progress     io.Writer     // one line for each step; nil means silent
+
+	// KafkaTuning replaces the tuning in kafka.properties, for tests against other server settings; "" keeps it. Only Start uses it.
+	KafkaTuning string
 }
 
 // rabbitTool is RabbitMQ's administration tool.
@@ -104,7 +107,7 @@ type Addresses struct {
 // asked for.
 func (a Addresses) Of(service string) (messages, management []string) {
 	for _, n := range a.NodesOf(service) {
-		messages = append(messages, cmp.Or(n.AMQP, n.JetStream))
+		messages = append(messages, cmp.Or(n.AMQP, n.JetStream, n.Kafka))
 		if n.Management != "" {
 			management = append(management, n.Management)
 		}
@@ -147,7 +150,7 @@ func (a Addresses) Redacted() Addresses {
 	a.Nodes = slices.Clone(a.Nodes)
 	for i := range a.Nodes {
 		n := &a.Nodes[i]
-		n.AMQP, n.Management, n.JetStream = redact(n.AMQP), redact(n.Management), redact(n.JetStream)
+		n.AMQP, n.Management, n.JetStream, n.Kafka = redact(n.AMQP), redact(n.Management), redact(n.JetStream), redact(n.Kafka)
 	}
 	return a
 }

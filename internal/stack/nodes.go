@@ -8,7 +8,7 @@ import (
 )
 
 // clustered lists the brokers of which a stack can have several nodes.
-var clustered = []string{RabbitMQ, JetStream}
+var clustered = []string{RabbitMQ, JetStream, Kafka}
 
 // HasClusterOf reports whether one of some services is a broker that can have several nodes. None given are the usual ones.
 func HasClusterOf(services []string) bool {
@@ -25,6 +25,7 @@ type Node struct {
 	AMQP       string `json:"amqp,omitempty"`       // as in Addresses
 	Management string `json:"management,omitempty"` // as in Addresses
 	JetStream  string `json:"jetstream,omitempty"`  // as in Addresses
+	Kafka      string `json:"kafka,omitempty"`      // as in Addresses
 }
 
 // nodeOf returns the name of the service that is a broker's node i, counted from 0: rabbitmq, rabbitmq-2, rabbitmq-3.

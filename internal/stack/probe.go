@@ -84,15 +84,23 @@ func probeJetStream(ctx context.Context, a Addresses) (string, error) {
 
 // probeKafka logs in and asks for the cluster's servers. There is none while this one may not serve yet.
 func probeKafka(ctx context.Context, a Addresses) (string, error) {
-	u, err := url.Parse(a.Kafka)
-	if err != nil {
+	if _, err := kafkaBrokers(ctx, a.Kafka); err != nil {
 		return "", err
+	}
+	return kafkaVersion, nil
+}
+
+// kafkaBrokers returns the number of live brokers that a server knows, at least 1.
+func kafkaBrokers(ctx context.Context, address string) (int, error) {
+	u, err := url.Parse(address)
+	if err != nil {
+		return 0, err
 	}
 	password, _ := u.User.Password()
 	login := plain.Auth{User: u.User.Username(), Pass: password}.AsMechanism()
 	client, err := kgo.NewClient(kgo.SeedBrokers(u.Host), kgo.SASL(login), kgo.DialTimeout(probeTimeout), kgo.RequestRetries(0))
 	if err != nil {
-		return "", err
+		return 0, err
 	}
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
@@ -101,12 +109,12 @@ func probeKafka(ctx context.Context, a Addresses) (string, error) {
 	request.Topics = []kmsg.MetadataRequestTopic{} // none; without a list it would be all
 	answer, err := request.RequestWith(ctx, client)
 	if err != nil {
-		return "", fmt.Errorf("ask for the servers: %w", err)
+		return 0, fmt.Errorf("ask for the servers: %w", err)
 	}
 	if len(answer.Brokers) == 0 {
-		return "", fmt.Errorf("%w: no server may serve yet", errAnswer)
+		return 0, fmt.Errorf("%w: no server may serve yet", errAnswer)
 	}
-	return kafkaVersion, nil
+	return len(answer.Brokers), nil
 }
 
 // probeSQS asks for the queues.

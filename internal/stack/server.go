@@ -29,15 +29,13 @@ type server interface {
 }
 
 // newServer returns the server of a service that has no nodes, with its directory made.
-func (s *Stack) newServer(service string, fsync bool) (server, error) {
+func (s *Stack) newServer(service string) (server, error) {
 	b, err := s.newBase(service)
 	if err != nil {
 		return nil, err
 	}
 	b.password = secret()
 	switch service {
-	case Kafka:
-		return &kafka{base: b, fsync: fsync}, nil
 	case SQS:
 		return &elasticMQ{b}, nil
 	case PostgreSQL:

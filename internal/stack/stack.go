@@ -27,6 +27,7 @@ type Stack struct {
 	synced   []string            // see Addresses
 	epmd     *service            // the name server of RabbitMQ's nodes; nil without any
 	routes   *reservation        // of a cluster of JetStream; nil without one
+	quorum   *reservation        // the controller ports of a cluster of Kafka; nil without one
 	exits    exits
 }
 
@@ -103,9 +104,11 @@ func (s *Stack) plan(o Options, serve func(server) *service) error {
 			err = s.planRabbitMQ(o.nodes(), serve)
 		case JetStream:
 			err = s.planJetStream(o.nodes(), o.Fsync, serve)
+		case Kafka:
+			err = s.planKafka(o, serve)
 		default:
 			var one server
-			if one, err = s.newServer(name, o.Fsync); err == nil {
+			if one, err = s.newServer(name); err == nil {
 				s.add(serve(one))
 			}
 		}
@@ -178,6 +181,7 @@ func (s *Stack) Close(context.Context) error {
 		s.epmd.release()
 	}
 	s.routes.release()
+	s.quorum.release()
 	return s.data.remove()
 }
 

@@ -28,7 +28,7 @@ import (
 // as cmd/spillway does, with stack.IsChild.
 type Subject struct {
 	Broker  string // its column in the table
-	Service string // what a stack calls its server
+	Service string // what a stack calls its server; "" skips the stages that start and break one
 	// Open checks what it is given, and dials nothing.
 	Open func(t testing.TB, o Options) admin.Broker
 	// Spoil lets a plan fail when most of it is made.
@@ -61,6 +61,9 @@ func Run(t *testing.T, s Subject) {
 	t.Helper()
 	c := columnOf(t, s.Broker)
 	for _, one := range stages {
+		if one.breaks && s.Service == "" {
+			continue
+		}
 		t.Run(one.name, func(t *testing.T) {
 			t.Parallel()
 			r := s.provision(t, one, &c)

@@ -32,6 +32,11 @@ func outcomeOf(err error) (outcome broker.Outcome, reason string) {
 	}
 }
 
+// denied reports whether an ACL has refused a request.
+func denied(err error) bool {
+	return errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.GroupAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed)
+}
+
 // apiError translates an error of a broker into the port's words; nil stays nil.
 func apiError(what string, err error) error {
 	switch {
@@ -39,7 +44,7 @@ func apiError(what string, err error) error {
 		return nil
 	case errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.UnknownTopicID):
 		return fmt.Errorf("%s: %w", what, admin.ErrNotFound)
-	case errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.GroupAuthorizationFailed), errors.Is(err, kerr.ClusterAuthorizationFailed):
+	case denied(err):
 		return fmt.Errorf("%s: %w: %w", what, broker.ErrRightMissing, err)
 	default:
 		return fmt.Errorf("%s: %w", what, err)

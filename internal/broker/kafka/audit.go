@@ -13,10 +13,6 @@ import (
 
 // Read implements admin.Site. Records stay where they are, whoever has read them, so everything can be read, and nobody needs to be asked what is missing.
 func (s *site) Read(ctx context.Context, queues []string, _ func(map[string][]admin.Stored) bool) (admin.Contents, error) {
-	c, err := s.client.open(ctx)
-	if err != nil {
-		return admin.Contents{}, err
-	}
 	r := &audit{found: map[string][]admin.Stored{}, names: map[string]string{}, left: map[string]map[int32]*lying{}}
 	from := map[string]map[int32]kgo.Offset{}
 	for _, name := range queues {
@@ -24,7 +20,7 @@ func (s *site) Read(ctx context.Context, queues []string, _ func(map[string][]ad
 		if err != nil {
 			return admin.Contents{}, fmt.Errorf("audit: %w", err)
 		}
-		all, err := c.lyingIn(ctx, q)
+		all, err := s.client.lyingIn(ctx, q)
 		if err != nil {
 			return admin.Contents{}, fmt.Errorf("audit: %w", err)
 		}

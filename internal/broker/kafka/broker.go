@@ -3,13 +3,17 @@ package kafka
 import (
 	"cmp"
 	"context"
-	"errors"
+	"fmt"
+	"net"
+	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
+	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
 	"spillway/internal/topology"
 )
@@ -24,8 +28,8 @@ const Product = "Apache Kafka"
 type Topics struct {
 	Share       bool          // whether the workers are a share group, and not a consumer group
 	Partitions  int           // of the work queue and of each retry tier: so many consumers of a consumer group work at a time; 0 is 1
-	Replicas    int           // brokers that have each message; 0 is 1
-	MinReplicas int           // of them, that must have it before it is confirmed; 0 is 1
+	Replicas    int           // brokers that have each message; 0 is the cluster's default
+	MinReplicas int           // of them, that must have it before it is confirmed; 0 is the cluster's default
 	Retention   time.Duration // after which messages are removed, read or not; 0 is never
 }
 
@@ -46,7 +50,10 @@ func Open(c Config, t Topics) (*Broker, error) {
 	if err != nil {
 		return nil, err
 	}
-	t.Partitions, t.Replicas, t.MinReplicas = cmp.Or(t.Partitions, 1), cmp.Or(t.Replicas, 1), cmp.Or(t.MinReplicas, 1)
+	t.Partitions = cmp.Or(t.Partitions, 1)
+	if t.Replicas == 1 { // a higher default of the cluster could never be met
+		t.MinReplicas = cmp.Or(t.MinReplicas, 1)
+	}
 	b := &Broker{driver: driver, topics: t, client: &client{driver: driver}}
 	b.Scoped = admin.Scoped{Usual: c.Scope, Open: func(scope string) admin.Site { return b.site(scope) }}
 	return b, nil
@@ -62,37 +69,47 @@ func (b *Broker) About(ctx context.Context) (product, version string, err error)
 	if err != nil {
 		return "", "", err
 	}
-	for _, one := range brokers {
+	addresses := make([]string, len(brokers))
+	for i, one := range brokers {
 		if err := b.driver.checkHost(one.Host); err != nil {
 			return "", "", err
 		}
+		addresses[i] = net.JoinHostPort(one.Host, strconv.Itoa(int(one.Port)))
 	}
-	c, err := b.client.open(ctx)
-	if err != nil {
+	b.driver.seen.brokers.Store(&addresses)
+	var versions *kmsg.ApiVersionsResponse
+	if err := b.client.ask(ctx, func(c *questions) (err error) {
+		versions, err = kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, c.Client)
+		return apiError("ask for the version", err)
+	}); err != nil {
 		return "", "", err
 	}
-	all, err := c.admin.ApiVersions(ctx)
-	if err != nil {
-		return "", "", apiError("ask for the version", err)
-	}
-	for _, one := range all.Sorted() {
-		if one.Err == nil {
-			version = strings.TrimPrefix(one.VersionGuess(), "v")
-		}
-	}
-	return Product, version, nil
+	version, err = versionOf(kversion.FromApiVersionsResponse(versions))
+	return Product, version, err
 }
 
-func (b *Broker) brokers(ctx context.Context) (kadm.BrokerDetails, error) {
-	c, err := b.client.open(ctx)
-	if err != nil {
-		return nil, err
+// Kafka 2.4 added default replication to CreateTopics (KIP-464), and the removal of members to LeaveGroup (KIP-345).
+const (
+	oldestVersion      = "2.4"
+	oldestCreateTopics = 4
+)
+
+// versionOf guesses the release from the requests that a broker supports, and refuses one that is too old.
+func versionOf(supported *kversion.Versions) (string, error) {
+	version := strings.TrimPrefix(supported.VersionGuess(), "v")
+	if newest, _ := supported.LookupMaxKeyVersion(kmsg.CreateTopics.Int16()); newest < oldestCreateTopics {
+		return "", fmt.Errorf("%w: it is %s %s; use %s or later", broker.ErrTooOld, Product, version, oldestVersion)
 	}
-	all, err := c.admin.BrokerMetadata(ctx)
-	if cause := context.Cause(c.ctx); errors.Is(cause, ErrStranger) {
-		return nil, cause
-	}
-	return all.Brokers, apiError("ask for the brokers", err)
+	return version, nil
+}
+
+func (b *Broker) brokers(ctx context.Context) (brokers kadm.BrokerDetails, err error) {
+	err = b.client.ask(ctx, func(c *questions) error {
+		all, err := c.admin.BrokerMetadata(ctx)
+		brokers = all.Brokers
+		return apiError("ask for the brokers", err)
+	})
+	return brokers, err
 }
 
 // Plan implements admin.Broker.
@@ -118,13 +135,12 @@ func (b *Broker) Runs(ctx context.Context) (int, error) {
 
 // scopes returns those of all runs, with the topics of each.
 func (b *Broker) scopes(ctx context.Context) (map[string][]string, error) {
-	c, err := b.client.open(ctx)
-	if err != nil {
+	var all []kmsg.MetadataResponseTopic
+	if err := b.client.ask(ctx, func(c *questions) (err error) {
+		all, err = topics(ctx, c.Client)
+		return apiError("list the topics", err)
+	}); err != nil {
 		return nil, err
-	}
-	all, err := topics(ctx, c.Client)
-	if err != nil {
-		return nil, apiError("list the topics", err)
 	}
 	scopes := map[string][]string{}
 	for _, topic := range all {
@@ -144,40 +160,3 @@ func (b *Broker) site(scope string) *site {
 
 // Close implements admin.Broker.
 func (b *Broker) Close() { b.client.close() }
-
-// client asks the cluster questions. It is safe for concurrent use.
-type client struct {
-	driver *Driver
-
-	mu   sync.Mutex
-	conn *questions // nil before the first question; guarded by mu
-}
-
-// questions is a connection for them.
-type questions struct {
-	*connection
-	admin *kadm.Client
-}
-
-func (a *client) open(ctx context.Context) (*questions, error) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.conn != nil && !a.conn.ended() {
-		return a.conn, nil
-	}
-	conn, err := a.driver.connect(ctx, "spillway-admin")
-	if err != nil {
-		return nil, err
-	}
-	a.conn = &questions{conn, kadm.NewClient(conn.Client)}
-	return a.conn, nil
-}
-
-func (a *client) close() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.conn != nil {
-		a.conn.close()
-		a.conn = nil
-	}
-}

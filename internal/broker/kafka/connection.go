@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"spillway/internal/broker"
 )
@@ -31,7 +32,7 @@ type connection struct {
 	end    context.CancelCauseFunc
 
 	mu   sync.Mutex
-	away time.Time // since when no broker has taken a connection; zero when the last try was good; guarded by mu
+	away time.Time // of the first failed dial since a broker last accepted a connection or responded to a probe; zero for none; guarded by mu
 	why  error     // of that; guarded by mu
 }
 
@@ -61,12 +62,8 @@ func (d *Driver) connect(ctx context.Context, name string, options ...kgo.Opt) (
 // open logs in. After an error nothing is left open.
 func (c *connection) open(ctx context.Context, name string, options ...kgo.Opt) error {
 	d := c.driver
-	seeds := make([]string, len(d.endpoints))
-	for i, e := range d.endpoints {
-		seeds[i] = e.address()
-	}
 	options = append(options,
-		kgo.SeedBrokers(seeds...), kgo.ClientID(name), kgo.WithContext(c.ctx), kgo.Dialer(c.dial), kgo.DisableClientMetrics(), kgo.AlwaysRetryEOF(),
+		kgo.SeedBrokers(d.seeds()...), kgo.ClientID(name), kgo.WithContext(c.ctx), kgo.Dialer(c.dial), kgo.DisableClientMetrics(), kgo.AlwaysRetryEOF(),
 		kgo.MetadataMinAge(metadataAge), kgo.RetryBackoffFn(func(tries int) time.Duration { return broker.Reconnect.Delay(tries, rand.Float64()) }),
 		kgo.ProducerBatchMaxBytes(MaxMessage), kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.ProducerLinger(0), // time in the client would count as confirm latency
@@ -168,13 +165,37 @@ func (c *connection) unreachable() (since time.Time, why error) {
 	return c.away, c.why
 }
 
+// probe returns nil as soon as any broker responds. Unlike Ping it asks all at once, so that a frozen one does not hide the others.
+func (c *connection) probe(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	defer cancel()
+	brokers := append(c.DiscoveredBrokers(), c.SeedBrokers()...)
+	results := make(chan error, len(brokers))
+	for _, b := range brokers {
+		asking.Go(func() {
+			_, err := b.Request(ctx, kmsg.NewPtrApiVersionsRequest())
+			results <- err
+		})
+	}
+	var err error
+	for range brokers {
+		if err = <-results; err == nil {
+			c.note(nil)
+			break
+		}
+	}
+	return err
+}
+
 func (c *connection) loginError(err error) error {
 	e := c.driver.endpoints[0]
 	switch cause := context.Cause(c.ctx); {
 	case errors.Is(cause, ErrStranger):
 		return cause
 	case errors.Is(err, kerr.SaslAuthenticationFailed), errors.Is(err, kerr.UnsupportedSaslMechanism), errors.Is(err, kerr.IllegalSaslState):
-		return fmt.Errorf("%w at %s: check user and password, and ?sasl= in the address", broker.ErrLoginRefused, e)
+		return fmt.Errorf("%w at %s (%w): check user and password, and ?sasl= in the address", broker.ErrLoginRefused, e, err)
 	default:
 		return fmt.Errorf("%w at %s (%w): check the address, that a Kafka broker runs there, and the firewall between", broker.ErrUnreachable, e, err)
 	}

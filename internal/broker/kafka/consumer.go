@@ -3,6 +3,7 @@ package kafka
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -17,11 +18,13 @@ type consumer struct {
 	*epoch
 	committing chan struct{} // has a token while the group is told; an older commit must not come after a newer one
 	steering   sync.Mutex    // held while the client is told what to fetch
+	instance   *string       // its group.instance.id; nil for a dynamic member
 
-	has *holdings // guarded by mu
+	has        *holdings          // guarded by mu
+	assignment map[string][]int32 // the last one, if it left no partition of the group without a member; nil otherwise; guarded by mu
 }
 
-// OpenConsumer implements broker.Driver. It returns when the consumer has a partition, or after some seconds, when others have them all.
+// OpenConsumer implements broker.Driver. It returns when all partitions of the group are assigned and the consumer can fetch its own, or after joinWithin.
 func (d *Driver) OpenConsumer(ctx context.Context, name string, o broker.ConsumerOptions) (broker.Consumer, error) {
 	if err := o.Check(); err != nil {
 		return nil, err
@@ -34,15 +37,21 @@ func (d *Driver) OpenConsumer(ctx context.Context, name string, o broker.Consume
 		return d.openSharer(ctx, name, l, q, o)
 	}
 	c := &consumer{epoch: d.newEpoch(l, q, o), committing: make(chan struct{}, 1), has: newHoldings(o.Prefetch, q.DeliveryLimit())}
+	if slices.Contains(l.workQueues(), q) {
+		c.has.plain = d.config.PlainCommits
+		if d.config.StaticMembers {
+			c.instance = &name
+		}
+	}
 	if err := c.conn.open(ctx, name, c.membership(d.config.Lease)...); err != nil {
 		return nil, err
 	}
 	l.enter(c)
 	c.others.Go(c.poll)
 	c.others.Go(c.tell)
-	go c.run()
 	c.awaitPartition(ctx)
-	return c, nil
+	go c.run() // not before: a partition that moves would wait for deliveries that no worker has yet
+	return c.opened(c)
 }
 
 // pollMost is how many records are taken from the client library at once.
@@ -54,7 +63,7 @@ func (c *consumer) poll() {
 	for !c.conn.ended() {
 		fetched := c.conn.PollRecords(c.conn.ctx, pollMost)
 		fetched.EachError(func(topic string, _ int32, err error) {
-			c.conn.end(fmt.Errorf("fetch from topic %q: %w", topic, err)) // the next epoch begins at what was committed
+			c.conn.end(apiError(fmt.Sprintf("fetch from topic %q", topic), err)) // the next epoch begins at what was committed
 		})
 		fetched.EachTopic(c.add)
 		c.conn.AllowRebalance() // no partition comes or goes between what was polled and what is noted

@@ -4,12 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
 )
 
@@ -24,21 +22,6 @@ type lying struct {
 // size returns how many records it is.
 func (l *lying) size() int64 { return max(0, l.to-l.from-l.left.finished()-l.done) }
 
-const (
-	electionTries = 20
-	electionPause = 500 * time.Millisecond
-)
-
-// untilElected asks a question again for as long as nobody is there to answer it: a broker that is new, or has just come back, has no leaders of partitions and
-// no coordinator of groups for a moment, and the client library does not always wait for them.
-func untilElected(ctx context.Context, ask func() error) error {
-	err := ask()
-	for tries := 0; nobodyElected(err) && tries < electionTries && broker.Wait(ctx, electionPause); tries++ {
-		err = ask()
-	}
-	return err
-}
-
 func nobodyElected(err error) bool {
 	return errors.Is(err, kerr.CoordinatorNotAvailable) || errors.Is(err, kerr.LeaderNotAvailable)
 }
@@ -48,12 +31,9 @@ func (c *questions) lyingIn(ctx context.Context, q *queue) ([]lying, error) {
 	if q.lends {
 		return c.lentIn(ctx, q)
 	}
-	var commits kadm.OffsetResponses
-	if err := untilElected(ctx, func() (err error) {
-		commits, err = c.admin.FetchOffsets(ctx, q.group)
-		return err
-	}); err != nil {
-		return nil, fmt.Errorf("ask for the commits of group %q: %w", q.group, err)
+	commits, err := c.admin.FetchOffsets(ctx, q.group)
+	if err != nil {
+		return nil, apiError(fmt.Sprintf("ask for the commits of group %q", q.group), err)
 	}
 	all, err := c.bounds(ctx, q.topic)
 	for i := range all {
@@ -83,10 +63,16 @@ func (c *questions) bounds(ctx context.Context, topic string) (all []lying, err 
 
 // offsetsOf asks for an offset of each partition of a topic.
 func offsetsOf(ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), topic string) (all kadm.ListedOffsets, err error) {
-	err = untilElected(ctx, func() error {
-		if all, err = list(ctx, topic); err == nil {
-			err = all.Error()
-		}
+	if all, err = list(ctx, topic); err == nil {
+		err = all.Error()
+	}
+	return all, err
+}
+
+// lyingIn is that of a connection, with retries.
+func (a *client) lyingIn(ctx context.Context, q *queue) (all []lying, err error) {
+	err = a.ask(ctx, func(c *questions) error {
+		all, err = c.lyingIn(ctx, q)
 		return err
 	})
 	return all, err
@@ -99,11 +85,7 @@ func (s *site) Depth(ctx context.Context, name string) (admin.Depth, error) {
 	if err != nil {
 		return admin.Depth{}, err
 	}
-	c, err := s.client.open(ctx)
-	if err != nil {
-		return admin.Depth{}, err
-	}
-	all, err := c.lyingIn(ctx, q)
+	all, err := s.client.lyingIn(ctx, q)
 	if err != nil {
 		return admin.Depth{}, err
 	}
@@ -118,7 +100,9 @@ func (s *site) Depth(ctx context.Context, name string) (admin.Depth, error) {
 		depth.Ready += int(ready)
 	}
 	if depth.Consumers == 0 && q.delay == 0 { // there may be some in other processes
-		depth.Consumers, _ = c.members(ctx, q.group) // the next one may be answered
+		if c, err := s.client.open(ctx); err == nil {
+			depth.Consumers, _ = c.members(ctx, q.group) // the next one may be answered
+		}
 	}
 	return depth, nil
 }

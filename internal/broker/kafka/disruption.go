@@ -25,28 +25,25 @@ func (s *site) FillParking() admin.Disruption {
 		return func(ctx context.Context) error {
 			ctx, cancel := context.WithTimeout(ctx, s.driver.config.DialTimeout)
 			defer cancel()
-			c, topic, err := s.parking(ctx)
-			if err != nil {
-				return err
-			}
-			value := strconv.Itoa(bytes)
-			answers, err := c.admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Op: kadm.SetConfig, Name: settingMaxMessage, Value: &value}}, topic)
-			for _, one := range answers {
-				err = errors.Join(err, one.Err)
-			}
-			if err != nil {
-				return apiError(fmt.Sprintf("change topic %q", topic), err)
-			}
-			return untilKnown(ctx, func() error { return c.takesUpTo(ctx, topic, bytes) })
+			return s.onParking(ctx, func(c *questions, topic string) error { return c.limit(ctx, topic, bytes) })
 		}
 	}
 	return admin.Disruption{Hold: admin.Hold(limited(0), limited(MaxMessage)), Ping: func(ctx context.Context) error {
-		c, topic, err := s.parking(ctx)
-		if err != nil {
-			return err
-		}
-		return c.takesUpTo(ctx, topic, MaxMessage)
+		return s.onParking(ctx, func(c *questions, topic string) error { return c.takesUpTo(ctx, topic, MaxMessage) })
 	}}
+}
+
+// limit sets the maximum message size of a topic.
+func (c *questions) limit(ctx context.Context, topic string, bytes int) error {
+	value := strconv.Itoa(bytes)
+	answers, err := c.admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Op: kadm.SetConfig, Name: settingMaxMessage, Value: &value}}, topic)
+	for _, one := range answers {
+		err = errors.Join(err, one.Err)
+	}
+	if err != nil {
+		return apiError(fmt.Sprintf("change topic %q", topic), err)
+	}
+	return untilKnown(ctx, func() error { return c.takesUpTo(ctx, topic, bytes) })
 }
 
 // takesUpTo returns nil when a topic takes messages of so many bytes, and no larger ones.
@@ -65,13 +62,12 @@ func (c *questions) takesUpTo(ctx context.Context, topic string, bytes int) erro
 	return nil
 }
 
-func (s *site) parking(ctx context.Context) (*questions, string, error) {
+func (s *site) onParking(ctx context.Context, do func(c *questions, topic string) error) error {
 	l, err := s.driver.scope.of(ctx, s.driver)
 	if err != nil {
-		return nil, "", err
+		return err
 	}
-	c, err := s.client.open(ctx)
-	return c, l.queues[l.plan.Parking].topic, err
+	return s.client.ask(ctx, func(c *questions) error { return do(c, l.queues[l.plan.Parking].topic) })
 }
 
 // Stuck implements admin.Breakable. Consumers park by themselves, so only those of this process are known.
@@ -82,13 +78,4 @@ func (s *site) Stuck(ctx context.Context) (n int64) {
 	}
 	l.each(func(r reader) { n += r.stuck() })
 	return n
-}
-
-// Whole implements admin.Breakable.
-func (s *site) Whole(ctx context.Context) error {
-	c, err := s.client.open(ctx)
-	if err != nil {
-		return err
-	}
-	return c.Ping(ctx)
 }

@@ -7,7 +7,7 @@
 // Kafka remembers one offset for each partition, before which everything is finished. The rest is done here: a commit has a note on what is finished behind
 // its offset, and on what was returned how often; a record in a retry tier is held back until it is due; what was refused, or returned too often, is copied
 // to the parking queue and then finished. Who loses a partition finishes what it has of it first, for some seconds. What a dead consumer had comes again when
-// its session is over.
+// its session is over, or at once to its replacement if members are static.
 //
 // A share group is a queue at the brokers, which lend each consumer single records, count how often, and take them back from whoever is gone. It has no
 // retry tiers. Kafka throws away what it has lent too often, so a copy takes its place before.
@@ -23,6 +23,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"spillway/internal/address"
@@ -46,8 +47,12 @@ type Config struct {
 	TLS         admin.TLS
 	Scope       string        // of the run whose queues are used; "" is none
 	DialTimeout time.Duration // for connection, TLS and login together, and for an orderly close when its caller allows more; 0 is 10 s
-	Heartbeat   time.Duration // a publish without an answer for half as long again ends its connection; 0 is 10 s
+	Heartbeat   time.Duration // a publish ends its connection when no broker responds for half as long again; 0 is 10 s
 	Lease       time.Duration // a consumer that is silent for so long has lost its partitions; 0 is DefaultLease
+	// PlainCommits leaves the notes out of the workers' commits.
+	PlainCommits bool
+	// StaticMembers makes each worker's name its group.instance.id, so that a replacement takes over without a rebalance.
+	StaticMembers bool
 	// Dial makes the sockets, for a way that leads through something; nil is the usual one.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
@@ -59,6 +64,7 @@ type Driver struct {
 	login     login
 	secure    *tls.Config // nil for plain connections
 	scope     *scope
+	seen      *seen // shared by all copies of the driver
 }
 
 var _ broker.Driver = (*Driver)(nil)
@@ -72,7 +78,7 @@ func New(c Config) (*Driver, error) {
 	if c.Dial == nil {
 		c.Dial = rawio.Dial
 	}
-	d := &Driver{config: c, scope: &scope{name: c.Scope}}
+	d := &Driver{config: c, scope: &scope{name: c.Scope}, seen: &seen{}}
 	var problems []error
 	for i, uri := range c.URIs {
 		e, err := parseEndpoint(uri)
@@ -96,6 +102,27 @@ func New(c Config) (*Driver, error) {
 }
 
 var errMixed = errors.New("all brokers of a cluster have one scheme and one login: give the same with each address")
+
+// seen is what the connections of a driver have learned about the cluster.
+type seen struct {
+	brokers        atomic.Pointer[[]string] // their addresses; nil before the first metadata
+	fetchThrottled atomic.Int64             // total delay that quotas have imposed on consumers, in nanoseconds
+}
+
+// seeds returns the addresses that a new client starts from: the given ones, then the other known brokers, since the given ones may be down.
+func (d *Driver) seeds() (all []string) {
+	for _, e := range d.endpoints {
+		all = append(all, e.address())
+	}
+	if known := d.seen.brokers.Load(); known != nil {
+		for _, one := range *known {
+			if !slices.Contains(all, one) {
+				all = append(all, one)
+			}
+		}
+	}
+	return all
+}
 
 // withScope returns a driver for the queues of another run.
 func (d *Driver) withScope(name string) *Driver {

@@ -18,7 +18,7 @@ type epoch struct {
 	out     chan []*broker.Delivery // has room for as many batches as there can be unsettled deliveries
 	noMore  chan struct{}           // closed with out
 	done    chan struct{}
-	joined  chan struct{}  // closed when the consumer has had a partition
+	joined  chan struct{}  // closed when the consumer has its first assignment
 	turn    chan struct{}  // one token: run may have something to do
 	others  sync.WaitGroup // what runs beside run
 
@@ -35,16 +35,27 @@ func (d *Driver) newEpoch(l *layout, q *queue, o broker.ConsumerOptions) *epoch 
 	}
 }
 
-// joinWithin bounds the wait for a first partition.
-const joinWithin = 3 * time.Second
+// joinWithin bounds the wait for the assignment. Kafka delays the first one of a group by 3 s, and again while members join
+// (group.initial.rebalance.delay.ms). It is longer than a run waits for its connections, so that a run says when it begins without them.
+const joinWithin = 20 * time.Second
 
+// awaitPartition waits for the assignment, or for the end of the connection.
 func (e *epoch) awaitPartition(ctx context.Context) {
 	select {
 	case <-e.joined:
 	case <-time.After(joinWithin):
 	case <-ctx.Done():
-	case <-e.done:
+	case <-e.conn.ctx.Done():
 	}
+}
+
+// opened returns the consumer, or why its group has refused it.
+func (e *epoch) opened(c broker.Consumer) (broker.Consumer, error) {
+	if !e.conn.ended() {
+		return c, nil
+	}
+	<-e.done
+	return nil, e.Err()
 }
 
 // hasPartition ends that wait. The caller holds mu.

@@ -3,7 +3,7 @@ package kafka
 import (
 	"context"
 	"errors"
-	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -31,21 +31,51 @@ const (
 
 // membership returns how the client library is a member of the group.
 func (c *consumer) membership(lease time.Duration) []kgo.Opt {
-	return []kgo.Opt{
-		kgo.ConsumerGroup(c.queue.group), kgo.ConsumeTopics(c.layout.topics(c.queue)...), kgo.Balancers(newLanes()), kgo.DisableAutoCommit(),
+	balancer := newLanes()
+	balancer.synced = c.synced
+	options := []kgo.Opt{
+		kgo.ConsumerGroup(c.queue.group), kgo.ConsumeTopics(c.layout.topics(c.queue)...), kgo.Balancers(balancer), kgo.DisableAutoCommit(),
 		kgo.SessionTimeout(lease), kgo.HeartbeatInterval(min(lease/10, time.Second)), kgo.BlockRebalanceOnPoll(),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxWait(fetchWait), kgo.FetchMaxBytes(fetchMost),
-		kgo.OnOffsetsFetched(c.assigned), kgo.OnPartitionsRevoked(c.revoked), kgo.WithHooks(expulsion{c.conn}),
+		kgo.OnOffsetsFetched(c.assigned), kgo.OnPartitionsRevoked(c.revoked), kgo.WithHooks(expulsion{c.conn}, fetchThrottle{c.conn.driver.seen}),
 	}
+	if c.instance != nil {
+		options = append(options, kgo.InstanceID(*c.instance))
+	}
+	return options
 }
 
 // expulsion ends the connection of a member that the group has taken for dead, or does not take.
 type expulsion struct{ from *connection }
 
 // OnGroupManageError implements kgo.HookGroupManageError.
-func (e expulsion) OnGroupManageError(err error) { e.from.end(fmt.Errorf("%w: %w", errExpelled, err)) }
+func (e expulsion) OnGroupManageError(err error) { e.from.end(expelled(err)) }
 
-var errExpelled = errors.New("the group does not have this consumer any more")
+func expelled(err error) error { return apiError("the group does not accept this consumer", err) }
+
+// synced receives the assignment of each rebalance. complete is false while partitions are between two members, so that another rebalance follows.
+func (c *consumer) synced(assignment map[string][]int32, complete bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.assignment = nil
+	if complete {
+		c.assignment = assignment
+	}
+	c.checkJoined()
+}
+
+// checkJoined ends the wait of OpenConsumer when the consumer has the offsets of a complete assignment. The caller holds mu.
+func (c *consumer) checkJoined() {
+	if c.assignment == nil {
+		return
+	}
+	for topic, numbers := range c.assignment {
+		if slices.ContainsFunc(numbers, func(n int32) bool { return c.has.find(topic, n) == nil }) {
+			return
+		}
+	}
+	c.hasPartition()
+}
 
 // assigned begins with partitions where their last commits say.
 func (c *consumer) assigned(_ context.Context, _ *kgo.Client, committed *kmsg.OffsetFetchResponse) error {
@@ -65,7 +95,7 @@ func (c *consumer) assigned(_ context.Context, _ *kgo.Client, committed *kmsg.Of
 			}
 		}
 	}
-	c.hasPartition()
+	c.checkJoined()
 	return nil
 }
 
@@ -141,7 +171,10 @@ func (c *consumer) drop(client *kgo.Client, going []*partition) {
 // tell commits what has changed, again and again.
 func (c *consumer) tell() {
 	for broker.Wait(c.conn.ctx, commitEvery) {
-		_ = c.commitNow(c.conn.ctx) // the next one covers it, too
+		err := c.commitNow(c.conn.ctx) // after a transient error, the next one covers it
+		if errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.FencedInstanceID) || denied(err) {
+			c.conn.end(expelled(err))
+		}
 	}
 }
 
@@ -159,7 +192,7 @@ func (c *consumer) commit(ctx context.Context, client *kgo.Client) error {
 		return nil
 	}
 	request := kmsg.NewPtrOffsetCommitRequest()
-	request.Group = c.queue.group
+	request.Group, request.InstanceID = c.queue.group, c.instance
 	request.MemberID, request.Generation = client.GroupMetadata()
 	topics, covered := map[string]int{}, map[string]map[int32]commit{}
 	for _, one := range all {
@@ -251,6 +284,9 @@ func (c *consumer) leave(ctx context.Context) error {
 	for {
 		select {
 		case <-left:
+			if c.instance != nil && ctx.Err() == nil { // the client library keeps a static member in its group
+				return c.expel(ctx)
+			}
 			return ctx.Err()
 		case <-pressing:
 			_ = c.expel(ctx) // the next one may work
@@ -263,7 +299,7 @@ func (c *consumer) expel(ctx context.Context) error {
 	request, member := kmsg.NewPtrLeaveGroupRequest(), kmsg.NewLeaveGroupRequestMember()
 	request.Group = c.queue.group
 	request.MemberID, _ = c.conn.GroupMetadata()
-	member.MemberID = request.MemberID
+	member.MemberID, member.InstanceID = request.MemberID, c.instance
 	request.Members = append(request.Members, member)
 	_, err := request.RequestWith(ctx, c.conn.Client)
 	return err

@@ -11,6 +11,7 @@ import (
 type holdings struct {
 	prefetch int
 	limit    int64 // returns beyond which a message is parked; topology.Unlimited for none
+	plain    bool  // commits have no note
 
 	partitions []*partition
 	open       broker.Unsettled[place] // also of partitions that have gone
@@ -125,7 +126,11 @@ func (h *holdings) commits() (all []commit) {
 			continue
 		}
 		offset, n := p.position()
-		all = append(all, commit{p, offset, n.text(offset), p.changes})
+		one := commit{partition: p, offset: offset, changes: p.changes}
+		if !h.plain {
+			one.text = n.text(offset)
+		}
+		all = append(all, one)
 	}
 	return all
 }

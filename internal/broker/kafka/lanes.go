@@ -11,10 +11,11 @@ import (
 // queue as of every retry tier, where the client library's own balancers count partitions alone, and may leave one with tiers and no work. A lane stays
 // with who has it as long as that is fair, and nobody stops while others change.
 type lanes struct {
-	kgo.GroupBalancer // cooperative-sticky, for what members say of themselves
+	kgo.GroupBalancer                                                    // cooperative-sticky, for what members say of themselves
+	synced            func(assignment map[string][]int32, complete bool) // receives this member's assignments; may be nil
 }
 
-func newLanes() lanes { return lanes{kgo.CooperativeStickyBalancer()} }
+func newLanes() lanes { return lanes{GroupBalancer: kgo.CooperativeStickyBalancer()} }
 
 // ProtocolName implements kgo.GroupBalancer.
 func (lanes) ProtocolName() string { return "spillway-lanes" }
@@ -56,7 +57,49 @@ func (lanes) Balance(b *kgo.ConsumerBalancer, topics map[string]int32) kgo.IntoS
 		}
 	}
 	plan.AdjustCooperative(b) // what moves is free first, and given out when its owner has let go
+	unassigned := 0
+	for _, partitions := range topics {
+		unassigned += int(partitions)
+	}
+	for _, ofMember := range plan.AsMemberIDMap() {
+		for _, partitions := range ofMember {
+			unassigned -= len(partitions)
+		}
+	}
+	if unassigned > 0 {
+		return incomplete{plan}
+	}
 	return plan
+}
+
+// incomplete is a plan with partitions that no member has yet. It tells the members so, in the user data of their assignments.
+type incomplete struct{ *kgo.BalancePlan }
+
+const incompleteMark = "incomplete"
+
+// IntoSyncAssignment implements kgo.IntoSyncAssignment.
+func (p incomplete) IntoSyncAssignment() []kmsg.SyncGroupRequestGroupAssignment {
+	all := p.BalancePlan.IntoSyncAssignment()
+	for i := range all {
+		var one kmsg.ConsumerMemberAssignment
+		_ = one.ReadFrom(all[i].MemberAssignment) // it has just been encoded
+		one.UserData = []byte(incompleteMark)
+		all[i].MemberAssignment = one.AppendTo(nil)
+	}
+	return all
+}
+
+// ParseSyncAssignment implements kgo.GroupBalancer.
+func (l lanes) ParseSyncAssignment(encoded []byte) (map[string][]int32, error) {
+	var one kmsg.ConsumerMemberAssignment
+	if err := one.ReadFrom(encoded); err == nil && l.synced != nil {
+		own := map[string][]int32{}
+		for _, t := range one.Topics {
+			own[t.Topic] = t.Partitions
+		}
+		l.synced(own, string(one.UserData) != incompleteMark)
+	}
+	return l.GroupBalancer.ParseSyncAssignment(encoded)
 }
 
 // nobody owns a new lane.

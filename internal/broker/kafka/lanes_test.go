@@ -59,7 +59,9 @@ func TestEachConsumerGetsAsMuchOfTheWorkAsOfEveryTier(t *testing.T) {
 			t.Fatal(err, interests)
 		}
 		plan := must.Get(b.(kgo.GroupMemberBalancerOrError).BalanceOrError(topics))(t)
-		return plan.(*kgo.BalancePlan).AsMemberIDMap()
+		return plan.(interface {
+			AsMemberIDMap() map[string]map[string][]int32
+		}).AsMemberIDMap()
 	}
 	first := round(member("a", whole), member("b", nil))
 	if len(first["a"]["work"]) != 2 || len(first["a"]["tier"]) != 2 || len(first["b"]["work"]) != 0 {

@@ -2,14 +2,11 @@ package kafka
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"spillway/internal/broker/admin"
 	"spillway/internal/topology"
@@ -115,6 +112,14 @@ func (l *layout) origin(q *queue, key string) (exchange, routingKey string) {
 
 func (l *layout) work() *queue { return l.queues[l.plan.Work] }
 
+// workQueues returns the work queue, or its shards.
+func (l *layout) workQueues() (all []*queue) {
+	for _, name := range l.plan.WorkQueues() {
+		all = append(all, l.queues[name])
+	}
+	return all
+}
+
 // readersOf returns how many consumers of this process a queue has.
 func (l *layout) readersOf(q *queue) (n int) {
 	l.each(func(r reader) {
@@ -186,33 +191,6 @@ func (s *scope) of(ctx context.Context, d *Driver) (*layout, error) {
 	}
 	s.layout = newLayout(s.name, plan)
 	return s.layout, nil
-}
-
-// topics asks for topics, all without a name, and not what the client library remembers of them.
-func topics(ctx context.Context, client *kgo.Client, names ...string) ([]kmsg.MetadataResponseTopic, error) {
-	request := kmsg.NewPtrMetadataRequest()
-	for _, name := range names {
-		one := kmsg.NewMetadataRequestTopic()
-		one.Topic = &name
-		request.Topics = append(request.Topics, one)
-	}
-	answer, err := request.RequestWith(ctx, client)
-	if err != nil {
-		return nil, err
-	}
-	return answer.Topics, nil
-}
-
-// exist returns nil when every topic is there, and messages can go to all its partitions.
-func exist(ctx context.Context, client *kgo.Client, names ...string) error {
-	all, err := topics(ctx, client, names...)
-	for _, topic := range all {
-		err = errors.Join(err, kerr.ErrorForCode(topic.ErrorCode))
-		for _, p := range topic.Partitions {
-			err = errors.Join(err, kerr.ErrorForCode(p.ErrorCode))
-		}
-	}
-	return err
 }
 
 // queue returns one of the run's queues. The error wraps admin.ErrNotFound where there is none.

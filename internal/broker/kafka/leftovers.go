@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"spillway/internal/broker/admin"
 )
 
@@ -24,24 +26,20 @@ func (b *Broker) idle(ctx context.Context, old func(runID string) bool, since ti
 	if err != nil {
 		return nil, err
 	}
-	c, err := b.client.open(ctx)
-	if err != nil {
-		return nil, err
-	}
 	for _, scope := range slices.Sorted(maps.Keys(scopes)) {
 		if !old(strings.TrimPrefix(scope, admin.ScopePrefix)) {
 			continue
 		}
-		newest, err := c.admin.ListMaxTimestampOffsets(ctx, scopes[scope]...)
-		if err != nil {
-			return nil, apiError("look at the topics of "+scope, err)
-		}
+		var newest kadm.ListedOffsets
 		members := 0
-		if err := untilElected(ctx, func() (err error) {
+		if err := b.client.ask(ctx, func(c *questions) (err error) {
+			if newest, err = c.admin.ListMaxTimestampOffsets(ctx, scopes[scope]...); err != nil {
+				return apiError("look at the topics of "+scope, err)
+			}
 			members, err = c.members(ctx, scopes[scope]...) // the groups are named as the topics
-			return err
+			return apiError("look at the groups of "+scope, err)
 		}); err != nil {
-			return nil, apiError("look at the groups of "+scope, err)
+			return nil, err
 		}
 		busy := members > 0
 		for _, partitions := range newest {

@@ -34,16 +34,13 @@ func (c *questions) lentIn(ctx context.Context, q *queue) ([]lying, error) {
 
 // lentBy asks a share group how far it is with each partition. One that nobody has joined yet knows nothing.
 func (c *questions) lentBy(ctx context.Context, group string) (all kadm.ShareOffsets, err error) {
-	err = untilElected(ctx, func() error {
-		groups, err := c.admin.DescribeShareGroupOffsets(ctx, group)
-		if err == nil {
-			all, err = groups[group].Offsets, groups[group].Err
-		}
-		if of := all.Error(); err == nil && of != nil { // the group has asked the partition's leader
-			err = fmt.Errorf("%w: %w", kerr.LeaderNotAvailable, of)
-		}
-		return err
-	})
+	groups, err := c.admin.DescribeShareGroupOffsets(ctx, group)
+	if err == nil {
+		all, err = groups[group].Offsets, groups[group].Err
+	}
+	if of := all.Error(); err == nil && of != nil { // the group has asked the partition's leader
+		err = fmt.Errorf("%w: %w", kerr.LeaderNotAvailable, of)
+	}
 	if errors.Is(err, kerr.GroupIDNotFound) {
 		return nil, nil
 	}

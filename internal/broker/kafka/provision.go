@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,6 +29,9 @@ func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Pla
 	}
 	s := b.site(admin.ScopeOf(runID))
 	s.driver.scope.layout = newLayout(s.Scope(), plan)
+	if err := s.preflight(ctx); err != nil {
+		return nil, err
+	}
 	made, err := s.make(ctx, b.topics)
 	if err != nil {
 		return nil, admin.Undo(ctx, err, func(ctx context.Context) error { return s.delete(ctx, made) })
@@ -80,7 +84,7 @@ const allAtOnce = "they give out at once whatever there is; use " + topology.Sle
 
 // check refuses topics that would lose messages, or take none.
 func (t *Topics) check(plan *topology.Plan) error {
-	if t.MinReplicas > t.Replicas {
+	if t.Replicas > 0 && t.MinReplicas > t.Replicas {
 		return fmt.Errorf("kafka.min_replicas is %d: of %d replicas (kafka.replicas) no message would ever be confirmed; want at most %d", t.MinReplicas, t.Replicas, t.Replicas)
 	}
 	for _, tier := range plan.TierQueues() {
@@ -91,16 +95,16 @@ func (t *Topics) check(plan *topology.Plan) error {
 	return nil
 }
 
+// makeWithin bounds the creation of the topics.
+const makeWithin = 2 * time.Minute
+
 // make makes the topics, and returns the names of those that are its own, also with an error.
 func (s *site) make(ctx context.Context, how Topics) (made []string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, max(makeWithin, s.driver.config.DialTimeout))
+	defer cancel()
 	c, err := s.client.open(ctx)
 	if err != nil {
 		return nil, err
-	}
-	if how.Share {
-		if err := c.hasShareGroups(ctx); err != nil {
-			return nil, err
-		}
 	}
 	request := kmsg.NewPtrCreateTopicsRequest()
 	request.Topics = s.requests(how)
@@ -110,25 +114,17 @@ func (s *site) make(ctx context.Context, how Topics) (made []string, err error) 
 	}
 	var problems []error
 	for _, t := range answer.Topics {
-		switch refused := kerr.ErrorForCode(t.ErrorCode); {
-		case refused == nil:
+		if t.ErrorCode == 0 {
 			made = append(made, t.Topic)
-		case errors.Is(refused, kerr.TopicAlreadyExists):
-			problems = append(problems, fmt.Errorf("%w: topic %q exists already: choose another run id", admin.ErrOccupied, t.Topic))
-		case errors.Is(refused, kerr.InvalidReplicationFactor):
-			problems = append(problems, fmt.Errorf("%w: the cluster has fewer brokers than the %d of kafka.replicas; set fewer", broker.ErrUnavailable, how.Replicas))
-		default:
-			why := ""
-			if t.ErrorMessage != nil {
-				why = ": " + *t.ErrorMessage
-			}
-			problems = append(problems, fmt.Errorf("%w%s", apiError(fmt.Sprintf("make topic %q", t.Topic), refused), why))
+		}
+		if err := how.refusal(&t); err != nil {
+			problems = append(problems, err)
 		}
 	}
 	if len(problems) > 0 {
 		return made, problems[0] // the others say the same
 	}
-	if err := untilKnown(ctx, func() error { return exist(ctx, c.Client, made...) }); err != nil {
+	if err := untilKnown(ctx, func() error { return existEverywhere(ctx, c.Client, made...) }); err != nil {
 		return made, apiError("wait for the topics", err)
 	}
 	if how.Share {
@@ -136,7 +132,31 @@ func (s *site) make(ctx context.Context, how Topics) (made []string, err error) 
 			return made, err
 		}
 	}
-	return made, s.writePlan(ctx, c)
+	return made, s.writePlan(ctx)
+}
+
+// refusal returns why a topic was not created, or is of no use; nil otherwise.
+func (t *Topics) refusal(made *kmsg.CreateTopicsResponseTopic) error {
+	refused, why := kerr.ErrorForCode(made.ErrorCode), ""
+	if made.ErrorMessage != nil {
+		why = " (" + *made.ErrorMessage + ")"
+	}
+	what := fmt.Sprintf("make topic %q", made.Topic)
+	switch {
+	case refused == nil && made.ReplicationFactor > 0 && t.MinReplicas > int(made.ReplicationFactor):
+		return fmt.Errorf("%w: kafka.min_replicas is %d, and the cluster's default replication factor is %d; set kafka.replicas, or fewer kafka.min_replicas",
+			broker.ErrUnavailable, t.MinReplicas, made.ReplicationFactor)
+	case refused == nil:
+		return nil
+	case errors.Is(refused, kerr.TopicAlreadyExists):
+		return fmt.Errorf("%w: topic %q exists already: choose another run id", admin.ErrOccupied, made.Topic)
+	case errors.Is(refused, kerr.InvalidReplicationFactor):
+		return fmt.Errorf("%s: %w: %w%s; set kafka.replicas to a number that the cluster accepts", what, broker.ErrUnavailable, refused, why)
+	case denied(refused):
+		return fmt.Errorf("%w%s (%s)", apiError(what, refused), why, grantTopics)
+	default:
+		return fmt.Errorf("%w%s", apiError(what, refused), why)
+	}
 }
 
 // untilKnown waits until a broker has heard what the controller has done.
@@ -172,17 +192,19 @@ func (s *site) requests(how Topics) []kmsg.CreateTopicsRequestTopic {
 	return all
 }
 
-// topic returns a topic that keeps messages for a time; 0 is for ever. What the cluster does by default is no matter then.
+// topic returns a topic that keeps messages for a time; 0 is for ever. Only its replication may be the cluster's default, which is -1.
 func (t *Topics) topic(name string, partitions int, retention time.Duration) kmsg.CreateTopicsRequestTopic {
 	topic := kmsg.NewCreateTopicsRequestTopic()
-	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, int32(partitions), int16(t.Replicas)
+	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, int32(partitions), int16(cmp.Or(t.Replicas, -1))
 	keep := int64(-1)
 	if retention != 0 {
 		keep = retention.Milliseconds()
 	}
 	settings := map[string]string{
 		"cleanup.policy": "delete", "retention.ms": strconv.FormatInt(keep, 10), "retention.bytes": "-1", settingMaxMessage: strconv.Itoa(MaxMessage),
-		"min.insync.replicas": strconv.Itoa(t.MinReplicas),
+	}
+	if t.MinReplicas > 0 {
+		settings["min.insync.replicas"] = strconv.Itoa(t.MinReplicas)
 	}
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		one, value := kmsg.NewCreateTopicsRequestTopicConfig(), settings[name]
@@ -195,11 +217,26 @@ func (t *Topics) topic(name string, partitions int, retention time.Duration) kms
 // settingMaxMessage is the setting of a topic for the largest batch that it takes.
 const settingMaxMessage = "max.message.bytes"
 
-// writePlan leaves the plan to whoever knows the scope.
-func (s *site) writePlan(ctx context.Context, c *questions) error {
+// planRetries bounds the retries of franz-go, which by default never returns an error such as NOT_ENOUGH_REPLICAS.
+const planRetries = 10
+
+// writePlan leaves the plan to whoever knows the scope. It also shows that the cluster accepts writes.
+func (s *site) writePlan(ctx context.Context) error {
 	text, err := admin.WritePlan(s.driver.scope.layout.plan)
 	if err != nil {
 		return err
 	}
-	return apiError("write the plan", c.ProduceSync(ctx, &kgo.Record{Topic: s.Scope(), Value: text}).FirstErr())
+	c, err := s.driver.connect(ctx, "spillway-plan", kgo.RecordRetries(planRetries), kgo.UnknownTopicRetries(planRetries))
+	if err != nil {
+		return err
+	}
+	defer c.close()
+	defer context.AfterFunc(ctx, func() { c.end(errAborted) })() // a record that was sent outlives its context
+	for {
+		err := c.ProduceSync(ctx, &kgo.Record{Topic: s.Scope(), Value: text}).FirstErr()
+		starting := transient(err) && !errors.Is(err, kerr.NotEnoughReplicas) // a busy broker takes seconds to open a new partition
+		if !starting || !broker.Wait(ctx, retryPause) {
+			return apiError(fmt.Sprintf("write to topic %q", s.Scope()), err)
+		}
+	}
 }

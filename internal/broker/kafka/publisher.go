@@ -17,7 +17,8 @@ import (
 type publisher struct {
 	conn    *connection
 	layout  *layout
-	silence time.Duration // after which a publish without an answer ends the epoch
+	quota   *throttle
+	silence time.Duration // of all brokers, after which a waiting publish ends the epoch
 	settled func([]broker.Settlement)
 	answers chan answer // has room for one to each publish in the window, so that the client library never waits
 	done    chan struct{}
@@ -43,8 +44,8 @@ type answer struct {
 	at      time.Time
 }
 
-// OpenPublisher implements broker.Driver. A Kafka broker never asks a publisher to pause, so nobody hears of back pressure.
-func (d *Driver) OpenPublisher(ctx context.Context, name string, window int, settled func([]broker.Settlement), _ broker.Flow) (broker.Publisher, error) {
+// OpenPublisher implements broker.Driver. flow hears of the pauses that a quota imposes.
+func (d *Driver) OpenPublisher(ctx context.Context, name string, window int, settled func([]broker.Settlement), flow broker.Flow) (broker.Publisher, error) {
 	if err := broker.CheckWindow(window); err != nil {
 		return nil, err
 	}
@@ -52,12 +53,14 @@ func (d *Driver) OpenPublisher(ctx context.Context, name string, window int, set
 	if err != nil {
 		return nil, fmt.Errorf("open a publisher: %w", err)
 	}
-	c, err := d.connect(ctx, name, kgo.MaxBufferedRecords(window+1))
+	quota := &throttle{flow: flow}
+	c, err := d.connect(ctx, name, kgo.MaxBufferedRecords(window+1), kgo.WithHooks(quota))
 	if err != nil {
+		quota.stop()
 		return nil, err
 	}
 	p := &publisher{
-		conn: c, layout: l, silence: d.config.Heartbeat * 3 / 2, settled: settled, answers: make(chan answer, window), done: make(chan struct{}),
+		conn: c, quota: quota, layout: l, silence: d.config.Heartbeat * 3 / 2, settled: settled, answers: make(chan answer, window), done: make(chan struct{}),
 		window: make([]parcel, window),
 	}
 	p.room.L = &p.mu
@@ -114,24 +117,20 @@ func (p *publisher) take(ctx context.Context, token uint64) (one *parcel) {
 	return one
 }
 
-// watchEvery is how often run looks whether answers still come.
-const watchEvery = 250 * time.Millisecond
-
 // run settles publishes until the connection has ended, and then the rest as unknown.
 func (p *publisher) run() {
-	ticker := time.Tick(watchEvery)
+	var watching sync.WaitGroup
+	watching.Go(p.watch)
 	for !p.conn.ended() {
 		select {
 		case a := <-p.answers:
 			p.settle(a)
-		case <-ticker:
-			if err := p.silent(time.Now()); err != nil {
-				p.conn.end(err)
-			}
 		case <-p.conn.ctx.Done():
 		}
 	}
 	p.conn.Client.Close()
+	watching.Wait()
+	p.quota.stop()
 	for len(p.answers) > 0 {
 		p.settle(<-p.answers)
 	}
@@ -175,28 +174,53 @@ func (p *publisher) settle(first answer) {
 	p.settled(batch)
 }
 
-// goneAfter is how long no broker may take a connection while a publish waits for its answer.
-const goneAfter = 2 * time.Second
+const (
+	watchEvery = 250 * time.Millisecond
+	// probeAfter is how long a publish waits for its answer before the brokers are probed.
+	probeAfter = time.Second
+	// goneAfter is how long all brokers may refuse connections while a publish waits.
+	goneAfter = 2 * time.Second
+)
 
 var errSilent = errors.New("the cluster does not answer")
 
-// silent returns why the oldest publish will get no answer; nil while it may.
-func (p *publisher) silent(now time.Time) error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	var waits time.Duration
-	for i := range p.window {
-		if one := &p.window[i]; one.open() {
-			waits = max(waits, now.Sub(one.at))
+// watch ends the epoch when a publish waits and no broker responds. While any does, the client is kept, however long a failover or a quota takes: it
+// retries under its producer id, which lets the brokers drop duplicates. A new client would have a new id.
+func (p *publisher) watch() {
+	var responded time.Time
+	for broker.Wait(p.conn.ctx, watchEvery) {
+		since, waits := p.oldest()
+		if responded.After(since) {
+			since = responded
+		}
+		if !waits || time.Since(since) < probeAfter {
+			continue
+		}
+		ctx, cancel := context.WithDeadline(p.conn.ctx, since.Add(p.silence))
+		err := p.conn.probe(ctx)
+		cancel()
+		away, why := p.conn.unreachable()
+		switch {
+		case err == nil:
+			responded = time.Now()
+		case !away.IsZero() && min(time.Since(since), time.Since(away)) >= goneAfter:
+			p.conn.end(fmt.Errorf("%w: %w", errSilent, why))
+		case time.Since(since) >= p.silence:
+			p.conn.end(fmt.Errorf("%w for %v", errSilent, time.Since(since).Round(time.Millisecond)))
 		}
 	}
-	if since, why := p.conn.unreachable(); !since.IsZero() && min(waits, now.Sub(since)) >= goneAfter {
-		return fmt.Errorf("%w: %w", errSilent, why)
+}
+
+// oldest returns when the oldest unanswered message was published; false if there is none.
+func (p *publisher) oldest() (at time.Time, waits bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for i := range p.window {
+		if one := &p.window[i]; one.open() && (!waits || one.at.Before(at)) {
+			at, waits = one.at, true
+		}
 	}
-	if waits >= p.silence {
-		return fmt.Errorf("%w for %v", errSilent, waits.Round(time.Millisecond))
-	}
-	return nil
+	return at, waits
 }
 
 // Done implements broker.Publisher.

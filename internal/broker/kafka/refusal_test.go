@@ -62,7 +62,7 @@ func TestTopicsThatWouldLoseMessagesOrTakeNoneAreNotMade(t *testing.T) {
 	t.Parallel()
 	plan := must.Get(topology.Build(rabbittest.Settings("4")))(t)
 	for want, topics := range map[string]kafka.Topics{
-		"of 1 replicas (kafka.replicas) no message would ever be confirmed; want at most 1": {MinReplicas: 2},
+		"of 1 replicas (kafka.replicas) no message would ever be confirmed; want at most 1": {Replicas: 1, MinReplicas: 2},
 		"a retry that waits for 200ms would be removed before; want more, or 0":             {Retention: 200 * time.Millisecond},
 	} {
 		b := must.Get(kafka.Open(kafka.Config{URIs: []string{"kafka://" + porttest.Closed(t)}}, topics))(t)

@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"encoding/base64"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -46,10 +45,10 @@ func (s *sharer) belong() {
 			}
 		case notReady(err, number > 0):
 			if pause = joinPause; time.Since(since) > bearWith {
-				s.conn.end(fmt.Errorf("%w: %w", errExpelled, err))
+				s.conn.end(expelled(err))
 			}
 		default:
-			s.conn.end(fmt.Errorf("%w: %w", errExpelled, err))
+			s.conn.end(expelled(err))
 		}
 	}
 }

@@ -39,7 +39,7 @@ func (d *Driver) openSharer(ctx context.Context, name string, l *layout, q *queu
 		epoch: d.newEpoch(l, q, o), member: memberID(), leaders: map[int32]int32{}, left: make(chan struct{}), has: newLoans(o.Prefetch, q.DeliveryLimit()),
 	}
 	s.belongs, s.part = context.WithCancel(s.conn.ctx)
-	if err := s.conn.open(ctx, name, kgo.ConnIdleTimeout(2*d.config.Lease+time.Minute)); err != nil { // with the connection all locks would end
+	if err := s.conn.open(ctx, name, kgo.ConnIdleTimeout(2*d.config.Lease+time.Minute), kgo.WithHooks(fetchThrottle{d.seen})); err != nil { // with the connection all locks would end
 		return nil, err
 	}
 	if err := s.find(ctx); err != nil { // whoever joins a group makes it, also for a topic that has gone
@@ -50,7 +50,7 @@ func (d *Driver) openSharer(ctx context.Context, name string, l *layout, q *queu
 	s.others.Go(s.belong)
 	go s.run()
 	s.awaitPartition(ctx)
-	return s, nil
+	return s.opened(s)
 }
 
 // find asks for the topic, and who leads its partitions.
@@ -90,7 +90,7 @@ func (s *sharer) run() {
 		for _, with := range sessions {
 			all, err := s.talk(with, wait)
 			if err != nil {
-				s.conn.end(fmt.Errorf("take from queue %q: %w", s.queue.Name, err))
+				s.conn.end(apiError(fmt.Sprintf("take from queue %q", s.queue.Name), err))
 				break
 			}
 			s.handOver(all)

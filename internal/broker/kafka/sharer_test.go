@@ -78,6 +78,15 @@ func TestAClusterWithoutShareGroupsIsRefused(t *testing.T) {
 	}
 }
 
+func TestAboutRefusesAnOldBroker(t *testing.T) {
+	t.Parallel()
+	b := must.Get(openAt("kafka://" + olderBroker(t)))(t)
+	t.Cleanup(b.Close)
+	if _, _, err := b.About(t.Context()); !errors.Is(err, broker.ErrTooOld) {
+		t.Error(err)
+	}
+}
+
 // olderBroker returns the address of a broker that tells where and what it is, hangs up at every other question, and has no share groups.
 func olderBroker(t *testing.T) string {
 	t.Helper()

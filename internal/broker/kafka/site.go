@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
@@ -15,7 +16,7 @@ import (
 
 // site is what one run has on a cluster. It implements admin.Site.
 type site struct {
-	admin.Lacks // no broker ends connections for a client, a queue has a leader for each partition, and delays are the consumers' own
+	admin.Lacks // a broker counts no traffic, and delays are the consumers' own
 
 	client *client
 	driver *Driver
@@ -34,15 +35,19 @@ func (s *site) Scope() string { return s.driver.scope.name }
 // Where implements admin.Site.
 func (s *site) Where() string { return fmt.Sprintf("the topics whose names begin with %q", s.Scope()) }
 
+// FetchThrottled returns the total delay that quotas have imposed on the consumers of this process.
+func (s *site) FetchThrottled() time.Duration {
+	return time.Duration(s.driver.seen.fetchThrottled.Load())
+}
+
 // Remove implements admin.Site.
 func (s *site) Remove(ctx context.Context) error {
-	c, err := s.client.open(ctx)
-	if err != nil {
-		return err
-	}
-	all, err := topics(ctx, c.Client)
-	if err != nil {
+	var all []kmsg.MetadataResponseTopic
+	if err := s.client.ask(ctx, func(c *questions) (err error) {
+		all, err = topics(ctx, c.Client)
 		return apiError("list the topics", err)
+	}); err != nil {
+		return err
 	}
 	var own []string
 	for _, topic := range all {
@@ -59,15 +64,12 @@ func (s *site) delete(ctx context.Context, names []string) error {
 	if len(names) == 0 {
 		return nil
 	}
-	c, err := s.client.open(ctx)
-	if err != nil {
-		return err
-	}
+	return s.client.ask(ctx, func(c *questions) error { return c.delete(ctx, names) })
+}
+
+func (c *questions) delete(ctx context.Context, names []string) error {
 	c.forgetMembers(ctx, names...)
-	if err := untilElected(ctx, func() error {
-		_, err := c.admin.DeleteGroups(ctx, names...)
-		return err
-	}); err != nil {
+	if _, err := c.admin.DeleteGroups(ctx, names...); err != nil && !denied(err) { // without the right, Kafka expires the groups itself
 		return apiError("delete the groups", err)
 	}
 	_ = c.setGroups(ctx, true, names...) // most have none, and older clusters know none

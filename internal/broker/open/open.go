@@ -75,6 +75,9 @@ func (a Address) For(p *profile.Profile, runID, prefix string) Address {
 	default:
 		a.Run.Kafka.Partitions = max(p.Workers.Count, p.Workers.Scale.Max)
 	}
+	if p.StaticMembers() {
+		a.Run.Kafka.Membership = profile.MembershipStatic
+	}
 	if p.Service.Given() {
 		a.Run.MessageID = cmp.Or(p.Message.ID, "message_id")
 	}

@@ -24,6 +24,7 @@ var makers = map[string]func(*Runner, profile.Fault) fault.Fault{
 	profile.FaultMemoryAlarm:      brokerIn(stack.MemoryAlarm),
 	profile.FaultDiskAlarm:        brokerIn(stack.DiskAlarm),
 	profile.FaultCloseConnections: (*Runner).closeConnections,
+	profile.FaultOffsetRewind:     (*Runner).offsetRewind,
 	profile.FaultNodeKill:         (*Runner).clusterFault,
 	profile.FaultLeaderLoss:       (*Runner).clusterFault,
 	profile.FaultPartition:        (*Runner).clusterFault,
@@ -71,8 +72,8 @@ func Unsupported(p *profile.Profile, f profile.Fault) string {
 	t := &p.Topology
 	byPolicy := f.Kind == profile.FaultPolicyRemoved || (f.Kind == profile.FaultParkingUnavailable && f.By == profile.ByLength)
 	switch {
-	case p.Lacks(f.Kind) != "":
-		return p.Lacks(f.Kind)
+	case p.LacksFault(f) != "":
+		return p.LacksFault(f)
 	case family == "postgres" && !p.NeedsDatabase():
 		return "inbox.strategy is none, so the run has no database"
 	case family == "service" && !p.Service.Given():

@@ -19,6 +19,7 @@ func (r *Runner) Report(o *part.Outcome, res *result.Result, f *verdict.Findings
 	res.Faults, res.RetryStorm = r.storms(o, res)
 	orderFaults(r.Profile, res.Faults, f)
 	r.distrust(o, f)
+	noteKafka(r.Profile, f)
 	if res.RetryStorm.Outcome == string(storm.Metastable) {
 		f.Warn("metastable", "after the fault the goodput did not come back while load was offered")
 	}

@@ -1,0 +1,219 @@
+package kafka_test
+
+import (
+	"cmp"
+	"errors"
+	"net/url"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"spillway/internal/broker"
+	"spillway/internal/broker/admin"
+	"spillway/internal/broker/brokertest"
+	"spillway/internal/broker/kafka"
+	"spillway/internal/broker/rabbit/rabbittest"
+	"spillway/internal/must"
+	"spillway/internal/stack"
+	"spillway/internal/topology"
+)
+
+// defaultsWithACLs leaves Kafka at its defaults, except for what a single node needs, and for users with ACLs.
+const defaultsWithACLs = `offsets.topic.replication.factor=1
+authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+super.users=User:spillway
+sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512
+listener.name.clients.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;
+listener.name.controller.sasl.enabled.mechanisms=PLAIN
+`
+
+// defaultMinLease is the default of group.min.session.timeout.ms.
+const defaultMinLease = 6 * time.Second
+
+// TestDefaultServer has all tests that need such a server, since each takes seconds to start.
+func TestDefaultServer(t *testing.T) {
+	t.Parallel()
+	uri := startKafka(t, stack.Options{KafkaTuning: defaultsWithACLs}).Addresses().Kafka
+	for name, test := range map[string]func(*testing.T, string){
+		"conformance": conformance, "assignment": assignment, "rights": rights, "refusals": serverRefusals, "quota": quota,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t, uri)
+		})
+	}
+}
+
+func conformance(t *testing.T, uri string) {
+	brokertest.Run(t, brokertest.Subject{
+		Broker: "Kafka",
+		Open: func(tb testing.TB, o brokertest.Options) admin.Broker {
+			tb.Helper()
+			o.Server = cmp.Or(o.Server, &stack.Addresses{Kafka: uri})
+			return openBroker(tb, o)
+		},
+		Spoil: func(p *topology.Plan) { p.Queues[len(p.Queues)-1].Intended["message-ttl"] = int64(-5) },
+		Lease: defaultMinLease,
+	})
+}
+
+// assignment opens two consumers at once, for which Kafka delays the first rebalance by 6 s.
+func assignment(t *testing.T, uri string) {
+	f, groups := provision(t, openWith(t, kafka.Config{URIs: []string{uri}}, kafka.Topics{Partitions: 2})), adminOf(t, uri)
+	var opening sync.WaitGroup
+	for _, name := range []string{"first", "second"} {
+		opening.Go(func() { f.consumer(name) })
+	}
+	opening.Wait()
+	all := must.Get(groups.DescribeGroups(t.Context(), f.workTopic()))(t)
+	if state, assigned := all[f.workTopic()].State, all.AssignedPartitions()[f.workTopic()]; state != "Stable" || len(assigned) != 2 {
+		t.Errorf("the group is %s with the partitions %v", state, assigned)
+	}
+}
+
+// addUser creates a user with rights on the prefix of all runs, and returns its address.
+func addUser(t *testing.T, uri, name string, onTopics, onGroups []kadm.ACLOperation) string {
+	t.Helper()
+	const password = "secret"
+	client := adminOf(t, uri)
+	for _, acls := range []*kadm.ACLBuilder{
+		kadm.NewACLs().Topics(admin.ScopePrefix).Operations(onTopics...), kadm.NewACLs().Groups(admin.ScopePrefix).Operations(onGroups...),
+	} {
+		for _, created := range must.Get(client.CreateACLs(t.Context(), acls.Allow("User:"+name).ResourcePatternType(kadm.ACLPatternPrefixed)))(t) {
+			must.Do(t, created.Err)
+		}
+	}
+	user := kadm.UpsertSCRAM{User: name, Mechanism: kadm.ScramSha512, Iterations: 4096, Password: password}
+	must.Do(t, must.Get(client.AlterUserSCRAMs(t.Context(), nil, []kadm.UpsertSCRAM{user}))(t).Error())
+	u := must.Get(url.Parse(uri))(t)
+	u.User, u.RawQuery = url.UserPassword(name, password), "sasl=scram-sha-512"
+	b := openWith(t, kafka.Config{URIs: []string{u.String()}}, kafka.Topics{})
+	eventually(t, "the broker knows the user, and so the earlier ACLs", func() bool {
+		_, _, err := b.About(t.Context())
+		return err == nil
+	})
+	return u.String()
+}
+
+// documentedRights are those of docs/kafka.md.
+func documentedRights() (onTopics, onGroups []kadm.ACLOperation) {
+	return []kadm.ACLOperation{kadm.OpCreate, kadm.OpRead, kadm.OpWrite, kadm.OpDelete}, []kadm.ACLOperation{kadm.OpRead, kadm.OpDelete}
+}
+
+// wantRefusal provisions a run, and checks the error and that no topic is left.
+func wantRefusal(t *testing.T, uri string, b admin.Broker, runID string, kind error, text string) {
+	t.Helper()
+	_, err := b.Provision(t.Context(), runID, must.Get(b.Plan("", rabbittest.Settings("4")))(t))
+	if !errors.Is(err, kind) || !strings.Contains(err.Error(), text) {
+		t.Errorf("got %v, want %v with %q", err, kind, text)
+	}
+	t.Log(err)
+	for topic := range must.Get(adminOf(t, uri).ListTopics(t.Context()))(t) {
+		if strings.HasPrefix(topic, admin.ScopeOf(runID)) {
+			t.Errorf("topic %s is left", topic)
+		}
+	}
+}
+
+func rights(t *testing.T, uri string) {
+	type ops = []kadm.ACLOperation
+	topics, groups := documentedRights()
+	for name, row := range map[string]struct {
+		topics, groups ops
+		want           string
+	}{
+		"group-read":     {topics, ops{kadm.OpDescribe}, "GROUP_AUTHORIZATION_FAILED"},
+		"group-describe": {topics, ops{kadm.OpAlterConfigs}, "GROUP_AUTHORIZATION_FAILED"},
+		"topic-describe": {ops{kadm.OpCreate}, groups, "TOPIC_AUTHORIZATION_FAILED"},
+		"topic-create":   {ops{kadm.OpRead, kadm.OpWrite, kadm.OpDelete}, groups, "TOPIC_AUTHORIZATION_FAILED"},
+		"topic-read":     {ops{kadm.OpCreate, kadm.OpWrite, kadm.OpDelete}, groups, "right: READ on topic"},
+		"topic-write":    {ops{kadm.OpCreate, kadm.OpRead, kadm.OpDelete}, groups, "right: WRITE on topic"},
+		"topic-delete":   {ops{kadm.OpCreate, kadm.OpRead, kadm.OpWrite}, groups, "right: DELETE on topic"},
+	} {
+		t.Run("without "+name, func(t *testing.T) {
+			b := openWith(t, kafka.Config{URIs: []string{addUser(t, uri, name, row.topics, row.groups)}}, kafka.Topics{})
+			wantRefusal(t, uri, b, name, broker.ErrRightMissing, row.want)
+		})
+	}
+	t.Run("the documented ones suffice, and a revoked one is named", func(t *testing.T) {
+		f := provision(t, openWith(t, kafka.Config{URIs: []string{addUser(t, uri, "documented", topics, groups)}}, kafka.Topics{}))
+		f.fill(2)
+		c := f.consumer("worker")
+		must.Do(t, c.Ack(f.take(c, 2)[0].Tag, false))
+		must.Do(t, c.Close(t.Context()))
+		if found := must.Get(f.Read(t.Context(), []string{f.plan.Work}, nil))(t).Found[f.plan.Work]; len(found) != 1 {
+			t.Errorf("%d messages are left, want 1", len(found))
+		}
+		c = f.consumer("worker")
+		deny := kadm.NewACLs().Groups(f.workTopic()).Operations(kadm.OpRead).Deny("User:documented").ResourcePatternType(kadm.ACLPatternLiteral)
+		must.Get(adminOf(t, uri).CreateACLs(t.Context(), deny))(t)
+		eventually(t, "the consumer ends", func() bool { return c.Err() != nil })
+		_, opening := f.Driver(0).OpenConsumer(t.Context(), "worker", broker.ConsumerOptions{Queue: f.plan.Work, Prefetch: 1})
+		for _, err := range []error{c.Err(), opening} {
+			if !errors.Is(err, broker.ErrRightMissing) || !strings.Contains(err.Error(), "GROUP_AUTHORIZATION_FAILED") {
+				t.Errorf("got %v, want the broker's reason", err)
+			}
+		}
+	})
+}
+
+func serverRefusals(t *testing.T, uri string) {
+	for name, row := range map[string]struct {
+		lease  time.Duration
+		topics kafka.Topics
+		want   string
+	}{
+		"short-session": {lease: defaultMinLease / 2, want: "INVALID_SESSION_TIMEOUT"},
+		"replicas":      {topics: kafka.Topics{Replicas: 2}, want: "INVALID_REPLICATION_FACTOR"},
+		"min-replicas":  {topics: kafka.Topics{MinReplicas: 2}, want: "default replication factor is 1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			wantRefusal(t, uri, openWith(t, kafka.Config{URIs: []string{uri}, Lease: row.lease}, row.topics), name, broker.ErrUnavailable, row.want)
+		})
+	}
+}
+
+// pauses records back pressure.
+type pauses struct {
+	mu     sync.Mutex
+	since  time.Time // zero outside of a pause
+	total  time.Duration
+	reason string
+}
+
+func (p *pauses) Blocked(blocked bool, reason string, at time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if blocked {
+		p.since, p.reason = at, reason
+		return
+	}
+	p.since, p.total = time.Time{}, p.total+at.Sub(p.since)
+}
+
+// quota publishes 16 s of a quota at once. Kafka averages over 10 s, so it imposes a pause of 6 s: longer than the publisher bears with a silent cluster.
+func quota(t *testing.T, uri string) {
+	const rate, heartbeat = 10_000, 3 * time.Second
+	user := "throttled"
+	must.Get(adminOf(t, uri).AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{
+		Entity: kadm.ClientQuotaEntity{{Type: "user", Name: &user}},
+		Ops:    []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: rate}, {Key: "consumer_byte_rate", Value: rate}},
+	}}))(t)
+	topics, groups := documentedRights()
+	f := provision(t, openWith(t, kafka.Config{URIs: []string{addUser(t, uri, user, topics, groups)}}, kafka.Topics{}))
+	var got brokertest.Answers
+	var flow pauses
+	p := must.Get(f.Driver(heartbeat).OpenPublisher(t.Context(), "test", 10, got.Settled, &flow))(t)
+	f.publish(p, 0, 1, 16*rate)
+	eventually(t, "the first message is settled", func() bool { return got.Count() == 1 })
+	f.publish(p, 1, 2, 1)
+	must.Do(t, p.Close(t.Context()))
+	if n := len(got.Of(broker.Confirmed)); n != 2 || flow.total < heartbeat*3/2 || !flow.since.IsZero() || !strings.Contains(flow.reason, "quota") {
+		t.Errorf("%d of 2 messages are confirmed (%v), after %v of %q", n, p.Err(), flow.total, flow.reason)
+	}
+	f.consumer("worker")
+	eventually(t, "the consumer is throttled", func() bool { return f.Site.(interface{ FetchThrottled() time.Duration }).FetchThrottled() > 0 })
+}

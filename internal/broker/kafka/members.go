@@ -1,0 +1,116 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"spillway/internal/broker"
+)
+
+// Closer implements admin.Breakable. Kafka has no request that closes a connection. The nearest is to remove consumers from their group: they lose their
+// partitions without a last commit, close their connections and join again. Publishers are not affected.
+func (s *site) Closer(prefixes []string, _ func(context.Context, string) error) func(context.Context) (bool, error) {
+	return func(ctx context.Context) (some bool, err error) {
+		err = s.eachWorkQueue(ctx, func(c *questions, q *queue) error {
+			n, err := c.removeMembers(ctx, q.group, prefixes)
+			some = some || n > 0
+			return err
+		})
+		return some, err
+	}
+}
+
+// Rewind resets the workers' offsets to the start of the work topic, and returns the number of committed records that will be delivered again.
+func (s *site) Rewind(ctx context.Context) (records int64, err error) {
+	err = s.eachWorkQueue(ctx, func(c *questions, q *queue) error {
+		n, err := c.rewind(ctx, q)
+		records += n
+		return apiError(fmt.Sprintf("rewind group %q", q.group), err)
+	})
+	return records, err
+}
+
+func (s *site) eachWorkQueue(ctx context.Context, do func(*questions, *queue) error) error {
+	l, err := s.driver.scope.of(ctx, s.driver)
+	if err != nil {
+		return err
+	}
+	for _, q := range l.workQueues() {
+		if err := s.client.ask(ctx, func(c *questions) error { return do(c, q) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// rewind resets one group. Kafka accepts offsets from outside only while a group is empty, so its members are removed first, and again if one rejoins
+// too soon.
+func (c *questions) rewind(ctx context.Context, q *queue) (records int64, err error) {
+	starts, err := offsetsOf(ctx, c.admin.ListStartOffsets, q.topic)
+	if err != nil {
+		return 0, err
+	}
+	commits, err := c.admin.FetchOffsets(ctx, q.group)
+	if err != nil {
+		return 0, err
+	}
+	var to kadm.Offsets
+	for number, start := range starts[q.topic] {
+		to.AddOffset(q.topic, number, start.Offset, -1)
+		if commit, has := commits.Lookup(q.topic, number); has {
+			records += max(0, commit.At-start.Offset)
+		}
+	}
+	for records > 0 {
+		if _, err := c.removeMembers(ctx, q.group, nil); err != nil {
+			return 0, err
+		}
+		err := c.admin.CommitAllOffsets(ctx, q.group, to)
+		if err == nil {
+			break
+		}
+		rejoined := errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.RebalanceInProgress) || errors.Is(err, kerr.IllegalGeneration)
+		if !rejoined || !broker.Wait(ctx, knownPoll) {
+			return 0, err
+		}
+	}
+	return records, nil
+}
+
+// removeMembers removes the members of a group whose client id has one of the prefixes, or all without a prefix, and returns their number.
+func (c *questions) removeMembers(ctx context.Context, group string, prefixes []string) (n int, err error) {
+	what := fmt.Sprintf("remove the members of group %q", group)
+	groups, err := c.admin.DescribeGroups(ctx, group)
+	if err = errors.Join(err, groups[group].Err); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+		return 0, apiError(what, err)
+	}
+	request := kmsg.NewPtrLeaveGroupRequest()
+	request.Group = group
+	for _, m := range groups[group].Members {
+		if len(prefixes) == 0 || slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(m.ClientID, p) }) {
+			member := kmsg.NewLeaveGroupRequestMember()
+			member.MemberID, member.InstanceID = m.MemberID, m.InstanceID
+			request.Members = append(request.Members, member)
+		}
+	}
+	if len(request.Members) == 0 {
+		return 0, nil
+	}
+	answer, err := request.RequestWith(ctx, c.Client)
+	if err != nil {
+		return 0, apiError(what, err)
+	}
+	for _, m := range answer.Members {
+		if m.ErrorCode == 0 { // otherwise it has left meanwhile
+			n++
+		}
+	}
+	return n, apiError(what, kerr.ErrorForCode(answer.ErrorCode))
+}

@@ -1,0 +1,71 @@
+package kafka
+
+import (
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"spillway/internal/broker"
+)
+
+// throttle reports the pauses that a quota imposes on a publisher as blocked time. A broker names the pause in its response, and the client waits it
+// out (KIP-219). Pauses that overlap count once.
+type throttle struct {
+	flow broker.Flow // may be nil
+
+	mu      sync.Mutex  // guards all below
+	timer   *time.Timer // ends the pause; nil outside of one
+	until   time.Time
+	stopped bool
+}
+
+// OnBrokerThrottle implements kgo.HookBrokerThrottle.
+func (t *throttle) OnBrokerThrottle(_ kgo.BrokerMetadata, pause time.Duration, _ bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	now := time.Now()
+	if t.flow == nil || t.stopped || !now.Add(pause).After(t.until) {
+		return
+	}
+	t.until = now.Add(pause)
+	if t.timer == nil {
+		t.flow.Blocked(true, "throttled by a client quota", now)
+		t.timer = time.AfterFunc(pause, t.expire)
+	}
+}
+
+func (t *throttle) expire() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if left := time.Until(t.until); left > 0 && t.timer != nil {
+		t.timer.Reset(left)
+		return
+	}
+	t.unblock()
+}
+
+// stop ends the pause with the connection.
+func (t *throttle) stop() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.stopped = true
+	t.unblock()
+}
+
+// unblock ends a pause, if there is one. The caller holds mu.
+func (t *throttle) unblock() {
+	if t.timer != nil {
+		t.timer.Stop()
+		t.timer = nil
+		t.flow.Blocked(false, "", time.Now())
+	}
+}
+
+// fetchThrottle sums the pauses that a quota imposes on consumers.
+type fetchThrottle struct{ *seen }
+
+// OnBrokerThrottle implements kgo.HookBrokerThrottle.
+func (t fetchThrottle) OnBrokerThrottle(_ kgo.BrokerMetadata, pause time.Duration, _ bool) {
+	t.fetchThrottled.Add(int64(pause))
+}

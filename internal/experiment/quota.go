@@ -1,0 +1,40 @@
+package experiment
+
+import (
+	"time"
+
+	"spillway/internal/experiment/part"
+	"spillway/internal/result"
+	"spillway/internal/verdict"
+)
+
+// quotaSite is a Site whose broker throttles clients by quotas, and blocks publishers for no other reason.
+type quotaSite interface {
+	// FetchThrottled returns the total delay that quotas have imposed on the consumers of this process.
+	FetchThrottled() time.Duration
+}
+
+// quotas is the part that names a quota as the cause of delays.
+type quotas struct {
+	part.None
+	site    quotaSite
+	blocked func() time.Duration // of the publishers
+}
+
+// watchQuotas adds that part, where the broker has quotas.
+func (r *run) watchQuotas() {
+	if site, has := r.site.(quotaSite); has {
+		r.parts = append(r.parts, &quotas{site: site, blocked: func() time.Duration { return r.monitor.BlockedFor(r.base.Now()) }})
+	}
+}
+
+// Report implements part.Part.
+func (q *quotas) Report(_ *part.Outcome, _ *result.Result, f *verdict.Findings) {
+	const remedy = "latencies and rates show the quota, not the broker's capacity; raise %s or request_percentage for this user or client id"
+	if d := q.blocked().Round(time.Millisecond); d > 0 {
+		f.Warn("quota", "a client quota throttled the publishers for %v: "+remedy, d, "producer_byte_rate")
+	}
+	if d := q.site.FetchThrottled().Round(time.Millisecond); d > 0 {
+		f.Warn("quota", "a client quota throttled the consumers for %v in total: "+remedy, d, "consumer_byte_rate")
+	}
+}

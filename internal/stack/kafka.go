@@ -1,0 +1,158 @@
+package stack
+
+import (
+	"context"
+	"encoding/base64"
+	"fmt"
+	"strconv"
+	"strings"
+)
+
+// kafka is one Kafka server, which is both broker and controller: a single one, or a node of a cluster.
+type kafka struct {
+	base
+	fsync  bool
+	tuning string // see Options.KafkaTuning
+	quorum []int  // the controller ports of a cluster; none for a single server
+	node   int    // the server's index in quorum
+}
+
+// planKafka creates the servers. Those of a cluster share a password, and know each other's controller ports before the first one starts.
+func (s *Stack) planKafka(o Options, serve func(server) *service) error {
+	var quorum []int
+	if o.nodes() > 1 {
+		var err error
+		if s.quorum, err = reservePorts(o.nodes()); err != nil {
+			return err
+		}
+		quorum = s.quorum.ports
+	}
+	password := secret()
+	for i := range o.nodes() {
+		b, err := s.newBase(nodeOf(Kafka, i))
+		if err != nil {
+			return err
+		}
+		b.password = password
+		s.add(serve(&kafka{base: b, fsync: o.Fsync, tuning: o.KafkaTuning, quorum: quorum, node: i}))
+	}
+	return nil
+}
+
+// Positions in base.ports.
+const (
+	kafkaClients    = iota
+	kafkaController // of a single server
+	kafkaPorts
+)
+
+func (k *kafka) portCount() int {
+	if len(k.quorum) > 0 {
+		return kafkaPorts - 1
+	}
+	return kafkaPorts
+}
+
+// kafkaTuningMark starts the tuning in kafka.properties.
+const kafkaTuningMark = "# Tuning."
+
+// prepare writes the properties. Of two with one name, the later applies.
+func (k *kafka) prepare(ports []int) error {
+	k.ports = ports
+	common, err := configuration("kafka.properties", k.fsync)
+	if err != nil {
+		return err
+	}
+	if k.tuning != "" {
+		common, _, _ = strings.Cut(common, kafkaTuningMark)
+	}
+	return k.write("server.properties", common+k.settings()+k.replication()+k.tuning)
+}
+
+// settings are what is this stack's own. They hold the password, and so are the server's alone. The controller asks for it, too: it would obey anybody
+// on this machine.
+func (k *kafka) settings() string {
+	controllers := k.quorum
+	if len(controllers) == 0 {
+		controllers = k.ports[kafkaController:]
+	}
+	voters := make([]string, len(controllers))
+	for i, port := range controllers {
+		voters[i] = fmt.Sprintf("%d@127.0.0.1:%d", i+1, port)
+	}
+	return fmt.Sprintf(`
+node.id=%[4]d
+controller.quorum.voters=%[5]s
+listeners=CLIENTS://127.0.0.1:%[1]d,CONTROLLER://127.0.0.1:%[2]d
+advertised.listeners=CLIENTS://127.0.0.1:%[1]d
+listener.name.clients.plain.sasl.jaas.config=%[3]s
+listener.name.controller.plain.sasl.jaas.config=%[3]s
+log.dirs=data
+`, k.ports[kafkaClients], controllers[k.node], loginModule(k.password), k.node+1, strings.Join(voters, ","))
+}
+
+// kafkaReplicas is the usual replication factor of production clusters.
+const kafkaReplicas = 3
+
+// replication returns the defaults of a cluster, with which topics and groups survive the loss of one node.
+func (k *kafka) replication() string {
+	if len(k.quorum) == 0 {
+		return ""
+	}
+	replicas := min(len(k.quorum), kafkaReplicas)
+	return fmt.Sprintf(`default.replication.factor=%[1]d
+min.insync.replicas=%[2]d
+offsets.topic.replication.factor=%[1]d
+share.coordinator.state.topic.replication.factor=%[1]d
+share.coordinator.state.topic.min.isr=%[2]d
+`, replicas, replicas-1)
+}
+
+// setup makes the folder of the data, which Kafka does not do by itself. The cluster's id has 16 bytes in base64.
+func (k *kafka) setup() (childSpec, bool) {
+	if exists(k.data.path(k.name(), "data", "meta.properties")) {
+		return childSpec{}, false
+	}
+	id := base64.RawURLEncoding.EncodeToString([]byte("spillway" + k.data.id))
+	return k.run(quickCompiler, "kafka.tools.StorageTool", "format", "--cluster-id="+id, "--config=server.properties"), true
+}
+
+// quickCompiler turns off Java's optimizing compiler, which costs more CPU time than it saves in a short life.
+const quickCompiler = "-XX:TieredStopAtLevel=1"
+
+func (k *kafka) spec() childSpec {
+	if len(k.quorum) > 0 { // a cluster on one machine is for failovers, not for speed
+		return k.run(quickCompiler, "kafka.Kafka", "server.properties")
+	}
+	return k.run("kafka.Kafka", "server.properties")
+}
+
+// run starts a program of Kafka's, which logs errors only unless it is told.
+func (k *kafka) run(program ...string) childSpec {
+	return k.runJava("512m", append([]string{"-Dlog4j2.level=INFO"}, program...)...)
+}
+
+func (k *kafka) addresses(a *Addresses) {
+	var own Addresses
+	own.add(Kafka, k.password, k.ports...)
+	if len(k.quorum) > 0 {
+		a.Nodes = append(a.Nodes, Node{Service: k.name(), Name: strconv.Itoa(k.node + 1), Kafka: own.Kafka})
+	}
+	if a.Kafka == "" { // the first that is asked
+		a.Kafka = own.Kafka
+	}
+}
+
+// confirm waits until a node knows all brokers of its cluster. A single server is confirmed by its password.
+func (k *kafka) confirm(ctx context.Context) error {
+	if len(k.quorum) == 0 {
+		return nil
+	}
+	var own Addresses
+	k.addresses(&own)
+	n, err := kafkaBrokers(ctx, own.Kafka)
+	if err == nil && n < len(k.quorum) {
+		err = fmt.Errorf("%w: it knows %d of %d brokers", errNotJoined, n, len(k.quorum))
+	}
+	return err
+}

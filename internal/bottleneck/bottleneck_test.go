@@ -114,6 +114,9 @@ func TestFind(t *testing.T) {
 		"a short wait before slow handlers": {"", []change{func(r *result.Result) {
 			r.Utilization.Handlers, r.Stages.Handler, r.Stages.Prefetch = new(0.9), new(8.0), new(0.5)
 		}}, "none", "", ""},
+		"the round trips of an outbox": {"publish.mode=outbox", []change{relayed(2), func(r *result.Result) {
+			r.Stages.BeforePublish, r.Latency.Acceptance = new(0.15), &result.Latency{Min: 0.1}
+		}}, "none", "", ""},
 		"a few retries with a long delay": {"", []change{func(r *result.Result) {
 			r.Messages.RetriesScheduled, r.Stages.RetryDelay = 30, new(1.0)
 		}}, "none", "", "99 % in retry delays"},

@@ -68,11 +68,15 @@ func (m *run) splitTime() {
 			hidden = max(0, handler-fastestWork(m.r))
 		}
 	}
-	m.work = handler + database - hidden
+	producing := 0.0 // the producer's own transaction and the relay's claim, which even the fastest message took
+	if m.r.Publish.Orders != nil {
+		producing = min(orZero(s.BeforePublish), max(0, known(latency(m.r.Latency.Acceptance).Min-latency(m.r.Latency.Confirm).Min)))
+	}
+	m.work = producing + handler + database - hidden
 
 	inBroker := max(0, orZero(s.Broker)-2*known(latency(m.r.Latency.Confirm).Min)) // without the way there and back
 	blocked := orZero(m.u.BrokerBlocked)
-	m.wait.publish = max(orZero(s.BeforePublish)+inBroker, blocked*blocked*m.seconds/2) // that share of the messages waits for half of the block
+	m.wait.publish = max(orZero(s.BeforePublish)-producing+inBroker, blocked*blocked*m.seconds/2) // that share of the messages waits for half of the block
 	if m.r.Messages.Shed > 0 {
 		m.wait.publish = max(m.wait.publish, minWait)
 	}

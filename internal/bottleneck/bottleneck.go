@@ -70,6 +70,9 @@ func unclear(evidence, advice string) *result.Bottleneck {
 
 // findings applies the rules of each path on which messages waited. unexplained reports that no rule fits where they waited longest.
 func (m *run) findings() (found []*finding, unexplained bool) {
+	if f := metastable(m); f != nil { // few messages finish then, so the stages say little
+		return []*finding{f}, false
+	}
 	consumer := workerRules
 	if m.p.Service.Given() {
 		consumer = serviceRules
@@ -117,14 +120,11 @@ func first(m *run, rules []rule) *finding {
 func merge(found []*finding) *finding {
 	all := *found[0]
 	for _, f := range found[1:] {
-		if slices.Equal(f.names, all.names) {
+		added := slices.DeleteFunc(slices.Clone(f.names), func(name string) bool { return slices.Contains(all.names, name) })
+		if len(added) == 0 && len(f.names) > 0 {
 			continue
 		}
-		for _, name := range f.names {
-			if !slices.Contains(all.names, name) {
-				all.names = append(slices.Clip(all.names), name)
-			}
-		}
+		all.names = slices.Concat(all.names, added)
 		all.unsure, all.byProfile = true, all.byProfile && f.byProfile
 		all.evidence = sentences(all.evidence, f.evidence)
 		all.advice = advice{sentences(all.advice.text, f.advice.text), slices.Concat(all.advice.set, f.advice.set)}

@@ -122,6 +122,20 @@ func TestFind(t *testing.T) {
 		}}, "none", "", "99 % in retry delays"},
 
 		"prefetch": {farBroker, lowPrefetch, "prefetch", "workers.prefetch=3", "Handlers are idle 75 % of the time while 250 messages are ready"},
+		"prefetch, with no poll of the queue answered": {
+			farBroker, append(slices.Clone(lowPrefetch), func(r *result.Result) { r.Utilization.ReadyMean = nil }), "prefetch", "workers.prefetch=3", "250 messages",
+		},
+		"idle handlers are not too few": {"", []change{queued(0.2, 0.32)}, "unclear", "", ""},
+		"lost connections":              {farBroker, append(slices.Clone(lowPrefetch), finding(result.CodeDisconnected)), "unclear prefetch", "workers.prefetch=3", result.CodeDisconnected},
+		"JetStream's limit of unacked messages": {
+			farBroker + " broker=jetstream jetstream.max_ack_pending=1", lowPrefetch, "unclear prefetch", "workers.prefetch=3", "max_ack_pending",
+		},
+		"handlers that sleep until the retry": {"topology.strategy=sleep", []change{queued(1, 0.01), halfFail, func(r *result.Result) {
+			r.Utilization.Retries, r.Stages.RetryDelay = new(0.9), new(2.0)
+		}}, "retries", "topology.strategy=ttl-tiers", "asleep"},
+		"messages that never finished": {"", []change{finding(result.CodeFellBehind), func(r *result.Result) {
+			r.Messages.Offered, r.Messages.QueuedAtEnd, r.Messages.Queues = 2000, 1000, []result.QueueAtEnd{{Name: "tier", Role: result.RoleRetry, Messages: 1000}}
+		}}, "unclear", "", "never finished: 1,000 in tier (retry)"},
 		"idle handlers that no round trip explains": {"", []change{queued(0.03, 0.01)}, "unclear", "", "Nothing that was measured is saturated"},
 		"prefetch hides the backlog from a scaler": {
 			"workers.count=1 workers.concurrency=1 workers.prefetch=250 workers.scale.most=4 workers.scale.depth=50",

@@ -121,7 +121,7 @@ func databaseDistance(m *run) *finding {
 		}
 		return &finding{
 			names: []string{result.BottleneckDatabaseDistance}, advice: a, byProfile: m.delay(profile.TargetDatabase) >= most*trip,
-			evidence: fmt.Sprintf("Handlers are busy %s of the time, mostly with the way to the database: a round trip takes %s, and an attempt of %s makes %s.",
+			evidence: fmt.Sprintf("Handlers are busy %s of the time, mostly with the way to the database: a round trip takes %s, and an attempt of %s makes %s of them.",
 				percent(m.busy()), span(trip), span(m.service), number(trips)),
 		}
 	}

@@ -17,6 +17,15 @@ func (m *run) doubts(f *finding) (doubts []string) {
 	if shortage := m.cpuShortage(); shortage != "" && !f.byProfile {
 		doubts = append(doubts, shortage+", which may be the real cause.")
 	}
+	for _, code := range []string{result.CodeDisconnected, "broker-throttled"} {
+		if _, said := m.r.Said(code); said && !slices.Contains(f.names, result.BottleneckBrokerAlarm) {
+			doubts = append(doubts, "The warning "+code+" may explain the waits.")
+		}
+	}
+	undelivered := len(f.names) == 0 || slices.Contains(f.names, result.BottleneckPrefetch) || slices.Contains(f.names, result.BottleneckBroker)
+	if n := m.p.JetStream.MaxAckPending; n > 0 && undelivered {
+		doubts = append(doubts, fmt.Sprintf("JetStream stops delivering while %d messages are unacked (jetstream.max_ack_pending), which is not measured.", n))
+	}
 	if len(f.names) > 0 {
 		return doubts
 	}

@@ -54,7 +54,7 @@ func confirmWindow(m *run) *finding {
 		a.raise(key, connections, need/float64(window))
 		return m.windowOrBroker(float64(l.ConfirmWindow*connections), &finding{
 			names: []string{result.BottleneckConfirmWindow}, advice: a, byProfile: m.delay(profile.TargetBroker) >= most*m.roundTrip,
-			evidence: fmt.Sprintf("The window of %d unconfirmed messages is %s full, and a confirm takes %s.",
+			evidence: fmt.Sprintf("The confirm window of %d is %s full, and a confirm takes %s.",
 				l.ConfirmWindow, percent(*m.u.ConfirmWindow), span(m.roundTrip)),
 		})
 	}

@@ -44,6 +44,19 @@ func orRetries(resource rule) rule {
 	}
 }
 
+// sleepingRetries: the handlers are full because they sleep through the retry delays.
+func sleepingRetries(m *run) *finding {
+	if m.p.Topology.Strategy == "sleep" && m.busy() >= saturated && value(m.u.Retries) >= most && m.wait.retry >= m.work {
+		a := advice{text: "Fix what fails, or let messages wait for their retry in the broker."}
+		a.put("topology.strategy", "ttl-tiers")
+		return &finding{
+			names: []string{result.BottleneckRetries}, advice: a, byProfile: true,
+			evidence: fmt.Sprintf("Handlers spend %s of their time in failed attempts and asleep until the next%s.", percent(*m.u.Retries), m.whileWaiting()),
+		}
+	}
+	return nil
+}
+
 // retryDelays: so many attempts fail that the delays between them are a large part of the time.
 func retryDelays(m *run) *finding {
 	f := &finding{

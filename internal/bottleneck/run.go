@@ -20,7 +20,8 @@ type run struct {
 	done     float64 // messages that came to an end
 	retried  float64 // share of the attempts that led to another
 	attempts float64
-	behind   bool // the backlog grew, or messages were shed
+	ready    float64 // mean number of messages in the work queue
+	behind   bool    // the backlog grew, or messages were shed
 
 	service   float64 // that an attempt holds its handler
 	roundTrip float64 // to the broker: the median confirm
@@ -44,6 +45,9 @@ func newRun(r *result.Result, p *profile.Profile) *run {
 		m.retried = float64(n.RetriesScheduled) / float64(n.RetriesScheduled+max(1, n.Applied+n.Refused+n.Ignored+n.Settled+n.Parked))
 	}
 	m.attempts = m.done / (1 - m.retried)
+	if m.ready = value(m.u.ReadyMean); m.u.ReadyMean == nil { // polls of a very distant broker time out
+		m.ready = m.done * value(r.Stages.Ready) // Little's law
+	}
 	_, fell := r.Said(result.CodeFellBehind)
 	m.behind = fell || r.Messages.Shed > 0
 	m.service, m.roundTrip = latency(r.Latency.Service).Mean, latency(r.Latency.Confirm).P50
@@ -74,13 +78,14 @@ func (m *run) splitTime() {
 	}
 	m.work = producing + handler + database - hidden
 
-	inBroker := max(0, orZero(s.Broker)-2*known(latency(m.r.Latency.Confirm).Min)) // without the way there and back
+	distance := max(known(latency(m.r.Latency.Confirm).Min), m.delay(profile.TargetBroker))
+	inBroker := max(0, orZero(s.Broker)-2*distance) // without the way there and back
 	blocked := orZero(m.u.BrokerBlocked)
 	m.wait.publish = max(orZero(s.BeforePublish)-producing+inBroker, blocked*blocked*m.seconds/2) // that share of the messages waits for half of the block
 	if m.r.Messages.Shed > 0 {
 		m.wait.publish = max(m.wait.publish, minWait)
 	}
-	ready := max(orZero(s.Ready), known(orZero(m.u.ReadyMean)/max(m.offered, m.done))) // Little's law
+	ready := max(orZero(s.Ready), known(m.ready/max(m.offered, m.done))) // Little's law
 	m.wait.consume = ready + orZero(s.Prefetch) + orZero(s.Admission) + orZero(s.Pool) + hidden
 	m.wait.retry = orZero(s.RetryDelay)
 	if p.Topology.MaxLength > 0 && m.r.Signals.Nacks > 0 { // a full queue hands the consumers' wait back to the publisher

@@ -9,7 +9,7 @@ import (
 )
 
 // serviceRules explain waits in front of a user's service, of which only the outside is seen. The first that applies counts.
-var serviceRules = []rule{metastable, orRetries(serviceRowLock), orRetries(servicePrefetch), orRetries(serviceCapacity)}
+var serviceRules = []rule{orRetries(serviceRowLock), orRetries(servicePrefetch), orRetries(serviceCapacity)}
 
 // serviceRowLock: most of the service's sessions wait for a row.
 func serviceRowLock(m *run) *finding {
@@ -25,11 +25,11 @@ func serviceRowLock(m *run) *finding {
 // servicePrefetch: a prefetch slot spends more time on the way to the broker and back than in the service.
 func servicePrefetch(m *run) *finding {
 	prefetch, inside := m.servicePrefetch(), value(m.r.Stages.Unseen)*(1-m.retried)
-	if prefetch > 0 && m.done > 0 && value(m.u.ReadyMean) >= 1 && m.roundTrip >= inside {
+	if prefetch > 0 && m.done > 0 && m.ready >= 1 && m.roundTrip >= inside {
 		return m.windowOrBroker(m.attempts*m.roundTrip, &finding{
 			names: []string{result.BottleneckPrefetch}, byProfile: m.delay(profile.TargetBroker) >= most*m.roundTrip,
 			evidence: fmt.Sprintf("The service's prefetch is %d while %s messages are ready. It acks a message after %s, and a round trip to the broker takes %s.",
-				prefetch, number(math.Round(*m.u.ReadyMean)), span(inside), span(m.roundTrip)),
+				prefetch, number(math.Round(m.ready)), span(inside), span(m.roundTrip)),
 			advice: advice{text: fmt.Sprintf("Try a prefetch of %.0f in the service.", math.Ceil(float64(prefetch)*m.target()/m.done))},
 		})
 	}

@@ -30,7 +30,11 @@ func Waits(r *result.Result) string {
 			parts = append(parts, percent(share)+" "+place(r, s))
 		}
 	}
-	return fmt.Sprintf("of a mean %s, messages spent %s", span(total), strings.Join(parts, " and "))
+	text := fmt.Sprintf("of a mean %s, messages spent %s", span(total), strings.Join(parts, " and "))
+	if m := &r.Messages; m.WhereQueued() != "" && float64(m.QueuedAtEnd) >= material*float64(m.Offered) {
+		text += ", not counting those that never finished: " + m.WhereQueued()
+	}
+	return text
 }
 
 func place(r *result.Result, s result.Stage) string {

@@ -10,7 +10,6 @@ import (
 
 // workerRules explain waits between the queue and the commit of the built-in workers. The first that applies counts.
 var workerRules = []rule{
-	metastable,
 	orRetries(rateLimit),
 	orRetries(rowLock),
 	orRetries(databaseServer),
@@ -18,6 +17,7 @@ var workerRules = []rule{
 	orRetries(serviceSlots),
 	breaker,
 	shards,
+	sleepingRetries,
 	orRetries(prefetchTooLow),
 	prefetchHidesBacklog,
 	orRetries(databaseDistance),
@@ -87,11 +87,11 @@ func prefetchTooLow(m *run) *finding {
 	cycle := slots / m.attempts // Little's law: from one delivery of a prefetch slot to its next
 	away := cycle - m.service - (orZero(s.Prefetch)+orZero(s.Admission))*(1-m.retried)
 	expected := latency(m.r.Latency.Confirm).Mean + w.AckInterval.Seconds()
-	if w.Ack != profile.AckAuto && m.busy() < saturated && value(m.u.ReadyMean) >= 1 && away >= material*cycle && away <= 2*expected {
+	if w.Ack != profile.AckAuto && m.busy() < saturated && m.ready >= 1 && away >= material*cycle && away <= 2*expected {
 		f := &finding{
 			names: []string{result.BottleneckPrefetch}, advice: m.sizeWith(m.service, away), byProfile: m.delay(profile.TargetBroker) >= most*away,
 			evidence: fmt.Sprintf("Handlers are idle %s of the time while %s messages are ready: the prefetch is %d, and the next delivery comes %s after a handler is done.",
-				percent(1-m.busy()), number(math.Round(*m.u.ReadyMean)), w.Prefetch, span(away)),
+				percent(1-m.busy()), number(math.Round(m.ready)), w.Prefetch, span(away)),
 		}
 		return m.windowOrBroker(m.attempts*away, f)
 	}
@@ -101,7 +101,7 @@ func prefetchTooLow(m *run) *finding {
 // prefetchHidesBacklog: a scaler counts ready messages, and those in prefetch buffers are not ready.
 func prefetchHidesBacklog(m *run) *finding {
 	w := &m.p.Workers
-	ready, buffered := orZero(m.u.ReadyMean), m.attempts*orZero(m.r.Stages.Prefetch)
+	ready, buffered := known(m.ready), m.attempts*orZero(m.r.Stages.Prefetch)
 	enough := 2 * w.Concurrency // one message in work and one at hand for each handler
 	if float64(w.Scale.Max) > m.workers() && m.handlersFull() && w.Prefetch > enough && buffered >= ready {
 		a := m.lowerPrefetch(enough)
@@ -166,14 +166,15 @@ func concurrency(m *run) *finding {
 	return f
 }
 
-// handlersFull reports whether there are too few handlers. The second test, the utilization law, also holds while slow handlers still fill up.
+// handlersFull reports whether there are too few handlers. Slow ones take much of a load to fill up, which lowers their mean
+// utilization; for them the utilization law decides.
 func (m *run) handlersFull() bool {
-	return m.busy() >= saturated || !m.p.Load.Closed() && m.offered*m.service/(1-m.retried) >= m.handlers()
+	return m.busy() >= saturated || m.service >= material*m.seconds && m.offered*m.service/(1-m.retried) >= m.handlers()
 }
 
 // whileWaiting returns a clause with the number of messages that wait for a handler, or "".
 func (m *run) whileWaiting() string {
-	if n := math.Round(orZero(m.u.ReadyMean) + m.attempts*orZero(m.r.Stages.Prefetch)); n >= 2 {
+	if n := math.Round(known(m.ready) + m.attempts*orZero(m.r.Stages.Prefetch)); n >= 2 {
 		return " while " + number(n) + " messages wait"
 	}
 	return ""

@@ -64,7 +64,7 @@ func TestAdapt(t *testing.T) {
 	}{
 		"delays are rounded up": {profile: "outage", want: []string{"topology.jitter=false", "topology.tiers=[1s, 2s, 6s], topology.time_scale=1"}},
 		"a sweep is rounded, too": {profile: "tune-retry-tiers",
-			want: []string{"topology.jitter=false", "topology.tiers=[1s]", `sweep.vary.0.values=["[1s]", "[1s, 3s]", "[1s, 2s, 3s]"]`}},
+			want: []string{"topology.jitter=false", "topology.tiers=[1s], topology.time_scale=1", `sweep.vary.0.values=["[1s]", "[1s, 3s]", "[1s, 2s, 3s]"]`}},
 		"nothing to adapt": {profile: "steady"},
 		"an outage outlasts the retries": {profile: "drills/db-outage-long",
 			want: []string{"topology.tiers=[1s, 2s, 3s], topology.time_scale=1", "faults.0.for=17s, load.duration=23s"}},

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"runtime"
+	"slices"
 	"strconv"
 	"time"
 
@@ -32,8 +33,8 @@ type instanceFlags struct {
 }
 
 func (f *instanceFlags) register(flags *pflag.FlagSet) {
-	flags.IntVar(&f.load, "load-instances", 0, "so many other instances publish, see \"spillway join\"; 0: this one does")
-	flags.IntVar(&f.work, "work-instances", 0, "so many other instances have the workers; 0: this one has")
+	flags.IntVar(&f.load, "load-instances", 0, "number of other instances that publish, see \"spillway join\"; 0: this one does")
+	flags.IntVar(&f.work, "work-instances", 0, "number of other instances that run the workers; 0: this one does")
 	flags.StringVar(&f.listen, "listen", "127.0.0.1:"+joinPort, "where this one waits for them; all know the secret in $"+tokenVariable)
 	durationVar(flags, &f.patience, "join-timeout", joinTimeout, "how long it waits until all are there")
 }
@@ -88,17 +89,40 @@ func (f *instanceFlags) sets(p *profile.Profile) (sets []profile.Set) {
 	return sets
 }
 
+// shareRuns has all runs of a runner use the same instances, and releases them when the runner is closed.
+func (b *runner) shareRuns(c instances.Config) {
+	c.Series = &instances.Series{}
+	b.instances = c
+	b.release = append(b.release, func() error {
+		c.Series.Close()
+		return nil
+	})
+}
+
 // forInstances returns a profile as it is run by several instances, and refuses one that cannot be.
 func (a *app) forInstances(source profile.Source, o overrides, p *profile.Profile, f *runFlags) (*profile.Profile, error) {
 	if !f.instances.any() {
 		return p, nil
 	}
-	o.flags = append(o.flags, f.instances.sets(p)...)
-	p, err := a.profileToRun(source, o, instances.Check(f.instances.load, f.instances.work))
+	return a.shareProfile(source, o, p, &f.instances)
+}
+
+// profileForSeries is profileToRun for a command whose runs may use instances. o.servers must be set.
+func (a *app) profileForSeries(source profile.Source, o overrides, f *instanceFlags) (*profile.Profile, error) {
+	p, err := a.profileToRun(source, o)
+	if err != nil || !f.any() {
+		return p, err
+	}
+	return a.shareProfile(source, o, p, f)
+}
+
+func (a *app) shareProfile(source profile.Source, o overrides, p *profile.Profile, f *instanceFlags) (*profile.Profile, error) {
+	o.flags = slices.Concat(o.flags, f.sets(p))
+	p, err := a.profileToRun(source, o, instances.Check(f.load, f.work))
 	if err != nil {
 		return nil, usageError(fmt.Errorf("the profile does not fit a run of several instances: %w", err))
 	}
-	servers, err := a.forBroker(f.servers, p.Broker)
+	servers, err := a.forBroker(*o.servers, p.Broker)
 	if err == nil && (len(servers.uris) == 0 || p.NeedsDatabase() && servers.postgres == "") {
 		err = usageError(errServersOfOne)
 	}

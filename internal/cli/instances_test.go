@@ -28,9 +28,13 @@ func TestMistakesWithInstancesEndInOneSentence(t *testing.T) {
 		"servers for one instance":                         {good, lead, result.ExitUsage, "other instances need the addresses of broker and database"},
 		"a profile for one instance": {good, append(append(lead, servers...), "--set", "publish.mode=outbox"), result.ExitUsage,
 			"publish.mode: outbox writes to the database from one process"},
-		"no role":                  {good, []string{"join", "a"}, result.ExitUsage, `--role "": want load or work`},
-		"a name that is none":      {good, []string{"join", "a", "--role", "work", "--name", "a b"}, result.ExitUsage, "want a name of letters"},
-		"a lead that is not there": {good, []string{"join", closed(t), "--role", "load", "--join-timeout", "10ms"}, result.ExitEnvironment, "there is no lead at 127.0.0.1:"},
+		"a search without a token": {"", []string{"search", "steady", "--work-instances", "1"}, result.ExitUsage, "$SPILLWAY_TOKEN, which all instances"},
+		"a sweep with a cell for one instance": {good, append([]string{"sweep", "steady", "--load-instances", "1", "--vary", "publish.mode=direct,outbox"}, servers...), result.ExitUsage,
+			"publish.mode: outbox writes to the database from one process"},
+		"a sweep of the work instances": {good, []string{"sweep", "steady", "--work-instances", "2", "--vary", "workers.processes=1,2"}, result.ExitUsage, "workers.processes cannot vary"},
+		"no role":                       {good, []string{"join", "a"}, result.ExitUsage, `--role "": want load or work`},
+		"a name that is none":           {good, []string{"join", "a", "--role", "work", "--name", "a b"}, result.ExitUsage, "want a name of letters"},
+		"a lead that is not there":      {good, []string{"join", closed(t), "--role", "load", "--join-timeout", "10ms"}, result.ExitEnvironment, "there is no lead at 127.0.0.1:"},
 	} {
 		err := callIn(t, map[string]string{tokenVariable: row.token}, row.args...)
 		if exitCode(err) != row.code || !strings.Contains(err.Error(), row.want) {

@@ -28,14 +28,14 @@ func (a *app) newJoin() *cobra.Command {
 		Short: "Publish or work for a run that another machine leads",
 		Long: `Publish or work for a run that another machine leads.
 
-LEAD is host:port of "spillway run --load-instances N --work-instances M --listen ...". This instance calls until the lead is
-there, does its share, and ends with the run. The result is with the lead.
+LEAD is host:port of "spillway run --load-instances N --work-instances M --listen ...", or of a search or sweep with these flags.
+This instance calls until the lead is there, does its share of each run, and ends after the last. The results are with the lead.
 
 Both need the same secret of 32 characters or more in $SPILLWAY_TOKEN, and the same build of spillway. This instance has its own
 addresses of broker and database, and its own --allow-host, which also applies to effect.url. It checks its servers before the load,
 and runs no command that the lead sends.
 
-Exit codes: 0 the run is over, whatever its verdict, 2 usage, 6 no lead, refused, or the lead is gone, 130 interrupted.`,
+Exit codes: 0 the last run is over, whatever its verdict, 2 usage, 6 no lead, refused, or the lead is gone, 130 interrupted.`,
 		Example: `  spillway join lead.test:7070 --role load --uri amqp://user@broker.test:5672/ --allow-host broker.test`,
 		Args:    cobra.ExactArgs(1),
 		RunE:    func(cmd *cobra.Command, args []string) error { return a.join(cmd.Context(), args[0], &f) },

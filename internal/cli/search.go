@@ -31,6 +31,8 @@ type searchFlags struct {
 	out     string
 	json    bool
 	quiet   bool
+
+	instances instanceFlags
 }
 
 // Values of --for.
@@ -79,6 +81,7 @@ Exit codes: 0 found, 2 usage or profile, 3 no tested value holds, 4 a guarantee 
 	flags.BoolVar(&f.json, "json", false, "print JSON")
 	flags.BoolVar(&f.quiet, "quiet", false, "no progress, only the answer")
 	addSetFlag(cmd, &f.sets)
+	f.instances.register(flags)
 	f.export.register(flags)
 	f.servers.register(flags, a.getenv)
 	return cmd
@@ -104,7 +107,7 @@ func (f *searchFlags) check(flags *pflag.FlagSet) error {
 }
 
 func (a *app) search(cmd *cobra.Command, arg string, f *searchFlags) error {
-	if err := f.check(cmd.Flags()); err != nil {
+	if err := cmp.Or(f.check(cmd.Flags()), f.instances.check(a.getenv)); err != nil {
 		return err
 	}
 	slos, err := parseSLOs(f.slos)
@@ -135,6 +138,7 @@ func (a *app) search(cmd *cobra.Command, arg string, f *searchFlags) error {
 	if err != nil {
 		return err
 	}
+	b.shareRuns(f.instances.config(a.getenv))
 	s.Run, s.Progress, s.Say = b.runProbe, b.panel.progress, b.panel.say
 	verdict := seriesError(cmd.Context(), searchError(s.Go(cmd.Context())), s.Dir)
 	next := afterSearch(s, newRerun(arg, cmd.Flags(), first), f, verdict == nil)
@@ -193,7 +197,7 @@ func (a *app) searches(f *searchFlags, source profile.Source) ([]*search.Search,
 
 // searched returns what a search varies: without thresholds, since what has to hold is asked for here.
 func (a *app) searched(f *searchFlags, source profile.Source, sets ...profile.Set) (*profile.Profile, error) {
-	p, err := a.profileToRun(source, overrides{servers: &f.servers, sets: f.sets, flags: sets})
+	p, err := a.profileForSeries(source, overrides{servers: &f.servers, sets: f.sets, flags: sets}, &f.instances)
 	if err != nil {
 		return nil, err
 	}

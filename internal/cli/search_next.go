@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -53,7 +54,16 @@ func newRerun(arg string, flags *pflag.FlagSet, profiles ...*profile.Profile) re
 	return r
 }
 
+// flowEntry is an entry of a YAML flow mapping, as in --set 'service.env={PASSWORD: x}'.
+var flowEntry = regexp.MustCompile(`([\w.-]+)("?:\s*)("[^"]*"|'[^']*'|[^,{}\[\]]+)`)
+
 func maskFlag(name, value string) string {
+	if strings.Contains(value, "={") || strings.Contains(value, "=[{") {
+		value = flowEntry.ReplaceAllStringFunc(value, func(entry string) string {
+			parts := flowEntry.FindStringSubmatch(entry)
+			return parts[1] + parts[2] + secret.Mask(parts[1], parts[3])
+		})
+	}
 	if key, setting, ok := strings.Cut(value, "="); ok && (name == "set" || name == "vary") {
 		value = key + "=" + profile.RedactedAxes([]profile.Axis{{Key: key, Values: []string{setting}}})[0].Values[0]
 	}
@@ -165,7 +175,7 @@ func higherLimit(one *search.Search, r rerun, f *searchFlags) []search.Next {
 		why, r = "Test longer outages", r.with("longest", (2*f.longest).String())
 	case unbounded:
 		why, r = "Test higher rates", r.set("load.rate="+plainNumber(one.Within(2*low)))
-	case b.Named() && len(b.Set) > 0:
+	case b != nil && len(b.Set) > 0:
 		if why, r = "Search again with the advised setting", r.set(b.Set...); f.asked == forRate {
 			r = r.set("load.rate=" + plainNumber(high))
 		}

@@ -20,7 +20,7 @@ func TestRerunQuotesAndMasks(t *testing.T) {
 	cmd := a.newSearch()
 	must.Do(t, cmd.ParseFlags([]string{
 		"--slo", "messages.parked<1", "--set", "description=it's $HOME", "--set", "workers.count=2", "--rates", "20,30.5", "--prefer-env-login",
-		"--uri", "amqp://app:correct-horse@broker.test/", "--set", "service.env={DB_PASSWORD: battery-staple}", "-o", "out", "--json", "--label", "a=b",
+		"--uri", "amqp://app:correct-horse@broker.test/", "--set", "service.env={DB_PASSWORD: battery-staple, API_TOKEN: hunter}", "-o", "out", "--json", "--label", "a=b",
 	}))
 	must.Do(t, a.applyEnvironment(cmd))
 	p := &profile.Profile{}
@@ -34,7 +34,7 @@ func TestRerunQuotesAndMasks(t *testing.T) {
 			t.Errorf("%s\nlacks %q", got, want)
 		}
 	}
-	for _, unwanted := range []string{"correct-horse", "battery-staple", "workers.count=2", "--out", "--json", "--label", "--fault"} {
+	for _, unwanted := range []string{"correct-horse", "battery-staple", "hunter", "workers.count=2", "--out", "--json", "--label", "--fault"} {
 		if strings.Contains(got, unwanted) {
 			t.Errorf("%s\nhas %q", got, unwanted)
 		}

@@ -36,6 +36,8 @@ type sweepFlags struct {
 	out     string
 	json    bool
 	quiet   bool
+
+	instances instanceFlags
 }
 
 // finalSpare is how many pairs a final has beyond the least that can decide: with these alone, one that a neighbour spoils would leave it open.
@@ -81,12 +83,16 @@ measured, 6 environment, 130 interrupted.`,
 	flags.BoolVar(&f.json, "json", false, "print JSON")
 	flags.BoolVar(&f.quiet, "quiet", false, "no progress, only the answer")
 	addSetFlag(cmd, &f.sets)
+	f.instances.register(flags)
 	f.export.register(flags)
 	f.servers.register(flags, a.getenv)
 	return cmd
 }
 
 func (a *app) sweep(cmd *cobra.Command, arg string, f *sweepFlags) error {
+	if err := f.instances.check(a.getenv); err != nil {
+		return err
+	}
 	s, err := a.planSweep(cmd, arg, f)
 	if err != nil {
 		return err
@@ -99,6 +105,7 @@ func (a *app) sweep(cmd *cobra.Command, arg string, f *sweepFlags) error {
 	if err != nil {
 		return err
 	}
+	b.shareRuns(f.instances.config(a.getenv))
 	r, err := b.runSweep(cmd.Context(), s)
 	if err = errors.Join(seriesError(cmd.Context(), err, s.Dir), b.close()); err != nil {
 		return err
@@ -140,6 +147,9 @@ func (a *app) planSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*sweep.S
 	if len(s.Axes) == 0 {
 		return nil, usageError(errNothingToVary)
 	}
+	if f.instances.work > 0 && slices.ContainsFunc(s.Axes, func(a profile.Axis) bool { return a.Key == "workers.processes" }) {
+		return nil, usageError(fmt.Errorf("%w: workers.processes cannot vary, since it is the number of --work-instances; make a sweep for each", errFlag))
+	}
 	if s.Cells, err = sweep.Cells(s.Axes, f.sample, f.seed); err != nil {
 		return nil, usageError(err)
 	}
@@ -149,7 +159,7 @@ func (a *app) planSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*sweep.S
 // addCellProfiles gives a series the profile of each cell, and checks it.
 func (a *app) addCellProfiles(s *sweep.Series, source profile.Source, f *sweepFlags, axes []profile.Set) error {
 	for _, c := range s.Cells {
-		p, err := a.profileToRun(source, overrides{servers: &f.servers, sets: f.sets, flags: slices.Concat(axes, c.Sets(s.Axes))})
+		p, err := a.profileForSeries(source, overrides{servers: &f.servers, sets: f.sets, flags: slices.Concat(axes, c.Sets(s.Axes))}, &f.instances)
 		if err != nil {
 			return usageError(fmt.Errorf("no run was made, since one combination cannot be run, %s: %w", c.Name(s.Axes), err))
 		}

@@ -43,8 +43,20 @@ var (
 	ErrLost    = errors.New("the lead is gone")
 )
 
-// Join calls the lead, does a share of its run, and returns when that is over.
+// errAgain ends a run after which the lead has another.
+var errAgain = errors.New("another run follows")
+
+// Join calls the lead, does a share of each of its runs, and returns when the last is over.
 func Join(ctx context.Context, o Options) error {
+	for {
+		if err := joinRun(ctx, o); !errors.Is(err, errAgain) {
+			return err
+		}
+		o.Patience = silence // the lead listens already
+	}
+}
+
+func joinRun(ctx context.Context, o Options) error {
 	settings, err := secure(o.Token)
 	if err != nil {
 		return err

@@ -7,6 +7,8 @@
 // Instances call the lead, by TLS. Both ends make the same key of a secret and trust that alone. An instance has its own addresses and logins of the
 // servers; none travels. It measures by how much its clock differs from the lead's, and tells all times by that.
 //
+// A Series lets the same instances serve one run after another.
+//
 // A side that says nothing for silence is gone. An instance that is lost makes the run invalid, since nobody can take its place in time: what it
 // would have sent meanwhile would be late. Without its lead an instance stops in order.
 package instances

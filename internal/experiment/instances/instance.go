@@ -74,8 +74,10 @@ func (i *instance) serve(ctx context.Context) error {
 		}
 		switch {
 		case o.End:
-			i.Say("the run is over")
+			i.Say("the run is over, and no other follows")
 			return nil
+		case o.Again:
+			return errAgain
 		case o.Refused != "":
 			return fmt.Errorf("%w: %s", ErrRefused, o.Refused)
 		}
@@ -91,6 +93,15 @@ func (i *instance) rest() {
 	if i.share != nil {
 		<-i.over
 	}
+}
+
+// pause ends the share, and keeps the connection for the lead's next order.
+func (i *instance) pause() {
+	i.giveUp()
+	i.rest()
+	i.share = nil
+	i.Say("the run is over; waiting for the next one")
+	_ = i.tell(report{Idle: true}) // as in serve
 }
 
 // finishAlone ends the share in order, since nobody is there any more to say when.
@@ -116,6 +127,8 @@ func (i *instance) obey(ctx context.Context, o *order) error {
 	switch {
 	case o.Late:
 		i.Say("the run has begun without this instance, which now waits for its end")
+	case o.Pause:
+		i.pause()
 	case o.Task != nil:
 		return i.prepare(o.Task)
 	case o.Verify != nil:

@@ -26,6 +26,7 @@ type Config struct {
 	Patience   time.Duration // until all have come
 	Clock      *event.Clock  // of the run
 	Say        func(format string, args ...any)
+	Series     *Series // keeps the instances for further runs; nil lets them go after this one
 }
 
 // Lead is the instance that leads, as a part of its run: Gather brings the others together, Publishers and Workers are what they do.
@@ -70,9 +71,15 @@ func Listen(ctx context.Context, c Config) (*Lead, error) {
 	if err != nil {
 		return nil, err
 	}
+	if c.Series != nil {
+		c.Listen = cmp.Or(c.Series.addr, c.Listen)
+	}
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", c.Listen)
 	if err != nil {
 		return nil, fmt.Errorf("wait for instances: %w", err)
+	}
+	if c.Series != nil {
+		c.Series.addr = listener.Addr().String()
 	}
 	return newLead(c, settings, listener), nil
 }
@@ -91,6 +98,16 @@ var (
 func (l *Lead) Gather(ctx context.Context, t Task) error {
 	l.task = &t
 	go l.accept()
+	if !l.cfg.Series.recall() {
+		return l.gather(ctx)
+	}
+	// An instance that is on its way from the previous run has to arrive, or it would never hear of an interrupt.
+	patient, cancel := withGrace(ctx)
+	defer cancel()
+	return cmp.Or(l.gather(patient), context.Cause(ctx))
+}
+
+func (l *Lead) gather(ctx context.Context) error {
 	l.cfg.Say("waiting at %v for %s, which `spillway join` starts", l.listener.Addr(), l.wanted())
 	ctx, cancel := context.WithTimeoutCause(ctx, l.cfg.Patience, ErrMissing)
 	defer cancel()
@@ -178,17 +195,10 @@ func (l *Lead) Close() {
 		return
 	}
 	_ = l.listener.Close() // nobody is wanted any more
-	for _, m := range all {
-		m.tell(order{End: true})
+	if l.cfg.Series == nil {
+		dismiss(all, order{End: true})
+		return
 	}
-	timer := time.NewTimer(closeTimeout)
-	defer timer.Stop()
-	for _, m := range all {
-		select {
-		case <-m.over: // it has left
-		case <-timer.C:
-			timer.Reset(0) // for the others
-			m.link.abort()
-		}
-	}
+	dismiss(all, order{Pause: true})
+	l.cfg.Series.idle = all
 }

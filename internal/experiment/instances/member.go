@@ -17,7 +17,7 @@ type member struct {
 	orders chan order
 	over   chan struct{} // closed when the link has ended
 
-	verified, inTime, walked, done chan struct{} // closed when it has said so
+	verified, inTime, walked, done, idle chan struct{} // closed when it has said so
 
 	mu      sync.Mutex   // guards all below
 	ready   bool         // for its start
@@ -60,7 +60,7 @@ const orderRoom = 256
 func newMember(h hello, k *link) *member {
 	return &member{
 		hello: h, link: k, orders: make(chan order, orderRoom), over: make(chan struct{}),
-		verified: make(chan struct{}), inTime: make(chan struct{}), walked: make(chan struct{}), done: make(chan struct{}),
+		verified: make(chan struct{}), inTime: make(chan struct{}), walked: make(chan struct{}), done: make(chan struct{}), idle: make(chan struct{}),
 	}
 }
 
@@ -118,6 +118,10 @@ func (m *member) listen(now func() time.Duration, changed func()) error {
 		}
 		if err := m.hear(&r, now); err != nil {
 			return err
+		}
+		if r.Idle && !isClosed(m.idle) {
+			m.letGo(now())
+			close(m.idle)
 		}
 		if r.Ready || r.Failed != "" {
 			changed()

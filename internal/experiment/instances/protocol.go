@@ -60,6 +60,8 @@ type order struct {
 	Heal    bool            // back to them
 	Measure time.Duration   // an end of the measured load; 0 is none
 	End     bool            // the run is over, or will not be
+	Pause   bool            // the same, and further runs may follow: stay connected
+	Again   bool            // after Pause: join the next run
 }
 
 // report is a word of an instance. The zero value says that it is there.
@@ -73,6 +75,7 @@ type report struct {
 	InTime   bool     // it goes by the run's clock
 	Walked   bool     // no more arrivals come
 	Done     *outcome // its share is done, and no event follows
+	Idle     bool     // after Pause: its share has ended
 }
 
 // status is how an instance fares just now.

@@ -1,0 +1,59 @@
+//go:build linux
+
+package e2e
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"spillway/internal/must"
+	"spillway/internal/result"
+)
+
+// endWithSeries fails unless every member exits with 0 after so many runs.
+func (x *several) endWithSeries(runs int) {
+	x.t.Helper()
+	for _, m := range x.members {
+		if end := m.wait(); end.code != 0 || strings.Count(end.stderr, "joined ") < runs {
+			x.t.Errorf("an instance ended with exit %d, want 0 after %d runs:\n%s", end.code, runs, end.said())
+		}
+	}
+}
+
+func TestSweepUsesInstances(t *testing.T) {
+	t.Parallel()
+	long(t)
+	x := startSeveral(t, sharedServers(t), 1, 1, slices.Concat([]string{"sweep", "steady", "--vary", "workers.prefetch=64,128", "--repeat", "1", "--pairs", "1"},
+		set("thresholds=[]", "load.rate=200", "load.duration=750ms", "load.warmup=0s"), fewQueues, busy)...)
+	if end := x.lead.wait(); end.code != result.ExitInvalid || !strings.Contains(end.stdout, "--pairs 8") {
+		t.Errorf("exit %d, want an undecided sweep that asks for more pairs:\n%s", end.code, end.said())
+	}
+	x.endWithSeries(4)
+	cells, final := must.Get(filepath.Glob(filepath.Join(x.dir, "cells", "*", "01")))(t), must.Get(filepath.Glob(filepath.Join(x.dir, "final", "*", "?", "01")))(t)
+	if len(cells) != 2 || len(final) != 2 {
+		t.Fatalf("runs %v and %v, want two of each", cells, final)
+	}
+	for _, dir := range append(cells, final...) {
+		if r := must.Get(result.Read(dir))(t); len(r.Run.Instances) != 2 || r.Messages.Applied != 150 {
+			t.Errorf("%s: %d messages applied by %+v, want 150 by two instances", dir, r.Messages.Applied, r.Run.Instances)
+		}
+	}
+}
+
+func TestInterruptedSearchReleasesInstances(t *testing.T) {
+	t.Parallel()
+	long(t)
+	x := startSeveral(t, sharedServers(t), 1, 1, slices.Concat([]string{"search", "steady"}, set("load.rate=40", "load.duration=9s", "load.warmup=0s"), fewQueues, busy)...)
+	x.lead.awaitOutput("run 2 of about ")
+	x.lead.signal(syscall.SIGINT)
+	if end := x.lead.wait(); end.code != result.ExitInterrupted || !strings.Contains(end.stdout, "Based on 1 run") || !strings.Contains(end.stdout, "--work-instances 1") {
+		t.Errorf("exit %d, want 130, the answer so far, and the command that continues:\n%s", end.code, end.said())
+	}
+	x.endWithSeries(1)
+	if r := must.Get(result.Read(filepath.Join(x.dir, "40", "01")))(t); len(r.Run.Instances) != 2 {
+		t.Errorf("instances %+v, want two", r.Run.Instances)
+	}
+}

@@ -140,6 +140,9 @@ func printNextCommand(w io.Writer, why, command string) {
 // afterSearch returns the commands that follow a search. One that was cut short is continued.
 func afterSearch(s *search.Series, r rerun, f *searchFlags, complete bool) []search.Next {
 	one := s.Searches[len(s.Searches)-1]
+	if s.BrokenDir != "" {
+		return []search.Next{{Why: "Look at the run that broke a guarantee", Command: shellCommand("report", s.BrokenDir)}}
+	}
 	if !complete || len(one.Probes) == 0 {
 		return []search.Next{{Why: "Continue the search", Command: r.with("out", s.Dir).command("search")}}
 	}

@@ -27,6 +27,8 @@ type Series struct {
 	Progress func(step string, done, total int, left time.Duration)
 	Say      func(format string, args ...any)
 
+	BrokenDir string // of the run that broke a guarantee; set by Go
+
 	runs     int           // so far
 	overhead time.Duration // of these runs, beyond their load
 }
@@ -107,7 +109,8 @@ func (s *Series) probe(ctx context.Context, one *Search, at float64) error {
 		return err
 	}
 	if r.BrokeGuarantee() {
-		return fmt.Errorf("at %s %w: see %s", one.Value(at), ErrBroken, filepath.Join(s.Dir, dir))
+		s.BrokenDir = filepath.Join(s.Dir, dir)
+		return fmt.Errorf("at %s %w: see %s", one.Value(at), ErrBroken, s.BrokenDir)
 	}
 	s.runs++
 	s.overhead += max(0, r.Run.FinishedAt.Sub(r.Run.StartedAt)-lengthOf(one.Try(at)))

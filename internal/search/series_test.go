@@ -123,8 +123,8 @@ func TestBrokenGuaranteeEndsASearch(t *testing.T) {
 	s := search.Series{Searches: rates(), Run: func(context.Context, search.Job) (*result.Result, *result.Series, error) {
 		return &result.Result{Verdict: result.Fail, Run: result.Run{ExitCode: result.ExitBroken}}, nil, nil
 	}}
-	if err := s.Go(t.Context()); !errors.Is(err, search.ErrBroken) || !s.Found() {
-		t.Errorf("Go = %v, found %t; want ErrBroken, and the earlier probes kept", err, s.Found())
+	if err := s.Go(t.Context()); !errors.Is(err, search.ErrBroken) || !s.Found() || s.BrokenDir != "1780/02" {
+		t.Errorf("Go = %v in %q, found %t; want ErrBroken, and the earlier probes kept", err, s.BrokenDir, s.Found())
 	}
 }
 

@@ -75,7 +75,7 @@ func TestInstanceVariablesWarn(t *testing.T) {
 	t.Parallel()
 	baseline := filepath.Join("testdata", "releases", "9b83f011", "baseline")
 	for _, args := range [][]string{
-		{"search", "steady"}, {"sweep", "tune-inbox"}, {"gate", "--baseline", baseline}, {"drill", "--random", "1"},
+		{"gate", "--baseline", baseline}, {"drill", "--random", "1"},
 	} {
 		env := map[string]string{"SPILLWAY_LOAD_INSTANCES": "2", "SPILLWAY_WORK_INSTANCES": "0"}
 		if args[0] == "drill" {

@@ -79,6 +79,9 @@ func (s *Search) details() []string {
 	if low == 0 && !s.Own(high) {
 		lines = append(lines, fmt.Sprintf("At %s: %s.", s.Value(high), s.because(high)))
 	}
+	if i := slices.IndexFunc(s.Probes, func(p Probe) bool { return p.At == high && !p.Holds && !p.Own && p.Strain != "" }); i >= 0 {
+		lines = append(lines, fmt.Sprintf("spillway was short of CPU at %s (%s), so the system's limit may be higher.", s.Value(high), s.Probes[i].Strain))
+	}
 	q, ok := s.Goal.(Rate)
 	if !ok {
 		return lines

@@ -108,6 +108,10 @@ func (q Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshold
 	if p.Behind {
 		p.fail("%s grows by %.2f s per second", trend.what, trend.Mid)
 	}
+	if p.Behind && trend.what == confirmWait && p.Strain != "" {
+		p.Own, p.Behind = true, false
+		p.Because = fmt.Sprintf("spillway's own limit: it was short of CPU (%s), and published too slowly", p.Strain)
+	}
 	if message, said := r.Said(result.CodeExpectation); said {
 		p.fail("%s", message)
 	}
@@ -121,7 +125,11 @@ func (q Rate) Hopeless(s *result.Series, at float64) bool {
 	return seconds >= minSeconds && trend.Low > clearly
 }
 
-const queueWait = "consumers fall behind: queue wait"
+// Values of trend.what.
+const (
+	queueWait   = "consumers fall behind: queue wait"
+	confirmWait = "publishers fall behind: confirm wait"
+)
 
 // trend is by how much longer messages wait for something each second.
 type trend struct {
@@ -159,7 +167,7 @@ func (q Rate) forHandler(s *result.Series, rate float64) trend {
 // forBroker goes by how many messages are due and not confirmed: when publishing is too slow, the work queue stays empty.
 func forBroker(s *result.Series, rate float64) trend {
 	times, waiting := loaded(s, "in_flight", 0)
-	return trend{slower(times, waiting, rate), "publishers fall behind: confirm wait"}
+	return trend{slower(times, waiting, rate), confirmWait}
 }
 
 // slower returns by how much longer messages wait each second when so many of them do; NaN if that is known for too short a time.

@@ -51,6 +51,7 @@ type Probe struct {
 	Rest    *float64 // of an outage: seconds from the end of the load until the backlog would be gone; nil when it is, or grows
 	Growth  float64  // of a rate: seconds by which messages waited longer each second
 	Back    *float64 // of an outage: seconds from its end to the recovery; nil when that was not seen
+	Strain  string   // code of a finding that spillway was short of CPU in a run that counts all the same; "" for none
 	Behind  bool     // of a rate: the backlog grew
 
 	Dir           string   // of the run, relative to that of the series
@@ -244,6 +245,9 @@ func meets(r *result.Result, slos []profile.Threshold, at float64) (Probe, error
 		return p, fmt.Errorf("run %s %w: %s", r.Run.ID, ErrUndecided, cmp.Or(r.FirstError(), "its measurement is invalid"))
 	}
 	p.Goodput, p.Bottleneck = cmp.Or(r.Rates.Settled, r.Rates.Applied), r.Bottleneck
+	if i := slices.IndexFunc(r.Findings, result.Finding.OwnLimit); i >= 0 { // expect.busy_machine makes it a warning
+		p.Strain = r.Findings[i].Code
+	}
 	if l := r.Latency.Sojourn; l != nil {
 		p.P50, p.P95, p.P99 = result.Number(l.P50), result.Number(l.P95), result.Number(l.P99)
 	}

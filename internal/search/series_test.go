@@ -144,3 +144,25 @@ func TestDocsShowRecordedAnswer(t *testing.T) {
 		}
 	}
 }
+
+// TestBusyMachineIsNotTheSystemsLimit has runs that count although spillway lagged, as with expect.busy_machine.
+func TestBusyMachineIsNotTheSystemsLimit(t *testing.T) {
+	t.Parallel()
+	publishers := series(0)
+	for i := range publishers.Numbers[result.ElapsedColumn] {
+		publishers.Numbers["in_flight"] = append(publishers.Numbers["in_flight"], 30*float64(i))
+	}
+	for want, behind := range map[string]*result.Series{
+		"Maximum sustained rate: unknown (spillway cannot offer 20 msg/s":                  publishers,
+		"short of CPU at 20 msg/s (generator-lagged), so the system's limit may be higher": series(0.3),
+	} {
+		s := search.Series{Searches: []*search.Search{search.ForRate(consumers(20, 10*time.Second, 0), search.Fixed{Duration: true})}}
+		s.Run = func(context.Context, search.Job) (*result.Result, *result.Series, error) {
+			return &result.Result{Verdict: result.Pass, Findings: []result.Finding{{Severity: result.Warning, Code: "generator-lagged"}}}, behind, nil
+		}
+		must.Do(t, s.Go(t.Context()))
+		if got := golden.Written(t, s.Text); !strings.Contains(got, want) {
+			t.Errorf("%s\nwant %q", got, want)
+		}
+	}
+}

@@ -10,7 +10,7 @@ WEB := internal/web/node_modules/.package-lock.json
 LINT := go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./...
 
 .DEFAULT_GOAL := help
-.PHONY: help build needs install uninstall package web setup bench calibrate bench-self peers bench-memory growth gate-builds answers gate-power check-bottlenecks check-search validate-plan study study-brokers test test-needs test-all test-java test-again verify schema released metrics dashboards lint vuln fmt fmt-check tidy-check api api-data smoke drills drills-random drills-nightly drills-jetstream frameworks-nightly compose-nightly workflows-nightly machines-nightly kube clean
+.PHONY: help build needs install uninstall package web setup bench calibrate bench-self peers bench-memory growth gate-builds answers gate-power check-bottlenecks check-search validate-plan validate-plan-drawn study study-brokers test test-needs test-all test-java test-again verify schema released metrics dashboards lint vuln fmt fmt-check tidy-check api api-data smoke drills drills-random drills-nightly drills-jetstream frameworks-nightly compose-nightly workflows-nightly machines-nightly kube clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-17s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -83,8 +83,12 @@ check-bottlenecks: setup ## plant ten bottlenecks, count how often they are name
 check-search: setup ## compare searches with runs at every value around their answers: 200 runs (ONLY=outage)
 	@tools/lab.sh search $(if $(ONLY),-only '$(ONLY)')
 
-validate-plan: setup ## compare plans with runs: half an hour (ONLY=random,stopped)
+validate-plan: setup ## compare plans with runs: 40 minutes (ONLY=random,stopped SEED=1)
 	@tools/lab.sh plan $(if $(ONLY),-only '$(ONLY)')
+	@$(if $(ONLY),true,tools/lab.sh plan-drawn $(if $(SEED),-seed $(SEED)))
+
+validate-plan-drawn: setup ## only its ten profiles that are drawn from a seed: 5 minutes (SEED=1)
+	@tools/lab.sh plan-drawn $(if $(SEED),-seed $(SEED))
 
 study: setup ## compare retry strategies: 100 runs (ONLY=strategies AGAIN=1)
 	@tools/lab.sh retries $(if $(ONLY),-only '$(ONLY)') $(if $(AGAIN),-again)

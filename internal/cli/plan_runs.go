@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"spillway/internal/plan"
@@ -16,29 +18,75 @@ import (
 	"spillway/internal/sweep"
 )
 
-// runs reads the results with their profiles, and the settings to begin with: those of the first run, changed by --set.
-func (f *planFlags) runs() (runs []plan.Run, settings *profile.Profile, err error) {
+// runs reads the results with their profiles.
+func (f *planFlags) runs() (runs []plan.Run, err error) {
 	for _, from := range f.from {
 		folders, err := runsBelow(from)
 		if err != nil {
-			return nil, nil, usageError(fmt.Errorf("--from %w", err))
+			return nil, usageError(fmt.Errorf("--from %w", err))
 		}
 		for _, folder := range folders {
 			r, err := result.Read(folder)
 			if err != nil {
-				return nil, nil, invalidError(err)
+				return nil, invalidError(err)
 			}
 			measured, err := readProfile(filepath.Join(folder, result.FileProfile), nil)
 			if err != nil {
-				return nil, nil, err
+				return nil, err
 			}
 			runs = append(runs, plan.Run{Result: r, Profile: measured})
 		}
 	}
-	if f.predict == "" {
-		settings, err = readProfile(filepath.Join(runs[0].Result.Dir, result.FileProfile), f.sets)
+	return runs, nil
+}
+
+// planBase is the profile that a plan begins with: that of the first run, changed by --set.
+type planBase struct {
+	file    string
+	sets    []string // those of the user, after what they imply
+	fixed   []string // paths that the user has set
+	profile *profile.Profile
+}
+
+func newPlanBase(first plan.Run, texts []string) (*planBase, error) {
+	sets, err := parseSets(texts)
+	if err != nil {
+		return nil, usageError(err)
 	}
-	return runs, settings, err
+	b := &planBase{file: filepath.Join(first.Result.Dir, result.FileProfile)}
+	for _, set := range sets {
+		b.fixed = append(b.fixed, set.Path)
+		b.sets = append(b.sets, impliedSets(&first.Profile.Workers, set)...)
+	}
+	b.sets = append(b.sets, texts...)
+	b.profile, err = readProfile(b.file, b.sets)
+	return b, err
+}
+
+// impliedSets keeps a saved profile valid, in which defaults no longer follow the prefetch since every key is written out.
+func impliedSets(saved *profile.Workers, set profile.Set) (sets []string) {
+	n, err := strconv.Atoi(set.Value)
+	switch {
+	case err != nil || n < 1: // reported by the profile's rules
+	case set.Path == "workers.prefetch":
+		sets = append(sets, fmt.Sprintf("workers.concurrency=%d", min(n, saved.Concurrency)), fmt.Sprintf("workers.ack_batch=%d", min(n, saved.AckBatch)))
+	case (set.Path == "workers.concurrency" || set.Path == "workers.ack_batch") && n > saved.Prefetch:
+		sets = append(sets, fmt.Sprintf("workers.prefetch=%d", n))
+	}
+	return sets
+}
+
+// complete adds to the question what the profile decides.
+func (b *planBase) complete(ask *plan.Ask) error {
+	load := &b.profile.Load
+	if ask.Size != 0 && ask.Size != load.Size && slices.Contains(b.fixed, "load.size") {
+		return fmt.Errorf("%w: --size and --set load.size differ; give one of them", errFlag)
+	}
+	ask.Fixed, ask.Size = b.fixed, cmp.Or(ask.Size, load.Size)
+	if slices.Contains(b.fixed, "load.arrivals") {
+		ask.Arrivals = load.Arrivals
+	}
+	return nil
 }
 
 var errNoResult = errors.New("there is no result.json; want the folder of a run, of several runs, or of a sweep")

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -54,12 +55,12 @@ func TestPlanFromASweepBeginsWithWhatThatRecommends(t *testing.T) {
 	link := filepath.Join(t.TempDir(), "latest")
 	must.Do(t, os.Symlink(cellFolder(dir, 0), link))
 	for from, says := range map[string][]string{
-		link:               {"1 handlers each", "measured by run-1-01, run-1-02"},
-		dir:                {"8 handlers each", "measured by run-8-01, run-8-02, run-1-01, run-1-02"},
-		cellFolder(dir, 0): {"1 handlers each", "measured by run-1-01, run-1-02"},
+		link:               {"workers.concurrency=1 ", "runs run-1-01, run-1-02"},
+		dir:                {"workers.concurrency=8 ", "runs run-8-01, run-8-02, run-1-01, run-1-02"},
+		cellFolder(dir, 0): {"workers.concurrency=1 ", "runs run-1-01, run-1-02"},
 	} {
 		var stdout, stderr bytes.Buffer
-		if code := Run(t.Context(), []string{"plan", "--from", from, "--rate", "50"}, &stdout, &stderr); code != result.ExitPass {
+		if code := Run(t.Context(), []string{"plan", "--from", from, "--rate", "50", "-o", t.TempDir()}, &stdout, &stderr); code != result.ExitPass {
 			t.Fatalf("exit %d: %s", code, &stderr)
 		}
 		for _, want := range says {
@@ -92,7 +93,14 @@ func TestPlanAnswersWithAnExitCode(t *testing.T) {
 		"a result of another schema version": {[]string{old, "--rate", "100"}, result.ExitInvalid, `its schema is "spillway.result/0"`},
 		"a result without a measure":         {[]string{empty, "--rate", "100"}, result.ExitInvalid, "latency_seconds.service"},
 		"an invalid result alone":            {[]string{invalid, "--rate", "100"}, result.ExitInvalid, "its measurement is invalid"},
-		"a run of a service of one's own":    {[]string{service, "--rate", "100"}, result.ExitInvalid, "a service of your own, whose handlers nobody sees from outside; `spillway search`"},
+		"a service at one count":             {[]string{service, "--rate", "100"}, result.ExitInvalid, ""},
+		"a service through an outage":        {[]string{service, "--rate", "100", "--outage", "1m"}, result.ExitUsage, "search --for outage"},
+		"a backlog":                          {[]string{good, "--backlog", "1000", "--set", "workers.service.mean=1s"}, result.ExitPass, ""},
+		"--within without a backlog":         {[]string{good, "--rate", "100", "--within", "1m"}, result.ExitUsage, "--within needs --backlog"},
+		"a negative backlog":                 {[]string{good, "--backlog", "-1"}, result.ExitUsage, "cannot be planned"},
+		"--set of the rate":                  {[]string{good, "--rate", "100", "--set", "load.rate=5"}, result.ExitUsage, "use --rate"},
+		"two sizes":                          {[]string{good, "--rate", "100", "--size", "2KB", "--set", "load.size=900"}, result.ExitUsage, "give one of them"},
+		"output into a run":                  {[]string{good, "--rate", "100", "-o", good}, result.ExitUsage, "holds a run"},
 		"the same beside another":            {[]string{good, service, "--rate", "100"}, result.ExitInvalid, "a service of your own"},
 		"a profile for a service":            {[]string{good, "--predict", exampleService}, result.ExitUsage, "profile inventory cannot be planned: it is for a service of your own"},
 		"an objective without samples":       {[]string{good, "--rate", "100", "--slo", "messages.lost==0"}, result.ExitInvalid, "messages.lost"},
@@ -108,7 +116,11 @@ func TestPlanAnswersWithAnExitCode(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var stdout, stderr bytes.Buffer
-			code := Run(t.Context(), append([]string{"plan", "--from"}, row.args...), &stdout, &stderr)
+			args := append([]string{"plan", "--from"}, row.args...)
+			if !slices.Contains(args, "--predict") && !slices.Contains(args, "-o") {
+				args = append(args, "-o", t.TempDir())
+			}
+			code := Run(t.Context(), args, &stdout, &stderr)
 			if code != row.code || !strings.Contains(stderr.String(), row.says) {
 				t.Errorf("exit %d, want %d, saying %q:\n%s%s", code, row.code, row.says, &stdout, &stderr)
 			}
@@ -116,6 +128,38 @@ func TestPlanAnswersWithAnExitCode(t *testing.T) {
 				t.Errorf("%d lines for one mistake:\n%s", lines, &stderr)
 			}
 		})
+	}
+}
+
+// A saved profile has ack_batch and concurrency written out, above the prefetch that is set.
+func TestPlan_keepsSetPrefetchAndSavesAnswer(t *testing.T) {
+	t.Parallel()
+	var stdout, stderr bytes.Buffer
+	from, out := keep(t, func(*result.Result) {}), t.TempDir()
+	if code := Run(t.Context(), []string{"plan", "--from", from, "--rate", "20", "--set", "workers.prefetch=1", "-o", out}, &stdout, &stderr); code != result.ExitPass {
+		t.Fatalf("exit %d: %s", code, &stderr)
+	}
+	next := "spillway plan --from " + profile.ShellWord(from) + " --rate 20 --set " + profile.ShellWord("workers.prefetch=1") + " --verify"
+	for _, want := range []string{"--set workers.prefetch=1 ", "--set workers.ack_batch=1 ", "Not verified", next + "\n"} {
+		if !strings.Contains(stdout.String(), want) {
+			t.Errorf("no %q in\n%s", want, &stdout)
+		}
+	}
+	if answer := string(must.Get(os.ReadFile(filepath.Join(out, "answer.json")))(t)); !strings.Contains(answer, `"command": "plan"`) {
+		t.Errorf("answer.json is %s", answer)
+	}
+}
+
+func TestPlan_namesTheRunThatAServiceLacks(t *testing.T) {
+	t.Parallel()
+	var stdout, stderr bytes.Buffer
+	from, out := t.TempDir(), t.TempDir()
+	keepRun(t, from, exampleService, func(*result.Result) {})
+	Run(t.Context(), []string{"plan", "--from", from, "--rate", "20", "-o", out}, &stdout, &stderr)
+	for _, want := range []string{"profile.yaml --set service.count=2 --set load.rate=3600", "--from " + from + " " + filepath.Join(out, "run") + " --rate 20"} {
+		if !strings.Contains(stdout.String(), want) {
+			t.Errorf("no %q in\n%s%s", want, &stdout, &stderr)
+		}
 	}
 }
 

@@ -15,8 +15,9 @@ import (
 // Forecast is what a run of a profile is expected to leave: a result, of which Predicts says what is filled.
 type Forecast struct {
 	Result  *result.Result
-	Outcome *sim.Outcome // of the first of the runs that were simulated
-	Missing []string     // what the profile has and the model has not
+	Outcome *sim.Outcome      // of the first of the runs that were simulated
+	Missing []string          // settings and faults of the profile that the model ignores
+	unsure  map[string]string // by path: why a measure cannot be known
 
 	// Least and Greatest have the ends between which chance moves each measure. They are nil if only one run was simulated.
 	Least, Greatest *result.Result
@@ -28,6 +29,7 @@ var predicted = []string{
 	"messages.offered", "messages.applied", "messages.refused", "messages.parked", "messages.delivered", "messages.retries_scheduled",
 	"messages.queued_at_end", "rates.offered_per_second", "rates.applied_per_second", "latency_seconds.sojourn.",
 	"oldest_age_seconds.work.", "oldest_age_seconds.unsettled.", "retry_storm.", "signals.breaker_opens", "signals.breaker_open_seconds",
+	drainPath,
 }
 
 // Predicts reports whether a forecast has the measure at a path into result.json.
@@ -47,7 +49,12 @@ const (
 // Predict plays a profile through on servers as they were measured, up to 19 times. Each measure is that of the run in the middle. A system
 // with too many events for that is played once: what many messages do is hardly left to chance. events is as for Play.
 func Predict(p *profile.Profile, c *Calibration, events float64) (*Forecast, error) {
-	return predict(p, c, events, mostRuns)
+	f, err := predict(p, c, events, mostRuns)
+	if err != nil {
+		return nil, err
+	}
+	f.Missing = append(f.Missing, ignored(p, c.measured)...)
+	return f, f.findUnsure(p, c.at(p), events)
 }
 
 func predict(p *profile.Profile, c *Calibration, events, most float64) (*Forecast, error) {
@@ -85,7 +92,7 @@ func Play(p *profile.Profile, c *Calibration, turn int, events float64) (*Foreca
 	if p.Broker != profile.BrokerRabbitMQ {
 		return nil, fmt.Errorf("profile %s %w: it is for %w", p.Name, ErrAsk, errOtherBroker)
 	}
-	s, err := systemOf(p, c)
+	s, err := systemOf(p, c.at(p))
 	if err != nil {
 		return nil, err
 	}
@@ -114,7 +121,15 @@ func (s *system) resultOf(p *profile.Profile, o *sim.Outcome) *result.Result {
 	r.OldestAge.Work = ageOf(o, func(x *sim.Step) time.Duration { return x.WorkAge })
 	r.OldestAge.Unsettled = ageOf(o, func(x *sim.Step) time.Duration { return x.Age })
 	r.Signals.BreakerOpens, r.Signals.BreakerOpenSeconds = o.BreakerOpens, result.Seconds(o.BreakerOpen)
-	r.RetryStorm = s.worstStorm(o, loadEnd)
+	if s.Backlog > 0 {
+		r.Backlog = &result.Backlog{Messages: s.Backlog}
+		if o.Drained > 0 {
+			r.Backlog.DrainSeconds = result.Seconds(o.Drained)
+		}
+	}
+	if len(s.Outages) > 0 {
+		r.RetryStorm = s.worstStorm(o, loadEnd)
+	}
 	return r
 }
 
@@ -206,6 +221,7 @@ type Measure struct {
 	Value    float64  `json:"value"`
 	Least    *float64 `json:"least"`
 	Greatest *float64 `json:"greatest"`
+	Unsure   string   `json:"unsure"` // why a run may differ from Value by more than 15 %; "" if the model knows no reason
 }
 
 // Between returns what a plan says of a measure: twice the value or, where chance moves that by more than 15 %, the ends. What may never
@@ -223,7 +239,7 @@ func (f *Forecast) Measures() []Measure {
 	out := []Measure{}
 	for _, path := range result.Paths() {
 		if x := numberAt(f.Result, path); x != nil && Predicts(path) {
-			out = append(out, Measure{path, *x, numberAt(f.Least, path), numberAt(f.Greatest, path)})
+			out = append(out, Measure{path, *x, numberAt(f.Least, path), numberAt(f.Greatest, path), f.unsure[path]})
 		}
 	}
 	return out

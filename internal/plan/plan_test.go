@@ -45,6 +45,7 @@ func measured(id string) *result.Result {
 	r.Latency.Service = &result.Latency{Count: 36000, Min: 0.002, Mean: 0.005, P50: 0.0045, P90: 0.008, P95: 0.009, P99: 0.012, P999: 0.02, Max: 0.04}
 	r.Latency.Confirm = &result.Latency{Count: 36000, P50: 0.002}
 	r.Rates.Applied = result.Number(1200)
+	r.Bottleneck = &result.Bottleneck{Name: result.BottleneckNone}
 	return r
 }
 
@@ -112,23 +113,19 @@ func TestAPlanForAnOutage(t *testing.T) {
 	}
 }
 
-// TestTheGuideShowsAnswersOfTheProgram holds the examples of docs/guide.md to recorded answers. The page leaves lines out, and changes none.
-func TestTheGuideShowsAnswersOfTheProgram(t *testing.T) {
+// TestDocsShowARecordedAnswer holds the example of docs/plan.md to the golden file. The page leaves lines out, and changes none.
+func TestDocsShowARecordedAnswer(t *testing.T) {
 	t.Parallel()
-	page := must.Get(os.ReadFile("../../docs/guide.md"))(t)
-	for _, recorded := range []string{"testdata/outage.txt", "../gate/testdata/slowed.txt"} {
-		answer := must.Get(os.ReadFile(recorded))(t)
-		first, _, _ := strings.Cut(string(answer), "\n")
-		_, after, found := strings.Cut(string(page), "\n    "+first+"\n")
-		if !found {
-			t.Errorf("docs/guide.md lacks %q of %s", first, recorded)
-			continue
-		}
-		example, _, _ := strings.Cut(after, "\n\n")
-		for line := range strings.Lines(example) {
-			if text := strings.TrimSpace(line); !strings.Contains(string(answer), text+"\n") {
-				t.Errorf("docs/guide.md shows %q, which is not in %s", text, recorded)
-			}
+	page, answer := must.Get(os.ReadFile("../../docs/plan.md"))(t), must.Get(os.ReadFile("testdata/outage.txt"))(t)
+	first, _, _ := strings.Cut(string(answer), "\n")
+	_, after, found := strings.Cut(string(page), "\n    "+first+"\n")
+	if !found {
+		t.Fatalf("docs/plan.md lacks %q", first)
+	}
+	example, _, _ := strings.Cut(after, "\n\n")
+	for line := range strings.Lines(example) {
+		if text := strings.TrimSpace(line); !strings.Contains(string(answer), text+"\n") {
+			t.Errorf("docs/plan.md shows %q, which is not in testdata/outage.txt", text)
 		}
 	}
 }
@@ -225,28 +222,14 @@ func TestTheFormulasCountTheWaitForRetries(t *testing.T) {
 	}
 }
 
-// No broker is given more than one was measured to get through, whether that was its limit or all that it had to do.
 func TestAMillionMessagesASecondNeedAFleet(t *testing.T) {
 	t.Parallel()
 	p := settings(t)
-	for name, row := range map[string]struct {
-		ceiling float64 // 0: calm runs alone, of 1200/s
-		stacks  int
-		level   string
-		says    string
-	}{
-		"the limit of a broker was met": {2000, 632, plan.Fair, "one of those measured gets through 2000 msg/s at most"},
-		"from calm runs alone":          {0, 1053, plan.Fair, "no result shows more than 1200 msg/s through one"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			c := from(t, p, "one")
-			c.Ceiling = row.ceiling
-			made := planned(t, plan.Ask{Rate: 1e6, Size: p.Load.Size, SLOs: slo(t, "oldest_age_seconds.work.p99<1s")}, p, c)
-			if !made.Met || made.Asked.Stacks != row.stacks || made.Certainty.Level != row.level || made.Settings[0].Reason != row.says {
-				t.Errorf("met %v on %d brokers, %s, since %s", made.Met, made.Asked.Stacks, made.Certainty.Level, made.Settings[0].Reason)
-			}
-		})
+	c := from(t, p, "one")
+	c.Ceiling = 2000
+	made := planned(t, plan.Ask{Rate: 1e6, Size: p.Load.Size, SLOs: slo(t, "oldest_age_seconds.work.p99<1s")}, p, c)
+	if !made.Met || made.Asked.Stacks != 632 || made.Settings[0].Reason != "one was saturated at 2,000 msg/s" {
+		t.Errorf("met %v on %d brokers, since %s", made.Met, made.Asked.Stacks, made.Settings[0].Reason)
 	}
 }
 
@@ -262,7 +245,7 @@ func TestWhatWasNotMeasuredDecidesNothing(t *testing.T) {
 		t.Errorf("met %v, objectives %+v, %s", made.Met, made.Objectives, made.Certainty.Level)
 	}
 	said := text(t, made)
-	for _, want := range []string{"UNDECIDED  90 msg/s", "it needs more than 120 msg/s of a broker", "open    retry_storm.recovery_seconds<45s"} {
+	for _, want := range []string{"UNDECIDED  90 msg/s", "needs more than 120 msg/s from one broker", "open    retry_storm.recovery_seconds<45s"} {
 		if !strings.Contains(said, want) {
 			t.Errorf("no %q in\n%s", want, said)
 		}
@@ -280,8 +263,8 @@ func TestWhatWasNeverPressedToItsLimitBoundsNothing(t *testing.T) {
 		"a calm run alone":                  {{Result: measured("calm"), Profile: p}},
 		"one that did less under more load": {{Result: measured("calm"), Profile: p}, {Result: held, Profile: p}},
 	} {
-		made := planned(t, plan.Ask{Rate: 3000, Size: p.Load.Size}, p, calibrated(t, runs...))
-		if made.Met || made.Asked.Stacks != 1 || made.Certainty.Level != plan.Poor || !strings.Contains(made.Undecided, "more than 1200 msg/s of a broker") {
+		made := planned(t, plan.Ask{Rate: 1400, Size: p.Load.Size}, p, calibrated(t, runs...))
+		if made.Met || made.Asked.Stacks != 1 || made.Certainty.Level != plan.Poor || !strings.Contains(made.Undecided, "more than 1,200 msg/s from one broker") {
 			t.Errorf("%s: met %v on %d brokers, %s, undecided: %s", name, made.Met, made.Asked.Stacks, made.Certainty.Level, made.Undecided)
 		}
 	}
@@ -311,6 +294,7 @@ func TestACeilingComesFromABacklog(t *testing.T) {
 	t.Parallel()
 	p := settings(t) // 128 handlers of 5 ms would get through 25,600/s
 	full := measured("full")
+	full.Bottleneck.Name = result.BottleneckDatabase
 	full.Dir = folder(t, "1,900,0,0,closed,", "2,2500,0,900,closed,", "3,3010,0,900,closed,", "4,2990,0,800,closed,", "5,3000,0,700,closed,", "6,10,0,700,closed,postgres.stop")
 	c := calibrated(t, plan.Run{Result: measured("calm"), Profile: p}, plan.Run{Result: full, Profile: p})
 	near(t, "ceiling", c.Ceiling, 3000, 0)
@@ -343,7 +327,7 @@ func TestOnlyLikeHardwareIsUsed(t *testing.T) {
 	c := calibrated(t, plan.Run{Result: invalid, Profile: p}, plan.Run{Result: measured("one"), Profile: p}, plan.Run{Result: other, Profile: p},
 		plan.Run{Result: measured("single rows"), Profile: settings(t, "inbox.strategy=transaction")},
 		plan.Run{Result: measured("far"), Profile: settings(t, "network.broker_delay=10ms")}, plan.Run{Result: empty, Profile: p})
-	if len(c.Used) != 1 || c.Used[0] != "one" || len(c.LeftOut) != 5 {
+	if !slices.Equal(c.Used, []string{"one", "far"}) || len(c.LeftOut) != 4 {
 		t.Errorf("used %v, left out %v", c.Used, c.LeftOut)
 	}
 	if _, err := plan.Calibrate([]plan.Run{{Result: invalid, Profile: p}}); !errors.Is(err, plan.ErrNoRun) {
@@ -394,26 +378,6 @@ func TestAForecastOfTheOutageProfile(t *testing.T) {
 	near(t, "oldest, s", r.OldestAge.Unsettled.Max, 15+7, 0.05)
 }
 
-func TestABrokerThatTakesLessThanItIsOfferedIsAtItsLimit(t *testing.T) {
-	t.Parallel()
-	p := settings(t)
-	for name, row := range map[string]struct {
-		confirmed float64
-		faults    []result.Fault
-		ceiling   float64
-	}{
-		"it keeps up":                 {1195, nil, 0},
-		"it does not":                 {1000, nil, 990},
-		"it does not, during a fault": {1000, []result.Fault{{Kind: "broker.freeze"}}, 0},
-	} {
-		r := measured("a")
-		r.Rates.Offered, r.Rates.Confirmed, r.Rates.Applied, r.Faults = result.Number(1200), result.Number(row.confirmed), result.Number(990), row.faults
-		if c := calibrated(t, plan.Run{Result: r, Profile: p}); c.Ceiling != row.ceiling {
-			t.Errorf("%s: a ceiling of %v, want %v", name, c.Ceiling, row.ceiling)
-		}
-	}
-}
-
 // TestMessagesArriveAtRandomUnlessToldOtherwise has a load that one worker does only when messages come in step.
 func TestMessagesArriveAtRandomUnlessToldOtherwise(t *testing.T) {
 	t.Parallel()
@@ -444,7 +408,7 @@ func TestNothingIsMadeWorseForWhatNothingMeets(t *testing.T) {
 		if made.Met || len(made.Notes) != 1 || !strings.Contains(made.Notes[0], "no retry tier keeps the oldest message below "+bound) {
 			t.Errorf("%s: met %v, notes %q", bound, made.Met, made.Notes)
 		}
-		if got, said := number(t, made, "workers.count"), text(t, made); got < float64(p.Workers.Count) || !strings.Contains(said, "more are no help when") || !strings.Contains(said, ": ask for less") {
+		if got, said := number(t, made, "workers.count"), text(t, made); got < float64(p.Workers.Count) || !strings.Contains(said, "more workers do not help") || !strings.Contains(said, ": no settings were found") {
 			t.Errorf("%s: %v workers in place of %d, in\n%s", bound, got, p.Workers.Count, said)
 		}
 	}
@@ -456,11 +420,11 @@ func TestRunsThatAreFarApartAreADoubt(t *testing.T) {
 	p, slow := settings(t), measured("slow")
 	slow.Latency.Service = &result.Latency{Count: 36000, Min: 0.006, Mean: 0.015, P50: 0.0135, P90: 0.024, P95: 0.027, P99: 0.036, P999: 0.06, Max: 0.12}
 	alone := planned(t, plan.Ask{Rate: 100, Size: p.Load.Size}, p, from(t, p, "one"))
-	if said := text(t, alone); alone.Certainty.Margin != 0.2 || !strings.Contains(said, "How sure: fair, since it rests on one result, and only a second one tells") {
+	if said := text(t, alone); alone.Certainty.Margin != 0.2 || !strings.Contains(said, "How sure: fair\n  - there is only one run") {
 		t.Errorf("one run: planned for %v more, in\n%s", alone.Certainty.Margin, said)
 	}
 	made := planned(t, plan.Ask{Rate: 100, Size: p.Load.Size}, p, calibrated(t, plan.Run{Result: measured("one"), Profile: p}, plan.Run{Result: slow, Profile: p}))
-	if said := text(t, made); made.Certainty.Margin != 0.5 || !strings.Contains(said, "How sure: fair, since a handler's time with the database differs by 200 % between the results") {
+	if said := text(t, made); made.Certainty.Margin != 0.5 || !strings.Contains(said, "How sure: fair\n  - the time in the database differs by 200 %") {
 		t.Errorf("planned for %v more, in\n%s", made.Certainty.Margin, said)
 	}
 }
@@ -490,6 +454,9 @@ func backlogs(t *testing.T, rates map[int]float64) (runs []plan.Run) {
 	t.Helper()
 	for _, handlers := range slices.Sorted(maps.Keys(rates)) { // in another order, sums differ in their last digits
 		r := measured(strconv.Itoa(handlers))
+		if r.Bottleneck.Name = result.BottleneckConcurrency; handlers == slices.Max(slices.Collect(maps.Keys(rates))) {
+			r.Bottleneck.Name = result.BottleneckDatabase
+		}
 		r.Latency.Service = &result.Latency{Count: 36000, Min: 0.052, Mean: 0.055, P50: 0.0545, P90: 0.058, P95: 0.059, P99: 0.062, P999: 0.07, Max: 0.09}
 		var rows []string
 		for second := range 8 {
@@ -506,7 +473,7 @@ func TestACurveIsThatOfAllHandlersOnTheSameServers(t *testing.T) {
 	t.Parallel()
 	c := calibrated(t, backlogs(t, map[int]float64{8: 145, 16: 290, 32: 570, 64: 1130, 128: 2200})...)
 	if c.Curve == nil {
-		t.Fatalf("no curve from %+v", c)
+		t.Fatal("no curve")
 	}
 	workers := func(queues int, work string) float64 {
 		p := settings(t, "workers.concurrency=8", "workers.service.mean="+work, "workers.service.distribution=fixed")

@@ -10,7 +10,6 @@ import (
 
 	"spillway/internal/plan/queueing"
 	"spillway/internal/profile"
-	"spillway/internal/storm"
 	"spillway/internal/topology"
 )
 
@@ -78,20 +77,22 @@ func (w *planner) retries() {
 	if !w.retrying() {
 		return
 	}
-	w.shortenTiers()
+	if !w.ask.fixed("topology.tiers") {
+		w.shortenTiers()
+	}
 	t := &w.p.Topology
 	covered, attempts := time.Duration(0), 1
 	for covered < w.ask.Outage+w.p.Topology.LongestDelay() && attempts < maxAttempts {
 		covered += t.Delays(attempts - 1)[0]
 		attempts++
 	}
-	if attempts > w.p.Retry.Attempts {
+	if attempts > w.p.Retry.Attempts && !w.ask.fixed("retry.attempts") {
 		w.p.Retry.Attempts = attempts
 		w.set("retry.attempts", strconv.Itoa(attempts), fmt.Sprintf("with fewer, messages are parked before an outage of %s is over", span(w.ask.Outage.Seconds())))
 	}
-	if age := w.ask.Outage + 2*w.p.Topology.LongestDelay(); w.p.Retry.MaxAge < age {
+	if age := w.ask.Outage + 2*w.p.Topology.LongestDelay(); w.p.Retry.MaxAge < age && !w.ask.fixed("retry.max_age") {
 		w.p.Retry.MaxAge = age.Round(time.Minute) + time.Minute
-		w.set("retry.max_age", w.p.Retry.MaxAge.String(), "a message of the outage's start must still be retried at its end")
+		w.set("retry.max_age", w.p.Retry.MaxAge.String(), "a message from the start of the outage must still be retried at its end")
 	}
 }
 
@@ -128,138 +129,34 @@ func (w *planner) shortenTiers() {
 	for i, d := range w.p.Topology.Tiers {
 		names[i] = topology.TierName(d)
 	}
-	w.set("topology.tiers", "["+strings.Join(names, ", ")+"]", fmt.Sprintf("a message that still waits %s when the database is back is too old",
+	w.set("topology.tiers", "["+strings.Join(names, ", ")+"]", fmt.Sprintf("a retry delay of %s makes messages older than the objective allows",
 		topology.TierName(tiers[len(tiers)-1])))
 }
 
-// maxDoublings bounds the search for workers: whoever needs more than so many times those of the load alone needs something else.
-const maxDoublings = 4
-
-// workers finds the fewest workers of a queue with which every objective is met, by doubling and then halving the distance. Where no number is enough,
-// there are no fewer than before.
-func (w *planner) workers() error {
-	least := int(math.Ceil(w.p.Load.Rate * w.handlerSeconds() / (headroom * float64(w.p.Workers.Concurrency))))
-	tooFew, enough, before, found := least-1, least, w.p.Workers.Count, true
-	for doublings := 0; ; doublings++ {
-		ok, err := w.try(enough)
-		if err != nil {
-			return err
-		}
-		if ok {
-			break
-		}
-		if doublings == maxDoublings {
-			enough, found = max(least, before), false // more workers are no help
-			tooFew = enough - 1
-			break
-		}
-		tooFew, enough = enough, 2*enough
+// batches raises the batch size to what arrives during a commit.
+func (w *planner) batches() {
+	if w.p.Inbox.Strategy != inboxBatch || w.ask.fixed("inbox.batch.size") {
+		return
 	}
-	for enough-tooFew > max(1, enough/searchSteps) && enough > least {
-		middle := (tooFew + enough) / 2
-		ok, err := w.try(middle)
-		if err != nil {
-			return err
-		}
-		if ok {
-			enough = middle
-		} else {
-			tooFew = middle
-		}
+	// Of the handlers that wait for a commit, each lane takes its share.
+	size := min(w.handlers(), maximum("inbox.batch.size"), int(math.Ceil(w.capacity()*w.c.Database.Mean().Seconds()/float64(w.p.Inbox.Batch.Lanes))))
+	if size > w.p.Inbox.Batch.Size { // a bound that is too high costs nothing: a batch is what is there
+		w.set("inbox.batch.size", strconv.Itoa(size), "as many messages as arrive during one commit")
 	}
-	w.staff(enough)
-	w.tellWorkers(found)
-	var err error
-	w.found, err = Predict(w.p, w.c, FinalEvents)
-	return err
 }
 
-// searchSteps is how closely workers are counted: to a twentieth, which is less than what is known of their speed.
-const searchSteps = 20
-
-// handlerSeconds is the mean time of a handler.
-func (w *planner) handlerSeconds() float64 {
-	return meanWork(w.p) + w.c.Database.Mean().Seconds()
-}
-
-// try reports whether a number of workers is enough, also when everything is slower than measured.
-func (w *planner) try(workers int) (bool, error) {
-	w.staff(workers)
-	slow := w.with(w.slow, w.p)
-	if slow.overloaded() { // there is no need to play how the backlog grows
-		return false, nil
-	}
-	f, err := Play(w.p, w.slow, 0, searchEvents)
-	return err == nil && slow.good(f), err
-}
-
-// overloaded reports whether the load alone leaves a backlog.
-func (w *planner) overloaded() bool { return w.utilisation(w.p.Load.Rate) >= 1 }
-
-// with returns the planner for the same question on other servers, or with other settings.
-func (w *planner) with(c *Calibration, p *profile.Profile) *planner {
-	other := *w
-	other.c, other.p = c, p
-	return &other
-}
-
-// good reports whether every objective is met, and what goes without saying: the load alone leaves no backlog, that of an outage ends,
-// and no message is parked for it.
-func (w *planner) good(f *Forecast) bool {
-	m := &f.Result.Messages
-	exhausted := m.ParkedByReason["attempts-exhausted"] + m.ParkedByReason["age-exhausted"] + m.ParkedByReason["budget-exhausted"]
-	return !w.overloaded() && met(f.judge(w.ask.SLOs)) && m.QueuedAtEnd == 0 && exhausted == 0 && f.Result.RetryStorm.Outcome != string(storm.Metastable)
-}
-
-// staff sets the workers and what follows from them.
-func (w *planner) staff(workers int) {
-	p := &w.p.Workers
-	p.Count = workers
-	// What is on its way, rate x round trip, must not keep handlers waiting; acks are gathered for as long as AckInterval.
-	perWorker := float64(p.Concurrency) / w.handlerSeconds()
-	window := p.Concurrency + int(math.Ceil(perWorker*(w.c.Confirm+p.AckInterval).Seconds())) + p.AckBatch
-	p.Prefetch = min(maxPrefetch, (window+prefetchStep-1)/prefetchStep*prefetchStep)
-}
-
-// Bounds of a prefetch, and to what it is rounded up.
-const (
-	maxPrefetch  = 65535
-	prefetchStep = 10
-)
-
-// tellWorkers notes the settings, and whether they were found to be enough.
-func (w *planner) tellWorkers(found bool) {
-	p := &w.p.Workers
-	each := ""
-	if w.parts() > 1 {
-		each = " for each work queue"
-	}
-	reason := "the fewest" + each + " that do"
-	if !found {
-		reason = "more" + each + " are no help"
-	}
-	w.set("workers.count", strconv.Itoa(p.Count), fmt.Sprintf("%s when all is %.0f %% slower than measured; %d handlers each", reason, 100*w.c.margin(), p.Concurrency))
-	w.set("workers.prefetch", strconv.Itoa(p.Prefetch), "the handlers, and what is on its way to them and back")
-	if w.p.Inbox.Strategy == "batch" {
-		// Of the handlers that wait for a commit, each lane takes its share.
-		size := min(p.Count*p.Concurrency, int(math.Ceil(w.capacity()*w.c.Database.Mean().Seconds()/float64(w.p.Inbox.Batch.Lanes))))
-		if size > w.p.Inbox.Batch.Size { // a bound that is too high costs nothing: a batch is what is there
-			w.p.Inbox.Batch.Size = size
-			w.set("inbox.batch.size", strconv.Itoa(size), "the messages that come while a commit is under way")
-		}
-	}
-	w.shards()
-}
+// tierLoad is the share of a tier's dead-lettering rate that a plan uses.
+const tierLoad = 0.8
 
 // shards splits tiers that could not give back as fast as handlers take.
 func (w *planner) shards() {
 	t := &w.p.Topology
-	if !w.retrying() || t.Strategy != topology.TTLTiers {
+	if !w.retrying() || t.Strategy != topology.TTLTiers || w.ask.fixed("topology.shards") {
 		return
 	}
 	returns := min(w.failures(), w.p.Load.Rate*float64(comeBack(w.p, w.ask.Outage).fromLast))
-	if need := int(math.Ceil(returns / (headroom * w.deadLetters() / float64(t.Shards)))); need > t.Shards {
+	if need := min(maximum("topology.shards"), int(math.Ceil(returns/(tierLoad*w.deadLetters()/float64(t.Shards))))); need > t.Shards {
 		t.Shards = need
-		w.set("topology.shards", strconv.Itoa(need), fmt.Sprintf("%.0f messages/s come back from the longest tier", returns))
+		w.set("topology.shards", strconv.Itoa(need), perSecond(returns)+" return from the longest retry tier")
 	}
 }

@@ -17,21 +17,17 @@ const held = 4
 
 // addStalls finds in a run when the servers stood still: in each interval of its latency logs, the longest that somebody waited for broker
 // or database beyond what is usual is taken for one stall. All others who waited long are taken to have waited for the same. Without these
-// logs nothing is known of stalls, nor with a fault, which is no everyday one, nor at the broker's limit, where messages wait for each other.
+// logs nothing is known of stalls, nor with a fault, which is no everyday one, nor where publishing fell behind and messages wait for each other.
 func (c *Calibration) addStalls(r Run, database sim.Times) error {
-	if len(r.Result.Faults) > 0 || brokerFull(r.Result) {
+	if len(r.Result.Faults) > 0 || r.Result.Backlog != nil || fellBehind(r.Result) {
 		return nil
 	}
 	waits := longestWaits{}
 	if err := waits.add(r.Result, "acceptance", seconds(r.Result.Latency.Confirm.P50)); err != nil {
 		return err
 	}
-	work, err := ownWork(r.Profile, 2)
-	if err != nil {
-		return err
-	}
-	if work == nil || work[0] == work[1] { // else the longest are those that had much to do
-		if err := waits.add(r.Result, "service", work.Mean()+database[len(database)/2]); err != nil {
+	if !workVaries(r.Profile) && r.Profile.Workers.PoolSize == 0 { // else the longest had much to do, or waited for a connection
+		if err := waits.add(r.Result, "service", seconds(meanWork(r.Profile))+database[len(database)/2]); err != nil {
 			return err
 		}
 	}
@@ -42,6 +38,15 @@ func (c *Calibration) addStalls(r Run, database sim.Times) error {
 	}
 	c.logged += logged
 	return nil
+}
+
+// confirmedShare is the share of the offered messages that is confirmed in time if publishing keeps up.
+const confirmedShare = 0.95
+
+// fellBehind reports whether clearly fewer messages were confirmed than offered.
+func fellBehind(r *result.Result) bool {
+	offered, confirmed := r.Rates.Offered, r.Rates.Confirmed
+	return offered != nil && confirmed != nil && *confirmed < confirmedShare**offered
 }
 
 // atWork is the least share of the time in which servers are taken to do something: a wait can be longer than an interval.

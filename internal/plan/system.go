@@ -24,6 +24,9 @@ type system struct {
 // sampling is how often a run looks at the ages of messages. Whoever looks more often sees older ones.
 const sampling = 100 * time.Millisecond
 
+// maxSteps bounds the series of a long load without faults, which is sampled less often instead.
+const maxSteps = 20_000
+
 // systemOf joins a profile with what is known of the servers.
 func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 	queues, err := topology.Build(settings.Topology(p))
@@ -34,14 +37,16 @@ func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 	if err != nil {
 		return nil, err
 	}
-	load, err := settings.Shape(&p.Load, noReplay)
-	if err != nil {
-		return nil, err
+	var load arrival.Shape
+	if !p.Load.BacklogOnly() {
+		if load, err = settings.Shape(&p.Load, noReplay); err != nil {
+			return nil, err
+		}
 	}
 	w := &p.Workers
 	s := &system{}
 	s.Config = sim.Config{
-		Seed: p.Seed, Load: load, Arrivals: p.Load.Arrivals,
+		Seed: p.Seed, Load: load, Arrivals: p.Load.Arrivals, Warmup: p.Load.Warmup, Backlog: p.Load.Backlog, RateLimit: w.RateLimit, Pool: poolOf(p),
 		Workers: w.Count, Prefetch: w.Prefetch, Concurrency: w.Concurrency, AckBatch: w.AckBatch, AckInterval: w.AckInterval,
 		// The broker gives credit back once the queue's nodes have agreed on the ack, as they have on a publish that it confirms.
 		RoundTrip: c.Confirm, Publish: c.Confirm, Stalls: c.Stalls,
@@ -51,30 +56,32 @@ func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 		Return: returnModeOf(p.Topology.Strategy), Drain: p.Drain.Timeout, Step: sampling, Bin: storm.BinWidth(queues.ShortestTier()),
 	}
 	if p.Topology.DeadLetterStrategy == "at-least-once" {
-		s.DeadLetter = c.Confirm / queueing.DeadLetterPrefetch
+		s.DeadLetter = c.storing() / queueing.DeadLetterPrefetch
+	}
+	if load == nil { // it ends when the backlog has drained
+		s.Drain += p.Load.Duration
+	}
+	if step := p.Load.Duration / maxSteps; step > sampling && len(p.Faults) == 0 {
+		s.Step, s.Bin = step, step
 	}
 	s.addFaults(p)
-	s.findMissing(p)
 	return s, nil
 }
 
-// capacity returns the most effects per second that the servers, or the profile's own limit, let through.
-func (c *Calibration) capacity(p *profile.Profile) float64 {
-	return limited(p, c.ceiling(p.Workers.Count*p.Workers.Concurrency, meanWork(p)))
-}
-
-// speed returns the same for the time between stalls. The most that servers were seen to do was seen with stalls, and a simulation has these beside it.
+// speed returns the servers' limit for the time between stalls, which the simulation adds; 0 is no limit.
 func (c *Calibration) speed(p *profile.Profile) float64 {
-	return limited(p, c.ceiling(p.Workers.Count*p.Workers.Concurrency, meanWork(p))/(1-c.Stalls.Share()))
+	return c.ceiling(p.Workers.Count*p.Workers.Concurrency, meanWork(p)) / (1 - c.Stalls.Share())
 }
 
-// limited returns what the profile lets through of the most that servers do; 0 is no bound.
-func limited(p *profile.Profile, most float64) float64 {
-	if limit := p.Workers.RateLimit; limit > 0 && (most == 0 || limit < most) {
-		return limit
+// poolOf returns how many connections the handlers share; 0 if none has to wait for one.
+func poolOf(p *profile.Profile) int {
+	if !p.NeedsDatabase() || p.Inbox.Strategy == inboxBatch {
+		return 0
 	}
-	return most
+	return p.Workers.PoolSize * max(1, p.Workers.Processes)
 }
+
+const inboxBatch = "batch"
 
 func returnModeOf(strategy string) sim.ReturnMode {
 	switch strategy {
@@ -111,31 +118,16 @@ func (s *system) addFaults(p *profile.Profile) {
 	}
 }
 
-// findMissing names settings that change what comes of messages and that the model does not follow.
-func (s *system) findMissing(p *profile.Profile) {
-	for _, m := range []struct {
-		has  bool
-		what string
-	}{
-		{p.Load.Closed(), "a closed load"},
-		{p.Workers.Fail.Dies > 0, "handlers that die"},
-		{len(p.Load.Bad) > 0, "bad messages"},
-		{p.Workers.Ack != profile.AckAfterCommit, "acks before the COMMIT"},
-		{p.Publish.Mode != "direct", "the time that messages spend in an outbox"},
-		{p.Topology.MaxLength > 0, "a bound on the work queue's length"},
-	} {
-		if m.has {
-			s.missing = append(s.missing, m.what)
-		}
-	}
-}
-
 // eventsPerMessage is what a message without a retry costs: its arrival, its handler, and a share of acks.
 const eventsPerMessage = 2.2
 
 // events estimates how many events the whole has: each message of an outage without a breaker comes back again and again.
 func (s *system) events() float64 {
-	n := eventsPerMessage * s.Load.Integral(s.Load.Span())
+	n := eventsPerMessage * float64(s.Backlog)
+	if s.Load == nil {
+		return n
+	}
+	n += eventsPerMessage * s.Load.Integral(s.Load.Span())
 	if s.Breaker != nil {
 		return n
 	}

@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -15,6 +17,10 @@ import (
 func Write(w io.Writer, p *Plan) error {
 	t := &writer{}
 	t.answer(p)
+	t.verification(p.Verification)
+	t.settings(p)
+	t.instances(p)
+	t.drain(p)
 	t.expect(p)
 	t.breaks(p)
 	t.day(p)
@@ -27,29 +33,109 @@ type writer struct{ strings.Builder }
 
 func (t *writer) line(format string, args ...any) { fmt.Fprintf(t, format+"\n", args...) }
 
-func (t *writer) answer(p *Plan) {
-	word, advice := "MISSED", "ask for less, or change other settings with --set"
+// table writes rows with the first column aligned left and the others right.
+func (t *writer) table(rows [][]string) {
+	widths := make([]int, len(rows[0]))
+	for _, row := range rows {
+		for i, cell := range row {
+			widths[i] = max(widths[i], utf8.RuneCountInString(cell))
+		}
+	}
+	t.line("")
+	for n, row := range rows {
+		text := fmt.Sprintf("  %-*s", widths[0], row[0])
+		if n == 0 {
+			text = text[2:] + "  "
+		}
+		for i, cell := range row[1:] {
+			text += fmt.Sprintf("%*s", widths[i+1]+3, cell)
+		}
+		t.line("%s", strings.TrimRight(text, " "))
+	}
+}
+
+// Headline returns the question and the answer in one line.
+func (p *Plan) Headline() string {
+	a := &p.Asked
+	question := perSecond(a.RatePerSecond)
+	if a.SizeBytes > 0 {
+		question += " of " + count(float64(a.SizeBytes)) + " bytes"
+	}
 	switch {
+	case a.Backlog > 0:
+		question = fmt.Sprintf("a backlog of %s messages, while %s arrive", count(float64(a.Backlog)), perSecond(a.RatePerSecond))
+	case a.Arrivals == "constant":
+		question += ", evenly spaced"
+	default:
+		question += ", arriving at random"
+	}
+	if a.OutageSeconds > 0 {
+		question += ", with a database outage of " + span(a.OutageSeconds)
+	}
+	return question + ": " + p.advice()
+}
+
+func (p *Plan) advice() string {
+	var advice string
+	for _, s := range p.Settings {
+		if s.Path == "workers.count" || s.Path == "service.count" {
+			advice = s.Path + "=" + s.Value
+		}
+	}
+	if drain := p.Simulated.DrainSeconds; p.Asked.Backlog > 0 && drain != nil {
+		advice = "drained in " + span(*drain) + " with " + advice
+	}
+	switch {
+	case p.Met && p.Asked.Backlog > 0:
+		return advice
 	case p.Met:
-		word, advice = "MET", "take the settings below"
+		return "use " + advice + " and the other settings below"
+	case len(p.Measure) > 0:
+		return "make the run below first"
 	case p.Undecided != "":
-		word, advice = "UNDECIDED", "measure more first"
+		return advice + ", by the model; only a run can confirm it"
+	case p.Verification != nil:
+		return "the run of this plan failed"
+	default:
+		return "no settings were found that meet every objective"
 	}
-	outage := ""
-	if p.Asked.OutageSeconds > 0 {
-		outage = ", with the database away for " + span(p.Asked.OutageSeconds)
+}
+
+func (t *writer) answer(p *Plan) {
+	t.line("%s  %s", p.Verdict(), p.Headline())
+	for _, miss := range p.Misses {
+		objective := slices.ContainsFunc(p.Objectives, func(o result.ThresholdOutcome) bool { return strings.HasPrefix(miss, o.Expression) })
+		if !objective || p.Verification != nil { // else it has its line below
+			t.line("  because %s", profile.Printable(miss))
+		}
 	}
-	arriving := "arriving at random"
-	if p.Asked.Arrivals == "constant" {
-		arriving = "evenly spaced"
-	}
-	t.line("%s  %s msg/s of %s bytes, %s%s: %s", word, count(p.Asked.RatePerSecond), count(float64(p.Asked.SizeBytes)), arriving, outage, advice)
-	why := ""
-	if len(p.Certainty.Reasons) > 0 {
-		why = ", since " + strings.Join(p.Certainty.Reasons, "; ")
-	}
-	t.line("How sure: %s%s", p.Certainty.Level, profile.Printable(why))
 	t.objectives(p)
+	t.line("How sure: %s", p.Certainty.Level)
+	for _, reason := range p.Certainty.Reasons {
+		t.line("  - %s", profile.Printable(reason))
+	}
+	if p.Verification == nil && p.Verifiable() {
+		t.line("Not verified: these settings have not been run.")
+	}
+}
+
+func (t *writer) verification(v *Verification) {
+	if v == nil {
+		return
+	}
+	t.line("Verified by a run: %s.", v.Run)
+	rows := [][]string{{"That run", "predicted", "measured", "error"}}
+	for _, row := range v.Rows {
+		rows = append(rows, row.Cells())
+	}
+	t.table(rows)
+	t.line("  %s", profile.Printable(v.Bottleneck))
+}
+
+func (t *writer) settings(p *Plan) {
+	if len(p.Settings) == 0 {
+		return
+	}
 	t.line("\nSettings")
 	for _, s := range p.Settings {
 		name := s.Value
@@ -58,9 +144,48 @@ func (t *writer) answer(p *Plan) {
 		}
 		t.line("  %-33s  %s", name, s.Reason)
 	}
+	if p.Connections != nil {
+		t.line("  database connections: %s", count(float64(*p.Connections)))
+	}
 	for _, note := range p.Notes {
 		t.line("  %s", note)
 	}
+}
+
+func (t *writer) instances(p *Plan) {
+	if len(p.Instances) == 0 {
+		return
+	}
+	rows := [][]string{{"Instances", "measured msg/s", ""}}
+	for _, row := range p.Instances {
+		state := "kept up, may do more"
+		if row.Saturated {
+			state = "saturated"
+		}
+		rows = append(rows, []string{count(float64(row.Count)), result.NumberText(row.RatePerSecond), state})
+	}
+	t.table(rows)
+}
+
+func (t *writer) drain(p *Plan) {
+	if len(p.Drain) == 0 {
+		return
+	}
+	rows := [][]string{{"Workers", "drain time", "msg/s", "limited by", ""}}
+	if len(p.Instances) > 0 {
+		rows[0][0], rows[0][3] = "Instances", ""
+	}
+	for _, row := range p.Drain {
+		drain, note := "never", "untested rate"
+		if row.Seconds != nil {
+			drain = span(*row.Seconds)
+		}
+		if row.Measured {
+			note = ""
+		}
+		rows = append(rows, []string{count(float64(row.Workers)), drain, result.NumberText(row.RatePerSecond), row.LimitedBy, note})
+	}
+	t.table(rows)
 }
 
 func (t *writer) objectives(p *Plan) {
@@ -73,6 +198,9 @@ func (t *writer) objectives(p *Plan) {
 			held = "open"
 		}
 		switch {
+		case o.Observed == nil && len(p.Instances) > 0:
+			t.line("  %-7s %s", held, profile.Printable(o.Expression))
+			continue
 		case o.Observed != nil:
 			observed = result.ValueText(o.Expression, *o.Observed)
 		case o.Word != "":
@@ -84,63 +212,77 @@ func (t *writer) objectives(p *Plan) {
 	}
 }
 
-func (t *writer) expect(p *Plan) {
-	const named = 30 // characters, of which ends may take what a name leaves
-	t.line("\n%-*s%14s%14s%16s", named+2, "Expected", "simulated", "by formulas", fmt.Sprintf("if %.0f %% slower", 100*p.Certainty.Margin))
+// Expected returns the table of what to expect, with its head first; nil if it has no rows.
+func (p *Plan) Expected() [][]string {
+	rows := [][]string{{"Expected", "simulated", "by formulas", "if " + percent(p.Certainty.Margin) + " slower"}}
 	row := func(name string, show func(float64) string, of func(*Figures) *float64) {
-		cells := [3]string{}
+		cells := []string{name, "-", "-", "-"}
 		for i, f := range []*Figures{&p.Simulated, &p.Formulas, &p.Pessimistic} {
-			cells[i] = "-"
 			if x := of(f); x != nil {
-				cells[i] = show(*x)
+				cells[1+i] = show(*x)
 			}
-		}
-		if cells == [3]string{"-", "-", "-"} {
-			return
 		}
 		if middle := of(&p.Simulated); middle != nil {
 			from, to := between(*middle, of(&p.Least), of(&p.Greatest))
-			cells[0] = betweenText(from, to, show)
+			cells[1] = betweenText(from, to, show)
 		}
-		t.line("  %s%*s%14s%16s", name, named+14-len(name), "  "+cells[0], cells[1], cells[2])
+		if !slices.Equal(cells[1:], []string{"-", "-", "-"}) {
+			rows = append(rows, cells)
+		}
 	}
-	row("utilisation", percent, func(f *Figures) *float64 { return f.Utilisation })
+	if p.Asked.RatePerSecond > 0 {
+		row("utilisation", percent, func(f *Figures) *float64 { return f.Utilisation })
+	}
+	row("sojourn p99", span, func(f *Figures) *float64 { return f.SojournP99Seconds })
 	row("oldest message, at most", span, func(f *Figures) *float64 { return f.OldestAgeMaxSeconds })
-	row("backlog as the outage ends", count, func(f *Figures) *float64 { return f.BacklogMessages })
-	row("on disk", size, func(f *Figures) *float64 { return f.DiskBytes })
-	row("messages/s back from tiers", count, func(f *Figures) *float64 { return f.PeakReturnsPerSecond })
-	row("drained after", span, func(f *Figures) *float64 { return f.DrainSeconds })
+	if p.Asked.OutageSeconds > 0 {
+		row("backlog after the outage", count, func(f *Figures) *float64 { return f.BacklogMessages })
+	}
+	row("backlog on disk", size, func(f *Figures) *float64 { return f.DiskBytes })
+	row("peak retries/s", count, func(f *Figures) *float64 { return f.PeakReturnsPerSecond })
+	row("drain time", span, func(f *Figures) *float64 { return f.DrainSeconds })
 	row("parked", count, func(f *Figures) *float64 { return f.Parked })
+	if len(rows) == 1 {
+		return nil
+	}
+	if len(p.Instances) > 0 { // nothing is simulated
+		rows[0][1] = "from the runs"
+		for i := range rows {
+			rows[i] = slices.Delete(rows[i], 2, 3)
+		}
+	}
+	return rows
+}
+
+func (t *writer) expect(p *Plan) {
+	if rows := p.Expected(); rows != nil {
+		t.table(rows)
+	}
 	for _, d := range p.Differences {
-		t.line("  the layers differ: %s", d)
+		t.line("  two estimates disagree: %s", d)
 	}
 }
 
 func (t *writer) breaks(p *Plan) {
+	if len(p.Limits) == 0 {
+		return
+	}
 	t.line("\nWhat breaks first")
 	for _, l := range p.Limits {
-		t.line("  from %12s msg/s  %s", count(l.RatePerSecond), l.What)
+		t.line("  above %15s  %s", perSecond(l.RatePerSecond), l.What)
 	}
 	if s := p.Alarms.DiskSeconds; s != nil {
-		t.line("  an outage of %s fills the disk up to its alarm", span(*s))
+		t.line("  an outage of %s triggers the broker's disk alarm", span(*s))
 	}
 	if s := p.Alarms.MemorySeconds; s != nil {
-		t.line("  an outage of %s fills the memory up to its alarm", span(*s))
+		t.line("  an outage of %s triggers the broker's memory alarm", span(*s))
 	}
 	for _, v := range p.Variants {
-		held := "every objective is still met"
-		if !v.Met {
-			held = "an objective is missed"
-		}
 		drained := ""
-		switch s := v.Figures.DrainSeconds; {
-		case p.Asked.OutageSeconds == 0:
-		case s == nil:
-			drained = ", not drained while the load lasts"
-		default:
-			drained = ", drained after " + span(*s)
+		if s := v.Figures.DrainSeconds; s != nil {
+			drained = " (drain time " + span(*s) + ")"
 		}
-		t.line("  %s: %s (utilisation %s%s)", v.Name, held, percent(*v.Figures.Utilisation), drained)
+		t.line("  %s: %s%s", v.Name, profile.Printable(v.Outcome), drained)
 	}
 }
 
@@ -151,15 +293,18 @@ func (t *writer) day(p *Plan) {
 	t.line("\n%-10s%14s%14s%10s%18s", "Day from", "msg/s", "utilisation", "workers", "oldest message")
 	for _, h := range p.Day {
 		minutes := int(h.FromSeconds) / 60
-		t.line("  %02d:%02d   %14s%14s%10d%18s", minutes/60, minutes%60, count(h.RatePerSecond), percent(h.Utilisation), h.Workers, span(h.OldestSeconds))
+		t.line("  %02d:%02d   %14s%14s%10d%18s", minutes/60, minutes%60, result.NumberText(h.RatePerSecond), percent(h.Utilisation), h.Workers, span(h.OldestSeconds))
 	}
 }
 
 func (t *writer) rests(p *Plan) {
 	c := &p.Certainty
-	t.line("\nWhat it rests on")
-	t.line("  it holds for %s", profile.Printable(c.Hardware))
-	t.line("  measured by %s", profile.Printable(shortened(c.Calibration)))
+	t.line("\nBased on")
+	t.line("  %s", profile.Printable(c.Hardware))
+	t.line("  runs %s", profile.Printable(shortened(c.Calibration)))
+	for _, b := range c.Bottlenecks {
+		t.line("  %s", profile.Printable(b))
+	}
 	for _, left := range c.LeftOut {
 		t.line("  not used: %s", profile.Printable(left))
 	}
@@ -178,6 +323,8 @@ func shortened(ids []string) string {
 func percent(x float64) string { return fmt.Sprintf("%.0f %%", 100*x) }
 
 func count(x float64) string { return result.NumberText(math.Round(x)) }
+
+func perSecond(rate float64) string { return result.NumberText(rate) + " msg/s" }
 
 func span(seconds float64) string { return result.SpanText(seconds) }
 

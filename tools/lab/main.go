@@ -27,6 +27,7 @@ type options struct {
 	again bool           // measure speed, memory and retries anew, and not only what is missing
 	pairs int            // turns of each comparison of speed or brokers; 0 is as many as the page needs
 
+	seed    uint64 // of the profiles that plan-drawn draws
 	servers bool   // only say which servers speed takes beside the usual ones
 	folder  string // of the runs of a study that keeps them; "" is its own
 }
@@ -45,7 +46,7 @@ func main() {
 }
 
 var (
-	errUsage     = errors.New("usage: lab answers|bottlenecks|brokers|calibrate|gate|installed|memory|plan|retries|search|speed [-only NAME,NAME] [-again] [-pairs N] [-o FOLDER] [-servers]")
+	errUsage     = errors.New("usage: lab answers|bottlenecks|brokers|calibrate|gate|installed|memory|plan|plan-drawn|retries|search|speed [-only NAME,NAME] [-again] [-pairs N] [-o FOLDER] [-seed N] [-servers]")
 	errNoSetting = errors.New("-only has none of these names")
 	errMissed    = errors.New("a bound was missed, or is undecided: see the table")
 )
@@ -53,7 +54,7 @@ var (
 func run(ctx context.Context, args []string) error {
 	commands := map[string]command{
 		"answers": answers, "bottlenecks": checkBottlenecks, "brokers": brokers, "calibrate": calibrateMeasures, "gate": gateErrors, "installed": installed, "memory": memory, "plan": planErrors,
-		"retries": retries, "search": searchErrors, "speed": speed,
+		"plan-drawn": planDrawn, "retries": retries, "search": searchErrors, "speed": speed,
 	}
 	if len(args) == 0 || commands[args[0]] == nil {
 		return errUsage
@@ -86,6 +87,7 @@ func parse(args []string) (o options, err error) {
 	flags.BoolVar(&o.again, "again", false, "speed, memory, retries: measure anew what was measured")
 	flags.IntVar(&o.pairs, "pairs", 0, "speed, brokers: how often each side is measured")
 	flags.StringVar(&o.folder, "o", "", "bottlenecks, brokers: folder of the runs; those that it has are not made again")
+	flags.Uint64Var(&o.seed, "seed", 0, "plan-drawn: seed of the profiles; 0 takes one from the clock")
 	flags.BoolVar(&o.servers, "servers", false, "speed: measure nothing, and print which servers it takes beside RabbitMQ, PostgreSQL and Prometheus")
 	if err := flags.Parse(args); err != nil || *only == "" {
 		return o, err

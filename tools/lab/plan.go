@@ -49,7 +49,7 @@ func planErrors(ctx context.Context, o options) (table string, complete bool, er
 	if err != nil {
 		return "", false, err
 	}
-	c, err := calibrate(ctx)
+	c, err := calibrate(ctx, planFolder, calibrations())
 	if err != nil {
 		return "", false, err
 	}
@@ -79,14 +79,14 @@ func planPaths() (paths []string) {
 }
 
 // calibrate measures what the predictions are made from.
-func calibrate(ctx context.Context) (*plan.Calibration, error) {
+func calibrate(ctx context.Context, dir string, settings []setting) (*plan.Calibration, error) {
 	var measured []plan.Run
-	for _, s := range calibrations() {
+	for _, s := range settings {
 		p, err := s.profile()
 		if err != nil {
 			return nil, err
 		}
-		r, err := runs.Make(ctx, filepath.Join(planFolder, s.name), p)
+		r, err := runs.Make(ctx, filepath.Join(dir, s.name), p)
 		if err != nil {
 			return nil, err
 		}

@@ -43,10 +43,12 @@ const (
 
 // Config is one system and what happens to it. Durations are offsets from the first instant of the load.
 type Config struct {
-	Seed     uint64 // of arrivals, handlers' work and failures: those of a run with this seed
-	Turn     uint64 // tells runs of one seed apart: in each, servers take another time, and retries have another jitter
-	Load     arrival.Shape
-	Arrivals string // arrival.Constant or arrival.Poisson
+	Seed     uint64        // of arrivals, handlers' work and failures: those of a run with this seed
+	Turn     uint64        // tells runs of one seed apart: in each, servers take another time, and retries have another jitter
+	Load     arrival.Shape // nil is no arrivals
+	Arrivals string        // arrival.Constant or arrival.Poisson
+	Warmup   time.Duration // messages that are due before it are not in Outcome.Sojourn
+	Backlog  int64         // messages in the work queue at the start, due at 0
 
 	Workers     int
 	Prefetch    int           // deliveries that a worker may hold unacked
@@ -55,6 +57,9 @@ type Config struct {
 	AckInterval time.Duration // after which it sends what it has; 0 is at once
 	RoundTrip   time.Duration // from an ack to the next delivery
 	Publish     time.Duration // from when a message is due until it is in the work queue
+
+	RateLimit float64 // handler starts per second, for all workers; 0 is no limit
+	Pool      int     // database connections, for all workers; 0 is one for each handler
 
 	Work     service.Time   // what a handler does before its transaction
 	Slots    int            // calls of that work at once, for all workers; 0 has no bound
@@ -111,6 +116,8 @@ func (c *Config) check() error {
 		return bad("acks that are gathered and never sent")
 	case !(c.Capacity >= 0):
 		return bad("a capacity of %v", c.Capacity)
+	case !(c.RateLimit >= 0) || c.Pool < 0 || c.Backlog < 0:
+		return bad("a negative rate limit, pool or backlog")
 	default:
 		return c.checkTimes()
 	}

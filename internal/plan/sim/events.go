@@ -18,6 +18,7 @@ const (
 	tierLetsGo              // of a tier
 	gateOpens
 	sleeperWakes // of a slot
+	workEnds     // of a slot, which then needs a connection
 )
 
 // Bits of a tag: kind, then who, then how much.

@@ -26,6 +26,10 @@ type Outcome struct {
 	Busy         float64       // share of the handlers at work, over the load
 	End          time.Duration // of the last event
 
+	// Of Config.Backlog; 0 if it never happened.
+	Emptied time.Duration // when the work queue had been empty, and the deliveries until then were handled
+	Drained time.Duration // when its retries were over, too, and the work queue had caught up, as a run measures it
+
 	Sojourn *hdrhistogram.Histogram // effect or refusal - due, in nanoseconds
 	Step    time.Duration
 	Steps   []Step // step i is [i x Step, (i + 1) x Step)

@@ -43,8 +43,12 @@ type simulation struct {
 	outage   int           // the one that is under way or next
 	spacing  time.Duration // of commits under Config.Capacity
 	commitAt time.Duration // when the next may be
+	admitAt  time.Duration // when Config.RateLimit has its whole burst again
+	pool     pool
 	unacked  int
-	waiting  int // in tiers
+	drainAt  int64 // deliveries until the work queue was first empty; see Outcome.Emptied
+	attempts int64 // that have ended
+	waiting  int   // in tiers
 	busy     time.Duration
 	lookAt   time.Duration // when somebody looks next
 }
@@ -61,12 +65,17 @@ func Run(c Config) (*Outcome, error) {
 	if err := c.check(); err != nil {
 		return nil, err
 	}
-	arrivals, err := arrival.FromShape(c.Load, c.Arrivals, c.Seed)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
+	var arrivals arrival.Process
+	end := c.Drain
+	if c.Load != nil {
+		var err error
+		if arrivals, err = arrival.FromShape(c.Load, c.Arrivals, c.Seed); err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrConfig, err)
+		}
+		end += c.Load.Span()
 	}
 	s := newSimulation(&c, arrivals)
-	s.play(c.Load.Span() + c.Drain)
+	s.play(end)
 	s.conclude()
 	return s.out, nil
 }
@@ -95,6 +104,12 @@ func newSimulation(c *Config, arrivals arrival.Process) *simulation {
 	for i := len(s.slots) - 1; i >= 0; i-- {
 		s.free = append(s.free, int32(i))
 	}
+	s.pool.free = c.Pool
+	for range c.Backlog {
+		s.ready.push(queued{0, s.openMessages.add(0)})
+	}
+	s.out.Offered = c.Backlog
+	s.deliver()
 	s.nextArrival()
 	return s
 }
@@ -137,16 +152,19 @@ func (s *simulation) happen(e event) {
 		s.startAll()
 	case sleeperWakes:
 		s.wake(int32(e.who()))
+	case workEnds:
+		s.acquire(int32(e.who()))
 	}
 }
 
 func (s *simulation) nextArrival() {
-	due, ok := s.arrivals.Next()
-	if !ok {
-		s.due, s.comes = never, never
+	s.due, s.comes = never, never
+	if s.arrivals == nil {
 		return
 	}
-	s.due, s.comes = due, s.servers.ready(s.now, max(s.now, due+s.c.Publish)) // it does not pass the one before it
+	if due, ok := s.arrivals.Next(); ok {
+		s.due, s.comes = due, s.servers.ready(s.now, max(s.now, due+s.c.Publish)) // it does not pass the one before it
+	}
 }
 
 func (s *simulation) arrive() {

@@ -43,6 +43,29 @@ func tiers(attempts int) retry.Budget {
 	return b
 }
 
+func TestPoolAndRateLimitBoundThroughput(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		change  func(*sim.Config)
+		seconds float64 // for 2,000 messages
+	}{
+		"eight handlers":  {func(*sim.Config) {}, 2.5},
+		"two connections": {func(c *sim.Config) { c.Pool = 2 }, 10},
+		"a rate limit":    {func(c *sim.Config) { c.RateLimit = 100 }, 20},
+		"failed attempts count against the limit": {func(c *sim.Config) {
+			c.RateLimit, c.Fail, c.Return = 100, service.Shares{Transient: 0.2}, sim.AtOnce
+		}, 25},
+		"new messages take half of the handlers": {func(c *sim.Config) { c.Load = flat(t, 400, time.Minute) }, 5},
+	} {
+		c := calm(t)
+		c.Load, c.Backlog, c.Prefetch, c.AckBatch = nil, 2000, 8, 1
+		row.change(&c)
+		if o := run(t, c); math.Abs(o.Drained.Seconds()/row.seconds-1) > 0.05 || o.Left != 0 {
+			t.Errorf("%s: drained in %s with %d left, want %v s", name, o.Drained, o.Left, row.seconds)
+		}
+	}
+}
+
 // calm is 400 msg/s for eight handlers of 10 ms: half of what they get through.
 func calm(tb testing.TB) sim.Config {
 	tb.Helper()

@@ -45,8 +45,15 @@ func (c *Config) divide(n float64) (parts float64) {
 		c.Prefetch = max(c.Concurrency, int(math.Round(float64(c.Prefetch)*share)))
 		c.AckBatch = max(1, int(float64(c.AckBatch)*share))
 	}
-	c.Load = scaledShape{c.Load, parts}
+	if c.Load != nil {
+		c.Load = scaledShape{c.Load, parts}
+	}
+	c.Backlog = int64(math.Ceil(float64(c.Backlog) / parts))
 	c.Capacity /= parts
+	c.RateLimit /= parts
+	if c.Pool > 0 {
+		c.Pool = int(math.Ceil(float64(c.Pool) / parts))
+	}
 	if c.Slots > 0 {
 		c.Slots = max(1, int(math.Round(float64(c.Slots)/parts)))
 	}

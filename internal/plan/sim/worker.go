@@ -24,6 +24,7 @@ type slot struct {
 	worker int32
 	fate   service.SimulatedResult
 	away   bool // the database was when it began
+	pooled bool // it holds a connection of the pool
 	ticket breaker.Ticket
 }
 
@@ -41,6 +42,9 @@ func (s *simulation) deliver() {
 		s.unacked++
 		s.out.Deliveries++
 		s.start(i)
+	}
+	if s.drainAt == 0 && s.c.Backlog > 0 && s.ready.len() == 0 {
+		s.drainAt = s.out.Deliveries
 	}
 }
 
@@ -76,9 +80,28 @@ func (s *simulation) begin(i int32, m message, ticket breaker.Ticket) {
 	s.free = s.free[:len(s.free)-1]
 	h := &s.slots[n]
 	*h = slot{message: m, worker: i, away: s.away(), ticket: ticket, fate: service.Draw(s.shares(), s.c.Seed, m.seq(), m.attempt())}
-	end := s.now + s.work(h)
+	end, next := s.work(h, s.admit()), handlerEnds
+	switch {
+	case h.class(false) != noFailure:
+		end += s.c.Failing.draw(s.chance)
+	case s.c.Pool > 0:
+		next = workEnds
+	default:
+		end += s.commit(end)
+	}
 	s.busy += end - s.now
-	s.events.add(event{end, tagOf(handlerEnds, int(n), 0)})
+	s.events.add(event{end, tagOf(next, int(n), 0)})
+}
+
+// admit returns when the rate limit lets the next handler start. Like the workers' token bucket, it allows a burst of 10 ms.
+func (s *simulation) admit() time.Duration {
+	if s.c.RateLimit == 0 {
+		return s.now
+	}
+	interval := time.Duration(float64(time.Second) / s.c.RateLimit)
+	burst := time.Duration(max(1, int(s.c.RateLimit/100)))
+	s.admitAt = max(s.admitAt, s.now) + interval
+	return max(s.now, s.admitAt-burst*interval)
 }
 
 // shares returns how often handlers fail by themselves, now.
@@ -89,19 +112,16 @@ func (s *simulation) shares() service.Shares {
 	return s.c.Fail
 }
 
-// work returns how long a handler takes. One that loses patience with the work itself has failed.
-func (s *simulation) work(h *slot) time.Duration {
+// work returns when a handler's own work ends. A handler that times out has failed.
+func (s *simulation) work(h *slot, start time.Duration) time.Duration {
 	d := time.Duration(0)
 	if !s.c.Work.IsZero() {
-		d = s.station.Call(s.now, s.c.Work.Draw(h.seq(), h.attempt()))
+		d = s.station.Call(start, s.c.Work.Draw(h.seq(), h.attempt()))
 	}
 	if s.c.Timeout > 0 && d > s.c.Timeout {
 		d, h.fate = s.c.Timeout, service.Transient
 	}
-	if h.class(false) != noFailure {
-		return d + s.c.Failing.draw(s.chance)
-	}
-	return d + s.commit(s.now+d)
+	return start + d
 }
 
 // commit draws how long the database takes for what it is asked at an instant. Commits pass it one after the other under its capacity.
@@ -118,8 +138,12 @@ func (s *simulation) commit(at time.Duration) time.Duration {
 // endHandler takes the result of a handler.
 func (s *simulation) endHandler(n int32) {
 	h := &s.slots[n]
+	if h.pooled {
+		s.release()
+	}
 	class := h.class(s.away())
 	s.report(h.ticket, class)
+	defer s.watchBacklog()
 	if class == noFailure {
 		s.apply(h)
 	} else if s.fail(n, h, class) {
@@ -127,6 +151,25 @@ func (s *simulation) endHandler(n int32) {
 	}
 	s.leave(n)
 	s.deliver() // what was given back at once
+}
+
+// caughtUpWithin is how many seconds of the load may be in the work queue when it counts as caught up.
+const caughtUpWithin = 0.1
+
+// watchBacklog notes the end of Config.Backlog, after each attempt.
+func (s *simulation) watchBacklog() {
+	if s.c.Backlog == 0 {
+		return
+	}
+	if s.attempts++; s.attempts == s.drainAt {
+		s.out.Emptied = s.now
+	}
+	if s.out.Drained > 0 || s.openMessages.first < s.c.Backlog {
+		return
+	}
+	if s.ready.len() == 0 || s.c.Load != nil && float64(s.ready.len()) <= caughtUpWithin*s.c.Load.Rate(s.now) {
+		s.out.Drained = s.now
+	}
 }
 
 // apply settles a message whose effect, or refusal, is in the database.
@@ -137,7 +180,9 @@ func (s *simulation) apply(h *slot) {
 		s.out.Applied++
 	}
 	s.stepAt(s.now).Applied++
-	_ = s.out.Sojourn.RecordValue(int64(s.now - s.openMessages.due(h.message))) // within its bounds, or left out
+	if due := s.openMessages.due(h.message); due >= s.c.Warmup {
+		_ = s.out.Sojourn.RecordValue(int64(s.now - due)) // within its bounds, or left out
+	}
 	s.openMessages.settle(h.message)
 }
 

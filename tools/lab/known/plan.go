@@ -104,6 +104,8 @@ func servers(calm, full float64) (*plan.Calibration, error) {
 		measured[i] = plan.Run{Result: r, Profile: p}
 	}
 	measured[1].Result.Rates = result.Rates{Offered: result.Number(2 * serversDo), Confirmed: result.Number(serversDo / full), Applied: result.Number(serversDo / full)}
+	measured[0].Result.Bottleneck = &result.Bottleneck{Name: result.BottleneckNone}
+	measured[1].Result.Bottleneck = &result.Bottleneck{Name: result.BottleneckBroker}
 	return plan.Calibrate(measured)
 }
 

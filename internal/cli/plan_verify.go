@@ -1,0 +1,129 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"spillway/internal/compare"
+	"spillway/internal/plan"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// verifyOverhead is what a run takes beyond its load, for the progress bar.
+const verifyOverhead = 5 * time.Second
+
+// verify runs the plan's settings, and lets that run decide the plan. After an error the plan is as it was.
+func (a *app) verify(ctx context.Context, f *planFlags, made *planning) error {
+	check, err := reading(a, func() (*plan.Check, error) {
+		return plan.NewCheck(made.Plan, made.ask, made.base.profile, made.calibration, f.verifyFor)
+	})
+	if err != nil {
+		return planError(err)
+	}
+	source, err := a.profileSource(made.base.file, nil)
+	if err != nil {
+		return err
+	}
+	p, err := a.profileToRun(source, overrides{servers: &f.servers, sets: slices.Concat(made.base.sets, check.Sets)})
+	if err != nil {
+		return err
+	}
+	export, err := a.newExporter(ctx, &f.export, "plan")
+	if err != nil {
+		return err
+	}
+	runner, err := a.newRunner(ctx, f.servers, export, f.quiet || f.json, p)
+	if err != nil {
+		return err
+	}
+	name := freeVerifyName(made.dir)
+	dir := filepath.Join(made.dir, name)
+	res, err := compare.Once(ctx, dir, func(ctx context.Context, dir string) (*result.Result, error) {
+		runner.panel.progress("verifying the plan", 0, 1, check.Length()+verifyOverhead)
+		return runner.run(ctx, p, strings.Join(made.Sets(), " "), dir, nil)
+	})
+	closeErr := runner.close()
+	switch {
+	case err != nil:
+		err = runError(ctx, err)
+	case res.BrokeGuarantee():
+		err = &exitError{result.ExitBroken, fmt.Errorf("a guarantee broke in the run of the plan: see %s", dir)}
+	case !res.Measured():
+		err = invalidError(fmt.Errorf("the run of the plan is invalid, so it verifies nothing: see %s", dir))
+	default:
+		check.Judge(res, name)
+	}
+	return withWriteError(err, closeErr)
+}
+
+// freeVerifyName returns a directory name for the run of --verify. An earlier run there may be of another plan.
+func freeVerifyName(dir string) string {
+	for n := 1; ; n++ {
+		name := fmt.Sprintf("verify-%02d", n)
+		if _, err := os.Stat(filepath.Join(dir, name)); errors.Is(err, os.ErrNotExist) || n == math.MaxInt16 {
+			return name
+		}
+	}
+}
+
+// next returns the commands to run after a plan.
+func (f *planFlags) next(made *planning) []plan.Next {
+	servers, slos := f.servers.typedFlags(), flagWords("slo", f.slos...)
+	switch v := made.Verification; {
+	case v != nil && v.Met && f.backlog == 0:
+		ran := profile.ShellWord(filepath.Join(made.dir, v.Directory, result.FileProfile))
+		return []plan.Next{{Why: "Find the highest rate that these settings sustain", Command: "spillway search " + ran + slos + servers}}
+	case v != nil:
+		return []plan.Next{{Why: "See where the time went in that run", Command: "spillway report " + profile.ShellWord(filepath.Join(made.dir, v.Directory))}}
+	case len(made.Measure) > 0:
+		out := filepath.Join(made.dir, "run")
+		run := "spillway run " + profile.ShellWord(made.base.file) + flagWords("set", made.Measure...) + flagWords("out", out) + servers
+		return []plan.Next{{Why: "Measure another number of instances", Command: run}, {Why: "Plan again", Command: f.command(out)}}
+	case made.Verifiable():
+		return []plan.Next{{Why: "Run these settings and compare", Command: f.command() + " --verify" + servers}}
+	default:
+		sets := slices.Concat(made.base.sets, made.Sets(), []string{"faults=[]", "load.backlog=0"})
+		if f.rate > 0 {
+			sets = append(sets, "load.rate="+strconv.FormatFloat(f.rate/float64(made.Asked.Stacks*made.Asked.Queues), 'f', -1, 64))
+		}
+		search := "spillway search " + profile.ShellWord(made.base.file) + flagWords("set", sets...)
+		if f.outage > 0 {
+			search += " --for outage --longest " + f.outage.String()
+		}
+		return []plan.Next{{Why: "Measure what these settings do sustain", Command: search + slos + servers}}
+	}
+}
+
+// command returns the plan command with the same question, and with further runs to plan from.
+func (f *planFlags) command(more ...string) string {
+	text := "spillway plan --from"
+	for _, from := range slices.Concat(f.from, more) {
+		text += " " + profile.ShellWord(from)
+	}
+	for _, name := range []string{"rate", "size", "backlog", "within", "outage", "brokers", "queues", "disk", "memory", "verify-for"} {
+		if flag := f.servers.flags.Lookup(name); flag.Changed {
+			text += flagWords(name, flag.Value.String())
+		}
+	}
+	for _, level := range f.day {
+		text += flagWords("day", strconv.FormatFloat(level, 'f', -1, 64))
+	}
+	return text + flagWords("slo", f.slos...) + flagWords("set", f.sets...)
+}
+
+// flagWords returns a flag once for each value, as words of a shell command.
+func flagWords(name string, values ...string) (text string) {
+	for _, value := range values {
+		text += " --" + name + " " + profile.ShellWord(value)
+	}
+	return text
+}

@@ -1,0 +1,145 @@
+package plan
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"spillway/internal/profile"
+)
+
+// treatment is what plans do with a profile key.
+type treatment int
+
+const (
+	// modelled keys are followed by the simulation.
+	modelled treatment = iota + 1
+	// irrelevant keys change nothing that a plan predicts.
+	irrelevant
+	// inTimes keys count only through the measured times. They are reported as ignored if they differ from the measured run.
+	inTimes
+	// unmodelled keys are reported as ignored unless they have their default, in the measured run as well.
+	unmodelled
+)
+
+// treatments lists every profile key, or a key above it. The longest match counts.
+var treatments = map[treatment][]string{
+	modelled: {
+		"seed", "broker", "faults", "drain", "retry", "network.broker_delay", "network.database_delay",
+		"load.rate", "load.duration", "load.warmup", "load.arrivals", "load.shape", "load.backlog",
+		"workers.count", "workers.prefetch", "workers.concurrency", "workers.ack_batch", "workers.ack_interval", "workers.handler_timeout",
+		"workers.rate_limit", "workers.pool_size", "workers.service", "workers.fail", "workers.breaker",
+		"topology.strategy", "topology.shards", "topology.dead_letter_strategy", "topology.consumer_timeout", "topology.tiers",
+		"topology.jitter", "topology.time_scale", "service.count",
+	},
+	irrelevant: {
+		"name", "description", "labels", "adapted", "fault_order", "thresholds", "expect", "sweep",
+		"kafka", "sqs", "jetstream", // plans are for RabbitMQ
+		"redrive", // after all that is predicted
+		"topology.isolation", "topology.declare", "topology.management", "topology.prefix", "topology.parking_retention",
+		"workers.heartbeat", "workers.retry_publish_timeout",
+	},
+	inTimes: {
+		"load.catch_up", "load.publishers", "load.confirm_window", "load.shed_after", "load.size", "load.sizes", "load.skus", "load.sku_draw",
+		"load.count_min", "load.count_max", "load.aggregates", "load.schemas.v2",
+		"message", "service", "setup", "workers.processes", "inbox.strategy", "inbox.batch", "inbox.events", "inbox.retention",
+		"topology.nodes", "topology.queue_type", "topology.subscriber", "topology.delivery_limit", "topology.delivery_limit_to",
+		"topology.return_via", "topology.park_via",
+	},
+	unmodelled: {
+		"load.mode", "load.bad", "load.schemas.v3", "load.schemas.v3_type", "publish", "effect", "order", "inbox.initial_stock",
+		"workers.ack", "workers.fail.dies", "workers.adaptive", "workers.scale",
+		"topology.max_length", "topology.return_by", "topology.delayed_retry_type",
+	},
+}
+
+// treatmentOf returns 0 for a key that the table lacks.
+func treatmentOf(path string) (found treatment) {
+	path = strings.ReplaceAll(path, "[]", "")
+	longest := 0
+	for t, keys := range treatments {
+		for _, key := range keys {
+			if len(key) > longest && below(path, key) {
+				found, longest = t, len(key)
+			}
+		}
+	}
+	return found
+}
+
+// ignored returns the settings of a profile that the model does not follow, as path=value. measured is nil if unknown.
+func ignored(p, measured *profile.Profile) (out []string) {
+	values, defaults := valuesByPath(p), valuesByPath(defaultProfile())
+	was := values
+	if measured != nil {
+		was = valuesByPath(measured)
+	}
+	for _, path := range slices.Sorted(maps.Keys(values)) {
+		t, value := treatmentOf(path), values[path]
+		if t != modelled && t != irrelevant && (value != was[path] || t != inTimes && value != defaults[path]) {
+			out = append(out, path+"="+value)
+		}
+	}
+	if p.Inbox.Strategy == inboxBatch { // lanes are not simulated
+		if n := p.Workers.PoolSize; n > 0 && n < p.Inbox.Batch.Lanes {
+			out = append(out, fmt.Sprintf("workers.pool_size=%d with batches", n))
+		}
+		if measured != nil && p.Network.DatabaseDelay != measured.Network.DatabaseDelay {
+			out = append(out, fmt.Sprintf("the wait for a free batch lane at network.database_delay=%s", p.Network.DatabaseDelay))
+		}
+	}
+	return out
+}
+
+// differing returns the keys in which two profiles differ, as path=value of the first. It skips irrelevant keys and those below except.
+func differing(p, other *profile.Profile, except ...string) (out []string) {
+	values, was := valuesByPath(p), valuesByPath(other)
+	for _, path := range slices.Sorted(maps.Keys(values)) {
+		skipped := treatmentOf(path) == irrelevant || slices.ContainsFunc(except, func(key string) bool { return below(path, key) })
+		if !skipped && values[path] != was[path] {
+			out = append(out, path+"="+values[path])
+		}
+	}
+	return out
+}
+
+func defaultProfile() *profile.Profile {
+	p, err := profile.Parse(profile.Source{Name: "defaults", Data: []byte("name: defaults\nload: {rate: 1, duration: 1s}\n")}, nil)
+	if err != nil {
+		panic(err) // a constant
+	}
+	return p
+}
+
+// valuesByPath returns the value of each key as text, with secrets masked. A list or a map of free keys is one value.
+func valuesByPath(p *profile.Profile) map[string]string {
+	sections := map[string]bool{}
+	for _, f := range profile.Fields() {
+		if i := strings.LastIndexByte(f.Path, '.'); i >= 0 {
+			sections[f.Path[:i]] = true
+		}
+	}
+	out := map[string]string{}
+	var walk func(path string, value json.RawMessage)
+	walk = func(path string, value json.RawMessage) {
+		var keys map[string]json.RawMessage
+		if path != "" && !sections[path] || json.Unmarshal(value, &keys) != nil {
+			out[path] = strings.Trim(string(value), `"`)
+			return
+		}
+		for key, inner := range keys {
+			walk(strings.TrimPrefix(path+"."+key, "."), inner)
+		}
+	}
+	document, _ := p.MarshalJSON() // a profile has nothing that JSON cannot hold
+	walk("", document)
+	return out
+}
+
+// maximum returns the highest value that a profile may have for a key.
+func maximum(path string) int {
+	fields := profile.Fields()
+	return int(fields[slices.IndexFunc(fields, func(f profile.Field) bool { return f.Path == path })].Range.High)
+}

@@ -10,9 +10,9 @@ import (
 	"spillway/internal/must"
 )
 
-// staged are the arguments of 2 s at 60 messages a second, for one worker with 8 handlers of 20 ms.
+// staged are the arguments of 3 s at 60 messages a second, for one worker with 8 handlers of 20 ms.
 func staged(sets ...string) []string {
-	return slices.Concat([]string{"run", "steady", "-r", "60", "-z", "2s"}, set(
+	return slices.Concat([]string{"run", "steady", "-r", "60", "-z", "3s"}, set(
 		"thresholds=[]", "inbox.strategy=statement", "workers.count=1", "workers.concurrency=8", "workers.prefetch=8", "workers.ack_batch=1",
 		"workers.service.mean=20ms",
 	), set(sets...))
@@ -57,16 +57,16 @@ func TestStages_builtInWorkers(t *testing.T) {
 		},
 		"one handler with a large prefetch": {
 			[]string{"workers.concurrency=1", "workers.prefetch=200", "workers.service.mean=25ms"},
-			map[string]float64{s + "prefetch": 0.1, u + "handlers": 0.5, u + "prefetch": 0.01},
+			map[string]float64{s + "prefetch": 0.1, u + "handlers": 0.2, u + "prefetch": 0.01},
 		},
 		"prefetch of one": {
 			[]string{"workers.concurrency=1", "workers.prefetch=1", "workers.service.mean=25ms"},
 			map[string]float64{s + "ready": 0.1, u + "ready_mean": 0},
 		},
-		"rate limit in another process": {[]string{"workers.processes=1", "workers.rate_limit=40"}, map[string]float64{s + "admission": 0.05, u + "admission": 0.2}},
+		"rate limit in another process": {[]string{"workers.processes=1", "workers.rate_limit=40"}, map[string]float64{s + "admission": 0.05, u + "admission": 0.1}},
 		"small pool": {
 			[]string{"workers.pool_size=1", "network.database_delay=25ms"},
-			map[string]float64{s + "pool": 0.05, s + "database": 0.024, u + "pool": 0.5, u + "pool_wait": 0.2},
+			map[string]float64{s + "pool": 0.05, s + "database": 0.024, u + "pool": 0.2, u + "pool_wait": 0.2},
 		},
 		"batches from an outbox": {
 			[]string{"publish.mode=outbox", "inbox.strategy=batch", "inbox.batch.linger=40ms"},

@@ -10,7 +10,7 @@ import (
 
 // fitHandlerTimeout ends a handler within the visibility timeout.
 func fitHandlerTimeout(a *adapter) {
-	if lease := LeaseOf(a.Workers.Heartbeat); a.Workers.HandlerTimeout > lease {
+	if lease := LeaseOf(a.Workers.Heartbeat); a.Workers.HandlerTimeout > lease && !a.SQS.FixedVisibility {
 		a.change("a handler must end within the visibility timeout, three heartbeats", setTo("workers.handler_timeout", lease))
 	}
 }

@@ -246,6 +246,9 @@ var table = []Field{
 	{Path: "kafka.retention", Doc: "How long Kafka keeps messages, read or not. 0 is for ever.", Default: "0s", Range: from(0, maxSeconds)},
 	{Path: "kafka.commit", Doc: "What the workers of a consumer group commit. plain: only the offset of the first unfinished record, as a usual consumer does, so all records after it are delivered again after a crash. notes: also which later records are finished, and the delivery counts.", Default: CommitNotes, Choices: []string{CommitNotes, CommitPlain}},
 	{Path: "kafka.membership", Doc: "dynamic: the partitions of a killed worker wait for its session timeout. static: each worker has a group.instance.id, and its replacement takes over at once. auto: static if workers.kill repeats within the session timeout, otherwise dynamic.", Default: MembershipAuto, Choices: []string{MembershipAuto, MembershipDynamic, MembershipStatic}},
+	{Path: "sqs", Doc: "Settings of queues and workers, with broker sqs."},
+	{Path: "sqs.redrive_policy", Doc: "The service enforces topology.delivery_limit: the work queue gets a redrive policy to the parking queue, with a maxReceiveCount one above the limit. Otherwise the next worker that gets the message parks it.", Default: "false"},
+	{Path: "sqs.fixed_visibility", Doc: "Workers never extend the visibility timeout, three times workers.heartbeat. A message that waits in a worker or its handler for longer is delivered again meanwhile.", Default: "false"},
 
 	{Path: "network", Doc: "How far away the servers are, over the whole run. Faults of the network come on top."},
 	{Path: "network.broker_delay", Doc: "By how much every answer of the broker is later than from where it is: a round trip that is longer by so much, as to another machine or zone. In whole milliseconds; the run connects through a proxy of its own. 0 is neither.", Default: "0s", Range: from(0, 10)},

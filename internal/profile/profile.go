@@ -31,6 +31,7 @@ type Profile struct {
 	Topology    Topology          `yaml:"topology"`
 	JetStream   JetStream         `yaml:"jetstream"`
 	Kafka       Kafka             `yaml:"kafka"`
+	SQS         SQS               `yaml:"sqs"`
 	Network     Network           `yaml:"network"`
 	Drain       Drain             `yaml:"drain"`
 	Redrive     Redrive           `yaml:"redrive"`

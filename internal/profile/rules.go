@@ -63,6 +63,7 @@ func rules() []rule {
 		{nil, sweepFits},
 		{[]string{"broker", "topology.strategy"}, brokerCan},
 		{[]string{"broker"}, kafkaIsUsed},
+		{[]string{"broker"}, sqsIsUsed},
 		{[]string{"broker"}, jetStreamIsUsed},
 		{nil, faultsFit},
 		{nil, faultsDoNotOverlap},

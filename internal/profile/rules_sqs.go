@@ -6,6 +6,21 @@ import (
 	"time"
 )
 
+// SQS chooses between the service's own mechanisms and spillway's, where the broker is that.
+type SQS struct {
+	RedrivePolicy   bool `yaml:"redrive_policy"`   // the service parks at the delivery limit, and not the workers
+	FixedVisibility bool `yaml:"fixed_visibility"` // workers never extend the visibility timeout
+}
+
+// sqsIsUsed refuses keys of SQS elsewhere.
+func sqsIsUsed(j *ruleContext) {
+	other, why := j.Broker != BrokerSQS, "it is for Amazon SQS, and broker is "+j.Broker
+	j.refuse(doNothing, []refusal{
+		{"sqs.redrive_policy", other && j.SQS.RedrivePolicy, why},
+		{"sqs.fixed_visibility", other && j.SQS.FixedVisibility, why},
+	})
+}
+
 // sqsLacks are the faults that Amazon SQS cannot have beside those that are RabbitMQ's alone. Nothing comes between a message and its queue there, and
 // the server that stands in for it keeps its queues in memory.
 var sqsLacks = map[string]string{
@@ -23,6 +38,8 @@ const (
 	sqsLongestDelay, sqsLongestHold = 15 * time.Minute, 12 * time.Hour
 	// sqsLargestBody leaves room for headers in a message of 1 MiB.
 	sqsLargestBody = 1_000_000
+	// sqsMaxReceiveCount is the maximum of a redrive policy.
+	sqsMaxReceiveCount = 1000
 )
 
 func sqsRefuses(j *ruleContext) []refusal {
@@ -37,8 +54,12 @@ func sqsRefuses(j *ruleContext) []refusal {
 		{sizes, largest > sqsLargestBody, fmt.Sprintf("a message of Amazon SQS has 1 MiB with its headers; want %d at most", sqsLargestBody)},
 		{"topology.max_length", t.MaxLength > 0, "a queue of Amazon SQS has no limit; want 0"},
 		{"topology.parking_retention", t.ParkingRetention > 0, "Amazon SQS counts the age of a message from when it was first sent, not parked; want 0"},
-		{"workers.handler_timeout", j.Workers.HandlerTimeout > lease, fmt.Sprintf("a queue of Amazon SQS gives a message to another worker after its visibility "+
-			"time-out, three times workers.heartbeat; want at most %s here, or a longer heartbeat", durationText(lease))},
+		{"workers.handler_timeout", j.Workers.HandlerTimeout > lease && !j.SQS.FixedVisibility, fmt.Sprintf("a queue of Amazon SQS gives a message to another worker after its visibility "+
+			"time-out, three times workers.heartbeat; want at most %s here, a longer heartbeat, or sqs.fixed_visibility to see it happen", durationText(lease))},
+		{"topology.delivery_limit", j.SQS.RedrivePolicy && (t.DeliveryLimit < 0 || t.DeliveryLimit >= sqsMaxReceiveCount),
+			fmt.Sprintf("with sqs.redrive_policy, maxReceiveCount is one above it, and at most %d; want 0 to %d", sqsMaxReceiveCount, sqsMaxReceiveCount-1)},
+		{"sqs.redrive_policy", j.SQS.RedrivePolicy && j.Order.Policy == OrderSharded,
+			"a shard is a FIFO queue, whose redrive policy cannot lead to the standard parking queue; want false, or another order.policy"},
 		{wrong, delays != "", delays},
 	}...)
 }

@@ -56,6 +56,7 @@ type Run struct {
 	Heartbeat time.Duration     // of the workers; 0 is the usual one
 	Kafka     profile.Kafka     // how topics are made
 	JetStream profile.JetStream // how streams and consumers are made
+	SQS       profile.SQS       // which of its own mechanisms are used
 }
 
 func (r *Run) lease() time.Duration { return profile.LeaseOf(r.Heartbeat) }
@@ -66,7 +67,7 @@ func (a Address) For(p *profile.Profile, runID, prefix string) Address {
 	// A closed load looks for a ceiling, and its latencies are no answer to anything.
 	a.Run = Run{
 		Isolation: t.Isolation, Declare: t.Declare, Management: t.Management, Prefix: prefix, Nodes: t.Nodes,
-		ID: runID, Heartbeat: p.Workers.Heartbeat, JetStream: p.JetStream,
+		ID: runID, Heartbeat: p.Workers.Heartbeat, JetStream: p.JetStream, SQS: p.SQS,
 	}
 	switch a.Run.Kafka = p.Kafka; {
 	case p.Kafka.Partitions > 0:

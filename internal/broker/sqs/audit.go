@@ -160,8 +160,8 @@ func (a *audit) makeRoom(ctx context.Context, wanted, last bool) (more bool, err
 		if r.queue.SingleActive() {
 			return wanted && len(r.held) > 0
 		}
-		// The limit may show in no error and no count, so absence is never concluded without one try.
-		return len(r.found) > r.released && (r.overLimit || wanted && (last || r.counts.ready > 0))
+		// The limit may show in no error and no count, so absence is not concluded without one try. But a redrive policy counts every receive.
+		return len(r.found) > r.released && (r.overLimit || wanted && !r.counts.redrives && (last || r.counts.ready > 0))
 	}
 	more = slices.ContainsFunc(a.readers, blocked)
 	return more, a.each(func(r *reader) error {

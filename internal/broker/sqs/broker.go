@@ -32,6 +32,8 @@ const Emulator = "SQS-compatible server"
 // Options say how a run has its queues.
 type Options struct {
 	Lease time.Duration // visibility time-out, in whole seconds; 0 is DefaultLease
+	// RedrivePolicy has the service move a message to the parking queue at the delivery limit, in place of the consumers.
+	RedrivePolicy bool
 
 	settle time.Duration // tests shorten it; 0 is countsSettle
 }

@@ -31,6 +31,8 @@ type consumer struct {
 	layout  *layout
 	autoAck bool
 	lease   time.Duration // visibility time-out, after which the service gives a delivery to somebody else
+	renews  bool          // it extends that for what it holds
+	limits  bool          // it parks at the delivery limit, since the queue has no redrive policy
 
 	deletes *batches[*message]
 	parks   *batches[*message]
@@ -62,6 +64,7 @@ func (d *Driver) OpenConsumer(ctx context.Context, name string, o broker.Consume
 	}
 	c := &consumer{
 		epoch: e, unsettled: newUnsettled(o.Prefetch, q), layout: l, autoAck: o.AutoAck, lease: there.lease,
+		renews: !d.config.FixedVisibility, limits: !there.redrives,
 		out: make(chan []*broker.Delivery, o.Prefetch), noMore: make(chan struct{}),
 	}
 	c.deletes, c.parks, c.changes = newBatches(maxSends, nil, c.delete), newBatches(1, (*message).size, c.park), newBatches(1, nil, c.change)
@@ -75,7 +78,9 @@ func (d *Driver) OpenConsumer(ctx context.Context, name string, o broker.Consume
 func (c *consumer) start() {
 	c.polls.Go(func() { c.poll(false) })
 	var renewing sync.WaitGroup
-	renewing.Go(c.renew)
+	if c.renews {
+		renewing.Go(c.renew)
+	}
 	go func() {
 		c.polls.Wait()
 		close(c.out)
@@ -184,7 +189,7 @@ func (c *consumer) handOver(messages []types.Message) {
 
 // accept makes a delivery of a message; nil for one that has come back too often.
 func (c *consumer) accept(m *message) *broker.Delivery {
-	if c.queue.ReturnedTooOften(m.deliveries() - 1) {
+	if c.limits && c.queue.ReturnedTooOften(m.deliveries()-1) {
 		c.forget(1)
 		c.parks.add(m)
 		return nil

@@ -40,6 +40,8 @@ type Config struct {
 	Scope       string        // of the run whose queues are used; "" is none
 	DialTimeout time.Duration // for opening, for an orderly close when its caller allows more, and for each question; 0 is 10 s
 	Heartbeat   time.Duration // a service that does not answer for half as long again is gone; 0 is 10 s
+	// FixedVisibility keeps consumers from extending the visibility timeout of what they hold.
+	FixedVisibility bool
 	// Dial makes the sockets, for a way that leads through something; nil is the usual one.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }

@@ -39,7 +39,7 @@ func subject(open func(testing.TB, brokertest.Options) admin.Broker) brokertest.
 		Broker:  "Amazon SQS",
 		Service: stack.SQS,
 		Open:    open,
-		Spoil:   func(p *topology.Plan) { p.Queues[len(p.Queues)-1].Name = "no name" }, // a space is not allowed
+		Spoil:   func(p *topology.Plan) { p.Queues = append(p.Queues, topology.Queue{Name: "no name"}) }, // a space is not allowed
 		Lease:   lease,
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
 	"time"
 
@@ -37,7 +38,7 @@ func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Pla
 		return nil, fmt.Errorf("%w: there are queues whose names begin with %q: choose another run id", admin.ErrOccupied, s.Scope()+separator)
 	}
 	l := newLayout(s.Scope(), "", plan)
-	created, err := s.make(ctx, l, b.options.Lease)
+	created, err := s.make(ctx, l)
 	if err == nil {
 		err = s.awaitQueues(ctx, created)
 	}
@@ -82,30 +83,61 @@ func check(plan *topology.Plan) error {
 // delays reports whether the service can delay by so long.
 func delays(by, longest time.Duration) bool { return by%time.Second == 0 && by <= longest }
 
-// make makes the queues. The one with the plan comes in its turn, so a run of which some queues are missing may have none.
-func (s *site) make(ctx context.Context, l *layout, lease time.Duration) (created []*queue, err error) {
-	plan := l.plan
-	tags, err := planTags(plan)
+// make makes the queues, and returns those that exist, also with an error. The parking queue is first: it has the plan, and a redrive policy names it.
+func (s *site) make(ctx context.Context, l *layout) (created []*queue, err error) {
+	tags, err := planTags(l.plan)
 	if err != nil {
 		return nil, err
 	}
 	maps.Copy(tags, seenNow())
-	for _, one := range plan.Queues {
+	parking := l.queues[l.plan.Parking]
+	if err := s.create(ctx, parking, parking.attributes(s.options.Lease), tags); err != nil {
+		return nil, err
+	}
+	created = append(created, parking)
+	target, err := s.redriveTarget(ctx, parking)
+	if err != nil {
+		return created, err
+	}
+	for _, one := range l.plan.Queues {
 		q := l.queues[one.Name]
-		if q.isTier() {
+		if q.isTier() || q == parking {
 			continue
 		}
-		in := &api.CreateQueueInput{QueueName: &q.called, Attributes: q.attributes(lease)}
-		if q.Name == plan.Parking {
-			in.Tags = tags
+		attributes := q.attributes(s.options.Lease)
+		if limit := q.DeliveryLimit(); target != "" && limit != topology.Unlimited && slices.Contains(l.plan.WorkQueues(), q.Name) {
+			attributes[string(types.QueueAttributeNameRedrivePolicy)] = fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":"%d"}`, target, limit+1)
 		}
-		made, err := ask(ctx, s.client, 0, s.client.CreateQueue, in)
-		if err != nil {
-			return created, fmt.Errorf("make queue %q: %w", q.called, err)
+		if err := s.create(ctx, q, attributes, nil); err != nil {
+			return created, err
 		}
-		q.url, created = aws.ToString(made.QueueUrl), append(created, q)
+		created = append(created, q)
 	}
 	return created, nil
+}
+
+func (s *site) create(ctx context.Context, q *queue, attributes, tags map[string]string) error {
+	made, err := ask(ctx, s.client, 0, s.client.CreateQueue, &api.CreateQueueInput{QueueName: &q.called, Attributes: attributes, Tags: tags})
+	if err != nil {
+		return fmt.Errorf("make queue %q: %w", q.called, err)
+	}
+	q.url = aws.ToString(made.QueueUrl)
+	return nil
+}
+
+// redriveTarget returns the ARN of the parking queue; "" for a run without a redrive policy.
+func (s *site) redriveTarget(ctx context.Context, parking *queue) (string, error) {
+	if !s.options.RedrivePolicy {
+		return "", nil
+	}
+	if err := s.awaitQueues(ctx, []*queue{parking}); err != nil {
+		return "", err
+	}
+	there, err := s.client.look(ctx, parking)
+	if err == nil && there.arn == "" {
+		err = admin.Refuse("this server", "sqs.redrive_policy", "it gives a queue no ARN; leave it out")
+	}
+	return there.arn, err
 }
 
 // attributes are what a queue is made with.

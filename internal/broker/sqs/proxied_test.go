@@ -35,9 +35,10 @@ type proxied struct {
 
 // setup describes a proxied. By default there is one retry tier of a second, and counts settle after 4 s.
 type setup struct {
-	faults sqstest.Faults
-	lease  time.Duration
-	change func(*topology.Settings)
+	faults        sqstest.Faults
+	lease         time.Duration
+	policy, fixed bool // Options.RedrivePolicy, Config.FixedVisibility
+	change        func(*topology.Settings)
 }
 
 // open returns it before its queues are made.
@@ -45,8 +46,9 @@ func (s setup) open(t *testing.T) *proxied {
 	t.Helper()
 	p := &proxied{id: "proxied-" + strings.ToLower(rand.Text())}
 	p.proxy, p.uri = sqstest.Start(t, server(t), s.faults)
-	p.broker = must.Get(sqs.Open(sqs.Config{URIs: []string{p.uri}, Username: "KEY", Password: "made-up", DialTimeout: time.Minute, Heartbeat: time.Minute},
-		sqs.Options{Lease: max(s.lease, lease)}.WithSettle(4*time.Second)))(t)
+	p.broker = must.Get(sqs.Open(sqs.Config{
+		URIs: []string{p.uri}, Username: "KEY", Password: "made-up", DialTimeout: time.Minute, Heartbeat: time.Minute, FixedVisibility: s.fixed,
+	}, sqs.Options{Lease: max(s.lease, lease), RedrivePolicy: s.policy}.WithSettle(4*time.Second)))(t)
 	t.Cleanup(p.broker.Close)
 	settings := topology.Settings{
 		DeadLetterStrategy: topology.AtLeastOnce, DeliveryLimit: topology.Unlimited, DeliveryLimitTo: topology.ToParking, ReturnVia: topology.ViaQueue,

@@ -45,6 +45,8 @@ func (s *site) Where() string {
 type state struct {
 	ready, hidden, delayed int           // messages: hidden are given out, or returned with a delay
 	lease                  time.Duration // visibility time-out
+	redrives               bool          // it has a redrive policy
+	arn                    string
 }
 
 // look asks for the state of a queue.
@@ -52,6 +54,7 @@ func (c *client) look(ctx context.Context, q *queue) (there state, err error) {
 	out, err := ask(ctx, c, 0, c.GetQueueAttributes, &api.GetQueueAttributesInput{QueueUrl: &q.url, AttributeNames: []types.QueueAttributeName{
 		types.QueueAttributeNameApproximateNumberOfMessages, types.QueueAttributeNameApproximateNumberOfMessagesNotVisible,
 		types.QueueAttributeNameApproximateNumberOfMessagesDelayed, types.QueueAttributeNameVisibilityTimeout,
+		types.QueueAttributeNameRedrivePolicy, types.QueueAttributeNameQueueArn,
 	}})
 	if err != nil {
 		return state{}, fmt.Errorf("look at queue %q: %w", q.called, err)
@@ -64,10 +67,12 @@ func (c *client) look(ctx context.Context, q *queue) (there state, err error) {
 		return n
 	}
 	there = state{
-		ready:   number(types.QueueAttributeNameApproximateNumberOfMessages),
-		hidden:  number(types.QueueAttributeNameApproximateNumberOfMessagesNotVisible),
-		delayed: number(types.QueueAttributeNameApproximateNumberOfMessagesDelayed),
-		lease:   time.Duration(number(types.QueueAttributeNameVisibilityTimeout)) * time.Second,
+		ready:    number(types.QueueAttributeNameApproximateNumberOfMessages),
+		hidden:   number(types.QueueAttributeNameApproximateNumberOfMessagesNotVisible),
+		delayed:  number(types.QueueAttributeNameApproximateNumberOfMessagesDelayed),
+		lease:    time.Duration(number(types.QueueAttributeNameVisibilityTimeout)) * time.Second,
+		redrives: out.Attributes[string(types.QueueAttributeNameRedrivePolicy)] != "",
+		arn:      out.Attributes[string(types.QueueAttributeNameQueueArn)],
 	}
 	return there, err
 }

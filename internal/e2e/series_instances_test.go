@@ -13,6 +13,17 @@ import (
 	"spillway/internal/result"
 )
 
+// startSeries starts a search or sweep with one instance of each role. Its own TMPDIR keeps it from waiting for the
+// machine lock of other tests.
+func startSeries(t *testing.T, args ...string) *several {
+	t.Helper()
+	x := &several{t: t, dir: filepath.Join(t.TempDir(), "out"), env: append(sharedServers(t).env(), sharedSecret, "TMPDIR="+t.TempDir())}
+	x.lead = start(t, call{env: x.env, args: append(args, "-o", x.dir, "--load-instances", "1", "--work-instances", "1", "--listen", "127.0.0.1:0")})
+	x.at = x.lead.said(`waiting at (\S+) for`)
+	x.members = []*process{x.join("load", "load"), x.join("work", "work")}
+	return x
+}
+
 // endWithSeries fails unless every member exits with 0 after so many runs.
 func (x *several) endWithSeries(runs int) {
 	x.t.Helper()
@@ -26,7 +37,7 @@ func (x *several) endWithSeries(runs int) {
 func TestSweepUsesInstances(t *testing.T) {
 	t.Parallel()
 	long(t)
-	x := startSeveral(t, sharedServers(t), 1, 1, slices.Concat([]string{"sweep", "steady", "--vary", "workers.prefetch=64,128", "--repeat", "1", "--pairs", "1"},
+	x := startSeries(t, slices.Concat([]string{"sweep", "steady", "--vary", "workers.prefetch=64,128", "--repeat", "1", "--pairs", "1"},
 		set("thresholds=[]", "load.rate=200", "load.duration=750ms", "load.warmup=0s"), fewQueues, busy)...)
 	if end := x.lead.wait(); end.code != result.ExitInvalid || !strings.Contains(end.stdout, "--pairs 8") {
 		t.Errorf("exit %d, want an undecided sweep that asks for more pairs:\n%s", end.code, end.said())
@@ -46,7 +57,7 @@ func TestSweepUsesInstances(t *testing.T) {
 func TestInterruptedSearchReleasesInstances(t *testing.T) {
 	t.Parallel()
 	long(t)
-	x := startSeveral(t, sharedServers(t), 1, 1, slices.Concat([]string{"search", "steady"}, set("load.rate=40", "load.duration=9s", "load.warmup=0s"), fewQueues, busy)...)
+	x := startSeries(t, slices.Concat([]string{"search", "steady"}, set("load.rate=40", "load.duration=9s", "load.warmup=0s"), fewQueues, busy)...)
 	x.lead.awaitOutput("run 2 of about ")
 	x.lead.signal(syscall.SIGINT)
 	if end := x.lead.wait(); end.code != result.ExitInterrupted || !strings.Contains(end.stdout, "Based on 1 run") || !strings.Contains(end.stdout, "--work-instances 1") {

@@ -107,7 +107,11 @@ func (q Rate) lengthNotes(rates []float64) (notes []string) {
 		if handlersPerLoad*handler > shortestLoad {
 			why = fmt.Sprintf("%d messages and %d times the handler time of %v", minMessages, handlersPerLoad, handler)
 		}
-		notes = append(notes, fmt.Sprintf("load.duration was raised from %v to at most %v: a run needs %s. --set load.duration=... overrides this.", own.Duration, longest, why))
+		to := longest.String()
+		if q.duration(slices.Max(rates)) < longest {
+			to = "at most " + to
+		}
+		notes = append(notes, fmt.Sprintf("load.duration was raised from %v to %s: a run needs %s. --set load.duration=... overrides this.", own.Duration, to, why))
 	}
 	if warmup := q.Try(rates[0]).Load.Warmup; warmup > own.Warmup {
 		notes = append(notes, fmt.Sprintf("load.warmup was raised from %v to %v, so that handlers and retry tiers are full before the measurement.", own.Warmup, warmup))

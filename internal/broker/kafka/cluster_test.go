@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -17,15 +18,15 @@ import (
 	"spillway/internal/stack"
 )
 
-// TestCluster kills the node that coordinates the group and leads a partition, and leaves it down. The session timeout keeps it in the metadata for
-// longer than a publisher waits for a cluster that is gone.
+// TestCluster kills the node that coordinates the group and leads a partition, and leaves it down. By default the failover takes 9 s: longer than
+// a publisher waits for a cluster that is gone, and than the consumer's session timeout.
 //
 //nolint:paralleltest // the subtests are steps of one failover
 func TestCluster(t *testing.T) {
 	t.Parallel()
-	s := startKafka(t, stack.Options{Nodes: 3, KafkaTuning: "offsets.topic.num.partitions=1\nbroker.session.timeout.ms=6000\n"})
+	s := startKafka(t, stack.Options{Nodes: 3, KafkaTuning: "offsets.topic.num.partitions=1\n"})
 	uris, _ := s.Addresses().Of(stack.Kafka)
-	b := openWith(t, kafka.Config{URIs: uris}, kafka.Topics{Partitions: 3})
+	b := openWith(t, kafka.Config{URIs: uris, Lease: 8 * time.Second}, kafka.Topics{Partitions: 3})
 	f, other := provision(t, b), adminOf(t, uris[0])
 
 	t.Run("topics have the default replication", func(t *testing.T) {
@@ -47,6 +48,8 @@ func TestCluster(t *testing.T) {
 	f.publish(p, 0, before, 1)
 	eventually(t, "the first messages are confirmed", func() bool { return got.Count() == before })
 	eventually(t, "all replicas are in sync", func() bool { return f.Whole(t.Context()) == nil })
+	c := f.consumer("worker")
+	f.take(c, before)
 	must.Get(f.Depth(t.Context(), f.plan.Work))(t) // the client now knows the coordinator
 	leader := must.Get(f.Leader(t.Context()))(t)
 	victim := s.Addresses().Nodes[must.Get(strconv.Atoi(leader))(t)-1]
@@ -63,9 +66,9 @@ func TestCluster(t *testing.T) {
 	})
 	t.Run("the publisher keeps its client and writes no duplicate", func(t *testing.T) {
 		eventually(t, "all messages are settled", func() bool { return got.Count() == all })
-		depth := must.Get(f.Depth(t.Context(), f.plan.Work))(t)
-		if n := len(got.Of(broker.Confirmed)); n != all || depth.Ready != all || p.Err() != nil {
-			t.Errorf("of %d messages %d are confirmed and %d stored; the publisher's error is %v", all, n, depth.Ready, p.Err())
+		stored := len(must.Get(f.Read(t.Context(), []string{f.plan.Work}, nil))(t).Found[f.plan.Work])
+		if n := len(got.Of(broker.Confirmed)); n != all || stored != all || p.Err() != nil {
+			t.Errorf("of %d messages %d are confirmed and %d stored; the publisher's error is %v", all, n, stored, p.Err())
 		}
 	})
 	t.Run("the loss of the node is seen", func(t *testing.T) {
@@ -77,6 +80,14 @@ func TestCluster(t *testing.T) {
 		if depth := must.Get(seeded.Attach(f.Scope()).Depth(t.Context(), f.plan.Work))(t); depth.Ready != all {
 			t.Errorf("%d messages are ready, want %d", depth.Ready, all)
 		}
+	})
+	t.Run("the consumer keeps its membership", func(t *testing.T) {
+		rest := f.take(c, all-before)
+		must.Do(t, c.Ack(rest[len(rest)-1].Tag, true))
+		eventually(t, "the acks are committed", func() bool {
+			must.Do(t, c.Err())
+			return len(must.Get(f.Read(t.Context(), []string{f.plan.Work}, nil))(t).Found[f.plan.Work]) == 0
+		})
 	})
 	t.Run("too few replicas in sync are refused before the load", func(t *testing.T) {
 		alive := slices.DeleteFunc(uris, func(uri string) bool { return uri == victim.Kafka })

@@ -36,6 +36,7 @@ func (c *consumer) membership(lease time.Duration) []kgo.Opt {
 	options := []kgo.Opt{
 		kgo.ConsumerGroup(c.queue.group), kgo.ConsumeTopics(c.layout.topics(c.queue)...), kgo.Balancers(balancer), kgo.DisableAutoCommit(),
 		kgo.SessionTimeout(lease), kgo.HeartbeatInterval(min(lease/10, time.Second)), kgo.BlockRebalanceOnPoll(),
+		kgo.RetryTimeout(max(lease, retryFor)), // a new coordinator restarts the sessions, so heartbeats are worth retrying for longer than one
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxWait(fetchWait), kgo.FetchMaxBytes(fetchMost),
 		kgo.OnOffsetsFetched(c.assigned), kgo.OnPartitionsRevoked(c.revoked), kgo.WithHooks(expulsion{c.conn}, fetchThrottle{c.conn.driver.seen}),
 	}

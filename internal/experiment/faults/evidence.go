@@ -6,6 +6,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/event"
+	"spillway/internal/experiment/part"
 	"spillway/internal/fault"
 	"spillway/internal/profile"
 )
@@ -50,8 +51,17 @@ func (r *Runner) databaseEvidence() []fault.Evidence {
 
 // answerGapEvidence are what a broker that does not answer leaves behind.
 func (r *Runner) answerGapEvidence() []fault.Evidence {
-	silent := fault.Evidence{Name: "silent_seconds", Value: r.evidence.confirms.total(r.Base.Now()).Seconds()}
+	silent := fault.Evidence{Name: "silent_seconds", Value: r.confirmSilence(r.Base.Now()).Seconds()}
 	return append([]fault.Evidence{silent}, r.reconnectEvidence()...)
+}
+
+// confirmSilence returns the time without an answer to a publish. It ends with the last confirm of the load, even if a node is still restarting.
+func (r *Runner) confirmSilence(now time.Duration) time.Duration {
+	l, c := &r.Profile.Load, r.Messages.Counts()
+	if now > part.LeadTime+l.Warmup+l.Duration && c.Offered > 0 && c.Confirmed-c.Repeated+c.Shed >= c.Offered {
+		now = time.Duration(r.evidence.confirms.last.Load())
+	}
+	return r.evidence.confirms.total(now)
 }
 
 // blockedEvidence are what a broker leaves behind that does not want to hear of more.

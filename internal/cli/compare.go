@@ -110,7 +110,7 @@ func compareFolders(folders, metrics []string, o compare.Options) (all []*compar
 }
 
 func (a *app) printComparisons(ctx context.Context, all []*compare.Comparison, next followUp, f *pairFlags) (err error) {
-	answer := compare.Answer{Command: "compare", Next: next.command}
+	answer := compare.Answer{Command: "compare", Next: next.command, NextWhy: next.why}
 	for _, c := range all {
 		answer.Comparisons = append(answer.Comparisons, c.Summary(f.out))
 		if !f.json {

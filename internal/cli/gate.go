@@ -239,7 +239,7 @@ func (a *app) printGate(ctx context.Context, r *gate.Report, next followUp, f *g
 		err = r.Text(a.stdout)
 	}
 	answer := r.Answer(f.pairs.out)
-	answer.Next = next.command
+	answer.Next, answer.NextWhy = next.command, next.why
 	err = errors.Join(err, a.endAnswer(ctx, f.pairs.out, answer, next, f.pairs.json), writeFile(f.markdown, r.Markdown), writeFile(f.junit, r.JUnit), writeFile(f.runner, r.Benchmarks))
 	if f.csv != "" {
 		if csvErr := r.AppendHistory(f.csv, revision()); csvErr != nil {

@@ -155,15 +155,6 @@ func (b *runner) series(dir string, n int, profiles map[string]*profile.Profile,
 	return s
 }
 
-// sidesOf reads the runs of both sides of a series.
-func sidesOf(s *compare.Series) (a, b compare.Side, err error) {
-	if a, err = loadSide(s.Folder(compare.A)); err != nil {
-		return a, b, err
-	}
-	b, err = loadSide(s.Folder(compare.B))
-	return a, b, err
-}
-
 // text returns a profile as it stands in the folder of its runs, where the files that it names are, too.
 func (b *runner) text(dir string, p *profile.Profile) []byte {
 	kept, err := b.files.Keep(dir, p)

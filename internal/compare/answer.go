@@ -13,6 +13,7 @@ type Answer struct {
 	Command     string    `json:"command"`     // "compare"
 	Comparisons []Summary `json:"comparisons"` // the first side against each of the others
 	Next        string    `json:"next"`        // a command; "" for none
+	NextWhy     string    `json:"next_why"`    // when or why to run it
 }
 
 // Summary is a comparison as JSON.

@@ -16,7 +16,8 @@ type Answer struct {
 	Metrics   []MetricAnswer      `json:"metrics"`
 	Checks    []CheckAnswer       `json:"checks"` // that are no metrics: guarantees, comparability, thresholds
 	Notes     []string            `json:"notes"`
-	Next      string              `json:"next"` // a command; "" for none
+	Next      string              `json:"next"`     // a command; "" for none
+	NextWhy   string              `json:"next_why"` // when or why to run it
 }
 
 // MetricAnswer is one metric: A is the baseline, B the candidate, and Outcome a Status.
@@ -26,6 +27,7 @@ type MetricAnswer struct {
 	WorseBy string   `json:"worse_by"` // as in the table, such as "+4.50 s" or "-0.2 %"
 	Allowed string   `json:"allowed"`  // the same
 	Limit   *float64 `json:"limit"`    // the worst value of B that is allowed; null if the metric decides nothing
+	Judged  *float64 `json:"judged"`   // of a tail, the value of B that is held against Limit; else null
 }
 
 // CheckAnswer is a check that is no metric.
@@ -50,6 +52,9 @@ func (r *Report) Answer(dir string) *Answer {
 		m := MetricAnswer{RowSummary: check.Row.Summary(), Limit: check.limit()}
 		m.Outcome, m.Reason = string(check.Status), check.Reason
 		m.WorseBy, m.Allowed = check.margins()
+		if check.Tail && check.Row.NoData == "" {
+			m.Judged = compare.Finite(check.Row.A + check.Worse*check.scale)
+		}
 		a.Metrics = append(a.Metrics, m)
 	}
 	return a

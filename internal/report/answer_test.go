@@ -68,7 +68,7 @@ func rateAnswer() *search.RateReport {
 func outageAnswer() *search.OutageReport {
 	x := result.Number
 	return &search.OutageReport{Command: "search", For: "outage", Fault: hostile, Loads: []search.LoadReport{
-		{Rate: 100, Survived: 4, Missed: x(8), Probes: []search.OutageProbe{{Outage: 8, Because: hostile, Dir: "b/01"}, {Outage: 4, Holds: true, Back: x(2), Dir: "a/01"}}},
+		{Rate: 100, Survived: 4, Missed: x(8), Probes: []search.OutageProbe{{Outage: 8, Because: hostile, Dir: "b/01", Bottleneck: &result.Bottleneck{Name: "retries"}}, {Outage: 4, Holds: true, Back: x(2), Dir: "a/01"}}},
 		{Rate: 200, Missed: x(4), Probes: []search.OutageProbe{{Outage: 4, Back: x(30)}}},
 	}}
 }
@@ -138,7 +138,7 @@ func TestSearchPage(t *testing.T) {
 	t.Parallel()
 	page := pageOf(t, rateAnswer())
 	header, _, _ := strings.Cut(page, "</header>")
-	contains(t, header, ">FOUND<", "Bottleneck at 400 msg/s: <bdi>concurrency</bdi>", "--set workers.concurrency=8")
+	contains(t, header, ">LIMIT FOUND<", "Bottleneck at 400 msg/s: <bdi>concurrency</bdi>", "--set workers.concurrency=8")
 	contains(t, page, ">offered rate (msg/s)<", ">sojourn (log scale)<", ">processed (msg/s)<", ">knee: 100<", ">sustained: 300<", ">bottleneck: concurrency<",
 		`<circle cx="25%" cy="75%" r="4"><title>p99 at 100: 10.0 ms`, `<circle cx="100%" cy="0%" r="4" class="hollow"><title>p99 at 400: 10.0 s`,
 		`<circle cx="100%" cy="20%" r="4" class="hollow"><title>goodput at 400: 320`,
@@ -147,13 +147,17 @@ func TestSearchPage(t *testing.T) {
 	unbounded.Missed = nil
 	contains(t, pageOf(t, unbounded), ">LOWER BOUND<")
 	unbounded.Sustained = 0
-	contains(t, pageOf(t, unbounded), ">NOT FOUND<")
+	contains(t, pageOf(t, unbounded), ">UNKNOWN<")
+	unbounded.Missed = new(100.0)
+	contains(t, pageOf(t, unbounded), ">ALL FAILED<")
+	unbounded.OwnLimit = true
+	contains(t, pageOf(t, unbounded), ">UNKNOWN<")
 }
 
 func TestOutagePage(t *testing.T) {
 	t.Parallel()
 	page := pageOf(t, outageAnswer())
-	contains(t, page, ">length of the outage (s)<", ">recovery (s)<", ">survived: 4.00 s<", "not seen", "longest survived at 100: 4<", "<dd>none</dd>")
+	contains(t, page, ">length of the outage (s)<", ">recovery (s)<", ">survived: 4.00 s<", "not seen", "Bottleneck with an outage of 8.00 s at 100 msg/s: <bdi>retries", "longest survived at 100: 4<", "<dd>none</dd>")
 	if strings.Index(page, "./a/01/") > strings.Index(page, "./b/01/") {
 		t.Error("the outages are not in ascending order")
 	}

@@ -190,9 +190,9 @@ func metricCells(r *compare.RowSummary) []cell {
 func (s *sides) runs(prefix string, rows []compare.RowSummary, links linker) section {
 	pairs := min(len(s.a.Dirs), len(s.b.Dirs))
 	if !s.paired || pairs == 0 {
-		return section{Title: prefix + "Runs", Table: &grid{Head: []string{"side", "runs"}, Rows: [][]cell{
-			{{Text: s.nameA}, links.runs(s.a.Dirs...)}, {{Text: s.nameB}, links.runs(s.b.Dirs...)},
-		}}}
+		a, b := links.runs(s.a.Dirs...), links.runs(s.b.Dirs...)
+		a.Class, b.Class = "prose", "prose"
+		return section{Title: prefix + "Runs", Table: &grid{Head: []string{"side", "runs"}, Rows: [][]cell{{{Text: s.nameA}, a}, {{Text: s.nameB}, b}}}}
 	}
 	g := &grid{Head: []string{"pair"}, Rows: [][]cell{cells("run of " + s.nameA), cells("run of " + s.nameB)}}
 	for i := range pairs {

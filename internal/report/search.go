@@ -9,10 +9,16 @@ import (
 	"spillway/internal/search"
 )
 
-func searchPage(s *search.Summary, found bool) *answerPage {
-	p := &answerPage{Verdict: "FOUND", Class: "good", Headline: s.Name + ": " + s.Headline, Details: s.Details}
-	if !found {
-		p.Verdict, p.Class = "NOT FOUND", "bad"
+// searchPage begins the page of a search. held and failed say whether the system passed any tested value, and failed any.
+func searchPage(s *search.Summary, held, failed bool) *answerPage {
+	p := &answerPage{Verdict: "UNKNOWN", Class: "warn", Name: s.Name, Headline: s.Headline, Details: s.Details}
+	switch {
+	case held && failed:
+		p.Verdict, p.Class = "LIMIT FOUND", "good"
+	case held:
+		p.Verdict = "LOWER BOUND"
+	case failed:
+		p.Verdict, p.Class = "ALL FAILED", "bad"
 	}
 	for _, next := range s.Next {
 		p.Next = append(p.Next, nextCommand{next.Why, next.Command})
@@ -22,10 +28,7 @@ func searchPage(s *search.Summary, found bool) *answerPage {
 
 // ratePage shows latency and goodput over the offered rate.
 func ratePage(r *search.RateReport, links linker) *answerPage {
-	p := searchPage(&r.Summary, r.Sustained > 0)
-	if r.Sustained > 0 && (r.Missed == nil || r.OwnLimit) {
-		p.Verdict, p.Class = "LOWER BOUND", "warn"
-	}
+	p := searchPage(&r.Summary, r.Sustained > 0, r.Missed != nil && !r.OwnLimit)
 	if r.Bottleneck != nil && r.BottleneckRate != nil {
 		p.Bottleneck = bottleneckOf(r.Bottleneck)
 		p.Bottleneck.Where = " at " + rateText(*r.BottleneckRate)
@@ -34,7 +37,7 @@ func ratePage(r *search.RateReport, links linker) *answerPage {
 	p.Tiles = rateTiles(r)
 	p.add(
 		section{Title: "Latency and goodput over the offered rate", Plots: ratePlots(r), Text: []string{
-			"Sojourn is the time from when a message was due until it was processed. A hollow dot is a rate that failed: its latency grows with the length of the run.",
+			"Sojourn is the time from when a message was due until it was processed. A hollow dot is a rate that failed, and the shading begins at the lowest of them.",
 		}},
 		section{Title: "Tested rates", Table: rateTable(r.Rates, links), Text: []string{"Each value is the median of the runs at that rate."}},
 		section{Title: "Notes", List: r.Summary.Notes},
@@ -54,7 +57,7 @@ func rateTiles(r *search.RateReport) []tile {
 		}
 		t := tile{Name: name, Value: number(*rate), Unit: "msg/s"}
 		if i := slices.IndexFunc(r.Rates, func(p search.RatePoint) bool { return p.Rate == *rate }); i >= 0 {
-			t.Statistic = "sojourn p99 " + orUnmeasured(r.Rates[i].P99, span)
+			t.Statistic = "p99 " + orUnmeasured(r.Rates[i].P99, span)
 		}
 		tiles = append(tiles, t)
 	}
@@ -136,10 +139,8 @@ func bottleneckName(b *result.Bottleneck) string { return bottleneckOf(b).Name }
 
 // outagePage shows the recovery over the length of the outage, for each load.
 func outagePage(r *search.OutageReport, links linker) *answerPage {
-	p := searchPage(&r.Summary, slices.ContainsFunc(r.Loads, func(l search.LoadReport) bool { return l.Survived > 0 }))
-	if p.Class == "good" && !slices.ContainsFunc(r.Loads, func(l search.LoadReport) bool { return l.Missed != nil }) {
-		p.Verdict, p.Class = "LOWER BOUND", "warn"
-	}
+	p := searchPage(&r.Summary, slices.ContainsFunc(r.Loads, func(l search.LoadReport) bool { return l.Survived > 0 }),
+		slices.ContainsFunc(r.Loads, func(l search.LoadReport) bool { return l.Missed != nil }))
 	if len(r.Loads) > 1 {
 		p.add(section{Title: "Outage over the offered rate", Plots: views(loadsPlot(r.Loads))})
 	}
@@ -148,6 +149,10 @@ func outagePage(r *search.OutageReport, links linker) *answerPage {
 			continue
 		}
 		slices.SortStableFunc(l.Probes, func(a, b search.OutageProbe) int { return cmp.Compare(a.Outage, b.Outage) })
+		if i := slices.IndexFunc(l.Probes, func(p search.OutageProbe) bool { return !p.Holds && p.Bottleneck.Named() }); i >= 0 && p.Bottleneck == nil {
+			p.Bottleneck = bottleneckOf(l.Probes[i].Bottleneck)
+			p.Bottleneck.Where = " with an outage of " + span(l.Probes[i].Outage) + " at " + rateText(l.Rate)
+		}
 		t := tile{Name: "survived at " + rateText(l.Rate), Value: "none", Statistic: "no tested outage failed"}
 		if l.Survived > 0 {
 			t.Value = span(l.Survived)
@@ -157,7 +162,7 @@ func outagePage(r *search.OutageReport, links linker) *answerPage {
 		}
 		p.Tiles = append(p.Tiles, t)
 		p.add(section{Title: r.Fault + " at " + rateText(l.Rate), Plots: views(recoveryPlot(&l)), Table: outageTable(l.Probes, links), Text: []string{
-			"Recovery is the time from the end of the outage until the system was back to normal. A hollow dot is a run that failed; a run without a recovery has no dot.",
+			"Recovery is the time from the end of the outage until the system was back to normal. A hollow dot is a run that failed, and a run without a recovery has no dot. The shading begins at the shortest outage that failed.",
 		}})
 	}
 	p.add(section{Title: "Notes", List: r.Summary.Notes})

@@ -166,7 +166,7 @@ func TestOutagePage(t *testing.T) {
 func TestGatePageDrawsEachChangeAgainstItsLimit(t *testing.T) {
 	t.Parallel()
 	page := pageOf(t, gateAnswer())
-	contains(t, page, `<p class="verdict bad">FAIL</p>`, "change from baseline to candidate (%", "&#43;300.0 % to &#43;500.0 %", "from 0", `href="./b/01/report.html"`)
+	contains(t, page, `<p class="verdict bad">FAIL</p>`, "change from baseline to candidate (%", "&#43;300.0 % to &#43;500.0 %", "from 0", "the bar its 98 % interval", "latency_<wbr>seconds.<wbr>sojourn.<wbr>p99<", `href="./b/01/report.html"`)
 	positions := func(pattern string) (found []string) {
 		for _, match := range regexp.MustCompile(pattern).FindAllStringSubmatch(page, -1) {
 			found = append(found, match[1])

@@ -17,22 +17,19 @@ type change struct {
 
 // changesView is a forest plot: each change with its interval, on one axis. Positions are percentages of its width.
 type changesView struct {
-	Title  string
-	Height int // pixels
-	Ticks  []tick
-	Rows   []changeRow
+	Title string
+	Ticks []tick
+	Rows  []changeRow
 }
 
 type changeRow struct {
 	Name, Outcome, Class string
-	Y                    int // pixels
 	Median, Limit        *float64
 	Interval, Beyond     *extent
 	Pairs                []float64
 }
 
 const (
-	changeHeight = 46   // pixels
 	linearChange = 0.03 // the axis is linear for smaller changes, and logarithmic for larger ones
 	maxRatio     = 10   // larger changes are drawn at the edge
 )
@@ -49,7 +46,7 @@ func changesOf(title string, changes []change) *changesView {
 	if !slices.ContainsFunc(changes, func(c change) bool { return c.median != nil }) {
 		return nil
 	}
-	v := &changesView{Title: title, Height: changeHeight * len(changes)}
+	v := &changesView{Title: title}
 	for _, percent := range []float64{-50, -20, -5, 0, 5, 20, 100} {
 		t := tick{At: changePosition(1 + percent/100), Text: "0", Zero: percent == 0}
 		if !t.Zero {
@@ -57,14 +54,14 @@ func changesOf(title string, changes []change) *changesView {
 		}
 		v.Ticks = append(v.Ticks, t)
 	}
-	for i, c := range changes {
-		v.Rows = append(v.Rows, c.row(i*changeHeight))
+	for _, c := range changes {
+		v.Rows = append(v.Rows, c.row())
 	}
 	return v
 }
 
-func (c *change) row(y int) changeRow {
-	r := changeRow{Name: c.name, Outcome: c.outcome, Class: c.class, Y: y}
+func (c *change) row() changeRow {
+	r := changeRow{Name: c.name, Outcome: c.outcome, Class: c.class}
 	if c.median != nil {
 		r.Median = new(changePosition(*c.median))
 	}

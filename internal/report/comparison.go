@@ -40,7 +40,7 @@ func comparePage(a *compare.Answer, links linker) *answerPage {
 			metrics.Rows = append(metrics.Rows, append(metricCells(&r), cells(orDash(r.Noise, compare.Share), orDash(r.P, func(p float64) string { return fmt.Sprintf("%.3f", p) }))...))
 		}
 		p.add(
-			section{Title: prefix + "Changes", Text: []string{s.legend()}, Changes: changesOf(s.axisTitle(), changes), Table: metrics},
+			section{Title: prefix + "Changes", Text: []string{s.legend(changes)}, Changes: changesOf(s.axisTitle(), changes), Table: metrics},
 			section{Title: prefix + "Settings that differ", List: c.Settings},
 			section{Title: prefix + "Warnings", List: slices.Concat(c.Warnings, metricReasons(c.Rows))},
 			s.runs(prefix, c.Rows, links),
@@ -100,7 +100,7 @@ func gatePage(a *gate.Answer, links linker) *answerPage {
 	for _, c := range a.Checks {
 		checks.Rows = append(checks.Rows, []cell{{Text: c.Name}, {Text: string(c.Status), Class: outcomeClasses[string(c.Status)]}, {Text: c.Reason, Class: "prose"}})
 	}
-	legend := s.legend() + " The orange line is the limit: a metric fails if it is in the shaded part and chance does not explain it."
+	legend := s.legend(changes) + " The orange line is the limit: a metric fails if it is in the shaded part and chance does not explain it."
 	p.add(
 		section{Title: "Changes against their limits", Text: []string{legend}, Changes: changesOf(s.axisTitle(), changes), Table: metrics},
 		section{Title: "Other checks", Table: checks},
@@ -134,11 +134,15 @@ func (s *sides) axisTitle() string {
 	return "change from " + s.nameA + " to " + s.nameB + " (%, compressed scale)"
 }
 
-func (s *sides) legend() string {
-	if s.paired {
-		return "The dot is the median change, the bar its " + s.interval + ", and each tick one pair of runs."
+func (s *sides) legend(changes []change) string {
+	text := "The dot is the median change. No metric has an interval yet."
+	if slices.ContainsFunc(changes, func(c change) bool { return c.low != nil && *c.low != *c.high }) {
+		text = "The dot is the median change, and the bar its " + s.interval + "."
 	}
-	return "The dot is the median change, and the bar its " + s.interval + "."
+	if s.paired {
+		text += " Each tick is one pair of runs."
+	}
+	return text
 }
 
 func (s *sides) change(r *compare.RowSummary) change {

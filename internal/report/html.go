@@ -13,6 +13,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 
 	"spillway/internal/result"
@@ -95,7 +96,7 @@ func HTML(w io.Writer, runs ...*Run) error {
 
 // write fills in one of the pages, and writes it when it is whole.
 func write(w io.Writer, name string, with any) error {
-	t, err := template.New(name).Funcs(template.FuncMap{"anchor": definitionID}).ParseFS(pages, name, "parts.html")
+	t, err := template.New(name).Funcs(template.FuncMap{"anchor": definitionID, "pathParts": pathParts}).ParseFS(pages, name, "parts.html")
 	if err != nil {
 		return err
 	}
@@ -106,6 +107,12 @@ func write(w io.Writer, name string, with any) error {
 	_, err = w.Write(out.Bytes())
 	return err
 }
+
+// pathPart ends after the dot or underscore of a name such as latency_seconds.sojourn, but not within a number.
+var pathPart = regexp.MustCompile(`(?s).*?(?:[a-z][._]|$)`)
+
+// pathParts splits a text where a narrow column may wrap it.
+func pathParts(text string) []string { return pathPart.FindAllString(text, -1) }
 
 // Save writes the report of the run in a folder into it, as report.html.
 func Save(dir string) error {

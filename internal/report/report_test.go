@@ -256,7 +256,7 @@ func sweepPage(t *testing.T) string {
 
 func TestSweepPageNamesItsAxesAndLinksToRuns(t *testing.T) {
 	t.Parallel()
-	contains(t, sweepPage(t), `colspan="3">workers.prefetch</th>`, `class="axis" scope="col">effect.url</th>`, `<th scope="col">bottleneck</th>`,
+	contains(t, sweepPage(t), `colspan="3">workers.prefetch</th>`, `class="axis" scope="col">effect.<wbr>url</th>`, `<th scope="col">bottleneck</th>`,
 		`<a href="./cells/01/01/report.html">20.0 ms</a>`, `<a href="./cells/01/01/report.html">run 1</a>`, "<h2>Next</h2>")
 }
 

@@ -30,6 +30,7 @@ type drillRunner struct {
 // newDrillRunner opens the progress panel. Close the runner in the end.
 func (a *app) newDrillRunner(f *drillFlags, export *exporter) *drillRunner {
 	panel := a.newPanel(f.quiet || f.json == "-")
+	panel.showFaults = true
 	return &drillRunner{app: a, flags: f, panel: panel, export: export, servers: &drillServers{app: a, flags: f.servers, panel: panel}}
 }
 

@@ -39,6 +39,7 @@ type panel struct {
 	step        atomic.Pointer[progressStep] // nil for a single run
 	stepped     chan struct{}                // room for one redraw
 	shown       sync.Map                     // log lines that are shown only once
+	showFaults  bool                         // also between steps, since they are the point of a drill
 	interrupted <-chan struct{}
 
 	page    *live.Page // is told all words, too; nil without one. Like the next it is set before the run begins

@@ -38,14 +38,14 @@ func (p *panel) progress(step string, done, total int, left time.Duration) {
 }
 
 // routine matches the log lines that healthy runs have.
-var routine = regexp.MustCompile(`^(provision: |fault: |service: |setup\.command: |traces: |drain: left out|backlog: (stopping|publishing|\d))`)
+var routine = regexp.MustCompile(`^(provision: |service: |setup\.command: |traces: |drain: left out|backlog: (stopping|publishing|\d))`)
 
 // isNoise reports whether a log line of one run among several is routine, or was shown for an earlier run.
 func (p *panel) isNoise(line string) bool {
 	if p.step.Load() == nil {
 		return false
 	}
-	if routine.MatchString(line) {
+	if routine.MatchString(line) || !p.showFaults && strings.HasPrefix(line, "fault: ") {
 		return true
 	}
 	if !strings.HasPrefix(line, "warning: ") && !strings.HasPrefix(line, "metrics: ") {

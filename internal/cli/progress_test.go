@@ -16,6 +16,7 @@ func TestProgressInAPipeIsOneLineForEachStep(t *testing.T) {
 	for i := range 2 {
 		p.progress(fmt.Sprintf("run %d of 2: a\x1b[2J", i+1), i, 2, time.Duration(2-i)*40*time.Second)
 		fmt.Fprintln(p, "provision: a virtual host")
+		fmt.Fprintln(p, "fault: postgres.stop begins at 1.0s")
 		fmt.Fprintln(p, "backlog: 500 confirmed, starting the consumers")
 		fmt.Fprintln(p, "warning: the same in each run")
 		p.show(experiment.Progress{Phase: "load"})
@@ -26,6 +27,18 @@ func TestProgressInAPipeIsOneLineForEachStep(t *testing.T) {
 	if len(lines) != 5 || !strings.HasSuffix(lines[0], " (1m20s left)") || lines[1] != "warning: the same in each run" ||
 		!strings.HasSuffix(lines[2], " (40s left)") || lines[3] != "backlog: the service is not ready again" || strings.Contains(out.String(), "\x1b") {
 		t.Errorf("output:\n%q", lines)
+	}
+}
+
+func TestDrillsShowTheirFaults(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	p := (&app{stdout: &out}).newDrillRunner(&drillFlags{}, &exporter{}).panel
+	p.progress("drill 1 of 1", 0, 1, -1)
+	fmt.Fprintln(p, "fault: postgres.stop begins at 1.0s")
+	p.close()
+	if want := "drill 1 of 1\nfault: postgres.stop begins at 1.0s\n"; out.String() != want {
+		t.Errorf("output = %q, want %q", out.String(), want)
 	}
 }
 

@@ -57,8 +57,8 @@ func Find(r *result.Result, p *profile.Profile) *result.Bottleneck {
 	switch {
 	case len(found) > 0:
 		return m.answer(merge(found), unexplained)
-	case unexplained || m.behind:
-		return m.answer(&finding{unsure: true, evidence: m.nothingSaturated()}, false)
+	case unexplained != "" || m.behind:
+		return m.answer(&finding{unsure: true, evidence: m.nothingSaturated()}, "")
 	default:
 		return &result.Bottleneck{Name: result.BottleneckNone, Evidence: m.calm(), Set: []string{}, Candidates: []string{}}
 	}
@@ -68,10 +68,10 @@ func unclear(evidence, advice string) *result.Bottleneck {
 	return &result.Bottleneck{Name: result.BottleneckUnclear, Evidence: evidence, Advice: advice, Set: []string{}, Candidates: []string{}}
 }
 
-// findings applies the rules of each path on which messages waited. unexplained reports that no rule fits where they waited longest.
-func (m *run) findings() (found []*finding, unexplained bool) {
+// findings applies the rules of each path on which messages waited. unexplained is the path of the longest wait if no rule fits there.
+func (m *run) findings() (found []*finding, unexplained string) {
 	if f := metastable(m); f != nil { // few messages finish then, so the stages say little
-		return []*finding{f}, false
+		return []*finding{f}, ""
 	}
 	consumer := workerRules
 	if m.p.Service.Given() {
@@ -86,14 +86,15 @@ func (m *run) findings() (found []*finding, unexplained bool) {
 		return wait >= max(minWait, material*longest) && (m.behind || wait >= material*m.work)
 	}
 	for _, path := range []struct {
+		name  string
 		wait  float64
 		look  bool
 		rules []rule
 	}{
 		// A closed load publishes as fast as it can, so if the consumers keep up, its limit is on the way to the queue.
-		{m.wait.publish, waited(m.wait.publish) || m.p.Load.Closed() && !waited(m.wait.consume), publisherRules},
-		{m.wait.consume, waited(m.wait.consume), consumer},
-		{retryDelay, waited(retryDelay), []rule{retryDelays}},
+		{"on the way to the queue", m.wait.publish, waited(m.wait.publish) || m.p.Load.Closed() && !waited(m.wait.consume), publisherRules},
+		{"for the consumers", m.wait.consume, waited(m.wait.consume), consumer},
+		{"in retry delays", retryDelay, waited(retryDelay), []rule{retryDelays}},
 	} {
 		if !path.look {
 			continue
@@ -101,7 +102,7 @@ func (m *run) findings() (found []*finding, unexplained bool) {
 		if f := first(m, path.rules); f != nil {
 			found = append(found, f)
 		} else if path.wait == longest && path.wait >= m.work || m.p.Load.Closed() {
-			unexplained = true
+			unexplained = path.name
 		}
 	}
 	return found, unexplained
@@ -133,10 +134,13 @@ func merge(found []*finding) *finding {
 }
 
 // answer weighs a finding against all that casts doubt on it.
-func (m *run) answer(f *finding, unexplained bool) *result.Bottleneck {
+func (m *run) answer(f *finding, unexplained string) *result.Bottleneck {
 	doubts := m.doubts(f)
-	if unexplained {
-		doubts = append(doubts, "But the longest wait was elsewhere: "+Waits(m.r)+".")
+	if unexplained != "" {
+		doubts = append(doubts, "Messages waited even longer "+unexplained+", where nothing is saturated on average.")
+	}
+	if len(m.faultWindows(f)) > 0 { // it would be computed from the same mixed figures
+		f.advice = advice{}
 	}
 	set := m.valid(f.advice.set)
 	b := &result.Bottleneck{Advice: f.advice.sentence(set), Set: set, Candidates: []string{}}

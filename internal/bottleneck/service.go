@@ -72,7 +72,10 @@ func serviceCapacity(m *run) *finding {
 		f.names = append(f.names, result.BottleneckRowLock, result.BottleneckDatabase)
 		f.evidence = sentences(f.evidence, "Its handlers cannot be seen.", m.waitsUnknown())
 	default:
-		f.names = append(f.names, result.BottleneckPool, result.BottleneckDatabase)
+		f.names = append(f.names, result.BottleneckPool)
+		if m.sessions.active >= 1 {
+			f.names = append(f.names, result.BottleneckDatabase)
+		}
 		f.evidence += fmt.Sprintf(" On average %s of its database sessions are busy (%s); its handlers and its pool cannot be seen.", number(m.sessions.all), m.topWait())
 	}
 	return f

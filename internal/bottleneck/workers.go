@@ -73,7 +73,8 @@ func shards(m *run) *finding {
 		return nil
 	}
 	var a advice
-	a.raise("order.shards", m.p.Order.Shards, m.targetAttempts()*(m.service+m.roundTrip))
+	n := a.raise("order.shards", m.p.Order.Shards, m.targetAttempts()*(m.service+m.roundTrip))
+	a.raise("workers.count", m.p.Workers.Count, float64(n))
 	return &finding{
 		names: []string{result.BottleneckConcurrency}, unsure: true, advice: a,
 		evidence: fmt.Sprintf("Each of %d shards is worked on in order; the load of a single shard is not measured.", m.p.Order.Shards),

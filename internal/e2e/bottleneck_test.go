@@ -1,0 +1,64 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+
+	"spillway/internal/result"
+)
+
+// plantedRun runs a profile with further settings. The tests plant delays that are long enough to decide on a busy machine, too.
+func plantedRun(t *testing.T, yaml string, set ...string) run {
+	t.Helper()
+	args := []string{"run", "-", "--quiet"}
+	for _, s := range set {
+		args = append(args, "--set", s)
+	}
+	return runProfile(t, call{args: args, stdin: "name: planted\n" + yaml}, result.ExitPass)
+}
+
+func TestPlantedBottleneckIsNamed(t *testing.T) {
+	t.Parallel()
+	long(t)
+	for name, yaml := range map[string]string{
+		result.BottleneckPrefetch: `load: {rate: 50, duration: 4s}
+workers: {count: 1, prefetch: 4}
+faults: [{kind: network.delay, target: broker, delay: 300ms, from: 0s, for: 4s}]`,
+		result.BottleneckRowLock: `load: {rate: 40, duration: 4s, sku_draw: {hot_share: 1}}
+faults: [{kind: network.delay, target: database, delay: 100ms, from: 0s, for: 4s}]`,
+		result.BottleneckRateLimit: `load: {rate: 50, duration: 3s}
+workers: {rate_limit: 25}`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := plantedRun(t, yaml)
+			if r.Bottleneck.Name != name || len(r.Bottleneck.Set) == 0 || !strings.Contains(r.stdout, "Bottleneck: "+name+".") {
+				t.Errorf("want %s with a setting, got %+v\n%s", name, r.Bottleneck, r.said())
+			}
+		})
+	}
+}
+
+func TestAdviceRemovesTheBottleneck(t *testing.T) {
+	t.Parallel()
+	long(t)
+	const yaml = "load: {rate: 40, duration: 4s}\nworkers: {concurrency: 4, service: {mean: 400ms}}"
+	before := plantedRun(t, yaml)
+	behind, _ := before.Said(result.CodeFellBehind)
+	if before.Bottleneck.Name != result.BottleneckConcurrency || !strings.Contains(behind, "in a prefetch buffer") {
+		t.Fatalf("want concurrency and a warning that says where messages waited:\n%s", before.said())
+	}
+	after := plantedRun(t, yaml, before.Bottleneck.Set...)
+	if was, is := before.Latency.Sojourn.P95, after.Latency.Sojourn.P95; is > was/2 {
+		t.Errorf("with %v the sojourn p95 went from %.2f s to %.2f s, want half at most", before.Bottleneck.Set, was, is)
+	}
+}
+
+func TestSlowHandlersAreNoBottleneck(t *testing.T) {
+	t.Parallel()
+	long(t)
+	r := plantedRun(t, "load: {rate: 40, duration: 4s}\nworkers: {concurrency: 100, prefetch: 100, pool_size: 10, service: {mean: 3s}}")
+	if _, behind := r.Said(result.CodeFellBehind); behind || r.Bottleneck.Named() {
+		t.Errorf("want no bottleneck and no backlog:\n%s", r.said())
+	}
+}

@@ -127,7 +127,7 @@ func TestFind(t *testing.T) {
 		},
 		"idle handlers are not too few": {"", []change{queued(0.2, 0.32)}, "unclear", "", ""},
 		"shards": {
-			"order.policy=sharded load.aggregates.versions=3 topology.strategy=sleep workers.concurrency=1", []change{queued(1, 0.04)},
+			"order.policy=sharded load.aggregates.versions=3 topology.strategy=sleep workers.concurrency=1", []change{queued(1, 0.039)},
 			"unclear concurrency", "order.shards=6 workers.count=6", "",
 		},
 		"lost connections": {farBroker, append(slices.Clone(lowPrefetch), finding(result.CodeDisconnected)), "unclear prefetch", "workers.prefetch=3", result.CodeDisconnected},
@@ -178,6 +178,9 @@ func TestFind(t *testing.T) {
 		"pool":                        {"workers.pool_size=2", []change{slowHandlers, inDatabase(0.012, onWay), poolFull}, "pool", "workers.pool_size=6", ""},
 		"a row lock behind the pool":  {"workers.pool_size=14", []change{slowHandlers, inDatabase(0.0001, locked, onWay), poolFull}, "row-lock", "inbox.strategy=batch", ""},
 		"a lock held on a round trip": {"", []change{slowHandlers, inDatabase(0.02, locked, onWay)}, "row-lock", "inbox.strategy=statement", "13 of 16"},
+		"a lock after a slow start, on a busy machine": {"network.database_delay=20ms", []change{
+			slowHandlers, inDatabase(0.02, locked, onWay), finding("threads-waited"), func(r *result.Result) { r.Rates.Applied = new(10.0) },
+		}, "row-lock", "inbox.strategy=statement", ""},
 		"distant database": {
 			"", []change{slowHandlers, inDatabase(0.1, onWay)}, "database-distance", "workers.concurrency=9 inbox.strategy=statement", "a round trip takes 100 ms",
 		},

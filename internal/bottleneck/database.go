@@ -13,17 +13,19 @@ func rowLock(m *run) *finding {
 	if !m.rowsContended() {
 		return nil
 	}
+	// A transaction holds its lock across one round trip. By the utilization law, that alone keeps a row busy for demand x round trip.
+	demand, acrossTrip := max(m.offered, m.attempts), m.p.Inbox.Strategy == strategyTransaction
 	f := &finding{
-		names: []string{result.BottleneckRowLock}, evidence: m.lockEvidence(), byProfile: m.attempts*m.delay(profile.TargetDatabase) >= most,
+		names: []string{result.BottleneckRowLock}, evidence: m.lockEvidence(), byProfile: acrossTrip && demand*m.delay(profile.TargetDatabase) >= most,
 		advice: advice{text: "More handlers or connections do not help. Spread the writes over more rows."},
 	}
 	trip := orZero(m.u.DatabaseRoundTripSeconds)
-	switch strategy := m.p.Inbox.Strategy; {
-	case strategy == strategyTransaction && m.attempts*trip >= most: // the lock is mostly held across a round trip
+	switch {
+	case acrossTrip && trip >= sameSite && demand*trip >= most:
 		f.advice = m.size(m.service - m.databaseTime() - m.poolTime() + trip)
 		f.advice.text = "More handlers alone do not help. Hold the lock for no round trip, or spread the writes over more rows."
 		f.advice.put("inbox.strategy", strategyStatement)
-	case strategy != strategyBatch:
+	case m.p.Inbox.Strategy != strategyBatch:
 		f.advice.text = "More handlers or connections do not help. Update the row once for many messages, or spread the writes over more rows."
 		f.advice.put("inbox.strategy", strategyBatch)
 	}

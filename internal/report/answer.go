@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"spillway/internal/intake"
 	"spillway/internal/result"
@@ -79,6 +80,8 @@ func (a *Answer) page(links linker) (*answerPage, error) {
 			return decoded(a.JSON, links, outagePage)
 		}
 		return decoded(a.JSON, links, ratePage)
+	case "plan":
+		return decoded(a.JSON, links, planPage)
 	case "compare":
 		return decoded(a.JSON, links, comparePage)
 	case "gate":
@@ -207,9 +210,12 @@ func IsReplaceable(path string) bool {
 }
 
 // nextOf returns the next command of an answer that has at most one.
-func nextOf(command string) []nextCommand {
+func nextOf(why, command string) []nextCommand {
 	if command == "" {
 		return nil
 	}
-	return []nextCommand{{Command: command}}
+	if why != "" {
+		why = strings.TrimSuffix(sentence(why), ".")
+	}
+	return []nextCommand{{why, command}}
 }

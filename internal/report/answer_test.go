@@ -15,6 +15,7 @@ import (
 	"spillway/internal/gate"
 	"spillway/internal/golden"
 	"spillway/internal/must"
+	"spillway/internal/plan"
 	"spillway/internal/report"
 	"spillway/internal/result"
 	"spillway/internal/search"
@@ -93,7 +94,7 @@ func compareAnswer() *compare.Answer {
 func gateAnswer() *gate.Answer {
 	c := compareAnswer().Comparisons[0]
 	a := &gate.Answer{
-		Command: "gate", Status: gate.Fail, Headline: "FAIL  " + hostile, Paired: true, Baseline: c.A, Candidate: c.B, Interval: c.Interval,
+		Command: "gate", Status: gate.Fail, Next: "spillway gate --accept", NextWhy: "if the change is intended", Headline: "FAIL  " + hostile, Paired: true, Baseline: c.A, Candidate: c.B, Interval: c.Interval,
 		Checks: []gate.CheckAnswer{{Name: hostile, Status: gate.Pass, Reason: hostile}}, Notes: []string{hostile},
 	}
 	for i, row := range c.Rows {
@@ -103,8 +104,24 @@ func gateAnswer() *gate.Answer {
 	return a
 }
 
+func planAnswer() *plan.Plan {
+	x := result.Number
+	return &plan.Plan{
+		Command: "plan", Met: true, Asked: plan.Asked{RatePerSecond: 200, Backlog: 180000, WithinSeconds: 600}, Next: []plan.Next{{Command: hostile}}, Notes: []string{hostile},
+		Simulated:  plan.Figures{DrainSeconds: x(500)},
+		Settings:   []plan.Setting{{Path: "service.count", Value: "2", Reason: hostile}},
+		Objectives: []result.ThresholdOutcome{{Expression: "latency_seconds.sojourn.p99<1s", Observed: x(0.2), OK: true}},
+		Certainty:  plan.Certainty{Level: plan.Poor, Reasons: []string{hostile}, Ignored: []string{"workers.limit"}, Hardware: hostile},
+		Drain:      []plan.DrainRow{{Workers: 1, RatePerSecond: 150, Measured: true}, {Workers: 2, Seconds: x(500), RatePerSecond: 560}},
+		Instances:  []plan.InstanceRow{{Count: 1, RatePerSecond: 150, Saturated: true}, {Count: 2, RatePerSecond: 280}},
+		Verification: &plan.Verification{Directory: "a/01", Run: "200 msg/s", Met: true, Bottleneck: hostile, Rows: []plan.Comparison{
+			{Name: "sojourn p99", Path: "latency_seconds.sojourn.p99", Predicted: x(0.22), Measured: x(0.2)}, {Name: "recovery", Predicted: x(3)},
+		}},
+	}
+}
+
 func answers() map[string]any {
-	return map[string]any{"search": rateAnswer(), "outage": outageAnswer(), "compare": compareAnswer(), "gate": gateAnswer()}
+	return map[string]any{"search": rateAnswer(), "outage": outageAnswer(), "compare": compareAnswer(), "gate": gateAnswer(), "plan": planAnswer()}
 }
 
 func TestAnswerPagesKeepTextAsText(t *testing.T) {
@@ -124,7 +141,7 @@ func TestAnswerPagesKeepTextAsText(t *testing.T) {
 func TestEmptyAnswersHaveAPage(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{
-		`{"command":"search"}`, `{"command":"search","for":"outage","loads":[{},{}]}`, `{"command":"gate","metrics":[{"a":0,"limit":0}]}`,
+		`{"command":"plan"}`, `{"command":"search"}`, `{"command":"search","for":"outage","loads":[{},{}]}`, `{"command":"gate","metrics":[{"a":0,"limit":0}]}`,
 		`{"command":"compare","comparisons":[{"paired":true,"rows":[{"a":1,"values_a":[1]}]},{}]}`,
 		`{"command":"search","rates":[{"rate_per_second":1e308,"goodput_per_second":-1,"sojourn_p99_seconds":1e308,"sojourn_p50_seconds":1e-300}]}`,
 	} {
@@ -166,7 +183,7 @@ func TestOutagePage(t *testing.T) {
 func TestGatePageDrawsEachChangeAgainstItsLimit(t *testing.T) {
 	t.Parallel()
 	page := pageOf(t, gateAnswer())
-	contains(t, page, `<p class="verdict bad">FAIL</p>`, "change from baseline to candidate (%", "&#43;300.0 % to &#43;500.0 %", "from 0", "the bar its 98 % interval", "latency_<wbr>seconds.<wbr>sojourn.<wbr>p99<", `href="./b/01/report.html"`)
+	contains(t, page, `<p class="verdict bad">FAIL</p>`, "change from baseline to candidate (%", "&#43;300.0 % to &#43;500.0 %", "from 0", "If the change is intended</p>", "the bar its 98 % interval", "latency_<wbr>seconds.<wbr>sojourn.<wbr>p99<", `href="./b/01/report.html"`)
 	positions := func(pattern string) (found []string) {
 		for _, match := range regexp.MustCompile(pattern).FindAllStringSubmatch(page, -1) {
 			found = append(found, match[1])
@@ -182,6 +199,28 @@ func TestGatePageDrawsEachChangeAgainstItsLimit(t *testing.T) {
 	}
 	if shaded := positions(`class="shade" x="([\d.]+)%"`); !slices.Equal(shaded, []string{ticks[2], "0"}) {
 		t.Errorf("shaded from %v, want more latency and less goodput", shaded)
+	}
+}
+
+func TestGatePageDrawsATailWhereItWasJudged(t *testing.T) {
+	t.Parallel()
+	a := gateAnswer()
+	a.Metrics = a.Metrics[:1]
+	a.Metrics[0].Judged = new(1.0)
+	contains(t, pageOf(t, a), `<circle cx="50%"`)
+}
+
+func TestPlanPage(t *testing.T) {
+	t.Parallel()
+	a := planAnswer()
+	contains(t, pageOf(t, a), `<p class="verdict good">MET</p>`, "<pre>--set service.count=2</pre>", "Verified by a run", "<h2>Ignored by the model</h2>", "workers.limit",
+		"<bdi>220 ms</bdi></td><td><bdi>200 ms</bdi></td><td><bdi>&#43;10 %</bdi>", "not measured", `href="./a/01/report.html"`,
+		"<h2>Draining 180,000 messages</h2>", ">drain time (s)<", "<bdi>never</bdi>", "<h2>Your service</h2>", ">instances</text>")
+	a.Verification, a.Certainty.Ignored, a.Drain = nil, nil, nil
+	page := pageOf(t, a)
+	contains(t, page, "Not verified")
+	if found := regexp.MustCompile("Ignored|Predicted and measured|Draining").FindString(page); found != "" {
+		t.Errorf("an empty section is shown: %s", found)
 	}
 }
 

@@ -22,7 +22,7 @@ var outcomeClasses = map[string]string{
 
 // comparePage shows the first side against each of the others.
 func comparePage(a *compare.Answer, links linker) *answerPage {
-	p := &answerPage{Verdict: "COMPARED", Headline: fmt.Sprintf("%d comparisons with the first side", len(a.Comparisons)), Next: nextOf(a.Next)}
+	p := &answerPage{Verdict: "COMPARED", Headline: fmt.Sprintf("%d comparisons with the first side", len(a.Comparisons)), Next: nextOf(a.NextWhy, a.Next)}
 	for i := range a.Comparisons {
 		c, prefix := &a.Comparisons[i], ""
 		if len(a.Comparisons) == 1 {
@@ -80,7 +80,7 @@ func metricReasons(rows []compare.RowSummary) (lines []string) {
 
 // gatePage shows each metric's change against its limit.
 func gatePage(a *gate.Answer, links linker) *answerPage {
-	p := &answerPage{Class: cmp.Or(outcomeClasses[string(a.Status)], "warn"), Next: nextOf(a.Next)}
+	p := &answerPage{Class: cmp.Or(outcomeClasses[string(a.Status)], "warn"), Next: nextOf(a.NextWhy, a.Next)}
 	p.Verdict, p.Headline = splitHeadline(a.Headline)
 	if a.Certainty != "" {
 		p.Details = []string{a.Certainty}
@@ -93,6 +93,9 @@ func gatePage(a *gate.Answer, links linker) *answerPage {
 		c := s.change(&m.RowSummary)
 		if m.Limit != nil && m.A != nil && *m.A > 0 {
 			c.limit = new(*m.Limit / *m.A)
+			if m.Judged != nil { // a tail is judged by its difference, which may fall on the other side of the limit than its ratio
+				c.median = new(*m.Judged / *m.A)
+			}
 		}
 		changes, rows = append(changes, c), append(rows, m.RowSummary)
 		metrics.Rows = append(metrics.Rows, append(metricCells(&m.RowSummary), cells(m.WorseBy, m.Allowed)...))

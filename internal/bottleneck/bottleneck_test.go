@@ -1,6 +1,7 @@
 package bottleneck_test
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -175,14 +176,17 @@ func TestFind(t *testing.T) {
 			"workers.rate_limit=50", []change{queued(0.03, 0.01), func(r *result.Result) { r.Utilization.Admission = new(0.95) }},
 			"rate-limit", "workers.rate_limit=143", "",
 		},
-		"pool":                        {"workers.pool_size=2", []change{slowHandlers, inDatabase(0.012, onWay), poolFull}, "pool", "workers.pool_size=6", ""},
+		"pool":                        {"workers.pool_size=2 network.database_delay=12ms", []change{slowHandlers, inDatabase(0.012, onWay), poolFull}, "pool", "workers.pool_size=6", ""},
 		"a row lock behind the pool":  {"workers.pool_size=14", []change{slowHandlers, inDatabase(0.0001, locked, onWay), poolFull}, "row-lock", "inbox.strategy=batch", ""},
-		"a lock held on a round trip": {"", []change{slowHandlers, inDatabase(0.02, locked, onWay)}, "row-lock", "inbox.strategy=statement", "13 of 16"},
+		"a lock held on a round trip": {"network.database_delay=20ms", []change{slowHandlers, inDatabase(0.02, locked, onWay)}, "row-lock", "inbox.strategy=statement", "13 of 16"},
 		"a lock after a slow start, on a busy machine": {"network.database_delay=20ms", []change{
 			slowHandlers, inDatabase(0.02, locked, onWay), finding("threads-waited"), func(r *result.Result) { r.Rates.Applied = new(10.0) },
 		}, "row-lock", "inbox.strategy=statement", ""},
 		"distant database": {
-			"", []change{slowHandlers, inDatabase(0.1, onWay)}, "database-distance", "workers.concurrency=9 inbox.strategy=statement", "a round trip takes 100 ms",
+			"network.database_delay=100ms", []change{slowHandlers, inDatabase(0.1, onWay)}, "database-distance", "workers.concurrency=9 inbox.strategy=statement", "a round trip takes 100 ms",
+		},
+		"a database on this machine is not distant": {
+			"", []change{slowHandlers, inDatabase(0.1, onWay), fastestAttempt(0.002)}, "unclear concurrency database", "workers.concurrency=23", "",
 		},
 		"saturated database": {"", saturatedDatabase, "database", "inbox.strategy=batch", "share this machine's CPUs"},
 		"a slow disk is not saturated": {
@@ -263,18 +267,38 @@ func TestFind(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			b := bottleneck.Find(resultOf(tt.changes), profileOf(t, tt.profile))
+			r, p := resultOf(tt.changes), profileOf(t, tt.profile)
+			b := bottleneck.Find(r, p)
 			got, set, text := strings.Join(append([]string{b.Name}, b.Candidates...), " "), strings.Join(b.Set, " "), b.String()
 			if got != tt.want || set != tt.set || !strings.Contains(text, tt.says) {
 				t.Errorf("got %q with %q, want %q with %q and the words %q:\n%s", got, set, tt.want, tt.set, tt.says, text)
 			}
-			if strings.Contains(text, "NaN") || strings.Contains(text, "Inf") || b.Set == nil || b.Candidates == nil {
-				t.Errorf("a number or a list is missing: %+v", b)
-			}
+			checkWithoutEachMeasure(t, r, p)
 			if tt.profile == ownService && strings.Contains(text, "workers.") {
 				t.Errorf("a service is advised a key of the workers: %s", text)
 			}
 		})
+	}
+}
+
+// checkWithoutEachMeasure makes one measure at a time null: the answer must still be whole.
+func checkWithoutEachMeasure(t *testing.T, r *result.Result, p *profile.Profile) {
+	t.Helper()
+	if r.Stages == nil {
+		return
+	}
+	for _, part := range []any{r.Stages, r.Utilization, &r.Latency, &r.Rates} {
+		for field, v := range reflect.ValueOf(part).Elem().Fields() {
+			if v.Kind() != reflect.Pointer || v.IsNil() {
+				continue
+			}
+			was := reflect.ValueOf(v.Interface())
+			v.SetZero()
+			if b := bottleneck.Find(r, p); strings.Contains(b.String(), "NaN") || strings.Contains(b.String(), "Inf") || b.Set == nil || b.Candidates == nil {
+				t.Errorf("without %s: %v", field.Name, b)
+			}
+			v.Set(was)
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package bottleneck
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -19,9 +20,9 @@ func rowLock(m *run) *finding {
 		names: []string{result.BottleneckRowLock}, evidence: m.lockEvidence(), byProfile: acrossTrip && demand*m.delay(profile.TargetDatabase) >= most,
 		advice: advice{text: "More handlers or connections do not help. Spread the writes over more rows."},
 	}
-	trip := orZero(m.u.DatabaseRoundTripSeconds)
+	trip := m.databaseDistance()
 	switch {
-	case acrossTrip && trip >= sameSite && demand*trip >= most:
+	case acrossTrip && demand*trip >= most:
 		f.advice = m.size(m.service - m.databaseTime() - m.poolTime() + trip)
 		f.advice.text = "More handlers alone do not help. Hold the lock for no round trip, or spread the writes over more rows."
 		f.advice.put("inbox.strategy", strategyStatement)
@@ -82,7 +83,7 @@ func (m *run) topWait() string {
 
 // pool: all connections are in use, and handlers wait for one.
 func pool(m *run) *finding {
-	if value(m.u.Pool) >= saturated && value(m.u.PoolWait) >= material && m.poolLimits() {
+	if value(m.u.Pool) >= saturated && value(m.u.PoolWait) >= material && m.service > 0 && m.poolLimits() {
 		f := &finding{
 			names: []string{result.BottleneckPool}, advice: m.size(m.service - m.poolTime()),
 			byProfile: m.databaseTrips()*m.delay(profile.TargetDatabase) >= most*m.databaseTime(),
@@ -108,13 +109,21 @@ func (m *run) poolLimits() bool {
 
 func (m *run) poolTime() float64 { return m.service * orZero(m.u.PoolWait) }
 
-// sameSite is the round trip, in seconds, below which a database cannot be moved closer.
-const sameSite = 0.001
+// databaseDistance returns the round trip to a database that could be closer, else 0. On this machine and without a delay, a long round
+// trip is a wait for a CPU.
+func (m *run) databaseDistance() float64 {
+	const sameSite = 0.001 // seconds
+	trip := orZero(m.u.DatabaseRoundTripSeconds)
+	if trip < sameSite || m.r.Environment.Colocated && m.delay(profile.TargetDatabase) < material*trip {
+		return 0
+	}
+	return trip
+}
 
-// databaseDistance: all handlers are busy, mostly with round trips to the database.
-func databaseDistance(m *run) *finding {
-	trip, trips := value(m.u.DatabaseRoundTripSeconds), m.databaseTrips()
-	if trip >= sameSite && m.handlersFull() && trips*trip >= most*(m.service-m.poolTime()) {
+// distantDatabase: all handlers are busy, mostly with round trips to the database.
+func distantDatabase(m *run) *finding {
+	trip, trips := m.databaseDistance(), m.databaseTrips()
+	if trip > 0 && m.handlersFull() && trips*trip >= most*(m.service-m.poolTime()) {
 		a := m.size(m.service - (trips-1)*trip)
 		a.text = "Move the workers closer to the database, or overlap more round trips."
 		if trips > 1 {
@@ -132,17 +141,18 @@ func databaseDistance(m *run) *finding {
 
 // doubtDatabase adds the database to a finding whose advice would put more load on it, unless it is known to have room.
 func (m *run) doubtDatabase(f *finding) {
+	const proviso = "More at once helps only if the database has room."
 	switch {
-	case m.databaseTrips()*value(m.u.DatabaseRoundTripSeconds) >= max(most*m.databaseTime(), sameSite): // the time is spent on the way
+	case m.databaseTrips()*m.databaseDistance() > most*m.databaseTime(): // the time is spent on the way
 	case m.u.DatabaseWaits == nil:
 		f.names = append(f.names, result.BottleneckRowLock, result.BottleneckDatabase)
-		f.evidence = sentences(f.evidence, m.waitsUnknown())
+		f.evidence, f.advice.text = sentences(f.evidence, m.waitsUnknown()), proviso
 	case m.sessions.all > 1 && m.databaseTime() >= inflated*latency(m.r.Latency.Service).Min:
-		f.names = append(f.names, result.BottleneckDatabase)
+		f.names, f.advice.text = append(f.names, result.BottleneckDatabase), proviso
 		f.evidence += fmt.Sprintf(" An attempt takes %s in the database (%s), and the fastest took %s.", span(m.databaseTime()), m.topWait(), span(m.r.Latency.Service.Min))
 	}
 }
 
 func (m *run) waitsUnknown() string {
-	return sentences(append([]string{"A lock or a saturated server cannot be ruled out without PostgreSQL's wait events."}, m.u.Unknown...)...)
+	return cmp.Or(strings.Join(m.u.Unknown, " "), "PostgreSQL's wait events are unknown.")
 }

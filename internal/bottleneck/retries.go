@@ -16,7 +16,7 @@ func metastable(m *run) *finding {
 		return nil
 	}
 	a := advice{text: "Limit the retries of all messages together."}
-	if !m.p.Service.Given() {
+	if ratio := m.p.Retry.Tokens.Ratio; !m.p.Service.Given() && (ratio == 0 || ratio > retryBudget) {
 		a.put("retry.tokens.ratio", retryBudget)
 		a.put("retry.tokens.floor", 1)
 	}

@@ -20,7 +20,7 @@ var workerRules = []rule{
 	sleepingRetries,
 	orRetries(prefetchTooLow),
 	prefetchHidesBacklog,
-	orRetries(databaseDistance),
+	orRetries(distantDatabase),
 	orRetries(adaptiveLimit),
 	orRetries(concurrency),
 	prefetchTooHigh,
@@ -170,7 +170,7 @@ func concurrency(m *run) *finding {
 // handlersFull reports whether there are too few handlers. Slow ones take much of a load to fill up, which lowers their mean
 // utilization; for them the utilization law decides.
 func (m *run) handlersFull() bool {
-	return m.busy() >= saturated || m.service >= material*m.seconds && m.offered*m.service/(1-m.retried) >= m.handlers()
+	return m.busy() >= saturated || m.busy() >= most && m.service >= material*m.seconds && m.offered*m.service/(1-m.retried) >= m.handlers()
 }
 
 // whileWaiting returns a clause with the number of messages that wait for a handler, or "".

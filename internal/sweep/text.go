@@ -119,7 +119,7 @@ func (r *Report) Reasons() []string {
 		if o.alike(taken.regrets[k]) {
 			alike = append(alike, fmt.Sprintf("%s (within %.0f %%)", o.Name, 100*o.Alike))
 		} else {
-			lines = append(lines, fmt.Sprintf("In %s, %s is %.3g times worse than the best setting%s.", o.Name, name, taken.regrets[k], worst))
+			lines = append(lines, fmt.Sprintf("In the table, %s is %.3g times worse than the best setting in %s%s.", name, taken.regrets[k], o.Name, worst))
 		}
 	}
 	if len(alike) > 0 {
@@ -166,9 +166,9 @@ func (r *Report) tieLines() []string {
 	case tie == nil:
 		return nil
 	case tie.Because == "":
-		return []string{"Tie: the final found no difference, and neither setting is cheaper. The one listed first is recommended."}
+		return []string{"Tie: the final found no significant difference, and neither setting is cheaper. The one listed first is recommended."}
 	default:
-		return []string{"Tie: the final found no difference. The cheaper setting is recommended: " + tie.Because + "."}
+		return []string{"Tie: the final found no significant difference. The cheaper setting is recommended: " + tie.Because + "."}
 	}
 }
 

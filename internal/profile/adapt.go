@@ -22,8 +22,8 @@ func ParseAdapted(source Source, sets []Set, checks ...Check) (*Profile, error) 
 
 // adaptations lists the steps for each broker. A step sees the changes of the steps before it.
 var adaptations = map[string][]func(*adapter){
-	BrokerJetStream: {resetConnections},
-	BrokerSQS:       {resetConnections, shortenLease, fitHandlerTimeout, wholeSecondDelays, wholeSecondSweeps},
+	BrokerJetStream: {killForClose, shortenLease},
+	BrokerSQS:       {killForClose, shortenLease, fitHandlerTimeout, wholeSecondDelays, wholeSecondSweeps},
 }
 
 // adapter holds a profile while it is adapted. The profile is decoded, but not yet validated.
@@ -98,17 +98,19 @@ func (a *adapter) hasFault(kinds ...string) bool {
 	return slices.ContainsFunc(a.Faults, func(f Fault) bool { return slices.Contains(kinds, f.Kind) })
 }
 
-// resetFor is long enough that every connection carries data, and so is reset.
-const resetFor = time.Second
-
-// resetConnections replaces broker.close-connections, which needs RabbitMQ's management API, by a network reset in the middle of its window.
-func resetConnections(a *adapter) {
+// killForClose replaces the closing of the workers' connections, which the broker cannot do, by as many kills of a worker process. A network reset
+// would not do: it also hits the publishers, whose repeated publishes change the order of messages.
+func killForClose(a *adapter) {
 	for i, f := range a.Faults {
-		if f.Kind == FaultCloseConnections {
-			from := f.From + max(0, f.For-resetFor)/2
-			fault := fmt.Sprintf("{kind: %s, target: %s, from: %s, for: %s}", FaultReset, TargetBroker, durationText(from), durationText(resetFor))
-			a.change(a.title()+" has no "+FaultCloseConnections, setTo(fmt.Sprintf("faults.%d", i), fault))
+		if f.Kind != FaultCloseConnections || f.Side != SideWorkers {
+			continue
 		}
+		sets := []Set{setTo(fmt.Sprintf("faults.%d", i), fmt.Sprintf("{kind: %s, point: %s, times: %d, from: %s, for: %s}",
+			FaultWorkersKill, PointBeforeCommit, f.Times, durationText(f.From), durationText(f.For)))}
+		if a.Workers.Processes == 0 {
+			sets = append(sets, setTo("workers.processes", 2))
+		}
+		a.change(a.title()+" has no "+FaultCloseConnections, sets...)
 	}
 }
 
@@ -119,7 +121,7 @@ const shortHeartbeat = 2 * time.Second
 func shortenLease(a *adapter) {
 	lease := LeaseOf(shortHeartbeat)
 	timeoutFits := a.Workers.HandlerTimeout <= lease || !a.given("workers.handler_timeout")
-	if a.hasFault(FaultWorkersKill, FaultReset) && a.Workers.Heartbeat > shortHeartbeat && timeoutFits {
+	if a.hasFault(FaultWorkersKill) && a.Workers.Heartbeat > shortHeartbeat && timeoutFits {
 		a.change(fmt.Sprintf("%s redelivers a lost worker's messages after three heartbeats", a.title()), setTo("workers.heartbeat", shortHeartbeat))
 	}
 }

@@ -35,6 +35,7 @@ type Ledger struct {
 	tiers    []string
 	tier     map[string]uint16 // name -> index; read-only after New
 	patience time.Duration
+	countAge time.Duration // how old a count may be of which Emptied hears
 
 	mu       sync.Mutex              // held to make a page; guards reopened
 	pages    atomic.Pointer[[]*page] // a longer one takes its place when there is a new page: each event looks here, few make one
@@ -163,11 +164,17 @@ func (l *Ledger) Released(e event.Released) {
 	l.update(e.Seq, func(r *record) { r.release(e.At) })
 }
 
+// WithLateCounts returns l, which now takes the counts behind Emptied to be up to age old. Call it before the first event.
+func (l *Ledger) WithLateCounts(age time.Duration) *Ledger {
+	l.countAge = age
+	return l
+}
+
 // Emptied notes that no message was ready in the work queues. What must have lain there for the ledger's patience by then is gone, though nobody has told:
 // a worker died with it, or the broker has lost it. Should it be delivered after all, it counts again.
 func (l *Ledger) Emptied(at time.Duration) {
 	if l.lying.Load() == nil {
-		l.emptied.Store(int64(at - l.patience))
+		l.emptied.Store(int64(at - l.countAge - l.patience))
 	}
 }
 

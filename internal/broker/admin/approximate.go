@@ -11,6 +11,17 @@ type Approximate interface {
 	HiddenFor() time.Duration
 }
 
+// CountsSettle is the age up to which an approximate count is taken to be late. Amazon documents at least a minute for SQS.
+const CountsSettle = 70 * time.Second
+
+// CountAge returns how old the counts of a site may be.
+func CountAge(s Site) time.Duration {
+	if _, approximate := s.(Approximate); approximate {
+		return CountsSettle
+	}
+	return 0
+}
+
 // ErrIncomplete is wrapped by the error of a Read that may have missed messages. The Contents returned with it are valid.
 var ErrIncomplete = errors.New("some messages may not have been read")
 

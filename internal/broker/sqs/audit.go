@@ -13,8 +13,6 @@ import (
 )
 
 const (
-	// countsSettle is how long after the last change the counts of a queue are taken as settled. Amazon documents at least a minute.
-	countsSettle = 70 * time.Second
 	// maxAuditWait bounds the wait for a long visibility timeout.
 	maxAuditWait = 150 * time.Second
 	// visibleMargin allows for a timeout that began just before the audit, and ends late.

@@ -35,7 +35,7 @@ type Options struct {
 	// RedrivePolicy has the service move a message to the parking queue at the delivery limit, in place of the consumers.
 	RedrivePolicy bool
 
-	settle time.Duration // tests shorten it; 0 is countsSettle
+	settle time.Duration // tests shorten it; 0 is admin.CountsSettle
 }
 
 // Broker is one SQS service behind the control port.
@@ -58,7 +58,7 @@ func Open(c Config, o Options) (*Broker, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.Lease, o.settle = cmp.Or(o.Lease, DefaultLease), cmp.Or(o.settle, countsSettle)
+	o.Lease, o.settle = cmp.Or(o.Lease, DefaultLease), cmp.Or(o.settle, admin.CountsSettle)
 	b := &Broker{driver: driver, options: o, client: driver.client("spillway-admin", driver.config.DialTimeout)}
 	b.Scoped = admin.Scoped{Usual: c.Scope, Open: func(scope string) admin.Site { return b.site(scope) }}
 	return b, nil

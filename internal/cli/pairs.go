@@ -133,10 +133,9 @@ func (b *runner) sameMachine(r *result.Result) error {
 	return nil
 }
 
-// series is two profiles to be run in pairs below a folder. It ends early, without an error, when settled says of the runs so far that no more are
-// needed; nil makes all pairs.
-func (b *runner) series(dir string, n int, profiles map[string]*profile.Profile, settings map[string]string, settled func(a, b compare.Side) bool) *compare.Series {
-	s := &compare.Series{Dir: dir, Pairs: n, Profiles: map[string][]byte{}, Settled: settled}
+// series is two profiles to be run in pairs below a folder.
+func (b *runner) series(dir string, n int, profiles map[string]*profile.Profile, settings map[string]string) *compare.Series {
+	s := &compare.Series{Dir: dir, Pairs: n, Profiles: map[string][]byte{}}
 	for side, p := range profiles {
 		profiles[side] = b.resumed(s.Folder(side), p)
 		s.Profiles[side] = b.text(s.Folder(side), profiles[side])
@@ -222,7 +221,7 @@ func (a *app) runPairs(ctx context.Context, f *pairFlags, command string, profil
 	}
 	defer func() { err = errors.Join(err, b.close()) }()
 	f.out = cmp.Or(f.out, filepath.Join("results", command+"-"+newRunID(time.Now())))
-	s := b.series(f.out, f.pairs, profiles, settings, nil)
+	s := b.series(f.out, f.pairs, profiles, settings)
 	s.Budget = f.maxTime
 	return seriesError(ctx, run(s), f.out)
 }

@@ -37,6 +37,9 @@ func TestBacklog_aloneEndsWhenDrained(t *testing.T) {
 			if number(b.DrainSeconds) < 0.9 || number(b.DrainPerSecond) != 200/number(b.DrainSeconds) || b.OutlastedLoad {
 				t.Errorf("drained in %v s at %v/s; the handlers need 1 s", number(b.DrainSeconds), number(b.DrainPerSecond))
 			}
+			if age := r.OldestAge.Unsettled; age.End != 0 {
+				t.Errorf("the oldest message is %v s old at the end, but none is left", age.End)
+			}
 			if !strings.Contains(r.stdout, "drained in ") || r.Latency.Confirm.Count != 200 {
 				t.Errorf("want the drain time, and the confirm latencies of the backlog:\n%s", r.stdout)
 			}

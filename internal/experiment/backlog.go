@@ -17,6 +17,8 @@ const (
 	backlogPoll = 20 * time.Millisecond
 	// caughtUpWithin is how much of the load on top may be in the work queue when it counts as caught up: a queue in use is never empty for long.
 	caughtUpWithin = 100 * time.Millisecond
+	// ageSampleWait lets the monitor sample the ages once more after the drain. Its last sample would else be the age of the backlog.
+	ageSampleWait = 250 * time.Millisecond
 )
 
 // backlog is the part of a run with load.backlog. It holds the consumers back while the backlog is published, and then watches it drain.
@@ -130,11 +132,15 @@ func (b *backlog) stopWatching(ctx context.Context) {
 		return
 	}
 	b.watching.End()
-	if b.drained == 0 && b.run.Drained {
-		ctx, cancel := context.WithTimeout(ctx, closeTimeout)
-		defer cancel()
+	if !b.run.Drained {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, closeTimeout)
+	defer cancel()
+	if b.drained == 0 {
 		b.poll(ctx)
 	}
+	broker.Wait(ctx, ageSampleWait)
 }
 
 // Report implements part.Part.

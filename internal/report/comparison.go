@@ -81,9 +81,11 @@ func metricReasons(rows []compare.RowSummary) (lines []string) {
 // gatePage shows each metric's change against its limit.
 func gatePage(a *gate.Answer, links linker) *answerPage {
 	p := &answerPage{Class: cmp.Or(outcomeClasses[string(a.Status)], "warn"), Next: nextOf(a.NextWhy, a.Next)}
-	p.Verdict, p.Headline = splitHeadline(a.Headline)
+	verdict, headline := splitHeadline(a.Headline)
+	clauses := strings.Split(headline, "; ") // what to do, and then each reason
+	p.Verdict, p.Headline, p.Details = verdict, clauses[0], clauses[1:]
 	if a.Certainty != "" {
-		p.Details = []string{a.Certainty}
+		p.Details = append(p.Details, a.Certainty)
 	}
 	s := sides{"baseline", "candidate", a.Baseline, a.Candidate, a.Paired, a.Interval}
 	metrics, checks := &grid{Head: append(s.head(), "worse by", "allowed")}, &grid{Head: []string{"check", "outcome", "reason"}}

@@ -34,7 +34,7 @@ func planPage(a *plan.Plan, links linker) *answerPage {
 }
 
 func planDetails(a *plan.Plan) []string {
-	lines := prefixed("Missed, because ", a.Misses)
+	lines := slices.Clone(a.Misses)
 	switch v := a.Verification; {
 	case v != nil && v.Met:
 		lines = append(lines, "Verified by a run: "+v.Run+".")
@@ -43,11 +43,8 @@ func planDetails(a *plan.Plan) []string {
 	case a.Verifiable():
 		lines = append(lines, "Not verified: these settings have not been run.")
 	}
-	sure := "How sure: " + a.Certainty.Level
-	if len(a.Certainty.Reasons) > 0 {
-		sure += ", since " + strings.Join(a.Certainty.Reasons, "; ")
-	}
-	return append(lines, sure+".")
+	lines = append(lines, "How sure: "+a.Certainty.Level+".")
+	return append(lines, prefixed("– ", a.Certainty.Reasons)...)
 }
 
 func prefixed(prefix string, texts []string) []string {
@@ -108,18 +105,25 @@ func verificationSection(v *plan.Verification, links linker) section {
 		return section{}
 	}
 	g := &grid{Head: []string{"metric", "predicted", "measured", "error", "run"}}
-	var unsure []string
+	var reasons []string
+	unsure := map[string][]string{} // names of metrics, by reason
 	for _, c := range v.Rows {
 		row := cells(c.Cells()...)
 		if c.Measured == nil {
 			row[2].Text = result.NotMeasured
 		}
 		if c.Unsure != "" {
-			unsure = append(unsure, "The prediction of "+c.Name+" is uncertain: "+c.Unsure+".")
+			if unsure[c.Unsure] == nil {
+				reasons = append(reasons, c.Unsure)
+			}
+			unsure[c.Unsure] = append(unsure[c.Unsure], c.Name)
 		}
 		g.Rows = append(g.Rows, append(row, links.runs(v.Directory)))
 	}
-	return section{Title: "Predicted and measured", Text: []string{v.Bottleneck}, Table: g, List: unsure}
+	for i, reason := range reasons {
+		reasons[i] = "The prediction of " + strings.Join(unsure[reason], ", ") + " was uncertain: " + reason + "."
+	}
+	return section{Title: "Predicted and measured", Table: g, List: append(reasons, v.Bottleneck)}
 }
 
 func instancesSection(rows []plan.InstanceRow) section {

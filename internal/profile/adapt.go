@@ -106,7 +106,7 @@ func killForClose(a *adapter) {
 			continue
 		}
 		sets := []Set{setTo(fmt.Sprintf("faults.%d", i), fmt.Sprintf("{kind: %s, point: %s, times: %d, from: %s, for: %s}",
-			FaultWorkersKill, PointBeforeCommit, f.Times, durationText(f.From), durationText(f.For)))}
+			FaultWorkersKill, PointAfterCommit, f.Times, durationText(f.From), durationText(f.For)))}
 		if a.Workers.Processes == 0 {
 			sets = append(sets, setTo("workers.processes", 2))
 		}

@@ -123,6 +123,7 @@ linters:
         - canceled
         - color
         - sanitize
+        - utilization # the key in result.json
         - signaled
         - materialized
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"spillway/internal/broker"
+	"spillway/internal/broker/admin"
 	"spillway/internal/event"
 	"spillway/internal/experiment/faults"
 	"spillway/internal/experiment/host"
@@ -163,7 +164,7 @@ func (r *run) newMessageLog() messageLog {
 	if r.o.Unobserved {
 		return &countsOnly{}
 	}
-	return ledger.New(r.plan.TierNames(), r.o.Profile.Topology.ParkingRetention, r.system().unseenFor(r))
+	return ledger.New(r.plan.TierNames(), r.o.Profile.Topology.ParkingRetention, r.system().unseenFor(r)).WithLateCounts(admin.CountAge(r.site))
 }
 
 // loadObserver returns who hears of the load; more are those of the load itself.

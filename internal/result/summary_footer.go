@@ -17,7 +17,7 @@ const (
 func (s *summary) footer() {
 	r := s.r
 	s.section("Verdict: " + r.Verdict.Word())
-	lines := wrap(r.Sentence(), footerWidth, maxReasonLines)
+	lines := wrap(r.Sentence(), maxReasonLines)
 	if r.Bottleneck != nil {
 		lines = append(lines, bottleneckLines(r.Bottleneck, maxTextLines-len(lines))...)
 	}
@@ -39,20 +39,21 @@ func (s *summary) footer() {
 
 // bottleneckLines wraps a bottleneck into at most maxLines, 3 or more. If it is too long, the evidence is cut before the advice.
 func bottleneckLines(b *Bottleneck, maxLines int) []string {
-	lines := wrap(Plain(b.String()), footerWidth, maxLines+1)
+	lines := wrap(Plain(b.String()), maxLines+1)
 	if len(lines) <= maxLines {
 		return lines
 	}
 	var advice []string
 	if b.Advice != "" {
-		advice = wrap(Plain(b.Advice), footerWidth, maxLines-2)
+		advice = wrap(Plain(b.Advice), maxLines-2)
 	}
 	evidence := Bottleneck{Name: b.Name, Evidence: b.Evidence}
-	return append(wrap(Plain(evidence.String()), footerWidth, maxLines-len(advice)), advice...)
+	return append(wrap(Plain(evidence.String()), maxLines-len(advice)), advice...)
 }
 
-// wrap breaks text at spaces into at most maxLines lines of at most width runes. An ellipsis marks truncation.
-func wrap(text string, width, maxLines int) []string {
+// wrap breaks text at spaces into at most maxLines lines of at most footerWidth runes. An ellipsis marks truncation.
+func wrap(text string, maxLines int) []string {
+	const width = footerWidth
 	var lines []string
 	rest := []rune(text)
 	for len(rest) > width {

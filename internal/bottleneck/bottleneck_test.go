@@ -254,6 +254,9 @@ func TestFind(t *testing.T) {
 		"closed load, nothing is full": {"load.mode=closed", nil, "unclear", "", ""},
 		"a backlog": {"load.backlog=5000 load.rate=0", []change{slowHandlers, func(r *result.Result) { r.Rates.Offered = new(0.0) }},
 			"concurrency", "workers.concurrency=16", "a backlog of 5,000"},
+		"the confirms of a backlog say nothing of its drain": {
+			"load.backlog=5000 load.rate=0 workers.prefetch=200", []change{queued(0.03, 0.01), confirms(0.01, 8)}, "unclear", "", "Nothing that was measured",
+		},
 		"a backlog that ends early": {"load.backlog=100", []change{func(r *result.Result) { r.Stages.Ready = new(1.0) }}, "unclear", "", "initial backlog"},
 
 		"a service's prefetch":      {ownService, append(slices.Clone(lowPrefetch), onWire(1)), "prefetch", "", "Try a prefetch of 3 in the service."},

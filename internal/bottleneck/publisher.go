@@ -49,7 +49,7 @@ func confirmWindow(m *run) *finding {
 		l := &m.p.Load
 		key, connections := m.publishers()
 		var a advice
-		need := m.target() * latency(m.r.Latency.Confirm).Mean
+		need := m.target() * m.roundTripMean
 		window := a.raise("load.confirm_window", l.ConfirmWindow, need/float64(connections))
 		a.raise(key, connections, need/float64(window))
 		return m.windowOrBroker(float64(l.ConfirmWindow*connections), &finding{

@@ -23,9 +23,10 @@ type run struct {
 	ready    float64 // mean number of messages in the work queue
 	behind   bool    // the backlog grew, or messages were shed
 
-	service   float64 // that an attempt holds its handler
-	roundTrip float64 // to the broker: the median confirm
-	sessions  sessions
+	service       float64 // that an attempt holds its handler
+	roundTrip     float64 // to the broker: the median confirm
+	roundTripMean float64
+	sessions      sessions
 
 	work float64 // per message, without waits
 	wait struct{ publish, consume, retry float64 }
@@ -51,7 +52,12 @@ func newRun(r *result.Result, p *profile.Profile) *run {
 	_, fell := r.Said(result.CodeFellBehind)
 	m.behind = fell || r.Messages.Shed > 0
 	m.service, m.roundTrip = latency(r.Latency.Service).Mean, latency(r.Latency.Confirm).P50
+	m.roundTripMean = latency(r.Latency.Confirm).Mean
 	m.splitTime()
+	if p.Load.BacklogOnly() { // all publishing was before the load, with a full window
+		fastest := latency(r.Latency.Confirm).Min
+		m.roundTrip, m.roundTripMean, m.wait.publish = fastest, fastest, 0
+	}
 	return m
 }
 

@@ -87,7 +87,7 @@ func prefetchTooLow(m *run) *finding {
 	slots := m.workers() * float64(w.Prefetch)
 	cycle := slots / m.attempts // Little's law: from one delivery of a prefetch slot to its next
 	away := cycle - m.service - (orZero(s.Prefetch)+orZero(s.Admission))*(1-m.retried)
-	expected := latency(m.r.Latency.Confirm).Mean + w.AckInterval.Seconds()
+	expected := m.roundTripMean + w.AckInterval.Seconds()
 	if w.Ack != profile.AckAuto && m.busy() < saturated && m.ready >= 1 && away >= material*cycle && away <= 2*expected {
 		f := &finding{
 			names: []string{result.BottleneckPrefetch}, advice: m.sizeWith(m.service, away), byProfile: m.delay(profile.TargetBroker) >= most*away,

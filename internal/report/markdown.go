@@ -21,7 +21,7 @@ func Markdown(w io.Writer, runs ...*Run) error {
 	for _, r := range runs {
 		b.WriteString("**" + r.Result.Verdict.Word() + "** " + result.Markdown(r.Result.Run.Name+": "+r.Result.Sentence()) + "  \n")
 		bottleneck := bottleneckOf(r.Result.Bottleneck)
-		for _, s := range append(reasons(r.Result), strings.TrimSpace("Bottleneck: "+bottleneck.Name+". "+bottleneck.Text)) {
+		for _, s := range slices.Insert(reasons(r.Result), 0, strings.TrimSpace("Bottleneck: "+bottleneck.Name+". "+bottleneck.Text)) {
 			b.WriteString("- " + result.Markdown(s) + "\n")
 		}
 		b.WriteString("\n")

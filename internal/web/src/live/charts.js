@@ -42,7 +42,14 @@ const definitions = ({ run, measures: [age, confirm, storm, inbox] }) => [
       latency('p99 from due', 'orange', 'acceptance', 'p99', { dash: true }),
     ],
   },
-  { title: storm.name, unit: storm.unit, series: [value('peak in each step', 'orange', (s) => s.storm_returns_per_second)] },
+  {
+    title: storm.name,
+    unit: storm.unit,
+    series: [
+      value('peak in each step', 'orange', (s) => s.storm_returns_per_second),
+      rate('retries scheduled', 'orange', (s) => s.retried, { dash: true }),
+    ],
+  },
   {
     title: inbox.name,
     unit: inbox.unit,

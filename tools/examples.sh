@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds or lints the framework examples in a copy, so that the checkout stays clean.
 #
-#   examples.sh build NAME...   spring, celery, dramatiq, nestjs or watermill; one that has not changed is not built again
+#   examples.sh build NAME...   spring, celery, dramatiq, nestjs, watermill or jetstream; one that has not changed is not built again
 #   examples.sh lint COMMAND... ruff and mypy, tsc and oxlint, javac -Xlint, and for Go the command
 #
 # The copy is in SPILLWAY_TEST_EXAMPLES, by default bin/frameworks. Run their profiles from there, with its venv/bin on PATH.
@@ -31,7 +31,7 @@ build() (
 	spring) mvn --quiet --batch-mode -Dmaven.test.skip package ;;
 	celery | dramatiq) pip_install -r requirements.txt ;;
 	nestjs) npm ci --silent --prefer-offline && npm run --silent build ;;
-	watermill) CGO_ENABLED=0 go build -buildvcs=false . ;;
+	watermill | jetstream) CGO_ENABLED=0 go build -buildvcs=false . ;;
 	*) false ;;
 	esac || { echo "examples/$1 could not be built" >&2; exit 1; }
 	echo "$sum" >"$copy/$1.built"
@@ -48,8 +48,9 @@ lint() {
 	npm run --silent --prefix "$copy/examples/nestjs" lint
 	build spring
 	# A program of its own may print and exit.
-	cd examples/watermill
-	"$@" --disable forbidigo
+	for name in watermill jetstream; do
+		(cd "examples/$name" && "$@" --disable forbidigo)
+	done
 }
 
 case ${1:-} in

@@ -57,6 +57,14 @@ func (m *Message) WriteHeaders(w envelope.HeaderWriter) {
 	}
 }
 
+// FindID returns the id of a stored message at a broker whose messages have headers and no properties. A nil place is that of spillway's own messages.
+func FindID(place *envelope.IDPlace, header func(name string) string, body []byte) string {
+	if place == nil {
+		return header(HeaderMessageID)
+	}
+	return place.Find(header(HeaderMessageID), header(headerCorrelationID), header, body)
+}
+
 // HeaderReader reads the headers of a delivery, one by one in any order. The zero value is ready to use.
 type HeaderReader struct {
 	known  envelope.HeaderReader

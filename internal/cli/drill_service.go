@@ -155,7 +155,7 @@ func (r *suiteRun) runAll(ctx context.Context, runner *drillRunner, dir string, 
 	}
 	if servers.Control != nil {
 		own := servers.Control.Versions()
-		r.suite.OwnBroker, r.suite.OwnDatabase = own[stack.RabbitMQ] != "", own[stack.PostgreSQL] != ""
+		r.suite.OwnBroker, r.suite.OwnDatabase = own[r.suite.Profile.Broker] != "", own[stack.PostgreSQL] != ""
 	}
 	series := runner.series(dir)
 	series.RunSuite(ctx, &r.suite, drills, servers.Persistent, r.derive)

@@ -72,7 +72,14 @@ func (s *Suite) planDuplicates() plan {
 	return plan{skip: s.needsDoubles(), duration: 4 * time.Second, sets: []profile.Set{set("publish.replay", "{share: 0.2, after: 500ms}")}}
 }
 
+// planCrash loses acks where the wire allows it. Otherwise the kill alone shows what the service acks too early.
 func (s *Suite) planCrash() plan {
+	if s.needsWire() != "" {
+		return plan{
+			skip: s.needsStarted(), duration: 5 * time.Second,
+			faults: append(s.slowDatabase("1s"), "{kind: service.kill, from: 2s, for: 500ms}"),
+		}
+	}
 	return plan{
 		skip: cmp.Or(s.needsStarted(), s.needsDoubles(), s.needsWire()), duration: 5 * time.Second,
 		faults: append(s.slowDatabase("3s"), "{kind: service.lost-ack, from: 500ms, for: 2s, times: 2}", "{kind: service.kill, from: 4s, for: 500ms}"),

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
@@ -67,6 +68,9 @@ func unprovedDuplicates(res *result.Result) string {
 }
 
 func unprovedCrash(res *result.Result) string {
+	if onlyKilled(res) {
+		return lacks("the service was not killed", "processes_ended")(res)
+	}
 	return cmp.Or(lacks("the service sent no ack to drop", "acks_dropped")(res), unseenDoubles(res))
 }
 
@@ -122,7 +126,15 @@ func shownDuplicates(res *result.Result) string {
 	return count(res.Messages.Republished, "duplicate") + ", no double effect"
 }
 
+// onlyKilled reports whether the crash drill had no wire on which to lose acks.
+func onlyKilled(res *result.Result) bool {
+	return !slices.ContainsFunc(res.Faults, func(f result.Fault) bool { return f.Kind == profile.FaultServiceLostAck })
+}
+
 func shownCrash(res *result.Result) string {
+	if onlyKilled(res) {
+		return "SIGKILL during work: nothing lost; acks cannot be dropped without the wire"
+	}
 	text := count(evidence(res, "acks_dropped"), "ack") + " dropped"
 	if evidence(res, "processes_ended") > 0 {
 		text += ", then SIGKILL"

@@ -137,6 +137,9 @@ func (s *Suite) needsDoubles() string {
 }
 
 func (s *Suite) needsWire() string {
+	if s.Profile.Hosted() {
+		return "it needs the wire observer, which is for RabbitMQ"
+	}
 	steady := s.results[steadyLoad]
 	if s.Profile.Service.Observe == profile.ObserveOutside || steady != nil && steady.Service != nil && steady.Service.Observed != result.ObservedWire {
 		return "the service is not observed on the wire: see service.observe"

@@ -25,7 +25,7 @@ func collectSecrets(ctx context.Context, o *Options) (context.Context, *secret.S
 		secrets.Scan("", resolved.String())
 	}
 	o.Profile.AddSecrets(secrets)
-	service.AddSecrets(o.Profile.Service.Env, secrets)
+	service.AddSecrets(o.Profile, secrets)
 	o.Log = secrets.Messages(o.Log)
 	return secret.NewContext(ctx, secrets), secrets
 }

@@ -21,6 +21,10 @@ func (r *servers) servicePath() topology.Path {
 // declares its own queues, and startDeclaring completes the plan.
 func (r *servers) planDefined(ctx context.Context) (err error) {
 	path := r.servicePath()
+	if r.o.Profile.Hosted() {
+		r.plan = topology.Hosted(path)
+		return nil
+	}
 	if r.o.Profile.Setup.Definitions == "" {
 		r.plan = topology.Undeclared(path)
 		return nil

@@ -26,15 +26,18 @@ func (r *run) serversOfService() (*service.Servers, error) {
 		return nil, environment("database: %w", err)
 	}
 	s := &service.Servers{
-		AMQP: *at, Postgres: *database,
+		Broker: *at, Postgres: *database,
 		Trust: service.Trust{CAFile: trust.CAFile, CertFile: trust.CertFile, KeyFile: trust.KeyFile, ServerName: trust.ServerName},
 	}
-	moved, err := lead(r.brokerLink, &s.AMQP.Host)
+	if hosting, ok := site.(admin.Hosting); ok {
+		s.Names = hosting.ClientNames()
+	}
+	moved, err := lead(r.brokerLink, &s.Broker.Host)
 	if err != nil {
 		return nil, err
 	}
 	s.Trust.Moved = moved && trust.ServerName != ""
-	if err := r.startTap(&s.AMQP); err != nil {
+	if err := r.startTap(&s.Broker); err != nil {
 		return nil, err
 	}
 	if moved, err = lead(r.databaseLink, &s.Postgres.Host); err == nil && moved && postgres.ChecksName(database) {

@@ -84,7 +84,8 @@ var table = []Field{
 
 	{Path: "message", Doc: "What a service of your own is sent. Texts may hold values, which are the same whenever a message is published again: {{id}}, {{seq}}, {{run}}, {{now}}, {{now_ms}}, {{uuid}}, {{order}}, {{version}}, {{sku}}, {{int 1 5}}, {{pick \"a\" \"b\"}}. Put quotes around a text that begins with one."},
 	{Path: "message.exchange", Doc: "Where messages are published. Empty is the default exchange, whose routing keys are names of queues."},
-	{Path: "message.routing_key", Doc: "Their routing key, with values. Empty: that of each captured message."},
+	{Path: "message.routing_key", Doc: "Their routing key, with values. Empty: that of each captured message. With NATS JetStream it ends the subject."},
+	{Path: "message.key", Doc: "The key of a Kafka record, with values, such as order-{{order}}. Records with the same key go to one partition. Empty: records have no key."},
 	{Path: "message.body", Doc: "The file with the text of the body, with values. Each value is escaped for the place where it stands. Or a file of captured messages, which are sent in turn: its name ends in .jsonl, and each line is a body in JSON, or a message as RabbitMQ writes it down. A relative path counts from the profile's folder."},
 	{Path: "message.properties", Doc: "Their properties, with values: content_type, content_encoding, correlation_id, reply_to, type, app_id. The message id is the run's own."},
 	{Path: "message.headers", Doc: "Their headers, with values. All are texts."},

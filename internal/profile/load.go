@@ -139,6 +139,7 @@ type Outbox struct {
 type Message struct {
 	Exchange   string            `yaml:"exchange"`    // "" (default) is the default exchange, whose keys are names of queues
 	RoutingKey string            `yaml:"routing_key"` // a template
+	Key        string            `yaml:"key"`         // a template; Kafka's record key
 	Body       string            `yaml:"body"`        // a file with the template of the body; required
 	Properties map[string]string `yaml:"properties"`  // templates, by the names in MessageProperties
 	Headers    map[string]string `yaml:"headers"`     // templates

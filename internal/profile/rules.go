@@ -65,6 +65,7 @@ func rules() []rule {
 		{[]string{"broker"}, kafkaIsUsed},
 		{[]string{"broker"}, sqsIsUsed},
 		{[]string{"broker"}, jetStreamIsUsed},
+		{[]string{"broker"}, messageKeyIsUsed},
 		{nil, faultsFit},
 		{nil, faultsDoNotOverlap},
 		{nil, thresholdsParse},

@@ -33,6 +33,7 @@ type otherBroker struct {
 	clusters bool              // it can have several nodes, on which topology.nodes has a meaning
 	lacks    map[string]string // more faults, with the nearest that it can have
 	refuses  func(*ruleContext) []refusal
+	names    []string // the templates by which a user's service finds its queues; nil where none can run
 }
 
 // refusal is a key that cannot be as it is given, and what to do.
@@ -43,7 +44,7 @@ type refusal struct {
 }
 
 var otherBrokers = map[string]otherBroker{
-	BrokerJetStream: {title: "NATS JetStream", clusters: true, refuses: jetStreamRefuses},
+	BrokerJetStream: {title: "NATS JetStream", clusters: true, refuses: jetStreamRefuses, names: []string{"stream", "consumer", "queue", "parking", "credentials"}},
 	BrokerKafka: {title: "Kafka", clusters: true, refuses: kafkaRefuses, lacks: map[string]string{
 		FaultBindingRemoved: FaultBrokerFreeze, FaultPolicyRemoved: FaultParkingUnavailable,
 	}},
@@ -96,9 +97,7 @@ func brokerCan(j *ruleContext) {
 		{"topology.dead_letter_strategy", t.DeadLetterStrategy != "at-least-once", rabbits},
 		{"topology.consumer_timeout", t.ConsumerTimeout != 0, rabbits},
 	})
-	all := append(b.refuses(j), refusal{
-		"service.queue", j.Service.Given(), b.title + " takes no queues that RabbitMQ has exported; a service of your own needs broker " + BrokerRabbitMQ,
-	})
+	all := append(b.refuses(j), hostedServiceRefuses(j, b)...)
 	for i, f := range j.Faults {
 		why := j.LacksFault(f)
 		all = append(all, refusal{fmt.Sprintf("faults.%d.kind", i), why != "", why})

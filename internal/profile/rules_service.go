@@ -40,7 +40,7 @@ func userServiceIsWhole(j *ruleContext) {
 	j.refuse("is required for a service of your own: ", []refusal{
 		{"service.command", len(s.Command) == 0 && !j.InUse(), "the program and its arguments, such as [java, -jar, inventory.jar]; for one that runs already, set topology.isolation to predeclared"},
 		{"message.body", j.Message.Body == "", "a file with the text of a message"},
-		{"message.routing_key", j.Message.RoutingKey == "" && j.Message.Exchange == "", "the name of a queue, since message.exchange is empty"},
+		{"message.routing_key", j.Message.RoutingKey == "" && j.Message.Exchange == "" && !j.Hosted(), "the name of a queue, since message.exchange is empty"},
 	})
 	for _, name := range slices.Sorted(maps.Keys(j.Message.Properties)) {
 		if !slices.Contains(MessageProperties, name) {
@@ -55,7 +55,7 @@ func userServiceIsWhole(j *ruleContext) {
 }
 
 // envTemplate matches the templates of service.env.
-var envTemplate = regexp.MustCompile(`\{\{\s*(postgres|jdbc|amqp|env\b)`)
+var envTemplate = regexp.MustCompile(`\{\{\s*(postgres|jdbc|amqp|broker|env\b)`)
 
 // setupCommandIsLiteral refuses templates in arguments: filled in, they would show a password in the process list.
 func (j *ruleContext) setupCommandIsLiteral() {

@@ -34,6 +34,9 @@ type Plan struct {
 
 	Subscriber string `json:"subscriber,omitempty"` // queue of another service at the orders exchange; "" without
 
+	// Hosted says that a user's service consumes the queues, on a broker without exchanges. Tiers are then plain queues without a delay.
+	Hosted bool `json:"hosted,omitempty"`
+
 	// Definitions are those of somebody else's service, for the broker to take as they are; nil where the plan itself is to be declared.
 	Definitions []byte `json:"-"`
 	// Omitted says what was left out of Definitions, one phrase each.

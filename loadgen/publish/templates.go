@@ -17,6 +17,7 @@ type Templates struct {
 
 	Bodies     []Body             // taken in turn; one at least
 	RoutingKey *template.Template // nil leaves captured messages theirs, and others without one
+	Key        *template.Template // by which a broker with partitions keeps the order; nil for none
 	Properties []Named            // by their names in profiles; they come before those of captured messages
 	Headers    []Named            // of captured messages none may have the same name
 	ID         envelope.IDPlace   // that the id goes to beside its property; a field of the body is the template's
@@ -68,6 +69,9 @@ func (t *Templates) head(m *broker.Message, seq int64, scheduled time.Duration) 
 	}
 	if t.RoutingKey != nil {
 		m.RoutingKey = t.RoutingKey.Text(about)
+	}
+	if t.Key != nil {
+		m.Key = t.Key.Text(about)
 	}
 	for _, p := range t.Properties {
 		*property(m, p.Name) = p.Text.Text(about)

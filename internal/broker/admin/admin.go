@@ -225,6 +225,13 @@ type Addressed interface {
 	Address() (*url.URL, TLS)
 }
 
+// Hosting is a Site that can have the queues of a user's service: a plan of topology.Hosted.
+type Hosting interface {
+	Addressed
+	// ClientNames returns what the service's client calls the queues, by the names of profile.ServiceNames.
+	ClientNames() map[string]string
+}
+
 // Mover is a Site on which a message that goes from one queue to the next is in neither for a moment, and a Read has to wait for those.
 type Mover interface {
 	// Still says that since then no message has left a queue for another one, and none will. A Read that misses nothing need not wait then.

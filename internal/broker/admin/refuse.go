@@ -18,6 +18,9 @@ func RefuseRabbitMQs(product string, plan *topology.Plan) error {
 	if plan.Definitions != nil {
 		return Refuse(product, "setup.definitions", "they are RabbitMQ's")
 	}
+	if plan.Hosted {
+		return nil
+	}
 	if plan.Subscriber != "" {
 		return Refuse(product, "topology.subscriber", "a work queue has no copies; leave it out")
 	}

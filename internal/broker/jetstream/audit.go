@@ -28,7 +28,7 @@ func (s *site) Read(ctx context.Context, queues []string, missing func(map[strin
 	if err != nil {
 		return admin.Contents{}, err
 	}
-	r := &audit{conn: c, scope: s.Scope(), found: map[string][]admin.Stored{}, names: map[string]string{}, acked: map[string]uint64{}}
+	r := &audit{conn: c, scope: s.Scope(), id: s.driver.config.ID, found: map[string][]admin.Stored{}, names: map[string]string{}, acked: map[string]uint64{}}
 	var streams []string
 	for _, name := range queues {
 		_, q, err := s.driver.scope.queue(ctx, c, name)
@@ -48,7 +48,10 @@ func (s *site) Read(ctx context.Context, queues []string, missing func(map[strin
 			return admin.Contents{}, fmt.Errorf("audit: %w", err)
 		}
 	}
-	if err := checkNoDiscard(ctx, c, api, s.Scope()); err != nil && missing != nil && missing(r.found) {
+	if missing == nil {
+		return admin.Contents{Found: r.found}, nil
+	}
+	if err := checkNoDiscard(ctx, c, api, s.Scope()); err != nil && missing(r.found) {
 		return admin.Contents{}, fmt.Errorf("audit: %w", err)
 	}
 	return admin.Contents{Found: r.found}, nil
@@ -58,6 +61,7 @@ func (s *site) Read(ctx context.Context, queues []string, missing func(map[strin
 type audit struct {
 	conn  *connection
 	scope string
+	id    *envelope.IDPlace
 	names map[string]string // of queues, by the part of the subject that stands for them
 	acked map[string]uint64 // by the same: up to which number all is acked
 	found map[string][]admin.Stored
@@ -123,5 +127,6 @@ func (r *audit) note(m *nats.Msg, seq uint64) {
 	if h.Run != r.run {
 		r.run = h.Run
 	}
-	r.found[name] = append(r.found[name], admin.Stored{Seq: h.Seq, Run: r.run, MessageID: unquoted(m.Header.Get(broker.HeaderMessageID))})
+	id := broker.FindID(r.id, func(name string) string { return unquoted(m.Header.Get(name)) }, m.Data)
+	r.found[name] = append(r.found[name], admin.Stored{Seq: h.Seq, Run: r.run, MessageID: id})
 }

@@ -38,14 +38,21 @@ func (s *site) nowhere(stream string) string { return s.Scope() + ".nowhere." + 
 
 // FillParking implements admin.Breakable: a stream that may hold one byte refuses every message, and keeps what it has.
 func (s *site) FillParking() admin.Disruption {
-	limited := func(bytes int64, discard jetstream.DiscardPolicy) func(context.Context) error {
-		return func(ctx context.Context) error {
-			return s.change(ctx, admin.Parking, func(c *jetstream.StreamConfig, _ string) { c.MaxBytes, c.Discard = bytes, discard })
-		}
+	size := int64(-1) // before the fault
+	fill := func(ctx context.Context) error {
+		return s.change(ctx, admin.Parking, func(c *jetstream.StreamConfig, _ string) {
+			if c.MaxBytes != 1 {
+				size = c.MaxBytes
+			}
+			c.MaxBytes, c.Discard = 1, jetstream.DiscardNew
+		})
+	}
+	restore := func(ctx context.Context) error {
+		return s.change(ctx, admin.Parking, func(c *jetstream.StreamConfig, _ string) { c.MaxBytes = size })
 	}
 	return admin.Disruption{
-		Hold: admin.Hold(limited(1, jetstream.DiscardNew), limited(-1, jetstream.DiscardOld)),
-		Ping: s.whole(admin.Parking, func(c *jetstream.StreamConfig, _ string) bool { return c.MaxBytes < 0 }),
+		Hold: admin.Hold(fill, restore),
+		Ping: s.whole(admin.Parking, func(c *jetstream.StreamConfig, _ string) bool { return c.MaxBytes != 1 }),
 	}
 }
 

@@ -24,6 +24,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
+	"spillway/internal/envelope"
 	"spillway/internal/rawio"
 )
 
@@ -35,14 +36,15 @@ const (
 
 // Config says where the server is and how to log in.
 type Config struct {
-	URIs        []string      // at least one, nats:// or tls://; each new connection starts with the next one and tries the others in turn
-	Username    string        // replaces the one in the URIs; "" keeps it
-	Password    string        // replaces the one in the URIs; "" keeps it
-	Credentials string        // .creds file or nkey seed of a user, in place of name and password; "" is none
-	TLS         admin.TLS     // for tls:// addresses; if given, nats:// requires TLS, too
-	Scope       string        // of the run whose queues are used; "" is none
-	DialTimeout time.Duration // for connection, TLS and login together, and for an orderly close when its caller allows more; 0 is 10 s
-	Heartbeat   time.Duration // a server that is silent for half as long again is gone; 0 is 2 s
+	URIs        []string          // at least one, nats:// or tls://; each new connection starts with the next one and tries the others in turn
+	Username    string            // replaces the one in the URIs; "" keeps it
+	Password    string            // replaces the one in the URIs; "" keeps it
+	Credentials string            // .creds file or nkey seed of a user, in place of name and password; "" is none
+	TLS         admin.TLS         // for tls:// addresses; if given, nats:// requires TLS, too
+	Scope       string            // of the run whose queues are used; "" is none
+	DialTimeout time.Duration     // for connection, TLS and login together, and for an orderly close when its caller allows more; 0 is 10 s
+	Heartbeat   time.Duration     // a server that is silent for half as long again is gone; 0 is 2 s
+	ID          *envelope.IDPlace // where the messages of a user's service have their id; nil for spillway's own
 	// Dial makes the sockets, for a way that leads through something; nil is the usual one.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }

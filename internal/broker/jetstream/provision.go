@@ -141,6 +141,9 @@ const singleGroup = "workers"
 // consumerConfig returns the consumer that all workers of a queue share. By default the workers enforce the delivery limit: the server would leave the
 // message in the stream, and only an advisory says so.
 func (l *layout) consumerConfig(q *queue, o Options) jetstream.ConsumerConfig {
+	if l.plan.Hosted { // NATS's defaults: the service may update the consumer, and some settings cannot be changed
+		return jetstream.ConsumerConfig{Durable: q.consumer, FilterSubject: q.subject + ".>", MaxAckPending: o.MaxAckPending}
+	}
 	c := jetstream.ConsumerConfig{
 		Durable: q.consumer, FilterSubject: q.subject + ".>", AckPolicy: jetstream.AckExplicitPolicy, AckWait: o.Lease,
 		MaxDeliver: -1, MaxAckPending: -1, MaxWaiting: maxRequests, BackOff: q.Backoff(),

@@ -22,6 +22,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
+	"spillway/internal/envelope"
 	"spillway/internal/profile"
 )
 
@@ -57,6 +58,15 @@ type Run struct {
 	Kafka     profile.Kafka     // how topics are made
 	JetStream profile.JetStream // how streams and consumers are made
 	SQS       profile.SQS       // which of its own mechanisms are used
+}
+
+// idPlace returns where messages have their id; nil for spillway's own.
+func (r *Run) idPlace() *envelope.IDPlace {
+	if r.MessageID == "" {
+		return nil
+	}
+	place, _ := envelope.ParseIDPlace(r.MessageID) // validated with the profile
+	return &place
 }
 
 func (r *Run) lease() time.Duration { return profile.LeaseOf(r.Heartbeat) }

@@ -8,7 +8,6 @@ import (
 
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/rabbit"
-	"spillway/internal/envelope"
 )
 
 // ErrManagement is wrapped where an address of the management API is none.
@@ -19,13 +18,7 @@ func openRabbitMQ(a *Address) (admin.Broker, error) {
 		return nil, fmt.Errorf("%w: RabbitMQ has a user and a password", ErrCredentials)
 	}
 	c := a.rabbitMQ()
-	if a.Run.MessageID != "" {
-		place, err := envelope.ParseIDPlace(a.Run.MessageID)
-		if err != nil {
-			return nil, err
-		}
-		c.ID = &place
-	}
+	c.ID = a.Run.idPlace()
 	return rabbit.Open(c, a.management(c), rabbit.Options{
 		Isolation: a.Run.Isolation, Declare: a.Run.Declare, Management: a.Run.Management, Prefix: a.Run.Prefix,
 	})

@@ -24,6 +24,11 @@ func (all Files) templates(p *profile.Profile) (t publish.Templates, problems ma
 	t.ID, _ = envelope.ParseIDPlace(m.ID) // the profile has a rule for it
 	if m.RoutingKey != "" {
 		t.RoutingKey = r.independent("message.routing_key", "routing_key", m.RoutingKey)
+	} else if p.Hosted() && all[m.Body].captured == nil {
+		t.RoutingKey = r.independent("message.routing_key", "routing_key", p.Service.Queue)
+	}
+	if m.Key != "" {
+		t.Key = r.independent("message.key", "key", m.Key)
 	}
 	t.Properties, t.Headers = r.named("message.properties", m.Properties), r.named("message.headers", m.Headers)
 	file, err := all[m.Body], error(nil)
@@ -184,7 +189,7 @@ func hasVersion(t *publish.Templates) error {
 // numbersIn renders all parts of a message, and returns a function that reports whether they contain a number.
 func numbersIn(t *publish.Templates, m *template.Message) func(n int64) bool {
 	rendered := t.Bodies[0].Text.Append(nil, m)
-	for _, part := range slices.Concat(t.Properties, t.Headers, []publish.Named{{Text: t.RoutingKey}}) {
+	for _, part := range slices.Concat(t.Properties, t.Headers, []publish.Named{{Text: t.RoutingKey}, {Text: t.Key}}) {
 		if part.Text != nil {
 			rendered = part.Text.Append(append(rendered, ' '), m)
 		}

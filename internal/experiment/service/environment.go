@@ -33,14 +33,14 @@ func Environment(own map[string]string, s *Servers) ([]string, error) {
 }
 
 // AddSecrets adds the values that {{env}} gives the service to a set.
-func AddSecrets(own map[string]string, to *secret.Set) {
-	t := templates{values: (&Servers{}).values(), used: map[string]bool{}, env: func(name string) (string, error) {
+func AddSecrets(p *profile.Profile, to *secret.Set) {
+	t := templates{values: blankServers(p.Broker).values(), used: map[string]bool{}, env: func(name string) (string, error) {
 		value := os.Getenv(name)
 		to.AddPrivate(value)
 		to.Scan(name, value)
 		return value, nil
 	}}
-	for _, text := range own {
+	for _, text := range p.Service.Env {
 		_, _ = t.fill(text) // Environment reports an invalid template
 	}
 }
@@ -89,7 +89,8 @@ func (t *templates) fill(text string) (string, error) {
 
 // CheckEnvironment is a check of profiles: every value must be one that can be filled in, and what disturbs the network has to reach the service.
 func CheckEnvironment(p *profile.Profile, report func(path, message string)) {
-	t := templates{values: (&Servers{}).values(), env: func(string) (string, error) { return "", nil }, used: map[string]bool{}}
+	servers := blankServers(p.Broker)
+	t := templates{values: servers.values(), env: func(string) (string, error) { return "", nil }, used: map[string]bool{}}
 	sound := true
 	for _, name := range slices.Sorted(maps.Keys(p.Service.Env)) {
 		if _, err := t.fill(p.Service.Env[name]); err != nil {
@@ -104,7 +105,7 @@ func CheckEnvironment(p *profile.Profile, report func(path, message string)) {
 		name      string
 		addresses []string
 	}{
-		{profile.TargetBroker, []string{"amqp", "amqp_port"}},
+		{profile.TargetBroker, []string{servers.prefix(), servers.prefix() + "_port"}},
 		{profile.TargetDatabase, []string{"postgres", "postgres_port", "jdbc"}},
 	} {
 		if p.Disturbs(target.name) && !slices.ContainsFunc(target.addresses, func(name string) bool { return t.used[name] }) {

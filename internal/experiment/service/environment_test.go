@@ -14,7 +14,7 @@ func TestTheEnvironmentLeadsToTheServersOfTheRun(t *testing.T) {
 	t.Setenv("SECRET", "a{{b}}")
 	t.Setenv("DATABASE_URL", "postgres://production")
 	servers := &Servers{
-		AMQP:     url.URL{Scheme: "amqp", User: url.UserPassword("u", "p/w"), Host: "h:1", Path: "/spillway-1"},
+		Broker:   url.URL{Scheme: "amqp", User: url.UserPassword("u", "p/w"), Host: "h:1", Path: "/spillway-1"},
 		Trust:    Trust{CAFile: "/ca.pem", CertFile: "/c.pem", KeyFile: "/c.key", ServerName: "broker.test", Moved: true},
 		Postgres: url.URL{Scheme: "postgresql", User: url.UserPassword("v", "q&r"), Host: "i:2", Path: "/spillway_1", RawQuery: "sslmode=verify-ca&sslrootcert=%2Fa%20b.pem"},
 	}
@@ -52,7 +52,7 @@ func TestAValueThatIsUnknownIsAProblemOfTheProfile(t *testing.T) {
 
 func TestAddressesThatCannotWorkAreRefused(t *testing.T) {
 	t.Parallel()
-	behindProxy := &Servers{AMQP: url.URL{Host: "127.0.0.1:1"}, Trust: Trust{ServerName: "broker.test", Moved: true}, Postgres: url.URL{Host: "h"}}
+	behindProxy := &Servers{Broker: url.URL{Host: "127.0.0.1:1"}, Trust: Trust{ServerName: "broker.test", Moved: true}, Postgres: url.URL{Host: "h"}}
 	onSocket := &Servers{Postgres: url.URL{Scheme: "postgresql", User: url.User("u"), Path: "/d", RawQuery: "host=%2Frun%2Fpg&port=5432"}}
 	for name, row := range map[string]struct {
 		servers *Servers

@@ -4,15 +4,19 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
 	"strings"
+
+	"spillway/internal/profile"
 )
 
 // Servers are those of the run, as the service is to reach them.
 type Servers struct {
-	AMQP     url.URL // with user, password and virtual host
-	Trust    Trust   // of the broker
-	Postgres url.URL // with user, password, database and TLS settings, as libpq reads it; a Unix socket is a parameter
+	Broker   url.URL           // with user, password and virtual host
+	Names    map[string]string // of the queues, see admin.Hosting; nil with RabbitMQ
+	Trust    Trust             // of the broker
+	Postgres url.URL           // with user, password, database and TLS settings, as libpq reads it; a Unix socket is a parameter
 }
 
 // Trust says how a broker is reached over TLS. The zero value is for one without.
@@ -25,17 +29,45 @@ type Trust struct {
 
 // values returns what the names in a template stand for.
 func (s *Servers) values() map[string]string {
-	amqpPassword, _ := s.AMQP.User.Password()
 	password, _ := s.Postgres.User.Password()
 	socket := s.Postgres.Query()
-	return map[string]string{
-		"amqp": s.AMQP.String(), "amqp_host": s.AMQP.Hostname(), "amqp_port": s.AMQP.Port(), "amqp_user": s.AMQP.User.Username(), "amqp_password": amqpPassword,
-		"vhost":           strings.TrimPrefix(s.AMQP.Path, "/"),
-		"amqp_cacertfile": s.Trust.CAFile, "amqp_certfile": s.Trust.CertFile, "amqp_keyfile": s.Trust.KeyFile, "amqp_server_name": s.Trust.ServerName,
+	values := map[string]string{
 		"postgres": s.Postgres.String(), "postgres_host": cmp.Or(s.Postgres.Hostname(), socket.Get("host")), "postgres_port": cmp.Or(s.Postgres.Port(), socket.Get("port")),
 		"postgres_user": s.Postgres.User.Username(), "postgres_password": password, "postgres_database": strings.TrimPrefix(s.Postgres.Path, "/"),
 		"jdbc": s.jdbc(),
 	}
+	brokerPassword, _ := s.Broker.User.Password()
+	for suffix, value := range map[string]string{
+		"": s.Broker.String(), "_host": s.Broker.Hostname(), "_port": s.Broker.Port(), "_user": s.Broker.User.Username(), "_password": brokerPassword,
+		"_cacertfile": s.Trust.CAFile, "_certfile": s.Trust.CertFile, "_keyfile": s.Trust.KeyFile, "_server_name": s.Trust.ServerName,
+	} {
+		values[s.prefix()+suffix] = value
+	}
+	if s.Names == nil {
+		values["vhost"] = strings.TrimPrefix(s.Broker.Path, "/")
+	}
+	maps.Copy(values, s.Names)
+	return values
+}
+
+// prefix begins the names of the broker's values.
+func (s *Servers) prefix() string {
+	if s.Names == nil {
+		return "amqp"
+	}
+	return "broker"
+}
+
+// blankServers returns servers that have the names of a broker's values, to check templates with.
+func blankServers(broker string) *Servers {
+	s := &Servers{}
+	if names := profile.ServiceNames(broker); names != nil {
+		s.Names = map[string]string{}
+		for _, name := range names {
+			s.Names[name] = ""
+		}
+	}
+	return s
 }
 
 // jdbc returns the address of the database in the words of pgjdbc: most are libpq's. "" is for a Unix socket, which it does not speak.
@@ -64,9 +96,9 @@ var errUnfit = errors.New("cannot be reached so")
 
 // fit refuses addresses that cannot work for a service which uses the named ones.
 func (s *Servers) fit(used map[string]bool) error {
-	if s.Trust.Moved && !used["amqp_server_name"] {
-		return fmt.Errorf("service.env: the broker %w: its certificate is for %s, and the service finds a proxy at %s; let it expect the name {{amqp_server_name}}",
-			errUnfit, s.Trust.ServerName, s.AMQP.Host)
+	if s.Trust.Moved && !used[s.prefix()+"_server_name"] {
+		return fmt.Errorf("service.env: the broker %w: its certificate is for %s, and the service finds a proxy at %s; let it expect the name {{%s_server_name}}",
+			errUnfit, s.Trust.ServerName, s.Broker.Host, s.prefix())
 	}
 	if s.Postgres.Host == "" && used["jdbc"] {
 		return fmt.Errorf("service.env: the database %w: {{jdbc}} needs a host, and the address names a Unix socket", errUnfit)

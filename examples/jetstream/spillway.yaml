@@ -1,0 +1,23 @@
+name: jetstream
+description: A pull consumer of NATS JetStream that retries by NakWithDelay, and parks invalid orders.
+broker: jetstream
+load: {rate: 50, duration: 10s}
+message:
+  routing_key: order.created
+  body: message.json
+  id: header:Order-Message-Id
+service:
+  command: [examples/jetstream/inventory]
+  env:
+    NATS_URL: "{{broker}}"
+    STREAM: "{{stream}}"
+    CONSUMER: "{{consumer}}"
+    SUBJECTS: "{{queue}}"
+    PARKING_SUBJECT: "{{parking}}"
+    DATABASE_URL: "{{postgres}}"
+  queue: orders
+  done:
+    sql: select message_id, processed_at from processed_messages where processed_at >= $1
+    effects: select message_id, count(*) from reservations group by message_id
+setup:
+  sql: [schema.sql]

@@ -1,0 +1,45 @@
+package e2e
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"spillway/internal/broker/brokertest"
+	"spillway/internal/drill"
+	"spillway/internal/must"
+)
+
+// drillHosted runs one drill on an example for another broker, whose address is in a variable of the tests.
+func drillHosted(t *testing.T, example, variable, name string, want int, settings ...string) drill.Outcome {
+	t.Helper()
+	uri, dir := brokertest.Server(t, variable), t.TempDir()
+	file := filepath.Join(dir, "drills.json")
+	args := []string{"drill", "examples/" + example + "/spillway.yaml", "--only", name, "--uri", uri, "--quiet", "-o", dir, "--json", file}
+	c := call{args: slices.Concat(args, set(settings...)), dir: buildFramework(t, example), env: []string{"SPILLWAY_POSTGRES=" + sharedServers(t).postgres}}
+	c.env = append(c.env, "PATH="+filepath.Join(c.dir, "venv", "bin")+string(os.PathListSeparator)+os.Getenv("PATH"))
+	if end := spillway(t, c); end.code != want {
+		t.Fatalf("exit %d, want %d\n%s", end.code, want, end.said())
+	}
+	var document struct{ Drills []drill.Outcome }
+	must.Do(t, json.Unmarshal(must.Get(os.ReadFile(file))(t), &document))
+	return document.Drills[len(document.Drills)-1]
+}
+
+// The parked copies are found by the id in a header of the user's.
+func TestHostedService_jetStreamParksPoison(t *testing.T) {
+	t.Parallel()
+	if o := drillHosted(t, "jetstream", "SPILLWAY_TEST_JETSTREAM", "poison-message", 0); !strings.Contains(o.Summary, "parked in orders-parking, nothing lost") {
+		t.Errorf("summary %q, want the parked messages", o.Summary)
+	}
+}
+
+func TestHostedService_jetStreamTerminatesOnError(t *testing.T) {
+	t.Parallel()
+	if o := drillHosted(t, "jetstream", "SPILLWAY_TEST_JETSTREAM", "database-outage", 4, "service.env.DEFECT=term-on-error"); !strings.Contains(o.Summary, "lost") {
+		t.Errorf("summary %q, want lost messages", o.Summary)
+	}
+}

@@ -1,9 +1,9 @@
 # How long should a failed message wait before it is tried again? Run it with `spillway sweep tune-retry-tiers`.
 name: tune-retry-tiers
 description: >-
-  The service behind the handlers is down for 30 s. Short tiers bring messages back soon after it recovers, and many times before; long ones
-  spare the broker and the database, but let messages wait longer. The tiers are those of production. Runs are ten times faster
-  (topology.time_scale), so the fault lasts 3 s.
+  The service behind the handlers is away for 3 s. Short tiers bring messages back soon after it is there again, and many times before; long ones
+  spare the broker and the database, and let messages wait for nothing. The delays are a tenth of what they would be in production, and so is the
+  outage: multiply both by ten, or set your own.
 
 load:
   rate: 300
@@ -19,8 +19,7 @@ retry:
   attempts: 100         # nothing is parked: what differs is when messages come back
 
 topology:
-  tiers: [5s]
-  time_scale: 0.1
+  tiers: [500ms]
 
 faults:
   - kind: workers.fail
@@ -33,5 +32,5 @@ expect:
 
 sweep:
   vary:
-    - {key: topology.tiers, values: ["[1s]", "[5s]", "[5s, 30s]", "[1s, 5s, 30s]"]}
+    - {key: topology.tiers, values: ["[100ms]", "[500ms]", "[500ms, 3s]", "[100ms, 500ms, 3s]"]}
   repeat: 2

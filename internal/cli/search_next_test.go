@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/experiment/load"
 	"spillway/internal/must"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -102,22 +101,5 @@ func TestSearchKeepsGivenDuration(t *testing.T) {
 	}
 	if code, _, errs := runVerb(t, "", "search", "tune-prefetch", "--set", "load.duration=5s"); code != result.ExitUsage || !strings.Contains(errs, "a search needs 8s or more") {
 		t.Errorf("exit %d with %q", code, errs)
-	}
-}
-
-// TestRetryTiersResumeReleasedDirectory has the profile of both releases, whose tiers were a tenth as long.
-func TestRetryTiersResumeReleasedDirectory(t *testing.T) {
-	t.Parallel()
-	a := &app{stdout: t.Output(), stderr: t.Output(), getenv: func(string) string { return "" }, files: load.Files{}}
-	for _, vary := range [][]string{nil, {"topology.tiers=[200ms],[2s]"}} {
-		f := sweepFlags{vary: vary, pairs: 1}
-		released := must.Get(a.planSweep(a.newSweep(), "testdata/releases/tune-retry-tiers.yaml", &f))(t)
-		for i, p := range must.Get(a.planSweep(a.newSweep(), "tune-retry-tiers", &f))(t).Profiles {
-			dir := t.TempDir()
-			must.Get(claim(a, dir, released.Profiles[i]))(t)
-			if _, err := claim(a, dir, cellForms(p)...); err != nil {
-				t.Errorf("--vary %v, cell %d: %v", vary, i+1, err)
-			}
-		}
 	}
 }

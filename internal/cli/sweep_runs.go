@@ -16,7 +16,7 @@ import (
 func (b *runner) runSweep(ctx context.Context, s *sweep.Series) (*sweep.Report, error) {
 	for i, p := range s.Profiles {
 		var err error
-		if s.Profiles[i], err = b.claim(cellFolder(s.Dir, i), cellForms(p)...); err != nil {
+		if s.Profiles[i], err = b.claim(cellFolder(s.Dir, i), p); err != nil {
 			return nil, err
 		}
 	}
@@ -29,27 +29,6 @@ func (b *runner) runSweep(ctx context.Context, s *sweep.Series) (*sweep.Report, 
 
 // cellFolder returns where a sweep's runs of one cell lie.
 func cellFolder(dir string, cell int) string { return filepath.Join(dir, sweep.CellDir(cell)) }
-
-// earlierRetryTiers is the description of tune-retry-tiers in the releases fa378d8 and 9b83f011.
-const earlierRetryTiers = "The service behind the handlers is away for 3 s. Short tiers bring messages back soon after it is there again, and many times before; " +
-	"long ones spare the broker and the database, and let messages wait for nothing. The delays are a tenth of what they would be in production, and so is the " +
-	"outage: multiply both by ten, or set your own."
-
-// cellForms returns the profile of a cell, followed by those that earlier releases had for it. There, tune-retry-tiers
-// had no time scale: its own tiers were a tenth as long, and those of --vary ran as given.
-func cellForms(p *profile.Profile) []*profile.Profile {
-	if p.Name != "tune-retry-tiers" {
-		return []*profile.Profile{p}
-	}
-	given := *p
-	given.Description, given.Topology.TimeScale = earlierRetryTiers, 1
-	own := given
-	own.Topology.Tiers = nil
-	for _, tier := range p.Topology.Tiers {
-		own.Topology.Tiers = append(own.Topology.Tiers, tier/10)
-	}
-	return []*profile.Profile{p, &own, &given}
-}
 
 // afterSweep returns the command that follows a sweep.
 func afterSweep(s *sweep.Series, report *sweep.Report, r rerun) []sweep.Next {

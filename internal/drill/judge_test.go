@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/verdict"
 )
@@ -16,7 +17,7 @@ func trial(t *testing.T, name string, change func(*Trial, *result.Messages, *ver
 	res := published()
 	res.Messages = result.Messages{Offered: 500, Confirmed: 500, Delivered: 500, Applied: 500, Republished: 100, Queues: []result.QueueAtEnd{}}
 	res.Phases = []result.Phase{{Name: "load", EndSeconds: 10}}
-	res.Faults = []result.Fault{{StartSeconds: 1, EndSeconds: 4, Evidence: map[string]float64{"acks_dropped": 2, "processes_ended": 1, "copies_refused": 4}}}
+	res.Faults = []result.Fault{{Kind: profile.FaultServiceLostAck, StartSeconds: 1, EndSeconds: 4, Evidence: map[string]float64{"acks_dropped": 2, "processes_ended": 1, "copies_refused": 4}}}
 	tr, f := &Trial{Drill: serviceDrill(name), Profile: p, Result: res}, &verdict.Findings{}
 	change(tr, &res.Messages, f)
 	f.Hold(res, p)
@@ -57,18 +58,21 @@ func TestJudge(t *testing.T) {
 		status  Status
 		summary string
 	}{
-		"a long back-off passes":       {databaseOutage, left(150, "retry.3m", result.RoleRetry), Pass, "150 still waiting for a retry"},
-		"parked valid messages pass":   {databaseOutage, left(150, "error", result.RoleParking), Pass, "150 valid messages parked in error"},
-		"parking after the outage":     {databaseOutage, left(450, "error", result.RoleParking), Fail, "only 50 of 500 applied"},
-		"retrying after the outage":    {databaseOutage, left(450, "retry.3m", result.RoleRetry), Fail, "only 50 of 500 applied"},
-		"a stalled consumer":           {"broker-restart", left(150, "work", result.RoleWork), Fail, "150 messages still queued"},
-		"retries without a fault":      {steadyLoad, left(3, "retry.3m", result.RoleRetry), Fail, "3 messages still queued"},
-		"parked poison":                {poisonMessage, left(10, "error", result.RoleParking), Pass, "10 parked in error"},
-		"poison in a long back-off":    {poisonMessage, left(10, "retry.3m", result.RoleRetry), Pass, "10 still waiting"},
-		"no poison was seen":           {poisonMessage, left(0, "error", result.RoleParking), Skipped, "no invalid message"},
-		"doubled retries still wait":   {"lost-ack-after-retry", left(9, "retry.3m", result.RoleRetry), Skipped, "would not show yet"},
-		"an outage without effect":     {databaseOutage, noEvidence, Skipped, "did not notice"},
-		"no ack was dropped":           {"crash-before-ack", noEvidence, Skipped, "no ack to drop"},
+		"a long back-off passes":     {databaseOutage, left(150, "retry.3m", result.RoleRetry), Pass, "150 still waiting for a retry"},
+		"parked valid messages pass": {databaseOutage, left(150, "error", result.RoleParking), Pass, "150 valid messages parked in error"},
+		"parking after the outage":   {databaseOutage, left(450, "error", result.RoleParking), Fail, "only 50 of 500 applied"},
+		"retrying after the outage":  {databaseOutage, left(450, "retry.3m", result.RoleRetry), Fail, "only 50 of 500 applied"},
+		"a stalled consumer":         {"broker-restart", left(150, "work", result.RoleWork), Fail, "150 messages still queued"},
+		"retries without a fault":    {steadyLoad, left(3, "retry.3m", result.RoleRetry), Fail, "3 messages still queued"},
+		"parked poison":              {poisonMessage, left(10, "error", result.RoleParking), Pass, "10 parked in error"},
+		"poison in a long back-off":  {poisonMessage, left(10, "retry.3m", result.RoleRetry), Pass, "10 still waiting"},
+		"no poison was seen":         {poisonMessage, left(0, "error", result.RoleParking), Skipped, "no invalid message"},
+		"doubled retries still wait": {"lost-ack-after-retry", left(9, "retry.3m", result.RoleRetry), Skipped, "would not show yet"},
+		"an outage without effect":   {databaseOutage, noEvidence, Skipped, "did not notice"},
+		"no ack was dropped":         {"crash-before-ack", noEvidence, Skipped, "no ack to drop"},
+		"a kill without the wire": {"crash-before-ack", func(t *Trial, _ *result.Messages, _ *verdict.Findings) {
+			t.Result.Faults[0].Kind = profile.FaultServiceKill
+		}, Pass, "acks cannot be dropped"},
 		"SIGTERM was ignored":          {"rolling-restart", noEvidence, Skipped, "did not exit"},
 		"parking rejected nothing":     {"parking-unavailable", noEvidence, Skipped, "rejected no message"},
 		"a side fault without effect":  {"rolling-restart", invalid(codeFaultWithoutMark), Pass, "nothing lost"},

@@ -108,7 +108,7 @@ func TestDrillsThatCannotShowHarmAreSkipped(t *testing.T) {
 		want    string
 	}{
 		"service.done.effects": {[]string{"service.done={sql: s}"}, "duplicate-delivery crash-before-ack lost-ack-after-retry"},
-		"service.observe":      {[]string{"service.observe=outside"}, "crash-before-ack lost-ack-after-retry retry-queue-unavailable parking-unavailable"},
+		"service.observe":      {[]string{"service.observe=outside"}, "lost-ack-after-retry retry-queue-unavailable parking-unavailable"},
 		"the run's database":   {[]string{`service.env.DB={{env "postgres"}}`}, "database-outage lost-ack-after-retry retry-queue-unavailable"},
 		"already runs": {running, "crash-before-ack poison-message database-outage broker-restart rolling-restart lost-ack-after-retry " +
 			"retry-queue-unavailable parking-unavailable"},

@@ -43,6 +43,8 @@ var positions = []position{
 	{names, regexp.MustCompile(`(?i)(?:^|["'])(?:authorization|api-key|\w[\w-]*-(?:` + anyName + `)): *([^\s"'][^"'\r\n]*)`)},
 	// "name": "value" in JSON.
 	{names, regexp.MustCompile(`(?i)(?:` + anyName + `)"\s*:\s*"((?:[^"\\\n]|\\.)+)"`)},
+	// {NAME: value} in YAML, as after --set or --vary.
+	{[]string{"{"}, regexp.MustCompile(`(?i)[{,]\s*[\w.-]*(?:` + anyName + `|[_.-]pass|[_.-]pwd): +(?:'([^'\n]+)'|"([^"\n]+)"|([^\s,{}"']+))`)},
 	// PASSWORD 'value' in SQL.
 	{[]string{"password"}, regexp.MustCompile(`(?i)\bpassword\s+E?'((?:[^'\n]|'')+)'`)},
 }

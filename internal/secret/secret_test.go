@@ -20,6 +20,7 @@ func TestMask(t *testing.T) {
 	for _, row := range []struct{ name, text, want string }{
 		{"", "mysql://app:hunter2@db:3306/app", "mysql://app:xxxxx@db:3306/app"},
 		{"", "--uri=nats://hunter2@a:4222,tls://hunter2@b", "--uri=nats://xxxxx@a:4222,tls://xxxxx@b"},
+		{"", `{DB_PASSWORD: hunter2, N: 1, API_TOKEN: "a b"}`, `{DB_PASSWORD: xxxxx, N: 1, API_TOKEN: "xxxxx"}`},
 		{"", "redis://:hunter2@cache", "redis://:xxxxx@cache"},
 		{"", "postgres://app:a@b@db/app", "postgres://app:xxxxx@db/app"},
 		{"", "postgres://app:ab/cd+e=@db/app", "postgres://app:xxxxx@db/app"},

@@ -62,6 +62,9 @@ func medianOf(values []float64) *float64 {
 // realTime says what the retry delays of a profile that scales time are in production. It is "" for other profiles.
 func realTime(p *profile.Profile, axes []profile.Axis) string {
 	scale := p.Topology.TimeScale
+	if p.Name == "tune-retry-tiers" && scale == 1 { // the built-in profile is short without a time scale
+		return "The delays and the outage of this profile are a tenth of those in production. Multiply the tiers, the recovery and the retry waits by 10."
+	}
 	if scale <= 0 || scale >= 1 || len(p.Topology.Tiers) == 0 || !aboutRetries(axes, nil) && len(p.Faults) == 0 {
 		return ""
 	}

@@ -46,7 +46,7 @@ func TestTheAuditorReachesTheBrokerAsTheRunDoes(t *testing.T) {
 		"sqs+https://id:secret@127.0.0.1:1": true} {
 		name := open.Named([]string{uri})
 		other, err := auditedRun(experiment.Servers{Broker: open.Address{
-			Broker: name, URIs: []string{uri}, Credentials: "user.creds", AllowHosts: []string{"h"}, TLS: admin.TLS{ServerName: "n"},
+			Broker: name, URIs: []string{uri}, Credentials: "user.creds", AllowHosts: []string{"h"},
 		}}, left)
 		at := map[string]string{profile.BrokerJetStream: other.NATS, profile.BrokerKafka: other.Kafka, profile.BrokerSQS: other.SQS}
 		if err != nil || at[name] != uri || other.NATS+other.Kafka+other.SQS+other.AMQP != uri || (other.TLS != nil) != secure {
@@ -55,5 +55,11 @@ func TestTheAuditorReachesTheBrokerAsTheRunDoes(t *testing.T) {
 		if other.Credentials != "user.creds" || !slices.Equal(other.AllowHosts, []string{"h"}) {
 			t.Errorf("%s: logs in with %q, and may be led to %q", uri, other.Credentials, other.AllowHosts)
 		}
+	}
+	nats, err := auditedRun(experiment.Servers{Broker: open.Address{
+		Broker: profile.BrokerJetStream, URIs: []string{"nats://127.0.0.1:1"}, Password: "token", TLS: admin.TLS{ServerName: "n"},
+	}}, left)
+	if err != nil || nats.TLS == nil || nats.NATS != "nats://token@127.0.0.1:1" {
+		t.Errorf("NATS with a token and a TLS setting: %v, %+v", err, nats)
 	}
 }

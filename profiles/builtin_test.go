@@ -64,7 +64,7 @@ func TestAdapt(t *testing.T) {
 	}{
 		"delays are rounded up": {profile: "outage", want: []string{"topology.jitter=false", "topology.tiers=[1s, 2s, 6s], topology.time_scale=1"}},
 		"a sweep is rounded, too": {profile: "tune-retry-tiers",
-			want: []string{"topology.jitter=false", "topology.tiers=[1s], topology.time_scale=1", `sweep.vary.0.values=["[1s]", "[1s, 3s]", "[1s, 2s, 3s]"]`}},
+			want: []string{"topology.jitter=false", "topology.tiers=[1s]", `sweep.vary.0.values=["[1s]", "[1s, 3s]", "[1s, 2s, 3s]"]`}},
 		"a handler may outlast a fixed visibility timeout": {profile: "drills/worker-freeze", sets: []string{"sqs.fixed_visibility=true"}},
 		"a redrive policy needs a limit":                   {profile: "drills/worker-freeze", sets: []string{"sqs.redrive_policy=true"}, refused: "maxReceiveCount"},
 		"a shard has no redrive policy":                    {profile: "drills/reorder-sharded", sets: []string{"sqs.redrive_policy=true", "topology.delivery_limit=3"}, refused: "FIFO"},

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 
-	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/sweep"
 )

@@ -38,7 +38,7 @@ func TestComparisonHasAPageAndOneLineForEachRun(t *testing.T) {
 	}
 	for _, name := range []string{result.FileReport, links[0][1], links[1][1]} {
 		text := string(must.Get(os.ReadFile(filepath.Join(dir, name)))(t))
-		if strings.Contains(text, markup) || !strings.Contains(text, "&lt;img src=x&gt;") || name == result.FileReport && strings.Contains(text, token) {
+		if strings.Contains(text, markup) || !strings.Contains(text, "&lt;img src=x&gt;") || strings.Contains(text, token) {
 			t.Errorf("%s lacks the escaped text, or has markup or the token", name)
 		}
 	}

@@ -2,6 +2,7 @@ package experiment
 
 import (
 	"context"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -26,6 +27,10 @@ func collectSecrets(ctx context.Context, o *Options) (context.Context, *secret.S
 	}
 	o.Profile.AddSecrets(secrets)
 	service.AddSecrets(o.Profile, secrets)
+	o.Labels = maps.Clone(o.Labels)
+	for name, value := range o.Labels {
+		o.Labels[name] = secrets.Redact(value)
+	}
 	o.Log = secrets.Messages(o.Log)
 	return secret.NewContext(ctx, secrets), secrets
 }

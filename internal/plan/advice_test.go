@@ -192,9 +192,12 @@ func TestCheck_theRunDecides(t *testing.T) {
 		run := &result.Result{}
 		run.Rates.Applied, run.Latency.Sojourn = &row.goodput, &result.Latency{Count: 1200, P50: 0.05, P99: row.p99}
 		must.Get(plan.NewCheck(made, ask, p, c, 0))(t).Judge(run, "verify-01")
-		wantText(t, made, want, "Verified by a run: 40 msg/s for 30.0 s", "predicted")
+		wantText(t, made, want, " by a run: 40 msg/s for 30.0 s", "predicted")
 		if made.Undecided != "" || made.Met != strings.HasPrefix(want, "MET") {
 			t.Errorf("%s: %s", want, made.Verdict())
+		}
+		if said := text(t, made); made.Met && strings.Contains(said, "untested") {
+			t.Errorf("the rate that was run is called untested:\n%s", said)
 		}
 	}
 }

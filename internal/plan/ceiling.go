@@ -34,7 +34,7 @@ func throughputOf(r Run) throughput {
 // minBacklogged is the number of seconds with a backlog from which they show a throughput.
 const minBacklogged = 3
 
-// backloggedRate returns the median of effects per second while the work queue held more messages than there are handlers, and no fault
+// backloggedRate returns the effects per second while the work queue held more messages than there are handlers, and no fault
 // was active. It is 0 if that was hardly ever so.
 func backloggedRate(r Run) float64 {
 	s, err := result.ReadSeries(r.Result.Dir)
@@ -43,22 +43,25 @@ func backloggedRate(r Run) float64 {
 	}
 	handlers := float64(r.Profile.Workers.Count * r.Profile.Workers.Concurrency)
 	elapsed, ready, applied, refused := s.Numbers[result.ElapsedColumn], s.Numbers["ready"], s.Numbers["applied"], s.Numbers["refused"]
-	if ready == nil || applied == nil || refused == nil {
+	if ready == nil || applied == nil {
 		return 0
 	}
-	var rates []float64
+	steps, effects, during := 0, 0.0, 0.0
 	for i := 1; i < s.Steps(); i++ {
 		full := ready[i-1] > handlers && ready[i] > handlers // false for NaN, which is unknown
-		closed := cmp.Or(wordOf(s, "breaker_state", i), "closed") == "closed"
-		if full && closed && wordOf(s, "fault", i) == "" && applied[i] > 0 {
-			rates = append(rates, (applied[i]+refused[i])/(elapsed[i]-elapsed[i-1]))
+		state := wordOf(s, "breaker_state", i)
+		if !full || state == "open" || state == "half-open" || wordOf(s, "fault", i) != "" || math.IsNaN(applied[i]) {
+			continue
+		}
+		steps, effects, during = steps+1, effects+applied[i], during+elapsed[i]-elapsed[i-1]
+		if refused != nil && !math.IsNaN(refused[i]) { // unknown of a user's service
+			effects += refused[i]
 		}
 	}
-	if len(rates) < minBacklogged {
+	if steps < minBacklogged {
 		return 0
 	}
-	slices.Sort(rates)
-	return rates[len(rates)/2]
+	return effects / during
 }
 
 // wordOf returns a cell of text; "" where the whole column is empty.

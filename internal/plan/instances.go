@@ -64,7 +64,7 @@ func (f *fleet) read(runs []Run) error {
 		return fmt.Errorf("%w: %s", ErrNoRun, shortened(c.LeftOut))
 	}
 	slices.SortFunc(f.plan.Instances, func(a, b InstanceRow) int { return a.Count - b.Count })
-	c.Hardware, c.Bottlenecks = hardwareOf(f.runs[0].Result), []string{}
+	c.Hardware, c.Bottlenecks = hardwareOf(f.runs[0].Result), bottlenecks(f.runs)
 	c.Ignored = append([]string{}, differing(f.p, f.runs[0].Profile, loadKeys...)...)
 	f.plan.Certainty = c
 	return nil

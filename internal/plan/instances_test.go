@@ -27,6 +27,8 @@ func TestMakeInstances(t *testing.T) {
 	t.Parallel()
 	one, four := serviceRun(t, 1, 500, 100), serviceRun(t, 4, 500, 400)
 	other := serviceRun(t, 4, 500, 400, profile.Set{Path: "service.env", Value: "{PREFETCH: '1'}"})
+	drained := serviceRun(t, 1, 50, 50) // the series of a service has no refusals and no breaker
+	drained.Result.Dir = folder(t, "1,80,,900,,", "2,70,,800,,", "3,90,,700,,", "4,80,,600,,")
 	quick := slo(t, "latency_seconds.sojourn.p99<1s")
 	for name, row := range map[string]struct {
 		ask  plan.Ask
@@ -34,6 +36,7 @@ func TestMakeInstances(t *testing.T) {
 		says []string
 	}{
 		"between the counts":       {plan.Ask{Rate: 200}, []plan.Run{one, four}, []string{"MET", "service.count=3 "}},
+		"a rate from the series":   {plan.Ask{Rate: 60}, []plan.Run{drained, four}, []string{"MET", "80   saturated"}},
 		"beyond them":              {plan.Ask{Rate: 800}, []plan.Run{one, four}, []string{"UNDECIDED", "service.count=10 ", "more than 400 msg/s"}},
 		"no gain":                  {plan.Ask{Rate: 200}, []plan.Run{one, serviceRun(t, 4, 500, 103)}, []string{"MISSED", "more instances do not help"}},
 		"one count":                {plan.Ask{Rate: 50}, []plan.Run{one}, []string{"UNDECIDED", "all runs have service.count=1"}},

@@ -11,6 +11,8 @@ import (
 	"spillway/internal/result"
 )
 
+const untested = "broker and database are untested: no run went faster"
+
 // limits finds the rates from which something no longer keeps up, the least first.
 func (w *planner) limits() error {
 	parts := w.parts()
@@ -24,7 +26,7 @@ func (w *planner) limits() error {
 		add(b.reached, parts*b.rate/amplified)
 	}
 	if !w.c.metLimit() {
-		add("broker and database are untested: no run went faster", w.c.Seen*float64(w.plan.Asked.Stacks))
+		add(untested, w.c.Seen*float64(w.plan.Asked.Stacks))
 	}
 	if w.retrying() && w.failures() > w.deadLetters() {
 		returns := comeBack(w.p, w.ask.Outage).fromLast

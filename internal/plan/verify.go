@@ -151,9 +151,13 @@ func (k *Check) Judge(r *result.Result, directory string) {
 	v.Met = len(v.Misses) == 0
 	plan, c := k.plan, &k.plan.Certainty
 	c.Reasons = slices.DeleteFunc(c.Reasons, func(reason string) bool { return reason == plan.Undecided })
+	undecided := plan.Undecided
 	plan.Verification, plan.Met, plan.Undecided, plan.Misses = v, v.Met, "", v.Misses
 	for i := range plan.Objectives {
 		plan.Objectives[i].OK = outcomes[i].OK
+	}
+	if v.Met && k.ask.Queues == 1 {
+		k.markTested()
 	}
 	for _, row := range v.Rows {
 		if share, ok := row.Deviation(); ok && math.Abs(share) > told {
@@ -163,6 +167,23 @@ func (k *Check) Judge(r *result.Result, directory string) {
 	if c.Level = Good; len(c.Reasons) > 0 {
 		c.Level = Fair
 	}
+	if v.Met && undecided != "" && k.ask.Queues > 1 { // the run had only a share of the servers' load
+		plan.leaveOpen(undecided)
+	}
+}
+
+// markTested removes the warnings about rates that the run has reached.
+func (k *Check) markTested() {
+	reached, workers := k.ask.Rate, k.p.Workers.Count
+	if k.p.Service.Given() {
+		workers = k.p.Service.Count
+	}
+	for i := range k.plan.Drain {
+		if row := &k.plan.Drain[i]; row.Workers <= workers {
+			row.Measured, reached = true, max(reached, row.RatePerSecond)
+		}
+	}
+	k.plan.Limits = slices.DeleteFunc(k.plan.Limits, func(l Limit) bool { return l.What == untested && l.RatePerSecond < reached })
 }
 
 func (k *Check) describe() string {

@@ -123,7 +123,11 @@ func (t *writer) verification(v *Verification) {
 	if v == nil {
 		return
 	}
-	t.line("Verified by a run: %s.", v.Run)
+	word := "Verified"
+	if !v.Met {
+		word = "Refuted"
+	}
+	t.line("%s by a run: %s.", word, v.Run)
 	rows := [][]string{{"That run", "predicted", "measured", "error"}}
 	for _, row := range v.Rows {
 		rows = append(rows, row.Cells())

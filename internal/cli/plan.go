@@ -209,7 +209,7 @@ func (a *app) printPlan(ctx context.Context, f *planFlags, made *planning) error
 	}
 	fmt.Fprint(a.stdout, "\nNext\n")
 	for _, next := range made.Next {
-		fmt.Fprintf(a.stdout, "  %s:\n    %s\n", next.Why, result.Plain(next.Command))
+		fmt.Fprintf(a.stdout, "  # %s\n  %s\n", next.Why, result.Plain(next.Command))
 	}
 	return errors.Join(saveErr, err)
 }

@@ -46,7 +46,7 @@ func TestMake_onlyASaturatedServerIsALimit(t *testing.T) {
 		says       string
 	}{
 		"a client":        {&result.Bottleneck{Name: result.BottleneckPrefetch}, 1, "bottleneck prefetch: a client's limit"},
-		"unclear":         {&result.Bottleneck{Name: result.BottleneckUnclear}, 1, "bottleneck unclear"},
+		"unclear":         {&result.Bottleneck{Name: result.BottleneckUnclear}, 1, "the bottleneck of a run is unclear"},
 		"earlier release": {nil, 1, "unknown whether a client or a server limited them"},
 		"the broker":      {&result.Bottleneck{Name: result.BottleneckBroker}, 16, "one was saturated at 33 msg/s"},
 	} {
@@ -87,6 +87,14 @@ func TestMake_ignoredKeyIsNeverGood(t *testing.T) {
 		t.Errorf("%+v, want good", made.Certainty)
 	}
 	wantText(t, planSingle(t, plan.Ask{Rate: 20}, "load.sku_draw.hot_share=0.5"), "How sure: poor", "the plan ignores load.sku_draw.hot_share=0.5")
+}
+
+func TestMake_starvedRunIsADoubt(t *testing.T) {
+	t.Parallel()
+	r, p := measured("starved"), single(t)
+	r.Findings = []result.Finding{{Severity: result.Warning, Code: "generator-lagged"}}
+	c := calibrated(t, plan.Run{Result: measured("calm"), Profile: p}, plan.Run{Result: r, Profile: p})
+	wantText(t, planned(t, plan.Ask{Rate: 20}, p, c), "How sure: fair", "short of CPU in 1 run")
 }
 
 func TestMake_unevenHandlersGetASmallPrefetch(t *testing.T) {

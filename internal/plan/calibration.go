@@ -161,14 +161,14 @@ func (c *Calibration) add(r Run) (mean float64, err error) {
 	}
 	if len(c.Used) == 0 {
 		c.Hardware, c.Inbox, c.Size = hardwareOf(r.Result), r.Profile.Inbox.Strategy, r.Profile.Load.Size
-		c.brokerDelay, c.distance = r.Profile.Network.BrokerDelay, databaseDistance(r.Profile)
+		c.brokerDelay, c.distance = delayed(r.Profile.Network.BrokerDelay), databaseDistance(r.Profile)
 		c.maxConnections, _ = strconv.Atoi(r.Result.Environment.Postgres.Settings["max_connections"]) // 0 if it is missing
 	}
 	database = shifted(database, c.distance-databaseDistance(r.Profile))
 	if c.Database == nil || database.Mean() < c.Database.Mean() {
 		c.Database, c.measured = database, r.Profile
 	}
-	confirm := max(shortest, seconds(r.Result.Latency.Confirm.P50)+c.brokerDelay-r.Profile.Network.BrokerDelay)
+	confirm := max(shortest, seconds(r.Result.Latency.Confirm.P50)+c.brokerDelay-delayed(r.Profile.Network.BrokerDelay))
 	c.Confirm = min(cmp.Or(c.Confirm, confirm), confirm)
 	t := throughputOf(r)
 	c.throughputs, c.Seen = append(c.throughputs, t), max(c.Seen, t.rate)
@@ -177,7 +177,7 @@ func (c *Calibration) add(r Run) (mean float64, err error) {
 
 // at returns the calibration for the network delays of a profile.
 func (c *Calibration) at(p *profile.Profile) *Calibration {
-	further, broker := databaseDistance(p)-c.distance, p.Network.BrokerDelay-c.brokerDelay
+	further, broker := databaseDistance(p)-c.distance, delayed(p.Network.BrokerDelay)-c.brokerDelay
 	if further == 0 && broker == 0 {
 		return c
 	}

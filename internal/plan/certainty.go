@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -104,8 +105,25 @@ func (c *Certainty) doubtRuns(runs []throughput) {
 	if has(func(b *result.Bottleneck) bool { return b == nil }) {
 		c.doubt("results of an earlier release have no stages, so it is unknown whether a client or a server limited them")
 	}
+	if has(func(b *result.Bottleneck) bool { return b != nil && b.Name == result.BottleneckUnclear }) {
+		c.doubt("the bottleneck of a run is unclear, so the model may lack it")
+	}
+	c.doubtMachine(runs)
 	if has(func(b *result.Bottleneck) bool { return b.Named() && b.Name == result.BottleneckRowLock }) {
 		c.doubt("a run waited for row locks, which the model does not have: more handlers may not help")
+	}
+}
+
+// doubtMachine names the runs in which spillway itself was short of CPU.
+func (c *Certainty) doubtMachine(runs []throughput) {
+	starved := 0
+	for _, t := range runs {
+		if slices.ContainsFunc(t.Result.Findings, result.Finding.OwnLimit) {
+			starved++
+		}
+	}
+	if starved > 0 {
+		c.doubt("spillway was short of CPU in %s, so the system may be faster than measured", result.Runs(starved))
 	}
 }
 
@@ -128,6 +146,10 @@ const (
 func (f *Forecast) findUnsure(p *profile.Profile, c *Calibration, events float64) error {
 	varied := c.slower(serversVary)
 	varied.Ceiling, varied.Curve = c.Ceiling, c.Curve
+	if p.Network.DatabaseDelay > 0 {
+		late := time.Duration(roundTrips(p)) * timerResolution / 2
+		varied.Database, varied.between = shifted(varied.Database, late), shifted(varied.between, late)
+	}
 	slow, err := predict(slowerWork(p, workDrift), varied, events, fewestRuns)
 	if err != nil {
 		return err

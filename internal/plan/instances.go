@@ -218,6 +218,10 @@ func (f *fleet) decide() {
 	if !saturated {
 		plan.Certainty.doubt("not every count was saturated, so fewer instances may be enough")
 	}
+	if len(f.runs) == len(plan.Instances) {
+		plan.Certainty.doubt("there is only one run at each count, so the variation between runs is unknown")
+	}
+	plan.Certainty.doubtMachine(f.runs)
 	plan.Certainty.grade()
 	plan.Met = enough
 	need := f.ask.Rate

@@ -35,7 +35,7 @@ func TestMakeInstances(t *testing.T) {
 		runs []plan.Run
 		says []string
 	}{
-		"between the counts":       {plan.Ask{Rate: 200}, []plan.Run{one, four}, []string{"MET", "service.count=3 "}},
+		"between the counts":       {plan.Ask{Rate: 200}, []plan.Run{one, four}, []string{"MET", "service.count=3 ", "How sure: fair", "only one run at each count"}},
 		"a rate from the series":   {plan.Ask{Rate: 60}, []plan.Run{drained, four}, []string{"MET", "80   saturated"}},
 		"beyond them":              {plan.Ask{Rate: 800}, []plan.Run{one, four}, []string{"UNDECIDED", "service.count=10 ", "more than 400 msg/s"}},
 		"no gain":                  {plan.Ask{Rate: 200}, []plan.Run{one, serviceRun(t, 4, 500, 103)}, []string{"MISSED", "more instances do not help"}},

@@ -141,16 +141,32 @@ func slowerWork(p *profile.Profile, by float64) *profile.Profile {
 	return &out
 }
 
-// databaseDistance returns what network.database_delay adds to one message: a delay for each round trip of its inbox strategy.
-func databaseDistance(p *profile.Profile) time.Duration {
+// timerResolution is that of the Go runtime's timers, so a simulated network delay ends late by half of it on average.
+const timerResolution = time.Millisecond
+
+// delayed returns what a network delay of a profile adds to a round trip.
+func delayed(d time.Duration) time.Duration {
+	if d == 0 {
+		return 0
+	}
+	return d + timerResolution/2
+}
+
+// roundTrips returns those to the database for one message.
+func roundTrips(p *profile.Profile) int {
 	switch p.Inbox.Strategy {
 	case profile.InboxNone:
 		return 0
 	case "transaction":
-		return 3 * p.Network.DatabaseDelay
+		return 3
 	default:
-		return p.Network.DatabaseDelay
+		return 1
 	}
+}
+
+// databaseDistance returns what network.database_delay adds to one message.
+func databaseDistance(p *profile.Profile) time.Duration {
+	return time.Duration(roundTrips(p)) * delayed(p.Network.DatabaseDelay)
 }
 
 // shifted returns the distribution with a duration added, which may be negative.

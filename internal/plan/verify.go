@@ -164,8 +164,13 @@ func (k *Check) Judge(r *result.Result, directory string) {
 			c.doubt("the prediction of %s was off by %s", row.Name, percent(math.Abs(share)))
 		}
 	}
-	if c.Level = Good; len(c.Reasons) > 0 {
+	switch {
+	case !v.Met:
+		c.Level = Poor
+	case len(c.Reasons) > 0:
 		c.Level = Fair
+	default:
+		c.Level = Good
 	}
 	if v.Met && undecided != "" && k.ask.Queues > 1 { // the run had only a share of the servers' load
 		plan.leaveOpen(undecided)

@@ -62,6 +62,8 @@ func (p *Plan) Headline() string {
 		question += " of " + count(float64(a.SizeBytes)) + " bytes"
 	}
 	switch {
+	case a.Backlog > 0 && a.RatePerSecond == 0:
+		question = fmt.Sprintf("a backlog of %s messages, and no new ones", count(float64(a.Backlog)))
 	case a.Backlog > 0:
 		question = fmt.Sprintf("a backlog of %s messages, while %s arrive", count(float64(a.Backlog)), perSecond(a.RatePerSecond))
 	case a.Arrivals == "constant":

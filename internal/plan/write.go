@@ -285,7 +285,7 @@ func (t *writer) breaks(p *Plan) {
 	}
 	for _, v := range p.Variants {
 		drained := ""
-		if s := v.Figures.DrainSeconds; s != nil {
+		if s := v.Figures.DrainSeconds; s != nil && *v.Figures.Utilisation < 1 { // else it is that after the end of the load
 			drained = " (drain time " + span(*s) + ")"
 		}
 		t.line("  %s: %s%s", v.Name, profile.Printable(v.Outcome), drained)

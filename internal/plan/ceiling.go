@@ -54,7 +54,7 @@ func backloggedRate(r Run) float64 {
 			continue
 		}
 		steps, effects, during = steps+1, effects+applied[i], during+elapsed[i]-elapsed[i-1]
-		if refused != nil && !math.IsNaN(refused[i]) { // unknown of a user's service
+		if i < len(refused) && !math.IsNaN(refused[i]) { // unknown of a user's service
 			effects += refused[i]
 		}
 	}

@@ -54,7 +54,8 @@ func Predict(p *profile.Profile, c *Calibration, events float64) (*Forecast, err
 		return nil, err
 	}
 	f.Missing = append(f.Missing, ignored(p, c.measured)...)
-	return f, f.findUnsure(p, c.at(p), events)
+	err = f.findUnsure(p, c.at(p), events)
+	return f, err
 }
 
 func predict(p *profile.Profile, c *Calibration, events, most float64) (*Forecast, error) {

@@ -10,6 +10,7 @@
 package plan
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -77,7 +78,7 @@ type planner struct {
 // Make plans. p has the settings to begin with, usually those of a measured run. Its errors wrap ErrAsk, ErrNoMetric or those of
 // the packages that simulate; objectives that cannot be met are no error.
 func Make(ask Ask, p *profile.Profile, c *Calibration) (*Plan, error) {
-	if err := errors.Join(ask.check(), ask.checkObjectives()); err != nil {
+	if err := cmp.Or(ask.check(), ask.checkObjectives()); err != nil {
 		return nil, err
 	}
 	if c.Seen == 0 {
@@ -158,18 +159,27 @@ const longestOutage = 24 * time.Hour
 
 func (a *Ask) check() error {
 	switch {
-	case !(a.Rate > 0 || a.Rate == 0 && a.Backlog > 0) || math.IsInf(a.Rate, 0):
+	case !(a.Rate > 0 || a.Rate == 0 && a.Backlog != 0) || math.IsInf(a.Rate, 0):
 		return fmt.Errorf("%w: a rate of %v messages per second", ErrAsk, a.Rate)
-	case a.Outage < 0 || a.Size < 0 || a.Stacks < 1 || a.Queues < 1 || a.Backlog < 0 || a.Within < 0:
-		return fmt.Errorf("%w: --outage, --backlog and --within must not be negative, and --brokers and --queues must be 1 or more", ErrAsk)
+	case a.Outage < 0 || a.Size < 0 || a.Stacks < 1 || a.Queues < 1:
+		return fmt.Errorf("%w: --outage must not be negative, and --brokers and --queues must be 1 or more", ErrAsk)
 	case a.Outage > longestOutage:
 		return fmt.Errorf("%w: an outage of %v, and %v is the longest", ErrAsk, a.Outage, longestOutage)
+	default:
+		return cmp.Or(a.checkBacklog(), a.checkFixed())
+	}
+}
+
+func (a *Ask) checkBacklog() error {
+	switch {
+	case a.Backlog < 0 || a.Within < 0:
+		return fmt.Errorf("%w: --backlog and --within must not be negative", ErrAsk)
 	case a.Within > 0 && a.Backlog == 0:
 		return fmt.Errorf("%w: --within needs --backlog", ErrAsk)
 	case a.Backlog > 0 && (a.Outage > 0 || a.Day != nil || len(a.SLOs) > 0):
 		return fmt.Errorf("%w: --backlog with --outage, --day or --slo; its objective is --within", ErrAsk)
 	default:
-		return a.checkFixed()
+		return nil
 	}
 }
 

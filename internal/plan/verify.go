@@ -137,7 +137,10 @@ func (k *Check) load(p *profile.Profile, length time.Duration) (sets []string) {
 	if k.ask.Size > 0 && k.ask.Size != p.Load.Size {
 		sets = append(sets, "load.size="+strconv.Itoa(k.ask.Size))
 	}
-	return slices.DeleteFunc(sets, func(set string) bool { return k.ask.fixed(set[:strings.IndexByte(set, '=')]) })
+	return slices.DeleteFunc(sets, func(set string) bool {
+		path, _, _ := strings.Cut(set, "=")
+		return k.ask.fixed(path)
+	})
 }
 
 // drainReserve is the factor by which the load outlasts the predicted drain, so that a slower one is measured, too.

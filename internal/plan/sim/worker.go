@@ -99,9 +99,9 @@ func (s *simulation) admit() time.Duration {
 		return s.now
 	}
 	interval := time.Duration(float64(time.Second) / s.c.RateLimit)
-	burst := time.Duration(max(1, int(s.c.RateLimit/100)))
+	burst := max(1, int(s.c.RateLimit/100))
 	s.admitAt = max(s.admitAt, s.now) + interval
-	return max(s.now, s.admitAt-burst*interval)
+	return max(s.now, s.admitAt-time.Duration(burst)*interval)
 }
 
 // shares returns how often handlers fail by themselves, now.

@@ -132,20 +132,10 @@ func (a *app) drill(cmd *cobra.Command, names []string, f *drillFlags) error {
 
 // chosenDrills parses what is asked for, those that need more servers last. Each has a database.
 func (a *app) chosenDrills(names []string, f *drillFlags) (all []drill.Job, err error) {
-	ways := 0
-	for _, way := range []bool{f.all, len(names) > 0, f.random != 0} {
-		if way {
-			ways++
-		}
+	if err := f.checkChoice(names); err != nil {
+		return nil, err
 	}
-	switch {
-	case ways == 0:
-		return nil, usageError(fmt.Errorf("%w: which drill? give a profile with a service, names (see --list), --all or --random N", errFlag))
-	case ways > 1:
-		return nil, usageError(fmt.Errorf("%w: names, --all and --random do not go together; give one of them", errFlag))
-	case f.random < 0 || f.again < 0:
-		return nil, usageError(fmt.Errorf("%w: --random %d, --again %d: want no number below 0", errFlag, f.random, f.again))
-	case f.all:
+	if f.all {
 		names = profiles.Drills()
 	}
 	for i := range f.random {
@@ -170,6 +160,26 @@ func (a *app) chosenDrills(names []string, f *drillFlags) (all []drill.Job, err 
 	}
 	slices.SortStableFunc(all, func(a, b drill.Job) int { return a.Profile.Topology.Nodes - b.Profile.Topology.Nodes })
 	return all, nil
+}
+
+// checkChoice requires exactly one of names, --all and --random.
+func (f *drillFlags) checkChoice(names []string) error {
+	ways := 0
+	for _, way := range []bool{f.all, len(names) > 0, f.random != 0} {
+		if way {
+			ways++
+		}
+	}
+	switch {
+	case ways == 0:
+		return usageError(fmt.Errorf("%w: which drill? give a profile with a service, names (see --list), --all or --random N", errFlag))
+	case ways > 1:
+		return usageError(fmt.Errorf("%w: names, --all and --random do not go together; give one of them", errFlag))
+	case f.random < 0 || f.again < 0:
+		return usageError(fmt.Errorf("%w: --random %d, --again %d: want no number below 0", errFlag, f.random, f.again))
+	default:
+		return nil
+	}
 }
 
 // drawnFor returns the broker for which random drills are drawn. A name that is none is refused where their profiles are read.

@@ -178,7 +178,8 @@ func (l linker) href(runDir string) string {
 	target, targetErr := filepath.Abs(filepath.Join(runDir, result.FileReport))
 	base, baseErr := filepath.Abs(l.pageDir)
 	path, relErr := filepath.Rel(base, target)
-	if _, err := os.Stat(target); errors.Join(targetErr, baseErr, relErr, err) != nil {
+	_, statErr := os.Stat(target)
+	if errors.Join(targetErr, baseErr, relErr, statErr) != nil {
 		return ""
 	}
 	return "./" + (&url.URL{Path: filepath.ToSlash(path)}).EscapedPath() // "./" keeps a colon from making a scheme

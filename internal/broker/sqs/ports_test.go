@@ -27,6 +27,7 @@ func TestSQSKeepsItsPromisesWhenRequestsFail(t *testing.T) {
 	proxy, uri := sqstest.Start(t, server(t), sqstest.Faults{Throttle: 0.05, Unavailable: 0.02, FailEntries: 0.05, Fresh: 1500 * time.Millisecond})
 	t.Cleanup(func() { t.Log("injected:", proxy.Injected()) })
 	brokertest.Run(t, subject(func(tb testing.TB, o brokertest.Options) admin.Broker {
+		tb.Helper()
 		if o.Server == nil {
 			o.Server = &stack.Addresses{SQS: uri}
 		}

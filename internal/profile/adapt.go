@@ -23,6 +23,7 @@ func ParseAdapted(source Source, sets []Set, checks ...Check) (*Profile, error) 
 // adaptations lists the steps for each broker. A step sees the changes of the steps before it.
 var adaptations = map[string][]func(*adapter){
 	BrokerJetStream: {killForClose, shortenLease},
+	BrokerKafka:     {spaceKills, fitKafkaEvidence},
 	BrokerSQS:       {killForClose, shortenLease, fitHandlerTimeout, wholeSecondDelays, wholeSecondSweeps},
 }
 

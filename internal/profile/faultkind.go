@@ -182,7 +182,7 @@ func brokerFaultKinds() []FaultKind {
 			Evidence: []Evidence{evidenceReconnect, {Name: "connections_closed", Doc: "closed connections of your own service"},
 				evidenceRounds}},
 		{Name: FaultOffsetRewind, Takes: []string{"times"}, Doc: "Kafka's consumer group is reset to the start of the work topic, once or more `times`.",
-			Evidence: []Evidence{{Name: "duplicates_absorbed", Doc: "deliveries that the inbox recognized as duplicates", Informative: true},
+			Evidence: []Evidence{{Name: "duplicates_absorbed", Doc: "deliveries that the inbox recognised as duplicates", Informative: true},
 				{Name: "records_rewound", Doc: "committed records that the group has to consume again"}, evidenceRounds}},
 	}
 }

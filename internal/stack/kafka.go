@@ -117,7 +117,7 @@ func (k *kafka) setup() (childSpec, bool) {
 	return k.run(quickCompiler, "kafka.tools.StorageTool", "format", "--cluster-id="+id, "--config=server.properties"), true
 }
 
-// quickCompiler turns off Java's optimizing compiler, which costs more CPU time than it saves in a short life.
+// quickCompiler turns off Java's optimising compiler, which costs more CPU time than it saves in a short life.
 const quickCompiler = "-XX:TieredStopAtLevel=1"
 
 func (k *kafka) spec() childSpec {

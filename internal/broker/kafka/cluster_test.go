@@ -20,8 +20,6 @@ import (
 
 // TestCluster kills the node that coordinates the group and leads a partition, and leaves it down. By default the failover takes 9 s: longer than
 // a publisher waits for a cluster that is gone, and than the consumer's session timeout.
-//
-//nolint:paralleltest // the subtests are steps of one failover
 func TestCluster(t *testing.T) {
 	t.Parallel()
 	s := startKafka(t, stack.Options{Nodes: 3, KafkaTuning: "offsets.topic.num.partitions=1\n"})

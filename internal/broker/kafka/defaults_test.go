@@ -48,6 +48,7 @@ func TestDefaultServer(t *testing.T) {
 }
 
 func conformance(t *testing.T, uri string) {
+	t.Helper()
 	brokertest.Run(t, brokertest.Subject{
 		Broker: "Kafka",
 		Open: func(tb testing.TB, o brokertest.Options) admin.Broker {
@@ -62,6 +63,7 @@ func conformance(t *testing.T, uri string) {
 
 // assignment opens two consumers at once, for which Kafka delays the first rebalance by 6 s.
 func assignment(t *testing.T, uri string) {
+	t.Helper()
 	f, groups := provision(t, openWith(t, kafka.Config{URIs: []string{uri}}, kafka.Topics{Partitions: 2})), adminOf(t, uri)
 	var opening sync.WaitGroup
 	for _, name := range []string{"first", "second"} {
@@ -119,6 +121,7 @@ func wantRefusal(t *testing.T, uri string, b admin.Broker, runID string, kind er
 }
 
 func rights(t *testing.T, uri string) {
+	t.Helper()
 	type ops = []kadm.ACLOperation
 	topics, groups := documentedRights()
 	for name, row := range map[string]struct {
@@ -161,6 +164,7 @@ func rights(t *testing.T, uri string) {
 }
 
 func serverRefusals(t *testing.T, uri string) {
+	t.Helper()
 	for name, row := range map[string]struct {
 		lease  time.Duration
 		topics kafka.Topics
@@ -196,6 +200,7 @@ func (p *pauses) Blocked(blocked bool, reason string, at time.Time) {
 
 // quota publishes 16 s of a quota at once. Kafka averages over 10 s, so it imposes a pause of 6 s: longer than the publisher bears with a silent cluster.
 func quota(t *testing.T, uri string) {
+	t.Helper()
 	const rate, heartbeat = 10_000, 3 * time.Second
 	user := "throttled"
 	must.Get(adminOf(t, uri).AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{

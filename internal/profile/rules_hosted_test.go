@@ -1,0 +1,32 @@
+package profile
+
+import "testing"
+
+func TestHostedService(t *testing.T) {
+	t.Parallel()
+	const message, service = "message: {body: m.json}\n", "service: {command: [a], queue: orders"
+	parseText(t, sound+"broker: jetstream\n"+message+service+"}\n")
+	refused(t, sound+"broker: jetstream\n", map[string]string{
+		message + service + ", observe: wire}":                                         "want outside",
+		message + service + ", retry: [later]}":                                        "redelivers a message from its own queue",
+		message + service + ", parking: orders}":                                       "want another queue",
+		message + service + ", parking: a b}":                                          "want up to 45 letters",
+		message + service + ", done: {event: {exchange: x}}}":                          "use service.done.sql",
+		message + service + "}\nsetup: {definitions: d.json}":                          "the run creates the queues",
+		message + service + "}\nfaults: [{kind: service.lost-ack, from: 1s, for: 1s}]": "needs RabbitMQ",
+		"message: {body: m.json, exchange: x}\n" + service + "}":                       "messages go to service.queue",
+		"message: {body: m.json, key: k}\n" + service + "}":                            "it is for Kafka",
+	})
+}
+
+func TestJetStreamKeys(t *testing.T) {
+	t.Parallel()
+	refused(t, sound, map[string]string{
+		"jetstream: {max_ack_pending: 5}":              "it is for NATS JetStream",
+		"topology: {strategy: backoff, jitter: false}": "want ttl-tiers",
+	})
+	refused(t, sound+"broker: jetstream\n", map[string]string{
+		"topology: {strategy: backoff, jitter: true}":                    "want false",
+		"jetstream: {max_deliver: true}\ntopology: {delivery_limit: -1}": "no limit to enforce",
+	})
+}

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds or lints the framework examples in a copy, so that the checkout stays clean.
 #
-#   examples.sh build NAME...   spring, celery, dramatiq, nestjs, watermill or jetstream; one that has not changed is not built again
+#   examples.sh build NAME...   a directory of examples, except the inventory ones; one that has not changed is not built again
 #   examples.sh lint COMMAND... ruff and mypy, tsc and oxlint, javac -Xlint, and for Go the command
 #
 # The copy is in SPILLWAY_TEST_EXAMPLES, by default bin/frameworks. Run their profiles from there, with its venv/bin on PATH.
@@ -28,10 +28,10 @@ build() (
 	sources "$1" | tar -cf - -T - | tar -xf - -C "$copy"
 	cd "$copy/examples/$1"
 	case $1 in
-	spring) mvn --quiet --batch-mode -Dmaven.test.skip package ;;
+	spring | spring-kafka) mvn --quiet --batch-mode -Dmaven.test.skip package ;;
 	celery | dramatiq) pip_install -r requirements.txt ;;
 	nestjs) npm ci --silent --prefer-offline && npm run --silent build ;;
-	watermill | jetstream) CGO_ENABLED=0 go build -buildvcs=false . ;;
+	watermill | jetstream | sqs) CGO_ENABLED=0 go build -buildvcs=false . ;;
 	*) false ;;
 	esac || { echo "examples/$1 could not be built" >&2; exit 1; }
 	echo "$sum" >"$copy/$1.built"
@@ -47,8 +47,9 @@ lint() {
 	build nestjs
 	npm run --silent --prefix "$copy/examples/nestjs" lint
 	build spring
+	build spring-kafka
 	# A program of its own may print and exit.
-	for name in watermill jetstream; do
+	for name in watermill jetstream sqs; do
 		(cd "examples/$name" && "$@" --disable forbidigo)
 	done
 }

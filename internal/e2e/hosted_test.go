@@ -43,3 +43,18 @@ func TestHostedService_jetStreamTerminatesOnError(t *testing.T) {
 		t.Errorf("summary %q, want lost messages", o.Summary)
 	}
 }
+
+func TestHostedService_sqsParksPoison(t *testing.T) {
+	t.Parallel()
+	if o := drillHosted(t, "sqs", "SPILLWAY_TEST_SQS", "poison-message", 0); !strings.Contains(o.Summary, "parked in orders-parking, nothing lost") {
+		t.Errorf("summary %q, want the parked messages", o.Summary)
+	}
+}
+
+// Spring's dead-letter handler commits what it reads. Those records are parked all the same.
+func TestHostedService_springKafkaParksPoison(t *testing.T) {
+	t.Parallel()
+	if o := drillHosted(t, "spring-kafka", "SPILLWAY_TEST_KAFKA", "poison-message", 0, quickJVM); !strings.Contains(o.Summary, "parked in orders-dlt, nothing lost") {
+		t.Errorf("summary %q, want the parked messages", o.Summary)
+	}
+}

@@ -58,6 +58,10 @@ var (
 // readiness returns what tells whether the load may begin.
 func (r *run) readiness() (func(ctx context.Context) error, error) {
 	p := &r.o.Profile.Service
+	if p.Ready == profile.ReadyConsumers && r.o.Profile.Broker == profile.BrokerSQS {
+		r.say("service: SQS does not show consumers, so the load begins at once; set service.ready to an HTTP address to wait for the service")
+		return func(context.Context) error { return nil }, nil
+	}
 	if p.Ready == profile.ReadyConsumers {
 		return func(ctx context.Context) error {
 			depth, err := r.site.Depth(ctx, p.Queue)

@@ -33,7 +33,7 @@ type otherBroker struct {
 	clusters bool              // it can have several nodes, on which topology.nodes has a meaning
 	lacks    map[string]string // more faults, with the nearest that it can have
 	refuses  func(*ruleContext) []refusal
-	names    []string // the templates by which a user's service finds its queues; nil where none can run
+	names    []string // the templates by which a user's service finds its queues
 }
 
 // refusal is a key that cannot be as it is given, and what to do.
@@ -44,11 +44,11 @@ type refusal struct {
 }
 
 var otherBrokers = map[string]otherBroker{
-	BrokerJetStream: {title: "NATS JetStream", clusters: true, refuses: jetStreamRefuses, names: []string{"stream", "consumer", "queue", "parking", "credentials"}},
-	BrokerKafka: {title: "Kafka", clusters: true, refuses: kafkaRefuses, lacks: map[string]string{
+	BrokerJetStream: {title: "NATS JetStream", clusters: true, refuses: jetStreamRefuses, names: jetStreamNames},
+	BrokerKafka: {title: "Kafka", clusters: true, refuses: kafkaRefuses, names: kafkaNames, lacks: map[string]string{
 		FaultBindingRemoved: FaultBrokerFreeze, FaultPolicyRemoved: FaultParkingUnavailable,
 	}},
-	BrokerSQS: {title: "Amazon SQS", refuses: sqsRefuses, lacks: sqsLacks},
+	BrokerSQS: {title: "Amazon SQS", refuses: sqsRefuses, names: sqsNames, lacks: sqsLacks},
 }
 
 // Lacks returns why the profile's broker cannot have a fault; "" when it can.

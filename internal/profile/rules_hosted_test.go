@@ -13,9 +13,18 @@ func TestHostedService(t *testing.T) {
 		message + service + ", parking: a b}":                                          "want up to 45 letters",
 		message + service + ", done: {event: {exchange: x}}}":                          "use service.done.sql",
 		message + service + "}\nsetup: {definitions: d.json}":                          "the run creates the queues",
-		message + service + "}\nfaults: [{kind: service.lost-ack, from: 1s, for: 1s}]": "needs RabbitMQ",
+		message + service + "}\nfaults: [{kind: service.lost-ack, from: 1s, for: 1s}]": "cannot have service.lost-ack",
 		"message: {body: m.json, exchange: x}\n" + service + "}":                       "messages go to service.queue",
 		"message: {body: m.json, key: k}\n" + service + "}":                            "it is for Kafka",
+	})
+}
+
+func TestHostedService_byBroker(t *testing.T) {
+	t.Parallel()
+	const service = "service: {command: [a], queue: orders}\n"
+	refused(t, sound+service, map[string]string{
+		"broker: kafka\nmessage: {body: m.json}\nnetwork: {broker_delay: 5ms}":                                        "would not reach your service",
+		"broker: sqs\nmessage: {body: m.json, headers: {a: x, b: x, c: x, d: x, e: x, f: x, g: x, h: x, i: x, j: x}}": "these are 11",
 	})
 }
 

@@ -55,7 +55,7 @@ func userServiceIsWhole(j *ruleContext) {
 }
 
 // envTemplate matches the templates of service.env.
-var envTemplate = regexp.MustCompile(`\{\{\s*(postgres|jdbc|amqp|broker|env\b)`)
+var envTemplate = regexp.MustCompile(`\{\{\s*(postgres|jdbc|amqp|broker|secret_access_key|session_token|env\b)`)
 
 // setupCommandIsLiteral refuses templates in arguments: filled in, they would show a password in the process list.
 func (j *ruleContext) setupCommandIsLiteral() {

@@ -52,7 +52,7 @@ func (s *site) Read(ctx context.Context, queues []string, missing func(map[strin
 		return admin.Contents{Found: r.found}, nil
 	}
 	if err := checkNoDiscard(ctx, c, api, s.Scope()); err != nil && missing(r.found) {
-		return admin.Contents{}, fmt.Errorf("audit: %w", err)
+		return admin.Contents{Found: r.found}, err
 	}
 	return admin.Contents{Found: r.found}, nil
 }

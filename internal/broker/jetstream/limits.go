@@ -6,6 +6,8 @@ import (
 	"strconv"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"spillway/internal/broker/admin"
 )
 
 // maxRequiredSize bounds the size that a stream gets by default where the account requires one. The server reserves all of it.
@@ -50,8 +52,8 @@ func checkNoDiscard(ctx context.Context, c *connection, api jetstream.JetStream,
 		return apiError(c, fmt.Sprintf("look at stream %q", name), err)
 	}
 	if config := stream.CachedInfo().Config; config.MaxBytes > 0 && config.Discard == jetstream.DiscardOld {
-		return fmt.Errorf("messages are missing, and stream %q drops its oldest beyond %d bytes; raise jetstream.max_bytes, "+
-			"or set topology.strategy to delayed-retry, with which a full stream refuses publishes", name, config.MaxBytes)
+		return fmt.Errorf("%w: stream %q drops its oldest beyond %d bytes; raise jetstream.max_bytes, "+
+			"or set topology.strategy to delayed-retry, with which a full stream refuses publishes", admin.ErrIncomplete, name, config.MaxBytes)
 	}
 	return nil
 }

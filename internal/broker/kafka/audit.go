@@ -3,6 +3,7 @@ package kafka
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -11,9 +12,17 @@ import (
 	"spillway/internal/envelope"
 )
 
-// Read implements admin.Site. Records stay where they are, whoever has read them, so everything can be read, and nobody needs to be asked what is missing.
-func (s *site) Read(ctx context.Context, queues []string, _ func(map[string][]admin.Stored) bool) (admin.Contents, error) {
-	r := &audit{found: map[string][]admin.Stored{}, names: map[string]string{}, left: map[string]map[int32]*lying{}}
+// Read implements admin.Site. Records stay where they are, whoever has read them, so everything can be read.
+func (s *site) Read(ctx context.Context, queues []string, missing func(map[string][]admin.Stored) bool) (admin.Contents, error) {
+	contents, err := s.read(ctx, queues)
+	if l := s.driver.scope.layout; err == nil && l != nil && l.plan.Hosted && missing(contents.Found) {
+		err = s.checkUnnamedTopics(ctx)
+	}
+	return contents, err
+}
+
+func (s *site) read(ctx context.Context, queues []string) (admin.Contents, error) {
+	r := &audit{id: s.driver.config.ID, found: map[string][]admin.Stored{}, names: map[string]string{}, left: map[string]map[int32]*lying{}}
 	from := map[string]map[int32]kgo.Offset{}
 	for _, name := range queues {
 		_, q, err := s.driver.scope.queue(ctx, s.driver, name)
@@ -36,7 +45,7 @@ func (s *site) Read(ctx context.Context, queues []string, _ func(map[string][]ad
 	if r.parts == 0 {
 		return admin.Contents{Found: r.found}, nil
 	}
-	reader, err := s.driver.connect(ctx, "spillway-audit", kgo.ConsumePartitions(from), kgo.FetchMaxWait(fetchWait))
+	reader, err := s.driver.connect(ctx, "spillway-audit", kgo.ConsumePartitions(from), kgo.FetchMaxWait(fetchWait), kgo.KeepControlRecords())
 	if err != nil {
 		return admin.Contents{}, fmt.Errorf("audit: %w", err)
 	}
@@ -55,7 +64,8 @@ func (s *site) Read(ctx context.Context, queues []string, _ func(map[string][]ad
 type audit struct {
 	names map[string]string           // of queues, by their topics
 	left  map[string]map[int32]*lying // what is to be read, by topic and partition
-	parts int                         // partitions that are not read to their end
+	id    *envelope.IDPlace
+	parts int // partitions that are not read to their end
 	found map[string][]admin.Stored
 	run   string // most messages are of one run: its id is kept once
 }
@@ -69,22 +79,28 @@ func (r *audit) note(m *kgo.Record) {
 	if m.Offset == of.to-1 {
 		r.parts--
 	}
-	if done, _ := of.left.about(m.Offset); done {
+	if done, _ := of.left.about(m.Offset); done || m.Attrs.IsControl() {
 		return
 	}
 	var known envelope.HeaderReader
-	id := ""
 	for _, h := range m.Headers {
-		if h.Key == broker.HeaderMessageID {
-			id = string(h.Value)
-			continue
-		}
 		known.Parse(h.Key, string(h.Value))
 	}
+	id := broker.FindID(r.id, func(name string) string { return lastHeader(m, name) }, m.Value)
 	h := known.Headers()
 	if h.Run != r.run {
 		r.run = h.Run
 	}
 	name := r.names[m.Topic]
 	r.found[name] = append(r.found[name], admin.Stored{Seq: h.Seq, Run: r.run, MessageID: id})
+}
+
+// lastHeader returns the last value of a header, as Kafka's clients do; "" for none.
+func lastHeader(m *kgo.Record, name string) string {
+	for _, h := range slices.Backward(m.Headers) {
+		if h.Key == name {
+			return string(h.Value)
+		}
+	}
+	return ""
 }

@@ -31,15 +31,20 @@ func (c *questions) lyingIn(ctx context.Context, q *queue) ([]lying, error) {
 	if q.lends {
 		return c.lentIn(ctx, q)
 	}
-	commits, err := c.admin.FetchOffsets(ctx, q.group)
-	if err != nil {
-		return nil, apiError(fmt.Sprintf("ask for the commits of group %q", q.group), err)
+	var committed []kadm.OffsetResponses
+	for _, group := range q.groups() {
+		commits, err := c.admin.FetchOffsets(ctx, group)
+		if err != nil {
+			return nil, apiError(fmt.Sprintf("ask for the commits of group %q", group), err)
+		}
+		committed = append(committed, commits)
 	}
 	all, err := c.bounds(ctx, q.topic)
 	for i := range all {
-		one := &all[i]
-		if done, has := commits.Lookup(q.topic, one.number); has && done.At >= one.from {
-			one.from, one.left = done.At, readNote(done.At, done.Metadata)
+		for _, commits := range committed {
+			if done, has := commits.Lookup(q.topic, all[i].number); has && done.At >= all[i].from {
+				all[i].from, all[i].left = done.At, readNote(done.At, done.Metadata)
+			}
 		}
 	}
 	return all, err

@@ -29,6 +29,7 @@ import (
 	"spillway/internal/address"
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
+	"spillway/internal/envelope"
 	"spillway/internal/rawio"
 )
 
@@ -53,6 +54,7 @@ type Config struct {
 	PlainCommits bool
 	// StaticMembers makes each worker's name its group.instance.id, so that a replacement takes over without a rebalance.
 	StaticMembers bool
+	ID            *envelope.IDPlace // where the messages of a user's service have their id; nil for spillway's own
 	// Dial makes the sockets, for a way that leads through something; nil is the usual one.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }

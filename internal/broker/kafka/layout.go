@@ -35,6 +35,7 @@ type queue struct {
 
 	topic    string
 	group    string        // that reads it
+	ownGroup string        // of a retry topic of a user's service: a second group that may read it; else ""
 	exchange string        // that leads to it; "" for none
 	delay    time.Duration // of a retry tier
 	shared   bool          // several consumers at a time have it, each some of its partitions
@@ -55,6 +56,9 @@ func newLayout(scope string, plan *topology.Plan) *layout {
 	}
 	for _, b := range plan.Bindings {
 		l.queues[b.Queue].exchange = b.Exchange
+	}
+	if plan.Hosted {
+		l.host()
 	}
 	return l
 }

@@ -132,7 +132,10 @@ func (s *site) make(ctx context.Context, how Topics) (made []string, err error) 
 			return made, err
 		}
 	}
-	return made, s.writePlan(ctx)
+	if err := s.writePlan(ctx); err != nil || !s.driver.scope.layout.plan.Hosted {
+		return made, err
+	}
+	return made, s.commitStart(ctx)
 }
 
 // refusal returns why a topic was not created, or is of no use; nil otherwise.

@@ -83,6 +83,8 @@ func (a Address) For(p *profile.Profile, runID, prefix string) Address {
 	case p.Kafka.Partitions > 0:
 	case p.Kafka.Group == profile.GroupShare: // of more, one may be a dead worker's alone until the group knows
 		a.Run.Kafka.Partitions = 1
+	case p.Service.Given():
+		a.Run.Kafka.Partitions = p.Service.Count
 	default:
 		a.Run.Kafka.Partitions = max(p.Workers.Count, p.Workers.Scale.Max)
 	}

@@ -84,6 +84,9 @@ func (s *site) newAudit(ctx context.Context, queues []string) (*audit, error) {
 	a := &audit{
 		found: map[string][]admin.Stored{}, work: l.plan.WorkQueues(), delay: l.plan.LongestDelayed(), still: s.still.Load(), settle: s.options.settle,
 	}
+	if l.plan.Hosted { // the service chooses for how long it hides a message
+		a.delay, a.still = longestHold, true
+	}
 	for _, tier := range l.plan.TierQueues() {
 		a.delay = max(a.delay, tier.Delay)
 	}
@@ -93,7 +96,7 @@ func (s *site) newAudit(ctx context.Context, queues []string) (*audit, error) {
 			return nil, err
 		}
 		if a.found[name] = nil; !q.isTier() { // what was in a tier is found where it goes
-			a.readers = append(a.readers, &reader{client: s.client, queue: q, seen: map[string]bool{}})
+			a.readers = append(a.readers, &reader{client: s.client, id: s.driver.config.ID, queue: q, seen: map[string]bool{}})
 		}
 	}
 	return a, nil

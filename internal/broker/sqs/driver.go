@@ -21,6 +21,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
+	"spillway/internal/envelope"
 	"spillway/internal/rawio"
 )
 
@@ -42,6 +43,7 @@ type Config struct {
 	Heartbeat   time.Duration // a service that does not answer for half as long again is gone; 0 is 10 s
 	// FixedVisibility keeps consumers from extending the visibility timeout of what they hold.
 	FixedVisibility bool
+	ID              *envelope.IDPlace // where the messages of a user's service have their id; nil for spillway's own
 	// Dial makes the sockets, for a way that leads through something; nil is the usual one.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }

@@ -131,6 +131,8 @@ func (p *publisher) write(token uint64, m *broker.Message, q *queue) publish {
 	one := publish{token: token, entry: types.SendMessageBatchRequestEntry{DelaySeconds: int32(q.delay / time.Second)}}
 	if original, ok := m.Native.(*types.Message); ok && m.Verbatim {
 		one.entry.MessageBody, one.entry.MessageAttributes = original.Body, verbatim(original, m)
+	} else if p.layout.plan.Hosted {
+		one.entry.MessageBody, one.entry.MessageAttributes = aws.String(string(m.Body)), nativeAttributes(m)
 	} else {
 		body, attributes := written(m.Body, p.layout.headersOf(m, q))
 		one.entry.MessageBody, one.entry.MessageAttributes = &body, attributesOf(attributes)

@@ -31,6 +31,7 @@ const (
 // reader is the audit of one queue.
 type reader struct {
 	client *client
+	id     *envelope.IDPlace // of a user's messages; nil for spillway's own
 	queue  *queue
 
 	counts    state // after the last read
@@ -106,6 +107,10 @@ func (r *reader) take(ctx context.Context, wait time.Duration) (more bool, err e
 }
 
 func (r *reader) stored(m *types.Message) admin.Stored {
+	if r.id != nil {
+		attribute := func(name string) string { return aws.ToString(m.MessageAttributes[name].StringValue) }
+		return admin.Stored{Seq: envelope.NoSeq, MessageID: broker.FindID(r.id, attribute, []byte(aws.ToString(m.Body)))}
+	}
 	all := headersIn(m)
 	var known envelope.HeaderReader
 	for key, value := range all {

@@ -1,0 +1,25 @@
+name: spring-kafka
+description: A Spring Kafka listener with two retry topics and a dead-letter topic.
+broker: kafka
+load: {rate: 50, duration: 10s}
+message:
+  key: "order-{{order}}"
+  body: message.json
+service:
+  command: [java, -jar, examples/spring-kafka/target/inventory.jar]
+  env:
+    SPRING_KAFKA_BOOTSTRAP_SERVERS: "{{bootstrap_servers}}"
+    SPRING_KAFKA_SECURITY_PROTOCOL: "{{security_protocol}}"
+    SPRING_KAFKA_CONSUMER_GROUP_ID: "{{group}}"
+    SPRING_DATASOURCE_URL: "{{jdbc}}"
+    KAFKA_USER: "{{broker_user}}"
+    KAFKA_PASSWORD: "{{broker_password}}"
+    TOPIC: "{{queue}}"
+  queue: orders
+  retry: [orders-retry-0, orders-retry-1]
+  parking: orders-dlt
+  done:
+    sql: select message_id, processed_at from processed_messages where processed_at >= $1
+    effects: select message_id, count(*) from reservations group by message_id
+setup:
+  sql: [schema.sql]

@@ -1,0 +1,24 @@
+name: sqs
+description: A consumer of Amazon SQS that retries by the visibility timeout, and parks invalid orders.
+broker: sqs
+load: {rate: 50, duration: 10s}
+message:
+  body: message.json
+  id: header:OrderMessageId
+service:
+  command: [examples/sqs/inventory]
+  env:
+    AWS_ENDPOINT_URL: "{{broker}}"
+    AWS_REGION: "{{region}}"
+    AWS_ACCESS_KEY_ID: "{{access_key_id}}"
+    AWS_SECRET_ACCESS_KEY: "{{secret_access_key}}"
+    AWS_SESSION_TOKEN: "{{session_token}}"
+    QUEUE_URL: "{{queue}}"
+    PARKING_URL: "{{parking}}"
+    DATABASE_URL: "{{postgres}}"
+  queue: orders
+  done:
+    sql: select message_id, processed_at from processed_messages where processed_at >= $1
+    effects: select message_id, count(*) from reservations group by message_id
+setup:
+  sql: [schema.sql]

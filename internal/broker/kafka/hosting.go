@@ -1,0 +1,124 @@
+package kafka
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"spillway/internal/broker/admin"
+)
+
+var _ admin.Hosting = (*site)(nil)
+
+// host adapts the groups to a user's service. Spring Kafka gives a retry or dead-letter topic a group with the topic's suffix, which here is the topic's
+// name; others read retries in the work queue's group. A dead letter stays parked although a handler has logged and committed it.
+func (l *layout) host() {
+	for _, tier := range l.plan.TierQueues() {
+		q := l.queues[tier.Queue]
+		q.ownGroup = q.topic
+	}
+	l.queues[l.plan.Parking].group += ".redrive"
+}
+
+// groups returns those whose commits finish the queue's records.
+func (q *queue) groups() []string {
+	if q.ownGroup == "" {
+		return []string{q.group}
+	}
+	return []string{q.group, q.ownGroup}
+}
+
+// Address implements admin.Addressed: the first bootstrap server.
+func (s *site) Address() (*url.URL, admin.TLS) {
+	e, login := s.driver.endpoints[0], s.driver.login
+	at := &url.URL{Scheme: e.scheme, Host: e.address()}
+	if login.username != "" {
+		at.User = url.UserPassword(login.username, login.password)
+	}
+	return at, s.driver.config.TLS
+}
+
+// ClientNames implements admin.Hosting.
+func (s *site) ClientNames() map[string]string {
+	d, l := s.driver, s.driver.scope.layout
+	var servers, retry []string
+	for _, e := range d.endpoints {
+		servers = append(servers, e.address())
+	}
+	for _, tier := range l.plan.TierQueues() {
+		retry = append(retry, l.queues[tier.Queue].topic)
+	}
+	protocol := "PLAINTEXT"
+	if d.secure != nil {
+		protocol = "SSL"
+	}
+	if d.login.username != "" {
+		protocol = "SASL_" + protocol
+	}
+	return map[string]string{
+		"bootstrap_servers": strings.Join(servers, ","), "security_protocol": protocol, "sasl_mechanism": strings.ToUpper(d.login.way),
+		"queue": l.work().topic, "group": l.work().group, "retry": strings.Join(retry, ","), "parking": l.queues[l.plan.Parking].topic,
+	}
+}
+
+// commitStart commits offset 0 for the service's groups. With Kafka's default auto.offset.reset, a new group would skip what arrives before its
+// partitions are assigned, unlike one that has been running.
+func (s *site) commitStart(ctx context.Context) error {
+	l := s.driver.scope.layout
+	return s.client.ask(ctx, func(c *questions) error {
+		for _, q := range l.queues {
+			if !q.shared {
+				continue
+			}
+			partitions, err := c.bounds(ctx, q.topic)
+			if err != nil {
+				return err
+			}
+			var start kadm.Offsets
+			for _, p := range partitions {
+				start.AddOffset(q.topic, p.number, 0, -1)
+			}
+			for _, group := range q.groups() {
+				if err := c.admin.CommitAllOffsets(ctx, group, start); err != nil {
+					return apiError(fmt.Sprintf("commit the start of group %q", group), err)
+				}
+			}
+		}
+		return nil
+	})
+}
+
+// checkUnnamedTopics returns admin.ErrIncomplete if the service has written to a topic of the run that the profile does not name.
+func (s *site) checkUnnamedTopics(ctx context.Context) error {
+	var unnamed []string
+	err := s.client.ask(ctx, func(c *questions) error {
+		all, err := topics(ctx, c.Client)
+		if err != nil {
+			return apiError("list the topics", err)
+		}
+		unnamed = nil
+		for _, topic := range all {
+			name, own := strings.CutPrefix(*topic.Topic, s.Scope()+topicSeparator)
+			if !own || s.driver.scope.layout.queues[name] != nil {
+				continue
+			}
+			ends, err := offsetsOf(ctx, c.admin.ListEndOffsets, *topic.Topic)
+			if err != nil {
+				return apiError(fmt.Sprintf("ask for the end of topic %q", *topic.Topic), err)
+			}
+			records := int64(0)
+			ends.Each(func(end kadm.ListedOffset) { records += end.Offset })
+			if records > 0 {
+				unnamed = append(unnamed, name)
+			}
+		}
+		return nil
+	})
+	if err != nil || len(unnamed) == 0 {
+		return err
+	}
+	return fmt.Errorf("%w: the service wrote to %s; name such topics in service.retry and service.parking", admin.ErrIncomplete, strings.Join(unnamed, ", "))
+}

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"spillway/internal/experiment/load"
 	"spillway/internal/must"
 	"spillway/internal/profile"
 	"spillway/internal/result"

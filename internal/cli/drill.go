@@ -205,16 +205,25 @@ func drillsOf(names []string) (all []string) {
 	return all
 }
 
+// add parses a drill for the chosen broker. One that the broker cannot have is added as unsupported; an invalid --set is an error.
 func (a *app) add(all []drill.Job, name string, source profile.Source, f *drillFlags) ([]drill.Job, error) {
-	p, err := a.profileToRun(source, overrides{sets: f.sets})
-	if err != nil || f.broker == "" {
+	var broker []profile.Set
+	if f.broker != "" {
+		broker = []profile.Set{{Path: "broker", Value: f.broker}}
+	}
+	p, err := a.profileToRun(source, overrides{sets: f.sets, flags: broker})
+	wrong, invalid := errors.AsType[profile.Problems](err)
+	if broker == nil || !invalid || wrong[0].Path == "broker" {
 		return append(all, drill.Job{Name: name, Profile: p}), err
 	}
-	there, err := a.profileToRun(source, overrides{sets: f.sets, flags: []profile.Set{{Path: "broker", Value: f.broker}}})
-	if wrong, is := errors.AsType[profile.Problems](err); is && wrong[0].Path != "broker" {
-		return append(all, drill.Job{Name: name, Profile: p, Unsupported: fmt.Errorf("%w: %s: %s", fault.ErrUnavailable, wrong[0].Path, wrong[0].Message)}), nil
+	ofBroker := func(set string) bool { return strings.HasPrefix(set, f.broker+".") } // valid only with it
+	if slices.ContainsFunc(wrong, func(p profile.Problem) bool { return ofBroker(p.Path) }) {
+		return nil, err
 	}
-	return append(all, drill.Job{Name: name, Profile: there}), err
+	if p, err = a.profileToRun(source, overrides{sets: slices.DeleteFunc(slices.Clone(f.sets), ofBroker)}); err != nil {
+		return nil, err
+	}
+	return append(all, drill.Job{Name: name, Profile: p, Unsupported: fmt.Errorf("%w: %s: %s", fault.ErrUnavailable, wrong[0].Path, wrong[0].Message)}), nil
 }
 
 func (a *app) printDrills(all []drill.Outcome, f *drillFlags, asText func(io.Writer) error) error {

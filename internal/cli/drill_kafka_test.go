@@ -20,3 +20,15 @@ func TestDrillOfAnotherBrokerRunsOnlyAlone(t *testing.T) {
 		}
 	}
 }
+
+func TestChosenDrills_keysOfTheBroker(t *testing.T) {
+	t.Parallel()
+	a := &app{getenv: func(string) string { return "" }, stderr: t.Output()}
+	jobs := must.Get(a.chosenDrills([]string{"poison", "broker-restart"}, &drillFlags{broker: "sqs", sets: []string{"sqs.fixed_visibility=true"}}))(t)
+	if !jobs[0].Profile.SQS.FixedVisibility || jobs[0].Unsupported != nil || jobs[1].Unsupported == nil {
+		t.Errorf("want poison with the setting, and broker-restart unsupported: %+v", jobs)
+	}
+	if _, err := a.chosenDrills([]string{"poison"}, &drillFlags{broker: "sqs", sets: []string{"sqs.typo=true"}}); err == nil {
+		t.Error("an unknown key is accepted")
+	}
+}

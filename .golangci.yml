@@ -755,6 +755,7 @@ linters:
             - "!**/internal/stack/**"
             - "!**/internal/experiment/**"
             - "!**/internal/cli/**"
+            - "!**/internal/broker/jetstream/jetstreamtest/**"
             - "!**/cmd/**"
             - "!**/internal/broker/brokertest/**" # its tests break one
             - "!$test"

@@ -15,12 +15,12 @@ import (
 type Templates struct {
 	*Factory
 
-	Bodies     []Body             // taken in turn; one at least
-	RoutingKey *template.Template // nil leaves captured messages theirs, and others without one
-	Key        *template.Template // by which a broker with partitions keeps the order; nil for none
-	Properties []Named            // by their names in profiles; they come before those of captured messages
-	Headers    []Named            // of captured messages none may have the same name
-	ID         envelope.IDPlace   // that the id goes to beside its property; a field of the body is the template's
+	Bodies       []Body             // taken in turn; one at least
+	RoutingKey   *template.Template // nil leaves captured messages theirs, and others without one
+	PartitionKey *template.Template // by which a broker with partitions keeps the order; nil for none
+	Properties   []Named            // by their names in profiles; they come before those of captured messages
+	Headers      []Named            // of captured messages none may have the same name
+	ID           envelope.IDPlace   // that the id goes to beside its property; a field of the body is the template's
 }
 
 // Body is a body to send. Of has the key and properties that were captured with it; nil for none.
@@ -70,8 +70,8 @@ func (t *Templates) head(m *broker.Message, seq int64, scheduled time.Duration) 
 	if t.RoutingKey != nil {
 		m.RoutingKey = t.RoutingKey.Text(about)
 	}
-	if t.Key != nil {
-		m.Key = t.Key.Text(about)
+	if t.PartitionKey != nil {
+		m.Key = t.PartitionKey.Text(about)
 	}
 	for _, p := range t.Properties {
 		*property(m, p.Name) = p.Text.Text(about)

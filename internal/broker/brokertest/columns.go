@@ -24,6 +24,10 @@ var columns = []column{
 	{broker: "JetStream", cannot: map[string]string{
 		"the broker tells what went through a queue": "a server counts no traffic",
 	}},
+	{broker: "JetStream, default settings", cannot: map[string]string{
+		"the broker tells what went through a queue": "a server counts no traffic",
+		"a body may have 1 MiB":                      "max_payload is 1 MiB, headers included",
+	}},
 	{broker: "Kafka", cannot: map[string]string{
 		"while the work queue is cut off, messages are returned":                             "a publisher names the topic itself, and nothing is in between",
 		"a full queue refuses what is new, and keeps what is old":                            "a topic has no limit, or removes its oldest messages",

@@ -87,8 +87,9 @@ func TestACredentialsFileWithoutALoginIsRefusedBeforeAnythingIsSent(t *testing.T
 		"no file":            filepath.Join(t.TempDir(), "none.creds"),
 		"an empty one":       written(t, ""),
 		"a user without key": written(t, user+"\n"),
-		"a key without user": written(t, key),
-		"a seed alone":       written(t, seed+"\n"),
+		"a damaged JWT":      written(t, strings.Replace(string(text), token, "x", 1)),
+		"a damaged seed":     written(t, seed[:len(seed)-4]+"\n"),
+		"an account's seed":  written(t, string(must.Get(must.Get(nkeys.CreateAccount())(t).Seed())(t))),
 	} {
 		_, err := jetstream.New(jetstream.Config{URIs: []string{"nats://127.0.0.1"}, Credentials: file})
 		if !errors.Is(err, jetstream.ErrCredentials) || strings.Contains(err.Error(), seed) {

@@ -1,7 +1,6 @@
 package jetstream_test
 
 import (
-	"cmp"
 	"testing"
 	"time"
 
@@ -18,23 +17,25 @@ const lease = 2 * time.Second
 
 func TestJetStreamKeepsWhatThePortsPromise(t *testing.T) {
 	t.Parallel()
-	conform(t, openBroker)
+	conform(t, "JetStream", stack.JetStream, openBroker)
 }
 
 func TestConformance_defaultServerWithPullLimit(t *testing.T) {
 	t.Parallel()
 	own := &stack.Addresses{JetStream: "nats://u:p@" + jetstreamtest.Start(t, "limits { max_request_batch: 7 }", "authorization { user: u, password: p }")}
-	conform(t, func(tb testing.TB, o brokertest.Options) admin.Broker {
-		o.Server = cmp.Or(o.Server, own)
+	conform(t, "JetStream, default settings", "", func(tb testing.TB, o brokertest.Options) admin.Broker {
+		tb.Helper()
+		o.Server = own
 		return openBroker(tb, o)
 	})
 }
 
-func conform(t *testing.T, open func(testing.TB, brokertest.Options) admin.Broker) {
+// conform runs the suite. Without a service it leaves out the stages that break a server.
+func conform(t *testing.T, column, service string, open func(testing.TB, brokertest.Options) admin.Broker) {
 	t.Helper()
 	brokertest.Run(t, brokertest.Subject{
-		Broker:  "JetStream",
-		Service: stack.JetStream,
+		Broker:  column,
+		Service: service,
 		Open:    open,
 		Spoil:   func(p *topology.Plan) { p.Queues[len(p.Queues)-1].Intended["message-ttl"] = int64(1) }, // 100 ms are the least
 		Lease:   lease,
@@ -48,12 +49,11 @@ func TestJetStreamKeepsWhatItDoesItself(t *testing.T) {
 
 func openBroker(tb testing.TB, o brokertest.Options) admin.Broker {
 	tb.Helper()
-	uri := server(tb)
-	if o.Server != nil {
-		uri = o.Server.JetStream
+	if o.Server == nil {
+		o.Server = &stack.Addresses{JetStream: server(tb)}
 	}
 	b, err := jetstream.Open(jetstream.Config{
-		URIs: []string{uri}, Password: o.Password, Dial: o.Dial, DialTimeout: brokertest.Patience, Heartbeat: time.Minute, // it bears with a busy server
+		URIs: []string{o.Server.JetStream}, Password: o.Password, Dial: o.Dial, DialTimeout: brokertest.Patience, Heartbeat: time.Minute, // it bears with a busy server
 	}, jetstream.Options{Lease: o.Lease})
 	if err != nil {
 		tb.Fatal(err)

@@ -22,14 +22,7 @@ import (
 func (all Files) templates(p *profile.Profile) (t publish.Templates, problems map[string]error) {
 	r, m := textReader{}, &p.Message
 	t.ID, _ = envelope.ParseIDPlace(m.ID) // the profile has a rule for it
-	if m.RoutingKey != "" {
-		t.RoutingKey = r.independent("message.routing_key", "routing_key", m.RoutingKey)
-	} else if p.Hosted() && all[m.Body].captured == nil {
-		t.RoutingKey = r.independent("message.routing_key", "routing_key", p.Service.Queue)
-	}
-	if m.Key != "" {
-		t.Key = r.independent("message.key", "key", m.Key)
-	}
+	t.RoutingKey, t.PartitionKey = all.keys(r, p)
 	t.Properties, t.Headers = r.named("message.properties", m.Properties), r.named("message.headers", m.Headers)
 	file, err := all[m.Body], error(nil)
 	if file.captured != nil {
@@ -60,6 +53,20 @@ func (all Files) templates(p *profile.Profile) (t publish.Templates, problems ma
 		}
 	}
 	return t, r
+}
+
+// keys reads the routing key and the partition key; nil for none. Messages for a hosted service need no routing key, and get the queue's name.
+func (all Files) keys(r textReader, p *profile.Profile) (routing, partition *template.Template) {
+	m := &p.Message
+	if m.RoutingKey != "" {
+		routing = r.independent("message.routing_key", "routing_key", m.RoutingKey)
+	} else if p.Hosted() && all[m.Body].captured == nil {
+		routing = r.independent("message.routing_key", "routing_key", p.Service.Queue)
+	}
+	if m.Key != "" {
+		partition = r.independent("message.key", "key", m.Key)
+	}
+	return routing, partition
 }
 
 // RoutingKeys returns the distinct routing keys of a sample of a profile's messages.
@@ -189,7 +196,7 @@ func hasVersion(t *publish.Templates) error {
 // numbersIn renders all parts of a message, and returns a function that reports whether they contain a number.
 func numbersIn(t *publish.Templates, m *template.Message) func(n int64) bool {
 	rendered := t.Bodies[0].Text.Append(nil, m)
-	for _, part := range slices.Concat(t.Properties, t.Headers, []publish.Named{{Text: t.RoutingKey}, {Text: t.Key}}) {
+	for _, part := range slices.Concat(t.Properties, t.Headers, []publish.Named{{Text: t.RoutingKey}, {Text: t.PartitionKey}}) {
 		if part.Text != nil {
 			rendered = part.Text.Append(append(rendered, ' '), m)
 		}

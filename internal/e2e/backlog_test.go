@@ -61,6 +61,9 @@ func TestBacklog_loadAndFaultsStartWithTheConsumers(t *testing.T) {
 	if b.FillSeconds < 1 || number(b.DrainSeconds) < 1 || number(b.ProcessedPerSecond) <= number(b.DrainPerSecond) {
 		t.Errorf("filled in %v s, drained in %v s at %v/s, %v/s processed", b.FillSeconds, number(b.DrainSeconds), number(b.DrainPerSecond), number(b.ProcessedPerSecond))
 	}
+	if s := r.Stages; number(s.Ready) <= number(s.Broker) {
+		t.Errorf("%v s ready and %v s in the broker; a backlog waits in the queue", number(s.Ready), number(s.Broker))
+	}
 	load := r.Phases[1]
 	if load.Name != "load" || load.StartSeconds < 0.5+b.FillSeconds || load.EndSeconds-load.StartSeconds < 1.9 || r.Faults[0].StartSeconds < load.StartSeconds+0.499 {
 		t.Errorf("phases %+v, fault at %v s; want both after the backlog", r.Phases, r.Faults[0].StartSeconds)

@@ -3,6 +3,7 @@ package search_test
 import (
 	"errors"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -295,5 +296,21 @@ func TestNoiseIsNotGrowth(t *testing.T) {
 	}
 	if (search.Rate{}).Hopeless(s, 100) {
 		t.Error("Hopeless = true, want false")
+	}
+}
+
+// The rows are those of a real run at 77 msg/s with four workers that process 70. The first depth was not known yet.
+func TestGrowthInPrefetchBuffers(t *testing.T) {
+	t.Parallel()
+	s := &result.Series{Words: map[string][]string{"phase": slices.Repeat([]string{"load"}, 10)}, Numbers: map[string][]float64{
+		result.ElapsedColumn:  {1, 2, 3, 4, 5, 6, 7, 8, 9, 10},
+		"ready":               {math.NaN(), 0, 0, 0, 0, 0, 4, 8, 14, 21},
+		"unacked":             {6, 13, 22, 27, 33, 40, 39, 39, 40, 40},
+		"oldest_work_seconds": {0.006, 0, 0, 0, 0, 0.013, 0.077, 0.159, 0.238, 0.387},
+	}}
+	workers := &profile.Profile{Workers: profile.Workers{Count: 4, Concurrency: 1}}
+	p, err := search.Rate{Profile: workers}.Judge(&result.Result{Verdict: result.Pass}, s, nil, 77.1)
+	if err != nil || p.Holds || !p.Behind {
+		t.Errorf("Judge = %+v, %v, want a rate at which the consumers fall behind", p, err)
 	}
 }

@@ -3,6 +3,7 @@ package search
 import (
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"spillway/internal/profile"
@@ -152,14 +153,14 @@ func (q Rate) trend(s *result.Series, rate float64) (most trend, seconds int) {
 
 // forHandler goes by how many messages wait for a handler, in the work queue or fetched by a worker: until a prefetch is full, the queue shows nothing.
 func (q Rate) forHandler(s *result.Series, rate float64) trend {
-	times, waiting := loaded(s, "ready", 0)
-	_, unacked := loaded(s, "unacked", 0)
-	if q.Profile == nil || len(waiting) != len(unacked) {
-		times, waiting = nil, nil // not known at every instant
-	}
-	for i := range waiting {
-		w := &q.Profile.Workers
-		waiting[i] = max(0, waiting[i]+unacked[i]-float64(max(w.Count, w.Scale.Max)*w.Concurrency))
+	var times, waiting []float64
+	readyAt, ready := loaded(s, "ready", 0)
+	unackedAt, unacked := loaded(s, "unacked", 0)
+	for i, at := range readyAt {
+		if j, known := slices.BinarySearch(unackedAt, at); known && q.Profile != nil { // a row may lack either count
+			w := &q.Profile.Workers
+			times, waiting = append(times, at), append(waiting, max(0, ready[i]+unacked[j]-float64(max(w.Count, w.Scale.Max)*w.Concurrency)))
+		}
 	}
 	return trend{slower(times, waiting, rate), queueWait}
 }

@@ -87,7 +87,7 @@ func (t *Tracker) Settled(e event.Settled) {
 	s := t.lock(e.Seq)
 	defer s.mu.Unlock()
 	s.busy.Unconfirmed += t.inWindow(e.Sent, e.At)
-	if e.Outcome == broker.Confirmed && !e.Replay && !e.Warmup && e.Seq >= 0 {
+	if e.Outcome == broker.Confirmed && !e.Replay && e.Seq >= 0 { // also of the warm-up: an initial backlog is published as one, and counts when it is handled
 		s.charge(s.confirms.confirmed(e.Seq, max(0, e.At-e.Sent)))
 	}
 }

@@ -36,10 +36,10 @@ type gateCase struct {
 }
 
 var gateCases = []gateCase{
-	{"", "no change", "handler 10 % slower", []string{"load.duration=6s"}, "workers.service.mean=44ms", 60, 40}, // instead of 40 ms
+	{"", "no change", "handler 10 % slower", []string{"load.duration=6s", "expect.busy_machine=true"}, "workers.service.mean=44ms", 60, 40}, // instead of 40 ms
 	{
 		"retries", "with retries, no change", "with retries, tier of 1.5 s for 300 ms", []string{
-			"load.rate=100", "load.warmup=0s", "load.duration=3s", "thresholds=[]", "topology.tiers=[300ms]", "topology.jitter=false",
+			"load.rate=100", "load.warmup=0s", "load.duration=3s", "expect.busy_machine=true", "thresholds=[]", "topology.tiers=[300ms]", "topology.jitter=false",
 			"faults=[{kind: workers.fail, from: 500ms, for: 250ms, fail: {transient: 1}}]",
 		}, "topology.tiers=[1500ms]", 36, 18,
 	},

@@ -813,7 +813,7 @@ linters:
             - { pkg: spillway/internal/broker/sqs, desc: the same }
         who-knows-nats:
           list-mode: lax
-          files: ["**/*.go", "!**/internal/broker/jetstream/**", "!**/internal/stack/**", "!**/internal/auditor/**", "!$test"]
+          files: ["**/*.go", "!**/internal/broker/jetstream/**", "!**/internal/stack/**", "!**/internal/auditor/**", "!**/examples/**", "!$test"]
           deny: [{ pkg: github.com/nats-io, desc: speak the port in internal/broker }]
 
   exclusions:

@@ -34,7 +34,7 @@ bin/spillway completion zsh >"$zsh"
 bin/spillway completion fish >"$fish"
 
 # Of Go files only those of the examples, and nothing that was built there. Modes do not depend on the umask of the checkout.
-built=(-name node_modules -o -name target -o -name dist -o -name __pycache__ -o -path examples/watermill/inventory)
+built=(-name node_modules -o -name target -o -name dist -o -name __pycache__ -o -type f -path 'examples/*/inventory')
 find "${manual[@]}" \( "${built[@]}" \) -prune -o -type f \( ! -name '*.go' -o -path 'examples/*' \) -print | while IFS= read -r file; do
 	[ -d "$docs/$(dirname "$file")" ] || mkdir -p "$docs/$(dirname "$file")"
 	if [ -x "$file" ]; then mode=755; else mode=644; fi

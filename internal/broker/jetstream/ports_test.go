@@ -1,6 +1,7 @@
 package jetstream_test
 
 import (
+	"cmp"
 	"testing"
 	"time"
 
@@ -25,7 +26,7 @@ func TestConformance_defaultServerWithPullLimit(t *testing.T) {
 	own := &stack.Addresses{JetStream: "nats://u:p@" + jetstreamtest.Start(t, "limits { max_request_batch: 7 }", "authorization { user: u, password: p }")}
 	conform(t, "JetStream, default settings", "", func(tb testing.TB, o brokertest.Options) admin.Broker {
 		tb.Helper()
-		o.Server = own
+		o.Server = cmp.Or(o.Server, own)
 		return openBroker(tb, o)
 	})
 }

@@ -221,3 +221,15 @@ func TestPredict_saysWhatItCannotKnow(t *testing.T) {
 		}
 	}
 }
+
+// A run is invalid with fewer than 100 confirms, whatever --verify-for says.
+func TestCheck_smallBacklog(t *testing.T) {
+	t.Parallel()
+	p, drain := single(t), 6000.0
+	made := &plan.Plan{Settings: []plan.Setting{{Path: "workers.count", Value: "2"}}}
+	made.Asked.Stacks, made.Asked.Queues, made.Asked.Backlog, made.Asked.Arrivals, made.Simulated.DrainSeconds = 1, 1, 180_000, "poisson", &drain
+	check := must.Get(plan.NewCheck(made, plan.Ask{Backlog: 180_000, Rate: 2, Stacks: 1, Queues: 1}, p, nil, 3*time.Second))(t)
+	if !slices.Contains(check.Sets, "load.backlog=200") || !slices.Contains(check.Sets, "load.duration=1m40s") {
+		t.Errorf("settings %v, want a backlog of 200, and 200 messages on top", check.Sets)
+	}
+}

@@ -115,9 +115,12 @@ func (k *Check) load(p *profile.Profile, length time.Duration) (sets []string) {
 	switch {
 	case k.ask.Backlog > 0:
 		drain := *k.plan.Simulated.DrainSeconds
-		k.part = min(1, cmp.Or(length, usual).Seconds()/drain)
+		k.part = min(1, max(cmp.Or(length, usual).Seconds()/drain, checkMessages*queues/float64(k.ask.Backlog))) // a run of too few messages is invalid
 		backlog, warmup = math.Ceil(k.part*float64(k.ask.Backlog)/queues), 0
 		length = seconds(drainReserve*k.part*drain) + checkWarmup
+		if rate > 0 { // only the load on top has confirm latencies
+			length = max(length, seconds(min(checkMessages/rate, checkLongest.Seconds())))
+		}
 	case k.ask.Outage > 0:
 		faults = fmt.Sprintf("[{kind: %s, from: %s, for: %s}]", profile.FaultPostgresStop, checkBeforeOutage, k.ask.Outage)
 		length = checkBeforeOutage + k.ask.Outage + cmp.Or(length, loadAfter*k.ask.Outage+usual)

@@ -5,20 +5,28 @@ BIN := bin/spillway
 # as in somebody else's checkout, the build would fail.
 VCS := $(if $(shell git rev-parse HEAD 2>/dev/null),true,false)
 # What pages are bundled and tested with. Nothing else needs Node.js.
-WEB := internal/web/node_modules/.package-lock.json
+WEB := internal/ui/web/node_modules/.package-lock.json
 
 LINT := go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./...
 
 .DEFAULT_GOAL := help
 .PHONY: help build needs install uninstall package web setup bench calibrate bench-self peers bench-memory growth gate-builds answers gate-power check-bottlenecks check-search validate-plan validate-plan-drawn study study-brokers test test-needs test-all test-java test-again verify schema released metrics dashboards lint vuln fmt fmt-check tidy-check api api-data smoke drills drills-random drills-nightly drills-jetstream frameworks-nightly compose-nightly workflows-nightly machines-nightly kube clean
 
-help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-17s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+help:
+	@awk -F ':.*## ' '/^##@ / {printf "\n%s\n", substr($$0, 5)} /^[a-z-]+:.*## / {printf "  %-20s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+
+##@ Build and install
 
 # Without cgo no C compiler is needed, and `make test` reuses what was compiled here.
 build: ## build bin/spillway
 	@tools/needs.sh
 	CGO_ENABLED=0 go build -buildvcs=$(VCS) -ldflags '-s -w' -o $(BIN) ./cmd/spillway
+
+needs: # before the build, which takes longer
+	@tools/needs.sh
+
+setup: needs build ## make what the servers run in, once; a second call finds it there
+	@bin/spillway stack setup
 
 install: ## install bin/spillway with manual pages and completion (PREFIX=/usr/local DESTDIR=)
 	@PREFIX='$(PREFIX)' DESTDIR='$(DESTDIR)' packaging/install.sh
@@ -32,32 +40,113 @@ package: build ## write a .deb and a .tar.gz into dist/
 	@rm -f dist/spillway[-_]* # of earlier commits: what is installed from there is meant to be this one
 	@packaging/package.sh
 
-$(WEB): internal/web/package-lock.json
-	@command -v npm >/dev/null || { echo "Node.js and npm are missing, which bundle and test the pages: install Debian's package npm" >&2; exit 1; }
-	cd internal/web && npm ci --silent --prefer-offline
-	@touch $@
+clean: ## remove what was built; results and the stack root stay
+	rm -rf bin dist internal/ui/web/node_modules
 
-web: $(WEB) ## write internal/web/dist, the scripts of the pages, from internal/web/src; it needs Node.js
-	cd internal/web && rm -rf dist && node build.mjs
-
-needs: # before the build, which takes longer
-	@tools/needs.sh
-
-setup: needs build ## make what the servers run in, once; a second call finds it there
-	@bin/spillway stack setup
+##@ Try it
 
 bench: setup ## run the profiles steady and outage on real servers and print both summaries
 	@tools/bench.sh
 
+smoke: setup ## 1,800 messages through real servers, each of them accounted for
+	bin/spillway run steady -r 300 -z 5s --quiet --set load.warmup=1s --set expect.busy_machine=true \
+		--set 'thresholds=[messages.applied==1800, messages.publishes==1800, messages.retries_scheduled==0]'
+
+drills: setup ## every drill on real servers, with its table
+	bin/spillway drill --all
+
+drills-random: setup ## five random drills (N=5 SEED=1), each with two accounts of every message
+	bin/spillway drill --random $(or $(N),5) --seed $(or $(SEED),1) --quiet --again 2
+
+##@ Test
+
+test: setup ## run the unit tests and the main paths on real RabbitMQ and PostgreSQL, and check coverage; needs only Go (TESTFLAGS=-v)
+	@tools/test.sh short $(TESTFLAGS)
+
+test-needs: # before the build and the downloads, which take longer
+	@tools/test-needs.sh
+
+test-all: test-needs setup $(WEB) ## run every test: also race detector, browser, Spring, Python, other brokers, long scenarios (TESTFLAGS=-v)
+	@failed=0; tools/test.sh all $(TESTFLAGS) || failed=1; tools/test-host.sh || failed=1; exit $$failed
+
+test-java: setup ## only the tests of Kafka and SQS, whose servers run on Java: 0.3 GB more
+	@tools/test-java.sh
+
+test-again: $(if $(SHORT),setup,test-needs setup $(WEB)) ## run every test ten times in a row, half of them on a busy machine, until one fails (N=10 BUSY=5; SHORT=1 for those of make test)
+	@N=$(N) BUSY=$(BUSY) SHORT=$(SHORT) tools/test-again.sh
+
 gate-builds: setup ## hold this tree against another revision, in turn on the same servers: 2 to 6 minutes (FROM=revision PAIRS=15)
 	@FROM='$(FROM)' PAIRS='$(PAIRS)' tools/gate-builds.sh
 
-calibrate: setup ## compare the four measures with a wire tap and the database's own timestamps: a minute (ONLY=closed)
-	@tools/lab.sh calibrate $(if $(ONLY),-only '$(ONLY)')
+# The image has no libraries.
+kube: export CGO_ENABLED = 0
+kube: setup ## lint tools/kube, and apply deploy/kubernetes to a small Kubernetes on this machine: a minute (KUBERNETES=folder of its programs)
+	cd tools/kube && env -u CGO_ENABLED $(LINT)
+	go test -C tools/kube -c -o ../../bin/kube.test
+	@bin/kube.test -test.timeout 10m
+
+##@ Check the code
+
+lint: ## golangci-lint, hadolint, actionlint and the linters of the examples, pinned
+	$(LINT)
+	cd tools/api && $(LINT)
+	@tools/examples.sh lint $(LINT)
+	@tools/hadolint.sh
+	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 docs/gate-workflow.yml
+
+vuln: ## govulncheck, pinned: known vulnerabilities that the code reaches
+	@tools/vuln.sh
+
+fmt: ## format the code
+	gofmt -w cmd grafana internal loadgen packaging profiles tools workers
+
+fmt-check: ## fail when a file is not formatted
+	@unformatted=$$(gofmt -l cmd grafana internal loadgen packaging profiles tools workers); \
+	if [ -n "$$unformatted" ]; then echo "not formatted (make fmt):"; echo "$$unformatted"; exit 1; fi
+
+tidy-check: ## fail when go.mod or go.sum is not tidy
+	go mod tidy -diff
+	go mod tidy -C tools/api -diff
+
+api: ## fail when the public Go packages break a release: apidiff, and a program of another module
+	go test -C tools/api -count=1 .
+
+verify: $(WEB) ## fail when a file that is made from the code is out of date, and say how it is made again; make test-all does so, too
+	go test -count=1 -run 'IsTheCommittedOne$$|^TestThePageOfMetrics|^TestTheDashboardsAre|^TestWhatIsReleased' ./grafana ./internal/cli ./internal/measure/metrics ./internal/profile ./internal/ui/web
+
+##@ Regenerate files
+
+schema: ## write the profile schema and the table of faults from the code
+	go test ./internal/profile -count=1 -update
+
+released: ## add new names (flags, keys, metrics, codes) to the list of those that stay
+	go test ./internal/cli -count=1 -run TestWhatIsReleasedStays -update
+
+api-data: ## write the export data and program output of each release in tools/api/testdata; needs the Git history
+	go test -C tools/api -count=1 . -update
+
+metrics: ## write the table of METRICS.md from the code
+	go test ./internal/measure/metrics -count=1 -run TestThePageOfMetrics -update
+
+dashboards: ## write grafana/dashboards from the code
+	go test ./grafana -count=1 -update
+
+$(WEB): internal/ui/web/package-lock.json
+	@command -v npm >/dev/null || { echo "Node.js and npm are missing, which bundle and test the pages: install Debian's package npm" >&2; exit 1; }
+	cd internal/ui/web && npm ci --silent --prefer-offline
+	@touch $@
+
+web: $(WEB) ## write internal/ui/web/dist, the scripts of the pages, from internal/ui/web/src; it needs Node.js
+	cd internal/ui/web && rm -rf dist && node build.mjs
+
+##@ Measure spillway itself
 
 # These measure spillway itself, and how far its answers can be trusted. They write tables to docs/evidence.md. An interrupted one goes on where
 # it was; AGAIN=1 begins anew. ONLY= takes names with commas, or expressions. Only bench-self writes the rows of some: the others keep theirs, with
 # a note of when they were measured.
+
+calibrate: setup ## compare the four measures with a wire tap and the database's own timestamps: a minute (ONLY=closed)
+	@tools/lab.sh calibrate $(if $(ONLY),-only '$(ONLY)')
 
 bench-self: setup ## compare the speed of spillway with something plain: 40 minutes, 35 more after make peers (ONLY=plain-loop PAIRS=10 AGAIN=1)
 	@tools/lab.sh speed $(if $(PAIRS),-pairs $(PAIRS)) $(if $(ONLY),-only '$(ONLY)') $(if $(AGAIN),-again)
@@ -96,72 +185,7 @@ study: setup ## compare retry strategies: 100 runs (ONLY=strategies AGAIN=1)
 study-brokers: setup ## compare the brokers whose servers are installed, or go on where that was stopped: 20 minutes for three (ONLY=order PAIRS=1 OUT=folder)
 	@tools/lab.sh brokers $(if $(PAIRS),-pairs $(PAIRS)) $(if $(ONLY),-only '$(ONLY)') $(if $(OUT),-o '$(OUT)')
 
-test: setup ## run the unit tests and the main paths on real RabbitMQ and PostgreSQL, and check coverage; needs only Go (TESTFLAGS=-v)
-	@tools/test.sh short $(TESTFLAGS)
-
-test-needs: # before the build and the downloads, which take longer
-	@tools/test-needs.sh
-
-test-all: test-needs setup $(WEB) ## run every test: also race detector, browser, Spring, Python, other brokers, long scenarios (TESTFLAGS=-v)
-	@failed=0; tools/test.sh all $(TESTFLAGS) || failed=1; tools/test-host.sh || failed=1; exit $$failed
-
-test-java: setup ## only the tests of Kafka and SQS, whose servers run on Java: 0.3 GB more
-	@tools/test-java.sh
-
-test-again: $(if $(SHORT),setup,test-needs setup $(WEB)) ## run every test ten times in a row, half of them on a busy machine, until one fails (N=10 BUSY=5; SHORT=1 for those of make test)
-	@N=$(N) BUSY=$(BUSY) SHORT=$(SHORT) tools/test-again.sh
-
-verify: $(WEB) ## fail when a file that is made from the code is out of date, and say how it is made again; make test-all does so, too
-	go test -count=1 -run 'IsTheCommittedOne$$|^TestThePageOfMetrics|^TestTheDashboardsAre|^TestWhatIsReleased' ./grafana ./internal/cli ./internal/metrics ./internal/profile ./internal/web
-
-schema: ## write the profile schema and the table of faults from the code
-	go test ./internal/profile -count=1 -update
-
-released: ## add new names (flags, keys, metrics, codes) to the list of those that stay
-	go test ./internal/cli -count=1 -run TestWhatIsReleasedStays -update
-
-api: ## fail when the public Go packages break a release: apidiff, and a program of another module
-	go test -C tools/api -count=1 .
-
-api-data: ## write the export data and program output of each release in tools/api/testdata; needs the Git history
-	go test -C tools/api -count=1 . -update
-
-metrics: ## write the table of METRICS.md from the code
-	go test ./internal/metrics -count=1 -run TestThePageOfMetrics -update
-
-dashboards: ## write grafana/dashboards from the code
-	go test ./grafana -count=1 -update
-
-lint: ## golangci-lint, hadolint, actionlint and the linters of the examples, pinned
-	$(LINT)
-	cd tools/api && $(LINT)
-	@tools/examples.sh lint $(LINT)
-	@tools/hadolint.sh
-	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 docs/gate-workflow.yml
-
-vuln: ## govulncheck, pinned: known vulnerabilities that the code reaches
-	@tools/vuln.sh
-
-fmt: ## format the code
-	gofmt -w cmd grafana internal loadgen packaging profiles tools workers
-
-fmt-check: ## fail when a file is not formatted
-	@unformatted=$$(gofmt -l cmd grafana internal loadgen packaging profiles tools workers); \
-	if [ -n "$$unformatted" ]; then echo "not formatted (make fmt):"; echo "$$unformatted"; exit 1; fi
-
-tidy-check: ## fail when go.mod or go.sum is not tidy
-	go mod tidy -diff
-	go mod tidy -C tools/api -diff
-
-smoke: setup ## 1,800 messages through real servers, each of them accounted for
-	bin/spillway run steady -r 300 -z 5s --quiet --set load.warmup=1s --set expect.busy_machine=true \
-		--set 'thresholds=[messages.applied==1800, messages.publishes==1800, messages.retries_scheduled==0]'
-
-drills: setup ## every drill on real servers, with its table
-	bin/spillway drill --all
-
-drills-random: setup ## five random drills (N=5 SEED=1), each with two accounts of every message
-	bin/spillway drill --random $(or $(N),5) --seed $(or $(SEED),1) --quiet --again 2
+##@ Nightly
 
 drills-nightly: setup ## a hundred random drills with fixed seeds: half an hour
 	bin/spillway drill --random 100 --seed 1 --quiet --again 1 --junit results/drills-nightly.xml
@@ -183,13 +207,3 @@ workflows-nightly: setup ## run the example workflows as GitHub and GitLab do: t
 
 machines-nightly: setup ## a run on machines whose clocks are days apart, as root: a minute
 	@tools/test-machines.sh
-
-# The image has no libraries.
-kube: export CGO_ENABLED = 0
-kube: setup ## lint tools/kube, and apply deploy/kubernetes to a small Kubernetes on this machine: a minute (KUBERNETES=folder of its programs)
-	cd tools/kube && env -u CGO_ENABLED $(LINT)
-	go test -C tools/kube -c -o ../../bin/kube.test
-	@bin/kube.test -test.timeout 10m
-
-clean: ## remove what was built; results and the stack root stay
-	rm -rf bin dist internal/web/node_modules

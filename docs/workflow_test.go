@@ -13,7 +13,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // job is what a workflow makes of a repository, as its runner sees it.

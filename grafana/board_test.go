@@ -15,7 +15,7 @@ import (
 	"github.com/grafana/grafana-foundation-sdk/go/dashboard"
 
 	"spillway/grafana"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 var update = flag.Bool("update", false, "write the dashboards instead of comparing with them")

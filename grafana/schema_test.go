@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // schemaImports declares the types of @grafana/schema for a dashboard, and for the options and field settings of each panel type.

@@ -1,6 +1,6 @@
 package loadgen
 
-import "spillway/internal/rawio"
+import "spillway/internal/sys/rawio"
 
 // Alarm is a timer that ends short sleeps on time.
 //

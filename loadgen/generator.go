@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"spillway/internal/event"
-	"spillway/internal/rawio"
+	"spillway/internal/sys/rawio"
 	"spillway/loadgen/arrival"
 	"spillway/loadgen/publish"
 )

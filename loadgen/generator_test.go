@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"spillway/internal/event"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 	"spillway/loadgen/arrival"
 	"spillway/loadgen/publish"
 )

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"spillway/internal/event"
-	"spillway/internal/rawio"
+	"spillway/internal/sys/rawio"
 )
 
 // fine is how long before an instant the sleeping becomes exact. Until then a stop ends it at once, after that when it is over.

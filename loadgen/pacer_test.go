@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"spillway/internal/event"
-	"spillway/internal/rawio"
+	"spillway/internal/sys/rawio"
 )
 
 func TestThePacerSleepsUntilTheDueInstantAndNoLonger(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 const binary = "../bin/spillway"

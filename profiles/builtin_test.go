@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
 	"spillway/internal/profile"
+	"spillway/internal/testutil/must"
 	"spillway/profiles"
 )
 

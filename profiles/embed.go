@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"spillway/internal/intake"
+	"spillway/internal/input/textfile"
 	"spillway/internal/profile"
 )
 
@@ -123,7 +123,7 @@ func readFile(path string) (profile.Source, error) {
 
 // Read returns the profile that a reader holds, however its text was saved, under the name that problems are to show.
 func Read(name string, from io.Reader) (profile.Source, error) {
-	data, err := io.ReadAll(io.LimitReader(intake.Text(from), maxBytes))
+	data, err := io.ReadAll(io.LimitReader(textfile.Text(from), maxBytes))
 	if err != nil {
 		return profile.Source{}, fmt.Errorf("read profile %s: %w", name, err)
 	}

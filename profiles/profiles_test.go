@@ -12,10 +12,10 @@ import (
 	"github.com/goccy/go-yaml"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
-	"spillway/internal/must"
+	"spillway/internal/analysis/sweep"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/sweep"
+	"spillway/internal/testutil/must"
 )
 
 func TestTheListIsTheCommittedOne(t *testing.T) {

@@ -88,16 +88,17 @@ concurrent_tests() {
 		tests "$@"
 	else
 		# Most of the command line's tests wait for the simulation, which has one goroutine.
-		CGO_ENABLED=1 tests -race -gcflags=spillway/internal/plan/sim=-race=false "$@"
+		CGO_ENABLED=1 tests -race -gcflags=spillway/internal/analysis/plan/sim=-race=false "$@"
 	fi
 }
 
 # These packages compute in one goroutine, which the linter holds them to (depguard, single-goroutine). The race detector would find nothing in
 # them and make them ten times slower.
-alone=(./internal/{compare,drill,gate,plan,plan/sim,search,stats,sweep,worlds} ./tools/lab/{growth,known} ./internal/{intake,sparse} ./loadgen/{captured,random,template})
+alone=(./internal/analysis/{compare,gate,plan,plan/sim,search,stats,sweep} ./internal/measure/{ledger/worlds,sparse} ./internal/experiment/drill
+	./internal/input/textfile ./tools/lab/{growth,known} ./loadgen/{captured,random,template})
 # What these do can all be reached by their own tests, so nine tenths of it must be. Those that share nothing are like the ones above.
-covered_alone=(./internal/topology ./loadgen/arrival ./workers/breaker)
-covered=(./internal/ledger ./workers/retry "${covered_alone[@]}")
+covered_alone=(./internal/broker/topology ./loadgen/arrival ./workers/breaker)
+covered=(./internal/measure/ledger ./workers/retry "${covered_alone[@]}")
 
 # low_coverage prints the covered packages of which less than 90 % is known to be reached, from the output of go test.
 low_coverage() {
@@ -120,7 +121,7 @@ compute() {
 	local failed=0
 	tests "${alone[@]}" || failed=1
 	tests -cover "${covered_alone[@]}" || failed=1
-	concurrent_tests -cover ./internal/ledger ./workers/retry || failed=1
+	concurrent_tests -cover ./internal/measure/ledger ./workers/retry || failed=1
 	concurrent_tests "${others[@]}" || failed=1
 	return "$failed"
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"spillway/internal/event"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 	"spillway/workers/breaker"
 	"spillway/workers/scale"
 )

@@ -9,7 +9,7 @@ import (
 
 	"spillway/internal/broker/rabbit/rabbittest"
 	"spillway/internal/event"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 	"spillway/workers"
 	"spillway/workers/service"
 )

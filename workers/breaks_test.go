@@ -11,7 +11,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/rabbit/rabbittest"
 	"spillway/internal/event"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 	"spillway/workers"
 	"spillway/workers/breaker"
 	"spillway/workers/service"

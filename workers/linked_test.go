@@ -10,7 +10,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/event"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 	"spillway/workers"
 	"spillway/workers/inbox"
 )

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"spillway/internal/broker"
+	"spillway/internal/broker/topology"
 	"spillway/internal/envelope"
 	"spillway/internal/event"
-	"spillway/internal/topology"
 	"spillway/workers"
 	"spillway/workers/inbox"
 	"spillway/workers/service"

@@ -11,9 +11,9 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/rabbit/rabbittest"
+	"spillway/internal/broker/topology"
 	"spillway/internal/envelope"
-	"spillway/internal/must"
-	"spillway/internal/topology"
+	"spillway/internal/testutil/must"
 	"spillway/workers/service"
 )
 

@@ -5,13 +5,13 @@ import (
 	"context"
 	"os"
 
-	"spillway/internal/child"
-	"spillway/internal/cleanup"
 	"spillway/internal/cli"
+	"spillway/internal/experiment/cleanup"
 	"spillway/internal/experiment/inventory"
 	"spillway/internal/experiment/workergroup"
-	"spillway/internal/lastscrape"
+	"spillway/internal/measure/metrics/lastscrape"
 	"spillway/internal/stack"
+	"spillway/internal/sys/child"
 )
 
 func main() {

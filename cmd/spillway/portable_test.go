@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // TestOtherSystemsHaveEveryName looks at the files that Linux does not compile: they must use nothing that only Linux has, and give each type

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"spillway/internal/broker"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 func TestEachConnectionBeginsWithTheNextAddress(t *testing.T) {

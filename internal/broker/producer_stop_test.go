@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"spillway/internal/broker"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 func TestTheHardStopAbortsTheSocketAndReleasesABlockedPublish(t *testing.T) {

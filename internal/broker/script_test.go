@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"spillway/internal/broker"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 var errRefused = errors.New("refused")

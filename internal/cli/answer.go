@@ -11,10 +11,10 @@ import (
 	"os"
 	"path/filepath"
 
+	"spillway/internal/input/secret"
 	"spillway/internal/profile"
-	"spillway/internal/report"
 	"spillway/internal/result"
-	"spillway/internal/secret"
+	"spillway/internal/ui/report"
 )
 
 // saveAnswer writes answer.json with its secrets masked, and report.html from that file. It returns the path of the page, or "" if none was

@@ -6,12 +6,12 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/gate"
-	"spillway/internal/must"
-	"spillway/internal/report"
+	"spillway/internal/analysis/gate"
+	"spillway/internal/input/secret"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
-	"spillway/internal/secret"
+	"spillway/internal/testutil/must"
+	"spillway/internal/ui/report"
 )
 
 func passedGate() *gate.Answer {

@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"spillway/internal/experiment/load"
-	"spillway/internal/must"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 	"spillway/profiles"
 )
 

@@ -13,9 +13,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"spillway/internal/experiment/load"
+	"spillway/internal/input/secret"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/secret"
 	"spillway/profiles"
 )
 

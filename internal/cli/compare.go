@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"spillway/internal/compare"
+	"spillway/internal/analysis/compare"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )

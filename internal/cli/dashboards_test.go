@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 func runDashboards(dir string) (string, error) {

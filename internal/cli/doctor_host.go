@@ -12,7 +12,7 @@ import (
 
 	"spillway/internal/experiment"
 	"spillway/internal/experiment/host"
-	"spillway/internal/metrics"
+	"spillway/internal/measure/metrics"
 	"spillway/internal/stack"
 )
 

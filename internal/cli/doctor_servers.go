@@ -8,7 +8,7 @@ import (
 
 	"spillway/internal/broker/admin"
 	"spillway/internal/experiment"
-	"spillway/internal/experiment/faults"
+	"spillway/internal/experiment/injector"
 	"spillway/internal/fault"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
@@ -143,16 +143,16 @@ var (
 
 func (d *diagnosis) faultAvailable(kind profile.FaultKind) error {
 	given := map[string]bool{"": false, stack.PostgreSQL: d.flags.postgres != "", stack.RabbitMQ: len(d.flags.uris) > 0}[kind.Service]
-	obstacle := faults.Unsupported(d.profile, profile.Fault{Kind: kind.Name})
+	obstacle := injector.Unsupported(d.profile, profile.Fault{Kind: kind.Name})
 	switch {
 	case obstacle != "":
 		return fault.Unavailable(obstacle)
 	case kind.Name == profile.FaultCloseConnections && !d.canClose():
-		return fault.Unavailable(faults.NoWayToClose)
+		return fault.Unavailable(injector.NoWayToClose)
 	case kind.Service == "":
 		return nil
 	case given:
-		return fault.Unavailable(faults.GivenByAddress(d.serviceOf(kind)))
+		return fault.Unavailable(injector.GivenByAddress(d.serviceOf(kind)))
 	case d.servers.Control == nil && d.source == nil: // a run would start its own
 		return errNoServersOfOurOwn
 	case d.noFaults != nil:

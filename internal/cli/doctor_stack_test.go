@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
 	"spillway/internal/result"
 	"spillway/internal/stack"
+	"spillway/internal/testutil/must"
 )
 
 // withoutStack hides the stack that may be up, and returns the flags for the servers that are installed.

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/must"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 )
 
 func TestOnlyOldRunsAreLeftovers(t *testing.T) {

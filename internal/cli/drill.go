@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"spillway/internal/drill"
-	"spillway/internal/drill/audit"
+	"spillway/internal/experiment/drill"
+	"spillway/internal/experiment/drill/audit"
 	"spillway/internal/fault"
 	"spillway/internal/profile"
 	"spillway/internal/result"

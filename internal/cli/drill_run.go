@@ -9,12 +9,12 @@ import (
 	"strings"
 	"time"
 
-	"spillway/internal/drill"
-	"spillway/internal/drill/audit"
 	"spillway/internal/experiment"
+	"spillway/internal/experiment/drill"
+	"spillway/internal/experiment/drill/audit"
 	"spillway/internal/fault"
+	"spillway/internal/input/secret"
 	"spillway/internal/profile"
-	"spillway/internal/secret"
 	"spillway/internal/stack"
 )
 

@@ -14,8 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"spillway/internal/drill"
 	"spillway/internal/experiment"
+	"spillway/internal/experiment/drill"
 	"spillway/internal/profile"
 	"spillway/internal/stack"
 	"spillway/profiles"

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 )
 
 const exampleProfile = "../../examples/inventory/spillway.yaml"

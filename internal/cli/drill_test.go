@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"spillway/internal/broker/open"
-	"spillway/internal/drill"
 	"spillway/internal/experiment"
-	"spillway/internal/must"
+	"spillway/internal/experiment/drill"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/stack"
+	"spillway/internal/testutil/must"
 	"spillway/profiles"
 )
 

@@ -7,12 +7,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"spillway/internal/drill"
 	"spillway/internal/experiment"
-	"spillway/internal/journal"
+	"spillway/internal/experiment/drill"
+	"spillway/internal/input/secret"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/secret"
+	"spillway/internal/result/journal"
 )
 
 // serviceTrial follows the run of a service drill, and judges it before its result is saved.

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"spillway/internal/envelope"
-	"spillway/internal/journal"
-	"spillway/internal/must"
 	"spillway/internal/result"
+	"spillway/internal/result/journal"
+	"spillway/internal/testutil/must"
 )
 
 var explainedStart = time.Date(2026, 12, 1, 10, 15, 0, 0, time.UTC)

@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"spillway/internal/experiment"
-	"spillway/internal/metrics"
-	"spillway/internal/remotewrite"
+	"spillway/internal/measure/metrics"
+	"spillway/internal/measure/metrics/remotewrite"
 )
 
 // exportFlags say how the runs of a command reach Prometheus and Grafana.

@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"spillway/internal/must"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 )
 
 // envVerb executes one command line with an environment, and with run in place of the verb's own work.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"spillway/internal/compare"
-	"spillway/internal/gate"
+	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/gate"
 	"spillway/internal/result"
 )
 

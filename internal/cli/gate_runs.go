@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"spillway/internal/compare"
+	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/gate"
 	"spillway/internal/experiment/load"
-	"spillway/internal/gate"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )

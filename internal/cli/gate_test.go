@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/gate"
-	"spillway/internal/must"
+	"spillway/internal/analysis/gate"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
+	"spillway/internal/testutil/must"
 )
 
 // grounds are folders of a baseline with recorded runs, of the same again, and of a slowed copy.

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"spillway/internal/broker/admin"
+	"spillway/internal/broker/topology"
 	"spillway/internal/profile"
-	"spillway/internal/topology"
 )
 
 type initFlags struct {

@@ -14,8 +14,8 @@ import (
 	"strings"
 	"text/template"
 
+	"spillway/internal/broker/topology"
 	"spillway/internal/profile"
-	"spillway/internal/topology"
 )
 
 // draft is what init knows of a service. Exported fields are for draftTemplate.

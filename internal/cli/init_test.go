@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/broker/topology"
 	"spillway/internal/result"
-	"spillway/internal/topology"
+	"spillway/internal/testutil/must"
 )
 
 func TestValidateNamesWhatAFrameworkDraftLacks(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"spillway/internal/experiment/instances"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // TestTheManifestsSayWhatSpillwayTakes holds commands and variables of deploy/kubernetes to the flags that there are.

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"syscall"
 
+	"spillway/internal/input/secret"
 	"spillway/internal/result"
-	"spillway/internal/secret"
 )
 
 // output is standard output. A reader that has seen enough (`| head`) ends nothing: the rest is left out, and the exit code is what it

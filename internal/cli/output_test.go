@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"testing"
 
-	"spillway/internal/must"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 )
 
 // refusing takes some bytes and then refuses all further ones.

@@ -12,14 +12,14 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"spillway/internal/compare"
+	"spillway/internal/analysis/compare"
+	"spillway/internal/broker/topology"
 	"spillway/internal/experiment"
 	"spillway/internal/experiment/instances"
 	"spillway/internal/experiment/load"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/stack"
-	"spillway/internal/topology"
 )
 
 // runner is where a verb makes runs that are held against each other: servers that serve all of them, and a machine that no other such

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"spillway/internal/compare"
+	"spillway/internal/analysis/compare"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )

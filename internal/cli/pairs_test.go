@@ -8,11 +8,11 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/compare"
-	"spillway/internal/gate"
-	"spillway/internal/must"
+	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/gate"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 )
 
 func TestNeedsMore_takesTheUnion(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 	"golang.org/x/term"
 
 	"spillway/internal/experiment"
-	"spillway/internal/ledger"
-	"spillway/internal/live"
+	"spillway/internal/measure/ledger"
+	"spillway/internal/ui/live"
 )
 
 // panel shows a run while it goes on: on a terminal a few lines that are drawn anew each second, in a pipe one line a

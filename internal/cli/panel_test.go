@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"spillway/internal/experiment"
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
 )
 
 func TestThePanelFitsAnOrdinaryTerminal(t *testing.T) {

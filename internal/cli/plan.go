@@ -13,10 +13,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"spillway/internal/plan"
+	"spillway/internal/analysis/plan"
 	"spillway/internal/profile"
-	"spillway/internal/report"
 	"spillway/internal/result"
+	"spillway/internal/ui/report"
 )
 
 type planFlags struct {

@@ -12,10 +12,10 @@ import (
 	"strconv"
 	"strings"
 
-	"spillway/internal/plan"
+	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/sweep"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/sweep"
 )
 
 // runs reads the results with their profiles.

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 )
 
 // keep writes the folder of a run of steady, with service times of 5 ms.

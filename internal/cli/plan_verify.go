@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"spillway/internal/compare"
-	"spillway/internal/plan"
+	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/plan"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"spillway/internal/experiment/load"
-	"spillway/internal/must"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 )
 
 // runVerb executes one command line and returns its exit code and what it printed.

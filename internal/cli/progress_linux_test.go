@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"spillway/internal/experiment"
-	"spillway/internal/must"
-	"spillway/internal/secret"
+	"spillway/internal/input/secret"
+	"spillway/internal/testutil/must"
 )
 
 // pty is a pseudo-terminal with everything that was written to it.

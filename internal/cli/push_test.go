@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/must"
+	"spillway/internal/input/secret"
 	"spillway/internal/result"
-	"spillway/internal/secret"
+	"spillway/internal/testutil/must"
 )
 
 // pushTo runs push, and returns its exit code and all that it printed.

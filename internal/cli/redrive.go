@@ -14,10 +14,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"spillway/internal/broker"
+	"spillway/internal/broker/redrive"
 	"spillway/internal/envelope"
 	"spillway/internal/experiment"
 	"spillway/internal/profile"
-	"spillway/internal/redrive"
 	"spillway/internal/result"
 	"spillway/workers/retry"
 )

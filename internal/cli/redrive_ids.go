@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"spillway/internal/envelope"
-	"spillway/internal/intake"
+	"spillway/internal/input/textfile"
 )
 
 // readIDs makes a set of the ids that were given and those of the file, and reads where messages have theirs.
@@ -71,7 +71,7 @@ var (
 // header are a title, and a line that begins with "# " is a comment.
 func idsIn(from io.Reader) ([]string, error) {
 	var all strings.Builder
-	n, err := io.Copy(&all, io.LimitReader(intake.Text(from), maxIDsBytes+1))
+	n, err := io.Copy(&all, io.LimitReader(textfile.Text(from), maxIDsBytes+1))
 	switch {
 	case err != nil:
 		return nil, err
@@ -85,7 +85,7 @@ func idsIn(from io.Reader) ([]string, error) {
 	if ids, ok := plainIDs(text); ok {
 		return ids, nil
 	}
-	return tableIDs(intake.NewTable(strings.NewReader(text)))
+	return tableIDs(textfile.NewTable(strings.NewReader(text)))
 }
 
 // withoutNotes returns the text with empty lines in place of title and comments, so that line numbers stay.
@@ -97,9 +97,9 @@ func withoutNotes(text string) (string, error) {
 		trimmed := strings.TrimSpace(line)
 		switch number++; {
 		case len(line) > maxIDLine:
-			return "", &intake.PlaceError{Line: number, Err: errIDLine}
+			return "", &textfile.PlaceError{Line: number, Err: errIDLine}
 		case number < header || trimmed == "" || trimmed == "#" || strings.HasPrefix(trimmed, "# "),
-			header > 0 && (intake.IsPsqlRule(trimmed) || intake.IsPsqlFooter(trimmed)):
+			header > 0 && (textfile.IsPsqlRule(trimmed) || textfile.IsPsqlFooter(trimmed)):
 			kept.WriteByte('\n')
 		case filled > maxIDs:
 			return "", errIDsSize
@@ -131,7 +131,7 @@ func headerLine(text string) int {
 }
 
 // tableIDs reads the column of ids. A table without a header may have only one.
-func tableIDs(table *intake.Table) (ids []string, err error) {
+func tableIDs(table *textfile.Table) (ids []string, err error) {
 	column, header := -1, false
 	for {
 		row, err := table.Next()

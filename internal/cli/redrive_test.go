@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/intake"
-	"spillway/internal/must"
-	"spillway/internal/redrive"
+	"spillway/internal/broker/redrive"
+	"spillway/internal/input/textfile"
+	"spillway/internal/testutil/must"
 )
 
 func TestIDsAreTheSameHoweverTheirFileWasMade(t *testing.T) {
@@ -42,7 +42,7 @@ func TestIDsAreTheSameHoweverTheirFileWasMade(t *testing.T) {
 	if err != nil || !slices.Equal(got, []string{"a,b"}) {
 		t.Errorf("an id with a comma: %q, error %v", got, err)
 	}
-	place := new(intake.PlaceError)
+	place := new(textfile.PlaceError)
 	if _, err = idsIn(strings.NewReader("a,b\n")); !errors.Is(err, errIDColumn) || !errors.As(err, &place) || place.Line != 1 || place.Column != 3 {
 		t.Errorf("two ids on one line: %v", err)
 	}

@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"spillway/internal/intake"
-	"spillway/internal/remotewrite"
-	"spillway/internal/secret"
+	"spillway/internal/input/secret"
+	"spillway/internal/input/textfile"
+	"spillway/internal/measure/metrics/remotewrite"
 )
 
 // remoteWritePrefix begins the variables with the receiver's credentials. They have no flags, since
@@ -83,9 +83,9 @@ func readCredential(getenv func(string) string, name string) (string, error) {
 			return "", usageError(fmt.Errorf("both $%[1]s and $%[1]s_FILE are set; unset one", name))
 		}
 		name += "_FILE"
-		data, err := intake.ReadFile(path, maxCredentialBytes)
+		data, err := textfile.ReadFile(path, maxCredentialBytes)
 		if err == nil {
-			data, err = intake.Bytes(data)
+			data, err = textfile.Bytes(data)
 		}
 		if err != nil {
 			return "", usageError(fmt.Errorf("$%s: %w; name a text file with the value alone", name, err))

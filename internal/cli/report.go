@@ -13,11 +13,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"spillway/internal/latency"
+	"spillway/internal/measure/latency"
+	"spillway/internal/measure/metrics/remotewrite"
 	"spillway/internal/profile"
-	"spillway/internal/remotewrite"
-	"spillway/internal/report"
 	"spillway/internal/result"
+	"spillway/internal/ui/report"
 )
 
 type reportFlags struct {

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
-	"spillway/internal/report"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
+	"spillway/internal/testutil/must"
+	"spillway/internal/ui/report"
 )
 
 // TestOnlyChartsNeedTheLatencyLogs has a log that cannot be read: whoever tries notes it.

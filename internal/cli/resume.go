@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"spillway/internal/compare"
-	"spillway/internal/gate"
+	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/gate"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )

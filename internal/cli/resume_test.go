@@ -10,12 +10,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"spillway/internal/compare"
+	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/search"
 	"spillway/internal/experiment/load"
-	"spillway/internal/must"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/search"
+	"spillway/internal/testutil/must"
 )
 
 // forEachRelease runs a test on a copy of what each release wrote for the built-in profile metastable:

@@ -17,10 +17,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"spillway/internal/experiment"
-	"spillway/internal/live"
+	"spillway/internal/measure/trace"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/trace"
+	"spillway/internal/ui/live"
 )
 
 type runFlags struct {

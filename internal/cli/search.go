@@ -12,11 +12,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"spillway/internal/analysis/search"
+	"spillway/internal/broker/topology"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/search"
 	"spillway/internal/settings"
-	"spillway/internal/topology"
 )
 
 type searchFlags struct {

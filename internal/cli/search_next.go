@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"spillway/internal/analysis/search"
+	"spillway/internal/input/secret"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/search"
-	"spillway/internal/secret"
 )
 
 // rerun is a command line that can be varied and printed. Flags from the environment are not part of it, since

@@ -5,12 +5,12 @@ import (
 	"testing"
 	"time"
 
+	"spillway/internal/analysis/search"
+	"spillway/internal/analysis/sweep"
 	"spillway/internal/experiment/load"
-	"spillway/internal/must"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/search"
-	"spillway/internal/sweep"
+	"spillway/internal/testutil/must"
 	"spillway/profiles"
 )
 

@@ -6,10 +6,10 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"spillway/internal/compare"
+	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/search"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/search"
 )
 
 // runOnce returns the run in dir, and makes it unless it is stored there. forms are the profile, followed by those

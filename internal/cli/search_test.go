@@ -6,11 +6,11 @@ import (
 	"testing"
 	"time"
 
+	"spillway/internal/analysis/search"
 	"spillway/internal/experiment/load"
-	"spillway/internal/must"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/search"
+	"spillway/internal/testutil/must"
 	"spillway/profiles"
 )
 

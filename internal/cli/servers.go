@@ -15,12 +15,12 @@ import (
 
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/open"
+	"spillway/internal/broker/topology"
 	"spillway/internal/experiment"
-	"spillway/internal/intake"
+	"spillway/internal/input/textfile"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/stack"
-	"spillway/internal/topology"
 )
 
 // serverFlags say where the servers are. Secrets come from the environment or from files, so that none stands in the
@@ -281,8 +281,8 @@ func (a *app) password(f *serverFlags) (string, error) {
 	if file == "" {
 		return a.getenv("SPILLWAY_PASSWORD"), nil
 	}
-	data, err := intake.ReadFile(file, maxPasswordBytes)
-	if errors.Is(err, intake.ErrTooLarge) {
+	data, err := textfile.ReadFile(file, maxPasswordBytes)
+	if errors.Is(err, textfile.ErrTooLarge) {
 		err = fmt.Errorf("%s %w; want the password alone", file, err)
 	}
 	if err != nil {
@@ -303,7 +303,7 @@ var (
 // passwordIn returns the password that a file holds. Lines without content below it do not matter. Blanks beside it are hardly ever meant,
 // and a broker only says that the login is wrong.
 func passwordIn(data []byte) (string, error) {
-	text, err := intake.Bytes(data)
+	text, err := textfile.Bytes(data)
 	if err != nil {
 		return "", err
 	}

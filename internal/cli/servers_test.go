@@ -8,11 +8,11 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
-	"spillway/internal/porttest"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/stack"
+	"spillway/internal/testutil/must"
+	"spillway/internal/testutil/porttest"
 )
 
 // up is a stack with all services.

@@ -15,11 +15,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"spillway/internal/analysis/stats"
+	"spillway/internal/analysis/sweep"
 	"spillway/internal/profile"
-	"spillway/internal/report"
 	"spillway/internal/result"
-	"spillway/internal/stats"
-	"spillway/internal/sweep"
+	"spillway/internal/ui/report"
 )
 
 type sweepFlags struct {

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strconv"
 
+	"spillway/internal/analysis/sweep"
 	"spillway/internal/result"
-	"spillway/internal/sweep"
 )
 
 // runSweep claims the directories of all cells, so that one of another profile is found before the first run, and

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
+	"spillway/internal/testutil/must"
 )
 
 // TestASweepIsRefusedBeforeItsFirstRun has every mistake that would show only after minutes.

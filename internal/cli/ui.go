@@ -8,10 +8,10 @@ import (
 	"strconv"
 	"time"
 
-	"spillway/internal/live"
+	"spillway/internal/input/secret"
 	"spillway/internal/result"
-	"spillway/internal/secret"
-	"spillway/internal/web"
+	"spillway/internal/ui/live"
+	"spillway/internal/ui/web"
 )
 
 // uiCloseTimeout bounds the wait for browsers that have not been given the end of a run yet.

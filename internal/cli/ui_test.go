@@ -9,10 +9,10 @@ import (
 	"testing"
 
 	"spillway/internal/experiment"
-	"spillway/internal/live"
-	"spillway/internal/must"
-	"spillway/internal/secret"
-	"spillway/internal/web"
+	"spillway/internal/input/secret"
+	"spillway/internal/testutil/must"
+	"spillway/internal/ui/live"
+	"spillway/internal/ui/web"
 )
 
 func TestTheAddressOfTheLivePageIsToldAlsoToWhoWantsNoProgress(t *testing.T) {

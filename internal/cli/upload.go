@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"spillway/internal/address"
+	"spillway/internal/input/address"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/upload"
+	"spillway/internal/result/upload"
 )
 
 // uploadFlag says where the files of a run go when it is over.

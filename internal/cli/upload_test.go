@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"spillway/internal/experiment/load"
-	"spillway/internal/must"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 )
 
 func TestAnUploadThatWouldFailIsRefusedBeforeTheRun(t *testing.T) {

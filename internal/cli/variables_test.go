@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"spillway/internal/experiment/load"
-	"spillway/internal/intake"
-	"spillway/internal/must"
+	"spillway/internal/input/textfile"
 	"spillway/internal/profile"
+	"spillway/internal/testutil/must"
 )
 
 func TestSharedVariableIsFallback(t *testing.T) {
@@ -123,8 +123,8 @@ func TestPasswordFileSizeLimit(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "password")
 	writeFor(t, path, "word")
 	must.Do(t, os.Truncate(path, 3<<30))
-	if _, err := new(app).password(&serverFlags{passwordFile: path}); !errors.Is(err, intake.ErrTooLarge) {
-		t.Errorf("error = %v, want %v", err, intake.ErrTooLarge)
+	if _, err := new(app).password(&serverFlags{passwordFile: path}); !errors.Is(err, textfile.ErrTooLarge) {
+		t.Errorf("error = %v, want %v", err, textfile.ErrTooLarge)
 	}
 }
 

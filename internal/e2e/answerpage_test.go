@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 )
 
 func TestComparisonHasAPageAndOneLineForEachRun(t *testing.T) {

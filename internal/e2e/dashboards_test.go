@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // disturbed has a fault of each family, so that every metric moves. What is parked and what finds no place comes early: the alerts clear 15 s later.

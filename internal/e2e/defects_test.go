@@ -10,8 +10,8 @@ import (
 	"sync"
 	"testing"
 
-	"spillway/internal/must"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 )
 
 // defect is a name that a test gives to $DEFECT, and the change of the code that stands behind it. Where defect.Is(name) is false the

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"testing"
 
-	"spillway/internal/must"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 )
 
 const defectiveService = "internal/e2e/testdata/defective"

@@ -10,7 +10,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/rabbit"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // checked is one line of `doctor --json`.

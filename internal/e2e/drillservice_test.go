@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/drill"
-	"spillway/internal/must"
+	"spillway/internal/experiment/drill"
+	"spillway/internal/testutil/must"
 )
 
 // drillExample runs drills on the example service, and returns their outcomes and directory.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 const exampleFolder = "examples/inventory"

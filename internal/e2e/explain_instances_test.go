@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"spillway/internal/broker/admin"
-	"spillway/internal/must"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 )
 
 // TestListedIDsAreThoseThatOtherInstancesPublished compares messages.csv with the parking queue. The lead derives the ids from due times.

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/journal"
-	"spillway/internal/must"
 	"spillway/internal/result"
+	"spillway/internal/result/journal"
+	"spillway/internal/testutil/must"
 )
 
 // listedMessages returns the rows of messages.csv without the header.

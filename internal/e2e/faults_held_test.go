@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"spillway/internal/broker/rabbit"
-	"spillway/internal/must"
 	"spillway/internal/profile"
+	"spillway/internal/testutil/must"
 )
 
 // harassed runs a profile with faults that need no server of their own, on the shared ones, and holds that each of them left the

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"spillway/internal/envelope"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // logLine matches what the framework examples print about a message: see examples/README.md.

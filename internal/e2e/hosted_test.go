@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"spillway/internal/broker/brokertest"
-	"spillway/internal/drill"
-	"spillway/internal/must"
+	"spillway/internal/experiment/drill"
+	"spillway/internal/testutil/must"
 )
 
 // drillHosted runs one drill on an example for another broker, whose address is in a variable of the tests.

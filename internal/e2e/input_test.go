@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // badProfile has one mistake of each kind; the table below says where.

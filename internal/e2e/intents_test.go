@@ -12,7 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // TestARelayThatIsKilledCallsAgainUnderTheSameKey kills the process between calls and their notes. Another takes its place, and has the rows that

@@ -15,9 +15,9 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"spillway/internal/broker/rabbit"
-	"spillway/internal/must"
+	"spillway/internal/broker/topology"
 	"spillway/internal/result"
-	"spillway/internal/topology"
+	"spillway/internal/testutil/must"
 )
 
 const handledMessages = "service.done.sql=select message_id, processed_at from processed_messages where processed_at >= $1"

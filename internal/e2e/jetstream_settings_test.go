@@ -12,8 +12,8 @@ import (
 
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/jetstream/jetstreamtest"
-	"spillway/internal/must"
-	"spillway/internal/tlstest"
+	"spillway/internal/testutil/must"
+	"spillway/internal/testutil/tlstest"
 )
 
 func onNATS(t *testing.T, uri string, more ...string) call {

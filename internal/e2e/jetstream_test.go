@@ -7,7 +7,7 @@ import (
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/open"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 func TestARunOnJetStreamAccountsForEveryMessageAndLeavesNothing(t *testing.T) {

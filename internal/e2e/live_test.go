@@ -12,9 +12,9 @@ import (
 
 	"github.com/chromedp/chromedp/kb"
 
-	"spillway/internal/must"
-	"spillway/internal/porttest"
-	"spillway/internal/web/webtest"
+	"spillway/internal/testutil/must"
+	"spillway/internal/testutil/porttest"
+	"spillway/internal/ui/web/webtest"
 )
 
 // livePage is the line that tells the address.

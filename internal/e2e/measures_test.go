@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 )
 
 // TestFourMeasuresAgree runs with retries and without a fault, and compares terminal, series and report with result.json.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // metricsLine says where a run serves its metrics.

@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"testing"
 
-	"spillway/internal/must"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 )
 
 // databaseOutage works on shared servers.

@@ -14,8 +14,8 @@ import (
 	"syscall"
 	"testing"
 
-	"spillway/internal/must"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 )
 
 // TestPairsAreRunOnceAndComparedAgain has both sides replay a recording.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
-	"spillway/internal/plan"
+	"spillway/internal/analysis/plan"
+	"spillway/internal/testutil/must"
 )
 
 func TestPlan_verify(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/prometheus/procfs"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // proc is one process. Number and start time together name it for good.

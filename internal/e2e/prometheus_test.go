@@ -10,7 +10,7 @@ import (
 
 	"github.com/prometheus/common/model"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // prometheus is the HTTP API of a stack's Prometheus.

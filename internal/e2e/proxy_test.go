@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // proxy stands between a run and a server, so that a test can cut every connection at once, as a network does. accept, if

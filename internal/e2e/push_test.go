@@ -13,9 +13,9 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
-	"spillway/internal/porttest"
 	"spillway/internal/stack"
+	"spillway/internal/testutil/must"
+	"spillway/internal/testutil/porttest"
 )
 
 const receiverFlag = "--web.enable-remote-write-receiver"

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
-	"spillway/internal/trace/tracetest"
+	"spillway/internal/measure/trace/tracetest"
+	"spillway/internal/testutil/must"
 )
 
 // planted is a user's service with a secret in every input.

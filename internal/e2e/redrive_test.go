@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"spillway/internal/broker/rabbit"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // TestARedriveMovesWhatIsChosenAndItsWorkersApplyIt has a run that leaves its parking lot: two messages in five fail for good, and the threshold that

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
-	"spillway/internal/porttest"
+	"spillway/internal/testutil/must"
+	"spillway/internal/testutil/porttest"
 )
 
 // runLine is the first line of a run, with its id.

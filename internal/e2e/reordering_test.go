@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/drill"
+	"spillway/internal/experiment/drill"
 )
 
 // The example keeps no versions, so its message carries one as the count, and the query decides what the service is said to have kept.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // replaying writes a profile that takes its arrivals from a file beside it.

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"testing"
 
-	"spillway/internal/must"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 	"spillway/loadgen/publish"
 )
 

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 func TestPasswordsAppearNowhere(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"testing"
 
-	"spillway/internal/must"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 )
 
 // startSeries starts a search or sweep with one instance of each role. Its own TMPDIR keeps it from waiting for the

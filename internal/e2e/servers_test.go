@@ -17,8 +17,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"spillway/internal/broker/rabbit"
-	"spillway/internal/must"
 	"spillway/internal/stack"
+	"spillway/internal/testutil/must"
 )
 
 // shared are the servers that all tests without faults use.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 var declaringBinary = sync.OnceValues(func() (string, error) {

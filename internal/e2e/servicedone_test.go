@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"spillway/internal/broker/rabbit"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // TestAServiceTellsByEventsWhatItHasDone has the broker restart, which must cost no event and double none.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // TestABusinessKeyFindsDoubleEffects has a table with nothing but an integer order id, and a service that is not idempotent.

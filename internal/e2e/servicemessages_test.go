@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // TestCapturedAndBrokenMessagesReachAService has a service that goes by the id in a header, and does not look at the version of an order.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // shortExample returns the arguments for a run of the example of one second without faults, and the directory of its profile.

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/must"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 )
 
 // patience bounds every wait of these tests; nothing here takes half of it on two busy cores.

@@ -16,8 +16,8 @@ import (
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/open"
 	"spillway/internal/broker/sqs/sqstest"
-	"spillway/internal/must"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 )
 
 // behindProxy returns the environment of a call whose SQS is ElasticMQ behind a proxy.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // staged are the arguments of 3 s at 60 messages a second, for one worker with 8 handlers of 20 ms.

@@ -14,9 +14,9 @@ import (
 	"syscall"
 	"testing"
 
-	"spillway/internal/must"
 	"spillway/internal/result"
 	"spillway/internal/stack/debian"
+	"spillway/internal/testutil/must"
 )
 
 // oneRunsServers lets one test at a time run with servers that the run starts itself: beside those of takeStack.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
-	"spillway/internal/tlstest"
+	"spillway/internal/testutil/must"
+	"spillway/internal/testutil/tlstest"
 )
 
 // authority is a certificate authority of one test, with a server's and a client's certificate.

@@ -14,8 +14,8 @@ import (
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 
 	"spillway/internal/broker/rabbit"
-	"spillway/internal/must"
-	"spillway/internal/trace/tracetest"
+	"spillway/internal/measure/trace/tracetest"
+	"spillway/internal/testutil/must"
 )
 
 // TestTracesFollowMessagesToTheirEnd samples one message in ten, and looks for the others that must have a trace by name.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
-	"spillway/internal/trace/tracetest"
+	"spillway/internal/measure/trace/tracetest"
+	"spillway/internal/testutil/must"
 )
 
 // TestAServiceOfOnesOwnIsAccountedFor has an outage of the database that lasts longer than the first retry queue's delay.

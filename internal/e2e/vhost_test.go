@@ -9,8 +9,8 @@ import (
 	"sync"
 	"testing"
 
-	"spillway/internal/must"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 )
 
 var shapesBinary = sync.OnceValues(func() (string, error) {

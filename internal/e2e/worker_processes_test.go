@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // inProcesses returns the arguments of a short run whose two workers live in a process each.

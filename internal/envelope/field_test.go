@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 func TestAFieldIsFoundInItsText(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // render writes a key as a message template does.

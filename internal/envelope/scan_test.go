@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 func sample() []byte {

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 func TestEveryByteThatNeedsAnEscapeIsFoundInEveryPlace(t *testing.T) {

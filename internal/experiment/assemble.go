@@ -11,21 +11,21 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
 	"spillway/internal/event"
-	"spillway/internal/experiment/faults"
 	"spillway/internal/experiment/host"
+	"spillway/internal/experiment/injector"
 	"spillway/internal/experiment/instances"
 	"spillway/internal/experiment/inventory"
 	"spillway/internal/experiment/load"
 	"spillway/internal/experiment/monitor"
 	"spillway/internal/experiment/part"
 	"spillway/internal/experiment/service"
-	"spillway/internal/experiment/tracing"
+	"spillway/internal/experiment/traceexport"
 	"spillway/internal/experiment/utilization"
 	"spillway/internal/experiment/workergroup"
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
+	"spillway/internal/measure/stages"
+	"spillway/internal/measure/trace"
 	"spillway/internal/postgres"
-	"spillway/internal/stages"
-	"spillway/internal/trace"
 )
 
 // assembly is what takes part in a run.
@@ -35,7 +35,7 @@ type assembly struct {
 	load    *load.Load
 	workers *workergroup.Group
 	monitor *monitor.Monitor
-	faults  *faults.Runner
+	faults  *injector.Runner
 	calls   *inventory.ExternalCalls // nil in a run without effects beyond the database
 	lead    *instances.Lead          // nil in a run of one instance
 	tracker *stages.Tracker          // nil in a run without observers, like the next
@@ -87,7 +87,7 @@ func (r *run) polledReady(at time.Duration, ready int) {
 // other instances spoil latencies shows when these are known.
 func order(p part.Part) int {
 	switch p.(type) {
-	case *tracing.Traces, *journalPart, *instances.Lead:
+	case *traceexport.Traces, *journalPart, *instances.Lead:
 		return 1
 	default:
 		return 0
@@ -119,7 +119,7 @@ func (r *run) addMonitor() (err error) {
 }
 
 func (r *run) addFaults() error {
-	r.faults = faults.New(faults.Config{
+	r.faults = injector.New(injector.Config{
 		Profile: r.o.Profile, Plan: r.plan, Base: r.base, Messages: r.ledger, Links: r.monitor, Changed: r.monitor.Fault, Gaps: r.gaps,
 		Control: r.controlOf, Login: r.broker.About, Depths: r.readyDepths, Broker: r.site, DeclaredAt: r.declaredAt,
 		Service: r.service, Tap: r.tap, Database: r.db, BrokerLink: r.brokerLink, DatabaseLink: r.databaseLink,
@@ -240,7 +240,7 @@ func (r *run) addTraces() error {
 	if hosts, _ := r.broker.Hosts(); len(hosts) == 1 {
 		server = hosts[0]
 	}
-	r.parts = append(r.parts, tracing.New(trace.Config{
+	r.parts = append(r.parts, traceexport.New(trace.Config{
 		Endpoint: t.To, Every: t.Every, Run: r.o.RunID, Profile: r.o.Profile.Name, Version: r.o.Version, Base: r.base, System: r.o.Servers.Broker.System(), Server: server,
 		Plan: r.plan, Copies: r.o.Profile.Topology.Copies(), Rejects: r.o.Profile.Topology.ParkVia == "reject",
 		Message: func(seq int64, due time.Duration) broker.Message { return r.load.Message(seq, due) }, // the load is made after its observers

@@ -6,7 +6,7 @@ import (
 
 	"spillway/internal/experiment/instances"
 	"spillway/internal/experiment/monitor"
-	"spillway/internal/experiment/tracing"
+	"spillway/internal/experiment/traceexport"
 )
 
 // TestTheAuditHasTimeForEveryMessage goes by ten million rows a minute, which PostgreSQL gives.
@@ -22,7 +22,7 @@ func TestTheAuditHasTimeForEveryMessage(t *testing.T) {
 
 func TestWhoJudgesLatenciesReportsWhenTheyAreKnown(t *testing.T) {
 	t.Parallel()
-	if latencies := order(&monitor.Monitor{}); order(&instances.Lead{}) <= latencies || order(&tracing.Traces{}) <= latencies {
+	if latencies := order(&monitor.Monitor{}); order(&instances.Lead{}) <= latencies || order(&traceexport.Traces{}) <= latencies {
 		t.Error("other instances and traces report before the monitor, which knows the latencies")
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"spillway/internal/experiment/part"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 )
 
 // brokerReport is the part that reports what the broker has changed about a run: an adapted profile, messages that were only counted, retried requests.

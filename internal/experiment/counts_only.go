@@ -7,7 +7,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/event"
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
 )
 
 // messageLog is what a run knows of its messages: the ledger, or a tally in a run without observers.

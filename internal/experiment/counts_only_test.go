@@ -7,7 +7,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/event"
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
 )
 
 func TestTheTallyKnowsNumbersAndProvesNothing(t *testing.T) {

@@ -6,14 +6,14 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"spillway/internal/experiment/faults"
+	"spillway/internal/experiment/injector"
 	"spillway/internal/postgres"
 )
 
 // database is the side on which effects happen: PostgreSQL, or nothing in a run that looks for the ceiling of broker and
 // client. It is safe for concurrent use.
 type database interface {
-	faults.Database
+	injector.Database
 
 	Provision(ctx context.Context, s postgres.Settings) error
 	OpenAll(ctx context.Context)

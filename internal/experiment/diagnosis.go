@@ -4,14 +4,14 @@ import (
 	"strings"
 	"time"
 
-	"spillway/internal/diagnosis"
 	"spillway/internal/event"
 	"spillway/internal/experiment/part"
 	"spillway/internal/experiment/service"
-	"spillway/internal/ledger"
+	"spillway/internal/measure/diagnosis"
+	"spillway/internal/measure/ledger"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 )
 
 // diagnoser is the part that names the defects of a user's service. Its recorder observes the wire and the load.

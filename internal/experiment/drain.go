@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"spillway/internal/broker"
+	"spillway/internal/broker/redrive"
 	"spillway/internal/envelope"
 	"spillway/internal/experiment/part"
 	"spillway/internal/experiment/service"
-	"spillway/internal/ledger"
-	"spillway/internal/redrive"
+	"spillway/internal/measure/ledger"
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 )
 
 // The backlog is looked at again after a tenth of the time that the drain has taken so far, within these bounds: a short one is not prolonged, and a

@@ -9,7 +9,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/event"
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
 )
 
 // A message that has just left a tier is in no queue and has moved nothing that the ledger sees. It must not be taken for lost.

@@ -7,7 +7,7 @@ import (
 
 	"spillway/internal/event"
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 )
 
 // saveWhenInterrupted saves what is known as soon as ctx ends: drain and audit take longer than `docker stop` (10 s) or Kubernetes (30 s)

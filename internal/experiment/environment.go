@@ -7,8 +7,8 @@ import (
 	"runtime"
 	"slices"
 
-	"spillway/internal/address"
 	"spillway/internal/experiment/host"
+	"spillway/internal/input/address"
 	"spillway/internal/result"
 )
 

@@ -15,10 +15,10 @@ import (
 	"syscall"
 
 	"spillway/internal/experiment/service"
-	"spillway/internal/intake"
-	"spillway/internal/journal"
+	"spillway/internal/input/textfile"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/journal"
 	"spillway/internal/stack"
 )
 
@@ -164,7 +164,7 @@ const maxKeptProfile = 16 << 20
 
 // isProfileOf reports whether a profile may be written over: it is the text itself, or what the run before has left beside its result.
 func isProfileOf(path string, text []byte, dir string) bool {
-	there, err := intake.ReadFile(path, maxKeptProfile)
+	there, err := textfile.ReadFile(path, maxKeptProfile)
 	if err != nil || bytes.Equal(there, text) {
 		return err == nil
 	}

@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"spillway/internal/must"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 )
 
 func TestTheEmptyHistogramsOfAKilledRunAreNotForeign(t *testing.T) {

@@ -11,10 +11,10 @@ import (
 	"syscall"
 	"testing"
 
-	"spillway/internal/journal"
-	"spillway/internal/must"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/journal"
+	"spillway/internal/testutil/must"
 	"spillway/profiles"
 )
 

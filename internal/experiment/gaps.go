@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"slices"
 
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )

@@ -10,11 +10,11 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
+	"spillway/internal/broker/topology"
 	"spillway/internal/envelope"
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
 	"spillway/internal/profile"
-	"spillway/internal/topology"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 )
 
 // before is what the queues of a service held when the run began. It is empty where the queues are the run's own.

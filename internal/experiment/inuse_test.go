@@ -6,10 +6,10 @@ import (
 
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/open"
-	"spillway/internal/must"
+	"spillway/internal/broker/topology"
 	"spillway/internal/profile"
-	"spillway/internal/tlstest"
-	"spillway/internal/topology"
+	"spillway/internal/testutil/must"
+	"spillway/internal/testutil/tlstest"
 )
 
 func TestTheCommandThatRemovesWhatIsLeftReachesTheSameBroker(t *testing.T) {

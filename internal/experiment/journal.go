@@ -4,10 +4,10 @@ import (
 	"strings"
 
 	"spillway/internal/experiment/part"
-	"spillway/internal/journal"
-	"spillway/internal/journal/recorder"
+	"spillway/internal/measure/recorder"
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/journal"
+	"spillway/internal/result/verdict"
 )
 
 // maxNamedIDs is the number of message ids in a finding.

@@ -8,12 +8,12 @@ import (
 
 	"spillway/internal/event"
 	"spillway/internal/experiment/part"
-	"spillway/internal/journal"
-	"spillway/internal/ledger"
-	"spillway/internal/must"
+	"spillway/internal/input/secret"
+	"spillway/internal/measure/ledger"
 	"spillway/internal/result"
-	"spillway/internal/secret"
-	"spillway/internal/verdict"
+	"spillway/internal/result/journal"
+	"spillway/internal/result/verdict"
+	"spillway/internal/testutil/must"
 )
 
 func TestUnsavedTimelinesAreAWarning(t *testing.T) {

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"time"
 
-	"spillway/internal/bottleneck"
 	"spillway/internal/broker/admin"
 	"spillway/internal/event"
-	"spillway/internal/ledger"
+	"spillway/internal/measure/bottleneck"
+	"spillway/internal/measure/ledger"
 	"spillway/internal/postgres"
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 )
 
 // judge gives the verdict on what was measured.

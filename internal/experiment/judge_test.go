@@ -9,11 +9,11 @@ import (
 	"spillway/internal/broker/admin"
 	"spillway/internal/event"
 	"spillway/internal/experiment/part"
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/verdict"
 	"spillway/internal/stack"
-	"spillway/internal/verdict"
 )
 
 func TestWhatMakesARunUntrustworthyIsNamed(t *testing.T) {

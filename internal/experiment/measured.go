@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
 	"spillway/internal/postgres"
 )
 

@@ -17,11 +17,11 @@ import (
 	"spillway/internal/experiment/instances"
 	"spillway/internal/experiment/load"
 	"spillway/internal/experiment/monitor"
-	"spillway/internal/live"
+	"spillway/internal/measure/trace"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/stack"
-	"spillway/internal/trace"
+	"spillway/internal/ui/live"
 )
 
 // ErrEnvironment marks what keeps a run from starting and is not the profile's fault: a server that is unreachable, refuses

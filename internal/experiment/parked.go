@@ -12,16 +12,16 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
+	"spillway/internal/broker/redrive"
+	"spillway/internal/broker/topology"
 	"spillway/internal/envelope"
 	"spillway/internal/event"
 	"spillway/internal/experiment/workergroup"
-	"spillway/internal/ledger"
+	"spillway/internal/input/secret"
+	"spillway/internal/measure/ledger"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
-	"spillway/internal/redrive"
 	"spillway/internal/result"
-	"spillway/internal/secret"
-	"spillway/internal/topology"
 )
 
 // Parking is the parking lot of a run that was kept, or of anybody's topology.

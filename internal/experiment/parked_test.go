@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"spillway/internal/broker/open"
+	"spillway/internal/broker/redrive"
 	"spillway/internal/profile"
-	"spillway/internal/redrive"
 )
 
 // TestARedriveLogsInWhereTheMessagesAre: whoever may use one virtual host of a shared broker has often no right to "/".

@@ -5,16 +5,16 @@ import (
 	"context"
 	"slices"
 
-	"spillway/internal/address"
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/open"
-	"spillway/internal/experiment/faults"
+	"spillway/internal/broker/topology"
+	"spillway/internal/experiment/injector"
 	"spillway/internal/fault"
+	"spillway/internal/input/address"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/settings"
 	"spillway/internal/stack"
-	"spillway/internal/topology"
 	"spillway/workers/inbox"
 )
 
@@ -76,10 +76,10 @@ func (r *servers) connect(ctx context.Context) error {
 		return err
 	}
 	var err error
-	if r.brokerLink, err = faults.NewLink(ctx, r.o.Profile, profile.TargetBroker); err != nil {
+	if r.brokerLink, err = injector.NewLink(ctx, r.o.Profile, profile.TargetBroker); err != nil {
 		return err
 	}
-	if r.databaseLink, err = faults.NewLink(ctx, r.o.Profile, profile.TargetDatabase); err != nil {
+	if r.databaseLink, err = injector.NewLink(ctx, r.o.Profile, profile.TargetDatabase); err != nil {
 		return err
 	}
 	if r.broker, err = r.openBroker(); err != nil {

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"spillway/internal/broker/admin"
+	"spillway/internal/broker/topology"
 	"spillway/internal/fault"
 	"spillway/internal/profile"
-	"spillway/internal/topology"
 )
 
 // oldBroker has nothing of what is asked for.

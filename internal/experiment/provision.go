@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"spillway/internal/broker/admin"
-	"spillway/internal/cleanup"
+	"spillway/internal/experiment/cleanup"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
 )

@@ -5,7 +5,7 @@ import (
 
 	"spillway/internal/experiment/part"
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 )
 
 // quotaSite is a Site whose broker throttles clients by quotas, and blocks publishers for no other reason.

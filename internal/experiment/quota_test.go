@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 )
 
 type fetchThrottled time.Duration

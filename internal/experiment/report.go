@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"spillway/internal/event"
-	"spillway/internal/ledger"
+	"spillway/internal/input/secret"
+	"spillway/internal/measure/ledger"
 	"spillway/internal/profile"
-	"spillway/internal/report"
 	"spillway/internal/result"
-	"spillway/internal/secret"
+	"spillway/internal/ui/report"
 	"spillway/workers/retry"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"spillway/internal/event"
 	"spillway/internal/experiment/part"
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
 	"spillway/workers/retry"
 )
 

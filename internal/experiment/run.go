@@ -11,8 +11,8 @@ import (
 	"spillway/internal/event"
 	"spillway/internal/experiment/host"
 	"spillway/internal/experiment/part"
+	"spillway/internal/input/secret"
 	"spillway/internal/result"
-	"spillway/internal/secret"
 	"spillway/internal/stack"
 )
 

@@ -9,10 +9,10 @@ import (
 	"strings"
 
 	"spillway/internal/experiment/service"
+	"spillway/internal/input/secret"
 	"spillway/internal/postgres"
 	"spillway/internal/result"
-	"spillway/internal/secret"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 )
 
 // collectSecrets adds all that the run is given to the secrets of the command, and redacts what the run prints.

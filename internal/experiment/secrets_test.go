@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
-	"spillway/internal/redrive"
+	"spillway/internal/broker/redrive"
 	"spillway/internal/result"
 	"spillway/internal/stack"
+	"spillway/internal/testutil/must"
 )
 
 func TestRedriveRefusesWorkWithAMaskedEffect(t *testing.T) {

@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"spillway/internal/broker/admin"
-	"spillway/internal/cleanup"
+	"spillway/internal/broker/topology"
+	"spillway/internal/experiment/cleanup"
 	"spillway/internal/experiment/service"
 	"spillway/internal/fault"
+	"spillway/internal/measure/wiretap"
 	"spillway/internal/stack"
-	"spillway/internal/topology"
-	"spillway/internal/wiretap"
 )
 
 // servers owns all connections of a run to broker and database, and what it has made there.

@@ -10,7 +10,7 @@ import (
 
 	"spillway/internal/experiment/service"
 	"spillway/internal/experiment/workergroup"
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
 	"spillway/internal/profile"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"spillway/internal/envelope"
 	"spillway/internal/experiment/service"
-	"spillway/internal/migration"
 	"spillway/internal/postgres"
+	"spillway/internal/postgres/migration"
 	"spillway/internal/profile"
 )
 

@@ -7,12 +7,12 @@ import (
 	"strings"
 	"testing"
 
+	"spillway/internal/broker/topology"
 	"spillway/internal/experiment/load"
-	"spillway/internal/must"
 	"spillway/internal/postgres"
 	"spillway/internal/postgres/postgrestest"
 	"spillway/internal/profile"
-	"spillway/internal/topology"
+	"spillway/internal/testutil/must"
 )
 
 // Frameworks make the tables when the service starts, so a query may name one that is not there yet. What is wrong with it otherwise is said before.

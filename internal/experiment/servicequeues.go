@@ -5,9 +5,9 @@ import (
 	"errors"
 
 	"spillway/internal/broker/admin"
+	"spillway/internal/broker/topology"
 	"spillway/internal/profile"
 	"spillway/internal/settings"
-	"spillway/internal/topology"
 )
 
 // servicePath returns the queues of the user's service, as the profile names them.

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"net"
 
-	"spillway/internal/address"
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/open"
 	"spillway/internal/experiment/service"
 	"spillway/internal/fault"
+	"spillway/internal/input/address"
 	"spillway/internal/postgres"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"spillway/internal/broker/admin"
+	"spillway/internal/broker/topology"
 	"spillway/internal/experiment/service"
-	"spillway/internal/topology"
 )
 
 // startAndCheck starts the service, and returns when it is ready, the plan has its queues, and the queries fit its tables. After an error

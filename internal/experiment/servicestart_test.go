@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"spillway/internal/broker/admin"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
 )
 
 // fixedSite has one queue, "orders".

@@ -4,11 +4,11 @@ import (
 	"context"
 
 	"spillway/internal/experiment/utilization"
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
+	"spillway/internal/measure/stages"
+	"spillway/internal/measure/wiretap"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
-	"spillway/internal/stages"
-	"spillway/internal/wiretap"
 	"spillway/workers/inbox"
 )
 

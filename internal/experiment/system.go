@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"spillway/internal/ledger"
-	"spillway/internal/verdict"
+	"spillway/internal/measure/ledger"
+	"spillway/internal/result/verdict"
 )
 
 // system is the system under test: spillway's own workers, a service that the run starts, or one that already runs. Its methods are the steps of a

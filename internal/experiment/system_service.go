@@ -6,11 +6,11 @@ import (
 	"path/filepath"
 	"time"
 
-	"spillway/internal/cleanup"
+	"spillway/internal/experiment/cleanup"
 	"spillway/internal/experiment/service"
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
 	"spillway/internal/profile"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 )
 
 // userService has the steps that a started and a running service share.

@@ -8,10 +8,10 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
-	"spillway/internal/cleanup"
-	"spillway/internal/ledger"
+	"spillway/internal/experiment/cleanup"
+	"spillway/internal/measure/ledger"
 	"spillway/internal/postgres"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 )
 
 // builtInWorkers are spillway's own, on queues and a schema that the run makes. They report every step themselves.

@@ -9,8 +9,8 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/envelope"
+	"spillway/internal/measure/wiretap"
 	"spillway/internal/profile"
-	"spillway/internal/wiretap"
 )
 
 // startTap starts the wire observer in front of the broker, if the profile and the address allow it, and points the address at it.

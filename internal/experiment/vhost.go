@@ -13,7 +13,7 @@ import (
 	"spillway/internal/broker/admin"
 	"spillway/internal/envelope"
 	"spillway/internal/experiment/service"
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
 )
 
 // newVhost returns what watches every queue of a service that the run starts; nil if the broker cannot list them.

@@ -12,7 +12,7 @@ import (
 	"spillway/internal/event"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 	"spillway/workers/retry"
 )
 

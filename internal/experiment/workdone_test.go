@@ -3,14 +3,14 @@ package experiment
 import (
 	"testing"
 
+	"spillway/internal/broker/topology"
 	"spillway/internal/event"
 	"spillway/internal/experiment/load"
 	"spillway/internal/experiment/service"
-	"spillway/internal/must"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/topology"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
+	"spillway/internal/testutil/must"
 )
 
 func profileWith(t *testing.T, keys string) *profile.Profile {

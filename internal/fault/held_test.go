@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"spillway/internal/fault"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // holding is a fault that notes what is done with it.

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"spillway/internal/rawio"
+	"spillway/internal/sys/rawio"
 
 	"github.com/Shopify/toxiproxy/v2"
 	"github.com/Shopify/toxiproxy/v2/toxics"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"spillway/internal/fault"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // echo serves lines back until the test is over, and returns its address.

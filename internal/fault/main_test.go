@@ -3,7 +3,7 @@ package fault_test
 import (
 	"testing"
 
-	"spillway/internal/leaktest"
+	"spillway/internal/testutil/leaktest"
 )
 
 func TestMain(m *testing.M) { leaktest.Main(m) }

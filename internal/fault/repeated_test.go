@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"spillway/internal/fault"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 func TestRoundsAreSpreadOverTheWindow(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/must"
 	"spillway/internal/postgres"
 	"spillway/internal/postgres/postgrestest"
+	"spillway/internal/testutil/must"
 )
 
 // restricted returns the addresses of a new database for a superuser, and for a new role without any privilege.

@@ -12,10 +12,10 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 
-	"spillway/internal/must"
 	"spillway/internal/postgres"
 	"spillway/internal/postgres/postgrestest"
-	"spillway/internal/tlstest"
+	"spillway/internal/testutil/must"
+	"spillway/internal/testutil/tlstest"
 )
 
 func TestAServiceGetsTheAddressWithLoginAndTLS(t *testing.T) {

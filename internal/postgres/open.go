@@ -19,7 +19,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"spillway/internal/rawio"
+	"spillway/internal/sys/rawio"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"

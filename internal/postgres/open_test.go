@@ -11,10 +11,10 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
-	"spillway/internal/must"
-	"spillway/internal/porttest"
 	"spillway/internal/postgres"
 	"spillway/internal/postgres/postgrestest"
+	"spillway/internal/testutil/must"
+	"spillway/internal/testutil/porttest"
 )
 
 // withURI returns the test server's address after a change.

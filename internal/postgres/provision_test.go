@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
 	"spillway/internal/postgres"
 	"spillway/internal/postgres/postgrestest"
+	"spillway/internal/testutil/must"
 )
 
 func open(t *testing.T, schema string) *postgres.DB {

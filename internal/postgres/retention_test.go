@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/must"
 	"spillway/internal/postgres"
 	"spillway/internal/postgres/postgrestest"
+	"spillway/internal/testutil/must"
 )
 
 // width is that of partitions, so great that no test begins in one and ends in the next.

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/must"
 	"spillway/internal/postgres"
 	"spillway/internal/postgres/postgrestest"
+	"spillway/internal/testutil/must"
 )
 
 func TestSinceSubtractsCountersAndKeepsLevels(t *testing.T) {

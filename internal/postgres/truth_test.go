@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/must"
 	"spillway/internal/postgres"
 	"spillway/internal/postgres/postgrestest"
+	"spillway/internal/testutil/must"
 )
 
 func TestEffectsCountRowsPerMessageInOrder(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"spillway/internal/address"
+	"spillway/internal/input/address"
 )
 
 // masked stands in for a secret. It is the word that net/url uses.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // TestARecordedProfileHasTheDefaultsOfLaterKeys takes keys away, as a version would have written the profile that did not have them yet.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"spillway/internal/secret"
+	"spillway/internal/input/secret"
 )
 
 // sweepFits tries every value of every axis, by itself, as --set would put it into this profile. Whether values of several axes go

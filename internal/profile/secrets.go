@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strconv"
 
-	"spillway/internal/secret"
+	"spillway/internal/input/secret"
 )
 
 // Redacted returns a copy of the profile whose literal passwords and tokens are masked.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
 	"spillway/internal/profile"
+	"spillway/internal/testutil/must"
 )
 
 // withSecrets has "hunter2" wherever a profile can hold a secret.

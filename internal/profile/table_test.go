@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 var update = flag.Bool("update", false, "write the golden files anew")

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"sync"
 
-	"spillway/internal/intake"
+	"spillway/internal/input/secret"
+	"spillway/internal/input/textfile"
 	"spillway/internal/profile"
-	"spillway/internal/secret"
 )
 
 // Names of a run's files in its folder.
@@ -187,14 +187,14 @@ func decode(from io.Reader) (*Result, error) {
 		Schema     string `json:"schema"`
 		RetryStorm any    `json:"retry_storm"`
 	}
-	if err := intake.JSON(data, &head); err != nil {
+	if err := textfile.JSON(data, &head); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSchema, err)
 	}
 	if head.Schema != Schema {
 		return nil, fmt.Errorf("%w: its schema is %q, want %q", ErrSchema, head.Schema, Schema)
 	}
 	r := new(Result)
-	if err := intake.JSON(data, r); err != nil {
+	if err := textfile.JSON(data, r); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSchema, err)
 	}
 	// Earlier releases have no storm size. The peak of their worst fault stands in for it.

@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/golden"
-	"spillway/internal/must"
 	"spillway/internal/profile"
+	"spillway/internal/testutil/golden"
+	"spillway/internal/testutil/must"
 )
 
 func TestAResultIsWrittenAsCommitted(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"strings"
 
-	"spillway/internal/intake"
+	"spillway/internal/input/textfile"
 )
 
 // Limits of series.csv. The longest run, 30 days, has about 80 million cells.
@@ -55,7 +55,7 @@ func ReadSeries(dir string) (*Series, error) {
 }
 
 func decodeSeries(from io.Reader) (*Series, error) {
-	table := intake.NewTable(from)
+	table := textfile.NewTable(from)
 	head, err := seriesHeader(table)
 	var columns []column
 	if err == nil {
@@ -73,7 +73,7 @@ var (
 )
 
 // seriesHeader skips a title. It refuses other separators than the comma, since a spreadsheet that writes them changes the numbers, too.
-func seriesHeader(table *intake.Table) ([]string, error) {
+func seriesHeader(table *textfile.Table) ([]string, error) {
 	for range maxTitleRows {
 		row, err := table.Next()
 		switch {
@@ -91,7 +91,7 @@ func seriesHeader(table *intake.Table) ([]string, error) {
 	return nil, errNoHeader
 }
 
-func seriesColumns(table *intake.Table, head []string, maxCells int) ([]column, error) {
+func seriesColumns(table *textfile.Table, head []string, maxCells int) ([]column, error) {
 	columns, numeric := make([]column, len(head)), numericColumns()
 	var short error // of the row before, which is allowed if it is the last
 	for cells := len(head); cells <= maxCells; cells += len(head) {

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/golden"
-	"spillway/internal/intake"
-	"spillway/internal/must"
+	"spillway/internal/input/textfile"
+	"spillway/internal/testutil/golden"
+	"spillway/internal/testutil/must"
 )
 
 // seriesOf returns what a run with these seconds leaves.
@@ -130,7 +130,7 @@ func TestASeriesSavedByASpreadsheetIsRefusedWithTheCause(t *testing.T) {
 
 func TestSeriesLimits(t *testing.T) {
 	t.Parallel()
-	table := intake.NewTable(strings.NewReader(strings.Repeat("1\n", 11)))
+	table := textfile.NewTable(strings.NewReader(strings.Repeat("1\n", 11)))
 	if _, err := seriesColumns(table, []string{ElapsedColumn}, 10); !errors.Is(err, errSeriesSize) {
 		t.Errorf("too many cells: %v", err)
 	}

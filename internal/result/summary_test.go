@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/golden"
-	"spillway/internal/must"
+	"spillway/internal/testutil/golden"
+	"spillway/internal/testutil/must"
 )
 
 func summaryOf(t *testing.T, r *Result) string {

@@ -6,8 +6,8 @@ package settings
 import (
 	"time"
 
+	"spillway/internal/broker/topology"
 	"spillway/internal/profile"
-	"spillway/internal/topology"
 	"spillway/loadgen/arrival"
 	"spillway/workers/breaker"
 	"spillway/workers/retry"

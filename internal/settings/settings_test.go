@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/must"
 	"spillway/internal/profile"
 	"spillway/internal/settings"
+	"spillway/internal/testutil/must"
 	"spillway/loadgen/arrival"
 )
 

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // TestTheAlertsKeepTheirPromises lets promtool, which comes with the stack's Prometheus, play each alert's traffic.

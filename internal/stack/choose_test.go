@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // These tests set the cache folder of the whole process, so they cannot run side by side.

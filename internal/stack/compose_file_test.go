@@ -14,8 +14,8 @@ import (
 	"github.com/compose-spec/compose-go/v2/cli"
 	"github.com/compose-spec/compose-go/v2/types"
 
-	"spillway/internal/metrics"
-	"spillway/internal/must"
+	"spillway/internal/measure/metrics"
+	"spillway/internal/testutil/must"
 )
 
 // repository is the folder with docker-compose.yml.

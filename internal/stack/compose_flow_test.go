@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // dockerScript stands in for docker on the PATH. It writes down what it is called with; "up" returns when the test has

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // recorded is a compose project whose docker only writes down what it is called with. No engine is needed, and none is

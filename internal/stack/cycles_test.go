@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // cycles is how often a service is ended and brought back; more are for the hunt after a rare failure.

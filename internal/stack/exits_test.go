@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // nextExit waits for news; the bound is there for a broken build only.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 func TestServersAreToldToWaitForTheDisk(t *testing.T) {

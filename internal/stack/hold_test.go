@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // patient is a stack whose troubles are noted down; what servers make of them is tested with real ones.

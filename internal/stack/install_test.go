@@ -16,9 +16,9 @@ import (
 	"syscall"
 	"testing"
 
-	"spillway/internal/must"
 	"spillway/internal/stack/debian"
 	"spillway/internal/stack/debian/debiantest"
+	"spillway/internal/testutil/must"
 )
 
 // machineVariable makes the test binary install Prometheus, with its value as sharedDir: the real one may have servers.

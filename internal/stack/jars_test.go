@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 func TestTheListsOfJarsAndTheImagesHaveOneVersion(t *testing.T) {

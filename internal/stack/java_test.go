@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // TestKafkaAndSQSServers does with the servers that run on Java what TestAStackOfAllServers does with the others.

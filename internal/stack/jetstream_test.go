@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // TestTheNATSServerTakesNothingOfTheContainers: both have one configuration, which is written for the container.

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"spillway/internal/child"
+	"spillway/internal/sys/child"
 )
 
 // process is one keeper and, through it, a server.

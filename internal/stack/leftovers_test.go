@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // deadStack makes what a killed stack leaves: a folder with data, and a lock file that nobody holds.

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // tree makes empty files below a folder.

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 func TestALogIsReadAfterItsEndOfThen(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"spillway/internal/leaktest"
+	"spillway/internal/testutil/leaktest"
 )
 
 // executable is the spillway binary that the tests call; TestMain builds it, or is told where it is.

@@ -14,7 +14,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"spillway/internal/child"
+	"spillway/internal/sys/child"
 )
 
 // jarLists has a file for each service that runs on Java, with the checksum of every jar and its path in a repository. tools/jars.sh writes them.

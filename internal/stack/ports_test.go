@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 func TestReservedPorts(t *testing.T) {

@@ -22,7 +22,7 @@ import (
 	"github.com/nats-io/nats.go"
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // start brings a stack up and closes it with the test.

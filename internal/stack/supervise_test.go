@@ -17,8 +17,8 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/child"
-	"spillway/internal/must"
+	"spillway/internal/sys/child"
+	"spillway/internal/testutil/must"
 )
 
 // shell is a person at a prompt: the binary with a cache folder of its own and the real root.

@@ -9,10 +9,10 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"spillway/internal/intake"
+	"spillway/internal/input/textfile"
 )
 
-// Errors about a file of arrival times as a whole, within an intake.PlaceError.
+// Errors about a file of arrival times as a whole, within an textfile.PlaceError.
 var (
 	// ErrWhichColumn is returned when nothing shows which of several columns holds the times.
 	ErrWhichColumn = errors.New(`which column holds the arrival times? name it "time" in a line above all others`)
@@ -37,7 +37,7 @@ var (
 )
 
 // layoutOf finds the times by the header and by what the first rows hold.
-func layoutOf(head []intake.Row, separator rune) (layout, error) {
+func layoutOf(head []textfile.Row, separator rune) (layout, error) {
 	var l layout
 	for _, row := range head {
 		l.width = max(l.width, len(row.Cells))
@@ -48,7 +48,7 @@ func layoutOf(head []intake.Row, separator rune) (layout, error) {
 		return l, nil
 	}
 	if !l.choose(data) {
-		return l, &intake.PlaceError{Line: data[0].Line, Err: ErrWhichColumn}
+		return l, &textfile.PlaceError{Line: data[0].Line, Err: ErrWhichColumn}
 	}
 	column := make([]string, len(data))
 	for i, row := range data {
@@ -73,7 +73,7 @@ func (l *layout) name(column int) string { return cell(l.names, column) }
 
 // readHeader finds the names of the columns: the row that names a time, or else the first row of words. Titles may stand above and a row of
 // units below.
-func (l *layout) readHeader(head []intake.Row) {
+func (l *layout) readHeader(head []textfile.Row) {
 	words := 0
 	for words < len(head) && isHeader(head[words].Cells) {
 		words++
@@ -157,7 +157,7 @@ func words(name string) []string {
 
 // choose finds the column of the times: the one that is named "time", then one that holds dates, then one with another name for a time. Without
 // any it is the first one, unless that has the name of an id, or others do not fall either.
-func (l *layout) choose(data []intake.Row) bool {
+func (l *layout) choose(data []textfile.Row) bool {
 	best := 0
 	rising := 0
 	for i := range l.width {
@@ -182,7 +182,7 @@ func (l *layout) choose(data []intake.Row) bool {
 }
 
 // holdsDates reports whether most cells of a column are dates.
-func holdsDates(data []intake.Row, column int) bool {
+func holdsDates(data []textfile.Row, column int) bool {
 	n := 0
 	for _, row := range data {
 		if _, ok := new(clock).parse(cell(row.Cells, column)); ok {
@@ -193,13 +193,13 @@ func holdsDates(data []intake.Row, column int) bool {
 }
 
 // rises reports whether a column holds numbers of which none is below the one before, over rows enough not to be chance.
-func rises(data []intake.Row, column int) bool {
+func rises(data []textfile.Row, column int) bool {
 	numbers := secondsOf(data, column)
 	return len(numbers) == len(data) && len(data) > 2 && slices.IsSorted(numbers) && numbers[0] != numbers[len(numbers)-1]
 }
 
 // secondsOf returns the numbers of a column, which may count anything.
-func secondsOf(data []intake.Row, column int) (numbers []time.Duration) {
+func secondsOf(data []textfile.Row, column int) (numbers []time.Duration) {
 	for _, row := range data {
 		if at, err := parseSeconds(cell(row.Cells, column), 0); err == nil {
 			numbers = append(numbers, time.Duration(at.seconds)*time.Second+time.Duration(at.nanos))
@@ -210,7 +210,7 @@ func secondsOf(data []intake.Row, column int) (numbers []time.Duration) {
 
 // counts returns a column that says how many arrived at each time, or -1. Its name says so, or times in equal steps of whole minutes (without a
 // header, of whole seconds), beside whole numbers that change.
-func (l *layout) counts(times []string, data []intake.Row) int {
+func (l *layout) counts(times []string, data []textfile.Row) int {
 	step := l.step(times)
 	for i := range l.width {
 		if i == l.column {

@@ -6,7 +6,7 @@ import (
 	"io"
 	"time"
 
-	"spillway/internal/intake"
+	"spillway/internal/input/textfile"
 )
 
 // Bounds of ReadReplay, beside MaxReplay.
@@ -41,13 +41,13 @@ type Recording struct {
 //
 // The times are numbers (of any origin, up to nanoseconds; further digits are cut off) or dates with a time of day; one file keeps to one of
 // the two. Without a header that says more, they stand in the only column of dates, or else in the first one, and numbers are seconds
-// unless they are milliseconds, microseconds or nanoseconds since 1970. Package intake says how the table itself may be written; psql's
+// unless they are milliseconds, microseconds or nanoseconds since 1970. Package textfile says how the table itself may be written; psql's
 // aligned output is one, too.
 //
 // Times must not go back: a file that does has more often the wrong column in front, or a clock that was set, than it has good arrivals in
 // bad order, and sorting would hide that.
 //
-// All problems are returned at once, joined, each an intake.PlaceError; reading ends after MaxReplayProblems of them. They wrap ErrBadTime,
+// All problems are returned at once, joined, each an textfile.PlaceError; reading ends after MaxReplayProblems of them. They wrap ErrBadTime,
 // ErrTimeRange, ErrMixedTimes, ErrWhichColumn, ErrCounts, ErrOrder, ErrLongSpan, ErrLongReplay, or come from intake; a file without times gives
 // ErrNoTimes.
 func ReadReplay(r io.Reader) (Recording, error) {
@@ -56,7 +56,7 @@ func ReadReplay(r io.Reader) (Recording, error) {
 
 func readReplay(r io.Reader, maxTimes int, maxBytes int64) (Recording, error) {
 	limited := &io.LimitedReader{R: r, N: maxBytes + 1}
-	f := replayFile{table: intake.NewTable(intake.WithoutComments(limited)), maxTimes: maxTimes}
+	f := replayFile{table: textfile.NewTable(textfile.WithoutComments(limited)), maxTimes: maxTimes}
 	f.read()
 	if limited.N == 0 {
 		f.end(fmt.Errorf("%w: more than %d bytes", ErrLongReplay, maxBytes))
@@ -72,7 +72,7 @@ func readReplay(r io.Reader, maxTimes int, maxBytes int64) (Recording, error) {
 
 // replayFile is what was read of a file so far.
 type replayFile struct {
-	table *intake.Table
+	table *textfile.Table
 	layout
 	maxTimes    int
 	line        int // of the last row
@@ -89,10 +89,10 @@ type replayFile struct {
 
 // read looks at the first rows as a whole, and then takes all of them, one by one.
 func (f *replayFile) read() {
-	var head []intake.Row
+	var head []textfile.Row
 	var err error
 	for len(head) < headRows && err == nil {
-		var row intake.Row
+		var row textfile.Row
 		if row, err = f.next(); err == nil {
 			head = append(head, row.Clone())
 		}
@@ -106,7 +106,7 @@ func (f *replayFile) read() {
 		f.take(&head[i])
 	}
 	for !f.done && err == nil {
-		var row intake.Row
+		var row textfile.Row
 		if row, err = f.next(); err == nil {
 			f.take(&row)
 		}
@@ -117,13 +117,13 @@ func (f *replayFile) read() {
 }
 
 // next returns the next row. A quotation mark that stands alone matters only in front of the times: a log has many behind them.
-func (f *replayFile) next() (intake.Row, error) {
+func (f *replayFile) next() (textfile.Row, error) {
 	row, err := f.table.Next()
 	for err == nil && f.isDecoration(&row) {
 		row, err = f.table.Next()
 	}
 	f.belowHeader = err == nil && len(f.times) == 0 && isHeader(row.Cells)
-	if errors.Is(err, intake.ErrQuotes) && len(row.Cells) > f.column {
+	if errors.Is(err, textfile.ErrQuotes) && len(row.Cells) > f.column {
 		err = nil
 	}
 	if err == nil {
@@ -133,13 +133,13 @@ func (f *replayFile) next() (intake.Row, error) {
 }
 
 // isDecoration reports whether a row is psql's rule or footer. Further down, dashes are a missing value.
-func (f *replayFile) isDecoration(row *intake.Row) bool {
+func (f *replayFile) isDecoration(row *textfile.Row) bool {
 	first := row.Cells[0]
-	return len(row.Cells) == 1 && (f.belowHeader && intake.IsPsqlRule(first) || intake.IsPsqlFooter(first))
+	return len(row.Cells) == 1 && (f.belowHeader && textfile.IsPsqlRule(first) || textfile.IsPsqlFooter(first))
 }
 
 // take reads one row.
-func (f *replayFile) take(row *intake.Row) {
+func (f *replayFile) take(row *textfile.Row) {
 	if f.column >= len(row.Cells) {
 		f.fail(row.At(f.column, fmt.Errorf("%w: it has no column %d", ErrBadTime, f.column+1)))
 		return
@@ -197,13 +197,13 @@ func (f *replayFile) fail(err error) {
 
 // endAt notes an error of reading, with the line that could not be read where the error does not have one.
 func (f *replayFile) endAt(err error) {
-	if place := new(intake.PlaceError); !errors.As(err, &place) {
-		err = &intake.PlaceError{Line: f.line + 1, Err: err}
+	if place := new(textfile.PlaceError); !errors.As(err, &place) {
+		err = &textfile.PlaceError{Line: f.line + 1, Err: err}
 	}
 	f.problems, f.done = append(f.problems, err), true
 }
 
 // end notes a problem that ends the reading, whatever was found before.
 func (f *replayFile) end(err error) {
-	f.problems, f.done = append(f.problems, &intake.PlaceError{Line: f.line, Err: err}), true
+	f.problems, f.done = append(f.problems, &textfile.PlaceError{Line: f.line, Err: err}), true
 }

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/intake"
-	"spillway/internal/must"
+	"spillway/internal/input/textfile"
+	"spillway/internal/testutil/must"
 )
 
 func TestAReplayIsReadWithinItsBounds(t *testing.T) {
@@ -23,7 +23,7 @@ func TestAReplayIsReadWithinItsBounds(t *testing.T) {
 		{"as many bytes as allowed", "1\n2\n3\n", 9, 6, nil},
 		{"one more", "1\n2\n3\n\n", 9, 6, ErrLongReplay},
 		{"comments count as bytes", strings.Repeat("#\n", 100), 9, 50, ErrLongReplay},
-		{"a line without end", "1\n" + strings.Repeat("2", 1<<17), 9, 1 << 20, intake.ErrLongLine},
+		{"a line without end", "1\n" + strings.Repeat("2", 1<<17), 9, 1 << 20, textfile.ErrLongLine},
 	} {
 		found, err := readReplay(strings.NewReader(row.text), row.times, row.bytes)
 		if !errors.Is(err, row.want) || (err == nil) != (len(found.Times) == 3) {

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"spillway/internal/intake"
+	"spillway/internal/input/textfile"
 )
 
-// Errors about one time in a file, within an intake.PlaceError.
+// Errors about one time in a file, within an textfile.PlaceError.
 var (
 	// ErrBadTime is returned for what is neither a decimal number nor a date with a time of day.
 	ErrBadTime = errors.New("neither a number of seconds nor a time such as 2026-03-01T12:00:00.250Z")
@@ -32,7 +32,7 @@ type notation struct {
 	dates   bool // dates with a time of day, and not numbers
 	clock   clock
 	zoned   bool // the dates have a time zone
-	marks   intake.Numbers
+	marks   textfile.Numbers
 	unit    unit
 	guessed bool // numbers, and nothing says what they count
 	points  bool // some number has a decimal point

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/intake"
+	"spillway/internal/input/textfile"
 	"spillway/loadgen/arrival"
 )
 
@@ -125,8 +125,8 @@ func TestATimeThatMayMeanTwoThingsIsAskedFor(t *testing.T) {
 		"an id alone has a name":            {"order_id,value\n1,5\n2,4\n", 2, 0, arrival.ErrWhichColumn},
 		"requests a minute, by name":        {"time,requests\n0,57\n60,61\n", 2, 3, arrival.ErrCounts},
 		"requests a minute, by their steps": {"2026-03-01 12:00,57\n2026-03-01 12:01,61\n2026-03-01 12:02,49\n", 1, 18, arrival.ErrCounts},
-		"a thousand, or one and a half":     {"time,size\n\"1,500\",3\n\"2,250\",4\n", 2, 1, intake.ErrTwoNumbers},
-		"a decimal comma, or two columns":   {"0,5\n1,5\n", 1, 0, intake.ErrTwoReadings},
+		"a thousand, or one and a half":     {"time,size\n\"1,500\",3\n\"2,250\",4\n", 2, 1, textfile.ErrTwoNumbers},
+		"a decimal comma, or two columns":   {"0,5\n1,5\n", 1, 0, textfile.ErrTwoReadings},
 		"a month, or a day":                 {"time\n01/02/2026 12:00:00\n", 2, 1, arrival.ErrBadTime},
 		"an error of a spreadsheet":         {"time,size\n0,5\n#N/A,5\n2,5\n", 3, 1, arrival.ErrBadTime},
 		"a first value that is missing":     {"NaN\n0.5\n", 1, 1, arrival.ErrBadTime},
@@ -134,7 +134,7 @@ func TestATimeThatMayMeanTwoThingsIsAskedFor(t *testing.T) {
 		"a sum below the times":             {"time,size\n0,5\n1,6\nTotal,11\n", 4, 1, arrival.ErrBadTime},
 	} {
 		_, err := arrival.ReadReplay(strings.NewReader(row.text))
-		place := new(intake.PlaceError)
+		place := new(textfile.PlaceError)
 		if !errors.Is(err, row.want) || !errors.As(err, &place) || place.Line != row.line || place.Column != row.column {
 			t.Errorf("%s: %v, want line %d, column %d: %v", name, err, row.line, row.column, row.want)
 		}
@@ -155,7 +155,7 @@ func TestReadReplayReportsAllProblemsWithTheirLines(t *testing.T) {
 		want       []problem
 	}{
 		{"words, a second header, nothing", "time\n1\nsoon\n2\n,5\n1.2.3\n-1\n1,5",
-			[]problem{{3, arrival.ErrBadTime}, {5, arrival.ErrBadTime}, {6, intake.ErrNumber}, {7, arrival.ErrBadTime}, {8, arrival.ErrOrder}}},
+			[]problem{{3, arrival.ErrBadTime}, {5, arrival.ErrBadTime}, {6, textfile.ErrNumber}, {7, arrival.ErrBadTime}, {8, arrival.ErrOrder}}},
 		{"lines are counted with comments", "# one\n\n12:30\n", []problem{{3, arrival.ErrBadTime}}},
 		{"only a point", "1\n.\n", []problem{{2, arrival.ErrBadTime}}},
 		{"a broken exponent", "1\n2e\n1e-\n0x1e3\n-1e3\n", []problem{
@@ -168,7 +168,7 @@ func TestReadReplayReportsAllProblemsWithTheirLines(t *testing.T) {
 		{"times that go back before the first", "2026-03-01T12:00:00Z\n1026-03-01T12:00:00Z\n", []problem{{2, arrival.ErrOrder}}},
 		{"a century", "1926-03-01T12:00:00Z\n2026-03-01T12:00:00Z\n", []problem{{2, arrival.ErrLongSpan}}},
 		{"a nanosecond too long", "0\n9007199.254740991\n9007199.254740992\n", []problem{{3, arrival.ErrLongSpan}}},
-		{"a field that never ends in quotes", "1\n\"2\n3\n\"x\n", []problem{{2, intake.ErrQuotes}}},
+		{"a field that never ends in quotes", "1\n\"2\n3\n\"x\n", []problem{{2, textfile.ErrQuotes}}},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			t.Parallel()
@@ -186,7 +186,7 @@ func TestReadReplayReportsAllProblemsWithTheirLines(t *testing.T) {
 		if len(got) != many+1 {
 			t.Fatalf("%d problems, want %d and a line that says so", len(got), many)
 		}
-		if last := new(intake.PlaceError); errors.As(got[many], &last) {
+		if last := new(textfile.PlaceError); errors.As(got[many], &last) {
 			t.Errorf("the last line is about line %d, want that reading ended", last.Line)
 		}
 	})
@@ -207,7 +207,7 @@ func checkProblems(t *testing.T, err error, want []problem) {
 		t.Fatalf("%d problems, want %d: %v", len(got), len(want), err)
 	}
 	for i, each := range got {
-		if line, ok := errors.AsType[*intake.PlaceError](each); !ok || line.Line != want[i].line || !errors.Is(each, want[i].err) {
+		if line, ok := errors.AsType[*textfile.PlaceError](each); !ok || line.Line != want[i].line || !errors.Is(each, want[i].err) {
 			t.Errorf("problem %d is %q, want line %d: %v", i, each, want[i].line, want[i].err)
 		}
 	}

@@ -15,7 +15,7 @@ import (
 	"unicode/utf8"
 
 	"spillway/internal/broker"
-	"spillway/internal/intake"
+	"spillway/internal/input/textfile"
 )
 
 // Message is one of them.
@@ -61,9 +61,9 @@ func IsFile(name string) bool {
 	return end == ".jsonl" || end == ".ndjson"
 }
 
-// Read reads a whole file. The bodies may share its memory. An error about a line is an *intake.PlaceError.
+// Read reads a whole file. The bodies may share its memory. An error about a line is an *textfile.PlaceError.
 func Read(file []byte) ([]Message, error) {
-	text, err := intake.Bytes(file)
+	text, err := textfile.Bytes(file)
 	if err != nil {
 		return nil, err
 	}
@@ -133,13 +133,13 @@ func placed(number int, err error) error {
 	if err == nil || errors.Is(err, ErrTooMany) {
 		return err
 	}
-	return &intake.PlaceError{Line: number, Err: err}
+	return &textfile.PlaceError{Line: number, Err: err}
 }
 
 // noJSON says where a line stops being JSON.
 func noJSON(number int, line []byte) error {
 	err := json.Unmarshal(line, new(json.RawMessage))
-	place := &intake.PlaceError{Line: number, Err: fmt.Errorf("a line has to be a whole document of JSON: %w", err)}
+	place := &textfile.PlaceError{Line: number, Err: fmt.Errorf("a line has to be a whole document of JSON: %w", err)}
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 		place.Column = int(syntax.Offset)
 	}

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"spillway/internal/broker"
-	"spillway/internal/intake"
+	"spillway/internal/input/textfile"
 	"spillway/loadgen/captured"
 )
 
@@ -116,12 +116,12 @@ func TestWhatIsNoMessageIsNamedByItsLine(t *testing.T) {
 		"a long payload":              {strings.Replace(empty, "/v8=", base64.StdEncoding.EncodeToString(make([]byte, captured.MaxBody+1)), 1), "line 1: has a body of more than 1 MiB"},
 	} {
 		_, err := captured.Read([]byte(row.text))
-		if _, ok := errors.AsType[*intake.PlaceError](err); !ok || !strings.Contains(err.Error(), row.want) {
+		if _, ok := errors.AsType[*textfile.PlaceError](err); !ok || !strings.Contains(err.Error(), row.want) {
 			t.Errorf("%s: %v, want %s", name, err, row.want)
 		}
 	}
 	for text, want := range map[string]error{
-		"\n \n": captured.ErrNone, "": captured.ErrNone, strings.Repeat("1\n", captured.MaxMessages+1): captured.ErrTooMany, "PK\x03\x04zip": intake.ErrNoText,
+		"\n \n": captured.ErrNone, "": captured.ErrNone, strings.Repeat("1\n", captured.MaxMessages+1): captured.ErrTooMany, "PK\x03\x04zip": textfile.ErrNoText,
 	} {
 		if _, err := captured.Read([]byte(text)); !errors.Is(err, want) {
 			t.Errorf("%.10q: %v, want %v", text, err, want)

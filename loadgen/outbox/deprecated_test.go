@@ -4,8 +4,8 @@ import (
 	"context"
 	"testing"
 
-	"spillway/internal/must"
 	"spillway/internal/postgres"
+	"spillway/internal/testutil/must"
 	"spillway/loadgen/outbox"
 )
 

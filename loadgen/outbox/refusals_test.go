@@ -9,7 +9,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/envelope"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 	"spillway/loadgen/outbox"
 )
 

@@ -10,11 +10,11 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/rabbit/rabbittest"
+	"spillway/internal/broker/topology"
 	"spillway/internal/event"
-	"spillway/internal/must"
 	"spillway/internal/postgres"
 	"spillway/internal/postgres/postgrestest"
-	"spillway/internal/topology"
+	"spillway/internal/testutil/must"
 	"spillway/loadgen/outbox"
 	"spillway/loadgen/publish"
 	"spillway/loadgen/random"

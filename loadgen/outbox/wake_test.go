@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/must"
 	"spillway/internal/postgres"
+	"spillway/internal/testutil/must"
 	"spillway/loadgen/outbox"
 )
 

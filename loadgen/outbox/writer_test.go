@@ -10,9 +10,9 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/event"
-	"spillway/internal/must"
 	"spillway/internal/postgres"
 	"spillway/internal/postgres/postgrestest"
+	"spillway/internal/testutil/must"
 	"spillway/loadgen/outbox"
 	"spillway/loadgen/publish"
 	"spillway/loadgen/random"

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"spillway/internal/event"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 	"spillway/loadgen/publish"
 )
 

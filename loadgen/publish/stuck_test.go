@@ -11,7 +11,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/event"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 	"spillway/loadgen/publish"
 	"spillway/loadgen/random"
 )

@@ -8,7 +8,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/envelope"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 	"spillway/loadgen/publish"
 	"spillway/loadgen/template"
 )

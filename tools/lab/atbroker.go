@@ -9,9 +9,9 @@ import (
 
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/open"
+	"spillway/internal/broker/topology"
 	"spillway/internal/profile"
 	"spillway/internal/settings"
-	"spillway/internal/topology"
 	"spillway/tools/lab/runs"
 )
 

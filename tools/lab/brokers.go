@@ -13,7 +13,7 @@ import (
 	"spillway/internal/broker/jetstream"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/stack" //nolint:depguard // asks which servers are installed, and starts none
+	"spillway/internal/stack"
 	"spillway/tools/lab/runs"
 )
 

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/must"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 )
 
 // fourBrokers are three of the study, and one that another server stands in for.

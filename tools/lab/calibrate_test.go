@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/must"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 	"spillway/tools/lab/runs"
 	"spillway/tools/lab/tap"
 )

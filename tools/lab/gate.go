@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
-	"spillway/internal/compare"
-	"spillway/internal/gate"
+	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/gate"
+	"spillway/internal/analysis/stats"
 	"spillway/internal/result"
-	"spillway/internal/stats"
 	"spillway/tools/lab/evidence"
 	"spillway/tools/lab/known"
 	"spillway/tools/lab/runs"

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/must"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
+	"spillway/internal/testutil/must"
 	"spillway/tools/lab/runs"
 )
 

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"spillway/internal/analysis/stats"
 	"spillway/internal/result"
-	"spillway/internal/stats"
 	"spillway/tools/lab/runs"
 )
 

@@ -6,7 +6,7 @@ import (
 	"math"
 	"time"
 
-	"spillway/internal/stats"
+	"spillway/internal/analysis/stats"
 )
 
 // undecided is said of a value that keeps its bound while an end of its interval does not.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 func TestANoisyMachineIsToldWhatItWouldTake(t *testing.T) {

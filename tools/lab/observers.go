@@ -46,8 +46,8 @@ func profiled(ctx context.Context, functions *regexp.Regexp, flags ...string) (t
 }
 
 // observer matches functions that hear of messages, and the libraries below them.
-var observer = regexp.MustCompile(`^(spillway/internal/(event\.(Load|Work|Links)\.|(ledger|latency|storm|metrics|experiment/monitor)\.|` +
-	`experiment/load\.\(\*sentPerSecond\)|experiment/faults\.\(\*(evidence|slowAnswers)\))|github\.com/(HdrHistogram|prometheus)/)`)
+var observer = regexp.MustCompile(`^(spillway/internal/(event\.(Load|Work|Links)\.|measure/(ledger|latency|storm|metrics)\.|experiment/monitor\.|` +
+	`experiment/load\.\(\*sentPerSecond\)|experiment/injector\.\(\*(evidence|slowAnswers)\))|github\.com/(HdrHistogram|prometheus)/)`)
 
 // share returns the share of a CPU profile, in per cent, whose stacks pass through some functions. Labels would cost more than an observer does.
 func share(path string, functions *regexp.Regexp) (float64, error) {

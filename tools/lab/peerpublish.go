@@ -15,8 +15,8 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
+	"spillway/internal/broker/topology"
 	"spillway/internal/envelope"
-	"spillway/internal/topology"
 )
 
 const (

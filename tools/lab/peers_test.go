@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // TestAPeerThatIsMissingIsNamedAndNoWin goes through all that it takes to measure with nats bench.

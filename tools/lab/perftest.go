@@ -16,7 +16,7 @@ import (
 	"github.com/prometheus/procfs"
 
 	"spillway/internal/broker/admin"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
 )
 
 // perfTestBenchmarks compare CPU time on a schedule, as users run spillway, and then in a closed load. Both sides are measured over ten seconds of

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"spillway/internal/plan"
+	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/stats"
 	"spillway/internal/result"
-	"spillway/internal/stats"
 	"spillway/tools/lab/evidence"
 	"spillway/tools/lab/runs"
 )

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
-	"spillway/internal/plan"
+	"spillway/internal/analysis/plan"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 )
 
 func TestEverySettingIsAProfileThatCanBePredicted(t *testing.T) {

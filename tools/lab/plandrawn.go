@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"spillway/internal/plan"
+	"spillway/internal/analysis/plan"
 	"spillway/internal/result"
 	"spillway/tools/lab/evidence"
 	"spillway/tools/lab/runs"

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/plan"
+	"spillway/internal/analysis/plan"
 	"spillway/internal/result"
 )
 

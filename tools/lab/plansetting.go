@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"spillway/internal/plan"
+	"spillway/internal/analysis/plan"
 	"spillway/internal/profile"
 	"spillway/tools/lab/runs"
 )

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"spillway/internal/search"
+	"spillway/internal/analysis/search"
 	"spillway/tools/lab/runs"
 )
 

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/text/language"
 	"golang.org/x/text/message"
 
-	"spillway/internal/stats"
+	"spillway/internal/analysis/stats"
 )
 
 // row is a figure, or the ratio or difference of two, and the bound that it has to keep.

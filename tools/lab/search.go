@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 	"strings"
 
+	"spillway/internal/analysis/search"
+	"spillway/internal/analysis/stats"
 	"spillway/internal/result"
-	"spillway/internal/search"
-	"spillway/internal/stats"
 	"spillway/tools/lab/evidence"
 	"spillway/tools/lab/runs"
 )

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"spillway/internal/analysis/search"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/search"
 )
 
 // found is a setting of which searches found these rates, and whose limit lies between 700 and 735 by the runs around them.

@@ -17,10 +17,10 @@ import (
 
 	pprof "github.com/google/pprof/profile"
 
-	"spillway/internal/experiment/tracing"
-	"spillway/internal/must"
+	"spillway/internal/experiment/traceexport"
+	"spillway/internal/measure/trace"
 	"spillway/internal/result"
-	"spillway/internal/trace"
+	"spillway/internal/testutil/must"
 	"spillway/tools/lab/runs"
 )
 
@@ -145,12 +145,12 @@ func TestASampleBelongsToTheObserverOnItsStack(t *testing.T) {
 	t.Parallel()
 	p := &pprof.Profile{SampleType: []*pprof.ValueType{{Type: "samples", Unit: "count"}}, PeriodType: &pprof.ValueType{}, Period: 1}
 	for _, stack := range []string{ // leaf first
-		"sync.(*Mutex).Lock spillway/internal/ledger.(*Ledger).update spillway/loadgen/publish.(*Publisher).settled",
+		"sync.(*Mutex).Lock spillway/internal/measure/ledger.(*Ledger).update spillway/loadgen/publish.(*Publisher).settled",
 		"spillway/internal/event.Work.Acked spillway/workers.(*session).loop",
 		"compress/flate.(*compressor).deflate github.com/prometheus/client_golang/prometheus/promhttp.HandlerFor net/http.(*conn).serve",
-		"syscall.Write spillway/internal/experiment/faults.(*evidence).Delivered",
+		"syscall.Write spillway/internal/experiment/injector.(*evidence).Delivered",
 		"syscall.Write spillway/internal/broker/rabbit.(*wire).flush",
-		"spillway/internal/experiment/faults.(*timeline).run",
+		"spillway/internal/experiment/injector.(*timeline).run",
 		"spillway/internal/eventual.Load.Nothing",
 		"runtime.gcBgMarkWorker",
 	} {
@@ -174,8 +174,9 @@ func TestASampleBelongsToTheObserverOnItsStack(t *testing.T) {
 func TestEveryObserverIsInTheCode(t *testing.T) {
 	t.Parallel()
 	for _, observed := range []string{
-		"event Load", "event Work", "event Links", "ledger Ledger", "latency Set", "storm Storm", "metrics Metrics", "experiment/monitor Monitor",
-		"experiment/load sentPerSecond", "experiment/faults evidence", "experiment/faults slowAnswers",
+		"event Load", "event Work", "event Links", "experiment/monitor Monitor",
+		"measure/ledger Ledger", "measure/latency Set", "measure/storm Storm", "measure/metrics Metrics",
+		"experiment/load sentPerSecond", "experiment/injector evidence", "experiment/injector slowAnswers",
 	} {
 		folder, name, _ := strings.Cut(observed, " ")
 		if !observer.MatchString("spillway/internal/"+folder+"."+name+".F") && !observer.MatchString("spillway/internal/"+folder+".(*"+name+").F") {
@@ -196,7 +197,7 @@ func TestEveryObserverIsInTheCode(t *testing.T) {
 
 func TestTracesCountWhereverTheyAreMade(t *testing.T) {
 	t.Parallel()
-	for _, part := range []any{(*trace.Recorder).Settled, (*tracing.Traces).Report, (*http.Transport).RoundTrip} {
+	for _, part := range []any{(*trace.Recorder).Settled, (*traceexport.Traces).Report, (*http.Transport).RoundTrip} {
 		if name := runtime.FuncForPC(reflect.ValueOf(part).Pointer()).Name(); !traceMaker.MatchString(name) {
 			t.Errorf("%s does not count", name)
 		}

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 func TestATableSaysWhichRowsWereMeasuredAtAnotherTime(t *testing.T) {

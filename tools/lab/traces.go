@@ -21,7 +21,7 @@ func traces() benchmark {
 }
 
 // traceMaker matches the functions that make traces, and those that send them. Nothing else in a run sends much by HTTP.
-var traceMaker = regexp.MustCompile(`^(spillway/internal/(trace|experiment/tracing)|net/http\.\(\*(Transport|persistConn)\))\.`)
+var traceMaker = regexp.MustCompile(`^(spillway/internal/(measure/trace|experiment/traceexport)|net/http\.\(\*(Transport|persistConn)\))\.`)
 
 // traced sends the traces to this process, whose CPU time does not count.
 func traced(ctx context.Context) (turn, error) {

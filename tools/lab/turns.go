@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"spillway/internal/analysis/stats"
 	"spillway/internal/profile"
-	"spillway/internal/stats"
 	"spillway/tools/lab/runs"
 )
 

@@ -16,7 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"spillway/internal/child"
+	"spillway/internal/sys/child"
 )
 
 // Command gives each delivery to a child process, one line for one delivery and one line back:

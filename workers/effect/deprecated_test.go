@@ -6,9 +6,9 @@ import (
 	"sync"
 	"testing"
 
-	"spillway/internal/must"
 	"spillway/internal/postgres"
 	"spillway/internal/postgres/postgrestest"
+	"spillway/internal/testutil/must"
 	"spillway/workers/effect"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"testing"
 
-	"spillway/internal/porttest"
+	"spillway/internal/testutil/porttest"
 	"spillway/workers/effect"
 )
 

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"spillway/internal/event"
-	"spillway/internal/must"
 	"spillway/internal/postgres"
 	"spillway/internal/postgres/postgrestest"
+	"spillway/internal/testutil/must"
 	"spillway/workers/inbox"
 )
 

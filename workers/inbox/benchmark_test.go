@@ -14,9 +14,9 @@ import (
 
 	"spillway/internal/envelope"
 	"spillway/internal/event"
-	"spillway/internal/must"
 	"spillway/internal/postgres"
 	"spillway/internal/postgres/postgrestest"
+	"spillway/internal/testutil/must"
 	"spillway/workers/inbox"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"spillway/internal/envelope"
 	"spillway/internal/event"
-	"spillway/internal/must"
 	"spillway/internal/postgres"
+	"spillway/internal/testutil/must"
 	"spillway/workers/inbox"
 )
 

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"spillway/internal/event"
-	"spillway/internal/must"
 	"spillway/internal/postgres/postgrestest"
+	"spillway/internal/testutil/must"
 	"spillway/workers/inbox"
 )
 

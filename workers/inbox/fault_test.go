@@ -12,9 +12,9 @@ import (
 	"testing"
 
 	"spillway/internal/event"
-	"spillway/internal/must"
 	"spillway/internal/postgres"
 	"spillway/internal/postgres/postgrestest"
+	"spillway/internal/testutil/must"
 )
 
 func TestATimeoutInTheMiddleRollsBack(t *testing.T) {

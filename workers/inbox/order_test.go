@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"spillway/internal/event"
-	"spillway/internal/must"
 	"spillway/internal/postgres"
 	"spillway/internal/postgres/postgrestest"
+	"spillway/internal/testutil/must"
 	"spillway/workers/inbox"
 )
 

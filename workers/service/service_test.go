@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 	"spillway/workers/service"
 )
 

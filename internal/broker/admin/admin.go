@@ -13,8 +13,8 @@ import (
 	"unicode"
 
 	"spillway/internal/broker"
+	"spillway/internal/broker/topology"
 	"spillway/internal/envelope"
-	"spillway/internal/topology"
 )
 
 // Broker is one that was given by address. Nothing of a run is on it yet.

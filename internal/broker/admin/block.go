@@ -3,7 +3,7 @@ package admin
 import (
 	"context"
 
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
 )
 
 // Blocker is a Site that can make queues reject publishes, whoever declared them.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
 )
 
 // Importer is a Broker that imports definitions and applies their policies.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
 )
 
 // ErrNoPlan is wrapped where a text is no plan of a run.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
 )
 
 // Refuse returns the error for a setting that a broker cannot have. why names the nearest that works.

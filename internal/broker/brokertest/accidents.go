@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"spillway/internal/broker"
-	"spillway/internal/must"
 	"spillway/internal/stack"
+	"spillway/internal/testutil/must"
 )
 
 // hold brings the server into trouble until release, or until the test ends. What a busy machine has not done in time is undone, and tried again.

@@ -19,9 +19,9 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
-	"spillway/internal/must"
+	"spillway/internal/broker/topology"
 	"spillway/internal/stack"
-	"spillway/internal/topology"
+	"spillway/internal/testutil/must"
 )
 
 // Subject is a driver under test. The test binary is also the keeper of a server that the tests break, so the TestMain of its package begins

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
 )
 
 // column is a broker in the table.

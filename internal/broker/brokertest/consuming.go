@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"spillway/internal/broker"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 func bounded(t testing.TB, r *run) {

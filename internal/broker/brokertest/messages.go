@@ -9,9 +9,9 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
+	"spillway/internal/broker/topology"
 	"spillway/internal/envelope"
-	"spillway/internal/must"
-	"spillway/internal/topology"
+	"spillway/internal/testutil/must"
 )
 
 // order returns the next message to the work queue; all are about one order.

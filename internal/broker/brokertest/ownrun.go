@@ -7,9 +7,9 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
-	"spillway/internal/must"
-	"spillway/internal/porttest"
 	"spillway/internal/stack"
+	"spillway/internal/testutil/must"
+	"spillway/internal/testutil/porttest"
 )
 
 func depths(t testing.TB, r *run) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
 )
 
 // promise is a row of the table.

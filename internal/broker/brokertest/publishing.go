@@ -15,7 +15,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
 	"spillway/internal/envelope"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 func found(t testing.TB, r *run) {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"spillway/internal/broker"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // late is how much later than asked a message may come. A busy machine can take longer, so whoever measures has more than one try.

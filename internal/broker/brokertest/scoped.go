@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"spillway/internal/broker/admin"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
 )
 
 // scoped has what drivers promise beside the table whose broker does less than RabbitMQ: they park messages themselves, and a run is names that begin with

@@ -7,7 +7,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/envelope"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // Publish measures how fast a driver publishes 512-byte messages to an exchange through a window of 256. It waits for every outcome.

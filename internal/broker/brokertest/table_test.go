@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/golden"
+	"spillway/internal/testutil/golden"
 )
 
 func TestTheTableIsTheCommittedOne(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"net"
 	"net/url"
 
-	"spillway/internal/address"
+	"spillway/internal/input/address"
 )
 
 // ErrBadURI is returned for text that is not the address of a NATS server. The text itself is never part of the error: it may hold a

@@ -14,7 +14,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
 )
 
 // DefaultLease is how long a delivery may be unsettled after its worker has gone.

@@ -19,10 +19,10 @@ import (
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/jetstream"
 	"spillway/internal/broker/rabbit/rabbittest"
+	"spillway/internal/broker/topology"
 	"spillway/internal/envelope"
-	"spillway/internal/must"
 	"spillway/internal/stack"
-	"spillway/internal/topology"
+	"spillway/internal/testutil/must"
 )
 
 // TestNothingIsLostBetweenTwoLeaders changes several times who leads the stream and its consumer. What is published, acked and asked for at that moment

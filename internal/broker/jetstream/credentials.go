@@ -9,7 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
-	"spillway/internal/intake"
+	"spillway/internal/input/textfile"
 )
 
 // maxCredentialsBytes is the size of the largest JWT that NATS accepts.
@@ -23,9 +23,9 @@ func (d *Driver) readCredentials() error {
 	if d.config.Credentials == "" {
 		return nil
 	}
-	text, err := intake.ReadFile(d.config.Credentials, maxCredentialsBytes)
+	text, err := textfile.ReadFile(d.config.Credentials, maxCredentialsBytes)
 	if err == nil {
-		text, err = intake.Bytes(text)
+		text, err = textfile.Bytes(text)
 	}
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrCredentials, err)

@@ -16,7 +16,7 @@ import (
 
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/jetstream"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 const token = "aGVhZA.Ym9keQ.c2lnbmVk" // what it says is between the server and who made it

@@ -4,8 +4,8 @@ import (
 	"os"
 	"testing"
 
-	"spillway/internal/leaktest"
 	"spillway/internal/stack"
+	"spillway/internal/testutil/leaktest"
 )
 
 func TestMain(m *testing.M) {

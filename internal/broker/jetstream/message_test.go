@@ -11,8 +11,8 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
+	"spillway/internal/broker/topology"
 	"spillway/internal/envelope"
-	"spillway/internal/topology"
 )
 
 func FuzzAnyTextSurvivesInAHeader(f *testing.F) {

@@ -9,8 +9,8 @@ import (
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/jetstream"
 	"spillway/internal/broker/jetstream/jetstreamtest"
+	"spillway/internal/broker/topology"
 	"spillway/internal/stack"
-	"spillway/internal/topology"
 )
 
 // lease is short, since tests wait for its end.

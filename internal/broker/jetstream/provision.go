@@ -12,7 +12,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/jetstream"
 	"spillway/internal/broker/rabbit/rabbittest"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 func BenchmarkPublish(b *testing.B) {

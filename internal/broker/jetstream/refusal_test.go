@@ -12,9 +12,9 @@ import (
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/jetstream"
-	"spillway/internal/must"
-	"spillway/internal/porttest"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
+	"spillway/internal/testutil/must"
+	"spillway/internal/testutil/porttest"
 )
 
 func openAt(uri string) (admin.Broker, error) {

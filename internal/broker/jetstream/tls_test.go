@@ -17,8 +17,8 @@ import (
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/jetstream"
-	"spillway/internal/must"
-	"spillway/internal/tlstest"
+	"spillway/internal/testutil/must"
+	"spillway/internal/testutil/tlstest"
 )
 
 func TestTLSWithClientCertificateAndServerName(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"spillway/internal/address"
+	"spillway/internal/input/address"
 )
 
 // ErrBadURI is returned for text that is not the address of a Kafka broker. The text itself is never part of the error: it may hold a password in a place

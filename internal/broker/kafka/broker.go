@@ -15,7 +15,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
 )
 
 // DefaultLease is how long a consumer that has gone without a word has its partitions.

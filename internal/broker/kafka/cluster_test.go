@@ -14,8 +14,8 @@ import (
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/kafka"
 	"spillway/internal/broker/rabbit/rabbittest"
-	"spillway/internal/must"
 	"spillway/internal/stack"
+	"spillway/internal/testutil/must"
 )
 
 // TestCluster kills the node that coordinates the group and leads a partition, and leaves it down. By default the failover takes 9 s: longer than

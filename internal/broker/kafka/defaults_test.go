@@ -16,9 +16,9 @@ import (
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/kafka"
 	"spillway/internal/broker/rabbit/rabbittest"
-	"spillway/internal/must"
+	"spillway/internal/broker/topology"
 	"spillway/internal/stack"
-	"spillway/internal/topology"
+	"spillway/internal/testutil/must"
 )
 
 // defaultsWithACLs leaves Kafka at its defaults, except for what a single node needs, and for users with ACLs.

@@ -26,11 +26,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"spillway/internal/address"
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
 	"spillway/internal/envelope"
-	"spillway/internal/rawio"
+	"spillway/internal/input/address"
+	"spillway/internal/sys/rawio"
 )
 
 const (

@@ -15,9 +15,9 @@ import (
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/kafka"
-	"spillway/internal/must"
+	"spillway/internal/broker/topology"
 	"spillway/internal/stack"
-	"spillway/internal/topology"
+	"spillway/internal/testutil/must"
 )
 
 // startKafka starts servers that end with the test.

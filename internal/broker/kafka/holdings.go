@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"spillway/internal/broker"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
 )
 
 // holdings is all that a consumer has: partitions, and deliveries that its worker has not settled. It knows neither a client nor a clock.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"spillway/internal/broker"
+	"spillway/internal/broker/topology"
 	"spillway/internal/envelope"
-	"spillway/internal/topology"
 )
 
 // TestNothingIsCommittedBeyondAnUnfinishedRecord lets consumers come, work, lose partitions and die in the order of a seed. In the end all is finished

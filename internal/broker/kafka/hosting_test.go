@@ -15,9 +15,9 @@ import (
 
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/brokertest"
-	"spillway/internal/must"
+	"spillway/internal/broker/topology"
 	"spillway/internal/profile"
-	"spillway/internal/topology"
+	"spillway/internal/testutil/must"
 )
 
 func TestHosting(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 func TestLanesAreDividedFairlyAndMoveOnlyForThat(t *testing.T) {

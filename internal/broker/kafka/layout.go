@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"spillway/internal/broker/admin"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
 )
 
 // layout is where the queues of a plan are.

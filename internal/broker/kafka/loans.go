@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"spillway/internal/broker"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
 )
 
 // loans is all that a member of a share group has: records that brokers have lent it, and what they have not heard of them yet. It knows neither a client

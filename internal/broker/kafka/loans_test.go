@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"spillway/internal/broker"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
 )
 
 // lentOnce returns a record that the broker has given out so often.

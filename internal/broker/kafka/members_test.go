@@ -12,7 +12,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/kafka"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // longLease outlasts every test, so that no session times out.

@@ -10,9 +10,9 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/rabbit/rabbittest"
+	"spillway/internal/broker/topology"
 	"spillway/internal/envelope"
-	"spillway/internal/must"
-	"spillway/internal/topology"
+	"spillway/internal/testutil/must"
 )
 
 func laidOut(t *testing.T) *layout {

@@ -7,7 +7,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/brokertest"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // TestWhatWasTakenFromBetweenIsGone takes every other message, which is more than a commit can say.

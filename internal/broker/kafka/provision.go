@@ -16,7 +16,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
 )
 
 // knownPoll is the pause between two looks whether the brokers know of a change.

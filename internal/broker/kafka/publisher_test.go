@@ -9,7 +9,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/brokertest"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // large is the size of a message that nothing else on a connection has.

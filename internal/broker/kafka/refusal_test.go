@@ -13,9 +13,9 @@ import (
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/kafka"
 	"spillway/internal/broker/rabbit/rabbittest"
-	"spillway/internal/must"
-	"spillway/internal/porttest"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
+	"spillway/internal/testutil/must"
+	"spillway/internal/testutil/porttest"
 )
 
 func openAt(uri string) (admin.Broker, error) {

@@ -18,8 +18,8 @@ import (
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/kafka"
 	"spillway/internal/broker/rabbit/rabbittest"
-	"spillway/internal/must"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
+	"spillway/internal/testutil/must"
 )
 
 // TestAShareGroupGoesWithItsRunAlsoWhenAMemberHasDied would leave a group for ever, since Kafka forgets no share group by itself.

@@ -6,7 +6,7 @@
 //   - a column in columns.go of package brokertest, for what it cannot have;
 //   - its server in internal/stack;
 //   - what it refuses, in internal/profile/rules_broker.go;
-//   - its messages for the second account, in internal/auditor, and its address in auditedRun of internal/drill/audit;
+//   - its messages for the second account, in internal/measure/auditor, and its address in auditedRun of internal/experiment/drill/audit;
 //   - a line in studied of tools/lab/brokers.go.
 package open
 

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"spillway/internal/broker/admin"
-	"spillway/internal/must"
 	"spillway/internal/profile"
+	"spillway/internal/testutil/must"
 )
 
 func TestEveryBrokerThatAProfileCanNameIsOpenedAndKnownByItsScheme(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
 )
 
 // Admin declares, inspects and deletes a topology over AMQP. It keeps one connection, opened when first needed and again

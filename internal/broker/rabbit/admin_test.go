@@ -11,8 +11,8 @@ import (
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/rabbit"
 	"spillway/internal/broker/rabbit/rabbittest"
-	"spillway/internal/must"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
+	"spillway/internal/testutil/must"
 )
 
 // TestAnAuditFindsMessagesThatMoveMeanwhile has messages whose delays end while they are read. On its way to the next queue one is in none, on a slow

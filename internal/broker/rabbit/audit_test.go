@@ -7,7 +7,7 @@ import (
 
 	"spillway/internal/broker/admin"
 	"spillway/internal/envelope"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 func TestAMessageOfOthersIsToldByTheIDInItsPlaceAlone(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"slices"
 
 	"spillway/internal/broker/admin"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
 )
 
 var _ admin.Blocker = (*site)(nil)

@@ -11,8 +11,8 @@ import (
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/rabbit/rabbittest"
-	"spillway/internal/must"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
+	"spillway/internal/testutil/must"
 )
 
 // usersQueue declares the queue "q" with a policy, and returns a site that knows nothing about it.

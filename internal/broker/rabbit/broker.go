@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"spillway/internal/broker/admin"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
 )
 
 // Options say where a run makes its queues, and what it may ask: the profile's keys of these names.

@@ -14,7 +14,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
 )
 
 // deadLetterTimeout bounds the requests of a deadLetterCheck: a firewall may drop them, and a redrive works without.

@@ -9,7 +9,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"spillway/internal/broker/rabbit/rabbittest"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
 )
 
 // BenchmarkDeadLetters finds how fast the broker moves expired messages from a tier to the work queue when nobody else asks anything of it.

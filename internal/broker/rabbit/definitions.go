@@ -11,7 +11,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
 )
 
 var _ admin.Importer = (*Broker)(nil)

@@ -16,7 +16,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
-	"spillway/internal/rawio"
+	"spillway/internal/sys/rawio"
 )
 
 // connection is one AMQP connection with the wire under it.

@@ -14,8 +14,8 @@ import (
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/rabbit"
 	"spillway/internal/broker/rabbit/rabbittest"
-	"spillway/internal/must"
-	"spillway/internal/porttest"
+	"spillway/internal/testutil/must"
+	"spillway/internal/testutil/porttest"
 )
 
 func TestAPublisherOnABlockedSocketIsAbortedAtOnce(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"spillway/internal/broker/admin"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
 )
 
 // Unbind implements admin.Breakable.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"spillway/internal/broker/admin"
-	"spillway/internal/must"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
+	"spillway/internal/testutil/must"
 )
 
 func TestOnlyTheTiersLoseTheirPolicies(t *testing.T) {

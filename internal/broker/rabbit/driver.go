@@ -27,7 +27,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/envelope"
-	"spillway/internal/rawio"
+	"spillway/internal/sys/rawio"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"spillway/internal/broker"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
 )
 
 const (

@@ -12,9 +12,9 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/rabbit"
 	"spillway/internal/broker/rabbit/rabbittest"
-	"spillway/internal/must"
 	"spillway/internal/stack"
-	"spillway/internal/tlstest"
+	"spillway/internal/testutil/must"
+	"spillway/internal/testutil/tlstest"
 )
 
 // listenForCertificates opens a TLS listener at which the common name of a client certificate is the user, and returns its address.

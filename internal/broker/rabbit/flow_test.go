@@ -6,7 +6,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 func TestInFlow(t *testing.T) {

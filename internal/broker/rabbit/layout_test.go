@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"spillway/internal/broker/admin"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 var testRoutes = routeTable{

@@ -7,7 +7,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 func TestABrokerWithoutStatisticsCannotSayWhichRunsAreGone(t *testing.T) {

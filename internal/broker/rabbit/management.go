@@ -16,9 +16,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"spillway/internal/address"
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
+	"spillway/internal/input/address"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"spillway/internal/broker/admin"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
 )
 
 // read asks for what lies at a path; doing begins its error.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"spillway/internal/broker/rabbit"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // TestAConnectionThatWasClosedWhileIdleCostsNothing holds what no real server can be made to do on time: the connection is closed just

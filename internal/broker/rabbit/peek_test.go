@@ -7,8 +7,8 @@ import (
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/rabbit"
 	"spillway/internal/broker/rabbit/rabbittest"
-	"spillway/internal/must"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
+	"spillway/internal/testutil/must"
 )
 
 // TestALookCostsAMessageNothing looks more often than a message may fail.

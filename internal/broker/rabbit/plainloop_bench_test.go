@@ -10,7 +10,7 @@ import (
 
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/rabbit/rabbittest"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // BenchmarkPlainLoop publishes to a quorum queue and consumes from it as common Go tools do: a connection for each side, NotifyPublish for the

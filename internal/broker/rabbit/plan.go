@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"spillway/internal/broker"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
 )
 
 // Plan implements admin.Broker.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"spillway/internal/broker"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
 )
 
 func TestATimeoutThatAClassicQueueDoesNotHaveIsRefused(t *testing.T) {

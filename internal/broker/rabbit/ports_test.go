@@ -8,9 +8,9 @@ import (
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/rabbit"
 	"spillway/internal/broker/rabbit/rabbittest"
-	"spillway/internal/must"
+	"spillway/internal/broker/topology"
 	"spillway/internal/stack"
-	"spillway/internal/topology"
+	"spillway/internal/testutil/must"
 )
 
 func TestRabbitMQKeepsWhatThePortsPromise(t *testing.T) {

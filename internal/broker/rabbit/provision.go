@@ -9,7 +9,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
 )
 
 // VhostPrefix starts the name of every virtual host that Provision makes.

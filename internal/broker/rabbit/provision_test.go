@@ -15,9 +15,9 @@ import (
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/rabbit"
 	"spillway/internal/broker/rabbit/rabbittest"
-	"spillway/internal/must"
-	"spillway/internal/porttest"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
+	"spillway/internal/testutil/must"
+	"spillway/internal/testutil/porttest"
 )
 
 // shared is a virtual host that is not the run's own.

@@ -9,7 +9,7 @@ import (
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/rabbit"
 	"spillway/internal/broker/rabbit/rabbittest"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 func TestReturnedWinsOverConfirmedForEveryOneOfThousands(t *testing.T) {

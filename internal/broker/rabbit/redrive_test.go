@@ -7,7 +7,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/rabbit/frame"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // contentWith returns a content header with these headers.

@@ -12,7 +12,7 @@ import (
 	"spillway/internal/broker/rabbit"
 	"spillway/internal/broker/rabbit/rabbittest"
 	"spillway/internal/envelope"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // message returns a small message with an identity.

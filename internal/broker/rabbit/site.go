@@ -9,7 +9,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/rabbit/frame"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
 )
 
 // Driver implements admin.Site.

@@ -9,8 +9,8 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/rabbit"
 	"spillway/internal/broker/rabbit/rabbittest"
-	"spillway/internal/must"
-	"spillway/internal/tlstest"
+	"spillway/internal/testutil/must"
+	"spillway/internal/testutil/tlstest"
 )
 
 func TestTLSWithClientCertificateAndServerName(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"spillway/internal/broker/rabbit"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // TestWhatAConsumerHasJustGotIsHeld though the statistics do not say so yet. A real server has them in time, now and then.

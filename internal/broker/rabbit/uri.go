@@ -11,7 +11,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"spillway/internal/address"
+	"spillway/internal/input/address"
 )
 
 // ErrBadURI is returned for text that is not an AMQP URI. The text itself is never part of the error: it may hold a

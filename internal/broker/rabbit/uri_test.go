@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"spillway/internal/broker"
-	"spillway/internal/must"
-	"spillway/internal/tlstest"
+	"spillway/internal/testutil/must"
+	"spillway/internal/testutil/tlstest"
 )
 
 func TestABadAddressIsRefusedWithoutBeingShown(t *testing.T) {

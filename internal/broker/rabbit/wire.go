@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"spillway/internal/rawio"
+	"spillway/internal/sys/rawio"
 )
 
 const (

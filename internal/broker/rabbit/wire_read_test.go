@@ -11,7 +11,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/rabbit/frame"
 	"spillway/internal/envelope"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // taker makes deliveries of channel 1 as a consumer does.

@@ -15,8 +15,8 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"spillway/internal/broker"
-	"spillway/internal/must"
-	"spillway/internal/rawio"
+	"spillway/internal/sys/rawio"
+	"spillway/internal/testutil/must"
 )
 
 // tcpPair returns two ends of a real TCP connection, since a pipe has no buffers to fill.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"spillway/internal/address"
+	"spillway/internal/input/address"
 )
 
 // ErrBadURI is returned for text that is not the address of an SQS service. The text itself is never part of the error: it may hold a secret in a

@@ -7,8 +7,8 @@ import (
 
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/sqs/sqstest"
-	"spillway/internal/must"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
+	"spillway/internal/testutil/must"
 )
 
 func longTier(s *topology.Settings) { s.Tiers = []time.Duration{10 * time.Minute} }

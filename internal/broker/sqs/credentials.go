@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"strings"
 
-	"spillway/internal/intake"
-	"spillway/internal/secret"
+	"spillway/internal/input/secret"
+	"spillway/internal/input/textfile"
 )
 
 // ErrBadCredentials is returned for a file that holds no access key. Its content is never part of the error.
@@ -26,7 +26,7 @@ type accessKey struct {
 
 // readAccessKey reads a file of credentials. It is read once, and never refreshed.
 func readAccessKey(path string) (accessKey, error) {
-	data, err := intake.ReadFile(path, maxCredentialsBytes)
+	data, err := textfile.ReadFile(path, maxCredentialsBytes)
 	if err != nil {
 		return accessKey{}, fmt.Errorf("read %s: %w; %w", path, err, ErrBadCredentials)
 	}
@@ -34,7 +34,7 @@ func readAccessKey(path string) (accessKey, error) {
 		accessKey
 		Credentials accessKey // of STS
 	}
-	err = intake.JSON(data, &file) // not wrapped: it may quote a secret
+	err = textfile.JSON(data, &file) // not wrapped: it may quote a secret
 	key := cmp.Or(file.Credentials, file.accessKey)
 	if err != nil || key.ID == "" || key.Secret == "" {
 		return accessKey{}, fmt.Errorf("%s has no access key: %w", path, ErrBadCredentials)

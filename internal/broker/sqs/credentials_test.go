@@ -10,7 +10,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/sqs"
 	"spillway/internal/broker/sqs/sqstest"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 const (

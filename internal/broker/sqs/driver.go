@@ -22,7 +22,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
 	"spillway/internal/envelope"
-	"spillway/internal/rawio"
+	"spillway/internal/sys/rawio"
 )
 
 const (

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"spillway/internal/broker/sqs/sqstest"
-	"spillway/internal/must"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
+	"spillway/internal/testutil/must"
 )
 
 func TestTheRedrivePolicyParksAtTheDeliveryLimit(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
+	"spillway/internal/broker/topology"
 	"spillway/internal/envelope"
-	"spillway/internal/topology"
 )
 
 // received returns a message as the service gives it out.

@@ -12,8 +12,8 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/brokertest"
-	"spillway/internal/must"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
+	"spillway/internal/testutil/must"
 )
 
 // TestManyAskForMessagesOnlyWhereManyCome has a service that holds each request for messages until the test says how many it brings.

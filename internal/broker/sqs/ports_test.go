@@ -8,8 +8,8 @@ import (
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/sqs"
 	"spillway/internal/broker/sqs/sqstest"
+	"spillway/internal/broker/topology"
 	"spillway/internal/stack"
-	"spillway/internal/topology"
 )
 
 // lease is short, since tests wait for its end.

@@ -9,7 +9,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/sqs/sqstest"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 func TestAMissingRightIsFoundBeforeTheLoad(t *testing.T) {

@@ -13,9 +13,9 @@ import (
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/sqs"
 	"spillway/internal/broker/sqs/sqstest"
+	"spillway/internal/broker/topology"
 	"spillway/internal/envelope"
-	"spillway/internal/must"
-	"spillway/internal/topology"
+	"spillway/internal/testutil/must"
 )
 
 // never is a lag with which every count stays 0.

@@ -10,7 +10,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/sqs/sqstest"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // flow counts the reports of back pressure.

@@ -6,7 +6,7 @@ import (
 	"net"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 func TestOnlyTheAddressThatWasGivenIsDialled(t *testing.T) {

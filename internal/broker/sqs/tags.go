@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"spillway/internal/broker/admin"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
 )
 
 const (

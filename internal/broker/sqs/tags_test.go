@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/must"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
+	"spillway/internal/testutil/must"
 )
 
 func TestAPlanSurvivesInTags(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 )
 
 // Bounds of self-distrust on what this process took and waited for, beside those of the generator's lag. They mark

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 func TestACPULimitIsFoundInEachKindOfControlGroup(t *testing.T) {

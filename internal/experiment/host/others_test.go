@@ -5,7 +5,7 @@ import (
 	"os/exec"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 func TestAProcessIsReadWhateverItsName(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"spillway/internal/experiment/part"
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 )
 
 // atTheBounds is the pressure on two processors, of a process that could run Go code on both, with every figure at its bound.

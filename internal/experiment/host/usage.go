@@ -13,7 +13,7 @@ import (
 
 	"spillway/internal/experiment/part"
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 )
 
 // Usage is the part of a run that tells so.

@@ -11,16 +11,16 @@ import (
 	"testing"
 	"time"
 
+	"spillway/internal/broker/topology"
 	"spillway/internal/event"
 	"spillway/internal/experiment/host"
 	"spillway/internal/experiment/load"
 	"spillway/internal/experiment/monitor"
 	"spillway/internal/experiment/workergroup"
-	"spillway/internal/ledger"
-	"spillway/internal/must"
+	"spillway/internal/measure/ledger"
 	"spillway/internal/profile"
 	"spillway/internal/settings"
-	"spillway/internal/topology"
+	"spillway/internal/testutil/must"
 )
 
 // BenchmarkLead has a lead on one processor, whose instances are in another process and tell of 500,000 messages a second. One in a thousand is parked. It

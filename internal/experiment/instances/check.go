@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"regexp"
 
-	"spillway/internal/address"
+	"spillway/internal/input/address"
 	"spillway/internal/profile"
 )
 

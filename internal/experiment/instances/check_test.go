@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"spillway/internal/experiment/load"
-	"spillway/internal/must"
 	"spillway/internal/profile"
+	"spillway/internal/testutil/must"
 )
 
 func TestAProfileThatOneMachineHasToRunIsRefused(t *testing.T) {

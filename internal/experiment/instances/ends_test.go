@@ -10,9 +10,9 @@ import (
 
 	"spillway/internal/event"
 	"spillway/internal/experiment/part"
-	"spillway/internal/must"
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
+	"spillway/internal/testutil/must"
 )
 
 // TestAnInstanceThatIsGoneMakesTheRunInvalid ends one of each role: by its own end, or by its silence.

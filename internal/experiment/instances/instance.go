@@ -7,13 +7,13 @@ import (
 	"sync"
 	"time"
 
-	"spillway/internal/event/wire"
+	"spillway/internal/event/codec"
 	"spillway/internal/experiment/host"
 	"spillway/internal/experiment/load"
 	"spillway/internal/experiment/part"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 	"spillway/workers/service"
 )
 
@@ -22,7 +22,7 @@ type instance struct {
 	Options
 	link  *link
 	clock *clock
-	heard *wire.Writer
+	heard *codec.Writer
 	usage *host.Usage
 
 	task    *Task
@@ -55,7 +55,7 @@ type share interface {
 
 func newInstance(o Options, k *link, c *clock) *instance {
 	return &instance{
-		Options: o, link: k, clock: c, heard: wire.NewWriter(), usage: host.Begin(), giveUp: func() {}, over: make(chan struct{}), turn: make(chan struct{}, 1),
+		Options: o, link: k, clock: c, heard: codec.NewWriter(), usage: host.Begin(), giveUp: func() {}, over: make(chan struct{}), turn: make(chan struct{}, 1),
 	}
 }
 

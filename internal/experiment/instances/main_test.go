@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"spillway/internal/leaktest"
+	"spillway/internal/testutil/leaktest"
 )
 
 func TestMain(m *testing.M) {

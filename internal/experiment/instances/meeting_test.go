@@ -12,7 +12,7 @@ import (
 	"spillway/internal/experiment/part"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 )
 
 // arrivals is the messages that the lead heard of, by their sequences.

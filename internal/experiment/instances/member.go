@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"spillway/internal/event"
-	"spillway/internal/event/wire"
+	"spillway/internal/event/codec"
 )
 
 // member is an instance as the lead sees it.
@@ -19,11 +19,11 @@ type member struct {
 
 	verified, inTime, walked, done, idle chan struct{} // closed when it has said so
 
-	mu      sync.Mutex   // guards all below
-	ready   bool         // for its start
-	failed  string       // why it cannot have its share; "" when it can
-	events  *wire.Reader // nil until it has its start
-	work    event.Work   // who hears of its workers
+	mu      sync.Mutex    // guards all below
+	ready   bool          // for its start
+	failed  string        // why it cannot have its share; "" when it can
+	events  *codec.Reader // nil until it has its start
+	work    event.Work    // who hears of its workers
 	status  status
 	delay   time.Duration // between its latest events and their arrival here
 	late    time.Duration // the longest of these
@@ -91,11 +91,11 @@ func (m *member) speak() {
 }
 
 // start lets the instance do its share. The observers hear what comes of it.
-func (m *member) start(s *start, to wire.Observers) {
+func (m *member) start(s *start, to codec.Observers) {
 	m.mu.Lock()
 	m.work = to.Work
 	to.Load, to.Work = append(event.Load{&m.tally}, to.Load...), append(event.Work{&m.held, &m.tally}, to.Work...)
-	m.events = wire.NewReader(to)
+	m.events = codec.NewReader(to)
 	m.mu.Unlock()
 	m.tell(order{Start: s})
 }
@@ -137,7 +137,7 @@ func (m *member) hear(r *report, now func() time.Duration) error {
 		events := m.events
 		m.mu.Unlock()
 		if events == nil {
-			return wire.ErrBroken
+			return codec.ErrBroken
 		}
 		if err := events.Read(r.Events); err != nil {
 			return err

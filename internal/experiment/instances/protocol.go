@@ -3,11 +3,11 @@ package instances
 import (
 	"time"
 
+	"spillway/internal/broker/topology"
 	"spillway/internal/experiment/load"
 	"spillway/internal/experiment/workergroup"
 	"spillway/internal/postgres"
 	"spillway/internal/result"
-	"spillway/internal/topology"
 	"spillway/workers/service"
 )
 

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"spillway/internal/experiment/part"
-	"spillway/internal/metrics"
+	"spillway/internal/measure/metrics"
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 )
 
 // Bounds of what other machines may do to the figures of a run.

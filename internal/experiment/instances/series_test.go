@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // testSeries is a series with one instance, whose calls go to the port of the latest lead.

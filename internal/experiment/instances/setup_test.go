@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"spillway/internal/broker/open"
+	"spillway/internal/broker/topology"
 	"spillway/internal/event"
 	"spillway/internal/experiment/load"
 	"spillway/internal/experiment/workergroup"
-	"spillway/internal/must"
 	"spillway/internal/profile"
-	"spillway/internal/topology"
+	"spillway/internal/testutil/must"
 	"spillway/workers/service"
 )
 

@@ -5,12 +5,12 @@ import (
 	"time"
 
 	"spillway/internal/broker"
+	"spillway/internal/broker/topology"
 	"spillway/internal/event"
-	"spillway/internal/event/wire"
+	"spillway/internal/event/codec"
 	"spillway/internal/experiment/load"
 	"spillway/internal/experiment/workergroup"
 	"spillway/internal/postgres"
-	"spillway/internal/topology"
 	"spillway/workers/service"
 )
 
@@ -29,7 +29,7 @@ func (l *Lead) team(role string) team {
 const giveUpTimeout = 5 * time.Second
 
 // run gives each its start, and returns when all are done or gone, or some time after the end of ctx.
-func (t *team) run(ctx context.Context, start func(i int) *start, to wire.Observers) {
+func (t *team) run(ctx context.Context, start func(i int) *start, to codec.Observers) {
 	for i, m := range t.members {
 		m.start(start(i), to)
 	}
@@ -98,7 +98,7 @@ func (p *Publishers) Run(ctx context.Context, heard event.LoadObserver) error {
 	}()
 	p.run(ctx, func(i int) *start {
 		return &start{Scope: p.scope, Plan: p.plan, Share: load.Share{Instance: i, Instances: len(p.members)}}
-	}, wire.Observers{Load: event.Load{heard}, Links: event.Links{p.links}})
+	}, codec.Observers{Load: event.Load{heard}, Links: event.Links{p.links}})
 	return nil
 }
 
@@ -143,7 +143,7 @@ func (l *Lead) Workers(c WorkersConfig) *Workers { return &Workers{l.team(RoleWo
 func (w *Workers) Run(ctx context.Context) error {
 	w.run(ctx, func(i int) *start {
 		return &start{Scope: w.cfg.Scope, Workers: &w.cfg.Shares[i], Database: w.cfg.Database}
-	}, wire.Observers{Work: event.Work{w.cfg.Observer}, Links: event.Links{w.cfg.Links}, Breakers: event.Breakers{w.cfg.Breakers}})
+	}, codec.Observers{Work: event.Work{w.cfg.Observer}, Links: event.Links{w.cfg.Links}, Breakers: event.Breakers{w.cfg.Breakers}})
 	return nil
 }
 

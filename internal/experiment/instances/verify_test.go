@@ -10,9 +10,9 @@ import (
 	"testing/synctest"
 
 	"spillway/internal/experiment/workergroup"
-	"spillway/internal/must"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
+	"spillway/internal/testutil/must"
 )
 
 // TestAMemberRefusesATaskBeyondItsRights sends profiles that only an altered lead would.

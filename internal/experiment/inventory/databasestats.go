@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"spillway/internal/experiment/part"
-	"spillway/internal/metrics"
+	"spillway/internal/measure/metrics"
 	"spillway/internal/postgres"
 )
 

@@ -7,7 +7,7 @@ import (
 	"spillway/internal/event"
 	"spillway/internal/experiment/part"
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 )
 
 // maxReturns is the last count that is told apart; it stands for more as well, as in retries_per_message.

@@ -11,11 +11,11 @@ import (
 	"spillway/internal/envelope"
 	"spillway/internal/event"
 	"spillway/internal/experiment/part"
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 	"spillway/loadgen/outbox"
 	"spillway/workers/inbox"
 )

@@ -8,12 +8,12 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/envelope"
 	"spillway/internal/experiment/part"
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
+	"spillway/internal/measure/sparse"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/sparse"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 	"spillway/workers/effect"
 )
 

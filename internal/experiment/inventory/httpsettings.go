@@ -3,7 +3,7 @@ package inventory
 import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 )
 
 // suggestHTTPSettings names the settings for a service that expects a bare key, or refuses orders with

@@ -6,7 +6,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 )
 
 func TestSuggestHTTPSettings(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"spillway/internal/broker"
-	"spillway/internal/child"
 	"spillway/internal/postgres"
+	"spillway/internal/sys/child"
 	"spillway/workers/effect"
 )
 

@@ -11,10 +11,10 @@ import (
 	"spillway/internal/envelope"
 	"spillway/internal/event"
 	"spillway/internal/experiment/part"
-	"spillway/internal/must"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
+	"spillway/internal/testutil/must"
 )
 
 func TestDeliveriesAreCountedByWhatTheBrokerHadCounted(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"spillway/internal/envelope"
+	"spillway/internal/measure/sparse"
 	"spillway/internal/profile"
-	"spillway/internal/sparse"
 )
 
 // keyHeader names the header of a call's idempotency key, whose value is taken as it is. A key that had its effect has no other.

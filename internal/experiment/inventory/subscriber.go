@@ -10,7 +10,7 @@ import (
 	"spillway/internal/event"
 	"spillway/internal/experiment/part"
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 )
 
 // Subscriber is another service that listens at the orders exchange. It does nothing but count what reaches its queue: orders, and

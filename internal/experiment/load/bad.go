@@ -5,10 +5,10 @@ import (
 
 	"spillway/internal/envelope"
 	"spillway/internal/event"
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 	"spillway/loadgen/publish"
 )
 

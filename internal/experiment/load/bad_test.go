@@ -6,11 +6,11 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/event"
-	"spillway/internal/ledger"
-	"spillway/internal/must"
+	"spillway/internal/measure/ledger"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
+	"spillway/internal/testutil/must"
 	"spillway/loadgen/publish"
 	"spillway/loadgen/random"
 )

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"spillway/internal/intake"
+	"spillway/internal/input/textfile"
 	"spillway/loadgen/publish"
 	"spillway/loadgen/template"
 )
@@ -61,7 +61,7 @@ func (s *sample) checkTemplate(file string) error {
 		return errEmptyBody
 	}
 	if line, err := s.syntaxError(); err != nil {
-		return &intake.PlaceError{Line: line, Err: err}
+		return &textfile.PlaceError{Line: line, Err: err}
 	}
 	return nil
 }
@@ -69,7 +69,7 @@ func (s *sample) checkTemplate(file string) error {
 // checkCaptured checks the first captured message, which is on a line of its file.
 func (s *sample) checkCaptured(line int) error {
 	if _, err := s.syntaxError(); err != nil {
-		return &intake.PlaceError{Line: line, Err: fmt.Errorf("payload: %w", err)}
+		return &textfile.PlaceError{Line: line, Err: fmt.Errorf("payload: %w", err)}
 	}
 	return nil
 }

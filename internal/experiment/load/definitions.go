@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"regexp"
 
-	"spillway/internal/intake"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
+	"spillway/internal/input/textfile"
 )
 
 // keptDefinitions is the copy of an export that is kept with a run. Users, permissions, parameters and other virtual hosts are left out,
@@ -31,7 +31,7 @@ var checksumPattern = regexp.MustCompile(`^[0-9a-f]{64}$`)
 func readDefinitions(path string) (File, error) {
 	r, err := readText(path)
 	r.definitions, r.reread = true, readDefinitions
-	text, _ := intake.Bytes(r.text) // what is wrong with the text is reported when it is parsed
+	text, _ := textfile.Bytes(r.text) // what is wrong with the text is reported when it is parsed
 	var kept keptDefinitions
 	if err != nil || !bytes.Contains(text, []byte("original_sha256")) || json.Unmarshal(text, &kept) != nil || kept.Origin == nil {
 		return r, err
@@ -47,7 +47,7 @@ func readDefinitions(path string) (File, error) {
 
 // keptDefinitions returns the copy to keep for the service that consumes a queue.
 func (r *File) keptDefinitions(queue string) ([]byte, error) {
-	text, err := intake.Bytes(r.text)
+	text, err := textfile.Bytes(r.text)
 	if err != nil {
 		return nil, err
 	}

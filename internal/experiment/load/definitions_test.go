@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 func TestKeep_definitions(t *testing.T) {

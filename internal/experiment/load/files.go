@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"spillway/internal/migration"
+	"spillway/internal/postgres/migration"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/settings"

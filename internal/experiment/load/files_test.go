@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/must"
 	"spillway/internal/profile"
+	"spillway/internal/testutil/must"
 	"spillway/loadgen/arrival"
 )
 

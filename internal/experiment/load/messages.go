@@ -11,7 +11,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/envelope"
-	"spillway/internal/intake"
+	"spillway/internal/input/textfile"
 	"spillway/internal/profile"
 	"spillway/loadgen/captured"
 	"spillway/loadgen/publish"
@@ -136,7 +136,7 @@ var (
 // body parses the template of a body. JSON and XML are the same however somebody has saved them; of other texts each byte may count.
 func (r textReader) body(m *profile.Message, raw []byte) *template.Template {
 	kind := m.Properties["content_type"]
-	text, err := intake.Bytes(raw)
+	text, err := textfile.Bytes(raw)
 	format := template.FormatOf(kind, string(text))
 	if err != nil || format == template.Plain {
 		text, format = raw, template.FormatOf(kind, string(raw))

@@ -12,8 +12,8 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/envelope"
 	"spillway/internal/event"
-	"spillway/internal/must"
 	"spillway/internal/profile"
+	"spillway/internal/testutil/must"
 	"spillway/loadgen/publish"
 	"spillway/loadgen/random"
 )

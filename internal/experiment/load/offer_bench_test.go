@@ -8,13 +8,13 @@ import (
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/rabbit"
 	"spillway/internal/broker/rabbit/rabbittest"
+	"spillway/internal/broker/topology"
 	"spillway/internal/event"
-	"spillway/internal/latency"
-	"spillway/internal/ledger"
-	"spillway/internal/must"
+	"spillway/internal/measure/latency"
+	"spillway/internal/measure/ledger"
+	"spillway/internal/measure/storm"
 	"spillway/internal/profile"
-	"spillway/internal/storm"
-	"spillway/internal/topology"
+	"spillway/internal/testutil/must"
 )
 
 // offeredRate is what one core is to offer, in messages a second.

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 	"spillway/loadgen/publish"
 )
 

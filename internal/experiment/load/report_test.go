@@ -8,11 +8,11 @@ import (
 
 	"spillway/internal/event"
 	"spillway/internal/experiment/part"
-	"spillway/internal/latency"
-	"spillway/internal/ledger"
+	"spillway/internal/measure/latency"
+	"spillway/internal/measure/ledger"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 	"spillway/loadgen/publish"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"regexp"
 
-	"spillway/internal/migration"
+	"spillway/internal/postgres/migration"
 	"spillway/internal/profile"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
 	"spillway/internal/profile"
+	"spillway/internal/testutil/must"
 )
 
 // serviceFiles writes the files of a service profile, with more of them, and returns their directory.

@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"spillway/internal/broker"
+	"spillway/internal/broker/topology"
 	"spillway/internal/event"
 	"spillway/internal/experiment/part"
 	"spillway/internal/profile"
-	"spillway/internal/topology"
 )
 
 // memory is a broker that confirms each message and keeps it as text by its sequence, with how often it came. It is a connection to itself.

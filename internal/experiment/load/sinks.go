@@ -11,7 +11,7 @@ import (
 	"spillway/internal/event"
 	"spillway/internal/experiment/part"
 	"spillway/internal/postgres"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 	"spillway/loadgen"
 	"spillway/loadgen/arrival"
 	"spillway/loadgen/outbox"

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"spillway/internal/intake"
+	"spillway/internal/broker/topology"
+	"spillway/internal/input/textfile"
 	"spillway/internal/profile"
 	"spillway/internal/settings"
-	"spillway/internal/topology"
 	"spillway/loadgen/captured"
 )
 
@@ -100,7 +100,7 @@ func readCaptured(path string) (File, error) {
 
 // Text returns what a file of text holds, however somebody has saved it.
 func (all Files) Text(name string) []byte {
-	text, err := intake.Bytes(all[name].text)
+	text, err := textfile.Bytes(all[name].text)
 	if err != nil { // it is for whoever reads it to refuse
 		return all[name].text
 	}

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
 	"spillway/internal/result"
 )
 

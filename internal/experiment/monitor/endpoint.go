@@ -10,7 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 
-	"spillway/internal/metrics"
+	"spillway/internal/measure/metrics"
 	"spillway/internal/result"
 )
 

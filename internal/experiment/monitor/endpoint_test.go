@@ -9,11 +9,11 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"spillway/internal/latency"
-	"spillway/internal/ledger"
-	"spillway/internal/metrics"
-	"spillway/internal/must"
+	"spillway/internal/measure/latency"
+	"spillway/internal/measure/ledger"
+	"spillway/internal/measure/metrics"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 )
 
 // beginRun exports a run, and returns the function that ends it with a pass.

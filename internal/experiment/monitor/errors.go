@@ -10,7 +10,7 @@ import (
 	"spillway/internal/event"
 	"spillway/internal/experiment/part"
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 )
 
 // Error texts may contain ids or ports, so their number is unbounded.

@@ -1,6 +1,6 @@
 package monitor
 
-import "spillway/internal/ledger"
+import "spillway/internal/measure/ledger"
 
 // columnGaps has the gaps that leave columns of the series empty.
 var columnGaps = []struct {

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"spillway/internal/experiment/part"
-	"spillway/internal/latency"
-	"spillway/internal/ledger"
-	"spillway/internal/live"
+	"spillway/internal/measure/latency"
+	"spillway/internal/measure/ledger"
 	"spillway/internal/result"
+	"spillway/internal/ui/live"
 	"spillway/loadgen/arrival"
 )
 

@@ -9,16 +9,16 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"spillway/internal/broker/topology"
 	"spillway/internal/event"
 	"spillway/internal/experiment/part"
-	"spillway/internal/latency"
-	"spillway/internal/ledger"
-	"spillway/internal/live"
-	"spillway/internal/metrics"
+	"spillway/internal/measure/latency"
+	"spillway/internal/measure/ledger"
+	"spillway/internal/measure/metrics"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/topology"
+	"spillway/internal/ui/live"
 	"spillway/loadgen/arrival"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"spillway/internal/event"
 	"spillway/internal/experiment/part"
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
 )
 
 // Intervals of sampling. Ages are promised within 100 ms; depths cost the broker a passive declare for each queue.

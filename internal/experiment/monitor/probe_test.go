@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"spillway/internal/event"
-	"spillway/internal/leaktest"
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
 	"spillway/internal/result"
+	"spillway/internal/testutil/leaktest"
 )
 
 func TestMain(m *testing.M) { leaktest.Main(m) }

@@ -4,10 +4,10 @@ import (
 	"time"
 
 	"spillway/internal/experiment/part"
-	"spillway/internal/latency"
-	"spillway/internal/ledger"
+	"spillway/internal/measure/latency"
+	"spillway/internal/measure/ledger"
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 )
 
 // Validity limits: beyond them it is not known what was measured.

@@ -5,7 +5,7 @@ import (
 	"os"
 	"time"
 
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
 	"spillway/internal/result"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
 	"spillway/internal/result"
 )
 

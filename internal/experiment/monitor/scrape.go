@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"spillway/internal/lastscrape"
+	"spillway/internal/measure/metrics/lastscrape"
 )
 
 // scrapeTimeout bounds the wait for Prometheus to take the last values: its interval is 1 s.

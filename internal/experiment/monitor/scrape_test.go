@@ -8,8 +8,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"spillway/internal/metrics"
-	"spillway/internal/must"
+	"spillway/internal/measure/metrics"
+	"spillway/internal/testutil/must"
 )
 
 func TestOnlyAPrometheusThatStaysIsWaitedFor(t *testing.T) {

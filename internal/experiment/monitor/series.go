@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"spillway/internal/experiment/part"
-	"spillway/internal/latency"
-	"spillway/internal/ledger"
-	"spillway/internal/metrics"
+	"spillway/internal/measure/latency"
+	"spillway/internal/measure/ledger"
+	"spillway/internal/measure/metrics"
 	"spillway/internal/result"
 )
 

@@ -12,7 +12,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/event"
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 )
 
 // signals counts what an operator would watch and no other part keeps: links, the breaker, and blocked time. It implements

@@ -11,7 +11,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/event"
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 )
 
 func TestBlockedTimeCountsOnceHoweverManyLinksAreBlocked(t *testing.T) {

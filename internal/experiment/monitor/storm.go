@@ -3,7 +3,7 @@ package monitor
 import (
 	"time"
 
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
 )
 
 // StormMeter measures returns from retry tiers, per second; see storm.Meter.

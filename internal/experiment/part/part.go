@@ -7,9 +7,9 @@ import (
 	"iter"
 	"time"
 
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 	"spillway/loadgen/outbox"
 )
 

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"spillway/internal/experiment/part"
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 )
 
 // Done is where a run learns what the service has done. One goroutine at a time uses it.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"text/template"
 
+	"spillway/internal/input/secret"
 	"spillway/internal/profile"
-	"spillway/internal/secret"
 )
 
 // Environment returns the variables of the service: a few of ours, by which programs find what they need, then those of the profile. No other is

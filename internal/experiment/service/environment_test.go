@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
 	"spillway/internal/profile"
+	"spillway/internal/testutil/must"
 )
 
 func TestTheEnvironmentLeadsToTheServersOfTheRun(t *testing.T) {

@@ -10,15 +10,15 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/rabbit/frame"
 	"spillway/internal/broker/rabbit/rabbittest"
+	"spillway/internal/broker/topology"
 	"spillway/internal/envelope"
 	"spillway/internal/event"
 	"spillway/internal/experiment/part"
-	"spillway/internal/ledger"
-	"spillway/internal/must"
+	"spillway/internal/measure/ledger"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/topology"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
+	"spillway/internal/testutil/must"
 )
 
 // exchange is where a test's service publishes its events.

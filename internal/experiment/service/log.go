@@ -7,8 +7,8 @@ import (
 	"strings"
 	"sync"
 
-	"spillway/internal/child"
-	"spillway/internal/secret"
+	"spillway/internal/input/secret"
+	"spillway/internal/sys/child"
 )
 
 // maxLog bounds the log of one process. What comes later is counted, and only the end of it is kept.

@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"spillway/internal/cleanup"
+	"spillway/internal/experiment/cleanup"
 )
 
 // TestMain lets this binary be the watchdog too, as spillway's own does.

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"spillway/internal/child"
-	"spillway/internal/cleanup"
+	"spillway/internal/experiment/cleanup"
+	"spillway/internal/sys/child"
 )
 
 // process is one process of the service, with all that it starts.

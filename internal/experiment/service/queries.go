@@ -10,10 +10,10 @@ import (
 
 	"spillway/internal/envelope"
 	"spillway/internal/experiment/part"
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
+	"spillway/internal/measure/sparse"
 	"spillway/internal/result"
-	"spillway/internal/sparse"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 )
 
 // Queries read from the service's own database what it has done. They are the profile's, and run in transactions that can only read.

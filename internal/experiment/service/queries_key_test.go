@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"spillway/internal/envelope"
-	"spillway/internal/must"
 	"spillway/internal/postgres"
 	"spillway/internal/postgres/postgrestest"
+	"spillway/internal/testutil/must"
 )
 
 // ordersOf returns queries of a table of orders, for a run that has sent ten messages, and a function that adds rows to it.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"spillway/internal/envelope"
-	"spillway/internal/must"
 	"spillway/internal/postgres"
 	"spillway/internal/postgres/postgrestest"
+	"spillway/internal/testutil/must"
 )
 
 // inboxOf makes a service's tables, with the messages 0 to 2 of a run, one of them twice, and one of somebody else.

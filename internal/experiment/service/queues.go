@@ -11,14 +11,14 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
+	"spillway/internal/broker/topology"
 	"spillway/internal/envelope"
 	"spillway/internal/event"
 	"spillway/internal/experiment/part"
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
+	"spillway/internal/measure/wiretap"
 	"spillway/internal/result"
-	"spillway/internal/topology"
-	"spillway/internal/verdict"
-	"spillway/internal/wiretap"
+	"spillway/internal/result/verdict"
 )
 
 // Queues is the part of a run that watches the queues of the user's service. The broker says how many messages wait, are held or were given up; which of

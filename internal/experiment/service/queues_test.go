@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"spillway/internal/broker/admin"
+	"spillway/internal/broker/topology"
 	"spillway/internal/envelope"
 	"spillway/internal/event"
-	"spillway/internal/ledger"
-	"spillway/internal/topology"
+	"spillway/internal/measure/ledger"
 )
 
 var errAway = errors.New("the broker is away")

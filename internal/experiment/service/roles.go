@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"spillway/internal/broker/admin"
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
 )
 
 // Route is an exchange and a routing key that the load publishes to.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"spillway/internal/broker/admin"
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
 )
 
 func TestQueueRoles(t *testing.T) {

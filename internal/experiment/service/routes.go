@@ -4,8 +4,8 @@ import (
 	"strings"
 	"time"
 
-	"spillway/internal/sparse"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
+	"spillway/internal/measure/sparse"
 )
 
 // routes tells first deliveries, returns and onward deliveries apart, by the queues that have delivered each message.

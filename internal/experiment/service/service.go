@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"spillway/internal/broker"
-	"spillway/internal/child"
-	"spillway/internal/secret"
+	"spillway/internal/input/secret"
+	"spillway/internal/sys/child"
 )
 
 // Config is what a service needs.

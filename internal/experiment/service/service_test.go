@@ -13,8 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"spillway/internal/must"
-	"spillway/internal/secret"
+	"spillway/internal/input/secret"
+	"spillway/internal/testutil/must"
 )
 
 var errSilent = errors.New("it has said nothing")

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"spillway/internal/child"
-	"spillway/internal/secret"
+	"spillway/internal/input/secret"
+	"spillway/internal/sys/child"
 )
 
 // SetupTimeout bounds setup.command, which may have to download or compile its tool first.

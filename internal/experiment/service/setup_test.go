@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 func TestSetup_errors(t *testing.T) {

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"spillway/internal/experiment/part"
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 )
 
 // Unchecked stands where nobody tells what the service has done. Of a message it is known only whether it has left the queues, and during the run

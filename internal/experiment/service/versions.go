@@ -9,10 +9,10 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"spillway/internal/experiment/part"
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
+	"spillway/internal/measure/sparse"
 	"spillway/internal/result"
-	"spillway/internal/sparse"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 )
 
 // Versions is the part that checks whether the service has kept the newest version of each order, by service.done.versions. It must come after the

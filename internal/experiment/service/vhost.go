@@ -11,8 +11,8 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
-	"spillway/internal/ledger"
-	"spillway/internal/wiretap"
+	"spillway/internal/measure/ledger"
+	"spillway/internal/measure/wiretap"
 )
 
 // Vhost watches every queue of a virtual host that is the run's own. It is safe for concurrent use.

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"spillway/internal/broker/admin"
-	"spillway/internal/must"
-	"spillway/internal/wiretap"
+	"spillway/internal/measure/wiretap"
+	"spillway/internal/testutil/must"
 )
 
 // listed is a broker with a work queue, and an empty exclusive queue until it is deleted.

@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"spillway/internal/broker"
+	"spillway/internal/broker/topology"
 	"spillway/internal/event"
 	"spillway/internal/experiment/part"
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
 	"spillway/internal/result"
-	"spillway/internal/topology"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 )
 
 // Watcher is the part of a run that reports what the service does, in the events of spillway's own workers. It polls Done for the messages that took

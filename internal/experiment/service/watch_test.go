@@ -7,9 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"spillway/internal/broker/topology"
 	"spillway/internal/event"
-	"spillway/internal/must"
-	"spillway/internal/topology"
+	"spillway/internal/testutil/must"
 )
 
 // told is a source that says at each look what look returns.

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"spillway/internal/broker"
+	"spillway/internal/broker/topology"
 	"spillway/internal/event"
-	"spillway/internal/topology"
-	"spillway/internal/wiretap"
+	"spillway/internal/measure/wiretap"
 )
 
 // wire is the watcher's state of the service's broker connections.

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"spillway/internal/broker"
+	"spillway/internal/broker/topology"
 	"spillway/internal/event"
 	"spillway/internal/experiment/part"
-	"spillway/internal/ledger"
-	"spillway/internal/topology"
-	"spillway/internal/wiretap"
+	"spillway/internal/measure/ledger"
+	"spillway/internal/measure/wiretap"
 )
 
 // scenario plays what a service does with message 0 to a watcher and a real ledger. Each step takes a second.

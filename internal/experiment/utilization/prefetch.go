@@ -3,9 +3,9 @@ package utilization
 import (
 	"sync"
 
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
+	"spillway/internal/measure/wiretap"
 	"spillway/internal/profile"
-	"spillway/internal/wiretap"
 )
 
 // WorkerPrefetch returns Config.Prefetch for the built-in workers; nil if they ack on delivery, so that no prefetch limits them. Deliveries that

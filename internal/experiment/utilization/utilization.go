@@ -11,10 +11,10 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/experiment/part"
+	"spillway/internal/measure/stages"
 	"spillway/internal/postgres"
 	"spillway/internal/result"
-	"spillway/internal/stages"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 )
 
 // Config is what a Meter measures. A limit of 0 or a nil source leaves its measure null.

@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"spillway/internal/event"
-	"spillway/internal/ledger"
+	"spillway/internal/measure/ledger"
+	"spillway/internal/measure/stages"
+	"spillway/internal/measure/wiretap"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/stages"
-	"spillway/internal/wiretap"
 )
 
 func config() Config {

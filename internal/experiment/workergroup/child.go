@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"spillway/internal/broker/open"
-	"spillway/internal/child"
 	"spillway/internal/event"
+	"spillway/internal/sys/child"
 	"spillway/workers"
 )
 

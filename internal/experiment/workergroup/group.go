@@ -9,7 +9,7 @@ import (
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/verdict"
+	"spillway/internal/result/verdict"
 	"spillway/workers"
 	"spillway/workers/effect"
 	"spillway/workers/scale"

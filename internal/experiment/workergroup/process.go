@@ -9,8 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"spillway/internal/child"
 	"spillway/internal/event"
+	"spillway/internal/sys/child"
 	"spillway/workers/service"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/event"
-	"spillway/internal/event/wire"
+	"spillway/internal/event/codec"
 	"spillway/internal/postgres"
 )
 
@@ -143,7 +143,7 @@ func (p *Processes) once(ctx context.Context, s *slot, first bool) (killed bool,
 
 // listen hands the reports of a process to the observers until it ends, which it makes sure of.
 func (p *Processes) listen(s *slot, c *process, held *event.Held) error {
-	events := wire.NewReader(wire.Observers{
+	events := codec.NewReader(codec.Observers{
 		Work: event.Work{held, p.deps.Observer}, Links: event.Links{processLinks{of: c}, p.deps.Links}, Breakers: event.Breakers{p.deps.Breakers},
 	})
 	reports := gob.NewDecoder(c.out)

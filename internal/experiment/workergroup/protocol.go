@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"spillway/internal/broker/open"
-	"spillway/internal/event/wire"
+	"spillway/internal/event/codec"
 	"spillway/internal/postgres"
 	"spillway/workers"
 	"spillway/workers/service"
@@ -35,7 +35,7 @@ type command struct {
 
 // report is what came of a moment: events first, then what only the child's parent is to know.
 type report struct {
-	Events  []byte // see wire.Writer
+	Events  []byte // see codec.Writer
 	Status  *status
 	Reached *reached
 	InTime  bool // the child goes by the run's clock as it was set
@@ -56,7 +56,7 @@ type reached struct {
 // reporter writes a child's events, and is safe for concurrent use. When the parent reads no more, writing fails and the child ends by the end
 // of its input.
 type reporter struct {
-	*wire.Writer
+	*codec.Writer
 
 	mu      sync.Mutex   // guards the next two
 	encoder *gob.Encoder // of reports
@@ -64,7 +64,7 @@ type reporter struct {
 }
 
 func newReporter(w io.Writer) *reporter {
-	return &reporter{Writer: wire.NewWriter(), encoder: gob.NewEncoder(w)}
+	return &reporter{Writer: codec.NewWriter(), encoder: gob.NewEncoder(w)}
 }
 
 // last writes what there is with the delivery that was reached, and then keeps whoever has something to tell, for ever: the process is about to be

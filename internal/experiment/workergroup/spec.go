@@ -16,11 +16,11 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"spillway/internal/broker"
+	"spillway/internal/broker/topology"
 	"spillway/internal/event"
 	"spillway/internal/experiment/part"
 	"spillway/internal/profile"
 	"spillway/internal/settings"
-	"spillway/internal/topology"
 	"spillway/workers"
 	"spillway/workers/effect"
 	"spillway/workers/inbox"

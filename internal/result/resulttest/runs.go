@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/must"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 )
 
 // Runs are what n runs leave behind whose workers are busy all the time with a handler of so many milliseconds, with 1 % of noise. The

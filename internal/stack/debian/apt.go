@@ -18,7 +18,7 @@ import (
 	"slices"
 	"strings"
 
-	"spillway/internal/child"
+	"spillway/internal/sys/child"
 )
 
 // Suite is the Debian release that packages come from. The code name stays valid when the release becomes stable.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/must"
 	"spillway/internal/stack/debian/debiantest"
+	"spillway/internal/testutil/must"
 )
 
 const loader = "usr/lib/x86_64-linux-gnu/ld-linux-x86-64.so.2"

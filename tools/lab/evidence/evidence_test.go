@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 func TestOnlyThePartBetweenTheMarksIsWritten(t *testing.T) {

@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/latency"
-	"spillway/internal/must"
-	"spillway/internal/report"
+	"spillway/internal/analysis/search"
+	"spillway/internal/measure/latency"
 	"spillway/internal/result"
-	"spillway/internal/search"
+	"spillway/internal/testutil/must"
+	"spillway/internal/ui/report"
 	"spillway/loadgen/arrival"
 	"spillway/loadgen/captured"
 )

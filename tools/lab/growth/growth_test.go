@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/must"
-	"spillway/internal/stats"
+	"spillway/internal/analysis/stats"
+	"spillway/internal/testutil/must"
 )
 
 // full is for `make growth`. In other tests the inputs are shorter and only memory counts, since others use the machine, too.

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/must"
+	"spillway/internal/broker/topology"
 	"spillway/internal/profile"
-	"spillway/internal/topology"
+	"spillway/internal/testutil/must"
 )
 
 // ofProfiles are inputs that a profile names.

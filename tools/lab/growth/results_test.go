@@ -10,14 +10,14 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/compare"
-	"spillway/internal/gate"
-	"spillway/internal/must"
+	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/gate"
+	"spillway/internal/analysis/sweep"
 	"spillway/internal/profile"
-	"spillway/internal/report"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
-	"spillway/internal/sweep"
+	"spillway/internal/testutil/must"
+	"spillway/internal/ui/report"
 )
 
 // ofResults are inputs of verbs that read what runs have left.

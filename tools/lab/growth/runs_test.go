@@ -6,10 +6,10 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/event"
-	"spillway/internal/latency"
-	"spillway/internal/ledger"
-	"spillway/internal/live"
-	"spillway/internal/storm"
+	"spillway/internal/measure/latency"
+	"spillway/internal/measure/ledger"
+	"spillway/internal/measure/storm"
+	"spillway/internal/ui/live"
 )
 
 // ofRuns are inputs of a run while it goes on.

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"spillway/internal/analysis/stats"
 	"spillway/internal/result"
-	"spillway/internal/stats"
 	"spillway/tools/lab/evidence"
 )
 

@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"math/rand/v2"
 
-	"spillway/internal/compare"
-	"spillway/internal/gate"
+	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/gate"
 	"spillway/internal/result"
 )
 

@@ -3,7 +3,7 @@ package known
 import (
 	"testing"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // asked is how often each question is asked here; make answers asks more often.

@@ -4,8 +4,8 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"spillway/internal/analysis/search"
 	"spillway/internal/profile"
-	"spillway/internal/search"
 )
 
 // survivor is a system of which it is known how long an outage it survives.

@@ -5,12 +5,12 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"spillway/internal/plan"
-	"spillway/internal/plan/queueing"
-	"spillway/internal/plan/sim"
+	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/queueing"
+	"spillway/internal/analysis/plan/sim"
+	"spillway/internal/analysis/search"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/search"
 )
 
 // searched is a system whose limit is known: its handlers, their times, and how many attempts a message takes.

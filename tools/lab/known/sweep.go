@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strconv"
 
+	"spillway/internal/analysis/sweep"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/sweep"
 )
 
 // cell is a setting of a sweep: what it gets done, and how long a message takes.

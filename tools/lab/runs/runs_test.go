@@ -5,9 +5,9 @@ import (
 	"path/filepath"
 	"testing"
 
-	"spillway/internal/must"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 )
 
 // leave writes what a run of steady with these changes leaves in a folder.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 const protocolHeader = "AMQP\x00\x00\x09\x01"

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 func TestReadReturnsTheArrivalTime(t *testing.T) {

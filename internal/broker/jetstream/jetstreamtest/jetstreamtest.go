@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/must"
 	"spillway/internal/stack"
+	"spillway/internal/testutil/must"
 )
 
 var ready = regexp.MustCompile(`(?s)client connections on (127\.0\.0\.1:\d+).*Server is ready`)

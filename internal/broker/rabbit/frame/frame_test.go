@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"spillway/internal/broker/rabbit/frame"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // bag collects what a table says.

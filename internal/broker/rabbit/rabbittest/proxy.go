@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"spillway/internal/broker/rabbit"
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // Proxy stands between a driver and the real broker, so that a test can break their connections at a moment of its choice.

@@ -16,8 +16,8 @@ import (
 
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/rabbit"
-	"spillway/internal/must"
-	"spillway/internal/topology"
+	"spillway/internal/broker/topology"
+	"spillway/internal/testutil/must"
 )
 
 // Environment variables with the addresses of the server that tests use.

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"spillway/internal/broker/rabbit/frame"
-	"spillway/internal/child"
-	"spillway/internal/must"
+	"spillway/internal/sys/child"
+	"spillway/internal/testutil/must"
 )
 
 // sink is the role of a process that takes messages in place of a broker.

@@ -18,7 +18,7 @@ import (
 	"github.com/ProtonMail/go-crypto/openpgp/clearsign"
 	"github.com/ProtonMail/go-crypto/openpgp/packet"
 
-	"spillway/internal/must"
+	"spillway/internal/testutil/must"
 )
 
 // Package is one package of an archive. The content of a file that starts with "-> " is the target of a symbolic link.

@@ -1,0 +1,74 @@
+package gate
+
+import "spillway/internal/analysis/compare"
+
+// Answer is what `gate --json` prints, and answer.json holds.
+type Answer struct {
+	Command   string              `json:"command"` // "gate"
+	Name      string              `json:"name"`    // of the profile
+	Status    Status              `json:"status"`
+	Headline  string              `json:"headline"`
+	Certainty string              `json:"certainty"` // "" if the headline says it all
+	Paired    bool                `json:"paired"`
+	Baseline  compare.SideSummary `json:"baseline"`
+	Candidate compare.SideSummary `json:"candidate"`
+	Interval  string              `json:"interval"` // the name of the metrics' bounds
+	Metrics   []MetricAnswer      `json:"metrics"`
+	Checks    []CheckAnswer       `json:"checks"` // that are no metrics: guarantees, comparability, thresholds
+	Notes     []string            `json:"notes"`
+	Next      string              `json:"next"`     // a command; "" for none
+	NextWhy   string              `json:"next_why"` // when or why to run it
+}
+
+// MetricAnswer is one metric: A is the baseline, B the candidate, and Outcome a Status.
+type MetricAnswer struct {
+	compare.RowSummary
+
+	WorseBy string   `json:"worse_by"` // as in the table, such as "+4.50 s" or "-0.2 %"
+	Allowed string   `json:"allowed"`  // the same
+	Limit   *float64 `json:"limit"`    // the worst value of B that is allowed; null if the metric decides nothing
+	Judged  *float64 `json:"judged"`   // of a tail, the value of B that is held against Limit; else null
+}
+
+// CheckAnswer is a check that is no metric.
+type CheckAnswer struct {
+	Name   string `json:"name"`
+	Status Status `json:"status"`
+	Reason string `json:"reason"`
+}
+
+// Answer returns the report for an answer that is saved in dir; "" is none.
+func (r *Report) Answer(dir string) *Answer {
+	c := r.Comparison.Summary(dir)
+	a := &Answer{
+		Command: "gate", Name: r.Name, Status: r.Status, Headline: r.Headline(), Certainty: r.Certainty(), Paired: c.Paired,
+		Baseline: c.A, Candidate: c.B, Interval: c.Interval, Metrics: []MetricAnswer{}, Notes: append([]string{}, r.notes()...),
+	}
+	for _, check := range r.Checks {
+		if check.Row == nil {
+			a.Checks = append(a.Checks, CheckAnswer{check.Name, check.Status, check.Reason})
+			continue
+		}
+		m := MetricAnswer{RowSummary: check.Row.Summary(), Limit: check.limit()}
+		m.Outcome, m.Reason = string(check.Status), check.Reason
+		m.WorseBy, m.Allowed = check.margins()
+		if check.Tail && check.Row.NoData == "" {
+			m.Judged = compare.Finite(check.Row.A + check.Worse*check.scale)
+		}
+		a.Metrics = append(a.Metrics, m)
+	}
+	return a
+}
+
+func (c *Check) limit() *float64 {
+	switch {
+	case c.Row.NoData != "" || c.Status == Info:
+		return nil
+	case c.Tail:
+		return compare.Finite(c.Row.A + c.Allowed*c.scale)
+	case c.Row.Metric.HigherIsBetter():
+		return compare.Finite(c.Row.A / (1 + c.Allowed))
+	default:
+		return compare.Finite(c.Row.A * (1 + c.Allowed))
+	}
+}

@@ -1,0 +1,189 @@
+package gate
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/stats"
+	"spillway/internal/input/textfile"
+	"spillway/internal/result"
+)
+
+// Schema is the version of baseline.json that this build writes and reads.
+const Schema = "spillway.baseline/1"
+
+// Names in the folder of a baseline.
+const (
+	fileBaseline = "baseline.json"
+	dirRuns      = "runs"
+)
+
+var (
+	// ErrNoBaseline is returned by Open for a folder without one.
+	ErrNoBaseline = errors.New("holds no baseline; make one with --accept REASON")
+	// ErrSchema is returned by Open for a baseline of another version.
+	ErrSchema = errors.New("is a baseline that this build does not read")
+	// ErrExpired is returned by Baseline.Check when its time is over.
+	ErrExpired = errors.New("has expired; accept a new one with --accept REASON")
+	// ErrNoReason is returned by Accept without one.
+	ErrNoReason = errors.New("a baseline is accepted with a reason")
+	// ErrUnfit is returned by Accept for runs that no candidate could be held against.
+	ErrUnfit = errors.New("is no measure for others")
+	// ErrNotOurs is returned by Accept for a folder with runs that are not a baseline's.
+	ErrNotOurs = errors.New("is there already, and belongs to no baseline: choose another folder")
+)
+
+// Baseline is what a candidate is held against: a profile, and the results that were recorded with it, if any. It is committed.
+type Baseline struct {
+	Schema   string       `json:"schema"`
+	Accepted Acceptance   `json:"accepted"`
+	History  []Acceptance `json:"history"`          // what it replaced, the newest first
+	Copies   []string     `json:"copies,omitempty"` // of the profile's files, which spillway made in the directory
+
+	Dir string `json:"-"`
+}
+
+// Acceptance is why somebody took runs, or a profile, as the new measure.
+type Acceptance struct {
+	At       time.Time          `json:"at"`
+	Until    time.Time          `json:"until"` // when it expires
+	Reason   string             `json:"reason"`
+	Name     string             `json:"name"` // of the profile
+	Version  string             `json:"version"`
+	Revision string             `json:"revision"`
+	Runs     int                `json:"runs"`    // recorded; 0 is a profile alone, which is run beside the candidate
+	Medians  map[string]float64 `json:"medians"` // of the recorded runs, by path
+}
+
+// Open reads the baseline in a folder. Its errors are ErrNoBaseline, ErrSchema and those of the file system.
+func Open(dir string) (*Baseline, error) {
+	data, err := os.ReadFile(filepath.Join(dir, fileBaseline))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("%s %w", dir, ErrNoBaseline)
+	}
+	if err != nil {
+		return nil, err
+	}
+	b := &Baseline{Dir: dir}
+	if err := textfile.JSON(data, b); err != nil {
+		return nil, fmt.Errorf("%s %w: %w", dir, ErrSchema, err)
+	}
+	if b.Schema != Schema {
+		return nil, fmt.Errorf("%s %w: its schema is %q, want %q", dir, ErrSchema, b.Schema, Schema)
+	}
+	return b, nil
+}
+
+// Check returns ErrExpired when the baseline's time is over: a measure that nobody has looked at for long says little.
+func (b *Baseline) Check(now time.Time) error {
+	if now.After(b.Accepted.Until) {
+		return fmt.Errorf("%s, accepted on %s, %w", b.Dir, b.Accepted.At.Format(time.DateOnly), ErrExpired)
+	}
+	return nil
+}
+
+// Profile returns the path of the baseline's profile.
+func (b *Baseline) Profile() string { return filepath.Join(b.Dir, result.FileProfile) }
+
+// Runs loads the recorded results. The error wraps compare.ErrNoRuns when there are none.
+func (b *Baseline) Runs() (compare.Side, error) {
+	if b.Accepted.Runs == 0 {
+		return compare.Side{}, fmt.Errorf("%s %w, only a profile, which is run beside the candidate's: leave out --results", b.Dir, compare.ErrNoRuns)
+	}
+	return compare.Load(filepath.Join(b.Dir, dirRuns))
+}
+
+// Accept writes a new baseline into a folder, which keeps the acceptance that was there in its history. Medians and Runs are filled in
+// from the runs, which may be none. Its errors are ErrNoReason, ErrUnfit, ErrNotOurs, ErrSchema and those of the file system.
+func Accept(dir string, profile []byte, runs []*result.Result, as Acceptance) error {
+	if as.Reason == "" {
+		return ErrNoReason
+	}
+	for i, r := range runs {
+		why := unfit(r)
+		if slices.ContainsFunc(runs[:i], func(other *result.Result) bool { return other.Run.ID == r.Run.ID }) {
+			why = "it is there twice"
+		}
+		if why != "" {
+			return fmt.Errorf("run %s %w: %s", r.Run.ID, ErrUnfit, why)
+		}
+	}
+	next, err := replace(dir)
+	if err != nil {
+		return err
+	}
+	as.Runs, as.Medians = len(runs), medians(runs)
+	next.Accepted = as
+	for i, r := range runs {
+		run := filepath.Join(dir, dirRuns, fmt.Sprintf("%02d", i+1))
+		if err := os.MkdirAll(run, 0o755); err != nil {
+			return err
+		}
+		if err := result.Write(run, r); err != nil {
+			return err
+		}
+	}
+	return errors.Join(os.WriteFile(next.Profile(), profile, 0o644), next.write())
+}
+
+func (b *Baseline) write() error {
+	data, err := json.MarshalIndent(b, "", "  ")
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(b.Dir, fileBaseline), append(data, '\n'), 0o644)
+}
+
+// unfit returns why a run cannot stand in a baseline; "" when it can.
+func unfit(r *result.Result) string {
+	switch {
+	case r.BrokeGuarantee():
+		return "it broke a guarantee: " + cmp.Or(r.FirstError(), "its exit code says so")
+	case !r.Measured():
+		return "it is invalid or was interrupted"
+	default:
+		return ""
+	}
+}
+
+// replace makes room for a new baseline in a folder, and returns it with what it takes over. It removes nothing but the runs of the one
+// before.
+func replace(dir string) (*Baseline, error) {
+	runs := filepath.Join(dir, dirRuns)
+	before, err := Open(dir)
+	switch {
+	case errors.Is(err, ErrNoBaseline):
+		if _, err := os.Lstat(runs); err == nil {
+			return nil, fmt.Errorf("%s %w", runs, ErrNotOurs)
+		}
+		return &Baseline{Schema: Schema, History: []Acceptance{}, Dir: dir}, os.MkdirAll(dir, 0o755)
+	case err != nil:
+		return nil, err
+	default:
+		before.History = append([]Acceptance{before.Accepted}, before.History...)
+		return before, os.RemoveAll(runs)
+	}
+}
+
+// medians returns those of the gated metrics that every run has.
+func medians(runs []*result.Result) map[string]float64 {
+	out := map[string]float64{}
+	metrics := Gated(Outside(runs))
+	for _, t := range tails {
+		metrics = append(metrics, compare.Metric{Path: t.path})
+	}
+	for _, m := range metrics {
+		if values, missing := m.Values(runs); len(values) > 0 && missing == 0 {
+			out[m.Path] = stats.Median(values)
+		}
+	}
+	return out
+}

@@ -1,0 +1,559 @@
+package gate
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/joshdk/go-junit"
+	"golang.org/x/perf/benchfmt"
+
+	"spillway/internal/analysis/compare"
+	"spillway/internal/input/textfile"
+	"spillway/internal/result"
+	"spillway/internal/result/resulttest"
+	"spillway/internal/testutil/golden"
+	"spillway/internal/testutil/must"
+)
+
+var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+
+func judged(t *testing.T, was, now []*result.Result, paired bool) *Report {
+	t.Helper()
+	return judgedBy(t, Default(), was, now, paired)
+}
+
+func judgedBy(t *testing.T, p Policy, was, now []*result.Result, paired bool) *Report {
+	t.Helper()
+	c, err := compare.Of(compare.Side{Name: "the baseline", Runs: was}, compare.Side{Name: "the candidate", Runs: now},
+		compare.Options{Metrics: Gated(Outside(now)), IfPresent: true, Paired: paired})
+	if err != nil && !errors.Is(err, compare.ErrNoUsableRuns) {
+		t.Fatal(err)
+	}
+	return Judge(now[0].Run.Name, c, p, noon)
+}
+
+// loses makes a run one that broke a guarantee.
+func loses(r *result.Result) {
+	r.Verdict, r.Run.ExitCode = result.Fail, 4
+	r.Findings = []result.Finding{{Severity: result.Warning, Message: "busy"}, {Severity: result.Error, Code: "lost", Message: "2 messages lost"}}
+}
+
+// surprise makes a run one whose account is not what its profile expects.
+func surprise(r *result.Result) {
+	r.Verdict, r.Run.ExitCode = result.Fail, 3
+	r.Findings = []result.Finding{{Severity: result.Error, Code: result.CodeExpectation, Message: "parked is 900, expected exactly 0"}}
+}
+
+func TestASlowedHandlerFailsInEveryFormat(t *testing.T) {
+	t.Parallel()
+	r := judged(t, resulttest.Runs(10, 40, 1), resulttest.Runs(10, 44, 2), true)
+	if r.Status != Fail {
+		t.Errorf("status %s, want %s", r.Status, Fail)
+	}
+	golden.Equal(t, "slowed.txt", golden.Written(t, r.Text))
+	golden.Equal(t, "slowed.md", golden.Written(t, r.Markdown))
+	xml := golden.Written(t, r.JUnit)
+	golden.Equal(t, "slowed.xml", xml)
+	suites, err := junit.Ingest([]byte(xml))
+	if err != nil || len(suites) != 1 {
+		t.Fatalf("%d suites, %v", len(suites), err)
+	}
+	if got, want := suites[0].Totals, (junit.Totals{Tests: len(r.Checks), Passed: len(r.Checks) - 6, Failed: 2, Skipped: 4}); got != want {
+		t.Errorf("a JUnit reader sees %+v, want %+v", got, want)
+	}
+}
+
+func TestAGateOfAServiceThatTellsNothingSaysWhatToSet(t *testing.T) {
+	t.Parallel()
+	both := [][]*result.Result{resulttest.Runs(10, 40, 1), resulttest.Runs(10, 40, 2)}
+	for _, r := range slices.Concat(both...) {
+		r.Messages, r.Rates.Applied = result.Messages{Offered: 5400, Settled: 5400}, nil
+	}
+	if r := judged(t, both[0], both[1], true); r.Status != Invalid || !strings.Contains(r.Headline(), "set service.done.sql or service.done.event") {
+		t.Errorf("%s: %s", r.Status, r.Headline())
+	}
+}
+
+// TestBenchstatReadsEveryRun reads the file as benchstat does, with the package that it does it with.
+func TestBenchstatReadsEveryRun(t *testing.T) {
+	t.Parallel()
+	was, now := resulttest.Runs(10, 40, 1), resulttest.Runs(10, 44, 2)
+	text := golden.Written(t, judged(t, was, now, true).Benchmarks)
+	golden.Equal(t, "slowed.bench", text)
+	file := benchfmt.NewReader(strings.NewReader(text), "slowed.bench")
+	seen := map[string][]float64{}
+	for file.Scan() {
+		switch record := file.Result().(type) {
+		case *benchfmt.Result:
+			value, ok := record.Value("latency_seconds.service.p50")
+			if !ok || string(record.Name) != "Busy" || record.Iters != 5400 {
+				t.Errorf("%s, %d iterations, handler time there: %v", record.Name, record.Iters, ok)
+			}
+			seen[record.GetConfig("side")] = append(seen[record.GetConfig("side")], value)
+		case *benchfmt.SyntaxError:
+			t.Error(record)
+		}
+	}
+	for side, runs := range map[string][]*result.Result{"baseline": was, "candidate": now} {
+		want := make([]float64, len(runs))
+		for i, r := range runs {
+			want[i] = r.Latency.Service.P50
+		}
+		if !slices.Equal(seen[side], want) {
+			t.Errorf("%s: %v, want %v", side, seen[side], want)
+		}
+	}
+	if better := file.Units().GetBetter("rates.applied_per_second"); file.Err() != nil || better != 1 {
+		t.Errorf("more goodput is better: %d, %v", better, file.Err())
+	}
+}
+
+func TestTheSameAgainPasses(t *testing.T) {
+	t.Parallel()
+	golden.Equal(t, "same.txt", golden.Written(t, judged(t, resulttest.Runs(10, 40, 1), resulttest.Runs(10, 40, 2), true).Text))
+}
+
+// slower makes the handlers of a run take so many times as long, as more work or a neighbour does.
+func slower(r *result.Result, times float64) {
+	r.Latency.Service.P50 *= times
+	*r.Rates.Applied /= times
+}
+
+func TestWhatTheGateSays(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		change func(was, now *result.Result, i int) // of each of ten pairs
+		apart  bool                                 // recorded runs, no pairs
+		want   Status
+		says   string
+	}{
+		"faster is a pass": {func(_, now *result.Result, i int) { *now = *resulttest.Runs(10, 30, 2)[i] }, false, Pass, "no worse"},
+		"a lost message outweighs everything": {func(_, now *result.Result, i int) {
+			switch i {
+			case 3:
+				loses(now)
+			case 4:
+				now.Latency.Service = nil
+			}
+		}, false, Broken, "2 messages lost"},
+		"a lost message counts when the other run of its pair is invalid": {func(was, now *result.Result, i int) {
+			if i == 3 {
+				loses(now)
+				was.Verdict = result.Invalid
+			}
+		}, false, Broken, "guarantees: 2 messages lost (run run-2-4)"},
+		"a lost message counts when nothing else was measured": {func(was, now *result.Result, i int) {
+			was.Verdict = result.Invalid
+			if i == 0 || i == 7 {
+				loses(now)
+			}
+		}, false, Broken, "2 messages lost (run run-2-1, and 1 more)"},
+		"nothing measured is no pass": {func(was, _ *result.Result, _ int) {
+			was.Verdict = result.Invalid
+		}, false, Invalid, "the baseline has no run whose measurement can be trusted"},
+		"noise beyond the bound is undecided": {func(was, now *result.Result, i int) {
+			[]*result.Result{was, now}[i%4/2].Latency.Service.P50 *= 1.3
+		}, false, Undecided, "above the 4.0 %"},
+		"noise that both runs of a pair share keeps nobody from seeing that they are alike": {func(was, now *result.Result, i int) {
+			x := 1 + 0.3*float64(i%4/2)
+			was.Latency.Service.P50, now.Latency.Service.P50 = was.Latency.Service.P50*x, now.Latency.Service.P50*x
+		}, false, Pass, "no worse"},
+		"a noisy count decides nothing": {func(was, now *result.Result, i int) {
+			if i%4 < 2 {
+				was.Inbox.WALBytesPerMessage, now.Inbox.WALBytesPerMessage = result.Number(1100), result.Number(1100)
+			}
+		}, false, Pass, "no worse"},
+		"a noisy count that doubles does": {func(was, now *result.Result, i int) {
+			x := 700 * (1 + 0.3*float64(i%4/2))
+			was.Inbox.WALBytesPerMessage, now.Inbox.WALBytesPerMessage = result.Number(x), result.Number(2.5*x)
+		}, false, Fail, "inbox.wal_bytes_per_message: worse by 150.0 %"},
+		"a metric that some runs lack is no pass": {func(_, now *result.Result, i int) {
+			if i == 0 {
+				now.Latency.Service = nil
+			}
+		}, false, Invalid, "no samples in 1 of 10 runs of the candidate"},
+		"too few pairs are no pass": {func(_, now *result.Result, i int) {
+			if i < 7 {
+				now.Verdict = result.Invalid
+			}
+		}, false, Invalid, "3 pairs are too few: at least 4 valid pairs are needed, and 10 to find a small change"},
+		"a neighbour of one baseline run hides no slowdown": {func(was, now *result.Result, i int) {
+			*now = *resulttest.Runs(10, 44, 2)[i]
+			if i == 3 {
+				slower(was, 1.3)
+			}
+		}, false, Fail, "latency_seconds.service.p50: worse by 10.0 %"},
+		"what is four times slower fails however noisy": {func(was, now *result.Result, i int) {
+			slower(was, 1+0.2*float64(i%4/2))
+			slower(now, 4+0.8*float64(i%4/2))
+		}, false, Fail, "worse by 3"},
+		"a count from nothing to thousands fails": {func(was, now *result.Result, i int) {
+			was.Inbox.WALBytesPerMessage, now.Inbox.WALBytesPerMessage = result.Number(float64(i%2)), result.Number(5005)
+		}, false, Fail, "inbox.wal_bytes_per_message: worse by"},
+		"what only the baseline broke is what the change may repair": {func(was, _ *result.Result, i int) {
+			if i < 6 {
+				loses(was)
+			}
+		}, false, Pass, "it may be merged"},
+		"worse, and allowed": {func(_, now *result.Result, _ int) {
+			slower(now, 1.042)
+		}, false, Pass, "latency_seconds.service.p50 is worse by 4.2 %, within the 5.0 % allowed"},
+		"four of ten runs are three times slower": {func(_, now *result.Result, i int) {
+			if i < 4 {
+				slower(now, 3)
+			}
+		}, false, Undecided, "4 of 10 runs have 3.0 times as much as the others"},
+		"worse by more than runs differ, though not in nearly all pairs": {func(_, now *result.Result, i int) {
+			if slower(now, 1.042); i%4 == 1 {
+				slower(now, 0.93)
+			}
+		}, false, Pass, "is worse by"},
+		"a threshold that the candidate misses now and then": {func(_, now *result.Result, i int) {
+			now.Thresholds[0].OK = i >= 4
+		}, false, Pass, "merged; messages.retries_scheduled==0: missed in 4 of 10 runs, and in 0 of 10 of the baseline, which may be chance"},
+		"another load cannot be compared": {func(was, _ *result.Result, _ int) {
+			was.Profile = json.RawMessage(`{"load":{"rate":400}}`)
+		}, false, Invalid, "from other settings, load.rate: 400 against 900 messages/s: accept a new one, or make the runs with --set load.rate=400"},
+		"a key that the baseline's version did not have, and one that only that of the candidate has": {func(_, now *result.Result, _ int) {
+			now.Profile = json.RawMessage(`{"name":"busy","load":{"rate":900,"arrivals":"constant","later":5},"workers":{"service":{"mean":0.04}},"faults":[]}`)
+		}, true, Pass, "no worse"},
+		"recorded on another machine": {func(was, _ *result.Result, _ int) {
+			was.Environment.Host.CPUs = 8
+		}, true, Invalid, "recorded on another machine, host.cpus: 8 against 2"},
+		"recorded with other processors to use": {func(was, now *result.Result, _ int) {
+			was.Process.GOMAXPROCS, now.Process.GOMAXPROCS = 2, 1
+		}, true, Invalid, "recorded on another machine, process.gomaxprocs: 2 against 1"},
+		"recorded on the same machine before an update": {func(was, now *result.Result, _ int) {
+			was.Environment.Host.Kernel, now.Environment.Host.Kernel = "6.1.0-13", "6.1.0-15"
+			was.Environment.Host.MemoryBytes, now.Environment.Host.MemoryBytes = 8200<<20, 8190<<20
+			now.Process.GOMAXPROCS = 2 // which the older version did not tell
+		}, true, Pass, "no worse"},
+		"recorded on a machine with half the memory": {func(was, now *result.Result, _ int) {
+			was.Environment.Host.MemoryBytes, now.Environment.Host.MemoryBytes = 4<<30, 8<<30
+		}, true, Invalid, "recorded on another machine, host.memory_bytes"},
+		"recorded with the servers elsewhere": {func(was, _ *result.Result, _ int) {
+			was.Environment.Colocated = true
+		}, true, Invalid, "recorded on another machine, colocated: true against false"},
+		"recorded on another broker": {func(was, now *result.Result, _ int) {
+			was.Environment.Broker, now.Environment.Broker = result.Broker{Product: "RabbitMQ", Version: "4.3.6"}, result.Broker{Product: "NATS", Version: "2.15.0"}
+		}, true, Invalid, "recorded on another broker, broker.product: RabbitMQ 4.3.6 against NATS 2.15.0"},
+		"the same by its profile alone": {func(was, now *result.Result, _ int) {
+			was.Profile = json.RawMessage(strings.Replace(string(now.Profile), "{", `{"broker":"kafka",`, 1))
+		}, true, Invalid, "recorded on another broker, broker: kafka against rabbitmq"},
+		"recorded by a version that named no broker": {func(was, now *result.Result, _ int) {
+			was.Environment.Broker, now.Environment.Broker = result.Broker{}, result.Broker{Product: "RabbitMQ", Version: "4.3.6"}
+			now.Profile = json.RawMessage(strings.Replace(string(now.Profile), "{", `{"broker":"rabbitmq",`, 1))
+		}, true, Pass, "no worse"},
+		"recorded on a like machine": {func(_, _ *result.Result, _ int) {}, true, Pass, "no worse"},
+		"a threshold without samples is no pass": {func(_, now *result.Result, i int) {
+			if i == 2 {
+				now.Thresholds[0].Observed = nil
+			}
+		}, false, Invalid, "no samples in 1 of 10 runs"},
+		"a threshold that only the candidate misses": {func(_, now *result.Result, i int) {
+			now.Thresholds[0].OK = i >= 6
+		}, false, Fail, "missed in 6 of 10 runs, and in 0 of 10 of the baseline"},
+		"a threshold that the baseline missed nearly as often": {func(was, now *result.Result, i int) {
+			was.Thresholds[0].OK, now.Thresholds[0].OK = i == 0 || i >= 6, i >= 6
+		}, false, Undecided, "missed in 6 of 10 runs, and in 5 of 10 of the baseline, which may be chance"},
+		"a threshold that the baseline's profile lacks is held against its runs": {func(was, now *result.Result, _ int) {
+			was.Thresholds, was.Messages.RetriesScheduled = nil, 3
+			now.Thresholds[0].OK = false
+		}, false, Pass, "no worse"},
+		"a threshold that cannot be held against the baseline": {func(was, now *result.Result, _ int) {
+			was.Thresholds = nil
+			now.Thresholds[0] = result.ThresholdOutcome{Expression: "latency_seconds.relay_lag.p99<1s", Observed: result.Number(2)}
+		}, false, Invalid, "10 of 10 of the baseline have no samples"},
+		"an account that only the candidate's profile did not expect": {func(_, now *result.Result, _ int) {
+			surprise(now)
+		}, false, Fail, "expectations: missed in 10 of 10 runs, and in 0 of 10 of the baseline: parked is 900, expected exactly 0"},
+		"an account that neither profile expected": {func(was, now *result.Result, _ int) {
+			surprise(was)
+			surprise(now)
+		}, false, Pass, "no worse"},
+		"no handler time in any run": {func(was, now *result.Result, _ int) {
+			was.Latency.Service, now.Latency.Service = nil, nil
+		}, false, Invalid, "latency_seconds.service.p50: no run of either side has it"},
+		"a threshold that both miss": {func(was, now *result.Result, _ int) {
+			was.Thresholds[0].OK, now.Thresholds[0].OK = false, false
+		}, false, Pass, "no worse"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			was, now := resulttest.Runs(10, 40, 1), resulttest.Runs(10, 40, 2)
+			for i := range was {
+				row.change(was[i], now[i], i)
+			}
+			if r := judged(t, was, now, !row.apart); r.Status != row.want || !strings.Contains(r.Headline(), row.says) {
+				t.Errorf("%s: %s\nwant %s: ...%s", r.Status, r.Headline(), row.want, row.says)
+			}
+		})
+	}
+}
+
+func TestWhatNeitherSideMeetsIsSaidToDecideNothing(t *testing.T) {
+	t.Parallel()
+	was, now := resulttest.Runs(10, 40, 1), resulttest.Runs(10, 40, 2)
+	for i := range was {
+		was[i].Thresholds[0].OK, now[i].Thresholds[0].OK = false, false
+	}
+	const want = "missed in 10 of 10 runs, and in 10 of 10 of the baseline, so it tells nothing of the change: ask for what the baseline meets"
+	if said := golden.Written(t, judged(t, was, now, true).Text); !strings.Contains(said, want) {
+		t.Errorf("no %q in\n%s", want, said)
+	}
+}
+
+// ownService makes runs those of a service of the user's own, whose messages take so many milliseconds from due to done. Where up has a +, a run took
+// longer by a share, and else less.
+func ownService(runs []*result.Result, wait, share float64, up string) []*result.Result {
+	for i, r := range runs {
+		r.Profile, r.Latency.Service, r.Rates.Applied = json.RawMessage(`{"name":"busy","service":{"queue":"orders"}}`), nil, result.Number(300)
+		if up[i] == '+' {
+			r.Latency.Sojourn.P50 = wait / 1000 * (1 + share)
+		} else {
+			r.Latency.Sojourn.P50 = wait / 1000 / (1 + share)
+		}
+	}
+	return runs
+}
+
+func TestAWaitIsWorseByAShareAndByATime(t *testing.T) {
+	t.Parallel()
+	const calm, apart = 0, 0.045 // neighbouring runs of a side differ by 9 %
+	for name, row := range map[string]struct {
+		least          time.Duration
+		was, now, runs float64
+		want           Status
+		says           string
+	}{
+		"the same":                        {500 * time.Microsecond, 1.6, 1.6, apart, Pass, "no worse than its baseline in 5 metrics, where latency_seconds.sojourn.p50 may be longer by 500 µs"},
+		"the same, by shares alone":       {0, 1.6, 1.6, apart, Undecided, "run-to-run noise is 9.2 %, above the 4.0 %"},
+		"0.4 ms longer":                   {500 * time.Microsecond, 1.6, 2, calm, Pass, "latency_seconds.sojourn.p50 is worse by 400 µs, within the 500 µs allowed"},
+		"0.4 ms longer, and as far apart": {500 * time.Microsecond, 1.6, 2, apart, Pass, "is worse by 400 µs, within the 500 µs allowed"},
+		"0.4 ms longer, by shares alone":  {0, 1.6, 2, calm, Fail, "worse by 25.0 %, where 5.0 % is allowed"},
+		"1 ms longer":                     {500 * time.Microsecond, 1.6, 2.6, apart, Fail, "worse by 1.00 ms, where 500 µs is allowed"},
+		"a long wait, a tenth longer":     {500 * time.Microsecond, 20, 22, calm, Fail, "worse by 10.0 %, where 5.0 % is allowed"},
+		"a wait that was none":            {500 * time.Microsecond, 0, 2, calm, Fail, "worse by"},
+		"a long wait, 0.8 ms longer":      {500 * time.Microsecond, 20, 20.8, calm, Pass, "is worse by 4.0 %, within the 5.0 % allowed"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			policy := Default()
+			policy.MinWaitEffect = row.least
+			was, now := ownService(resulttest.Runs(10, 40, 1), row.was, row.runs, "+-+-+-+-+-"), ownService(resulttest.Runs(10, 40, 2), row.now, row.runs, "-++--++--+")
+			if r := judgedBy(t, policy, was, now, true); r.Status != row.want || !strings.Contains(r.Headline(), row.says) {
+				t.Errorf("%s: %s\nwant %s: ...%s", r.Status, r.Headline(), row.want, row.says)
+			}
+		})
+	}
+}
+
+func TestWhatSpillwayItselfTakesDecidesNothingAboutAService(t *testing.T) {
+	t.Parallel()
+	const pairs = 7
+	for name, change := range map[string]float64{"it strays": 1, "it doubles": 2} {
+		was, now := ownService(resulttest.Runs(pairs, 40, 3), 20, 0, "+++++++"), ownService(resulttest.Runs(pairs, 40, 5), 20, 0, "+++++++")
+		for i := range pairs {
+			was[i].Process.CPUMicrosecondsPerMessage = result.Number(300 * (1 + 0.5*float64(i%4/2)))
+			now[i].Process.CPUMicrosecondsPerMessage = result.Number(300 * (1 + 0.5*float64((i+1)%4/2)) * change)
+			was[i].Inbox.WALBytesPerMessage, now[i].Inbox.WALBytesPerMessage = result.Number(700), result.Number(700)
+		}
+		r := judged(t, was, now, true)
+		if r.Status != Pass || !r.Settled() {
+			t.Errorf("%s: %s, settled %v after %d pairs: %s\n%s", name, r.Status, r.Settled(), pairs, r.Headline(), strings.Join(r.notes(), "\n"))
+		}
+		policy := Default()
+		policy.Asked = true
+		if r := judgedBy(t, policy, was, now, true); r.Settled() && r.Status == Pass {
+			t.Errorf("%s: it decides nothing though somebody asked for it", name)
+		}
+	}
+}
+
+func TestHistoryGrowsByARowAndKeepsItsColumns(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "history.csv")
+	r := judged(t, resulttest.Runs(10, 40, 1), resulttest.Runs(10, 44, 2), true)
+	must.Do(t, errors.Join(r.AppendHistory(path, "aaa"), r.AppendHistory(path, "bbb")))
+	data := must.Get(os.ReadFile(path))(t)
+	golden.Equal(t, "history.csv", string(data))
+	for _, spoil := range []func(*result.Result){func(r *result.Result) { r.Latency.Service = nil }, func(r *result.Result) { r.Verdict = result.Invalid }} {
+		now := resulttest.Runs(10, 44, 2)
+		for _, run := range now {
+			spoil(run)
+		}
+		if err := judged(t, resulttest.Runs(10, 40, 1), now, true).AppendHistory(path, "no data"); !errors.Is(err, ErrNoFigures) {
+			t.Errorf("a gate without data: %v", err)
+		}
+	}
+	r.Checks = r.Checks[:4]
+	if err := r.AppendHistory(path, "ccc"); !errors.Is(err, ErrOtherColumns) {
+		t.Errorf("other metrics in the same file: %v", err)
+	}
+	if after, err := os.ReadFile(path); err != nil || !bytes.Equal(after, data) {
+		t.Errorf("what was refused has changed the file: %s, %v", after, err)
+	}
+}
+
+// TestAHistoryThatWasSavedElsewhereGrows adds a row to what editors and spreadsheets make of a history.
+func TestAHistoryThatWasSavedElsewhereGrows(t *testing.T) {
+	t.Parallel()
+	r := judged(t, resulttest.Runs(10, 40, 1), resulttest.Runs(10, 44, 2), true)
+	r.Checks = slices.DeleteFunc(r.Checks, func(c Check) bool { return c.Name != "latency_seconds.service.p50" })
+	r.Checks[0].Row.B, r.Checks[0].Row.Ratio.Mid = 0.044, 1.1
+	const name = "latency_seconds.service.p50"
+	for variant, c := range map[string]struct{ there, want string }{
+		"a last line without an end": {"time,revision,status," + name + "," + name + ".ratio\nt,a,pass,1,1",
+			"time,revision,status," + name + "," + name + ".ratio\nt,a,pass,1,1\n2026-03-01T12:00:00Z,bbb,fail,0.044,1.1\n"},
+		"semicolons, decimal commas, Windows": {"\ufefftime;revision;status;" + name + ";" + name + ".ratio\r\nt;a;pass;0,25;1,5\r\n",
+			"\ufefftime;revision;status;" + name + ";" + name + ".ratio\r\nt;a;pass;0,25;1,5\r\n2026-03-01T12:00:00Z;bbb;fail;0,044;1,1\r\n"},
+		"a title above the header": {"Gate \"main\", since March\n\ntime;revision;status;" + name + ";" + name + ".ratio\nt;a;pass;0,25;1,5\n",
+			"Gate \"main\", since March\n\ntime;revision;status;" + name + ";" + name + ".ratio\nt;a;pass;0,25;1,5\n2026-03-01T12:00:00Z;bbb;fail;0,044;1,1\n"},
+		"a header in another case": {"Time;Revision;STATUS;" + strings.ToUpper(name+";"+name+".ratio") + "\nt;a;pass;0,25;1,5\n",
+			"Time;Revision;STATUS;" + strings.ToUpper(name+";"+name+".ratio") + "\nt;a;pass;0,25;1,5\n2026-03-01T12:00:00Z;bbb;fail;0,044;1,1\n"},
+		"a column of the user's own, and another order": {"time,note,status,revision," + name + "," + name + ".ratio\n",
+			"time,note,status,revision," + name + "," + name + ".ratio\n2026-03-01T12:00:00Z,,fail,bbb,0.044,1.1\n"},
+	} {
+		path := filepath.Join(t.TempDir(), "history.csv")
+		must.Do(t, os.WriteFile(path, []byte(c.there), 0o600))
+		if err := errors.Join(CheckHistory(path, []compare.Metric{{Path: name}}, true), r.AppendHistory(path, "bbb")); err != nil {
+			t.Errorf("%s: %v", variant, err)
+		}
+		data, err := os.ReadFile(path)
+		if got := string(data); err != nil || got != c.want {
+			t.Errorf("%s: %v\n%q, want\n%q", variant, err, got, c.want)
+		}
+	}
+}
+
+func TestCheckHistoryRejects(t *testing.T) {
+	t.Parallel()
+	const name = "latency_seconds.service.p50"
+	for variant, c := range map[string]struct {
+		text string
+		size int64 // to which the file is extended; 0 leaves it
+		want error
+	}{
+		"no header":                      {text: "a title\n1,2,3\n", want: ErrOtherColumns},
+		"another metric in another case": {text: "time,revision,status," + name + "," + name + ".ratio,Messages.Lost\n", want: ErrOtherColumns},
+		"too large":                      {text: "time,revision,status\n", size: 3 << 30, want: textfile.ErrTooLarge},
+	} {
+		path := filepath.Join(t.TempDir(), "history.csv")
+		must.Do(t, os.WriteFile(path, []byte(c.text), 0o600))
+		if c.size > 0 {
+			must.Do(t, os.Truncate(path, c.size))
+		}
+		if err := CheckHistory(path, []compare.Metric{{Path: name}}, true); !errors.Is(err, c.want) {
+			t.Errorf("%s: %v, want %v", variant, err, c.want)
+		}
+	}
+}
+
+func TestABaselineIsAcceptedWithAReasonExpiresAndRemembers(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), "ci")
+	if _, err := Open(dir); !errors.Is(err, ErrNoBaseline) {
+		t.Errorf("nothing there: %v", err)
+	}
+	if err := Accept(dir, nil, nil, Acceptance{}); !errors.Is(err, ErrNoReason) {
+		t.Errorf("without a reason: %v", err)
+	}
+	first := Acceptance{At: noon, Until: noon.AddDate(0, 0, 90), Reason: "first", Name: "busy"}
+	second := Acceptance{At: noon.AddDate(0, 1, 0), Until: noon.AddDate(0, 4, 0), Reason: "safer, and slower", Name: "busy"}
+	must.Do(t, errors.Join(Accept(dir, []byte("name: busy\n"), resulttest.Runs(10, 40, 1), first), Accept(dir, []byte("name: busy\n"), resulttest.Runs(3, 44, 1), second)))
+	b := must.Get(Open(dir))(t)
+	if b.Accepted.Reason != "safer, and slower" || b.Accepted.Runs != 3 || len(b.History) != 1 || b.History[0].Reason != "first" || b.History[0].Runs != 10 {
+		t.Errorf("%+v", b)
+	}
+	if runs, err := b.Runs(); err != nil || len(runs.Runs) != 3 {
+		t.Errorf("%d runs, %v; want those of the second alone", len(runs.Runs), err)
+	}
+	if b.Accepted.Medians["latency_seconds.service.p50"] <= b.History[0].Medians["latency_seconds.service.p50"] {
+		t.Errorf("medians %v, before %v", b.Accepted.Medians, b.History[0].Medians)
+	}
+	must.Do(t, b.Check(noon))
+	if err := b.Check(noon.AddDate(1, 0, 0)); !errors.Is(err, ErrExpired) {
+		t.Errorf("a year later: %v", err)
+	}
+	must.Do(t, os.WriteFile(filepath.Join(dir, fileBaseline), []byte(`{"schema":"spillway.baseline/7"}`), 0o600))
+	if _, err := Open(dir); !errors.Is(err, ErrSchema) {
+		t.Errorf("another version: %v", err)
+	}
+}
+
+func TestAProfileAloneHasNoRuns(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	must.Do(t, Accept(dir, []byte("name: busy\n"), nil, Acceptance{At: noon, Until: noon, Reason: "a reference"}))
+	b := must.Get(Open(dir))(t)
+	if _, err := b.Runs(); !errors.Is(err, compare.ErrNoRuns) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestNamesFromOutsideCannotDrawInAReport(t *testing.T) {
+	t.Parallel()
+	now := resulttest.Runs(10, 40, 2)
+	now[0].Run.Name = "a|b\x1b[2J<img src=x>\n# c @octocat :tada: $x$ #1"
+	r := judged(t, resulttest.Runs(10, 40, 1), now, true)
+	for _, write := range []func(io.Writer) error{r.Text, r.Markdown, r.JUnit, r.Benchmarks} {
+		text := golden.Written(t, write)
+		for _, evil := range []string{"\x1b", "\n# c", "a|b\x1b"} {
+			if strings.Contains(text, evil) {
+				t.Errorf("%q came through", evil)
+			}
+		}
+	}
+	markdown := golden.Written(t, r.Markdown)
+	for _, alive := range []string{"<", "@octocat", ":tada:", "$x$", " #1"} {
+		if strings.Contains(strings.ReplaceAll(markdown, `\$`, ""), alive) {
+			t.Errorf("%s came through:\n%s", alive, markdown)
+		}
+	}
+	if name := benchmarkName(""); name != "Run" || benchmarkName("slow-ed x") != "Slow_ed_x" {
+		t.Error(fmt.Sprint("benchmark names: ", name))
+	}
+}
+
+// TestAGateEndsWhenMorePairsWouldHardlyChangeIt looks at a gate after so many pairs.
+func TestAGateEndsWhenMorePairsWouldHardlyChangeIt(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		pairs   int
+		handler float64
+		change  func(now []*result.Result)
+		settled bool
+		want    Status
+	}{
+		"nothing is settled before the fourth pair":     {3, 60, nil, false, Invalid},
+		"a handler half as slow again":                  {4, 60, nil, true, Fail},
+		"no change, after seven":                        {7, 40, nil, true, Pass},
+		"a broken guarantee, at once":                   {1, 40, func(now []*result.Result) { loses(now[0]) }, true, Broken},
+		"a neighbour in one of four":                    {4, 40, func(now []*result.Result) { slower(now[1], 1.3) }, false, Undecided},
+		"a threshold that the candidate misses at last": {7, 40, func(now []*result.Result) { now[6].Thresholds[0].OK = false }, false, Pass},
+	} {
+		was, now := resulttest.Runs(row.pairs, 40, 3), resulttest.Runs(row.pairs, row.handler, 5)
+		for i, r := range slices.Concat(was, now) { // counts stray less than times
+			r.Inbox.WALBytesPerMessage, r.Process.CPUMicrosecondsPerMessage = result.Number(700+float64(i%5)), result.Number(310+float64(i%3))
+		}
+		if row.change != nil {
+			row.change(now)
+		}
+		r := judged(t, was, now, true)
+		if r.Settled() != row.settled || r.Status != row.want {
+			t.Errorf("%s: settled %v, %s\n%s", name, r.Settled(), r.Status, r.Headline())
+		}
+		if notes := strings.Join(r.notes(), "\n"); r.Settled() && r.Status != Broken && strings.Contains(notes, "too few") {
+			t.Errorf("%s: settled, and too few: %s", name, notes)
+		}
+	}
+}

@@ -1,0 +1,272 @@
+package gate
+
+import (
+	"bytes"
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+
+	"spillway/internal/analysis/compare"
+	"spillway/internal/input/textfile"
+	"spillway/internal/result"
+)
+
+// Benchmarks writes every run of both sides in the Go benchmark format (golang.org/design/14313-benchmark-format), which benchstat
+// reads: benchstat -col side FILE. The unit of a number is its path in result.json.
+func (r *Report) Benchmarks(w io.Writer) error {
+	var b strings.Builder
+	for _, c := range r.Checks {
+		if c.Row != nil && c.Row.Metric.HigherIsBetter() {
+			fmt.Fprintf(&b, "Unit %s better=higher\n", c.Name)
+		}
+	}
+	for _, side := range []struct {
+		name string
+		of   compare.Side
+	}{{"baseline", r.Comparison.A}, {"candidate", r.Comparison.B}} {
+		fmt.Fprintf(&b, "side: %s\n", side.name)
+		for _, run := range side.of.Runs {
+			fmt.Fprintf(&b, "Benchmark%s %d", benchmarkName(r.Name), max(1, run.Messages.Applied))
+			for _, c := range r.Checks {
+				if c.Row == nil {
+					continue
+				}
+				if value, ok, err := run.Lookup(c.Name); err == nil && ok {
+					fmt.Fprintf(&b, " %s %s", strconv.FormatFloat(value, 'g', -1, 64), c.Name)
+				}
+			}
+			fmt.Fprintln(&b)
+		}
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+// benchmarkName keeps what the format allows in a name, which begins with a capital letter.
+func benchmarkName(name string) string {
+	kept := strings.Map(func(c rune) rune {
+		if c < unicode.MaxASCII && (unicode.IsLetter(c) || unicode.IsDigit(c)) {
+			return c
+		}
+		return '_'
+	}, name)
+	if kept == "" {
+		return "Run"
+	}
+	return strings.ToUpper(kept[:1]) + kept[1:]
+}
+
+var (
+	// ErrOtherColumns is returned by AppendHistory for a file with the columns of other metrics.
+	ErrOtherColumns = errors.New("has other columns; give another file, or gate by the same metrics")
+	// ErrNoFigures is returned by AppendHistory for a gate without data in each of its metrics.
+	ErrNoFigures = errors.New("gets no row")
+)
+
+// AppendHistory adds one row to a CSV file, with a head when it is new: time, revision, status, and for each metric the candidate's
+// median and its ratio to the baseline's. Machines change over the years; the ratio is what stays comparable. Apache Otava finds
+// the row at which such a history turned. It wants a number in every cell, so a gate that lacks one leaves no row, and the error wraps
+// ErrNoFigures. A file that was saved by a spreadsheet keeps its separator and decimal mark, and columns of somebody's own stay empty.
+func (r *Report) AppendHistory(path, revision string) error {
+	head, row, err := r.historyRow(revision)
+	if err != nil {
+		return fmt.Errorf("%s %w", path, err)
+	}
+	h, err := openHistory(path)
+	if err != nil {
+		return err
+	}
+	text, err := h.lines(head, row)
+	if err != nil {
+		return fmt.Errorf("%s %w", path, err)
+	}
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	if err != nil {
+		return err
+	}
+	_, err = file.WriteString(text)
+	return errors.Join(err, file.Close())
+}
+
+func (r *Report) historyRow(revision string) (head, row []string, err error) {
+	head, row = []string{"time", "revision", "status"}, []string{r.At.UTC().Format(time.RFC3339), revision, string(r.Status)}
+	checks := slices.DeleteFunc(slices.Clone(r.Checks), func(c Check) bool { return c.Row == nil || c.Tail }) // a tail may have no value, or no ratio
+	place := func(c Check) int {
+		return slices.IndexFunc(r.Comparison.Rows, func(row compare.Row) bool { return row.Metric.Path == c.Name })
+	}
+	slices.SortStableFunc(checks, func(a, b Check) int { return place(a) - place(b) })
+	for _, c := range checks {
+		if c.Row.NoData != "" {
+			return nil, nil, fmt.Errorf("%w: %s has %s", ErrNoFigures, c.Name, c.Row.NoData)
+		}
+		head = append(head, c.Name, c.Name+ratioSuffix)
+		row = append(row, strconv.FormatFloat(c.Row.B, 'g', 6, 64), strconv.FormatFloat(c.Row.Ratio.Mid, 'g', 6, 64))
+	}
+	if len(checks) == 0 {
+		return nil, nil, fmt.Errorf("%w: nothing was measured", ErrNoFigures)
+	}
+	return head, row, nil
+}
+
+// errWide is returned for a history whose characters have two bytes, to which no row can be added as it is.
+var errWide = errors.New("is saved as UTF-16; save it as CSV in UTF-8")
+
+// history is a CSV file as it is, which may have been saved by a spreadsheet.
+type history struct {
+	text      []byte
+	head      []string // nil for a new one
+	isMetric  []bool   // for each column of head
+	separator rune
+	numbers   textfile.Numbers
+}
+
+// maxHistoryBytes limits a history. A row of the default metrics takes about 100 bytes.
+const maxHistoryBytes = 32 << 20
+
+// readHistory returns the content of a history, which is empty if the file does not exist.
+func readHistory(path string) ([]byte, error) {
+	text, err := textfile.ReadFile(path, maxHistoryBytes)
+	switch {
+	case errors.Is(err, os.ErrNotExist):
+		return nil, nil
+	case errors.Is(err, textfile.ErrTooLarge):
+		return nil, fmt.Errorf("%s %w; give a new file, or remove old rows", path, err)
+	case err != nil:
+		return nil, err
+	case bytes.IndexByte(text, 0) >= 0:
+		return nil, fmt.Errorf("%s %w", path, errWide)
+	default:
+		return text, nil
+	}
+}
+
+// openHistory reads a history. Its header is the first row with the columns time, revision and status; rows
+// above it are titles.
+func openHistory(path string) (*history, error) {
+	text, err := readHistory(path)
+	if err != nil {
+		return nil, err
+	}
+	h := &history{text: text, separator: ','}
+	table := textfile.NewTable(bytes.NewReader(text))
+	for rows := 0; ; rows++ {
+		row, err := table.Next()
+		switch {
+		case errors.Is(err, io.EOF) && rows > 0 && h.head == nil:
+			return nil, fmt.Errorf("%s %w: no row names the columns time, revision and status", path, ErrOtherColumns)
+		case errors.Is(err, io.EOF):
+			h.separator = table.Separator()
+			return h, nil
+		case errors.Is(err, textfile.ErrQuotes) && h.head == nil: // a title is free text
+		case err != nil:
+			return nil, fmt.Errorf("%s: %w", path, err)
+		case h.head != nil:
+			h.learn(row.Cells)
+		case column(row.Cells, "time") >= 0 && column(row.Cells, "revision") >= 0 && column(row.Cells, "status") >= 0:
+			h.head = slices.Clone(row.Cells)
+			for _, name := range h.head {
+				h.isMetric = append(h.isMetric, metricOf(name) != "")
+			}
+		}
+	}
+}
+
+// learn takes the decimal mark from the metrics in a row.
+func (h *history) learn(cells []string) {
+	for i, cell := range cells {
+		if i < len(h.head) && h.isMetric[i] {
+			h.numbers.Learn(cell)
+		}
+	}
+}
+
+// column returns the index of a name in a header, or -1. An exact match wins over one in another case.
+func column(head []string, name string) int {
+	if at := slices.Index(head, name); at >= 0 {
+		return at
+	}
+	return slices.IndexFunc(head, func(cell string) bool { return strings.EqualFold(cell, name) })
+}
+
+// ratioSuffix ends the name of the column with a metric's ratio.
+const ratioSuffix = ".ratio"
+
+// metricOf returns the metric that a column is of; "" for none.
+func metricOf(name string) string {
+	path := strings.TrimSuffix(strings.ToLower(name), ratioSuffix)
+	if strings.Contains(path, ".") && result.CheckPath(path) == nil {
+		return path
+	}
+	return ""
+}
+
+// lines returns a row as the file has its rows, with what has to stand in front of it.
+func (h *history) lines(head, row []string) (string, error) {
+	var b strings.Builder
+	w := csv.NewWriter(&b)
+	w.Comma, w.UseCRLF = h.separator, bytes.Contains(h.text, []byte("\r\n"))
+	if h.head == nil {
+		_ = w.Write(head) // a Builder takes all
+	} else {
+		var err error
+		if row, err = h.placed(head, row); err != nil {
+			return "", err
+		}
+	}
+	_ = w.Write(row)
+	w.Flush()
+	if n := len(h.text); n == 0 || h.text[n-1] == '\n' || h.head == nil {
+		return b.String(), w.Error()
+	}
+	if w.UseCRLF {
+		return "\r\n" + b.String(), w.Error()
+	}
+	return "\n" + b.String(), w.Error()
+}
+
+// placed puts each cell below its name.
+func (h *history) placed(head, row []string) ([]string, error) {
+	out := make([]string, len(h.head))
+	for i, name := range head {
+		at := column(h.head, name)
+		if at < 0 {
+			return nil, ErrOtherColumns
+		}
+		out[at] = row[i]
+		if h.numbers.Mark == ',' && metricOf(name) != "" {
+			out[at] = strings.Replace(row[i], ".", ",", 1)
+		}
+	}
+	for i := range h.head {
+		if out[i] == "" && h.isMetric[i] { // of another gate
+			return nil, ErrOtherColumns
+		}
+	}
+	return out, nil
+}
+
+// CheckHistory returns the error that AppendHistory would end with after a gate by these metrics, as far as it can be known before. Counts that a
+// setup cannot take may be missing, unless they were asked for.
+func CheckHistory(path string, metrics []compare.Metric, asked bool) error {
+	h, err := openHistory(path)
+	if err != nil || h.head == nil {
+		return err
+	}
+	want := []string{"time", "revision", "status"}
+	for _, m := range metrics {
+		if asked || !m.Counted || column(h.head, m.Path) >= 0 {
+			want = append(want, m.Path, m.Path+ratioSuffix)
+		}
+	}
+	if _, err := h.placed(want, slices.Repeat([]string{"0"}, len(want))); err != nil {
+		return fmt.Errorf("%s %w", path, err)
+	}
+	return nil
+}

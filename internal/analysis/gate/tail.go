@@ -1,0 +1,143 @@
+package gate
+
+import (
+	"fmt"
+	"slices"
+
+	"spillway/internal/analysis/compare"
+	"spillway/internal/result"
+)
+
+// tail is a measure of the worst that messages went through. Every gate shows the tails. They vary far more than medians do, so they are
+// judged apart from those, with wider limits: the candidate may have the baseline's value, plus Policy.MinTailEffect of it, plus a floor.
+type tail struct {
+	path  string
+	floor float64 // in the metric's unit
+}
+
+const pathRecovery = "retry_storm.recovery_seconds"
+
+var tails = []tail{
+	{"latency_seconds.sojourn.p99", 0.05},      // a few pauses of a shared machine
+	{"oldest_age_seconds.unsettled.max", 0.25}, // the maximum of ten samples a second
+	{"retry_storm.size_per_second", 10},        // one more message in a bin of 100 ms
+	{pathRecovery, 1},                          // resolved to a bin, of up to a second
+}
+
+// A tail is clearly worse if one of two tests says so. The risks are of a false failure, for each tail at each look.
+const (
+	tailMeanRisk  = 0.001 // by Student's t
+	tailOrderRisk = 0.004 // by order: 8 of 8 pairs, 11 of 12, or 13 of 15
+)
+
+// minTailEffect keeps the floors in force when the policy allows no share at all.
+const minTailEffect = 0.01
+
+// tails checks those that are not among the comparison's own metrics. Beside metrics that somebody chose they decide nothing.
+func (p Policy) tails(c *compare.Comparison) (checks []Check) {
+	if len(c.A.Runs) == 0 || len(c.B.Runs) == 0 {
+		return nil
+	}
+	for _, t := range tails {
+		if slices.ContainsFunc(c.Rows, func(r compare.Row) bool { return r.Metric.Path == t.path }) {
+			continue
+		}
+		check := p.tail(c, t)
+		if p.Asked && check.Status != Unknown {
+			check.decideNothing("--metric does not name it")
+		}
+		checks = append(checks, check)
+	}
+	return checks
+}
+
+// tail judges the ratio (b+k) / (a+k), where k = floor / share. It is above 1+share exactly if b > a + share*a + floor, and it is finite
+// for a baseline of 0.
+func (p Policy) tail(c *compare.Comparison, t tail) Check {
+	m := compare.Metric{Path: t.path}
+	a, b, note := t.values(c)
+	if len(a) < len(c.A.Runs) || len(b) < len(c.B.Runs) {
+		return t.unknown(c, len(c.A.Runs)-len(a), len(c.B.Runs)-len(b))
+	}
+	share := max(p.MinTailEffect, minTailEffect)
+	k := t.floor / share
+	row, shifted := c.RowOf(m, a, b), c.RowOf(m, plus(a, k), plus(b, k))
+	check := Check{
+		Name: t.path, Status: Pass, Reason: note, Row: &row, Tail: true, scale: row.A + k,
+		Worse: shifted.Ratio.Mid - 1, Allowed: max(share, 2*shifted.Noise),
+	}
+	low, high := shifted.Mean(tailMeanRisk, passRisk)
+	check.Clear = check.Worse > 0 && (low > 1 || shifted.P/2 < tailOrderRisk)
+	if check.Worse <= check.Allowed {
+		check.Sure = high-1 < check.Allowed
+		return check
+	}
+	values := fmt.Sprintf("%s, up from %s", result.ValueText(t.path, row.B), result.ValueText(t.path, row.A))
+	if check.Clear {
+		check.Status, check.Sure = Fail, true
+		check.Reason = fmt.Sprintf("%s, where %s more is allowed", values, check.size(check.Allowed))
+	} else {
+		check.Status, check.Reason = Undecided, values+", which may be chance"
+	}
+	if note != "" {
+		check.Reason += " (" + note + ")"
+	}
+	return check
+}
+
+// values returns those of the runs that have one. A run that never recovered counts with the time from its faults to its end, which the note
+// says, unless no run has recovered.
+func (t tail) values(c *compare.Comparison) (a, b []float64, note string) {
+	m := compare.Metric{Path: t.path}
+	a, missingA := m.Values(c.A.Runs)
+	b, missingB := m.Values(c.B.Runs)
+	if t.path != pathRecovery || missingA+missingB == 0 || len(a)+len(b) == 0 {
+		return a, b, ""
+	}
+	note = fmt.Sprintf("no recovery was seen in %d runs of the candidate and %d of the baseline; these count until the end of the run", missingB, missingA)
+	return recoveries(c.A.Runs), recoveries(c.B.Runs), note
+}
+
+func recoveries(runs []*result.Result) (out []float64) {
+	for _, r := range runs {
+		switch {
+		case r.RetryStorm.RecoverySeconds != nil:
+			out = append(out, *r.RetryStorm.RecoverySeconds)
+		case r.RetryStorm.Outcome != "" && len(r.Faults) > 0 && len(r.Phases) > 0:
+			healed := r.Faults[0].EndSeconds
+			for _, f := range r.Faults {
+				healed = min(healed, f.EndSeconds)
+			}
+			out = append(out, max(0, r.Phases[len(r.Phases)-1].EndSeconds-healed))
+		}
+	}
+	return out
+}
+
+// unknown is the check of a tail that some runs lack. That decides nothing, unless only the candidate has lost it.
+func (t tail) unknown(c *compare.Comparison, missingA, missingB int) Check {
+	check := Check{Name: t.path, Status: Unknown, Tail: true, Sure: true}
+	everywhere := missingA == len(c.A.Runs) && missingB == len(c.B.Runs)
+	switch {
+	case everywhere && t.path == pathRecovery && len(c.B.Runs[0].Faults) == 0:
+		check.Reason = "the profile has no fault"
+	case everywhere && t.path == pathRecovery:
+		check.Reason = "no recovery was seen in any run; leave more load after the last fault"
+	case everywhere:
+		check.Reason = "not measured in any run"
+	case missingA > 0:
+		check.Reason = fmt.Sprintf("not measured in %d of %d runs of the baseline; if an earlier release recorded them, accept new runs", missingA, len(c.A.Runs))
+	default:
+		check.Status, check.Reason = Invalid, fmt.Sprintf("no samples in %d of %d runs of the candidate", missingB, len(c.B.Runs))
+	}
+	check.Row = &compare.Row{Metric: compare.Metric{Path: t.path}, NoData: check.Reason}
+	return check
+}
+
+func plus(values []float64, k float64) []float64 {
+	out := make([]float64, len(values))
+	for i, v := range values {
+		out[i] = v + k
+	}
+	return out
+}

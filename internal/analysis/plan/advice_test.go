@@ -1,0 +1,235 @@
+package plan_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"spillway/internal/analysis/plan"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/testutil/must"
+)
+
+// single returns a profile of four consumers that handle one message at a time, in three round trips to the database.
+func single(t *testing.T, sets ...string) *profile.Profile {
+	t.Helper()
+	return settings(t, append([]string{"inbox.strategy=transaction", "workers.count=4", "workers.concurrency=1", "workers.prefetch=10", "workers.ack_batch=10"}, sets...)...)
+}
+
+// planSingle plans for such consumers from two calm runs. sets are given as with --set.
+func planSingle(t *testing.T, ask plan.Ask, sets ...string) *plan.Plan {
+	t.Helper()
+	for _, set := range sets {
+		path, _, _ := strings.Cut(set, "=")
+		ask.Fixed = append(ask.Fixed, path)
+	}
+	return planned(t, ask, single(t, sets...), from(t, single(t), "one", "two"))
+}
+
+func wantText(t *testing.T, made *plan.Plan, wants ...string) {
+	t.Helper()
+	said := text(t, made)
+	for _, want := range wants {
+		if !strings.Contains(said, want) {
+			t.Errorf("no %q in\n%s", want, said)
+		}
+	}
+}
+
+func TestMake_onlyASaturatedServerIsALimit(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		bottleneck *result.Bottleneck
+		stacks     int
+		says       string
+	}{
+		"a client":        {&result.Bottleneck{Name: result.BottleneckPrefetch}, 1, "bottleneck prefetch: a client's limit"},
+		"unclear":         {&result.Bottleneck{Name: result.BottleneckUnclear}, 1, "the bottleneck of a run is unclear"},
+		"earlier release": {nil, 1, "unknown whether a client or a server limited them"},
+		"the broker":      {&result.Bottleneck{Name: result.BottleneckBroker}, 16, "one was saturated at 33 msg/s"},
+	} {
+		r, p := measured("far"), single(t)
+		r.Rates.Applied, r.Bottleneck = result.Number(33), row.bottleneck
+		r.Dir = folder(t, "1,33,0,30,closed,", "2,33,0,60,closed,", "3,33,0,90,closed,", "4,33,0,120,closed,")
+		made := planned(t, plan.Ask{Rate: 400}, p, calibrated(t, plan.Run{Result: r, Profile: p}))
+		if made.Asked.Stacks != row.stacks || made.Met != row.bottleneck.Server() || !made.Met && made.Undecided == "" {
+			t.Errorf("%s: %s on %d brokers, want %d", name, made.Verdict(), made.Asked.Stacks, row.stacks)
+		}
+		wantText(t, made, row.says)
+	}
+}
+
+func TestPredict_followsDelaysAndPool(t *testing.T) {
+	t.Parallel()
+	goodput := func(what string, measuredWith, sets []string, want float64) {
+		c := from(t, single(t, measuredWith...), "one")
+		f := must.Get(plan.Play(single(t, append(sets, "load.rate=1000", "load.duration=10s")...), c, 0, plan.FinalEvents))(t)
+		near(t, what, *f.Result.Rates.Applied, want, 0.05)
+	}
+	goodput("three round trips of 50 ms", nil, []string{"network.database_delay=50ms"}, 4/0.155)
+	goodput("a delay that was measured counts once", []string{"network.database_delay=1ms"}, []string{"network.database_delay=1ms"}, 4/0.005)
+	goodput("a far broker", nil, []string{"network.broker_delay=20ms", "workers.prefetch=1", "workers.ack_batch=1"}, 4/0.027)
+	goodput("one connection", nil, []string{"workers.pool_size=1"}, 1/0.005)
+}
+
+func TestCalibrate_takesDatabaseTimeFromStages(t *testing.T) {
+	t.Parallel()
+	r := measured("waited for the pool")
+	r.Stages = &result.Stages{Database: result.Number(0.001), Pool: result.Number(0.004)}
+	near(t, "seconds in the database", calibrated(t, plan.Run{Result: r, Profile: single(t)}).Database.Mean().Seconds(), 0.001, 0.001)
+}
+
+func TestMake_ignoredKeyIsNeverGood(t *testing.T) {
+	t.Parallel()
+	if made := planSingle(t, plan.Ask{Rate: 20}); made.Certainty.Level != plan.Good {
+		t.Errorf("%+v, want good", made.Certainty)
+	}
+	wantText(t, planSingle(t, plan.Ask{Rate: 20}, "load.sku_draw.hot_share=0.5"), "How sure: poor", "the plan ignores load.sku_draw.hot_share=0.5")
+}
+
+func TestMake_starvedRunIsADoubt(t *testing.T) {
+	t.Parallel()
+	r, p := measured("starved"), single(t)
+	r.Findings = []result.Finding{{Severity: result.Warning, Code: "generator-lagged"}}
+	c := calibrated(t, plan.Run{Result: measured("calm"), Profile: p}, plan.Run{Result: r, Profile: p})
+	wantText(t, planned(t, plan.Ask{Rate: 20}, p, c), "How sure: fair", "short of CPU in 1 run")
+}
+
+func TestMake_unevenHandlersGetASmallPrefetch(t *testing.T) {
+	t.Parallel()
+	uneven := []string{"workers.service.distribution=lognormal", "workers.service.sigma=1", "workers.service.mean=400ms", "workers.handler_timeout=1m"}
+	ask := plan.Ask{Rate: 35, SLOs: slo(t, "latency_seconds.sojourn.p99<3500ms")}
+	small, large := planSingle(t, ask, uneven...), planSingle(t, ask, append(uneven, "workers.prefetch=10")...)
+	if workers := number(t, small, "workers.count"); !small.Met || number(t, small, "workers.prefetch") != 1 || workers > 20 {
+		t.Errorf("want prefetch 1 and at most 20 workers:\n%s", text(t, small))
+	}
+	if number(t, large, "workers.prefetch") != 10 || number(t, large, "workers.count") < 1.5*number(t, small, "workers.count") {
+		t.Errorf("want the prefetch that was set, and far more workers for the wait behind slow jobs:\n%s", text(t, large))
+	}
+}
+
+func TestMake_keepsWhatIsSet(t *testing.T) {
+	t.Parallel()
+	sets := []string{"workers.count=3", "retry.attempts=3", "retry.max_age=10s", "topology.time_scale=0.5", "topology.tiers=[1s, 1m]"}
+	made := planSingle(t, plan.Ask{Rate: 5, Outage: 2 * time.Minute, SLOs: slo(t, "oldest_age_seconds.unsettled.max<140s")}, sets...)
+	for _, set := range made.Sets() {
+		path, _, _ := strings.Cut(set, "=")
+		if !slices.Contains(sets, set) && slices.ContainsFunc(sets, func(given string) bool { return strings.HasPrefix(given, path+"=") }) {
+			t.Errorf("%s overrides --set", set)
+		}
+	}
+	wantText(t, made, "MISSED", "are parked after their last retry")
+}
+
+func TestMake_badDaySlowsTheHandlersWork(t *testing.T) {
+	t.Parallel()
+	made := planSingle(t, plan.Ask{Rate: 20}, "workers.service.mean=1s")
+	near(t, "utilisation if 10 % slower", *made.Pessimistic.Utilisation, 1.1**made.Simulated.Utilisation, 0.001)
+	wantText(t, made, "workers.count=24 ", "at up to 95 % utilisation", "database connections: 24",
+		"with one worker fewer: met as measured, but if 10 % slower, utilisation is 96 %, above 95 %")
+}
+
+func TestMake_advisesOnlyWhatRuns(t *testing.T) {
+	t.Parallel()
+	r := measured("one")
+	r.Environment.Postgres.Settings = map[string]string{"max_connections": "100"}
+	p := single(t, "workers.service.mean=8s")
+	made := planned(t, plan.Ask{Rate: 50}, p, calibrated(t, plan.Run{Result: r, Profile: single(t)}))
+	if workers := number(t, made, "workers.count"); !made.Met || workers > 256 || *made.Connections > 80 || number(t, made, "workers.concurrency") != 2 {
+		t.Errorf("want at most 256 workers of 2 handlers, on a pool:\n%s", text(t, made))
+	}
+	single(t, made.Sets()...) // fails if a run refuses them
+}
+
+func TestMake_missedHasAReason(t *testing.T) {
+	t.Parallel()
+	slow := []string{"workers.service.mean=3m", "workers.handler_timeout=10m"}
+	for want, row := range map[string]struct {
+		rate float64
+		sets []string
+	}{
+		"the limit of workers.rate_limit=10 is 10 msg/s": {20, []string{"workers.rate_limit=10"}},
+		"the limit of workers.pool_size=1 is":            {20, []string{"workers.pool_size=1", "network.database_delay=50ms"}},
+		"the limit of the handlers is 32.0 msg/s":        {50, []string{"workers.service.mean=8s", "workers.concurrency=1"}},
+		"the consumer timeout is 30 min":                 {0.05, append(slow, "workers.prefetch=20")},
+		"handlers exceed workers.handler_timeout=10s":    {0.05, slow[:1]},
+		"a run would refuse these settings":              {20, []string{"workers.service.mean=1s", "workers.scale.most=4"}},
+	} {
+		wantText(t, planSingle(t, plan.Ask{Rate: row.rate}, row.sets...), "MISSED", want)
+	}
+	wantText(t, planSingle(t, plan.Ask{Rate: 0.05}, slow...), "MET  0.05 msg/s", "workers.prefetch=1 ")
+	wantText(t, planSingle(t, plan.Ask{Rate: 0.05, Outage: 2 * time.Minute}), "MET  0.05 msg/s")
+}
+
+func TestMake_backlog(t *testing.T) {
+	t.Parallel()
+	const work = "workers.service.mean=195ms" // five messages a second for each worker
+	now := planSingle(t, plan.Ask{Backlog: 180_000}, work)
+	if len(now.Drain) != 5 || now.Drain[0].Workers != 4 || number(t, now, "workers.count") != 4 {
+		t.Fatalf("want the measured workers and four doublings:\n%s", text(t, now))
+	}
+	for _, row := range now.Drain {
+		near(t, "drain seconds", *row.Seconds, 180_000/(5*float64(row.Workers)), 0.03)
+	}
+	// 200/s for the backlog and 50/s of new messages, if 10 % slower.
+	within := planSingle(t, plan.Ask{Backlog: 180_000, Rate: 50, Within: 15 * time.Minute}, work)
+	near(t, "workers", number(t, within, "workers.count"), 56, 0.03)
+	if !within.Met || within.Drain[0].Seconds != nil || *within.Pessimistic.DrainSeconds > 920 {
+		t.Errorf("want it met, and never with four workers:\n%s", text(t, within))
+	}
+	wantText(t, planSingle(t, plan.Ask{Backlog: 180_000, Within: time.Minute}, work, "workers.rate_limit=100"), "MISSED", "not within 60.0 s", "workers.rate_limit=100")
+	wantText(t, planSingle(t, plan.Ask{Backlog: 180_000, Within: time.Minute}, "workers.service.mean=20ms"), "UNDECIDED", "untested rate")
+}
+
+func TestCheck_theRunDecides(t *testing.T) {
+	t.Parallel()
+	p := single(t, "workers.service.mean=45ms")
+	r := measured("slow")
+	r.Rates.Applied = result.Number(10)
+	c := calibrated(t, plan.Run{Result: r, Profile: single(t)})
+	ask := plan.Ask{Rate: 40, SLOs: slo(t, "latency_seconds.sojourn.p99<1s"), Stacks: 1, Queues: 1}
+	for want, row := range map[string]struct{ goodput, p99 float64 }{
+		"MET  40 msg/s": {42, 0.2},
+		"because latency_seconds.sojourn.p99<1s is missed: measured 12.0 s": {42, 12},
+		"because the run did not keep up":                                   {18, 0.2},
+	} {
+		made := planned(t, ask, p, c)
+		wantText(t, made, "UNDECIDED", "Not verified")
+		run := &result.Result{}
+		run.Rates.Applied, run.Latency.Sojourn = &row.goodput, &result.Latency{Count: 1200, P50: 0.05, P99: row.p99}
+		must.Get(plan.NewCheck(made, ask, p, c, 0))(t).Judge(run, "verify-01")
+		wantText(t, made, want, " by a run: 40 msg/s for 30.0 s", "predicted")
+		if made.Undecided != "" || made.Met != strings.HasPrefix(want, "MET") {
+			t.Errorf("%s: %s", want, made.Verdict())
+		}
+		if said := text(t, made); made.Met && strings.Contains(said, "untested") {
+			t.Errorf("the rate that was run is called untested:\n%s", said)
+		}
+	}
+}
+
+func TestPredict_saysWhatItCannotKnow(t *testing.T) {
+	t.Parallel()
+	for rate, unsure := range map[string]bool{"20": false, "39.5": true} { // of 40/s
+		p := single(t, "seed=1", "load.arrivals=constant", "load.duration=30s", "workers.service.mean=95ms", "load.rate="+rate)
+		for _, m := range must.Get(plan.Predict(p, from(t, single(t), "one"), plan.FinalEvents))(t).Measures() {
+			if m.Path == "latency_seconds.sojourn.p50" && (m.Unsure != "") != unsure {
+				t.Errorf("at %s/s: unsure is %q", rate, m.Unsure)
+			}
+		}
+	}
+}
+
+// A run is invalid with fewer than 100 confirms, whatever --verify-for says.
+func TestCheck_smallBacklog(t *testing.T) {
+	t.Parallel()
+	p, drain := single(t), 6000.0
+	made := &plan.Plan{Settings: []plan.Setting{{Path: "workers.count", Value: "2"}}}
+	made.Asked.Stacks, made.Asked.Queues, made.Asked.Backlog, made.Asked.Arrivals, made.Simulated.DrainSeconds = 1, 1, 180_000, "poisson", &drain
+	check := must.Get(plan.NewCheck(made, plan.Ask{Backlog: 180_000, Rate: 2, Stacks: 1, Queues: 1}, p, nil, 3*time.Second))(t)
+	if !slices.Contains(check.Sets, "load.backlog=200") || !slices.Contains(check.Sets, "load.duration=1m40s") {
+		t.Errorf("settings %v, want a backlog of 200, and 200 messages on top", check.Sets)
+	}
+}

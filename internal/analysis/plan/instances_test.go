@@ -1,0 +1,59 @@
+package plan_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"spillway/internal/analysis/plan"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/testutil/must"
+)
+
+// serviceRun returns a run in which instances of a user's service were offered a rate, and handled another.
+func serviceRun(t *testing.T, count int, offered, handled float64, sets ...profile.Set) plan.Run {
+	t.Helper()
+	text := fmt.Sprintf(`{name: mine, load: {rate: %v, duration: 10s, arrivals: poisson}, message: {exchange: orders, body: order.json},
+  service: {command: [mine], queue: orders, count: %d}}`, offered, count)
+	r := measured(fmt.Sprint(count, "-", offered))
+	r.Rates = result.Rates{Confirmed: &offered, Applied: &handled}
+	r.Latency.Sojourn = &result.Latency{Count: 1000, P99: 0.1}
+	return plan.Run{Result: r, Profile: must.Get(profile.Parse(profile.Source{Name: "mine", Data: []byte(text)}, sets))(t)}
+}
+
+func TestMakeInstances(t *testing.T) {
+	t.Parallel()
+	one, four := serviceRun(t, 1, 500, 100), serviceRun(t, 4, 500, 400)
+	other := serviceRun(t, 4, 500, 400, profile.Set{Path: "service.env", Value: "{PREFETCH: '1'}"})
+	drained := serviceRun(t, 1, 50, 50) // the series of a service has no refusals and no breaker
+	drained.Result.Dir = folder(t, "1,80,,900,,", "2,70,,800,,", "3,90,,700,,", "4,80,,600,,")
+	quick := slo(t, "latency_seconds.sojourn.p99<1s")
+	for name, row := range map[string]struct {
+		ask  plan.Ask
+		runs []plan.Run
+		says []string
+	}{
+		"between the counts":       {plan.Ask{Rate: 200}, []plan.Run{one, four}, []string{"MET", "service.count=3 ", "How sure: fair", "only one run at each count"}},
+		"a rate from the series":   {plan.Ask{Rate: 60}, []plan.Run{drained, four}, []string{"MET", "80   saturated"}},
+		"beyond them":              {plan.Ask{Rate: 800}, []plan.Run{one, four}, []string{"UNDECIDED", "service.count=10 ", "more than 400 msg/s"}},
+		"no gain":                  {plan.Ask{Rate: 200}, []plan.Run{one, serviceRun(t, 4, 500, 103)}, []string{"MISSED", "more instances do not help"}},
+		"one count":                {plan.Ask{Rate: 50}, []plan.Run{one}, []string{"UNDECIDED", "all runs have service.count=1"}},
+		"another configuration":    {plan.Ask{Rate: 50}, []plan.Run{one, other}, []string{"UNDECIDED", "differs from the first run in service.env"}},
+		"never saturated":          {plan.Ask{Rate: 60}, []plan.Run{serviceRun(t, 1, 50, 50), serviceRun(t, 2, 100, 100)}, []string{"MET", "fewer instances may be enough"}},
+		"an unmeasured objective":  {plan.Ask{Rate: 200, SLOs: quick}, []plan.Run{one, four}, []string{"UNDECIDED", "open    latency"}},
+		"an objective a run meets": {plan.Ask{Rate: 200, SLOs: quick}, []plan.Run{one, four, serviceRun(t, 4, 200, 200)}, []string{"MET", "service.count=4 "}},
+		"a backlog":                {plan.Ask{Backlog: 180_000, Within: 15 * time.Minute}, []plan.Run{one, four}, []string{"MET", "drained in 10 min 0 s with service.count=3"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			row.ask.Stacks, row.ask.Queues = 1, 1
+			made := must.Get(plan.MakeInstances(row.ask, row.runs[0].Profile, row.runs))(t)
+			wantText(t, made, row.says...)
+			if made.Verdict() != row.says[0] || name == "one count" && !slices.Contains(made.Measure, "service.count=2") {
+				t.Errorf("%s, and to measure %q", made.Verdict(), made.Measure)
+			}
+		})
+	}
+}

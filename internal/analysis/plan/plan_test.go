@@ -1,0 +1,497 @@
+package plan_test
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"spillway/internal/analysis/plan"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/testutil/golden"
+	"spillway/internal/testutil/must"
+	"spillway/profiles"
+)
+
+// settings returns the profile steady, whose handlers wait for a batch, with changes.
+func settings(t *testing.T, sets ...string) *profile.Profile {
+	t.Helper()
+	source := must.Get(profiles.Resolve("steady"))(t)
+	parsed := make([]profile.Set, len(sets))
+	for i, text := range sets {
+		parsed[i] = must.Get(profile.ParseSet(text))(t)
+	}
+	return must.Get(profile.Parse(source, parsed))(t)
+}
+
+// measured returns a result in which handlers took 5 ms on average, and a publish 2 ms.
+func measured(id string) *result.Result {
+	r := &result.Result{Verdict: result.Pass}
+	r.Run.ID = id
+	r.Environment.Host = result.Host{OS: "linux", CPUs: 8, MemoryBytes: 32 << 30}
+	r.Environment.Broker = result.Broker{Product: "RabbitMQ", Version: "4.3.6"}
+	r.Environment.Postgres.Version = "18.6"
+	r.Latency.Service = &result.Latency{Count: 36000, Min: 0.002, Mean: 0.005, P50: 0.0045, P90: 0.008, P95: 0.009, P99: 0.012, P999: 0.02, Max: 0.04}
+	r.Latency.Confirm = &result.Latency{Count: 36000, P50: 0.002}
+	r.Rates.Applied = result.Number(1200)
+	r.Bottleneck = &result.Bottleneck{Name: result.BottleneckNone}
+	return r
+}
+
+func calibrated(t *testing.T, runs ...plan.Run) *plan.Calibration {
+	t.Helper()
+	return must.Get(plan.Calibrate(runs))(t)
+}
+
+// from calibrates by calm runs of a profile.
+func from(t *testing.T, p *profile.Profile, ids ...string) *plan.Calibration {
+	t.Helper()
+	runs := make([]plan.Run, len(ids))
+	for i, id := range ids {
+		runs[i] = plan.Run{Result: measured(id), Profile: p}
+	}
+	return calibrated(t, runs...)
+}
+
+// planned makes a plan, for one broker with one queue if nothing else is asked.
+func planned(t *testing.T, ask plan.Ask, p *profile.Profile, c *plan.Calibration) *plan.Plan {
+	t.Helper()
+	ask.Stacks, ask.Queues = max(1, ask.Stacks), max(1, ask.Queues)
+	return must.Get(plan.Make(ask, p, c))(t)
+}
+
+func text(t *testing.T, p *plan.Plan) string {
+	t.Helper()
+	return golden.Written(t, func(w io.Writer) error { return plan.Write(w, p) })
+}
+
+func slo(t *testing.T, text string) []profile.Threshold {
+	t.Helper()
+	parsed := must.Get(profile.ParseThreshold(text))(t)
+	return []profile.Threshold{parsed}
+}
+
+func near(t *testing.T, what string, got, want, share float64) {
+	t.Helper()
+	if !(math.Abs(got-want) <= share*want) {
+		t.Errorf("%s is %v, want %v within %v %%", what, got, want, 100*share)
+	}
+}
+
+// The plan that the documentation shows: text and JSON are goldens.
+func TestAPlanForAnOutage(t *testing.T) {
+	t.Parallel()
+	p := settings(t, "workers.concurrency=8", "workers.prefetch=50", "workers.ack_batch=16")
+	c := from(t, p, "one", "two")
+	c.Ceiling = 25_000
+	made := planned(t, plan.Ask{
+		Rate: 8000, Size: 2000, Outage: 10 * time.Minute, SLOs: slo(t, "oldest_age_seconds.unsettled.max<15m"), Disk: 50e9,
+	}, p, c)
+	if runtime.GOARCH == "amd64" { // the same seed gives the same answer on one architecture
+		golden.Equal(t, "outage.txt", text(t, made))
+		golden.Equal(t, "outage.json", golden.Written(t, func(w io.Writer) error {
+			e := json.NewEncoder(w)
+			e.SetEscapeHTML(false)
+			e.SetIndent("", "  ")
+			return e.Encode(made)
+		}))
+	}
+	near(t, "backlog", *made.Simulated.BacklogMessages, 8000*600, 0.01)
+	if !made.Met || *made.Simulated.OldestAgeMaxSeconds >= 900 {
+		t.Errorf("met %v with an age of %v s; want both", made.Met, *made.Simulated.OldestAgeMaxSeconds)
+	}
+}
+
+// TestDocsShowARecordedAnswer holds the example of docs/plan.md to the golden file. The page leaves lines out, and changes none.
+func TestDocsShowARecordedAnswer(t *testing.T) {
+	t.Parallel()
+	page, answer := must.Get(os.ReadFile("../../../docs/plan.md"))(t), must.Get(os.ReadFile("testdata/outage.txt"))(t)
+	first, _, _ := strings.Cut(string(answer), "\n")
+	_, after, found := strings.Cut(string(page), "\n    "+first+"\n")
+	if !found {
+		t.Fatalf("docs/plan.md lacks %q", first)
+	}
+	example, _, _ := strings.Cut(after, "\n\n")
+	for line := range strings.Lines(example) {
+		if text := strings.TrimSpace(line); !strings.Contains(string(answer), text+"\n") {
+			t.Errorf("docs/plan.md shows %q, which is not in testdata/outage.txt", text)
+		}
+	}
+}
+
+func TestABreakerNeedsNoTiers(t *testing.T) {
+	t.Parallel()
+	p := settings(t, "workers.concurrency=8", "workers.breaker.enabled=true")
+	c := from(t, p, "one")
+	c.Ceiling = 25_000
+	made := planned(t, plan.Ask{
+		Rate: 1000, Outage: time.Minute, SLOs: slo(t, "retry_storm.recovery_seconds<30s"),
+	}, p, c)
+	if !made.Met || *made.Simulated.DrainSeconds > 30 {
+		t.Errorf("met %v, drained after %v s", made.Met, *made.Simulated.DrainSeconds)
+	}
+	// 60,000 messages within 30 s, beside the load, are 3,000/s: 18 handlers of 6 ms, the margin included.
+	if got := number(t, made, "workers.count"); got != 3 {
+		t.Errorf("%v workers of 8 handlers, want 3", got)
+	}
+}
+
+func number(t *testing.T, p *plan.Plan, path string) float64 {
+	t.Helper()
+	for _, s := range p.Settings {
+		if s.Path == path {
+			var x float64
+			must.Do(t, json.Unmarshal([]byte(s.Value), &x))
+			return x
+		}
+	}
+	t.Fatalf("no setting of %s in %+v", path, p.Settings)
+	return 0
+}
+
+func TestAnObjectiveThatNothingMeetsIsMissed(t *testing.T) {
+	t.Parallel()
+	p := settings(t)
+	made := planned(t, plan.Ask{Rate: 50, Outage: time.Minute, SLOs: slo(t, "oldest_age_seconds.unsettled.max<30s")}, p, from(t, p, "one"))
+	if made.Met || made.Objectives[0].OK {
+		t.Errorf("an age below 30 s is met through an outage of a minute: %+v", made.Objectives)
+	}
+}
+
+func TestADayShowsWhenFewerWorkersDo(t *testing.T) {
+	t.Parallel()
+	p := settings(t, "workers.concurrency=1", "workers.service.mean=995ms") // so that three messages a second keep three handlers busy
+	c := calibrated(t, plan.Run{Result: measured("one"), Profile: settings(t)})
+	made := planned(t, plan.Ask{Rate: 3, Day: []float64{0.25, 1, 0.5}}, p, c)
+	if len(made.Day) != 3 || made.Day[0].Workers >= made.Day[1].Workers || made.Day[1].FromSeconds != 8*3600 {
+		t.Fatalf("the day is %+v", made.Day)
+	}
+	near(t, "utilisation at night", made.Day[0].Utilisation, made.Day[1].Utilisation/4, 0.001)
+}
+
+// A simulation ends with its last message, and what is asked may lie beyond.
+func TestAQuietEndIsNothingLeft(t *testing.T) {
+	t.Parallel()
+	p := settings(t, "workers.concurrency=8")
+	c := from(t, p, "one")
+	made := planned(t, plan.Ask{Rate: 1, Day: []float64{1, 0.5, 0}}, p, c)
+	if len(made.Day) != 3 || made.Day[2].OldestSeconds != 0 {
+		t.Errorf("a day with a quiet evening: %+v", made)
+	}
+	made = planned(t, plan.Ask{Rate: 0.01, Outage: 10 * time.Second}, p, c)
+	if *made.Simulated.BacklogMessages != 0 {
+		t.Errorf("an outage without a message: %+v", made)
+	}
+}
+
+func TestTheFormulasCountTheHandlersOwnWork(t *testing.T) {
+	t.Parallel()
+	p := settings(t, "workers.concurrency=8", "workers.service.mean=40ms")
+	c := calibrated(t, plan.Run{Result: measured("one"), Profile: settings(t, "workers.concurrency=8")})
+	c.Ceiling = 25_000
+	made := planned(t, plan.Ask{Rate: 1000, Arrivals: "constant"}, p, c)
+	near(t, "the oldest age by the formulas", *made.Formulas.OldestAgeMaxSeconds, *made.Simulated.OldestAgeMaxSeconds, 0.05)
+}
+
+// The oldest message of a calm load is the one that failed most often, and waited in the tiers for it.
+func TestTheFormulasCountTheWaitForRetries(t *testing.T) {
+	t.Parallel()
+	c := calibrated(t, plan.Run{Result: measured("one"), Profile: settings(t, "workers.concurrency=8")})
+	c.Ceiling = 25_000
+	for _, sets := range [][]string{
+		{"workers.fail.transient=0.02"},
+		{"workers.fail.transient=0.2", "topology.tiers=[2s]", "topology.jitter=false"},
+		{"workers.fail.transient=0.2", "topology.strategy=requeue"},
+	} {
+		made := planned(t, plan.Ask{Rate: 1000}, settings(t, sets...), c)
+		got, least, greatest := *made.Formulas.OldestAgeMaxSeconds, *made.Least.OldestAgeMaxSeconds, *made.Greatest.OldestAgeMaxSeconds
+		if got > 1.35*greatest || least > 1.35*got || len(made.Differences) > 0 {
+			t.Errorf("%v: the oldest message is %v s old by the formulas, %v s to %v s simulated; %q", sets, got, least, greatest, made.Differences)
+		}
+	}
+}
+
+func TestAMillionMessagesASecondNeedAFleet(t *testing.T) {
+	t.Parallel()
+	p := settings(t)
+	c := from(t, p, "one")
+	c.Ceiling = 2000
+	made := planned(t, plan.Ask{Rate: 1e6, Size: p.Load.Size, SLOs: slo(t, "oldest_age_seconds.work.p99<1s")}, p, c)
+	if !made.Met || made.Asked.Stacks != 632 || made.Settings[0].Reason != "one was saturated at 2,000 msg/s" {
+		t.Errorf("met %v on %d brokers, since %s", made.Met, made.Asked.Stacks, made.Settings[0].Reason)
+	}
+}
+
+// After the outage the servers would have to do nearly twice what any result shows.
+func TestWhatWasNotMeasuredDecidesNothing(t *testing.T) {
+	t.Parallel()
+	p := settings(t, "workers.breaker.enabled=true")
+	calm := measured("calm")
+	calm.Rates.Applied = result.Number(120)
+	c := calibrated(t, plan.Run{Result: calm, Profile: p})
+	made := planned(t, plan.Ask{Rate: 90, Outage: time.Minute, SLOs: slo(t, "retry_storm.recovery_seconds<45s")}, p, c)
+	if made.Met || made.Objectives[0].OK || made.Certainty.Level != plan.Poor {
+		t.Errorf("met %v, objectives %+v, %s", made.Met, made.Objectives, made.Certainty.Level)
+	}
+	said := text(t, made)
+	for _, want := range []string{"UNDECIDED  90 msg/s", "needs more than 120 msg/s from one broker", "open    retry_storm.recovery_seconds<45s"} {
+		if !strings.Contains(said, want) {
+			t.Errorf("no %q in\n%s", want, said)
+		}
+	}
+}
+
+// TestWhatWasNeverPressedToItsLimitBoundsNothing asks for more than a calm run was offered, and a run with a backlog did less than that for a reason of
+// its own.
+func TestWhatWasNeverPressedToItsLimitBoundsNothing(t *testing.T) {
+	t.Parallel()
+	p := settings(t)
+	held := measured("held back")
+	held.Rates.Offered, held.Rates.Confirmed, held.Rates.Applied = result.Number(900), result.Number(700), result.Number(700)
+	for name, runs := range map[string][]plan.Run{
+		"a calm run alone":                  {{Result: measured("calm"), Profile: p}},
+		"one that did less under more load": {{Result: measured("calm"), Profile: p}, {Result: held, Profile: p}},
+	} {
+		made := planned(t, plan.Ask{Rate: 1400, Size: p.Load.Size}, p, calibrated(t, runs...))
+		if made.Met || made.Asked.Stacks != 1 || made.Certainty.Level != plan.Poor || !strings.Contains(made.Undecided, "more than 1,200 msg/s from one broker") {
+			t.Errorf("%s: met %v on %d brokers, %s, undecided: %s", name, made.Met, made.Asked.Stacks, made.Certainty.Level, made.Undecided)
+		}
+	}
+}
+
+func TestBodiesOfAnotherSizeAreADoubt(t *testing.T) {
+	t.Parallel()
+	p := settings(t)
+	c := from(t, p, "one", "two")
+	for size, doubts := range map[int]int{p.Load.Size: 0, 5 * p.Load.Size / 4: 0, 4 * p.Load.Size: 1} {
+		made := planned(t, plan.Ask{Rate: 100, Size: size}, p, c)
+		if got := made.Certainty.Reasons; len(got) != doubts {
+			t.Errorf("%d bytes where %d were measured: %q, want %d doubts", size, p.Load.Size, got, doubts)
+		}
+	}
+}
+
+// folder is that of a run with such a series.
+func folder(t *testing.T, rows ...string) string {
+	t.Helper()
+	dir, text := t.TempDir(), "elapsed_seconds,applied,refused,ready,breaker_state,fault\n"+strings.Join(rows, "\n")+"\n"
+	must.Do(t, os.WriteFile(filepath.Join(dir, result.FileSeries), []byte(text), 0o644))
+	return dir
+}
+
+func TestACeilingComesFromABacklog(t *testing.T) {
+	t.Parallel()
+	p := settings(t) // 128 handlers of 5 ms would get through 25,600/s
+	full := measured("full")
+	full.Bottleneck.Name = result.BottleneckDatabase
+	full.Dir = folder(t, "1,900,0,0,closed,", "2,2500,0,900,closed,", "3,3010,0,900,closed,", "4,2990,0,800,closed,", "5,3000,0,700,closed,", "6,10,0,700,closed,postgres.stop")
+	c := calibrated(t, plan.Run{Result: measured("calm"), Profile: p}, plan.Run{Result: full, Profile: p})
+	near(t, "ceiling", c.Ceiling, 3000, 0)
+	made := planned(t, plan.Ask{Rate: 4000}, p, c)
+	if made.Asked.Stacks != 2 || len(made.Limits) != 2 || made.Limits[0].RatePerSecond != 6000 {
+		t.Errorf("4000/s on servers that do 3000/s: %d of them, limits %+v", made.Asked.Stacks, made.Limits)
+	}
+}
+
+// Two queues on one broker share what it gets through; two brokers do not.
+func TestQueuesShareTheirServers(t *testing.T) {
+	t.Parallel()
+	p := settings(t)
+	c := from(t, p, "one")
+	c.Ceiling = 3000
+	for queues, want := range map[int]float64{1: 3000, 2: 3000, 4: 3000} {
+		made := planned(t, plan.Ask{Rate: 1500, Queues: queues}, p, c)
+		near(t, "limit of broker and database", made.Limits[0].RatePerSecond, want, 0.001)
+		near(t, "utilisation", *made.Simulated.Utilisation, 0.5, 0.001)
+	}
+}
+
+func TestOnlyLikeHardwareIsUsed(t *testing.T) {
+	t.Parallel()
+	p := settings(t)
+	other, invalid, empty := measured("larger"), measured("unsure"), measured("empty")
+	empty.Latency.Service = nil
+	other.Environment.Host.CPUs = 64
+	invalid.Verdict = result.Invalid
+	c := calibrated(t, plan.Run{Result: invalid, Profile: p}, plan.Run{Result: measured("one"), Profile: p}, plan.Run{Result: other, Profile: p},
+		plan.Run{Result: measured("single rows"), Profile: settings(t, "inbox.strategy=transaction")},
+		plan.Run{Result: measured("far"), Profile: settings(t, "network.broker_delay=10ms")}, plan.Run{Result: empty, Profile: p})
+	if !slices.Equal(c.Used, []string{"one", "far"}) || len(c.LeftOut) != 4 {
+		t.Errorf("used %v, left out %v", c.Used, c.LeftOut)
+	}
+	if _, err := plan.Calibrate([]plan.Run{{Result: invalid, Profile: p}}); !errors.Is(err, plan.ErrNoRun) {
+		t.Errorf("only an invalid result: %v, want ErrNoRun", err)
+	}
+	if _, err := plan.Calibrate([]plan.Run{{Result: empty, Profile: p}}); !errors.Is(err, plan.ErrNoMetric) {
+		t.Errorf("no service times: %v, want ErrNoMetric", err)
+	}
+}
+
+// A forecast has zeros where it knows nothing. None may meet an objective.
+func TestAnObjectiveOnWhatIsNotPredictedIsNoPlan(t *testing.T) {
+	t.Parallel()
+	p := settings(t)
+	c := from(t, p, "one")
+	for _, text := range []string{"messages.lost==0", "signals.reconnects<=3", "latency_seconds.confirm.p99<1s", "retry_storm.recovery_seconds<60s"} {
+		if _, err := plan.Make(plan.Ask{Rate: 100, SLOs: slo(t, text), Stacks: 1, Queues: 1}, p, c); !errors.Is(err, plan.ErrNoMetric) {
+			t.Errorf("%s: %v, want ErrNoMetric", text, err)
+		}
+	}
+	for _, path := range []string{"messages.applied", "messages.parked_by_reason.attempts-exhausted", "oldest_age_seconds.work.p99", "retry_storm.outcome"} {
+		if !plan.Predicts(path) {
+			t.Errorf("%s is not predicted", path)
+		}
+	}
+}
+
+func TestAnOutageOfMoreThanADayIsRefused(t *testing.T) {
+	t.Parallel()
+	p := settings(t)
+	_, err := plan.Make(plan.Ask{Rate: 100, Outage: 25 * time.Hour, Stacks: 1, Queues: 1}, p, from(t, p, "one"))
+	if !errors.Is(err, plan.ErrAsk) || !strings.Contains(err.Error(), "24h0m0s is the longest") {
+		t.Errorf("%v, want the longest that is possible", err)
+	}
+}
+
+func TestAForecastOfTheOutageProfile(t *testing.T) {
+	t.Parallel()
+	source := must.Get(profiles.Resolve("outage"))(t)
+	p := must.Get(profile.Parse(source, nil))(t)
+	f := must.Get(plan.Predict(p, from(t, p, "one"), plan.FinalEvents))(t)
+	r := f.Result
+	if r.Messages.Offered != 18_000 || r.Messages.Applied != 18_000 || r.RetryStorm.Outcome != result.StormRecovered || len(f.Missing) > 0 {
+		t.Errorf("%+v, storm %+v, missing %v", r.Messages, r.RetryStorm, f.Missing)
+	}
+	// The last to fail waits in the tier of 6 s, jitter included 7.2 s.
+	near(t, "recovery, s", *r.RetryStorm.RecoverySeconds, 7.2, 0.05)
+	near(t, "oldest, s", r.OldestAge.Unsettled.Max, 15+7, 0.05)
+}
+
+// TestMessagesArriveAtRandomUnlessToldOtherwise has a load that one worker does only when messages come in step.
+func TestMessagesArriveAtRandomUnlessToldOtherwise(t *testing.T) {
+	t.Parallel()
+	p := settings(t, "workers.concurrency=1", "workers.service.mean=45ms", "workers.service.distribution=fixed")
+	c := calibrated(t, plan.Run{Result: measured("one"), Profile: settings(t)}, plan.Run{Result: measured("two"), Profile: settings(t)})
+	for arrivals, workers := range map[string]float64{"": 2, "constant": 1} {
+		made := planned(t, plan.Ask{Rate: 12, SLOs: slo(t, "latency_seconds.sojourn.p99<250ms"), Arrivals: arrivals}, p, c)
+		if got := number(t, made, "workers.count"); !made.Met || got != workers {
+			t.Errorf("arrivals %q: met %v with %v workers, want %v", made.Asked.Arrivals, made.Met, got, workers)
+		}
+	}
+}
+
+// TestNothingIsMadeWorseForWhatNothingMeets asks for messages that are never as old as the outage is long, and for some that are hardly older, where the
+// servers take a minute to catch up.
+func TestNothingIsMadeWorseForWhatNothingMeets(t *testing.T) {
+	t.Parallel()
+	p := settings(t)
+	for bound, ceiling := range map[string]float64{"30.0 s": 0, "45.0 s": 60} {
+		c := from(t, p, "one")
+		c.Ceiling = ceiling
+		made := planned(t, plan.Ask{Rate: 40, Outage: 30 * time.Second, SLOs: slo(t, "oldest_age_seconds.unsettled.max<"+strings.ReplaceAll(bound, " ", ""))}, p, c)
+		for _, s := range made.Settings {
+			if s.Path == "topology.tiers" {
+				t.Errorf("%s: tiers are changed in vain: %+v", bound, s)
+			}
+		}
+		if made.Met || len(made.Notes) != 1 || !strings.Contains(made.Notes[0], "no retry tier keeps the oldest message below "+bound) {
+			t.Errorf("%s: met %v, notes %q", bound, made.Met, made.Notes)
+		}
+		if got, said := number(t, made, "workers.count"), text(t, made); got < float64(p.Workers.Count) || !strings.Contains(said, "more workers do not help") || !strings.Contains(said, ": no settings were found") {
+			t.Errorf("%s: %v workers in place of %d, in\n%s", bound, got, p.Workers.Count, said)
+		}
+	}
+}
+
+// TestRunsThatAreFarApartAreADoubt has one whose handlers took three times as long with the database.
+func TestRunsThatAreFarApartAreADoubt(t *testing.T) {
+	t.Parallel()
+	p, slow := settings(t), measured("slow")
+	slow.Latency.Service = &result.Latency{Count: 36000, Min: 0.006, Mean: 0.015, P50: 0.0135, P90: 0.024, P95: 0.027, P99: 0.036, P999: 0.06, Max: 0.12}
+	alone := planned(t, plan.Ask{Rate: 100, Size: p.Load.Size}, p, from(t, p, "one"))
+	if said := text(t, alone); alone.Certainty.Margin != 0.2 || !strings.Contains(said, "How sure: fair\n  - there is only one run") {
+		t.Errorf("one run: planned for %v more, in\n%s", alone.Certainty.Margin, said)
+	}
+	made := planned(t, plan.Ask{Rate: 100, Size: p.Load.Size}, p, calibrated(t, plan.Run{Result: measured("one"), Profile: p}, plan.Run{Result: slow, Profile: p}))
+	if said := text(t, made); made.Certainty.Margin != 0.5 || !strings.Contains(said, "How sure: fair\n  - the time in the database differs by 200 %") {
+		t.Errorf("planned for %v more, in\n%s", made.Certainty.Margin, said)
+	}
+}
+
+func TestABatchIsNeverMadeSmaller(t *testing.T) {
+	t.Parallel()
+	p := settings(t, "workers.concurrency=8") // with batches of 256 at most
+	made := planned(t, plan.Ask{Rate: 400}, p, from(t, p, "one"))
+	for _, s := range made.Settings {
+		if s.Path == "inbox.batch.size" {
+			t.Errorf("%+v", s)
+		}
+	}
+}
+
+func TestARunCountsOnce(t *testing.T) {
+	t.Parallel()
+	p := settings(t)
+	one := plan.Run{Result: measured("one"), Profile: p}
+	if c := calibrated(t, one, one); len(c.Used) != 1 || len(c.LeftOut) != 1 || !strings.Contains(c.LeftOut[0], "more than once") {
+		t.Errorf("used %v, left out %v", c.Used, c.LeftOut)
+	}
+}
+
+// backlogs are runs with a backlog, by their number of handlers, each of which had 50 ms of work beside some 5 ms with the database.
+func backlogs(t *testing.T, rates map[int]float64) (runs []plan.Run) {
+	t.Helper()
+	for _, handlers := range slices.Sorted(maps.Keys(rates)) { // in another order, sums differ in their last digits
+		r := measured(strconv.Itoa(handlers))
+		if r.Bottleneck.Name = result.BottleneckConcurrency; handlers == slices.Max(slices.Collect(maps.Keys(rates))) {
+			r.Bottleneck.Name = result.BottleneckDatabase
+		}
+		r.Latency.Service = &result.Latency{Count: 36000, Min: 0.052, Mean: 0.055, P50: 0.0545, P90: 0.058, P95: 0.059, P99: 0.062, P999: 0.07, Max: 0.09}
+		var rows []string
+		for second := range 8 {
+			rows = append(rows, fmt.Sprintf("%d,%.0f,0,9000,closed,", second+1, rates[handlers]))
+		}
+		r.Dir = folder(t, rows...)
+		runs = append(runs, plan.Run{Result: r, Profile: settings(t, "workers.count=1", fmt.Sprintf("workers.concurrency=%d", handlers), "workers.service.mean=50ms", "workers.service.distribution=fixed")})
+	}
+	return runs
+}
+
+// TestACurveIsThatOfAllHandlersOnTheSameServers plans for one queue and for eight, and for handlers with less to do than those that were measured.
+func TestACurveIsThatOfAllHandlersOnTheSameServers(t *testing.T) {
+	t.Parallel()
+	c := calibrated(t, backlogs(t, map[int]float64{8: 145, 16: 290, 32: 570, 64: 1130, 128: 2200})...)
+	if c.Curve == nil {
+		t.Fatal("no curve")
+	}
+	workers := func(queues int, work string) float64 {
+		p := settings(t, "workers.concurrency=8", "workers.service.mean="+work, "workers.service.distribution=fixed")
+		made := planned(t, plan.Ask{Rate: 1000, Queues: queues}, p, c)
+		return number(t, made, "workers.count") * float64(queues)
+	}
+	one, eight, less := workers(1, "50ms"), workers(8, "50ms"), workers(1, "5ms")
+	if one < 8 || one > 11 || eight > one+8 || less > 4 {
+		t.Errorf("%v workers for one queue, %v for eight, %v with a tenth of the work; want some 10, at most one more for each queue, and 4 or less", one, eight, less)
+	}
+}
+
+// TestABacklogOnDiskHasTheLogBesideIt has the measured case: 26,000 messages of 16,000 bytes took 1.01 GB.
+func TestABacklogOnDiskHasTheLogBesideIt(t *testing.T) {
+	t.Parallel()
+	p := settings(t)
+	c := from(t, p, "one")
+	made := planned(t, plan.Ask{Rate: 26_000. / 60, Size: 16_000, Outage: time.Minute, Disk: 1.01e9}, p, c)
+	near(t, "bytes on disk", *made.Simulated.DiskBytes, 1.01e9, 0.1)
+	near(t, "seconds until the disk is full", *made.Alarms.DiskSeconds, 60, 0.15)
+}

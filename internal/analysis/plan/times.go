@@ -1,0 +1,183 @@
+package plan
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"spillway/internal/analysis/plan/sim"
+	"spillway/internal/measure/latency"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/settings"
+	"spillway/workers/service"
+)
+
+// databaseTimes returns how long the handlers of a run spent in the database, without their own work and without waiting for a connection.
+func databaseTimes(r Run) (sim.Times, error) {
+	total, err := serviceTimes(r.Result)
+	if err != nil {
+		return nil, err
+	}
+	left, err := withoutWork(total, r)
+	stages := r.Result.Stages
+	if err != nil || stages == nil || stages.Database == nil || *stages.Database <= 0 {
+		return left, err
+	}
+	database, pool := *stages.Database, *cmp.Or(stages.Pool, new(0.0))
+	if r.Profile.Inbox.Strategy == inboxBatch { // the wait for a batch to start is not simulated, so it counts here
+		database, pool = database+pool, 0
+	}
+	if pool > minMargin*database || workVaries(r.Profile) { // the difference of two distributions is then mostly noise
+		return sim.Same(seconds(database)), nil
+	}
+	return left, nil
+}
+
+// serviceTimes returns the distribution of handler times: from the histogram in the run's folder or, where somebody kept
+// result.json alone, from the quantiles in that.
+func serviceTimes(r *result.Result) (sim.Times, error) {
+	f, err := os.Open(latencyLog(r, "service"))
+	if errors.Is(err, os.ErrNotExist) {
+		return fromQuantiles(r.Latency.Service), nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = f.Close() }() // read only: nothing to lose
+	recorder, err := latency.ReadLog("service", f)
+	if err != nil {
+		return nil, err
+	}
+	if shares := recorder.Shares(sim.TimesLevels); shares != nil {
+		return shares, nil
+	}
+	return nil, fmt.Errorf("%w: its histogram of service times is empty", ErrNoMetric)
+}
+
+// fromQuantiles draws straight lines between the quantiles and moves the whole to the mean.
+func fromQuantiles(l *result.Latency) sim.Times {
+	at := []float64{0, 0.5, 0.9, 0.95, 0.99, 0.999, 1}
+	values := []float64{l.Min, l.P50, l.P90, l.P95, l.P99, l.P999, l.Max}
+	times, sum := make(sim.Times, sim.TimesLevels), 0.0
+	between := 0
+	for i := range times {
+		q := (float64(i) + 0.5) / sim.TimesLevels
+		for q > at[between+1] {
+			between++
+		}
+		share := (q - at[between]) / (at[between+1] - at[between])
+		x := values[between] + share*(values[between+1]-values[between])
+		times[i], sum = seconds(x), sum+x
+	}
+	return times.Scaled(l.Mean * sim.TimesLevels / sum)
+}
+
+// shortest is the minimum time of a call to a server, so that simulated time always advances.
+const shortest = 10 * time.Microsecond
+
+// maxDraws bounds the handler times that are drawn again for one run.
+const maxDraws = 1 << 18
+
+// withoutWork subtracts the simulated work from handler times, quantile by quantile. It repeats the run's own draws: others would differ
+// from them by more than the database takes.
+func withoutWork(total sim.Times, r Run) (sim.Times, error) {
+	work, err := settings.Service(r.Profile.Workers.Service, r.Result.Run.Seed)
+	if err != nil || work.IsZero() {
+		return total, err
+	}
+	handled := r.Result.Latency.Service.Count
+	warmup := max(0, r.Result.Messages.Offered-handled)
+	draws := make(sim.Times, min(max(1, handled), maxDraws))
+	for i := range draws {
+		draws[i] = work.Draw(warmup+int64(i), 1)
+	}
+	slices.Sort(draws)
+	left := make(sim.Times, len(total))
+	for i := range left {
+		left[i] = max(shortest, total[i]-draws[(2*i+1)*len(draws)/(2*len(total))])
+	}
+	if workVaries(r.Profile) { // the longest are rounded by more than the database takes
+		slices.Sort(left)
+		return sim.Same(left[len(left)/2]), nil
+	}
+	return left, nil
+}
+
+// ownWork draws so many times of a handler's own work, in no order; nil when it has none.
+func ownWork(p *profile.Profile, n int) (sim.Times, error) {
+	work, err := settings.Service(p.Workers.Service, 1)
+	if err != nil || work.IsZero() {
+		return nil, err
+	}
+	draws := make(sim.Times, n)
+	for i := range draws {
+		draws[i] = work.Draw(int64(i), 1)
+	}
+	return draws, nil
+}
+
+// meanWork returns the mean of a handler's own work, in seconds.
+func meanWork(p *profile.Profile) float64 {
+	s := &p.Workers.Service
+	if s.Distribution == service.Uniform {
+		return (s.Min + s.Max).Seconds() / 2
+	}
+	return s.Mean.Seconds()
+}
+
+func workVaries(p *profile.Profile) bool {
+	return p.Workers.Service.Distribution != service.Fixed && meanWork(p) > 0
+}
+
+// slowerWork returns the profile with the handlers' own work slower by a factor.
+func slowerWork(p *profile.Profile, by float64) *profile.Profile {
+	out := *p
+	s := &out.Workers.Service
+	s.Mean, s.Min, s.Max = scaled(s.Mean, by), scaled(s.Min, by), scaled(s.Max, by)
+	return &out
+}
+
+// timerResolution is that of the Go runtime's timers, so a simulated network delay ends late by half of it on average.
+const timerResolution = time.Millisecond
+
+// delayed returns what a network delay of a profile adds to a round trip.
+func delayed(d time.Duration) time.Duration {
+	if d == 0 {
+		return 0
+	}
+	return d + timerResolution/2
+}
+
+// roundTrips returns those to the database for one message.
+func roundTrips(p *profile.Profile) int {
+	switch p.Inbox.Strategy {
+	case profile.InboxNone:
+		return 0
+	case "transaction":
+		return 3
+	default:
+		return 1
+	}
+}
+
+// databaseDistance returns what network.database_delay adds to one message.
+func databaseDistance(p *profile.Profile) time.Duration {
+	return time.Duration(roundTrips(p)) * delayed(p.Network.DatabaseDelay)
+}
+
+// shifted returns the distribution with a duration added, which may be negative.
+func shifted(t sim.Times, by time.Duration) sim.Times {
+	out := make(sim.Times, len(t))
+	for i, d := range t {
+		out[i] = max(shortest, d+by)
+	}
+	return out
+}
+
+func scaled(d time.Duration, by float64) time.Duration { return time.Duration(float64(d) * by) }
+
+func seconds(x float64) time.Duration { return time.Duration(x * float64(time.Second)) }

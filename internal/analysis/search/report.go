@@ -1,0 +1,226 @@
+package search
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"spillway/internal/analysis/stats"
+	"spillway/internal/result"
+)
+
+// Values of the keys "command" and "for" of a report.
+const (
+	Command    = "search"
+	ForRates   = "rate"
+	ForOutages = "outage"
+)
+
+// Summary is the text of an answer.
+type Summary struct {
+	Name     string   `json:"name"`      // of the profile
+	Dir      string   `json:"directory"` // of all runs
+	Headline string   `json:"headline"`
+	Details  []string `json:"details"` // lines below the headline: confidence, knee, bottleneck
+	Notes    []string `json:"notes"`   // what the search changed in the profile
+	Next     []Next   `json:"next"`
+}
+
+// Next is a command to run after this one.
+type Next struct {
+	Why     string `json:"why"`
+	Command string `json:"command"` // quoted for a POSIX shell
+}
+
+// RateReport is the answer to a search for a rate.
+type RateReport struct {
+	Command   string   `json:"command"`
+	For       string   `json:"for"`
+	Sustained float64  `json:"sustained_per_second"` // 0 for none
+	Missed    *float64 `json:"missed_per_second"`    // null when every rate was sustained
+	OwnLimit  bool     `json:"own_limit"`            // what was missed is spillway's own limit on its machine
+	// Knee is the highest sustained rate up to which the sojourn p99 is at most twice that of the lowest tested
+	// rate. It is null with fewer than two sustained rates.
+	Knee *float64 `json:"knee_per_second"`
+	// Bottleneck is that of the lowest failed rate that names one, and BottleneckRate is that rate. Both are null
+	// if no rate failed, or if the runs are from an earlier release.
+	Bottleneck     *result.Bottleneck `json:"bottleneck"`
+	BottleneckRate *float64           `json:"bottleneck_rate_per_second"`
+	Summary        Summary            `json:"summary"`
+	Rates          []RatePoint        `json:"rates"`  // ascending
+	Probes         []RateProbe        `json:"probes"` // in the order of the runs
+}
+
+// RatePoint is one offered rate, with the medians of its valid runs. A value without samples is null.
+type RatePoint struct {
+	Rate       float64            `json:"rate_per_second"`
+	Holds      bool               `json:"holds"`     // more of its runs held than failed
+	Own        bool               `json:"own_limit"` // spillway could not offer it
+	Because    string             `json:"because"`   // why it failed; "" if it holds
+	Goodput    *float64           `json:"goodput_per_second"`
+	P50        *float64           `json:"sojourn_p50_seconds"`
+	P95        *float64           `json:"sojourn_p95_seconds"`
+	P99        *float64           `json:"sojourn_p99_seconds"`
+	Bottleneck *result.Bottleneck `json:"bottleneck"`
+	Dirs       []string           `json:"directories"` // of its runs, relative to that of the search
+}
+
+// RateProbe is one run.
+type RateProbe struct {
+	Rate    float64 `json:"rate_per_second"`
+	Holds   bool    `json:"holds"`
+	Growth  float64 `json:"age_growth"` // seconds per second, by which messages waited longer
+	Because string  `json:"because"`    // why it does not hold; "" when it does
+	Run     string  `json:"run"`
+}
+
+// OutageReport is the answer to a search for outages.
+type OutageReport struct {
+	Command string       `json:"command"`
+	For     string       `json:"for"`
+	Fault   string       `json:"fault"`
+	Summary Summary      `json:"summary"`
+	Loads   []LoadReport `json:"loads"`
+}
+
+// LoadReport is the answer at one load.
+type LoadReport struct {
+	Rate     float64       `json:"rate_per_second"`
+	Survived float64       `json:"survived_seconds"` // 0 for none
+	Missed   *float64      `json:"missed_seconds"`   // null when every outage was survived
+	Probes   []OutageProbe `json:"probes"`
+}
+
+// OutageProbe is one run of it.
+type OutageProbe struct {
+	Outage     float64            `json:"outage_seconds"`
+	Holds      bool               `json:"holds"`
+	Back       *float64           `json:"recovery_seconds"` // from the outage's end; null when it was not seen
+	Rest       *float64           `json:"backlog_seconds"`  // from the end of the load until the backlog would be gone; null when it was, or grew
+	Because    string             `json:"because"`
+	Run        string             `json:"run"`
+	Dir        string             `json:"directory"` // relative to that of the search
+	Bottleneck *result.Bottleneck `json:"bottleneck"`
+}
+
+// Report returns the answer as a value for JSON: a RateReport, or an OutageReport with every load.
+func (s *Series) Report(next []Next) any {
+	first := s.Searches[0]
+	if q, ok := first.Goal.(Outage); ok {
+		return OutageReport{Command: Command, For: ForOutages, Fault: q.Fault.Kind, Summary: s.summary(next), Loads: s.loads()}
+	}
+	low, high := first.Answer()
+	out := RateReport{
+		Command: Command, For: ForRates, Sustained: low, Missed: result.Number(high), OwnLimit: first.Own(high),
+		Knee: first.knee(), Summary: s.summary(next), Rates: first.points(), Probes: make([]RateProbe, len(first.Probes)),
+	}
+	if b, at := first.Bottleneck(); b != nil {
+		out.Bottleneck, out.BottleneckRate = b, &at
+	}
+	for i, p := range first.Probes {
+		out.Probes[i] = RateProbe{p.At, p.Holds, p.Growth, p.Because, p.Run}
+	}
+	return out
+}
+
+func (s *Series) loads() []LoadReport {
+	loads := make([]LoadReport, len(s.Searches))
+	for i, one := range s.Searches {
+		low, high := one.Answer()
+		loads[i] = LoadReport{one.Try(one.First).Load.Rate, low, result.Number(high), make([]OutageProbe, len(one.Probes))}
+		for k, p := range one.Probes {
+			loads[i].Probes[k] = OutageProbe{p.At, p.Holds, p.Back, p.Rest, p.Because, p.Run, p.Dir, p.Bottleneck}
+		}
+	}
+	return loads
+}
+
+// values returns the tested values in ascending order.
+func (s *Search) values() []float64 {
+	values := make([]float64, len(s.Probes))
+	for i, p := range s.Probes {
+		values[i] = p.At
+	}
+	slices.Sort(values)
+	return slices.Compact(values)
+}
+
+// points returns the tested rates in ascending order.
+func (s *Search) points() []RatePoint {
+	points := []RatePoint{}
+	for _, at := range s.values() {
+		probes := slices.DeleteFunc(slices.Clone(s.Probes), func(p Probe) bool { return p.At != at })
+		held, failed := s.votes(at)
+		point := RatePoint{
+			Rate: at, Holds: held > failed,
+			Goodput: median(probes, func(p Probe) *float64 { return p.Goodput }),
+			P50:     median(probes, func(p Probe) *float64 { return p.P50 }),
+			P95:     median(probes, func(p Probe) *float64 { return p.P95 }),
+			P99:     median(probes, func(p Probe) *float64 { return p.P99 }),
+		}
+		if !point.Holds {
+			point.Own, point.Because = s.Own(at), s.because(at)
+		}
+		for _, p := range probes {
+			point.Dirs = append(point.Dirs, p.Dir)
+			if p.Holds == point.Holds && !point.Bottleneck.Named() {
+				point.Bottleneck = cmp.Or(p.Bottleneck, point.Bottleneck)
+			}
+		}
+		points = append(points, point)
+	}
+	return points
+}
+
+func median(probes []Probe, of func(Probe) *float64) *float64 {
+	var values []float64
+	for _, p := range probes {
+		if x := of(p); x != nil {
+			values = append(values, *x)
+		}
+	}
+	if len(values) == 0 {
+		return nil
+	}
+	return result.Number(stats.Median(values))
+}
+
+// kneeFactor is how much the sojourn p99 may rise below the knee.
+const kneeFactor = 2
+
+// knee returns RateReport.Knee.
+func (s *Search) knee() *float64 {
+	low, _ := s.Answer()
+	points := slices.DeleteFunc(s.points(), func(p RatePoint) bool { return p.Rate > low || p.P99 == nil })
+	if len(points) < 2 {
+		return nil
+	}
+	knee := points[0].Rate
+	for _, p := range points[1:] {
+		if *p.P99 > kneeFactor**points[0].P99 {
+			break
+		}
+		knee = p.Rate
+	}
+	return &knee
+}
+
+// Bottleneck returns the bottleneck at the limit, and the value at which it was seen. Just above the limit a backlog
+// may be too small to show its cause, so it is that of the lowest failed value that names one. It is nil if no
+// value failed, or if spillway's own limit came first.
+func (s *Search) Bottleneck() (b *result.Bottleneck, at float64) {
+	_, high := s.Answer()
+	if math.IsInf(high, 1) || s.Own(high) {
+		return nil, 0
+	}
+	for _, p := range s.points() {
+		switch {
+		case p.Holds || p.Bottleneck == nil:
+		case p.Bottleneck.Named():
+			return p.Bottleneck, p.Rate
+		case b == nil:
+			b, at = p.Bottleneck, p.Rate
+		}
+	}
+	return b, at
+}

@@ -1,0 +1,218 @@
+package search_test
+
+import (
+	"encoding/json"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"spillway/internal/analysis/search"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/testutil/golden"
+	"spillway/internal/testutil/must"
+)
+
+// play carries a search out with a judge, and returns its answer.
+func play(s *search.Search, holds func(at float64) bool) (low, high float64) {
+	for at, more := s.Next(); more; at, more = s.Next() {
+		s.Probes = append(s.Probes, search.Probe{At: at, Holds: holds(at)})
+	}
+	return s.Answer()
+}
+
+func TestASearchClosesInOnTheEdge(t *testing.T) {
+	t.Parallel()
+	for _, edge := range []float64{90, 700, 1000, 1001, 7300, 16_000} {
+		s := search.Search{First: 1000, Close: 1.05}
+		low, high := play(&s, func(at float64) bool { return at <= edge })
+		if low > edge || high <= edge || high/low > 1.1 || len(s.Probes) > search.MaxProbes {
+			t.Errorf("an edge at %v is found between %v and %v by %d probes", edge, low, high, len(s.Probes))
+		}
+	}
+}
+
+func TestRunsThatDisagreeAreDecidedByAThird(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		third     bool
+		low, high float64
+	}{
+		"the third holds":    {true, 100, 104},
+		"the third does not": {false, 0, 100},
+	} {
+		s := search.Search{First: 100, Close: 1.05, Probes: []search.Probe{{At: 100, Holds: true}, {At: 104}}}
+		if at, more := s.Next(); at != 100 || !more {
+			t.Fatalf("next is %v, %v; want 100 again", at, more)
+		}
+		s.Probes = append(s.Probes, search.Probe{At: 100})
+		if at, more := s.Next(); at != 100 || !more {
+			t.Fatalf("after a run for and one against, next is %v, %v; want 100 a third time", at, more)
+		}
+		s.Probes = append(s.Probes, search.Probe{At: 100, Holds: row.third})
+		if low, high := s.Answer(); low != row.low || high != row.high {
+			t.Errorf("%s: the answer is %v to %v, want %v to %v", name, low, high, row.low, row.high)
+		}
+	}
+}
+
+func TestNothingBeyondTheBoundsIsTried(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		edge  float64
+		tried []float64
+	}{
+		"all holds":     {100, []float64{5, 10, 20, 30}},
+		"nothing holds": {0, []float64{5, 2.5, 1.25, 1, 1}},
+	} {
+		s := search.Search{First: 5, Min: 1, Max: 30, Close: 1.1}
+		play(&s, func(at float64) bool { return at <= row.edge })
+		var tried []float64
+		for _, p := range s.Probes {
+			tried = append(tried, p.At)
+		}
+		if !slices.Equal(tried, row.tried) {
+			t.Errorf("%s: tried %v, want %v", name, tried, row.tried)
+		}
+	}
+}
+
+func TestWhatIsAheadBeginsWithWhatIsNext(t *testing.T) {
+	t.Parallel()
+	s := search.Search{First: 1000, Close: 1.05}
+	before := len(s.Ahead())
+	for at, more := s.Next(); more; at, more = s.Next() {
+		ahead := s.Ahead()
+		if len(ahead) == 0 || ahead[0] != at {
+			t.Fatalf("after %d probes %v is next, and ahead are %v", len(s.Probes), at, ahead)
+		}
+		s.Probes = append(s.Probes, search.Probe{At: at, Holds: at <= 1400})
+	}
+	if after := len(s.Ahead()); after != 0 {
+		t.Errorf("%d probes are ahead of a search that is over", after)
+	}
+	if took := len(s.Probes); before < took-1 || before > took+1 {
+		t.Errorf("%d probes were foreseen, and %d made", before, took)
+	}
+}
+
+func TestASearchFollowsTheOneBefore(t *testing.T) {
+	t.Parallel()
+	before := search.Search{First: 5, Min: 1, Max: 30, Close: 1.1}
+	low, _ := play(&before, func(at float64) bool { return at <= 12 })
+	next := search.Search{First: 5, Min: 1, Max: 30, Close: 1.1}
+	if next.Follow(&before); next.First != low {
+		t.Errorf("begins at %v, want %v", next.First, low)
+	}
+	play(&next, func(float64) bool { return false })
+	last := search.Search{First: 5, Min: 1}
+	if last.Follow(&next); last.First != 1 {
+		t.Errorf("after nothing held it begins at %v, want the least", last.First)
+	}
+}
+
+// TestASearchAgreesWithAFineSweep holds searches to the answer of runs at every rate in steps of 5 %, both on a machine whose capacity is
+// 1 % more or less from run to run, and where a neighbour spoils one run in fifty. make check-search does the same with real runs.
+func TestASearchAgreesWithAFineSweep(t *testing.T) {
+	t.Parallel()
+	const seeds, step = 2000, 1.05
+	far, most := 0, 0
+	for seed := range seeds {
+		source := rand.New(rand.NewPCG(1, uint64(seed)))
+		capacity := 1000 * math.Exp2(4*source.Float64()-2) // the search begins at up to four times too much or too little
+		holds := func(rate float64) bool {
+			now := capacity * (1 + 0.01*source.NormFloat64())
+			if source.IntN(50) == 0 {
+				now *= 0.7
+			}
+			return rate <= now
+		}
+		s := search.Search{First: 1000, Close: 1.05}
+		low, _ := play(&s, holds)
+		sweep := search.Search{}
+		for rate := capacity / 1.5; rate < capacity*1.5; rate *= step {
+			for range 5 {
+				sweep.Probes = append(sweep.Probes, search.Probe{At: rate, Holds: holds(rate)})
+			}
+		}
+		if swept, _ := sweep.Answer(); math.Abs(low/swept-1) > 0.1 {
+			far++
+		}
+		most = max(most, len(s.Probes))
+	}
+	if far > seeds/100 || most > search.MaxProbes {
+		t.Errorf("%d of %d searches are more than 10 %% from a fine sweep, with up to %d probes; want 1 %% and %d", far, seeds, most, search.MaxProbes)
+	}
+}
+
+// rates is a search for a rate that has ended.
+func rates() []*search.Search {
+	s := search.ForRate(&profile.Profile{Name: "mine", Load: profile.Load{Rate: 1200, Duration: 10 * time.Second}}, search.Fixed{})
+	probe := func(at, goodput, p99 float64, dir, bottleneck string) search.Probe {
+		p := search.Probe{
+			At: at, Holds: goodput == at, Run: "run-" + dir, Dir: dir, Goodput: &goodput, P50: result.Number(p99 / 4), P95: result.Number(p99 / 2), P99: &p99,
+			Bottleneck: &result.Bottleneck{Name: bottleneck},
+		}
+		if !p.Holds {
+			p.Because, p.Growth = "consumers fall behind: queue wait grows by 0.31 s per second", 0.31
+		}
+		return p
+	}
+	s.Probes = []search.Probe{
+		probe(1200, 1200, 0.04, "1200/01", "none"), probe(2400, 1750, 4, "2400/01", "concurrency"), probe(1700, 1700, 0.2, "1700/01", "none"),
+		probe(1780, 1750, 0.8, "1780/01", "unclear"), probe(1700, 1700, 0.4, "1700/02", "none"),
+	}
+	s.Probes[1].Bottleneck.Evidence = "All handlers are busy."
+	return []*search.Search{s}
+}
+
+// outages are searches at three loads, of which the second was interrupted before its second run, and the last had none.
+func outages() []*search.Search {
+	all := make([]*search.Search, 3)
+	for i, rate := range []float64{500, 1000, 2000} {
+		p := &profile.Profile{Load: profile.Load{Rate: rate}}
+		all[i] = search.ForOutage(search.Outage{Profile: p, Fault: profile.Fault{Kind: profile.FaultPostgresStop}}, 30*time.Second)
+	}
+	all[0].Probes = []search.Probe{{At: 5, Holds: true, Back: result.Number(7.25), Run: "a"}, {At: 10, Because: "312 messages were parked", Back: result.Number(9), Run: "b"}}
+	all[1].Probes = []search.Probe{{At: 5, Because: "312 messages were parked", Run: "c"}}
+	return all
+}
+
+func TestAnswerGoldens(t *testing.T) {
+	t.Parallel()
+	own := rates()
+	own[0].Probes = own[0].Probes[:3]
+	own[0].Probes[1] = search.Probe{At: 2400, Own: true, Because: "spillway's own limit: the generator lagged"}
+	for name, searches := range map[string][]*search.Search{"rates": rates(), "own-limit": own, "outages": outages(), "nothing": outages()[2:]} {
+		s := search.Series{Searches: searches, Dir: "results/search"}
+		golden.Equal(t, name+".txt", golden.Written(t, s.Text))
+		data := must.Get(json.MarshalIndent(s.Report([]search.Next{{Why: "why", Command: "spillway plan"}}), "", "  "))(t)
+		golden.Equal(t, name+".json", string(data)+"\n")
+	}
+}
+
+// TestAnswerWithoutASustainedRate has an objective that nothing can meet, and a machine that can offer nothing.
+func TestAnswerWithoutASustainedRate(t *testing.T) {
+	t.Parallel()
+	for want, probe := range map[string]search.Probe{
+		"At 20 msg/s: latency_seconds.sojourn.p99<1ms does not hold.\n":                    {At: 20, Because: "latency_seconds.sojourn.p99<1ms does not hold"},
+		"Maximum sustained rate: unknown (spillway cannot offer 20 msg/s on this machine;": {At: 20, Because: "the generator lagged", Own: true},
+	} {
+		s := search.Series{Searches: rates()}
+		s.Searches[0].Probes = []search.Probe{probe}
+		if got := golden.Written(t, s.Text); !strings.Contains(got, want) {
+			t.Errorf("%s\nwant %s", got, want)
+		}
+	}
+}
+
+func TestOnlyAValueThatHoldsIsFound(t *testing.T) {
+	t.Parallel()
+	all, rest := search.Series{Searches: outages()}, search.Series{Searches: outages()[1:]}
+	if !all.Found() || rest.Found() {
+		t.Error("want the first load's outage found, and none at the others")
+	}
+}

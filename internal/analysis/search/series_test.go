@@ -1,0 +1,168 @@
+package search_test
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"spillway/internal/analysis/search"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/testutil/golden"
+	"spillway/internal/testutil/must"
+)
+
+// system is consumers with a known capacity. It records the runs that a search asks for.
+type system struct {
+	capacity float64
+	handler  time.Duration
+	loads    []profile.Load
+	dirs     []string
+}
+
+func (y *system) run(_ context.Context, job search.Job) (*result.Result, *result.Series, error) {
+	y.loads, y.dirs = append(y.loads, job.Search.Try(job.At).Load), append(y.dirs, filepath.ToSlash(job.Dir))
+	times := &result.Latency{Count: 200, Min: y.handler.Seconds(), Mean: y.handler.Seconds(), P99: y.handler.Seconds()}
+	r := &result.Result{Verdict: result.Pass, Latency: result.Latencies{Service: times, Sojourn: times}}
+	return r, series(max(0, 1-y.capacity/job.At)), nil
+}
+
+// search runs a search, and returns it with the text of its answer.
+func (y *system) search(t *testing.T, p *profile.Profile, fixed search.Fixed, slos ...profile.Threshold) (*search.Search, string) {
+	t.Helper()
+	s := search.Series{Searches: []*search.Search{search.ForRate(p, fixed)}, SLOs: slos, Run: y.run}
+	must.Do(t, s.Go(t.Context()))
+	return s.Searches[0], golden.Written(t, s.Text)
+}
+
+func consumers(rate float64, duration, handler time.Duration) *profile.Profile {
+	return &profile.Profile{Load: profile.Load{Rate: rate, Duration: duration}, Workers: profile.Workers{Service: profile.Service{Mean: handler}}}
+}
+
+func TestSlowConsumersGetLongerRuns(t *testing.T) {
+	t.Parallel()
+	for _, first := range []float64{10, 50} {
+		y := system{capacity: 15.8, handler: 630 * time.Millisecond}
+		s, text := y.search(t, consumers(first, 10*time.Second, y.handler), search.Fixed{})
+		if low, high := s.Answer(); y.loads[0].Rate != first || low < 15 || high > 17 {
+			t.Errorf("from %v/s: first rate %v, answer %v to %v, want about 15.8", first, y.loads[0].Rate, low, high)
+		}
+		if slices.ContainsFunc(y.loads, func(l profile.Load) bool { return l.Rate*l.Duration.Seconds() < 200 }) {
+			t.Errorf("a run has fewer than 200 messages: %+v", y.loads)
+		}
+		if !strings.Contains(text, "load.duration was raised from 10s to at most ") {
+			t.Errorf("the answer does not mention the longer runs:\n%s", text)
+		}
+	}
+}
+
+func TestRunLength(t *testing.T) {
+	t.Parallel()
+	const s = time.Second
+	for name, tt := range map[string]struct {
+		rate             float64
+		own, handler     time.Duration
+		fixed            search.Fixed
+		duration, warmup time.Duration
+	}{
+		"long enough":               {100, 30 * s, 0, search.Fixed{}, 30 * s, 0},
+		"too short for a trend":     {280, 5 * s, 0, search.Fixed{}, 10 * s, 0},
+		"too few messages":          {4, 10 * s, 0, search.Fixed{}, 50 * s, 0},
+		"slow handlers":             {50, 10 * s, 8 * s, search.Fixed{}, 80 * s, 24 * s},
+		"bounded":                   {50, 10 * s, 180 * s, search.Fixed{}, 300 * s, 120 * s},
+		"the profile's is not cut":  {50, 600 * s, 180 * s, search.Fixed{}, 600 * s, 120 * s},
+		"given on the command line": {50, 10 * s, 8 * s, search.Fixed{Duration: true, Warmup: true}, 10 * s, 0},
+	} {
+		got := search.ForRate(consumers(tt.rate, tt.own, tt.handler), tt.fixed).Try(tt.rate).Load
+		if got.Duration != tt.duration || got.Warmup != tt.warmup {
+			t.Errorf("%s: duration %v and warm-up %v, want %v and %v", name, got.Duration, got.Warmup, tt.duration, tt.warmup)
+		}
+	}
+}
+
+func TestFirstRunShowsSlowHandlers(t *testing.T) {
+	t.Parallel()
+	y := system{capacity: 63, handler: 8 * time.Second}
+	s, text := y.search(t, consumers(50, 10*time.Second, 0), search.Fixed{})
+	if !slices.Equal(y.dirs[:2], []string{"50/01", "50-longer/01"}) || y.loads[1].Duration != 80*time.Second || len(s.Probes) != len(y.loads)-1 {
+		t.Errorf("runs %v, the second for %v, %d probes; want the first run repeated for 80 s", y.dirs, y.loads[1].Duration, len(s.Probes))
+	}
+	if !strings.Contains(text, "10 times the handler time of 8s") {
+		t.Errorf("the answer does not give the reason:\n%s", text)
+	}
+}
+
+func TestFixedDurationIsNotTheSystemsLimit(t *testing.T) {
+	t.Parallel()
+	y := system{capacity: 15.8}
+	s, text := y.search(t, consumers(10, 10*time.Second, 0), search.Fixed{Duration: true})
+	if len(y.loads) != 1 || y.loads[0].Duration != 10*time.Second || s.LongerRuns() != 40*time.Second {
+		t.Errorf("runs %+v, advice %v; want one run of 10 s, and 40 s", y.loads, s.LongerRuns())
+	}
+	if !strings.Contains(text, "The system's limit is unknown. spillway cannot test a lower rate in runs of 10s") {
+		t.Errorf("the answer does not name spillway's limit:\n%s", text)
+	}
+}
+
+func TestImpossibleObjectiveGetsNoLongRuns(t *testing.T) {
+	t.Parallel()
+	y := system{capacity: 1000, handler: 50 * time.Millisecond}
+	s, _ := y.search(t, consumers(100, 10*time.Second, y.handler), search.Fixed{}, objective(t, "latency_seconds.sojourn.p99<1ms")...)
+	if low, high := s.Answer(); low != 0 || high != 25 || s.LongerRuns() != 0 {
+		t.Errorf("answer %v to %v, advice %v; want it to end at 25/s", low, high, s.LongerRuns())
+	}
+}
+
+func TestBrokenGuaranteeEndsASearch(t *testing.T) {
+	t.Parallel()
+	s := search.Series{Searches: rates(), Run: func(context.Context, search.Job) (*result.Result, *result.Series, error) {
+		return &result.Result{Verdict: result.Fail, Run: result.Run{ExitCode: result.ExitBroken}}, nil, nil
+	}}
+	if err := s.Go(t.Context()); !errors.Is(err, search.ErrBroken) || !s.Found() || s.BrokenDir != "1780/02" {
+		t.Errorf("Go = %v in %q, found %t; want ErrBroken, and the earlier probes kept", err, s.BrokenDir, s.Found())
+	}
+}
+
+// TestDocsShowRecordedAnswer holds the example of docs/search.md to a golden file. The page leaves lines out, and changes none.
+func TestDocsShowRecordedAnswer(t *testing.T) {
+	t.Parallel()
+	page, answer := string(must.Get(os.ReadFile("../../../docs/search.md"))(t)), string(must.Get(os.ReadFile("testdata/rates.txt"))(t))
+	first, _, _ := strings.Cut(answer, "\n")
+	_, after, found := strings.Cut(page, "\n    "+first+"\n")
+	if !found {
+		t.Fatalf("the page lacks %q", first)
+	}
+	example, _, _ := strings.Cut(after, "\n\n")
+	for line := range strings.Lines(example) {
+		if text := strings.TrimSpace(line); !strings.Contains(answer, text+"\n") {
+			t.Errorf("the page shows %q, which is not in the answer", text)
+		}
+	}
+}
+
+// TestBusyMachineIsNotTheSystemsLimit has runs that count although spillway lagged, as with expect.busy_machine.
+func TestBusyMachineIsNotTheSystemsLimit(t *testing.T) {
+	t.Parallel()
+	publishers := series(0)
+	for i := range publishers.Numbers[result.ElapsedColumn] {
+		publishers.Numbers["in_flight"] = append(publishers.Numbers["in_flight"], 30*float64(i))
+	}
+	for want, behind := range map[string]*result.Series{
+		"Maximum sustained rate: unknown (spillway cannot offer 20 msg/s":                  publishers,
+		"short of CPU at 20 msg/s (generator-lagged), so the system's limit may be higher": series(0.3),
+	} {
+		s := search.Series{Searches: []*search.Search{search.ForRate(consumers(20, 10*time.Second, 0), search.Fixed{Duration: true})}}
+		s.Run = func(context.Context, search.Job) (*result.Result, *result.Series, error) {
+			return &result.Result{Verdict: result.Pass, Findings: []result.Finding{{Severity: result.Warning, Code: "generator-lagged"}}}, behind, nil
+		}
+		must.Do(t, s.Go(t.Context()))
+		if got := golden.Written(t, s.Text); !strings.Contains(got, want) {
+			t.Errorf("%s\nwant %q", got, want)
+		}
+	}
+}

@@ -1,0 +1,316 @@
+package sweep
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"spillway/internal/analysis/compare"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/testutil/golden"
+)
+
+// measured is a run that passed, with its goodput, sojourn in milliseconds and commits for each message.
+func measured(goodput, sojourn, commits float64) *result.Result {
+	return &result.Result{
+		Verdict: result.Pass,
+		Rates:   result.Rates{Applied: &goodput},
+		Latency: result.Latencies{Sojourn: &result.Latency{Count: 1000, P99: sojourn / 1000}},
+		Inbox:   result.Inbox{CommitsPerMessage: &commits},
+		Process: result.Process{MaxRSSBytes: 90 << 20},
+	}
+}
+
+// fails is a run with a verdict and what decided it.
+func fails(verdict result.Verdict, exit int, message string) *result.Result {
+	r := measured(500, 20, 1)
+	r.Verdict, r.Run.ExitCode = verdict, exit
+	r.Findings = []result.Finding{{Severity: result.Warning, Message: "a remark"}, {Severity: result.Error, Message: message}}
+	return r
+}
+
+var prefetch = profile.Axis{Key: "workers.prefetch", Values: []string{"1", "16", "256"}}
+
+// read is a report of one run for each cell.
+func read(axes []profile.Axis, runs ...*result.Result) *Report {
+	each := make([][]*result.Result, len(runs))
+	for i, r := range runs {
+		if r != nil {
+			each[i] = []*result.Result{r}
+		}
+	}
+	cells, _ := Cells(axes, 0, 1) // they are few
+	return Read("mine", axes, 1, cells, each, nil)
+}
+
+func TestTheBestHasTheGoodputAndThenTheSojourn(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		runs           []*result.Result
+		best, runnerUp int
+		by             string
+	}{
+		"more gets done":                             {[]*result.Result{measured(200, 5, 1), measured(500, 90, 1), measured(450, 20, 1)}, 1, 2, "goodput/s"},
+		"as much, and sooner":                        {[]*result.Result{measured(200, 5, 1), measured(500, 90, 1), measured(495, 20, 1)}, 2, 1, "sojourn p99"},
+		"the same, and less commits":                 {[]*result.Result{measured(500, 20, 1), measured(500, 21, 1), measured(500, 22, 0.5)}, 2, 0, "commits/message"},
+		"next to nothing less, and 200 times sooner": {[]*result.Result{measured(500, 5000, 1), measured(486, 4000, 1), measured(485, 20, 1)}, 2, 0, "sojourn p99"},
+		"the same where a line might lie":            {[]*result.Result{measured(500, 5000, 1), measured(471, 4000, 1), measured(470, 20, 1)}, 2, 0, "sojourn p99"},
+		"all alike, the first":                       {[]*result.Result{measured(500, 20, 1), measured(500, 20, 1), measured(500, 22, 1)}, 0, 1, "goodput/s"},
+	} {
+		r := read([]profile.Axis{prefetch}, row.runs...)
+		if c := r.Choice; c == nil || c.Best != row.best || *c.RunnerUp != row.runnerUp || r.Objectives[c.By].Name != row.by {
+			t.Errorf("%s: %+v", name, c)
+		}
+	}
+}
+
+func TestWhatMayNotBeTakenIsNeverRecommendedAndAlwaysSaid(t *testing.T) {
+	t.Parallel()
+	good := measured(400, 30, 1)
+	for name, row := range map[string]struct {
+		bad  *result.Result
+		note string
+	}{
+		"a broken guarantee":    {fails(result.Fail, 4, "3 messages were lost"), "cell 1: fail: 3 messages were lost"},
+		"a missed threshold":    {fails(result.Fail, 3, "messages.parked==0 does not hold"), "cell 1: fail: messages.parked==0 does not hold"},
+		"an invalid run":        {fails(result.Invalid, 5, "the generator lagged"), "cell 1: invalid: the generator lagged"},
+		"a cell without a run":  {nil, "cell 1: 1 of 1 runs left out"},
+		"a run without samples": {&result.Result{Verdict: result.Pass, Rates: measured(900, 1, 1).Rates}, "cell 1: no samples of latency_seconds.sojourn.p99"},
+	} {
+		r := read([]profile.Axis{prefetch}, row.bad, good, measured(300, 30, 1))
+		if r.Choice.Best != 1 || *r.Choice.RunnerUp != 2 || r.Rows[0].Unbeaten || r.Table()[1][len(r.Table()[0])-1] != "!" {
+			t.Errorf("%s: chosen %+v of %+v", name, r.Choice, r.Rows)
+		}
+		if notes := strings.Join(r.Notes(), "\n"); !strings.Contains(notes, row.note) {
+			t.Errorf("%s: notes %q", name, notes)
+		}
+	}
+	if r := read([]profile.Axis{prefetch}, fails(result.Invalid, 5, ""), good, nil); r.Choice.RunnerUp != nil {
+		t.Errorf("a runner-up that was not measured: %+v", r.Choice)
+	} else if outcome, _ := r.Outcome(); outcome != Undecided {
+		t.Errorf("with one cell of three measured the outcome is %q", outcome)
+	}
+}
+
+// TestWhatIsRecommendedIsGoodUnderEveryCircumstance has a prefetch that is best on a short way and starves on a long one.
+func TestWhatIsRecommendedIsGoodUnderEveryCircumstance(t *testing.T) {
+	t.Parallel()
+	delay := profile.Axis{Key: "network.broker_delay", Values: []string{"0s", "10ms"}}
+	r := read([]profile.Axis{prefetch, delay},
+		measured(500, 10, 1), measured(80, 9000, 1),
+		measured(500, 14, 1), measured(500, 30, 1),
+		measured(500, 40, 1), measured(500, 45, 1))
+	if c := r.Choice; c.Best != 2 || *c.RunnerUp != 4 || r.Objectives[c.By].Name != "sojourn p99" {
+		t.Errorf("%+v, want cell 3 against cell 5 by the sojourn", c)
+	}
+	for i, want := range []bool{true, false, false, true, false, false} {
+		if r.Rows[i].Unbeaten != want {
+			t.Errorf("cell %d: unbeaten %v", i+1, r.Rows[i].Unbeaten)
+		}
+	}
+	if r := read([]profile.Axis{delay}, measured(500, 10, 1), measured(500, 20, 1)); r.Headline() != "MEASURED  mine: only conditions were varied, so there is no setting to recommend" {
+		t.Error(r.Headline())
+	}
+}
+
+// final is six pairs in which the runner-up's sojourn is so many times that of the best, give or take.
+func final(t *testing.T, r *Report, times ...float64) {
+	t.Helper()
+	var a, b compare.Side
+	for i, by := range times {
+		best := 20 + float64(i%3)
+		a.Runs, b.Runs = append(a.Runs, measured(500, best, 1)), append(b.Runs, measured(500, best*by, 1))
+	}
+	decide(t, r, a, b, r.Objectives[r.Choice.By])
+}
+
+// decide lets a report decide by the runs of its final, held against each other by some objectives.
+func decide(t *testing.T, r *Report, a, b compare.Side, by ...Objective) {
+	t.Helper()
+	metrics := make([]compare.Metric, len(by))
+	for i, o := range by {
+		metrics[i] = o.Metric()
+	}
+	c, err := compare.Of(a, b, compare.Options{Metrics: metrics, Paired: true})
+	if err != nil && !errors.Is(err, compare.ErrNoUsableRuns) {
+		t.Fatal(err)
+	}
+	r.Decide(c)
+}
+
+// closeRace is a report whose second cell is the best, and the third next to it.
+func closeRace() *Report {
+	return read([]profile.Axis{prefetch}, measured(200, 900, 1), measured(500, 20, 1), measured(500, 30, 1))
+}
+
+func TestAFinalWhoseRunBrokeAGuaranteeRecommendsNothing(t *testing.T) {
+	t.Parallel()
+	for name, usable := range map[string]int{"beside usable pairs": 6, "alone": 0} {
+		r := closeRace()
+		broken, invalid := measured(500, 20, 1), measured(500, 30, 1)
+		broken.Verdict, broken.Run.ExitCode, invalid.Verdict = result.Fail, 4, result.Invalid
+		a, b := compare.Side{Name: "a", Runs: []*result.Result{broken}}, compare.Side{Name: "b", Runs: []*result.Result{invalid}}
+		for range usable {
+			a.Runs, b.Runs = append(a.Runs, measured(500, 20, 1)), append(b.Runs, measured(500, 30, 1))
+		}
+		decide(t, r, a, b, r.Objectives[r.Choice.By])
+		if outcome, _ := r.Outcome(); !r.Broken() || outcome != Undecided || r.Choice.Final.Pairs != usable {
+			t.Errorf("%s: broken %v, %q after %d pairs", name, r.Broken(), outcome, r.Choice.Final.Pairs)
+		}
+		if said := strings.Join(r.Margin(), "\n"); !strings.Contains(said, "broke a guarantee") {
+			t.Errorf("%s: %s", name, said)
+		}
+	}
+}
+
+func TestAFinalistThatMissesWhatIsAskedForIsNotTaken(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		missed int // of the sides
+		want   Outcome
+	}{
+		"the best misses it": {0, Undecided}, "the other one does": {1, Recommended},
+	} {
+		r := closeRace()
+		sides := [2]compare.Side{{Name: "a"}, {Name: "b"}}
+		for range 6 {
+			sides[0].Runs, sides[1].Runs = append(sides[0].Runs, measured(500, 20, 1)), append(sides[1].Runs, measured(500, 30, 1))
+		}
+		run := sides[row.missed].Runs[2]
+		run.Verdict, run.Run.ExitCode = result.Fail, 3
+		decide(t, r, sides[0], sides[1], r.Objectives[r.Choice.By])
+		if outcome, cell := r.Outcome(); outcome != row.want || cell != 1 {
+			t.Errorf("%s: %q, cell %d", name, outcome, cell+1)
+		}
+		if said := strings.Join(r.Margin(), "\n"); !strings.Contains(said, "failed the profile's checks in 1 of 6 runs") {
+			t.Errorf("%s: %s", name, said)
+		}
+	}
+}
+
+func TestTheFinalDecides(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		times []float64
+		want  Outcome
+		cell  int
+	}{
+		"the best stays it":                      {[]float64{1.4, 1.5, 1.3, 1.6, 1.4, 1.5}, Recommended, 1},
+		"the sweep had it the wrong way":         {[]float64{0.7, 0.6, 0.8, 0.7, 0.9, 0.7}, Recommended, 2},
+		"a tie":                                  {[]float64{1.1, 0.9, 1.2, 0.8, 1.1, 1}, Recommended, 1},
+		"noise that may hide a large difference": {[]float64{0.3, 1.6, 0.4, 0.5, 1.5, 0.4}, Undecided, 1},
+		"so few pairs that chance may be all":    {[]float64{1.5, 1.5}, Undecided, 1},
+	} {
+		r := closeRace()
+		final(t, r, row.times...)
+		if outcome, cell := r.Outcome(); outcome != row.want || cell != row.cell {
+			t.Errorf("%s: %q, cell %d", name, outcome, cell+1)
+		}
+	}
+	if outcome, _ := closeRace().Outcome(); outcome != Undecided {
+		t.Errorf("without a final: %q", outcome)
+	}
+}
+
+// TestTheNextMeasureDecidesWhereTheFirstDoesNot has a setting that was first for its goodput. In the final as much is done by both, and by the other one
+// sooner.
+func TestTheNextMeasureDecidesWhereTheFirstDoesNot(t *testing.T) {
+	t.Parallel()
+	r := read([]profile.Axis{prefetch}, measured(200, 900, 1), measured(500, 30, 1), measured(470, 20, 1))
+	if r.Choice.Best != 1 || r.Contested()[0].Name != "goodput/s" {
+		t.Fatalf("cell %d is first by %s, want the second by goodput", r.Choice.Best+1, r.Contested()[0].Name)
+	}
+	var a, b compare.Side
+	for i := range 6 {
+		a.Runs, b.Runs = append(a.Runs, measured(500+float64(i%3), 30+float64(i%2), 1)), append(b.Runs, measured(501-float64(i%2), 20, 1))
+	}
+	decide(t, r, a, b, r.Contested()...)
+	if outcome, cell := r.Outcome(); outcome != Recommended || cell != 2 || r.Objectives[r.Choice.By].Name != "sojourn p99" {
+		t.Errorf("%s cell %d, by %+v", outcome, cell+1, r.Choice)
+	}
+}
+
+func TestPairsThatDecidedWereNotTooFew(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		times []float64
+		few   bool
+	}{
+		"one is better":    {[]float64{1.5, 1.6, 1.5, 1.6}, false},
+		"they are alike":   {[]float64{1, 1, 1, 1}, false},
+		"nobody can tell":  {[]float64{1.5, 0.6, 1.5, 0.6}, true},
+		"one pair is none": {[]float64{1.5}, true},
+	} {
+		r := closeRace()
+		final(t, r, row.times...)
+		if said := strings.Contains(strings.Join(r.Margin(), "\n"), "too few"); said != row.few {
+			t.Errorf("%s: %q", name, r.Margin())
+		}
+	}
+}
+
+func TestWhatIsFarBehindIsNotRunAgain(t *testing.T) {
+	t.Parallel()
+	r := read([]profile.Axis{prefetch}, measured(200, 20, 1), measured(500, 20, 1), measured(485, 20, 1))
+	if got := r.Behind(); !slices.Equal(got, []bool{true, false, false}) {
+		t.Errorf("behind: %v, want the first alone", got)
+	}
+	r = read([]profile.Axis{prefetch}, fails(result.Fail, 3, "late"), fails(result.Invalid, 5, "a busy machine"), measured(485, 20, 1))
+	if got := r.Behind(); !slices.Equal(got, []bool{true, false, false}) {
+		t.Errorf("behind: %v, want the one that failed alone", got)
+	}
+	again := Read("mine", r.Axes, 2, []Cell{{0}, {1}}, [][]*result.Result{{measured(200, 20, 1)}, {measured(500, 20, 1), measured(500, 20, 1)}}, []bool{true, false})
+	if notes := strings.Join(again.Notes(), "\n"); again.LeftOut != 0 || !strings.Contains(notes, "cell 1: not run again: its setting is far behind") {
+		t.Errorf("%d left out, notes %q", again.LeftOut, notes)
+	}
+}
+
+// TestWhatIsLeftToDoIsSaid where no setting is recommended.
+func TestWhatIsLeftToDoIsSaid(t *testing.T) {
+	t.Parallel()
+	late := func() *result.Result { return fails(result.Fail, 3, "latency_seconds.sojourn.p99<1ms does not hold") }
+	for want, runs := range map[string][]*result.Result{
+		"NONE  mine: with every setting latency_seconds.sojourn.p99<1ms does not hold; relax the requirement, or vary another key": {late(), late(), late()},
+		"NONE  mine: no setting passed under every tested condition; see the notes":                                                {late(), late(), fails(result.Fail, 4, "2 messages were lost")},
+		"NONE  mine: no run is valid; see the notes":                                                                               {fails(result.Invalid, 5, ""), nil, nil},
+	} {
+		if got := read([]profile.Axis{prefetch}, runs...).Headline(); got != want {
+			t.Errorf("%s\nwant %s", got, want)
+		}
+	}
+	for want, change := range map[string]func(best, second *result.Result){
+		", of which one failed the profile's checks": func(best, _ *result.Result) { best.Verdict, best.Run.ExitCode = result.Fail, 3 },
+		", of which one broke a guarantee":           func(best, _ *result.Result) { best.Verdict, best.Run.ExitCode = result.Fail, 4 },
+	} {
+		r := closeRace()
+		var a, b compare.Side
+		for i := range 6 {
+			a.Runs, b.Runs = append(a.Runs, measured(500, 20+float64(i%3)/10, 1)), append(b.Runs, measured(500, 20+float64(i%2)/10, 1))
+		}
+		change(a.Runs[0], b.Runs[0])
+		decide(t, r, a, b, r.Objectives[r.Choice.By])
+		if got := r.Headline(); got != "UNDECIDED  mine: workers.prefetch=16 or workers.prefetch=256"+want {
+			t.Errorf("%s\nwant ...%s", got, want)
+		}
+	}
+}
+
+func TestReportsForPeopleAndPrograms(t *testing.T) {
+	t.Parallel()
+	// docs/sweep.md shows this answer with its command, so a profile has to take every combination.
+	prefetch := profile.Axis{Key: "workers.prefetch", Values: []string{"16", "64", "256"}}
+	concurrency := profile.Axis{Key: "workers.concurrency", Values: []string{"1", "8"}}
+	r := read([]profile.Axis{prefetch, concurrency},
+		measured(90, 4000, 1), fails(result.Fail, 4, "2 messages were lost"), measured(480, 700, 1), measured(500, 21, 1), fails(result.Invalid, 5, "the \x1b[2Jgenerator lagged"), measured(500, 30, 1))
+	final(t, r, 1.4, 1.5, 1.3, 1.6, 1.4, 1.5)
+	golden.Equal(t, "recommended.txt", golden.Written(t, r.Text))
+	golden.Equal(t, "recommended.json", golden.Written(t, r.JSON))
+	golden.Equal(t, "recommended.csv", golden.Written(t, r.CSV))
+	final(t, r, 1.1, 0.9, 1.2, 0.8, 1.1, 1)
+	golden.Equal(t, "tie.txt", golden.Written(t, r.Text))
+	final(t, r, 1.1, 0.9)
+	golden.Equal(t, "undecided.txt", golden.Written(t, r.Text))
+	golden.Equal(t, "none.txt", golden.Written(t, read([]profile.Axis{prefetch}, fails(result.Fail, 3, "messages.parked==0 does not hold"), nil, fails(result.Invalid, 5, "the generator lagged")).Text))
+}

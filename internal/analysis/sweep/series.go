@@ -1,0 +1,212 @@
+package sweep
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"spillway/internal/analysis/compare"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// Series is the runs of a sweep: rounds over all cells, and then a final between two of them.
+type Series struct {
+	Name      string // of the profile
+	Axes      []profile.Axis
+	Cells     []Cell
+	Profiles  []*profile.Profile // of each cell
+	Repeat    int                // rounds
+	Pairs     int                // of the final, at most
+	Seed      uint64             // of the order
+	Budget    time.Duration      // for all runs; 0 is none
+	StopEarly bool               // skip runs that would hardly change the answer
+	Dir       string
+	// Run makes a run, or reads the stored one.
+	Run func(ctx context.Context, job Job) (*result.Result, error)
+	// Progress is called before each run, and Say for what else happens. Both may be nil.
+	Progress func(step string, done, total int, left time.Duration)
+	Say      func(format string, args ...any)
+
+	pace  *Pace
+	began time.Time
+	runs  int // so far
+}
+
+// Job is one run of a series.
+type Job struct {
+	Cell    int // index
+	Profile *profile.Profile
+	Dir     string // of the run; its parent has all runs of the same profile
+}
+
+// Errors of Check.
+var (
+	ErrBudget = errors.New("the budget is too small for one run")
+	ErrNodes  = errors.New("all runs of a sweep share their servers, and so the number of nodes; make a sweep for each")
+)
+
+// Check refuses a series that would end without an answer.
+func (s *Series) Check() error {
+	for _, p := range s.Profiles {
+		if p.Topology.Nodes != s.Profiles[0].Topology.Nodes {
+			return fmt.Errorf("topology.nodes: %w", ErrNodes)
+		}
+	}
+	if pace, first := NewPace(s.Profiles), Order(len(s.Cells), 1, s.Seed)[0]; !pace.Fits(first, 0, s.Budget, s.Pairs) {
+		return fmt.Errorf("%w: --budget %v; a run takes about %v, and up to half of the budget is kept for the final", ErrBudget, s.Budget, pace.Of(first.Cell).Round(time.Second))
+	}
+	return nil
+}
+
+// CellDir returns the directory of a cell's runs, relative to that of the sweep.
+func CellDir(cell int) string { return fmt.Sprintf("cells/%02d", cell+1) }
+
+// Go makes the runs that fit into the budget, and returns the first error of Run.
+func (s *Series) Go(ctx context.Context) (*Report, error) {
+	s.pace, s.began = NewPace(s.Profiles), time.Now()
+	report, err := s.rounds(ctx)
+	if err != nil {
+		return nil, err
+	}
+	report.Dir = s.Dir
+	if c := report.Choice; c != nil && c.RunnerUp != nil {
+		err = s.final(ctx, report)
+	}
+	report.RealTime = realTime(s.Profiles[report.shown()], s.Axes)
+	return report, err
+}
+
+func (s *Series) rounds(ctx context.Context) (*Report, error) {
+	steps, round := Order(len(s.Cells), s.Repeat, s.Seed), 1
+	runs, behind := make([][]*result.Result, len(s.Cells)), make([]bool, len(s.Cells))
+	for len(steps) > 0 {
+		step := steps[0]
+		if s.StopEarly && step.Round > round {
+			behind, round = Read(s.Name, s.Axes, round, s.Cells, runs, behind).Behind(), step.Round
+			steps = without(steps, behind)
+			continue
+		}
+		if !s.pace.Fits(step, time.Since(s.began), s.Budget, s.Pairs) {
+			s.say("the budget has no time for %s", result.Runs(len(steps)))
+			break
+		}
+		if s.Progress != nil {
+			text := fmt.Sprintf("run %d of %d: %s", s.runs+1, s.runs+len(steps), s.Cells[step.Cell].Name(s.Axes))
+			s.Progress(text, s.runs, s.runs+len(steps)+2*s.Pairs, s.pace.Left(steps, s.Pairs))
+		}
+		r, err := s.run(ctx, Job{step.Cell, s.Profiles[step.Cell], filepath.Join(s.Dir, CellDir(step.Cell), fmt.Sprintf("%02d", step.Round))})
+		if err != nil {
+			return nil, err
+		}
+		runs[step.Cell], steps = append(runs[step.Cell], r), steps[1:]
+	}
+	return Read(s.Name, s.Axes, s.Repeat, s.Cells, runs, behind), nil
+}
+
+// without returns the steps whose cells are not behind.
+func without(steps []Step, behind []bool) (rest []Step) {
+	for _, step := range steps {
+		if !behind[step.Cell] {
+			rest = append(rest, step)
+		}
+	}
+	return rest
+}
+
+func (s *Series) run(ctx context.Context, job Job) (*result.Result, error) {
+	began := time.Now()
+	r, err := s.Run(ctx, job)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", s.Cells[job.Cell].Name(s.Axes), err)
+	}
+	s.runs++
+	s.pace.Add(job.Cell, max(time.Since(began), r.Run.FinishedAt.Sub(r.Run.StartedAt))) // the latter for a stored run
+	return r, nil
+}
+
+// finalPasses is how often the final goes through its pairs. The second pass repeats those with an invalid run,
+// since one pair fewer may be too few to decide.
+const finalPasses = 2
+
+// final runs the two finalists in pairs, and passes the comparison to the report. Without time for one pair, the
+// report stays undecided.
+func (s *Series) final(ctx context.Context, report *Report) error {
+	c := report.Choice
+	metrics := contested(report) // before Decide changes the choice
+	var a, b compare.Side
+	a.Name, b.Name = s.Cells[c.Best].Name(s.Axes), s.Cells[*c.RunnerUp].Name(s.Axes)
+	for i := range finalPasses * s.Pairs {
+		pair := i % s.Pairs
+		if pair < len(a.Runs) && a.Runs[pair].Measured() && b.Runs[pair].Measured() {
+			continue
+		}
+		if s.Budget > 0 && time.Since(s.began)+s.pace.Of(c.Best)+s.pace.Of(*c.RunnerUp) > s.Budget {
+			return nil
+		}
+		runs, err := s.pair(ctx, c, pair+1)
+		if err != nil {
+			return err
+		}
+		a.Runs, b.Runs = put(a.Runs, pair, runs[compare.A]), put(b.Runs, pair, runs[compare.B])
+		comparison, err := compare.Of(a, b, compare.Options{Metrics: metrics, Paired: true})
+		if err != nil && !errors.Is(err, compare.ErrNoUsableRuns) { // that is an outcome of the final
+			return err
+		}
+		if report.Decide(comparison); c.Final.Broken {
+			return nil
+		}
+		if s.StopEarly && report.Settled(comparison) {
+			if len(a.Runs) < s.Pairs {
+				s.say("decided after %d of %d pairs; --stop-early=false runs them all", len(a.Runs), s.Pairs)
+			}
+			return nil
+		}
+	}
+	return nil
+}
+
+func contested(report *Report) (metrics []compare.Metric) {
+	for _, o := range report.Contested() {
+		metrics = append(metrics, o.Metric())
+	}
+	return metrics
+}
+
+// put replaces the i-th run, or appends it.
+func put(runs []*result.Result, i int, r *result.Result) []*result.Result {
+	if i == len(runs) {
+		return append(runs, r)
+	}
+	runs[i] = r
+	return runs
+}
+
+// pair makes the n-th pair of the final, from 1, and returns its runs by side.
+func (s *Series) pair(ctx context.Context, c *Choice, n int) (map[string]*result.Result, error) {
+	cells, runs := map[string]int{compare.A: c.Best, compare.B: *c.RunnerUp}, map[string]*result.Result{}
+	dir := filepath.Join(s.Dir, "final", fmt.Sprintf("%02d-%02d", c.Best+1, *c.RunnerUp+1))
+	for i, step := range compare.Order(n)[2*(n-1):] {
+		cell, ahead := cells[step.Side], 2*(s.Pairs-n+1)-i
+		if s.Progress != nil {
+			text := fmt.Sprintf("final, pair %d of at most %d: %s", n, s.Pairs, s.Cells[cell].Name(s.Axes))
+			s.Progress(text, s.runs, s.runs+ahead, time.Duration(ahead)*s.pace.Of(cell))
+		}
+		p := *s.Profiles[cell]
+		p.Seed = 0 // each run draws its own
+		r, err := s.run(ctx, Job{cell, &p, filepath.Join(dir, step.Side, fmt.Sprintf("%02d", n))})
+		if err != nil {
+			return nil, err
+		}
+		runs[step.Side] = r
+	}
+	return runs, nil
+}
+
+func (s *Series) say(format string, args ...any) {
+	if s.Say != nil {
+		s.Say(format, args...)
+	}
+}

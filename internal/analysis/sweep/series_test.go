@@ -1,0 +1,131 @@
+package sweep
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/testutil/golden"
+	"spillway/internal/testutil/must"
+)
+
+// seriesOf returns a sweep of one axis, and the directories of the runs that it has asked for.
+func seriesOf(t *testing.T, axis profile.Axis, run func(Job) *result.Result) (*Series, *[]string) {
+	t.Helper()
+	s := &Series{Name: "mine", Axes: []profile.Axis{axis}, Repeat: 2, Pairs: 8, StopEarly: true}
+	s.Cells = must.Get(Cells(s.Axes, 0, 1))(t)
+	for range s.Cells {
+		s.Profiles = append(s.Profiles, &profile.Profile{})
+	}
+	var dirs []string
+	s.Run = func(_ context.Context, job Job) (*result.Result, error) {
+		dirs = append(dirs, filepath.ToSlash(job.Dir))
+		return run(job), nil
+	}
+	return s, &dirs
+}
+
+// TestTieTakesTheCheapestLevelSetting has a cheapest setting that starves, and a next one that is only the third best.
+func TestTieTakesTheCheapestLevelSetting(t *testing.T) {
+	t.Parallel()
+	axis := profile.Axis{Key: "workers.prefetch", Values: []string{"256", "64", "8", "1"}}
+	s, dirs := seriesOf(t, axis, func(job Job) *result.Result {
+		switch {
+		case job.Cell == 3:
+			return measured(200, 900, 1)
+		case strings.Contains(job.Dir, "final"):
+			return measured(500, 20, 1)
+		default:
+			return measured(500, 20+float64(job.Cell), 1)
+		}
+	})
+	r := must.Get(s.Go(t.Context()))(t)
+	if got, want := r.Headline(), "RECOMMENDED  mine: workers.prefetch=8 (a tie with workers.prefetch=256)"; got != want {
+		t.Errorf("Headline = %q, want %q", got, want)
+	}
+	if got := r.Margin()[0]; !strings.Contains(got, "a lower workers.prefetch means fewer unacked messages") {
+		t.Errorf("Margin = %q, want the reason", got)
+	}
+	if len(*dirs) != 7+8 || slices.Contains(*dirs, "cells/04/02") || !slices.Equal((*dirs)[7:11], []string{"final/01-03/a/01", "final/01-03/b/01", "final/01-03/b/02", "final/01-03/a/02"}) {
+		t.Errorf("runs = %v, want two rounds without the second run of cell 4, and 4 pairs", *dirs)
+	}
+}
+
+func TestCheaper(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		key, a, b string
+		commitsB  float64
+		want      int
+		because   string
+	}{
+		"by number, not by text": {"workers.count", "10", "9", 1, 1, "fewer workers"},
+		"a key before a cost":    {"workers.count", "2", "4", 0.5, 0, "fewer workers"},
+		"a measured cost":        {"inbox.strategy", "statement", "batch", 0.5, 1, "lower in commits/message"},
+		"fewer tiers":            {keyTiers, "[1s, 5s]", "[5s]", 1, 1, "fewer retry tiers"},
+		"a pool of 0 is no size": {"workers.pool_size", "4", "0", 1, 0, ""},
+		"neither":                {"inbox.strategy", "statement", "batch", 0.99, 0, ""},
+	} {
+		r := read([]profile.Axis{{Key: tt.key, Values: []string{tt.a, tt.b}}}, measured(500, 20, 1), measured(500, 20, tt.commitsB))
+		if got := r.cheaper(1, 0); got.Cheaper != tt.want || !strings.Contains(got.Because, tt.because) || (got.Because == "") != (tt.because == "") {
+			t.Errorf("%s: %+v, want cell %d for %q", name, got, tt.want, tt.because)
+		}
+	}
+}
+
+func TestFinalRepeatsInvalidPairs(t *testing.T) {
+	t.Parallel()
+	spoilt := false
+	s, dirs := seriesOf(t, prefetch, func(job Job) *result.Result {
+		if !spoilt && strings.HasSuffix(filepath.ToSlash(job.Dir), "b/02") {
+			spoilt = true
+			return fails(result.Invalid, 5, "a busy machine")
+		}
+		return measured(500, 20, 1)
+	})
+	s.Repeat, s.Pairs = 1, 4
+	r := must.Get(s.Go(t.Context()))(t)
+	if f := r.Choice.Final; f.Pairs != 4 || f.Tie == nil || len(*dirs) != 3+8+2 {
+		t.Errorf("final %+v after the runs %v, want a tie in 4 pairs, with the second one repeated", f, *dirs)
+	}
+}
+
+func TestRetryTiers(t *testing.T) {
+	t.Parallel()
+	s, _ := seriesOf(t, profile.Axis{Key: keyTiers, Values: []string{"[1s]", "[5s, 30s]"}}, func(job Job) *result.Result {
+		r := measured(500, 900, 1)
+		r.RetryStorm = result.Storm{Outcome: result.StormMetastable, PeakReturnsPerSecond: result.Number(4000)}
+		r.Messages.Parked, r.Bottleneck = 12, &result.Bottleneck{Name: result.BottleneckRetries}
+		if job.Cell == 1 {
+			r = measured(500, 300, 1)
+			r.RetryStorm = result.Storm{Outcome: result.StormRecovered, RecoverySeconds: result.Number(2.5), PeakReturnsPerSecond: result.Number(600)}
+		}
+		return r
+	})
+	s.Profiles[1].Topology = profile.Topology{Tiers: []time.Duration{5 * time.Second, 30 * time.Second}, TimeScale: 0.1}
+	s.Profiles[1].Faults = []profile.Fault{{For: 3 * time.Second}}
+	golden.Equal(t, "tiers.txt", golden.Written(t, must.Get(s.Go(t.Context()))(t).Text))
+}
+
+// TestDocsShowRecordedAnswer holds the example of docs/sweep.md to a golden file. The page leaves lines out, and changes none.
+func TestDocsShowRecordedAnswer(t *testing.T) {
+	t.Parallel()
+	page, answer := string(must.Get(os.ReadFile("../../../docs/sweep.md"))(t)), string(must.Get(os.ReadFile("testdata/recommended.txt"))(t))
+	first, _, _ := strings.Cut(answer, "\n")
+	_, after, found := strings.Cut(page, "\n    "+first+"\n")
+	if !found {
+		t.Fatalf("the page lacks %q", first)
+	}
+	example, _, _ := strings.Cut(after, "\n\n")
+	for line := range strings.Lines(example) {
+		if text := strings.TrimSpace(line); !strings.Contains(answer, text+"\n") {
+			t.Errorf("the page shows %q, which is not in the answer", text)
+		}
+	}
+}

@@ -1,0 +1,306 @@
+package sweep
+
+import (
+	"cmp"
+	"encoding/csv"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"spillway/internal/analysis/compare"
+	"spillway/internal/result"
+)
+
+// Headline says the answer in one line.
+func (r *Report) Headline() string {
+	outcome, cell := r.Outcome()
+	word := map[Outcome]string{Mapped: "MEASURED", Recommended: "RECOMMENDED", Undecided: "UNDECIDED"}[outcome]
+	return cmp.Or(word, "NONE") + "  " + r.Name + ": " + r.answer(outcome, cell)
+}
+
+func (r *Report) answer(outcome Outcome, cell int) string {
+	switch {
+	case outcome == Mapped:
+		return "only conditions were varied, so there is no setting to recommend"
+	case outcome == None && r.Unmeasured() == len(r.Rows):
+		return "no run is valid; see the notes"
+	case outcome == None && r.failsEverywhere() != "":
+		return "with every setting " + r.failsEverywhere() + "; relax the requirement, or vary another key"
+	case outcome == None:
+		return "no setting passed under every tested condition; see the notes"
+	case outcome == Undecided && r.Choice.RunnerUp == nil:
+		return r.chosen(r.Rows[cell].Cell) + " is the only setting that was measured and passed"
+	case outcome == Undecided:
+		return r.between(r.chosen(r.Rows[cell].Cell) + " or " + r.chosen(r.Rows[*r.Choice.RunnerUp].Cell))
+	case r.Choice.Final != nil && r.Choice.Final.Tie != nil:
+		return r.chosen(r.Rows[cell].Cell) + " (a tie with " + r.chosen(r.Rows[r.Choice.Best+*r.Choice.RunnerUp-cell].Cell) + ")"
+	default:
+		return r.chosen(r.Rows[cell].Cell)
+	}
+}
+
+// between says why neither of two settings is recommended.
+func (r *Report) between(both string) string {
+	switch f := r.Choice.Final; {
+	case f == nil || f.Pairs == 0 && !f.Broken:
+		return both
+	case f.Broken:
+		return both + ", of which one broke a guarantee"
+	case len(f.Missed) > 0:
+		return both + ", of which one failed the profile's checks"
+	default:
+		return both + "; more --pairs may decide"
+	}
+}
+
+// failsEverywhere returns what the profile asks for and the runs of no cell meet; "" when there is no such thing.
+func (r *Report) failsEverywhere() string {
+	for _, note := range r.Rows[0].Notes {
+		missed, failed := strings.CutPrefix(note, string(result.Fail)+": ")
+		if failed && !r.Broken() && !slices.ContainsFunc(r.Rows, func(row Row) bool { return !slices.Contains(row.Notes, note) }) {
+			return missed
+		}
+	}
+	return ""
+}
+
+// Text writes the report for people.
+func (r *Report) Text(w io.Writer) error {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s\n", result.Plain(r.Headline()))
+	for _, line := range append(r.Margin(), r.Reasons()...) {
+		fmt.Fprintf(&b, "  %s\n", result.Plain(line))
+	}
+	b.WriteString("\n")
+	for _, line := range result.Align(r.Table()) {
+		fmt.Fprintln(&b, line)
+	}
+	b.WriteString("\n")
+	for _, line := range r.Legend() {
+		fmt.Fprintf(&b, "  %s\n", line)
+	}
+	result.List(&b, "Notes", r.Notes())
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+// Legend explains the table, and those of its marks that occur.
+func (r *Report) Legend() []string {
+	lines := []string{"Each value is from one run."}
+	if r.Repeat > 1 {
+		lines[0] = fmt.Sprintf("Each value is the median of up to %d runs.", r.Repeat)
+	}
+	if r.count(func(row Row) bool { return row.mark() == "*" }) > 0 {
+		lines = append(lines, "* Pareto-optimal: under the same conditions, no other cell is better in one metric without being worse in another.")
+	}
+	if r.Refused() > 0 {
+		lines = append(lines, "! Not eligible: the cell failed, or has no valid run. See the notes.")
+	}
+	return lines
+}
+
+// Reasons says how the recommended setting compares with the best cell under the same conditions, where it does worst.
+func (r *Report) Reasons() []string {
+	outcome, cell := r.Outcome()
+	if outcome != Recommended && outcome != Undecided {
+		return nil
+	}
+	options := r.options()
+	taken := options[slices.IndexFunc(options, func(o option) bool { return slices.Contains(o.rows, cell) })]
+	name, everywhere, worst := r.chosen(r.Rows[cell].Cell), "", ""
+	if len(taken.rows) > 1 {
+		everywhere, worst = ", under every condition", ", under its worst condition"
+	}
+	var alike, lines []string
+	for k, o := range r.Objectives {
+		if o.alike(taken.regrets[k]) {
+			alike = append(alike, fmt.Sprintf("%s (within %.0f %%)", o.Name, 100*o.Alike))
+		} else {
+			lines = append(lines, fmt.Sprintf("In the table, %s is %.3g times worse than the best setting in %s%s.", name, taken.regrets[k], o.Name, worst))
+		}
+	}
+	if len(alike) > 0 {
+		lines = slices.Insert(lines, 0, name+" matches the best setting in "+strings.Join(alike, ", ")+everywhere+".")
+	}
+	if r.RealTime != "" {
+		lines = append(lines, r.RealTime)
+	}
+	return lines
+}
+
+// Margin says what came of the final.
+func (r *Report) Margin() []string {
+	if r.Choice == nil || r.Choice.RunnerUp == nil {
+		return nil
+	}
+	first, second, by := r.Rows[r.Choice.Best].Cell, r.Rows[*r.Choice.RunnerUp].Cell, r.Objectives[r.Choice.By]
+	both, f := r.chosen(first)+" and "+r.chosen(second), r.Choice.Final
+	if f == nil {
+		return []string{"The final between " + both + " was not run, so their order may be chance."}
+	}
+	if f.Pairs == 0 {
+		return append([]string{"The final between " + both + " had no valid pair of runs, so their order may be chance."}, f.Warnings...)
+	}
+	pairs := fmt.Sprintf("%d pairs", f.Pairs)
+	if f.Pairs == 1 {
+		pairs = "1 pair"
+	}
+	words := fmt.Sprintf("Final, %s of runs: %s had %s %s compared with %s", pairs, r.chosen(second), compare.Percent(f.Ratio.Mid-1), by.Name, r.chosen(first))
+	if given := r.given(first); given != "" {
+		words += " at " + given
+	}
+	if f.bounds != "" {
+		words += " (" + f.bounds + ")"
+	}
+	if f.Verdict == compare.Undecided {
+		words += ". That is not significant"
+	}
+	return slices.Concat(r.tieLines(), []string{words + "."}, f.Warnings)
+}
+
+func (r *Report) tieLines() []string {
+	switch tie := r.Choice.Final.Tie; {
+	case tie == nil:
+		return nil
+	case tie.Because == "":
+		return []string{"Tie: the final found no significant difference, and neither setting is cheaper. The one listed first is recommended."}
+	default:
+		return []string{"Tie: the final found no significant difference. The cheaper setting is recommended: " + tie.Because + "."}
+	}
+}
+
+// Table returns the cells of the report as text, a row of heads first.
+func (r *Report) Table() [][]string {
+	head := []string{"cell"}
+	for _, a := range r.Axes {
+		head = append(head, a.Key)
+	}
+	for _, o := range r.Objectives {
+		head = append(head, o.Name)
+	}
+	if r.Rows[0].Retries != nil {
+		head = append(head, "recovery", "peak returns/s", "parked")
+	}
+	bottlenecks := r.count(func(row Row) bool { return row.Bottleneck != nil }) > 0
+	if bottlenecks {
+		head = append(head, "bottleneck")
+	}
+	rows := [][]string{append(head, "mark")}
+	for i, row := range r.Rows {
+		cells := append([]string{strconv.Itoa(i + 1)}, r.values(row.Cell)...)
+		for k, o := range r.Objectives {
+			cells = append(cells, orDash(row.Medians[k], o.Text))
+		}
+		if x := row.Retries; x != nil {
+			cells = append(cells, orDash(x.Recovery, result.SpanText), orDash(x.PeakReturns, result.NumberText), orDash(x.Parked, result.NumberText))
+		}
+		if bottlenecks {
+			cells = append(cells, cmp.Or(row.bottleneck(), "-"))
+		}
+		rows = append(rows, append(cells, row.mark()))
+	}
+	return rows
+}
+
+func orDash(x *float64, text func(float64) string) string {
+	if x == nil {
+		return "-"
+	}
+	return text(*x)
+}
+
+// bottleneck returns its name, or "" if the runs have none.
+func (r *Row) bottleneck() string {
+	if r.Bottleneck == nil {
+		return ""
+	}
+	return r.Bottleneck.Name
+}
+
+// mark is "*" for a cell that no other beats, and "!" for one that may not be taken.
+func (r *Row) mark() string {
+	switch {
+	case !r.Eligible:
+		return "!"
+	case r.Unbeaten:
+		return "*"
+	default:
+		return ""
+	}
+}
+
+// Notes returns what was wrong with runs, cell by cell, and what is missing.
+func (r *Report) Notes() (out []string) {
+	for i, row := range r.Rows {
+		for _, note := range row.Notes {
+			out = append(out, fmt.Sprintf("cell %d: %s", i+1, note))
+		}
+	}
+	return out
+}
+
+// answer is a report with what it comes to.
+type answer struct {
+	*Report
+	Outcome     Outcome           `json:"outcome"`
+	Recommended map[string]string `json:"recommended"` // settings; null when there is nothing to recommend
+}
+
+// JSON writes the report for programs.
+func (r *Report) JSON(w io.Writer) error {
+	a := answer{Report: r}
+	var cell int
+	if a.Outcome, cell = r.Outcome(); a.Outcome == Recommended {
+		a.Recommended = map[string]string{}
+		for i, v := range r.Rows[cell].Cell {
+			if !IsGiven(r.Axes[i]) {
+				a.Recommended[r.Axes[i].Key] = r.Axes[i].Values[v]
+			}
+		}
+	}
+	e := json.NewEncoder(w)
+	e.SetIndent("", "  ")
+	return e.Encode(a)
+}
+
+// CSV writes a line for each cell, for spreadsheets: its settings, the medians in the units of result.json, how many runs these are of,
+// whether the cell is eligible and unbeaten, its retries and its bottleneck. What has no samples is empty.
+func (r *Report) CSV(w io.Writer) error {
+	var head []string
+	for _, a := range r.Axes {
+		head = append(head, a.Key)
+	}
+	for _, o := range r.Objectives {
+		head = append(head, o.Path)
+	}
+	lines := [][]string{append(head, "runs", "eligible", "unbeaten", "retry_storm.recovery_seconds", "retry_storm.peak_returns_per_second", "messages.parked", "bottleneck")}
+	for _, row := range r.Rows {
+		line := slices.Concat(r.values(row.Cell), texts(row.Medians))
+		line = append(line, strconv.Itoa(row.Runs), strconv.FormatBool(row.Eligible), strconv.FormatBool(row.Unbeaten))
+		x := cmp.Or(row.Retries, &Retries{})
+		lines = append(lines, slices.Concat(line, texts([]*float64{x.Recovery, x.PeakReturns, x.Parked}), []string{row.bottleneck()}))
+	}
+	return csv.NewWriter(w).WriteAll(lines)
+}
+
+// values returns a cell's value on each axis.
+func (r *Report) values(c Cell) []string {
+	out := make([]string, len(c))
+	for axis, v := range c {
+		out[axis] = r.Axes[axis].Values[v]
+	}
+	return out
+}
+
+func texts(numbers []*float64) []string {
+	out := make([]string, len(numbers))
+	for i, x := range numbers {
+		if x != nil {
+			out[i] = strconv.FormatFloat(*x, 'g', -1, 64)
+		}
+	}
+	return out
+}

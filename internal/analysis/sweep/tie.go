@@ -1,0 +1,136 @@
+package sweep
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/stats"
+	"spillway/internal/profile"
+)
+
+// Tie is a final that found no difference.
+type Tie struct {
+	Cheaper int    `json:"cheaper"` // index of the cell to take
+	Because string `json:"because"` // why it counts as cheaper
+}
+
+// resource is a key of which a lower value uses less of something.
+type resource struct{ key, saves string }
+
+// resources returns the keys that decide which setting is cheaper, the most expensive first.
+func resources() []resource {
+	return []resource{
+		{"service.count", "fewer processes"},
+		{"workers.processes", "fewer processes"},
+		{"workers.count", "fewer workers"},
+		{"workers.scale.most", "fewer workers"},
+		{"workers.pool_size", "fewer database connections"},
+		{"inbox.batch.lanes", "fewer database connections"},
+		{"workers.concurrency", "fewer handlers"},
+		{"load.publishers", "fewer broker connections"},
+		{"workers.prefetch", "fewer unacked messages to hold, and to redeliver after a crash"},
+		{"load.confirm_window", "fewer unconfirmed messages to hold"},
+		{"workers.ack_batch", "fewer messages to redeliver after a crash"},
+		{"inbox.batch.size", "smaller transactions"},
+	}
+}
+
+// cheaper returns the cheaper of two cells under the same conditions, and the reason. The first difference decides:
+// a key of resources, a measured cost, the number of retry tiers, and last the order of the values.
+func (r *Report) cheaper(a, b int) Tie {
+	for _, by := range []func(a, b *Row) (order int, why string){r.byResource, r.byMeasuredCost, r.byTiers} {
+		switch order, why := by(&r.Rows[a], &r.Rows[b]); {
+		case order < 0:
+			return Tie{a, why}
+		case order > 0:
+			return Tie{b, why}
+		}
+	}
+	return Tie{min(a, b), ""}
+}
+
+func (r *Report) byResource(a, b *Row) (order int, why string) {
+	for _, res := range resources() {
+		x, errA := strconv.ParseFloat(r.value(a, res.key), 64)
+		y, errB := strconv.ParseFloat(r.value(b, res.key), 64)
+		if errA != nil || errB != nil || x == y || res.key == "workers.pool_size" && min(x, y) == 0 { // 0 is one for each handler
+			continue
+		}
+		return cmp.Compare(x, y), fmt.Sprintf("a lower %s means %s", res.key, res.saves)
+	}
+	return 0, ""
+}
+
+func (r *Report) byMeasuredCost(a, b *Row) (order int, why string) {
+	for k, o := range r.Objectives {
+		if x, y := a.regrets[k], b.regrets[k]; o.cost && !o.alike(max(x, y)/min(x, y)) {
+			return cmp.Compare(x, y), "it measured lower in " + o.Name
+		}
+	}
+	return 0, ""
+}
+
+func (r *Report) byTiers(a, b *Row) (order int, why string) {
+	return cmp.Compare(strings.Count(r.value(a, keyTiers), ","), strings.Count(r.value(b, keyTiers), ",")), "fewer retry tiers mean fewer queues"
+}
+
+// value returns a cell's value of a key, or "" if the key is not varied.
+func (r *Report) value(row *Row, key string) string {
+	if i := slices.IndexFunc(r.Axes, func(a profile.Axis) bool { return a.Key == key }); i >= 0 {
+		return r.Axes[i].Values[row.Cell[i]]
+	}
+	return ""
+}
+
+// challenger returns the option that runs against the best, options[0], in the final. That is the cheapest of those
+// that are level with the best, if it is cheaper than the best: of many equal settings the second best is just
+// another lucky one. Otherwise it is the second best.
+func (r *Report) challenger(options []option) option {
+	best, cheapest := options[0], 0
+	for i, o := range options {
+		if i == 0 || !r.level(best, o) {
+			continue
+		}
+		if tie := r.cheaper(options[cheapest].rows[0], o.rows[0]); tie.Cheaper == o.rows[0] && tie.Because != "" {
+			cheapest = i
+		}
+	}
+	return options[max(cheapest, 1)]
+}
+
+// level reports whether o is behind the best by less than the run-to-run variation, in every objective.
+func (r *Report) level(best, o option) bool {
+	for k, objective := range r.Objectives {
+		if !objective.alike(o.regrets[k] / best.regrets[k]) {
+			return false
+		}
+	}
+	return true
+}
+
+// tieSteps is how far the cheaper finalist may be behind in a tie, in multiples of the run-to-run variation. A larger
+// gap that is not significant shows that the runs were too noisy to tell.
+const tieSteps = 2
+
+// tie returns the tie that a final without a winner amounts to. It is nil if the final says too little for that.
+func (r *Report) tie(c *compare.Comparison, f *Final) *Tie {
+	if f.Verdict != compare.Undecided || f.Broken || len(f.Missed) > 0 || f.Pairs < compare.FewestPairs || !f.alike && f.Pairs < stats.MinPairs(1) {
+		return nil
+	}
+	tie := r.cheaper(r.Choice.Best, *r.Choice.RunnerUp)
+	for _, row := range c.Rows {
+		o := r.Objectives[r.index(row.Metric)]
+		behind := o.steps(row.Ratio.Mid) // the runner-up, where lower is better
+		if o.Metric().HigherIsBetter() != (tie.Cheaper == r.Choice.Best) {
+			behind = -behind
+		}
+		if row.NoData != "" || behind > tieSteps {
+			return nil
+		}
+	}
+	return &tie
+}

@@ -1,0 +1,151 @@
+package codec
+
+import (
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/event"
+)
+
+// kind is the first byte of an event.
+type kind byte
+
+const (
+	arrived kind = iota
+	shed
+	sent
+	settled
+
+	delivered
+	handled
+	retried
+	parked
+	risked
+	released
+	acked
+	republished
+
+	linked
+	unconfirmed
+	reconnected
+	cancelled
+	blocked
+	breakerChanged
+)
+
+// The functions below say how events look: field after field. Each returns false when what it read is no such event.
+
+func (c *codec) arrival(e *event.Arrival) bool {
+	c.sequence(&e.Seq)
+	c.times(&e.Scheduled)
+	c.flags(&e.Warmup)
+	return !c.broken
+}
+
+func (c *codec) sent(e *event.Sent) bool {
+	c.sequence(&e.Seq)
+	c.times(&e.Scheduled, &e.At)
+	c.flags(&e.Republish, &e.Relayed, &e.Warmup)
+	return !c.broken
+}
+
+func (c *codec) settled(e *event.Settled) bool {
+	c.sequence(&e.Seq)
+	c.times(&e.Scheduled, &e.Sent, &e.At)
+	c.outcome(&e.Outcome)
+	c.flags(&e.Warmup, &e.Final, &e.Replay)
+	return !c.broken
+}
+
+func (c *codec) outcome(o *broker.Outcome) bool {
+	oneOf(c, o, broker.Unknown)
+	return !c.broken
+}
+
+func (c *codec) delivered(e *event.Delivered) bool {
+	c.sequence(&e.Seq)
+	c.ints(&e.Attempt, &e.DeliveryCount, &e.AcquiredCount)
+	c.times(&e.At)
+	c.flags(&e.Redelivered, &e.HasDelayError)
+	e.DelayError = time.Duration(c.number(int64(e.DelayError))) // a length, and no moment
+	c.texts(&e.ParkedFor)
+	return !c.broken
+}
+
+func (c *codec) handled(e *event.Handled) bool {
+	c.sequence(&e.Seq)
+	c.ints(&e.Attempt)
+	c.times(&e.Scheduled, &e.SentAt, &e.Delivered, &e.Started, &e.Finished)
+	oneOf(c, &e.Result, event.UnknownError)
+	c.flags(&e.Simulated, &e.Conflict, &e.Warmup, &e.Redriven)
+	c.durations(&e.Admission, &e.PoolWait, &e.Database)
+	c.texts(&e.Error)
+	return !c.broken
+}
+
+func (c *codec) retried(e *event.Retried) bool {
+	c.sequence(&e.Seq)
+	c.ints(&e.Attempt)
+	c.texts(&e.Tier, &e.Class)
+	e.Delay = time.Duration(c.number(int64(e.Delay)))
+	c.times(&e.At)
+	return !c.broken
+}
+
+func (c *codec) parked(e *event.Parked) bool {
+	c.sequence(&e.Seq)
+	c.ints(&e.Attempt)
+	c.texts(&e.Reason)
+	c.times(&e.At)
+	c.flags(&e.ByBroker)
+	return !c.broken
+}
+
+func (c *codec) released(e *event.Released) bool {
+	c.sequence(&e.Seq)
+	c.ints(&e.Attempt)
+	c.times(&e.Delivered, &e.At)
+	c.durations(&e.Admission)
+	return !c.broken
+}
+
+// message is an event of which there is no more to say than whose it is and when.
+func (c *codec) message(seq *int64, at *time.Duration) bool {
+	c.sequence(seq)
+	c.times(at)
+	return !c.broken
+}
+
+func (c *codec) acked(n *int, at *time.Duration) bool {
+	c.ints(n)
+	c.times(at)
+	return !c.broken
+}
+
+func (c *codec) republished(o *broker.Outcome, at *time.Duration) bool {
+	c.times(at)
+	return c.outcome(o)
+}
+
+func (c *codec) linked(e *event.Link) bool {
+	c.texts(&e.Role, &e.Name, &e.Why)
+	c.times(&e.At)
+	return !c.broken
+}
+
+func (c *codec) unconfirmed(role *string, o *broker.Outcome, why *string) bool {
+	c.texts(role, why)
+	return c.outcome(o)
+}
+
+// changed is an event of a connection, or of a breaker, that has a name for itself.
+func (c *codec) changed(what *string, at *time.Duration) bool {
+	c.texts(what)
+	c.times(at)
+	return !c.broken
+}
+
+func (c *codec) blocked(role *string, on *bool, at *time.Duration) bool {
+	c.flags(on)
+	return c.changed(role, at)
+}

@@ -1,0 +1,193 @@
+package drill
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/testutil/must"
+)
+
+// usersProfile has much that a drill must not take over.
+var usersProfile = profile.Source{Name: "spillway.yaml", Data: []byte(`name: inventory
+load: {rate: 3000, duration: 1h, warmup: 1m, shape: [{kind: ramp}]}
+publish: {replay: {share: 0.5}}
+message: {exchange: orders, body: order.json}
+service:
+  command: [./inventory]
+  env: {DB: "{{ jdbc }}"}
+  queue: work
+  done: {sql: s, effects: e}
+setup: {definitions: d.json}
+faults: [{kind: service.freeze, from: 10m, for: 1m}]
+thresholds: [latency_seconds.confirm.p99<1ms]
+expect: {lost: 5, parked: 3}
+`)}
+
+func parseSets(t *testing.T, texts []string) (sets []profile.Set) {
+	t.Helper()
+	for _, text := range texts {
+		sets = append(sets, must.Get(profile.ParseSet(text))(t))
+	}
+	return sets
+}
+
+// testSuite is a suite with the changes to usersProfile that it was made with.
+type testSuite struct {
+	*Suite
+	changes []profile.Set
+}
+
+func newSuite(t *testing.T, changes ...string) testSuite {
+	t.Helper()
+	sets := parseSets(t, changes)
+	return testSuite{&Suite{Profile: must.Get(profile.Parse(usersProfile, sets))(t), OwnBroker: true, OwnDatabase: true}, sets}
+}
+
+func serviceDrill(name string) *ServiceDrill {
+	all := ServiceDrills()
+	return &all[slices.IndexFunc(all, func(d ServiceDrill) bool { return d.Name == name })]
+}
+
+func (s testSuite) derive(t *testing.T, name string) (p *profile.Profile, skip string) {
+	t.Helper()
+	sets, skip := s.Settings(serviceDrill(name))
+	if skip != "" {
+		return nil, skip
+	}
+	return must.Get(profile.Parse(usersProfile, slices.Concat(s.changes, sets)))(t), ""
+}
+
+// skipped returns the names of the drills that are skipped with a text in their reason.
+func (s testSuite) skipped(text string) (names []string) {
+	for _, d := range ServiceDrills() {
+		if _, skip := s.Settings(&d); strings.Contains(skip, text) {
+			names = append(names, d.Name)
+		}
+	}
+	return names
+}
+
+func TestDrillsReplaceLoadFaultsAndThresholds(t *testing.T) {
+	t.Parallel()
+	for _, rate := range []string{"3000", "2"} {
+		s := newSuite(t, "load.rate="+rate)
+		for _, d := range ServiceDrills() {
+			p, skip := s.derive(t, d.Name)
+			if (skip != "") != (d.Name == "reordering") {
+				t.Fatalf("%s: skip is %q", d.Name, skip)
+			}
+			if p == nil {
+				continue
+			}
+			if l := p.Load; l.Rate > 50 || l.Rate*l.Duration.Seconds() < 100 || l.Duration > 10*time.Second || l.Warmup != 0 || len(l.Shape) > 0 {
+				t.Errorf("%s: load %+v", d.Name, l)
+			}
+			frozen := slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return f.Kind == profile.FaultServiceFreeze })
+			if frozen || len(p.Thresholds) > 0 || p.Expect.Lost != 0 || p.Expect.Parked != nil || !p.Expect.BusyMachine {
+				t.Errorf("%s: faults %+v, thresholds %v, expect %+v", d.Name, p.Faults, p.Thresholds, p.Expect)
+			}
+			if len(p.Load.Bad) > 0 != d.poisons || p.Publish.Replay.Share > 0 != (d.Name == "duplicate-delivery") {
+				t.Errorf("%s: bad %v, replay %v", d.Name, p.Load.Bad, p.Publish.Replay)
+			}
+			if backlog := p.Load.Rate * p.Load.Duration.Seconds() / s.Profile.Load.Rate; p.Drain.Timeout.Seconds() < backlog {
+				t.Errorf("%s: drain of %v for a backlog of %v s", d.Name, p.Drain.Timeout, backlog)
+			}
+		}
+	}
+}
+
+func TestDrillsThatCannotShowHarmAreSkipped(t *testing.T) {
+	t.Parallel()
+	running := []string{"service={queue: work, done: {sql: s, effects: e}}", "setup={}", "faults=[]", "topology.isolation=predeclared"}
+	for reason, row := range map[string]struct {
+		changes []string
+		want    string
+	}{
+		"service.done.effects": {[]string{"service.done={sql: s}"}, "duplicate-delivery crash-before-ack lost-ack-after-retry"},
+		"service.observe":      {[]string{"service.observe=outside"}, "lost-ack-after-retry retry-queue-unavailable parking-unavailable"},
+		"the run's database":   {[]string{`service.env.DB={{env "postgres"}}`}, "database-outage lost-ack-after-retry retry-queue-unavailable"},
+		"already runs": {running, "crash-before-ack poison-message database-outage broker-restart rolling-restart lost-ack-after-retry " +
+			"retry-queue-unavailable parking-unavailable"},
+	} {
+		if got := strings.Join(newSuite(t, row.changes...).skipped(reason), " "); got != row.want {
+			t.Errorf("skipped for %q: %s, want %s", reason, got, row.want)
+		}
+	}
+	if got := newSuite(t, "service.done={}").skipped("service.done.sql"); len(got) != len(ServiceDrills()) {
+		t.Errorf("without service.done only %v are skipped", got)
+	}
+}
+
+func TestGivenServersAreNotStopped(t *testing.T) {
+	t.Parallel()
+	s := newSuite(t)
+	s.OwnBroker, s.OwnDatabase = false, false
+	if got := s.skipped("--uri"); !slices.Equal(got, []string{"broker-restart"}) {
+		t.Errorf("skipped %v", got)
+	}
+	if p, _ := s.derive(t, databaseOutage); p.Faults[0].Kind != profile.FaultReset {
+		t.Errorf("the outage is %s", p.Faults[0].Kind)
+	}
+}
+
+func TestPoisonTakesTheProfilesKinds(t *testing.T) {
+	t.Parallel()
+	p, _ := newSuite(t, "load.bad=[{kind: missing-field, field: /sku, share: 0.0001}]").derive(t, poisonMessage)
+	if want := []profile.Bad{{Kind: "missing-field", Field: "/sku", Share: poisonShare}}; !slices.Equal(p.Load.Bad, want) {
+		t.Errorf("load.bad is %v, want %v", p.Load.Bad, want)
+	}
+}
+
+func published(routes ...result.ServicePublishes) *result.Result {
+	return &result.Result{Service: &result.UserService{Observed: result.ObservedWire, Publishes: routes}}
+}
+
+func TestLaterDrillsUseEarlierResults(t *testing.T) {
+	t.Parallel()
+	s := newSuite(t)
+	events := result.ServicePublishes{Exchange: "events", RoutingKey: "done", Published: 200}
+	steady := published(events)
+	steady.Phases = []result.Phase{{EndSeconds: 5}}
+	s.Record(&Outcome{Name: steadyLoad, Status: Pass, Seconds: 25}, steady)
+	s.Record(&Outcome{Name: poisonMessage}, published())
+	parkedOnly := published(events, result.ServicePublishes{Exchange: "errors", Published: 7})
+	parkedOnly.Messages.Parked = 7
+	s.Record(&Outcome{Name: databaseOutage}, parkedOnly)
+	if retries, parking := s.skipped("no retries"), s.skipped("parked no"); len(retries) != 2 || len(parking) != 1 {
+		t.Errorf("skipped %v and %v", retries, parking)
+	}
+
+	poisoned := published()
+	poisoned.Messages = result.Messages{Parked: 9, Queues: []result.QueueAtEnd{{Name: "dead", Role: result.RoleParking, Messages: 9}}}
+	s.Record(&Outcome{Name: poisonMessage}, poisoned)
+	s.Record(&Outcome{Name: databaseOutage}, published(events, result.ServicePublishes{RoutingKey: "work.DQ", Published: 9},
+		result.ServicePublishes{RoutingKey: "work", Published: 9}, result.ServicePublishes{RoutingKey: "dead", Published: 1}))
+	if p, _ := s.derive(t, "retry-queue-unavailable"); !slices.Equal(p.Service.Retry, []string{"work.DQ"}) {
+		t.Errorf("service.retry is %v", p.Service.Retry)
+	}
+	if p, _ := s.derive(t, "parking-unavailable"); p.Service.Parking != "dead" || p.Drain.Timeout != 70*time.Second {
+		t.Errorf("service.parking is %q, and the drain has %v for a service that starts in 20 s", p.Service.Parking, p.Drain.Timeout)
+	}
+
+	s.Record(&Outcome{Name: steadyLoad, Status: Fail}, steady)
+	if got := s.skipped("steady load did not pass"); len(got) != len(ServiceDrills()) {
+		t.Errorf("after a failed steady load only %v are skipped", got)
+	}
+}
+
+func TestFaultsWaitForAColdService(t *testing.T) {
+	t.Parallel()
+	s := newSuite(t)
+	for slowest, want := range map[float64]time.Duration{0.9: 0, 4.2: 4 * time.Second, 60: maxWarmup} {
+		s.Record(&Outcome{Name: steadyLoad, Status: Pass}, &result.Result{Latency: result.Latencies{Sojourn: &result.Latency{Max: slowest}}})
+		outage, _ := s.derive(t, databaseOutage)
+		poison, _ := s.derive(t, poisonMessage)
+		if outage.Load.Warmup != want || poison.Load.Warmup != 0 {
+			t.Errorf("slowest message %v s: warm-up of %v with a fault and %v without, want %v and 0", slowest, outage.Load.Warmup, poison.Load.Warmup, want)
+		}
+	}
+}

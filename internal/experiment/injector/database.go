@@ -1,0 +1,78 @@
+package injector
+
+import (
+	"context"
+	"sync/atomic"
+
+	"spillway/internal/fault"
+	"spillway/internal/postgres"
+	"spillway/internal/profile"
+)
+
+// poolSqueeze holds connections that the handlers would use.
+func (r *Runner) poolSqueeze(f profile.Fault) fault.Fault {
+	return &fault.HeldFault{
+		Name: f.Kind, Ping: r.Database.Ping,
+		Hold: func(ctx context.Context) (func(context.Context) error, error) {
+			release, err := r.Database.HoldConnections(ctx, f.Leave)
+			if err != nil {
+				return nil, err
+			}
+			return func(context.Context) error { release(); return nil }, nil
+		},
+		Counts: func() []fault.Evidence {
+			return []fault.Evidence{{Name: "pool_waits", Value: float64(r.Database.PoolStats().Waits)}}
+		},
+	}
+}
+
+// heldSnapshot keeps dead row versions. What it kept is known when it is released.
+func (r *Runner) heldSnapshot(f profile.Fault) fault.Fault {
+	var held atomic.Pointer[postgres.Horizon]
+	held.Store(&postgres.Horizon{})
+	return &fault.HeldFault{
+		Name: f.Kind, Ping: r.Database.Ping,
+		Hold: func(ctx context.Context) (func(context.Context) error, error) {
+			snapshot, err := r.Database.HoldSnapshot(ctx)
+			if err != nil {
+				return nil, err
+			}
+			return func(ctx context.Context) error {
+				h, err := snapshot.Release(ctx)
+				held.Store(&h)
+				return err
+			}, nil
+		},
+		Counts: func() []fault.Evidence {
+			h := held.Load()
+			return []fault.Evidence{
+				{Name: "horizon_transactions", Value: float64(h.Transactions)}, {Name: "dead_tuples", Value: float64(h.DeadTuples)},
+			}
+		},
+	}
+}
+
+// hotSKU is the one that the load draws most often, whatever the distribution.
+const hotSKU = 0
+
+// rowLock locks the hot SKU's stock.
+func (r *Runner) rowLock(f profile.Fault) fault.Fault {
+	var waiting atomic.Int64
+	return &fault.HeldFault{
+		Name: f.Kind, Ping: r.Database.Ping,
+		Hold: func(ctx context.Context) (func(context.Context) error, error) {
+			lock, err := r.Database.LockRow(ctx, postgres.SKU(hotSKU))
+			if err != nil {
+				return nil, err
+			}
+			return func(ctx context.Context) error {
+				n, err := lock.Release(ctx)
+				waiting.Store(n)
+				return err
+			}, nil
+		},
+		Counts: func() []fault.Evidence {
+			return []fault.Evidence{{Name: "sessions_waiting", Value: float64(waiting.Load())}}
+		},
+	}
+}

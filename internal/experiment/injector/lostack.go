@@ -1,0 +1,55 @@
+package injector
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+
+	"spillway/internal/fault"
+	"spillway/internal/measure/wiretap"
+	"spillway/internal/profile"
+)
+
+// lostAcks drops acks of the user's service and closes their connections. To the broker, that is a crash between commit and ack.
+type lostAcks struct {
+	fault.Repeated
+	tap        *wiretap.Proxy
+	afterRetry bool
+	dropped    atomic.Int64
+}
+
+func (r *Runner) lostAck(f profile.Fault) fault.Fault {
+	l := &lostAcks{tap: r.Tap, afterRetry: f.Point == profile.PointAfterRetry}
+	l.Repeated = fault.Repeated{Name: f.Kind, Times: f.Times, For: f.For, Ping: r.Service.Ready, Do: l.drop, Counts: l.counts}
+	if r.Tap == nil {
+		l.Unavailable = "the service is not observed on the wire; that needs service.command, AMQP without TLS, and service.observe auto or wire"
+	}
+	return l
+}
+
+func (l *lostAcks) drop(ctx context.Context) (bool, error) {
+	ok, err := l.tap.DropAck(ctx, l.afterRetry)
+	if ok {
+		l.dropped.Add(1)
+	}
+	return ok, err
+}
+
+func (l *lostAcks) counts() []fault.Evidence {
+	return []fault.Evidence{{Name: "acks_dropped", Value: float64(l.dropped.Load())}}
+}
+
+// Heal implements fault.Fault. If no ack came at all, a longer window is rarely the remedy, so the error names the likely cause first.
+func (l *lostAcks) Heal(ctx context.Context) error {
+	err := l.Repeated.Heal(ctx)
+	switch {
+	case err == nil || l.dropped.Load() > 0:
+		return err
+	case l.tap.Incomplete() != "":
+		return fmt.Errorf("no ack was seen, since %s: %w", l.tap.Incomplete(), err)
+	case l.afterRetry:
+		return fmt.Errorf("the service acked no message after publishing a retry; add a fault that makes it retry in this window: %w", err)
+	default:
+		return fmt.Errorf("the service acked no message; with auto-ack there is no ack to lose: %w", err)
+	}
+}

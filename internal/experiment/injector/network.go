@@ -1,0 +1,70 @@
+package injector
+
+import (
+	"context"
+	"time"
+
+	"spillway/internal/fault"
+	"spillway/internal/profile"
+)
+
+// NewLink returns a way to a server that is longer by what the profile says, and that a fault can make worse; nil when it asks for neither.
+func NewLink(ctx context.Context, p *profile.Profile, target string) (*fault.Link, error) {
+	if !p.Disturbs(target) {
+		return nil, nil //nolint:nilnil // no link is the usual case, and no error
+	}
+	link := fault.NewLink()
+	if delay := p.Network.Delay(target); delay > 0 {
+		if _, err := link.Hold(ctx, "distance", fault.Degradation{Delay: delay}); err != nil { // until the link is closed
+			return nil, err
+		}
+	}
+	return link, nil
+}
+
+// slowAnswer is from when on an answer is slow where the fault has no delay of its own: several times what one takes
+// otherwise.
+const slowAnswer = 100 * time.Millisecond
+
+func (r *Runner) networkFault(f profile.Fault) fault.Fault {
+	link, ping := r.BrokerLink, r.pingBroker
+	if f.Target == profile.TargetDatabase {
+		link, ping = r.DatabaseLink, r.Database.Ping
+	}
+	h := &fault.HeldFault{Name: f.Kind, Ping: ping}
+	var worse fault.Degradation
+	switch f.Kind {
+	case profile.FaultDelay:
+		worse.Delay, h.Counts = f.Delay, r.slowEvidence(f.Target, f.Delay)
+	case profile.FaultJitter:
+		worse.Delay, worse.Jitter, h.Counts = f.Delay, f.Delay, r.slowEvidence(f.Target, f.Delay)
+	case profile.FaultBandwidth:
+		worse.Bandwidth, h.Counts = f.Bandwidth, r.slowEvidence(f.Target, slowAnswer)
+	default:
+		worse.Reset, h.Counts = true, r.answerGapEvidence
+		if f.Target == profile.TargetDatabase {
+			h.Counts = r.databaseEvidence
+		}
+	}
+	if _, invited := link.Others(); invited { // the fault is for them, whatever we felt of it
+		h.Counts = func() []fault.Evidence {
+			packets, _ := link.Others()
+			return []fault.Evidence{{Name: "service_packets", Value: float64(packets)}}
+		}
+	}
+	h.Hold = func(ctx context.Context) (func(context.Context) error, error) { return link.Hold(ctx, f.Kind, worse) }
+	return h
+}
+
+// slowEvidence counts the answers of a target that take longer than a bound.
+func (r *Runner) slowEvidence(target string, bound time.Duration) func() []fault.Evidence {
+	count := &slow{bound: bound + r.Profile.Network.Delay(target)}
+	if target == profile.TargetDatabase {
+		r.slow.handlers = append(r.slow.handlers, count)
+	} else {
+		r.slow.confirms = append(r.slow.confirms, count)
+	}
+	return func() []fault.Evidence {
+		return []fault.Evidence{{Name: "slow_answers", Value: float64(count.n.Load())}}
+	}
+}

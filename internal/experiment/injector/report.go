@@ -1,0 +1,167 @@
+package injector
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"spillway/internal/experiment/part"
+	"spillway/internal/fault"
+	"spillway/internal/measure/ledger"
+	"spillway/internal/measure/storm"
+	"spillway/internal/result"
+	"spillway/internal/result/verdict"
+)
+
+// Report implements part.Part.
+func (r *Runner) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
+	res.Faults, res.RetryStorm = r.storms(o, res)
+	orderFaults(r.Profile, res.Faults, f)
+	r.distrust(o, f)
+	noteKafka(r.Profile, f)
+	if res.RetryStorm.Outcome == string(storm.Metastable) {
+		f.Warn("metastable", "after the fault the goodput did not come back while load was offered")
+	}
+}
+
+// distrust names the faults that tested nothing.
+func (r *Runner) distrust(o *part.Outcome, f *verdict.Findings) {
+	windows := r.timeline.Windows()
+	for _, w := range windows {
+		switch {
+		case w.Err != nil:
+			f.Invalid("fault-failed", "fault %s: %v", w.Kind, w.Err)
+		case !w.HadEffect() && r.Profile.Service.Unchecked() && slices.ContainsFunc(w.Evidence, ofDatabase):
+			f.Warn("fault-unseen", "whether the service felt the fault %s is not known: set service.done.sql or service.done.event", w.Kind)
+		case !w.HadEffect() && !w.Cut: // a fault that was cut short may have had no time for an effect
+			f.Invalid("fault-without-mark", "fault %s had no effect, so it tested nothing; check that there is load on what it breaks%s",
+				w.Kind, evidenceText(w.Evidence))
+		}
+	}
+	tooLate := r.timeline.TooLate()
+	for _, kind := range tooLate {
+		f.Invalid("fault-missing", "fault %s was left out: the load was over when those before it were healed; leave more time after them, "+
+			"or offer for longer", kind)
+	}
+	if planned, known := len(r.Profile.Faults), len(windows)+len(tooLate); known < planned && !o.Interrupted && !o.OutOfTime {
+		f.Invalid("fault-missing", "%d of %d faults were carried out", len(windows), planned)
+	}
+}
+
+// evidenceText returns the evidence as " (name value, ...)", or "" if there is none.
+func evidenceText(evidence []fault.Evidence) string {
+	if len(evidence) == 0 {
+		return ""
+	}
+	pairs := make([]string, len(evidence))
+	for i, e := range evidence {
+		pairs[i] = fmt.Sprintf("%s %.4g", e.Name, e.Value)
+	}
+	return " (" + strings.Join(pairs, ", ") + ")"
+}
+
+// storms measures each fault window, and returns the worst for the run: the one with the largest area, then the longest
+// recovery. Amplification and size are those of the whole run, with or without a fault.
+func (r *Runner) storms(o *part.Outcome, res *result.Result) ([]result.Fault, result.Storm) {
+	amplification, gaps := r.amplification(), r.Gaps()
+	worst := result.Storm{Amplification: amplification}
+	var worstArea, worstRecovery float64 = -1, -1
+	windows := r.timeline.Windows()
+	faults, spans := make([]result.Fault, len(windows)), make([]storm.Window, len(windows))
+	for i, w := range windows {
+		spans[i] = storm.Window{Start: w.Start, End: w.End, LoadStart: part.LeadTime, LoadEnd: o.OfferedUntil, RunEnd: drainEnd(o, res), Drained: o.Drained}
+	}
+	for i, measured := range r.analyse(o, spans) {
+		s := stormOf(measured, gaps)
+		s.Amplification, s.SizePerSecond = amplification, s.PeakReturnsPerSecond
+		faults[i] = faultResult(windows[i], &s)
+		area, recovery := measured.AreaMessages, orInfinite(s.RecoverySeconds)
+		if s.AreaMessages == nil {
+			area = 0
+		}
+		if area > worstArea || (area == worstArea && recovery > worstRecovery) {
+			worstArea, worstRecovery, worst = area, recovery, s
+		}
+	}
+	if len(faults) == 0 && !gaps.Has(ledger.NoMessages) {
+		worst.DebtMax = result.Number(float64(r.debtMax))
+	}
+	worst.SizePerSecond = nil
+	if r.meter != nil && !gaps.Has(ledger.NoDeliveries) {
+		worst.SizePerSecond = result.Number(r.meter.Peak())
+	}
+	return faults, worst
+}
+
+// analyse measures the windows. Of a user's service it takes the ages from the history, in which they also fall when messages are lost: that is no recovery.
+func (r *Runner) analyse(o *part.Outcome, windows []storm.Window) []storm.Storm {
+	series := r.storm.Series()
+	if o.History == nil {
+		return storm.AnalyseAll(series, windows)
+	}
+	for i, s := range series.Samples {
+		series.Samples[i].Age = o.History.Age(s.At)
+	}
+	all := storm.AnalyseAll(series, windows)
+	for i := range all {
+		if o.Account.Lost > 0 && all[i].Outcome == storm.Recovered {
+			all[i].Outcome = storm.Undecided
+		}
+	}
+	return all
+}
+
+// never stands for a recovery that did not come, when recoveries are compared.
+const never = 1e18
+
+func orInfinite(x *float64) float64 {
+	if x == nil {
+		return never
+	}
+	return *x
+}
+
+func stormOf(s storm.Storm, gaps ledger.Gaps) result.Storm {
+	if gaps.Has(ledger.NoMessages) {
+		return result.Storm{}
+	}
+	out := result.Storm{BaselinePerSecond: result.Number(s.BaselinePerSecond), DebtMax: result.Number(float64(s.DebtMax)), Outcome: string(s.Outcome)}
+	if !gaps.Has(ledger.NoDeliveries) {
+		out.PeakReturnsPerSecond, out.Synchronisation = result.Number(s.PeakReturnsPerSecond), result.Number(s.Synchronisation)
+		out.AreaMessages = result.Number(s.AreaMessages)
+	}
+	if s.Back() {
+		out.RecoverySeconds = result.Seconds(s.Recovery)
+	}
+	return out
+}
+
+// drainEnd is the last instant at which the path was watched.
+func drainEnd(o *part.Outcome, res *result.Result) time.Duration {
+	for _, p := range res.Phases {
+		if p.Name == part.PhaseDrain {
+			return time.Duration(p.EndSeconds * float64(time.Second))
+		}
+	}
+	return o.OfferedUntil
+}
+
+// amplification is deliveries per distinct message delivered; nil when none was, or when deliveries are unknown.
+func (r *Runner) amplification() *float64 {
+	c := r.Messages.Counts()
+	if c.Distinct == 0 || r.Gaps().Has(ledger.NoDeliveries) {
+		return nil
+	}
+	return result.Number(float64(c.Delivered) / float64(c.Distinct))
+}
+
+func faultResult(w fault.Window, s *result.Storm) result.Fault {
+	out := result.Fault{
+		Kind: w.Kind, StartSeconds: w.Start.Seconds(), EndSeconds: w.End.Seconds(), Evidence: map[string]float64{}, Storm: s,
+	}
+	for _, m := range w.Evidence {
+		out.Evidence[m.Name] = m.Value
+	}
+	return out
+}

@@ -1,0 +1,123 @@
+package injector
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/broker/admin"
+	"spillway/internal/broker/topology"
+	"spillway/internal/envelope"
+	"spillway/internal/fault"
+	"spillway/internal/measure/wiretap"
+	"spillway/internal/profile"
+)
+
+// blockQueues makes the retry queues or the parking queue of a user's service reject publishes. A route through the default exchange cannot be
+// unbound, so a length limit replaces the missing binding.
+func (r *Runner) blockQueues(f profile.Fault, target admin.Target) fault.Fault {
+	w := &blockWatch{queues: target.Queues(r.Plan), countsRejects: target == admin.Parking, depths: r.Depths}
+	h := &fault.HeldFault{Name: f.Kind, Counts: w.evidence}
+	blocker, canBlock := r.Broker.(admin.Blocker)
+	switch {
+	case !canBlock:
+		h.Unavailable = "this broker cannot block the queues of a service"
+	case r.Tap == nil:
+		h.Unavailable = "only the wire shows whether the service meets the fault; see service.observe"
+	case target == admin.Parking && r.Plan.Parking == "":
+		h.Unavailable = "no parking queue is known; set service.parking"
+	case len(w.queues) == 0:
+		h.Unavailable = "no retry queue is known; set service.retry"
+	default:
+		h.Ping, h.Hold = blocker.Block(w.queues).Ping, w.hold(blocker)
+		r.watchers = append(r.watchers, w)
+	}
+	return h
+}
+
+// blockWatch counts the messages that a service sends to blocked queues in vain. It is safe for concurrent use.
+type blockWatch struct {
+	queues        []string
+	countsRejects bool // a reject without requeue sends a message to the queues
+	depths        func(ctx context.Context) (map[string]int, error)
+
+	routes      atomic.Pointer[[]topology.Binding] // to the queues; nil outside the fault
+	blocked     atomic.Bool                        // all queues are; blocking many takes a while
+	refused     atomic.Int64                       // nacked or returned
+	unconfirmed atomic.Int64                       // sent in a way that has no response
+	missing     atomic.Int64                       // of the unconfirmed, those that did not arrive
+}
+
+// Observe implements wiretap.Observer.
+func (w *blockWatch) Observe(e *wiretap.Event) {
+	routes := w.routes.Load()
+	if routes == nil || e.Seq == envelope.NoSeq {
+		return
+	}
+	switch {
+	case e.Kind == wiretap.Rejected && !e.Requeue && w.countsRejects,
+		e.Kind == wiretap.Published && !e.Confirming && mayRoute(*routes, e):
+		if w.blocked.Load() {
+			w.unconfirmed.Add(1)
+		}
+	case (e.Kind == wiretap.Nacked || e.Kind == wiretap.Returned) && mayRoute(*routes, e):
+		w.refused.Add(1)
+	}
+}
+
+// mayRoute reports whether a publish can take one of the bindings. A pattern, or the empty key of a fanout or headers exchange, matches every key.
+func mayRoute(bindings []topology.Binding, e *wiretap.Event) bool {
+	return slices.ContainsFunc(bindings, func(b topology.Binding) bool {
+		return b.Exchange == e.Exchange && (b.Key == e.RoutingKey || b.Exchange != "" && (b.Key == "" || strings.ContainsAny(b.Key, "*#")))
+	})
+}
+
+// hold blocks the queues, and counts until they are released.
+func (w *blockWatch) hold(blocker admin.Blocker) holdFunc {
+	return func(ctx context.Context) (func(context.Context) error, error) {
+		var routes []topology.Binding
+		for _, queue := range w.queues {
+			bindings, err := blocker.BindingsOf(ctx, queue)
+			if err != nil {
+				return nil, err
+			}
+			routes = append(routes, bindings...)
+		}
+		w.routes.Store(&routes)
+		unblock, err := blocker.Block(w.queues).Hold(ctx)
+		if err != nil {
+			w.routes.Store(nil)
+			return nil, err
+		}
+		start, startErr := w.depth(ctx)
+		w.blocked.Store(true)
+		return func(ctx context.Context) error {
+			w.routes.Store(nil)
+			broker.Wait(ctx, arrivalGrace)
+			if end, err := w.depth(ctx); errors.Join(startErr, err) == nil { // else nothing is proved
+				w.missing.Store(max(0, w.unconfirmed.Load()-max(0, end-start)))
+			}
+			return unblock(ctx)
+		}, nil
+	}
+}
+
+// arrivalGrace lets the last counted message arrive. One can: a quorum queue overshoots its limit, and ignores it for at-most-once dead letters.
+const arrivalGrace = 200 * time.Millisecond
+
+// depth returns the number of ready messages in the queues.
+func (w *blockWatch) depth(ctx context.Context) (total int64, err error) {
+	ready, err := w.depths(ctx)
+	for _, queue := range w.queues {
+		total += int64(ready[queue])
+	}
+	return total, err
+}
+
+func (w *blockWatch) evidence() []fault.Evidence {
+	return []fault.Evidence{{Name: "copies_refused", Value: float64(w.refused.Load())}, {Name: "not_enqueued", Value: float64(w.missing.Load())}}
+}

@@ -1,0 +1,123 @@
+package injector
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/broker/admin"
+	"spillway/internal/fault"
+	"spillway/internal/profile"
+)
+
+func (r *Runner) bindingRemoved(f profile.Fault) fault.Fault {
+	target := admin.WorkQueues
+	if f.Binding == profile.BindingRetry {
+		target = admin.RetryTiers
+	}
+	if r.Profile.Service.Given() {
+		return r.blockQueues(f, target)
+	}
+	unbound := r.Broker.Unbind(target)
+	return &fault.HeldFault{
+		Name: f.Kind, Unavailable: Unsupported(r.Profile, f), Ping: unbound.Ping,
+		Hold: func(ctx context.Context) (func(context.Context) error, error) {
+			restore, err := unbound.Hold(ctx)
+			if err != nil {
+				return nil, err
+			}
+			return func(ctx context.Context) error { return errors.Join(restore(ctx), r.awaitConfirms(ctx)) }, nil
+		},
+		Counts: func() []fault.Evidence {
+			return []fault.Evidence{
+				{Name: "returned", Value: float64(r.Messages.Counts().Returned)},
+				{Name: "copies_refused", Value: float64(r.evidence.copiesRefused.Load())},
+			}
+		},
+	}
+}
+
+// awaitConfirms waits until the broker has answered as many publishes as were made by now: what it returns comes late on a busy machine, and
+// belongs to the fault that is about to end.
+func (r *Runner) awaitConfirms(ctx context.Context) error {
+	made := r.Messages.Counts().Publishes
+	for {
+		c := r.Messages.Counts()
+		if c.Confirmed+c.Returned+c.Nacked+c.Unknown >= made {
+			return nil
+		}
+		if !broker.Wait(ctx, answerPoll) {
+			return ctx.Err()
+		}
+	}
+}
+
+const answerPoll = 5 * time.Millisecond
+
+// parkingUnavailable keeps messages from the parking lot. With park_via reject the broker holds them, and says how many.
+func (r *Runner) parkingUnavailable(f profile.Fault) fault.Fault {
+	if r.Profile.Service.Given() {
+		return r.blockQueues(f, admin.Parking)
+	}
+	var held atomic.Int64
+	closed := r.Broker.Unbind(admin.Parking)
+	if f.By == profile.ByLength {
+		closed = r.Broker.FillParking()
+	}
+	return &fault.HeldFault{
+		Name: f.Kind, Unavailable: Unsupported(r.Profile, f), Ping: closed.Ping,
+		Hold: before(closed.Hold, func(ctx context.Context) { held.Store(r.Broker.Stuck(ctx)) }),
+		Counts: func() []fault.Evidence {
+			return []fault.Evidence{
+				{Name: "copies_refused", Value: float64(r.evidence.copiesRefused.Load())},
+				{Name: "dead_letters_held", Value: float64(held.Load())},
+			}
+		},
+	}
+}
+
+// holdFunc is what fault.HeldFault.Hold is.
+type holdFunc = func(ctx context.Context) (func(context.Context) error, error)
+
+// before lets look be called ahead of the release.
+func before(hold holdFunc, look func(context.Context)) holdFunc {
+	return func(ctx context.Context) (func(context.Context) error, error) {
+		release, err := hold(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return func(ctx context.Context) error {
+			look(ctx)
+			return release(ctx)
+		}, nil
+	}
+}
+
+// policyRemoved takes the delays from the tiers. What lies there has no time to live any more, and gets it back with them.
+func (r *Runner) policyRemoved(f profile.Fault) fault.Fault {
+	var overdue atomic.Int64
+	forgotten := r.Broker.ForgetDelays()
+	return &fault.HeldFault{
+		Name: f.Kind, Unavailable: Unsupported(r.Profile, f), Ping: forgotten.Ping,
+		Hold: before(forgotten.Hold, func(ctx context.Context) { overdue.Store(r.overdueRetries(ctx)) }),
+		Counts: func() []fault.Evidence {
+			return []fault.Evidence{{Name: "overdue_retries", Value: float64(overdue.Load())}}
+		},
+	}
+}
+
+// overdueRetries returns how many more messages lie in the tiers than are still due to: the ledger goes by their delays, and the
+// broker says what is there. 0 when it does not.
+func (r *Runner) overdueRetries(ctx context.Context) int64 {
+	ready, err := r.Depths(ctx)
+	if err != nil {
+		return 0
+	}
+	lying := 0
+	for _, q := range r.Plan.TierQueues() {
+		lying += ready[q.Queue]
+	}
+	return max(0, int64(lying-r.Messages.View(r.Base.Now()).RetryDebt))
+}

@@ -1,0 +1,59 @@
+// Package traceexport is the part of a run that sends traces of its messages, and says in the result where to find those that matter.
+package traceexport
+
+import (
+	"context"
+
+	"spillway/internal/experiment/part"
+	"spillway/internal/measure/ledger"
+	"spillway/internal/measure/trace"
+	"spillway/internal/result"
+	"spillway/internal/result/verdict"
+)
+
+// Traces is an observer of the run's messages.
+type Traces struct {
+	part.None
+	*trace.Recorder
+
+	cfg   trace.Config
+	truth *ledger.Truth // what the audit found
+}
+
+// New returns a part that is ready to hear of messages.
+func New(cfg trace.Config) *Traces { return &Traces{Recorder: trace.New(cfg), cfg: cfg} }
+
+// Close implements part.Part.
+func (t *Traces) Close() { t.Recorder.Close() }
+
+// Audit implements part.Part.
+func (t *Traces) Audit(_ context.Context, truth *ledger.Truth) error {
+	t.truth = truth
+	return nil
+}
+
+// Report implements part.Part: it makes the traces that had to wait for the end of the run.
+func (t *Traces) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
+	sum := t.End(func(seq int64, told bool) string {
+		switch found := t.truth.Found(seq); {
+		case !found && o.Account.Lost > 0:
+			return trace.Lost
+		case !found && told, t.truth.Parked(seq):
+			return trace.Parked
+		default:
+			return ""
+		}
+	})
+	res.Traces = &result.Traces{
+		Every: t.cfg.Every, Made: sum.Made, LeftOut: sum.LeftOut, UnsentSpans: sum.Unsent, Messages: make([]result.TracedMessage, len(sum.Named)),
+	}
+	for i, m := range sum.Named {
+		res.Traces.Messages[i] = result.TracedMessage{Why: m.Why, Seq: m.Seq, MessageID: m.MessageID, TraceID: m.TraceID, Reason: m.Reason}
+		if m.Took > 0 {
+			res.Traces.Messages[i].Seconds = result.Seconds(m.Took)
+		}
+	}
+	if sum.Unsent > 0 {
+		f.Warn("traces-unsent", "%v did not take %d of %d spans: %v", t.cfg.Endpoint, sum.Unsent, sum.Sent+sum.Unsent, sum.Why)
+	}
+}

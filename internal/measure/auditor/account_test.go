@@ -1,0 +1,158 @@
+package auditor
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"spillway/internal/broker"
+	"spillway/internal/broker/brokertest"
+	"spillway/internal/broker/kafka"
+	"spillway/internal/broker/topology"
+	"spillway/internal/envelope"
+	"spillway/internal/event"
+	"spillway/internal/result"
+	"spillway/internal/testutil/must"
+)
+
+func TestAMessageIsCountedWhereItWasFoundFirst(t *testing.T) {
+	t.Parallel()
+	b := book{
+		0:  {offered: true, confirmed: true, claimed: true, applied: 1},
+		1:  {offered: true, confirmed: true, claimed: true, applied: 2, parked: true},
+		2:  {offered: true, confirmed: true, claimed: true, refused: 1, queued: true},
+		3:  {offered: true, confirmed: true, claimed: true, ignored: 1},
+		4:  {offered: true, confirmed: true, parked: true, queued: true},
+		5:  {offered: true, queued: true},                   // its answer never came
+		6:  {offered: true},                                 // returned, and nowhere
+		7:  {offered: true, confirmed: true, claimed: true}, // and without an effect
+		8:  {offered: true, confirmed: true},
+		9:  {offered: true, confirmed: true},
+		10: {offered: true, ordered: true},
+		11: {offered: true, ordered: true, unsent: true},
+	}
+	const want = "12 offered, 8 confirmed, 2 applied, 1 refused, 1 ignored, 1 parked, 2 queued, 0 expired, 2 lost, 1 duplicate effects, 1 missing effects"
+	a := b.account(1)
+	if got := a.String(); got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+	if held := b.account(100).String(); !strings.Contains(held, "4 queued, 0 expired, 0 lost") {
+		t.Errorf("more are held than are missing: %s", held)
+	}
+	theirs := result.Result{Messages: result.Messages{
+		Offered: 12, Confirmed: 8, Applied: 2, Refused: 1, Ignored: 1, Parked: 1, QueuedAtEnd: 2, Lost: 1, NotAudited: 1, DuplicateEffects: 1, MissingEffects: 1,
+	}, Publish: result.Publish{OrdersWithoutEvent: new(int64(1))}}
+	if differs := a.Against(&theirs); differs != "" {
+		t.Errorf("the same account differs: %s", differs)
+	}
+	theirs.Messages.QueuedAtEnd, theirs.Messages.Lost, theirs.Messages.NotAudited = 1, 0, 3
+	if differs := a.Against(&theirs); differs != "" {
+		t.Errorf("what the run could not audit differs: %s", differs)
+	}
+	theirs.Messages.Confirmed, theirs.Messages.QueuedAtEnd, theirs.Messages.NotAudited = 7, 2, 0
+	const other = "confirmed: 8 and not 7 (x-seq [0 1 2 3 4]), lost: 2 and not 0 (x-seq [7 8 9])"
+	if differs := a.Against(&theirs); differs != other {
+		t.Errorf("got  %s\nwant %s", differs, other)
+	}
+}
+
+func TestEffectsAtTheServiceAreThoseOfItsRecord(t *testing.T) {
+	t.Parallel()
+	b := book{3: {applied: 1}, 4: {applied: 1}, 5: {applied: 1, intended: true}, 0xab00000001: {applied: 1}}
+	b.readRecord(Run{Record: func(each func(string, int64)) {
+		each("01936f1e-7c00-7000-8abc-de0000000003", 3)
+		each("01936f1e-7c00-7000-8abc-deab00000001", 1)
+	}})
+	theirs := result.Result{
+		Messages: result.Messages{Applied: 4}, Effect: &result.Effect{Service: &result.Service{}},
+	}
+	const want = "duplicates at the service: 2 and not 0 (x-seq [3]), missing at the service: 1 and not 0 (x-seq [4]), " +
+		"pending at the service: 1 and not 0 (x-seq [5])"
+	if got := b.account(0).Against(&theirs); got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+}
+
+func TestALogOfPublishesKeepsEveryAnswer(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "publishes.log")
+	l := NewLog(path)
+	for seq := range int64(3) {
+		l.Arrived(event.Arrival{Seq: seq})
+	}
+	l.Settled(event.Settled{Seq: 1, Outcome: broker.Confirmed})
+	l.Settled(event.Settled{Seq: 1, Outcome: broker.Returned, Replay: true})
+	l.Settled(event.Settled{Seq: 2, Outcome: broker.Unknown})
+	must.Do(t, l.Close())
+	b := book{}
+	if err := b.readLog(path); err != nil || len(b) != 3 || !b[0].offered || b[0].confirmed || !b[1].confirmed || b[2].confirmed {
+		t.Errorf("%v, %+v", err, b)
+	}
+	if err := NewLog(filepath.Join(path, "x")).Close(); err != nil {
+		t.Errorf("a log without a line: %v", err)
+	}
+	must.Do(t, os.WriteFile(path, []byte("x offered\n"), 0o600))
+	if err := b.readLog(path); err == nil {
+		t.Error("a line without a number was read")
+	}
+}
+
+func TestTopicsOfKafkaAreReadAndLeft(t *testing.T) {
+	t.Parallel()
+	uri := brokertest.Server(t, "SPILLWAY_TEST_KAFKA")
+	b := must.Get(kafka.Open(kafka.Config{URIs: []string{uri}}, kafka.Topics{Partitions: 2}))(t)
+	t.Cleanup(b.Close)
+	site, plan := brokertest.Provision(t, b, audited)
+	var all []*broker.Message
+	put := func(exchange, key, run string, seq int64) {
+		all = append(all, &broker.Message{Exchange: exchange, RoutingKey: key, Headers: envelope.Headers{Run: run, Seq: seq}})
+	}
+	for seq := range int64(8) { // of which the last four are left
+		put(plan.Orders, envelope.TypeOrderCreated, "r", seq)
+	}
+	put(plan.Retry, plan.TierQueues()[0].RoutingKey, "r", 12)
+	put(plan.DeadLetter, plan.ParkingKey, "r", 13)
+	put(plan.Orders, envelope.TypeOrderCreated, "another run", 14)
+	put(plan.Events, "stock.refused", "r", 15) // which says nothing of where the message is
+	publish(t, site.Driver(0), all)
+	finish(t, site.Driver(0), plan.Work, func(seq int64) bool { return seq < 4 })
+
+	r := Run{Kafka: uri, Scope: site.Scope(), ID: "r", Queues: append(plan.WorkQueues(), plan.TierQueues()[0].Queue, plan.Parking), Parking: plan.Parking}
+	want := book{4: {queued: true}, 5: {queued: true}, 6: {queued: true}, 7: {queued: true}, 12: {queued: true}, 13: {parked: true}}
+	foundTwice(t, want, r, book.readTopics)
+}
+
+func TestWhatAShareGroupOfKafkaHasFinishedIsNotRead(t *testing.T) {
+	t.Parallel()
+	uri := brokertest.Server(t, "SPILLWAY_TEST_KAFKA")
+	b := must.Get(kafka.Open(kafka.Config{URIs: []string{uri}}, kafka.Topics{Share: true}))(t)
+	t.Cleanup(b.Close)
+	site, plan := brokertest.Provision(t, b, func(s *topology.Settings) { s.Strategy = topology.Requeue })
+	all, lying := make([]*broker.Message, 9), book{}
+	for seq := range int64(len(all)) {
+		all[seq] = &broker.Message{Exchange: plan.Orders, RoutingKey: envelope.TypeOrderCreated, Headers: envelope.Headers{Run: "r", Seq: seq}}
+		lying[seq] = &message{queued: true}
+	}
+	publish(t, site.Driver(0), all)
+	r := Run{Kafka: uri, Scope: site.Scope(), ID: "r", Queues: []string{plan.Work, plan.Parking}, Parking: plan.Parking}
+	foundTwice(t, lying, r, book.readTopics)
+	finish(t, site.Driver(0), plan.Work, func(int64) bool { return true })
+	foundTwice(t, book{}, r, book.readTopics)
+}
+
+// finish acks some of the nine messages in a queue, the last of them first.
+func finish(t *testing.T, d broker.Driver, queue string, is func(seq int64) bool) {
+	t.Helper()
+	c := must.Get(d.OpenConsumer(t.Context(), "test", broker.ConsumerOptions{Queue: queue, Tag: "test", Prefetch: 9}))(t)
+	var came []*broker.Delivery
+	for len(came) < 9 {
+		came = append(came, <-c.Deliveries()...)
+	}
+	for _, one := range came {
+		if is(one.Headers.Seq) {
+			must.Do(t, c.Ack(one.Tag, false))
+		}
+	}
+	must.Do(t, c.Close(t.Context()))
+}

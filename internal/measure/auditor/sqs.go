@@ -1,0 +1,172 @@
+package auditor
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/aws/ratelimit"
+	"github.com/aws/aws-sdk-go-v2/aws/retry"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"spillway/internal/input/textfile"
+)
+
+var errBadAddress = errors.New("the broker has an address that cannot be read")
+
+// hidden is for how many seconds nobody else gets a message that was read.
+const hidden = 120
+
+// readSQS notes which messages lie in the queues of an SQS service, and returns them at the end. Where confirmed messages are nowhere it also returns how
+// many the service has that it gives to nobody yet.
+// That count may be a minute late, so it is believed only after countsSettle.
+func (b book) readSQS(ctx context.Context, r Run) (held int64, err error) {
+	client, err := connectSQS(r)
+	if err != nil {
+		return 0, err
+	}
+	for settled := time.Now().Add(countsSettle); ; {
+		last := time.Now().After(settled)
+		if held, err = b.readAllSQS(ctx, r, client); err != nil || held == 0 || last {
+			return held, err
+		}
+	}
+}
+
+const (
+	countsSettle = 70 * time.Second
+	// sqsAttempts is how often the SDK sends a request that is throttled.
+	sqsAttempts = 10
+)
+
+// readAllSQS reads each queue once, which takes a second or more.
+func (b book) readAllSQS(ctx context.Context, r Run, client *sqs.Client) (held int64, err error) {
+	all, err := client.ListQueues(ctx, &sqs.ListQueuesInput{QueueNamePrefix: aws.String(r.Scope + "_")})
+	if err != nil {
+		return 0, err
+	}
+	for _, at := range all.QueueUrls {
+		name := strings.TrimSuffix(at[strings.LastIndex(at, "_")+1:], ".fifo")
+		i := slices.IndexFunc(r.Queues, func(queue string) bool {
+			return queue == r.Parking && name == "parking" || queue != r.Parking && strings.ReplaceAll(queue, ".", "-") == name
+		})
+		if i < 0 {
+			continue
+		}
+		kept, err := b.readQueue(ctx, r, client, at, r.Queues[i])
+		if err != nil {
+			return 0, fmt.Errorf("queue %s: %w", name, err)
+		}
+		held += kept
+	}
+	if len(b.missing()) == 0 {
+		return 0, nil
+	}
+	return held, nil
+}
+
+// connectSQS returns a client that knows no more than the run's address says.
+func connectSQS(r Run) (*sqs.Client, error) {
+	at, err := url.Parse(strings.TrimPrefix(r.SQS, "sqs+"))
+	if err != nil {
+		return nil, errBadAddress // the parser quotes its input
+	}
+	region := at.Query().Get("region")
+	if parts := strings.Split(at.Hostname(), "."); region == "" && len(parts) > 3 && parts[0] == "sqs" {
+		region = parts[1]
+	}
+	if region == "" {
+		region = "us-east-1"
+	}
+	o := sqs.Options{
+		BaseEndpoint: aws.String(at.Scheme + "://" + at.Host), Region: region,
+		Retryer: retry.NewStandard(func(o *retry.StandardOptions) {
+			o.MaxAttempts, o.MaxBackoff, o.RateLimiter = sqsAttempts, time.Second, ratelimit.None
+		}),
+		HTTPClient: &http.Client{Transport: &http.Transport{TLSClientConfig: r.TLS}, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
+	}
+	key, err := sqsKey(at.User, r.Credentials)
+	if key.AccessKeyID != "" {
+		o.Credentials = aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) { return key, nil })
+	}
+	return sqs.New(o), err
+}
+
+// maxKeyFile bounds a file of credentials.
+const maxKeyFile = 64 << 10
+
+var errBadKeyFile = errors.New("the credentials file cannot be read")
+
+// sqsKey returns the key in a file of credentials, or without one that of the address.
+func sqsKey(user *url.Userinfo, path string) (aws.Credentials, error) {
+	if path == "" {
+		secret, _ := user.Password()
+		return aws.Credentials{AccessKeyID: user.Username(), SecretAccessKey: secret}, nil
+	}
+	type key struct{ AccessKeyID, SecretAccessKey, SessionToken string }
+	var file struct {
+		key
+		Credentials *key
+	}
+	data, err := textfile.ReadFile(path, maxKeyFile)
+	if err != nil || textfile.JSON(data, &file) != nil {
+		return aws.Credentials{}, errBadKeyFile // the parser may quote its input
+	}
+	if file.Credentials != nil {
+		file.key = *file.Credentials
+	}
+	return aws.Credentials{AccessKeyID: file.AccessKeyID, SecretAccessKey: file.SecretAccessKey, SessionToken: file.SessionToken}, nil
+}
+
+// readQueue reads until a second has brought nothing, and returns how many messages are left that nobody gets.
+func (b book) readQueue(ctx context.Context, r Run, client *sqs.Client, at, queue string) (kept int64, err error) {
+	var receipts []*string
+	for {
+		got, err := client.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{
+			QueueUrl: &at, MaxNumberOfMessages: 10, WaitTimeSeconds: 1, VisibilityTimeout: hidden, MessageAttributeNames: []string{"headers"},
+		})
+		if err != nil {
+			return 0, err
+		}
+		if len(got.Messages) == 0 {
+			break
+		}
+		for _, m := range got.Messages {
+			receipts = append(receipts, m.ReceiptHandle)
+			headers := map[string]string{}
+			if text := m.MessageAttributes["headers"].StringValue; text == nil || json.Unmarshal([]byte(*text), &headers) != nil {
+				continue
+			}
+			if seq, err := strconv.ParseInt(headers["x-seq"], 10, 64); err == nil && headers["x-run"] == r.ID {
+				b.lies(r, queue, seq)
+			}
+		}
+	}
+	state, err := client.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{QueueUrl: &at, AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll}})
+	if err != nil {
+		return 0, err
+	}
+	for _, name := range []string{"ApproximateNumberOfMessages", "ApproximateNumberOfMessagesNotVisible", "ApproximateNumberOfMessagesDelayed"} {
+		n, _ := strconv.ParseInt(state.Attributes[name], 10, 64)
+		kept += n
+	}
+	for batch := range slices.Chunk(receipts, 10) {
+		entries := make([]types.ChangeMessageVisibilityBatchRequestEntry, len(batch))
+		for i, receipt := range batch {
+			entries[i] = types.ChangeMessageVisibilityBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), ReceiptHandle: receipt}
+		}
+		if _, err := client.ChangeMessageVisibilityBatch(ctx, &sqs.ChangeMessageVisibilityBatchInput{QueueUrl: &at, Entries: entries}); err != nil {
+			return 0, err
+		}
+	}
+	return max(0, kept-int64(len(receipts))), nil
+}

@@ -1,0 +1,24 @@
+package auditor
+
+import (
+	"context"
+	"testing"
+
+	"spillway/internal/broker/brokertest"
+	"spillway/internal/broker/sqs"
+	"spillway/internal/testutil/must"
+)
+
+func TestQueuesOfSQSAreReadAndLeft(t *testing.T) {
+	t.Parallel()
+	uri := brokertest.Server(t, "SPILLWAY_TEST_SQS")
+	b := must.Get(sqs.Open(sqs.Config{URIs: []string{uri}}, sqs.Options{}))(t)
+	r := lay(t, b)
+	r.SQS = uri
+	want := book{1: {queued: true}, 2: {confirmed: true}, 3: {parked: true}, 6: {queued: true, parked: true}}
+	foundTwice(t, want, r, func(found book, ctx context.Context, r Run) (int64, error) {
+		found[2] = &message{confirmed: true} // it waits for its delay, and nobody can read it before
+		held, err := found.readSQS(ctx, r)
+		return held - 1, err
+	})
+}

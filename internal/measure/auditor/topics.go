@@ -1,0 +1,230 @@
+package auditor
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"spillway/internal/input/address"
+)
+
+// readTopics notes which messages lie in the topics of Kafka, and leaves them there: all that their groups have not finished. A group finishes everything
+// before the offset that it commits, and says beside it what else.
+func (b book) readTopics(ctx context.Context, r Run) (held int64, err error) {
+	options, err := optionsOf(r)
+	if err != nil {
+		return 0, err
+	}
+	asking, err := kgo.NewClient(options...)
+	if err != nil {
+		return 0, err
+	}
+	defer asking.Close()
+	from, to := map[string]map[int32]kgo.Offset{}, map[string]int64{}
+	admin := kadm.NewClient(asking)
+	for _, queue := range r.Queues {
+		topic := r.Scope + "." + queue
+		ends, err := admin.ListEndOffsets(ctx, topic)
+		if err == nil {
+			err = ends.Error()
+		}
+		if err != nil {
+			return 0, fmt.Errorf("topic %s: %w", topic, err)
+		}
+		from[topic] = map[int32]kgo.Offset{}
+		for _, end := range ends[topic] {
+			if end.Offset > 0 {
+				from[topic][end.Partition], to[place(topic, end.Partition, 0)] = kgo.NewOffset().AtStart(), end.Offset
+			}
+		}
+	}
+	finished, err := finishedBy(ctx, admin, r, to)
+	if err != nil {
+		return 0, err
+	}
+	return 0, b.readUpTo(ctx, r, append(options, kgo.ConsumePartitions(from)), to, finished)
+}
+
+// finishedBy returns the records that the queues' groups, which some of them have, say are finished.
+func finishedBy(ctx context.Context, admin *kadm.Client, r Run, ends map[string]int64) (map[string]bool, error) {
+	finished := map[string]bool{}
+	for _, queue := range r.Queues {
+		group := r.Scope + "." + queue
+		lent, err := answered(ctx, func() (kadm.ShareOffsets, error) {
+			all, err := admin.DescribeShareGroupOffsets(ctx, group)
+			of := all[group]
+			return of.Offsets, cmp.Or(err, of.Err, of.Offsets.Error())
+		})
+		if err != nil && (len(lent) > 0 || kerr.IsRetriable(err)) {
+			return nil, fmt.Errorf("share group of %s: %w", queue, err)
+		}
+		if len(lent) > 0 { // else it has none, and may have the usual kind
+			lent.Each(func(o kadm.ShareOffset) { noteLent(finished, o, ends[place(o.Topic, o.Partition, 0)]) })
+			continue
+		}
+		commits, err := answered(ctx, func() (kadm.OffsetResponses, error) {
+			all, err := admin.FetchOffsets(ctx, group)
+			return all, cmp.Or(err, all.Error())
+		})
+		if err != nil {
+			return nil, fmt.Errorf("group of %s: %w", queue, err)
+		}
+		for topic, partitions := range commits {
+			for number, commit := range partitions {
+				for offset := range commit.At {
+					finished[place(topic, number, offset)] = true
+				}
+				for _, offset := range beyond(commit.At, commit.Metadata) {
+					finished[place(topic, number, offset)] = true
+				}
+			}
+		}
+	}
+	return finished, nil
+}
+
+// askAgainAfter is how long a cluster gets that cannot answer yet.
+const askAgainAfter = 50 * time.Millisecond
+
+// answered asks again while the answer is one that passes: a cluster that has just begun, say, has nobody yet who keeps what groups have finished.
+func answered[T any](ctx context.Context, ask func() (T, error)) (T, error) {
+	for {
+		answer, err := ask()
+		if !kerr.IsRetriable(err) {
+			return answer, err
+		}
+		select {
+		case <-ctx.Done():
+			return answer, err
+		case <-time.After(askAgainAfter):
+		}
+	}
+}
+
+// noteLent notes what a share group has finished of a partition. Where that is everything, it still tells an older start.
+func noteLent(finished map[string]bool, o kadm.ShareOffset, end int64) {
+	if o.Lag != 0 {
+		end = o.StartOffset
+	}
+	for offset := range end {
+		finished[place(o.Topic, o.Partition, offset)] = true
+	}
+}
+
+// place names a record, or with offset 0 its partition.
+func place(topic string, partition int32, offset int64) string {
+	return fmt.Sprintf("%s/%d/%d", topic, partition, offset)
+}
+
+// beyond returns the offsets that a commit says are finished behind its own: in "7 1+2 3+1" each pair is a gap, and how many are finished after it.
+func beyond(offset int64, said string) (all []int64) {
+	for _, word := range strings.Fields(said) {
+		gap, length, pair := strings.Cut(word, "+")
+		if !pair {
+			continue
+		}
+		skip, _ := strconv.ParseInt(gap, 10, 64)
+		n, _ := strconv.ParseInt(length, 10, 64)
+		for offset += skip; n > 0; n-- {
+			all = append(all, offset)
+			offset++
+		}
+	}
+	return all
+}
+
+// readUpTo reads partitions from their beginning up to where they ended.
+func (b book) readUpTo(ctx context.Context, r Run, options []kgo.Opt, to map[string]int64, finished map[string]bool) error {
+	if len(to) == 0 {
+		return nil
+	}
+	reading, err := kgo.NewClient(options...)
+	if err != nil {
+		return err
+	}
+	defer reading.Close()
+	for len(to) > 0 {
+		fetched := reading.PollFetches(ctx)
+		if err := fetched.Err(); err != nil {
+			return err
+		}
+		fetched.EachRecord(func(m *kgo.Record) {
+			partition := place(m.Topic, m.Partition, 0)
+			if m.Offset >= to[partition]-1 {
+				delete(to, partition)
+			}
+			if !finished[place(m.Topic, m.Partition, m.Offset)] {
+				b.readFromTopic(r, m)
+			}
+		})
+	}
+	return nil
+}
+
+// readFromTopic notes a message of the run.
+func (b book) readFromTopic(r Run, m *kgo.Record) {
+	said := map[string]string{}
+	for _, h := range m.Headers {
+		said[h.Key] = string(h.Value)
+	}
+	i := slices.IndexFunc(r.Queues, func(queue string) bool { return m.Topic == r.Scope+"."+queue })
+	seq, err := strconv.ParseInt(said["x-seq"], 10, 64)
+	if i >= 0 && err == nil && said["x-run"] == r.ID {
+		b.lies(r, r.Queues[i], seq)
+	}
+}
+
+var (
+	errKafkaAddress = errors.New("the broker has an address that cannot be read")
+	errKafkaHost    = errors.New("the cluster leads to a host that was neither given nor allowed")
+)
+
+// optionsOf returns how to reach the cluster, and no host that nobody has named.
+func optionsOf(r Run) ([]kgo.Opt, error) {
+	at, err := url.Parse(r.Kafka)
+	if err != nil {
+		return nil, errKafkaAddress // the parser quotes its input
+	}
+	if at.Port() == "" {
+		at.Host = net.JoinHostPort(at.Hostname(), "9092")
+	}
+	options := []kgo.Opt{kgo.SeedBrokers(at.Host), kgo.ClientID("spillway auditor"), kgo.DisableClientMetrics(), kgo.Dialer(
+		func(ctx context.Context, network, to string) (net.Conn, error) {
+			host, _, err := net.SplitHostPort(to)
+			if err != nil {
+				return nil, err
+			}
+			if host != at.Hostname() && !slices.Contains(r.AllowHosts, host) && !(address.IsLoopback(host) && address.IsLoopback(at.Hostname())) {
+				return nil, fmt.Errorf("%w: %s", errKafkaHost, host)
+			}
+			if r.TLS != nil {
+				return (&tls.Dialer{Config: r.TLS}).DialContext(ctx, network, to)
+			}
+			return new(net.Dialer).DialContext(ctx, network, to)
+		})}
+	password, _ := at.User.Password()
+	switch user := at.User.Username(); {
+	case user == "":
+	case at.Query().Get("sasl") == "scram-sha-256":
+		options = append(options, kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha256Mechanism()))
+	case at.Query().Get("sasl") == "scram-sha-512":
+		options = append(options, kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha512Mechanism()))
+	default:
+		options = append(options, kgo.SASL(plain.Auth{User: user, Pass: password}.AsMechanism()))
+	}
+	return options, nil
+}

@@ -1,0 +1,84 @@
+package diagnosis
+
+import (
+	"spillway/internal/measure/ledger"
+	"spillway/internal/result"
+)
+
+// cause is one way in which a service harms messages, or may. Several share a finding code. They are in the order of their findings.
+type cause int
+
+const (
+	unknown cause = iota
+
+	lostByAutoAck
+	lostByAck
+	lostByReject
+	lostAsDeadLetter
+	lostAfterRequeue
+	lostInRequeueLoop
+	lostInCrashLoop
+	copyWasReturned
+	copyWasNacked
+	copyClosedChannel
+	copyWasDropped
+	copyVanished
+
+	doubledByPublish
+	doubledByRedelivery
+	doubledByRetry
+	doubledInOneDelivery
+	doubled
+
+	stuckInCrashLoop
+	stuckInRequeueLoop
+	heldUnsettled
+	withoutConsumer
+	withoutEffect
+
+	withoutEffectAfterRetry
+	parkedAfterCrashLoop
+	hotLoop
+	usesAutoAck
+	ackedBeforeConfirm
+	unlimitedPrefetch
+
+	causes
+)
+
+// kinds has the finding code of each cause, and the problem that it explains. A risk explains none.
+var kinds = [causes]struct {
+	code    string
+	problem ledger.Problem
+}{
+	lostByAutoAck:           {result.CodeAutoAck, ledger.Lost},
+	lostByAck:               {result.CodeAckedWithoutEffect, ledger.Lost},
+	lostByReject:            {result.CodeRejectedWithoutDeadLetter, ledger.Lost},
+	lostAsDeadLetter:        {result.CodeRejectedWithoutDeadLetter, ledger.Lost},
+	lostAfterRequeue:        {result.CodeRejectedWithoutDeadLetter, ledger.Lost},
+	lostInRequeueLoop:       {result.CodeRequeueLoop, ledger.Lost},
+	lostInCrashLoop:         {result.CodeCrashLoop, ledger.Lost},
+	copyWasReturned:         {result.CodeRetryUnroutable, ledger.Lost},
+	copyWasNacked:           {result.CodeRetryUnroutable, ledger.Lost},
+	copyClosedChannel:       {result.CodeRetryUnroutable, ledger.Lost},
+	copyWasDropped:          {result.CodeRetryUnroutable, ledger.Lost},
+	copyVanished:            {result.CodeRetryUnroutable, ledger.Lost},
+	doubledByPublish:        {result.CodeNotIdempotent, ledger.Duplicated},
+	doubledByRedelivery:     {result.CodeNotIdempotent, ledger.Duplicated},
+	doubledByRetry:          {result.CodeNotIdempotent, ledger.Duplicated},
+	doubledInOneDelivery:    {result.CodeNotIdempotent, ledger.Duplicated},
+	doubled:                 {result.CodeNotIdempotent, ledger.Duplicated},
+	stuckInCrashLoop:        {result.CodeCrashLoop, ledger.Stuck},
+	stuckInRequeueLoop:      {result.CodeRequeueLoop, ledger.Stuck},
+	heldUnsettled:           {result.CodePrefetchStalled, ledger.Stuck},
+	withoutConsumer:         {result.CodeNoReconnect, ledger.Stuck},
+	withoutEffect:           {result.CodeClaimedWithoutEffect, ledger.WithoutEffect},
+	withoutEffectAfterRetry: {code: result.CodeClaimedWithoutEffect},
+	parkedAfterCrashLoop:    {code: result.CodeCrashLoop},
+	hotLoop:                 {code: result.CodeRequeueLoop},
+	usesAutoAck:             {code: result.CodeAutoAck},
+	ackedBeforeConfirm:      {code: result.CodeAckBeforeConfirm},
+	unlimitedPrefetch:       {code: result.CodeUnlimitedPrefetch},
+}
+
+func (c cause) ofRoute() bool { return kinds[c].code == result.CodeRetryUnroutable }

@@ -1,0 +1,357 @@
+package diagnosis
+
+import (
+	"iter"
+	"slices"
+	"time"
+
+	"spillway/internal/measure/ledger"
+)
+
+// Audit is what the run knows of its messages after the audit.
+type Audit struct {
+	Exceptions iter.Seq[ledger.Exception]
+	Bad        func(seq int64) bool // whether load.bad broke a message on purpose
+	Failing    ledger.Problem       // the problems that fail the run: there are more than the profile's expect allows
+	Refusals   *int64               // expect.without_effect
+	// Disruptions is how often a fault may have closed the service's connections.
+	Disruptions int
+	// Healed is when the last fault ended. A message that fails after that is not the fault's.
+	Healed time.Time
+	// Exits is how often a process of the service ended by itself.
+	Exits int
+	// DeadLettering names the queues whose dead letters have a route to a queue.
+	DeadLettering map[string]bool
+}
+
+// Diagnosis is one defect or risk.
+type Diagnosis struct {
+	Code    string
+	Message string // "what happened: cause; remedy"
+	Failing bool   // it explains why the run fails
+}
+
+// crashAt is the number of releases, beyond those by faults, that makes a crash loop.
+const crashAt = 2
+
+// Diagnose returns the defects that the evidence shows, the gravest first, and then the risks.
+func (r *Recorder) Diagnose(a Audit) []Diagnosis {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	j := &join{Recorder: r, audit: a, waiting: map[string]int64{}, explained: map[int64]bool{}}
+	j.countOutputs()
+	for e := range a.Exceptions {
+		j.add(e)
+	}
+	j.addStalled()
+	j.addRisks()
+	return j.diagnoses()
+}
+
+// NeverAcked counts the messages that were handled, and that the service then held without an ack until it was stopped, idle for longer than
+// it had ever needed. It is 0 if the wire does not tell.
+func (r *Recorder) NeverAcked(exceptions iter.Seq[ledger.Exception]) (n int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.complete() {
+		return 0
+	}
+	for e := range exceptions {
+		if t := r.trails.At(e.Seq); e.Problems&ledger.Unacked != 0 && r.forgotten(&t) {
+			n++
+		}
+	}
+	return n
+}
+
+// forgotten reports whether an idle consumer held the message to the end. Frameworks hold their own copies on purpose, until a retry is due.
+func (r *Recorder) forgotten(t *trail) bool {
+	return t.unsettled() && !t.has(ownCopy) && r.queues.at(t.queue).atStop.idle > 0
+}
+
+// join sorts the harmed messages by cause.
+type join struct {
+	*Recorder
+
+	audit     Audit
+	groups    [causes]group
+	waiting   map[string]int64     // stuck messages without a cause of their own, by queue
+	explained map[int64]bool       // messages of loops that have a cause
+	outputs   [maxPlaces + 1]int64 // by route: messages that were published to it, and took effect at their only delivery
+	refusals  int64                // valid messages without an effect whose first delivery was their last
+}
+
+// group is the messages with one cause.
+type group struct {
+	messages int64
+	bad      int64 // of these, broken on purpose
+	handled  int64 // of these, with an effect
+	repeats  int64 // their requeues, or the most releases of one
+	queue    *queue
+	route    *route
+	several  bool // they are from more than that queue or route
+}
+
+// outputAt is the number of sound messages that makes their route one of output events, which reuse the id of their message. A retry route may have
+// a few: those whose commit succeeded with an error.
+const outputAt = 10
+
+func (j *join) countOutputs() {
+	for _, t := range j.trails.All() {
+		if !t.has(deliveredAgain) {
+			j.outputs[t.route]++
+		}
+	}
+	for e := range j.audit.Exceptions {
+		if t := j.trails.At(e.Seq); !t.has(deliveredAgain) {
+			j.outputs[t.route]--
+		}
+	}
+}
+
+// copied reports whether the service published the message again after its last delivery, and not just an event about it.
+func (j *join) copied(t *trail) bool {
+	return t.copy == copyNacked || t.copy != noCopy && j.outputs[t.route] < outputAt
+}
+
+func (j *join) note(c cause, seq int64, t *trail) *group {
+	g := &j.groups[c]
+	q := j.queues.at(t.queue)
+	var r *route
+	if t.route != 0 && c.ofRoute() {
+		r = j.routes.used[t.route-1]
+	}
+	if g.messages == 0 {
+		g.queue, g.route = q, r
+	}
+	g.several = g.several || r != g.route || r == nil && q.id != g.queue.id
+	g.messages++
+	if j.audit.Bad(seq) {
+		g.bad++
+	}
+	return g
+}
+
+func (j *join) add(e ledger.Exception) {
+	t := j.trails.At(e.Seq)
+	if e.Problems&ledger.Duplicated != 0 {
+		j.note(j.whyDuplicated(e.Seq, &t), e.Seq, &t)
+	}
+	if e.Problems&ledger.WithoutEffect != 0 && !j.audit.Bad(e.Seq) {
+		j.addWithoutEffect(e.Seq, &t)
+	}
+	switch {
+	case !j.complete():
+	case e.Problems&ledger.Lost != 0:
+		j.addLooping(j.whyLost(e.Seq, &t), e.Seq, &t)
+	case e.Problems&(ledger.Stuck|ledger.Unacked) != 0:
+		j.addStuck(e, &t)
+	case e.Problems&ledger.Parked != 0:
+		j.addParked(e.Seq, &t)
+	}
+}
+
+func (j *join) whyDuplicated(seq int64, t *trail) cause {
+	switch republished := j.republished.At(seq); {
+	case j.complete() && t.has(delivered) && !t.has(deliveredAgain):
+		return doubledInOneDelivery
+	case republished:
+		return doubledByPublish
+	case t.has(redelivered):
+		return doubledByRedelivery
+	case t.has(retried):
+		return doubledByRetry
+	default:
+		return doubled
+	}
+}
+
+// addWithoutEffect tells a likely refusal from a message whose first attempt failed.
+func (j *join) addWithoutEffect(seq int64, t *trail) {
+	j.note(withoutEffect, seq, t)
+	if t.has(redelivered | retried) {
+		j.note(withoutEffectAfterRetry, seq, t)
+	} else {
+		j.refusals++
+	}
+}
+
+// whyLost goes by how the last delivery ended.
+func (j *join) whyLost(seq int64, t *trail) cause {
+	switch {
+	case t.has(rejected|requeued) && j.audit.DeadLettering[j.queues.at(t.queue).counts.Queue]:
+		return lostAsDeadLetter
+	case t.has(rejected):
+		return lostByReject
+	case t.has(requeued) && j.loops[seq].requeues >= loopAt:
+		return lostInRequeueLoop
+	case t.has(requeued):
+		return lostAfterRequeue
+	case t.has(released) && j.crashed(t):
+		return lostInCrashLoop
+	case !t.has(acked | autoAcked):
+		return unknown // the broker still had it
+	case j.copied(t):
+		return j.whyCopyLost(t)
+	case t.has(autoAcked):
+		return lostByAutoAck
+	default:
+		return lostByAck
+	}
+}
+
+func (j *join) whyCopyLost(t *trail) cause {
+	switch r := j.routes.used[t.route-1]; {
+	case t.copy == copyReturned:
+		return copyWasReturned
+	case t.copy == copyNacked:
+		return copyWasNacked
+	case t.copy == copyUnconfirmed && r.failure != "":
+		return copyClosedChannel
+	case t.copy == copyConfirmed && !r.optional:
+		return copyWasDropped
+	default:
+		return copyVanished
+	}
+}
+
+func (j *join) crashed(t *trail) bool { return int(t.releases) >= j.audit.Disruptions+crashAt }
+
+// addLooping notes a message with how often it came back.
+func (j *join) addLooping(c cause, seq int64, t *trail) {
+	g := j.note(c, seq, t)
+	switch c {
+	case lostInCrashLoop, stuckInCrashLoop, parkedAfterCrashLoop:
+		g.repeats = max(g.repeats, int64(t.releases))
+	case lostInRequeueLoop, stuckInRequeueLoop:
+		g.repeats += j.loops[seq].requeues
+		j.explained[seq] = true
+	}
+}
+
+// addStuck sorts a message that is still in a queue. One that was handled before can block its queue just as well.
+func (j *join) addStuck(e ledger.Exception, t *trail) {
+	handled := e.Problems&ledger.Unacked != 0
+	switch {
+	case j.forgotten(t):
+		if g := j.note(heldUnsettled, e.Seq, t); handled {
+			g.handled++
+		}
+	case j.loops[e.Seq].requeues >= loopAt && j.loops[e.Seq].last.After(j.audit.Healed):
+		j.addLooping(stuckInRequeueLoop, e.Seq, t)
+	case j.crashed(t):
+		j.addLooping(stuckInCrashLoop, e.Seq, t)
+	case !handled:
+		j.addWaiting(e)
+	}
+}
+
+// addWaiting notes a stuck message that shows no cause of its own. Its queue may have lost its consumer.
+func (j *join) addWaiting(e ledger.Exception) {
+	for _, name := range e.Queues {
+		if j.queues.byName[name] != nil {
+			j.waiting[name]++
+			return
+		}
+	}
+}
+
+// addParked finds risks that only a parked message proves: it went around until a delivery limit, or its copy had no confirm.
+func (j *join) addParked(seq int64, t *trail) {
+	switch {
+	case t.has(released) && j.crashed(t) && j.audit.Exits >= crashAt:
+		j.addLooping(parkedAfterCrashLoop, seq, t)
+	case t.has(ackedUnconfirmed) && !t.has(ackedEarly) && j.copied(t):
+		j.note(ackedBeforeConfirm, seq, t)
+	}
+}
+
+// addStalled finds the queues whose messages wait for a consumer that is gone.
+func (j *join) addStalled() {
+	if held := &j.groups[heldUnsettled]; held.messages > 0 && held.messages == held.handled && j.behind(held) == 0 {
+		*held = group{} // all work was done; the run reports the missing acks
+	}
+	crashing := j.groups[stuckInCrashLoop].queue
+	g := &j.groups[withoutConsumer]
+	for name, n := range j.waiting {
+		q := j.queues.byName[name]
+		if q.atStop.abandoned == 0 || q == crashing {
+			continue
+		}
+		g.several = g.queue != nil
+		if g.queue == nil || name < g.queue.counts.Queue {
+			g.queue = q
+		}
+		g.messages += n
+	}
+}
+
+// behind counts the messages that wait in the queue of a group.
+func (j *join) behind(g *group) int64 { return j.waiting[g.queue.counts.Queue] }
+
+// addRisks finds what did no harm in this run.
+func (j *join) addRisks() {
+	for seq, l := range j.loops {
+		if t := j.trails.At(seq); l.hot() && !j.explained[seq] {
+			j.note(hotLoop, seq, &t).repeats += l.requeues
+		}
+	}
+	if j.complete() {
+		for seq, t := range j.trails.All() {
+			if t.has(ackedEarly) {
+				j.note(ackedBeforeConfirm, seq, &t)
+			}
+		}
+	}
+	for _, q := range j.queues.used {
+		if q.counts.AutoAck {
+			j.groups[usesAutoAck].addQueue(q)
+		}
+		if q.unlimited {
+			j.groups[unlimitedPrefetch].addQueue(q)
+		}
+	}
+}
+
+func (g *group) addQueue(q *queue) {
+	if g.several = g.queue != nil; !g.several {
+		g.queue = q
+	}
+	g.messages += q.counts.Deliveries
+}
+
+// diagnoses describes each group that is worth a finding.
+func (j *join) diagnoses() (all []Diagnosis) {
+	for c := unknown + 1; c < causes; c++ {
+		if j.groups[c].messages == 0 || !j.shows(c) {
+			continue
+		}
+		kind := kinds[c]
+		all = append(all, Diagnosis{Code: kind.code, Message: j.message(c), Failing: j.audit.Failing&kind.problem != 0})
+	}
+	slices.SortStableFunc(all, func(a, b Diagnosis) int { return rank(a) - rank(b) })
+	return all
+}
+
+func rank(d Diagnosis) int {
+	if d.Failing {
+		return 0
+	}
+	return 1
+}
+
+// shows reports whether a group proves something that no other one says.
+func (j *join) shows(c cause) bool {
+	switch c {
+	case withoutEffect: // the profile says how many refusals there may be
+		return j.audit.Refusals != nil && j.groups[c].messages > *j.audit.Refusals
+	case withoutEffectAfterRetry: // without that, only a service that refuses nothing else is suspect
+		return j.audit.Refusals == nil && j.refusals == 0 && j.complete()
+	case usesAutoAck:
+		return j.groups[lostByAutoAck].messages == 0
+	case hotLoop:
+		return j.groups[stuckInRequeueLoop].messages+j.groups[lostInRequeueLoop].messages == 0
+	default:
+		return true
+	}
+}

@@ -1,0 +1,186 @@
+package diagnosis
+
+import (
+	"time"
+
+	"spillway/internal/measure/wiretap"
+	"spillway/internal/result"
+)
+
+// placeID numbers the queues or routes that had messages of the run, from 1.
+type placeID uint8
+
+const (
+	// maxPlaces bounds the queues, and the routes, that are counted one by one. The last one counts all others, under the name otherPlaces.
+	maxPlaces   = 255
+	otherPlaces = "(others)"
+	// maxQueues bounds the queues whose consumers are followed. Most are temporary ones of a framework, and are forgotten with their consumer.
+	maxQueues = 4096
+)
+
+// queues follows the consumers of each queue.
+type queues struct {
+	byName map[string]*queue
+	used   []*queue // those that had messages of the run, by id - 1
+}
+
+type queue struct {
+	id     placeID // 0 until it delivers a message of the run
+	counts result.ServiceConsumer
+
+	consumers int
+	prefetch  int  // of the newest consumer
+	consumed  bool // it has had a consumer, and not only basic.get
+	unlimited bool // it has delivered to a consumer without a prefetch limit
+
+	held     int           // unsettled deliveries of the run's messages
+	active   time.Time     // of the last delivery or settlement
+	holdMax  time.Duration // the longest time from a delivery to its ack or reject
+	cancel   cancellation  // of the last consumer
+	lastSeen channel       // of the newest consumer
+
+	atStop queueState
+}
+
+type cancellation struct {
+	at     time.Time
+	reason string // the broker's, if it gave one
+}
+
+// channel identifies an AMQP channel.
+type channel struct {
+	connection int
+	number     uint16
+}
+
+func channelOf(e *wiretap.Event) channel { return channel{e.Connection, e.Channel} }
+
+// closedBy reports whether a Disconnected or ChannelFailed event is about the channel.
+func (c channel) closedBy(e *wiretap.Event) bool {
+	return c.connection == e.Connection && (e.Kind == wiretap.Disconnected || c.number == e.Channel)
+}
+
+// queueState is what the consumers of a queue were doing at one time.
+type queueState struct {
+	idle      time.Duration // for how long they had settled none of the deliveries that they held; 0 if they still may
+	full      int           // their prefetch, if it was used up
+	abandoned time.Duration // for how long there had been no consumer any more
+	reason    string        // why the last one ended
+}
+
+func (qs *queues) consumerChanged(e *wiretap.Event) {
+	q := qs.byName[e.Queue]
+	if q == nil {
+		if e.Kind != wiretap.Consuming || len(qs.byName) >= maxQueues {
+			return
+		}
+		q = qs.add(e.Queue)
+	}
+	switch e.Kind {
+	case wiretap.Consuming:
+		if !q.consumed {
+			q.counts.Prefetch = e.Prefetch
+		}
+		q.consumers++
+		q.consumed, q.prefetch, q.lastSeen, q.cancel = true, e.Prefetch, channelOf(e), cancellation{}
+	case wiretap.PrefetchChanged:
+		q.prefetch = e.Prefetch
+	default:
+		q.consumers, q.cancel.at = max(0, q.consumers-1), e.At
+		if q.consumers == 0 && q.id == 0 && len(qs.byName) > maxQueues/2 {
+			delete(qs.byName, e.Queue)
+		}
+	}
+}
+
+func (qs *queues) add(name string) *queue {
+	q := &queue{counts: result.ServiceConsumer{Queue: name}}
+	qs.byName[name] = q
+	return q
+}
+
+// closed keeps the broker's reason for ending a consumer.
+func (qs *queues) closed(e *wiretap.Event) {
+	if e.Text == "" {
+		return
+	}
+	for _, q := range qs.byName {
+		if q.lastSeen.closedBy(e) {
+			q.cancel.reason = e.Text
+		}
+	}
+}
+
+// use returns the queue that counts a message of the run.
+func (qs *queues) use(name string) *queue {
+	q := qs.byName[name]
+	switch {
+	case q != nil && q.id != 0:
+		return q
+	case len(qs.used) == maxPlaces:
+		return qs.used[maxPlaces-1]
+	case len(qs.used) == maxPlaces-1:
+		q = &queue{counts: result.ServiceConsumer{Queue: otherPlaces}}
+	case q == nil:
+		q = qs.add(name)
+	}
+	qs.used = append(qs.used, q)
+	q.id = placeID(len(qs.used))
+	return q
+}
+
+// at returns the queue of a trail; an empty one for a message that was never delivered.
+func (qs *queues) at(id placeID) *queue {
+	if id == 0 {
+		return &queue{}
+	}
+	return qs.used[id-1]
+}
+
+func (qs *queues) delivered(e *wiretap.Event) *queue {
+	q := qs.use(e.Queue)
+	q.counts.Deliveries++
+	q.active = e.At
+	if e.AutoAck {
+		q.counts.AutoAck = true
+		return q
+	}
+	q.held++
+	q.unlimited = q.unlimited || q.consumers > 0 && q.prefetch == 0
+	return q
+}
+
+func (qs *queues) settled(e *wiretap.Event) {
+	q := qs.use(e.Queue)
+	q.held, q.active = max(0, q.held-1), e.At
+	switch {
+	case e.Kind == wiretap.Released:
+		q.counts.Released++
+		return
+	case e.Kind == wiretap.Acked:
+		q.counts.Acked++
+	case e.Requeue:
+		q.counts.Requeued++
+	default:
+		q.counts.Rejected++
+	}
+	q.holdMax = max(q.holdMax, e.At.Sub(e.DeliveredAt))
+}
+
+// stalled reports whether the consumers have been idle for grace longer than any delivery took.
+func (q *queue) stalled(now time.Time, grace time.Duration) bool {
+	return now.Sub(q.active) >= q.holdMax+grace
+}
+
+func (q *queue) state(now time.Time, grace time.Duration) (s queueState) {
+	if q.held > 0 && q.stalled(now, grace) {
+		s.idle = now.Sub(q.active)
+	}
+	if q.consumers > 0 && q.prefetch > 0 && q.held >= q.prefetch*q.consumers {
+		s.full = q.prefetch
+	}
+	if q.consumed && q.consumers == 0 && now.Sub(q.cancel.at) >= grace {
+		s.abandoned, s.reason = now.Sub(q.cancel.at), q.cancel.reason
+	}
+	return s
+}

@@ -1,0 +1,79 @@
+package diagnosis
+
+import (
+	"fmt"
+
+	"spillway/internal/measure/wiretap"
+)
+
+// routes counts the service's publishes of the run's messages.
+type routes struct {
+	byAddress map[address]*route
+	used      []*route // by id - 1
+}
+
+type address struct{ exchange, key string }
+
+func (a address) String() string {
+	if a.exchange == "" {
+		return fmt.Sprintf("routing key %q of the default exchange", a.key)
+	}
+	return fmt.Sprintf("exchange %q with routing key %q", a.exchange, a.key)
+}
+
+type route struct {
+	address
+	id placeID
+
+	published, confirmed, nacked, returned int64
+	confirming, mandatory                  bool // some publish was
+	optional                               bool // some publish was not mandatory
+
+	lastSeen channel
+	failure  string // why the broker closed that channel
+}
+
+// count adds a publish or its response, and returns the route.
+func (rs *routes) count(e *wiretap.Event) *route {
+	r := rs.use(address{e.Exchange, e.RoutingKey})
+	switch e.Kind {
+	case wiretap.Published:
+		r.published++
+		r.confirming, r.mandatory, r.optional = r.confirming || e.Confirming, r.mandatory || e.Mandatory, r.optional || !e.Mandatory
+		r.lastSeen = channelOf(e)
+	case wiretap.Confirmed:
+		r.confirmed++
+	case wiretap.Nacked:
+		r.nacked++
+	default:
+		r.returned++
+	}
+	return r
+}
+
+func (rs *routes) use(a address) *route {
+	if r := rs.byAddress[a]; r != nil {
+		return r
+	}
+	switch len(rs.used) {
+	case maxPlaces:
+		return rs.used[maxPlaces-1]
+	case maxPlaces - 1:
+		a = address{otherPlaces, otherPlaces}
+	}
+	r := &route{address: a, id: placeID(len(rs.used) + 1)}
+	rs.byAddress[a], rs.used = r, append(rs.used, r)
+	return r
+}
+
+// closed keeps the broker's reason for closing a channel that has published, such as a missing exchange.
+func (rs *routes) closed(e *wiretap.Event) {
+	if e.Kind != wiretap.ChannelFailed {
+		return
+	}
+	for _, r := range rs.used {
+		if r.lastSeen.closedBy(e) {
+			r.failure = e.Text
+		}
+	}
+}

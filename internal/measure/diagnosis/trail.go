@@ -1,0 +1,128 @@
+package diagnosis
+
+import "spillway/internal/measure/wiretap"
+
+// trail is what the wire showed of one message. Its counters saturate, so that there are few different trails, as sparse.Table wants.
+type trail struct {
+	flags    flag
+	copy     copyState // of the newest copy since the last delivery
+	queue    placeID   // of the last delivery
+	route    placeID   // of that copy
+	held     uint8     // unsettled deliveries
+	releases uint8     // before the run stopped the service
+}
+
+type flag uint16
+
+const (
+	// These describe the last delivery.
+	autoAcked flag = 1 << iota
+	acked
+	rejected // without requeue
+	requeued
+	released
+	ownCopy          // it delivered a copy that the service had published
+	ackedUnconfirmed // it was acked while the copy had no confirm
+	copiedAfterAck
+
+	// These describe all deliveries.
+	delivered
+	deliveredAgain
+	redelivered // by the broker, after a requeue or a closed channel
+	retried     // a copy came back
+	ackedEarly  // a copy came back whose original had been acked without a confirm
+	heldAtStop
+
+	ofLastDelivery = delivered - 1
+)
+
+// copyState is the fate of a publish by the service.
+type copyState uint8
+
+const (
+	noCopy copyState = iota
+	copyUnconfirmed
+	copyConfirmed // by a confirm, or by the commit of a transaction
+	copyNacked
+	copyReturned
+)
+
+// maxCount saturates the counters of a trail.
+const maxCount = 255
+
+func (t *trail) has(f flag) bool { return t.flags&f != 0 }
+
+// deliver starts a delivery. republished says that the producer has sent the message twice, so a second delivery need not be the service's copy.
+func (t *trail) deliver(e *wiretap.Event, queue placeID, republished bool) {
+	next := t.flags&^ofLastDelivery | delivered
+	if t.has(delivered) {
+		next |= deliveredAgain
+	}
+	switch {
+	case e.Redelivered:
+		next |= redelivered | t.flags&ownCopy
+	case t.copy != noCopy:
+		next |= ownCopy | retried
+		if !republished && (t.has(ackedUnconfirmed) || t.has(copiedAfterAck) && queue == t.queue) {
+			next |= ackedEarly
+		}
+	}
+	if e.AutoAck {
+		next |= autoAcked
+	} else if t.held < maxCount {
+		t.held++
+	}
+	t.flags, t.queue, t.copy, t.route = next, queue, noCopy, 0
+}
+
+// settle ends a delivery. stopped says that the run is stopping the service.
+func (t *trail) settle(e *wiretap.Event, stopped bool) {
+	if t.held > 0 {
+		t.held--
+	}
+	switch {
+	case e.Kind == wiretap.Acked:
+		t.flags |= acked
+		if t.copy == copyUnconfirmed && t.held == 0 { // else the copy may be that of another delivery
+			t.flags |= ackedUnconfirmed
+		}
+	case e.Kind == wiretap.Rejected && e.Requeue:
+		t.flags |= requeued
+	case e.Kind == wiretap.Rejected:
+		t.flags |= rejected
+	case stopped:
+		t.flags |= released | heldAtStop
+	default:
+		t.flags |= released
+		if t.releases < maxCount {
+			t.releases++
+		}
+	}
+}
+
+// publish follows a copy from its publish to the broker's response.
+func (t *trail) publish(e *wiretap.Event, route placeID) {
+	if e.Kind == wiretap.Published {
+		t.copy, t.route = copyUnconfirmed, route
+		if e.Transacted {
+			t.copy = copyConfirmed
+		} else if t.has(acked) && t.held == 0 {
+			t.flags |= copiedAfterAck
+		}
+		return
+	}
+	if t.copy == noCopy || t.route != route { // the copy was delivered already, or a newer one has taken its place
+		return
+	}
+	switch e.Kind {
+	case wiretap.Confirmed:
+		t.copy = copyConfirmed
+	case wiretap.Nacked:
+		t.copy = copyNacked
+	default:
+		t.copy = copyReturned
+	}
+}
+
+// unsettled reports whether the service held the message when the run began to stop it, and never settled it.
+func (t *trail) unsettled() bool { return t.has(heldAtStop) || t.held > 0 }

@@ -1,0 +1,107 @@
+package ledger_test
+
+import (
+	"testing"
+	"time"
+
+	"spillway/internal/event"
+	"spillway/internal/measure/ledger"
+)
+
+// counted is a ledger whose workers tell of what is done alone, with messages 0 to n-1 at the broker.
+func counted(n int64) bundle {
+	b := bundle{ledger.New([]string{"5s", "30s"}, 0, 6*time.Second)}
+	b.Lies(0, ledger.Lying{})
+	for seq := range n {
+		b.confirmed(seq, 0)
+	}
+	return b
+}
+
+func TestMessagesAreWhereTheBrokerHasCountedThem(t *testing.T) {
+	t.Parallel()
+	b := counted(10)
+	b.Lies(time.Second, ledger.Lying{Ready: 2, Held: 3, Tiers: map[string]int{"5s": 1, "30s": 2}, Parked: 2})
+	v := b.View(time.Second)
+	if v.Backlog != 2 || v.Held != 3 || v.RetryDebt != 3 || v.InTier["5s"] != 1 || v.InTier["30s"] != 2 {
+		t.Errorf("%+v, want what was counted", v)
+	}
+	if v.Retry != ledger.Unknown || v.Tiers["5s"] != ledger.Unknown || v.Work != time.Second {
+		t.Errorf("ages %+v, want none of a tier", v)
+	}
+	for seq := range int64(9) {
+		b.apply(seq)
+	}
+	if v := b.View(time.Second); v.Backlog+v.Held+v.RetryDebt != 0 {
+		t.Errorf("%+v: more are waiting than there are, of which one was parked", v)
+	}
+	b.Lies(2*time.Second, ledger.Lying{})
+	b.Parked(event.Parked{Seq: 9, At: time.Second})
+	if v := b.View(3 * time.Second); v.Unsettled != 0 || v.Parking != 2*time.Second {
+		t.Errorf("%+v, want one parked 2 s ago and nothing else", v)
+	}
+}
+
+func TestAMessageIsGivenUpOnceNothingHasLainAnywhereForLongEnough(t *testing.T) {
+	t.Parallel()
+	b := counted(1)
+	signs := func(at time.Duration) ledger.Ending {
+		b.Emptied(at) // the work queue is empty all the time, which says little
+		s := ledger.Signs{View: b.View(at), Still: at - 2*time.Second}
+		return s.Ending()
+	}
+	b.Lies(2*time.Second, ledger.Lying{Ready: 1})
+	for _, step := range []struct {
+		what string
+		at   time.Duration
+		held int
+		want ledger.Ending
+	}{
+		{"the service has just got it, and the statistics do not say so yet", 7 * time.Second, 0, ledger.Going},
+		{"they do now", 8 * time.Second, 1, ledger.Going},
+		{"for as long as it takes", 20 * time.Second, 1, ledger.Going},
+		{"it has let go, and may have put the message elsewhere", 22 * time.Second, 0, ledger.Silent},
+		{"the message was nowhere for nine seconds", 30 * time.Second, 0, ledger.Settled},
+	} {
+		b.Lies(step.at, ledger.Lying{Held: step.held})
+		if got := signs(step.at); got != step.want {
+			t.Errorf("%s: %v, want %v", step.what, got, step.want)
+		}
+	}
+}
+
+func TestWhatNobodyHasReadCountsByNumber(t *testing.T) {
+	t.Parallel()
+	b := counted(10)
+	truth := ledger.NewTruth(b.Span())
+	for seq := range int64(4) {
+		truth.Effects(seq, 1, 0)
+	}
+	for _, row := range []struct{ parked, queued, wantParked, wantQueued, wantLost int64 }{
+		{0, 0, 0, 0, 6}, {2, 1, 2, 1, 3}, {2, 100, 2, 4, 0}, {100, 100, 6, 0, 0},
+	} {
+		truth.Unread(row.parked, row.queued)
+		a := b.Account(truth)
+		if a.Parked != row.wantParked || a.Queued != row.wantQueued || a.Lost != row.wantLost || a.Applied != 4 || a.Balance() != nil {
+			t.Errorf("%+v: %+v, %v", row, a, a.Balance())
+		}
+	}
+	truth.Unwatched()
+	truth.Unread(1, 2)
+	if a := b.Account(truth); a.Parked != 1 || a.Queued != 2 || a.Settled != 3 || a.Balance() != nil {
+		t.Errorf("unwatched: %+v", a)
+	}
+}
+
+func TestAgesOfAnUnwatchedPathGoByTheBroker(t *testing.T) {
+	t.Parallel()
+	b := counted(5)
+	b.Lies(20*time.Second, ledger.Lying{Ready: 1, Held: 2, Tiers: map[string]int{"5s": 3}, Unwatched: true})
+	if v := b.View(20 * time.Second); v.Unsettled != 20*time.Second || v.Held != 2 || v.RetryDebt != 3 {
+		t.Errorf("%+v, want what the broker says", v)
+	}
+	b.Lies(21*time.Second, ledger.Lying{Held: 2, Unwatched: true})
+	if v := b.View(21 * time.Second); v.Unsettled != 0 || v.Held != 2 {
+		t.Errorf("%+v, want all gone but what the service has now", v)
+	}
+}

@@ -1,0 +1,144 @@
+package remotewrite
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"spillway/internal/input/textfile"
+	"spillway/internal/measure/latency"
+	"spillway/internal/result"
+)
+
+// maxLogLine limits a line of a latency log. An interval with every bucket in use has less than half of it.
+const maxLogLine = 1 << 20
+
+// histograms maps latency logs to metrics.
+var histograms = []struct{ log, metric string }{
+	{"confirm", "confirm_latency_seconds"},
+	{"acceptance", "acceptance_latency_seconds"},
+	{"schedule_lag", "schedule_lag_seconds"},
+	{"relay_lag", "relay_lag_seconds"},
+	{"sojourn", "sojourn_seconds"},
+	{"service", "service_seconds"},
+	{"delay_error", "delay_error_seconds"},
+}
+
+// latencyLog is a cumulative histogram at the start of a log and at the end of each interval.
+type latencyLog struct {
+	metric string
+	times  []int64     // Unix milliseconds
+	totals [][]float64 // for each time: the buckets, then count and sum
+}
+
+// readLatencyLogs returns the logs of a run that have an interval.
+func readLatencyLogs(dir string) (logs []latencyLog, err error) {
+	for _, h := range histograms {
+		path := filepath.Join(dir, result.DirLatency, h.log+".hlog")
+		file, err := os.Open(path)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		log := latencyLog{metric: h.metric}
+		err = log.read(textfile.Text(file))
+		_ = file.Close() // read only
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w; restore or remove the file", path, err)
+		}
+		if len(log.times) > 0 {
+			logs = append(logs, log)
+		}
+	}
+	return logs, nil
+}
+
+func (l *latencyLog) read(from io.Reader) error {
+	lines := bufio.NewScanner(from)
+	lines.Buffer(nil, maxLogLine)
+	for n := 1; lines.Scan(); n++ {
+		line := strings.TrimSpace(lines.Text())
+		if line == "" || line[0] == '#' || line[0] == '"' { // a comment, or the legend
+			continue
+		}
+		if err := l.addInterval(line); err != nil {
+			return fmt.Errorf("line %d: %w", n, err)
+		}
+	}
+	return lines.Err()
+}
+
+// addInterval adds a line of the form "start,length,max,histogram".
+func (l *latencyLog) addInterval(line string) error {
+	cells := strings.SplitN(line, ",", 4)
+	if len(cells) < 4 {
+		return errors.New("invalid interval")
+	}
+	start, startErr := strconv.ParseFloat(cells[0], 64)
+	length, lengthErr := strconv.ParseFloat(cells[1], 64)
+	if startErr != nil || lengthErr != nil {
+		return errors.New("invalid start or length of an interval")
+	}
+	recorder, err := latency.ReadLog(l.metric, strings.NewReader(line))
+	if err != nil {
+		return err
+	}
+	var bounds []time.Duration
+	for _, seconds := range latencyBounds("spillway_" + l.metric) {
+		bounds = append(bounds, time.Duration(seconds*float64(time.Second)))
+	}
+	if l.times == nil {
+		l.times, l.totals = []int64{milliseconds(start)}, [][]float64{make([]float64, len(bounds)+2)}
+	}
+	buckets, count, sum := recorder.Buckets(bounds)
+	totals := slices.Clone(l.totals[len(l.totals)-1])
+	for i, n := range buckets {
+		totals[i] += float64(n)
+	}
+	totals[len(bounds)] += float64(count)
+	totals[len(bounds)+1] += sum.Seconds()
+	l.times, l.totals = append(l.times, milliseconds(start+length)), append(l.totals, totals)
+	return nil
+}
+
+// addHistogram adds a log that has samples.
+func (r *Run) addHistogram(l latencyLog) {
+	bounds := latencyBounds("spillway_" + l.metric)
+	count, sum := len(bounds), len(bounds)+1
+	if l.totals[len(l.totals)-1][count] == 0 {
+		return
+	}
+	for i, bound := range bounds {
+		l.interpolate(i, r.times, r.addSeries(l.metric+"_bucket", label{"le", formatBound(bound)}))
+	}
+	l.interpolate(count, r.times, r.addSeries(l.metric+"_bucket", label{"le", "+Inf"}))
+	l.interpolate(count, r.times, r.addSeries(l.metric+"_count"))
+	l.interpolate(sum, r.times, r.addSeries(l.metric+"_sum"))
+}
+
+// interpolate spreads each interval evenly over its seconds. An interval is 5 s long, so a rate
+// over a shorter window would otherwise have gaps.
+func (l *latencyLog) interpolate(total int, times []int64, values []float64) {
+	next := 1
+	for i, at := range times {
+		for next < len(l.times) && l.times[next] <= at {
+			next++
+		}
+		values[i] = l.totals[next-1][total]
+		if next < len(l.times) && at > l.times[next-1] {
+			share := float64(at-l.times[next-1]) / float64(l.times[next]-l.times[next-1])
+			values[i] += share * (l.totals[next][total] - values[i])
+		}
+	}
+	values[len(values)-1] = l.totals[len(l.totals)-1][total]
+}

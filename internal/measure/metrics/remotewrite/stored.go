@@ -1,0 +1,129 @@
+package remotewrite
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"math"
+	"strings"
+	"time"
+
+	dto "github.com/prometheus/client_model/go"
+
+	"spillway/internal/measure/metrics"
+	"spillway/internal/result"
+)
+
+// Run holds the samples of a finished run, under the names that a live run uses.
+type Run struct {
+	// Missing names the files without which the run has only some of its series.
+	Missing []string
+
+	labels []*dto.LabelPair // of every series
+	times  []int64          // Unix milliseconds, rising: the start, each row of series.csv, and the end
+	tracks []track
+}
+
+// track is one series of a run, with a value for each of the run's times. NaN is no sample.
+type track struct {
+	series *series
+	values []float64
+}
+
+// Load reads series.csv and the latency logs in the directory of a result.
+func Load(res *result.Result) (*Run, error) {
+	if res.Run.StartedAt.IsZero() || res.Run.FinishedAt.IsZero() {
+		return nil, fmt.Errorf("%s: %s lacks run.started_at or run.finished_at; restore the file as the run wrote it", res.Dir, result.FileResult)
+	}
+	r := &Run{}
+	for name, value := range metrics.Labels(res) {
+		r.labels = append(r.labels, &dto.LabelPair{Name: &name, Value: &value})
+	}
+	table, err := result.ReadSeries(res.Dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		table, err, r.Missing = &result.Series{}, nil, []string{result.FileSeries}
+	}
+	if err == nil {
+		err = checkTable(res.Dir, table)
+	}
+	if err != nil {
+		return nil, err
+	}
+	logs, err := readLatencyLogs(res.Dir)
+	if err != nil {
+		return nil, err
+	}
+	if len(logs) == 0 {
+		r.Missing = append(r.Missing, result.DirLatency+"/*.hlog")
+	}
+	r.setTimes(clockStart(res, logs), table.Numbers[result.ElapsedColumn], res.Run.FinishedAt)
+	r.addColumns(table)
+	for _, log := range logs {
+		r.addHistogram(log)
+	}
+	if err := r.addResult(res); err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+// clockStart returns the time from which series.csv counts. That is after run.started_at, by the
+// time of the setup. Only the latency logs record it; without them, it is estimated from the end.
+func clockStart(res *result.Result, logs []latencyLog) int64 {
+	if len(logs) > 0 {
+		return logs[0].times[0]
+	}
+	start := res.Run.StartedAt.UnixMilli()
+	if n := len(res.Phases); n > 0 {
+		return max(start, res.Run.FinishedAt.UnixMilli()-milliseconds(res.Phases[n-1].EndSeconds))
+	}
+	return start
+}
+
+func milliseconds(seconds float64) int64 { return int64(math.Round(seconds * 1000)) }
+
+func (r *Run) setTimes(start int64, elapsed []float64, end time.Time) {
+	r.times = []int64{start}
+	add := func(at int64) { r.times = append(r.times, max(at, r.times[len(r.times)-1]+1)) }
+	for _, seconds := range elapsed {
+		add(start + milliseconds(seconds))
+	}
+	add(end.UnixMilli())
+}
+
+// add adds a series without samples, and returns its values.
+func (r *Run) add(s *series) []float64 {
+	values := make([]float64, len(r.times))
+	for i := range values {
+		values[i] = math.NaN()
+	}
+	r.tracks = append(r.tracks, track{s, values})
+	return values
+}
+
+// addSeries is add for a name without the namespace, with the run's labels.
+func (r *Run) addSeries(name string, more ...label) []float64 {
+	return r.add(newSeries("spillway_"+name, r.labels, more))
+}
+
+// addResult adds the info series for the whole run, and the final values at its end.
+func (r *Run) addResult(res *result.Result) error {
+	gatherer, err := metrics.OfResult(res)
+	if err != nil {
+		return err
+	}
+	families, err := gatherer.Gather()
+	if err != nil {
+		return fmt.Errorf("metrics of run %s: %w", res.Run.ID, err)
+	}
+	for _, s := range (index{}).flatten(families, 0) {
+		values := r.add(s.series)
+		if !strings.HasSuffix(s.series.name, "_info") {
+			values = values[len(values)-1:]
+		}
+		for i := range values {
+			values[i] = s.value
+		}
+	}
+	return nil
+}

@@ -1,0 +1,153 @@
+package metrics
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"spillway/internal/broker"
+	"spillway/internal/event"
+	"spillway/internal/measure/ledger"
+	"spillway/workers/retry"
+)
+
+// sums shows what the ledger counts. It reads the ledger when somebody asks for the page, so that an event is counted once, and a
+// message pays nothing for being watched.
+type sums struct {
+	read    func() ledger.Counts
+	tiers   []string
+	all     []sum
+	retries *prometheus.Desc
+}
+
+// sum is one counter, with a series for each value of its label.
+type sum struct {
+	desc *prometheus.Desc
+	tell func(c *ledger.Counts, series func(n int64, label ...string))
+}
+
+func (b *builder) sums(read func() ledger.Counts, tiers []string) {
+	s := &sums{
+		read: read, tiers: tiers,
+		retries: describe("message_retries", "Retries of a message until it was first applied, refused, ignored or parked."),
+	}
+	s.countLoad()
+	s.countWork()
+	b.register(s)
+}
+
+func describe(name, help string, labels ...string) *prometheus.Desc {
+	return prometheus.NewDesc(prometheus.BuildFQName(namespace, "", name), help, labels, nil)
+}
+
+func (s *sums) one(name, help string, n func(*ledger.Counts) int64) {
+	s.all = append(s.all, sum{describe(name, help), func(c *ledger.Counts, series func(int64, ...string)) { series(n(c)) }})
+}
+
+func (s *sums) several(name, help, label string, tell func(c *ledger.Counts, series func(n int64, label ...string))) {
+	s.all = append(s.all, sum{describe(name, help, label), tell})
+}
+
+func (s *sums) countLoad() {
+	s.one("arrivals_total", "Messages that became due.", func(c *ledger.Counts) int64 { return c.Offered })
+	s.one("shed_total", "Messages that were due and never sent.",
+		func(c *ledger.Counts) int64 { return c.Shed })
+	s.several("publishes_total", "Publishes by the producer. again is every one after a message's first.", "write",
+		func(c *ledger.Counts, series func(int64, ...string)) {
+			series(c.Publishes-c.Republished, "first")
+			series(c.Republished, "again")
+		})
+	s.several("publish_outcomes_total", "Publishes by the producer, by outcome.", "outcome",
+		func(c *ledger.Counts, series func(int64, ...string)) {
+			series(c.Confirmed, broker.Confirmed.String())
+			series(c.Returned, broker.Returned.String())
+			series(c.Nacked, broker.Nacked.String())
+			series(c.Unknown, broker.Unknown.String())
+		})
+}
+
+func (s *sums) countWork() {
+	s.several("deliveries_total", "Deliveries to workers. redelivered is the broker's flag.", "redelivered",
+		func(c *ledger.Counts, series func(int64, ...string)) {
+			series(c.Delivered-c.Redelivered, "false")
+			series(c.Redelivered, "true")
+		})
+	s.one("distinct_deliveries_total", "Messages delivered at least once.", func(c *ledger.Counts) int64 { return c.Distinct })
+	s.one("retry_returns_total", "Deliveries of messages that returned from a retry.", func(c *ledger.Counts) int64 { return c.Returns })
+	s.one("released_total", "Deliveries that returned to the work queue because their channel ended.",
+		func(c *ledger.Counts) int64 { return c.Released })
+	s.one("acks_total", "Deliveries settled with the broker.", func(c *ledger.Counts) int64 { return c.Acked })
+	s.several("handled_total", "Finished handler calls, by result.", "result",
+		func(c *ledger.Counts, series func(int64, ...string)) {
+			for _, r := range event.Results {
+				series(c.Handled[r], r.String())
+			}
+		})
+	s.several("worker_publish_outcomes_total", "Publishes by workers to retry tiers and parking, by outcome.", "outcome",
+		func(c *ledger.Counts, series func(int64, ...string)) {
+			for _, o := range broker.Outcomes {
+				series(c.Copies[o], o.String())
+			}
+		})
+	s.several("retries_total", "Copies confirmed in a retry tier, by its nominal delay.", "tier", s.byTier)
+	s.several("parked_total", "Parked messages, by reason. A message counts each time that it is parked.", "reason", byReason)
+}
+
+func (s *sums) byTier(c *ledger.Counts, series func(int64, ...string)) {
+	for i, n := range c.RetriedTo {
+		if i < len(s.tiers) {
+			series(n, s.tiers[i])
+		} else {
+			series(n, other)
+		}
+	}
+}
+
+func byReason(c *ledger.Counts, series func(int64, ...string)) {
+	outside := c.Parked
+	for _, r := range retry.Reasons() {
+		n := c.ParkedFor[string(r)]
+		outside -= n
+		series(n, string(r))
+	}
+	series(outside, other)
+}
+
+// Describe implements prometheus.Collector.
+func (s *sums) Describe(to chan<- *prometheus.Desc) {
+	for _, one := range s.all {
+		to <- one.desc
+	}
+	to <- s.retries
+}
+
+// Collect implements prometheus.Collector.
+func (s *sums) Collect(to chan<- prometheus.Metric) {
+	c := s.read()
+	for _, one := range s.all {
+		one.tell(&c, func(n int64, label ...string) {
+			to <- prometheus.MustNewConstMetric(one.desc, prometheus.CounterValue, float64(n), label...)
+		})
+	}
+	to <- retriesHistogram(s.retries, c.RetriesPerMessage)
+}
+
+// retriesBuckets are upper bounds of the retries of one message: each of the first few, then by about a half.
+var retriesBuckets = []float64{0, 1, 2, 3, 4, 5, 7, 10, 15, 20, 30, 50}
+
+func retriesHistogram(desc *prometheus.Desc, messages map[int]int64) prometheus.Metric {
+	buckets := make(map[float64]uint64, len(retriesBuckets))
+	var count uint64
+	var sum float64
+	for _, bound := range retriesBuckets {
+		buckets[bound] = 0
+	}
+	for retries, n := range messages {
+		count += uint64(n)
+		sum += float64(retries) * float64(n)
+		for _, bound := range retriesBuckets {
+			if float64(retries) <= bound {
+				buckets[bound] += uint64(n)
+			}
+		}
+	}
+	return prometheus.MustNewConstHistogram(desc, count, sum, buckets)
+}

@@ -1,0 +1,125 @@
+package recorder
+
+import (
+	"fmt"
+	"math"
+	"time"
+
+	"spillway/internal/event"
+	"spillway/internal/result"
+	"spillway/internal/result/journal"
+)
+
+// kind is the type of an entry. Each comment names the fields that are set.
+type kind uint8
+
+const (
+	due     kind = iota
+	omitted      // number: of entries
+	shed
+	sent // flag: a republish
+	confirmed
+	unconfirmed // text: the outcome
+	delivered   // number: the attempt; flag: redelivered
+	handled     // text: the result; extra: the error
+	retried     // text: the tier; number: its delay
+	parked      // text: the reason; flag: by the broker
+	ackedEarly
+	released
+	done
+
+	wireDelivered // text: the queue, also for the next four; number: the connection; flag: redelivered
+	wireAutoAcked // as wireDelivered
+	wireAcked
+	wireRejected // flag: requeued
+	wireReleased
+	wirePublished // text: the exchange, extra: the routing key, also for the rest; flag: with publisher confirms
+	wireConfirmed
+	wireNacked
+	wireReturned
+	kindCount
+)
+
+// entry is one event of a message.
+type entry struct {
+	at          time.Duration
+	number      int64
+	text, extra string
+	kind        kind
+	flag        bool
+}
+
+// seconds returns an offset in seconds, rounded to microseconds.
+func seconds(d time.Duration) float64 { return math.Round(float64(d)/1e3) / 1e6 }
+
+// event returns the entry as a timeline shows it.
+func (e *entry) event() journal.Event {
+	describe := e.describe
+	if e.kind >= wireDelivered {
+		describe = e.describeWire
+	}
+	name, detail := describe()
+	return journal.Event{AtSeconds: seconds(e.at), Name: name, Detail: detail}
+}
+
+func (e *entry) describe() (name, detail string) {
+	switch e.kind {
+	case omitted:
+		return journal.Omitted, result.NumberText(float64(e.number)) + " events"
+	case shed:
+		return "shed", "without being sent"
+	case sent:
+		return "sent", choose(e.flag, "again by the producer", "by the producer")
+	case confirmed:
+		return "confirmed", "by the broker"
+	case unconfirmed:
+		return e.text, "as the outcome of the producer's publish"
+	case delivered:
+		return "delivered", fmt.Sprintf("to a worker, attempt %d%s", e.number, choose(e.flag, ", redelivered", ""))
+	case handled:
+		return "handled", "as " + e.text + choose(e.extra != "", ": "+e.extra, "")
+	case retried:
+		return "retried", fmt.Sprintf("with a delay of %v%s", time.Duration(e.number), choose(e.text != "", ", tier "+e.text, ""))
+	case parked:
+		if e.text == event.ReasonUnseen {
+			return "parked", ""
+		}
+		return "parked", choose(e.flag, "by the broker: ", "by a worker: ") + e.text
+	case ackedEarly:
+		return "acked", "before the work was done"
+	case released:
+		return "released", "by its worker before the work was done"
+	default:
+		return "done", "according to service.done"
+	}
+}
+
+func (e *entry) describeWire() (name, detail string) {
+	route := fmt.Sprintf("to %s with key %s", choose(e.text == "", "the default exchange", "exchange "+e.text), choose(e.extra == "", `""`, e.extra))
+	switch e.kind {
+	case wireDelivered, wireAutoAcked:
+		return "delivered", fmt.Sprintf("from %s on connection %d%s%s", e.text, e.number,
+			choose(e.flag, ", redelivered", ""), choose(e.kind == wireAutoAcked, ", with auto-ack", ""))
+	case wireAcked:
+		return "acked", "by the service, from " + e.text
+	case wireRejected:
+		return "rejected", "by the service, from " + e.text + choose(e.flag, ", with requeue", ", without requeue")
+	case wireReleased:
+		return "released", "unacked, back to " + e.text
+	case wirePublished:
+		return "published", "by the service " + route + choose(e.flag, "", ", without publisher confirms")
+	case wireConfirmed:
+		return "confirmed", "the service's publish " + route
+	case wireNacked:
+		return "nacked", "the service's publish " + route
+	default:
+		return "returned", "the service's publish " + route + ": no route"
+	}
+}
+
+func choose(condition bool, yes, no string) string {
+	if condition {
+		return yes
+	}
+	return no
+}

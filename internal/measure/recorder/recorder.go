@@ -1,0 +1,171 @@
+// Package recorder records the events of every message of a run, and after the audit extracts the timelines of those with a problem.
+//
+// Which messages matter is only known after the audit, so all events are encoded into blocks, about 8 bytes each, which a goroutine appends to an
+// unlinked temporary file. Recording an event locks one of several shards, allocates nothing and never waits for the disk. A block that cannot be
+// stored is dropped, and the timelines that it may have belonged to are marked incomplete.
+package recorder
+
+import (
+	"sync/atomic"
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/event"
+	"spillway/internal/measure/wiretap"
+	"spillway/internal/result/journal"
+)
+
+// Config is what a Recorder needs.
+type Config struct {
+	Run     string
+	Clock   *event.Clock
+	Start   time.Duration // when the first message is due
+	TempDir string
+	Key     journal.KeyTemplate
+	Service bool                // a user's service consumes the messages, and not the built-in workers
+	Redact  func(string) string // masks secrets
+}
+
+// Recorder is an event.LoadObserver, an event.WorkObserver and a wiretap.Observer. These methods are safe for concurrent use.
+type Recorder struct {
+	cfg    Config
+	shards [shardCount]shard
+	spool  *spool
+	onWire atomic.Bool            // the service is observed by the proxy
+	blind  atomic.Pointer[string] // why the proxy first failed to parse a connection
+}
+
+// New returns a recorder. The caller must close it.
+func New(cfg Config) *Recorder {
+	r := &Recorder{cfg: cfg, spool: newSpool(cfg.TempDir)}
+	for i := range r.shards {
+		r.shards[i].spool = r.spool
+	}
+	return r
+}
+
+// stop makes the recorder ignore further events, and waits until the full blocks are stored.
+func (r *Recorder) stop() {
+	for i := range r.shards {
+		r.shards[i].close()
+	}
+	r.spool.stop()
+}
+
+// Close stops recording and releases the temporary file. It may be called more than once.
+func (r *Recorder) Close() {
+	r.stop()
+	r.spool.close()
+}
+
+func (r *Recorder) record(seq int64, e entry) {
+	if seq >= 0 { // otherwise it is not a message of this run
+		r.shards[seq%shardCount].record(seq, &e)
+	}
+}
+
+// recordWorker records an event that only built-in workers report first-hand. For a service it is inferred, or the proxy reports it, too.
+func (r *Recorder) recordWorker(seq int64, e entry) {
+	if !r.cfg.Service {
+		r.record(seq, e)
+	}
+}
+
+// Arrived implements event.LoadObserver.
+func (r *Recorder) Arrived(e event.Arrival) { r.record(e.Seq, entry{kind: due, at: e.Scheduled}) }
+
+// Shed implements event.LoadObserver.
+func (r *Recorder) Shed(seq int64, at time.Duration) { r.record(seq, entry{kind: shed, at: at}) }
+
+// Sent implements event.LoadObserver.
+func (r *Recorder) Sent(e event.Sent) {
+	r.record(e.Seq, entry{kind: sent, at: e.At, flag: e.Republish})
+}
+
+// Settled implements event.LoadObserver.
+func (r *Recorder) Settled(e event.Settled) {
+	if e.Outcome == broker.Confirmed {
+		r.record(e.Seq, entry{kind: confirmed, at: e.At})
+		return
+	}
+	r.record(e.Seq, entry{kind: unconfirmed, at: e.At, text: e.Outcome.String()})
+}
+
+// Delivered implements event.WorkObserver.
+func (r *Recorder) Delivered(e event.Delivered) {
+	r.recordWorker(e.Seq, entry{kind: delivered, at: e.At, number: int64(e.Attempt), flag: e.Redelivered})
+}
+
+// Handled implements event.WorkObserver.
+func (r *Recorder) Handled(e event.Handled) {
+	if r.cfg.Service {
+		if e.Result == event.Applied {
+			r.record(e.Seq, entry{kind: done, at: e.Finished})
+		}
+		return
+	}
+	r.record(e.Seq, entry{kind: handled, at: e.Finished, text: e.Result.String(), extra: e.Error})
+}
+
+// Retried implements event.WorkObserver.
+func (r *Recorder) Retried(e event.Retried) {
+	r.recordWorker(e.Seq, entry{kind: retried, at: e.At, number: int64(e.Delay), text: e.Tier})
+}
+
+// Parked implements event.WorkObserver.
+func (r *Recorder) Parked(e event.Parked) {
+	r.record(e.Seq, entry{kind: parked, at: e.At, text: e.Reason, flag: e.ByBroker})
+}
+
+// Risked implements event.WorkObserver.
+func (r *Recorder) Risked(seq int64, at time.Duration) {
+	r.recordWorker(seq, entry{kind: ackedEarly, at: at})
+}
+
+// Released implements event.WorkObserver.
+func (r *Recorder) Released(e event.Released) { r.recordWorker(e.Seq, entry{kind: released, at: e.At}) }
+
+// Acked implements event.WorkObserver. The event names no message.
+func (r *Recorder) Acked(int, time.Duration) {}
+
+// Republished implements event.WorkObserver. The event names no message.
+func (r *Recorder) Republished(broker.Outcome, time.Duration) {}
+
+// Observe implements wiretap.Observer.
+func (r *Recorder) Observe(e *wiretap.Event) {
+	out := entry{at: r.cfg.Clock.Offset(e.At), text: e.Queue}
+	switch e.Kind {
+	case wiretap.Connected:
+		r.onWire.Store(true)
+		return
+	case wiretap.Blind:
+		r.onWire.Store(true)
+		r.blind.CompareAndSwap(nil, new(e.Text))
+		return
+	case wiretap.Delivered:
+		out.kind, out.flag, out.number = wireDelivered, e.Redelivered, int64(e.Connection)
+		if e.AutoAck {
+			out.kind = wireAutoAcked
+		}
+	case wiretap.Acked:
+		out.kind = wireAcked
+	case wiretap.Rejected:
+		out.kind, out.flag = wireRejected, e.Requeue
+	case wiretap.Released:
+		out.kind = wireReleased
+	case wiretap.Published:
+		out.kind, out.flag = wirePublished, e.Confirming
+	case wiretap.Confirmed:
+		out.kind = wireConfirmed
+	case wiretap.Nacked:
+		out.kind = wireNacked
+	case wiretap.Returned:
+		out.kind = wireReturned
+	default:
+		return
+	}
+	if out.kind >= wirePublished {
+		out.text, out.extra = e.Exchange, e.RoutingKey
+	}
+	r.record(e.Seq, out)
+}

@@ -1,0 +1,76 @@
+package recorder
+
+import (
+	"cmp"
+	"iter"
+	"math/bits"
+	"slices"
+
+	"spillway/internal/measure/ledger"
+	"spillway/internal/measure/sparse"
+	"spillway/internal/result/journal"
+)
+
+// problemNames are indexed by the bit of a ledger.Problem.
+var problemNames = [...]string{
+	journal.Lost, journal.NotAudited, journal.Duplicated, journal.WithoutEffect, journal.Stuck, journal.Parked, journal.Unacked,
+}
+
+// perProblem has a number for each bit of a ledger.Problem.
+type perProblem [len(problemNames)]int64
+
+// indexes yields the bits that are set, the worst problem first.
+func indexes(problems ledger.Problem) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		for i := range problemNames {
+			if problems&(1<<i) != 0 && !yield(i) {
+				return
+			}
+		}
+	}
+}
+
+func worst(problems ledger.Problem) int { return bits.TrailingZeros8(uint8(problems)) }
+
+// selection is the messages with a problem, and those of them that are listed.
+type selection struct {
+	problems sparse.Table[ledger.Problem]
+	total    int64
+	counts   perProblem
+	listed   []*timeline // in the order of their sequences
+	bySeq    map[int64]*timeline
+}
+
+// selectMessages lists at most limit messages: the first of each problem, so that a large backlog cannot displace a few lost ones.
+func selectMessages(exceptions iter.Seq[ledger.Exception], limit int64) *selection {
+	s := &selection{bySeq: map[int64]*timeline{}}
+	var byWorst perProblem
+	for e := range exceptions {
+		s.problems.Set(e.Seq, e.Problems)
+		s.total++
+		byWorst[worst(e.Problems)]++
+		for i := range indexes(e.Problems) {
+			s.counts[i]++
+		}
+	}
+	quotas := fairShares(byWorst, limit)
+	for e := range exceptions {
+		if quota := &quotas[worst(e.Problems)]; *quota > 0 {
+			*quota--
+			e.Queues = slices.Clone(e.Queues)
+			t := &timeline{Exception: e}
+			s.listed, s.bySeq[e.Seq] = append(s.listed, t), t
+		}
+	}
+	return s
+}
+
+// fairShares divides total equally. What a small demand leaves goes to the larger ones.
+func fairShares(demands perProblem, total int64) (shares perProblem) {
+	order := slices.SortedFunc(indexes(1<<len(problemNames)-1), func(a, b int) int { return cmp.Compare(demands[a], demands[b]) })
+	for n, i := range order {
+		shares[i] = min(demands[i], total/int64(len(order)-n))
+		total -= shares[i]
+	}
+	return shares
+}

@@ -1,0 +1,162 @@
+package recorder
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"sync"
+
+	"spillway/internal/result/journal"
+)
+
+const (
+	// maxSpoolSize is the limit of the temporary file, in bytes.
+	maxSpoolSize = 4 << 30
+	// diskReserve is the space, in bytes, that the temporary file leaves free: the broker and the database may be on the same disk.
+	diskReserve = 256 << 20
+	// queueLength is the number of blocks that wait for a stalled disk: 8 MiB, or some 200,000 messages.
+	queueLength = 128
+)
+
+var (
+	errSpoolSize = fmt.Errorf("the recording reached its limit of %d GiB", maxSpoolSize>>30)
+	errSlowDisk  = errors.New("the disk did not keep up with the recording")
+)
+
+// chunk is a full block on its way to the file.
+type chunk struct {
+	data           []byte
+	minSeq, maxSeq int64
+}
+
+// loss is the range of messages that dropped blocks may have had events of. The zero value is no loss.
+type loss struct {
+	err            error // the first cause
+	minSeq, maxSeq int64
+}
+
+func (l *loss) affects(seq int64) bool { return l.err != nil && l.minSeq <= seq && seq <= l.maxSeq }
+
+// spool appends blocks to a temporary file, which is created for the first one.
+type spool struct {
+	dir      string
+	limit    int64
+	reserve  uint64
+	queue    chan chunk
+	free     chan []byte
+	stopOnce sync.Once
+	writing  sync.WaitGroup
+
+	// The writing goroutine owns these until stop returns.
+	file    *os.File
+	size    int64
+	lengths []int32 // of the blocks in the file
+	err     error   // after which nothing more is written
+
+	mu   sync.Mutex
+	lost loss // guarded by mu
+}
+
+func newSpool(dir string) *spool {
+	s := &spool{dir: dir, limit: maxSpoolSize, reserve: diskReserve, queue: make(chan chunk, queueLength), free: make(chan []byte, queueLength)}
+	s.writing.Go(s.run)
+	return s
+}
+
+// buffer returns an empty buffer for a block.
+func (s *spool) buffer() []byte {
+	select {
+	case data := <-s.free:
+		return data[:0]
+	default:
+		return make([]byte, 0, blockSize)
+	}
+}
+
+func (s *spool) recycle(data []byte) {
+	select {
+	case s.free <- data:
+	default:
+	}
+}
+
+// submit queues a block without waiting. It must not be called after stop.
+func (s *spool) submit(c chunk) {
+	select {
+	case s.queue <- c:
+	default:
+		s.drop(c, errSlowDisk)
+		s.recycle(c.data)
+	}
+}
+
+func (s *spool) drop(c chunk, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.lost.err == nil {
+		s.lost = loss{err: err, minSeq: c.minSeq, maxSeq: c.maxSeq}
+	}
+	s.lost.minSeq, s.lost.maxSeq = min(s.lost.minSeq, c.minSeq), max(s.lost.maxSeq, c.maxSeq)
+}
+
+func (s *spool) run() {
+	for c := range s.queue {
+		if s.err == nil {
+			s.err = s.write(c.data)
+		}
+		if s.err != nil {
+			s.drop(c, s.err)
+		}
+		s.recycle(c.data)
+	}
+}
+
+func (s *spool) write(data []byte) error {
+	if s.size+int64(len(data)) > s.limit {
+		return errSpoolSize
+	}
+	if s.file == nil {
+		file, err := os.CreateTemp(s.dir, ".timelines-")
+		if err != nil {
+			return err
+		}
+		s.file = file
+		if err := os.Remove(file.Name()); err != nil { // unlinked, so that a killed run leaves nothing
+			return err
+		}
+	}
+	if _, err := (journal.Reserving{File: s.file, Reserve: s.reserve}).Write(data); err != nil {
+		return err
+	}
+	s.size += int64(len(data))
+	s.lengths = append(s.lengths, int32(len(data)))
+	return nil
+}
+
+// stop returns when all submitted blocks are written or dropped.
+func (s *spool) stop() {
+	s.stopOnce.Do(func() { close(s.queue) })
+	s.writing.Wait()
+}
+
+// scan visits the entries in the file of a stopped spool.
+func (s *spool) scan(visit func(seq int64, e *entry)) error {
+	buffer, offset := make([]byte, blockSize), int64(0)
+	for _, length := range s.lengths {
+		if _, err := s.file.ReadAt(buffer[:length], offset); err != nil {
+			return err
+		}
+		if err := decode(buffer[:length], visit); err != nil {
+			return err
+		}
+		offset += int64(length)
+	}
+	return nil
+}
+
+func (s *spool) close() {
+	if s.file != nil {
+		_ = s.file.Close() // its content is no longer needed
+		s.file, s.lengths = nil, nil
+	}
+}

@@ -1,0 +1,107 @@
+package trace
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"spillway/internal/input/address"
+)
+
+// Endpoint is where traces are sent. The zero value is nowhere.
+type Endpoint struct {
+	url     string      // without secrets
+	headers http.Header // with them
+}
+
+// String returns the address, which holds no secret.
+func (e Endpoint) String() string { return e.url }
+
+// Variables that hold headers, as OpenTelemetry defines them (OTLP exporter configuration): the first that is set counts.
+var headerVariables = []string{"OTEL_EXPORTER_OTLP_TRACES_HEADERS", "OTEL_EXPORTER_OTLP_HEADERS"}
+
+// tracesPath is where a receiver takes traces, below the address that all kinds of data share (OTLP 1.0, OTLP/HTTP request).
+const tracesPath = "/v1/traces"
+
+// Errors of an address. None holds any of its text, which may be a secret.
+var (
+	errAddress     = errors.New("this is no address; want one such as http://127.0.0.1:4318")
+	errScheme      = errors.New("the address must begin with http:// or https://")
+	errHost        = errors.New("the address has no host; want one such as http://127.0.0.1:4318")
+	errPort        = errors.New("the port must be a number from 1 to 65535; receivers of OTLP over HTTP usually have 4318")
+	errCredentials = errors.New("the address must not hold a user, a password or a query, since others can read it; " +
+		"give secrets as headers in $OTEL_EXPORTER_OTLP_HEADERS, such as authorization=Bearer%20TOKEN")
+	errHeaders = errors.New("want key=value, with % codes for blanks and commas, such as authorization=Bearer%20TOKEN")
+)
+
+// ParseEndpoint reads an address, and headers from the environment.
+func ParseEndpoint(text string, getenv func(string) string) (Endpoint, error) {
+	u, err := parse(text)
+	if err != nil {
+		return Endpoint{}, err
+	}
+	if !strings.HasSuffix(u.Path, tracesPath) {
+		u = u.JoinPath(tracesPath)
+	}
+	e := Endpoint{url: u.String(), headers: http.Header{}}
+	for _, name := range headerVariables {
+		if text := getenv(name); text != "" {
+			if err := e.readHeaders(text); err != nil {
+				return Endpoint{}, fmt.Errorf("$%s: %w", name, err)
+			}
+			break
+		}
+	}
+	return e, nil
+}
+
+func parse(text string) (*url.URL, error) {
+	if address.Torn(text) || strings.ContainsAny(text, "@?#") {
+		return nil, errCredentials
+	}
+	scheme, _, _ := strings.Cut(text, "://")
+	u, err := url.Parse(text)
+	switch {
+	case !strings.EqualFold(scheme, "http") && !strings.EqualFold(scheme, "https"):
+		return nil, errScheme
+	case err != nil:
+		return nil, errAddress
+	case u.Hostname() == "":
+		return nil, errHost
+	}
+	if port := u.Port(); port != "" || strings.HasSuffix(u.Host, ":") {
+		if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
+			return nil, errPort
+		}
+	}
+	return u, nil
+}
+
+// readHeaders reads a list of headers. Its errors say which one is wrong, and nothing of it.
+func (e *Endpoint) readHeaders(list string) error {
+	for i, text := range strings.Split(list, ",") {
+		if strings.TrimSpace(text) == "" {
+			continue
+		}
+		name, value, _ := strings.Cut(text, "=")
+		name = strings.TrimSpace(name)
+		value, err := url.PathUnescape(strings.TrimSpace(value))
+		if err != nil || value == "" || !isToken(name) || strings.ContainsFunc(value, isControl) {
+			return fmt.Errorf("header %d: %w", i+1, errHeaders)
+		}
+		e.headers.Set(name, value)
+	}
+	return nil
+}
+
+// isToken reports whether a text can name a header (RFC 9110, section 5.6.2).
+func isToken(name string) bool {
+	return name != "" && !strings.ContainsFunc(name, func(r rune) bool {
+		return r <= ' ' || r > '~' || strings.ContainsRune(`"(),/:;<=>?@[\]{}`, r)
+	})
+}
+
+func isControl(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }

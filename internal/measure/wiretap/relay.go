@@ -1,0 +1,93 @@
+package wiretap
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"sync"
+	"time"
+
+	"spillway/internal/sys/rawio"
+)
+
+// flushTimeout bounds how long the last bytes of a peer that is gone wait for the other peer to read them.
+const flushTimeout = time.Second
+
+// direction names the sender of bytes.
+type direction int
+
+const (
+	fromService direction = iota
+	fromBroker
+)
+
+// relay copies the bytes of one connection in both directions.
+type relay struct {
+	session *session
+	conns   [2]*net.TCPConn // by the direction that is read from it
+}
+
+// run returns when both directions have ended, or ctx has.
+func (r *relay) run(ctx context.Context) {
+	defer context.AfterFunc(ctx, r.close)()
+	var other sync.WaitGroup
+	other.Go(func() { r.copy(fromBroker, r.conns[fromBroker], r.conns[fromService]) })
+	r.copy(fromService, r.conns[fromService], r.conns[fromBroker])
+	other.Wait()
+	r.session.closed(fromBroker)
+	r.close()
+}
+
+// copy reads only after its last write is complete, so a peer that stops reading blocks the other one.
+func (r *relay) copy(from direction, src, dst *net.TCPConn) {
+	in, out := rawio.New(src), rawio.New(dst)
+	buffer := make([]byte, readBuffer)
+	for {
+		n, err := in.Read(buffer)
+		if err != nil {
+			r.session.closed(from)
+			passOn(err, src, dst)
+			return
+		}
+		n, dropped := r.session.observe(from, buffer[:n])
+		if dropped {
+			cut(src, dst, buffer[:n])
+			return
+		}
+		if _, err := out.Write(buffer[:n]); err != nil {
+			// dst is gone. The other direction still forwards what dst sent before, and then reads the end of it.
+			_ = src.SetWriteDeadline(time.Now().Add(flushTimeout))
+			return
+		}
+	}
+}
+
+// passOn ends dst as src has ended: by a half-close, or by a reset.
+func passOn(readErr error, src, dst *net.TCPConn) {
+	if errors.Is(readErr, io.EOF) {
+		_ = dst.CloseWrite()
+		return
+	}
+	reset(dst)
+	_ = src.Close()
+}
+
+// cut ends a connection at a dropped ack. The broker gets the bytes before the ack and then a half-close, since a reset could discard them.
+func cut(service, broker *net.TCPConn, before []byte) {
+	reset(service)
+	_ = broker.SetDeadline(time.Now().Add(flushTimeout))
+	_, _ = broker.Write(before)
+	_ = broker.CloseWrite()
+}
+
+func reset(c *net.TCPConn) {
+	_ = c.SetLinger(0)
+	_ = c.Close()
+}
+
+func (r *relay) close() {
+	for _, c := range r.conns {
+		_ = c.Close()
+	}
+}

@@ -1,0 +1,194 @@
+package migration
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"spillway/internal/input/textfile"
+)
+
+// maxEntries bounds the files and subdirectories that are looked at.
+const maxEntries = 20_000
+
+var (
+	errNoSQL       = errors.New("has no .sql file that a supported tool would apply; name the directory that holds the migrations, or run the tool with setup.command")
+	errManyEntries = fmt.Errorf("has more than %d entries; name the directory that holds the migrations", maxEntries)
+	errTooLarge    = fmt.Errorf("has more than %d MiB of SQL; load large data with setup.command", maxBytes>>20)
+	errCode        = errors.New("is a migration that is not plain SQL; run the tool with setup.command")
+	errNotRegular  = errors.New("is not a regular file; move it out of the directory")
+
+	// codeName matches a numbered migration in a programming language.
+	codeName = regexp.MustCompile(`^(?:\d+[_-]|[VBR][\d._]*__).*\.(?:go|java|kt|scala|js|ts|py|rb|php|cs|sh|sql\.gz)$`)
+)
+
+// directory is a migration directory that is being read.
+type directory struct {
+	root    string
+	script  *Script
+	data    map[string][]byte // of the files read so far
+	bytes   int
+	entries int
+}
+
+func readDir(root string) (*Script, error) {
+	d := &directory{root: root, script: &Script{IsDir: true}, data: map[string][]byte{}}
+	names, err := d.migrations()
+	if err != nil {
+		return nil, err
+	}
+	var problems []error
+	for _, name := range names {
+		data, err := d.read(name)
+		if err != nil {
+			return nil, err
+		}
+		f := File{Name: name, Data: data}
+		if !isEachCallback(name) || !slices.ContainsFunc(d.script.Files, func(known File) bool { return known.Name == name }) {
+			d.script.Files = append(d.script.Files, f)
+		}
+		if problems = append(problems, d.script.parse(f)...); len(problems) >= maxProblems {
+			break
+		}
+	}
+	if len(problems) > 0 {
+		return nil, errors.Join(problems...)
+	}
+	return d.script, nil
+}
+
+// migrations finds out which tool the directory is for, and returns the files to apply in that tool's order.
+func (d *directory) migrations() ([]string, error) {
+	names, subdirs, err := d.list(".")
+	if err != nil {
+		return nil, err
+	}
+	if d.script.tool, err = d.detect(names); err != nil {
+		return nil, err
+	}
+	for ; d.script.tool == flyway && len(subdirs) > 0; subdirs = subdirs[1:] { // only Flyway looks into subdirectories
+		more, below, err := d.list(subdirs[0])
+		if err != nil {
+			return nil, err
+		}
+		names, subdirs = append(names, more...), append(subdirs, below...)
+	}
+	ordered, err := order(d.script.tool, slices.Clone(names))
+	if err == nil && len(ordered) == 0 {
+		err = errNoSQL
+	}
+	used := make(map[string]bool, len(ordered))
+	for _, name := range ordered {
+		used[name] = true
+	}
+	for _, name := range names {
+		if !used[name] && !isDownFile(path.Base(name)) {
+			d.script.omitted.add(omitName, place{file: name})
+		}
+	}
+	return ordered, err
+}
+
+// list returns the SQL files and the subdirectories of one directory, sorted, without hidden ones.
+func (d *directory) list(dir string) (names, subdirs []string, err error) {
+	entries, err := d.readEntries(dir)
+	for _, entry := range entries {
+		switch name := path.Join(dir, entry.Name()); {
+		case strings.HasPrefix(entry.Name(), "."):
+		case entry.IsDir():
+			subdirs = append(subdirs, name)
+		case codeName.MatchString(entry.Name()) && !strings.HasSuffix(name, "_test.go"):
+			return nil, nil, inFile(name, errCode)
+		case strings.EqualFold(path.Ext(name), ".sql"):
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	slices.Sort(subdirs)
+	return names, subdirs, err
+}
+
+func (d *directory) readEntries(dir string) ([]fs.DirEntry, error) {
+	f, err := os.Open(filepath.Join(d.root, dir))
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	entries, err := f.ReadDir(maxEntries + 1)
+	if d.entries += len(entries); d.entries > maxEntries {
+		return nil, errManyEntries
+	}
+	if errors.Is(err, io.EOF) {
+		return nil, nil
+	}
+	return entries, err
+}
+
+// detect returns the tool that the files are for. Without SQL files of its own, a directory may still be Flyway's.
+func (d *directory) detect(names []string) (tool, error) {
+	found, first := plain, ""
+	for _, name := range names {
+		t, err := d.toolOf(name)
+		switch {
+		case err != nil:
+			return "", err
+		case t == plain, t == found:
+		case found == plain:
+			found, first = t, name
+		default:
+			return "", fmt.Errorf("%s is for %s, but %s is for %s; keep the migrations of each tool in a directory of their own", first, found, name, t)
+		}
+	}
+	if !slices.ContainsFunc(names, func(name string) bool { return !flywayCallback.MatchString(name) }) {
+		return flyway, nil
+	}
+	return found, nil
+}
+
+// toolOf tells a file's tool by its name, or by an Up annotation before its first statement.
+func (d *directory) toolOf(name string) (tool, error) {
+	byName := toolByName(name)
+	if byName == flyway || isDownFile(name) {
+		return byName, nil
+	}
+	data, err := d.read(name)
+	if err != nil {
+		return "", err
+	}
+	text, _ := textfile.Bytes(data) // reported when the file is parsed
+	for s := newScanner(string(text)); ; {
+		it, _ := s.next() // the same
+		if it.kind != itemAnnotation {
+			return byName, nil
+		}
+		if t := parseAnnotation(it.text).tool; t != "" {
+			return t, nil
+		}
+	}
+}
+
+func (d *directory) read(name string) ([]byte, error) {
+	if data, known := d.data[name]; known {
+		return data, nil
+	}
+	file := filepath.Join(d.root, name)
+	if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() { // opening a pipe would block
+		return nil, inFile(name, errNotRegular)
+	}
+	data, err := textfile.ReadFile(file, maxBytes)
+	if err != nil {
+		return nil, inFile(name, err)
+	}
+	if d.bytes += len(data); d.bytes > maxBytes {
+		return nil, errTooLarge
+	}
+	d.data[name] = data
+	return data, nil
+}

@@ -1,0 +1,229 @@
+package migration
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"unicode/utf8"
+
+	"spillway/internal/input/textfile"
+)
+
+// unit is the statements that a tool applies together: a file, or one Up part of it.
+type unit struct {
+	file       string
+	statements []statement
+	autocommit bool // it runs without a transaction around it
+	dump       bool // it is, or contains, pg_dump output, whose session settings must not outlast it
+	makesRoles bool // CREATE ROLE occurs in it, if only in the body of a function
+}
+
+// parser turns one file into units.
+type parser struct {
+	script  *Script
+	scanner *scanner
+	file    string
+	tool    tool
+	units   []*unit // the last one is being filled
+
+	down          bool // within a Down part
+	envsub        bool // goose would substitute environment variables here
+	otherEncoding bool // the file has set client_encoding
+	begun         int  // line of a BEGIN without COMMIT so far
+	connection    connection
+	problems      []error
+}
+
+var (
+	errArchive      = errors.New("is a pg_dump archive or another binary file; convert it to SQL with pg_restore --file schema.sql")
+	errTooMany      = fmt.Errorf("more than %d statements; load the rows with COPY, which pg_dump writes by default", maxStatements)
+	errAnnotation   = errors.New("unknown goose annotation; want Up, Down, StatementBegin, StatementEnd, NO TRANSACTION or ENVSUB")
+	errNoUp         = errors.New("has no Up part; add -- +goose Up or -- migrate:up, or move the file out of the directory")
+	errNotCommitted = errors.New("this transaction is never committed; add COMMIT")
+	errEncoding     = errors.New("is not UTF-8; save the file as UTF-8, or name its encoding with SET client_encoding")
+	errPlaceholder  = errors.New("has no value here; write the value into the file, or run the tool with setup.command")
+)
+
+// Placeholders that a tool would replace.
+var (
+	flywayVariable = regexp.MustCompile(`\$\{[^{}\s]+\}`)
+	gooseVariable  = regexp.MustCompile(`\$\{[^{}]+\}|\$[A-Za-z_]\w*(?:[^$\w]|$)`)
+)
+
+const (
+	flywayOwnSchema = "${flyway:defaultSchema}"
+	dumpHeader      = "--\n-- PostgreSQL database "
+	emptySearchPath = "set_config('search_path', '', false)"
+)
+
+// parse appends the units of a file to the script, and returns its problems.
+func (s *Script) parse(f File) []error {
+	text, err := decode(f.Data)
+	if err == nil && (strings.HasPrefix(text, "PGDMP") || strings.Contains(text, "\x00")) {
+		err = errArchive
+	}
+	if err != nil {
+		return []error{inFile(f.Name, err)}
+	}
+	if s.tool == flyway {
+		text = strings.ReplaceAll(text, flywayOwnSchema, "public")
+	}
+	p := &parser{script: s, scanner: newScanner(text), file: f.Name, tool: plain}
+	p.units = []*unit{{file: f.Name, dump: strings.HasPrefix(text, dumpHeader)}}
+	p.run()
+	p.finish()
+	return p.problems
+}
+
+// decode returns a file as UTF-8 with line feeds. A dump that is still as pg_dump wrote it has carriage returns only in its data, where they stay.
+func decode(data []byte) (string, error) {
+	if bytes.HasPrefix(data, []byte(dumpHeader)) {
+		return string(data), nil
+	}
+	text, err := textfile.Bytes(data)
+	return string(text), err
+}
+
+func inFile(name string, err error) error {
+	if name == "" {
+		return err
+	}
+	return fmt.Errorf("%s: %w", name, err)
+}
+
+func (p *parser) unit() *unit { return p.units[len(p.units)-1] }
+
+func (p *parser) report(line int, err error) {
+	p.problems = append(p.problems, fmt.Errorf("%s: %w", place{p.file, line}, err))
+}
+
+func (p *parser) run() {
+	for len(p.problems) < maxProblems {
+		it, err := p.scanner.next()
+		switch {
+		case err != nil && !p.down:
+			p.report(it.line, err)
+			return
+		case it.kind == itemEOF:
+			return
+		case it.kind == itemAnnotation:
+			p.annotation(it)
+		case p.down:
+		case p.script.statements >= maxStatements:
+			p.report(it.line, errTooMany)
+			return
+		case it.kind == itemCommand:
+			p.command(it)
+		default:
+			p.statement(it)
+		}
+	}
+}
+
+func (p *parser) annotation(it item) {
+	a := parseAnnotation(it.text)
+	if a.tool == "" && p.tool != plain { // to goose and dbmate, "-- Down migration" is a comment
+		return
+	}
+	switch a.kind {
+	case annotationUp:
+		if len(p.unit().statements) > 0 {
+			p.units = append(p.units, &unit{file: p.file})
+		}
+		p.down, p.unit().autocommit = false, p.unit().autocommit || a.autocommit
+		if a.tool != "" {
+			p.tool = a.tool
+		}
+	case annotationDown:
+		if p.down = true; a.tool == "" { // the tools that are named have Down parts as a rule
+			p.script.omitted.add(omitDown, place{p.file, it.line})
+		}
+	case annotationNoTransaction: // for the whole file, wherever it stands
+		p.unit().autocommit = true
+	case annotationEnvsubOn, annotationEnvsubOff:
+		p.envsub = a.kind == annotationEnvsubOn
+	case annotationUnknown:
+		p.report(it.line, errAnnotation)
+	}
+}
+
+func (p *parser) statement(it item) {
+	p.script.statements++
+	p.checkText(it)
+	p.trackSession(it)
+	st, err := classify(it, p.unit().dump)
+	if err == nil && st.kind == copyIn {
+		st.extra, err = p.scanner.copyData()
+	}
+	switch u := p.unit(); {
+	case err != nil:
+		p.report(it.line, err)
+	case st.kind == skipped:
+		p.script.omitted.add(st.extra, place{p.file, it.line})
+	default:
+		p.trackDatabase(it, st)
+		u.statements = append(u.statements, st)
+		u.autocommit = u.autocommit || st.autocommit
+		u.makesRoles = u.makesRoles || mentionsCreateRole(it)
+	}
+}
+
+// checkText reports what the server would refuse or misread in any statement.
+func (p *parser) checkText(it item) {
+	if !p.otherEncoding && !utf8.ValidString(it.text) {
+		valid := strings.IndexRune(it.text, utf8.RuneError)
+		p.report(it.line+strings.Count(it.text[:valid], "\n"), errEncoding)
+	}
+	var variable *regexp.Regexp
+	switch {
+	case !strings.Contains(it.text, "$"):
+		return
+	case p.envsub:
+		variable = gooseVariable
+	case p.script.tool == flyway && p.script.IsDir, it.tokens.contains("$ {"): // elsewhere, ${x} within quotes is text
+		variable = flywayVariable
+	default:
+		return
+	}
+	if at := variable.FindStringIndex(it.text); at != nil {
+		p.report(it.line+strings.Count(it.text[:at[0]], "\n"), fmt.Errorf("the placeholder %.60q %w", it.text[at[0]:at[1]], errPlaceholder))
+	}
+}
+
+// trackSession follows the statements that change how later ones are read.
+func (p *parser) trackSession(it item) {
+	switch ts := it.tokens; {
+	case ts.startsWith("SET standard_conforming_strings"):
+		p.scanner.backslashEscapes = ts.at(3).is("off", "'off'", "false", "'false'", "0")
+	case ts.startsWith("SET client_encoding", "SET NAMES"):
+		p.otherEncoding = !ts.at(len(ts)-1).is("'UTF8'", "'UTF-8'", "UTF8")
+	case ts.startsWith("SELECT") && strings.HasSuffix(it.text, emptySearchPath): // dbmate and Rails strip a dump's header
+		p.unit().dump = true
+	case ts.startsWith("BEGIN", "START TRANSACTION"):
+		p.begun = it.line
+	case ts.startsWith("COMMIT", "END", "ABORT", "ROLLBACK") && !ts.contains("TO", "AND CHAIN"):
+		p.begun = 0
+	}
+}
+
+func (p *parser) finish() {
+	s := p.script
+	switch {
+	case s.IsDir && (s.tool == goose || s.tool == dbmate) && p.tool != s.tool:
+		p.problems = append(p.problems, inFile(p.file, errNoUp))
+	case !s.IsDir && p.tool != plain:
+		s.tool = p.tool
+	case !s.IsDir && s.tool == plain && p.unit().dump:
+		s.tool = pgDump
+	}
+	if s.tool == plain || s.tool == pgDump {
+		if p.begun > 0 && len(p.problems) == 0 { // psql would roll it back; a migration tool commits it
+			p.report(p.begun, errNotCommitted)
+		}
+		// In one transaction, the dump of a large schema would take more locks than the server has.
+		p.unit().autocommit = p.unit().autocommit || p.unit().dump
+	}
+	s.units = append(s.units, p.units...)
+}

@@ -1,0 +1,162 @@
+// Package migration reads SQL files and migration directories, and applies them to a run's database as psql or the migration tool would.
+//
+// Read needs no server, so that a profile is validated before anything starts. It splits SQL into statements by PostgreSQL's lexical rules
+// and looks only at their keywords; the server does the parsing. No migration history table is written.
+//
+// Invariants: Down parts never run. No statement that names another database, or a role that the scripts did not create, changes it. No
+// program is started. The bodies of functions and DO blocks run as written, so this guards against accidents and is not a sandbox.
+package migration
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"spillway/internal/input/textfile"
+)
+
+// Limits of one file, or of all files of one directory.
+const (
+	maxBytes      = 64 << 20  // a schema with seed data
+	maxStatements = 1_000_000 // about 150 MB in memory
+	maxProblems   = 20        // reported at once
+)
+
+// Script is one SQL file or one migration directory.
+type Script struct {
+	Files    []File // those that are needed, in the order in which they run
+	IsDir    bool
+	Database string // the database that its \connect names, for which the run's stands in; "" for none
+
+	tool       tool
+	units      []*unit
+	omitted    Omissions
+	statements int
+}
+
+// File is a file as it was read.
+type File struct {
+	Name string // relative to the directory; "" if the script is a single file
+	Data []byte
+}
+
+// tool is the program that a file was written for.
+type tool string
+
+const (
+	plain         tool = "plain SQL"
+	pgDump        tool = "pg_dump"
+	goose         tool = "goose"
+	dbmate        tool = "dbmate"
+	flyway        tool = "Flyway"
+	golangMigrate tool = "golang-migrate"
+)
+
+// Read reads a file or a directory. The error joins the problems found, each with its file, line and remedy.
+func Read(path string) (*Script, error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return nil, err
+	}
+	if info.IsDir() {
+		return readDir(path)
+	}
+	data, err := textfile.ReadFile(path, maxBytes)
+	if err != nil {
+		return nil, err
+	}
+	return parseFile(filepath.Base(path), data)
+}
+
+func parseFile(name string, data []byte) (*Script, error) {
+	s := &Script{Files: []File{{Data: data}}, tool: toolByName(name)}
+	if isDownFile(name) {
+		s.omitted.add(omitDown, place{line: 1})
+		return s, nil
+	}
+	if problems := s.parse(s.Files[0]); len(problems) > 0 {
+		return nil, errors.Join(problems...)
+	}
+	return s, nil
+}
+
+// Verbatim reports whether the script is one file of plain SQL, not empty, all of which runs.
+func (s *Script) Verbatim() bool {
+	return s.tool == plain && !s.IsDir && len(s.omitted) == 0 && s.statements > 0
+}
+
+// String says how the script was read and what of it will not run.
+func (s *Script) String() string {
+	text := fmt.Sprintf("%s, %s", s.tool, count(s.statements, "statement"))
+	if s.IsDir {
+		text += " in " + count(len(s.Files), "file")
+	}
+	if len(s.omitted) > 0 {
+		text += "; " + s.omitted.String()
+	}
+	return text
+}
+
+func count(n int, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return fmt.Sprintf("%d %s", n, noun)
+}
+
+// place is a position in a script.
+type place struct {
+	file string // "" if the script is a single file
+	line int    // 0 for the whole file
+}
+
+func (p place) String() string {
+	switch {
+	case p.file == "":
+		return fmt.Sprintf("line %d", p.line)
+	case p.line == 0:
+		return p.file
+	default:
+		return fmt.Sprintf("%s: line %d", p.file, p.line)
+	}
+}
+
+// Reasons for which something is skipped.
+const (
+	omitDown       = "Down migrations"
+	omitName       = "files that the tool does not apply"
+	omitDatabase   = "statements on the database itself, since the run has its own"
+	omitMissing    = "statements for roles that do not exist"
+	omitForeign    = "changes to roles that setup.sql did not create"
+	omitPermission = "role, owner and privilege statements that the user may not run"
+)
+
+// Omissions counts what was skipped, by reason.
+type Omissions []omission
+
+type omission struct {
+	reason string
+	first  place
+	count  int
+}
+
+func (o *Omissions) add(reason string, at place) {
+	for i := range *o {
+		if (*o)[i].reason == reason {
+			(*o)[i].count++
+			return
+		}
+	}
+	*o = append(*o, omission{reason, at, 1})
+}
+
+// String lists each reason with its count and first position.
+func (o Omissions) String() string {
+	parts := make([]string, len(o))
+	for i, one := range o {
+		parts[i] = fmt.Sprintf("skipped %s (%d, first at %s)", one.reason, one.count, one.first)
+	}
+	return strings.Join(parts, "; ")
+}

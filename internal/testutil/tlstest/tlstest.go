@@ -1,0 +1,88 @@
+// Package tlstest gives a test a certificate authority of its own, with files as servers and clients want them. Only tests import it.
+package tlstest
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"math/big"
+	"net"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"spillway/internal/testutil/must"
+)
+
+// Authority signs certificates that are good for an hour.
+type Authority struct {
+	File string // its own certificate, PEM
+
+	folder      string
+	certificate *x509.Certificate
+	key         *ecdsa.PrivateKey
+}
+
+// New makes an authority, whose files go with the test.
+func New(tb testing.TB) *Authority {
+	tb.Helper()
+	a := &Authority{folder: tb.TempDir()}
+	a.certificate = &x509.Certificate{IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}
+	a.File, _, a.key = a.sign(tb, "authority", a.certificate)
+	return a
+}
+
+// Issue makes a certificate for names and addresses, good for both ends, and returns its files, PEM.
+func (a *Authority) Issue(tb testing.TB, names ...string) (certFile, keyFile string) {
+	tb.Helper()
+	c := &x509.Certificate{ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}}
+	for _, name := range names {
+		if ip := net.ParseIP(name); ip != nil {
+			c.IPAddresses = append(c.IPAddresses, ip)
+		} else {
+			c.DNSNames = append(c.DNSNames, name)
+		}
+	}
+	certFile, keyFile, _ = a.sign(tb, names[0], c)
+	return certFile, keyFile
+}
+
+// Server returns the configuration of a server with these names. Its ClientAuth says whether clients need a certificate of the authority.
+func (a *Authority) Server(tb testing.TB, names ...string) *tls.Config {
+	tb.Helper()
+	pair := must.Get(tls.LoadX509KeyPair(a.Issue(tb, names...)))(tb)
+	clients := x509.NewCertPool()
+	clients.AddCert(a.certificate)
+	return &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{pair}, ClientCAs: clients}
+}
+
+// sign completes a certificate, signs it and writes it with its key. The authority's own is the first, and signs itself.
+func (a *Authority) sign(tb testing.TB, name string, c *x509.Certificate) (certFile, keyFile string, key *ecdsa.PrivateKey) {
+	tb.Helper()
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	must.Do(tb, err)
+	signer := a.key
+	if signer == nil {
+		signer = key
+	}
+	c.SerialNumber, c.Subject = big.NewInt(time.Now().UnixNano()), pkix.Name{CommonName: name}
+	c.NotBefore, c.NotAfter = time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
+	der := must.Get(x509.CreateCertificate(rand.Reader, c, a.certificate, key.Public(), signer))(tb)
+	if signer == key {
+		a.certificate = must.Get(x509.ParseCertificate(der))(tb)
+	}
+	keyDER := must.Get(x509.MarshalECPrivateKey(key))(tb)
+	return a.write(tb, name+".pem", "CERTIFICATE", der), a.write(tb, name+".key", "EC PRIVATE KEY", keyDER), key
+}
+
+func (a *Authority) write(tb testing.TB, name, kind string, der []byte) string {
+	tb.Helper()
+	file := filepath.Join(a.folder, name)
+	must.Do(tb, os.WriteFile(file, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600))
+	return file
+}

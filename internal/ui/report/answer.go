@@ -1,0 +1,222 @@
+package report
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"html/template"
+	"io"
+	"io/fs"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"spillway/internal/analysis/search"
+	"spillway/internal/input/textfile"
+	"spillway/internal/result"
+	"spillway/internal/ui/web"
+)
+
+// FileAnswer is what a command of several runs saves in its output directory: the JSON of --json.
+const FileAnswer = "answer.json"
+
+// maxAnswerBytes bounds an answer.json that is read. The largest, a sweep's, has some hundred kilobytes.
+const maxAnswerBytes = 16 << 20
+
+var (
+	// ErrNotAnswer is returned for a file that no command of this build has written.
+	ErrNotAnswer = errors.New("not an answer that this build reads")
+	// ErrNoPage is returned for an answer from which no page can be made, such as a sweep's.
+	ErrNoPage = errors.New("has no page")
+)
+
+// Answer is a saved answer of search, plan, compare or gate.
+type Answer struct {
+	Command string
+	JSON    []byte
+	goal    string // of a search
+	dir     string
+}
+
+// ReadAnswer reads the answer.json in a directory. Its errors wrap ErrNotAnswer or come from the file system.
+func ReadAnswer(dir string) (*Answer, error) {
+	path := filepath.Join(dir, FileAnswer)
+	data, err := textfile.ReadFile(path, maxAnswerBytes)
+	if err != nil && !errors.Is(err, textfile.ErrTooLarge) {
+		return nil, err
+	}
+	var head struct {
+		Command string `json:"command"`
+		For     string `json:"for"`
+	}
+	if err == nil {
+		err = textfile.JSON(data, &head)
+	}
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("%s: %w: %w", path, ErrNotAnswer, err)
+	case head.Command == "":
+		return nil, fmt.Errorf(`%s: %w: it has no key "command"`, path, ErrNotAnswer)
+	}
+	return &Answer{Command: head.Command, JSON: data, goal: head.For, dir: dir}, nil
+}
+
+// HTML writes the answer as one page that needs no script, server or network, and returns its headline. Links to runs are relative to pageDir,
+// where the page will be saved. Its errors wrap ErrNotAnswer or ErrNoPage, or come from w.
+func (a *Answer) HTML(w io.Writer, pageDir string) (headline string, err error) {
+	p, err := a.page(linker{a.dir, pageDir})
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", filepath.Join(a.dir, FileAnswer), err)
+	}
+	p.Command, p.Style = a.Command, template.CSS(web.Report().Style) //nolint:gosec // our own
+	return p.Verdict + "  " + p.Headline, write(w, "answer.html", p)
+}
+
+func (a *Answer) page(links linker) (*answerPage, error) {
+	switch a.Command {
+	case search.Command:
+		if a.goal == search.ForOutages {
+			return decoded(a.JSON, links, outagePage)
+		}
+		return decoded(a.JSON, links, ratePage)
+	case "plan":
+		return decoded(a.JSON, links, planPage)
+	case "compare":
+		return decoded(a.JSON, links, comparePage)
+	case "gate":
+		return decoded(a.JSON, links, gatePage)
+	default:
+		return nil, fmt.Errorf("the answer of %q %w", a.Command, ErrNoPage)
+	}
+}
+
+// decoded makes the page of an answer of type T.
+func decoded[T any](data []byte, links linker, page func(*T, linker) *answerPage) (*answerPage, error) {
+	answer := new(T)
+	if err := textfile.JSON(data, answer); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrNotAnswer, err)
+	}
+	return page(answer, links), nil
+}
+
+// answerPage is what answer.html shows. Its texts are as they were given; html/template escapes them.
+type answerPage struct {
+	Command    string
+	Style      template.CSS
+	Verdict    string
+	Class      string // good, bad or warn
+	Headline   string
+	Name       string // of the profile, unless the headline has it
+	Details    []string
+	Bottleneck *bottleneckView
+	Tiles      []tile
+	Sections   []section
+	Next       []nextCommand
+}
+
+// section is a heading with whatever of its parts it has, in this order.
+type section struct {
+	Title   string
+	Text    []string
+	Plots   []plotView
+	Changes *changesView
+	Table   *grid
+	Code    string
+	List    []string
+}
+
+// add appends the sections that have more than a title and a text.
+func (p *answerPage) add(sections ...section) {
+	for _, s := range sections {
+		if s.Table != nil && len(s.Table.Rows) == 0 {
+			s.Table = nil
+		}
+		if len(s.Plots) > 0 || s.Changes != nil || s.Table != nil || s.Code != "" || len(s.List) > 0 {
+			p.Sections = append(p.Sections, s)
+		}
+	}
+}
+
+type nextCommand struct{ Why, Command string }
+
+type grid struct {
+	Head []string
+	Rows [][]cell // the first cell names its row
+}
+
+type cell struct {
+	Text  string
+	Class string // good, bad, warn, or prose for a text that may wrap
+	Links []link // follow the text
+}
+
+type link struct{ Text, Href string }
+
+func cells(texts ...string) []cell {
+	out := make([]cell, len(texts))
+	for i, text := range texts {
+		out[i].Text = text
+	}
+	return out
+}
+
+// linker makes links from a page to the reports of runs.
+type linker struct {
+	answerDir string // to which the directories of runs are relative
+	pageDir   string
+}
+
+// href returns the relative URL of a run's report, or "" if there is no such file.
+func (l linker) href(runDir string) string {
+	if runDir == "" {
+		return ""
+	}
+	if !filepath.IsAbs(runDir) {
+		runDir = filepath.Join(l.answerDir, runDir)
+	}
+	target, targetErr := filepath.Abs(filepath.Join(runDir, result.FileReport))
+	base, baseErr := filepath.Abs(l.pageDir)
+	path, relErr := filepath.Rel(base, target)
+	_, statErr := os.Stat(target)
+	if errors.Join(targetErr, baseErr, relErr, statErr) != nil {
+		return ""
+	}
+	return "./" + (&url.URL{Path: filepath.ToSlash(path)}).EscapedPath() // "./" keeps a colon from making a scheme
+}
+
+// runs returns a cell that names the directories of runs, with links to the reports that exist.
+func (l linker) runs(dirs ...string) cell {
+	var c cell
+	for _, dir := range dirs {
+		if dir != "" {
+			c.Links = append(c.Links, link{dir, l.href(dir)})
+		}
+	}
+	return c
+}
+
+// orUnmeasured formats a value that may be null.
+func orUnmeasured(x *float64, format func(float64) string) string {
+	if x == nil {
+		return result.NotMeasured
+	}
+	return format(*x)
+}
+
+// IsReplaceable reports whether the page of an answer may be written to a path: nothing is there, or only such a page.
+func IsReplaceable(path string) bool {
+	page, err := textfile.ReadFile(path, maxAnswerBytes)
+	return errors.Is(err, fs.ErrNotExist) || err == nil && (len(page) == 0 || bytes.Contains(page, []byte(`<body class="answer">`)))
+}
+
+// nextOf returns the next command of an answer that has at most one.
+func nextOf(why, command string) []nextCommand {
+	if command == "" {
+		return nil
+	}
+	if why != "" {
+		why = strings.TrimSuffix(sentence(why), ".")
+	}
+	return []nextCommand{{why, command}}
+}

@@ -1,0 +1,157 @@
+package report_test
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"spillway/internal/result"
+	"spillway/internal/testutil/must"
+	"spillway/internal/ui/report"
+	"spillway/internal/ui/web/webtest"
+)
+
+func TestPagesInABrowser(t *testing.T) {
+	t.Parallel()
+	browser := webtest.Start(t)
+	t.Run("a report", func(t *testing.T) {
+		t.Parallel()
+		address := saved(t, 60)
+		// Colours do not depend on the width, so that two looks have all of both.
+		isForEverybody(t, browser.Open(t, address, webtest.Look{Dark: true, Width: 360}), "report-phone")
+		p := browser.Open(t, address, webtest.Look{})
+		t.Logf("drawn after %v", p.DrawnAfter()) // before anything is clicked
+		if got := p.Requests(); len(got) != 1 {
+			t.Errorf("requests %q, want the page alone", got)
+		}
+		texts := p.DrawnTexts()
+		for _, want := range []string{"postgres.stop", "messages/s", "age (s)", "latency (log scale)", "time since the start of the run (s)", "share of the messages"} {
+			if !slices.Contains(texts, want) {
+				t.Errorf("no chart says %q", want)
+			}
+		}
+		if text := webtest.Eval[string](p, `document.querySelector('.tiles').innerText`); !strings.Contains(text, "21.7 s") || !strings.Contains(text, "4,125") {
+			t.Errorf("the figures are %q, want those of result.json", text)
+		}
+		if text := webtest.Eval[string](p, `[...document.querySelectorAll('td')].find((e) => e.textContent.startsWith('می')).innerText`); text != persian {
+			t.Errorf("a label of two lines reads %q, want %q", text, persian)
+		}
+		isForEverybody(t, p, "report")
+		legendHides(t, p)
+		zoomsTogether(t, p)
+		p.Print("report")
+	})
+	t.Run("a report whose log has one interval, which makes no line", func(t *testing.T) {
+		t.Parallel()
+		p := browser.Open(t, saved(t, 5), webtest.Look{})
+		p.Screenshot("report-short")
+		const teal = `(() => { const c = document.querySelectorAll('#charts canvas')[2], { data } = c.getContext('2d').getImageData(0, 0, c.width, c.height);
+			let n = 0; for (let i = 0; i < data.length; i += 4) n += data[i] === 0 && data[i + 1] === 133 && data[i + 2] === 106; return n; })()`
+		if n := webtest.Eval[int](p, teal); n < 9 {
+			t.Errorf("%d pixels tell of the only interval, want a point", n)
+		}
+	})
+	t.Run("what is wrong with a page is found", func(t *testing.T) {
+		t.Parallel()
+		findsFaults(t, browser)
+	})
+	for name, answer := range answers() {
+		t.Run("the answer of "+name, func(t *testing.T) {
+			t.Parallel()
+			dir := answerDir(t, answer)
+			look := webtest.Look{Dark: true, Width: 360}
+			if name == "outage" || name == "compare" { // their figures are those of search and gate
+				look = webtest.Look{}
+			}
+			isForEverybody(t, browser.Open(t, file(t, render(t, dir, dir)), look), name)
+		})
+	}
+	for name, look := range map[string]webtest.Look{"sweep": {}, "sweep-phone": {Width: 360, Dark: true}} {
+		t.Run("the heat map of a "+name, func(t *testing.T) {
+			t.Parallel()
+			p := browser.Open(t, file(t, sweepPage(t)), look)
+			isForEverybody(t, p, name)
+			shades := webtest.Eval[string](p, `Array.from(document.querySelectorAll('.map')[1].querySelectorAll('td[class]'), c => c.className).join(' ')`)
+			if want := "h0 out h4 h2 h4 h4"; shades != want {
+				t.Errorf("the sojourns have the shades %q, want %q", shades, want)
+			}
+		})
+	}
+}
+
+// saved writes the report of a run of so many seconds, and returns its address.
+func saved(t *testing.T, steps int) string {
+	t.Helper()
+	dir := folder(t, steps, 0)
+	must.Do(t, report.Save(dir))
+	return "file://" + filepath.Join(dir, result.FileReport)
+}
+
+// file writes a page, and returns its address.
+func file(t *testing.T, html string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "page.html")
+	must.Do(t, os.WriteFile(path, []byte(html), 0o600))
+	return "file://" + path
+}
+
+// findsFaults holds webtest to what every test of a page relies on: a guard that never finds anything would let every page pass. It stands
+// here since a browser of its own would cost as much as all of these.
+func findsFaults(t *testing.T, browser *webtest.Browser) {
+	t.Helper()
+	p := browser.Open(t, file(t, `<!doctype html><html lang="en"><title>bad</title><main><h1>Bad</h1>
+		<p style="color:#aaa">pale</p><button></button><img src="missing.png" alt="">
+		<script>console.error("said so"); throw new Error("thrown")</script></main>`), webtest.Look{})
+	problems, violations := strings.Join(p.Problems(), "\n"), strings.Join(p.Violations(), "\n")
+	for _, want := range []string{"console: \"said so\"", "exception: Error: thrown", "a request failed: net::ERR_FILE_NOT_FOUND"} {
+		if !strings.Contains(problems, want) {
+			t.Errorf("problems lack %q:\n%s", want, problems)
+		}
+	}
+	for _, want := range []string{"color-contrast: p", "button-name: button"} {
+		if !strings.Contains(violations, want) {
+			t.Errorf("violations lack %q:\n%s", want, violations)
+		}
+	}
+	if got := p.Requests(); len(got) != 2 || !strings.HasSuffix(got[1], "missing.png") {
+		t.Errorf("requests: %q, want the page and its picture", got)
+	}
+}
+
+// isForEverybody looks at a page, and leaves a picture of it under a name.
+func isForEverybody(t *testing.T, p *webtest.Page, name string) {
+	t.Helper()
+	if problems := append(p.Problems(), p.Violations()...); len(problems) > 0 {
+		t.Errorf("%s: %s", name, strings.Join(problems, "\n"))
+	}
+	if wide := webtest.Eval[bool](p, `document.documentElement.scrollWidth > innerWidth`); wide {
+		t.Errorf("%s: the page is wider than its window", name)
+	}
+	p.Screenshot(name)
+}
+
+const pixels = `(() => { const c = document.querySelector('#charts canvas');
+	return c.getContext('2d').getImageData(0, 0, c.width, c.height).data.reduce((n, v) => n + (v > 0 ? 1 : 0), 0); })()`
+
+func legendHides(t *testing.T, p *webtest.Page) {
+	t.Helper()
+	before := webtest.Eval[int](p, pixels)
+	p.Click("#charts .legend button")
+	after := webtest.Eval[int](p, pixels)
+	if pressed := webtest.Eval[string](p, `document.querySelector('#charts .legend button').getAttribute('aria-pressed')`); pressed != "false" || after >= before || after == 0 {
+		t.Errorf("hiding a line left %d of %d pixels, pressed %s", after, before, pressed)
+	}
+}
+
+// zoomsTogether zooms by dragging over the first chart, and looks at the cursor's reach and the ticks of all.
+func zoomsTogether(t *testing.T, p *webtest.Page) {
+	t.Helper()
+	webtest.Eval[bool](p, `(drawn.texts.clear(), true)`)
+	p.Drag("#charts .u-over", 0.3, 0.4)
+	p.Await(`drawn.texts.has('20.5') || drawn.texts.has('20') || drawn.texts.has('22')`)
+	if texts := p.DrawnTexts(); slices.Contains(texts, "60") || slices.Contains(texts, "5") && slices.Contains(texts, "55") {
+		t.Errorf("after zooming some chart still shows the whole run: %q", texts)
+	}
+}

@@ -1,0 +1,246 @@
+package report
+
+import (
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"spillway/internal/result"
+)
+
+// Bounds of what is drawn. A chart is about 1,000 pixels wide, and the page of an hour's run stays under a megabyte.
+const (
+	drawnRows      = 1000 // up to which every second of a run is drawn
+	drawnPerColumn = 250  // points for each line of a longer run
+	otherLines     = 6    // of columns that no chart below knows, on one chart: there are six colours
+)
+
+// chart is the specification of a chart in internal/ui/web/src/chart.js.
+type chart struct {
+	Title  string   `json:"title"`
+	Unit   string   `json:"unit"`
+	YTitle string   `json:"yTitle,omitempty"`
+	Log    bool     `json:"log,omitempty"`
+	States []string `json:"states,omitempty"` // names of the values 0, 1, 2 of what is in one of some states
+	Height int      `json:"height,omitempty"`
+	Series []line   `json:"series"`
+	Data   []column `json:"data"`
+}
+
+// line is one series of a chart. Colours are those of page.css, one for each kind of thing.
+type line struct {
+	Label  string `json:"label"`
+	Colour string `json:"colour"`
+	Dash   bool   `json:"dash,omitempty"`
+	Hidden bool   `json:"hidden,omitempty"`
+	Step   bool   `json:"step,omitempty"`
+
+	column string // of series.csv
+}
+
+// window is a shaded part of the time axis.
+type window struct {
+	Label string  `json:"label"`
+	Start float64 `json:"start"`
+	End   float64 `json:"end"`
+}
+
+// column is the numbers of a chart, written short: to four digits that count, and whole above a thousand.
+type column []float64
+
+// MarshalJSON implements json.Marshaler; NaN becomes null.
+func (c column) MarshalJSON() ([]byte, error) {
+	out := append(make([]byte, 0, 6*len(c)+2), '[')
+	for i, x := range c {
+		if i > 0 {
+			out = append(out, ',')
+		}
+		out = appendShort(out, x)
+	}
+	return append(out, ']'), nil
+}
+
+func appendShort(out []byte, x float64) []byte {
+	if math.IsNaN(x) || math.IsInf(x, 0) {
+		return append(out, "null"...)
+	}
+	const digits = 4
+	decimals := digits
+	if x != 0 {
+		decimals = max(0, digits-1-int(math.Floor(math.Log10(math.Abs(x)))))
+	}
+	scale := math.Pow10(decimals)
+	return strconv.AppendFloat(out, math.Round(x*scale)/scale, 'f', -1, 64)
+}
+
+// timeChart is a chart of columns of series.csv.
+type timeChart struct {
+	chart
+	rate     bool // columns count what happened in a step
+	optional bool // left out, line by line, where nothing ever happened
+}
+
+// timeCharts says where the columns of series.csv are drawn that measureCharts leaves.
+func timeCharts() []timeChart {
+	const each = "messages/s"
+	return []timeChart{
+		{chart: chart{Title: "Publishing and delivery", Unit: each, Series: []line{
+			{Label: "confirmed", Colour: "blue", column: "confirmed"},
+			{Label: "delivered", Colour: "sky", column: "delivered"},
+			{Label: "sent", Colour: "blue", Dash: true, Hidden: true, column: "sent"},
+			{Label: "acked", Colour: "sky", Dash: true, Hidden: true, column: "acked"},
+		}}, rate: true},
+		{chart: chart{Title: "Messages waiting", Unit: "messages", Series: []line{
+			{Label: "in the work queue", Colour: "blue", column: "ready"},
+			{Label: "with workers", Colour: "sky", column: "unacked"},
+			{Label: "in retry tiers", Colour: "orange", column: "retry_debt"},
+			{Label: "sent, not confirmed", Colour: "grey", Dash: true, column: "in_flight"},
+		}}},
+		{chart: chart{Title: "Retries and parking", Unit: each, Series: []line{
+			{Label: "into retry tiers", Colour: "orange", column: "retried"},
+			{Label: "retries delivered", Colour: "orange", Dash: true, column: "returned_from_retry"},
+			{Label: "parked", Colour: "purple", column: "parked"},
+		}}, rate: true, optional: true},
+		{chart: chart{Title: "Out of the ordinary", Unit: each, Series: []line{
+			{Label: "shed, never sent", Colour: "grey", column: "shed"},
+			{Label: "returned, no queue bound", Colour: "purple", column: "returned"},
+			{Label: "nacked by the broker", Colour: "orange", column: "nacked"},
+			{Label: "unanswered", Colour: "orange", Dash: true, column: "unknown"},
+			{Label: "refused by the business", Colour: "sky", column: "refused"},
+			{Label: "duplicates absorbed", Colour: "blue", column: "duplicates"},
+		}}, rate: true, optional: true},
+		{chart: chart{Title: "Publishing blocked by the broker", Unit: "s", YTitle: "s in each second", Series: []line{
+			{Label: "blocked", Colour: "purple", column: "blocked_seconds"},
+		}}, optional: true},
+	}
+}
+
+// overTime returns the charts of a run's series: the four measures, those above, the breaker, and what columns a later build has added.
+func overTime(s *result.Series) []chart {
+	var out []chart
+	drawn := []string{result.ElapsedColumn}
+	for _, c := range append(measureCharts(), timeCharts()...) {
+		for _, l := range c.Series {
+			drawn = append(drawn, l.column)
+		}
+		if c.fill(s) {
+			out = append(out, c.chart)
+		}
+	}
+	if c, ok := breakerChart(s.Words[breakerColumn], s.Numbers[result.ElapsedColumn]); ok {
+		out = append(out, c)
+	}
+	return append(out, otherCharts(s, drawn)...)
+}
+
+// fill takes the data of a chart out of the series, and reports whether there is anything to draw.
+func (c *timeChart) fill(s *result.Series) bool {
+	xs := s.Numbers[result.ElapsedColumn]
+	var lines []line
+	var columns [][]float64
+	for _, l := range c.Series {
+		ys := s.Numbers[l.column]
+		if !anyKnown(ys) || c.optional && !everHappened(ys) {
+			continue
+		}
+		if c.rate {
+			ys = perSecond(xs, ys)
+		}
+		lines, columns = append(lines, l), append(columns, ys)
+	}
+	c.Series = lines
+	c.Data = table(xs, columns)
+	return len(lines) > 0 && len(xs) > 0
+}
+
+func everHappened(ys []float64) bool {
+	return slices.ContainsFunc(ys, func(y float64) bool { return y > 0 })
+}
+
+// anyKnown reports whether a column has a number at all: one of words that were never written, as fault in a run without, has none.
+func anyKnown(ys []float64) bool {
+	return slices.ContainsFunc(ys, func(y float64) bool { return !math.IsNaN(y) })
+}
+
+// perSecond divides counts by the length of their step, which is a second and up to a tenth more.
+func perSecond(xs, counts []float64) []float64 {
+	out, before := make([]float64, len(counts)), 0.0
+	for i, n := range counts {
+		out[i] = n / (xs[i] - before)
+		before = xs[i]
+	}
+	return out
+}
+
+// table returns what is drawn of the columns, behind their common x.
+func table(xs []float64, columns [][]float64) []column {
+	rows := downsample(xs, columns, drawnRows, drawnPerColumn)
+	pick := func(from []float64) column {
+		out := make(column, len(rows))
+		for i, row := range rows {
+			out[i] = from[row]
+		}
+		return out
+	}
+	out := []column{pick(xs)}
+	for _, ys := range columns {
+		out = append(out, pick(ys))
+	}
+	return out
+}
+
+const breakerColumn = "breaker_state"
+
+// breakerChart shows the states of the circuit breaker, if it ever left the first.
+func breakerChart(states []string, xs []float64) (chart, bool) {
+	if states == nil {
+		return chart{}, false
+	}
+	names := []string{"closed", "half-open", "open"}
+	ys := make([]float64, len(states))
+	for i, state := range states {
+		ys[i] = float64(slices.Index(names, state))
+		if ys[i] < 0 {
+			ys[i] = math.NaN()
+		}
+	}
+	return chart{
+		Title: "Circuit breaker", States: names, YTitle: "state", Height: 130, Data: table(xs, [][]float64{ys}),
+		Series: []line{{Label: "state", Colour: "purple", Step: true}},
+	}, everHappened(ys)
+}
+
+// otherCharts draws the columns that no chart above names, so that a series never goes unseen for being new.
+func otherCharts(s *result.Series, drawn []string) []chart {
+	colours := []string{"blue", "orange", "teal", "purple", "sky", "grey"}
+	var out []chart
+	for _, unit := range []string{"s", "count"} {
+		c := timeChart{chart: chart{Title: "Other series", Unit: unit}}
+		for _, name := range s.Names {
+			seconds := strings.HasSuffix(name, "_seconds")
+			if slices.Contains(drawn, name) || !anyKnown(s.Numbers[name]) || seconds != (unit == "s") {
+				continue
+			}
+			c.Series = append(c.Series, line{Label: name, Colour: colours[len(c.Series)], column: name})
+			if len(c.Series) == otherLines {
+				c.fill(s)
+				out = append(out, c.chart)
+				c.Series = nil
+			}
+		}
+		if c.fill(s) {
+			out = append(out, c.chart)
+		}
+	}
+	return out
+}
+
+// faultWindows returns the faults of a run as they are shaded.
+func faultWindows(r *result.Result) []window {
+	out := []window{}
+	for _, f := range r.Faults {
+		out = append(out, window{Label: f.Kind, Start: f.StartSeconds, End: f.EndSeconds})
+	}
+	return out
+}

@@ -1,0 +1,228 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/gate"
+	"spillway/internal/analysis/stats"
+	"spillway/internal/result"
+)
+
+// outcomeClasses colours the outcomes of metrics and checks. The others are neutral.
+var outcomeClasses = map[string]string{
+	string(compare.Better): "good", string(compare.Worse): "bad",
+	string(gate.Pass): "good", string(gate.Fail): "bad", string(gate.Broken): "bad", string(gate.Invalid): "warn",
+}
+
+// comparePage shows the first side against each of the others.
+func comparePage(a *compare.Answer, links linker) *answerPage {
+	p := &answerPage{Verdict: "COMPARED", Headline: fmt.Sprintf("%d comparisons with the first side", len(a.Comparisons)), Next: nextOf(a.NextWhy, a.Next)}
+	for i := range a.Comparisons {
+		c, prefix := &a.Comparisons[i], ""
+		if len(a.Comparisons) == 1 {
+			p.Verdict, p.Class = compareVerdict(c)
+			p.Headline, p.Details = c.Headline, []string{"A is " + c.A.Name + ", and B is " + c.B.Name + ".", "How sure: " + c.Certainty}
+		} else {
+			prefix = c.B.Name + ": "
+			p.Details = append(p.Details, fmt.Sprintf("A is %s, and B is %s: %s. How sure: %s.", c.A.Name, c.B.Name, c.Headline, c.Certainty))
+		}
+		s := sides{"A", "B", c.A, c.B, c.Paired, c.Interval}
+		metrics := &grid{Head: append(s.head(), "noise", "p")}
+		var changes []change
+		for _, r := range c.Rows {
+			changes = append(changes, s.change(&r))
+			metrics.Rows = append(metrics.Rows, append(metricCells(&r), cells(orDash(r.Noise, compare.Share), orDash(r.P, func(p float64) string { return fmt.Sprintf("%.3f", p) }))...))
+		}
+		p.add(
+			section{Title: prefix + "Changes", Text: []string{s.legend(changes)}, Changes: changesOf(s.axisTitle(), changes), Table: metrics},
+			section{Title: prefix + "Settings that differ", List: c.Settings},
+			section{Title: prefix + "Warnings", List: slices.Concat(c.Warnings, metricReasons(c.Rows))},
+			s.runs(prefix, c.Rows, links),
+		)
+	}
+	return p
+}
+
+func compareVerdict(c *compare.Summary) (word, class string) {
+	has := func(outcomes ...compare.Change) bool {
+		return slices.ContainsFunc(c.Rows, func(r compare.RowSummary) bool { return slices.Contains(outcomes, compare.Change(r.Outcome)) })
+	}
+	switch {
+	case c.Broken:
+		return "GUARANTEE BROKEN", "bad"
+	case has(compare.Better) && has(compare.Worse):
+		return "MIXED", "warn"
+	case has(compare.Worse):
+		return "B IS WORSE", "bad"
+	case has(compare.Better):
+		return "B IS BETTER", "good"
+	case has(compare.More, compare.Less):
+		return "DIFFERENT", "warn"
+	default:
+		return "UNDECIDED", "warn"
+	}
+}
+
+func metricReasons(rows []compare.RowSummary) (lines []string) {
+	for _, r := range rows {
+		if r.Reason != "" {
+			lines = append(lines, r.Metric+": "+r.Reason)
+		}
+	}
+	return lines
+}
+
+// gatePage shows each metric's change against its limit.
+func gatePage(a *gate.Answer, links linker) *answerPage {
+	p := &answerPage{Class: cmp.Or(outcomeClasses[string(a.Status)], "warn"), Next: nextOf(a.NextWhy, a.Next)}
+	verdict, headline := splitHeadline(a.Headline)
+	clauses := strings.Split(headline, "; ") // what to do, and then each reason
+	p.Verdict, p.Headline, p.Details = verdict, clauses[0], clauses[1:]
+	if a.Certainty != "" {
+		p.Details = append(p.Details, a.Certainty)
+	}
+	s := sides{"baseline", "candidate", a.Baseline, a.Candidate, a.Paired, a.Interval}
+	metrics, checks := &grid{Head: append(s.head(), "worse by", "allowed")}, &grid{Head: []string{"check", "outcome", "reason"}}
+	var changes []change
+	var rows []compare.RowSummary
+	for _, m := range a.Metrics {
+		c := s.change(&m.RowSummary)
+		if m.Limit != nil && m.A != nil && *m.A > 0 {
+			c.limit = new(*m.Limit / *m.A)
+			if m.Judged != nil { // a tail is judged by its difference, which may fall on the other side of the limit than its ratio
+				c.median = new(*m.Judged / *m.A)
+			}
+		}
+		changes, rows = append(changes, c), append(rows, m.RowSummary)
+		metrics.Rows = append(metrics.Rows, append(metricCells(&m.RowSummary), cells(m.WorseBy, m.Allowed)...))
+	}
+	for _, c := range a.Checks {
+		checks.Rows = append(checks.Rows, []cell{{Text: c.Name}, {Text: string(c.Status), Class: outcomeClasses[string(c.Status)]}, {Text: c.Reason, Class: "prose"}})
+	}
+	legend := s.legend(changes) + " The orange line is the limit: a metric fails if it is in the shaded part and chance does not explain it."
+	p.add(
+		section{Title: "Changes against their limits", Text: []string{legend}, Changes: changesOf(s.axisTitle(), changes), Table: metrics},
+		section{Title: "Other checks", Table: checks},
+		section{Title: "Notes", List: a.Notes},
+		s.runs("", rows, links),
+	)
+	return p
+}
+
+// splitHeadline separates the verdict from a headline such as "PASS  steady: no regression".
+func splitHeadline(headline string) (verdict, rest string) {
+	if verdict, rest, ok := strings.Cut(headline, "  "); ok {
+		return verdict, rest
+	}
+	return "NO VERDICT", headline
+}
+
+// sides are the runs that were compared, and what a page calls them.
+type sides struct {
+	nameA, nameB string
+	a, b         compare.SideSummary
+	paired       bool
+	interval     string // such as "98 % interval"
+}
+
+func (s *sides) head() []string {
+	return []string{"metric", "outcome", s.nameA, s.nameB, "change", s.interval}
+}
+
+func (s *sides) axisTitle() string {
+	return "change from " + s.nameA + " to " + s.nameB + " (%, compressed scale)"
+}
+
+func (s *sides) legend(changes []change) string {
+	text := "The dot is the median change. No metric has an interval yet."
+	if slices.ContainsFunc(changes, func(c change) bool { return c.low != nil && *c.low != *c.high }) {
+		text = "The dot is the median change, and the bar its " + s.interval + "."
+	}
+	if s.paired {
+		text += " Each tick is one pair of runs."
+	}
+	return text
+}
+
+func (s *sides) change(r *compare.RowSummary) change {
+	c := change{name: r.Metric, outcome: r.Outcome, class: outcomeClasses[r.Outcome]}
+	if r.A == nil {
+		return c
+	}
+	c.median = new(1 + orInfinite(r.Change))
+	if r.Low != nil {
+		c.low, c.high = new(1+*r.Low), new(1+orInfinite(r.High))
+	}
+	if s.paired {
+		c.pairs = pairRatios(r)
+	}
+	return c
+}
+
+// orInfinite reads a change of a metric that has data: null is a rise from 0.
+func orInfinite(change *float64) float64 {
+	if change == nil {
+		return math.Inf(1)
+	}
+	return *change
+}
+
+func pairRatios(r *compare.RowSummary) []float64 {
+	ratios := make([]float64, min(len(r.ValuesA), len(r.ValuesB)))
+	for i := range ratios {
+		ratios[i] = stats.Ratio(r.ValuesA[i], r.ValuesB[i])
+	}
+	return ratios
+}
+
+// metricCells returns the cells below sides.head.
+func metricCells(r *compare.RowSummary) []cell {
+	value := func(x float64) string { return result.ValueText(r.Metric, x) }
+	change, interval := "–", "–"
+	if r.A != nil {
+		change = compare.Percent(orInfinite(r.Change))
+	}
+	if r.Low != nil && *r.Low != orInfinite(r.High) {
+		interval = compare.Percent(*r.Low) + " to " + compare.Percent(orInfinite(r.High))
+	}
+	row := []cell{{Text: r.Metric}, {Text: r.Outcome, Class: outcomeClasses[r.Outcome]}}
+	return append(row, cells(orUnmeasured(r.A, value), orUnmeasured(r.B, value), change, interval)...)
+}
+
+// runs links to the runs. Pairs get a column each, with the change of every metric.
+func (s *sides) runs(prefix string, rows []compare.RowSummary, links linker) section {
+	pairs := min(len(s.a.Dirs), len(s.b.Dirs))
+	if !s.paired || pairs == 0 {
+		a, b := links.runs(s.a.Dirs...), links.runs(s.b.Dirs...)
+		a.Class, b.Class = "prose", "prose"
+		return section{Title: prefix + "Runs", Table: &grid{Head: []string{"side", "runs"}, Rows: [][]cell{{{Text: s.nameA}, a}, {{Text: s.nameB}, b}}}}
+	}
+	g := &grid{Head: []string{"pair"}, Rows: [][]cell{cells("run of " + s.nameA), cells("run of " + s.nameB)}}
+	for i := range pairs {
+		g.Head = append(g.Head, strconv.Itoa(i+1))
+		g.Rows[0], g.Rows[1] = append(g.Rows[0], links.runs(s.a.Dirs[i])), append(g.Rows[1], links.runs(s.b.Dirs[i]))
+	}
+	for _, r := range rows {
+		if ratios := pairRatios(&r); len(ratios) == pairs {
+			row := cells(r.Metric)
+			for _, ratio := range ratios {
+				row = append(row, cell{Text: compare.Percent(ratio - 1)})
+			}
+			g.Rows = append(g.Rows, row)
+		}
+	}
+	return section{Title: prefix + "Pairs", Text: []string{"The change of each metric within each pair of runs."}, Table: g}
+}
+
+func orDash(x *float64, format func(float64) string) string {
+	if x == nil {
+		return "–"
+	}
+	return format(*x)
+}

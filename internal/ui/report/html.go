@@ -1,0 +1,243 @@
+package report
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"embed"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"html/template"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+
+	"spillway/internal/result"
+	"spillway/internal/ui/web"
+)
+
+//go:embed *.html
+var pages embed.FS
+
+// MaxRuns is how many runs one page holds side by side: so many colours are told apart.
+const MaxRuns = 6
+
+// ErrTooMany is returned for more runs than MaxRuns.
+var ErrTooMany = errors.New("too many runs for one page")
+
+// data is what the script draws.
+type data struct {
+	Windows []window `json:"windows"`
+	Charts  []chart  `json:"charts"` // over time
+	Curves  []chart  `json:"curves"` // by percentile
+}
+
+// page is what page.html shows. With several runs Runs has them all, and charts and figures hold them against the first.
+type page struct {
+	Title       string
+	Style       template.CSS
+	Script      template.JS
+	Policy      string // of the page: no script but its own, and nothing from elsewhere
+	Data        template.JS
+	Missing     string // why there are no charts
+	Windows     []window
+	HasCurves   bool
+	Runs        []view
+	Figures     []row
+	Unlike      []unlike
+	Definitions template.HTML
+}
+
+// Single returns the only run, or nil when there are several.
+func (p *page) Single() *view {
+	if len(p.Runs) == 1 {
+		return &p.Runs[0]
+	}
+	return nil
+}
+
+// unlike is what several runs do not have in common.
+type unlike struct {
+	Title, What string // of the table, and of its first column
+	Rows        []row  // a cell for each run
+}
+
+// row is a line of a table.
+type row struct {
+	Name   string
+	Anchor string // of its definition; "" for none
+	Cells  []string
+}
+
+// FitsPage returns ErrTooMany for a number of runs that HTML refuses, before any of them is read.
+func FitsPage(runs int) error {
+	if runs == 0 || runs > MaxRuns {
+		return fmt.Errorf("%w: %d, want 1 to %d", ErrTooMany, runs, MaxRuns)
+	}
+	return nil
+}
+
+// HTML writes runs as one page that needs nothing else: no server, no network. One run is a report, several are held against
+// the first. It returns ErrTooMany for more than MaxRuns.
+func HTML(w io.Writer, runs ...*Run) error {
+	if err := FitsPage(len(runs)); err != nil {
+		return err
+	}
+	p, err := newPage(runs)
+	if err != nil {
+		return err
+	}
+	return write(w, "page.html", p)
+}
+
+// write fills in one of the pages, and writes it when it is whole.
+func write(w io.Writer, name string, with any) error {
+	t, err := template.New(name).Funcs(template.FuncMap{"anchor": definitionID, "pathParts": pathParts}).ParseFS(pages, name, "parts.html")
+	if err != nil {
+		return err
+	}
+	var out bytes.Buffer
+	if err := t.Execute(&out, with); err != nil {
+		return err
+	}
+	_, err = w.Write(out.Bytes())
+	return err
+}
+
+// pathPart ends after the dot or underscore of a name such as latency_seconds.sojourn, but not within a number.
+var pathPart = regexp.MustCompile(`(?s).*?(?:[a-z][._]|$)`)
+
+// pathParts splits a text where a narrow column may wrap it.
+func pathParts(text string) []string { return pathPart.FindAllString(text, -1) }
+
+// Save writes the report of the run in a folder into it, as report.html.
+func Save(dir string) error {
+	r, err := Open(dir)
+	if err != nil {
+		return err
+	}
+	var out bytes.Buffer
+	if err := HTML(&out, r); err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(dir, result.FileReport), out.Bytes(), 0o644)
+}
+
+func newPage(runs []*Run) (*page, error) {
+	d := drawn(runs)
+	text, err := json.Marshal(d) // which escapes what could end a script element
+	if err != nil {
+		return nil, err
+	}
+	p := &page{Title: runs[0].Result.Run.Name, Data: template.JS(text), //nolint:gosec // see above
+		Windows: d.Windows, HasCurves: len(d.Curves) > 0, Figures: figureRows(runs)}
+	bundle := web.Report()
+	p.Style, p.Script = template.CSS(bundle.Style), template.JS(bundle.Script) //nolint:gosec // our own
+	hash := sha256.Sum256([]byte(bundle.Script))
+	p.Policy = "default-src 'none'; style-src 'unsafe-inline'; script-src 'sha256-" + base64.StdEncoding.EncodeToString(hash[:]) + "'"
+	if len(d.Charts) == 0 {
+		p.Missing = "There are no charts: the run has left no series."
+	}
+	if len(runs) > 1 {
+		p.Title = fmt.Sprintf("%d runs side by side", len(runs))
+		p.Unlike = unlikes(runs)
+	}
+	for _, r := range runs {
+		p.Runs = append(p.Runs, newView(r))
+	}
+	p.Definitions, err = definitions()
+	return p, err
+}
+
+// drawn returns the charts of a run, or those that hold several against each other.
+func drawn(runs []*Run) data {
+	r := runs[0]
+	d := data{Windows: faultWindows(r.Result), Charts: []chart{}, Curves: []chart{}}
+	if len(runs) > 1 {
+		d.Charts, d.Curves = sideBySide(runs)
+		return d
+	}
+	if r.Series != nil {
+		d.Charts = overTime(r.Series)
+	}
+	d.Charts = addLatencyCharts(d.Charts, r)
+	if c, ok := dueChart(r.Journal); ok {
+		d.Charts = slices.Insert(d.Charts, 0, c)
+	}
+	lines, of := make([]line, len(latencies)), make([]*History, len(latencies))
+	for i, name := range latencies {
+		lines[i], of[i] = latencyLines[name], r.Latency[name]
+	}
+	if c, ok := percentileChart("Latency by percentile", lines, of); ok {
+		d.Curves = append(d.Curves, c)
+	}
+	return d
+}
+
+func figureRows(runs []*Run) []row {
+	var out []row
+	for _, f := range Figures() {
+		r := row{Name: f.Name, Anchor: f.Anchor()}
+		for i, run := range runs {
+			r.Cells = append(r.Cells, f.Value(run.Result))
+			if i > 0 {
+				r.Cells = append(r.Cells, f.Difference(runs[0].Result, run.Result))
+			}
+		}
+		out = append(out, r)
+	}
+	return out
+}
+
+// unlikes returns the tables of what the runs do not have in common, without empty ones.
+func unlikes(runs []*Run) []unlike {
+	all := []unlike{{"Settings that differ", "setting", changes(runs)}, {"Servers and machines that differ", "part", elsewhere(runs)}}
+	return slices.DeleteFunc(all, func(u unlike) bool { return len(u.Rows) == 0 })
+}
+
+// changes returns the settings in which the runs' profiles differ.
+func changes(runs []*Run) []row {
+	settings := make([]map[string]string, len(runs))
+	for i, r := range runs {
+		settings[i] = settingsOf(r.Result)
+		addDefaults(settings[i], r.Result)
+	}
+	return differing(settings)
+}
+
+// elsewhere returns in what the surroundings of the runs differ.
+func elsewhere(runs []*Run) []row {
+	known := make([]map[string]string, len(runs))
+	for i, r := range runs {
+		known[i] = map[string]string{}
+		for _, one := range surroundings(r.Result) {
+			known[i][one.Name] = one.Cells[0]
+		}
+	}
+	return differing(known)
+}
+
+// differing returns a row for each name whose text is not the same everywhere.
+func differing(texts []map[string]string) []row {
+	names := map[string]bool{}
+	for _, of := range texts {
+		for name := range of {
+			names[name] = true
+		}
+	}
+	var out []row
+	for _, name := range slices.Sorted(maps.Keys(names)) {
+		r := row{Name: name}
+		for _, of := range texts {
+			r.Cells = append(r.Cells, of[name])
+		}
+		if slices.ContainsFunc(r.Cells, func(c string) bool { return c != r.Cells[0] }) {
+			out = append(out, r)
+		}
+	}
+	return out
+}

@@ -1,0 +1,207 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"spillway/internal/analysis/plan"
+	"spillway/internal/result"
+)
+
+// planPage shows the recommendation, and how far it can be trusted.
+func planPage(a *plan.Plan, links linker) *answerPage {
+	p := &answerPage{Verdict: a.Verdict(), Headline: a.Headline(), Details: planDetails(a)}
+	for _, next := range a.Next {
+		p.Next = append(p.Next, nextCommand{next.Why, next.Command})
+	}
+	p.Class = cmp.Or(map[string]string{"MET": "good", "MISSED": "bad"}[p.Verdict], "warn")
+	p.add(
+		section{Title: "Ignored by the model", Text: []string{"The plan does not account for these settings, so any of its figures may be wrong."}, List: a.Certainty.Ignored},
+		settingsSection(a),
+		section{Title: "Objectives", Table: objectivesTable(a)},
+		verificationSection(a.Verification, links),
+		instancesSection(a.Instances),
+		drainSection(a),
+		section{Title: "What to expect", Table: gridOf(a.Expected()), List: prefixed("Two estimates disagree: ", a.Differences)},
+		section{Title: "What breaks first", List: planLimits(a)},
+		daySection(a.Day),
+		section{Title: "Based on", List: planBasis(&a.Certainty)},
+	)
+	return p
+}
+
+func planDetails(a *plan.Plan) []string {
+	lines := slices.Clone(a.Misses)
+	switch v := a.Verification; {
+	case v != nil && v.Met:
+		lines = append(lines, "Verified by a run: "+v.Run+".")
+	case v != nil:
+		lines = append(lines, "A run did not confirm it: "+v.Run+".")
+	case a.Verifiable():
+		lines = append(lines, "Not verified: these settings have not been run.")
+	}
+	lines = append(lines, "How sure: "+a.Certainty.Level+".")
+	return append(lines, prefixed("– ", a.Certainty.Reasons)...)
+}
+
+func prefixed(prefix string, texts []string) []string {
+	lines := make([]string, len(texts))
+	for i, text := range texts {
+		lines[i] = prefix + text + "."
+	}
+	return lines
+}
+
+// gridOf returns a table of texts whose first row is its head.
+func gridOf(rows [][]string) *grid {
+	if len(rows) == 0 {
+		return nil
+	}
+	g := &grid{Head: rows[0]}
+	for _, row := range rows[1:] {
+		g.Rows = append(g.Rows, cells(row...))
+	}
+	return g
+}
+
+func settingsSection(a *plan.Plan) section {
+	s := section{Title: "Recommended settings", Table: &grid{Head: []string{"setting", "value", "reason"}}, List: a.Notes}
+	if !a.Met {
+		s.Title = "Settings"
+	}
+	for _, setting := range a.Settings {
+		s.Table.Rows = append(s.Table.Rows, []cell{{Text: cmp.Or(setting.Path, "deployment")}, {Text: setting.Value}, {Text: setting.Reason, Class: "prose"}})
+	}
+	if a.Connections != nil {
+		s.Table.Rows = append(s.Table.Rows, cells("database connections", count(int64(*a.Connections)), "that the handlers open to each database"))
+	}
+	s.Code = setFlags(a.Sets())
+	return s
+}
+
+func objectivesTable(a *plan.Plan) *grid {
+	g := &grid{Head: []string{"objective", "outcome", "predicted"}}
+	for _, o := range a.Objectives {
+		outcome := cell{Text: "missed", Class: "bad"}
+		switch {
+		case o.OK:
+			outcome = cell{Text: "met", Class: "good"}
+		case a.Undecided != "":
+			outcome = cell{Text: "open", Class: "warn"}
+		}
+		if a.Verification != nil {
+			outcome.Text += " in the run"
+		}
+		g.Rows = append(g.Rows, []cell{{Text: o.Expression}, outcome, {Text: cmp.Or(o.Text(), "no value")}})
+	}
+	return g
+}
+
+func verificationSection(v *plan.Verification, links linker) section {
+	if v == nil {
+		return section{}
+	}
+	g := &grid{Head: []string{"metric", "predicted", "measured", "error", "run"}}
+	var reasons []string
+	unsure := map[string][]string{} // names of metrics, by reason
+	for _, c := range v.Rows {
+		row := cells(c.Cells()...)
+		if c.Measured == nil {
+			row[2].Text = result.NotMeasured
+		}
+		if c.Unsure != "" {
+			if unsure[c.Unsure] == nil {
+				reasons = append(reasons, c.Unsure)
+			}
+			unsure[c.Unsure] = append(unsure[c.Unsure], c.Name)
+		}
+		g.Rows = append(g.Rows, append(row, links.runs(v.Directory)))
+	}
+	for i, reason := range reasons {
+		reasons[i] = "The prediction of " + strings.Join(unsure[reason], ", ") + " was uncertain: " + reason + "."
+	}
+	return section{Title: "Predicted and measured", Table: g, List: append(reasons, v.Bottleneck)}
+}
+
+func instancesSection(rows []plan.InstanceRow) section {
+	g := &grid{Head: []string{"instances", "measured msg/s", "state", "run"}}
+	line := plotLine{name: "measured", colour: "teal"}
+	for _, r := range rows {
+		state := "kept up, may do more"
+		if r.Saturated {
+			state = "saturated"
+		}
+		g.Rows = append(g.Rows, cells(strconv.Itoa(r.Count), number(r.RatePerSecond), state, r.Run))
+		line.points = append(line.points, point{float64(r.Count), &r.RatePerSecond, !r.Saturated})
+	}
+	return section{
+		Title: "Your service", Text: []string{"A hollow dot is a run that kept up with its load: those instances may do more."}, Table: g,
+		Plots: views(plot{title: "Throughput", x: countAxis("instances"), y: axis{title: "processed (msg/s)", format: number}, lines: []plotLine{line}}),
+	}
+}
+
+func countAxis(title string) axis { return axis{title: title, format: number, whole: true} }
+
+func drainSection(a *plan.Plan) section {
+	unit := "workers"
+	if len(a.Instances) > 0 {
+		unit = "instances"
+	}
+	g := &grid{Head: []string{unit, "drain time", "msg/s", "rate", "limited by"}}
+	line, deadline := plotLine{name: "predicted", colour: "teal"}, plotLine{name: "objective", colour: "orange", dashed: true}
+	for _, r := range a.Drain {
+		drain, rate := "never", "untested"
+		if r.Seconds != nil {
+			drain = span(*r.Seconds)
+		}
+		if r.Measured {
+			rate = "reached in a run"
+		}
+		g.Rows = append(g.Rows, cells(strconv.Itoa(r.Workers), drain, number(r.RatePerSecond), rate, r.LimitedBy))
+		line.points = append(line.points, point{float64(r.Workers), r.Seconds, !r.Measured})
+		deadline.points = append(deadline.points, point{x: float64(r.Workers), y: &a.Asked.WithinSeconds})
+	}
+	p := plot{title: "Drain time", x: countAxis(unit), y: axis{title: "drain time (s)", format: number}, lines: []plotLine{line}}
+	if a.Asked.WithinSeconds > 0 {
+		p.lines = append(p.lines, deadline)
+	}
+	return section{
+		Title: "Draining " + count(a.Asked.Backlog) + " messages", Text: []string{"A hollow dot needs a rate that no run has reached."}, Plots: views(p), Table: g,
+	}
+}
+
+func planLimits(a *plan.Plan) (lines []string) {
+	for _, l := range a.Limits {
+		lines = append(lines, "Above "+rateText(l.RatePerSecond)+": "+l.What+".")
+	}
+	if s := a.Alarms.DiskSeconds; s != nil {
+		lines = append(lines, "An outage of "+span(*s)+" triggers the broker's disk alarm.")
+	}
+	if s := a.Alarms.MemorySeconds; s != nil {
+		lines = append(lines, "An outage of "+span(*s)+" triggers the broker's memory alarm.")
+	}
+	for _, v := range a.Variants {
+		lines = append(lines, sentence(v.Name+": "+v.Outcome))
+	}
+	return lines
+}
+
+func daySection(day []plan.Hour) section {
+	g := &grid{Head: []string{"from", "msg/s", "utilization", "workers needed", "oldest message"}}
+	for _, h := range day {
+		minutes := int(h.FromSeconds) / 60
+		g.Rows = append(g.Rows, cells(fmt.Sprintf("%02d:%02d", minutes/60, minutes%60), number(h.RatePerSecond), shareText(h.Utilisation), strconv.Itoa(h.Workers), span(h.OldestSeconds)))
+	}
+	return section{Title: "Over a day", Table: g}
+}
+
+func planBasis(c *plan.Certainty) []string {
+	lines := []string{c.Hardware}
+	if len(c.Calibration) > 0 {
+		lines = append(lines, "Runs: "+strings.Join(c.Calibration, ", "))
+	}
+	return slices.DeleteFunc(slices.Concat(lines, c.Bottlenecks, prefixed("Not used: ", c.LeftOut)), func(line string) bool { return line == "" })
+}

@@ -1,0 +1,91 @@
+package report
+
+import (
+	"strings"
+
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/result/journal"
+)
+
+const dueChartTitle = "Messages with a problem, by due time"
+
+// problemLines are the styles of the problems in the chart.
+var problemLines = map[string]line{
+	journal.Lost:          {Colour: "orange"},
+	journal.NotAudited:    {Colour: "grey"},
+	journal.Duplicated:    {Colour: "teal"},
+	journal.WithoutEffect: {Colour: "orange", Dash: true},
+	journal.Stuck:         {Colour: "blue"},
+	journal.Parked:        {Colour: "purple"},
+	journal.Unacked:       {Colour: "sky", Dash: true},
+}
+
+// followUp is the section on the messages with a problem.
+type followUp struct {
+	Problems []problemRow
+	Command  string // explains the run
+	Example  string // explains one message; "" without an id
+	List     string
+	Logs     string // of the service; "" without
+	Notes    []string
+}
+
+type problemRow struct {
+	Name, Count string
+	IDs         []string
+}
+
+func followUpOf(r *Run) *followUp {
+	if r.Journal == nil {
+		return nil
+	}
+	f := &followUp{Command: journal.Command(r.Result.Dir), List: journal.FileMessages, Logs: strings.Join(r.Logs, ", "), Notes: r.Journal.Notes}
+	for _, p := range r.Journal.Problems {
+		f.Problems = append(f.Problems, problemRow{Name: p.Name, Count: count(p.Count), IDs: p.FirstIDs})
+		if f.Example == "" && len(p.FirstIDs) > 0 {
+			f.Example = f.Command + " " + profile.ShellWord(p.FirstIDs[0])
+		}
+	}
+	return f
+}
+
+// dueSentences say when the messages with each problem were due.
+func dueSentences(s *journal.Summary) []string {
+	if s == nil {
+		return nil
+	}
+	var out []string
+	for _, p := range s.Problems {
+		out = append(out, p.Sentence()+".")
+	}
+	return out
+}
+
+// dueChart draws the messages with a problem by due time. A step covers the time before its point.
+func dueChart(s *journal.Summary) (chart, bool) {
+	if s == nil || len(s.Problems) == 0 {
+		return chart{}, false
+	}
+	buckets := s.Problems[0].DueHistogram
+	xs := make([]float64, len(buckets.Counts)+1)
+	for i := range xs {
+		xs[i] = buckets.StartSeconds + float64(i)*buckets.StepSeconds
+	}
+	c := chart{Title: dueChartTitle, Unit: "messages", YTitle: "due in each " + result.NumberText(buckets.StepSeconds) + " s"}
+	var columns [][]float64
+	for _, p := range s.Problems {
+		l, known := problemLines[p.Name]
+		if !known || p.FirstDueSeconds == nil || len(p.DueHistogram.Counts) != len(buckets.Counts) {
+			continue
+		}
+		ys := []float64{0}
+		for _, n := range p.DueHistogram.Counts {
+			ys = append(ys, float64(n))
+		}
+		l.Label, l.Step = p.Name, true
+		c.Series, columns = append(c.Series, l), append(columns, ys)
+	}
+	c.Data = table(xs, columns)
+	return c, len(columns) > 0
+}

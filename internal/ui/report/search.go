@@ -1,0 +1,214 @@
+package report
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"spillway/internal/analysis/search"
+	"spillway/internal/result"
+)
+
+// searchPage begins the page of a search. held and failed say whether the system passed any tested value, and failed any.
+func searchPage(s *search.Summary, held, failed bool) *answerPage {
+	p := &answerPage{Verdict: "UNKNOWN", Class: "warn", Name: s.Name, Headline: s.Headline, Details: s.Details}
+	switch {
+	case held && failed:
+		p.Verdict, p.Class = "LIMIT FOUND", "good"
+	case held:
+		p.Verdict = "LOWER BOUND"
+	case failed:
+		p.Verdict, p.Class = "ALL FAILED", "bad"
+	}
+	for _, next := range s.Next {
+		p.Next = append(p.Next, nextCommand{next.Why, next.Command})
+	}
+	return p
+}
+
+// ratePage shows latency and goodput over the offered rate.
+func ratePage(r *search.RateReport, links linker) *answerPage {
+	p := searchPage(&r.Summary, r.Sustained > 0, r.Missed != nil && !r.OwnLimit)
+	if r.Bottleneck != nil && r.BottleneckRate != nil {
+		p.Bottleneck = bottleneckOf(r.Bottleneck)
+		p.Bottleneck.Where = " at " + rateText(*r.BottleneckRate)
+		p.Details = slices.DeleteFunc(p.Details, isBottleneckLine)
+	}
+	p.Tiles = rateTiles(r)
+	p.add(
+		section{Title: "Latency and goodput over the offered rate", Plots: ratePlots(r), Text: []string{
+			"Sojourn is the time from when a message was due until it was processed. A hollow dot is a rate that failed, and the shading begins at the lowest of them.",
+		}},
+		section{Title: "Tested rates", Table: rateTable(r.Rates, links), Text: []string{"Each value is the median of the runs at that rate."}},
+		section{Title: "Notes", List: r.Summary.Notes},
+	)
+	return p
+}
+
+func isBottleneckLine(line string) bool { return strings.HasPrefix(line, "Bottleneck at ") }
+
+func rateText(rate float64) string { return number(rate) + " msg/s" }
+
+func rateTiles(r *search.RateReport) []tile {
+	var tiles []tile
+	add := func(name string, rate *float64) {
+		if rate == nil || *rate == 0 {
+			return
+		}
+		t := tile{Name: name, Value: number(*rate), Unit: "msg/s"}
+		if i := slices.IndexFunc(r.Rates, func(p search.RatePoint) bool { return p.Rate == *rate }); i >= 0 {
+			t.Statistic = "p99 " + orUnmeasured(r.Rates[i].P99, span)
+		}
+		tiles = append(tiles, t)
+	}
+	add("knee of the latency", knee(r))
+	add("highest sustained rate", &r.Sustained)
+	add(failedName(r), r.Missed)
+	return tiles
+}
+
+// knee returns nil unless latency rose at a rate that was still sustained.
+func knee(r *search.RateReport) *float64 {
+	if r.Knee == nil || *r.Knee >= r.Sustained {
+		return nil
+	}
+	return r.Knee
+}
+
+func failedName(r *search.RateReport) string {
+	if r.OwnLimit {
+		return "spillway's own limit"
+	}
+	return "lowest failed rate"
+}
+
+func ratePlots(r *search.RateReport) []plotView {
+	line := func(name, colour string, of func(p *search.RatePoint) *float64) plotLine {
+		l := plotLine{name: name, colour: colour}
+		for i := range r.Rates {
+			p := &r.Rates[i]
+			l.points = append(l.points, point{p.Rate, of(p), !p.Holds})
+		}
+		return l
+	}
+	base := plot{x: axis{title: "offered rate (msg/s)", format: number}, shadedFrom: r.Missed}
+	if at := knee(r); at != nil {
+		base.marks = append(base.marks, mark{*at, "knee: " + number(*at)})
+	}
+	if r.Sustained > 0 {
+		base.marks = append(base.marks, mark{r.Sustained, "sustained: " + number(r.Sustained)})
+	}
+	if r.Bottleneck.Named() && r.BottleneckRate != nil {
+		base.marks = append(base.marks, mark{*r.BottleneckRate, "bottleneck: " + r.Bottleneck.Name})
+	}
+	latency, goodput := base, base
+	latency.title, latency.y = "Latency", axis{title: "sojourn (log scale)", format: span, log: true}
+	latency.lines = []plotLine{
+		line("p50", "teal", func(p *search.RatePoint) *float64 { return p.P50 }),
+		line("p95", "blue", func(p *search.RatePoint) *float64 { return p.P95 }),
+		line("p99", "purple", func(p *search.RatePoint) *float64 { return p.P99 }),
+	}
+	offered := line("offered", "grey", func(p *search.RatePoint) *float64 { return &p.Rate })
+	offered.dashed = true
+	goodput.title, goodput.y = "Goodput", axis{title: "processed (msg/s)", format: number}
+	goodput.lines = []plotLine{offered, line("goodput", "teal", func(p *search.RatePoint) *float64 { return p.Goodput })}
+	return views(latency, goodput)
+}
+
+func rateTable(rates []search.RatePoint, links linker) *grid {
+	g := &grid{Head: []string{"offered msg/s", "outcome", "goodput msg/s", "sojourn p50", "p95", "p99", "bottleneck", "runs", "reason"}}
+	for _, p := range rates {
+		row := []cell{{Text: number(p.Rate)}, outcomeCell(p.Holds, "sustained")}
+		if p.Own {
+			row[1] = cell{Text: "not offered", Class: "warn"}
+		}
+		row = append(row, cells(orUnmeasured(p.Goodput, number), orUnmeasured(p.P50, span), orUnmeasured(p.P95, span), orUnmeasured(p.P99, span), bottleneckName(p.Bottleneck))...)
+		g.Rows = append(g.Rows, append(row, links.runs(p.Dirs...), cell{Text: p.Because, Class: "prose"}))
+	}
+	return g
+}
+
+func outcomeCell(held bool, word string) cell {
+	if held {
+		return cell{Text: word, Class: "good"}
+	}
+	return cell{Text: "failed", Class: "bad"}
+}
+
+func bottleneckName(b *result.Bottleneck) string { return bottleneckOf(b).Name }
+
+// outagePage shows the recovery over the length of the outage, for each load.
+func outagePage(r *search.OutageReport, links linker) *answerPage {
+	p := searchPage(&r.Summary, slices.ContainsFunc(r.Loads, func(l search.LoadReport) bool { return l.Survived > 0 }),
+		slices.ContainsFunc(r.Loads, func(l search.LoadReport) bool { return l.Missed != nil }))
+	if len(r.Loads) > 1 {
+		p.add(section{Title: "Outage over the offered rate", Plots: views(loadsPlot(r.Loads))})
+	}
+	for _, l := range r.Loads {
+		if len(l.Probes) == 0 {
+			continue
+		}
+		slices.SortStableFunc(l.Probes, func(a, b search.OutageProbe) int { return cmp.Compare(a.Outage, b.Outage) })
+		if i := slices.IndexFunc(l.Probes, func(p search.OutageProbe) bool { return !p.Holds && p.Bottleneck.Named() }); i >= 0 && p.Bottleneck == nil {
+			p.Bottleneck = bottleneckOf(l.Probes[i].Bottleneck)
+			p.Bottleneck.Where = " with an outage of " + span(l.Probes[i].Outage) + " at " + rateText(l.Rate)
+		}
+		t := tile{Name: "survived at " + rateText(l.Rate), Value: "none", Statistic: "no tested outage failed"}
+		if l.Survived > 0 {
+			t.Value = span(l.Survived)
+		}
+		if l.Missed != nil {
+			t.Statistic = span(*l.Missed) + " failed"
+		}
+		p.Tiles = append(p.Tiles, t)
+		p.add(section{Title: r.Fault + " at " + rateText(l.Rate), Plots: views(recoveryPlot(&l)), Table: outageTable(l.Probes, links), Text: []string{
+			"Recovery is the time from the end of the outage until the system was back to normal. A hollow dot is a run that failed, and a run without a recovery has no dot. The shading begins at the shortest outage that failed.",
+		}})
+	}
+	p.add(section{Title: "Notes", List: r.Summary.Notes})
+	return p
+}
+
+func loadsPlot(loads []search.LoadReport) plot {
+	survived, failed := plotLine{name: "longest survived", colour: "teal"}, plotLine{name: "shortest failed", colour: "orange"}
+	for _, l := range slices.SortedFunc(slices.Values(loads), func(a, b search.LoadReport) int { return cmp.Compare(a.Rate, b.Rate) }) {
+		longest := point{x: l.Rate}
+		if l.Survived > 0 {
+			longest.y = &l.Survived
+		}
+		survived.points, failed.points = append(survived.points, longest), append(failed.points, point{l.Rate, l.Missed, true})
+	}
+	return plot{
+		title: "Longest survived outage", lines: []plotLine{survived, failed},
+		x: axis{title: "offered rate (msg/s)", format: number}, y: axis{title: "length of the outage (s)", format: number},
+	}
+}
+
+func recoveryPlot(l *search.LoadReport) plot {
+	recovery := plotLine{name: "recovery", colour: "teal"}
+	for _, probe := range l.Probes {
+		recovery.points = append(recovery.points, point{probe.Outage, probe.Back, !probe.Holds})
+	}
+	p := plot{
+		title: "Recovery", lines: []plotLine{recovery}, shadedFrom: l.Missed,
+		x: axis{title: "length of the outage (s)", format: number}, y: axis{title: "recovery (s)", format: number},
+	}
+	if l.Survived > 0 {
+		p.marks = []mark{{l.Survived, "survived: " + span(l.Survived)}}
+	}
+	return p
+}
+
+func outageTable(probes []search.OutageProbe, links linker) *grid {
+	g := &grid{Head: []string{"outage", "outcome", "recovery", "bottleneck", "run", "reason"}}
+	for _, p := range probes {
+		recovery := "not seen"
+		if p.Back != nil {
+			recovery = span(*p.Back)
+		}
+		g.Rows = append(g.Rows, []cell{
+			{Text: span(p.Outage)}, outcomeCell(p.Holds, "survived"), {Text: recovery}, {Text: bottleneckName(p.Bottleneck)}, links.runs(p.Dir), {Text: p.Because, Class: "prose"},
+		})
+	}
+	return g
+}

@@ -1,0 +1,60 @@
+// Package web holds what pages are drawn with: uPlot, the charts around it, and one style. It knows no result and no run;
+// internal/ui/report and the live page write the HTML and the data.
+//
+// `make web` bundles src/report.js and src/live.js with what they import into dist/, which is embedded. The bundle is committed,
+// so that every way to build spillway gives the whole of it, without Node.js. A test makes it anew and compares.
+//
+// Both pages use it in the same way. The HTML has
+//
+//	<style>{{.Style}}</style>                            Page.Style: colours, type, tables, charts
+//	<div id="charts"></div>
+//	<script type="application/json" id="data">…</script>  encoding/json, which escapes what could end the element
+//	<script>{{.Script}}</script>                         Page.Script
+//
+// and the script makes a chart for each entry:
+//
+//	import { Chart } from './chart.js';
+//	import { Timeline } from './timeline.js';
+//
+//	const timeline = new Timeline();          // charts that share it zoom together and move one cursor
+//	const ages = new Chart(document.getElementById('charts'), {
+//	  title: 'Oldest message', unit: 's', yTitle: 'age (s)', timeline, idle: 'last',
+//	  series: [{ label: 'in the work queue', colour: 'blue' }, { label: 'in tiers', colour: 'orange', dash: true }],
+//	  data: [[1, 2, 3], [0.1, 0.2, null], [0, 0, 0]],       // x, then each series; null is "not known"
+//	  windows: [{ label: 'postgres.stop', start: 1.5, end: 2.5 }],
+//	});
+//	ages.update(data, windows);               // as often as there is something new; a zoom stays
+//
+// The whole of a chart's specification stands in src/chart.js, the colours in src/page.css. One thing has one colour on
+// every page: grey what is offered, blue what the broker confirmed or holds, teal what is applied, orange what is retried,
+// purple what is parked.
+package web
+
+import _ "embed"
+
+var (
+	//go:embed src/page.css
+	shared string
+	//go:embed src/figures.css
+	figures string
+	//go:embed dist/report.js
+	reportScript string
+	//go:embed dist/report.css
+	reportStyle string
+	//go:embed dist/live.js
+	liveScript string
+	//go:embed dist/live.css
+	liveStyle string
+)
+
+// Page is what a page needs beside its own HTML.
+type Page struct {
+	Style  string // for a <style> element
+	Script string // for a <script> element at the end of the body
+}
+
+// Report returns the style and script of report.html.
+func Report() Page { return Page{Style: reportStyle + shared + figures, Script: reportScript} }
+
+// Live returns the style and script of the live page.
+func Live() Page { return Page{Style: liveStyle + shared, Script: liveScript} }

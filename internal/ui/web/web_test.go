@@ -1,0 +1,35 @@
+package web
+
+import (
+	"bytes"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"spillway/internal/testutil/must"
+)
+
+// TestTheBundleIsTheCommittedOne makes it anew, which takes Node.js and the packages that the Makefile gets.
+func TestTheBundleIsTheCommittedOne(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("needs Node.js: run make test-all")
+	}
+	made := t.TempDir()
+	if out, err := exec.Command("node", "build.mjs", made).CombinedOutput(); err != nil {
+		t.Fatalf("bundle the pages: %v\n%s\n`make verify` gets what this needs", err, out)
+	}
+	committed := must.Get(os.ReadDir("dist"))(t)
+	fresh, err := os.ReadDir(made)
+	if err != nil || len(fresh) == 0 || len(fresh) != len(committed) {
+		t.Fatalf("made %v, %v; committed are %v", fresh, err, committed)
+	}
+	for _, file := range fresh {
+		want, wantErr := os.ReadFile(filepath.Join(made, file.Name()))
+		got, gotErr := os.ReadFile(filepath.Join("dist", file.Name()))
+		if wantErr != nil || gotErr != nil || !bytes.Equal(got, want) {
+			t.Errorf("dist/%s is not what src makes (%v, %v): run `make web` and commit it", file.Name(), wantErr, gotErr)
+		}
+	}
+}

@@ -10,16 +10,36 @@ import (
 	"spillway/tools/lab/runs"
 )
 
-// scenario is a run that every broker gets. Each is for one figure, chosen before anything was measured.
+// scenario is a run of the study. Each measures one figure, chosen before anything was measured.
 type scenario struct {
-	name    string // of its folders, and for -only
+	name    string // of its directories, and for -only
 	file    string // of its profile, below brokerProfiles
 	changes []string
-	happens string // in it
-	tells   string // what its figure is
+	native  map[string][]string // by broker: the changes that select its own mechanism
+	only    string              // the one broker that it applies to; "" for all
+	happens string              // table row: the event
+	tells   string              // table row: the figure
 	figure  figure
-	ofSpeed bool // so that a server that stands in for a broker has no say
+	ofSpeed bool // it measures speed, so an emulator is left out
 }
+
+// plainCommit makes Kafka's workers commit only an offset, as an ordinary consumer does.
+const plainCommit = "kafka.commit=plain"
+
+// The brokers' own mechanisms, as brokers.tmpl lists them.
+var (
+	nativeLimit = map[string][]string{
+		profile.BrokerJetStream: {"jetstream.max_deliver=true"},
+		profile.BrokerKafka:     {plainCommit},
+		profile.BrokerSQS:       {"sqs.redrive_policy=true"},
+	}
+	nativeDelay = map[string][]string{
+		profile.BrokerJetStream: {"topology.strategy=backoff"},
+		profile.BrokerKafka:     {plainCommit},
+		profile.BrokerSQS:       {"topology.strategy=delayed-retry"},
+	}
+	nativeAck = map[string][]string{profile.BrokerKafka: {plainCommit}}
+)
 
 const brokerProfiles = "profiles/study-brokers/"
 
@@ -52,6 +72,8 @@ var (
 	longest = at("latency_seconds.sojourn.max", less)
 	late    = at("latency_seconds.delay_error.p99", less)
 	lost    = at("messages.lost", less)
+	median  = at("latency_seconds.sojourn.p50", less)
+	repeats = at("messages.duplicate_deliveries", less)
 
 	// outOfTurn is the share of the changes that took an order back to an earlier version.
 	outOfTurn = figure{
@@ -75,45 +97,58 @@ var (
 	}
 )
 
-// Lines of the table.
+// Rows of the table.
 var (
 	failsAlways = scenario{
-		name: "failing-message", file: "failing-message", figure: untilParked,
-		happens: "A message fails each time", tells: "it is parked after",
+		name: "failing-message", file: "failing-message", native: nativeLimit, figure: untilParked,
+		happens: "Poison message", tells: "parked after",
+	}
+	retrying = scenario{
+		name: "retries", file: "retries", native: nativeDelay, figure: at("latency_seconds.sojourn.p99", less),
+		happens: "Retry after 2 s", tells: "sojourn p99",
 	}
 	killed = scenario{
-		name: "killed-worker", file: "killed-worker", figure: longest,
-		happens: "A worker is killed", tells: "what it held is done after",
+		name: "killed-worker", file: "killed-worker", native: nativeAck, figure: longest,
+		happens: "Worker killed", tells: "maximum sojourn",
 	}
 	inOrder = scenario{
-		name: "order", file: "order", figure: outOfTurn,
-		happens: "Workers share the events of each order", tells: "out of turn are",
+		name: "order", file: "order", native: nativeAck, figure: outOfTurn,
+		happens: "Four workers, ten events per order", tells: "out of order",
 	}
 	crashed = scenario{
-		name: "killed-broker", file: "killed-broker", figure: longest,
-		happens: "The broker is killed, and started after 1 s", tells: "a message waits for up to",
+		name: "killed-broker", file: "killed-broker", native: nativeAck, figure: longest,
+		happens: "Broker killed, restarted after 1 s", tells: "maximum sojourn",
 	}
 	away = scenario{
-		name: "stopped-database", file: "stopped-database", figure: longest, ofSpeed: true,
-		happens: "The database is away for 3 s", tells: "a message waits for up to",
+		name: "stopped-database", file: "stopped-database", native: nativeDelay, figure: longest, ofSpeed: true,
+		happens: "Database down for 3 s", tells: "maximum sojourn",
 	}
 	calm = scenario{
-		name: "steady-load", file: "steady-load", figure: at("latency_seconds.sojourn.p99", less), ofSpeed: true,
-		happens: "Nothing is wrong", tells: "99 % of the messages are done within",
+		name: "steady-load", file: "steady-load", native: nativeAck, figure: at("latency_seconds.sojourn.p99", less), ofSpeed: true,
+		happens: "Steady load", tells: "sojourn p99",
 	}
 	flooded = scenario{
-		name: "full-speed", file: "full-speed", figure: at("rates.confirmed_per_second", more), ofSpeed: true,
-		happens: "One publisher sends all it can", tells: "confirmed messages per second",
+		name: "full-speed", file: "full-speed", native: nativeAck, figure: at("rates.confirmed_per_second", more), ofSpeed: true,
+		happens: "One publisher at full speed", tells: "confirmed msg/s",
 	}
 )
 
-// Runs that show a mistake, or the way out. Each differs from another one in this only.
+// Runs that show a mistake or its fix. Each differs from another scenario only by its changes.
 var (
-	autoAck   = killed.with("automatic-acks", "workers.ack=auto", "expect.lost=500") // as many as there are
+	autoAck   = killed.with("automatic-acks", "workers.ack=auto", "expect.lost=500") // all that are offered
 	retried   = inOrder.with("order-retries", "workers.fail.transient=0.1")
 	keptOrder = retried.with("order-shards", "order.policy=sharded", "order.shards=4", "topology.strategy=sleep", "topology.tiers=[20ms]")
-	ownTTL    = away.with("own-ttl", "topology.strategy=message-ttl")
+	ownTTL    = away.with("own-ttl", "topology.strategy=message-ttl").onlyOn(profile.BrokerRabbitMQ)
+
+	fewPending     = retrying.with("max-ack-pending", "jetstream.max_ack_pending=50").onlyOn(profile.BrokerJetStream)
+	longVisibility = scenario{name: "slow-handler", file: "slow-handler", only: profile.BrokerSQS}
+	lowVisibility  = longVisibility.with("short-visibility", "workers.heartbeat=2s")
 )
+
+func (c scenario) onlyOn(broker string) scenario {
+	c.only = broker
+	return c
+}
 
 func (c scenario) with(name string, changes ...string) scenario {
 	c.name, c.changes = name, append(slices.Clone(c.changes), changes...)
@@ -121,19 +156,22 @@ func (c scenario) with(name string, changes ...string) scenario {
 }
 
 func tableOfBrokers() []*scenario {
-	return []*scenario{&failsAlways, &killed, &inOrder, &crashed, &away, &calm, &flooded}
+	return []*scenario{&failsAlways, &retrying, &killed, &inOrder, &crashed, &away, &calm, &flooded}
 }
 
 func scenarios() []*scenario {
-	return append(tableOfBrokers(), &autoAck, &retried, &keptOrder, &ownTTL)
+	return append(tableOfBrokers(), &autoAck, &retried, &keptOrder, &ownTTL, &fewPending, &longVisibility, &lowVisibility)
 }
 
 // on returns the profile for a broker, or why that cannot have it.
 func (c *scenario) on(b brokerKind) (p *profile.Profile, why string, err error) {
-	if c.ofSpeed && b.standIn != "" {
-		return nil, fmt.Sprintf("%s stood in for %s: it does the same to a message, but not as fast, nor in the same order, so its speed is left out", b.standIn, b.name), nil
+	if c.only != "" && c.only != b.key {
+		return nil, "it applies only to " + c.only, nil
 	}
-	p, err = runs.Profile(brokerProfiles+c.file+".yaml", append(slices.Clone(c.changes), "broker="+b.key)...)
+	if c.ofSpeed && b.standIn != "" {
+		return nil, fmt.Sprintf("%s emulates %s; its speed and ordering differ from the service's, so speed is left out", b.standIn, b.name), nil
+	}
+	p, err = runs.Profile(brokerProfiles+c.file+".yaml", slices.Concat(c.native[b.key], c.changes, []string{"broker=" + b.key})...)
 	if refused, is := errors.AsType[profile.Problems](err); is {
 		return nil, refused[0].Message, nil
 	}
@@ -143,7 +181,7 @@ func (c *scenario) on(b brokerKind) (p *profile.Profile, why string, err error) 
 // command returns what to type for the scenario.
 func (c *scenario) command(b brokerKind) string {
 	line := "spillway run " + brokerProfiles + c.file + ".yaml --broker " + b.key
-	for _, change := range c.changes {
+	for _, change := range slices.Concat(c.native[b.key], c.changes) {
 		line += " --set " + profile.ShellWord(change)
 	}
 	return line

@@ -18,7 +18,7 @@ import (
 
 // fourBrokers are three of the study, and one that another server stands in for.
 func fourBrokers() []brokerKind {
-	return append(slices.Clone(studied[:3]), brokerKind{key: profile.BrokerJetStream, name: "Pigeons", standIn: "PigeonMQ"})
+	return append(slices.Clone(studied[:3]), brokerKind{key: profile.BrokerSQS, name: "Pigeons", standIn: "PigeonMQ"})
 }
 
 // studyOf returns a study of all scenarios. It wants to be called in the folder of the repository.
@@ -42,7 +42,7 @@ func (s *study) pretend(n int, special func(r *result.Result, scenario, broker s
 				Environment: result.Environment{Host: result.Host{CPUs: 2}, Broker: result.Broker{Version: "4.4"}, Postgres: result.Postgres{Version: "18.6"}},
 				Messages:    result.Messages{Offered: 1000, Applied: 1000, Parked: 20, Redelivered: 80},
 				Rates:       result.Rates{Confirmed: result.Number(10_000 + float64(turn))},
-				Latency:     result.Latencies{Sojourn: &result.Latency{P99: 0.02, Max: 1 + float64(turn)/10}, DelayError: &result.Latency{P99: 0.004}},
+				Latency:     result.Latencies{Sojourn: &result.Latency{P50: 0.01, P99: 0.02, Max: 1 + float64(turn)/10}, DelayError: &result.Latency{P99: 0.004}},
 				Order:       &result.Order{},
 			}
 			special(r, c.name, c.broker.name, turn)
@@ -64,6 +64,10 @@ func usual(r *result.Result, scenario, broker string, turn int) {
 		r.Order.WentBack = 60 + again
 	case scenario == "automatic-acks" && broker != "Pigeons":
 		r.Messages.Lost = 40 + again
+	case scenario == "max-ack-pending":
+		r.Latency.Sojourn.P50 = 1.5
+	case scenario == "short-visibility":
+		r.Messages.DuplicateDeliveries = 100
 	case scenario == "own-ttl":
 		r.Latency.DelayError.P99 = 2.5
 	case scenario == "full-speed" && broker != "RabbitMQ":
@@ -86,36 +90,38 @@ func TestThePageOfBrokersTellsWhatWasProvedOnly(t *testing.T) {
 		has, hasNot []string
 	}{
 		"enough runs": {5, usual, []string{
-			"RabbitMQ, NATS JetStream, Kafka and Pigeons had the same load, workers, database and accidents in turn, with 5 runs of each. None of them lost a message",
+			"RabbitMQ, NATS JetStream, Kafka and Pigeons ran the same load, workers, database and faults, alternating, with 5 runs each. No run of the table lost a message",
 			"Measured on 2026-12-24 with 2 CPUs, RabbitMQ 4.4, NATS JetStream 4.4, Kafka 4.4, PigeonMQ, PostgreSQL 18.6 and spillway 1.2.3 (0123456789ab).",
-			"it is parked after | 5 deliveries | 5 deliveries | 5 deliveries | 5 deliveries |\n",
-			"[A worker is killed](../profiles/study-brokers/killed-worker.yaml): what it held is done after | **1.20 s (1.00 s to 1.40 s)** | 6.20 s (6.00 s to 6.40 s) | 6.20 s",
-			"out of turn are | 8.2 % (8.0 % to 8.4 %) | 8.2 % (8.0 % to 8.4 %) | **0.0 %** | 8.2 % (8.0 % to 8.4 %) |\n",
-			"a message waits for up to | 1.20 s (1.00 s to 1.40 s) | 1.20 s (1.00 s to 1.40 s) | 1.20 s (1.00 s to 1.40 s) | 1.20 s (1.00 s to 1.40 s) |\n",
-			"confirmed messages per second | 10,002 (10,000 to 10,004) | **11,502 (10,500 to 12,504)** | **11,502 (10,500 to 12,504)** | - |\n",
-			"\nWith NATS JetStream, Kafka and Pigeons, a killed worker is missed only after three heartbeats",
+			"parked after | 5 deliveries | 5 deliveries | 5 deliveries | 5 deliveries |\n",
+			"[Worker killed](../profiles/study-brokers/killed-worker.yaml): maximum sojourn | **1.20 s (1.00 s to 1.40 s)** | 6.20 s (6.00 s to 6.40 s) | 6.20 s",
+			"out of order | 8.2 % (8.0 % to 8.4 %) | 8.2 % (8.0 % to 8.4 %) | **0.0 %** | 8.2 % (8.0 % to 8.4 %) |\n",
+			"killed-broker.yaml): maximum sojourn | 1.20 s (1.00 s to 1.40 s) | 1.20 s (1.00 s to 1.40 s) | 1.20 s (1.00 s to 1.40 s) | - |\n",
+			"confirmed msg/s | 10,002 (10,000 to 10,004) | **11,502 (10,500 to 12,504)** | **11,502 (10,500 to 12,504)** | - |\n",
+			"\nNATS JetStream, Kafka and Pigeons detect a killed worker after three heartbeats",
 			"\nNATS JetStream and Kafka confirmed messages before they were on disk",
-			"\nPigeonMQ stood in for Pigeons: it does the same to a message, but not as fast, nor in the same order, so its speed is left out.\n",
+			"\nPigeonMQ emulates Pigeons; its speed and ordering differ from the service's, so speed is left out.\n",
 			"**Automatic acks are safe.** Messages lost with one killed worker: RabbitMQ 42 (40 to 44), NATS JetStream 42 (40 to 44), Kafka 42 (40 to 44). " +
-				"With an ack after the commit: 0.\n\n    spillway run profiles/study-brokers/killed-worker.yaml --broker kafka --set workers.ack=auto --set expect.lost=500\n" +
-				"    spillway run profiles/study-brokers/killed-worker.yaml --broker kafka\n",
-			"**Each message waits for its own TTL.** Retries late by (p99): RabbitMQ 2.50 s. With a queue for each delay: 4.00 ms.\n",
-			"- **Complete.** Doves had no server here.\n",
+				"With an ack after the commit: 0.\n\n    spillway run profiles/study-brokers/killed-worker.yaml --broker kafka --set kafka.commit=plain --set workers.ack=auto --set expect.lost=500\n" +
+				"    spillway run profiles/study-brokers/killed-worker.yaml --broker kafka --set kafka.commit=plain\n",
+			"**Each message waits for its own TTL.** Retry delay error (p99): RabbitMQ 2.50 s. With a queue for each delay: 4.00 ms.\n",
+			"Median sojourn with MaxAckPending 50: NATS JetStream 1.50 s. Without that limit: 10.0 ms.\n",
+			"visibility timeout: Pigeons 100. With 30 s: 0.\n",
+			"\nDoves had no server here.\n",
 		}, nil},
-		"one run too few": {4, usual, []string{"6.15 s (6.00 s to 6.30 s), 4 of 5 runs |"}, []string{"| **", "get wrong"}},
+		"one run too few": {4, usual, []string{"6.15 s (6.00 s to 6.30 s), 4 of 5 runs |"}, []string{"| **", "misconceptions"}},
 		"one broker without a run": {5, func(r *result.Result, scenario, broker string, turn int) {
 			usual(r, scenario, broker, turn)
 			if scenario == "killed-worker" && broker == "Kafka" && turn == 3 {
 				r.Latency.Sojourn = nil
 			}
-		}, []string{"is done after | 1.20 s (1.00 s to 1.40 s) | 6.20 s"}, []string{"is done after | **"}},
+		}, []string{"killed-worker.yaml): maximum sojourn | 1.20 s (1.00 s to 1.40 s) | 6.20 s"}, []string{"killed-worker.yaml): maximum sojourn | **"}},
 		"runs that overlap": {5, func(r *result.Result, scenario, broker string, turn int) {
 			usual(r, scenario, broker, turn)
 			if scenario == "killed-worker" && broker == "RabbitMQ" && turn == 3 {
 				r.Latency.Sojourn.Max = 6
 			}
-		}, []string{"is done after | 1.20 s (1.00 s to 6.00 s) | 6.20 s"}, []string{"is done after | **"}},
-		"a load that changes no order": {5, func(*result.Result, string, string, int) {}, nil, []string{"share the events", "stay in turn", "heartbeats", "on disk"}},
+		}, []string{"killed-worker.yaml): maximum sojourn | 1.20 s (1.00 s to 6.00 s) | 6.20 s"}, []string{"killed-worker.yaml): maximum sojourn | **"}},
+		"a load that changes no order": {5, func(*result.Result, string, string, int) {}, nil, []string{"ten events per order", "keep the order", "heartbeats", "on disk"}},
 		"a loss": {5, func(r *result.Result, scenario, broker string, turn int) {
 			if scenario == "killed-broker" && broker == "Kafka" && turn == 4 {
 				r.Messages.Lost, r.Messages.QueuedAtEnd = 3, 2
@@ -123,12 +129,12 @@ func TestThePageOfBrokersTellsWhatWasProvedOnly(t *testing.T) {
 			if scenario == "full-speed" {
 				r.Messages.QueuedAtEnd = 9000 // which it is to leave
 			}
-		}, []string{"with 5 runs of each. In 35 runs, Kafka lost 3 messages, left 2 in a queue, and had 0 effects twice.\n"}, []string{"None of them"}},
+		}, []string{"with 5 runs each. In 40 runs, Kafka lost 3 messages, left 2 queued, and had 0 duplicate effects.\n"}, []string{"No run of the table"}},
 		"a busy machine": {5, func(r *result.Result, scenario, broker string, _ int) {
 			if scenario == "order" && broker == "Kafka" {
 				r.Findings = []result.Finding{{Severity: result.Warning, Code: "stolen-cpu"}, {Severity: result.Warning, Code: "gc-pauses"}}
 			}
-		}, []string{"(0123456789ab). In 5 of 190 runs, the machine was too busy for exact times.\n"}, nil},
+		}, []string{"(0123456789ab). In 5 of 220 runs, the machine was too busy for exact times.\n"}, nil},
 	} {
 		s.pretend(row.runs, row.special)
 		page := s.written(t)
@@ -171,10 +177,10 @@ func TestEachBrokerHasItsPartInTheStudy(t *testing.T) {
 	t.Chdir("../..")
 	for _, c := range studyOf(t, studied).cells {
 		lacks := c.ofSpeed && c.broker.standIn != ""
-		switch c.scenario {
-		case &ownTTL:
-			lacks = c.broker.key != profile.BrokerRabbitMQ
-		case &crashed:
+		switch {
+		case c.only != "":
+			lacks = c.broker.key != c.only
+		case c.scenario == &crashed:
 			lacks = c.broker.key == "sqs" // its server has its queues in memory only
 		}
 		if (c.profile == nil) != lacks || lacks && c.why == "" {
@@ -209,14 +215,35 @@ func TestAStoppedStudyHasRunsOfAllAndAFailureStopsNobodyElse(t *testing.T) {
 		t.Errorf("stopped: %v", err)
 	}
 	want := []string{
-		"1/failing-message-rabbitmq", "1/failing-message-jetstream", "1/killed-worker-rabbitmq", "1/killed-worker-jetstream",
-		"2/killed-worker-jetstream", "2/killed-worker-rabbitmq",
+		"1/failing-message-rabbitmq", "1/failing-message-jetstream", "1/retries-rabbitmq", "1/retries-jetstream",
+		"2/retries-jetstream", "2/retries-rabbitmq",
 	}
 	if !slices.Equal(order, want) {
 		t.Errorf("ran %q, want %q", order, want)
 	}
-	order, limit, broken = nil, 0, "1/killed-worker-jetstream"
+	order, limit, broken = nil, 0, "1/retries-jetstream"
 	if err := s.measure(t.Context(), run); !errors.Is(err, errUnusable) || len(order) != 7 {
 		t.Errorf("after a failure: %v, and %q", err, order)
+	}
+}
+
+func TestStudy_usesNativeMechanisms(t *testing.T) {
+	t.Chdir("../..")
+	profiles := map[string]*profile.Profile{}
+	for _, c := range studyOf(t, studied).cells {
+		profiles[c.side()] = c.profile
+		if c.broker.key == profile.BrokerKafka && c.profile != nil && c.profile.Kafka.Commit != profile.CommitPlain {
+			t.Errorf("%s commits %s, want plain offsets", c.side(), c.profile.Kafka.Commit)
+		}
+	}
+	for mechanism, used := range map[string]bool{
+		"MaxDeliver":         profiles["failing-message-jetstream"].JetStream.MaxDeliver,
+		"redrive policy":     profiles["failing-message-sqs"].SQS.RedrivePolicy,
+		"BackOff":            profiles["retries-jetstream"].Topology.Strategy == profile.StrategyBackoff,
+		"visibility timeout": profiles["retries-sqs"].Topology.Strategy == profile.StrategyDelayedRetry,
+	} {
+		if !used {
+			t.Errorf("the study does not use %s", mechanism)
+		}
 	}
 }

@@ -30,7 +30,7 @@ func (s *study) page() (string, error) {
 	err = text.Execute(&b, map[string]any{
 		"Brokers": enumerate(namesOf(s.brokers)), "Absent": enumerate(s.absent), "Runs": result.Runs(s.turns), "Account": s.account(),
 		"Table": evidence.Table(s.measured(), table), "Notes": notes, "Leased": enumerate(s.leased()), "Early": enumerate(s.early()),
-		"Command": killed.command(s.brokers[len(s.brokers)-1]), "Mistakes": s.mistakes(),
+		"Command": failsAlways.command(s.brokers[len(s.brokers)-1]), "Mistakes": s.mistakes(),
 	})
 	return b.String(), err
 }
@@ -132,11 +132,11 @@ func (s *study) account() string {
 			}
 		}
 		if missing+left+doubled > 0 {
-			wrong = append(wrong, fmt.Sprintf("In %d runs, %s lost %d messages, left %d in a queue, and had %d effects twice.", n, b.name, missing, left, doubled))
+			wrong = append(wrong, fmt.Sprintf("In %d runs, %s lost %d messages, left %d queued, and had %d duplicate effects.", n, b.name, missing, left, doubled))
 		}
 	}
 	if wrong == nil {
-		return "None of them lost a message, left one behind, or had an effect twice."
+		return "No run of the table lost a message, left one queued, or had a duplicate effect."
 	}
 	return strings.Join(wrong, " ")
 }

@@ -19,8 +19,10 @@ type mistake struct {
 func beliefs() []mistake {
 	return []mistake{
 		{"Automatic acks are safe", &autoAck, "Messages lost with one killed worker", lost, &killed, "With an ack after the commit"},
-		{"Events about one order stay in turn", &retried, "Out of turn if one attempt in ten fails", outOfTurn, &keptOrder, "With `order.policy=sharded`"},
-		{"Each message waits for its own TTL", &ownTTL, "Retries late by (p99)", late, &away, "With a queue for each delay"},
+		{"Retries keep the order", &retried, "Out of order when one attempt in ten fails", outOfTurn, &keptOrder, "With `order.policy=sharded`"},
+		{"Each message waits for its own TTL", &ownTTL, "Retry delay error (p99)", late, &away, "With a queue for each delay"},
+		{"A waiting retry blocks no other message", &fewPending, "Median sojourn with MaxAckPending 50", median, &retrying, "Without that limit"},
+		{"A message has one handler at a time", &lowVisibility, "Duplicates of 100 with a 7 s handler and a 6 s visibility timeout", repeats, &longVisibility, "With 30 s"},
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"sort"
+
+	"spillway/internal/broker"
 )
 
 // Ack is when a worker acks a delivery. Only the zero value keeps the promise of rule 3; the others are there to show what they
@@ -68,8 +70,18 @@ func (s *session) grant(wish early) {
 	if s.acks.remove(wish.tag) {
 		s.service.cfg.Observer.Risked(wish.seq, s.service.cfg.Base.Now())
 		s.ack(wish.tag, false, 1)
+		s.flushAcks()
 	}
 	close(wish.done)
+}
+
+// flushAcks makes an early ack reach the broker before the work goes on. Left to the next periodic
+// commit, it would arrive after the work is done and not be early at all.
+func (s *session) flushAcks() {
+	if consumer, ok := s.consumer.(broker.AckFlusher); ok {
+		// The driver bounds the wait, and its next periodic commit repeats a failed one.
+		_ = consumer.FlushAcks(context.Background())
+	}
 }
 
 // acks gathers acknowledgements of one channel. Only contiguous finished tags may be acked with `multiple`: handlers finish

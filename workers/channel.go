@@ -129,6 +129,7 @@ func (s *session) take(batch []*broker.Delivery) {
 	s.waiting = append(s.waiting, batch...)
 	if n := len(batch); n > 0 && s.service.cfg.Ack == AckOnDelivery {
 		s.ack(batch[n-1].Tag, true, n)
+		s.flushAcks()
 	}
 	s.fill()
 }

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"context"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -10,6 +11,9 @@ import (
 func (c *consumer) Ack(tag uint64, multiple bool) error {
 	return c.settle("ack", tag, multiple, func(at place) { at.partition.finish(at.offset) })
 }
+
+// FlushAcks implements broker.AckFlusher with a synchronous offset commit.
+func (c *consumer) FlushAcks(ctx context.Context) error { return c.commitNow(ctx) }
 
 // Nack implements broker.Consumer. The message comes again at once, before all others of its partition, and is counted like everything that comes back.
 func (c *consumer) Nack(tag uint64) error { return c.settle("nack", tag, false, giveBack) }

@@ -5,12 +5,12 @@ import (
 	"testing"
 )
 
-func TestAPlaceThatAnAbortHasFreedIsNotTaken(t *testing.T) {
+func TestAcquireSlot_afterAbort(t *testing.T) {
 	t.Parallel()
 	ctx, abort := context.WithCancel(t.Context())
-	p := &publisher{conn: &connection{ctx: ctx}, free: []*parcel{{}}}
+	p := &publisher{conn: &connection{ctx: ctx}, free: []*slot{{}}}
 	abort()
-	if one := p.take(t.Context(), 1); one != nil {
-		t.Error("a publish has got a place in the window after the abort")
+	if one := p.acquireSlot(t.Context(), 1); one != nil {
+		t.Error("a publish acquired a slot after the abort")
 	}
 }

@@ -13,10 +13,10 @@ import (
 	"spillway/internal/input/address"
 )
 
-// ErrBadURI is returned for text that is not the address of a Kafka broker. The text itself is never part of the error: it may hold a password in a place
-// where no parser can find it.
-var ErrBadURI = errors.New("not the address of a Kafka broker: want kafka://user:password@host:port or kafka+tls://..., with ?sasl=scram-sha-512 or " +
-	"scram-sha-256 where the password is not to be sent as it is; " + address.Hint)
+// ErrBadURI is returned for an invalid Kafka address. The error never quotes the address, because a
+// malformed one may contain a password that cannot be masked.
+var ErrBadURI = errors.New("invalid Kafka address: want kafka://user:password@host:port or kafka+tls://..., with ?sasl=scram-sha-512 or " +
+	"scram-sha-256 to use SCRAM instead of PLAIN; " + address.Hint)
 
 const (
 	schemePlain = "kafka"
@@ -24,20 +24,20 @@ const (
 	defaultPort = "9092"
 )
 
-// endpoint is one broker with credentials.
+// endpoint is a bootstrap server and its credentials.
 type endpoint struct {
 	scheme, host, port string
 	login
 }
 
-// login is how to log in; without a user nobody does.
-type login struct{ username, password, way string }
+// login holds SASL credentials. An empty username disables SASL.
+type login struct{ username, password, saslName string }
 
-// Ways to log in, as addresses name them.
+// SASL mechanisms, as written in the sasl query parameter.
 const (
-	wayPlain       = "plain"
-	wayScramSHA256 = "scram-sha-256"
-	wayScramSHA512 = "scram-sha-512"
+	saslPlain       = "plain"
+	saslScramSHA256 = "scram-sha-256"
+	saslScramSHA512 = "scram-sha-512"
 )
 
 func parseEndpoint(text string) (endpoint, error) {
@@ -46,13 +46,13 @@ func parseEndpoint(text string) (endpoint, error) {
 		return endpoint{}, ErrBadURI // not wrapped: the parser quotes its input
 	}
 	e := endpoint{scheme: u.Scheme, host: u.Hostname(), port: cmp.Or(u.Port(), defaultPort)}
-	e.username, e.way = u.User.Username(), wayPlain
+	e.username, e.saslName = u.User.Username(), saslPlain
 	e.password, _ = u.User.Password()
 	for key, values := range u.Query() {
-		if key != "sasl" || len(values) != 1 || values[0] != wayPlain && values[0] != wayScramSHA256 && values[0] != wayScramSHA512 {
+		if key != "sasl" || len(values) != 1 || values[0] != saslPlain && values[0] != saslScramSHA256 && values[0] != saslScramSHA512 {
 			return endpoint{}, ErrBadURI
 		}
-		e.way = values[0]
+		e.saslName = values[0]
 	}
 	return e, nil
 }
@@ -62,12 +62,12 @@ func (e endpoint) address() string { return net.JoinHostPort(e.host, e.port) }
 // String returns the address without user and password.
 func (e endpoint) String() string { return (&url.URL{Scheme: e.scheme, Host: e.address()}).String() }
 
-// mechanism returns how the client library logs in.
+// mechanism returns the SASL mechanism for franz-go.
 func (l login) mechanism() sasl.Mechanism {
-	switch l.way {
-	case wayScramSHA256:
+	switch l.saslName {
+	case saslScramSHA256:
 		return scram.Auth{User: l.username, Pass: l.password}.AsSha256Mechanism()
-	case wayScramSHA512:
+	case saslScramSHA512:
 		return scram.Auth{User: l.username, Pass: l.password}.AsSha512Mechanism()
 	default:
 		return plain.Auth{User: l.username, Pass: l.password}.AsMechanism()

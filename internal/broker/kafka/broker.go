@@ -18,52 +18,53 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-// DefaultLease is how long a consumer that has gone without a word has its partitions.
+// DefaultLease is the default session timeout, and the record lock duration of a share group.
 const DefaultLease = 30 * time.Second
 
-// Product is what the broker is called.
+// Product is the broker's display name.
 const Product = "Apache Kafka"
 
-// Topics say how a run has its topics.
+// Topics configures the topics of a run.
 type Topics struct {
-	Share       bool          // whether the workers are a share group, and not a consumer group
-	Partitions  int           // of the work queue and of each retry tier: so many consumers of a consumer group work at a time; 0 is 1
-	Replicas    int           // brokers that have each message; 0 is the cluster's default
-	MinReplicas int           // of them, that must have it before it is confirmed; 0 is the cluster's default
-	Retention   time.Duration // after which messages are removed, read or not; 0 is never
+	Share       bool          // the workers form a share group instead of a consumer group
+	Partitions  int           // of the work topic and each retry tier; caps a consumer group's active members; 0 means 1
+	Replicas    int           // replication factor; 0 means the cluster default
+	MinReplicas int           // min.insync.replicas; 0 means the cluster default
+	Retention   time.Duration // retention.ms, which also deletes unread records; 0 means unlimited
 }
 
-// Broker is one cluster behind the control port.
+// Broker implements admin.Broker for one Kafka cluster.
 type Broker struct {
 	admin.Scoped
 
 	driver *Driver
 	topics Topics
-	client *client
+	client *adminClient
 }
 
 var _ admin.Broker = (*Broker)(nil)
 
-// Open checks the addresses. It dials nothing.
+// Open validates the configuration. It does not connect.
 func Open(c Config, t Topics) (*Broker, error) {
 	driver, err := New(c)
 	if err != nil {
 		return nil, err
 	}
 	t.Partitions = cmp.Or(t.Partitions, 1)
-	if t.Replicas == 1 { // a higher default of the cluster could never be met
+	if t.Replicas == 1 { // a higher cluster default could never be met
 		t.MinReplicas = cmp.Or(t.MinReplicas, 1)
 	}
-	b := &Broker{driver: driver, topics: t, client: &client{driver: driver}}
-	b.Scoped = admin.Scoped{Usual: c.Scope, Open: func(scope string) admin.Site { return b.site(scope) }}
+	b := &Broker{driver: driver, topics: t, client: &adminClient{driver: driver}}
+	b.Scoped = admin.Scoped{Usual: c.Scope, Open: func(scope string) admin.Site { return b.namespace(scope) }}
 	return b, nil
 }
 
 // Hosts implements admin.Broker.
 func (b *Broker) Hosts() (messages, others []string) { return b.driver.Hosts(), nil }
 
-// About implements admin.Broker. Brokers do not tell their version: it is read off what they can do. A cluster that leads to hosts nobody has named is
-// refused here, before anything is made.
+// About implements admin.Broker. Kafka does not report its version, so it is inferred from the
+// supported API versions. About fails, before anything is created, if the cluster advertises a host
+// that is not allowed.
 func (b *Broker) About(ctx context.Context) (product, version string, err error) {
 	brokers, err := b.brokers(ctx)
 	if err != nil {
@@ -76,11 +77,11 @@ func (b *Broker) About(ctx context.Context) (product, version string, err error)
 		}
 		addresses[i] = net.JoinHostPort(one.Host, strconv.Itoa(int(one.Port)))
 	}
-	b.driver.seen.brokers.Store(&addresses)
+	b.driver.observed.brokers.Store(&addresses)
 	var versions *kmsg.ApiVersionsResponse
-	if err := b.client.ask(ctx, func(c *questions) (err error) {
+	if err := b.client.retry(ctx, func(c *adminConn) (err error) {
 		versions, err = kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, c.Client)
-		return apiError("ask for the version", err)
+		return apiError("get API versions", err)
 	}); err != nil {
 		return "", "", err
 	}
@@ -88,13 +89,14 @@ func (b *Broker) About(ctx context.Context) (product, version string, err error)
 	return Product, version, err
 }
 
-// Kafka 2.4 added default replication to CreateTopics (KIP-464), and the removal of members to LeaveGroup (KIP-345).
+// Kafka 2.4 added default replication to CreateTopics (KIP-464), and the removal of members to
+// LeaveGroup (KIP-345).
 const (
 	oldestVersion      = "2.4"
 	oldestCreateTopics = 4
 )
 
-// versionOf guesses the release from the requests that a broker supports, and refuses one that is too old.
+// versionOf infers the release from the supported API versions and rejects one that is too old.
 func versionOf(supported *kversion.Versions) (string, error) {
 	version := strings.TrimPrefix(supported.VersionGuess(), "v")
 	if newest, _ := supported.LookupMaxKeyVersion(kmsg.CreateTopics.Int16()); newest < oldestCreateTopics {
@@ -104,10 +106,10 @@ func versionOf(supported *kversion.Versions) (string, error) {
 }
 
 func (b *Broker) brokers(ctx context.Context) (brokers kadm.BrokerDetails, err error) {
-	err = b.client.ask(ctx, func(c *questions) error {
+	err = b.client.retry(ctx, func(c *adminConn) error {
 		all, err := c.admin.BrokerMetadata(ctx)
 		brokers = all.Brokers
-		return apiError("ask for the brokers", err)
+		return apiError("list brokers", err)
 	})
 	return brokers, err
 }
@@ -133,12 +135,12 @@ func (b *Broker) Runs(ctx context.Context) (int, error) {
 	return len(scopes), err
 }
 
-// scopes returns those of all runs, with the topics of each.
+// scopes returns the topics of every run, by scope.
 func (b *Broker) scopes(ctx context.Context) (map[string][]string, error) {
 	var all []kmsg.MetadataResponseTopic
-	if err := b.client.ask(ctx, func(c *questions) (err error) {
-		all, err = topics(ctx, c.Client)
-		return apiError("list the topics", err)
+	if err := b.client.retry(ctx, func(c *adminConn) (err error) {
+		all, err = topicMetadata(ctx, c.Client)
+		return apiError("list topics", err)
 	}); err != nil {
 		return nil, err
 	}
@@ -154,8 +156,8 @@ func (b *Broker) scopes(ctx context.Context) (map[string][]string, error) {
 // Check implements admin.Broker.
 func (b *Broker) Check(ctx context.Context) []admin.Check { return admin.Answers(b.About(ctx)) }
 
-func (b *Broker) site(scope string) *site {
-	return &site{Lacks: Product, client: b.client, driver: b.driver.withScope(scope)}
+func (b *Broker) namespace(scope string) *namespace {
+	return &namespace{Lacks: Product, client: b.client, driver: b.driver.withScope(scope)}
 }
 
 // Close implements admin.Broker.

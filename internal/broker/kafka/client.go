@@ -14,33 +14,36 @@ import (
 	"spillway/internal/broker"
 )
 
-// client sends admin requests. It is safe for concurrent use.
-type client struct {
+// adminClient sends admin requests. It is safe for concurrent use.
+type adminClient struct {
 	driver *Driver
 
 	mu   sync.Mutex
-	conn *questions // nil before the first request; guarded by mu
+	conn *adminConn // nil before the first request; guarded by mu
 }
 
-// questions is a connection for them.
-type questions struct {
+// adminConn is a connection for admin requests.
+type adminConn struct {
 	*connection
 	admin *kadm.Client
 }
 
 const (
-	// retryFor outlasts a failover with default settings: a controller election, and then broker.session.timeout.ms of 9 s.
-	retryFor   = 30 * time.Second
-	retryPause = 250 * time.Millisecond
+	// retryTimeout outlasts a failover with default settings: a controller election, then
+	// broker.session.timeout.ms of 9 s.
+	retryTimeout = 30 * time.Second
+	retryPause   = 250 * time.Millisecond
 )
 
-// errReplaced is why a connection ended that another request has replaced.
+// errReplaced is the cause of a connection that was closed after another request's network error.
 var errReplaced = errors.New("replaced after a network error")
 
-// ask calls do until it returns no transient error, for as long as any broker accepts a login. franz-go retries most errors by itself, but not a failed
-// dial of a request that it splits among brokers, and it then keeps the dead broker as coordinator (1.22). So a network error replaces the connection.
-func (a *client) ask(ctx context.Context, do func(*questions) error) error {
-	deadline := time.Now().Add(retryFor)
+// retry calls do until it succeeds, fails permanently, no broker accepts a login, or retryTimeout
+// passes. franz-go (1.22) retries most errors itself, but not a failed dial for a request that it
+// shards across brokers, and it then keeps the dead broker as coordinator. A network error
+// therefore replaces the connection.
+func (a *adminClient) retry(ctx context.Context, do func(*adminConn) error) error {
+	deadline := time.Now().Add(retryTimeout)
 	for {
 		c, err := a.open(ctx)
 		if err != nil {
@@ -69,12 +72,13 @@ func networkError(err error) bool {
 	return is || kgo.IsRetryableBrokerErr(err) || errors.Is(err, errNoResponse)
 }
 
-// transient reports whether a broker's error will pass, as during an election. Kafka calls an unknown topic retriable, too.
+// transient reports whether err is temporary, as during a leader election. It excludes unknown
+// topics, which Kafka also marks retriable.
 func transient(err error) bool {
 	return kerr.IsRetriable(err) && !errors.Is(err, kerr.UnknownTopicOrPartition) && !errors.Is(err, kerr.UnknownTopicID)
 }
 
-func (a *client) open(ctx context.Context) (*questions, error) {
+func (a *adminClient) open(ctx context.Context) (*adminConn, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.conn != nil && !a.conn.ended() {
@@ -85,18 +89,18 @@ func (a *client) open(ctx context.Context) (*questions, error) {
 	if err != nil {
 		return nil, err
 	}
-	a.conn = &questions{conn, kadm.NewClient(conn.Client)}
+	a.conn = &adminConn{conn, kadm.NewClient(conn.Client)}
 	return a.conn, nil
 }
 
-func (a *client) close() {
+func (a *adminClient) close() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.release()
 }
 
 // release closes the connection, if there is one. The caller holds mu.
-func (a *client) release() {
+func (a *adminClient) release() {
 	if a.conn != nil {
 		a.conn.close()
 		a.conn = nil

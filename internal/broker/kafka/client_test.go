@@ -29,7 +29,7 @@ func TestTransient(t *testing.T) {
 	}
 }
 
-func TestOldServerIsRefused(t *testing.T) {
+func TestVersionOf(t *testing.T) {
 	t.Parallel()
 	if _, err := versionOf(kversion.V2_3_0()); !errors.Is(err, broker.ErrTooOld) || !strings.Contains(err.Error(), "2.3; use 2.4 or later") {
 		t.Errorf("Kafka 2.3: %v", err)

@@ -18,8 +18,9 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestCluster kills the node that coordinates the group and leads a partition, and leaves it down. By default the failover takes 9 s: longer than
-// a publisher waits for a cluster that is gone, and than the consumer's session timeout.
+// TestCluster kills the node that coordinates the group and leads a partition, and leaves it down.
+// The default failover of 9 s is longer than the publisher's unreachableTimeout and the consumer's
+// session timeout.
 func TestCluster(t *testing.T) {
 	t.Parallel()
 	s := startKafka(t, stack.Options{Nodes: 3, KafkaTuning: "offsets.topic.num.partitions=1\n"})
@@ -47,7 +48,7 @@ func TestCluster(t *testing.T) {
 	eventually(t, "the first messages are confirmed", func() bool { return got.Count() == before })
 	eventually(t, "all replicas are in sync", func() bool { return f.Whole(t.Context()) == nil })
 	c := f.consumer("worker")
-	f.take(c, before)
+	f.receive(c, before)
 	must.Get(f.Depth(t.Context(), f.plan.Work))(t) // the client now knows the coordinator
 	leader := must.Get(f.Leader(t.Context()))(t)
 	victim := s.Addresses().Nodes[must.Get(strconv.Atoi(leader))(t)-1]
@@ -80,7 +81,7 @@ func TestCluster(t *testing.T) {
 		}
 	})
 	t.Run("the consumer keeps its membership", func(t *testing.T) {
-		rest := f.take(c, all-before)
+		rest := f.receive(c, all-before)
 		must.Do(t, c.Ack(rest[len(rest)-1].Tag, true))
 		eventually(t, "the acks are committed", func() bool {
 			must.Do(t, c.Err())

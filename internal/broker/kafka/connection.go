@@ -18,39 +18,39 @@ import (
 )
 
 var (
-	// errAborted is why an epoch ended that Abort, or a Close out of time, ended.
+	// errAborted is the cause of an epoch ended by Abort or by a Close that timed out.
 	errAborted = errors.New("aborted")
-	// errClosed is why one ended in order.
+	// errClosed is the cause of a clean close.
 	errClosed = errors.New("closed")
 )
 
-// connection is a client of the cluster. Several sockets are behind it, which the client library opens when it needs them. All of them end with ctx.
+// connection is a franz-go client. It opens sockets to brokers on demand, and all of them close
+// when ctx is cancelled.
 type connection struct {
 	*kgo.Client
 	driver *Driver
-	ctx    context.Context // ends with the connection, and its cause says why
+	ctx    context.Context // cancelled when the connection ends; its cause is the reason
 	end    context.CancelCauseFunc
 
-	mu   sync.Mutex
-	away time.Time // of the first failed dial since a broker last accepted a connection or responded to a probe; zero for none; guarded by mu
-	why  error     // of that; guarded by mu
+	mu        sync.Mutex
+	downSince time.Time // first failed dial since the last successful dial or probe, or zero; guarded by mu
+	dialErr   error     // error of that dial; guarded by mu
 }
 
 const (
-	// MaxMessage is the largest record, with its headers.
+	// MaxMessage is the maximum size of a record in bytes, including headers.
 	MaxMessage = 2 << 20
-	// metadataAge is how old may be what is known of the topics, where it matters.
-	metadataAge = 250 * time.Millisecond
+	// metadataMinAge is the minimum interval between metadata refreshes.
+	metadataMinAge = 250 * time.Millisecond
 )
 
-// newConnection returns one that is not open.
+// newConnection returns a connection that is not open yet.
 func (d *Driver) newConnection() *connection {
 	c := &connection{driver: d}
 	c.ctx, c.end = context.WithCancelCause(context.Background())
 	return c
 }
 
-// connect opens a connection.
 func (d *Driver) connect(ctx context.Context, name string, options ...kgo.Opt) (*connection, error) {
 	c := d.newConnection()
 	if err := c.open(ctx, name, options...); err != nil {
@@ -59,14 +59,14 @@ func (d *Driver) connect(ctx context.Context, name string, options ...kgo.Opt) (
 	return c, nil
 }
 
-// open logs in. After an error nothing is left open.
+// open connects and authenticates. On error nothing is left open.
 func (c *connection) open(ctx context.Context, name string, options ...kgo.Opt) error {
 	d := c.driver
 	options = append(options,
 		kgo.SeedBrokers(d.seeds()...), kgo.ClientID(name), kgo.WithContext(c.ctx), kgo.Dialer(c.dial), kgo.DisableClientMetrics(), kgo.AlwaysRetryEOF(),
-		kgo.MetadataMinAge(metadataAge), kgo.RetryBackoffFn(func(tries int) time.Duration { return broker.Reconnect.Delay(tries, rand.Float64()) }),
+		kgo.MetadataMinAge(metadataMinAge), kgo.RetryBackoffFn(func(tries int) time.Duration { return broker.Reconnect.Delay(tries, rand.Float64()) }),
 		kgo.ProducerBatchMaxBytes(MaxMessage), kgo.ProducerBatchCompression(kgo.NoCompression()),
-		kgo.ProducerLinger(0), // time in the client would count as confirm latency
+		kgo.ProducerLinger(0), // lingering would count as confirm latency
 	)
 	if d.login.username != "" {
 		options = append(options, kgo.SASL(d.login.mechanism()))
@@ -86,86 +86,89 @@ func (c *connection) open(ctx context.Context, name string, options ...kgo.Opt) 
 	return nil
 }
 
-// close ends the connection at once.
+// close closes the connection immediately.
 func (c *connection) close() {
 	c.end(errClosed)
 	c.Client.CloseAllowingRebalance()
 }
 
-// closeAfter ends the connection after a last step, which has as much time as the caller and the settings allow, and waits for who works with it.
-func (c *connection) closeAfter(ctx context.Context, who string, last func(context.Context) error, done <-chan struct{}) error {
+// closeAfter runs last, bounded by ctx and DialTimeout, then closes the connection and waits for
+// done. role names the client in the error.
+func (c *connection) closeAfter(ctx context.Context, role string, last func(context.Context) error, done <-chan struct{}) error {
 	ctx, cancel := context.WithTimeout(ctx, c.driver.config.DialTimeout)
 	defer cancel()
 	defer context.AfterFunc(c.ctx, cancel)()
 	err := last(ctx)
-	over := c.ended()
+	alreadyEnded := c.ended()
 	if err != nil {
 		c.end(errAborted)
 	}
 	c.end(errClosed)
 	<-done
-	if err != nil && !over {
-		return fmt.Errorf("close a %s: %w", who, err)
+	if err != nil && !alreadyEnded {
+		return fmt.Errorf("close %s: %w", role, err)
 	}
 	return nil
 }
 
-// dial makes the sockets of the client library.
+// dial is the dialer of franz-go. It only dials allowed hosts.
 func (c *connection) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	host, _, err := net.SplitHostPort(address)
 	if err == nil {
 		err = c.driver.checkHost(host)
 	}
 	if err != nil {
-		c.end(err) // the client library would go on trying
+		c.end(err) // franz-go would retry forever
 		return nil, err
 	}
 	bounded, cancel := context.WithTimeout(ctx, c.driver.config.DialTimeout)
 	defer cancel()
 	conn, err := c.driver.config.Dial(bounded, network, address)
-	if err == nil && c.driver.secure != nil {
-		conn, err = secured(bounded, conn, c.driver.secure, host)
+	if err == nil && c.driver.tlsConfig != nil {
+		conn, err = handshakeTLS(bounded, conn, c.driver.tlsConfig, host)
 	}
-	if ctx.Err() == nil { // else nobody wants it any more
-		c.note(err)
+	if ctx.Err() == nil { // a cancelled dial is no evidence about the broker
+		c.recordDial(err)
 	}
 	return conn, err
 }
 
-// secured returns the connection with TLS on it.
-func secured(ctx context.Context, plain net.Conn, config *tls.Config, host string) (net.Conn, error) {
+// handshakeTLS upgrades a connection to TLS. It closes the connection on error.
+func handshakeTLS(ctx context.Context, plain net.Conn, config *tls.Config, host string) (net.Conn, error) {
 	config = config.Clone()
 	if config.ServerName == "" {
 		config.ServerName = host
 	}
 	conn := tls.Client(plain, config)
 	if err := conn.HandshakeContext(ctx); err != nil {
-		_ = plain.Close() // it is of no use
+		_ = plain.Close() // the handshake error takes precedence
 		return nil, err
 	}
 	return conn, nil
 }
 
-// note keeps since when no broker can be reached.
-func (c *connection) note(err error) {
+// recordDial tracks since when all dials have failed.
+func (c *connection) recordDial(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
 	case err == nil:
-		c.away = time.Time{}
-	case c.away.IsZero():
-		c.away, c.why = time.Now(), err
+		c.downSince = time.Time{}
+	case c.downSince.IsZero():
+		c.downSince, c.dialErr = time.Now(), err
 	}
 }
 
-// unreachable returns since when no broker can be reached, and why; zero where the last try was good.
+// unreachable returns since when no broker has been reachable, and the first error. The time is
+// zero if the last attempt succeeded.
 func (c *connection) unreachable() (since time.Time, why error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.away, c.why
+	return c.downSince, c.dialErr
 }
 
-// probe returns nil as soon as any broker responds. Unlike Ping it asks all at once, so that a frozen one does not hide the others.
+// probe returns nil as soon as any broker responds. Unlike Ping it contacts all brokers
+// concurrently, so that a frozen one does not hide the others.
 func (c *connection) probe(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	var asking sync.WaitGroup
@@ -182,7 +185,7 @@ func (c *connection) probe(ctx context.Context) error {
 	var err error
 	for range brokers {
 		if err = <-results; err == nil {
-			c.note(nil)
+			c.recordDial(nil)
 			break
 		}
 	}
@@ -195,16 +198,16 @@ func (c *connection) loginError(err error) error {
 	case errors.Is(cause, ErrStranger):
 		return cause
 	case errors.Is(err, kerr.SaslAuthenticationFailed), errors.Is(err, kerr.UnsupportedSaslMechanism), errors.Is(err, kerr.IllegalSaslState):
-		return fmt.Errorf("%w at %s (%w): check user and password, and ?sasl= in the address", broker.ErrLoginRefused, e, err)
+		return fmt.Errorf("%w at %s (%w): check the user, the password and ?sasl= in the address", broker.ErrLoginRefused, e, err)
 	default:
-		return fmt.Errorf("%w at %s (%w): check the address, that a Kafka broker runs there, and the firewall between", broker.ErrUnreachable, e, err)
+		return fmt.Errorf("%w at %s (%w): check the address, the firewall, and that a Kafka broker is running there", broker.ErrUnreachable, e, err)
 	}
 }
 
-// ended reports whether the connection is over.
 func (c *connection) ended() bool { return c.ctx.Err() != nil }
 
-// failure returns why the connection ended, in the port's words; nil after an orderly end.
+// failure returns why the connection ended, wrapped in broker.ErrClosed, or nil after a clean
+// close.
 func (c *connection) failure() error {
 	switch cause := context.Cause(c.ctx); {
 	case cause == nil, errors.Is(cause, errClosed):
@@ -214,7 +217,7 @@ func (c *connection) failure() error {
 	}
 }
 
-// errOf returns why an epoch ended that is over when done is closed; nil before.
+// errOf returns the connection's failure once done is closed, and nil before.
 func errOf(c *connection, done <-chan struct{}) error {
 	select {
 	case <-done:

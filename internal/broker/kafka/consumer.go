@@ -12,19 +12,21 @@ import (
 	"spillway/internal/broker"
 )
 
-// consumer is one consuming epoch: a member of the group that has a queue. What it has is in holdings, which decide everything. Around them, poll brings
-// records, run hands them over, tell commits, and the client library says which partitions come and go.
+// consumer is one epoch as a member of a consumer group. groupState holds its state and makes all
+// decisions. Around it, poll fetches records, run delivers them, commitLoop commits offsets, and
+// franz-go's callbacks assign and revoke partitions.
 type consumer struct {
 	*epoch
-	committing chan struct{} // has a token while the group is told; an older commit must not come after a newer one
-	steering   sync.Mutex    // held while the client is told what to fetch
+	committing chan struct{} // semaphore: an older commit must not overtake a newer one
+	pauseMu    sync.Mutex    // held while partitions are paused or resumed
 	instance   *string       // its group.instance.id; nil for a dynamic member
 
-	has        *holdings          // guarded by mu
-	assignment map[string][]int32 // the last one, if it left no partition of the group without a member; nil otherwise; guarded by mu
+	state      *groupState        // guarded by mu
+	assignment map[string][]int32 // latest assignment if it was complete, else nil; guarded by mu
 }
 
-// OpenConsumer implements broker.Driver. It returns when all partitions of the group are assigned and the consumer can fetch its own, or after joinWithin.
+// OpenConsumer implements broker.Driver. It returns when all partitions of the group are assigned
+// and the consumer can fetch its own, or after joinTimeout.
 func (d *Driver) OpenConsumer(ctx context.Context, name string, o broker.ConsumerOptions) (broker.Consumer, error) {
 	if err := o.Check(); err != nil {
 		return nil, err
@@ -33,82 +35,82 @@ func (d *Driver) OpenConsumer(ctx context.Context, name string, o broker.Consume
 	if err != nil {
 		return nil, fmt.Errorf("consume: %w", err)
 	}
-	if q.lends {
-		return d.openSharer(ctx, name, l, q, o)
+	if q.shareGroup {
+		return d.openShareConsumer(ctx, name, l, q, o)
 	}
-	c := &consumer{epoch: d.newEpoch(l, q, o), committing: make(chan struct{}, 1), has: newHoldings(o.Prefetch, q.DeliveryLimit())}
+	c := &consumer{epoch: d.newEpoch(l, q, o), committing: make(chan struct{}, 1), state: newGroupState(o.Prefetch, q.DeliveryLimit())}
 	if slices.Contains(l.workQueues(), q) {
-		c.has.plain = d.config.PlainCommits
+		c.state.plain = d.config.PlainCommits
 		if d.config.StaticMembers {
 			c.instance = &name
 		}
 	}
-	if err := c.conn.open(ctx, name, c.membership(d.config.Lease)...); err != nil {
+	if err := c.conn.open(ctx, name, c.groupOptions(d.config.Lease)...); err != nil {
 		return nil, err
 	}
-	l.enter(c)
-	c.others.Go(c.poll)
-	c.others.Go(c.tell)
-	c.awaitPartition(ctx)
-	go c.run() // not before: a partition that moves would wait for deliveries that no worker has yet
+	l.addReader(c)
+	c.background.Go(c.poll)
+	c.background.Go(c.commitLoop)
+	c.awaitAssignment(ctx)
+	go c.run() // not earlier: a revocation would wait for deliveries that no worker has received
 	return c.opened(c)
 }
 
-// pollMost is how many records are taken from the client library at once.
-const pollMost = 1000
+// maxPollRecords limits the records returned by one poll.
+const maxPollRecords = 1000
 
-// poll takes records from the client library, also while the worker has no room: of which partition the next one is to come is seen only with some of each at
-// hand. steer bounds them.
+// poll fetches records even while the prefetch limit is reached, because choosing the partition
+// that is due next requires buffered records from each. throttleFetches bounds the buffers.
 func (c *consumer) poll() {
 	for !c.conn.ended() {
-		fetched := c.conn.PollRecords(c.conn.ctx, pollMost)
+		fetched := c.conn.PollRecords(c.conn.ctx, maxPollRecords)
 		fetched.EachError(func(topic string, _ int32, err error) {
-			c.conn.end(apiError(fmt.Sprintf("fetch from topic %q", topic), err)) // the next epoch begins at what was committed
+			c.conn.end(apiError(fmt.Sprintf("fetch from topic %q", topic), err)) // the next epoch starts at the committed offsets
 		})
 		fetched.EachTopic(c.add)
-		c.conn.AllowRebalance() // no partition comes or goes between what was polled and what is noted
-		c.steer()
-		wake(c.turn)
+		c.conn.AllowRebalance() // rebalances were blocked until the records were buffered
+		c.throttleFetches()
+		wake(c.wakeup)
 	}
 }
 
-// add notes what came of a topic.
+// add buffers the fetched records of a topic.
 func (c *consumer) add(t kgo.FetchTopic) {
-	q, now := c.layout.reads(t.Topic), time.Now()
+	q, now := c.layout.queueByTopic(t.Topic), time.Now()
 	for _, p := range t.Partitions {
 		all := make([]*broker.Delivery, len(p.Records))
 		for i, r := range p.Records {
 			all[i] = c.layout.deliveryOf(q, r)
 		}
 		c.mu.Lock()
-		if of := c.has.find(t.Topic, p.Partition); of != nil {
+		if part := c.state.find(t.Topic, p.Partition); part != nil {
 			for i, r := range p.Records {
-				of.add(r.Offset, q.due(r, now), all[i])
+				part.add(r.Offset, q.due(r, now), all[i])
 			}
 		}
 		c.mu.Unlock()
 	}
 }
 
-// due returns since when a record waits to be given out, or from when on it will: in a retry tier after its delay. Kafka cuts the time of a record to whole
-// milliseconds.
+// due returns the time from which a record may be delivered. In a retry tier that is after the
+// tier's delay, plus 1 ms because Kafka truncates timestamps to milliseconds.
 func (q *queue) due(r *kgo.Record, now time.Time) time.Time {
 	switch {
 	case q.delay > 0:
 		return r.Timestamp.Add(q.delay + time.Millisecond)
-	case r.Timestamp.After(now): // by the clock of another machine
+	case r.Timestamp.After(now): // clock skew between machines
 		return now
 	default:
 		return r.Timestamp
 	}
 }
 
-// steer tells the client library of which partitions there is enough here.
-func (c *consumer) steer() {
-	c.steering.Lock()
-	defer c.steering.Unlock()
+// throttleFetches pauses partitions whose buffers are full and resumes those that have drained.
+func (c *consumer) throttleFetches() {
+	c.pauseMu.Lock()
+	defer c.pauseMu.Unlock()
 	c.mu.Lock()
-	pause, resume := c.has.steer()
+	pause, resume := c.state.throttleFetches()
 	c.mu.Unlock()
 	if len(pause) > 0 {
 		c.conn.PauseFetchPartitions(pause)
@@ -118,57 +120,59 @@ func (c *consumer) steer() {
 	}
 }
 
-// run hands over what is due, until the consumer is cancelled, and waits for the end of the connection.
+// run delivers due records until the consumer is cancelled, and returns when the connection ends.
 func (c *consumer) run() {
 	due := time.NewTimer(0)
 	defer due.Stop()
 	for !c.conn.ended() {
 		select {
-		case <-c.turn:
+		case <-c.wakeup:
 		case <-due.C:
 		case <-c.conn.ctx.Done():
 			continue
 		}
-		if next, waits := c.handOver(); waits {
+		if next, pending := c.deliverDue(); pending {
 			due.Reset(time.Until(next))
 		}
 	}
-	c.over(c)
+	c.shutdown(c)
 }
 
-// handOver gives out what is due, and returns when to look again; false when something else will tell.
-func (c *consumer) handOver() (next time.Time, waits bool) {
+// deliverDue delivers the records that are due. It returns when the next one is due, or false if no
+// timer is needed.
+func (c *consumer) deliverDue() (next time.Time, pending bool) {
 	c.mu.Lock()
 	if c.cancelled {
 		c.mu.Unlock()
 		c.closeDeliveries()
 		return next, false
 	}
-	batch, tooOften := c.has.take(time.Now())
-	next, waits = c.has.wakes()
+	batch, overLimit := c.state.takeDue(time.Now())
+	next, pending = c.state.nextDue()
 	c.mu.Unlock()
-	for _, at := range tooOften {
+	for _, at := range overLimit {
 		c.park(at)
 	}
-	c.give(batch, c.Ack)
-	c.steer()
-	return next, waits
+	c.deliver(batch, c.Ack)
+	c.throttleFetches()
+	return next, pending
 }
 
 // Widen implements broker.Widener.
 func (c *consumer) Widen(by int) {
 	c.mu.Lock()
-	c.has.prefetch += by
+	c.state.prefetch += by
 	c.mu.Unlock()
-	wake(c.turn)
+	wake(c.wakeup)
 }
 
-// Close implements broker.Consumer. What is unsettled is for who has the partitions next.
+// Close implements broker.Consumer. Unsettled records are redelivered to the next owner of their
+// partitions.
 func (c *consumer) Close(ctx context.Context) error {
 	return c.conn.closeAfter(ctx, "consumer", func(ctx context.Context) error {
 		_ = c.Cancel()
 		select {
-		case <-c.noMore:
+		case <-c.outClosed:
 		case <-ctx.Done():
 		}
 		return c.finish(ctx)
@@ -178,7 +182,7 @@ func (c *consumer) Close(ctx context.Context) error {
 func (c *consumer) stuck() (n int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, p := range c.has.partitions {
+	for _, p := range c.state.partitions {
 		n += int64(p.count(func(r *record) bool { return r.stuck }))
 	}
 	return n

@@ -33,12 +33,13 @@ listener.name.controller.sasl.enabled.mechanisms=PLAIN
 // defaultMinLease is the default of group.min.session.timeout.ms.
 const defaultMinLease = 6 * time.Second
 
-// TestDefaultServer has all tests that need such a server, since each takes seconds to start.
+// TestDefaultServer groups the tests that need a server with default settings, since one takes
+// seconds to start.
 func TestDefaultServer(t *testing.T) {
 	t.Parallel()
 	uri := startKafka(t, stack.Options{KafkaTuning: defaultsWithACLs}).Addresses().Kafka
 	for name, test := range map[string]func(*testing.T, string){
-		"conformance": conformance, "assignment": assignment, "rights": rights, "refusals": serverRefusals, "quota": quota,
+		"conformance": conformance, "assignment": assignment, "rights": acls, "refusals": rejectedSettings, "quota": quota,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -61,7 +62,7 @@ func conformance(t *testing.T, uri string) {
 	})
 }
 
-// assignment opens two consumers at once, for which Kafka delays the first rebalance by 6 s.
+// assignment opens two consumers concurrently, for which Kafka delays the first rebalance by 6 s.
 func assignment(t *testing.T, uri string) {
 	t.Helper()
 	f, groups := provision(t, openWith(t, kafka.Config{URIs: []string{uri}}, kafka.Topics{Partitions: 2})), adminOf(t, uri)
@@ -76,7 +77,7 @@ func assignment(t *testing.T, uri string) {
 	}
 }
 
-// addUser creates a user with rights on the prefix of all runs, and returns its address.
+// addUser creates a user with ACLs on the prefix of all runs, and returns its address.
 func addUser(t *testing.T, uri, name string, onTopics, onGroups []kadm.ACLOperation) string {
 	t.Helper()
 	const password = "secret"
@@ -100,13 +101,13 @@ func addUser(t *testing.T, uri, name string, onTopics, onGroups []kadm.ACLOperat
 	return u.String()
 }
 
-// documentedRights are those of docs/kafka.md.
-func documentedRights() (onTopics, onGroups []kadm.ACLOperation) {
+// documentedACLs returns the operations listed in docs/kafka.md.
+func documentedACLs() (onTopics, onGroups []kadm.ACLOperation) {
 	return []kadm.ACLOperation{kadm.OpCreate, kadm.OpRead, kadm.OpWrite, kadm.OpDelete}, []kadm.ACLOperation{kadm.OpRead, kadm.OpDelete}
 }
 
-// wantRefusal provisions a run, and checks the error and that no topic is left.
-func wantRefusal(t *testing.T, uri string, b admin.Broker, runID string, kind error, text string) {
+// wantProvisionError provisions a run, and checks the error and that no topic is left.
+func wantProvisionError(t *testing.T, uri string, b admin.Broker, runID string, kind error, text string) {
 	t.Helper()
 	_, err := b.Provision(t.Context(), runID, must.Get(b.Plan("", rabbittest.Settings("4")))(t))
 	if !errors.Is(err, kind) || !strings.Contains(err.Error(), text) {
@@ -120,10 +121,10 @@ func wantRefusal(t *testing.T, uri string, b admin.Broker, runID string, kind er
 	}
 }
 
-func rights(t *testing.T, uri string) {
+func acls(t *testing.T, uri string) {
 	t.Helper()
 	type ops = []kadm.ACLOperation
-	topics, groups := documentedRights()
+	topics, groups := documentedACLs()
 	for name, row := range map[string]struct {
 		topics, groups ops
 		want           string
@@ -138,14 +139,14 @@ func rights(t *testing.T, uri string) {
 	} {
 		t.Run("without "+name, func(t *testing.T) {
 			b := openWith(t, kafka.Config{URIs: []string{addUser(t, uri, name, row.topics, row.groups)}}, kafka.Topics{})
-			wantRefusal(t, uri, b, name, broker.ErrRightMissing, row.want)
+			wantProvisionError(t, uri, b, name, broker.ErrRightMissing, row.want)
 		})
 	}
 	t.Run("the documented ones suffice, and a revoked one is named", func(t *testing.T) {
 		f := provision(t, openWith(t, kafka.Config{URIs: []string{addUser(t, uri, "documented", topics, groups)}}, kafka.Topics{}))
 		f.fill(2)
 		c := f.consumer("worker")
-		must.Do(t, c.Ack(f.take(c, 2)[0].Tag, false))
+		must.Do(t, c.Ack(f.receive(c, 2)[0].Tag, false))
 		must.Do(t, c.Close(t.Context()))
 		if found := must.Get(f.Read(t.Context(), []string{f.plan.Work}, nil))(t).Found[f.plan.Work]; len(found) != 1 {
 			t.Errorf("%d messages are left, want 1", len(found))
@@ -163,7 +164,7 @@ func rights(t *testing.T, uri string) {
 	})
 }
 
-func serverRefusals(t *testing.T, uri string) {
+func rejectedSettings(t *testing.T, uri string) {
 	t.Helper()
 	for name, row := range map[string]struct {
 		lease  time.Duration
@@ -175,7 +176,7 @@ func serverRefusals(t *testing.T, uri string) {
 		"min-replicas":  {topics: kafka.Topics{MinReplicas: 2}, want: "default replication factor is 1"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			wantRefusal(t, uri, openWith(t, kafka.Config{URIs: []string{uri}, Lease: row.lease}, row.topics), name, broker.ErrUnavailable, row.want)
+			wantProvisionError(t, uri, openWith(t, kafka.Config{URIs: []string{uri}, Lease: row.lease}, row.topics), name, broker.ErrUnavailable, row.want)
 		})
 	}
 }
@@ -198,7 +199,8 @@ func (p *pauses) Blocked(blocked bool, reason string, at time.Time) {
 	p.since, p.total = time.Time{}, p.total+at.Sub(p.since)
 }
 
-// quota publishes 16 s of a quota at once. Kafka averages over 10 s, so it imposes a pause of 6 s: longer than the publisher bears with a silent cluster.
+// quota publishes 16 s worth of quota in one record. Kafka averages over 10 s, so it throttles for
+// 6 s, which is longer than the publisher's response timeout.
 func quota(t *testing.T, uri string) {
 	t.Helper()
 	const rate, heartbeat = 10_000, 3 * time.Second
@@ -207,7 +209,7 @@ func quota(t *testing.T, uri string) {
 		Entity: kadm.ClientQuotaEntity{{Type: "user", Name: &user}},
 		Ops:    []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: rate}, {Key: "consumer_byte_rate", Value: rate}},
 	}}))(t)
-	topics, groups := documentedRights()
+	topics, groups := documentedACLs()
 	f := provision(t, openWith(t, kafka.Config{URIs: []string{addUser(t, uri, user, topics, groups)}}, kafka.Topics{}))
 	var got brokertest.Answers
 	var flow pauses

@@ -1,18 +1,30 @@
-// Package kafka is the driver for Apache Kafka, behind both ports of a broker, with consumer groups, or a share group for the workers.
+// Package kafka implements the interfaces of packages broker and admin for Apache Kafka. The
+// workers form a consumer group or a share group.
 //
-// Everything of a run begins with its scope, such as spillway-RUN. A queue is a topic. All workers are one group, which reads the topic of the work queue
-// and those of the retry tiers; every other queue has a group of its own. The topic that is named as the scope keeps the run's plan, so whoever knows the
-// scope can use the queues.
+// All names of a run start with its scope, such as spillway-RUN. A queue is a topic. The workers'
+// group reads the work topic and the retry tiers; every other queue has its own group. The topic
+// named after the scope stores the run's plan, so the scope is all that another process needs to
+// use the queues.
 //
-// Kafka remembers one offset for each partition, before which everything is finished. The rest is done here: a commit has a note on what is finished behind
-// its offset, and on what was returned how often; a record in a retry tier is held back until it is due; what was refused, or returned too often, is copied
-// to the parking queue and then finished. Who loses a partition finishes what it has of it first, for some seconds. What a dead consumer had comes again when
-// its session is over, or at once to its replacement if members are static.
+// A consumer group stores only one committed offset per partition. The driver adds the rest of a
+// queue's semantics:
 //
-// A share group is a queue at the brokers, which lend each consumer single records, count how often, and take them back from whoever is gone. It has no
-// retry tiers. Kafka throws away what it has lent too often, so a copy takes its place before.
+//   - The commit metadata lists the finished records past the offset, and redelivery counts.
+//   - A record in a retry tier is held back until it is due.
+//   - A record that is rejected or exceeds the delivery limit is copied to the parking queue, then
+//     finished.
+//   - Before giving up a partition, a consumer waits a few seconds for its deliveries to be
+//     settled.
+//   - A dead consumer's records are redelivered after its session timeout, or immediately to its
+//     replacement with static membership.
 //
-// Each epoch has a client of its own, with several connections, which it opens again by itself for as long as any broker can be reached.
+// In a share group the brokers provide these semantics: they lock single records for a consumer,
+// count deliveries, and release the records of a consumer that disconnects. There are no retry
+// tiers. Kafka archives a record at the delivery count limit, so the driver replaces it with a copy
+// before then.
+//
+// Each epoch has its own franz-go client, which reconnects by itself as long as any broker is
+// reachable.
 package kafka
 
 import (
@@ -35,43 +47,47 @@ import (
 
 const (
 	defaultDialTimeout = 10 * time.Second
-	// defaultHeartbeat is long, since a cluster that chooses a new leader answers nothing for seconds.
+	// defaultHeartbeat is long because a cluster may not respond for seconds during a leader
+	// election.
 	defaultHeartbeat = 10 * time.Second
 )
 
-// Config says where the cluster is and how to log in.
+// Config holds the address of a cluster, credentials and client settings.
 type Config struct {
-	URIs        []string // at least one, kafka:// or kafka+tls://; the cluster names its other brokers itself
-	AllowHosts  []string // others that it may name
-	Username    string   // replaces the one in the URIs; "" keeps it
-	Password    string   // replaces the one in the URIs; "" keeps it
+	URIs        []string // bootstrap servers, kafka:// or kafka+tls://; at least one
+	AllowHosts  []string // other hosts that the cluster may advertise
+	Username    string   // overrides the user in the URIs unless empty
+	Password    string   // overrides the password in the URIs unless empty
 	TLS         admin.TLS
-	Scope       string        // of the run whose queues are used; "" is none
-	DialTimeout time.Duration // for connection, TLS and login together, and for an orderly close when its caller allows more; 0 is 10 s
-	Heartbeat   time.Duration // a publish ends its connection when no broker responds for half as long again; 0 is 10 s
-	Lease       time.Duration // a consumer that is silent for so long has lost its partitions; 0 is DefaultLease
-	// PlainCommits leaves the notes out of the workers' commits.
+	Scope       string        // selects the run whose queues are used; "" for none
+	DialTimeout time.Duration // bounds dial, TLS and SASL together, and a clean close; 0 means 10 s
+	Heartbeat   time.Duration // a pending publish ends the epoch after 1.5 times this without a response; 0 means 10 s
+	Lease       time.Duration // session timeout or record lock duration; 0 means DefaultLease
+	// PlainCommits omits the metadata from the workers' commits.
 	PlainCommits bool
-	// StaticMembers makes each worker's name its group.instance.id, so that a replacement takes over without a rebalance.
+	// StaticMembers makes each worker's name its group.instance.id, so that a replacement takes
+	// over without a rebalance.
 	StaticMembers bool
-	ID            *envelope.IDPlace // where the messages of a user's service have their id; nil for spillway's own
-	// Dial makes the sockets, for a way that leads through something; nil is the usual one.
+	ID            *envelope.IDPlace // location of the id in a user's messages; nil for spillway's own
+	// Dial replaces the default dialer, for example to connect through a proxy.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
-// Driver opens connections to one cluster, for the queues of one run. It implements broker.Driver and is safe for concurrent use.
+// Driver opens connections to one cluster, for the queues of one run. It implements broker.Driver
+// and is safe for concurrent use.
 type Driver struct {
 	config    Config
 	endpoints []endpoint
 	login     login
-	secure    *tls.Config // nil for plain connections
+	tlsConfig *tls.Config // nil for plain connections
 	scope     *scope
-	seen      *seen // shared by all copies of the driver
+	observed  *observed // shared by all copies of the driver
 }
 
 var _ broker.Driver = (*Driver)(nil)
 
-// New checks the configuration and reads the TLS files. It dials nothing. Its errors wrap ErrBadURI or admin.ErrBadTLS.
+// New validates the configuration and reads the TLS files. It does not connect. Its errors wrap
+// ErrBadURI or admin.ErrBadTLS.
 func New(c Config) (*Driver, error) {
 	if len(c.URIs) == 0 {
 		return nil, fmt.Errorf("no broker address given: %w", ErrBadURI)
@@ -80,7 +96,7 @@ func New(c Config) (*Driver, error) {
 	if c.Dial == nil {
 		c.Dial = rawio.Dial
 	}
-	d := &Driver{config: c, scope: &scope{name: c.Scope}, seen: &seen{}}
+	d := &Driver{config: c, scope: &scope{name: c.Scope}, observed: &observed{}}
 	var problems []error
 	for i, uri := range c.URIs {
 		e, err := parseEndpoint(uri)
@@ -94,7 +110,7 @@ func New(c Config) (*Driver, error) {
 	}
 	if d.endpoints[0].scheme == schemeTLS {
 		var err error
-		if d.secure, err = c.TLS.Load(); err != nil {
+		if d.tlsConfig, err = c.TLS.Load(); err != nil {
 			problems = append(problems, err)
 		}
 	}
@@ -103,20 +119,21 @@ func New(c Config) (*Driver, error) {
 	return d, errors.Join(problems...)
 }
 
-var errMixed = errors.New("all brokers of a cluster have one scheme and one login: give the same with each address")
+var errMixed = errors.New("all addresses of a cluster must have the same scheme and credentials")
 
-// seen is what the connections of a driver have learned about the cluster.
-type seen struct {
-	brokers        atomic.Pointer[[]string] // their addresses; nil before the first metadata
+// observed is what the connections of a driver have learned about the cluster.
+type observed struct {
+	brokers        atomic.Pointer[[]string] // broker addresses; nil before the first metadata response
 	fetchThrottled atomic.Int64             // total delay that quotas have imposed on consumers, in nanoseconds
 }
 
-// seeds returns the addresses that a new client starts from: the given ones, then the other known brokers, since the given ones may be down.
+// seeds returns the bootstrap servers for a new client: the configured ones, then all other known
+// brokers, in case those are down.
 func (d *Driver) seeds() (all []string) {
 	for _, e := range d.endpoints {
 		all = append(all, e.address())
 	}
-	if known := d.seen.brokers.Load(); known != nil {
+	if known := d.observed.brokers.Load(); known != nil {
 		for _, one := range *known {
 			if !slices.Contains(all, one) {
 				all = append(all, one)
@@ -133,14 +150,14 @@ func (d *Driver) withScope(name string) *Driver {
 	return &other
 }
 
-// WithHeartbeat returns a driver whose connections have another heartbeat; 0 keeps it.
+// WithHeartbeat returns a copy of the driver with another heartbeat; 0 keeps the current one.
 func (d *Driver) WithHeartbeat(every time.Duration) *Driver {
 	other := *d
 	other.config.Heartbeat = cmp.Or(every, d.config.Heartbeat)
 	return &other
 }
 
-// Hosts returns the host names of all addresses, for the check that a run may touch them.
+// Hosts returns the host names of all addresses, to be checked against the allowed hosts.
 func (d *Driver) Hosts() []string {
 	hosts := make([]string, len(d.endpoints))
 	for i, e := range d.endpoints {
@@ -149,7 +166,8 @@ func (d *Driver) Hosts() []string {
 	return hosts
 }
 
-// checkHost refuses a host that was neither given nor allowed. Brokers name each other to their clients, and may name anybody.
+// checkHost rejects a host that is neither configured nor allowed. A cluster can advertise any host
+// to its clients.
 func (d *Driver) checkHost(host string) error {
 	given := slices.ContainsFunc(d.endpoints, func(e endpoint) bool {
 		return e.host == host || address.IsLoopback(e.host) && address.IsLoopback(host)
@@ -157,9 +175,10 @@ func (d *Driver) checkHost(host string) error {
 	if given || slices.Contains(d.config.AllowHosts, host) {
 		return nil
 	}
-	return fmt.Errorf("%w: the cluster names %q, which was neither given nor allowed: give --allow-host %s if you mean it, or mend advertised.listeners",
+	return fmt.Errorf("%w: the cluster advertises %q; pass --allow-host %s if that is intended, or correct advertised.listeners",
 		ErrStranger, host, host)
 }
 
-// ErrStranger is wrapped where the cluster leads to a host that nobody has named.
-var ErrStranger = errors.New("the broker leads to another host")
+// ErrHostNotAllowed is wrapped when the cluster advertises a host that is neither configured nor
+// allowed.
+var ErrStranger = errors.New("broker host not allowed")

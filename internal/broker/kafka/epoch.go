@@ -9,47 +9,49 @@ import (
 	"spillway/internal/broker"
 )
 
-// epoch is what consumers of both kinds of groups have in common: what they give to the worker, and how they end.
+// epoch is the part that consumer and shareConsumer have in common: delivery to the worker, and
+// shutdown.
 type epoch struct {
-	conn    *connection
-	layout  *layout
-	queue   *queue
-	autoAck bool
-	out     chan []*broker.Delivery // has room for as many batches as there can be unsettled deliveries
-	noMore  chan struct{}           // closed with out
-	done    chan struct{}
-	joined  chan struct{}  // closed when the consumer has its first assignment
-	turn    chan struct{}  // one token: run may have something to do
-	others  sync.WaitGroup // what runs beside run
+	conn       *connection
+	layout     *layout
+	queue      *queue
+	autoAck    bool
+	out        chan []*broker.Delivery // capacity is the prefetch: at worst one batch per unsettled delivery
+	outClosed  chan struct{}           // closed with out
+	done       chan struct{}
+	joined     chan struct{}  // closed when the consumer has its first assignment
+	wakeup     chan struct{}  // wakes run; capacity 1
+	background sync.WaitGroup // goroutines other than run
 
-	mu        sync.Mutex // guards all below, and what the consumer has
-	cancelled bool       // nothing more is handed over
-	closing   bool       // nobody settles anything any more
+	mu        sync.Mutex // guards the fields below and the consumer's state
+	cancelled bool       // no more deliveries
+	closing   bool       // the worker settles nothing more
 }
 
-// newEpoch returns one whose connection is not open.
+// newEpoch returns an epoch whose connection is not open yet.
 func (d *Driver) newEpoch(l *layout, q *queue, o broker.ConsumerOptions) *epoch {
 	return &epoch{
 		conn: d.newConnection(), layout: l, queue: q, autoAck: o.AutoAck, out: make(chan []*broker.Delivery, o.Prefetch),
-		noMore: make(chan struct{}), done: make(chan struct{}), joined: make(chan struct{}), turn: make(chan struct{}, 1),
+		outClosed: make(chan struct{}), done: make(chan struct{}), joined: make(chan struct{}), wakeup: make(chan struct{}, 1),
 	}
 }
 
-// joinWithin bounds the wait for the assignment. Kafka delays the first one of a group by 3 s, and again while members join
-// (group.initial.rebalance.delay.ms). It is longer than a run waits for its connections, so that a run says when it begins without them.
-const joinWithin = 20 * time.Second
+// joinTimeout bounds the wait for an assignment. Kafka delays a group's first rebalance by 3 s, and
+// again while members join (group.initial.rebalance.delay.ms). It exceeds the time that a run waits
+// for its connections, so that the run reports when it starts without them.
+const joinTimeout = 20 * time.Second
 
-// awaitPartition waits for the assignment, or for the end of the connection.
-func (e *epoch) awaitPartition(ctx context.Context) {
+// awaitAssignment waits for the first assignment or the end of the connection.
+func (e *epoch) awaitAssignment(ctx context.Context) {
 	select {
 	case <-e.joined:
-	case <-time.After(joinWithin):
+	case <-time.After(joinTimeout):
 	case <-ctx.Done():
 	case <-e.conn.ctx.Done():
 	}
 }
 
-// opened returns the consumer, or why its group has refused it.
+// opened returns c, or the error if the connection ended while joining the group.
 func (e *epoch) opened(c broker.Consumer) (broker.Consumer, error) {
 	if !e.conn.ended() {
 		return c, nil
@@ -58,8 +60,8 @@ func (e *epoch) opened(c broker.Consumer) (broker.Consumer, error) {
 	return nil, e.Err()
 }
 
-// hasPartition ends that wait. The caller holds mu.
-func (e *epoch) hasPartition() {
+// markJoined unblocks awaitAssignment. The caller holds mu.
+func (e *epoch) markJoined() {
 	select {
 	case <-e.joined:
 	default:
@@ -67,7 +69,7 @@ func (e *epoch) hasPartition() {
 	}
 }
 
-// wake leaves a token, unless one is there already.
+// wake signals a channel of capacity 1 without blocking.
 func wake(token chan struct{}) {
 	select {
 	case token <- struct{}{}:
@@ -75,22 +77,22 @@ func wake(token chan struct{}) {
 	}
 }
 
-// give hands deliveries to the worker.
-func (e *epoch) give(batch []*broker.Delivery, ack func(tag uint64, multiple bool) error) {
+// deliver sends a batch to the worker.
+func (e *epoch) deliver(batch []*broker.Delivery, ack func(tag uint64, multiple bool) error) {
 	if len(batch) == 0 {
 		return
 	}
-	last := batch[len(batch)-1].Tag // read while the batch is ours
+	last := batch[len(batch)-1].Tag // read before the worker owns the batch
 	select {
 	case e.out <- batch:
-	case <-e.conn.ctx.Done(): // only where deliveries are acked as they come, or the prefetch was raised, can there be more than out has room for
+	case <-e.conn.ctx.Done(): // out can only be full with auto-ack or after the prefetch was raised
 	}
 	if e.autoAck {
-		_ = ack(last, true) // an error is the end of the connection
+		_ = ack(last, true) // fails only if the connection has ended
 	}
 }
 
-// settle takes deliveries out of those that are open, and does something with each.
+// settle removes deliveries from open and calls with for each, holding e.mu.
 func settle[M any](e *epoch, open *broker.Unsettled[M], what string, tag uint64, multiple bool, with func(M)) error {
 	if e.conn.ended() {
 		return fmt.Errorf("%s: %w", what, broker.ErrClosed)
@@ -100,26 +102,26 @@ func settle[M any](e *epoch, open *broker.Unsettled[M], what string, tag uint64,
 		with(one)
 	}
 	e.mu.Unlock()
-	wake(e.turn)
+	wake(e.wakeup)
 	return nil
 }
 
-// closeDeliveries is run's alone.
+// closeDeliveries is idempotent. Only run may call it.
 func (e *epoch) closeDeliveries() {
 	select {
-	case <-e.noMore:
+	case <-e.outClosed:
 	default:
 		close(e.out)
-		close(e.noMore)
+		close(e.outClosed)
 	}
 }
 
-// over is the last that run does, when the connection has ended.
-func (e *epoch) over(r reader) {
+// shutdown releases the epoch's resources. run calls it after the connection has ended.
+func (e *epoch) shutdown(r reader) {
 	e.closeDeliveries()
-	e.layout.leave(r)
+	e.layout.removeReader(r)
 	e.conn.CloseAllowingRebalance()
-	e.others.Wait()
+	e.background.Wait()
 	close(e.done)
 }
 
@@ -132,17 +134,18 @@ func (e *epoch) Done() <-chan struct{} { return e.done }
 // Err implements broker.Consumer.
 func (e *epoch) Err() error { return errOf(e.conn, e.done) }
 
-// Abort implements broker.Consumer. A consumer group knows nothing of it before the session is over. A share group's brokers take back at once what they
-// have lent.
+// Abort implements broker.Consumer. A consumer group notices only after the session timeout. In a
+// share group the brokers release the acquired records immediately.
 func (e *epoch) Abort() { e.conn.end(errAborted) }
 
-// Cancel implements broker.Consumer. The consumer stays in its group until Close, since it still settles what it has.
+// Cancel implements broker.Consumer. The consumer stays in its group until Close, so that it can
+// still settle its deliveries.
 func (e *epoch) Cancel() error {
 	e.mu.Lock()
 	e.cancelled = true
 	e.mu.Unlock()
-	wake(e.turn)
+	wake(e.wakeup)
 	return nil
 }
 
-func (e *epoch) of() *queue { return e.queue }
+func (e *epoch) source() *queue { return e.queue }

@@ -6,7 +6,7 @@ import (
 	"spillway/internal/broker"
 )
 
-func TestAutoAckTakesTheTagOfADeliveryThatIsRecycledAtOnce(t *testing.T) {
+func TestDeliver_autoAckOfRecycledDelivery(t *testing.T) {
 	t.Parallel()
 	e := &epoch{conn: &connection{ctx: t.Context()}, autoAck: true, out: make(chan []*broker.Delivery)}
 	recycled := make(chan struct{})
@@ -15,7 +15,7 @@ func TestAutoAckTakesTheTagOfADeliveryThatIsRecycledAtOnce(t *testing.T) {
 		(<-e.out)[0].Recycle()
 	}()
 	var acked uint64
-	e.give([]*broker.Delivery{{Tag: 7}}, func(tag uint64, _ bool) error {
+	e.deliver([]*broker.Delivery{{Tag: 7}}, func(tag uint64, _ bool) error {
 		acked = tag
 		return nil
 	})

@@ -8,12 +8,12 @@ import (
 	"spillway/internal/broker/admin"
 )
 
-// Idle is Leftovers as of another time than a minute ago.
+// Idle is Leftovers with an explicit cut-off time.
 func (b *Broker) Idle(ctx context.Context, old func(runID string) bool, since time.Time) ([]admin.Leftover, error) {
 	return b.idle(ctx, old, since)
 }
 
-// ShareGroups returns those of a scope.
+// ShareGroups returns the share groups of a scope.
 func (b *Broker) ShareGroups(ctx context.Context, scope string) (names []string, err error) {
 	c, err := b.client.open(ctx)
 	if err != nil {

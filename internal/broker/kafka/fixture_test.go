@@ -20,7 +20,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// startKafka starts servers that end with the test.
+// startKafka starts servers that are stopped when the test ends.
 func startKafka(t *testing.T, o stack.Options) *stack.Stack {
 	t.Helper()
 	server(t)
@@ -40,7 +40,8 @@ func adminOf(t *testing.T, uri string) *kadm.Client {
 	return kadm.NewClient(client)
 }
 
-// openWith returns a broker that bears with a busy server, and is closed with the test.
+// openWith returns a broker with timeouts long enough for a busy server. It is closed when the test
+// ends.
 func openWith(t *testing.T, c kafka.Config, topics kafka.Topics) *kafka.Broker {
 	t.Helper()
 	c.DialTimeout, c.Heartbeat = brokertest.Patience, time.Minute
@@ -58,13 +59,13 @@ type fixture struct {
 
 func provision(t *testing.T, b admin.Broker) *fixture {
 	t.Helper()
-	site, plan := brokertest.Provision(t, b, nil)
-	return &fixture{site, t, plan}
+	ns, plan := brokertest.Provision(t, b, nil)
+	return &fixture{ns, t, plan}
 }
 
 func (f *fixture) workTopic() string { return f.Scope() + "." + f.plan.Work }
 
-// publisher returns one that is aborted with the test.
+// publisher opens a publisher that is aborted when the test ends.
 func (f *fixture) publisher(got *brokertest.Answers, flow broker.Flow) broker.Publisher {
 	f.t.Helper()
 	p := must.Get(f.Driver(0).OpenPublisher(f.t.Context(), "test", 1000, got.Settled, flow))(f.t)
@@ -94,7 +95,7 @@ func (f *fixture) fill(n int) {
 	}
 }
 
-// consumer returns one of the work queue that is aborted with the test.
+// consumer opens a work queue consumer that is aborted when the test ends.
 func (f *fixture) consumer(name string) broker.Consumer {
 	f.t.Helper()
 	c := must.Get(f.Driver(0).OpenConsumer(f.t.Context(), name, broker.ConsumerOptions{Queue: f.plan.Work, Prefetch: 100}))(f.t)
@@ -102,8 +103,8 @@ func (f *fixture) consumer(name string) broker.Consumer {
 	return c
 }
 
-// take waits for at least n deliveries.
-func (f *fixture) take(c broker.Consumer, n int) (all []*broker.Delivery) {
+// receive waits for at least n deliveries.
+func (f *fixture) receive(c broker.Consumer, n int) (all []*broker.Delivery) {
 	f.t.Helper()
 	timeout := time.After(brokertest.Patience)
 	for len(all) < n {

@@ -14,31 +14,31 @@ import (
 )
 
 const (
-	// commitEvery is how old a commit may be: what was acked since comes again when the consumer dies.
-	commitEvery = 100 * time.Millisecond
-	// commitWithin bounds one commit.
-	commitWithin = 5 * time.Second
-	// settleWithin is how long a partition that goes to another consumer waits for what its worker still has of it. This consumer gets nothing new
-	// meanwhile.
-	settleWithin = 3 * time.Second
-	settlePoll   = 5 * time.Millisecond
-	// leaveSoon is how long leaving the group takes unless others are joining it.
-	leaveSoon = 200 * time.Millisecond
-	// fetchWait is how long a broker may wait for new records before it answers that there are none.
-	fetchWait = 500 * time.Millisecond
-	fetchMost = 8 << 20
+	// commitInterval is the time between commits. Records acked since the last one are redelivered
+	// if the consumer dies.
+	commitInterval = 100 * time.Millisecond
+	commitTimeout  = 5 * time.Second
+	// revokeTimeout bounds the wait for the worker to settle the deliveries of a revoked partition.
+	// The consumer receives nothing new meanwhile.
+	revokeTimeout = 3 * time.Second
+	settlePoll    = 5 * time.Millisecond
+	// leaveInterval is how long leaving the group takes unless a rebalance is in progress.
+	leaveInterval = 200 * time.Millisecond
+	// fetchMaxWait is the client's fetch.max.wait.ms.
+	fetchMaxWait  = 500 * time.Millisecond
+	fetchMaxBytes = 8 << 20
 )
 
-// membership returns how the client library is a member of the group.
-func (c *consumer) membership(lease time.Duration) []kgo.Opt {
-	balancer := newLanes()
+// groupOptions returns the franz-go options for joining the group.
+func (c *consumer) groupOptions(lease time.Duration) []kgo.Opt {
+	balancer := newLaneBalancer()
 	balancer.synced = c.synced
 	options := []kgo.Opt{
 		kgo.ConsumerGroup(c.queue.group), kgo.ConsumeTopics(c.layout.topics(c.queue)...), kgo.Balancers(balancer), kgo.DisableAutoCommit(),
 		kgo.SessionTimeout(lease), kgo.HeartbeatInterval(min(lease/10, time.Second)), kgo.BlockRebalanceOnPoll(),
-		kgo.RetryTimeout(max(lease, retryFor)), // a new coordinator restarts the sessions, so heartbeats are worth retrying for longer than one
-		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxWait(fetchWait), kgo.FetchMaxBytes(fetchMost),
-		kgo.OnOffsetsFetched(c.assigned), kgo.OnPartitionsRevoked(c.revoked), kgo.WithHooks(expulsion{c.conn}, fetchThrottle{c.conn.driver.seen}),
+		kgo.RetryTimeout(max(lease, retryTimeout)), // a new coordinator restarts the sessions, so heartbeats are worth retrying for longer than one
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxWait(fetchMaxWait), kgo.FetchMaxBytes(fetchMaxBytes),
+		kgo.OnOffsetsFetched(c.assigned), kgo.OnPartitionsRevoked(c.revoked), kgo.WithHooks(groupErrorHook{c.conn}, fetchThrottle{c.conn.driver.observed}),
 	}
 	if c.instance != nil {
 		options = append(options, kgo.InstanceID(*c.instance))
@@ -46,15 +46,16 @@ func (c *consumer) membership(lease time.Duration) []kgo.Opt {
 	return options
 }
 
-// expulsion ends the connection of a member that the group has taken for dead, or does not take.
-type expulsion struct{ from *connection }
+// groupErrorHook ends the connection of a member that the group has evicted or rejected.
+type groupErrorHook struct{ conn *connection }
 
 // OnGroupManageError implements kgo.HookGroupManageError.
-func (e expulsion) OnGroupManageError(err error) { e.from.end(expelled(err)) }
+func (e groupErrorHook) OnGroupManageError(err error) { e.conn.end(groupError(err)) }
 
-func expelled(err error) error { return apiError("the group does not accept this consumer", err) }
+func groupError(err error) error { return apiError("consumer rejected by its group", err) }
 
-// synced receives the assignment of each rebalance. complete is false while partitions are between two members, so that another rebalance follows.
+// synced receives the assignment of each rebalance. complete is false while partitions are moving
+// between members, in which case another rebalance follows.
 func (c *consumer) synced(assignment map[string][]int32, complete bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -65,34 +66,35 @@ func (c *consumer) synced(assignment map[string][]int32, complete bool) {
 	c.checkJoined()
 }
 
-// checkJoined ends the wait of OpenConsumer when the consumer has the offsets of a complete assignment. The caller holds mu.
+// checkJoined unblocks OpenConsumer once the consumer has fetched the offsets of a complete
+// assignment. The caller holds mu.
 func (c *consumer) checkJoined() {
 	if c.assignment == nil {
 		return
 	}
 	for topic, numbers := range c.assignment {
-		if slices.ContainsFunc(numbers, func(n int32) bool { return c.has.find(topic, n) == nil }) {
+		if slices.ContainsFunc(numbers, func(n int32) bool { return c.state.find(topic, n) == nil }) {
 			return
 		}
 	}
-	c.hasPartition()
+	c.markJoined()
 }
 
-// assigned begins with partitions where their last commits say.
+// assigned starts newly assigned partitions at their committed offsets.
 func (c *consumer) assigned(_ context.Context, _ *kgo.Client, committed *kmsg.OffsetFetchResponse) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, group := range committed.Groups {
 		for _, t := range group.Topics {
 			for _, p := range t.Partitions {
-				if p.ErrorCode != 0 { // the client library tells of it when it is polled
+				if p.ErrorCode != 0 { // franz-go reports the error from the next poll
 					continue
 				}
 				text := ""
 				if p.Metadata != nil {
 					text = *p.Metadata
 				}
-				c.has.assign(t.Topic, p.Partition, max(p.Offset, unread), text)
+				c.state.assign(t.Topic, p.Partition, max(p.Offset, noOffset), text)
 			}
 		}
 	}
@@ -100,27 +102,28 @@ func (c *consumer) assigned(_ context.Context, _ *kgo.Client, committed *kmsg.Of
 	return nil
 }
 
-// revoked lets partitions go when the worker has settled what it has of them, or has had the time to.
+// revoked commits and drops partitions once the worker has settled their deliveries, or after
+// revokeTimeout.
 func (c *consumer) revoked(_ context.Context, client *kgo.Client, lost map[string][]int32) {
-	going := c.letGo(lost)
-	if len(going) == 0 {
+	revoking := c.markRevoking(lost)
+	if len(revoking) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(c.conn.ctx, settleWithin)
+	ctx, cancel := context.WithTimeout(c.conn.ctx, revokeTimeout)
 	defer cancel()
-	for c.busyWith(going) && broker.Wait(ctx, settlePoll) {
+	for c.hasUnsettled(revoking) && broker.Wait(ctx, settlePoll) {
 		continue
 	}
-	_ = c.alone(c.conn.ctx, func(ctx context.Context) error { // what is not committed comes again
-		defer c.drop(client, going)
+	_ = c.withCommitLock(c.conn.ctx, func(ctx context.Context) error { // uncommitted records are redelivered
+		defer c.drop(client, revoking)
 		return c.commit(ctx, client)
 	})
-	c.drop(client, going) // also where the cluster is silent
+	c.drop(client, revoking) // in case the commit lock timed out
 }
 
-// alone tells the group something while nobody else does.
-func (c *consumer) alone(ctx context.Context, tell func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, commitWithin)
+// withCommitLock calls do while no other commit is in progress, bounded by commitTimeout.
+func (c *consumer) withCommitLock(ctx context.Context, do func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
 	select {
 	case c.committing <- struct{}{}:
@@ -128,66 +131,67 @@ func (c *consumer) alone(ctx context.Context, tell func(context.Context) error) 
 		return ctx.Err()
 	}
 	defer func() { <-c.committing }()
-	return tell(ctx)
+	return do(ctx)
 }
 
-// letGo has nothing more of partitions handed over.
-func (c *consumer) letGo(lost map[string][]int32) (going []*partition) {
+// markRevoking stops deliveries from the partitions and returns them.
+func (c *consumer) markRevoking(lost map[string][]int32) (revoking []*partition) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for topic, numbers := range lost {
 		for _, number := range numbers {
-			if p := c.has.find(topic, number); p != nil {
-				p.going = true
-				going = append(going, p)
+			if p := c.state.find(topic, number); p != nil {
+				p.revoking = true
+				revoking = append(revoking, p)
 			}
 		}
 	}
-	return going
+	return revoking
 }
 
-func (c *consumer) busyWith(going []*partition) bool {
+func (c *consumer) hasUnsettled(revoking []*partition) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return !c.closing && c.has.unsettled(going)
+	return !c.closing && c.state.unsettled(revoking)
 }
 
-func (c *consumer) drop(client *kgo.Client, going []*partition) {
-	c.steering.Lock()
-	defer c.steering.Unlock()
+func (c *consumer) drop(client *kgo.Client, revoking []*partition) {
+	c.pauseMu.Lock()
+	defer c.pauseMu.Unlock()
 	paused := map[string][]int32{}
 	c.mu.Lock()
-	c.has.drop(going)
-	for _, p := range going {
+	c.state.drop(revoking)
+	for _, p := range revoking {
 		if p.paused {
 			p.paused, paused[p.topic] = false, append(paused[p.topic], p.number)
 		}
 	}
 	c.mu.Unlock()
-	if len(paused) > 0 { // they may come back
+	if len(paused) > 0 { // they may be assigned again
 		client.ResumeFetchPartitions(paused)
 	}
 }
 
-// tell commits what has changed, again and again.
-func (c *consumer) tell() {
-	for broker.Wait(c.conn.ctx, commitEvery) {
-		err := c.commitNow(c.conn.ctx) // after a transient error, the next one covers it
+// commitLoop commits changed offsets every commitInterval.
+func (c *consumer) commitLoop() {
+	for broker.Wait(c.conn.ctx, commitInterval) {
+		err := c.commitNow(c.conn.ctx) // the next commit makes up for a transient error
 		if errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.FencedInstanceID) || denied(err) {
-			c.conn.end(expelled(err))
+			c.conn.end(groupError(err))
 		}
 	}
 }
 
 func (c *consumer) commitNow(ctx context.Context) error {
-	return c.alone(ctx, func(ctx context.Context) error { return c.commit(ctx, c.conn.Client) })
+	return c.withCommitLock(ctx, func(ctx context.Context) error { return c.commit(ctx, c.conn.Client) })
 }
 
-// commit tells the group how far the consumer is with each partition that has changed. The client library's own commits wait while others join, which takes
-// as long as a dead consumer's session. Nobody else does it meanwhile.
+// commit commits the position of each partition that has changed. It sends the request itself,
+// because franz-go's commits block during a rebalance, which can last as long as a dead member's
+// session timeout. The caller holds the commit lock.
 func (c *consumer) commit(ctx context.Context, client *kgo.Client) error {
 	c.mu.Lock()
-	all := c.has.commits()
+	all := c.state.commits()
 	c.mu.Unlock()
 	if len(all) == 0 {
 		return nil
@@ -206,20 +210,20 @@ func (c *consumer) commit(ctx context.Context, client *kgo.Client) error {
 			request.Topics = append(request.Topics, t)
 		}
 		p := kmsg.NewOffsetCommitRequestTopicPartition()
-		p.Partition, p.Offset, p.Metadata = one.number, one.offset, &one.text
+		p.Partition, p.Offset, p.Metadata = one.number, one.offset, &one.metadata
 		request.Topics[i].Partitions = append(request.Topics[i].Partitions, p)
 		covered[one.topic][one.number] = one
 	}
-	answer, err := request.RequestWith(ctx, client)
+	resp, err := request.RequestWith(ctx, client)
 	if err != nil {
 		return err
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, t := range answer.Topics {
+	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			if refused := kerr.ErrorForCode(p.ErrorCode); refused != nil {
-				err = refused
+			if codeErr := kerr.ErrorForCode(p.ErrorCode); codeErr != nil {
+				err = codeErr
 			} else if one, is := covered[t.Topic][p.Partition]; is {
 				one.committed = one.changes
 			}
@@ -233,8 +237,8 @@ func (c *consumer) finish(ctx context.Context) error {
 	c.mu.Lock()
 	c.closing = true
 	c.mu.Unlock()
-	c.gather(ctx)
-	if err := c.conn.Flush(ctx); err != nil { // of copies to the parking queue
+	c.compactParking(ctx)
+	if err := c.conn.Flush(ctx); err != nil { // waits for copies to the parking queue
 		return err
 	}
 	for {
@@ -242,61 +246,62 @@ func (c *consumer) finish(ctx context.Context) error {
 		if err == nil {
 			break
 		}
-		if !broker.Wait(ctx, settlePoll) { // others may be joining
+		if !broker.Wait(ctx, settlePoll) { // a rebalance may be in progress
 			return err
 		}
 	}
 	return c.leave(ctx)
 }
 
-// gather puts what is left of the parking queue to its end where a commit cannot say what was taken from between, as after a redrive that has chosen here and
-// there. Else some of that would be parked again.
-func (c *consumer) gather(ctx context.Context) {
+// compactParking moves the remaining records of the parking queue to its end if the gaps between
+// them do not fit in the commit metadata, as after a selective redrive. Otherwise some redriven
+// records would count as parked again.
+func (c *consumer) compactParking(ctx context.Context) {
 	if c.queue.Name != c.layout.plan.Parking {
 		return
 	}
-	var all []place
+	var all []recordRef
 	c.mu.Lock()
-	for _, p := range c.has.partitions {
+	for _, p := range c.state.partitions {
 		for _, offset := range p.scattered() {
 			p.at(offset).state = parking
-			all = append(all, place{p, offset})
+			all = append(all, recordRef{p, offset})
 		}
-		p.again = nil // nothing more is given out
+		p.requeued = nil // no more deliveries
 	}
 	c.mu.Unlock()
 	if len(all) > 0 {
-		defer context.AfterFunc(ctx, c.Abort)() // the client library has room for some, and makes the others wait
+		defer context.AfterFunc(ctx, c.Abort)() // Produce blocks while franz-go's buffer is full
 	}
 	for _, at := range all {
 		c.park(at)
 	}
 }
 
-// leave has the group let go of the consumer. While others join, the client library waits for them, and a dead one among them takes as long as its session:
-// the group is told from time to time not to wait for this one.
+// leave leaves the group. During a rebalance franz-go waits for the other members, and a dead one
+// takes a full session timeout. So leave also sends its own LeaveGroup request every leaveInterval.
 func (c *consumer) leave(ctx context.Context) error {
 	left := make(chan struct{})
 	go func() {
 		defer close(left)
-		_ = c.conn.LeaveGroupContext(ctx) // that the group does not know it is as good
+		_ = c.conn.LeaveGroupContext(ctx) // an unknown member has left already
 	}()
-	pressing := time.Tick(leaveSoon)
+	tick := time.Tick(leaveInterval)
 	for {
 		select {
 		case <-left:
-			if c.instance != nil && ctx.Err() == nil { // the client library keeps a static member in its group
-				return c.expel(ctx)
+			if c.instance != nil && ctx.Err() == nil { // franz-go does not leave the group as a static member
+				return c.sendLeaveGroup(ctx)
 			}
 			return ctx.Err()
-		case <-pressing:
-			_ = c.expel(ctx) // the next one may work
+		case <-tick:
+			_ = c.sendLeaveGroup(ctx) // retried at the next tick
 		}
 	}
 }
 
-// expel has the group forget the member that the client library is at the moment.
-func (c *consumer) expel(ctx context.Context) error {
+// sendLeaveGroup sends a LeaveGroup request for the client's current member id.
+func (c *consumer) sendLeaveGroup(ctx context.Context) error {
 	request, member := kmsg.NewPtrLeaveGroupRequest(), kmsg.NewLeaveGroupRequestMember()
 	request.Group = c.queue.group
 	request.MemberID, _ = c.conn.GroupMetadata()

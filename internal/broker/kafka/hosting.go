@@ -11,10 +11,11 @@ import (
 	"spillway/internal/broker/admin"
 )
 
-var _ admin.Hosting = (*site)(nil)
+var _ admin.Hosting = (*namespace)(nil)
 
-// host adapts the groups to a user's service. Spring Kafka gives a retry or dead-letter topic a group with the topic's suffix, which here is the topic's
-// name; others read retries in the work queue's group. A dead letter stays parked although a handler has logged and committed it.
+// host adapts the groups to a user's service. Spring Kafka reads a retry or dead-letter topic in a
+// group with the topic's suffix, which here equals the topic name; other frameworks read retries in
+// the work queue's group. A dead letter stays parked even if a handler has logged and committed it.
 func (l *layout) host() {
 	for _, tier := range l.plan.TierQueues() {
 		q := l.queues[tier.Queue]
@@ -23,7 +24,7 @@ func (l *layout) host() {
 	l.queues[l.plan.Parking].group += ".redrive"
 }
 
-// groups returns those whose commits finish the queue's records.
+// groups returns the groups whose commits finish the queue's records.
 func (q *queue) groups() []string {
 	if q.ownGroup == "" {
 		return []string{q.group}
@@ -32,18 +33,18 @@ func (q *queue) groups() []string {
 }
 
 // Address implements admin.Addressed: the first bootstrap server.
-func (s *site) Address() (*url.URL, admin.TLS) {
-	e, login := s.driver.endpoints[0], s.driver.login
+func (ns *namespace) Address() (*url.URL, admin.TLS) {
+	e, login := ns.driver.endpoints[0], ns.driver.login
 	at := &url.URL{Scheme: e.scheme, Host: e.address()}
 	if login.username != "" {
 		at.User = url.UserPassword(login.username, login.password)
 	}
-	return at, s.driver.config.TLS
+	return at, ns.driver.config.TLS
 }
 
 // ClientNames implements admin.Hosting.
-func (s *site) ClientNames() map[string]string {
-	d, l := s.driver, s.driver.scope.layout
+func (ns *namespace) ClientNames() map[string]string {
+	d, l := ns.driver, ns.driver.scope.layout
 	var servers, retry []string
 	for _, e := range d.endpoints {
 		servers = append(servers, e.address())
@@ -52,25 +53,26 @@ func (s *site) ClientNames() map[string]string {
 		retry = append(retry, l.queues[tier.Queue].topic)
 	}
 	protocol := "PLAINTEXT"
-	if d.secure != nil {
+	if d.tlsConfig != nil {
 		protocol = "SSL"
 	}
 	if d.login.username != "" {
 		protocol = "SASL_" + protocol
 	}
 	return map[string]string{
-		"bootstrap_servers": strings.Join(servers, ","), "security_protocol": protocol, "sasl_mechanism": strings.ToUpper(d.login.way),
+		"bootstrap_servers": strings.Join(servers, ","), "security_protocol": protocol, "sasl_mechanism": strings.ToUpper(d.login.saslName),
 		"queue": l.work().topic, "group": l.work().group, "retry": strings.Join(retry, ","), "parking": l.queues[l.plan.Parking].topic,
 	}
 }
 
-// commitStart commits offset 0 for the service's groups. With Kafka's default auto.offset.reset, a new group would skip what arrives before its
-// partitions are assigned, unlike one that has been running.
-func (s *site) commitStart(ctx context.Context) error {
-	l := s.driver.scope.layout
-	return s.client.ask(ctx, func(c *questions) error {
+// commitStart commits offset 0 for the service's groups. With Kafka's default auto.offset.reset, a
+// new group would skip what arrives before its partitions are assigned, unlike one that has been
+// running.
+func (ns *namespace) commitStart(ctx context.Context) error {
+	l := ns.driver.scope.layout
+	return ns.client.retry(ctx, func(c *adminConn) error {
 		for _, q := range l.queues {
-			if !q.shared {
+			if !q.partitioned {
 				continue
 			}
 			partitions, err := c.bounds(ctx, q.topic)
@@ -83,7 +85,7 @@ func (s *site) commitStart(ctx context.Context) error {
 			}
 			for _, group := range q.groups() {
 				if err := c.admin.CommitAllOffsets(ctx, group, start); err != nil {
-					return apiError(fmt.Sprintf("commit the start of group %q", group), err)
+					return apiError(fmt.Sprintf("commit initial offsets of group %q", group), err)
 				}
 			}
 		}
@@ -91,23 +93,24 @@ func (s *site) commitStart(ctx context.Context) error {
 	})
 }
 
-// checkUnnamedTopics returns admin.ErrIncomplete if the service has written to a topic of the run that the profile does not name.
-func (s *site) checkUnnamedTopics(ctx context.Context) error {
+// checkUnnamedTopics returns admin.ErrIncomplete if the service has written to a topic of the run
+// that the profile does not name.
+func (ns *namespace) checkUnnamedTopics(ctx context.Context) error {
 	var unnamed []string
-	err := s.client.ask(ctx, func(c *questions) error {
-		all, err := topics(ctx, c.Client)
+	err := ns.client.retry(ctx, func(c *adminConn) error {
+		all, err := topicMetadata(ctx, c.Client)
 		if err != nil {
-			return apiError("list the topics", err)
+			return apiError("list topics", err)
 		}
 		unnamed = nil
 		for _, topic := range all {
-			name, own := strings.CutPrefix(*topic.Topic, s.Scope()+topicSeparator)
-			if !own || s.driver.scope.layout.queues[name] != nil {
+			name, own := strings.CutPrefix(*topic.Topic, ns.Scope()+topicSeparator)
+			if !own || ns.driver.scope.layout.queues[name] != nil {
 				continue
 			}
 			ends, err := offsetsOf(ctx, c.admin.ListEndOffsets, *topic.Topic)
 			if err != nil {
-				return apiError(fmt.Sprintf("ask for the end of topic %q", *topic.Topic), err)
+				return apiError(fmt.Sprintf("list end offsets of topic %q", *topic.Topic), err)
 			}
 			records := int64(0)
 			ends.Each(func(end kadm.ListedOffset) { records += end.Offset })

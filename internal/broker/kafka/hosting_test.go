@@ -25,13 +25,13 @@ func TestHosting(t *testing.T) {
 	ctx, b := t.Context(), openBroker(t, brokertest.Options{Lease: lease})
 	defer b.Close()
 	plan := topology.Hosted(topology.Path{Work: "orders", Retry: []string{"orders-retry"}})
-	site := must.Get(b.Provision(ctx, strings.ToLower(rand.Text()), plan))(t)
-	defer func() { must.Do(t, site.Remove(context.WithoutCancel(ctx))) }()
-	names := site.(admin.Hosting).ClientNames()
+	ns := must.Get(b.Provision(ctx, strings.ToLower(rand.Text()), plan))(t)
+	defer func() { must.Do(t, ns.Remove(context.WithoutCancel(ctx))) }()
+	names := ns.(admin.Hosting).ClientNames()
 	if got, want := slices.Sorted(maps.Keys(names)), slices.Sorted(slices.Values(profile.ServiceNames(profile.BrokerKafka))); !slices.Equal(got, want) {
 		t.Errorf("names %v, but profiles may use %v", got, want)
 	}
-	at, _ := site.(admin.Hosting).Address()
+	at, _ := ns.(admin.Hosting).Address()
 	password, _ := at.User.Password()
 	client := must.Get(kgo.NewClient(kgo.SeedBrokers(names["bootstrap_servers"]), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.SASL(plain.Auth{User: at.User.Username(), Pass: password}.AsMechanism())))(t)
@@ -46,16 +46,16 @@ func TestHosting(t *testing.T) {
 		var read kadm.Offsets
 		read.AddOffset(names["retry"], 0, int64(i+1), -1)
 		must.Do(t, groups.CommitAllOffsets(ctx, group, read))
-		if depth := must.Get(site.Depth(ctx, "orders-retry"))(t); depth.Ready != 1-i {
+		if depth := must.Get(ns.Depth(ctx, "orders-retry"))(t); depth.Ready != 1-i {
 			t.Errorf("after a commit of group %s: %d retries wait, want %d", group, depth.Ready, 1-i)
 		}
 	}
 
 	missing := func(map[string][]admin.Stored) bool { return true }
-	must.Get(site.Read(ctx, plan.QueueNames(), missing))(t)
+	must.Get(ns.Read(ctx, plan.QueueNames(), missing))(t)
 	must.Get(groups.CreateTopic(ctx, 1, -1, nil, names["queue"]+"-dlt"))(t)
 	must.Do(t, client.ProduceSync(ctx, &kgo.Record{Topic: names["queue"] + "-dlt"}).FirstErr())
-	if _, err := site.Read(ctx, plan.QueueNames(), missing); !errors.Is(err, admin.ErrIncomplete) || !strings.Contains(err.Error(), "orders-dlt") {
+	if _, err := ns.Read(ctx, plan.QueueNames(), missing); !errors.Is(err, admin.ErrIncomplete) || !strings.Contains(err.Error(), "orders-dlt") {
 		t.Errorf("with records in an unnamed topic: %v, want an incomplete audit", err)
 	}
 }

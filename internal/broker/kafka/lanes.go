@@ -7,41 +7,44 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// lanes divides the partitions of a group. A lane is the partitions of one number in all topics. With whole lanes each consumer has as much of the work
-// queue as of every retry tier, where the client library's own balancers count partitions alone, and may leave one with tiers and no work. A lane stays
-// with who has it as long as that is fair, and nobody stops while others change.
-type lanes struct {
-	kgo.GroupBalancer                                                    // cooperative-sticky, for what members say of themselves
+// laneBalancer assigns partitions by lane: the partitions with the same number in all topics. Each
+// consumer thus gets the same share of the work topic and of every retry tier. franz-go's balancers
+// only count partitions, and may give a consumer tiers but no work. The assignment is sticky and
+// cooperative.
+type laneBalancer struct {
+	kgo.GroupBalancer                                                    // cooperative-sticky, which encodes the member metadata
 	synced            func(assignment map[string][]int32, complete bool) // receives this member's assignments; may be nil
 }
 
-func newLanes() lanes { return lanes{GroupBalancer: kgo.CooperativeStickyBalancer()} }
+func newLaneBalancer() laneBalancer {
+	return laneBalancer{GroupBalancer: kgo.CooperativeStickyBalancer()}
+}
 
 // ProtocolName implements kgo.GroupBalancer.
-func (lanes) ProtocolName() string { return "spillway-lanes" }
+func (laneBalancer) ProtocolName() string { return "spillway-lanes" }
 
 // MemberBalancer implements kgo.GroupBalancer.
-func (l lanes) MemberBalancer(members []kmsg.JoinGroupResponseMember) (kgo.GroupMemberBalancer, map[string]struct{}, error) {
+func (l laneBalancer) MemberBalancer(members []kmsg.JoinGroupResponseMember) (kgo.GroupMemberBalancer, map[string]struct{}, error) {
 	b, err := kgo.NewConsumerBalancer(l, members)
 	topics := b.MemberTopics()
 	return b, topics, err
 }
 
 // Balance implements kgo.ConsumerBalancerBalance.
-func (lanes) Balance(b *kgo.ConsumerBalancer, topics map[string]int32) kgo.IntoSyncAssignment {
+func (laneBalancer) Balance(b *kgo.ConsumerBalancer, topics map[string]int32) kgo.IntoSyncAssignment {
 	n := int32(0)
 	for _, partitions := range topics {
 		n = max(n, partitions)
 	}
-	owners, since := make([]int, n), make([]int32, n) // of each lane: the member, and when it got it
+	owners, since := make([]int, n), make([]int32, n) // per lane: the owning member and its generation
 	for lane := range owners {
-		owners[lane] = nobody
+		owners[lane] = noOwner
 	}
 	i := 0
 	b.EachMember(func(_ *kmsg.JoinGroupResponseMember, m *kmsg.ConsumerMemberMetadata) {
 		for _, owned := range m.OwnedPartitions {
 			for _, lane := range owned.Partitions {
-				if lane < n && (owners[lane] == nobody || m.Generation > since[lane]) {
+				if lane < n && (owners[lane] == noOwner || m.Generation > since[lane]) {
 					owners[lane], since[lane] = i, m.Generation
 				}
 			}
@@ -56,7 +59,7 @@ func (lanes) Balance(b *kgo.ConsumerBalancer, topics map[string]int32) kgo.IntoS
 			}
 		}
 	}
-	plan.AdjustCooperative(b) // what moves is free first, and given out when its owner has let go
+	plan.AdjustCooperative(b) // a moving partition stays unassigned until its owner has revoked it
 	unassigned := 0
 	for _, partitions := range topics {
 		unassigned += int(partitions)
@@ -72,7 +75,8 @@ func (lanes) Balance(b *kgo.ConsumerBalancer, topics map[string]int32) kgo.IntoS
 	return plan
 }
 
-// incomplete is a plan with partitions that no member has yet. It tells the members so, in the user data of their assignments.
+// incomplete is a plan with unassigned partitions. It marks the user data of each assignment, so
+// that the members know.
 type incomplete struct{ *kgo.BalancePlan }
 
 const incompleteMark = "incomplete"
@@ -90,7 +94,7 @@ func (p incomplete) IntoSyncAssignment() []kmsg.SyncGroupRequestGroupAssignment 
 }
 
 // ParseSyncAssignment implements kgo.GroupBalancer.
-func (l lanes) ParseSyncAssignment(encoded []byte) (map[string][]int32, error) {
+func (l laneBalancer) ParseSyncAssignment(encoded []byte) (map[string][]int32, error) {
 	var one kmsg.ConsumerMemberAssignment
 	if err := one.ReadFrom(encoded); err == nil && l.synced != nil {
 		own := map[string][]int32{}
@@ -102,30 +106,31 @@ func (l lanes) ParseSyncAssignment(encoded []byte) (map[string][]int32, error) {
 	return l.GroupBalancer.ParseSyncAssignment(encoded)
 }
 
-// nobody owns a new lane.
-const nobody = -1
+// noOwner marks an unassigned lane.
+const noOwner = -1
 
-// divide gives each lane to a member, so that none has two more than another. Lanes move only for that.
+// divide assigns each lane to a member, so that the members' counts differ by at most one. It moves
+// only as many lanes as that requires.
 func divide(owners []int, members int) []int {
-	most, extra := len(owners)/members, len(owners)%members
-	has, to := make([]int, members), slices.Repeat([]int{nobody}, len(owners))
+	quota, extra := len(owners)/members, len(owners)%members
+	has, to := make([]int, members), slices.Repeat([]int{noOwner}, len(owners))
 	for lane, owner := range owners {
 		switch {
-		case owner == nobody:
+		case owner == noOwner:
 			continue
-		case has[owner] == most && extra > 0:
+		case has[owner] == quota && extra > 0:
 			extra--
-		case has[owner] >= most:
+		case has[owner] >= quota:
 			continue
 		}
 		has[owner]++
 		to[lane] = owner
 	}
 	for lane := range to {
-		if to[lane] == nobody {
-			least := slices.Index(has, slices.Min(has))
-			has[least]++
-			to[lane] = least
+		if to[lane] == noOwner {
+			emptiest := slices.Index(has, slices.Min(has))
+			has[emptiest]++
+			to[lane] = emptiest
 		}
 	}
 	return to

@@ -11,7 +11,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestLanesAreDividedFairlyAndMoveOnlyForThat(t *testing.T) {
+func TestDivide_balancedAndSticky(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 1))
 	for range 1000 {
@@ -24,7 +24,7 @@ func TestLanesAreDividedFairlyAndMoveOnlyForThat(t *testing.T) {
 		has, had := make([]int, members), make([]int, members)
 		for lane, member := range to {
 			has[member]++
-			if owners[lane] != nobody {
+			if owners[lane] != noOwner {
 				had[owners[lane]]++
 			}
 		}
@@ -32,20 +32,20 @@ func TestLanesAreDividedFairlyAndMoveOnlyForThat(t *testing.T) {
 			t.Errorf("%v became %v for %d members", owners, to, members)
 		}
 		for lane, owner := range owners {
-			if owner != nobody && to[lane] != owner && had[owner] <= lanes/members {
+			if owner != noOwner && to[lane] != owner && had[owner] <= lanes/members {
 				t.Errorf("%v became %v: lane %d has moved, and its owner had only %d", owners, to, lane, had[owner])
 			}
 		}
 		if again := divide(to, members); !slices.Equal(again, to) {
-			t.Errorf("what is fair already, %v, became %v", to, again)
+			t.Errorf("the balanced assignment %v became %v", to, again)
 		}
 	}
 }
 
-func TestEachConsumerGetsAsMuchOfTheWorkAsOfEveryTier(t *testing.T) {
+func TestLaneBalancer_splitsEveryTopicEvenly(t *testing.T) {
 	t.Parallel()
 	topics := map[string]int32{"work": 4, "tier": 4, "one": 1}
-	balancer := newLanes()
+	balancer := newLaneBalancer()
 	member := func(id string, owned map[string][]int32) kmsg.JoinGroupResponseMember {
 		m := kmsg.NewJoinGroupResponseMember()
 		m.MemberID, m.ProtocolMetadata = id, balancer.JoinGroupMetadata([]string{"one", "tier", "work"}, owned, 1)
@@ -65,7 +65,7 @@ func TestEachConsumerGetsAsMuchOfTheWorkAsOfEveryTier(t *testing.T) {
 	}
 	first := round(member("a", whole), member("b", nil))
 	if len(first["a"]["work"]) != 2 || len(first["a"]["tier"]) != 2 || len(first["b"]["work"]) != 0 {
-		t.Errorf("when b comes, what moves has to be free first: %v", first)
+		t.Errorf("when b joins, moving partitions must be revoked first: %v", first)
 	}
 	second := round(member("a", first["a"]), member("b", nil))
 	for _, topic := range []string{"work", "tier"} {

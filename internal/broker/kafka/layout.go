@@ -12,34 +12,34 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-// layout is where the queues of a plan are.
+// layout maps the queues of a plan to topics and groups.
 type layout struct {
 	plan   *topology.Plan
 	queues map[string]*queue // by name
 
 	mu      sync.Mutex
-	readers map[reader]struct{} // of this process; guarded by mu
+	readers map[reader]struct{} // consumers in this process; guarded by mu
 }
 
-// reader is a consumer.
+// reader is a consumer or a shareConsumer.
 type reader interface {
-	of() *queue
-	// ready returns how many records of a partition wait for somebody, where so many are not finished.
-	ready(topic string, of *lying, unfinished int64) int64
-	stuck() int64 // messages that it could not park
+	source() *queue
+	// ready returns how many of a partition's unfinished records are waiting for delivery.
+	ready(topic string, of *backlog, unfinished int64) int64
+	stuck() int64 // number of messages that it failed to park
 }
 
 // queue is one queue of a plan.
 type queue struct {
 	topology.Queue
 
-	topic    string
-	group    string        // that reads it
-	ownGroup string        // of a retry topic of a user's service: a second group that may read it; else ""
-	exchange string        // that leads to it; "" for none
-	delay    time.Duration // of a retry tier
-	shared   bool          // several consumers at a time have it, each some of its partitions
-	lends    bool          // it has a share group: each consumer is lent single records
+	topic       string
+	group       string        // the group that reads the topic
+	ownGroup    string        // a second group that may read the retry topic of a user's service, or ""
+	exchange    string        // the exchange bound to it, or ""
+	delay       time.Duration // set for a retry tier
+	partitioned bool          // has several partitions, for concurrent consumers
+	shareGroup  bool          // read by a share group
 }
 
 func newLayout(scope string, plan *topology.Plan) *layout {
@@ -49,10 +49,10 @@ func newLayout(scope string, plan *topology.Plan) *layout {
 		l.queues[q.Name] = &queue{Queue: q, topic: topic, group: topic}
 	}
 	work := l.work()
-	work.shared, work.lends = !work.SingleActive(), work.Intended[keyGroup] == shareGroup
+	work.partitioned, work.shareGroup = !work.SingleActive(), work.Intended[keyGroup] == shareGroup
 	for _, tier := range plan.TierQueues() {
 		q := l.queues[tier.Queue]
-		q.delay, q.group, q.shared = tier.Delay, work.group, work.shared
+		q.delay, q.group, q.partitioned = tier.Delay, work.group, work.partitioned
 	}
 	for _, b := range plan.Bindings {
 		l.queues[b.Queue].exchange = b.Exchange
@@ -63,16 +63,17 @@ func newLayout(scope string, plan *topology.Plan) *layout {
 	return l
 }
 
-// What a plan says of a queue that has a share group, for everybody who reads it.
+// The key and value that mark a share group's queue in the stored plan.
 const (
 	keyGroup   = "kafka-group"
 	shareGroup = "share"
 )
 
-// topicSeparator stands between a scope and the name of a queue. No scope has it.
+// topicSeparator separates scope and queue name. A scope never contains it.
 const topicSeparator = "."
 
-// topics returns what a consumer of a queue reads: the queue, and what comes back to it from the retry tiers.
+// topics returns the topics that a consumer of a queue subscribes to: the queue's own and those of
+// its retry tiers.
 func (l *layout) topics(of *queue) (all []string) {
 	for _, q := range l.queues {
 		if q.group == of.group {
@@ -82,8 +83,8 @@ func (l *layout) topics(of *queue) (all []string) {
 	return all
 }
 
-// reads returns the queue with a topic.
-func (l *layout) reads(topic string) *queue {
+// queueByTopic returns the queue of a topic, or nil.
+func (l *layout) queueByTopic(topic string) *queue {
 	for _, q := range l.queues {
 		if q.topic == topic {
 			return q
@@ -92,7 +93,7 @@ func (l *layout) reads(topic string) *queue {
 	return nil
 }
 
-// route returns the queue that a message reaches; nil for none.
+// route returns the queue that a message is routed to, or nil.
 func (l *layout) route(exchange, key string) *queue {
 	for _, name := range l.plan.Route(exchange, key) {
 		if q := l.queues[name]; q != nil {
@@ -102,7 +103,8 @@ func (l *layout) route(exchange, key string) *queue {
 	return nil
 }
 
-// origin returns how a message was routed to its queue. What comes from a retry tier came straight to the work queue, as dead letters of RabbitMQ do.
+// origin returns the exchange and routing key of a delivery. A retry appears to be sent directly to
+// the work queue, like a RabbitMQ dead letter.
 func (l *layout) origin(q *queue, key string) (exchange, routingKey string) {
 	switch {
 	case q.delay > 0:
@@ -124,31 +126,30 @@ func (l *layout) workQueues() (all []*queue) {
 	return all
 }
 
-// readersOf returns how many consumers of this process a queue has.
-func (l *layout) readersOf(q *queue) (n int) {
-	l.each(func(r reader) {
-		if r.of() == q {
+// countReaders returns the number of a queue's consumers in this process.
+func (l *layout) countReaders(q *queue) (n int) {
+	l.eachReader(func(r reader) {
+		if r.source() == q {
 			n++
 		}
 	})
 	return n
 }
 
-// enter notes a consumer, and leave forgets it.
-func (l *layout) enter(r reader) {
+func (l *layout) addReader(r reader) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.readers[r] = struct{}{}
 }
 
-func (l *layout) leave(r reader) {
+func (l *layout) removeReader(r reader) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.readers, r)
 }
 
-// each calls do for every consumer of this process.
-func (l *layout) each(do func(reader)) {
+// eachReader calls do for every consumer in this process.
+func (l *layout) eachReader(do func(reader)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for r := range l.readers {
@@ -156,33 +157,33 @@ func (l *layout) each(do func(reader)) {
 	}
 }
 
-// scope is what a driver knows of one run.
+// scope caches the layout of one run.
 type scope struct {
 	name string
 
 	mu     sync.Mutex
-	layout *layout // nil until it is known; guarded by mu
+	layout *layout // nil until loaded; guarded by mu
 }
 
-// of returns the run's layout, and reads it from the broker where it is not known yet.
-func (s *scope) of(ctx context.Context, d *Driver) (*layout, error) {
+// load returns the run's layout, reading the plan from the broker on first use.
+func (s *scope) load(ctx context.Context, d *Driver) (*layout, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.layout != nil {
 		return s.layout, nil
 	}
 	if s.name == "" {
-		return nil, fmt.Errorf("%w: no run was named; on %s each has topics of its own", admin.ErrNotFound, Product)
+		return nil, fmt.Errorf("%w: no run specified; on %s each run has its own topics", admin.ErrNotFound, Product)
 	}
-	ctx, cancel := context.WithTimeout(ctx, d.config.DialTimeout) // a topic without a plan would be read for ever
+	ctx, cancel := context.WithTimeout(ctx, d.config.DialTimeout) // polling an empty plan topic would block forever
 	defer cancel()
 	c, err := d.connect(ctx, "spillway-plan", kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{s.name: {0: kgo.NewOffset().AtStart()}}))
 	if err != nil {
 		return nil, err
 	}
 	defer c.close()
-	if err := exist(ctx, c.Client, s.name); err != nil {
-		return nil, apiError(fmt.Sprintf("look for topic %q", s.name), err)
+	if err := checkTopics(ctx, c.Client, s.name); err != nil {
+		return nil, apiError(fmt.Sprintf("describe topic %q", s.name), err)
 	}
 	var plan *topology.Plan
 	fetched := c.PollRecords(ctx, 1)
@@ -191,15 +192,15 @@ func (s *scope) of(ctx context.Context, d *Driver) (*layout, error) {
 		plan, err = admin.ReadPlan(r.Value)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the plan in topic %q: %w", s.name, err)
+		return nil, fmt.Errorf("read plan from topic %q: %w", s.name, err)
 	}
 	s.layout = newLayout(s.name, plan)
 	return s.layout, nil
 }
 
-// queue returns one of the run's queues. The error wraps admin.ErrNotFound where there is none.
+// queue returns one of the run's queues. The error wraps admin.ErrNotFound if it does not exist.
 func (s *scope) queue(ctx context.Context, d *Driver, name string) (*layout, *queue, error) {
-	l, err := s.of(ctx, d)
+	l, err := s.load(ctx, d)
 	if err != nil {
 		return nil, nil, err
 	}

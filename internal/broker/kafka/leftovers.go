@@ -12,15 +12,16 @@ import (
 	"spillway/internal/broker/admin"
 )
 
-// idleFor is how long nobody has published to the topics of a run that is gone.
-const idleFor = time.Minute
+// minIdle is how long a run's topics must receive no records for it to count as abandoned.
+const minIdle = time.Minute
 
-// Leftovers implements admin.Broker. A group knows of everybody who consumes.
+// Leftovers implements admin.Broker. Groups list all their members, so no waiting is needed to be
+// certain.
 func (b *Broker) Leftovers(ctx context.Context, old func(runID string) bool, _ bool) ([]admin.Leftover, error) {
-	return b.idle(ctx, old, time.Now().Add(-idleFor))
+	return b.idle(ctx, old, time.Now().Add(-minIdle))
 }
 
-// idle returns the scopes of runs to which nobody has published since a time, and which nobody consumes.
+// idle returns the scopes of old runs that have no consumers and no records newer than since.
 func (b *Broker) idle(ctx context.Context, old func(runID string) bool, since time.Time) (gone []admin.Leftover, err error) {
 	scopes, err := b.scopes(ctx)
 	if err != nil {
@@ -32,12 +33,12 @@ func (b *Broker) idle(ctx context.Context, old func(runID string) bool, since ti
 		}
 		var newest kadm.ListedOffsets
 		members := 0
-		if err := b.client.ask(ctx, func(c *questions) (err error) {
+		if err := b.client.retry(ctx, func(c *adminConn) (err error) {
 			if newest, err = c.admin.ListMaxTimestampOffsets(ctx, scopes[scope]...); err != nil {
-				return apiError("look at the topics of "+scope, err)
+				return apiError("list latest timestamps of "+scope, err)
 			}
-			members, err = c.members(ctx, scopes[scope]...) // the groups are named as the topics
-			return apiError("look at the groups of "+scope, err)
+			members, err = c.members(ctx, scopes[scope]...) // groups are named after their topics
+			return apiError("describe groups of "+scope, err)
 		}); err != nil {
 			return nil, err
 		}

@@ -14,11 +14,12 @@ import (
 	"spillway/internal/broker"
 )
 
-// Closer implements admin.Breakable. Kafka has no request that closes a connection. The nearest is to remove consumers from their group: they lose their
-// partitions without a last commit, close their connections and join again. Publishers are not affected.
-func (s *site) Closer(prefixes []string, _ func(context.Context, string) error) func(context.Context) (bool, error) {
+// Closer implements admin.Breakable. Kafka has no request that closes a connection. The closest
+// equivalent is to remove consumers from their group: they lose their partitions without a final
+// commit, disconnect and rejoin. Publishers are not affected.
+func (ns *namespace) Closer(prefixes []string, _ func(context.Context, string) error) func(context.Context) (bool, error) {
 	return func(ctx context.Context) (some bool, err error) {
-		err = s.eachWorkQueue(ctx, func(c *questions, q *queue) error {
+		err = ns.eachWorkQueue(ctx, func(c *adminConn, q *queue) error {
 			n, err := c.removeMembers(ctx, q.group, prefixes)
 			some = some || n > 0
 			return err
@@ -27,9 +28,10 @@ func (s *site) Closer(prefixes []string, _ func(context.Context, string) error) 
 	}
 }
 
-// Rewind resets the workers' offsets to the start of the work topic, and returns the number of committed records that will be delivered again.
-func (s *site) Rewind(ctx context.Context) (records int64, err error) {
-	err = s.eachWorkQueue(ctx, func(c *questions, q *queue) error {
+// Rewind resets the workers' offsets to the start of the work topic, and returns the number of
+// committed records that will be delivered again.
+func (ns *namespace) Rewind(ctx context.Context) (records int64, err error) {
+	err = ns.eachWorkQueue(ctx, func(c *adminConn, q *queue) error {
 		n, err := c.rewind(ctx, q)
 		records += n
 		return apiError(fmt.Sprintf("rewind group %q", q.group), err)
@@ -37,22 +39,22 @@ func (s *site) Rewind(ctx context.Context) (records int64, err error) {
 	return records, err
 }
 
-func (s *site) eachWorkQueue(ctx context.Context, do func(*questions, *queue) error) error {
-	l, err := s.driver.scope.of(ctx, s.driver)
+func (ns *namespace) eachWorkQueue(ctx context.Context, do func(*adminConn, *queue) error) error {
+	l, err := ns.driver.scope.load(ctx, ns.driver)
 	if err != nil {
 		return err
 	}
 	for _, q := range l.workQueues() {
-		if err := s.client.ask(ctx, func(c *questions) error { return do(c, q) }); err != nil {
+		if err := ns.client.retry(ctx, func(c *adminConn) error { return do(c, q) }); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// rewind resets one group. Kafka accepts offsets from outside only while a group is empty, so its members are removed first, and again if one rejoins
-// too soon.
-func (c *questions) rewind(ctx context.Context, q *queue) (records int64, err error) {
+// rewind resets one group. Kafka accepts offsets from outside only while a group is empty, so its
+// members are removed first, and again if one rejoins too soon.
+func (c *adminConn) rewind(ctx context.Context, q *queue) (records int64, err error) {
 	starts, err := offsetsOf(ctx, c.admin.ListStartOffsets, q.topic)
 	if err != nil {
 		return 0, err
@@ -77,16 +79,17 @@ func (c *questions) rewind(ctx context.Context, q *queue) (records int64, err er
 			break
 		}
 		rejoined := errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.RebalanceInProgress) || errors.Is(err, kerr.IllegalGeneration)
-		if !rejoined || !broker.Wait(ctx, knownPoll) {
+		if !rejoined || !broker.Wait(ctx, propagationPoll) {
 			return 0, err
 		}
 	}
 	return records, nil
 }
 
-// removeMembers removes the members of a group whose client id has one of the prefixes, or all without a prefix, and returns their number.
-func (c *questions) removeMembers(ctx context.Context, group string, prefixes []string) (n int, err error) {
-	what := fmt.Sprintf("remove the members of group %q", group)
+// removeMembers removes the members of a group whose client id has one of the prefixes, or all
+// members if there are no prefixes. It returns the number removed.
+func (c *adminConn) removeMembers(ctx context.Context, group string, prefixes []string) (n int, err error) {
+	what := fmt.Sprintf("remove members of group %q", group)
 	groups, err := c.admin.DescribeGroups(ctx, group)
 	if err = errors.Join(err, groups[group].Err); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
 		return 0, apiError(what, err)
@@ -103,14 +106,14 @@ func (c *questions) removeMembers(ctx context.Context, group string, prefixes []
 	if len(request.Members) == 0 {
 		return 0, nil
 	}
-	answer, err := request.RequestWith(ctx, c.Client)
+	resp, err := request.RequestWith(ctx, c.Client)
 	if err != nil {
 		return 0, apiError(what, err)
 	}
-	for _, m := range answer.Members {
+	for _, m := range resp.Members {
 		if m.ErrorCode == 0 { // otherwise it has left meanwhile
 			n++
 		}
 	}
-	return n, apiError(what, kerr.ErrorForCode(answer.ErrorCode))
+	return n, apiError(what, kerr.ErrorForCode(resp.ErrorCode))
 }

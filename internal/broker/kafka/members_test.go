@@ -25,47 +25,47 @@ func sequences(all []*broker.Delivery) (seqs []int64) {
 	return seqs
 }
 
-func TestCommitDecidesWhatIsRedelivered(t *testing.T) {
+func TestCommit_determinesRedeliveries(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		plain bool
 		want  []int64
 	}{
-		"notes skip finished records":            {false, []int64{1, 4}},
-		"plain repeats all behind an unfinished": {true, []int64{1, 2, 3, 4}},
+		"metadata skips finished records":                        {false, []int64{1, 4}},
+		"plain commits redeliver all after an unfinished record": {true, []int64{1, 2, 3, 4}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			f := provision(t, openWith(t, kafka.Config{URIs: []string{server(t)}, PlainCommits: row.plain}, kafka.Topics{}))
 			f.fill(5)
 			first := f.consumer("first")
-			all := f.take(first, 5)
+			all := f.receive(first, 5)
 			for _, i := range []int{0, 2, 3} {
 				must.Do(t, first.Ack(all[i].Tag, false))
 			}
 			must.Do(t, first.Close(t.Context()))
-			if got := sequences(f.take(f.consumer("second"), len(row.want))); !slices.Equal(got, row.want) {
+			if got := sequences(f.receive(f.consumer("second"), len(row.want))); !slices.Equal(got, row.want) {
 				t.Errorf("redelivered %v, want %v", got, row.want)
 			}
 		})
 	}
 }
 
-func TestStaticMemberIsReplacedAtOnce(t *testing.T) {
+func TestStaticMember_replacedImmediately(t *testing.T) {
 	t.Parallel()
 	f := provision(t, openWith(t, kafka.Config{URIs: []string{server(t)}, StaticMembers: true, Lease: longLease}, kafka.Topics{}))
 	f.fill(3)
 	killed := f.consumer("worker")
-	f.take(killed, 3)
+	f.receive(killed, 3)
 	killed.Abort()
 	<-killed.Done()
 	replacement := f.consumer("worker")
-	f.take(replacement, 3)
+	f.receive(replacement, 3)
 	must.Do(t, replacement.Close(t.Context()))
-	f.take(f.consumer("other"), 3) // a member that closes leaves its group
+	f.receive(f.consumer("other"), 3) // a member that closes leaves its group
 }
 
-func TestOpenConsumerWaitsForMovedPartitions(t *testing.T) {
+func TestOpenConsumer_waitsForMovedPartitions(t *testing.T) {
 	t.Parallel()
 	uri := server(t)
 	f := provision(t, openWith(t, kafka.Config{URIs: []string{uri}}, kafka.Topics{Partitions: 2}))
@@ -92,22 +92,22 @@ func (f *fixture) wantRemoved(c broker.Consumer) {
 	}
 }
 
-func TestCloserRemovesMembers(t *testing.T) {
+func TestConnectionCloser_removesMembers(t *testing.T) {
 	t.Parallel()
 	f := provision(t, openWith(t, kafka.Config{URIs: []string{server(t)}, Lease: longLease}, kafka.Topics{}))
 	f.fill(3)
 	c := f.consumer("worker-1")
-	f.take(c, 3)
+	f.receive(c, 3)
 	for _, prefix := range []string{"other", "worker"} {
 		if some := must.Get(f.Closer([]string{prefix}, nil)(t.Context()))(t); some != (prefix == "worker") {
 			t.Fatalf("prefix %s: removed %v", prefix, some)
 		}
 	}
 	f.wantRemoved(c)
-	f.take(f.consumer("worker-1"), 3)
+	f.receive(f.consumer("worker-1"), 3)
 }
 
-func TestRewindRedeliversCommittedRecords(t *testing.T) {
+func TestRewind(t *testing.T) {
 	t.Parallel()
 	uri := server(t)
 	f := provision(t, openWith(t, kafka.Config{URIs: []string{uri}, Lease: longLease}, kafka.Topics{}))
@@ -119,7 +119,7 @@ func TestRewindRedeliversCommittedRecords(t *testing.T) {
 	}
 	f.fill(3)
 	c, groups := f.consumer("worker"), adminOf(t, uri)
-	must.Do(t, c.Ack(f.take(c, 3)[2].Tag, true))
+	must.Do(t, c.Ack(f.receive(c, 3)[2].Tag, true))
 	eventually(t, "the acks are committed", func() bool {
 		commit, _ := must.Get(groups.FetchOffsets(t.Context(), f.workTopic()))(t).Lookup(f.workTopic(), 0)
 		return commit.At == 3
@@ -128,7 +128,7 @@ func TestRewindRedeliversCommittedRecords(t *testing.T) {
 		t.Errorf("%d records were rewound, want 3", n)
 	}
 	f.wantRemoved(c)
-	if got := sequences(f.take(f.consumer("worker"), 3)); !slices.Equal(got, []int64{0, 1, 2}) {
+	if got := sequences(f.receive(f.consumer("worker"), 3)); !slices.Equal(got, []int64{0, 1, 2}) {
 		t.Errorf("redelivered %v", got)
 	}
 }

@@ -10,26 +10,28 @@ import (
 	"spillway/internal/envelope"
 )
 
-// Beside what every message has at a broker without properties:
+// Record headers in addition to those written by broker.Message.WriteHeaders.
 const (
 	headerRoutingKey = "routing-key"
-	headerReturns    = "x-returns" // how often it had come back before a copy took its place
+	headerReturns    = "x-returns" // redelivery count of the record that this one is a copy of
 )
 
-// writer writes a record. The client library sends it later, so all that it holds is its own.
+// writer builds a record. It copies the message's data, because franz-go sends the record
+// asynchronously.
 type writer struct {
 	headers []kgo.RecordHeader
-	bytes   []byte // that everything points into
+	bytes   []byte // backs the key, value and headers
 }
 
-// recordOf returns a message as a record of a topic.
+// recordOf converts a message to a record for a topic.
 func recordOf(topic string, m *broker.Message) *kgo.Record {
 	r := &kgo.Record{}
 	new(writer).writeRecord(r, topic, m)
 	return r
 }
 
-// writeRecord makes a message a record of a topic. What the writer has written before is lost.
+// writeRecord fills r from a message. It reuses the writer's buffers, which invalidates the
+// previous record.
 func (w *writer) writeRecord(r *kgo.Record, topic string, m *broker.Message) {
 	if w.bytes == nil {
 		w.headers, w.bytes = make([]kgo.RecordHeader, 0, 16), make([]byte, 0, len(m.Body)+len(m.Baggage)+512)
@@ -37,7 +39,7 @@ func (w *writer) writeRecord(r *kgo.Record, topic string, m *broker.Message) {
 	w.headers, w.bytes = w.headers[:0], append(w.bytes[:0], m.Body...)
 	*r = kgo.Record{Topic: topic, Value: w.bytes[:len(m.Body):len(m.Body)]}
 	if m.Key != "" {
-		r.Key = w.own(m.Key)
+		r.Key = w.clone(m.Key)
 	}
 	if m.RoutingKey != "" {
 		w.Text(headerRoutingKey, m.RoutingKey)
@@ -50,8 +52,8 @@ func (w *writer) writeRecord(r *kgo.Record, topic string, m *broker.Message) {
 	r.Headers = w.headers
 }
 
-// copyAll makes r a verbatim copy: with the original's key, and its headers in their order, repeated and null ones included. The timestamp is new,
-// since retention counts from it.
+// copyAll makes r a verbatim copy: with the original's key, and its headers in their order,
+// repeated and null ones included. The timestamp is new, since retention counts from it.
 func (w *writer) copyAll(r, original *kgo.Record, m *broker.Message) {
 	r.Key = original.Key
 	if original.Value == nil {
@@ -74,8 +76,8 @@ func (w *writer) copyAll(r, original *kgo.Record, m *broker.Message) {
 	}
 }
 
-// own returns a copy that the record may keep.
-func (w *writer) own(text string) []byte {
+// clone copies text into the writer's buffer.
+func (w *writer) clone(text string) []byte {
 	n := len(w.bytes)
 	w.bytes = append(w.bytes, text...)
 	return w.bytes[n:len(w.bytes):len(w.bytes)]
@@ -83,7 +85,7 @@ func (w *writer) own(text string) []byte {
 
 // Text implements envelope.HeaderWriter.
 func (w *writer) Text(key, value string) {
-	w.headers = append(w.headers, kgo.RecordHeader{Key: key, Value: w.own(value)})
+	w.headers = append(w.headers, kgo.RecordHeader{Key: key, Value: w.clone(value)})
 }
 
 // Integer implements envelope.HeaderWriter.
@@ -93,7 +95,7 @@ func (w *writer) Integer(key string, value int64) {
 	w.headers = append(w.headers, kgo.RecordHeader{Key: key, Value: w.bytes[n:len(w.bytes):len(w.bytes)]})
 }
 
-// deliveryOf reads a record of a queue.
+// deliveryOf converts a record of a queue to a delivery.
 func (l *layout) deliveryOf(q *queue, r *kgo.Record) *broker.Delivery {
 	d := &broker.Delivery{Body: r.Value, Native: r}
 	var headers broker.HeaderReader
@@ -113,7 +115,8 @@ func (l *layout) deliveryOf(q *queue, r *kgo.Record) *broker.Delivery {
 	return d
 }
 
-// parked returns a delivery as a message for the parking queue, which says since when it is there.
+// parked converts a delivery to a message for the parking queue, stamped with the time it was first
+// parked.
 func parked(d *broker.Delivery, key string) *broker.Message {
 	m := copyOf(d, key)
 	if broker.HeaderIn(d.Baggage, broker.HeaderDiedAt) == "" {
@@ -122,7 +125,7 @@ func parked(d *broker.Delivery, key string) *broker.Message {
 	return m
 }
 
-// copyOf returns a delivery as a message with another key.
+// copyOf converts a delivery to a message with another routing key.
 func copyOf(d *broker.Delivery, key string) *broker.Message {
 	return &broker.Message{
 		RoutingKey: key, MessageID: d.MessageID, CorrelationID: d.CorrelationID, Type: d.Type, ContentType: d.ContentType, Timestamp: d.Timestamp,

@@ -15,7 +15,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func laidOut(t *testing.T) *layout {
+func testLayout(t *testing.T) *layout {
 	t.Helper()
 	s := rabbittest.Settings("4")
 	s.Tiers = []time.Duration{time.Second}
@@ -23,16 +23,16 @@ func laidOut(t *testing.T) *layout {
 	return newLayout("run", plan)
 }
 
-func TestACopyHasWhatTheProducerAddedAndNothingElse(t *testing.T) {
+func TestRecordOf_copyKeepsOnlyProducerHeaders(t *testing.T) {
 	t.Parallel()
-	l := laidOut(t)
+	l := testLayout(t)
 	original := broker.Message{
 		Exchange: l.plan.Orders, RoutingKey: "order.created", Key: "order-1", MessageID: "m-1", Headers: envelope.Headers{Run: "r", Seq: 7, Retries: 1},
 		Own: &broker.Own{ContentEncoding: "gzip", ReplyTo: "answers", AppID: "shop", Headers: []broker.Header{{Key: "tenant", Value: " a\nb"}}}, Body: []byte("{}"),
 	}
 	q := l.route(original.Exchange, original.RoutingKey)
 	r := recordOf(q.topic, &original)
-	original.Body[0] = 'x' // which is the caller's again
+	original.Body[0] = 'x' // the caller may reuse the body
 	r.Headers = append(r.Headers, kgo.RecordHeader{Key: "x-delivery-count", Value: []byte("5")})
 	d := l.deliveryOf(q, r)
 	if q.topic != "run.inventory.orders" || string(r.Key) != "order-1" || string(d.Body) != "{}" || d.Exchange != l.plan.Orders || d.RoutingKey != "order.created" || d.Headers != original.Headers {
@@ -48,9 +48,9 @@ func TestACopyHasWhatTheProducerAddedAndNothingElse(t *testing.T) {
 	}
 }
 
-func TestARetryComesToTheWorkQueueWhenItIsDue(t *testing.T) {
+func TestLayout_retryTier(t *testing.T) {
 	t.Parallel()
-	l := laidOut(t)
+	l := testLayout(t)
 	tier := l.plan.TierQueues()[0]
 	q := l.route(l.plan.Retry, tier.RoutingKey)
 	r := recordOf(q.topic, &broker.Message{Exchange: l.plan.Retry, RoutingKey: tier.RoutingKey})
@@ -67,9 +67,9 @@ func TestARetryComesToTheWorkQueueWhenItIsDue(t *testing.T) {
 	}
 }
 
-func TestAParkedMessageSaysSinceWhen(t *testing.T) {
+func TestParked_keepsFirstTimestamp(t *testing.T) {
 	t.Parallel()
-	l, before := laidOut(t), time.Now().Truncate(time.Microsecond)
+	l, before := testLayout(t), time.Now().Truncate(time.Microsecond)
 	park := func(d *broker.Delivery) *broker.Delivery {
 		return l.deliveryOf(l.queues[l.plan.Parking], recordOf("t", parked(d, "failed")))
 	}
@@ -80,10 +80,10 @@ func TestAParkedMessageSaysSinceWhen(t *testing.T) {
 	}
 }
 
-func TestAMessageHasNothingOfTheOneWhosePlaceItTakes(t *testing.T) {
+func TestSlot_reuse(t *testing.T) {
 	t.Parallel()
-	l := laidOut(t)
-	one := parcel{record: &kgo.Record{}}
+	l := testLayout(t)
+	one := slot{record: &kgo.Record{}}
 	work := l.queues[l.plan.Work]
 	pack := func(m *broker.Message) *broker.Delivery {
 		return l.deliveryOf(work, one.pack(work.topic, m))
@@ -98,13 +98,13 @@ func TestAMessageHasNothingOfTheOneWhosePlaceItTakes(t *testing.T) {
 	}
 	one.clear(false)
 	if one.record == before || one.bytes != nil {
-		t.Error("the memory of a message that was not confirmed is taken over: the client library may still read it")
+		t.Error("the buffers of an unconfirmed message are reused while franz-go may still read them")
 	}
 }
 
-func TestVerbatimCopyKeepsForeignKeyAndHeaders(t *testing.T) {
+func TestRecordOf_verbatimKeepsKeyAndHeaders(t *testing.T) {
 	t.Parallel()
-	l := laidOut(t)
+	l := testLayout(t)
 	sent := &kgo.Record{Key: []byte("order-1"), Headers: []kgo.RecordHeader{{Key: "x-sent-at", Value: []byte("noon")}, {Key: "tag", Value: []byte{0}}, {Key: "tag"}}}
 	d := l.deliveryOf(l.work(), recordOf("lot", parked(l.deliveryOf(l.work(), sent), "failed")))
 	got := recordOf("work", &broker.Message{RoutingKey: "work", Verbatim: true, Native: d.Native, Headers: envelope.Headers{RedrivenAt: 7}})

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// metadataRequest asks for topics; for all without a name.
+// metadataRequest returns a request for the named topics, or for all topics if there are no names.
 func metadataRequest(names []string) *kmsg.MetadataRequest {
 	request := kmsg.NewPtrMetadataRequest()
 	for _, name := range names {
@@ -20,16 +20,16 @@ func metadataRequest(names []string) *kmsg.MetadataRequest {
 	return request
 }
 
-// topics asks a broker for topics, and bypasses the client library's cache.
-func topics(ctx context.Context, from kmsg.Requestor, names ...string) ([]kmsg.MetadataResponseTopic, error) {
-	answer, err := metadataRequest(names).RequestWith(ctx, from)
+// topicMetadata fetches topic metadata, bypassing franz-go's cache.
+func topicMetadata(ctx context.Context, from kmsg.Requestor, names ...string) ([]kmsg.MetadataResponseTopic, error) {
+	resp, err := metadataRequest(names).RequestWith(ctx, from)
 	if err != nil {
 		return nil, err
 	}
-	return answer.Topics, nil
+	return resp.Topics, nil
 }
 
-// topicErrors returns nil when messages can go to all partitions of the topics.
+// topicErrors joins the errors of all topics and partitions.
 func topicErrors(all []kmsg.MetadataResponseTopic) (err error) {
 	for _, topic := range all {
 		err = errors.Join(err, kerr.ErrorForCode(topic.ErrorCode))
@@ -40,17 +40,18 @@ func topicErrors(all []kmsg.MetadataResponseTopic) (err error) {
 	return err
 }
 
-// exist returns nil when every topic is there, and messages can go to all its partitions.
-func exist(ctx context.Context, client *kgo.Client, names ...string) error {
-	all, err := topics(ctx, client, names...)
+// checkTopics returns nil if every topic exists and all its partitions are available.
+func checkTopics(ctx context.Context, client *kgo.Client, names ...string) error {
+	all, err := topicMetadata(ctx, client, names...)
 	return errors.Join(err, topicErrors(all))
 }
 
-// existEverywhere is exist at every broker that responds: each learns of a new topic in its own time.
-func existEverywhere(ctx context.Context, client *kgo.Client, names ...string) error {
-	err := exist(ctx, client, names...)
+// checkTopicsOnAllBrokers is checkTopics on every broker that responds, since metadata propagates
+// asynchronously.
+func checkTopicsOnAllBrokers(ctx context.Context, client *kgo.Client, names ...string) error {
+	err := checkTopics(ctx, client, names...)
 	for _, b := range client.DiscoveredBrokers() {
-		all, _ := topics(ctx, b, names...) // one that is down reads the metadata log before it serves again
+		all, _ := topicMetadata(ctx, b, names...) // a broker that is down catches up on the metadata log before it serves again
 		err = errors.Join(err, topicErrors(all))
 	}
 	return err

@@ -10,20 +10,21 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestWhatWasTakenFromBetweenIsGone takes every other message, which is more than a commit can say.
-func TestWhatWasTakenFromBetweenIsGone(t *testing.T) {
+// TestConsumer_compactsParkingQueue acks every other message, which leaves more gaps than fit in
+// the commit metadata.
+func TestConsumer_compactsParkingQueue(t *testing.T) {
 	t.Parallel()
 	b := openBroker(t, brokertest.Options{})
 	t.Cleanup(b.Close)
-	site, plan := brokertest.Provision(t, b, nil)
+	ns, plan := brokertest.Provision(t, b, nil)
 	const n = 5000
 	var got brokertest.Answers
-	p := must.Get(site.Driver(0).OpenPublisher(t.Context(), "test", n, got.Settled, nil))(t)
+	p := must.Get(ns.Driver(0).OpenPublisher(t.Context(), "test", n, got.Settled, nil))(t)
 	for i := range n {
 		must.Do(t, p.Publish(t.Context(), uint64(i), &broker.Message{RoutingKey: plan.Parking, MessageID: strconv.Itoa(i)}))
 	}
 	must.Do(t, p.Close(t.Context()))
-	c, err := site.Driver(0).OpenConsumer(t.Context(), "test", broker.ConsumerOptions{Queue: plan.Parking, Tag: "test", Prefetch: 1})
+	c, err := ns.Driver(0).OpenConsumer(t.Context(), "test", broker.ConsumerOptions{Queue: plan.Parking, Tag: "test", Prefetch: 1})
 	must.Do(t, err)
 	c.(broker.Widener).Widen(n)
 	for seen := 0; seen < n; {
@@ -39,7 +40,7 @@ func TestWhatWasTakenFromBetweenIsGone(t *testing.T) {
 		}
 	}
 	must.Do(t, errors.Join(err, c.Cancel(), c.NackAll(), c.Close(t.Context())))
-	left := must.Get(site.Read(t.Context(), []string{plan.Parking}, nil))(t)
+	left := must.Get(ns.Read(t.Context(), []string{plan.Parking}, nil))(t)
 	for _, m := range left.Found[plan.Parking] {
 		if i, _ := strconv.Atoi(m.MessageID); i%2 != 0 {
 			t.Fatalf("message %d is there although it was acked", i)

@@ -8,56 +8,57 @@ import (
 	"spillway/internal/broker"
 )
 
-// partition is how far a consumer is with one that it has. Records come in the order of their offsets, and are finished in any. Committed is the offset of
-// the first that is not finished, with a note on those behind it.
+// partition tracks a consumer's progress in an assigned partition. Records arrive in offset order
+// and finish in any order. The committed offset is that of the first unfinished record; commitMeta
+// describes the later ones.
 type partition struct {
 	topic  string
 	number int32
 
-	next    int64    // offset behind the last record that came; unread before the first, where nothing was ever committed
-	records []record // that came, from the first unfinished one on
-	fresh   int      // index of the first record that nobody was given
-	bytes   int      // of the bodies from there on
-	again   []int64  // offsets of those that came back and wait to be given out, the lowest first
-	given   int64    // records before it were handed over, by this consumer or others
-	left    note     // by the consumer before, on records that have not come yet
+	next      int64      // offset after the last fetched record; initially the committed offset, or noOffset
+	records   []record   // fetched records, from the first unfinished one
+	fresh     int        // index of the first undelivered record
+	bytes     int        // body bytes of the undelivered records
+	requeued  []int64    // sorted offsets awaiting redelivery
+	delivered int64      // records before this offset have been delivered, by any member
+	inherited commitMeta // the previous owner's metadata on records not yet fetched
 
-	changes, committed int  // commits are due while they differ
-	going              bool // to another consumer: nothing more of it is given out
-	gone               bool // it is no longer this consumer's, and what still comes back changes nothing
-	paused             bool // the client fetches nothing of it
+	changes, committed int  // a commit is due while they differ
+	revoking           bool // moving to another member; no more deliveries
+	dropped            bool // no longer assigned; settling has no effect
+	paused             bool // fetching is paused
 }
 
-// unread is before every offset.
-const unread = -1
+// noOffset is lower than any offset.
+const noOffset = -1
 
-// record is one record of a partition.
+// record is a fetched record and its delivery state.
 type record struct {
-	offset  int64
-	state   state
-	times   int       // that it came back
-	due     time.Time // not to be given out before; zero is at once
-	stuck   bool      // it could not be parked, and is not yet
-	message *broker.Delivery
+	offset       int64
+	state        state
+	redeliveries int       // redelivery count
+	due          time.Time // earliest delivery; zero means immediately
+	stuck        bool      // parking failed and has not succeeded since
+	message      *broker.Delivery
 }
 
 type state uint8
 
 const (
-	waiting state = iota // to be given out
+	waiting state = iota // for delivery
 	held                 // by the worker
 	parking              // being copied to the parking queue
 	done
 )
 
-// add notes a record that came. One that came before is not taken twice.
+// add buffers a fetched record, ignoring one that was fetched before.
 func (p *partition) add(offset int64, due time.Time, m *broker.Delivery) {
 	if offset < p.next {
 		return
 	}
 	p.next = offset + 1
-	finished, times := p.left.about(offset)
-	r := record{offset: offset, times: times, due: due, message: m}
+	finished, times := p.inherited.lookup(offset)
+	r := record{offset: offset, redeliveries: times, due: due, message: m}
 	if finished {
 		r.state, r.message = done, nil
 	} else {
@@ -67,7 +68,7 @@ func (p *partition) add(offset int64, due time.Time, m *broker.Delivery) {
 	p.trim()
 }
 
-// trim lets go of what is finished at the beginning.
+// trim drops the leading finished records.
 func (p *partition) trim() {
 	n := 0
 	for n < len(p.records) && p.records[n].state == done {
@@ -79,7 +80,7 @@ func (p *partition) trim() {
 	}
 }
 
-// at returns a record by its offset; nil for one that is not there, or finished.
+// at returns the record at an offset, or nil if it is absent or finished.
 func (p *partition) at(offset int64) *record {
 	i := sort.Search(len(p.records), func(i int) bool { return p.records[i].offset >= offset })
 	if i == len(p.records) || p.records[i].offset != offset || p.records[i].state == done {
@@ -88,30 +89,30 @@ func (p *partition) at(offset int64) *record {
 	return &p.records[i]
 }
 
-// pick takes the first record that is due, what came back before all others. It returns nil when there is none. The record is the caller's until the next
-// one comes.
+// pick takes the first due record, redeliveries first, or returns nil. The pointer is valid until
+// the next add.
 func (p *partition) pick(now time.Time) *record {
-	if p.going {
+	if p.revoking {
 		return nil
 	}
-	for i, offset := range p.again {
+	for i, offset := range p.requeued {
 		if r := p.at(offset); !r.due.After(now) {
-			p.again = slices.Delete(p.again, i, i+1)
+			p.requeued = slices.Delete(p.requeued, i, i+1)
 			return r
 		}
 	}
 	r := p.first()
-	if r == nil || r.due.After(now) { // those behind it are due later
+	if r == nil || r.due.After(now) { // later records are due later
 		return nil
 	}
 	p.fresh, p.bytes = p.fresh+1, p.bytes-len(r.message.Body)
-	p.given, p.changes = max(p.given, r.offset+1), p.changes+1
+	p.delivered, p.changes = max(p.delivered, r.offset+1), p.changes+1
 	return r
 }
 
-// first returns the first record that nobody was given; nil for none.
+// first returns the first undelivered record, or nil.
 func (p *partition) first() *record {
-	for p.fresh < len(p.records) && p.records[p.fresh].state == done { // as the consumer before has noted
+	for p.fresh < len(p.records) && p.records[p.fresh].state == done { // finished by the previous owner
 		p.fresh++
 	}
 	if p.fresh == len(p.records) {
@@ -120,7 +121,6 @@ func (p *partition) first() *record {
 	return &p.records[p.fresh]
 }
 
-// finish notes that a record is finished.
 func (p *partition) finish(offset int64) {
 	if r := p.at(offset); r != nil {
 		r.state, r.message = done, nil
@@ -129,51 +129,52 @@ func (p *partition) finish(offset int64) {
 	}
 }
 
-// giveBack lets a record be given out again, at once or later.
-func (p *partition) giveBack(offset int64, due time.Time) {
+// requeue schedules a record for redelivery at due.
+func (p *partition) requeue(offset int64, due time.Time) {
 	r := p.at(offset)
 	if r == nil {
 		return
 	}
-	r.state, r.times, r.due = waiting, r.times+1, due
-	i, _ := slices.BinarySearch(p.again, offset)
-	p.again = slices.Insert(p.again, i, offset)
+	r.state, r.redeliveries, r.due = waiting, r.redeliveries+1, due
+	i, _ := slices.BinarySearch(p.requeued, offset)
+	p.requeued = slices.Insert(p.requeued, i, offset)
 	p.changes++
 }
 
-// stick gives back a record that could not be parked.
-func (p *partition) stick(offset int64, due time.Time) {
+// requeueStuck requeues a record that could not be parked.
+func (p *partition) requeueStuck(offset int64, due time.Time) {
 	if r := p.at(offset); r != nil {
 		r.stuck = true
 	}
-	p.giveBack(offset, due)
+	p.requeue(offset, due)
 }
 
-// wakes returns when the next record that waits is due; false when none waits.
-func (p *partition) wakes() (at time.Time, waits bool) {
-	if p.going {
+// nextDue returns when the next waiting record is due, or false if there is none.
+func (p *partition) nextDue() (at time.Time, pending bool) {
+	if p.revoking {
 		return at, false
 	}
 	if r := p.first(); r != nil {
-		at, waits = r.due, true
+		at, pending = r.due, true
 	}
-	for _, offset := range p.again {
-		if r := p.at(offset); !waits || r.due.Before(at) {
-			at, waits = r.due, true
+	for _, offset := range p.requeued {
+		if r := p.at(offset); !pending || r.due.Before(at) {
+			at, pending = r.due, true
 		}
 	}
-	return at, waits
+	return at, pending
 }
 
-// has reports whether so many records, or so large ones, have come that nobody was given yet.
-func (p *partition) has(records, bytes int) bool {
+// buffersAtLeast reports whether the undelivered records reach either limit.
+func (p *partition) buffersAtLeast(records, bytes int) bool {
 	return len(p.records)-p.fresh >= records || p.bytes >= bytes
 }
 
-// scattered returns the records that are not finished where a commit has no room to say which of them are.
+// scattered returns the waiting records before the last finished range, if the finished ranges do
+// not all fit in the commit metadata.
 func (p *partition) scattered() (all []int64) {
 	offset, n := p.position()
-	if len(readNote(offset, n.text(offset)).done) == len(n.done) {
+	if len(parseCommitMeta(offset, n.encode(offset)).done) == len(n.done) {
 		return nil
 	}
 	for i := range p.records {
@@ -184,43 +185,43 @@ func (p *partition) scattered() (all []int64) {
 	return all
 }
 
-// count returns for how many records that are not finished something holds.
-func (p *partition) count(holds func(*record) bool) (n int) {
+// count returns the number of unfinished records that match.
+func (p *partition) count(match func(*record) bool) (n int) {
 	for i := range p.records {
-		if r := &p.records[i]; r.state != done && holds(r) {
+		if r := &p.records[i]; r.state != done && match(r) {
 			n++
 		}
 	}
 	return n
 }
 
-// position returns what is to be committed.
-func (p *partition) position() (offset int64, n note) {
+// position returns the offset and metadata to commit.
+func (p *partition) position() (offset int64, n commitMeta) {
 	offset = p.next
 	if len(p.records) > 0 {
 		offset = p.records[0].offset
 	}
-	n.given = p.given
+	n.delivered = p.delivered
 	for i := range p.records {
 		r := &p.records[i]
 		if r.state == done {
 			n.finish(span{r.offset, r.offset + 1})
 			continue
 		}
-		times := r.times
-		if r.state == waiting && r.offset < p.given { // who reads the note takes it for handed over, and counts once more
+		times := r.redeliveries
+		if r.state == waiting && r.offset < p.delivered { // lookup adds one for every record before the delivered offset
 			times--
 		}
 		if times > 0 {
 			n.returned = append(n.returned, returned{r.offset, times})
 		}
 	}
-	for _, s := range p.left.done {
+	for _, s := range p.inherited.done {
 		if s.from = max(s.from, p.next); s.from < s.to {
 			n.finish(s)
 		}
 	}
-	for _, r := range p.left.returned {
+	for _, r := range p.inherited.returned {
 		if r.offset >= p.next {
 			n.returned = append(n.returned, r)
 		}

@@ -12,27 +12,27 @@ import (
 	"spillway/internal/stack"
 )
 
-// lease is short, since tests wait for its end.
+// lease is short because tests wait for it to expire.
 const lease = 2 * time.Second
 
-func TestKafkaKeepsWhatThePortsPromise(t *testing.T) {
+func TestConformance(t *testing.T) {
 	t.Parallel()
-	server(t) // else nothing of it can be tested, accidents neither
+	server(t) // skip everything without a server, including the fault tests
 	brokertest.Run(t, brokertest.Subject{
 		Broker:  "Kafka",
 		Service: stack.Kafka,
 		Open:    openBroker,
-		Spoil:   func(p *topology.Plan) { p.Queues[len(p.Queues)-1].Intended["message-ttl"] = int64(-5) }, // -1 is the least
+		Spoil:   func(p *topology.Plan) { p.Queues[len(p.Queues)-1].Intended["message-ttl"] = int64(-5) }, // the minimum is -1
 		Lease:   lease,
 	})
 }
 
-func TestKafkaKeepsWhatItDoesItself(t *testing.T) {
+func TestConformance_scoped(t *testing.T) {
 	t.Parallel()
 	brokertest.RunScoped(t, "Kafka", openBroker)
 }
 
-func TestAShareGroupKeepsWhatThePortsPromise(t *testing.T) {
+func TestConformance_shareGroup(t *testing.T) {
 	t.Parallel()
 	server(t)
 	brokertest.Run(t, brokertest.Subject{
@@ -44,7 +44,7 @@ func TestAShareGroupKeepsWhatThePortsPromise(t *testing.T) {
 	})
 }
 
-func TestAShareGroupKeepsWhatKafkasDriverDoesItself(t *testing.T) {
+func TestConformance_shareGroupScoped(t *testing.T) {
 	t.Parallel()
 	brokertest.RunScoped(t, "Kafka, share group", openShared)
 }
@@ -54,7 +54,8 @@ func openBroker(tb testing.TB, o brokertest.Options) admin.Broker {
 	return open(tb, o, kafka.Topics{Partitions: 1})
 }
 
-// openShared has locks that end after a minute at most, as clusters want it, and are renewed before.
+// openShared caps the lock duration at one minute, the default maximum of a cluster. Locks are
+// renewed before they expire.
 func openShared(tb testing.TB, o brokertest.Options) admin.Broker {
 	tb.Helper()
 	o.Lease = min(o.Lease, time.Minute)
@@ -63,7 +64,7 @@ func openShared(tb testing.TB, o brokertest.Options) admin.Broker {
 
 func open(tb testing.TB, o brokertest.Options, topics kafka.Topics) admin.Broker {
 	tb.Helper()
-	if o.Lease == lease && !topics.Share { // consumers come and go, and share the queue
+	if o.Lease == lease && !topics.Share { // tests with this lease run several consumers on the queue
 		topics.Partitions = 3
 	}
 	uri := ""
@@ -71,7 +72,7 @@ func open(tb testing.TB, o brokertest.Options, topics kafka.Topics) admin.Broker
 		uri = o.Server.Kafka
 	}
 	b, err := kafka.Open(kafka.Config{
-		URIs: []string{cmp.Or(uri, server(tb))}, Password: o.Password, Dial: o.Dial, DialTimeout: brokertest.Patience, Heartbeat: time.Minute, // it bears with a busy server
+		URIs: []string{cmp.Or(uri, server(tb))}, Password: o.Password, Dial: o.Dial, DialTimeout: brokertest.Patience, Heartbeat: time.Minute, // tolerates a busy server
 		Lease: o.Lease,
 	}, topics)
 	if err != nil {

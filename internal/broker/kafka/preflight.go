@@ -14,24 +14,25 @@ import (
 	"spillway/internal/broker"
 )
 
-// preflight finds what the cluster would refuse only under load or in the cleanup. It creates nothing.
-func (s *site) preflight(ctx context.Context) error {
-	l := s.driver.scope.layout
-	names, groups := []string{s.Scope()}, []string{}
+// preflight detects errors that would otherwise appear only under load or during cleanup. It
+// creates nothing.
+func (ns *namespace) preflight(ctx context.Context) error {
+	l := ns.driver.scope.layout
+	names, groups := []string{ns.Scope()}, []string{}
 	for _, one := range l.plan.Queues {
 		q := l.queues[one.Name]
 		if names = append(names, q.topic); !slices.Contains(groups, q.group) {
 			groups = append(groups, q.group)
 		}
 	}
-	return s.client.ask(ctx, func(c *questions) error {
-		share := l.work().lends
+	return ns.client.retry(ctx, func(c *adminConn) error {
+		share := l.work().shareGroup
 		if share {
-			if err := c.hasShareGroups(ctx); err != nil {
+			if err := c.checkShareSupport(ctx); err != nil {
 				return err
 			}
 		}
-		if err := c.checkTopicRights(ctx, names); err != nil {
+		if err := c.checkTopicACLs(ctx, names); err != nil {
 			return err
 		}
 		for _, group := range groups {
@@ -44,23 +45,24 @@ func (s *site) preflight(ctx context.Context) error {
 	})
 }
 
-// grantTopics is the remedy for a missing right on a topic.
+// grantTopics is the fix for a missing topic ACL.
 const grantTopics = "allow Create, Read, Write and Delete on topics with the prefix spillway-"
 
-// checkTopicRights asks which operations the user may do (KIP-430), which Kafka also tells of topics that do not exist yet.
-func (c *questions) checkTopicRights(ctx context.Context, names []string) error {
+// checkTopicACLs requests the user's authorised operations (KIP-430), which Kafka also reports for
+// topics that do not exist yet.
+func (c *adminConn) checkTopicACLs(ctx context.Context, names []string) error {
 	request := metadataRequest(names)
 	request.IncludeTopicAuthorizedOperations = true
-	answer, err := request.RequestWith(ctx, c.Client)
+	resp, err := request.RequestWith(ctx, c.Client)
 	if err != nil {
-		return apiError("ask for the rights on the topics", err)
+		return apiError("get authorised topic operations", err)
 	}
-	for _, t := range answer.Topics {
-		if refused := kerr.ErrorForCode(t.ErrorCode); denied(refused) {
-			return fmt.Errorf("%w (%s)", apiError(fmt.Sprintf("describe topic %q", *t.Topic), refused), grantTopics)
+	for _, t := range resp.Topics {
+		if codeErr := kerr.ErrorForCode(t.ErrorCode); denied(codeErr) {
+			return fmt.Errorf("%w (%s)", apiError(fmt.Sprintf("describe topic %q", *t.Topic), codeErr), grantTopics)
 		}
 		allowed := kadm.DecodeACLOperations(t.AuthorizedOperations)
-		if !slices.Contains(allowed, kadm.OpDescribe) { // it has just been described, so this server does not tell
+		if !slices.Contains(allowed, kadm.OpDescribe) { // Describe just succeeded, so this server does not report operations
 			continue
 		}
 		missing := slices.DeleteFunc([]kadm.ACLOperation{kadm.OpRead, kadm.OpWrite, kadm.OpDelete}, func(op kadm.ACLOperation) bool { return slices.Contains(allowed, op) })
@@ -79,16 +81,17 @@ func namesOf(operations []kadm.ACLOperation) string {
 	return strings.Join(names, ", ")
 }
 
-// checkGroup joins a group with an unknown member id. The coordinator checks the ACL and the session timeout before it refuses that id.
-func (c *questions) checkGroup(ctx context.Context, group string) error {
+// checkGroup joins a group with an unknown member id. The coordinator checks the ACL and the
+// session timeout before it rejects that id.
+func (c *adminConn) checkGroup(ctx context.Context, group string) error {
 	lease := c.driver.config.Lease
 	request, protocol := kmsg.NewPtrJoinGroupRequest(), kmsg.NewJoinGroupRequestProtocol()
-	protocol.Name = lanes{}.ProtocolName()
+	protocol.Name = laneBalancer{}.ProtocolName()
 	request.Group, request.MemberID, request.ProtocolType, request.Protocols = group, "spillway-preflight", "consumer", []kmsg.JoinGroupRequestProtocol{protocol}
 	request.SessionTimeoutMillis, request.RebalanceTimeoutMillis = int32(lease.Milliseconds()), int32(lease.Milliseconds())
-	answer, err := request.RequestWith(ctx, c.Client)
+	resp, err := request.RequestWith(ctx, c.Client)
 	if err == nil {
-		err = kerr.ErrorForCode(answer.ErrorCode)
+		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
 	what := fmt.Sprintf("join group %q", group)
 	switch {

@@ -12,46 +12,46 @@ import (
 	"spillway/internal/broker"
 )
 
-// publisher is one publishing epoch. The client library sends what Publish gives it, several messages at a time, and repeats what may have been lost, which
-// the brokers notice. run tells what came of each.
+// publisher is one publishing epoch. franz-go batches and retries the records as an idempotent
+// producer, and run reports their outcomes.
 type publisher struct {
-	conn    *connection
-	layout  *layout
-	quota   *throttle
-	silence time.Duration // of all brokers, after which a waiting publish ends the epoch
-	settled func([]broker.Settlement)
-	answers chan answer // has room for one to each publish in the window, so that the client library never waits
-	done    chan struct{}
-	way     way // of the last message, since most go where that went; of the publishing goroutine
+	conn            *connection
+	layout          *layout
+	quota           *throttle
+	responseTimeout time.Duration // a pending publish ends the epoch if no broker responds for this long
+	settled         func([]broker.Settlement)
+	results         chan produceResult // capacity is the window, so that franz-go never blocks
+	done            chan struct{}
+	lastRoute       route // cached route of the last message; owned by the publishing goroutine
 
-	mu     sync.Mutex
-	room   sync.Cond // signalled when there is a place in the window, or the epoch is over
-	window []parcel  // guarded by mu: which are open, and for whom
-	free   []*parcel // of the window; guarded by mu
+	mu        sync.Mutex
+	slotFreed sync.Cond // signalled when a slot is freed or the epoch ends
+	window    []slot    // each slot's token and time are guarded by mu
+	free      []*slot   // guarded by mu
 }
 
-// way is where messages of an exchange and a key go.
-type way struct {
+// route is the queue for an exchange and routing key.
+type route struct {
 	exchange, key string
-	queue         *queue // nil for none
+	queue         *queue // nil if unroutable
 }
 
-// answer is what came of a publish.
-type answer struct {
-	to      *parcel
+// produceResult is the outcome of one publish.
+type produceResult struct {
+	slot    *slot
 	outcome broker.Outcome
 	reason  string
 	at      time.Time
 }
 
-// OpenPublisher implements broker.Driver. flow hears of the pauses that a quota imposes.
+// OpenPublisher implements broker.Driver. Quota throttling is reported to flow.
 func (d *Driver) OpenPublisher(ctx context.Context, name string, window int, settled func([]broker.Settlement), flow broker.Flow) (broker.Publisher, error) {
 	if err := broker.CheckWindow(window); err != nil {
 		return nil, err
 	}
-	l, err := d.scope.of(ctx, d)
+	l, err := d.scope.load(ctx, d)
 	if err != nil {
-		return nil, fmt.Errorf("open a publisher: %w", err)
+		return nil, fmt.Errorf("open publisher: %w", err)
 	}
 	quota := &throttle{flow: flow}
 	c, err := d.connect(ctx, name, kgo.MaxBufferedRecords(window+1), kgo.WithHooks(quota))
@@ -60,55 +60,56 @@ func (d *Driver) OpenPublisher(ctx context.Context, name string, window int, set
 		return nil, err
 	}
 	p := &publisher{
-		conn: c, quota: quota, layout: l, silence: d.config.Heartbeat * 3 / 2, settled: settled, answers: make(chan answer, window), done: make(chan struct{}),
-		window: make([]parcel, window),
+		conn: c, quota: quota, layout: l, responseTimeout: d.config.Heartbeat * 3 / 2, settled: settled, results: make(chan produceResult, window), done: make(chan struct{}),
+		window: make([]slot, window),
 	}
-	p.room.L = &p.mu
+	p.slotFreed.L = &p.mu
 	for i := range p.window {
 		one := &p.window[i]
 		one.record = &kgo.Record{}
-		one.settled = func(_ *kgo.Record, err error) { p.answer(one, err) }
+		one.promise = func(_ *kgo.Record, err error) { p.onProduced(one, err) }
 		p.free = append(p.free, one)
 	}
 	go p.run()
 	return p, nil
 }
 
-// Publish implements broker.Publisher. It waits only while the window is full, which a caller that counts its own in-flight messages never meets.
+// Publish implements broker.Publisher. It blocks only while the window is full, which never happens
+// to a caller that limits its in-flight messages.
 func (p *publisher) Publish(ctx context.Context, token uint64, m *broker.Message) error {
-	one := p.take(ctx, token)
+	one := p.acquireSlot(ctx, token)
 	if one == nil {
 		return fmt.Errorf("publish: %w", broker.ErrClosed)
 	}
-	if w := &p.way; w.queue == nil || w.exchange != m.Exchange || w.key != m.RoutingKey {
-		*w = way{m.Exchange, m.RoutingKey, p.layout.route(m.Exchange, m.RoutingKey)}
+	if w := &p.lastRoute; w.queue == nil || w.exchange != m.Exchange || w.key != m.RoutingKey {
+		*w = route{m.Exchange, m.RoutingKey, p.layout.route(m.Exchange, m.RoutingKey)}
 	}
-	q := p.way.queue
+	q := p.lastRoute.queue
 	if q == nil {
-		p.answers <- answer{one, broker.Returned, fmt.Sprintf("no queue takes key %q of exchange %q", m.RoutingKey, m.Exchange), time.Now()}
+		p.results <- produceResult{one, broker.Returned, fmt.Sprintf("no queue takes key %q of exchange %q", m.RoutingKey, m.Exchange), time.Now()}
 		return nil
 	}
-	p.conn.Produce(p.conn.ctx, one.pack(q.topic, m), one.settled)
+	p.conn.Produce(p.conn.ctx, one.pack(q.topic, m), one.promise)
 	return nil
 }
 
-// answer hears from the client library.
-func (p *publisher) answer(one *parcel, err error) {
+// onProduced is called by franz-go with the result of a produce.
+func (p *publisher) onProduced(one *slot, err error) {
 	outcome, reason := outcomeOf(err)
-	p.answers <- answer{one, outcome, reason, time.Now()}
+	p.results <- produceResult{one, outcome, reason, time.Now()}
 }
 
-// take takes a place in the window for a message. It waits for one, and returns none when the epoch is over.
-func (p *publisher) take(ctx context.Context, token uint64) (one *parcel) {
+// acquireSlot waits for a free slot in the window. It returns nil if the epoch has ended.
+func (p *publisher) acquireSlot(ctx context.Context, token uint64) (one *slot) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.free) == 0 && !p.conn.ended() {
 		defer context.AfterFunc(ctx, p.Abort)()
 	}
 	for len(p.free) == 0 && !p.conn.ended() {
-		p.room.Wait()
+		p.slotFreed.Wait()
 	}
-	if p.conn.ended() { // also with a free place: an abort frees them
+	if p.conn.ended() { // even if a slot is free: an abort frees them
 		return nil
 	}
 	last := len(p.free) - 1
@@ -117,13 +118,13 @@ func (p *publisher) take(ctx context.Context, token uint64) (one *parcel) {
 	return one
 }
 
-// run settles publishes until the connection has ended, and then the rest as unknown.
+// run settles publishes until the connection ends, then settles the rest as unknown.
 func (p *publisher) run() {
 	var watching sync.WaitGroup
 	watching.Go(p.watch)
 	for !p.conn.ended() {
 		select {
-		case a := <-p.answers:
+		case a := <-p.results:
 			p.settle(a)
 		case <-p.conn.ctx.Done():
 		}
@@ -131,8 +132,8 @@ func (p *publisher) run() {
 	p.conn.Client.Close()
 	watching.Wait()
 	p.quota.stop()
-	for len(p.answers) > 0 {
-		p.settle(<-p.answers)
+	for len(p.results) > 0 {
+		p.settle(<-p.results)
 	}
 	lost := "the connection was closed"
 	if err := p.conn.failure(); err != nil {
@@ -149,78 +150,79 @@ func (p *publisher) run() {
 	if len(rest) > 0 {
 		p.settled(rest)
 	}
-	p.room.Broadcast()
+	p.slotFreed.Broadcast()
 	close(p.done)
 }
 
-// settle tells what an answer says, with those that have come behind it. One that leaves open what came of a message ends the epoch: the order of what was
-// sent is lost.
-func (p *publisher) settle(first answer) {
-	batch := make([]broker.Settlement, 0, 1+len(p.answers))
+// settle reports first and all queued results as one batch. An unknown outcome ends the epoch,
+// because ordering is no longer guaranteed.
+func (p *publisher) settle(first produceResult) {
+	batch := make([]broker.Settlement, 0, 1+len(p.results))
 	p.mu.Lock()
-	for a := first; ; a = <-p.answers {
-		batch = append(batch, broker.Settlement{Token: a.to.token, Outcome: a.outcome, At: a.at, Reason: a.reason})
-		a.to.clear(a.outcome == broker.Confirmed)
-		p.free = append(p.free, a.to)
+	for a := first; ; a = <-p.results {
+		batch = append(batch, broker.Settlement{Token: a.slot.token, Outcome: a.outcome, At: a.at, Reason: a.reason})
+		a.slot.clear(a.outcome == broker.Confirmed)
+		p.free = append(p.free, a.slot)
 		if a.outcome == broker.Unknown {
 			p.conn.end(errors.New(a.reason))
 		}
-		if len(batch) == cap(batch) || len(p.answers) == 0 {
+		if len(batch) == cap(batch) || len(p.results) == 0 {
 			break
 		}
 	}
 	p.mu.Unlock()
-	p.room.Broadcast()
+	p.slotFreed.Broadcast()
 	p.settled(batch)
 }
 
 const (
-	watchEvery = 250 * time.Millisecond
-	// probeAfter is how long a publish waits for its answer before the brokers are probed.
+	watchInterval = 250 * time.Millisecond
+	// probeAfter is how long a publish may be pending before the brokers are probed.
 	probeAfter = time.Second
-	// goneAfter is how long all brokers may refuse connections while a publish waits.
-	goneAfter = 2 * time.Second
+	// unreachableTimeout is how long all dials may fail while a publish is pending.
+	unreachableTimeout = 2 * time.Second
 )
 
-var errSilent = errors.New("the cluster does not answer")
+var errClusterTimeout = errors.New("no response from the cluster")
 
-// watch ends the epoch when a publish waits and no broker responds. While any does, the client is kept, however long a failover or a quota takes: it
-// retries under its producer id, which lets the brokers drop duplicates. A new client would have a new id.
+// watch ends the epoch if a publish is pending and no broker responds. As long as one does, the
+// client is kept, however long a failover or throttling lasts: it retries under the same producer
+// id, so the brokers drop duplicates. A new client would get a new id.
 func (p *publisher) watch() {
 	var responded time.Time
-	for broker.Wait(p.conn.ctx, watchEvery) {
-		since, waits := p.oldest()
+	for broker.Wait(p.conn.ctx, watchInterval) {
+		since, pending := p.oldest()
 		if responded.After(since) {
 			since = responded
 		}
-		if !waits || time.Since(since) < probeAfter {
+		if !pending || time.Since(since) < probeAfter {
 			continue
 		}
-		ctx, cancel := context.WithDeadline(p.conn.ctx, since.Add(p.silence))
+		ctx, cancel := context.WithDeadline(p.conn.ctx, since.Add(p.responseTimeout))
 		err := p.conn.probe(ctx)
 		cancel()
-		away, why := p.conn.unreachable()
+		downSince, why := p.conn.unreachable()
 		switch {
 		case err == nil:
 			responded = time.Now()
-		case !away.IsZero() && min(time.Since(since), time.Since(away)) >= goneAfter:
-			p.conn.end(fmt.Errorf("%w: %w", errSilent, why))
-		case time.Since(since) >= p.silence:
-			p.conn.end(fmt.Errorf("%w for %v", errSilent, time.Since(since).Round(time.Millisecond)))
+		case !downSince.IsZero() && min(time.Since(since), time.Since(downSince)) >= unreachableTimeout:
+			p.conn.end(fmt.Errorf("%w: %w", errClusterTimeout, why))
+		case time.Since(since) >= p.responseTimeout:
+			p.conn.end(fmt.Errorf("%w for %v", errClusterTimeout, time.Since(since).Round(time.Millisecond)))
 		}
 	}
 }
 
-// oldest returns when the oldest unanswered message was published; false if there is none.
-func (p *publisher) oldest() (at time.Time, waits bool) {
+// oldest returns when the oldest in-flight message was published, or false if there is none.
+func (p *publisher) oldest() (at time.Time, pending bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for i := range p.window {
-		if one := &p.window[i]; one.open() && (!waits || one.at.Before(at)) {
-			at, waits = one.at, true
+		if one := &p.window[i]; one.open() && (!pending || one.at.Before(at)) {
+			at, pending = one.at, true
 		}
 	}
-	return at, waits
+	return at, pending
 }
 
 // Done implements broker.Publisher.
@@ -232,7 +234,7 @@ func (p *publisher) Err() error { return errOf(p.conn, p.done) }
 // Abort implements broker.Publisher.
 func (p *publisher) Abort() { p.conn.end(errAborted) }
 
-// Close implements broker.Publisher. It waits for the answers to all that was published.
+// Close implements broker.Publisher. It waits for all in-flight publishes.
 func (p *publisher) Close(ctx context.Context) error {
 	return p.conn.closeAfter(ctx, "publisher", p.conn.Flush, p.done)
 }

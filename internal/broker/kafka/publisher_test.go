@@ -12,10 +12,10 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// large is the size of a message that nothing else on a connection has.
+// large is a message size that no other request reaches.
 const large = 100_000
 
-// timed tells when it writes a large message.
+// timed reports when a large message is written.
 type timed struct {
 	net.Conn
 	wrote chan time.Time
@@ -28,27 +28,27 @@ func (c *timed) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// TestPublishDoesNotLinger publishes large messages, which can be told from all else on their connection.
-func TestPublishDoesNotLinger(t *testing.T) {
+// TestPublish_doesNotLinger uses large messages, which are easy to recognise on the connection.
+func TestPublish_doesNotLinger(t *testing.T) {
 	t.Parallel()
 	for _, window := range []int{1, 100} {
 		t.Run(strconv.Itoa(window), func(t *testing.T) {
 			t.Parallel()
-			const tries = 50 // a busy machine is late, but not each time
+			const tries = 50 // a busy machine is sometimes late, but not every time
 			wrote, answered := make(chan time.Time, 2*tries), make(chan int, 1)
 			b := openBroker(t, brokertest.Options{Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 				conn, err := new(net.Dialer).DialContext(ctx, network, address)
 				return &timed{conn, wrote}, err
 			}})
 			t.Cleanup(b.Close)
-			site, plan := brokertest.Provision(t, b, nil)
-			p := must.Get(site.Driver(0).OpenPublisher(t.Context(), "test", window, func(s []broker.Settlement) { answered <- len(s) }, nil))(t)
+			ns, plan := brokertest.Provision(t, b, nil)
+			p := must.Get(ns.Driver(0).OpenPublisher(t.Context(), "test", window, func(s []broker.Settlement) { answered <- len(s) }, nil))(t)
 			fastest := time.Hour
 			for i := range tries {
-				began := time.Now()
+				start := time.Now()
 				must.Do(t, p.Publish(t.Context(), uint64(i), &broker.Message{RoutingKey: plan.Parking, Body: make([]byte, large)}))
 				<-answered
-				fastest = min(fastest, (<-wrote).Sub(began))
+				fastest = min(fastest, (<-wrote).Sub(start))
 				for len(wrote) > 0 {
 					<-wrote
 				}

@@ -22,7 +22,7 @@ func openAt(uri string) (admin.Broker, error) {
 	return kafka.Open(kafka.Config{URIs: []string{uri}}, kafka.Topics{})
 }
 
-func TestWhatKafkaCannotHaveIsRefusedWithTheNearestThatItCan(t *testing.T) {
+func TestPlan_unsupportedSettings(t *testing.T) {
 	t.Parallel()
 	b := must.Get(openAt("kafka://" + porttest.Closed(t)))(t)
 	brokertest.Refusals(t, b, kafka.Product, map[string]brokertest.Refusal{
@@ -31,7 +31,7 @@ func TestWhatKafkaCannotHaveIsRefusedWithTheNearestThatItCan(t *testing.T) {
 	})
 }
 
-func TestWhatAShareGroupCannotHaveIsRefusedWithTheNearestThatItCan(t *testing.T) {
+func TestPlan_unsupportedShareGroupSettings(t *testing.T) {
 	t.Parallel()
 	b := must.Get(kafka.Open(kafka.Config{URIs: []string{"kafka://" + porttest.Closed(t)}}, kafka.Topics{Share: true}))(t)
 	settings := rabbittest.Settings("4")
@@ -58,12 +58,12 @@ func TestWhatAShareGroupCannotHaveIsRefusedWithTheNearestThatItCan(t *testing.T)
 	}
 }
 
-func TestTopicsThatWouldLoseMessagesOrTakeNoneAreNotMade(t *testing.T) {
+func TestProvision_rejectsUnsafeTopics(t *testing.T) {
 	t.Parallel()
 	plan := must.Get(topology.Build(rabbittest.Settings("4")))(t)
 	for want, topics := range map[string]kafka.Topics{
-		"of 1 replicas (kafka.replicas) no message would ever be confirmed; want at most 1": {Replicas: 1, MinReplicas: 2},
-		"a retry that waits for 200ms would be removed before; want more, or 0":             {Retention: 200 * time.Millisecond},
+		"kafka.replicas is 1, so no message would ever be confirmed; want at most 1":                     {Replicas: 1, MinReplicas: 2},
+		"a retry with a delay of 200ms would be deleted before it is due; want a longer retention, or 0": {Retention: 200 * time.Millisecond},
 	} {
 		b := must.Get(kafka.Open(kafka.Config{URIs: []string{"kafka://" + porttest.Closed(t)}}, topics))(t)
 		if _, err := b.Provision(t.Context(), "r", plan); err == nil || !strings.Contains(err.Error(), want) {
@@ -72,7 +72,7 @@ func TestTopicsThatWouldLoseMessagesOrTakeNoneAreNotMade(t *testing.T) {
 	}
 }
 
-func TestAddressesAreTakenWholeOrNotAtAll(t *testing.T) {
+func TestOpen_addresses(t *testing.T) {
 	t.Parallel()
 	brokertest.Addresses(t, "kafka", kafka.ErrBadURI, openAt, map[string]string{
 		"kafka://localhost":                                "localhost",
@@ -86,17 +86,18 @@ func TestAddressesAreTakenWholeOrNotAtAll(t *testing.T) {
 	}
 }
 
-// TestAClusterLeadsNobodyToAHostThatWasNotNamed gives the server a name that it does not tell, so that it leads its clients elsewhere.
-func TestAClusterLeadsNobodyToAHostThatWasNotNamed(t *testing.T) {
+// TestBroker_rejectsUnlistedAdvertisedHost connects to the server under an alias, so that its
+// advertised address is a different host.
+func TestBroker_rejectsUnlistedAdvertisedHost(t *testing.T) {
 	t.Parallel()
 	at := must.Get(url.Parse(server(t)))(t)
-	truly := at.Host
+	actual := at.Host
 	at.Host = "broker.test:9092"
 	for _, allowed := range []bool{false, true} {
 		dialled := make(chan string, 100)
 		c := kafka.Config{URIs: []string{at.String()}, Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 			dialled <- address
-			return new(net.Dialer).DialContext(ctx, network, truly)
+			return new(net.Dialer).DialContext(ctx, network, actual)
 		}, DialTimeout: brokertest.Patience}
 		if allowed {
 			c.AllowHosts = []string{"127.0.0.1"}
@@ -111,7 +112,7 @@ func TestAClusterLeadsNobodyToAHostThatWasNotNamed(t *testing.T) {
 		close(dialled)
 		for address := range dialled {
 			if !allowed && address != at.Host {
-				t.Errorf("%s was dialled, which nobody has named", address)
+				t.Errorf("dialled %s, which is not allowed", address)
 			}
 		}
 	}

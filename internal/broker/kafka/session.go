@@ -12,67 +12,68 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// session is what a member of a share group has agreed with one broker. The broker ties it to one connection, and takes back all that it has lent when that
-// ends.
-type session struct {
-	node    int32
-	number  int32          // of the next request; 0 begins the session
-	reads   map[int32]bool // partitions of which the broker gives records
-	renewed time.Time      // when locks were renewed last
+// shareSession is a share consumer's session with one broker. The broker ties it to a connection,
+// and releases all acquired records when that closes.
+type shareSession struct {
+	node       int32
+	epoch      int32          // share session epoch of the next request; 0 opens the session
+	partitions map[int32]bool // partitions in the session
+	renewed    time.Time      // time of the last lock renewal
 }
 
-// last is the number of the request that ends a session.
-const last = -1
+// finalEpoch is the share session epoch that closes a session.
+const finalEpoch = -1
 
-// next counts a request that was answered.
-func (w *session) next() { w.number = max(1, w.number+1) }
+// next advances the epoch after a response.
+func (s *shareSession) next() { s.epoch = max(1, s.epoch+1) }
 
-// talk tells a broker what it has not heard, and takes as many records as there is room for. It waits for the first of them for a time.
-func (s *sharer) talk(with *session, wait time.Duration) (came []*loan, err error) {
-	leads := func(partition int32) bool { return s.leaders[partition] == with.node }
+// exchange sends a broker the pending acknowledgements and lock renewals, and fetches records up to
+// the capacity. The broker waits at most wait for the first record.
+func (s *shareConsumer) exchange(session *shareSession, wait time.Duration) (acquired []*acquiredRecord, err error) {
+	leads := func(partition int32) bool { return s.leaders[partition] == session.node }
 	s.mu.Lock()
-	room, said := s.has.room(), s.has.tell(leads)
+	capacity, acks := s.state.capacity(), s.state.takeAcks(leads)
 	var reads []int32
 	if !s.cancelled {
 		reads = slices.DeleteFunc(slices.Clone(s.assigned), func(p int32) bool { return !leads(p) })
 	}
-	var renewals []*loan
-	if now := time.Now(); now.Sub(with.renewed) >= s.conn.driver.config.Lease/renewalsInLease {
-		with.renewed, renewals = now, s.has.renewals(leads)
+	var renewals []*acquiredRecord
+	if now := time.Now(); now.Sub(session.renewed) >= s.conn.driver.config.Lease/renewalsPerLease {
+		session.renewed, renewals = now, s.state.renewals(leads)
 	}
 	s.mu.Unlock()
-	fetches := room > 0 && len(reads) > 0
-	if len(renewals) > 0 || len(said) > 0 && !fetches { // a fetch renews nothing
-		err = s.acknowledge(with, append(said, renewals...), len(renewals) > 0)
-		said = nil
+	fetches := capacity > 0 && len(reads) > 0
+	if len(renewals) > 0 || len(acks) > 0 && !fetches { // ShareFetch cannot renew locks
+		err = s.acknowledge(session, append(acks, renewals...), len(renewals) > 0)
+		acks = nil
 	}
 	if err == nil && fetches {
-		came, err = s.fetch(with, reads, said, room, wait)
+		acquired, err = s.fetch(session, reads, acks, capacity, wait)
 	}
 	s.mu.Lock()
-	s.has.telling = nil
+	s.state.inFlight = nil
 	s.mu.Unlock()
-	return came, err
+	return acquired, err
 }
 
-// renewalsInLease is how often a lock is renewed before it would end.
-const renewalsInLease = 3
+// renewalsPerLease is the number of renewals per lock duration.
+const renewalsPerLease = 3
 
-// ask sends a request to a broker, and waits for the answer for as long as one may be silent.
-func (s *sharer) ask(with *session, request kmsg.Request, wait time.Duration) (kmsg.Response, error) {
+// request sends a request to the session's broker. It times out after wait plus 1.5 heartbeats.
+func (s *shareConsumer) request(session *shareSession, request kmsg.Request, wait time.Duration) (kmsg.Response, error) {
 	ctx, cancel := context.WithTimeout(s.conn.ctx, s.conn.driver.config.Heartbeat*3/2+wait)
 	defer cancel()
-	return s.conn.Broker(int(with.node)).Request(ctx, request)
+	return s.conn.Broker(int(session.node)).Request(ctx, request)
 }
 
-// acknowledge tells a broker what became of records.
-func (s *sharer) acknowledge(with *session, all []*loan, renews bool) error {
+// acknowledge sends a ShareAcknowledge request.
+func (s *shareConsumer) acknowledge(session *shareSession, all []*acquiredRecord, renews bool) error {
 	request := kmsg.NewPtrShareAcknowledgeRequest()
-	request.GroupID, request.MemberID, request.ShareSessionEpoch, request.IsRenewAck = &s.queue.group, &s.member, with.number, renews
+	request.GroupID, request.MemberID, request.ShareSessionEpoch, request.IsRenewAck = &s.queue.group, &s.member, session.epoch, renews
 	if len(all) > 0 {
 		topic := kmsg.NewShareAcknowledgeRequestTopic()
 		topic.TopicID = s.topic
-		for partition, its := range batches(all) {
+		for partition, its := range ackBatches(all) {
 			p := kmsg.NewShareAcknowledgeRequestTopicPartition()
 			p.Partition = partition
 			for _, one := range its {
@@ -82,108 +83,111 @@ func (s *sharer) acknowledge(with *session, all []*loan, renews bool) error {
 		}
 		request.Topics = append(request.Topics, topic)
 	}
-	response, err := s.ask(with, request, 0)
+	response, err := s.request(session, request, 0)
 	if err != nil {
 		return err
 	}
-	answer := response.(*kmsg.ShareAcknowledgeResponse)
-	err = kerr.ErrorForCode(answer.ErrorCode)
-	for _, t := range answer.Topics {
+	resp := response.(*kmsg.ShareAcknowledgeResponse)
+	err = kerr.ErrorForCode(resp.ErrorCode)
+	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			if refused := kerr.ErrorForCode(p.ErrorCode); refused != nil {
-				err = lockLost(refused)
+			if codeErr := kerr.ErrorForCode(p.ErrorCode); codeErr != nil {
+				err = lockLost(codeErr)
 			}
 		}
 	}
-	with.next()
+	session.next()
 	return err
 }
 
-// lockLost says why a broker does not take what it is told of a record.
+// lockLost wraps the error of a rejected acknowledgement.
 func lockLost(err error) error {
-	return fmt.Errorf("a lock has ended, or was not this consumer's: %w", err)
+	return fmt.Errorf("acquisition lock expired or is held by another consumer: %w", err)
 }
 
-// fetch takes records, and tells the broker what became of others.
-func (s *sharer) fetch(with *session, reads []int32, said []*loan, room int, wait time.Duration) ([]*loan, error) {
+// fetch sends a ShareFetch request with piggybacked acknowledgements.
+func (s *shareConsumer) fetch(session *shareSession, reads []int32, acks []*acquiredRecord, capacity int, wait time.Duration) ([]*acquiredRecord, error) {
 	request := kmsg.NewPtrShareFetchRequest()
-	request.GroupID, request.MemberID, request.ShareSessionEpoch = &s.queue.group, &s.member, with.number
-	request.MaxWaitMillis, request.MinBytes, request.MaxBytes = int32(wait.Milliseconds()), 1, fetchMost
-	request.MaxRecords, request.BatchSize, request.ShareAcquireMode = int32(room), int32(room), exactly
+	request.GroupID, request.MemberID, request.ShareSessionEpoch = &s.queue.group, &s.member, session.epoch
+	request.MaxWaitMillis, request.MinBytes, request.MaxBytes = int32(wait.Milliseconds()), 1, fetchMaxBytes
+	request.MaxRecords, request.BatchSize, request.ShareAcquireMode = int32(capacity), int32(capacity), recordLimitMode
 	topic, gone := kmsg.NewShareFetchRequestTopic(), kmsg.NewShareFetchRequestForgottenTopicsData()
 	topic.TopicID, gone.TopicID = s.topic, s.topic
-	if topic.Partitions, gone.Partitions = with.changes(reads, batches(said)); len(topic.Partitions) > 0 {
+	if topic.Partitions, gone.Partitions = session.changes(reads, ackBatches(acks)); len(topic.Partitions) > 0 {
 		request.Topics = append(request.Topics, topic)
 	}
 	if len(gone.Partitions) > 0 {
 		request.ForgottenTopicsData = append(request.ForgottenTopicsData, gone)
 	}
-	response, err := s.ask(with, request, wait)
+	response, err := s.request(session, request, wait)
 	if err != nil {
 		return nil, err
 	}
-	answer := response.(*kmsg.ShareFetchResponse)
-	if err := kerr.ErrorForCode(answer.ErrorCode); err != nil {
+	resp := response.(*kmsg.ShareFetchResponse)
+	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
 		return nil, err
 	}
-	with.next()
-	with.reads = map[int32]bool{}
+	session.next()
+	session.partitions = map[int32]bool{}
 	for _, partition := range reads {
-		with.reads[partition] = true
+		session.partitions[partition] = true
 	}
-	return s.lent(answer)
+	return s.acquired(resp)
 }
 
-// changes returns what a request says of partitions, beside that the broker is to read some of them: those that it does not read yet, or is told something
-// of, and those that it is to forget. It would read whatever it is told of.
-func (w *session) changes(reads []int32, answers map[int32][]kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch) (
-	says []kmsg.ShareFetchRequestTopicPartition, forgets []int32,
+// changes returns the partitions to list in a ShareFetch request: those new to the session or with
+// acknowledgements, and those to forget. Listing a partition adds it to the session, so one that is
+// only acknowledged must also be forgotten.
+func (s *shareSession) changes(reads []int32, acks map[int32][]kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch) (
+	listed []kmsg.ShareFetchRequestTopicPartition, forgets []int32,
 ) {
-	about := maps.Clone(w.reads)
-	for _, partition := range slices.AppendSeq(slices.Clone(reads), maps.Keys(answers)) {
-		about[partition] = true
+	all := maps.Clone(s.partitions)
+	for _, partition := range slices.AppendSeq(slices.Clone(reads), maps.Keys(acks)) {
+		all[partition] = true
 	}
-	for _, partition := range slices.Sorted(maps.Keys(about)) {
+	for _, partition := range slices.Sorted(maps.Keys(all)) {
 		wanted := slices.Contains(reads, partition)
-		if its, told := answers[partition]; told || wanted && !w.reads[partition] {
+		if its, hasAcks := acks[partition]; hasAcks || wanted && !s.partitions[partition] {
 			one := kmsg.NewShareFetchRequestTopicPartition()
-			one.Partition, one.PartitionMaxBytes, one.AcknowledgementBatches = partition, fetchMost, its
-			says = append(says, one)
+			one.Partition, one.PartitionMaxBytes, one.AcknowledgementBatches = partition, fetchMaxBytes, its
+			listed = append(listed, one)
 		}
 		if !wanted {
 			forgets = append(forgets, partition)
 		}
 	}
-	return says, forgets
+	return listed, forgets
 }
 
-// exactly has a broker give no more records than it is asked for, where it would rather give whole batches.
-const exactly = 1
+// recordLimitMode is the acquire mode in which the broker returns at most MaxRecords, instead of
+// complete batches.
+const recordLimitMode = 1
 
-// lent reads the records of an answer. What cannot be read for a moment, as while a leader is being elected, is asked for again.
-func (s *sharer) lent(answer *kmsg.ShareFetchResponse) (all []*loan, err error) {
-	for _, t := range answer.Topics {
+// acquired returns the records of a response. It tolerates a partition's transient error, as during
+// a leader election; the next fetch tries again.
+func (s *shareConsumer) acquired(resp *kmsg.ShareFetchResponse) (all []*acquiredRecord, err error) {
+	for _, t := range resp.Topics {
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
-			if refused := kerr.ErrorForCode(p.AcknowledgeErrorCode); refused != nil {
-				return nil, lockLost(refused)
+			if codeErr := kerr.ErrorForCode(p.AcknowledgeErrorCode); codeErr != nil {
+				return nil, lockLost(codeErr)
 			}
-			if refused := kerr.ErrorForCode(p.ErrorCode); refused != nil {
-				err = refused
+			if codeErr := kerr.ErrorForCode(p.ErrorCode); codeErr != nil {
+				err = codeErr
 				continue
 			}
-			its, unread := s.read(p)
-			if unread != nil {
-				return nil, unread
+			its, readErr := s.read(p)
+			if readErr != nil {
+				return nil, readErr
 			}
 			all = append(all, its...)
 		}
 	}
-	return all, s.bear(err)
+	return all, s.tolerate(err)
 }
 
-// read returns the records of a partition that were lent: a batch may have others beside them.
-func (s *sharer) read(p *kmsg.ShareFetchResponseTopicPartition) (all []*loan, err error) {
+// read returns the acquired records of a partition. The batches may also contain others.
+func (s *shareConsumer) read(p *kmsg.ShareFetchResponseTopicPartition) (all []*acquiredRecord, err error) {
 	if len(p.AcquiredRecords) == 0 {
 		return nil, nil
 	}
@@ -197,14 +201,14 @@ func (s *sharer) read(p *kmsg.ShareFetchResponseTopicPartition) (all []*loan, er
 	for _, r := range found.Records {
 		records[r.Offset] = r
 	}
-	for _, lent := range p.AcquiredRecords {
-		for offset := lent.FirstOffset; offset <= lent.LastOffset; offset++ {
-			l := &loan{partition: p.Partition, offset: offset, given: int(lent.DeliveryCount)}
+	for _, acquired := range p.AcquiredRecords {
+		for offset := acquired.FirstOffset; offset <= acquired.LastOffset; offset++ {
+			rec := &acquiredRecord{partition: p.Partition, offset: offset, deliveryCount: int(acquired.DeliveryCount)}
 			if r := records[offset]; r != nil {
-				l.message = s.layout.deliveryOf(s.queue, r)
-				l.returns = l.message.DeliveryCount + l.given - 1
+				rec.message = s.layout.deliveryOf(s.queue, r)
+				rec.redeliveries = rec.message.DeliveryCount + rec.deliveryCount - 1
 			}
-			all = append(all, l)
+			all = append(all, rec)
 		}
 	}
 	return all, nil

@@ -7,30 +7,32 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Ack implements broker.Consumer. The group hears of it with the next commit.
+// Ack implements broker.Consumer. The next commit makes the ack durable.
 func (c *consumer) Ack(tag uint64, multiple bool) error {
-	return c.settle("ack", tag, multiple, func(at place) { at.partition.finish(at.offset) })
+	return c.settle("ack", tag, multiple, func(at recordRef) { at.partition.finish(at.offset) })
 }
 
 // FlushAcks implements broker.AckFlusher with a synchronous offset commit.
 func (c *consumer) FlushAcks(ctx context.Context) error { return c.commitNow(ctx) }
 
-// Nack implements broker.Consumer. The message comes again at once, before all others of its partition, and is counted like everything that comes back.
-func (c *consumer) Nack(tag uint64) error { return c.settle("nack", tag, false, giveBack) }
+// Nack implements broker.Consumer. The message is redelivered immediately, ahead of the rest of its
+// partition, and its delivery count increases.
+func (c *consumer) Nack(tag uint64) error { return c.settle("nack", tag, false, requeueNow) }
 
 // NackAll implements broker.Consumer.
-func (c *consumer) NackAll() error { return c.settle("nack", ^uint64(0), true, giveBack) }
+func (c *consumer) NackAll() error { return c.settle("nack", ^uint64(0), true, requeueNow) }
 
-func giveBack(at place) { at.partition.giveBack(at.offset, time.Now()) }
+func requeueNow(at recordRef) { at.partition.requeue(at.offset, time.Now()) }
 
-// Reject implements broker.Consumer. Without requeue the message is finished when the parking queue has a copy, and comes again where that takes none.
+// Reject implements broker.Consumer. Without requeue, the message is finished once it has been
+// copied to the parking queue, and redelivered if that fails.
 func (c *consumer) Reject(tag uint64, requeue bool) error {
 	if requeue {
 		return c.Nack(tag)
 	}
-	var all []place
-	err := c.settle("reject", tag, false, func(at place) {
-		if r := at.partition.at(at.offset); r != nil && !at.partition.gone {
+	var all []recordRef
+	err := c.settle("reject", tag, false, func(at recordRef) {
+		if r := at.partition.at(at.offset); r != nil && !at.partition.dropped {
 			r.state = parking
 			all = append(all, at)
 		}
@@ -41,27 +43,27 @@ func (c *consumer) Reject(tag uint64, requeue bool) error {
 	return err
 }
 
-func (c *consumer) settle(what string, tag uint64, multiple bool, with func(place)) error {
-	return settle(c.epoch, &c.has.open, what, tag, multiple, with)
+func (c *consumer) settle(what string, tag uint64, multiple bool, with func(recordRef)) error {
+	return settle(c.epoch, &c.state.open, what, tag, multiple, with)
 }
 
-// parkPause is how long a message waits that could not be parked.
-const parkPause = time.Second
+// parkRetryDelay is the delay before a message that could not be parked is redelivered.
+const parkRetryDelay = time.Second
 
-// park copies a record to the parking queue, and finishes it when the copy is there.
-func (c *consumer) park(at place) {
-	lot := c.layout.queues[c.layout.plan.Parking]
+// park copies a record to the parking queue and finishes it when the copy is confirmed.
+func (c *consumer) park(at recordRef) {
+	parkingQueue := c.layout.queues[c.layout.plan.Parking]
 	c.mu.Lock()
-	d := at.partition.at(at.offset).message // nobody else finishes what is being parked
+	d := at.partition.at(at.offset).message // not nil: only this function finishes a record in state parking
 	c.mu.Unlock()
-	c.conn.Produce(c.conn.ctx, recordOf(lot.topic, parked(d, c.layout.plan.ParkingKey)), func(_ *kgo.Record, err error) {
+	c.conn.Produce(c.conn.ctx, recordOf(parkingQueue.topic, parked(d, c.layout.plan.ParkingKey)), func(_ *kgo.Record, err error) {
 		c.mu.Lock()
 		if err == nil {
 			at.partition.finish(at.offset)
 		} else {
-			at.partition.stick(at.offset, time.Now().Add(parkPause))
+			at.partition.requeueStuck(at.offset, time.Now().Add(parkRetryDelay))
 		}
 		c.mu.Unlock()
-		wake(c.turn)
+		wake(c.wakeup)
 	})
 }

@@ -13,22 +13,22 @@ import (
 	"spillway/internal/broker"
 )
 
-// A group that nobody has told would begin with what is published after somebody has joined it.
+// By default a share group starts at the latest offset when its first member joins.
 const (
-	settingBeginning = "share.auto.offset.reset"
-	fromTheFirst     = "earliest"
+	settingOffsetReset = "share.auto.offset.reset"
+	offsetEarliest     = "earliest"
 )
 
-// shareSettings are those of a share group.
+// shareSettings returns the group configs of a share group.
 func (d *Driver) shareSettings() map[string]string {
 	return map[string]string{
-		settingBeginning: fromTheFirst, "share.record.lock.duration.ms": strconv.FormatInt(d.config.Lease.Milliseconds(), 10),
-		"share.delivery.count.limit": strconv.Itoa(givenMost), "share.renew.acknowledge.enable": "true",
+		settingOffsetReset: offsetEarliest, "share.record.lock.duration.ms": strconv.FormatInt(d.config.Lease.Milliseconds(), 10),
+		"share.delivery.count.limit": strconv.Itoa(maxDeliveryCount), "share.renew.acknowledge.enable": "true",
 	}
 }
 
-// setGroups gives groups the settings of a share group, or with undo takes them away.
-func (c *questions) setGroups(ctx context.Context, undo bool, groups ...string) error {
+// alterGroupConfigs sets the share group configs on groups, or deletes them if undo is true.
+func (c *adminConn) alterGroupConfigs(ctx context.Context, undo bool, groups ...string) error {
 	request, settings := kmsg.NewPtrIncrementalAlterConfigsRequest(), c.driver.shareSettings()
 	for _, group := range groups {
 		one := kmsg.NewIncrementalAlterConfigsRequestResource()
@@ -43,74 +43,75 @@ func (c *questions) setGroups(ctx context.Context, undo bool, groups ...string) 
 		}
 		request.Resources = append(request.Resources, one)
 	}
-	answer, err := request.RequestWith(ctx, c.Client)
+	resp, err := request.RequestWith(ctx, c.Client)
 	if err != nil {
 		return err
 	}
-	for _, one := range answer.Resources {
-		if refused := kerr.ErrorForCode(one.ErrorCode); refused != nil {
+	for _, one := range resp.Resources {
+		if codeErr := kerr.ErrorForCode(one.ErrorCode); codeErr != nil {
 			why := ""
 			if one.ErrorMessage != nil {
 				why = ": " + *one.ErrorMessage
 			}
-			err = fmt.Errorf("%w%s", refused, why)
+			err = fmt.Errorf("%w%s", codeErr, why)
 		}
 	}
 	return err
 }
 
 const (
-	// shareFeature is what a cluster calls that it has share groups.
+	// shareFeature is the feature flag that enables share groups.
 	shareFeature = "share.version"
-	// instead is what every cluster has.
-	instead = "use kafka.group consumer"
+	// consumerGroupHint is the fix when share groups cannot be used.
+	consumerGroupHint = "use kafka.group consumer"
 )
 
-// hasShareGroups returns nil where the cluster has them.
-func (c *questions) hasShareGroups(ctx context.Context) error {
-	answer, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, c.Client)
+// checkShareSupport returns nil if the cluster supports share groups.
+func (c *adminConn) checkShareSupport(ctx context.Context) error {
+	resp, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, c.Client)
 	if err != nil {
-		return apiError("ask for share groups", err)
+		return apiError("check support for share groups", err)
 	}
-	if !slices.ContainsFunc(answer.FinalizedFeatures, func(f kmsg.ApiVersionsResponseFinalizedFeature) bool {
+	if !slices.ContainsFunc(resp.FinalizedFeatures, func(f kmsg.ApiVersionsResponseFinalizedFeature) bool {
 		return f.Name == shareFeature && f.MaxVersionLevel > 0
 	}) {
-		return fmt.Errorf("kafka.group share: %w: this cluster of %s has no share groups, which need version 4.3 and the feature %s=1; %s",
-			broker.ErrUnavailable, Product, shareFeature, instead)
+		return fmt.Errorf("kafka.group share: %w: this %s cluster has no share groups, which require version 4.3 and the feature %s=1; %s",
+			broker.ErrUnavailable, Product, shareFeature, consumerGroupHint)
 	}
 	return nil
 }
 
-// makeShareGroup makes the settings of a share group, which is there as soon as somebody joins it.
-func (c *questions) makeShareGroup(ctx context.Context, group string) error {
-	if err := c.setGroups(ctx, false, group); err != nil {
-		return fmt.Errorf("kafka.group share: %w: this cluster of %s refuses the settings of a share group, which needs version 4.3 and a lock of %v (three "+
-			"times workers.heartbeat); change that, or %s (%w)", broker.ErrUnavailable, Product, c.driver.config.Lease, instead, err)
+// configureShareGroup sets the configs of a share group. The group itself is created when its first
+// member joins.
+func (c *adminConn) configureShareGroup(ctx context.Context, group string) error {
+	if err := c.alterGroupConfigs(ctx, false, group); err != nil {
+		return fmt.Errorf("kafka.group share: %w: this %s cluster rejects the share group config, which requires version 4.3 and a lock duration of %v (three "+
+			"times workers.heartbeat); change that, or %s (%w)", broker.ErrUnavailable, Product, c.driver.config.Lease, consumerGroupHint, err)
 	}
-	return apiError("wait for the settings of the share group", untilKnown(ctx, func() error { return c.knowsShareGroup(ctx, group) }))
+	return apiError("wait for share group config", awaitPropagation(ctx, func() error { return c.checkShareConfig(ctx, group) }))
 }
 
-// knowsShareGroup returns nil when a broker has heard of a group's settings.
-func (c *questions) knowsShareGroup(ctx context.Context, group string) error {
+// checkShareConfig returns nil once a group's configs have reached a broker.
+func (c *adminConn) checkShareConfig(ctx context.Context, group string) error {
 	request, one := kmsg.NewPtrDescribeConfigsRequest(), kmsg.NewDescribeConfigsRequestResource()
 	one.ResourceType, one.ResourceName = kmsg.ConfigResourceTypeGroupConfig, group
 	request.Resources = append(request.Resources, one)
-	answer, err := request.RequestWith(ctx, c.Client)
+	resp, err := request.RequestWith(ctx, c.Client)
 	if err != nil {
 		return err
 	}
-	for _, r := range answer.Resources {
+	for _, r := range resp.Resources {
 		for _, setting := range r.Configs {
-			if setting.Name == settingBeginning && setting.Value != nil && *setting.Value == fromTheFirst {
+			if setting.Name == settingOffsetReset && setting.Value != nil && *setting.Value == offsetEarliest {
 				return nil
 			}
 		}
 	}
-	return fmt.Errorf("group %q does not begin with its first message", group)
+	return fmt.Errorf("group %q does not have share.auto.offset.reset=earliest", group)
 }
 
-// members returns how many consumers some groups have, of either kind.
-func (c *questions) members(ctx context.Context, groups ...string) (n int, err error) {
+// members returns the total number of members of consumer groups and share groups.
+func (c *adminConn) members(ctx context.Context, groups ...string) (n int, err error) {
 	all, err := c.admin.DescribeGroups(ctx, groups...)
 	if err != nil {
 		return 0, err
@@ -118,24 +119,25 @@ func (c *questions) members(ctx context.Context, groups ...string) (n int, err e
 	for _, group := range all {
 		n += len(group.Members)
 	}
-	lent, err := c.admin.DescribeShareGroups(ctx, groups...)
-	if !nobodyElected(err) { // an older cluster knows no such question
+	shareGroups, err := c.admin.DescribeShareGroups(ctx, groups...)
+	if !electionPending(err) { // older clusters do not support this request
 		err = nil
 	}
-	for _, group := range lent {
+	for _, group := range shareGroups {
 		n += len(group.Members)
 	}
 	return n, err
 }
 
-// forgetMembers has share groups forget who has died. Kafka deletes no group that has members, and keeps share groups for ever.
-func (c *questions) forgetMembers(ctx context.Context, groups ...string) {
-	lent, _ := c.admin.DescribeShareGroups(ctx, groups...) // most are none, and older clusters know none
-	for _, group := range lent {
+// removeShareMembers removes dead members from share groups. Kafka never expires a share group, and
+// does not delete one that has members.
+func (c *adminConn) removeShareMembers(ctx context.Context, groups ...string) {
+	shareGroups, _ := c.admin.DescribeShareGroups(ctx, groups...) // fails for consumer groups and on older clusters
+	for _, group := range shareGroups {
 		for _, member := range group.Members {
 			request := kmsg.NewPtrShareGroupHeartbeatRequest()
-			request.GroupID, request.MemberID, request.MemberEpoch = group.GroupID, member.MemberID, leaving
-			_, _ = request.RequestWith(ctx, c.Client) // who has gone meanwhile is no member either
+			request.GroupID, request.MemberID, request.MemberEpoch = group.GroupID, member.MemberID, leaveEpoch
+			_, _ = request.RequestWith(ctx, c.Client) // fails if the member has already left
 		}
 	}
 }

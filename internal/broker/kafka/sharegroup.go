@@ -13,106 +13,110 @@ import (
 	"spillway/internal/broker"
 )
 
-// memberID returns a new id, in the only form that brokers take.
+// memberID returns a random UUID in base64, the only format that brokers accept.
 func memberID() string {
 	id := make([]byte, 16)
-	_, _ = rand.Read(id) // which never fails
+	_, _ = rand.Read(id) // never fails
 	return base64.RawURLEncoding.EncodeToString(id)
 }
 
 const (
-	// joinPause is how often a member asks that has no partition yet.
-	joinPause = 50 * time.Millisecond
-	// bearWith is how long a partition or a group may have no leader: a broker that is new, or has just come back, elects them first.
-	bearWith = 10 * time.Second
+	// joinPoll is the heartbeat interval of a member that has no partition yet.
+	joinPoll = 50 * time.Millisecond
+	// electionTimeout is how long a partition may lack a leader, or a group a coordinator, as after
+	// a broker starts.
+	electionTimeout = 10 * time.Second
 )
 
-// leaving is the number of the last word to the group.
-const leaving = -1
+// leaveEpoch is the member epoch that leaves the group.
+const leaveEpoch = -1
 
-// belong keeps the consumer in its group, which tells it the partitions that it is to have.
-func (s *sharer) belong() {
-	since, number := time.Now(), int32(0)
-	for pause := time.Duration(0); broker.Wait(s.belongs, pause); {
-		answer, err := s.beat(s.belongs, number)
+// heartbeatLoop keeps the consumer in its group and receives its assignments.
+func (s *shareConsumer) heartbeatLoop() {
+	since, memberEpoch := time.Now(), int32(0)
+	for pause := time.Duration(0); broker.Wait(s.heartbeatCtx, pause); {
+		resp, err := s.heartbeat(s.heartbeatCtx, memberEpoch)
 		switch {
-		case s.belongs.Err() != nil:
+		case s.heartbeatCtx.Err() != nil:
 			return
 		case err == nil:
-			since, number, pause = time.Now(), answer.MemberEpoch, time.Duration(answer.HeartbeatIntervalMillis)*time.Millisecond
-			if !s.assign(answer.Assignment) {
-				pause = joinPause
+			since, memberEpoch, pause = time.Now(), resp.MemberEpoch, time.Duration(resp.HeartbeatIntervalMillis)*time.Millisecond
+			if !s.assign(resp.Assignment) {
+				pause = joinPoll
 			}
-		case notReady(err, number > 0):
-			if pause = joinPause; time.Since(since) > bearWith {
-				s.conn.end(expelled(err))
+		case notReady(err, memberEpoch > 0):
+			if pause = joinPoll; time.Since(since) > electionTimeout {
+				s.conn.end(groupError(err))
 			}
 		default:
-			s.conn.end(expelled(err))
+			s.conn.end(groupError(err))
 		}
 	}
 }
 
-// notReady reports whether an error of a group will pass: a broker is named as its coordinator a moment before it knows that itself.
+// notReady reports whether a group error is transient. A broker can be advertised as coordinator
+// shortly before it has taken on the role.
 func notReady(err error, joined bool) bool {
-	return nobodyElected(err) || errors.Is(err, kerr.CoordinatorLoadInProgress) || !joined && errors.Is(err, kerr.NotCoordinator)
+	return electionPending(err) || errors.Is(err, kerr.CoordinatorLoadInProgress) || !joined && errors.Is(err, kerr.NotCoordinator)
 }
 
-// beat says to the group that the consumer lives. The first time it joins, and the last time it leaves.
-func (s *sharer) beat(ctx context.Context, number int32) (*kmsg.ShareGroupHeartbeatResponse, error) {
+// heartbeat sends a ShareGroupHeartbeat. A member epoch of 0 joins the group, and leaveEpoch leaves
+// it.
+func (s *shareConsumer) heartbeat(ctx context.Context, memberEpoch int32) (*kmsg.ShareGroupHeartbeatResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.conn.driver.config.Heartbeat*3/2)
 	defer cancel()
 	request := kmsg.NewPtrShareGroupHeartbeatRequest()
-	request.GroupID, request.MemberID, request.MemberEpoch = s.queue.group, s.member, number
-	if number == 0 {
+	request.GroupID, request.MemberID, request.MemberEpoch = s.queue.group, s.member, memberEpoch
+	if memberEpoch == 0 {
 		request.SubscribedTopicNames = []string{s.queue.topic}
 	}
-	answer, err := request.RequestWith(ctx, s.conn.Client)
+	resp, err := request.RequestWith(ctx, s.conn.Client)
 	if err != nil {
 		return nil, err
 	}
-	return answer, kerr.ErrorForCode(answer.ErrorCode)
+	return resp, kerr.ErrorForCode(resp.ErrorCode)
 }
 
-// assign notes partitions, if the group has told any, and reports whether the consumer has one.
-func (s *sharer) assign(told *kmsg.ShareGroupHeartbeatResponseAssignment) bool {
+// assign applies an assignment unless it is nil, and reports whether the consumer has a partition.
+func (s *shareConsumer) assign(assignment *kmsg.ShareGroupHeartbeatResponseAssignment) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if told != nil {
+	if assignment != nil {
 		s.assigned = nil
-		for _, t := range told.TopicPartitions {
+		for _, t := range assignment.TopicPartitions {
 			if t.TopicID == s.topic {
 				s.assigned = append(s.assigned, t.Partitions...)
 			}
 		}
-		wake(s.turn)
+		wake(s.wakeup)
 	}
 	if len(s.assigned) == 0 {
 		return false
 	}
-	s.hasPartition()
+	s.markJoined()
 	return true
 }
 
-// leave gives everything back, and ends sessions and membership. Then it waits for the end of the connection.
-func (s *sharer) leave(sessions []*session) {
+// leave releases all records, closes the sessions and leaves the group. Then it waits for the
+// connection to end.
+func (s *shareConsumer) leave(sessions []*shareSession) {
 	s.mu.Lock()
-	s.has.releaseAll()
+	s.state.releaseAll()
 	s.mu.Unlock()
-	s.part()
-	s.others.Wait() // the group would take a later word for that of a stranger
+	s.stopHeartbeat()
+	s.background.Wait() // a heartbeat after leaving would come from an unknown member
 	var problems error
-	for _, with := range sessions {
-		if with.number == 0 { // nothing was ever agreed
+	for _, session := range sessions {
+		if session.epoch == 0 { // the session was never opened
 			continue
 		}
 		s.mu.Lock()
-		said := s.has.tell(func(partition int32) bool { return s.leaders[partition] == with.node })
+		acks := s.state.takeAcks(func(partition int32) bool { return s.leaders[partition] == session.node })
 		s.mu.Unlock()
-		with.number = last
-		problems = errors.Join(problems, s.acknowledge(with, said, false))
+		session.epoch = finalEpoch
+		problems = errors.Join(problems, s.acknowledge(session, acks, false))
 	}
-	_, err := s.beat(s.conn.ctx, leaving)
+	_, err := s.heartbeat(s.conn.ctx, leaveEpoch)
 	if problems = errors.Join(problems, err); problems != nil {
 		s.conn.end(problems)
 		return
@@ -121,18 +125,19 @@ func (s *sharer) leave(sessions []*session) {
 	<-s.conn.ctx.Done()
 }
 
-// bear returns an error of a partition that has lasted, or will.
-func (s *sharer) bear(err error) error {
+// tolerate returns nil for a retriable partition error that has lasted less than electionTimeout,
+// and err otherwise.
+func (s *shareConsumer) tolerate(err error) error {
 	switch {
 	case err == nil:
-		s.unread = time.Time{}
+		s.failingSince = time.Time{}
 		return nil
-	case s.unread.IsZero():
-		s.unread = time.Now()
+	case s.failingSince.IsZero():
+		s.failingSince = time.Now()
 	}
-	if !kerr.IsRetriable(err) || errors.Is(err, kerr.NotLeaderForPartition) || time.Since(s.unread) > bearWith {
+	if !kerr.IsRetriable(err) || errors.Is(err, kerr.NotLeaderForPartition) || time.Since(s.failingSince) > electionTimeout {
 		return err
 	}
-	broker.Wait(s.conn.ctx, joinPause)
+	broker.Wait(s.conn.ctx, joinPoll)
 	return nil
 }

@@ -9,13 +9,13 @@ import (
 	"spillway/internal/broker"
 )
 
-// throttle reports the pauses that a quota imposes on a publisher as blocked time. A broker names the pause in its response, and the client waits it
-// out (KIP-219). Pauses that overlap count once.
+// throttle reports a publisher's quota throttling as blocked time. The broker returns the throttle
+// time in its response, and the client waits it out (KIP-219). Overlapping pauses count once.
 type throttle struct {
 	flow broker.Flow // may be nil
 
-	mu      sync.Mutex  // guards all below
-	timer   *time.Timer // ends the pause; nil outside of one
+	mu      sync.Mutex  // guards the fields below
+	timer   *time.Timer // ends the pause; nil while not throttled
 	until   time.Time
 	stopped bool
 }
@@ -45,7 +45,7 @@ func (t *throttle) expire() {
 	t.unblock()
 }
 
-// stop ends the pause with the connection.
+// stop ends the current pause and ignores later ones.
 func (t *throttle) stop() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -63,7 +63,7 @@ func (t *throttle) unblock() {
 }
 
 // fetchThrottle sums the pauses that a quota imposes on consumers.
-type fetchThrottle struct{ *seen }
+type fetchThrottle struct{ *observed }
 
 // OnBrokerThrottle implements kgo.HookBrokerThrottle.
 func (t fetchThrottle) OnBrokerThrottle(_ kgo.BrokerMetadata, pause time.Duration, _ bool) {

@@ -11,33 +11,34 @@ import (
 	"spillway/internal/broker/admin"
 )
 
-// refusals are the answers that exclude that the message is there.
-var refusals = []error{
+// rejections are the produce errors that guarantee that the record was not written.
+var rejections = []error{
 	kerr.MessageTooLarge, kerr.RecordListTooLarge, kerr.InvalidRecord, kerr.InvalidTimestamp, kerr.UnsupportedForMessageFormat, kerr.InvalidTopicException,
 	kerr.PolicyViolation, kerr.TopicAuthorizationFailed, kerr.ClusterAuthorizationFailed,
 }
 
-// outcomeOf reads what came of a publish. The client library repeats what may be repeated, so an error is the last word.
+// outcomeOf classifies the result of a produce. franz-go retries retriable errors, so err is final.
 func outcomeOf(err error) (outcome broker.Outcome, reason string) {
-	refused := func(by error) bool { return errors.Is(err, by) }
+	is := func(by error) bool { return errors.Is(err, by) }
 	switch {
 	case err == nil:
 		return broker.Confirmed, ""
-	case refused(kerr.UnknownTopicOrPartition), refused(kerr.UnknownTopicID):
+	case is(kerr.UnknownTopicOrPartition), is(kerr.UnknownTopicID):
 		return broker.Returned, "its topic does not exist"
-	case slices.ContainsFunc(refusals, refused):
+	case slices.ContainsFunc(rejections, is):
 		return broker.Nacked, err.Error()
 	default:
 		return broker.Unknown, err.Error()
 	}
 }
 
-// denied reports whether an ACL has refused a request.
+// denied reports whether err is an ACL authorisation failure.
 func denied(err error) bool {
 	return errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.GroupAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed)
 }
 
-// apiError translates an error of a broker into the port's words; nil stays nil.
+// apiError wraps a Kafka error with the operation and the matching sentinel of package broker or
+// admin. It returns nil for nil.
 func apiError(what string, err error) error {
 	switch {
 	case err == nil:

@@ -11,7 +11,7 @@ import (
 	"spillway/internal/broker"
 )
 
-func TestOnlyAnAnswerThatExcludesAMessageIsARefusal(t *testing.T) {
+func TestOutcomeOf(t *testing.T) {
 	t.Parallel()
 	for err, want := range map[error]broker.Outcome{
 		nil:                               broker.Confirmed,

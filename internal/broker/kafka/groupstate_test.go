@@ -12,9 +12,9 @@ import (
 	"spillway/internal/envelope"
 )
 
-// TestNothingIsCommittedBeyondAnUnfinishedRecord lets consumers come, work, lose partitions and die in the order of a seed. In the end all is finished
-// and committed.
-func TestNothingIsCommittedBeyondAnUnfinishedRecord(t *testing.T) {
+// TestGroupState_neverCommitsUnfinishedRecords simulates consumers that join, work, lose partitions
+// and die in a seeded random order. In the end all records must be finished and committed.
+func TestGroupState_neverCommitsUnfinishedRecords(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(500) {
 		w := newWorld(t, seed)
@@ -28,7 +28,7 @@ func TestNothingIsCommittedBeyondAnUnfinishedRecord(t *testing.T) {
 	}
 }
 
-// world is a topic with a group, as a broker has them, and the group's consumers.
+// world models a topic and its consumer group.
 type world struct {
 	*rand.Rand
 	t       *testing.T
@@ -41,18 +41,18 @@ type world struct {
 // log is a partition at the broker.
 type log struct {
 	number int32
-	given  []int  // how often each record was given out
+	given  []int  // delivery count of each record
 	ended  []bool // whether it is finished
-	offset int64  // committed, with its text
+	offset int64  // committed offset; text is its metadata
 	text   string
 	owner  *member
 }
 
-// member is a consumer, and how far it has read.
+// member is a consumer and its fetch positions.
 type member struct {
-	*holdings
+	*groupState
 	read map[*log]int64
-	last uint64 // tag that was given
+	last uint64 // last delivery tag
 }
 
 func newWorld(t *testing.T, seed uint64) *world {
@@ -62,7 +62,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 		w.limit = 2
 	}
 	for i := range 1 + w.IntN(3) {
-		w.topic = append(w.topic, &log{number: int32(i), offset: unread})
+		w.topic = append(w.topic, &log{number: int32(i), offset: noOffset})
 	}
 	return w
 }
@@ -70,7 +70,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 func (w *world) step() {
 	w.now = w.now.Add(time.Duration(w.IntN(1000)) * time.Millisecond)
 	if len(w.members) == 0 || len(w.members) < 3 && w.IntN(20) == 0 {
-		w.members = append(w.members, &member{holdings: newHoldings(1+w.IntN(8), w.limit), read: map[*log]int64{}})
+		w.members = append(w.members, &member{groupState: newGroupState(1+w.IntN(8), w.limit), read: map[*log]int64{}})
 	}
 	l, m := w.topic[w.IntN(len(w.topic))], w.members[w.IntN(len(w.members))]
 	switch w.IntN(12) {
@@ -95,11 +95,12 @@ func (w *world) step() {
 	}
 }
 
-// move gives a partition to another consumer. What the former one has may be settled before that, or after.
+// move reassigns a partition. The previous owner may settle its deliveries before or after the
+// move.
 func (w *world) move(l *log, to *member) {
 	if from := l.owner; from != nil {
 		p := from.find("t", l.number)
-		p.going = true
+		p.revoking = true
 		for range w.IntN(6) {
 			w.settle(from)
 		}
@@ -125,63 +126,63 @@ func (w *world) poll(m *member) {
 }
 
 func (w *world) take(m *member) {
-	all, tooOften := m.holdings.take(w.now)
+	all, overLimit := m.groupState.takeDue(w.now)
 	if n := m.open.Len(); n > m.prefetch {
-		w.t.Errorf("%d are open, with a prefetch of %d", n, m.prefetch)
+		w.t.Errorf("%d deliveries are unsettled, with a prefetch of %d", n, m.prefetch)
 	}
 	for _, d := range all {
 		given := &w.topic[d.Headers.Instance].given[d.Headers.Seq]
 		if m.last++; d.Tag != m.last || d.DeliveryCount > *given || w.limit >= 0 && int64(d.DeliveryCount) > w.limit {
-			w.t.Errorf("delivery %d of record %d says that it came back %d times, after %d deliveries", d.Tag, d.Headers.Seq, d.DeliveryCount, *given)
+			w.t.Errorf("delivery %d of record %d has a delivery count of %d after %d deliveries", d.Tag, d.Headers.Seq, d.DeliveryCount, *given)
 		}
 		*given++
 	}
-	for _, at := range tooOften {
+	for _, at := range overLimit {
 		w.end(at, w.IntN(2) == 0)
 	}
 }
 
-// end finishes a record, or gives it back.
-func (w *world) end(at place, finished bool) {
+// end finishes or requeues a record.
+func (w *world) end(at recordRef, finished bool) {
 	if !finished {
-		at.partition.giveBack(at.offset, w.now.Add(time.Duration(w.IntN(2))*time.Second))
+		at.partition.requeue(at.offset, w.now.Add(time.Duration(w.IntN(2))*time.Second))
 		return
 	}
 	at.partition.finish(at.offset)
-	if !at.partition.gone { // else somebody else has it, and finishes it
+	if !at.partition.dropped { // otherwise the new owner finishes it
 		w.topic[at.partition.number].ended[at.offset] = true
 	}
 }
 
 func (w *world) settle(m *member) {
 	multiple := w.IntN(5) == 0
-	tag := max(0, int(m.last)+1-w.IntN(2*m.prefetch)) // or the next, which nobody has
+	tag := max(0, int(m.last)+1-w.IntN(2*m.prefetch)) // may be the next tag, which is not open
 	for _, at := range m.open.Take(uint64(tag), multiple) {
 		w.end(at, multiple || w.IntN(4) > 0)
 	}
 }
 
-// commit tells the broker, whose answer may get lost.
+// commit applies a member's commits. The response may be lost.
 func (w *world) commit(m *member, answered bool) {
 	for _, c := range m.commits() {
 		l := w.topic[c.number]
-		left := readNote(c.offset, c.text)
+		left := parseCommitMeta(c.offset, c.metadata)
 		for _, s := range append([]span{{0, c.offset}}, left.done...) {
 			if i := slices.Index(l.ended[s.from:s.to], false); i >= 0 {
-				w.t.Errorf("committed is offset %d with %q, and record %d is not finished", c.offset, c.text, s.from+int64(i))
+				w.t.Errorf("committed offset %d with metadata %q, but record %d is not finished", c.offset, c.metadata, s.from+int64(i))
 			}
 		}
 		if c.offset < l.offset {
 			w.t.Errorf("the commit went back from %d to %d", l.offset, c.offset)
 		}
-		l.offset, l.text = c.offset, c.text
+		l.offset, l.text = c.offset, c.metadata
 		if answered {
 			c.committed = c.changes
 		}
 	}
 }
 
-// die ends a consumer without a word.
+// die removes a consumer without a final commit.
 func (w *world) die(m *member) {
 	w.members = slices.DeleteFunc(w.members, func(one *member) bool { return one == m })
 	for _, l := range w.topic {
@@ -191,9 +192,9 @@ func (w *world) die(m *member) {
 	}
 }
 
-// finish has one consumer do the rest.
+// finish has one consumer process the remaining records.
 func (w *world) finish() {
-	last := &member{holdings: newHoldings(5, w.limit), read: map[*log]int64{}}
+	last := &member{groupState: newGroupState(5, w.limit), read: map[*log]int64{}}
 	for _, l := range w.topic {
 		w.move(l, last)
 	}
@@ -214,25 +215,25 @@ func (w *world) finish() {
 	}
 }
 
-func TestReturnedRecordsComeFirstAndWaitForTheirTime(t *testing.T) {
+func TestTakeDue_requeuedFirstWhenDue(t *testing.T) {
 	t.Parallel()
 	now := time.Unix(1_700_000_000, 0)
-	h := newHoldings(1, topology.Unlimited)
-	h.assign("t", 0, unread, "")
+	h := newGroupState(1, topology.Unlimited)
+	h.assign("t", 0, noOffset, "")
 	for offset := range int64(3) {
 		h.find("t", 0).add(offset, time.Time{}, &broker.Delivery{Headers: envelope.Headers{Seq: offset}})
 	}
 	next := func() int64 {
 		t.Helper()
-		all, _ := h.take(now)
+		all, _ := h.takeDue(now)
 		if len(all) != 1 {
-			return unread
+			return noOffset
 		}
 		return all[0].Headers.Seq
 	}
 	giveBack := func(due time.Time) {
 		for _, at := range h.open.Take(^uint64(0), true) {
-			at.partition.giveBack(at.offset, due)
+			at.partition.requeue(at.offset, due)
 		}
 	}
 	if got := next(); got != 0 {
@@ -251,10 +252,10 @@ func TestReturnedRecordsComeFirstAndWaitForTheirTime(t *testing.T) {
 		t.Errorf("while 0 and 1 wait, %d came", got)
 	}
 	giveBack(now.Add(time.Minute))
-	if at, waits := h.wakes(); !waits || !at.Equal(now.Add(time.Second)) {
-		t.Errorf("next is due %v, %v", at, waits)
+	if at, pending := h.nextDue(); !pending || !at.Equal(now.Add(time.Second)) {
+		t.Errorf("next is due %v, %v", at, pending)
 	}
-	if got := next(); got != unread {
+	if got := next(); got != noOffset {
 		t.Errorf("%d came before its time", got)
 	}
 	now = now.Add(time.Second)
@@ -263,19 +264,19 @@ func TestReturnedRecordsComeFirstAndWaitForTheirTime(t *testing.T) {
 	}
 }
 
-func TestWhatHasWaitedLongestIsGivenOutFirstWhateverItsPartition(t *testing.T) {
+func TestTakeDue_oldestFirstAcrossPartitions(t *testing.T) {
 	t.Parallel()
 	now := time.Unix(1_700_000_000, 0)
-	h := newHoldings(4, topology.Unlimited)
+	h := newGroupState(4, topology.Unlimited)
 	for topic, since := range map[string][]int{"work": {1, 3, 5, 7}, "tier": {2, 4, 99}, "another tier": {6}} {
-		h.assign(topic, 0, unread, "")
+		h.assign(topic, 0, noOffset, "")
 		for offset, second := range since {
 			h.find(topic, 0).add(int64(offset), now.Add(time.Duration(second)*time.Second), &broker.Delivery{MessageID: strconv.Itoa(second)})
 		}
 	}
 	got := ""
 	for range 2 {
-		all, _ := h.take(now.Add(10 * time.Second))
+		all, _ := h.takeDue(now.Add(10 * time.Second))
 		for _, d := range all {
 			got += d.MessageID
 		}
@@ -286,34 +287,34 @@ func TestWhatHasWaitedLongestIsGivenOutFirstWhateverItsPartition(t *testing.T) {
 	}
 }
 
-func TestAPartitionWithEnoughRecordsIsLeftAloneUntilHalfAreGone(t *testing.T) {
+func TestThrottleFetches(t *testing.T) {
 	t.Parallel()
-	h := newHoldings(enough, topology.Unlimited)
-	h.assign("t", 3, unread, "")
+	h := newGroupState(maxBufferedRecords, topology.Unlimited)
+	h.assign("t", 3, noOffset, "")
 	steered := func(pause, resume int) {
 		t.Helper()
-		if p, r := h.steer(); len(p["t"]) != pause || len(r["t"]) != resume {
+		if p, r := h.throttleFetches(); len(p["t"]) != pause || len(r["t"]) != resume {
 			t.Errorf("paused are %v, resumed %v", p, r)
 		}
 	}
-	for offset := range int64(enough) {
+	for offset := range int64(maxBufferedRecords) {
 		steered(0, 0)
 		h.find("t", 3).add(offset, time.Time{}, &broker.Delivery{})
 	}
 	steered(1, 0)
 	steered(0, 0)
-	h.prefetch = enough/2 - 1
-	h.take(time.Time{})
+	h.prefetch = maxBufferedRecords/2 - 1
+	h.takeDue(time.Time{})
 	steered(0, 0)
 	h.prefetch++
-	h.take(time.Time{})
+	h.takeDue(time.Time{})
 	steered(0, 1)
 	steered(0, 0)
-	for range 2 { // large ones are enough sooner
-		h.find("t", 3).add(h.find("t", 3).next, time.Time{}, &broker.Delivery{Body: make([]byte, enoughBytes/2)})
+	for range 2 { // large records reach the byte limit first
+		h.find("t", 3).add(h.find("t", 3).next, time.Time{}, &broker.Delivery{Body: make([]byte, maxBufferedBytes/2)})
 	}
 	steered(1, 0)
-	h.prefetch = enough + 1
-	h.take(time.Time{})
+	h.prefetch = maxBufferedRecords + 1
+	h.takeDue(time.Time{})
 	steered(0, 1)
 }

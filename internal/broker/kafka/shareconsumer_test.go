@@ -22,63 +22,63 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestAShareGroupGoesWithItsRunAlsoWhenAMemberHasDied would leave a group for ever, since Kafka forgets no share group by itself.
-func TestAShareGroupGoesWithItsRunAlsoWhenAMemberHasDied(t *testing.T) {
+// Kafka never expires a share group, so one with a dead member would remain forever.
+func TestRemove_shareGroupWithDeadMember(t *testing.T) {
 	t.Parallel()
 	b := openShared(t, brokertest.Options{})
 	t.Cleanup(b.Close)
-	site, plan := brokertest.Provision(t, b, func(s *topology.Settings) { s.Strategy = topology.Requeue })
-	c := must.Get(site.Driver(0).OpenConsumer(t.Context(), "test", broker.ConsumerOptions{Queue: plan.Work, Tag: "test", Prefetch: 1}))(t)
+	ns, plan := brokertest.Provision(t, b, func(s *topology.Settings) { s.Strategy = topology.Requeue })
+	c := must.Get(ns.Driver(0).OpenConsumer(t.Context(), "test", broker.ConsumerOptions{Queue: plan.Work, Tag: "test", Prefetch: 1}))(t)
 	groups := func() []string {
 		t.Helper()
-		return must.Get(b.(*kafka.Broker).ShareGroups(t.Context(), site.Scope()))(t)
+		return must.Get(b.(*kafka.Broker).ShareGroups(t.Context(), ns.Scope()))(t)
 	}
-	rabbittest.Eventually(t, "the consumer makes a group", func() bool {
+	rabbittest.Eventually(t, "the consumer creates a group", func() bool {
 		must.Do(t, c.Err())
 		return len(groups()) == 1
 	})
 	c.Abort()
 	<-c.Done()
-	must.Do(t, site.Remove(t.Context()))
+	must.Do(t, ns.Remove(t.Context()))
 	if left := groups(); len(left) != 0 {
-		t.Errorf("left is %v", left)
+		t.Errorf("groups left: %v", left)
 	}
-	if c, err := site.Driver(0).OpenConsumer(t.Context(), "test", broker.ConsumerOptions{Queue: plan.Work, Tag: "test", Prefetch: 1}); err == nil {
+	if c, err := ns.Driver(0).OpenConsumer(t.Context(), "test", broker.ConsumerOptions{Queue: plan.Work, Tag: "test", Prefetch: 1}); err == nil {
 		t.Errorf("a queue that is gone was consumed: %v", c.Close(t.Context()))
 	}
-	if made := groups(); len(made) != 0 {
-		t.Errorf("who came too late has made %v", made)
+	if created := groups(); len(created) != 0 {
+		t.Errorf("a consumer of a deleted topic created the groups %v", created)
 	}
 }
 
-func TestALockThatAClusterDoesNotAllowIsRefused(t *testing.T) {
+func TestProvision_rejectedLockDuration(t *testing.T) {
 	t.Parallel()
 	b := must.Get(kafka.Open(kafka.Config{URIs: []string{server(t)}, Lease: time.Hour}, kafka.Topics{Share: true}))(t)
 	t.Cleanup(b.Close)
-	_, err := b.Provision(t.Context(), "test-"+strings.ToLower(rand.Text()), lentPlan(t, b))
-	if !errors.Is(err, broker.ErrUnavailable) || !strings.Contains(err.Error(), "a lock of 1h0m0s (three times workers.heartbeat)") {
+	_, err := b.Provision(t.Context(), "test-"+strings.ToLower(rand.Text()), sharePlan(t, b))
+	if !errors.Is(err, broker.ErrUnavailable) || !strings.Contains(err.Error(), "a lock duration of 1h0m0s (three times workers.heartbeat)") {
 		t.Error(err)
 	}
 }
 
-func lentPlan(t *testing.T, b admin.Broker) *topology.Plan {
+func sharePlan(t *testing.T, b admin.Broker) *topology.Plan {
 	t.Helper()
 	settings := rabbittest.Settings("4")
 	settings.Strategy = topology.Requeue
 	return must.Get(b.Plan("", settings))(t)
 }
 
-func TestAClusterWithoutShareGroupsIsRefused(t *testing.T) {
+func TestProvision_noShareGroupSupport(t *testing.T) {
 	t.Parallel()
 	b := must.Get(kafka.Open(kafka.Config{URIs: []string{"kafka://" + olderBroker(t)}}, kafka.Topics{Share: true}))(t)
 	t.Cleanup(b.Close)
-	_, err := b.Provision(t.Context(), "run", lentPlan(t, b))
+	_, err := b.Provision(t.Context(), "run", sharePlan(t, b))
 	if !errors.Is(err, broker.ErrUnavailable) || !strings.Contains(err.Error(), "has no share groups") || !strings.Contains(err.Error(), "use kafka.group consumer") {
 		t.Error(err)
 	}
 }
 
-func TestAboutRefusesAnOldBroker(t *testing.T) {
+func TestServerInfo_rejectsOldBroker(t *testing.T) {
 	t.Parallel()
 	b := must.Get(openAt("kafka://" + olderBroker(t)))(t)
 	t.Cleanup(b.Close)
@@ -87,7 +87,8 @@ func TestAboutRefusesAnOldBroker(t *testing.T) {
 	}
 }
 
-// olderBroker returns the address of a broker that tells where and what it is, hangs up at every other question, and has no share groups.
+// olderBroker returns the address of a fake broker without share groups. It serves ApiVersions and
+// Metadata, and disconnects on any other request.
 func olderBroker(t *testing.T) string {
 	t.Helper()
 	var config net.ListenConfig
@@ -100,7 +101,7 @@ func olderBroker(t *testing.T) string {
 				return
 			}
 			answering.Go(func() {
-				for answer(conn, listener.Addr().(*net.TCPAddr)) == nil {
+				for produceResult(conn, listener.Addr().(*net.TCPAddr)) == nil {
 					continue
 				}
 				_ = conn.Close()
@@ -114,8 +115,9 @@ func olderBroker(t *testing.T) string {
 	return listener.Addr().String()
 }
 
-// answer reads a request and writes the response to it. Both begin with their length; the header has key, version and number of the request.
-func answer(conn io.ReadWriter, at *net.TCPAddr) error {
+// respond reads one request and writes its response. Both have a length prefix; the request header
+// has the API key, version and correlation id.
+func produceResult(conn io.ReadWriter, at *net.TCPAddr) error {
 	length := make([]byte, 4)
 	if _, err := io.ReadFull(conn, length); err != nil {
 		return err

@@ -1,0 +1,62 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// shareBacklogs returns the backlog of each partition of a queue that a share group reads.
+func (c *adminConn) shareBacklogs(ctx context.Context, q *queue) ([]backlog, error) {
+	before, err := c.bounds(ctx, q.topic)
+	if err != nil {
+		return nil, err
+	}
+	ends := make(map[int32]int64, len(before))
+	for _, one := range before {
+		ends[one.number] = one.to
+	}
+	offsets, err := c.shareOffsets(ctx, q.group)
+	if err != nil {
+		return nil, fmt.Errorf("describe offsets of share group %q: %w", q.group, err)
+	}
+	all, err := c.bounds(ctx, q.topic)
+	for i := range all {
+		if offset, has := offsets.Lookup(q.topic, all[i].number); has {
+			all[i].applyShareOffset(&offset, ends[all[i].number])
+		}
+	}
+	return all, err
+}
+
+// shareOffsets returns a share group's start offset and lag per partition, or nil if no member has
+// ever joined.
+func (c *adminConn) shareOffsets(ctx context.Context, group string) (all kadm.ShareOffsets, err error) {
+	groups, err := c.admin.DescribeShareGroupOffsets(ctx, group)
+	if err == nil {
+		all, err = groups[group].Offsets, groups[group].Err
+	}
+	if partitionErr := all.Error(); err == nil && partitionErr != nil { // the coordinator got this error from the partition leader
+		err = fmt.Errorf("%w: %w", kerr.LeaderNotAvailable, partitionErr)
+	}
+	if errors.Is(err, kerr.GroupIDNotFound) {
+		return nil, nil
+	}
+	return all, err
+}
+
+// applyShareOffset removes from the backlog what a share group has finished. The group reports its
+// lag and a start offset, which may be stale until the next acknowledgement. So with a lag of 0,
+// the partition is finished up to endBefore, its end offset before the group was queried.
+func (b *backlog) applyShareOffset(offset *kadm.ShareOffset, endBefore int64) {
+	b.from = max(b.from, offset.StartOffset)
+	switch {
+	case offset.Lag == 0:
+		b.from = max(b.from, endBefore)
+	case offset.Lag > 0: // negative until the first acknowledgement
+		b.done = max(0, b.to-b.from-offset.Lag)
+	}
+}

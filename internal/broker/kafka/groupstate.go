@@ -1,0 +1,160 @@
+package kafka
+
+import (
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/broker/topology"
+)
+
+// groupState holds a consumer's partitions and unsettled deliveries. It does no I/O and reads no
+// clock.
+type groupState struct {
+	prefetch int
+	limit    int64 // redeliveries after which a message is parked, or topology.Unlimited
+	plain    bool  // commit without metadata
+
+	partitions []*partition
+	open       broker.Unsettled[recordRef] // includes deliveries from dropped partitions
+}
+
+// recordRef identifies the record behind a delivery.
+type recordRef struct {
+	partition *partition
+	offset    int64
+}
+
+func newGroupState(prefetch int, limit int64) *groupState {
+	return &groupState{prefetch: prefetch, limit: limit}
+}
+
+// assign starts a partition at its committed offset and metadata.
+func (g *groupState) assign(topic string, number int32, offset int64, text string) {
+	g.drop([]*partition{g.find(topic, number)}) // franz-go fetches offsets again after an interruption
+	meta := parseCommitMeta(offset, text)
+	g.partitions = append(g.partitions, &partition{topic: topic, number: number, next: offset, delivered: meta.delivered, inherited: meta})
+}
+
+// find returns a partition, or nil if it is not assigned.
+func (g *groupState) find(topic string, number int32) *partition {
+	for _, p := range g.partitions {
+		if p.number == number && p.topic == topic {
+			return p
+		}
+	}
+	return nil
+}
+
+// drop removes partitions. Their unsettled deliveries stay open, but settling them has no effect.
+func (g *groupState) drop(all []*partition) {
+	for _, p := range all {
+		for i := range g.partitions {
+			if g.partitions[i] == p {
+				p.dropped = true
+				g.partitions = append(g.partitions[:i:i], g.partitions[i+1:]...)
+				break
+			}
+		}
+	}
+}
+
+// takeDue returns the due records as deliveries, up to the prefetch limit. overLimit holds the
+// records that exceeded the delivery limit and must be parked.
+func (g *groupState) takeDue(now time.Time) (all []*broker.Delivery, overLimit []recordRef) {
+	for g.hasCapacity() {
+		p, due, pending := g.next()
+		if !pending || due.After(now) {
+			break
+		}
+		r := p.pick(now)
+		at := recordRef{p, r.offset}
+		if g.limit != topology.Unlimited && int64(r.redeliveries) > g.limit {
+			r.state = parking
+			overLimit = append(overLimit, at)
+			continue
+		}
+		r.state = held
+		d := broker.NewDelivery()
+		*d = *r.message
+		d.Tag, d.ReceivedAt, d.DeliveryCount, d.Redelivered = g.open.Add(at), now, r.redeliveries, r.redeliveries > 0
+		all = append(all, d)
+	}
+	return all, overLimit
+}
+
+// next returns the partition whose record is due first, so that new messages and retries are
+// ordered as in a single queue. It returns false if no record is waiting.
+func (g *groupState) next() (first *partition, at time.Time, pending bool) {
+	for _, p := range g.partitions {
+		if due, one := p.nextDue(); one && (!pending || due.Before(at)) {
+			first, at, pending = p, due, true
+		}
+	}
+	return first, at, pending
+}
+
+func (g *groupState) hasCapacity() bool { return g.open.Len() < g.prefetch }
+
+// nextDue returns when the next record is due, or false if none is waiting or the prefetch limit is
+// reached.
+func (g *groupState) nextDue() (at time.Time, pending bool) {
+	if g.hasCapacity() {
+		_, at, pending = g.next()
+	}
+	return at, pending
+}
+
+// unsettled reports whether any record of the partitions is held by the worker or being parked.
+func (g *groupState) unsettled(of []*partition) bool {
+	for _, p := range of {
+		if p.count(func(r *record) bool { return r.state != waiting }) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// commit is the offset and metadata to commit for one partition.
+type commit struct {
+	*partition
+	offset   int64
+	metadata string
+	changes  int // partition.changes when the commit was built
+}
+
+// commits returns a commit for each partition that has changed since its last one.
+func (g *groupState) commits() (all []commit) {
+	for _, p := range g.partitions {
+		if p.changes == p.committed || p.next == noOffset {
+			continue
+		}
+		offset, n := p.position()
+		one := commit{partition: p, offset: offset, changes: p.changes}
+		if !g.plain {
+			one.metadata = n.encode(offset)
+		}
+		all = append(all, one)
+	}
+	return all
+}
+
+// A partition with this many buffered records or bytes is paused until half of them are delivered.
+// During an outage, thousands of retries may be waiting for their delay.
+const (
+	maxBufferedRecords = 1000
+	maxBufferedBytes   = 4 << 20
+)
+
+// throttleFetches returns the partitions to pause and those to resume.
+func (g *groupState) throttleFetches() (pause, resume map[string][]int32) {
+	pause, resume = map[string][]int32{}, map[string][]int32{}
+	for _, p := range g.partitions {
+		switch {
+		case !p.paused && p.buffersAtLeast(maxBufferedRecords, maxBufferedBytes):
+			p.paused, pause[p.topic] = true, append(pause[p.topic], p.number)
+		case p.paused && !p.buffersAtLeast(maxBufferedRecords/2+1, maxBufferedBytes/2+1):
+			p.paused, resume[p.topic] = false, append(resume[p.topic], p.number)
+		}
+	}
+	return pause, resume
+}

@@ -1,0 +1,96 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"spillway/internal/broker"
+	"spillway/internal/broker/admin"
+)
+
+// namespace is the topics and groups of one run. It implements admin.Site.
+type namespace struct {
+	admin.Lacks // Kafka has no per-queue traffic counters, and consumers apply the delays
+
+	client *adminClient
+	driver *Driver
+}
+
+var _ admin.Site = (*namespace)(nil)
+
+// Driver implements admin.Site.
+func (ns *namespace) Driver(heartbeat time.Duration) broker.Driver {
+	return ns.driver.WithHeartbeat(heartbeat)
+}
+
+// Scope implements admin.Site. It returns the prefix of the topic and group names.
+func (ns *namespace) Scope() string { return ns.driver.scope.name }
+
+// Where implements admin.Site.
+func (ns *namespace) Where() string { return fmt.Sprintf("the topics with the prefix %q", ns.Scope()) }
+
+// FetchThrottled returns the total delay that quotas have imposed on the consumers of this process.
+func (ns *namespace) FetchThrottled() time.Duration {
+	return time.Duration(ns.driver.observed.fetchThrottled.Load())
+}
+
+// Remove implements admin.Site.
+func (ns *namespace) Remove(ctx context.Context) error {
+	var all []kmsg.MetadataResponseTopic
+	if err := ns.client.retry(ctx, func(c *adminConn) (err error) {
+		all, err = topicMetadata(ctx, c.Client)
+		return apiError("list topics", err)
+	}); err != nil {
+		return err
+	}
+	var own []string
+	for _, topic := range all {
+		if name := *topic.Topic; name == ns.Scope() || strings.HasPrefix(name, ns.Scope()+topicSeparator) {
+			own = append(own, name)
+		}
+	}
+	return ns.delete(ctx, own)
+}
+
+// delete deletes topics and the groups of the same names. A group with dead members remains until
+// their sessions expire, but its offsets are deleted with the topics.
+func (ns *namespace) delete(ctx context.Context, names []string) error {
+	if len(names) == 0 {
+		return nil
+	}
+	return ns.client.retry(ctx, func(c *adminConn) error { return c.delete(ctx, names) })
+}
+
+func (c *adminConn) delete(ctx context.Context, names []string) error {
+	c.removeShareMembers(ctx, names...)
+	if _, err := c.admin.DeleteGroups(ctx, names...); err != nil && !denied(err) { // without the ACL, Kafka expires the groups itself
+		return apiError("delete groups", err)
+	}
+	_ = c.alterGroupConfigs(ctx, true, names...) // fails for consumer groups and on older clusters
+	results, err := c.admin.DeleteTopics(ctx, names...)
+	if err != nil {
+		return apiError("delete topics", err)
+	}
+	var problems error
+	for _, one := range results.Sorted() {
+		if !errors.Is(one.Err, kerr.UnknownTopicOrPartition) {
+			problems = errors.Join(problems, apiError(fmt.Sprintf("delete topic %q", one.Topic), one.Err))
+		}
+	}
+	if problems != nil {
+		return problems
+	}
+	c.PurgeTopicsFromClient(names...) // the names may be reused soon
+	return awaitPropagation(ctx, func() error {
+		if err := checkTopics(ctx, c.Client, names[0]); !errors.Is(err, kerr.UnknownTopicOrPartition) {
+			return fmt.Errorf("topic %q still exists after deletion", names[0])
+		}
+		return nil
+	})
+}

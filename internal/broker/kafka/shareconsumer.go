@@ -1,0 +1,260 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"spillway/internal/broker"
+)
+
+// shareConsumer is one epoch as a member of a share group. franz-go's share consumer settles a
+// complete fetch before it starts the next, so every message waits for the slowest in its batch.
+// This one acquires records whenever the prefetch limit allows. shareState holds its state and
+// makes all decisions. Around it, run talks to the brokers and heartbeatLoop keeps the membership.
+//
+// Any error ends the epoch, and the brokers redeliver its records to other members.
+type shareConsumer struct {
+	*epoch
+	member        string          // member id
+	topic         [16]byte        // topic id
+	leaders       map[int32]int32 // leader by partition
+	left          chan struct{}   // closed after leaving the group cleanly
+	heartbeatCtx  context.Context // cancelled when the consumer leaves the group
+	stopHeartbeat context.CancelFunc
+
+	failingSince time.Time // start of the current partition errors, or zero; owned by run
+
+	state    *shareState // guarded by mu
+	assigned []int32     // guarded by mu
+}
+
+// openShareConsumer returns when the consumer has a partition, or after joinTimeout.
+func (d *Driver) openShareConsumer(ctx context.Context, name string, l *layout, q *queue, o broker.ConsumerOptions) (broker.Consumer, error) {
+	s := &shareConsumer{
+		epoch: d.newEpoch(l, q, o), member: memberID(), leaders: map[int32]int32{}, left: make(chan struct{}), state: newShareState(o.Prefetch, q.DeliveryLimit()),
+	}
+	s.heartbeatCtx, s.stopHeartbeat = context.WithCancel(s.conn.ctx)
+	if err := s.conn.open(ctx, name, kgo.ConnIdleTimeout(2*d.config.Lease+time.Minute), kgo.WithHooks(fetchThrottle{d.observed})); err != nil { // closing an idle connection would release all locks
+		return nil, err
+	}
+	if err := s.loadMetadata(ctx); err != nil { // joining would create the group even for a deleted topic
+		s.conn.close()
+		return nil, apiError(fmt.Sprintf("describe topic %q", q.topic), err)
+	}
+	l.addReader(s)
+	s.background.Go(s.heartbeatLoop)
+	go s.run()
+	s.awaitAssignment(ctx)
+	return s.opened(s)
+}
+
+// loadMetadata fetches the topic id and the partition leaders.
+func (s *shareConsumer) loadMetadata(ctx context.Context) error {
+	found, err := topicMetadata(ctx, s.conn.Client, s.queue.topic)
+	for _, t := range found {
+		err = errors.Join(err, kerr.ErrorForCode(t.ErrorCode))
+		s.topic = t.TopicID
+		for _, p := range t.Partitions {
+			err = errors.Join(err, kerr.ErrorForCode(p.ErrorCode))
+			s.leaders[p.Partition] = p.Leader
+		}
+	}
+	return err
+}
+
+// shareMaxWait is the maximum wait of a ShareFetch. No acknowledgement can be sent meanwhile.
+const shareMaxWait = 100 * time.Millisecond
+
+// run polls the brokers round-robin until the connection ends.
+func (s *shareConsumer) run() {
+	var sessions []*shareSession
+	wait := time.Duration(0)
+	for !s.conn.ended() {
+		s.awaitWork()
+		sessions = s.addSessions(sessions)
+		cancelled, closing, due := s.snapshot()
+		if cancelled {
+			s.closeDeliveries()
+		}
+		if closing {
+			s.leave(sessions)
+			continue
+		}
+		s.dispatch(due)
+		acquired := 0
+		for _, session := range sessions {
+			all, err := s.exchange(session, wait)
+			if err != nil {
+				s.conn.end(apiError(fmt.Sprintf("consume from queue %q", s.queue.Name), err))
+				break
+			}
+			s.dispatch(all)
+			acquired += len(all)
+		}
+		wait = 0
+		if n := len(sessions); acquired == 0 && n > 0 { // split the wait, so that one broker does not hold up the others
+			wait = shareMaxWait / time.Duration(n)
+		}
+	}
+	s.shutdown(s)
+}
+
+// ackPause keeps a consumer that cannot fetch from spinning on acks whose broker is unknown. It
+// never delays a fetch.
+const ackPause = 5 * time.Millisecond
+
+// awaitWork waits until there are acknowledgements to send, capacity for more records, or locks to
+// renew.
+func (s *shareConsumer) awaitWork() {
+	s.mu.Lock()
+	capacity := 0
+	if !s.cancelled && len(s.assigned) > 0 {
+		capacity = s.state.capacity()
+	}
+	ready, acks := s.closing || capacity > 0, len(s.state.settled) > 0
+	s.mu.Unlock()
+	switch {
+	case ready:
+	case acks:
+		broker.Wait(s.conn.ctx, ackPause)
+	default:
+		select {
+		case <-s.wakeup:
+		case <-time.After(s.conn.driver.config.Lease / (2 * renewalsPerLease)):
+		case <-s.conn.ctx.Done():
+		}
+	}
+}
+
+// addSessions adds a session for each leader of an assigned partition that has none.
+func (s *shareConsumer) addSessions(sessions []*shareSession) []*shareSession {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	known := map[int32]bool{}
+	for _, session := range sessions {
+		known[session.node] = true
+	}
+	for _, partition := range s.assigned {
+		if node := s.leaders[partition]; !known[node] {
+			known[node] = true
+			sessions = append(sessions, &shareSession{node: node, partitions: map[int32]bool{}, renewed: time.Now()})
+		}
+	}
+	return sessions
+}
+
+// snapshot returns the shutdown flags and takes the records due for local redelivery.
+func (s *shareConsumer) snapshot() (cancelled, closing bool, due []*acquiredRecord) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.cancelled {
+		due = s.state.takeDue(time.Now())
+	}
+	return s.cancelled, s.closing, due
+}
+
+// dispatch delivers acquired records to the worker, or copies those over a delivery limit.
+func (s *shareConsumer) dispatch(acquired []*acquiredRecord) {
+	if len(acquired) == 0 {
+		return
+	}
+	s.mu.Lock()
+	batch, copies := s.state.accept(acquired, time.Now())
+	s.mu.Unlock()
+	for _, rec := range copies {
+		s.republish(rec)
+	}
+	s.deliver(batch, s.Ack)
+}
+
+// Ack implements broker.Consumer. The acknowledgement is sent within milliseconds, or after the
+// fetch in progress.
+func (s *shareConsumer) Ack(tag uint64, multiple bool) error {
+	return s.settle("ack", tag, multiple, func(rec *acquiredRecord) { s.state.settle(rec, ackAccept) })
+}
+
+// Nack implements broker.Consumer. It releases the record for immediate redelivery to any member,
+// which increases its delivery count.
+func (s *shareConsumer) Nack(tag uint64) error { return s.settle("nack", tag, false, s.release) }
+
+// NackAll implements broker.Consumer.
+func (s *shareConsumer) NackAll() error { return s.settle("nack", ^uint64(0), true, s.release) }
+
+func (s *shareConsumer) release(rec *acquiredRecord) { s.state.settle(rec, ackRelease) }
+
+// Reject implements broker.Consumer. Without requeue, the message is finished once it has been
+// copied to the parking queue, and redelivered if that fails.
+func (s *shareConsumer) Reject(tag uint64, requeue bool) error {
+	if requeue {
+		return s.Nack(tag)
+	}
+	var all []*acquiredRecord
+	err := s.settle("reject", tag, false, func(rec *acquiredRecord) {
+		rec.toParking = true
+		all = append(all, rec)
+	})
+	for _, rec := range all {
+		s.republish(rec)
+	}
+	return err
+}
+
+func (s *shareConsumer) settle(what string, tag uint64, multiple bool, with func(*acquiredRecord)) error {
+	return settle(s.epoch, &s.state.open, what, tag, multiple, with)
+}
+
+// republish copies a message to the parking queue, or to the end of its own topic to reset the
+// broker's delivery count. The original is settled when the copy is confirmed.
+func (s *shareConsumer) republish(rec *acquiredRecord) {
+	var r *kgo.Record
+	ack := ackAccept
+	if rec.toParking {
+		ack = ackReject
+		r = recordOf(s.layout.queues[s.layout.plan.Parking].topic, parked(rec.message, s.layout.plan.ParkingKey))
+	} else {
+		r = recordOf(s.queue.topic, copyOf(rec.message, rec.message.RoutingKey))
+		r.Headers = append(r.Headers, kgo.RecordHeader{Key: headerReturns, Value: []byte(strconv.Itoa(rec.redeliveries))})
+	}
+	s.conn.Produce(s.conn.ctx, r, func(_ *kgo.Record, err error) {
+		s.mu.Lock()
+		if err == nil {
+			s.state.settle(rec, ack)
+		} else {
+			s.state.retryLater(rec, time.Now().Add(parkRetryDelay))
+		}
+		s.mu.Unlock()
+		wake(s.wakeup)
+	})
+}
+
+// Close implements broker.Consumer. Unsettled records are released.
+func (s *shareConsumer) Close(ctx context.Context) error {
+	return s.conn.closeAfter(ctx, "consumer", func(ctx context.Context) error {
+		_ = s.Cancel()
+		if err := s.conn.Flush(ctx); err != nil { // waits for copies
+			return err
+		}
+		s.mu.Lock()
+		s.closing = true
+		s.mu.Unlock()
+		wake(s.wakeup)
+		select {
+		case <-s.left:
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}, s.done)
+}
+
+func (s *shareConsumer) stuck() int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.state.countStuck()
+}

@@ -1,0 +1,198 @@
+package kafka
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"spillway/internal/broker"
+	"spillway/internal/broker/topology"
+)
+
+// shareState holds a share consumer's acquired records and pending acknowledgements. It does no I/O
+// and reads no clock.
+type shareState struct {
+	prefetch int
+	limit    int64 // redeliveries after which a message is parked, or topology.Unlimited
+
+	open     broker.Unsettled[*acquiredRecord] // held by the worker
+	all      map[*acquiredRecord]struct{}      // all unsettled records, including those being copied or awaiting redelivery
+	retrying []*acquiredRecord                 // awaiting local redelivery after a failed copy
+	settled  []*acquiredRecord                 // acknowledgement not yet sent
+	inFlight []*acquiredRecord                 // acknowledgement in flight
+}
+
+// acquiredRecord is a record that is locked for this consumer until it is acknowledged or the lock
+// expires.
+type acquiredRecord struct {
+	partition     int32
+	offset        int64
+	deliveryCount int // the broker's count, including this delivery
+	redeliveries  int // earlier deliveries, including those of records that this one is a copy of
+	message       *broker.Delivery
+	ack           ackType // set when settled
+	toParking     bool    // to be copied to the parking queue
+	stuck         bool    // parking failed and has not succeeded since
+	due           time.Time
+}
+
+// ackType is an acknowledge type of the share group protocol (KIP-932).
+type ackType int8
+
+const (
+	ackGap ackType = iota // no record at this offset, as after compaction
+	ackAccept
+	ackRelease // available for redelivery immediately
+	ackReject  // never delivered again
+	ackRenew   // extends the acquisition lock
+)
+
+const (
+	// maxDeliveryCount is the group's share.delivery.count.limit, at which the broker archives a
+	// record. Clusters allow no higher value by default.
+	maxDeliveryCount = 10
+	// copyAfterDeliveries is the delivery count above which a record is replaced by a fresh copy,
+	// so that it never reaches maxDeliveryCount. The margin is for consumers that die.
+	copyAfterDeliveries = maxDeliveryCount / 2
+)
+
+func newShareState(prefetch int, limit int64) *shareState {
+	return &shareState{prefetch: prefetch, limit: limit, all: map[*acquiredRecord]struct{}{}}
+}
+
+// capacity returns how many more deliveries the prefetch limit allows.
+func (s *shareState) capacity() int { return max(0, s.prefetch-s.open.Len()) }
+
+// held returns the number of a partition's records that the broker still considers acquired.
+func (s *shareState) held(partition int32) (n int64) {
+	for r := range s.all {
+		if r.partition == partition {
+			n++
+		}
+	}
+	for _, r := range slices.Concat(s.settled, s.inFlight) {
+		if r.partition == partition {
+			n++
+		}
+	}
+	return n
+}
+
+// accept registers acquired records and returns them as deliveries. copies holds those that must
+// instead be copied, to the parking queue or to reset their delivery count.
+func (s *shareState) accept(acquired []*acquiredRecord, now time.Time) (all []*broker.Delivery, copies []*acquiredRecord) {
+	for _, r := range acquired {
+		s.all[r] = struct{}{}
+		switch {
+		case r.message == nil:
+			s.settle(r, ackGap)
+		case s.limit != topology.Unlimited && int64(r.redeliveries) > s.limit:
+			r.toParking = true
+			copies = append(copies, r)
+		case r.deliveryCount > copyAfterDeliveries:
+			copies = append(copies, r)
+		default:
+			d := broker.NewDelivery()
+			*d = *r.message
+			d.Tag, d.ReceivedAt, d.DeliveryCount, d.Redelivered = s.open.Add(r), now, r.redeliveries, r.redeliveries > 0
+			all = append(all, d)
+		}
+	}
+	return all, copies
+}
+
+// takeDue removes and returns the records due for local redelivery, up to the capacity.
+func (s *shareState) takeDue(now time.Time) (due []*acquiredRecord) {
+	s.retrying = slices.DeleteFunc(s.retrying, func(r *acquiredRecord) bool {
+		ready := len(due) < s.capacity() && !r.due.After(now)
+		if ready {
+			due = append(due, r)
+		}
+		return ready
+	})
+	return due
+}
+
+// retryLater schedules local redelivery of a record whose copy failed. Releasing it instead would
+// soon exhaust its delivery count.
+func (s *shareState) retryLater(r *acquiredRecord, due time.Time) {
+	r.due = due
+	if r.toParking {
+		r.toParking, r.stuck, r.redeliveries = false, true, r.redeliveries+1
+	}
+	s.retrying = append(s.retrying, r)
+}
+
+// settle queues the acknowledgement of a record.
+func (s *shareState) settle(r *acquiredRecord, ack ackType) {
+	if _, is := s.all[r]; !is { // the copy completed after releaseAll
+		return
+	}
+	r.ack, r.message = ack, nil
+	delete(s.all, r)
+	s.settled = append(s.settled, r)
+}
+
+// releaseAll releases all unsettled records.
+func (s *shareState) releaseAll() {
+	s.open.Take(^uint64(0), true)
+	for r := range s.all {
+		s.settle(r, ackRelease)
+	}
+	s.retrying = nil
+}
+
+// takeAcks removes and returns the pending acknowledgements for the partitions that one broker
+// leads.
+func (s *shareState) takeAcks(leads func(partition int32) bool) (all []*acquiredRecord) {
+	s.settled = slices.DeleteFunc(s.settled, func(r *acquiredRecord) bool {
+		match := leads(r.partition)
+		if match {
+			all = append(all, r)
+		}
+		return match
+	})
+	s.inFlight = slices.Clone(all) // the caller sorts all
+	return all
+}
+
+// renewals returns a renew acknowledgement for each unsettled record of the partitions that one
+// broker leads.
+func (s *shareState) renewals(leads func(partition int32) bool) (all []*acquiredRecord) {
+	for r := range s.all {
+		if leads(r.partition) {
+			all = append(all, &acquiredRecord{partition: r.partition, offset: r.offset, ack: ackRenew})
+		}
+	}
+	return all
+}
+
+// countStuck returns the number of records that could not be parked.
+func (s *shareState) countStuck() (n int64) {
+	for r := range s.all {
+		if r.stuck {
+			n++
+		}
+	}
+	return n
+}
+
+// ackBatches encodes acknowledgements per partition, sorted by offset, and merges adjacent ones of
+// the same type.
+func ackBatches(all []*acquiredRecord) map[int32][]kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch {
+	slices.SortFunc(all, func(a, b *acquiredRecord) int { return cmp.Compare(a.offset, b.offset) })
+	by := map[int32][]kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch{}
+	for _, r := range all {
+		its := by[r.partition]
+		if last := len(its) - 1; last >= 0 && its[last].LastOffset == r.offset-1 && its[last].AcknowledgeTypes[0] == int8(r.ack) {
+			its[last].LastOffset = r.offset
+			continue
+		}
+		one := kmsg.NewShareFetchRequestTopicPartitionAcknowledgementBatch()
+		one.FirstOffset, one.LastOffset, one.AcknowledgeTypes = r.offset, r.offset, []int8{int8(r.ack)}
+		by[r.partition] = append(its, one)
+	}
+	return by
+}

@@ -1,0 +1,39 @@
+package kafka
+
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"spillway/internal/broker"
+)
+
+// slot is an entry in a publisher's window, with the buffers for its record. The next message
+// reuses them, so that a publish does not allocate.
+type slot struct {
+	writer
+	record  *kgo.Record
+	promise func(*kgo.Record, error) // franz-go's promise
+	token   uint64
+	at      time.Time // time of the publish; zero while the slot is free
+}
+
+func (s *slot) open() bool { return !s.at.IsZero() }
+
+// pack writes a message into the slot's record.
+func (s *slot) pack(topic string, m *broker.Message) *kgo.Record {
+	s.writeRecord(s.record, topic, m)
+	return s.record
+}
+
+// maxSlotBytes is the largest buffer that a free slot retains.
+const maxSlotBytes = 16 << 10
+
+// clear frees the slot. Its buffers are reused only after a confirm, when franz-go is certain not
+// to read them again.
+func (s *slot) clear(confirmed bool) {
+	s.at = time.Time{}
+	if !confirmed || cap(s.bytes) > maxSlotBytes {
+		s.writer, s.record = writer{}, &kgo.Record{}
+	}
+}

@@ -10,9 +10,9 @@ import (
 	"spillway/internal/input/address"
 )
 
-// ErrBadURI is returned for text that is not the address of a NATS server. The text itself is never part of the error: it may hold a
-// password in a place where no parser can find it.
-var ErrBadURI = errors.New("not the address of a NATS server: want nats://user:password@host:port, or tls://host:port with the option ?tls_first=true; " + address.Hint)
+// ErrBadURI is returned for an invalid NATS address. The error never quotes the address, because a
+// malformed one may contain a password that cannot be masked.
+var ErrBadURI = errors.New("invalid NATS address: want nats://user:password@host:port, or tls://host:port with optional ?tls_first=true; " + address.Hint)
 
 const (
 	schemePlain = "nats"
@@ -20,12 +20,12 @@ const (
 	defaultPort = "4222"
 )
 
-// endpoint is one server with credentials.
+// endpoint is a server and its credentials.
 type endpoint struct {
 	scheme, host, port string
 	username, password string
-	token              string      // in place of both
-	secure             *tls.Config // nil for a plain one
+	token              string      // replaces username and password
+	tlsConfig          *tls.Config // nil without TLS
 	tlsFirst           bool        // the TLS handshake precedes the server's INFO
 }
 
@@ -46,7 +46,8 @@ func parseEndpoint(text string) (endpoint, error) {
 	return e, nil
 }
 
-// setLogin replaces the login of the address. A password without a user is a token. So is a name alone in the address, as in the NATS clients.
+// setLogin overrides the credentials of the address. A password without a user is a token, and so
+// is a user without a password in the address, as in the NATS clients.
 func (e *endpoint) setLogin(username, password string) {
 	e.username, e.password = cmp.Or(username, e.username), cmp.Or(password, e.password)
 	switch {

@@ -9,8 +9,9 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// advisories parks the messages that have reached MaxDeliver. The server stops delivering such a message, leaves it in the stream, and publishes one
-// advisory, which is not stored. If no worker is connected then, the message stays in the work queue, where the audit finds it.
+// advisories parks the messages that have reached MaxDeliver. The server stops delivering such a
+// message, leaves it in the stream, and publishes one advisory, which is not stored. If no worker
+// is connected then, the message stays in the work queue, where the audit finds it.
 type advisories struct {
 	sub  *nats.Subscription
 	done chan struct{} // closed when the subscription has ended
@@ -24,7 +25,7 @@ func (q *queue) advisorySubject() string {
 func (c *consumer) subscribeToAdvisories(ctx context.Context, api jetstream.JetStream) error {
 	stream, err := openStream(ctx, c.conn, api, c.queue.stream)
 	if err != nil {
-		return apiError(c.conn, "look at the stream", err)
+		return apiError(c.conn, "get stream info", err)
 	}
 	sub, err := c.conn.QueueSubscribe(c.queue.advisorySubject(), singleGroup, func(m *nats.Msg) { c.parkExhausted(stream, m.Data) })
 	if err != nil {
@@ -37,7 +38,8 @@ func (c *consumer) subscribeToAdvisories(ctx context.Context, api jetstream.JetS
 	return nil
 }
 
-// parkExhausted moves the message of an advisory to the parking queue. After any error the message stays in its stream.
+// parkExhausted moves the message of an advisory to the parking queue. After any error the message
+// stays in its stream.
 func (c *consumer) parkExhausted(stream jetstream.Stream, advisory []byte) {
 	var exhausted struct {
 		Seq uint64 `json:"stream_seq"`

@@ -9,12 +9,12 @@ import (
 	"spillway/internal/broker/admin"
 )
 
-func TestWhatIsAckedAndNotRemovedYetIsNotFound(t *testing.T) {
+func TestAudit_skipsBelowAckFloor(t *testing.T) {
 	t.Parallel()
 	r := &audit{scope: "run", names: map[string]string{"work": "orders"}, acked: map[string]uint64{"work": 7}, found: map[string][]admin.Stored{}}
 	m := &nats.Msg{Header: nats.Header{jetstream.SubjectHeader: {"run.work.order.created"}}}
 	for seq := range uint64(10) {
-		r.note(m, seq+1)
+		r.add(m, seq+1)
 	}
 	if n := len(r.found["orders"]); n != 3 {
 		t.Errorf("%d of 10 messages are found, want the 3 after the seventh", n)

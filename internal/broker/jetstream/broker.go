@@ -17,42 +17,42 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-// DefaultLease is how long a delivery may be unsettled after its worker has gone.
+// DefaultLease is the default AckWait: the time until a dead worker's deliveries are redelivered.
 const DefaultLease = 30 * time.Second
 
-// Product is what the broker is called.
+// Product is the broker's display name.
 const Product = "NATS JetStream"
 
-// Options say how a run has its queues.
+// Options configures the streams and consumers of a run.
 type Options struct {
-	Lease    time.Duration // 0 is DefaultLease
-	Replicas int           // servers that have each stream; 0 is 1
-	MaxBytes int64         // of each stream; 0 is no limit, unless the account requires one
+	Lease    time.Duration // AckWait; 0 means DefaultLease
+	Replicas int           // of each stream; 0 means 1
+	MaxBytes int64         // of each stream; 0 means unlimited, unless the account requires a limit
 
-	MaxAckPending int  // of the work queue's consumer; 0 is no limit
-	MaxDeliver    bool // the server enforces the work queue's delivery limit, and not the workers
+	MaxAckPending int  // of the work queue's consumer; 0 means unlimited
+	MaxDeliver    bool // the server, not the workers, enforces the work queue's delivery limit
 }
 
-// Broker is one NATS server or cluster behind the control port.
+// Broker implements admin.Broker for one NATS server or cluster.
 type Broker struct {
 	admin.Scoped
 
 	driver  *Driver
 	options Options
-	client  *client
+	client  *adminClient
 }
 
 var _ admin.Broker = (*Broker)(nil)
 
-// Open checks the addresses. It dials nothing.
+// Open validates the configuration. It does not connect.
 func Open(c Config, o Options) (*Broker, error) {
 	driver, err := New(c)
 	if err != nil {
 		return nil, err
 	}
 	o.Lease, o.Replicas = cmp.Or(o.Lease, DefaultLease), cmp.Or(o.Replicas, 1)
-	b := &Broker{driver: driver, options: o, client: &client{driver: driver}}
-	b.Scoped = admin.Scoped{Usual: c.Scope, Open: func(scope string) admin.Site { return b.site(scope) }}
+	b := &Broker{driver: driver, options: o, client: &adminClient{driver: driver}}
+	b.Scoped = admin.Scoped{Usual: c.Scope, Open: func(scope string) admin.Site { return b.namespace(scope) }}
 	return b, nil
 }
 
@@ -69,7 +69,7 @@ func (b *Broker) About(ctx context.Context) (product, version string, err error)
 		return "", "", err
 	}
 	if _, err := retryInCluster(ctx, c, api.AccountInfo); err != nil {
-		return "", "", apiError(c, "ask for the account", err)
+		return "", "", apiError(c, "get account info", err)
 	}
 	return Product, c.ConnectedServerVersion(), nil
 }
@@ -101,22 +101,23 @@ func (b *Broker) Runs(ctx context.Context) (n int, err error) {
 // Check implements admin.Broker.
 func (b *Broker) Check(ctx context.Context) []admin.Check { return admin.Answers(b.About(ctx)) }
 
-func (b *Broker) site(scope string) *site {
-	return &site{Lacks: Product, client: b.client, driver: b.driver.withScope(scope)}
+func (b *Broker) namespace(scope string) *namespace {
+	return &namespace{Lacks: Product, client: b.client, driver: b.driver.withScope(scope)}
 }
 
 // Close implements admin.Broker.
 func (b *Broker) Close() { b.client.close() }
 
-// client asks the server one question after the other, and connects again when it has to. It is safe for concurrent use.
-type client struct {
+// adminClient holds the connection for JetStream API requests, and reconnects on demand. It is safe
+// for concurrent use.
+type adminClient struct {
 	driver *Driver
 
 	mu   sync.Mutex
-	conn *connection // nil before the first question; guarded by mu
+	conn *connection // nil before the first request; guarded by mu
 }
 
-func (a *client) open(ctx context.Context) (*connection, jetstream.JetStream, error) {
+func (a *adminClient) open(ctx context.Context) (*connection, jetstream.JetStream, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.conn == nil || a.conn.IsClosed() {
@@ -130,16 +131,17 @@ func (a *client) open(ctx context.Context) (*connection, jetstream.JetStream, er
 	return a.conn, api, err
 }
 
-func (a *client) close() {
+func (a *adminClient) close() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.conn != nil {
-		a.conn.abort() // nothing is under way
+		a.conn.abort() // no request is in flight
 		<-a.conn.closed
 	}
 }
 
-// apiError translates an error of the server's API into the port's words; nil stays nil.
+// apiError wraps a JetStream API error with the operation and the matching sentinel of package
+// broker or admin. It returns nil for nil.
 func apiError(c *connection, what string, err error) error {
 	switch {
 	case err == nil:
@@ -149,7 +151,7 @@ func apiError(c *connection, what string, err error) error {
 	case errors.Is(err, jetstream.ErrStreamNotFound), errors.Is(err, jetstream.ErrConsumerNotFound):
 		return fmt.Errorf("%s: %w", what, admin.ErrNotFound)
 	case errors.Is(err, nats.ErrNoResponders), errors.Is(err, jetstream.ErrJetStreamNotEnabled), errors.Is(err, jetstream.ErrJetStreamNotEnabledForAccount):
-		return fmt.Errorf("%s: %w", what, errOff)
+		return fmt.Errorf("%s: %w", what, errDisabled)
 	case errors.Is(err, nats.ErrConnectionClosed):
 		return fmt.Errorf("%s: %w", what, broker.ErrClosed)
 	default:

@@ -13,39 +13,42 @@ import (
 	"spillway/internal/broker"
 )
 
-// clustered reports whether the server is one of a cluster. There one server leads a stream, and one its consumer, and these alone answer. When one dies,
-// the others elect another, which takes them 4 to 9 s (NATS 2.15, raft.go). Connections to the others live on, but what was asked or published meanwhile, or
-// shortly before, is never answered.
+// clustered reports whether the server belongs to a cluster. There, each stream and consumer has a
+// leader, and only the leader responds. When it dies, an election takes 4 to 9 s (NATS 2.15,
+// raft.go). Connections to other servers stay open, but requests and publishes sent during or
+// shortly before the election get no reply.
 func (c *connection) clustered() bool { return c.ConnectedClusterName() != "" }
 
-// everyInCluster ticks for the connections to a cluster alone.
-func (c *connection) everyInCluster(d time.Duration) <-chan time.Time {
+// tickIfClustered returns a ticker channel, or nil for a single server.
+func (c *connection) tickIfClustered(d time.Duration) <-chan time.Time {
 	if !c.clustered() {
-		return nil // and so never
+		return nil // blocks forever
 	}
 	return time.Tick(d)
 }
 
 const (
-	// firstTimeout is the timeout of the first attempt of retryInCluster. Each later one has twice as long, since a busy server is slow.
+	// firstTimeout is the timeout of the first attempt of retryInCluster. It doubles with each
+	// attempt, since a busy server is slow.
 	firstTimeout = time.Second
-	// retryDelay is the pause before the next attempt, or poll.
+	// retryDelay is the pause between attempts or polls.
 	retryDelay = 100 * time.Millisecond
-	// codeClusterUnavailable is the response of any member that knows of no leader. A server that has just restarted sends it, and may be
-	// faster than the leader (NATS 2.15, jetstream_api.go).
+	// codeClusterUnavailable is the response of any member that knows of no leader. A server that
+	// has just restarted sends it, and may be faster than the leader (NATS 2.15, jetstream_api.go).
 	codeClusterUnavailable jetstream.ErrorCode = 10008
 )
 
-var errNotLeader = errors.New("a server responded that is not the leader")
+var errNotLeader = errors.New("response from a server that is not the leader")
 
-// retryInCluster repeats an idempotent request until a leader responds, for as long as an election may take. A single server is asked once.
+// retryInCluster repeats an idempotent request until a leader responds, for up to electionTimeout.
+// On a single server it makes one attempt.
 func retryInCluster[T any](ctx context.Context, c *connection, request func(context.Context) (T, error)) (response T, err error) {
 	if !c.clustered() {
 		return request(ctx)
 	}
-	ctx, cancel := context.WithTimeout(ctx, election)
+	ctx, cancel := context.WithTimeout(ctx, electionTimeout)
 	defer cancel()
-	for timeout := firstTimeout; ; timeout = min(2*timeout, election) {
+	for timeout := firstTimeout; ; timeout = min(2*timeout, electionTimeout) {
 		attempt, end := context.WithTimeout(ctx, timeout)
 		response, err = request(attempt)
 		end()
@@ -55,10 +58,10 @@ func retryInCluster[T any](ctx context.Context, c *connection, request func(cont
 	}
 }
 
-// leaderless reports whether an error may end with an election.
+// leaderless reports whether an election may resolve err.
 func leaderless(err error) bool {
-	if refused, ok := errors.AsType[*jetstream.APIError](err); ok {
-		return refused.ErrorCode == codeClusterUnavailable
+	if apiErr, ok := errors.AsType[*jetstream.APIError](err); ok {
+		return apiErr.ErrorCode == codeClusterUnavailable
 	}
 	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, errNotLeader)
 }
@@ -77,11 +80,11 @@ func streamNames(ctx context.Context, c *connection, api jetstream.JetStream, fi
 		}
 		return all, names.Err()
 	})
-	return all, apiError(c, "list the streams", err)
+	return all, apiError(c, "list streams", err)
 }
 
-// look returns what the server knows of the queue's consumer.
-func (q *queue) look(ctx context.Context, c *connection, api jetstream.JetStream) (*jetstream.ConsumerInfo, error) {
+// consumerInfo returns the state of the queue's JetStream consumer.
+func (q *queue) consumerInfo(ctx context.Context, c *connection, api jetstream.JetStream) (*jetstream.ConsumerInfo, error) {
 	info, err := retryInCluster(ctx, c, func(ctx context.Context) (*jetstream.ConsumerInfo, error) {
 		consumer, err := api.Consumer(ctx, q.stream, q.consumer)
 		if err != nil {
@@ -92,11 +95,12 @@ func (q *queue) look(ctx context.Context, c *connection, api jetstream.JetStream
 		}
 		return consumer.CachedInfo(), err
 	})
-	return info, apiError(c, fmt.Sprintf("look at queue %q", q.Name), err)
+	return info, apiError(c, fmt.Sprintf("get consumer info of queue %q", q.Name), err)
 }
 
-// unreplicated returns errNotLeader for a queue with replicas. A member that has not yet joined the consumer's Raft group responds without
-// cluster information, and with zero for every count (NATS 2.15, jetstream_api.go).
+// unreplicated returns errNotLeader for a queue with replicas. A member that has not yet joined the
+// consumer's Raft group responds without cluster information, and with zero for every count (NATS
+// 2.15, jetstream_api.go).
 func (q *queue) unreplicated(ctx context.Context, api jetstream.JetStream) error {
 	stream, err := api.Stream(ctx, q.stream)
 	if err == nil && stream.CachedInfo().Config.Replicas > 1 {
@@ -105,55 +109,59 @@ func (q *queue) unreplicated(ctx context.Context, api jetstream.JetStream) error
 	return err
 }
 
-// lead is what a consumer knows of the server that leads it.
-type lead struct {
-	by    string    // its name; "" for one that may have gone
-	asked time.Time // since when a question has no answer; zero for none
+// leaderState tracks the server that leads the JetStream consumer.
+type leaderState struct {
+	name        string    // "" if unknown or presumed dead
+	requestedAt time.Time // time of the oldest info request without a reply, or zero
 }
 
 const (
-	// leadWatch is how often a consumer asks who leads it.
-	leadWatch = time.Second
-	// leadLost is how long nobody answers before the leader is taken for gone. It is less than an election takes.
-	leadLost = 3 * time.Second
-	// leadershipChange is what a new leader says to those whose requests the old one had.
+	// leaderPoll is the interval between a consumer's info requests.
+	leaderPoll = time.Second
+	// leaderTimeout is the time without a reply after which the leader is presumed dead. It is
+	// shorter than an election.
+	leaderTimeout = 3 * time.Second
+	// leadershipChange is the status description for pull requests that were pending at the
+	// previous leader.
 	leadershipChange = "Leadership Change"
 )
 
-// askForLead asks who leads the consumer; the answer comes among the messages.
-func (c *consumer) askForLead() {
+// requestInfo requests the consumer info. The reply arrives in the message inbox.
+func (c *consumer) requestInfo() {
 	switch {
-	case c.lead.asked.IsZero():
-		c.lead.asked = time.Now()
-	case time.Since(c.lead.asked) > leadLost:
-		c.lead.by = ""
+	case c.leader.requestedAt.IsZero():
+		c.leader.requestedAt = time.Now()
+	case time.Since(c.leader.requestedAt) > leaderTimeout:
+		c.leader.name = ""
 	}
-	_ = c.conn.PublishRequest(jetstream.DefaultAPIPrefix+"CONSUMER.INFO."+c.queue.stream+"."+c.queue.consumer, c.inbox, nil) // an error is the end of the connection
+	_ = c.conn.PublishRequest(jetstream.DefaultAPIPrefix+"CONSUMER.INFO."+c.queue.stream+"."+c.queue.consumer, c.inbox, nil) // fails only if the connection has ended
 }
 
-// led takes the answer. Requests for messages are gone with the server that had them, so another one is asked anew. It may know the latest of them, and so
-// send more than the prefetch for once. An error is the end of the server's consumer: where no request is open, nobody else tells of it.
-func (c *consumer) led(answer []byte) error {
+// onInfo handles the reply to requestInfo. Pending pull requests die with their leader, so they are
+// sent again after a leader change. The new leader may know the latest of them, and then exceeds
+// the prefetch once. onInfo returns an error if the consumer was deleted, which the server reports
+// nowhere else while no pull request is pending.
+func (c *consumer) onInfo(reply []byte) error {
 	var info struct {
 		jetstream.ConsumerInfo
 		Error *jetstream.APIError `json:"error"`
 	}
-	if err := json.Unmarshal(answer, &info); err != nil {
-		return nil //nolint:nilerr // the next answer may tell
+	if err := json.Unmarshal(reply, &info); err != nil {
+		return nil //nolint:nilerr // the next poll tries again
 	}
 	if errors.Is(info.Error, jetstream.ErrConsumerNotFound) || errors.Is(info.Error, jetstream.ErrStreamNotFound) {
 		return fmt.Errorf("%w: %s", broker.ErrConsumerCancelled, info.Error.Description)
 	}
-	by := leaderOf(info.Cluster)
-	if by == "" {
+	leader := leaderOf(info.Cluster)
+	if leader == "" {
 		return nil
 	}
-	if c.lead.by != by {
+	if c.leader.name != leader {
 		c.pin = ""
-		c.forget(math.MaxInt)
+		c.unreserve(math.MaxInt)
 		c.wake()
 	}
-	c.lead = lead{by: by}
+	c.leader = leaderState{name: leader}
 	return nil
 }
 
@@ -164,98 +172,103 @@ func leaderOf(at *jetstream.ClusterInfo) string {
 	return at.Leader
 }
 
-// ackedIn returns up to which number all messages of a queue are acked. A single server has removed them by then. In a cluster it is up to the stream's
-// leader, and when that dies, some stay until the next one looks for them, after 2 minutes (NATS 2.15, stream.go).
-func ackedIn(ctx context.Context, c *connection, api jetstream.JetStream, q *queue) (uint64, error) {
+// ackFloor returns the stream sequence up to which a queue is fully acked, or 0 on a single server,
+// which removes acked messages immediately. In a cluster the stream leader removes them. If it
+// dies, some remain until the new leader's check 2 minutes later (NATS 2.15, stream.go).
+func ackFloor(ctx context.Context, c *connection, api jetstream.JetStream, q *queue) (uint64, error) {
 	if !c.clustered() {
 		return 0, nil
 	}
-	there, err := q.look(ctx, c, api)
-	if err != nil || there.Config.MaxDeliver > 0 { // the floor also passes messages that have reached MaxDeliver
+	info, err := q.consumerInfo(ctx, c, api)
+	if err != nil || info.Config.MaxDeliver > 0 { // the floor also moves past messages that reached MaxDeliver
 		return 0, err
 	}
-	return there.AckFloor.Stream, nil
+	return info.AckFloor.Stream, nil
 }
 
-// visit logs in at every address, and returns how many let nobody in.
-func (d *Driver) visit(ctx context.Context, each func(*connection)) (closed int) {
+// eachServer connects to every address, calls each, and returns the number of failed connections.
+func (d *Driver) eachServer(ctx context.Context, each func(*connection)) (failed int) {
 	for _, e := range d.endpoints {
 		c, err := d.connectTo(ctx, e, "spillway-admin")
 		if err != nil {
-			closed++
+			failed++
 			continue
 		}
 		each(c)
 		c.abort()
 		<-c.closed
 	}
-	return closed
+	return failed
 }
 
-// Nodes implements admin.Broker: it counts the servers of a cluster whose addresses were given.
+// Nodes implements admin.Broker. It counts the clustered servers among the configured addresses.
 func (b *Broker) Nodes(ctx context.Context) (int, error) {
 	servers := map[string]bool{}
 	if len(b.driver.endpoints) > 1 {
-		b.driver.visit(ctx, func(c *connection) {
+		b.driver.eachServer(ctx, func(c *connection) {
 			if c.clustered() {
 				servers[c.ConnectedServerId()] = true
 			}
 		})
 	}
 	if len(servers) == 0 {
-		return 0, fmt.Errorf("%w: a NATS server does not tell its clients; give the address of each node with --uri", errors.ErrUnsupported)
+		return 0, fmt.Errorf("%w: NATS does not report its cluster size to clients; pass the address of each node with --uri", errors.ErrUnsupported)
 	}
 	return len(servers), nil
 }
 
-// Missing implements admin.Breakable: the servers that let nobody in. The others notice it only when they elect a leader.
-func (s *site) Missing(ctx context.Context) int { return s.driver.visit(ctx, func(*connection) {}) }
+// Missing implements admin.Breakable. It counts the servers that accept no connection, since their
+// peers notice a failure only during an election.
+func (ns *namespace) Missing(ctx context.Context) int {
+	return ns.driver.eachServer(ctx, func(*connection) {})
+}
 
-// election is how long a site waits for a leader: the first election may fail.
-const election = 20 * time.Second
+// electionTimeout bounds the wait for a leader. It allows for a failed first election.
+const electionTimeout = 20 * time.Second
 
-// Leader implements admin.Breakable. While there is none, it waits for the next one: the servers do not answer then, or say that nobody leads.
-func (s *site) Leader(ctx context.Context) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, election)
+// Leader implements admin.Breakable. It waits out an election, during which the servers do not
+// respond or report no leader.
+func (ns *namespace) Leader(ctx context.Context) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, electionTimeout)
 	defer cancel()
 	for {
-		at, err := s.workStream(ctx)
+		at, err := ns.workStream(ctx)
 		if leader := leaderOf(at); leader != "" || !broker.Wait(ctx, retryDelay) {
 			return leader, err
 		}
 	}
 }
 
-// workStream returns where the stream of the work queue is.
-func (s *site) workStream(ctx context.Context) (*jetstream.ClusterInfo, error) {
-	c, api, err := s.client.open(ctx)
+// workStream returns the cluster info of the work queue's stream.
+func (ns *namespace) workStream(ctx context.Context) (*jetstream.ClusterInfo, error) {
+	c, api, err := ns.client.open(ctx)
 	if err != nil {
 		return nil, err
 	}
-	stream, err := openStream(ctx, c, api, s.Scope())
+	stream, err := openStream(ctx, c, api, ns.Scope())
 	if err != nil {
-		return nil, apiError(c, fmt.Sprintf("look at stream %q", s.Scope()), err)
+		return nil, apiError(c, fmt.Sprintf("get info of stream %q", ns.Scope()), err)
 	}
 	return stream.CachedInfo().Cluster, nil
 }
 
-var errIncomplete = errors.New("the cluster is not whole")
+var errUnhealthy = errors.New("cluster is unhealthy")
 
 // Whole implements admin.Breakable.
-func (s *site) Whole(ctx context.Context) error {
-	at, err := s.workStream(ctx)
+func (ns *namespace) Whole(ctx context.Context) error {
+	at, err := ns.workStream(ctx)
 	if err != nil {
 		return err
 	}
-	if n := s.Missing(ctx); n > 0 {
-		return fmt.Errorf("%w: %d servers let nobody in", errIncomplete, n)
+	if n := ns.Missing(ctx); n > 0 {
+		return fmt.Errorf("%w: %d servers are unreachable", errUnhealthy, n)
 	}
 	if at == nil {
 		return nil
 	}
 	for _, one := range at.Replicas {
 		if !one.Current || one.Offline {
-			return fmt.Errorf("%w: server %s is behind", errIncomplete, one.Name)
+			return fmt.Errorf("%w: the replica on server %s is offline or not current", errUnhealthy, one.Name)
 		}
 	}
 	return nil

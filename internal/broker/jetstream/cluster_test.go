@@ -25,9 +25,10 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestNothingIsLostBetweenTwoLeaders changes several times who leads the stream and its consumer. What is published, acked and asked for at that moment
-// goes astray. Each message is confirmed in the end, and comes to the one consumer, whose connection lives on. It ends with its queue.
-func TestNothingIsLostBetweenTwoLeaders(t *testing.T) {
+// TestCluster_leaderChanges changes the stream and consumer leaders several times, which loses the
+// publishes, acks and pulls in flight. Every message must eventually be confirmed and delivered on
+// the same connection. The consumer ends when its queue is deleted.
+func TestCluster_leaderChanges(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), brokertest.Patience)
 	defer cancel()
@@ -40,32 +41,32 @@ func TestNothingIsLostBetweenTwoLeaders(t *testing.T) {
 		t.Errorf("%d nodes, %v; want %d", nodes, err, len(uris))
 	}
 	plan := must.Get(b.Plan("", rabbittest.Settings("4")))(t)
-	site := must.Get(b.Provision(ctx, "cluster", plan))(t)
-	defer site.Close()
-	c := must.Get(site.Driver(0).OpenConsumer(ctx, "taker", broker.ConsumerOptions{Queue: plan.Work, Tag: "taker", Prefetch: 10}))(t)
+	ns := must.Get(b.Provision(ctx, "cluster", plan))(t)
+	defer ns.Close()
+	c := must.Get(ns.Driver(0).OpenConsumer(ctx, "taker", broker.ConsumerOptions{Queue: plan.Work, Tag: "taker", Prefetch: 10}))(t)
 	defer func() {
 		c.Abort()
 		<-c.Done()
 	}()
 
 	l := &load{t: t, plan: plan, waiting: map[uint64]bool{}, missing: map[string]bool{}}
-	l.publisher = must.Get(site.Driver(0).OpenPublisher(ctx, "sender", window, l.settled, nil))(t)
+	l.publisher = must.Get(ns.Driver(0).OpenPublisher(ctx, "sender", window, l.settled, nil))(t)
 	defer func() {
 		l.publisher.Abort()
 		<-l.publisher.Done()
 	}()
 	for range 3 {
-		before := must.Get(site.Leader(ctx))(t)
+		before := must.Get(ns.Leader(ctx))(t)
 		l.send(ctx, 100)
-		stepDown(ctx, t, uris[0], "CONSUMER.LEADER.STEPDOWN."+site.Scope()+"."+strings.ReplaceAll(plan.Work, ".", "-"))
-		l.take(ctx, c)
-		stepDown(ctx, t, uris[0], "STREAM.LEADER.STEPDOWN."+site.Scope())
+		stepDown(ctx, t, uris[0], "CONSUMER.LEADER.STEPDOWN."+ns.Scope()+"."+strings.ReplaceAll(plan.Work, ".", "-"))
+		l.consume(ctx, c)
+		stepDown(ctx, t, uris[0], "STREAM.LEADER.STEPDOWN."+ns.Scope())
 		l.send(ctx, 100)
-		l.take(ctx, c)
-		for site.Whole(ctx) != nil && broker.Wait(ctx, 20*time.Millisecond) {
+		l.consume(ctx, c)
+		for ns.Whole(ctx) != nil && broker.Wait(ctx, 20*time.Millisecond) {
 			continue
 		}
-		if after := must.Get(site.Leader(ctx))(t); after == before || after == "" {
+		if after := must.Get(ns.Leader(ctx))(t); after == before || after == "" {
 			t.Errorf("%q leads after %q", after, before)
 		}
 	}
@@ -79,27 +80,27 @@ func TestNothingIsLostBetweenTwoLeaders(t *testing.T) {
 	} {
 		member.response.Store(&response)
 		member.requests.Store(2)
-		if depth, err := site.Depth(ctx, plan.Parking); err != nil || depth.Ready != 0 || member.requests.Load() >= 0 {
+		if depth, err := ns.Depth(ctx, plan.Parking); err != nil || depth.Ready != 0 || member.requests.Load() >= 0 {
 			t.Errorf("%s: depth %+v, %v; want the leader's response, an empty queue", name, depth, err)
 		}
 	}
 
 	l.send(ctx, 100)
-	for held := 0; held < 10; { // then it has no request open that the server could refuse
+	for held := 0; held < 10; { // then no pull request is pending that the server could terminate
 		held += len(<-c.Deliveries())
 	}
-	must.Do(t, site.Remove(ctx))
+	must.Do(t, ns.Remove(ctx))
 	select {
 	case <-c.Done():
 		if err := c.Err(); !errors.Is(err, broker.ErrConsumerCancelled) {
 			t.Errorf("the consumer of a deleted queue has ended with %v", err)
 		}
 	case <-ctx.Done():
-		t.Error("the consumer of a deleted queue goes on")
+		t.Error("the consumer of a deleted queue has not ended")
 	}
 }
 
-// cluster returns the addresses of three servers, which end with the test.
+// cluster returns the addresses of three servers, which are stopped when the test ends.
 func cluster(t *testing.T) []string {
 	t.Helper()
 	if testing.Short() {
@@ -111,19 +112,19 @@ func cluster(t *testing.T) []string {
 	return uris
 }
 
-// stepDown has another server take the lead.
+// stepDown forces a leader election.
 func stepDown(ctx context.Context, t *testing.T, uri, of string) {
 	t.Helper()
 	conn := must.Get(nats.Connect(uri, nats.NoReconnect()))(t)
 	defer conn.Close()
-	answer := must.Get(conn.RequestWithContext(ctx, "$JS.API."+of, nil))(t)
-	if !strings.Contains(string(answer.Data), `"success":true`) {
-		t.Errorf("%s: %s", of, answer.Data)
+	reply := must.Get(conn.RequestWithContext(ctx, "$JS.API."+of, nil))(t)
+	if !strings.Contains(string(reply.Data), `"success":true`) {
+		t.Errorf("%s: %s", of, reply.Data)
 	}
 }
 
-// restartedMember stands in for a member that has just restarted, and responds before the leader does. Requests about the parking queue's
-// consumer are diverted to it, so that it always wins that race.
+// restartedMember simulates a member that has just restarted and responds before the leader.
+// Requests about the parking queue's consumer are diverted to it, so that it always wins that race.
 type restartedMember struct {
 	requests atomic.Int64 // still to divert
 	response atomic.Pointer[string]
@@ -162,7 +163,7 @@ func (c *divertingConn) Write(p []byte) (int, error) {
 
 const window = 50
 
-// load publishes messages until each is confirmed, and knows which have not come.
+// load publishes messages until each is confirmed, and tracks those not yet delivered.
 type load struct {
 	t         *testing.T
 	plan      *topology.Plan
@@ -170,8 +171,8 @@ type load struct {
 	next      uint64
 
 	mu      sync.Mutex
-	waiting map[uint64]bool // tokens without a confirm, and whether they are to be sent again; guarded by mu
-	missing map[string]bool // ids of messages that nobody has got
+	waiting map[uint64]bool // unconfirmed tokens; true if they must be republished; guarded by mu
+	missing map[string]bool // ids of undelivered messages
 }
 
 func (l *load) settled(batch []broker.Settlement) {
@@ -190,7 +191,7 @@ func (l *load) settled(batch []broker.Settlement) {
 	}
 }
 
-// open returns how many messages have no confirm, and those of them that are to be sent again.
+// open returns the number of unconfirmed messages, and those to republish.
 func (l *load) open() (n int, again []uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -237,8 +238,8 @@ func (l *load) publish(ctx context.Context, token uint64) {
 
 func id(token uint64) string { return fmt.Sprintf("m-%d", token) }
 
-// take acks what comes, until every message has.
-func (l *load) take(ctx context.Context, c broker.Consumer) {
+// consume acks deliveries until every message has arrived.
+func (l *load) consume(ctx context.Context, c broker.Consumer) {
 	l.t.Helper()
 	for len(l.missing) > 0 {
 		select {

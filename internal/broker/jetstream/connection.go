@@ -16,26 +16,27 @@ import (
 	"spillway/internal/broker"
 )
 
-// connection is one to a server, with its socket.
+// connection is a NATS connection and its socket.
 type connection struct {
 	*nats.Conn
-	at      endpoint
-	bound   time.Duration // of an orderly close, when its caller allows more
-	silence time.Duration // after which whoever does not answer is taken for gone
-	closed  chan struct{} // closed when the client library has let go of it
-	aborted atomic.Bool   // by us, rather than by chance
+	endpoint        endpoint
+	closeTimeout    time.Duration // upper bound of a clean close
+	responseTimeout time.Duration // a peer that is silent for this long is presumed dead
+	closed          chan struct{} // closed after nats.go has closed the connection
+	aborted         atomic.Bool   // closed by abort, not by a failure
 
 	mu     sync.Mutex
-	socket net.Conn // nil before it is dialled; guarded by mu
-	cause  error    // what went wrong first; guarded by mu
+	socket net.Conn // nil until dialled; guarded by mu
+	cause  error    // first error; guarded by mu
 }
 
-// connect opens a connection to the first address that takes it.
+// connect connects to the first address that accepts.
 func (d *Driver) connect(ctx context.Context, name string) (*connection, error) {
 	return broker.FirstOf(ctx, d.endpoints, d.next, func(e endpoint) (*connection, error) { return d.connectTo(ctx, e, name) })
 }
 
-// connectTo logs in. A name alone in the address is a token, or else a user without a password.
+// connectTo connects to one server. A user without a password in the address is tried first as a
+// token, then as a user.
 func (d *Driver) connectTo(ctx context.Context, e endpoint, name string) (*connection, error) {
 	c, err := d.logIn(ctx, e, name)
 	if errors.Is(err, broker.ErrLoginRefused) && e.token != "" && e.username != "" {
@@ -45,14 +46,14 @@ func (d *Driver) connectTo(ctx context.Context, e endpoint, name string) (*conne
 	return c, err
 }
 
-// logIn makes one attempt. The context bounds it by closing the socket.
+// logIn makes one attempt. It closes the socket if ctx ends first.
 func (d *Driver) logIn(ctx context.Context, e endpoint, name string) (*connection, error) {
 	ctx, cancel := context.WithTimeout(ctx, d.config.DialTimeout)
 	defer cancel()
-	c := &connection{at: e, bound: d.config.DialTimeout, silence: d.config.Heartbeat * 3 / 2, closed: make(chan struct{})}
-	options := nats.Options{ // what is not named is off, reconnecting above all
-		TLSConfig: e.secure, TLSHandshakeFirst: e.tlsFirst, Url: e.String(), Name: name, Timeout: d.config.DialTimeout,
-		PingInterval: c.silence / 3, MaxPingsOut: 2, FlusherTimeout: c.silence,
+	c := &connection{endpoint: e, closeTimeout: d.config.DialTimeout, responseTimeout: d.config.Heartbeat * 3 / 2, closed: make(chan struct{})}
+	options := nats.Options{ // zero values disable features, most importantly reconnects
+		TLSConfig: e.tlsConfig, TLSHandshakeFirst: e.tlsFirst, Url: e.String(), Name: name, Timeout: d.config.DialTimeout,
+		PingInterval: c.responseTimeout / 3, MaxPingsOut: 2, FlusherTimeout: c.responseTimeout,
 		IgnoreDiscoveredServers: true, SkipHostLookup: true,
 		CustomDialer: dialer(func(network, address string) (net.Conn, error) { return c.dial(ctx, d.config.Dial, network, address) }),
 		ClosedCB:     func(*nats.Conn) { close(c.closed) },
@@ -60,29 +61,29 @@ func (d *Driver) logIn(ctx context.Context, e endpoint, name string) (*connectio
 	}
 	switch {
 	case d.login != nil:
-		_ = d.login(&options) // it was tried before
+		_ = d.login(&options) // validated by readCredentials
 	case e.token != "":
 		options.Token = e.token
 	default:
 		options.User, options.Password = e.username, e.password
 	}
-	stop := context.AfterFunc(ctx, c.cut)
+	stop := context.AfterFunc(ctx, c.closeSocket)
 	conn, err := options.Connect()
 	if !stop() {
 		if err == nil {
 			conn.Close()
 		}
-		return nil, unreachable(e, fmt.Errorf("no login: %w", context.Cause(ctx)))
+		return nil, unreachable(e, fmt.Errorf("login did not complete: %w", context.Cause(ctx)))
 	}
 	if err != nil {
-		c.cut()
+		c.closeSocket()
 		return nil, loginError(e, cmp.Or(c.failure(), err))
 	}
 	c.Conn = conn
 	return c, nil
 }
 
-// dialer makes the sockets of the client library.
+// dialer adapts a function to nats.CustomDialer.
 type dialer func(network, address string) (net.Conn, error)
 
 // Dial implements nats.CustomDialer.
@@ -100,26 +101,28 @@ func (c *connection) dial(ctx context.Context, dial func(context.Context, string
 	return c.socket, nil
 }
 
-// socket ends with the first write that fails: the client library forgets what it could not write, and would go on without it.
+// socket closes itself on the first write error. Otherwise nats.go would discard the unwritten data
+// and carry on.
 type socket struct{ net.Conn }
 
 // Write implements net.Conn.
 func (s socket) Write(p []byte) (int, error) {
 	n, err := s.Conn.Write(p)
 	if err != nil {
-		_ = s.Close() // nothing more can go wrong
+		_ = s.Close() // the write error takes precedence
 	}
 	return n, err
 }
 
-// fail ends the connection, since something was lost on it: a publish that the rights forbid is never answered, for one.
+// fail records err and closes the socket. An asynchronous error means that something was lost: a
+// publish that violates a permission, for example, never gets a reply.
 func (c *connection) fail(err error) {
 	c.mu.Lock()
 	if c.cause == nil {
 		c.cause = err
 	}
 	c.mu.Unlock()
-	c.cut()
+	c.closeSocket()
 }
 
 func (c *connection) failure() error {
@@ -128,48 +131,48 @@ func (c *connection) failure() error {
 	return c.cause
 }
 
-// cut closes the socket at once. It does not block.
-func (c *connection) cut() {
+// closeSocket closes the socket immediately. It does not block.
+func (c *connection) closeSocket() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.socket != nil {
-		_ = c.socket.Close() // a second time is as good
+		_ = c.socket.Close() // closing twice is harmless
 	}
 }
 
 func (c *connection) abort() {
 	c.aborted.Store(true)
-	c.cut()
+	c.closeSocket()
 }
 
-// close ends the connection when the server has read everything, or by force when the context or the bound is over.
+// close flushes and closes the connection. It aborts when ctx ends or closeTimeout passes.
 func (c *connection) close(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, c.bound)
+	ctx, cancel := context.WithTimeout(ctx, c.closeTimeout)
 	defer cancel()
 	stop := context.AfterFunc(ctx, c.abort)
 	err := c.FlushWithContext(ctx)
 	c.Conn.Close()
 	<-c.closed
 	if !stop() {
-		return fmt.Errorf("close the connection to %s: %w", c.at, context.Cause(ctx))
+		return fmt.Errorf("close connection to %s: %w", c.endpoint, context.Cause(ctx))
 	}
 	if err != nil && !errors.Is(err, nats.ErrConnectionClosed) {
-		return fmt.Errorf("close the connection to %s: %w", c.at, err)
+		return fmt.Errorf("close connection to %s: %w", c.endpoint, err)
 	}
 	return nil
 }
 
-// unreachable makes the one sentence for a server that did not answer.
+// unreachable returns the error for a server that did not respond.
 func unreachable(e endpoint, err error) error {
-	return fmt.Errorf("%w at %s (%w): check the address, that a NATS server runs there, and the firewall between", broker.ErrUnreachable, e, err)
+	return fmt.Errorf("%w at %s (%w): check the address, the firewall, and that a NATS server is running there", broker.ErrUnreachable, e, err)
 }
 
 func loginError(e endpoint, err error) error {
 	switch {
 	case errors.Is(err, nats.ErrAuthorization):
-		return fmt.Errorf("%w at %s: check user and password, the token, or the credentials file", broker.ErrLoginRefused, e)
+		return fmt.Errorf("%w at %s: check the user and password, the token, or the credentials file", broker.ErrLoginRefused, e)
 	case errors.Is(err, io.EOF) && !e.tlsFirst:
-		return fmt.Errorf("%w at %s (%w): if the server has tls.handshake_first, add ?tls_first=true to the address; else check that a NATS server runs there",
+		return fmt.Errorf("%w at %s (%w): if the server has tls.handshake_first, add ?tls_first=true to the address; otherwise check that a NATS server is running there",
 			broker.ErrUnreachable, e, err)
 	default:
 		return unreachable(e, err)

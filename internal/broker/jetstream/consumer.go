@@ -15,36 +15,36 @@ import (
 	"spillway/internal/broker"
 )
 
-// consumer is one consuming epoch. It asks the server for as many messages as it has room for, each time that some are settled. run owns what
-// comes; settling is done by the caller's goroutine.
+// consumer is one consuming epoch. Whenever deliveries are settled, it sends pull requests up to
+// the prefetch limit. run handles incoming messages; settling happens on the caller's goroutine.
 type consumer struct {
 	epoch
 	*unsettled
 	layout   *layout
 	autoAck  bool
 	backoff  bool          // the server's BackOff delays retries
-	lease    time.Duration // after which the server gives a delivery to somebody else
-	maxBatch int           // messages of one pull request; the server's max_request_batch may limit it
+	lease    time.Duration // AckWait
+	maxBatch int           // messages per pull request; the server's max_request_batch may limit it
 
-	inbox   string // messages are asked for to come here
-	next    string // subject that takes such a request
-	pin     string // by which the server knows who has a queue of which one consumer at a time has all; of run
-	in      chan *nats.Msg
-	sub     *nats.Subscription
-	lead    lead                    // of run
-	drained chan struct{}           // closed when the server has stopped sending
-	out     chan []*broker.Delivery // has room for as many batches as there can be unsettled deliveries: twice the prefetch, see led
-	noMore  chan struct{}           // closed with out
-	room    chan struct{}           // one token: something was settled
+	inbox       string // reply subject of the pull requests
+	pullSubject string // subject of the pull requests
+	pin         string // pin id while this is the pinned client of a priority group; owned by run
+	in          chan *nats.Msg
+	sub         *nats.Subscription
+	leader      leaderState             // owned by run
+	drained     chan struct{}           // closed when the subscription is drained
+	out         chan []*broker.Delivery // capacity for all unsettled deliveries: twice the prefetch, see onInfo
+	outClosed   chan struct{}           // closed with out
+	wakeup      chan struct{}           // wakes run after a settlement; capacity 1
 
 	advisories *advisories // nil unless the server enforces the delivery limit
 
-	asking    sync.Mutex // held while the server is asked, and by Cancel
-	cancelled bool       // guarded by asking
+	pullMu    sync.Mutex // held during a pull request, and by Cancel
+	cancelled bool       // guarded by pullMu
 }
 
-// statusRoom is for what the server says beside messages.
-const statusRoom = 16
+// statusBuffer is extra channel capacity for status messages.
+const statusBuffer = 16
 
 // OpenConsumer implements broker.Driver.
 func (d *Driver) OpenConsumer(ctx context.Context, name string, o broker.ConsumerOptions) (broker.Consumer, error) {
@@ -61,7 +61,7 @@ func (d *Driver) OpenConsumer(ctx context.Context, name string, o broker.Consume
 		conn.abort()
 		return nil, fmt.Errorf("consume queue %q: %w", o.Queue, errors.Join(err, context.Cause(ctx)))
 	}
-	c.ask()
+	c.pull()
 	c.queue.consumers.Add(1)
 	go c.run()
 	return c, nil
@@ -76,18 +76,18 @@ func (d *Driver) consume(ctx context.Context, conn *connection, o broker.Consume
 	if err != nil {
 		return nil, err
 	}
-	there, err := q.look(ctx, conn, api)
+	info, err := q.consumerInfo(ctx, conn, api)
 	if err != nil {
 		return nil, err
 	}
 	c := &consumer{
 		epoch: epoch{conn: conn, done: make(chan struct{})}, unsettled: newUnsettled(o.Prefetch, q), layout: l, autoAck: o.AutoAck,
-		lease: there.Config.AckWait, inbox: nats.NewInbox(), next: q.pullSubject(),
-		in: make(chan *nats.Msg, 2*o.Prefetch+statusRoom), drained: make(chan struct{}), out: make(chan []*broker.Delivery, 2*o.Prefetch), noMore: make(chan struct{}),
-		room: make(chan struct{}, 1), maxBatch: cmp.Or(there.Config.MaxRequestBatch, o.Prefetch), backoff: len(there.Config.BackOff) > 0,
+		lease: info.Config.AckWait, inbox: nats.NewInbox(), pullSubject: q.pullSubject(),
+		in: make(chan *nats.Msg, 2*o.Prefetch+statusBuffer), drained: make(chan struct{}), out: make(chan []*broker.Delivery, 2*o.Prefetch), outClosed: make(chan struct{}),
+		wakeup: make(chan struct{}, 1), maxBatch: cmp.Or(info.Config.MaxRequestBatch, o.Prefetch), backoff: len(info.Config.BackOff) > 0,
 	}
-	c.lead.by = leaderOf(there.Cluster)
-	if there.Config.MaxDeliver > 0 {
+	c.leader.name = leaderOf(info.Cluster)
+	if info.Config.MaxDeliver > 0 {
 		if err := c.subscribeToAdvisories(ctx, api); err != nil {
 			return nil, err
 		}
@@ -95,52 +95,53 @@ func (d *Driver) consume(ctx context.Context, conn *connection, o broker.Consume
 	if c.sub, err = conn.ChanSubscribe(c.inbox, c.in); err != nil {
 		return nil, err
 	}
-	var once sync.Once // the client library tells of the end of a subscription, and of its connection
+	var once sync.Once // nats.go calls the handler when the subscription closes, and again with the connection
 	c.sub.SetClosedHandler(func(string) { once.Do(func() { close(c.drained) }) })
 	return c, nil
 }
 
-// ask asks the server for as many messages as there is room for. A connection that fails is noticed by run.
-func (c *consumer) ask() {
-	c.asking.Lock()
-	defer c.asking.Unlock()
+// pull requests messages up to the prefetch limit. run notices a failed connection.
+func (c *consumer) pull() {
+	c.pullMu.Lock()
+	defer c.pullMu.Unlock()
 	if c.cancelled {
 		return
 	}
-	for wanted := c.unsettled.ask(); wanted > 0; wanted -= c.maxBatch {
+	for wanted := c.unsettled.reserve(); wanted > 0; wanted -= c.maxBatch {
 		n := min(wanted, c.maxBatch)
 		request := fmt.Appendf(nil, `{"batch":%d}`, n)
 		if c.queue.SingleActive() {
 			request = fmt.Appendf(nil, `{"batch":%d,"group":%q,"id":%q}`, n, singleGroup, c.pin)
 		}
-		_ = c.conn.PublishRequest(c.next, c.inbox, request)
+		_ = c.conn.PublishRequest(c.pullSubject, c.inbox, request)
 	}
 }
 
-// run hands over what comes, and renews leases in time, until the connection or the server's consumer has ended.
+// run delivers incoming messages and sends in-progress acks, until the connection ends or the
+// JetStream consumer is deleted.
 func (c *consumer) run() {
-	renewal, watch := time.Tick(c.lease/3), c.conn.everyInCluster(leadWatch)
+	renewal, watch := time.Tick(c.lease/3), c.conn.tickIfClustered(leaderPoll)
 	drained := c.drained
 	for {
 		select {
 		case m := <-c.in:
-			if err := c.handOver(m); err != nil {
+			if err := c.deliver(m); err != nil {
 				c.end(err)
-				<-c.conn.closed // by the owner
+				<-c.conn.closed // the owner closes it
 				c.abandon()
 				return
 			}
-		case <-c.room:
-			c.ask()
+		case <-c.wakeup:
+			c.pull()
 		case <-renewal:
 			for _, m := range c.held() {
 				_ = c.conn.Publish(m.Reply, ackProgress)
 			}
 		case <-watch:
-			c.askForLead()
-		case <-drained: // all that was sent is in c.in
+			c.requestInfo()
+		case <-drained: // everything the server sent is in c.in
 			drained = nil
-			c.rest()
+			c.flushDrained()
 		case <-c.conn.closed:
 			c.abandon()
 			c.end(c.endError())
@@ -149,41 +150,43 @@ func (c *consumer) run() {
 	}
 }
 
-// rest hands over what came before the server stopped sending, and closes the deliveries. Where the connection has ended, its end follows.
-func (c *consumer) rest() {
+// flushDrained delivers the messages that arrived before the drain completed, and closes the
+// deliveries channel. If the connection has ended, run handles that instead.
+func (c *consumer) flushDrained() {
 	if c.conn.IsClosed() {
 		return
 	}
 	for len(c.in) > 0 {
-		_ = c.handOver(<-c.in) // that the server's consumer has ended is no matter now
+		_ = c.deliver(<-c.in) // a deleted consumer is irrelevant after Cancel
 	}
 	c.closeDeliveries()
 }
 
 func (c *consumer) closeDeliveries() {
 	close(c.out)
-	close(c.noMore)
+	close(c.outClosed)
 }
 
-// end tells the owner that the epoch is over. What is unsettled stays so until its connection is closed.
+// end signals the end of the epoch. Deliveries stay unsettled until the connection is closed.
 func (c *consumer) end(err error) {
 	c.err = err
 	c.queue.consumers.Add(-1)
 	close(c.done)
 	select {
-	case <-c.noMore:
+	case <-c.outClosed:
 	default:
 		c.closeDeliveries()
 	}
 }
 
-// handOver takes a message with those that have come behind it. An error is the end of the server's consumer.
-func (c *consumer) handOver(first *nats.Msg) (err error) {
+// deliver sends first and all queued messages to the worker as one batch. It returns an error if
+// the JetStream consumer is gone.
+func (c *consumer) deliver(first *nats.Msg) (err error) {
 	at := time.Now()
 	var batch []*broker.Delivery
 	for m := first; ; m = <-c.in {
-		if m.Subject == c.inbox { // not that of a queue, so the server speaks
-			err = c.told(m)
+		if m.Subject == c.inbox { // a status or info reply, not a stored message
+			err = c.onStatus(m)
 		} else if d := c.accept(m, at); d != nil {
 			batch = append(batch, d)
 		}
@@ -194,47 +197,48 @@ func (c *consumer) handOver(first *nats.Msg) (err error) {
 	if len(batch) > 0 {
 		select {
 		case c.out <- batch:
-		case <-c.conn.closed: // only where deliveries are acked as they come can there be more than out has room for
+		case <-c.conn.closed: // out can only be full with auto-ack
 		}
 	}
 	return err
 }
 
-// shutdown is what a server says that ends in order. Connections to it end a moment later.
+// shutdown is the status description that a server sends shortly before it stops.
 const shutdown = "Server Shutdown"
 
-// told takes what the server says in place of messages: that it takes no more requests, since the consumer was deleted, for one.
-func (c *consumer) told(m *nats.Msg) error {
-	status, why := m.Header.Get(headerStatus), m.Header.Get(headerDescription)
+// onStatus handles a status message, such as "Consumer Deleted", or an info reply.
+func (c *consumer) onStatus(m *nats.Msg) error {
+	status, description := m.Header.Get(headerStatus), m.Header.Get(headerDescription)
 	switch {
-	case status == "": // what was asked about the consumer itself
-		return c.led(m.Data)
-	case why == leadershipChange:
-		c.lead.by = ""
-		c.askForLead()
+	case status == "": // reply to requestInfo
+		return c.onInfo(m.Data)
+	case description == leadershipChange:
+		c.leader.name = ""
+		c.requestInfo()
 		return nil
-	case why == shutdown, status == statusNoResponders && c.conn.clustered():
-		c.lead.by = "" // the server that ends need not be ours, and another one will lead
+	case description == shutdown, status == statusNoResponders && c.conn.clustered():
+		c.leader.name = "" // may concern another server of the cluster; a new leader will follow
 		return nil
-	case status == statusWrongPin: // another one has the queue, or nobody has
+	case status == statusWrongPin: // another client is pinned, or none is
 		missed, err := strconv.Atoi(m.Header.Get(headerPending))
 		if err != nil {
 			missed = 1
 		}
 		c.pin = ""
-		c.forget(missed)
+		c.unreserve(missed)
 		c.wake()
 		return nil
 	default:
-		return fmt.Errorf("%w: %s %s", broker.ErrConsumerCancelled, status, why)
+		return fmt.Errorf("%w: %s %s", broker.ErrConsumerCancelled, status, description)
 	}
 }
 
-// accept makes a delivery of a message; nil for one that has come back too often.
+// accept converts a message to a delivery. It parks one that exceeds the delivery limit and returns
+// nil.
 func (c *consumer) accept(m *nats.Msg, at time.Time) *broker.Delivery {
-	deliveries := deliveriesOf(m)
+	deliveries := numDelivered(m)
 	if c.queue.ReturnedTooOften(deliveries - 1) {
-		c.forget(1)
+		c.unreserve(1)
 		c.park(m)
 		c.wake()
 		return nil
@@ -244,16 +248,16 @@ func (c *consumer) accept(m *nats.Msg, at time.Time) *broker.Delivery {
 	}
 	d := deliveryOf(c.queue, m, deliveries, at)
 	if d.Tag = c.add(m); c.autoAck {
-		_ = c.Ack(d.Tag, false) // an error is the end of the connection
+		_ = c.Ack(d.Tag, false) // fails only if the connection has ended
 	}
 	return d
 }
 
-// wake lets run ask for more.
+// wake makes run pull more messages.
 func (c *consumer) wake() {
 	select {
-	case c.room <- struct{}{}:
-	default: // a token is there already
+	case c.wakeup <- struct{}{}:
+	default: // already signalled
 	}
 }
 
@@ -262,35 +266,36 @@ func (c *consumer) Deliveries() <-chan []*broker.Delivery { return c.out }
 
 // Cancel implements broker.Consumer. A second call does nothing.
 func (c *consumer) Cancel() error {
-	c.asking.Lock()
-	defer c.asking.Unlock()
+	c.pullMu.Lock()
+	defer c.pullMu.Unlock()
 	if c.cancelled || c.ended() {
 		return nil
 	}
 	c.cancelled = true
 	if err := c.sub.Drain(); err != nil && !errors.Is(err, nats.ErrConnectionClosed) {
-		return fmt.Errorf("cancel the consumer: %w", err)
+		return fmt.Errorf("cancel consumer: %w", err)
 	}
 	return nil
 }
 
-// Close implements broker.Consumer. The server knows of no end of a consumer, so all that is unsettled is returned one by one.
+// Close implements broker.Consumer. The server does not redeliver when a client disconnects, so
+// Close NAKs each unsettled message.
 func (c *consumer) Close(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, c.conn.bound)
+	ctx, cancel := context.WithTimeout(ctx, c.conn.closeTimeout)
 	defer cancel()
 	stop := context.AfterFunc(ctx, c.conn.abort)
 	defer stop()
-	_ = c.Cancel() // else they would come again at once
+	_ = c.Cancel() // otherwise the NAKed messages would come straight back
 	select {
-	case <-c.noMore:
+	case <-c.outClosed:
 	case <-ctx.Done():
 	}
-	_ = c.returnAll() // an error is the end of the connection
+	_ = c.nakAll() // fails only if the connection has ended
 	c.advisories.drain(ctx, c.conn)
-	if c.queue.SingleActive() { // else the next one would have to wait
+	if c.queue.SingleActive() { // otherwise the next client would wait for PinnedTTL
 		_, _ = c.conn.RequestWithContext(ctx, jetstream.DefaultAPIPrefix+"CONSUMER.UNPIN."+c.queue.stream+"."+c.queue.consumer, fmt.Appendf(nil, `{"group":%q}`, singleGroup))
 	}
-	if last := c.answeredAt(); last != "" { // the answer comes when the server has taken every ack before it
+	if last := c.lastReplySubject(); last != "" { // the reply confirms that all earlier acks were processed
 		_, _ = c.conn.RequestWithContext(ctx, last, ackProgress)
 	}
 	c.closing.Store(true)

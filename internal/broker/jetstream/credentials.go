@@ -15,10 +15,11 @@ import (
 // maxCredentialsBytes is the size of the largest JWT that NATS accepts.
 const maxCredentialsBytes = 1 << 20
 
-// ErrCredentials is returned for a credentials file that cannot be read, or holds no login. What is in it is never part of the error.
-var ErrCredentials = errors.New("the credentials file cannot be used")
+// ErrCredentials is returned for a credentials file that is unreadable or invalid. The error never
+// quotes its content.
+var ErrCredentials = errors.New("cannot use credentials file")
 
-// readCredentials reads the credentials file, if there is one, and tries what it holds.
+// readCredentials reads and validates the credentials file, if one is configured.
 func (d *Driver) readCredentials() error {
 	if d.config.Credentials == "" {
 		return nil
@@ -30,21 +31,21 @@ func (d *Driver) readCredentials() error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrCredentials, err)
 	}
-	if d.login = nats.UserCredentialBytes(text); complete(d.login) {
+	if d.login = nats.UserCredentialBytes(text); hasJWTAndSeed(d.login) {
 		return nil
 	}
 	key, err := nkeys.ParseDecoratedUserNKey(text)
 	if err != nil || bytes.Contains(text, []byte("JWT---")) {
-		return fmt.Errorf("%w: %s is neither a .creds file, as nsc writes it, nor the nkey seed of a user (SU...)", ErrCredentials, d.config.Credentials)
+		return fmt.Errorf("%w: %s is neither a .creds file from nsc nor a user's nkey seed (SU...)", ErrCredentials, d.config.Credentials)
 	}
 	public, err := key.PublicKey()
 	d.login = nats.Nkey(public, key.Sign)
 	return err
 }
 
-// complete reports whether a login has both its parts: a token for the server, and the key that stays here. The client library takes any text
-// for a token, and would send a key that stands alone.
-func complete(login nats.Option) bool {
+// hasJWTAndSeed reports whether a login has both a JWT and a seed to sign with. nats.go accepts any
+// text as a JWT, so it would send a bare seed to the server.
+func hasJWTAndSeed(login nats.Option) bool {
 	var o nats.Options
 	if login(&o) != nil {
 		return false

@@ -19,7 +19,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-const token = "aGVhZA.Ym9keQ.c2lnbmVk" // what it says is between the server and who made it
+const token = "aGVhZA.Ym9keQ.c2lnbmVk" // opaque to the client
 
 // credentials returns a file as nsc writes it, and the public key of its user.
 func credentials(t *testing.T) (file, public string) {
@@ -29,25 +29,25 @@ func credentials(t *testing.T) (file, public string) {
 	public = must.Get(user.PublicKey())(t)
 	text := "-----BEGIN NATS USER JWT-----\n" + token + "\n------END NATS USER JWT------\n\n" +
 		"-----BEGIN USER NKEY SEED-----\n" + string(seed) + "\n------END USER NKEY SEED------\n"
-	return written(t, text), public
+	return writeCreds(t, text), public
 }
 
-func written(t *testing.T, text string) string {
+func writeCreds(t *testing.T, text string) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "user.creds")
 	must.Do(t, os.WriteFile(file, []byte(text), 0o600))
 	return file
 }
 
-func TestACredentialsFileLogsInInPlaceOfUserAndPassword(t *testing.T) {
+func TestCredentials_replaceUserAndPassword(t *testing.T) {
 	t.Parallel()
 	const nonce = "once"
 	listener := must.Get(net.Listen("tcp", "127.0.0.1:0"))(t)
 	defer listener.Close()
-	said := make(chan string, 1)
-	go func() { // a server that asks who is there, and hangs up
+	received := make(chan string, 1)
+	go func() { // a server that reads CONNECT and disconnects
 		line := ""
-		defer func() { said <- line }()
+		defer func() { received <- line }()
 		conn, err := listener.Accept()
 		if err != nil {
 			return
@@ -63,9 +63,9 @@ func TestACredentialsFileLogsInInPlaceOfUserAndPassword(t *testing.T) {
 	must.Do(t, err)
 	defer b.Close()
 	if _, _, err := b.About(t.Context()); err == nil {
-		t.Error("a server that hangs up let it in")
+		t.Error("login succeeded although the server disconnected")
 	}
-	line := <-said
+	line := <-received
 	var login struct{ JWT, Sig, User, Pass string }
 	if err := json.Unmarshal([]byte(strings.TrimPrefix(line, "CONNECT ")), &login); err != nil {
 		t.Fatalf("%v in %q", err, line)
@@ -77,19 +77,19 @@ func TestACredentialsFileLogsInInPlaceOfUserAndPassword(t *testing.T) {
 	}
 }
 
-func TestACredentialsFileWithoutALoginIsRefusedBeforeAnythingIsSent(t *testing.T) {
+func TestCredentials_invalidFile(t *testing.T) {
 	t.Parallel()
-	whole, _ := credentials(t)
-	text := must.Get(os.ReadFile(whole))(t)
+	valid, _ := credentials(t)
+	text := must.Get(os.ReadFile(valid))(t)
 	user, key, _ := strings.Cut(string(text), "\n\n")
 	seed := strings.Split(key, "\n")[1]
 	for name, file := range map[string]string{
 		"no file":            filepath.Join(t.TempDir(), "none.creds"),
-		"an empty one":       written(t, ""),
-		"a user without key": written(t, user+"\n"),
-		"a damaged JWT":      written(t, strings.Replace(string(text), token, "x", 1)),
-		"a damaged seed":     written(t, seed[:len(seed)-4]+"\n"),
-		"an account's seed":  written(t, string(must.Get(must.Get(nkeys.CreateAccount())(t).Seed())(t))),
+		"an empty one":       writeCreds(t, ""),
+		"a user without key": writeCreds(t, user+"\n"),
+		"a damaged JWT":      writeCreds(t, strings.Replace(string(text), token, "x", 1)),
+		"a damaged seed":     writeCreds(t, seed[:len(seed)-4]+"\n"),
+		"an account's seed":  writeCreds(t, string(must.Get(must.Get(nkeys.CreateAccount())(t).Seed())(t))),
 	} {
 		_, err := jetstream.New(jetstream.Config{URIs: []string{"nats://127.0.0.1"}, Credentials: file})
 		if !errors.Is(err, jetstream.ErrCredentials) || strings.Contains(err.Error(), seed) {

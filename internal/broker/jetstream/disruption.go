@@ -11,36 +11,38 @@ import (
 	"spillway/internal/broker/admin"
 )
 
-var errNotWhole = errors.New("the stream is not as it was made")
+var errNotRestored = errors.New("stream configuration has not been restored")
 
-// Unbind implements admin.Breakable: the queues' subjects are taken from their streams, and come back to them.
-func (s *site) Unbind(target admin.Target) admin.Disruption {
+// Unbind implements admin.Breakable. It removes the queues' subjects from their streams until it is
+// released.
+func (ns *namespace) Unbind(target admin.Target) admin.Disruption {
 	bound := func(yes bool) func(context.Context) error {
 		return func(ctx context.Context) error {
-			return s.change(ctx, target, func(c *jetstream.StreamConfig, subject string) {
-				c.Subjects = slices.DeleteFunc(c.Subjects, func(one string) bool { return one == subject || one == s.nowhere(c.Name) })
+			return ns.updateStreams(ctx, target, func(c *jetstream.StreamConfig, subject string) {
+				c.Subjects = slices.DeleteFunc(c.Subjects, func(one string) bool { return one == subject || one == ns.unusedSubject(c.Name) })
 				if yes {
 					c.Subjects = append(c.Subjects, subject)
 				}
-				if len(c.Subjects) == 0 { // the server would take the stream's name for its subject
-					c.Subjects = []string{s.nowhere(c.Name)}
+				if len(c.Subjects) == 0 { // without subjects the server would default to the stream name
+					c.Subjects = []string{ns.unusedSubject(c.Name)}
 				}
 			})
 		}
 	}
-	return admin.Disruption{Hold: admin.Hold(bound(false), bound(true)), Ping: s.whole(target, func(c *jetstream.StreamConfig, subject string) bool {
+	return admin.Disruption{Hold: admin.Hold(bound(false), bound(true)), Ping: ns.checkStreams(target, func(c *jetstream.StreamConfig, subject string) bool {
 		return slices.Contains(c.Subjects, subject)
 	})}
 }
 
-// nowhere returns a subject that nobody publishes to.
-func (s *site) nowhere(stream string) string { return s.Scope() + ".nowhere." + stream }
+// unusedSubject returns a placeholder subject that receives no messages.
+func (ns *namespace) unusedSubject(stream string) string { return ns.Scope() + ".nowhere." + stream }
 
-// FillParking implements admin.Breakable: a stream that may hold one byte refuses every message, and keeps what it has.
-func (s *site) FillParking() admin.Disruption {
-	size := int64(-1) // before the fault
+// FillParking implements admin.Breakable. With MaxBytes 1 and DiscardNew, the stream rejects every
+// publish and keeps its messages.
+func (ns *namespace) FillParking() admin.Disruption {
+	size := int64(-1) // MaxBytes before the fault
 	fill := func(ctx context.Context) error {
-		return s.change(ctx, admin.Parking, func(c *jetstream.StreamConfig, _ string) {
+		return ns.updateStreams(ctx, admin.Parking, func(c *jetstream.StreamConfig, _ string) {
 			if c.MaxBytes != 1 {
 				size = c.MaxBytes
 			}
@@ -48,42 +50,43 @@ func (s *site) FillParking() admin.Disruption {
 		})
 	}
 	restore := func(ctx context.Context) error {
-		return s.change(ctx, admin.Parking, func(c *jetstream.StreamConfig, _ string) { c.MaxBytes = size })
+		return ns.updateStreams(ctx, admin.Parking, func(c *jetstream.StreamConfig, _ string) { c.MaxBytes = size })
 	}
 	return admin.Disruption{
 		Hold: admin.Hold(fill, restore),
-		Ping: s.whole(admin.Parking, func(c *jetstream.StreamConfig, _ string) bool { return c.MaxBytes != 1 }),
+		Ping: ns.checkStreams(admin.Parking, func(c *jetstream.StreamConfig, _ string) bool { return c.MaxBytes != 1 }),
 	}
 }
 
-// change changes the streams of the queues that are meant.
-func (s *site) change(ctx context.Context, target admin.Target, how func(c *jetstream.StreamConfig, subject string)) error {
-	return s.each(ctx, target, func(api jetstream.JetStream, c jetstream.StreamConfig, subject string) error {
-		how(&c, subject)
+// updateStreams updates the stream of each target queue.
+func (ns *namespace) updateStreams(ctx context.Context, target admin.Target, update func(c *jetstream.StreamConfig, subject string)) error {
+	return ns.eachStream(ctx, target, func(api jetstream.JetStream, c jetstream.StreamConfig, subject string) error {
+		update(&c, subject)
 		_, err := api.UpdateStream(ctx, c)
 		return err
 	})
 }
 
-// whole looks whether the streams of the queues that are meant are as they should be.
-func (s *site) whole(target admin.Target, is func(c *jetstream.StreamConfig, subject string) bool) func(context.Context) error {
+// checkStreams returns a check that the stream of each target queue satisfies ok.
+func (ns *namespace) checkStreams(target admin.Target, ok func(c *jetstream.StreamConfig, subject string) bool) func(context.Context) error {
 	return func(ctx context.Context) error {
-		return s.each(ctx, target, func(_ jetstream.JetStream, c jetstream.StreamConfig, subject string) error {
-			if !is(&c, subject) {
-				return errNotWhole
+		return ns.eachStream(ctx, target, func(_ jetstream.JetStream, c jetstream.StreamConfig, subject string) error {
+			if !ok(&c, subject) {
+				return errNotRestored
 			}
 			return nil
 		})
 	}
 }
 
-// each does something for every queue that is meant, with its stream and its subject, up to the first error.
-func (s *site) each(ctx context.Context, target admin.Target, do func(jetstream.JetStream, jetstream.StreamConfig, string) error) error {
-	c, api, err := s.client.open(ctx)
+// eachStream calls do with the stream config and subject of each target queue. It stops at the
+// first error.
+func (ns *namespace) eachStream(ctx context.Context, target admin.Target, do func(jetstream.JetStream, jetstream.StreamConfig, string) error) error {
+	c, api, err := ns.client.open(ctx)
 	if err != nil {
 		return err
 	}
-	l, err := s.driver.scope.of(ctx, c)
+	l, err := ns.driver.scope.load(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -103,13 +106,14 @@ func (s *site) each(ctx context.Context, target admin.Target, do func(jetstream.
 	return nil
 }
 
-// Stuck implements admin.Breakable. Consumers park by themselves, so only those of this process are known.
-func (s *site) Stuck(ctx context.Context) (n int64) {
-	c, _, err := s.client.open(ctx)
+// Stuck implements admin.Breakable. Consumers park messages themselves, so the count covers only
+// this process.
+func (ns *namespace) Stuck(ctx context.Context) (n int64) {
+	c, _, err := ns.client.open(ctx)
 	if err != nil {
 		return 0
 	}
-	l, err := s.driver.scope.of(ctx, c)
+	l, err := ns.driver.scope.load(ctx, c)
 	if err != nil {
 		return 0
 	}

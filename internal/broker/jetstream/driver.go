@@ -1,14 +1,21 @@
-// Package jetstream is the driver for NATS JetStream, behind both ports of a broker.
+// Package jetstream implements the interfaces of packages broker and admin for NATS JetStream.
 //
-// Everything of a run begins with its scope, such as spillway-RUN. A queue is a subject below that and a durable consumer, which all
-// workers share. The work queue lies in one stream with its retry tiers, since a message can be scheduled only within its stream; every
-// other queue has a stream of its own. The first stream keeps the run's plan in its metadata, so whoever knows the scope can use the queues.
+// All names of a run start with its scope, such as spillway-RUN. A queue is a subject under the
+// scope plus a durable pull consumer that all workers share. The work queue shares a stream with
+// its retry tiers, because a message can be scheduled only within its stream; every other queue has
+// its own stream. The work stream's metadata stores the run's plan, so the scope is all that
+// another process needs to use the queues.
 //
-// What RabbitMQ does and JetStream does not is done here: a message that was refused, or returned too often, is copied to the parking queue
-// and then acked; the leases of deliveries are renewed while their connection lives; and the end of a consumer returns what it holds. A
-// process that dies returns nothing, so its messages come again when their leases end.
+// The driver adds the RabbitMQ semantics that JetStream lacks:
 //
-// Each epoch has a socket of its own, and nothing reconnects by itself. A blocked call ends when the socket is closed.
+//   - A message that is rejected or exceeds the delivery limit is copied to the parking queue, then
+//     acked.
+//   - In-progress acks keep deliveries from timing out while their connection is open.
+//   - Closing a consumer NAKs its unsettled messages. Those of a crashed process are redelivered
+//     after AckWait.
+//
+// Each epoch has its own socket, and nothing reconnects automatically. Closing the socket releases
+// a blocked call.
 package jetstream
 
 import (
@@ -30,37 +37,40 @@ import (
 
 const (
 	defaultDialTimeout = 10 * time.Second
-	// defaultHeartbeat is short, since a publish is unknown only when the server is known to be gone.
+	// defaultHeartbeat is short because pending publishes settle as unknown only once the server is
+	// presumed dead.
 	defaultHeartbeat = 2 * time.Second
 )
 
-// Config says where the server is and how to log in.
+// Config holds the server addresses, credentials and client settings.
 type Config struct {
-	URIs        []string          // at least one, nats:// or tls://; each new connection starts with the next one and tries the others in turn
-	Username    string            // replaces the one in the URIs; "" keeps it
-	Password    string            // replaces the one in the URIs; "" keeps it
-	Credentials string            // .creds file or nkey seed of a user, in place of name and password; "" is none
-	TLS         admin.TLS         // for tls:// addresses; if given, nats:// requires TLS, too
-	Scope       string            // of the run whose queues are used; "" is none
-	DialTimeout time.Duration     // for connection, TLS and login together, and for an orderly close when its caller allows more; 0 is 10 s
-	Heartbeat   time.Duration     // a server that is silent for half as long again is gone; 0 is 2 s
-	ID          *envelope.IDPlace // where the messages of a user's service have their id; nil for spillway's own
-	// Dial makes the sockets, for a way that leads through something; nil is the usual one.
+	URIs        []string          // nats:// or tls://; at least one; connections use them round-robin, with failover
+	Username    string            // overrides the user in the URIs unless empty
+	Password    string            // overrides the password in the URIs unless empty
+	Credentials string            // path of a .creds file or nkey seed; replaces user and password unless empty
+	TLS         admin.TLS         // for tls:// addresses; if set, nats:// also requires TLS
+	Scope       string            // selects the run whose queues are used; "" for none
+	DialTimeout time.Duration     // bounds dial, TLS and login together, and a clean close; 0 means 10 s
+	Heartbeat   time.Duration     // a server that is silent for 1.5 times this is presumed dead; 0 means 2 s
+	ID          *envelope.IDPlace // location of the id in a user's messages; nil for spillway's own
+	// Dial replaces the default dialer, for example to connect through a proxy.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
-// Driver opens connections to one server or cluster, for the queues of one run. It implements broker.Driver and is safe for concurrent use.
+// Driver opens connections to one server or cluster, for the queues of one run. It implements
+// broker.Driver and is safe for concurrent use.
 type Driver struct {
 	config    Config
 	endpoints []endpoint
-	login     nats.Option // by the credentials; nil without
+	login     nats.Option // from the credentials file, or nil
 	next      *atomic.Uint64
 	scope     *scope
 }
 
 var _ broker.Driver = (*Driver)(nil)
 
-// New checks the configuration and reads the TLS files. It dials nothing. Its errors wrap ErrBadURI, ErrCredentials or admin.ErrBadTLS.
+// New validates the configuration and reads the TLS and credentials files. It does not connect. Its
+// errors wrap ErrBadURI, ErrCredentials or admin.ErrBadTLS.
 func New(c Config) (*Driver, error) {
 	if len(c.URIs) == 0 {
 		return nil, fmt.Errorf("no broker address given: %w", ErrBadURI)
@@ -78,7 +88,7 @@ func New(c Config) (*Driver, error) {
 		e, err := parseEndpoint(uri)
 		if err == nil && (e.scheme == schemeTLS || c.TLS.Given()) {
 			e.scheme = schemeTLS
-			e.secure, err = c.TLS.Load()
+			e.tlsConfig, err = c.TLS.Load()
 		}
 		if err != nil {
 			problems = append(problems, fmt.Errorf("broker address %d: %w", i+1, err))
@@ -96,14 +106,15 @@ func (d *Driver) withScope(name string) *Driver {
 	return &other
 }
 
-// WithHeartbeat returns a driver whose connections have another heartbeat; 0 keeps it.
+// WithHeartbeat returns a copy of the driver with another heartbeat; 0 keeps the current one.
 func (d *Driver) WithHeartbeat(every time.Duration) *Driver {
 	other := *d
 	other.config.Heartbeat = cmp.Or(every, d.config.Heartbeat)
 	return &other
 }
 
-// Hosts returns the host names of all addresses, for the check that a run may touch them. Others that the server names are never dialled.
+// Hosts returns the host names of all addresses, to be checked against the allowed hosts.
+// Discovered servers are never dialled.
 func (d *Driver) Hosts() []string {
 	hosts := make([]string, len(d.endpoints))
 	for i, e := range d.endpoints {

@@ -10,10 +10,10 @@ import (
 	"spillway/internal/broker"
 )
 
-// errAborted is why an epoch ended that Abort, or a Close out of time, ended.
+// errAborted is the cause of an epoch ended by Abort or by a Close that timed out.
 var errAborted = errors.New("aborted")
 
-// epoch is what publishing and consuming have in common: a connection, and how it ended.
+// epoch is the part that publisher and consumer have in common: a connection and how it ended.
 type epoch struct {
 	conn    *connection
 	closing atomic.Bool
@@ -21,7 +21,7 @@ type epoch struct {
 	err     error // written before done is closed
 }
 
-// Done implements broker.Publisher and broker.Consumer, as the others do.
+// Done implements broker.Publisher and broker.Consumer.
 func (e *epoch) Done() <-chan struct{} { return e.done }
 
 // Err returns why the epoch ended.
@@ -44,7 +44,7 @@ func (e *epoch) ended() bool {
 	}
 }
 
-// endError returns why the connection ended; nil after an orderly Close.
+// endError returns why the connection ended, or nil after a clean Close.
 func (e *epoch) endError() error {
 	cause := e.conn.failure()
 	if cause == nil {

@@ -7,7 +7,7 @@ import (
 	"spillway/internal/broker/admin"
 )
 
-// Idle is Leftovers as of another time than a minute ago.
+// Idle is Leftovers with an explicit cut-off time.
 func (b *Broker) Idle(ctx context.Context, old func(runID string) bool, since time.Time) ([]admin.Leftover, error) {
 	return b.idle(ctx, old, since)
 }

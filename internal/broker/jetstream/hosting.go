@@ -9,13 +9,14 @@ import (
 )
 
 var (
-	_ admin.Hosting = (*site)(nil)
-	_ admin.Peeker  = (*site)(nil)
+	_ admin.Hosting = (*namespace)(nil)
+	_ admin.Peeker  = (*namespace)(nil)
 )
 
-// Address implements admin.Addressed. It has the first server; a client learns the others of a cluster from that.
-func (s *site) Address() (*url.URL, admin.TLS) {
-	e := s.driver.endpoints[0]
+// Address implements admin.Addressed. It returns the first server, from which a client discovers
+// the rest of a cluster.
+func (ns *namespace) Address() (*url.URL, admin.TLS) {
+	e := ns.driver.endpoints[0]
 	at := &url.URL{Scheme: e.scheme, Host: net.JoinHostPort(e.host, e.port)}
 	switch {
 	case e.token != "":
@@ -23,21 +24,22 @@ func (s *site) Address() (*url.URL, admin.TLS) {
 	case e.username != "":
 		at.User = url.UserPassword(e.username, e.password)
 	}
-	return at, s.driver.config.TLS
+	return at, ns.driver.config.TLS
 }
 
-// ClientNames implements admin.Hosting. A work queue stream allows one consumer for a subject, so the service must use that of the run, or update it.
-func (s *site) ClientNames() map[string]string {
-	l := s.driver.scope.layout
+// ClientNames implements admin.Hosting. A work queue stream allows one consumer per subject, so the
+// service must use or update the run's consumer.
+func (ns *namespace) ClientNames() map[string]string {
+	l := ns.driver.scope.layout
 	work, parking := l.queues[l.plan.Work], l.queues[l.plan.Parking]
 	return map[string]string{
 		"stream": work.stream, "consumer": work.consumer, "queue": work.subject + ".>", "parking": parking.subject + "." + l.plan.ParkingKey,
-		"credentials": s.driver.config.Credentials,
+		"credentials": ns.driver.config.Credentials,
 	}
 }
 
-// Peek implements admin.Peeker: reading a stream is no delivery.
-func (s *site) Peek(ctx context.Context, queue string) ([]admin.Stored, error) {
-	contents, err := s.Read(ctx, []string{queue}, nil)
+// Peek implements admin.Peeker. A direct get does not count as a delivery.
+func (ns *namespace) Peek(ctx context.Context, queue string) ([]admin.Stored, error) {
+	contents, err := ns.Read(ctx, []string{queue}, nil)
 	return contents.Found[queue], err
 }

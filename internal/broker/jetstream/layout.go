@@ -18,7 +18,7 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-// layout is where the queues of a plan are.
+// layout maps the queues of a plan to streams, subjects and consumers.
 type layout struct {
 	plan   *topology.Plan
 	queues map[string]*queue // by name
@@ -29,13 +29,13 @@ type queue struct {
 	topology.Queue
 
 	stream   string
-	subject  string        // that of a message has its key behind it
-	consumer string        // that all workers share
-	exchange string        // that leads to it; "" for none
-	delay    time.Duration // of a retry tier
+	subject  string        // prefix; a message's subject appends its routing key
+	consumer string        // durable name, shared by all workers
+	exchange string        // the exchange bound to it, or ""
+	delay    time.Duration // set for a retry tier
 
-	consumers, held atomic.Int64 // of this process: consumers, and deliveries that they have not settled
-	unparked        sync.Map     // the messages that this process could not park, and that come again; by their number in the stream
+	consumers, held atomic.Int64 // consumers and unsettled deliveries in this process
+	unparked        sync.Map     // stream sequences of the messages that this process failed to park
 }
 
 func newLayout(scope string, plan *topology.Plan) *layout {
@@ -57,21 +57,22 @@ func newLayout(scope string, plan *topology.Plan) *layout {
 	return l
 }
 
-// streamSeparator stands between a scope and the name of a queue with a stream of its own. No scope has it.
+// streamSeparator separates scope and queue name in a stream name. A scope never contains it.
 const streamSeparator = "_"
 
-// route returns the queue that a message reaches, and its subject there; nil for none.
+// route returns the queue and subject that a message is routed to, or nil.
 func (l *layout) route(exchange, key string) (q *queue, subject string) {
 	for _, name := range l.plan.Route(exchange, key) {
 		if q := l.queues[name]; q != nil {
-			return q, q.subject + "." + written(key)
+			return q, q.subject + "." + escapeKey(key)
 		}
 	}
 	return nil, ""
 }
 
-// written returns a routing key as a part of a subject, in which some characters have a meaning and no word may be empty.
-func written(key string) string {
+// escapeKey encodes a routing key as subject tokens, which must not be empty or contain wildcards
+// or whitespace.
+func escapeKey(key string) string {
 	if !strings.ContainsAny(key, " \t\r\n*>%") && !slices.Contains(strings.Split(key, "."), "") {
 		return key
 	}
@@ -84,8 +85,8 @@ func written(key string) string {
 
 const emptyWord = "%"
 
-// unwritten is the reverse of written.
-func unwritten(part string) string {
+// unescapeKey is the inverse of escapeKey.
+func unescapeKey(part string) string {
 	if !strings.Contains(part, "%") {
 		return part
 	}
@@ -100,40 +101,40 @@ func unwritten(part string) string {
 	return strings.Join(words, ".")
 }
 
-// pullSubject returns the subject that takes pull requests.
+// pullSubject returns the subject for pull requests.
 func (q *queue) pullSubject() string {
 	return jetstream.DefaultAPIPrefix + "CONSUMER.MSG.NEXT." + q.stream + "." + q.consumer
 }
 
-// origin returns how a message was routed to the queue.
+// origin returns the exchange and routing key of a delivery.
 func (q *queue) origin(subject string) (exchange, key string) {
-	key = unwritten(strings.TrimPrefix(subject, q.subject+"."))
-	if key == q.Name { // straight to it, as through RabbitMQ's default exchange
+	key = unescapeKey(strings.TrimPrefix(subject, q.subject+"."))
+	if key == q.Name { // sent directly, as through RabbitMQ's default exchange
 		return "", key
 	}
 	return q.exchange, key
 }
 
-// scope is what a driver knows of one run.
+// scope caches the layout of one run.
 type scope struct {
 	name string
 
 	mu     sync.Mutex
-	layout *layout // nil until it is known; guarded by mu
+	layout *layout // nil until loaded; guarded by mu
 }
 
 // metadataPlan is the key of the plan in the metadata of the run's first stream.
 const metadataPlan = "spillway-plan"
 
-// of returns the run's layout, and reads it from the broker where it is not known yet.
-func (s *scope) of(ctx context.Context, c *connection) (*layout, error) {
+// load returns the run's layout, reading the plan from the server on first use.
+func (s *scope) load(ctx context.Context, c *connection) (*layout, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.layout != nil {
 		return s.layout, nil
 	}
 	if s.name == "" {
-		return nil, fmt.Errorf("%w: no run was named; on NATS JetStream each has queues of its own", admin.ErrNotFound)
+		return nil, fmt.Errorf("%w: no run specified; on NATS JetStream each run has its own queues", admin.ErrNotFound)
 	}
 	api, err := jetstream.New(c.Conn)
 	if err != nil {
@@ -141,7 +142,7 @@ func (s *scope) of(ctx context.Context, c *connection) (*layout, error) {
 	}
 	stream, err := openStream(ctx, c, api, s.name)
 	if err != nil {
-		return nil, apiError(c, fmt.Sprintf("look for stream %q", s.name), err)
+		return nil, apiError(c, fmt.Sprintf("get info of stream %q", s.name), err)
 	}
 	plan, err := admin.ReadPlan([]byte(stream.CachedInfo().Config.Metadata[metadataPlan]))
 	if err != nil {
@@ -151,9 +152,9 @@ func (s *scope) of(ctx context.Context, c *connection) (*layout, error) {
 	return s.layout, nil
 }
 
-// queue returns one of the run's queues. The error wraps admin.ErrNotFound where there is none.
+// queue returns one of the run's queues. The error wraps admin.ErrNotFound if it does not exist.
 func (s *scope) queue(ctx context.Context, c *connection, name string) (*layout, *queue, error) {
-	l, err := s.of(ctx, c)
+	l, err := s.load(ctx, c)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -164,5 +165,5 @@ func (s *scope) queue(ctx context.Context, c *connection, name string) (*layout,
 	return l, q, nil
 }
 
-// errOff is returned for a server without JetStream.
-var errOff = errors.New(`JetStream is off at this server: start it with "jetstream {}" in its configuration`)
+// errDisabled is returned for a server without JetStream.
+var errDisabled = errors.New(`JetStream is not enabled on this server: add "jetstream {}" to its configuration`)

@@ -10,15 +10,16 @@ import (
 	"spillway/internal/broker/admin"
 )
 
-// idleFor is how long nobody has done anything with the streams of a run that is gone.
-const idleFor = time.Minute
+// minIdle is how long a run's streams must be unused for it to count as abandoned.
+const minIdle = time.Minute
 
-// Leftovers implements admin.Broker. The server knows at once of everybody who waits for messages.
+// Leftovers implements admin.Broker. The server reports pending pull requests immediately, so no
+// waiting is needed to be certain.
 func (b *Broker) Leftovers(ctx context.Context, old func(runID string) bool, _ bool) ([]admin.Leftover, error) {
-	return b.idle(ctx, old, time.Now().Add(-idleFor))
+	return b.idle(ctx, old, time.Now().Add(-minIdle))
 }
 
-// idle returns the scopes of runs with which nobody has done anything since a time, nor waits to.
+// idle returns the scopes of old runs with no activity after since and no pending pull requests.
 func (b *Broker) idle(ctx context.Context, old func(runID string) bool, since time.Time) (gone []admin.Leftover, err error) {
 	c, api, err := b.client.open(ctx)
 	if err != nil {
@@ -33,20 +34,20 @@ func (b *Broker) idle(ctx context.Context, old func(runID string) bool, since ti
 		}
 		stream, err := openStream(ctx, c, api, name)
 		if err != nil {
-			return nil, apiError(c, "look at stream "+name, err)
+			return nil, apiError(c, "get info of stream "+name, err)
 		}
 		consumers, busy := stream.ListConsumers(ctx), false
 		for one := range consumers.Info() {
 			busy = busy || one.NumWaiting > 0 || after(one.Delivered, since) || after(one.AckFloor, since)
 		}
 		if err := consumers.Err(); err != nil {
-			return nil, apiError(c, "look at the consumers of "+name, err)
+			return nil, apiError(c, "list consumers of "+name, err)
 		}
 		if !busy {
 			gone = append(gone, admin.Leftover{Resource: admin.Resource{Scope: name}, Called: "scope"})
 		}
 	}
-	return gone, apiError(c, "list the streams", streams.Err())
+	return gone, apiError(c, "list streams", streams.Err())
 }
 
 func after(s jetstream.SequenceInfo, since time.Time) bool {

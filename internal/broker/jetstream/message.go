@@ -11,26 +11,26 @@ import (
 	"spillway/internal/envelope"
 )
 
-// Names of what the server reads or says in headers. The id of a message is never in Nats-Msg-Id, by which the server would take a retry's copy for a
-// duplicate and drop it.
+// Headers that the server reads or sets. The message id never goes into Nats-Msg-Id, because the
+// server would then drop a retry's copy as a duplicate.
 const (
 	headerSchedule       = "Nats-Schedule"
 	headerScheduleTarget = "Nats-Schedule-Target"
-	headerStatus         = "Status" // of an answer, not of a message
+	headerStatus         = "Status" // only on status messages
 	headerDescription    = "Description"
-	headerPin            = "Nats-Pin-Id"           // of who has a queue that one consumer at a time has
-	headerPending        = "Nats-Pending-Messages" // that were asked for and will not come
-	serversPrefix        = "Nats-"                 // begins what the server says, which is not for a copy
+	headerPin            = "Nats-Pin-Id"           // id of a priority group's pinned client
+	headerPending        = "Nats-Pending-Messages" // unfilled part of a pull request
+	serverHeaderPrefix   = "Nats-"                 // marks server headers, which are not copied
 )
 
-// headers writes those of one message after the other. It belongs to one goroutine.
+// headers builds message headers and reuses its buffers. It is not safe for concurrent use.
 type headers struct {
 	all    nats.Header
-	values []string // what all points into
+	values []string // backs the values of all
 }
 
-// of returns the headers of a message, until the next call.
-func (h *headers) of(m *broker.Message) nats.Header {
+// build returns the headers of a message. They are valid until the next call.
+func (h *headers) build(m *broker.Message) nats.Header {
 	if h.all == nil {
 		h.all = nats.Header{}
 	}
@@ -44,17 +44,18 @@ func (h *headers) of(m *broker.Message) nats.Header {
 	return h.all
 }
 
-// copyAll writes a verbatim copy. It leaves out the server's headers: by Nats-Msg-Id, for example, the server would drop it as a duplicate.
+// copyAll writes a verbatim copy without the server's headers. Nats-Msg-Id, for example, would make
+// the server drop the copy as a duplicate.
 func (h *headers) copyAll(original nats.Header, redrivenAt int64) {
 	h.Integer(envelope.HeaderRedrivenAt, redrivenAt)
 	for key, values := range original {
-		if !strings.HasPrefix(key, serversPrefix) {
+		if !strings.HasPrefix(key, serverHeaderPrefix) {
 			h.all[key] = values
 		}
 	}
 }
 
-// put sets a header to a value as it is on the wire.
+// put sets a header without quoting the value.
 func (h *headers) put(key, value string) {
 	h.values = append(h.values, value)
 	n := len(h.values)
@@ -67,8 +68,8 @@ func (h *headers) Text(key, value string) { h.put(key, quoted(value)) }
 // Integer implements envelope.HeaderWriter.
 func (h *headers) Integer(key string, value int64) { h.put(key, strconv.FormatInt(value, 10)) }
 
-// quoted returns a text as the value of a header, in Go's quotes where it would not come back as it is: the client library cuts spaces off
-// and makes spaces of line breaks.
+// quoted returns text as a header value, Go-quoted if it would not survive otherwise: nats.go trims
+// whitespace and replaces line breaks with spaces.
 func quoted(text string) string {
 	special := func(r rune) bool { return r < ' ' || r == 0x7f }
 	if strings.TrimSpace(text) == text && !strings.HasPrefix(text, `"`) && !strings.ContainsFunc(text, special) {
@@ -84,14 +85,14 @@ func unquoted(value string) string {
 	return value
 }
 
-// deliveryOf reads a message of the queue that was given out so often, this time included.
+// deliveryOf converts a message to a delivery. deliveries includes the current one.
 func deliveryOf(q *queue, m *nats.Msg, deliveries int, at time.Time) *broker.Delivery {
 	d := broker.NewDelivery()
 	*d = broker.Delivery{Redelivered: deliveries > 1, DeliveryCount: deliveries - 1, Body: m.Data, Native: m.Header, ReceivedAt: at}
 	d.Exchange, d.RoutingKey = q.origin(m.Subject)
 	var headers broker.HeaderReader
 	for key, values := range m.Header {
-		if !strings.HasPrefix(key, serversPrefix) {
+		if !strings.HasPrefix(key, serverHeaderPrefix) {
 			headers.Read(d, key, unquoted(values[0]))
 		}
 	}

@@ -15,7 +15,7 @@ import (
 	"spillway/internal/envelope"
 )
 
-func FuzzAnyTextSurvivesInAHeader(f *testing.F) {
+func FuzzQuoted(f *testing.F) {
 	for _, text := range []string{"", "plain", " spaces ", "two\r\nlines", `"quoted"`, `"`, "é", "\xff", "\x00"} {
 		f.Add(text)
 	}
@@ -30,22 +30,22 @@ func FuzzAnyTextSurvivesInAHeader(f *testing.F) {
 	})
 }
 
-func FuzzAnyRoutingKeySurvivesInASubject(f *testing.F) {
+func FuzzEscapeKey(f *testing.F) {
 	for _, key := range []string{"order.created", "", ".", "a..b", "a b", "*", ">", "100%", "%41", "é"} {
 		f.Add(key)
 	}
 	f.Fuzz(func(t *testing.T, key string) {
-		part := written(key)
+		part := escapeKey(key)
 		if strings.ContainsAny(part, " \t\r\n*>") || strings.Contains("."+part+".", "..") {
 			t.Errorf("%q is written as %q, which is no part of a subject", key, part)
 		}
-		if got := unwritten(part); got != key {
+		if got := unescapeKey(part); got != key {
 			t.Errorf("%q came back as %q", key, got)
 		}
 	})
 }
 
-func TestACopyHasWhatTheProducerAddedAndNothingOfTheServer(t *testing.T) {
+func TestHeaders_copyKeepsOnlyProducerHeaders(t *testing.T) {
 	t.Parallel()
 	q := &queue{Queue: topology.Queue{Name: "work"}, subject: "run.work", exchange: "orders"}
 	original := broker.Message{
@@ -53,20 +53,20 @@ func TestACopyHasWhatTheProducerAddedAndNothingOfTheServer(t *testing.T) {
 		Own: &broker.Own{ContentEncoding: "gzip", ReplyTo: "answers", AppID: "shop", Headers: []broker.Header{{Key: "tenant", Value: " a\nb"}}},
 	}
 	var h headers
-	sent := maps.Clone(h.of(&original))
+	sent := maps.Clone(h.build(&original))
 	sent["Nats-Schedule"], sent["x-delivery-count"] = []string{"@at now"}, []string{"5"}
 	d := deliveryOf(q, &nats.Msg{Subject: "run.work.order.created", Header: sent}, 3, time.Now())
 	if d.Exchange != "orders" || d.RoutingKey != "order.created" || d.DeliveryCount != 2 || d.Headers != original.Headers {
 		t.Errorf("delivered is %+v", d)
 	}
-	got := maps.Clone(h.of(&broker.Message{Baggage: d.Baggage, Headers: envelope.Headers{Seq: envelope.NoSeq}}))
+	got := maps.Clone(h.build(&broker.Message{Baggage: d.Baggage, Headers: envelope.Headers{Seq: envelope.NoSeq}}))
 	want := nats.Header{"content-encoding": {"gzip"}, "reply-to": {"answers"}, "app-id": {"shop"}, "tenant": {`" a\nb"`}}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("the copy has %v, want %v", got, want)
 	}
 }
 
-func TestAParkedMessageSaysSinceWhen(t *testing.T) {
+func TestParkedHeader_keepsFirstTimestamp(t *testing.T) {
 	t.Parallel()
 	before := time.Now().Truncate(time.Microsecond)
 	first := parkedHeader(nats.Header{"Nats-Pin-Id": {"x"}, broker.HeaderMessageID: {"m-1"}})
@@ -77,13 +77,13 @@ func TestAParkedMessageSaysSinceWhen(t *testing.T) {
 	}
 }
 
-func TestVerbatimCopyKeepsForeignHeaders(t *testing.T) {
+func TestHeaders_verbatimCopy(t *testing.T) {
 	t.Parallel()
 	want := nats.Header{"x-sent-at": {"noon"}, "tag": {"a", "b"}, "etag": {`"7"`}, "timestamp": {"today"}, "expiration": {"500"}}
 	sent := maps.Clone(want)
 	sent["Nats-Msg-Id"], want["x-redriven-at"] = []string{"1"}, []string{"7"}
 	d := deliveryOf(&queue{}, &nats.Msg{Header: sent}, 1, time.Now())
-	if got := new(headers).of(&broker.Message{Verbatim: true, Native: d.Native, Headers: envelope.Headers{RedrivenAt: 7}}); !reflect.DeepEqual(got, want) {
+	if got := new(headers).build(&broker.Message{Verbatim: true, Native: d.Native, Headers: envelope.Headers{RedrivenAt: 7}}); !reflect.DeepEqual(got, want) {
 		t.Errorf("the copy has %v, want %v", got, want)
 	}
 }

@@ -13,10 +13,10 @@ import (
 	"spillway/internal/stack"
 )
 
-// lease is short, since tests wait for its end.
+// lease is short because tests wait for it to expire.
 const lease = 2 * time.Second
 
-func TestJetStreamKeepsWhatThePortsPromise(t *testing.T) {
+func TestConformance(t *testing.T) {
 	t.Parallel()
 	conform(t, "JetStream", stack.JetStream, openBroker)
 }
@@ -38,12 +38,12 @@ func conform(t *testing.T, column, service string, open func(testing.TB, brokert
 		Broker:  column,
 		Service: service,
 		Open:    open,
-		Spoil:   func(p *topology.Plan) { p.Queues[len(p.Queues)-1].Intended["message-ttl"] = int64(1) }, // 100 ms are the least
+		Spoil:   func(p *topology.Plan) { p.Queues[len(p.Queues)-1].Intended["message-ttl"] = int64(1) }, // the minimum is 100 ms
 		Lease:   lease,
 	})
 }
 
-func TestJetStreamKeepsWhatItDoesItself(t *testing.T) {
+func TestConformance_scoped(t *testing.T) {
 	t.Parallel()
 	brokertest.RunScoped(t, "JetStream", openBroker)
 }
@@ -54,7 +54,7 @@ func openBroker(tb testing.TB, o brokertest.Options) admin.Broker {
 		o.Server = &stack.Addresses{JetStream: server(tb)}
 	}
 	b, err := jetstream.Open(jetstream.Config{
-		URIs: []string{o.Server.JetStream}, Password: o.Password, Dial: o.Dial, DialTimeout: brokertest.Patience, Heartbeat: time.Minute, // it bears with a busy server
+		URIs: []string{o.Server.JetStream}, Password: o.Password, Dial: o.Dial, DialTimeout: brokertest.Patience, Heartbeat: time.Minute, // tolerates a busy server
 	}, jetstream.Options{Lease: o.Lease})
 	if err != nil {
 		tb.Fatal(err)

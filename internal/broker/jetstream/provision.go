@@ -16,14 +16,16 @@ import (
 )
 
 const (
-	// maxRequests is how many requests for messages may wait at a queue: more than all workers of a run have.
-	maxRequests = 1 << 16
-	// metadataMade is the key of a text that no other stream has. Without it the server would take a second run under the same id for a
-	// repetition of the first.
-	metadataMade = "spillway-made"
+	// maxWaiting is a consumer's limit on pending pull requests. It exceeds what the workers of a
+	// run can send.
+	maxWaiting = 1 << 16
+	// metadataNonce is the key of a random value. Creating a stream with an identical config is
+	// idempotent, so without it a second run with the same id would go undetected.
+	metadataNonce = "spillway-made"
 )
 
-// minVersion is the first server that schedules messages, and names the subject of a publish that no stream took.
+// minVersion is the first release with message schedules and with the subject in "no responders"
+// replies.
 var minVersion = [2]int{2, 12}
 
 // Provision implements admin.Broker.
@@ -31,16 +33,17 @@ func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Pla
 	if err := errors.Join(check(plan), admin.CheckRunID(runID)); err != nil {
 		return nil, err
 	}
-	s := b.site(admin.ScopeOf(runID))
+	s := b.namespace(admin.ScopeOf(runID))
 	s.driver.scope.layout = newLayout(s.Scope(), plan)
-	made, err := s.make(ctx, b.options)
+	created, err := s.create(ctx, b.options)
 	if err != nil {
-		return nil, admin.Undo(ctx, err, func(ctx context.Context) error { return s.delete(ctx, made) })
+		return nil, admin.Undo(ctx, err, func(ctx context.Context) error { return s.delete(ctx, created) })
 	}
 	return s, nil
 }
 
-// check refuses what JetStream cannot have. Its errors wrap errors.ErrUnsupported and name the nearest setting that works.
+// check rejects a plan that JetStream does not support. Its errors wrap errors.ErrUnsupported and
+// name the closest supported setting.
 func check(plan *topology.Plan) error {
 	if err := admin.RefuseRabbitMQs(Product, plan); err != nil {
 		return err
@@ -48,59 +51,60 @@ func check(plan *topology.Plan) error {
 	bounded := func(q topology.Queue) bool { return q.Name == plan.Work && q.MaxLength() > 0 }
 	if len(plan.TierQueues()) > 0 && slices.ContainsFunc(plan.Queues, bounded) {
 		return admin.Refuse(Product, "topology.max_length with topology.strategy "+topology.TTLTiers,
-			"a stream that schedules messages has no limit; use strategy "+topology.DelayedRetry)
+			"a stream with scheduled messages cannot reject publishes when full; use strategy "+topology.DelayedRetry)
 	}
 	return nil
 }
 
-// make makes streams and consumers, and returns the names of the streams, also with an error.
-func (s *site) make(ctx context.Context, o Options) (made []string, err error) {
-	c, api, err := s.client.open(ctx)
+// create creates the streams and consumers. It returns the names of the streams it may have
+// created, even on error.
+func (ns *namespace) create(ctx context.Context, o Options) (created []string, err error) {
+	c, api, err := ns.client.open(ctx)
 	if err != nil {
 		return nil, err
 	}
-	l := s.driver.scope.layout
+	l := ns.driver.scope.layout
 	if err := checkVersion(c); err != nil {
 		return nil, err
 	}
-	streams, err := l.streams(s.Scope())
+	streams, err := l.streams(ns.Scope())
 	if err != nil {
 		return nil, err
 	}
 	account, err := retryInCluster(ctx, c, api.AccountInfo)
 	if err != nil {
-		return nil, apiError(c, "ask for the account", err)
+		return nil, apiError(c, "get account info", err)
 	}
 	for _, config := range streams {
 		config.Replicas = o.Replicas
 		limitSize(&config, cmp.Or(o.MaxBytes, requiredSize(account, len(streams), o.Replicas)))
 		_, err := api.CreateStream(ctx, config)
 		if errors.Is(err, jetstream.ErrStreamNameAlreadyInUse) {
-			return made, fmt.Errorf("%w: stream %q exists already: choose another run id", admin.ErrOccupied, config.Name)
+			return created, fmt.Errorf("%w: stream %q already exists; choose another run id", admin.ErrOccupied, config.Name)
 		}
-		made = append(made, config.Name) // also after an error: it may come after the server did it
+		created = append(created, config.Name) // even on error: the request may have taken effect
 		if err != nil {
-			return made, apiError(c, fmt.Sprintf("make stream %q", config.Name), err)
+			return created, apiError(c, fmt.Sprintf("create stream %q", config.Name), err)
 		}
 	}
 	for _, q := range l.queues {
 		if _, err := api.CreateConsumer(ctx, q.stream, l.consumerConfig(q, o)); err != nil {
-			return made, apiError(c, fmt.Sprintf("make consumer %q of stream %q", q.consumer, q.stream), err)
+			return created, apiError(c, fmt.Sprintf("create consumer %q on stream %q", q.consumer, q.stream), err)
 		}
 	}
-	return made, l.probeRights(ctx, c, o)
+	return created, l.probePermissions(ctx, c, o)
 }
 
 func checkVersion(c *connection) error {
 	var version [2]int
 	known, _ := fmt.Sscanf(c.ConnectedServerVersion(), "%d.%d", &version[0], &version[1])
 	if known < 2 || slices.Compare(version[:], minVersion[:]) < 0 {
-		return fmt.Errorf("%w: spillway needs NATS %d.%d or later, and %s is %s; upgrade it", broker.ErrTooOld, minVersion[0], minVersion[1], c.at, c.ConnectedServerVersion())
+		return fmt.Errorf("%w: spillway needs NATS %d.%d or later, and %s is %s; upgrade it", broker.ErrTooOld, minVersion[0], minVersion[1], c.endpoint, c.ConnectedServerVersion())
 	}
 	return nil
 }
 
-// streams returns the streams of all queues, that of the work queue first.
+// streams returns the stream configs of all queues, the work queue's first.
 func (l *layout) streams(scope string) ([]jetstream.StreamConfig, error) {
 	text, err := admin.WritePlan(l.plan)
 	if err != nil {
@@ -116,18 +120,18 @@ func (l *layout) streams(scope string) ([]jetstream.StreamConfig, error) {
 		q.addTo(&all[i])
 	}
 	for i := range all {
-		all[i].Metadata[metadataMade] = rand.Text()
+		all[i].Metadata[metadataNonce] = rand.Text()
 	}
 	return all, nil
 }
 
-// addTo has a stream keep the queue's messages until they are acked.
+// addTo configures a stream to keep the queue's messages until they are acked.
 func (q *queue) addTo(c *jetstream.StreamConfig) {
 	c.Subjects = append(c.Subjects, q.subject+".>")
 	c.Retention, c.Storage, c.AllowDirect = jetstream.WorkQueuePolicy, jetstream.FileStorage, true
 	if q.delay > 0 {
 		c.AllowMsgSchedules = true
-		return // its delay is no limit to the age
+		return // a tier's TTL is a delay, not a MaxAge
 	}
 	if n := q.MaxLength(); n > 0 {
 		c.MaxMsgs, c.Discard = n, jetstream.DiscardNew
@@ -135,27 +139,29 @@ func (q *queue) addTo(c *jetstream.StreamConfig) {
 	c.MaxAge = q.TTL()
 }
 
-// singleGroup is what the server calls those of whom one has a queue.
+// singleGroup names the priority group of a single-active-consumer queue, and the queue group for
+// advisories.
 const singleGroup = "workers"
 
-// consumerConfig returns the consumer that all workers of a queue share. By default the workers enforce the delivery limit: the server would leave the
-// message in the stream, and only an advisory says so.
+// consumerConfig returns the config of the consumer that all workers of a queue share. By default
+// the workers enforce the delivery limit, because with MaxDeliver the server leaves the message in
+// the stream and only publishes an advisory.
 func (l *layout) consumerConfig(q *queue, o Options) jetstream.ConsumerConfig {
 	if l.plan.Hosted { // NATS's defaults: the service may update the consumer, and some settings cannot be changed
 		return jetstream.ConsumerConfig{Durable: q.consumer, FilterSubject: q.subject + ".>", MaxAckPending: o.MaxAckPending}
 	}
 	c := jetstream.ConsumerConfig{
 		Durable: q.consumer, FilterSubject: q.subject + ".>", AckPolicy: jetstream.AckExplicitPolicy, AckWait: o.Lease,
-		MaxDeliver: -1, MaxAckPending: -1, MaxWaiting: maxRequests, BackOff: q.Backoff(),
+		MaxDeliver: -1, MaxAckPending: -1, MaxWaiting: maxWaiting, BackOff: q.Backoff(),
 	}
 	if slices.Contains(l.plan.WorkQueues(), q.Name) {
 		c.MaxAckPending = cmp.Or(o.MaxAckPending, -1)
 		if limit := q.DeliveryLimit(); o.MaxDeliver && limit != topology.Unlimited {
 			c.MaxDeliver = int(limit) + 1
-			c.BackOff = c.BackOff[:min(len(c.BackOff), c.MaxDeliver)] // the server refuses more
+			c.BackOff = c.BackOff[:min(len(c.BackOff), c.MaxDeliver)] // the server rejects a longer list
 		}
 	}
-	if q.SingleActive() { // one delivery at a time keeps the order, also when another consumer takes over
+	if q.SingleActive() { // one pending delivery preserves the order, even when another client takes over
 		c.MaxAckPending = 1
 		c.PriorityPolicy, c.PriorityGroups, c.PinnedTTL = jetstream.PriorityPolicyPinned, []string{singleGroup}, o.Lease
 	}

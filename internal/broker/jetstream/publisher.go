@@ -16,35 +16,36 @@ import (
 	"spillway/internal/broker"
 )
 
-// publisher is one publishing epoch. Publish writes a message that asks for an answer under a number of its own; run finds what the answers
-// settle.
+// publisher is one publishing epoch. Publish gives each message a numbered reply subject, and run
+// matches the replies to their publishes.
 type publisher struct {
 	epoch
 	layout  *layout
 	window  int
 	settled func([]broker.Settlement)
-	inbox   string         // answers come to it, with their number behind
-	answers chan *nats.Msg // has room for one to each publish in the window, and to as many that were given up, so that none is dropped
+	inbox   string         // prefix of the reply subjects
+	replies chan *nats.Msg // capacity is twice the window, so that late replies to expired publishes cause no drops
 
-	// Of the publishing goroutine.
-	headers headers
-	last    uint64 // number of the last publish
-	way     way    // of the last message, since most go where that went
+	// Owned by the publishing goroutine.
+	headers   headers
+	last      uint64 // number of the last publish
+	lastRoute route  // cached route of the last message
 
-	mu      sync.Mutex
-	room    sync.Cond         // signalled when there is a place in the window, or the epoch is over
-	pending map[uint64]uint64 // tokens by number; guarded by mu
-	over    bool              // nothing may be added to pending any more; guarded by mu
+	mu        sync.Mutex
+	slotFreed sync.Cond         // signalled when the window has space or the epoch ends
+	pending   map[uint64]uint64 // tokens by number; guarded by mu
+	stopped   bool              // no more publishes are accepted; guarded by mu
 }
 
-// way is where messages of an exchange and a key go.
-type way struct {
+// route is the queue and subject for an exchange and routing key.
+type route struct {
 	exchange, key string
-	queue         *queue // nil for none
+	queue         *queue // nil if unroutable
 	subject       string
 }
 
-// OpenPublisher implements broker.Driver. A NATS server never asks a publisher to pause, so nobody hears of back pressure.
+// OpenPublisher implements broker.Driver. NATS never asks a publisher to pause, so the Flow is
+// unused.
 func (d *Driver) OpenPublisher(ctx context.Context, name string, window int, settled func([]broker.Settlement), _ broker.Flow) (broker.Publisher, error) {
 	if err := broker.CheckWindow(window); err != nil {
 		return nil, err
@@ -56,22 +57,22 @@ func (d *Driver) OpenPublisher(ctx context.Context, name string, window int, set
 	stop := context.AfterFunc(ctx, c.abort)
 	p := &publisher{
 		epoch: epoch{conn: c, done: make(chan struct{})}, window: window, settled: settled, inbox: nats.NewInbox(),
-		answers: make(chan *nats.Msg, 2*window), pending: map[uint64]uint64{},
+		replies: make(chan *nats.Msg, 2*window), pending: map[uint64]uint64{},
 	}
-	p.room.L = &p.mu
-	if p.layout, err = d.scope.of(ctx, c); err == nil {
-		_, err = c.ChanSubscribe(p.inbox+".*", p.answers)
+	p.slotFreed.L = &p.mu
+	if p.layout, err = d.scope.load(ctx, c); err == nil {
+		_, err = c.ChanSubscribe(p.inbox+".*", p.replies)
 	}
 	if err != nil || !stop() {
 		c.abort()
-		return nil, fmt.Errorf("open a publisher: %w", errors.Join(err, context.Cause(ctx)))
+		return nil, fmt.Errorf("open publisher: %w", errors.Join(err, context.Cause(ctx)))
 	}
 	go p.run()
 	return p, nil
 }
 
-// Publish implements broker.Publisher. It also waits while the window is full, which a caller that counts its own in-flight messages never
-// meets.
+// Publish implements broker.Publisher. It also blocks while the window is full, which never happens
+// to a caller that limits its in-flight messages.
 func (p *publisher) Publish(ctx context.Context, token uint64, m *broker.Message) error {
 	defer context.AfterFunc(ctx, p.Abort)()
 	n, ok := p.add(token)
@@ -81,52 +82,54 @@ func (p *publisher) Publish(ctx context.Context, token uint64, m *broker.Message
 	reply := p.inbox + "." + strconv.FormatUint(n, 10)
 	subject, header := p.address(m, n)
 	if subject == "" {
-		p.answers <- refusal(reply, statusNoResponders, fmt.Sprintf("no queue takes key %q of exchange %q", m.RoutingKey, m.Exchange))
+		p.replies <- localStatus(reply, statusNoResponders, fmt.Sprintf("no queue takes key %q of exchange %q", m.RoutingKey, m.Exchange))
 		return nil
 	}
 	err := p.conn.PublishMsg(&nats.Msg{Subject: subject, Reply: reply, Header: header, Data: m.Body})
 	switch {
 	case err == nil:
 	case errors.Is(err, nats.ErrMaxPayload), errors.Is(err, nats.ErrBadHeaderMsg): // nothing was written
-		p.answers <- refusal(reply, statusBadRequest, err.Error())
+		p.replies <- localStatus(reply, statusBadRequest, err.Error())
 	default:
-		p.conn.cut()
+		p.conn.closeSocket()
 		if p.withdraw(n) {
 			return fmt.Errorf("publish to exchange %q: %w: %w", m.Exchange, broker.ErrClosed, err)
-		} // else the end of the epoch has reported it as unknown: an error would report it twice
+		} // already settled as unknown; an error would report it twice
 	}
 	return nil
 }
 
-// address returns the subject and the headers of a message; "" when no queue takes it. For a retry tier the server is asked to deliver it to
-// the work queue after the delay. Each has a subject of its own there: of two on one subject only the later would come.
+// address returns the subject and headers of a message, or "" if it is unroutable. A message for a
+// retry tier is scheduled for the work queue after the tier's delay. Each gets a unique subject,
+// because a schedule replaces an earlier one on the same subject.
 func (p *publisher) address(m *broker.Message, n uint64) (subject string, header nats.Header) {
-	if w := &p.way; w.queue == nil || w.exchange != m.Exchange || w.key != m.RoutingKey {
+	if w := &p.lastRoute; w.queue == nil || w.exchange != m.Exchange || w.key != m.RoutingKey {
 		w.exchange, w.key = m.Exchange, m.RoutingKey
 		w.queue, w.subject = p.layout.route(m.Exchange, m.RoutingKey)
 	}
-	q, subject := p.way.queue, p.way.subject
+	q, subject := p.lastRoute.queue, p.lastRoute.subject
 	if q == nil {
 		return "", nil
 	}
-	header = p.headers.of(m)
+	header = p.headers.build(m)
 	if q.delay > 0 {
 		work := p.layout.queues[p.layout.plan.Work]
 		subject = fmt.Sprintf("%s.%s.%d", q.subject, strings.TrimPrefix(p.inbox, nats.InboxPrefix), n)
 		p.headers.put(headerSchedule, "@at "+time.Now().Add(q.delay).UTC().Format(time.RFC3339Nano))
-		p.headers.put(headerScheduleTarget, work.subject+"."+written(work.Name))
+		p.headers.put(headerScheduleTarget, work.subject+"."+escapeKey(work.Name))
 	}
 	return subject, header
 }
 
-// add notes a publish and returns its number. It waits for a place in the window, and reports false when the epoch is over.
+// add waits for space in the window, registers a publish and returns its number. It returns false
+// if the epoch has ended.
 func (p *publisher) add(token uint64) (n uint64, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for !p.over && len(p.pending) >= p.window {
-		p.room.Wait()
+	for !p.stopped && len(p.pending) >= p.window {
+		p.slotFreed.Wait()
 	}
-	if p.over {
+	if p.stopped {
 		return 0, false
 	}
 	p.last++
@@ -134,7 +137,7 @@ func (p *publisher) add(token uint64) (n uint64, ok bool) {
 	return p.last, true
 }
 
-// withdraw takes back a publish, unless it was settled as unknown already.
+// withdraw removes a pending publish. It returns false if it was already settled as unknown.
 func (p *publisher) withdraw(n uint64) (open bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -151,18 +154,19 @@ func (p *publisher) Close(ctx context.Context) error {
 	return err
 }
 
-// run settles publishes until the connection has ended, and then the rest as unknown. A single server answers everything before.
+// run settles publishes until the connection ends, then settles the rest as unknown. In a cluster
+// it also expires those without a reply; a single server always replies.
 func (p *publisher) run() {
-	late, before := p.conn.everyInCluster(p.conn.silence), uint64(0)
+	late, before := p.conn.tickIfClustered(p.conn.responseTimeout), uint64(0)
 	for open := true; open; {
 		select {
-		case m := <-p.answers:
+		case m := <-p.replies:
 			p.settle(m)
 		case <-late:
-			before = p.giveUp(before, "nobody has answered: the server that led the stream may have gone")
-		case <-p.conn.closed: // whatever was read is in answers by now
-			for len(p.answers) > 0 {
-				p.settle(<-p.answers)
+			before = p.expire(before, "no publish acknowledgement: the stream leader may be down")
+		case <-p.conn.closed: // all received replies are in the channel
+			for len(p.replies) > 0 {
+				p.settle(<-p.replies)
 			}
 			open = false
 		}
@@ -173,20 +177,21 @@ func (p *publisher) run() {
 		lost = p.err.Error()
 	}
 	p.mu.Lock()
-	p.over = true
+	p.stopped = true
 	p.mu.Unlock()
-	p.giveUp(math.MaxUint64, lost)
+	p.expire(math.MaxUint64, lost)
 	close(p.done)
 }
 
-// giveUp settles as unknown what has no answer, up to a number. It returns that of the last publish.
-func (p *publisher) giveUp(upTo uint64, why string) (last uint64) {
+// expire settles pending publishes up to a number as unknown. It returns the number of the latest
+// publish.
+func (p *publisher) expire(upTo uint64, reason string) (last uint64) {
 	p.mu.Lock()
 	var rest []broker.Settlement
 	for n, token := range p.pending {
 		if n <= upTo {
 			delete(p.pending, n)
-			rest = append(rest, broker.Settlement{Token: token, Outcome: broker.Unknown, At: time.Now(), Reason: why})
+			rest = append(rest, broker.Settlement{Token: token, Outcome: broker.Unknown, At: time.Now(), Reason: reason})
 		}
 	}
 	last = p.last
@@ -194,51 +199,53 @@ func (p *publisher) giveUp(upTo uint64, why string) (last uint64) {
 	if len(rest) > 0 {
 		p.settled(rest)
 	}
-	p.room.Broadcast()
+	p.slotFreed.Broadcast()
 	return last
 }
 
-// settle tells what an answer says, with those that have come behind it.
+// settle reports first and all queued replies as one batch.
 func (p *publisher) settle(first *nats.Msg) {
 	at := time.Now()
-	batch, unwanted := make([]broker.Settlement, 0, 1+len(p.answers)), strays{}
+	batch, noResponders := make([]broker.Settlement, 0, 1+len(p.replies)), unrouted{}
 	p.mu.Lock()
-	for m := first; ; m = <-p.answers {
+	for m := first; ; m = <-p.replies {
 		n, err := strconv.ParseUint(strings.TrimPrefix(m.Subject, p.inbox+"."), 10, 64)
 		if token, open := p.pending[n]; err == nil && open {
 			delete(p.pending, n)
 			outcome, reason := outcomeOf(m)
 			if reason == noStream {
-				unwanted.add(m.Header.Get(jetstream.SubjectHeader), len(batch))
+				noResponders.add(m.Header.Get(jetstream.SubjectHeader), len(batch))
 			}
 			batch = append(batch, broker.Settlement{Token: token, Outcome: outcome, At: at, Reason: reason})
 		}
-		if len(batch) == cap(batch) || len(p.answers) == 0 {
+		if len(batch) == cap(batch) || len(p.replies) == 0 {
 			break
 		}
 	}
 	p.mu.Unlock()
-	p.room.Broadcast()
+	p.slotFreed.Broadcast()
 	if len(batch) > 0 {
-		unwanted.judge(batch, p.isCutOff)
+		noResponders.reclassify(batch, p.isUnbound)
 		p.settled(batch)
 	}
 }
 
 const (
-	// cutOffWithin bounds the question whether a queue is cut off. A server that has gone ends the connection before, and so the question.
-	cutOffWithin = 10 * time.Second
-	// cutOffInCluster is short, since nobody answers there while a leader is elected, and publishes wait meanwhile.
-	cutOffInCluster = time.Second
+	// lookupTimeout bounds the request of isUnbound. If the server is gone, the connection ends
+	// sooner.
+	lookupTimeout = 10 * time.Second
+	// clusterLookupTimeout is short because a cluster does not respond during an election, and the
+	// lookup blocks other settlements.
+	clusterLookupTimeout = time.Second
 )
 
-// isCutOff reports whether no stream has a subject. Without an answer that is not certain.
-func (p *publisher) isCutOff(subject string) bool {
-	bound := cutOffWithin
+// isUnbound reports whether the server confirms that no stream has the subject.
+func (p *publisher) isUnbound(subject string) bool {
+	timeout := lookupTimeout
 	if p.conn.clustered() {
-		bound = cutOffInCluster
+		timeout = clusterLookupTimeout
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), bound)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	api, err := jetstream.New(p.conn.Conn)
 	if err == nil {

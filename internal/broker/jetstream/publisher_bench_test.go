@@ -15,7 +15,7 @@ func BenchmarkPublish(b *testing.B) {
 	own := must.Get(jetstream.Open(jetstream.Config{URIs: []string{server(b)}, Heartbeat: brokertest.Patience}, jetstream.Options{}))(b)
 	defer own.Close()
 	plan := must.Get(own.Plan("", rabbittest.Settings("4")))(b)
-	site := must.Get(own.Provision(b.Context(), "bench-"+strings.ToLower(rand.Text()), plan))(b)
-	defer func() { must.Do(b, site.Remove(b.Context())) }()
-	brokertest.Publish(b, site.Driver(0), plan.Orders)
+	ns := must.Get(own.Provision(b.Context(), "bench-"+strings.ToLower(rand.Text()), plan))(b)
+	defer func() { must.Do(b, ns.Remove(b.Context())) }()
+	brokertest.Publish(b, ns.Driver(0), plan.Orders)
 }

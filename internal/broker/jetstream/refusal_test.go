@@ -21,7 +21,7 @@ func openAt(uri string) (admin.Broker, error) {
 	return jetstream.Open(jetstream.Config{URIs: []string{uri}}, jetstream.Options{})
 }
 
-func TestWhatJetStreamCannotHaveIsRefusedWithTheNearestThatItCan(t *testing.T) {
+func TestPlan_unsupportedSettings(t *testing.T) {
 	t.Parallel()
 	b := must.Get(openAt("nats://" + porttest.Closed(t)))(t)
 	brokertest.Refusals(t, b, jetstream.Product, map[string]brokertest.Refusal{
@@ -32,7 +32,7 @@ func TestWhatJetStreamCannotHaveIsRefusedWithTheNearestThatItCan(t *testing.T) {
 	})
 }
 
-func TestAnAddressIsTakenOrRefusedWithoutItsSecrets(t *testing.T) {
+func TestOpen_addresses(t *testing.T) {
 	t.Parallel()
 	brokertest.Addresses(t, "nats", jetstream.ErrBadURI, openAt, map[string]string{
 		"nats://127.0.0.1:4222":        "127.0.0.1",
@@ -42,7 +42,7 @@ func TestAnAddressIsTakenOrRefusedWithoutItsSecrets(t *testing.T) {
 	})
 }
 
-func TestAbout_oldServer(t *testing.T) {
+func TestServerInfo_oldServer(t *testing.T) {
 	t.Parallel()
 	listener := must.Get(net.Listen("tcp", "127.0.0.1:0"))(t)
 	defer listener.Close()

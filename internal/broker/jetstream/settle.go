@@ -12,34 +12,34 @@ import (
 	"spillway/internal/broker"
 )
 
-// What a message can be answered (NATS 2.15, "Acknowledging messages").
+// Acknowledgement types (NATS 2.15, "Acknowledging messages").
 var (
-	ackDone     = []byte("+ACK")
-	ackAgain    = []byte("-NAK")
-	ackProgress = []byte("+WPI") // its lease begins anew
+	ackOK       = []byte("+ACK")
+	ackNak      = []byte("-NAK")
+	ackProgress = []byte("+WPI") // restarts AckWait
 )
 
-// deliveriesOf returns how often a message was given out.
-func deliveriesOf(m *nats.Msg) int {
-	about, err := m.Metadata()
+// numDelivered returns a message's delivery count, including this delivery.
+func numDelivered(m *nats.Msg) int {
+	meta, err := m.Metadata()
 	if err != nil {
-		return 1 // not written by the server
+		return 1 // not a JetStream message
 	}
-	return int(about.NumDelivered)
+	return int(meta.NumDelivered)
 }
 
-// numberOf returns a message's number in its stream, which stays the same when it comes again.
-func numberOf(m *nats.Msg) uint64 {
-	about, err := m.Metadata()
+// streamSeq returns a message's stream sequence, which is the same on redelivery.
+func streamSeq(m *nats.Msg) uint64 {
+	meta, err := m.Metadata()
 	if err != nil {
 		return 0
 	}
-	return about.Sequence.Stream
+	return meta.Sequence.Stream
 }
 
 // Ack implements broker.Consumer.
 func (c *consumer) Ack(tag uint64, multiple bool) error {
-	return c.settle("ack", c.take(tag, multiple), func(*nats.Msg) []byte { return ackDone })
+	return c.settle("ack", c.take(tag, multiple), func(*nats.Msg) []byte { return ackOK })
 }
 
 // Reject implements broker.Consumer. Without requeue it waits until the parking queue has a copy.
@@ -57,13 +57,14 @@ func (c *consumer) Reject(tag uint64, requeue bool) error {
 	return nil
 }
 
-// Nack implements broker.Consumer. The server counts it as a delivery, like everything that comes back.
-// With BackOff the message gets no NAK, which would bring it back at once. Its ack wait restarts, so that the delay counts from the failure.
+// Nack implements broker.Consumer. The redelivery increases the delivery count. With BackOff, Nack
+// sends an in-progress ack instead of a NAK, which would redeliver immediately. That restarts
+// AckWait, so the delay counts from the failure.
 func (c *consumer) Nack(tag uint64) error {
 	if c.backoff {
 		return c.settle("nack", c.take(tag, false), func(*nats.Msg) []byte { return ackProgress })
 	}
-	return c.settle("nack", c.take(tag, false), c.again)
+	return c.settle("nack", c.take(tag, false), c.nakPayload)
 }
 
 // NackAll implements broker.Consumer.
@@ -71,34 +72,34 @@ func (c *consumer) NackAll() error {
 	if c.ended() {
 		return fmt.Errorf("nack: %w", broker.ErrClosed)
 	}
-	return c.returnAll()
+	return c.nakAll()
 }
 
-func (c *consumer) returnAll() error {
-	return c.answer("nack", c.take(^uint64(0), true), c.again)
+func (c *consumer) nakAll() error {
+	return c.sendAcks("nack", c.take(^uint64(0), true), c.nakPayload)
 }
 
-// again returns a message, at once or after the delay of its queue.
-func (c *consumer) again(m *nats.Msg) []byte {
-	if pause := c.queue.Pause(deliveriesOf(m)); pause > 0 {
-		return fmt.Appendf(nil, `%s {"delay":%d}`, ackAgain, pause)
+// nakPayload returns a NAK with the queue's retry delay, if it has one.
+func (c *consumer) nakPayload(m *nats.Msg) []byte {
+	if pause := c.queue.Pause(numDelivered(m)); pause > 0 {
+		return fmt.Appendf(nil, `%s {"delay":%d}`, ackNak, pause)
 	}
-	return ackAgain
+	return ackNak
 }
 
-// settle answers messages. It waits while the server does not read; Abort releases it.
-func (c *consumer) settle(what string, all []*nats.Msg, with func(*nats.Msg) []byte) error {
+// settle acknowledges messages. It blocks while the server does not read; Abort releases it.
+func (c *consumer) settle(what string, all []*nats.Msg, payload func(*nats.Msg) []byte) error {
 	if c.ended() {
 		return fmt.Errorf("%s: %w", what, broker.ErrClosed)
 	}
-	return c.answer(what, all, with)
+	return c.sendAcks(what, all, payload)
 }
 
-func (c *consumer) answer(what string, all []*nats.Msg, with func(*nats.Msg) []byte) error {
+func (c *consumer) sendAcks(what string, all []*nats.Msg, payload func(*nats.Msg) []byte) error {
 	defer c.wake()
 	for _, m := range all {
-		if err := c.conn.Publish(m.Reply, with(m)); err != nil {
-			c.conn.cut()
+		if err := c.conn.Publish(m.Reply, payload(m)); err != nil {
+			c.conn.closeSocket()
 			return fmt.Errorf("%s: %w: %w", what, broker.ErrClosed, err)
 		}
 	}
@@ -108,28 +109,29 @@ func (c *consumer) answer(what string, all []*nats.Msg, with func(*nats.Msg) []b
 const (
 	// parkTimeout bounds the wait for the parking queue, which may be full or gone.
 	parkTimeout = 5 * time.Second
-	// parkPause is how long a message waits that could not be parked.
-	parkPause = time.Second
+	// parkRetryDelay is the delay before a message that could not be parked is redelivered.
+	parkRetryDelay = time.Second
 )
 
-// park copies a message to the parking queue, and acks it when the copy is there. Until then it comes again.
+// park copies a message to the parking queue and acks it once the copy is stored. If that fails,
+// the message is redelivered.
 func (c *consumer) park(m *nats.Msg) {
-	answer := ackDone
+	ack := ackOK
 	if c.copyToParking(m) {
-		c.queue.unparked.Delete(numberOf(m))
+		c.queue.unparked.Delete(streamSeq(m))
 	} else {
-		c.queue.unparked.Store(numberOf(m), nil)
-		answer = fmt.Appendf(nil, `%s {"delay":%d}`, ackAgain, parkPause)
+		c.queue.unparked.Store(streamSeq(m), nil)
+		ack = fmt.Appendf(nil, `%s {"delay":%d}`, ackNak, parkRetryDelay)
 	}
-	_ = c.conn.Publish(m.Reply, answer) // an error is the end of the connection, and the message comes again
+	_ = c.conn.Publish(m.Reply, ack) // fails only if the connection has ended, which also redelivers
 }
 
-// copyToParking reports whether the copy is there.
+// copyToParking reports whether the copy was stored.
 func (c *consumer) copyToParking(m *nats.Msg) bool {
-	lot := c.layout.queues[c.layout.plan.Parking]
+	parking := c.layout.queues[c.layout.plan.Parking]
 	ctx, cancel := context.WithTimeout(context.Background(), parkTimeout)
 	defer cancel()
-	stored, err := c.conn.RequestMsgWithContext(ctx, &nats.Msg{Subject: lot.subject + "." + c.layout.plan.ParkingKey, Header: parkedHeader(m.Header), Data: m.Data})
+	stored, err := c.conn.RequestMsgWithContext(ctx, &nats.Msg{Subject: parking.subject + "." + c.layout.plan.ParkingKey, Header: parkedHeader(m.Header), Data: m.Data})
 	if err != nil {
 		return false
 	}
@@ -137,11 +139,11 @@ func (c *consumer) copyToParking(m *nats.Msg) bool {
 	return outcome == broker.Confirmed
 }
 
-// parkedHeader returns the headers of a message's copy in the parking queue, which say since when it is there.
-func parkedHeader(of nats.Header) nats.Header {
+// parkedHeader returns the headers for a parked copy, stamped with the time it was first parked.
+func parkedHeader(original nats.Header) nats.Header {
 	header := nats.Header{broker.HeaderDiedAt: {strconv.FormatInt(time.Now().UnixMicro(), 10)}}
-	for key, values := range of {
-		if !strings.HasPrefix(key, serversPrefix) {
+	for key, values := range original {
+		if !strings.HasPrefix(key, serverHeaderPrefix) {
 			header[key] = values
 		}
 	}

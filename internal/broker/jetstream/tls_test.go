@@ -21,18 +21,18 @@ import (
 	"spillway/internal/testutil/tlstest"
 )
 
-func TestTLSWithClientCertificateAndServerName(t *testing.T) {
+func TestTLS(t *testing.T) {
 	t.Parallel()
 	plain := must.Get(url.Parse(server(t)))(t)
 	trusted, other := tlstest.New(t), tlstest.New(t)
 	config := trusted.Server(t, "nats.test")
 	config.ClientAuth = tls.RequireAndVerifyClientCert
 	secure := *plain
-	secure.Scheme, secure.Host = "tls", secured(t, plain.Host, config)
+	secure.Scheme, secure.Host = "tls", startTLSProxy(t, plain.Host, config)
 	unnamed, unmarked := *plain, secure
 	unnamed.Scheme, unmarked.Scheme = "tls", "nats"
 	cert, key := trusted.Issue(t, "client")
-	ctx, cancel := context.WithTimeout(t.Context(), brokertest.Patience) // without a bound the client library has one of its own, a short one
+	ctx, cancel := context.WithTimeout(t.Context(), brokertest.Patience) // without a deadline nats.go applies its own short timeout
 	defer cancel()
 	good := admin.TLS{CAFile: trusted.File, CertFile: cert, KeyFile: key, ServerName: "nats.test"}
 	for name, row := range map[string]struct {
@@ -59,8 +59,9 @@ func TestTLSWithClientCertificateAndServerName(t *testing.T) {
 	}
 }
 
-// secured returns the address of a way to the server that asks for TLS, as a server with it does: in its first line, which is plain.
-func secured(t *testing.T, backend string, config *tls.Config) string {
+// startTLSProxy returns the address of a proxy that requires TLS as a NATS server does: in its
+// plaintext INFO line.
+func startTLSProxy(t *testing.T, backend string, config *tls.Config) string {
 	t.Helper()
 	listener := must.Get(net.Listen("tcp", "127.0.0.1:0"))(t)
 	var serving sync.WaitGroup
@@ -74,14 +75,14 @@ func secured(t *testing.T, backend string, config *tls.Config) string {
 			if err != nil {
 				return
 			}
-			serving.Go(func() { pass(client, backend, config) })
+			serving.Go(func() { proxyTLS(client, backend, config) })
 		}
 	})
 	return listener.Addr().String()
 }
 
-// pass ends when one side does.
-func pass(client net.Conn, backend string, config *tls.Config) {
+// proxyTLS returns when either side closes.
+func proxyTLS(client net.Conn, backend string, config *tls.Config) {
 	defer client.Close()
 	behind, err := net.Dial("tcp", backend)
 	if err != nil {

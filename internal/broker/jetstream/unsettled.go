@@ -9,71 +9,71 @@ import (
 	"spillway/internal/broker"
 )
 
-// unsettled is the deliveries that a consumer holds. It is safe for concurrent use.
+// unsettled tracks a consumer's deliveries and pending pulls. It is safe for concurrent use.
 type unsettled struct {
 	prefetch int
 	queue    *queue
 
-	mu     sync.Mutex // guards the fields below
-	open   broker.Unsettled[*nats.Msg]
-	asked  int    // messages that the server was asked for, and that have not come; some may come of requests that were taken for lost
-	recent string // where the last message that was settled is answered
+	mu        sync.Mutex // guards the fields below
+	open      broker.Unsettled[*nats.Msg]
+	requested int    // pulled but not yet received; pulls that were presumed lost may deliver more
+	lastReply string // reply subject of the last settled message
 }
 
 func newUnsettled(prefetch int, queue *queue) *unsettled {
 	return &unsettled{prefetch: prefetch, queue: queue}
 }
 
-// ask returns how many messages there is room for, and counts them as asked for.
-func (u *unsettled) ask() int {
+// reserve returns how many more messages the prefetch limit allows, and counts them as requested.
+func (u *unsettled) reserve() int {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	n := max(0, u.prefetch-u.open.Len()-u.asked)
-	u.asked += n
+	n := max(0, u.prefetch-u.open.Len()-u.requested)
+	u.requested += n
 	return n
 }
 
-// forget takes back a request for messages: they have come and are not held, or will not come.
-func (u *unsettled) forget(n int) {
+// unreserve cancels reservations for messages that will not arrive, or arrived and are not held.
+func (u *unsettled) unreserve(n int) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.asked = max(0, u.asked-n)
+	u.requested = max(0, u.requested-n)
 }
 
-// add notes a message that has come, and returns its tag.
+// add registers a received message and returns its tag.
 func (u *unsettled) add(m *nats.Msg) uint64 {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.asked = max(0, u.asked-1)
+	u.requested = max(0, u.requested-1)
 	u.queue.held.Add(1)
 	return u.open.Add(m)
 }
 
-// take removes a delivery, or with multiple all up to the tag, in their order.
+// take removes a delivery, or with multiple all up to the tag, in tag order.
 func (u *unsettled) take(tag uint64, multiple bool) (all []*nats.Msg) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	all = u.open.Take(tag, multiple)
 	if n := len(all); n > 0 {
-		u.recent = all[n-1].Reply
+		u.lastReply = all[n-1].Reply
 		u.queue.held.Add(int64(-n))
 	}
 	return all
 }
 
-// abandon lets go of all deliveries: the server gives them to others when their leases end.
+// abandon drops all deliveries. The server redelivers them after AckWait.
 func (u *unsettled) abandon() { u.take(^uint64(0), true) }
 
-// held returns every delivery that is open.
+// held returns all unsettled messages.
 func (u *unsettled) held() []*nats.Msg {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return slices.Collect(u.open.All())
 }
 
-// answeredAt returns where the last message that was settled is answered; "" before there is one.
-func (u *unsettled) answeredAt() string {
+// lastReplySubject returns the reply subject of the last settled message, or "".
+func (u *unsettled) lastReplySubject() string {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	return u.recent
+	return u.lastReply
 }

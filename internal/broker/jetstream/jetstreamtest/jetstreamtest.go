@@ -1,4 +1,4 @@
-// Package jetstreamtest starts NATS servers with settings of a test's choice.
+// Package jetstreamtest starts NATS servers with custom settings for tests.
 package jetstreamtest
 
 import (
@@ -18,8 +18,9 @@ import (
 
 var ready = regexp.MustCompile(`(?s)client connections on (127\.0\.0\.1:\d+).*Server is ready`)
 
-// Start starts a server that ends with the test, and returns its host and port. It has NATS's defaults, the lines of jetstream in that block, and
-// those of config beside it. With -short it skips the test.
+// Start starts a server that is stopped when the test ends, and returns its host and port.
+// jetstream goes into the config's jetstream block and config at the top level; all else is
+// default. With -short it skips the test.
 func Start(t *testing.T, jetstream, config string) string {
 	t.Helper()
 	if testing.Short() {

@@ -8,17 +8,18 @@ import (
 	"spillway/internal/broker"
 )
 
-// TestOnlyAQueueThatIsCutOffReturnsMessages has a batch for one that is cut off, and for one whose stream has no leader. An old server does not tell for which.
-func TestOnlyAQueueThatIsCutOffReturnsMessages(t *testing.T) {
+// The batch has messages for an unbound queue, for a stream without a leader, and one without a
+// subject, as from an old server.
+func TestUnrouted_reclassify(t *testing.T) {
 	t.Parallel()
 	batch := []broker.Settlement{{Outcome: broker.Confirmed}, {Outcome: broker.Returned}, {Outcome: broker.Returned}, {Outcome: broker.Returned}, {Outcome: broker.Returned}}
-	unwanted, asked := strays{}, 0
+	noResponders, asked := unrouted{}, 0
 	for place, subject := range []string{1: "run.work.order.created", 2: "run.parking.a", 3: "run.work.b", 4: ""} {
 		if place > 0 {
-			unwanted.add(subject, place)
+			noResponders.add(subject, place)
 		}
 	}
-	unwanted.judge(batch, func(subject string) bool {
+	noResponders.reclassify(batch, func(subject string) bool {
 		asked++
 		return subject == "run.parking.>"
 	})
@@ -28,14 +29,14 @@ func TestOnlyAQueueThatIsCutOffReturnsMessages(t *testing.T) {
 		}
 	}
 	if asked != 2 {
-		t.Errorf("%d questions about 2 queues", asked)
+		t.Errorf("%d lookups for 2 queues", asked)
 	}
 }
 
-func TestOnlyAStoredMessageIsConfirmed(t *testing.T) {
+func TestOutcomeOf(t *testing.T) {
 	t.Parallel()
 	const full = `{"code":503,"err_code":10077,"description":"full"}`
-	for answer, want := range map[string]broker.Outcome{
+	for reply, want := range map[string]broker.Outcome{
 		`{"stream":"a", "seq":1}`:                     broker.Confirmed,
 		`{"stream":"a","domain":"hub","seq":1}`:       broker.Confirmed,
 		`{"seq":1,"stream":"a"}`:                      broker.Confirmed,
@@ -45,8 +46,8 @@ func TestOnlyAStoredMessageIsConfirmed(t *testing.T) {
 		`{"stream":"a","seq":`:                        broker.Unknown,
 		"":                                            broker.Unknown, "+OK": broker.Unknown, "{}": broker.Unknown,
 	} {
-		if got, why := outcomeOf(&nats.Msg{Data: []byte(answer)}); got != want || (why == "") != (want == broker.Confirmed) {
-			t.Errorf("%s is %v (%q), want %v", answer, got, why, want)
+		if got, why := outcomeOf(&nats.Msg{Data: []byte(reply)}); got != want || (why == "") != (want == broker.Confirmed) {
+			t.Errorf("%s is %v (%q), want %v", reply, got, why, want)
 		}
 	}
 }

@@ -1,0 +1,79 @@
+package jetstream
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"spillway/internal/broker"
+	"spillway/internal/broker/admin"
+)
+
+// namespace is the streams and consumers of one run. It implements admin.Site.
+type namespace struct {
+	admin.Lacks // only the system account may close connections, and each message carries its own delay
+
+	client *adminClient
+	driver *Driver
+}
+
+var _ admin.Site = (*namespace)(nil)
+
+// Driver implements admin.Site.
+func (ns *namespace) Driver(heartbeat time.Duration) broker.Driver {
+	return ns.driver.WithHeartbeat(heartbeat)
+}
+
+// Scope implements admin.Site. It returns the prefix of the stream names and subjects.
+func (ns *namespace) Scope() string { return ns.driver.scope.name }
+
+// Where implements admin.Site.
+func (ns *namespace) Where() string { return fmt.Sprintf("the streams with the prefix %q", ns.Scope()) }
+
+// Depth implements admin.Site. NumAckPending includes both held and NAKed messages, so every one
+// that this process does not hold counts as ready, including those of a dead consumer and those
+// waiting for redelivery.
+func (ns *namespace) Depth(ctx context.Context, name string) (admin.Depth, error) {
+	c, api, err := ns.client.open(ctx)
+	if err != nil {
+		return admin.Depth{}, err
+	}
+	_, q, err := ns.driver.scope.queue(ctx, c, name)
+	if err != nil {
+		return admin.Depth{}, err
+	}
+	info, err := q.consumerInfo(ctx, c, api)
+	if err != nil {
+		return admin.Depth{}, err
+	}
+	returned := max(0, info.NumAckPending-int(q.held.Load()))
+	return admin.Depth{Ready: int(info.NumPending) + returned, Consumers: max(int(q.consumers.Load()), info.NumWaiting)}, nil
+}
+
+// Remove implements admin.Site.
+func (ns *namespace) Remove(ctx context.Context) error {
+	c, api, err := ns.client.open(ctx)
+	if err != nil {
+		return err
+	}
+	streams, err := streamNames(ctx, c, api, jetstream.WithStreamListSubject(ns.Scope()+".>"))
+	return errors.Join(err, ns.delete(ctx, streams))
+}
+
+// delete deletes streams. It continues after an error and joins all errors.
+func (ns *namespace) delete(ctx context.Context, streams []string) (problems error) {
+	for _, name := range streams {
+		c, api, err := ns.client.open(ctx)
+		if err == nil {
+			_, err = retryInCluster(ctx, c, func(ctx context.Context) (string, error) { return name, api.DeleteStream(ctx, name) })
+			err = apiError(c, fmt.Sprintf("delete stream %q", name), err)
+		}
+		if !errors.Is(err, admin.ErrNotFound) {
+			problems = errors.Join(problems, err)
+		}
+	}
+	return problems
+}

@@ -1,0 +1,93 @@
+package jetstream
+
+import (
+	"bytes"
+	"encoding/json"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"spillway/internal/broker"
+)
+
+// Status codes of header-only replies.
+const (
+	statusNoMessage    = "404"
+	statusEndOfBatch   = "204"
+	statusBadRequest   = "400"
+	statusWrongPin     = "423"
+	statusNoResponders = "503" // no subscriber on the subject
+)
+
+// localStatus builds a status reply for a publish that was never sent.
+func localStatus(subject, status, why string) *nats.Msg {
+	return &nats.Msg{Subject: subject, Header: nats.Header{headerStatus: {status}, headerDescription: {why}}}
+}
+
+// noStream is the reason for a publish that got a "no responders" reply.
+const noStream = "no stream matches the subject"
+
+// unrouted holds the batch indexes of publishes that got "no responders", by their queue's subject.
+type unrouted map[string][]int
+
+// add records a publish under its subject, which servers include in the reply since NATS 2.12.
+func (u unrouted) add(subject string, index int) {
+	scope, rest, known := strings.Cut(subject, ".")
+	if queue, _, _ := strings.Cut(rest, "."); known {
+		u[scope+"."+queue+".>"] = append(u[scope+"."+queue+".>"], index)
+	}
+}
+
+// reclassify changes Returned to Unknown unless the subject is really unbound. A server that is
+// shutting down stops its streams first, and a stream whose leader has died has no responder
+// either. Such a publish must be retried.
+func (u unrouted) reclassify(batch []broker.Settlement, isUnbound func(subject string) bool) {
+	for subject, indexes := range u {
+		if isUnbound(subject) {
+			continue
+		}
+		for _, i := range indexes {
+			batch[i].Outcome, batch[i].Reason = broker.Unknown, "the stream is temporarily unavailable"
+		}
+	}
+}
+
+// isPubAck reports whether a reply is a successful PubAck, such as {"stream":"NAME", "seq":1}. It
+// is a fast path that avoids decoding JSON.
+func isPubAck(reply []byte) bool {
+	name, found := bytes.CutPrefix(reply, []byte(`{"stream":"`))
+	return found && !bytes.HasPrefix(name, []byte(`"`)) && !bytes.Contains(name, []byte(`"error"`)) && bytes.HasSuffix(name, []byte("}"))
+}
+
+// outcomeOf classifies the reply to a publish.
+func outcomeOf(m *nats.Msg) (outcome broker.Outcome, reason string) {
+	switch m.Header.Get(headerStatus) {
+	case "":
+	case statusNoResponders:
+		if reason = m.Header.Get(headerDescription); reason == "" {
+			reason = noStream
+		}
+		return broker.Returned, reason
+	default:
+		return broker.Nacked, m.Header.Get(headerDescription)
+	}
+	if isPubAck(m.Data) {
+		return broker.Confirmed, ""
+	}
+	var ack struct {
+		Stream string `json:"stream"`
+		Error  *struct {
+			Description string `json:"description"`
+		} `json:"error"`
+	}
+	switch err := json.Unmarshal(m.Data, &ack); {
+	case err != nil:
+		return broker.Unknown, "invalid publish acknowledgement: " + err.Error()
+	case ack.Error != nil:
+		return broker.Nacked, ack.Error.Description
+	case ack.Stream == "":
+		return broker.Unknown, "publish acknowledgement has no stream name"
+	default:
+		return broker.Confirmed, ""
+	}
+}

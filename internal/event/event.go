@@ -1,11 +1,13 @@
-// Package event holds the events of a run: what happened to one message, when, as plain values. Core packages
-// (loadgen, workers, broker) announce them to small observer interfaces; ledger, latency recorders and metrics implement
-// these, so all three see the same run. If each core package declared interfaces of its own, every observer would implement
-// several, with nearly the same types.
+// Package event defines the events of a run: plain values that record what happened to a message,
+// and when. The core packages (loadgen, workers, broker) emit them to small observer interfaces.
+// The ledger, the latency recorders and the metrics implement these, so all see the same run. The
+// interfaces are shared because otherwise every observer would implement several nearly identical
+// ones.
 //
-// All times are offsets on the run's clock. Events of one message come from several goroutines and may overtake each other:
-// a delivery may be heard before the confirm of its publish. Observers run on the goroutine that announces, for every message.
-// So they must be safe for concurrent use, must not block, and count nothing that the ledger counts already.
+// All times are offsets on the run's clock. The events of one message come from several goroutines
+// and may arrive out of order: a delivery can be observed before the confirm of its publish.
+// Observers run on the emitting goroutine, for every message. They must be safe for concurrent use,
+// must not block, and should not duplicate the ledger's counts.
 package event
 
 import (
@@ -21,8 +23,9 @@ type Arrival struct {
 	Warmup    bool
 }
 
-// Sent is one write of a message to the broker; Republish marks every write after the first. Relayed marks a write that
-// follows one to a database: how late it is says how far behind the database or the relay is, and nothing of the generator.
+// Sent is one write of a message to the broker. Republish is set on every write after the first.
+// Relayed is set if the message went through a database first; its lag then measures the database
+// or the relay, not the generator.
 type Sent struct {
 	Seq       int64
 	Scheduled time.Duration
@@ -40,36 +43,41 @@ type Settled struct {
 	At        time.Duration
 	Outcome   broker.Outcome
 	Warmup    bool
-	Final     bool // nothing more will be tried for this message
-	Replay    bool // of a message that was confirmed before
+	Final     bool // no further publish of this message follows
+	Replay    bool // the message was already confirmed once
 }
 
-// LoadObserver hears of the load side.
+// LoadObserver receives the producer's events.
 type LoadObserver interface {
 	Arrived(Arrival)
-	// Shed reports an arrival that was never sent because the window stayed full beyond its bound.
+	// Shed reports an arrival that was never sent because the in-flight window stayed full for too
+	// long.
 	Shed(seq int64, at time.Duration)
 	Sent(Sent)
 	Settled(Settled)
 }
 
-// Delivered is one delivery to a worker. Seq is -1 for a message that carries no sequence of this run.
+// Delivered is one delivery to a worker. Seq is -1 for a message without a sequence number of this
+// run.
 type Delivered struct {
 	Seq         int64
-	Attempt     int // 1-based, ours
+	Attempt     int // 1-based, counted by spillway
 	Redelivered bool
 	At          time.Duration
-	// DelayError is the time since the copy was written to its retry tier, less that tier's TTL. It holds the way there and
-	// the wait in the work queue too, so it is an upper bound; HasDelayError is false for first deliveries.
+	// DelayError is the time since the copy was written to its retry tier, minus the tier's TTL. It
+	// includes transit and the wait in the work queue, so it is an upper bound. HasDelayError is
+	// false for first deliveries.
 	DelayError    time.Duration
 	HasDelayError bool
-	// DeliveryCount and AcquiredCount are the broker's, of earlier deliveries; set where messages are returned instead of copied.
+	// DeliveryCount and AcquiredCount are the broker's counts of earlier deliveries. They are set
+	// when retries return the message instead of publishing a copy.
 	DeliveryCount, AcquiredCount int
-	// ParkedFor is why the broker parks the message when its worker lets go of it; "" when it would give it out again.
+	// ParkedFor is the reason for which the broker will park the message if the worker releases it,
+	// or "" if the broker would redeliver it.
 	ParkedFor string
 }
 
-// Result is what a handler made of a delivery.
+// Result is the outcome of handling a delivery.
 type Result uint8
 
 const (
@@ -78,17 +86,18 @@ const (
 	Applied
 	// Refused: a business refusal was committed as the result, with its outgoing event.
 	Refused
-	// Duplicate: the inbox had the id; nothing changed.
+	// Duplicate: the id was already in the inbox; nothing changed.
 	Duplicate
-	// Ignored: let be, and noted as such: the aggregate's state is newer, or nobody here knows the type of the event.
+	// Ignored: the event was recorded but not applied, because the aggregate's state is newer or
+	// the event type is unknown.
 	Ignored
-	// Early: an event whose turn it is not yet, since versions before it are missing. It waits.
+	// Early: earlier versions are missing, so the event has to wait.
 	Early
-	// Transient: an error that a later attempt may not meet.
+	// Transient: an error that may not recur on a later attempt.
 	Transient
-	// Permanent: an error that every attempt would meet.
+	// Permanent: an error that would recur on every attempt.
 	Permanent
-	// UnknownError: an error of no known class: a new defect.
+	// UnknownError: an unclassified error, which suggests a new defect.
 	UnknownError
 )
 
@@ -107,80 +116,84 @@ type Handled struct {
 	Attempt   int
 	Scheduled time.Duration
 	SentAt    time.Duration // when the producer wrote this copy
-	Delivered time.Duration // when the worker got it, the same for each attempt at one delivery; 0 where only its end was seen
-	Started   time.Duration // 0 where only its end was seen
+	Delivered time.Duration // when the worker received it; shared by all attempts of a delivery; 0 if not observed
+	Started   time.Duration // 0 if only completion was observed
 	Finished  time.Duration
 	Result    Result
-	Error     string // the text of a failure, not redacted; "" for a success
-	Simulated bool   // the profile's failure model asked for this result
-	Conflict  bool   // the database undid the attempt since others changed the same rows meanwhile
+	Error     string // unredacted error text; "" on success
+	Simulated bool   // the result was injected by the profile's failure model
+	Conflict  bool   // the database rolled back because of a concurrent update
 	Warmup    bool
-	Redriven  bool // the message was parked, and a redrive has brought it back
+	Redriven  bool // the message was parked and then redriven
 
-	Admission time.Duration // how long a handler held the message before Started: rate limit, concurrency limit, breaker
-	PoolWait  time.Duration // how long the attempt waited for a database connection, or for its batch to start
-	Database  time.Duration // from then until Finished
+	Admission time.Duration // wait before Started for the rate limit, concurrency limit and breaker
+	PoolWait  time.Duration // wait for a database connection, or for the batch to start
+	Database  time.Duration // from the end of PoolWait until Finished
 }
 
-// Retried is a message whose copy was confirmed in a retry tier. Tier is the nominal name ("5s"), Delay the TTL of the
-// queue it went to (after time scale and jitter).
+// Retried is a message whose copy was confirmed in a retry tier. Tier is the nominal name ("5s"),
+// and Delay is the TTL of the target queue, after time scale and jitter.
 type Retried struct {
 	Seq     int64
 	Attempt int // the attempt that failed
 	Tier    string
 	Delay   time.Duration
 	Class   string
-	At      time.Duration // confirm seen
+	At      time.Duration // when the confirm was received
 }
 
-// Parked is a message whose copy was confirmed in the parking lot, or that was rejected to it, or that the broker has taken there.
+// Parked is a message that reached the parking queue: its copy was confirmed there, a worker
+// rejected it, or the broker dead-lettered it.
 type Parked struct {
 	Seq     int64
 	Attempt int
 	Reason  string // a closed set, see retry.Reason
 	At      time.Duration
-	// ByBroker says that no worker asked for it: the message was let go of, or returned for a retry, which was told before.
+	// ByBroker is set if no worker asked to park the message. An earlier event has reported it as
+	// released, or as returned for a retry.
 	ByBroker bool
 }
 
-// Released is a delivery that its worker has let go of before its work was done.
+// Released is a delivery that its worker gave up before finishing it.
 type Released struct {
 	Seq       int64
 	Attempt   int
 	Delivered time.Duration // as for Handled
 	At        time.Duration
-	Admission time.Duration // how long it had waited for admission by then
+	Admission time.Duration // time spent waiting for admission until then
 }
 
-// ReasonUnseen is why a message was parked, as far as one can see from outside its service. Metrics have the name for all reasons that are not the
-// workers'.
+// ReasonUnseen is the parking reason when it cannot be observed from outside the service. Metrics
+// use it for every reason that does not come from the workers.
 const ReasonUnseen = "other"
 
-// WorkObserver hears of the workers.
+// WorkObserver receives the workers' events.
 type WorkObserver interface {
 	Delivered(Delivered)
 	Handled(Handled)
 	Retried(Retried)
 	Parked(Parked)
-	// Risked reports a delivery that the broker counts as settled though its work is not done: if its worker lets it go, it is gone.
+	// Risked reports a delivery that the broker considers settled although its work is not done. If
+	// the worker releases it, it is lost.
 	Risked(seq int64, at time.Duration)
 	// Released reports a delivery that goes back to the work queue, unless it was risked.
 	Released(Released)
 	// Acked reports n deliveries settled with the broker.
 	Acked(n int, at time.Duration)
-	// Republished reports the outcome of one publish by a worker (retry or park), each try counted.
+	// Republished reports the outcome of each attempt by a worker to publish a retry or parking
+	// copy.
 	Republished(outcome broker.Outcome, at time.Duration)
 }
 
-// Link is what came of a try to connect, or the end of a connection that was open.
+// Link is the result of a connection attempt, or the closing of an open connection.
 type Link struct {
 	Role string // as for LinkObserver
-	Name string // of the one who connects, the same whenever it tries again
+	Name string // identifies the client across reconnects
 	At   time.Duration
-	Why  string // the broker's words, or those of the way to it; "" says that it is open, or no longer wanted
+	Why  string // broker or network error; "" if connected or closed on purpose
 }
 
-// LinkOf returns what an error, or none, says of a connection.
+// LinkOf returns the Link for an error, which may be nil.
 func LinkOf(role, name string, at time.Duration, why error) Link {
 	l := Link{Role: role, Name: name, At: at}
 	if why != nil {
@@ -189,17 +202,18 @@ func LinkOf(role, name string, at time.Duration, why error) Link {
 	return l
 }
 
-// LinkObserver hears of connections. role is "producer", "relay", "worker", "republisher" or "subscriber".
+// LinkObserver receives connection events. role is "producer", "relay", "worker", "republisher" or
+// "subscriber".
 type LinkObserver interface {
 	Linked(Link)
-	// Unconfirmed reports a publish that was not confirmed, and why as far as that is known.
+	// Unconfirmed reports a publish that was not confirmed, with the cause if it is known.
 	Unconfirmed(role string, outcome broker.Outcome, why string)
 	Reconnected(role string, at time.Duration)
 	ConsumerCancelled(at time.Duration)
 	Blocked(role string, blocked bool, at time.Duration)
 }
 
-// Flow tells of a broker that holds a connection up. It implements broker.Flow.
+// Flow implements broker.Flow by forwarding the broker's blocked notifications to a LinkObserver.
 type Flow struct {
 	Links LinkObserver
 	Base  *Clock
@@ -211,7 +225,8 @@ func (f Flow) Blocked(blocked bool, _ string, at time.Time) {
 	f.Links.Blocked(f.Role, blocked, f.Base.Offset(at))
 }
 
-// BreakerObserver hears of the circuit breaker. state is "closed", "open" or "half-open".
+// BreakerObserver receives state changes of the circuit breaker. state is "closed", "open" or
+// "half-open".
 type BreakerObserver interface {
 	BreakerChanged(state string, at time.Duration)
 }

@@ -144,11 +144,11 @@ func (b Breakers) BreakerChanged(state string, at time.Duration) {
 	}
 }
 
-// NopLoad hears load events and does nothing, since it has nobody to tell. Embedded, it lets an observer implement only what it cares for.
+// NopLoad discards load events. Embed it to implement only some methods of LoadObserver.
 type NopLoad = Load
 
-// NopWork is the same for work events.
+// NopWork discards work events.
 type NopWork = Work
 
-// NopLinks is the same for connection events.
+// NopLinks discards connection events.
 type NopLinks = Links

@@ -2,18 +2,19 @@ package event
 
 import "time"
 
-// Held follows which messages a worker process holds, by what it tells. When it is gone, LetGo tells of them in its place. The zero value holds
-// nothing; it belongs to one goroutine.
+// Held tracks the messages that a worker process holds, from its events. If the process dies,
+// ReleaseAll reports them on its behalf. The zero value is empty. Held is not safe for concurrent
+// use.
 type Held struct {
 	NopWork
-	messages map[int64]copies // by sequence
+	messages map[int64]copies // by sequence number
 }
 
-// copies are those of one message, which may be there more than once.
+// copies are the held deliveries of one message.
 type copies struct {
 	n         int
-	last      Released // as it would be, but for its time
-	parkedFor string   // see Delivered; "" where there is more than one, since nobody knows which of them it is of
+	last      Released // the event to emit, without At
+	parkedFor string   // see Delivered; "" with several copies, where it is ambiguous
 }
 
 // Delivered implements WorkObserver.
@@ -21,14 +22,14 @@ func (h *Held) Delivered(e Delivered) {
 	if h.messages == nil {
 		h.messages = map[int64]copies{}
 	}
-	now := copies{n: h.messages[e.Seq].n + 1, last: Released{Seq: e.Seq, Attempt: e.Attempt, Delivered: e.At}}
-	if now.n == 1 {
-		now.parkedFor = e.ParkedFor
+	held := copies{n: h.messages[e.Seq].n + 1, last: Released{Seq: e.Seq, Attempt: e.Attempt, Delivered: e.At}}
+	if held.n == 1 {
+		held.parkedFor = e.ParkedFor
 	}
-	h.messages[e.Seq] = now
+	h.messages[e.Seq] = held
 }
 
-// Handled implements WorkObserver. After a failure the message goes on: Retried or Parked will say where.
+// Handled implements WorkObserver. A failed message stays held until Retried or Parked.
 func (h *Held) Handled(e Handled) {
 	switch e.Result {
 	case Applied, Refused, Duplicate, Ignored:
@@ -51,25 +52,26 @@ func (h *Held) Parked(e Parked) {
 func (h *Held) Released(e Released) { h.end(e.Seq) }
 
 func (h *Held) end(seq int64) {
-	if there := h.messages[seq]; there.n > 1 {
-		h.messages[seq] = copies{n: there.n - 1, last: there.last}
+	if held := h.messages[seq]; held.n > 1 {
+		h.messages[seq] = copies{n: held.n - 1, last: held.last}
 		return
 	}
 	delete(h.messages, seq)
 }
 
-// LetGo tells that everything held was released, and holds nothing then.
+// ReleaseAll reports every held message as released, and empties h.
 func (h *Held) LetGo(to WorkObserver, at time.Duration) {
-	for _, there := range h.messages {
-		there.last.At = at
-		for range there.n {
-			LetGo(to, there.last, there.parkedFor)
+	for _, held := range h.messages {
+		held.last.At = at
+		for range held.n {
+			LetGo(to, held.last, held.parkedFor)
 		}
 	}
 	clear(h.messages)
 }
 
-// LetGo tells that a worker has let go of a message before its work was done. The broker, which parks it for the given reason, tells nobody.
+// Release reports that a worker gave up a message before finishing it. If parkedFor is set, it also
+// reports the message as parked, because the broker parks it without notification.
 func LetGo(to WorkObserver, e Released, parkedFor string) {
 	to.Released(e)
 	if parkedFor != "" {

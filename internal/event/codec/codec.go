@@ -5,28 +5,28 @@ import (
 	"time"
 )
 
-// codec writes fields to bytes, or reads them from there. Whoever gives it pointers to the fields of an event says for both ways how
-// the event looks.
+// codec encodes or decodes fields. It takes pointers to the fields, so one function per event
+// defines the layout for both directions.
 type codec struct {
-	bytes  []byte // written so far, or to be read
-	reads  bool
-	next   int  // of the bytes, to be read
-	broken bool // what was read is not what a Writer writes
+	bytes     []byte // output so far, or input
+	decoding  bool
+	next      int  // read offset in bytes
+	malformed bool // the input is malformed
 
-	// Of the last event. Numbers are written as differences to them: those of neighbours are small.
+	// The previous sequence number and time. Values are delta-encoded against them to stay small.
 	seq int64
 	at  time.Duration
 
-	words map[string]string // that were read before, by themselves
+	interned map[string]string // interned strings
 }
 
-// number writes a number and returns it, or returns the one that it reads.
+// number encodes and returns n, or returns the decoded number.
 func (c *codec) number(n int64) int64 {
-	if !c.reads {
+	if !c.decoding {
 		c.bytes = binary.AppendVarint(c.bytes, n)
 		return n
 	}
-	if c.next < len(c.bytes) && c.bytes[c.next] < 0x80 { // one byte is enough for most
+	if c.next < len(c.bytes) && c.bytes[c.next] < 0x80 { // fast path: one byte
 		b := c.bytes[c.next]
 		c.next++
 		return int64(b>>1) ^ -int64(b&1)
@@ -40,8 +40,8 @@ func (c *codec) number(n int64) int64 {
 	return n
 }
 
-// fail ends the reading.
-func (c *codec) fail() { c.next, c.broken = len(c.bytes), true }
+// fail marks the input as malformed and skips the rest of it.
+func (c *codec) fail() { c.next, c.malformed = len(c.bytes), true }
 
 func (c *codec) sequence(seq *int64) {
 	*seq = c.seq + c.number(*seq-c.seq)
@@ -67,7 +67,7 @@ func (c *codec) ints(all ...*int) {
 	}
 }
 
-// flags take up to six in one byte.
+// flags encodes booleans as bits. Up to six fit in one byte.
 func (c *codec) flags(all ...*bool) {
 	bits := int64(0)
 	for i, on := range all {
@@ -81,23 +81,24 @@ func (c *codec) flags(all ...*bool) {
 	}
 }
 
-// oneOf is a number of a closed set from 0 to the last. Whoever hears of it may have a table of them.
+// oneOf encodes an enum with values from 0 to last. Decoding checks the range, because observers
+// use the value as an array index.
 func oneOf[T ~uint8](c *codec, v *T, last T) {
 	n := c.number(int64(*v))
-	if c.reads && (n < 0 || n > int64(last)) {
+	if c.decoding && (n < 0 || n > int64(last)) {
 		c.fail()
 		return
 	}
 	*v = T(n)
 }
 
-// maxWords bounds the texts that are kept to be had again. Nearly all are names, of which a run has some hundreds.
-const maxWords = 4096
+// maxInterned bounds the interned strings. Nearly all are names, of which a run has a few hundred.
+const maxInterned = 4096
 
 func (c *codec) texts(all ...*string) {
 	for _, field := range all {
 		n := c.number(int64(len(*field)))
-		if !c.reads {
+		if !c.decoding {
 			c.bytes = append(c.bytes, *field...)
 			continue
 		}
@@ -106,23 +107,23 @@ func (c *codec) texts(all ...*string) {
 			return
 		}
 		text := c.bytes[c.next:][:n]
-		*field = c.word(text)
+		*field = c.intern(text)
 		c.next += len(text)
 	}
 }
 
-// word returns a text, which takes no new memory when it was read before.
-func (c *codec) word(text []byte) string {
-	if len(text) == 0 { // as it is in nearly every event
+// intern converts text to a string, without allocating if it was decoded before.
+func (c *codec) intern(text []byte) string {
+	if len(text) == 0 { // the common case
 		return ""
 	}
-	known, is := c.words[string(text)]
+	known, is := c.interned[string(text)]
 	if is {
 		return known
 	}
 	known = string(text)
-	if len(c.words) < maxWords {
-		c.words[known] = known
+	if len(c.interned) < maxInterned {
+		c.interned[known] = known
 	}
 	return known
 }

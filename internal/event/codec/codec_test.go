@@ -86,9 +86,9 @@ func TestWhatIsHeardIsPassedOnTogetherAndSaysSinceWhen(t *testing.T) {
 		w, done := codec.NewWriter(), make(chan struct{})
 		var passed []string
 		go w.Pass(done, func() {
-			taken, first := w.Take(nil)
+			batch, first := w.Take(nil)
 			var heard []string
-			if err := readerTo(eventtest.Tape{Calls: &heard}).Read(taken); err != nil {
+			if err := readerTo(eventtest.Tape{Calls: &heard}).Read(batch); err != nil {
 				t.Error(err)
 			}
 			passed = append(passed, fmt.Sprint(len(heard), " after ", time.Since(first)))
@@ -160,8 +160,8 @@ func TestNumbersThatAreInNoClosedSetAreRefused(t *testing.T) {
 		var heard []string
 		w := codec.NewWriter()
 		tell(w)
-		taken, _ := w.Take(nil)
-		if err := readerTo(eventtest.Tape{Calls: &heard}).Read(taken); !errors.Is(err, codec.ErrBroken) || heard != nil {
+		batch, _ := w.Take(nil)
+		if err := readerTo(eventtest.Tape{Calls: &heard}).Read(batch); !errors.Is(err, codec.ErrBroken) || heard != nil {
 			t.Errorf("%s: %v, and heard %q", name, err, heard)
 		}
 	}
@@ -171,8 +171,8 @@ func FuzzRead(f *testing.F) {
 	w := codec.NewWriter()
 	w.Linked(event.Link{Role: "worker", Name: "a", Why: "refused"})
 	w.Handled(event.Handled{Seq: 1 << 40, Attempt: 2, Result: event.Applied, Finished: time.Hour})
-	taken, _ := w.Take(nil)
-	f.Add(taken)
+	batch, _ := w.Take(nil)
+	f.Add(batch)
 	f.Fuzz(func(t *testing.T, data []byte) {
 		var heard, again []string
 		if readerTo(eventtest.Tape{Calls: &heard}).Read(data) != nil {
@@ -181,8 +181,8 @@ func FuzzRead(f *testing.F) {
 		// What can be read is what somebody may have written.
 		w := codec.NewWriter()
 		must.Do(t, readerTo(w).Read(data))
-		taken, _ := w.Take(nil)
-		if err := readerTo(eventtest.Tape{Calls: &again}).Read(taken); err != nil || !slices.Equal(heard, again) {
+		batch, _ := w.Take(nil)
+		if err := readerTo(eventtest.Tape{Calls: &again}).Read(batch); err != nil || !slices.Equal(heard, again) {
 			t.Errorf("heard %q and then %q (%v)", heard, again, err)
 		}
 	})

@@ -33,20 +33,20 @@ const (
 	breakerChanged
 )
 
-// The functions below say how events look: field after field. Each returns false when what it read is no such event.
+// The functions below define the layout of each event. They return false if the input is malformed.
 
 func (c *codec) arrival(e *event.Arrival) bool {
 	c.sequence(&e.Seq)
 	c.times(&e.Scheduled)
 	c.flags(&e.Warmup)
-	return !c.broken
+	return !c.malformed
 }
 
 func (c *codec) sent(e *event.Sent) bool {
 	c.sequence(&e.Seq)
 	c.times(&e.Scheduled, &e.At)
 	c.flags(&e.Republish, &e.Relayed, &e.Warmup)
-	return !c.broken
+	return !c.malformed
 }
 
 func (c *codec) settled(e *event.Settled) bool {
@@ -54,12 +54,12 @@ func (c *codec) settled(e *event.Settled) bool {
 	c.times(&e.Scheduled, &e.Sent, &e.At)
 	c.outcome(&e.Outcome)
 	c.flags(&e.Warmup, &e.Final, &e.Replay)
-	return !c.broken
+	return !c.malformed
 }
 
 func (c *codec) outcome(o *broker.Outcome) bool {
 	oneOf(c, o, broker.Unknown)
-	return !c.broken
+	return !c.malformed
 }
 
 func (c *codec) delivered(e *event.Delivered) bool {
@@ -67,9 +67,9 @@ func (c *codec) delivered(e *event.Delivered) bool {
 	c.ints(&e.Attempt, &e.DeliveryCount, &e.AcquiredCount)
 	c.times(&e.At)
 	c.flags(&e.Redelivered, &e.HasDelayError)
-	e.DelayError = time.Duration(c.number(int64(e.DelayError))) // a length, and no moment
+	e.DelayError = time.Duration(c.number(int64(e.DelayError))) // a duration, so not delta-encoded
 	c.texts(&e.ParkedFor)
-	return !c.broken
+	return !c.malformed
 }
 
 func (c *codec) handled(e *event.Handled) bool {
@@ -80,7 +80,7 @@ func (c *codec) handled(e *event.Handled) bool {
 	c.flags(&e.Simulated, &e.Conflict, &e.Warmup, &e.Redriven)
 	c.durations(&e.Admission, &e.PoolWait, &e.Database)
 	c.texts(&e.Error)
-	return !c.broken
+	return !c.malformed
 }
 
 func (c *codec) retried(e *event.Retried) bool {
@@ -89,7 +89,7 @@ func (c *codec) retried(e *event.Retried) bool {
 	c.texts(&e.Tier, &e.Class)
 	e.Delay = time.Duration(c.number(int64(e.Delay)))
 	c.times(&e.At)
-	return !c.broken
+	return !c.malformed
 }
 
 func (c *codec) parked(e *event.Parked) bool {
@@ -98,7 +98,7 @@ func (c *codec) parked(e *event.Parked) bool {
 	c.texts(&e.Reason)
 	c.times(&e.At)
 	c.flags(&e.ByBroker)
-	return !c.broken
+	return !c.malformed
 }
 
 func (c *codec) released(e *event.Released) bool {
@@ -106,20 +106,20 @@ func (c *codec) released(e *event.Released) bool {
 	c.ints(&e.Attempt)
 	c.times(&e.Delivered, &e.At)
 	c.durations(&e.Admission)
-	return !c.broken
+	return !c.malformed
 }
 
-// message is an event of which there is no more to say than whose it is and when.
+// message is an event with only a sequence number and a time.
 func (c *codec) message(seq *int64, at *time.Duration) bool {
 	c.sequence(seq)
 	c.times(at)
-	return !c.broken
+	return !c.malformed
 }
 
 func (c *codec) acked(n *int, at *time.Duration) bool {
 	c.ints(n)
 	c.times(at)
-	return !c.broken
+	return !c.malformed
 }
 
 func (c *codec) republished(o *broker.Outcome, at *time.Duration) bool {
@@ -130,7 +130,7 @@ func (c *codec) republished(o *broker.Outcome, at *time.Duration) bool {
 func (c *codec) linked(e *event.Link) bool {
 	c.texts(&e.Role, &e.Name, &e.Why)
 	c.times(&e.At)
-	return !c.broken
+	return !c.malformed
 }
 
 func (c *codec) unconfirmed(role *string, o *broker.Outcome, why *string) bool {
@@ -138,11 +138,11 @@ func (c *codec) unconfirmed(role *string, o *broker.Outcome, why *string) bool {
 	return c.outcome(o)
 }
 
-// changed is an event of a connection, or of a breaker, that has a name for itself.
+// changed is a connection or breaker event with only a name and a time.
 func (c *codec) changed(what *string, at *time.Duration) bool {
 	c.texts(what)
 	c.times(at)
-	return !c.broken
+	return !c.malformed
 }
 
 func (c *codec) blocked(role *string, on *bool, at *time.Duration) bool {

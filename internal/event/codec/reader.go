@@ -8,7 +8,7 @@ import (
 	"spillway/internal/event"
 )
 
-// Observers are those to whom a Reader tells what it reads. The zero value is nobody.
+// Observers receive the events that a Reader decodes. The zero value discards them.
 type Observers struct {
 	Load     event.Load
 	Work     event.Work
@@ -16,23 +16,24 @@ type Observers struct {
 	Breakers event.Breakers
 }
 
-// Reader reads what one Writer has written. It belongs to one goroutine.
+// Reader decodes the output of one Writer. It is not safe for concurrent use.
 type Reader struct {
 	from codec
 	to   Observers
 }
 
-// NewReader returns a reader that tells the given observers.
+// NewReader returns a reader that emits to the given observers.
 func NewReader(to Observers) *Reader {
-	return &Reader{codec{reads: true, words: map[string]string{}}, to}
+	return &Reader{codec{decoding: true, interned: map[string]string{}}, to}
 }
 
-// ErrBroken is returned for bytes that no Writer has written.
-var ErrBroken = errors.New("these are no events, or not all of their bytes")
+// ErrMalformed is returned for input that a Writer cannot have produced.
+var ErrBroken = errors.New("malformed or truncated event data")
 
-// Read tells all events that were taken from a Writer at once, in their order. An error wraps ErrBroken; the events before the broken one were told.
-func (r *Reader) Read(taken []byte) error {
-	r.from = codec{bytes: taken, reads: true, words: r.from.words}
+// Read decodes one batch from Writer.Take and emits its events in order. An error wraps
+// ErrMalformed; the events before the malformed one have been emitted.
+func (r *Reader) Read(batch []byte) error {
+	r.from = codec{bytes: batch, decoding: true, interned: r.from.interned}
 	for c := &r.from; c.next < len(c.bytes); {
 		k := kind(c.bytes[c.next])
 		c.next++
@@ -45,22 +46,22 @@ func (r *Reader) Read(taken []byte) error {
 			r.links(k)
 		}
 	}
-	if r.from.broken {
+	if r.from.malformed {
 		return ErrBroken
 	}
 	return nil
 }
 
-// tell reads an event and tells it, unless it is broken.
-func tell[E any](c *codec, read func(*codec, *E) bool, to func(E)) {
+// emit decodes an event and passes it on, unless it is malformed.
+func emit[E any](c *codec, read func(*codec, *E) bool, to func(E)) {
 	var e E
 	if read(c, &e) {
 		to(e)
 	}
 }
 
-// tellTwo is tell for an event of two values.
-func tellTwo[A, B any](c *codec, read func(*codec, *A, *B) bool, to func(A, B)) {
+// emit2 is emit for an event with two arguments.
+func emit2[A, B any](c *codec, read func(*codec, *A, *B) bool, to func(A, B)) {
 	var a A
 	var b B
 	if read(c, &a, &b) {
@@ -72,13 +73,13 @@ func (r *Reader) load(k kind) {
 	c, o := &r.from, r.to.Load
 	switch k {
 	case arrived:
-		tell(c, (*codec).arrival, o.Arrived)
+		emit(c, (*codec).arrival, o.Arrived)
 	case shed:
-		tellTwo(c, (*codec).message, o.Shed)
+		emit2(c, (*codec).message, o.Shed)
 	case sent:
-		tell(c, (*codec).sent, o.Sent)
+		emit(c, (*codec).sent, o.Sent)
 	default:
-		tell(c, (*codec).settled, o.Settled)
+		emit(c, (*codec).settled, o.Settled)
 	}
 }
 
@@ -86,21 +87,21 @@ func (r *Reader) work(k kind) {
 	c, o := &r.from, r.to.Work
 	switch k {
 	case delivered:
-		tell(c, (*codec).delivered, o.Delivered)
+		emit(c, (*codec).delivered, o.Delivered)
 	case handled:
-		tell(c, (*codec).handled, o.Handled)
+		emit(c, (*codec).handled, o.Handled)
 	case retried:
-		tell(c, (*codec).retried, o.Retried)
+		emit(c, (*codec).retried, o.Retried)
 	case parked:
-		tell(c, (*codec).parked, o.Parked)
+		emit(c, (*codec).parked, o.Parked)
 	case risked:
-		tellTwo(c, (*codec).message, o.Risked)
+		emit2(c, (*codec).message, o.Risked)
 	case released:
-		tell(c, (*codec).released, o.Released)
+		emit(c, (*codec).released, o.Released)
 	case acked:
-		tellTwo(c, (*codec).acked, o.Acked)
+		emit2(c, (*codec).acked, o.Acked)
 	default:
-		tellTwo(c, (*codec).republished, o.Republished)
+		emit2(c, (*codec).republished, o.Republished)
 	}
 }
 
@@ -108,7 +109,7 @@ func (r *Reader) links(k kind) {
 	c, o := &r.from, r.to.Links
 	switch k {
 	case linked:
-		tell(c, (*codec).linked, o.Linked)
+		emit(c, (*codec).linked, o.Linked)
 	case unconfirmed:
 		var role, why string
 		var outcome broker.Outcome
@@ -116,10 +117,10 @@ func (r *Reader) links(k kind) {
 			o.Unconfirmed(role, outcome, why)
 		}
 	case reconnected:
-		tellTwo(c, (*codec).changed, o.Reconnected)
+		emit2(c, (*codec).changed, o.Reconnected)
 	case cancelled:
 		var at time.Duration
-		if c.times(&at); !c.broken {
+		if c.times(&at); !c.malformed {
 			o.ConsumerCancelled(at)
 		}
 	case blocked:
@@ -130,7 +131,7 @@ func (r *Reader) links(k kind) {
 			o.Blocked(role, on, at)
 		}
 	case breakerChanged:
-		tellTwo(c, (*codec).changed, r.to.Breakers.BreakerChanged)
+		emit2(c, (*codec).changed, r.to.Breakers.BreakerChanged)
 	default:
 		c.fail()
 	}

@@ -1,8 +1,9 @@
-// Package codec writes events as bytes and reads them again, for processes that tell another one all that they hear.
+// Package codec serialises events, so that one process can forward its events to another.
 //
-// An event is a byte for its kind, then its fields, numbers as varints. Sequences and times are differences to those of the event before, so most of
-// them take one to three bytes. Both ends are of the same build: the format has no versions.
-// Values of encoding/gob take at least three times as long, and twice the bytes.
+// An event is one byte for its kind, followed by its fields, with numbers as varints. Sequence
+// numbers and times are delta-encoded against the previous event, so most take one to three bytes.
+// The format is not versioned: both ends must be the same build. encoding/gob takes at least three
+// times as long, and twice the bytes.
 package codec
 
 import (
@@ -13,80 +14,83 @@ import (
 	"spillway/internal/event"
 )
 
-// maxWaiting bounds the bytes that wait to be taken: those of 3 s at 25,000 messages a second. On their way they are copied twice, so a process has 16 MiB
-// of them at most, and the lead has 8 MiB at most for each instance.
-const maxWaiting = 4 << 20
+// maxBuffered bounds the buffer to 3 s of events at 25,000 msg/s. The bytes are copied twice in
+// transit, so a process holds at most 16 MiB, and the lead at most 8 MiB per instance.
+const maxBuffered = 4 << 20
 
-// Writer hears events of all kinds and keeps them as bytes until they are taken. Who has more to tell than it keeps waits, as for any slow observer. It is
-// safe for concurrent use; call NewWriter.
+// Writer observes all kinds of event and buffers them, encoded, until Take is called. Emitters
+// block while the buffer is full. It is safe for concurrent use; call NewWriter.
 type Writer struct {
-	mu    sync.Mutex
-	room  sync.Cond // of mu: what was there is taken
-	to    codec     // guarded by mu
-	first time.Time // when the first of it was heard; guarded by mu
-	over  bool      // nothing more is taken; guarded by mu
-	heard chan struct{}
+	mu      sync.Mutex
+	notFull sync.Cond // on mu; signalled by Take
+	to      codec     // guarded by mu
+	first   time.Time // time of the first buffered event; guarded by mu
+	frozen  bool      // set by Freeze; guarded by mu
+	pending chan struct{}
 }
 
-// NewWriter returns a writer that has heard nothing.
+// NewWriter returns an empty writer.
 func NewWriter() *Writer {
-	w := &Writer{heard: make(chan struct{}, 1)}
-	w.room.L = &w.mu
+	w := &Writer{pending: make(chan struct{}, 1)}
+	w.notFull.L = &w.mu
 	return w
 }
 
-// gather is how long an event waits for others to travel with: far below what a person or a probe sees.
-const gather = 2 * time.Millisecond
+// linger is how long an event waits to be batched with others. It is far below what a user or a
+// probe can notice.
+const linger = 2 * time.Millisecond
 
-// Pass calls f, which is to take what was heard, whenever there is something and a moment has passed. It returns when done is closed, which is for the time
-// when nobody has anything to tell any more.
+// Run calls f, which should call Take, shortly after events arrive. It returns when done is closed,
+// which must happen only after the last event.
 func (w *Writer) Pass(done <-chan struct{}, f func()) {
-	gathered := time.NewTimer(0)
-	defer gathered.Stop()
+	timer := time.NewTimer(0)
+	defer timer.Stop()
 	for {
 		select {
 		case <-done:
 			return
-		case <-w.heard:
+		case <-w.pending:
 		}
-		gathered.Reset(gather)
+		timer.Reset(linger)
 		select {
 		case <-done:
 			return
-		case <-gathered.C:
+		case <-timer.C:
 		}
 		f()
 	}
 }
 
-// Take returns what was heard since the last call, for a Reader, and when the first of it was. The memory of scratch is used for what comes next.
-func (w *Writer) Take(scratch []byte) (taken []byte, first time.Time) {
+// Take returns the events buffered since the last call, encoded for a Reader, and the time of the
+// first one. It reuses scratch as the next buffer.
+func (w *Writer) Take(scratch []byte) (batch []byte, first time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	taken, first = w.to.bytes, w.first
+	batch, first = w.to.bytes, w.first
 	w.to = codec{bytes: scratch[:0]}
-	w.room.Broadcast()
+	w.notFull.Broadcast()
 	select {
-	case <-w.heard: // it was for what is taken now
+	case <-w.pending: // the signal was for this batch
 	default:
 	}
-	return taken, first
+	return batch, first
 }
 
-// Hold keeps everybody who has something to tell from now on, for ever: the process is about to be killed, and must do nothing that nobody hears of.
+// Freeze blocks every later emitter for ever. Call it just before the process is killed, so that
+// the process does nothing that goes unreported.
 func (w *Writer) Hold() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.over = true
+	w.frozen = true
 }
 
 // begin takes the lock for one event.
 func (w *Writer) begin(k kind) *codec {
 	w.mu.Lock()
-	for len(w.to.bytes) >= maxWaiting {
-		w.room.Wait()
+	for len(w.to.bytes) >= maxBuffered {
+		w.notFull.Wait()
 	}
-	if w.over {
+	if w.frozen {
 		w.mu.Unlock()
 		select {}
 	}
@@ -100,8 +104,8 @@ func (w *Writer) begin(k kind) *codec {
 func (w *Writer) end() {
 	w.mu.Unlock()
 	select {
-	case w.heard <- struct{}{}:
-	default: // a token is there already
+	case w.pending <- struct{}{}:
+	default: // already signalled
 	}
 }
 

@@ -1,4 +1,4 @@
-// Package eventtest writes down what observers of events are told.
+// Package eventtest records the calls that event observers receive.
 package eventtest
 
 import (
@@ -9,7 +9,7 @@ import (
 	"spillway/internal/event"
 )
 
-// Observer hears everything.
+// Observer receives every kind of event.
 type Observer interface {
 	event.LoadObserver
 	event.WorkObserver
@@ -17,7 +17,8 @@ type Observer interface {
 	event.BreakerObserver
 }
 
-// Tape writes down every call, with its arguments, under a name. It belongs to one goroutine.
+// Tape appends every call and its arguments to Calls, prefixed with Name. It is not safe for
+// concurrent use.
 type Tape struct {
 	Name  string
 	Calls *[]string

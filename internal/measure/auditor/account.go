@@ -8,18 +8,19 @@ import (
 	"spillway/internal/result"
 )
 
-// Account is what came of the messages, as the auditor has found it: numbers and, for some, which messages.
+// Account is the auditor's count of the messages in each final state, with their sequence numbers.
 type Account struct{ figures []figure }
 
-// figure is one number of the account.
+// figure is one count of the account.
 type figure struct {
 	name string
 	n    int64
-	ids  []int64 // of the messages that are counted; nil where the number is not one of messages
+	ids  []int64 // the counted messages; nil if not applicable
 }
 
-// account adds up. The first place of a message counts: with an effect, parked, queued. A message that is in none is lost when the broker has
-// confirmed any publish of it, unless it is one of those that the broker holds and gives to nobody.
+// account computes the totals. A message counts under the first place that has it: effect log,
+// parking queue, other queues. One that is in none is lost if the broker confirmed any publish of
+// it, unless it is among the held messages, which the broker has but does not deliver.
 func (b book) account(held int64) *Account {
 	a, missing := &Account{}, b.missing()
 	late := min(held, int64(len(missing)))
@@ -31,7 +32,7 @@ func (b book) account(held int64) *Account {
 	a.count(b, "parked", func(m *message) bool { return m.rows() == 0 && m.parked })
 	a.count(b, "queued", func(m *message) bool { return m.rows() == 0 && !m.parked && m.queued })
 	a.figures[len(a.figures)-1].n += late
-	a.add("expired", 0, nil) // nothing expires in a parking lot that keeps for ever
+	a.add("expired", 0, nil) // the auditor assumes a parking queue without a TTL
 	a.add("lost", int64(len(missing))-late, missing)
 	a.sum(b, "duplicate effects", func(m *message) int64 { return max(0, m.rows()-1) })
 	a.count(b, "missing effects", func(m *message) bool { return m.claimed && m.rows() == 0 })
@@ -42,10 +43,10 @@ func (b book) account(held int64) *Account {
 	return a
 }
 
-// rows returns how many rows the effect log has of a message.
+// rows returns the number of the message's rows in the effect log.
 func (m *message) rows() int64 { return m.applied + m.refused + m.ignored }
 
-// missing returns the messages that the broker has confirmed and that are nowhere.
+// missing returns the confirmed messages that were not found.
 func (b book) missing() []int64 {
 	return b.those(func(m *message) bool { return m.confirmed && m.rows() == 0 && !m.parked && !m.queued })
 }
@@ -77,7 +78,7 @@ func (a *Account) sum(b book, name string, of func(*message) int64) {
 	a.add(name, n, b.those(func(m *message) bool { return of(m) > 0 }))
 }
 
-// String says the account in a line, without what belongs to some runs alone.
+// String formats the common figures as one line.
 func (a *Account) String() string {
 	var parts []string
 	for _, f := range a.figures[:commonFigures] {
@@ -86,10 +87,11 @@ func (a *Account) String() string {
 	return strings.Join(parts, ", ")
 }
 
-// commonFigures are those that every run has.
+// commonFigures is the number of leading figures that every run has.
 const commonFigures = 11
 
-// Against holds the account against a run's own, and returns a line for people on all figures that differ; "" when none does.
+// Diff compares the account with the run's own. It returns a readable line with the figures that
+// differ, or "" if none does.
 func (a *Account) Against(r *result.Result) string {
 	theirs := figuresOf(r)
 	a.settleDoubts(theirs, r.Messages.NotAudited)
@@ -102,7 +104,8 @@ func (a *Account) Against(r *result.Result) string {
 	return strings.Join(parts, ", ")
 }
 
-// settleDoubts counts as queued what the run could not audit and we could, since it does not say that it is lost.
+// resolveUnaudited counts as queued the messages that the run could not audit but the auditor
+// found, because the run does not claim that they are lost.
 func (a *Account) settleDoubts(theirs map[string]int64, doubtful int64) {
 	i := slices.IndexFunc(a.figures, func(f figure) bool { return f.name == "queued" })
 	found := min(max(0, a.figures[i].n-theirs["queued"]), doubtful)
@@ -110,10 +113,10 @@ func (a *Account) settleDoubts(theirs map[string]int64, doubtful int64) {
 	theirs["lost"] -= found
 }
 
-// someIDs is how many messages are named for a figure.
+// maxSamples is the number of messages listed for a figure.
 const someIDs = 5
 
-// some names messages of a figure that is higher than the run's own.
+// samples lists some messages of a figure that exceeds the run's own.
 func (f *figure) some(theirs int64) string {
 	if f.n < theirs || len(f.ids) == 0 {
 		return ""
@@ -121,7 +124,8 @@ func (f *figure) some(theirs int64) string {
 	return fmt.Sprintf(" (x-seq %v)", f.ids[:min(someIDs, len(f.ids))])
 }
 
-// figuresOf returns a run's own account, by the names of ours. What it could not audit counts as lost.
+// figuresOf returns a run's own account, keyed by the auditor's names. Unaudited messages count as
+// lost.
 func figuresOf(r *result.Result) map[string]int64 {
 	m := &r.Messages
 	all := map[string]int64{

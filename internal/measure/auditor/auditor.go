@@ -1,8 +1,10 @@
-// Package auditor makes a second account of a run, to hold the run's own against. It shares no code with the ledger, the audit or the
-// broker's driver: it reads a plain log of publishes, the tables and the queues by itself, and adds up what it finds in the simplest way. So a
-// mistake in one of the two accounts shows as a difference.
+// Package auditor builds an independent account of a run, to cross-check the run's own. It shares
+// no code with the ledger, the audit or the broker drivers: it reads a plain log of publishes, the
+// tables and the queues itself, and adds them up in the simplest way. A bug in either account shows
+// up as a difference.
 //
-// It is made for runs of some thousand messages, all of which it keeps in memory, and knows nothing of parking lots and inboxes that forget.
+// It is designed for runs of a few thousand messages, which it keeps in memory. It does not support
+// retention in the parking queue or the inbox.
 package auditor
 
 import (
@@ -13,32 +15,33 @@ import (
 	"time"
 )
 
-// Run is where a run has left its messages, and how to get there.
+// Run specifies where a run left its messages, and how to connect.
 type Run struct {
-	Log         string      // the file of its publishes; see Log
+	Log         string      // path of the publish log; see Log
 	AMQP        string      // address of RabbitMQ, with user, password and virtual host
 	Management  string      // address of its management API, with user and password
-	NATS        string      // address of a NATS server, with user and password, in place of the two before; "" for RabbitMQ
-	Kafka       string      // address of a Kafka broker, with user and password, in place of all these; "" for another
-	AllowHosts  []string    // others to which it may lead
-	SQS         string      // address of an SQS service, with key id and secret, in place of these; "" for another broker
-	Credentials string      // file to log in with there, in place of both; "" for none
-	TLS         *tls.Config // for all of them, where their addresses ask for it; nil trusts the system's roots
+	NATS        string      // NATS address with user and password, instead of AMQP and Management
+	Kafka       string      // Kafka address with user and password, instead of the above
+	AllowHosts  []string    // other hosts that the cluster may advertise
+	SQS         string      // SQS address with key id and secret, instead of the above
+	Credentials string      // credentials file, instead of the credentials in the address; optional
+	TLS         *tls.Config // for addresses that use TLS; nil trusts the system roots
 	Postgres    string      // address of the database
 	Schema      string
-	ID          string   // of the run, as its messages carry it
-	Scope       string   // what keeps its queues apart: the virtual host, or the first word of its subjects, topics or queues
-	Queues      []string // in which its messages may lie
-	Parking     string   // the one of them that is the parking lot
-	// Record calls each for every message that had effects at the service which handlers called; nil without one.
+	ID          string   // run id, as in the messages
+	Scope       string   // namespace: the virtual host, or the prefix of subjects, topics or queues
+	Queues      []string // queues that may hold its messages
+	Parking     string   // the parking queue; one of Queues
+	// Record calls each for every message with effects at the downstream that handlers call. It is
+	// nil without a downstream.
 	Record func(each func(messageID string, effects int64))
 }
 
-// readTimeout bounds the reading of tables and queues, the wait for the broker's statistics included.
+// readTimeout bounds reading the tables and queues, including the wait for the broker's statistics.
 const readTimeout = time.Minute
 
-// Audit reads all that a run has left, and returns the account of it. It is called when nothing works on the run's messages any more, and leaves
-// them where they are.
+// Audit reads what a run left behind, and returns its account. Call it after all consumers have
+// stopped. It leaves the messages in their queues.
 func Audit(ctx context.Context, r Run) (*Account, error) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
@@ -62,28 +65,28 @@ func Audit(ctx context.Context, r Run) (*Account, error) {
 	return b.account(held), nil
 }
 
-// book is what is known of each message, by its sequence.
+// book holds the evidence for each message, by sequence number.
 type book map[int64]*message
 
-// message is what was found of one.
+// message is the evidence for one message.
 type message struct {
-	offered, confirmed        bool  // by the log
+	offered, confirmed        bool  // from the log
 	applied, refused, ignored int64 // rows of the effect log
 	claimed                   bool
-	ordered, unsent           bool // an order was written; its event lies in the outbox
+	ordered, unsent           bool // its order was written; its event is unsent in the outbox
 	parked, queued            bool
-	effects                   int64 // at the service
-	intended                  bool  // its effect at the service is noted, and still to come
+	effects                   int64 // at the downstream
+	intended                  bool  // its downstream effect is requested and pending
 }
 
-// lies notes that a message was found in a queue.
+// foundIn records that a message was found in a queue.
 func (b book) lies(r Run, queue string, seq int64) {
 	m := b.at(seq)
 	m.parked = m.parked || queue == r.Parking
 	m.queued = m.queued || queue != r.Parking
 }
 
-// at returns the message of a sequence.
+// at returns the message with a sequence number, adding it if needed.
 func (b book) at(seq int64) *message {
 	m := b[seq]
 	if m == nil {

@@ -13,19 +13,19 @@ import (
 	"spillway/internal/event"
 )
 
-// Log writes a file with a line for each message that was offered, and for each answer to a publish: the sequence, and "offered" or the
-// outcome. It implements event.LoadObserver and is safe for concurrent use.
+// Log writes a file with one line per offered message and per publish outcome: the sequence number,
+// then "offered" or the outcome. It implements event.LoadObserver and is safe for concurrent use.
 type Log struct {
 	event.NopLoad
 	path string
 
 	mu   sync.Mutex // guards all below
-	file *os.File   // nil before the first line: the run makes the folder
+	file *os.File   // opened lazily, after the run has created the directory
 	out  *bufio.Writer
-	err  error // the first
+	err  error // the first error
 }
 
-// NewLog returns a log that is written to a file, in place of what was there.
+// NewLog returns a log that overwrites the file at path.
 func NewLog(path string) *Log { return &Log{path: path} }
 
 const offered = "offered"
@@ -49,7 +49,8 @@ func (l *Log) write(seq int64, word string) {
 	}
 }
 
-// Close ends the file, and returns what went wrong with it. Nothing may be written after it.
+// Close flushes and closes the file, and returns any write error. Nothing may be written
+// afterwards.
 func (l *Log) Close() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -14,20 +14,23 @@ import (
 )
 
 const (
-	// pause is between two looks at the queues.
+	// pollInterval is the time between polls of the queues.
 	pause = 100 * time.Millisecond
-	// handOver is how long the next message may take from the client's memory to us. It hands over one after the other.
+	// handOver is the maximum wait for the client library's next buffered delivery, which it passes
+	// on one at a time.
 	handOver = 10 * time.Millisecond
-	// looks is how many in a row must find nothing new and nothing ready: a message on its way between two queues is in neither for a moment.
+	// quietPolls is the number of consecutive polls that must find nothing new and nothing ready. A
+	// message in transit between two queues is briefly in neither.
 	looks = 5
-	// statistics is how old the broker's numbers may be: a quorum queue tells its own every 5 s.
+	// statisticsLag is the maximum age of the broker's counts: a quorum queue reports every 5 s.
 	statistics = 6 * time.Second
-	// most is what one consumer can hold, in the protocol's number for it. What a queue has beyond is known by number.
+	// maxPrefetch is the largest prefetch count in AMQP. Messages beyond it can only be counted.
 	most = 65535
 )
 
-// readQueues notes which messages lie in the queues of RabbitMQ, and leaves them there. Where confirmed messages are nowhere it also returns how many
-// the broker has that it gives to nobody: delayed, or on their way to a queue that refuses them.
+// readQueues records the messages in RabbitMQ's queues, and leaves them there. If confirmed
+// messages are missing, it also returns how many the broker holds without delivering them: delayed,
+// or in transit to a queue that rejects them.
 func (b book) readQueues(ctx context.Context, r Run) (held int64, err error) {
 	conn, err := amqp.DialConfig(r.AMQP, amqp.Config{TLSClientConfig: r.TLS, Properties: amqp.Table{"connection_name": "spillway auditor"}})
 	if err != nil {
@@ -46,13 +49,13 @@ func (b book) readQueues(ctx context.Context, r Run) (held int64, err error) {
 	if err == nil && len(b.missing()) > 0 {
 		held, err = b.waitForHeld(ctx, r, open, n)
 	}
-	for _, one := range open { // by a nack, which RabbitMQ 4.3 does not count as a failure
+	for _, one := range open { // RabbitMQ 4.3 does not count a nack as a failed delivery
 		err = errors.Join(err, one.channel.Nack(0, true, true))
 	}
 	return held, err
 }
 
-// reader holds what it is given of one queue.
+// reader consumes one queue without acking.
 type reader struct {
 	queue   string
 	channel *amqp.Channel
@@ -71,7 +74,7 @@ func read(conn *amqp.Connection, queue string) (one reader, err error) {
 	return one, err
 }
 
-// take notes all that comes until so many looks in a row found nothing, and returns how many messages came.
+// consume records deliveries until quiet consecutive polls find nothing, and returns their number.
 func (b book) take(ctx context.Context, r Run, open []reader, quiet int) (n int64, err error) {
 	ticker := time.Tick(pause)
 	waits := ""
@@ -88,14 +91,14 @@ func (b book) take(ctx context.Context, r Run, open []reader, quiet int) (n int6
 				return n, fmt.Errorf("queue %s: %w", one.queue, err)
 			}
 			if n += came; came > 0 || state.Messages > 0 {
-				still, waits = -1, fmt.Sprintf(": queue %s has %d messages that do not come, after %d that did", one.queue, state.Messages, n)
+				still, waits = -1, fmt.Sprintf(": queue %s has %d undelivered messages, after %d were delivered", one.queue, state.Messages, n)
 			}
 		}
 	}
 	return n, nil
 }
 
-// drain notes what a reader was given by now.
+// drain records the deliveries that a reader has received so far.
 func (b book) drain(r Run, one reader) (n int64) {
 	idle := time.NewTimer(handOver)
 	defer idle.Stop()
@@ -117,8 +120,9 @@ func (b book) drain(r Run, one reader) (n int64) {
 	}
 }
 
-// waitForHeld reads on until the broker's numbers are fresh, since what was delayed may come meanwhile, and returns how many messages they
-// have beyond those that came: n, and the ones that still come.
+// waitForHeld keeps consuming until the broker's counts are fresh, because delayed messages may
+// arrive meanwhile. It returns by how much the counts exceed the deliveries: the n earlier ones,
+// and any new ones.
 func (b book) waitForHeld(ctx context.Context, r Run, open []reader, n int64) (int64, error) {
 	more, err := b.take(ctx, r, open, int(statistics/pause))
 	if err != nil {
@@ -128,7 +132,7 @@ func (b book) waitForHeld(ctx context.Context, r Run, open []reader, n int64) (i
 	return max(0, total-n-more), err
 }
 
-// messages returns how many the management API knows in the run's queues, in whatever state.
+// messages returns the management API's total for the run's queues, in any state.
 func messages(ctx context.Context, r Run) (total int64, err error) {
 	address, err := url.JoinPath(r.Management, "api", "queues", url.PathEscape(r.Scope))
 	if err != nil {
@@ -139,7 +143,7 @@ func messages(ctx context.Context, r Run) (total int64, err error) {
 		return 0, err
 	}
 	client := http.Client{Transport: &http.Transport{TLSClientConfig: r.TLS, DisableKeepAlives: true}}
-	answer, err := client.Do(request) // with the address's user and password
+	answer, err := client.Do(request) // authenticates with the URL's user and password
 	if err != nil {
 		return 0, err
 	}
@@ -160,4 +164,4 @@ func messages(ctx context.Context, r Run) (total int64, err error) {
 	return total, err
 }
 
-var errManagement = errors.New("the management API did not say what the queues have")
+var errManagement = errors.New("the management API did not return the queue depths")

@@ -21,14 +21,14 @@ import (
 	"spillway/internal/input/textfile"
 )
 
-var errBadAddress = errors.New("the broker has an address that cannot be read")
+var errBadAddress = errors.New("invalid SQS address")
 
-// hidden is for how many seconds nobody else gets a message that was read.
+// visibilityTimeout is how long a received message stays hidden, in seconds.
 const hidden = 120
 
-// readSQS notes which messages lie in the queues of an SQS service, and returns them at the end. Where confirmed messages are nowhere it also returns how
-// many the service has that it gives to nobody yet.
-// That count may be a minute late, so it is believed only after countsSettle.
+// readSQS records the messages in SQS queues, and then makes them visible again. If confirmed
+// messages are missing, it also returns how many SQS holds without delivering them yet. That count
+// can lag by a minute, so it is trusted only after countsSettle.
 func (b book) readSQS(ctx context.Context, r Run) (held int64, err error) {
 	client, err := connectSQS(r)
 	if err != nil {
@@ -44,7 +44,7 @@ func (b book) readSQS(ctx context.Context, r Run) (held int64, err error) {
 
 const (
 	countsSettle = 70 * time.Second
-	// sqsAttempts is how often the SDK sends a request that is throttled.
+	// sqsAttempts is the SDK's maximum number of attempts for a throttled request.
 	sqsAttempts = 10
 )
 
@@ -74,7 +74,7 @@ func (b book) readAllSQS(ctx context.Context, r Run, client *sqs.Client) (held i
 	return held, nil
 }
 
-// connectSQS returns a client that knows no more than the run's address says.
+// connectSQS returns a client that is configured from the run only, not from the environment.
 func connectSQS(r Run) (*sqs.Client, error) {
 	at, err := url.Parse(strings.TrimPrefix(r.SQS, "sqs+"))
 	if err != nil {
@@ -101,12 +101,12 @@ func connectSQS(r Run) (*sqs.Client, error) {
 	return sqs.New(o), err
 }
 
-// maxKeyFile bounds a file of credentials.
+// maxKeyFile is the maximum size of a credentials file, in bytes.
 const maxKeyFile = 64 << 10
 
 var errBadKeyFile = errors.New("the credentials file cannot be read")
 
-// sqsKey returns the key in a file of credentials, or without one that of the address.
+// sqsKey returns the key from the credentials file or, without one, from the address.
 func sqsKey(user *url.Userinfo, path string) (aws.Credentials, error) {
 	if path == "" {
 		secret, _ := user.Password()
@@ -127,7 +127,8 @@ func sqsKey(user *url.Userinfo, path string) (aws.Credentials, error) {
 	return aws.Credentials{AccessKeyID: file.AccessKeyID, SecretAccessKey: file.SecretAccessKey, SessionToken: file.SessionToken}, nil
 }
 
-// readQueue reads until a second has brought nothing, and returns how many messages are left that nobody gets.
+// readQueue receives until a one-second poll is empty, and returns how many undelivered messages
+// remain.
 func (b book) readQueue(ctx context.Context, r Run, client *sqs.Client, at, queue string) (kept int64, err error) {
 	var receipts []*string
 	for {

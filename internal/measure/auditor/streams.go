@@ -15,8 +15,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// readStreams notes which messages lie in the streams of NATS JetStream, and leaves them there. A message stays in its stream until it is acked, and
-// can be read whoever has it, so none is held back.
+// readStreams records the messages in JetStream's streams, and leaves them there. A message stays
+// in its stream until it is acked, and is readable even while delivered, so held is always 0.
 func (b book) readStreams(ctx context.Context, r Run) (held int64, err error) {
 	conn, err := connectToNATS(r)
 	if err != nil {
@@ -39,7 +39,7 @@ func (b book) readStreams(ctx context.Context, r Run) (held int64, err error) {
 func connectToNATS(r Run) (*nats.Conn, error) {
 	at, err := url.Parse(r.NATS)
 	if err != nil {
-		return nil, errors.New("invalid NATS address") // the parser's error has the password
+		return nil, errors.New("invalid NATS address") // the parser's error contains the password
 	}
 	options := []nats.Option{nats.Name("spillway auditor"), nats.Timeout(readTimeout), nats.NoReconnect(), nats.IgnoreDiscoveredServers()}
 	if r.TLS != nil {
@@ -70,14 +70,15 @@ func credentialsOf(file string) (nats.Option, error) {
 	return nats.NkeyOptionFromSeed(file)
 }
 
-// readStream reads one message after the other. What moves meanwhile, since its delay is over, comes again at the end.
+// readStream reads the messages in order. A message whose delay expires meanwhile reappears at the
+// end.
 func (b book) readStream(ctx context.Context, r Run, api jetstream.JetStream, name string) error {
 	stream, err := api.Stream(ctx, name)
 	if err != nil {
 		return err
 	}
 	for next := uint64(1); ; {
-		m, err := stream.GetMsg(ctx, next, jetstream.WithGetMsgSubject(r.Scope+".>")) // that one, or the first behind it
+		m, err := stream.GetMsg(ctx, next, jetstream.WithGetMsgSubject(r.Scope+".>")) // the first message at or after next
 		if errors.Is(err, jetstream.ErrMsgNotFound) {
 			return nil
 		}
@@ -89,7 +90,8 @@ func (b book) readStream(ctx context.Context, r Run, api jetstream.JetStream, na
 	}
 }
 
-// readMessage notes a message of the run. The second word of its subject is the name of its queue, in which a subject can have no dots.
+// readMessage records a message of the run. The second token of its subject is its queue name, with
+// dots replaced by dashes.
 func (b book) readMessage(r Run, m *jetstream.RawStreamMsg) {
 	words := strings.SplitN(m.Subject, ".", 3)
 	i := slices.IndexFunc(r.Queues, func(queue string) bool { return strings.ReplaceAll(queue, ".", "-") == words[1] })

@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// readTables reads what the database has of each message.
+// readTables records the database's rows for each message.
 func (b book) readTables(ctx context.Context, r Run) error {
 	db, err := pgx.Connect(ctx, r.Postgres)
 	if err != nil {
@@ -41,7 +41,8 @@ func (b book) readTables(ctx context.Context, r Run) error {
 	return nil
 }
 
-// each reads the rows of a query; none where its table was not made, since the run has no use for it.
+// each calls note for each row of a query. It skips a table that does not exist because the run
+// does not use it.
 func each(ctx context.Context, db *pgx.Conn, table, query string, into []any, note func()) error {
 	var there bool
 	if err := db.QueryRow(ctx, `select to_regclass($1) is not null`, table).Scan(&there); err != nil || !there {
@@ -58,7 +59,8 @@ func each(ctx context.Context, db *pgx.Conn, table, query string, into []any, no
 	return err
 }
 
-// readRecord notes the effects at the service. A message's id ends with its sequence, in ten hexadecimal digits.
+// readRecord records the effects at the downstream. A message id ends with its sequence number, in
+// ten hexadecimal digits.
 func (b book) readRecord(r Run) {
 	if r.Record == nil {
 		return

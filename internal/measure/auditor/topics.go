@@ -22,8 +22,9 @@ import (
 	"spillway/internal/input/address"
 )
 
-// readTopics notes which messages lie in the topics of Kafka, and leaves them there: all that their groups have not finished. A group finishes everything
-// before the offset that it commits, and says beside it what else.
+// readTopics records the Kafka records that their groups have not finished, and leaves them there.
+// A group has finished everything before its committed offset, and the later offsets listed in the
+// commit's metadata.
 func (b book) readTopics(ctx context.Context, r Run) (held int64, err error) {
 	options, err := optionsOf(r)
 	if err != nil {
@@ -59,7 +60,8 @@ func (b book) readTopics(ctx context.Context, r Run) (held int64, err error) {
 	return 0, b.readUpTo(ctx, r, append(options, kgo.ConsumePartitions(from)), to, finished)
 }
 
-// finishedBy returns the records that the queues' groups, which some of them have, say are finished.
+// finishedBy returns the records that the queues' groups have finished. Not every queue has a
+// group.
 func finishedBy(ctx context.Context, admin *kadm.Client, r Run, ends map[string]int64) (map[string]bool, error) {
 	finished := map[string]bool{}
 	for _, queue := range r.Queues {
@@ -72,7 +74,7 @@ func finishedBy(ctx context.Context, admin *kadm.Client, r Run, ends map[string]
 		if err != nil && (len(lent) > 0 || kerr.IsRetriable(err)) {
 			return nil, fmt.Errorf("share group of %s: %w", queue, err)
 		}
-		if len(lent) > 0 { // else it has none, and may have the usual kind
+		if len(lent) > 0 { // otherwise it has no share group, but may have a consumer group
 			lent.Each(func(o kadm.ShareOffset) { noteLent(finished, o, ends[place(o.Topic, o.Partition, 0)]) })
 			continue
 		}
@@ -97,10 +99,11 @@ func finishedBy(ctx context.Context, admin *kadm.Client, r Run, ends map[string]
 	return finished, nil
 }
 
-// askAgainAfter is how long a cluster gets that cannot answer yet.
+// retryInterval is the wait after a retriable error.
 const askAgainAfter = 50 * time.Millisecond
 
-// answered asks again while the answer is one that passes: a cluster that has just begun, say, has nobody yet who keeps what groups have finished.
+// withRetry repeats a request while it fails with a retriable error. For example, a cluster that
+// has just started has no group coordinator yet.
 func answered[T any](ctx context.Context, ask func() (T, error)) (T, error) {
 	for {
 		answer, err := ask()
@@ -115,7 +118,8 @@ func answered[T any](ctx context.Context, ask func() (T, error)) (T, error) {
 	}
 }
 
-// noteLent notes what a share group has finished of a partition. Where that is everything, it still tells an older start.
+// markShareFinished marks the records of a partition that a share group has finished. If it has
+// finished all of them, it still reports an older start offset.
 func noteLent(finished map[string]bool, o kadm.ShareOffset, end int64) {
 	if o.Lag != 0 {
 		end = o.StartOffset
@@ -125,12 +129,13 @@ func noteLent(finished map[string]bool, o kadm.ShareOffset, end int64) {
 	}
 }
 
-// place names a record, or with offset 0 its partition.
+// recordKey identifies a record or, with offset 0, its partition.
 func place(topic string, partition int32, offset int64) string {
 	return fmt.Sprintf("%s/%d/%d", topic, partition, offset)
 }
 
-// beyond returns the offsets that a commit says are finished behind its own: in "7 1+2 3+1" each pair is a gap, and how many are finished after it.
+// finishedAfter returns the later offsets that a commit's metadata lists as finished. In "7 1+2
+// 3+1", each pair is a gap and the number of finished records after it.
 func beyond(offset int64, said string) (all []int64) {
 	for _, word := range strings.Fields(said) {
 		gap, length, pair := strings.Cut(word, "+")
@@ -147,7 +152,7 @@ func beyond(offset int64, said string) (all []int64) {
 	return all
 }
 
-// readUpTo reads partitions from their beginning up to where they ended.
+// readUpTo reads partitions from their start to the given end offsets.
 func (b book) readUpTo(ctx context.Context, r Run, options []kgo.Opt, to map[string]int64, finished map[string]bool) error {
 	if len(to) == 0 {
 		return nil
@@ -175,7 +180,7 @@ func (b book) readUpTo(ctx context.Context, r Run, options []kgo.Opt, to map[str
 	return nil
 }
 
-// readFromTopic notes a message of the run.
+// readFromTopic records a message of the run.
 func (b book) readFromTopic(r Run, m *kgo.Record) {
 	said := map[string]string{}
 	for _, h := range m.Headers {
@@ -189,11 +194,11 @@ func (b book) readFromTopic(r Run, m *kgo.Record) {
 }
 
 var (
-	errKafkaAddress = errors.New("the broker has an address that cannot be read")
-	errKafkaHost    = errors.New("the cluster leads to a host that was neither given nor allowed")
+	errKafkaAddress = errors.New("invalid Kafka address")
+	errKafkaHost    = errors.New("the cluster advertises a host that is neither in the address nor allowed")
 )
 
-// optionsOf returns how to reach the cluster, and no host that nobody has named.
+// optionsOf returns the client options. The client dials only hosts that the run names.
 func optionsOf(r Run) ([]kgo.Opt, error) {
 	at, err := url.Parse(r.Kafka)
 	if err != nil {

@@ -11,15 +11,16 @@ import (
 	"spillway/internal/profile"
 )
 
-// advice is what to do about a finding.
+// advice is the suggested fix for a finding.
 type advice struct {
-	text string   // whole sentences; may be empty
+	text string   // complete sentences; may be empty
 	set  []string // key=value
 }
 
 func (a *advice) put(key string, value any) { a.set = append(a.set, fmt.Sprintf("%s=%v", key, value)) }
 
-// raise advises a whole number for a key, rounded up and within the key's range, if that is more than it has. It returns the resulting value.
+// raise advises setting a key to need, rounded up and capped at the key's range, if that exceeds
+// its current value. It returns the resulting value.
 func (a *advice) raise(key string, current int, need float64) int {
 	fields := profile.Fields()
 	i := slices.IndexFunc(fields, func(f profile.Field) bool { return f.Path == key })
@@ -31,7 +32,7 @@ func (a *advice) raise(key string, current int, need float64) int {
 	return n
 }
 
-// sentence returns the advice with those of its settings that are valid.
+// sentence returns the advice text, followed by the given settings.
 func (a *advice) sentence(set []string) string {
 	if len(set) == 0 {
 		return a.text
@@ -39,8 +40,9 @@ func (a *advice) sentence(set []string) string {
 	return sentences(a.text, "Try "+strings.Join(set, " ")+".")
 }
 
-// target returns the rate of messages that advice provides for: the offered one, with headroom. A closed load and a backlog take
-// all that they get, so the advice at least doubles that.
+// target returns the message rate that advice is sized for: the offered rate with headroom. A
+// closed load or a backlog uses all available capacity, so there the advice at least doubles the
+// achieved rate.
 func (m *run) target() float64 {
 	switch {
 	case m.p.Load.Closed():
@@ -53,16 +55,17 @@ func (m *run) target() float64 {
 
 func (m *run) targetAttempts() float64 { return m.target() / (1 - m.retried) }
 
-// size advises every limit of the workers that is too low for the target, if an attempt takes service seconds. To raise only the
-// bottleneck would often just move it to the next limit.
+// size advises raising every worker limit that is too low for the target, if an attempt takes
+// service seconds. Raising only the bottleneck would often just move it to the next limit.
 func (m *run) size(service float64) advice {
 	return m.sizeWith(service, known(m.roundTrip)+m.p.Workers.AckInterval.Seconds())
 }
 
-// sizeWith applies Little's law to each limit: slots = rate x the time for which a slot is held. A prefetch slot is also held for away seconds.
+// sizeWith applies Little's law to each limit: slots = rate x holding time. A prefetch slot is held
+// for an additional transit seconds.
 func (m *run) sizeWith(service, away float64) (a advice) {
 	w, rate, workers := &m.p.Workers, m.targetAttempts(), m.workers()
-	if math.IsNaN(service) { // no attempt has ended
+	if math.IsNaN(service) { // no attempt has finished
 		service = simulatedWork(m.p)
 	}
 	if w.RateLimit > 0 {
@@ -104,7 +107,7 @@ func (m *run) lowerPrefetch(n int) (a advice) {
 	return a
 }
 
-// valid returns the settings, or none if the profile's rules refuse them.
+// valid returns the settings, or none if they fail the profile's validation.
 func (m *run) valid(set []string) []string {
 	var sets []profile.Set
 	for _, text := range set {
@@ -119,7 +122,7 @@ func (m *run) valid(set []string) []string {
 	return []string{}
 }
 
-// duration writes seconds as a profile does, to the millisecond.
+// duration formats seconds as in a profile, rounded up to a millisecond.
 func duration(seconds float64) string {
 	return (time.Duration(math.Ceil(seconds*1000)) * time.Millisecond).String()
 }

@@ -1,11 +1,14 @@
-// Package bottleneck names what limited a run, from its stages and utilizations. It is pure: it reads a result and a profile.
+// Package bottleneck identifies what limited a run, from its stages and utilizations. It is a pure
+// function of a result and a profile.
 //
-// A resource is the bottleneck if messages wait in front of it and it is saturated. Messages wait on one of three paths: on the way to the
-// queue, on the way from it, or in a retry delay. Each path has a table of rules, with the innermost resource first, since a saturated
-// resource also fills all that hold a message while it waits: a row lock fills the pool, the pool the handlers, the handlers the prefetch.
+// A resource is the bottleneck if it is saturated and messages wait for it. Messages wait on one of
+// three paths: before the queue, after it, or in a retry delay. Each path has a table of rules,
+// with the innermost resource first, because saturation propagates outwards: a row lock fills the
+// pool, the pool the handlers, and the handlers the prefetch.
 //
-// Invariants: a name is given only if exactly one resource fits and nothing casts doubt on it, else the answer is "unclear" and says why;
-// advice in Set is valid for the profile; a user's service is never advised a key of the built-in workers.
+// Invariants: a bottleneck is named only if exactly one resource fits and nothing casts doubt on
+// it, otherwise the result is "unclear" with a reason; the advice in Set is valid for the profile;
+// advice for a user's service never names a key of the built-in workers.
 package bottleneck
 
 import (
@@ -18,33 +21,37 @@ import (
 )
 
 const (
-	// saturated is the utilization from which a resource counts as a limit: one server then makes work wait four times as long as it
-	// takes (M/M/1: ρ/(1-ρ)).
+	// saturated is the utilization at which a resource counts as a limit. With one server, the wait
+	// is then four times the service time (M/M/1: ρ/(1-ρ)).
 	saturated = 0.8
 	// targetUtilization is what advice sizes a resource for. It is below saturated, so that the advised run has another bottleneck or none.
 	targetUtilization = 0.7
-	// most is the share of a time from which one cause explains it.
+	// dominant is the share of a time at which one cause is taken to explain it.
 	most = 0.5
-	// material is the share of a time, or of the attempts, from which a second cause cannot be ignored.
+	// material is the share of a time, or of the attempts, at which a second cause cannot be
+	// ignored.
 	material = 0.2
-	// minWait is the mean wait, in seconds, below which nothing is named: polls, timers and the scheduler alone cause shorter ones.
+	// minWait is the mean wait, in seconds, below which no bottleneck is named. Polls, timers and
+	// the scheduler alone cause shorter waits.
 	minWait = 0.1
 )
 
-// finding is what a rule says of a run.
+// finding is the result of a rule.
 type finding struct {
-	names    []string // one, or all that fit
-	unsure   bool     // even if there is one name
+	names    []string // every bottleneck that fits
+	unsure   bool     // unclear even with a single name
 	evidence string
 	advice   advice
-	// byProfile says that the limit follows from the profile's own delays and limits, so a shortage of CPU cannot have caused it.
+	// byProfile is set if the limit follows from the profile's own delays and limits, so a CPU
+	// shortage cannot have caused it.
 	byProfile bool
 }
 
 // rule returns nil if it does not apply.
 type rule func(*run) *finding
 
-// Find returns what limited a run of the profile. It never returns nil. It reads r.Findings, so the warnings must be there.
+// Find returns what limited a run of the profile. It never returns nil. r.Findings must already
+// contain the warnings.
 func Find(r *result.Result, p *profile.Profile) *result.Bottleneck {
 	if r.Stages == nil || r.Utilization == nil {
 		return unclear("The result has no stages, so it is unknown where messages waited.", "Run the profile again.")
@@ -68,9 +75,10 @@ func unclear(evidence, advice string) *result.Bottleneck {
 	return &result.Bottleneck{Name: result.BottleneckUnclear, Evidence: evidence, Advice: advice, Set: []string{}, Candidates: []string{}}
 }
 
-// findings applies the rules of each path on which messages waited. unexplained is the path of the longest wait if no rule fits there.
+// findings applies the rules of each path on which messages waited. unexplained names the path with
+// the longest wait, if no rule fits it.
 func (m *run) findings() (found []*finding, unexplained string) {
-	if f := metastable(m); f != nil { // few messages finish then, so the stages say little
+	if f := metastable(m); f != nil { // few messages finish then, so the stages are unreliable
 		return []*finding{f}, ""
 	}
 	consumer := workerRules
@@ -78,7 +86,7 @@ func (m *run) findings() (found []*finding, unexplained string) {
 		consumer = serviceRules
 	}
 	retryDelay := m.wait.retry
-	if m.retried < material { // a few retries are part of a calm run, however long their delay
+	if m.retried < material { // a few retries are normal, however long their delay
 		retryDelay = 0
 	}
 	longest := max(m.wait.publish, m.wait.consume, retryDelay)
@@ -91,8 +99,9 @@ func (m *run) findings() (found []*finding, unexplained string) {
 		look  bool
 		rules []rule
 	}{
-		// A closed load publishes as fast as it can, so if the consumers keep up, its limit is on the way to the queue.
-		{"on the way to the queue", m.wait.publish, waited(m.wait.publish) || m.p.Load.Closed() && !waited(m.wait.consume), publisherRules},
+		// A closed load publishes as fast as it can, so if the consumers keep up, its limit is
+		// before the queue.
+		{"before the queue", m.wait.publish, waited(m.wait.publish) || m.p.Load.Closed() && !waited(m.wait.consume), publisherRules},
 		{"for the consumers", m.wait.consume, waited(m.wait.consume), consumer},
 		{"in retry delays", retryDelay, waited(retryDelay), []rule{retryDelays}},
 	} {
@@ -117,7 +126,7 @@ func first(m *run, rules []rule) *finding {
 	return nil
 }
 
-// merge joins the findings of several paths. One that adds no name is dropped.
+// merge combines the findings of several paths, dropping those that add no name.
 func merge(found []*finding) *finding {
 	all := *found[0]
 	for _, f := range found[1:] {
@@ -133,13 +142,13 @@ func merge(found []*finding) *finding {
 	return &all
 }
 
-// answer weighs a finding against all that casts doubt on it.
+// conclude checks a finding against the reasons to doubt it, and builds the result.
 func (m *run) answer(f *finding, unexplained string) *result.Bottleneck {
 	doubts := m.doubts(f)
 	if unexplained != "" {
 		doubts = append(doubts, "Messages waited even longer "+unexplained+", where nothing is saturated on average.")
 	}
-	if len(m.faultWindows(f)) > 0 { // it would be computed from the same mixed figures
+	if len(m.faultWindows(f)) > 0 { // the advice would rest on the same mixed figures
 		f.advice = advice{}
 	}
 	set := m.valid(f.advice.set)
@@ -159,7 +168,7 @@ func candidates(names []string) string {
 	case 0:
 		return ""
 	case 1:
-		return fmt.Sprintf("It may be %s.", names[0])
+		return fmt.Sprintf("The bottleneck may be %s.", names[0])
 	default:
 		return fmt.Sprintf("Candidates: %s.", strings.Join(names, ", "))
 	}

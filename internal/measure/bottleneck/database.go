@@ -9,7 +9,7 @@ import (
 	"spillway/internal/result"
 )
 
-// rowLock: most sessions wait for a row.
+// rowLock applies if most sessions wait for a row lock.
 func rowLock(m *run) *finding {
 	if !m.rowsContended() {
 		return nil
@@ -24,10 +24,10 @@ func rowLock(m *run) *finding {
 	switch {
 	case acrossTrip && demand*trip >= most:
 		f.advice = m.size(m.service - m.databaseTime() - m.poolTime() + trip)
-		f.advice.text = "More handlers alone do not help. Hold the lock for no round trip, or spread the writes over more rows."
+		f.advice.text = "More handlers alone do not help. Avoid holding the lock across a round trip, or spread the writes over more rows."
 		f.advice.put("inbox.strategy", strategyStatement)
 	case m.p.Inbox.Strategy != strategyBatch:
-		f.advice.text = "More handlers or connections do not help. Update the row once for many messages, or spread the writes over more rows."
+		f.advice.text = "More handlers or connections do not help. Batch the updates of the row, or spread the writes over more rows."
 		f.advice.put("inbox.strategy", strategyBatch)
 	}
 	if orZero(m.u.Database)+orZero(m.u.PoolWait) < most && m.handlersFull() { // the handlers' own work fills them as well
@@ -36,19 +36,22 @@ func rowLock(m *run) *finding {
 	return f
 }
 
-// rowsContended reports whether a row has a queue: on average at least one session waits, and most of those in the database do.
+// rowsContended reports whether, on average, at least one session and most busy sessions wait for a
+// row lock.
 func (m *run) rowsContended() bool {
 	return m.sessions.locked >= 1 && m.sessions.locked >= most*m.sessions.all
 }
 
 func (m *run) lockEvidence() string {
-	return fmt.Sprintf("On average %s of %s busy database sessions wait for a row that another has locked.", number(m.sessions.locked), number(m.sessions.all))
+	return fmt.Sprintf("On average %s of %s busy database sessions wait for a row lock.", number(m.sessions.locked), number(m.sessions.all))
 }
 
-// inflated is how many times its fastest an attempt must take before its time counts as queueing: a server at 75 % does that (M/M/1: 1/(1-ρ)).
+// inflated is the ratio of mean to fastest attempt time that indicates queueing. A server reaches
+// it at 75 % utilization (M/M/1: 1/(1-ρ)).
 const inflated = 4
 
-// databaseServer: handlers spend their time in the server, more sessions are active than it can run, and each is slowed by the others.
+// databaseServer applies if handlers spend their time in the database, and more sessions are active
+// than it can run, so they slow each other down.
 func databaseServer(m *run) *finding {
 	if value(m.u.Database) >= most && m.serverContended() && m.databaseTime() >= inflated*latency(m.r.Latency.Service).Min {
 		f := &finding{
@@ -65,7 +68,8 @@ func databaseServer(m *run) *finding {
 	return nil
 }
 
-// serverContended reports whether most sessions are active, and at least one for each CPU. Of another machine the CPUs are unknown.
+// serverContended reports whether most sessions are active, and at least one per CPU. The CPU count
+// of a remote server is unknown, and assumed.
 func (m *run) serverContended() bool {
 	const assumedCPUs = 8
 	cpus := assumedCPUs
@@ -75,19 +79,19 @@ func (m *run) serverContended() bool {
 	return m.sessions.active >= float64(cpus) && m.sessions.active >= most*m.sessions.all
 }
 
-// topWait returns the most frequent state of the sessions, of which there is at least one.
+// topWait returns the most frequent wait event. There must be at least one.
 func (m *run) topWait() string {
 	w := m.u.DatabaseWaits[0]
 	return "mostly " + strings.TrimSuffix(w.Type+":"+w.Event, ":")
 }
 
-// pool: all connections are in use, and handlers wait for one.
+// pool applies if all connections are in use, and handlers wait for one.
 func pool(m *run) *finding {
 	if value(m.u.Pool) >= saturated && value(m.u.PoolWait) >= material && m.service > 0 && m.poolLimits() {
 		f := &finding{
 			names: []string{result.BottleneckPool}, advice: m.size(m.service - m.poolTime()),
 			byProfile: m.databaseTrips()*m.delay(profile.TargetDatabase) >= most*m.databaseTime(),
-			evidence: fmt.Sprintf("The database connections are in use %s of the time, %s for each attempt, and handlers wait for one %s of their time.",
+			evidence: fmt.Sprintf("The database connections are in use %s of the time, for %s per attempt, and handlers spend %s of their time waiting for one.",
 				percent(*m.u.Pool), span(m.databaseTime()), percent(*m.u.PoolWait)),
 		}
 		if b := &m.p.Inbox.Batch; m.p.Inbox.Strategy == strategyBatch {
@@ -99,7 +103,8 @@ func pool(m *run) *finding {
 	return nil
 }
 
-// poolLimits reports whether more connections would do more. The lanes of batches are always in use under load, and limit only if batches are full.
+// poolLimits reports whether more connections would raise throughput. Batch lanes are always busy
+// under load, and are a limit only if the batches are full.
 func (m *run) poolLimits() bool {
 	if b := &m.p.Inbox.Batch; m.p.Inbox.Strategy == strategyBatch {
 		return m.attempts*m.databaseTime() >= saturated*float64(b.Lanes*b.Size)
@@ -109,8 +114,8 @@ func (m *run) poolLimits() bool {
 
 func (m *run) poolTime() float64 { return m.service * orZero(m.u.PoolWait) }
 
-// databaseDistance returns the round trip to a database that could be closer, else 0. On this machine and without a delay, a long round
-// trip is a wait for a CPU.
+// databaseDistance returns the round-trip time to a remote database, or 0 for a nearby one. On this
+// machine and without an injected delay, a long round trip is a wait for a CPU.
 func (m *run) databaseDistance() float64 {
 	const sameSite = 0.001 // seconds
 	trip := orZero(m.u.DatabaseRoundTripSeconds)
@@ -120,7 +125,7 @@ func (m *run) databaseDistance() float64 {
 	return trip
 }
 
-// distantDatabase: all handlers are busy, mostly with round trips to the database.
+// distantDatabase applies if all handlers are busy, mostly with round trips to the database.
 func distantDatabase(m *run) *finding {
 	trip, trips := m.databaseDistance(), m.databaseTrips()
 	if trip > 0 && m.handlersFull() && trips*trip >= most*(m.service-m.poolTime()) {
@@ -132,18 +137,19 @@ func distantDatabase(m *run) *finding {
 		}
 		return &finding{
 			names: []string{result.BottleneckDatabaseDistance}, advice: a, byProfile: m.delay(profile.TargetDatabase) >= most*trip,
-			evidence: fmt.Sprintf("Handlers are busy %s of the time, mostly with the way to the database: a round trip takes %s, and an attempt of %s makes %s of them.",
+			evidence: fmt.Sprintf("Handlers are busy %s of the time, mostly with database round trips: each takes %s, and an attempt of %s makes %s of them.",
 				percent(m.busy()), span(trip), span(m.service), number(trips)),
 		}
 	}
 	return nil
 }
 
-// doubtDatabase adds the database to a finding whose advice would put more load on it, unless it is known to have room.
+// doubtDatabase adds the database as a candidate to a finding whose advice would increase its load,
+// unless it is known to have spare capacity.
 func (m *run) doubtDatabase(f *finding) {
-	const proviso = "More at once helps only if the database has room."
+	const proviso = "More concurrency helps only if the database has spare capacity."
 	switch {
-	case m.databaseTrips()*m.databaseDistance() > most*m.databaseTime(): // the time is spent on the way
+	case m.databaseTrips()*m.databaseDistance() > most*m.databaseTime(): // the time is network latency
 	case m.u.DatabaseWaits == nil:
 		f.names = append(f.names, result.BottleneckRowLock, result.BottleneckDatabase)
 		f.evidence, f.advice.text = sentences(f.evidence, m.waitsUnknown()), proviso

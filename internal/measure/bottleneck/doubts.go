@@ -9,10 +9,10 @@ import (
 	"spillway/internal/result"
 )
 
-// doubts returns the reasons for which a finding may be wrong, as sentences.
+// doubts returns the reasons why a finding may be wrong, as sentences.
 func (m *run) doubts(f *finding) (doubts []string) {
 	if kinds := m.faultWindows(f); len(kinds) > 0 {
-		doubts = append(doubts, fmt.Sprintf("The figures mix the time of a fault (%s) with the rest; a run without faults shows the limit.", strings.Join(kinds, ", ")))
+		doubts = append(doubts, fmt.Sprintf("The figures include the time of a fault (%s); run without faults to find the limit.", strings.Join(kinds, ", ")))
 	}
 	if shortage := m.cpuShortage(); shortage != "" && !f.byProfile {
 		doubts = append(doubts, shortage+", which may be the real cause.")
@@ -30,17 +30,17 @@ func (m *run) doubts(f *finding) (doubts []string) {
 		return doubts
 	}
 	if len(m.p.Load.Shape) > 0 {
-		doubts = append(doubts, "Utilizations are means over a load that varies; a flat load at its peak rate shows the limit.")
+		doubts = append(doubts, "Utilizations are averaged over a varying load; run a constant load at the peak rate to find the limit.")
 	}
 	if m.p.Load.Backlog > 0 {
-		doubts = append(doubts, "The initial backlog may have been gone before the load ended; one that outlasts the load shows the limit.")
+		doubts = append(doubts, "The initial backlog may have drained before the load ended; use a backlog that outlasts the load to find the limit.")
 	}
 	return doubts
 }
 
 // faultWindows returns the kinds of the faults that the finding does not account for.
 func (m *run) faultWindows(f *finding) (kinds []string) {
-	if m.r.RetryStorm.Outcome == result.StormMetastable && slices.Equal(f.names, []string{result.BottleneckRetries}) { // seen after the fault
+	if m.r.RetryStorm.Outcome == result.StormMetastable && slices.Equal(f.names, []string{result.BottleneckRetries}) { // observed after the fault
 		return nil
 	}
 	for _, fault := range m.p.Faults {
@@ -53,7 +53,7 @@ func (m *run) faultWindows(f *finding) (kinds []string) {
 	return kinds
 }
 
-// cpuShortage says who lacked CPU time; "" if nobody did.
+// cpuShortage describes a shortage of CPU time, or returns "" if there was none.
 func (m *run) cpuShortage() string {
 	for _, f := range m.r.Findings {
 		if f.OwnLimit() || f.Code == "stolen-cpu" {
@@ -66,16 +66,16 @@ func (m *run) cpuShortage() string {
 	return ""
 }
 
-// notes returns what a reader of a named bottleneck should know.
+// notes returns the caveats for a named bottleneck.
 func (m *run) notes(b *result.Bottleneck) (notes []string) {
 	if b.Server() && m.r.Environment.Colocated {
-		notes = append(notes, "The servers share this machine's CPUs with spillway, so the limit is that of this setup.")
+		notes = append(notes, "The servers share this machine's CPUs with spillway, so the limit applies to this setup only.")
 	}
 	if m.p.Load.Closed() {
 		notes = append(notes, "A closed load always saturates something.")
 	}
 	if n := m.p.Load.Backlog; n > 0 {
-		notes = append(notes, fmt.Sprintf("The run began with a backlog of %s.", number(float64(n))))
+		notes = append(notes, fmt.Sprintf("The run started with a backlog of %s messages.", number(float64(n))))
 	}
 	return notes
 }

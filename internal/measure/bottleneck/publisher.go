@@ -7,10 +7,10 @@ import (
 	"spillway/internal/result"
 )
 
-// publisherRules explain waits on the way to the queue. The first that applies counts.
+// publisherRules explain waits before the queue. The first that applies wins.
 var publisherRules = []rule{brokerAlarm, brokerFlow, confirmWindow, outboxRelay, outboxWriters}
 
-// brokerAlarm: the broker blocked the publishers.
+// brokerAlarm applies if the broker blocked the publishers.
 func brokerAlarm(m *run) *finding {
 	blocked := orZero(m.u.BrokerBlocked)
 	if blocked < material/2 { // half, since catching up takes time as well
@@ -28,7 +28,7 @@ func brokerAlarm(m *run) *finding {
 	return f
 }
 
-// brokerFlow: the broker itself says that it cannot keep up.
+// brokerFlow applies if the broker throttled the publishers with flow control.
 func brokerFlow(m *run) *finding {
 	if flow := value(m.u.BrokerFlow); flow >= most {
 		return m.brokerSaturated(fmt.Sprintf("The broker throttled publishers (flow control) %s of the time.", percent(flow)))
@@ -39,11 +39,11 @@ func brokerFlow(m *run) *finding {
 func (m *run) brokerSaturated(evidence string) *finding {
 	return &finding{
 		names: []string{result.BottleneckBroker}, evidence: evidence,
-		advice: advice{text: "More clients do not help. Offer less, send smaller messages, spread the load over more queues, or give the broker more CPU and faster disks."},
+		advice: advice{text: "More clients do not help. Lower the rate, send smaller messages, spread the load over more queues, or give the broker more CPU and faster disks."},
 	}
 }
 
-// confirmWindow: the publishers have as many unconfirmed messages as they may.
+// confirmWindow applies if the publishers are at their limit of unconfirmed messages.
 func confirmWindow(m *run) *finding {
 	if value(m.u.ConfirmWindow) >= saturated && m.roundTrip > 0 {
 		l := &m.p.Load
@@ -61,7 +61,7 @@ func confirmWindow(m *run) *finding {
 	return nil
 }
 
-// publishers returns the key and the number of the connections that each have a confirm window.
+// publishers returns the profile key and the number of connections that have a confirm window.
 func (m *run) publishers() (key string, n int) {
 	if m.r.Publish.Relay != nil {
 		return "publish.outbox.relays", m.p.Publish.Outbox.Relays
@@ -70,14 +70,17 @@ func (m *run) publishers() (key string, n int) {
 }
 
 const (
-	// smallWindow is so few messages that a broker stores them in one write. They cannot saturate it.
+	// smallWindow is a number of messages that a broker stores in one write, so they cannot
+	// saturate it.
 	smallWindow = 16
-	// largeWindow is from where more messages in flight add latency and no throughput on a nearby broker (see load.confirm_window).
+	// largeWindow is the number of in-flight messages beyond which a nearby broker gains only
+	// latency, not throughput (see load.confirm_window).
 	largeWindow = 256
 )
 
-// windowOrBroker tells a window that is too small from a saturated broker: both fill the window. Distance makes all round trips equally
-// long; a queue in the broker makes the usual one much longer than the fastest.
+// windowOrBroker distinguishes an undersized window from a saturated broker; both fill the window.
+// Network distance makes all round trips equally long, while queueing in the broker makes the
+// median much longer than the fastest.
 func (m *run) windowOrBroker(inFlight float64, window *finding) *finding {
 	fastest := latency(m.r.Latency.Confirm).Min
 	if window.byProfile || inFlight <= smallWindow || fastest >= saturated*m.roundTrip {
@@ -91,7 +94,8 @@ func (m *run) windowOrBroker(inFlight float64, window *finding) *finding {
 	return window
 }
 
-// outboxRelay: rows wait in the outbox, and the relay's claims are full. A relay that keeps up claims less than it may.
+// outboxRelay applies if rows wait in the outbox and the relay's batches are full. A relay that
+// keeps up claims partial batches.
 func outboxRelay(m *run) *finding {
 	relay, o, lag := m.r.Publish.Relay, &m.p.Publish.Outbox, latency(m.r.Latency.RelayLag).Mean
 	if relay == nil || relay.Batches == 0 {
@@ -107,14 +111,15 @@ func outboxRelay(m *run) *finding {
 		return &finding{
 			names: []string{result.BottleneckOutboxRelay}, advice: a,
 			byProfile: 2*m.delay(profile.TargetDatabase)+m.delay(profile.TargetBroker) >= most*claim, // claim, publish, mark
-			evidence: fmt.Sprintf("Rows wait %s in the outbox. The relay publishes %s msg/s, in claims of at most %d that take %s.",
+			evidence: fmt.Sprintf("Rows wait %s in the outbox. The relay publishes %s msg/s, in batches of at most %d rows that take %s each.",
 				span(lag), number(rate), o.Batch, span(claim)),
 		}
 	}
 	return nil
 }
 
-// outboxWriters: messages wait before their order is committed. Why the transactions are slow is not measured.
+// outboxWriters applies if messages wait for their order to commit. Why the transactions are slow
+// is not measured.
 func outboxWriters(m *run) *finding {
 	wait := orZero(m.r.Stages.BeforePublish) - known(latency(m.r.Latency.RelayLag).Mean)
 	if m.r.Publish.Orders == nil || wait < most*m.wait.publish || !m.behind {

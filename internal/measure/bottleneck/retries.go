@@ -7,26 +7,28 @@ import (
 	"spillway/internal/result"
 )
 
-// retryBudget is the advised number of retries for each first attempt (Site Reliability Engineering, "Handling Overload").
+// retryBudget is the advised number of retries per first attempt (Site Reliability Engineering,
+// "Handling Overload").
 const retryBudget = 0.1
 
-// metastable: retries alone keep the system overloaded after a fault.
+// metastable applies if retries alone keep the system overloaded after a fault.
 func metastable(m *run) *finding {
 	if m.r.RetryStorm.Outcome != result.StormMetastable || m.retried < material {
 		return nil
 	}
-	a := advice{text: "Limit the retries of all messages together."}
+	a := advice{text: "Set a retry budget that all messages share."}
 	if ratio := m.p.Retry.Tokens.Ratio; !m.p.Service.Given() && (ratio == 0 || ratio > retryBudget) {
 		a.put("retry.tokens.ratio", retryBudget)
 		a.put("retry.tokens.floor", 1)
 	}
 	return &finding{
 		names: []string{result.BottleneckRetries}, advice: a, byProfile: true,
-		evidence: fmt.Sprintf("%s of the attempts fail and are retried, and goodput did not return after the fault.", percent(m.retried)),
+		evidence: fmt.Sprintf("%s of the attempts fail and are retried, and goodput did not recover after the fault.", percent(m.retried)),
 	}
 }
 
-// orRetries charges a saturated resource to the retries, if it would suffice without them. If it would not, there are two bottlenecks.
+// orRetries attributes a saturated resource to the retries, if it would suffice without them.
+// Otherwise there are two bottlenecks.
 func orRetries(resource rule) rule {
 	return func(m *run) *finding {
 		f := resource(m)
@@ -35,7 +37,7 @@ func orRetries(resource rule) rule {
 		}
 		f.evidence = sentences(fmt.Sprintf("%s of the attempts fail and are retried, so a message takes %s attempts.",
 			percent(m.retried), number(1/(1-m.retried))), f.evidence)
-		f.advice.text = sentences("Fix what fails, or add capacity for the retries.", f.advice.text)
+		f.advice.text = sentences("Fix the failures, or add capacity for the retries.", f.advice.text)
 		if m.attempts >= m.offered && m.p.Load.Backlog == 0 {
 			f.names = nil
 		}
@@ -44,25 +46,26 @@ func orRetries(resource rule) rule {
 	}
 }
 
-// sleepingRetries: the handlers are full because they sleep through the retry delays.
+// sleepingRetries applies if the handlers are full because they sleep through the retry delays.
 func sleepingRetries(m *run) *finding {
 	if m.p.Topology.Strategy == "sleep" && m.busy() >= saturated && value(m.u.Retries) >= most && m.wait.retry >= m.work {
-		a := advice{text: "Fix what fails, or let messages wait for their retry in the broker."}
+		a := advice{text: "Fix the failures, or let messages wait for their retry in the broker."}
 		a.put("topology.strategy", "ttl-tiers")
 		return &finding{
 			names: []string{result.BottleneckRetries}, advice: a, byProfile: true,
-			evidence: fmt.Sprintf("Handlers spend %s of their time in failed attempts and asleep until the next%s.", percent(*m.u.Retries), m.whileWaiting()),
+			evidence: fmt.Sprintf("Handlers spend %s of their time in failed attempts and sleeping between attempts%s.", percent(*m.u.Retries), m.whileWaiting()),
 		}
 	}
 	return nil
 }
 
-// retryDelays: so many attempts fail that the delays between them are a large part of the time.
+// retryDelays applies if enough attempts fail that the retry delays are a large part of the total
+// time.
 func retryDelays(m *run) *finding {
 	f := &finding{
 		names: []string{result.BottleneckRetries}, byProfile: true,
 		evidence: fmt.Sprintf("%s of the attempts fail and are retried, and a message spends %s in retry delays on average.", percent(m.retried), span(m.wait.retry)),
-		advice:   advice{text: "Fix what fails. Shorter delays lower the latency, but make the storm after an outage larger."},
+		advice:   advice{text: "Fix the failures. Shorter delays lower the latency, but make the retry storm after an outage larger."},
 	}
 	if !m.p.Service.Given() {
 		const shorter = 4

@@ -8,22 +8,23 @@ import (
 	"spillway/internal/result"
 )
 
-// run is a result in the terms of the rules. Times are in seconds and rates per second. A measure that is unknown is NaN, for which
-// every comparison is false: so a rule states what it needs, never the negation.
+// run holds the figures of a result that the rules use. Times are in seconds, and rates per second.
+// An unknown figure is NaN, for which every comparison is false, so a rule must test for what it
+// needs, never for the negation.
 type run struct {
 	r *result.Result
 	u *result.Utilization
 	p *profile.Profile
 
-	seconds  float64 // of the measured load
+	seconds  float64 // length of the measured load
 	offered  float64
-	done     float64 // messages that came to an end
-	retried  float64 // share of the attempts that led to another
+	done     float64 // rate of finished messages
+	retried  float64 // share of the attempts that were retried
 	attempts float64
 	ready    float64 // mean number of messages in the work queue
 	behind   bool    // the backlog grew, or messages were shed
 
-	service       float64 // that an attempt holds its handler
+	service       float64 // how long an attempt holds its handler
 	roundTrip     float64 // to the broker: the median confirm
 	roundTripMean float64
 	sessions      sessions
@@ -54,14 +55,15 @@ func newRun(r *result.Result, p *profile.Profile) *run {
 	m.service, m.roundTrip = latency(r.Latency.Service).Mean, latency(r.Latency.Confirm).P50
 	m.roundTripMean = latency(r.Latency.Confirm).Mean
 	m.splitTime()
-	if p.Load.BacklogOnly() { // all publishing was before the load, with a full window
+	if p.Load.BacklogOnly() { // all publishing preceded the load, with a full window
 		fastest := latency(r.Latency.Confirm).Min
 		m.roundTrip, m.roundTripMean, m.wait.publish = fastest, fastest, 0
 	}
 	return m
 }
 
-// splitTime sums the stages by path. Stages leave out messages that never finished, so what was seen during the load is a lower bound.
+// splitTime sums the stages by path. Stages exclude messages that never finished, so the waits
+// observed during the load serve as a lower bound.
 func (m *run) splitTime() {
 	s, p := m.r.Stages, m.p
 	handler, database := orZero(s.Handler), orZero(s.Database)
@@ -74,7 +76,7 @@ func (m *run) splitTime() {
 	}
 	if p.Service.Given() {
 		handler = orZero(s.Unseen)
-		if m.behind || p.Load.Backlog > 0 { // its prefetch buffer cannot be told from its work
+		if m.behind || p.Load.Backlog > 0 { // time in its prefetch buffer is indistinguishable from work
 			hidden = max(0, handler-fastestWork(m.r))
 		}
 	}
@@ -85,7 +87,7 @@ func (m *run) splitTime() {
 	m.work = producing + handler + database - hidden
 
 	distance := max(known(latency(m.r.Latency.Confirm).Min), m.delay(profile.TargetBroker))
-	inBroker := max(0, orZero(s.Broker)-2*distance) // without the way there and back
+	inBroker := max(0, orZero(s.Broker)-2*distance) // excluding the network round trip
 	blocked := orZero(m.u.BrokerBlocked)
 	m.wait.publish = max(orZero(s.BeforePublish)-producing+inBroker, blocked*blocked*m.seconds/2) // that share of the messages waits for half of the block
 	if m.r.Messages.Shed > 0 {
@@ -94,12 +96,13 @@ func (m *run) splitTime() {
 	ready := max(orZero(s.Ready), known(m.ready/max(m.offered, m.done))) // Little's law
 	m.wait.consume = ready + orZero(s.Prefetch) + orZero(s.Admission) + orZero(s.Pool) + hidden
 	m.wait.retry = orZero(s.RetryDelay)
-	if p.Topology.MaxLength > 0 && m.r.Signals.Nacks > 0 { // a full queue hands the consumers' wait back to the publisher
+	if p.Topology.MaxLength > 0 && m.r.Signals.Nacks > 0 { // a full queue passes the consumers' wait on to the publisher
 		m.wait.consume, m.wait.publish = m.wait.consume+m.wait.publish, 0
 	}
 }
 
-// countSessions sorts the wait events (PostgreSQL manual, "The Cumulative Statistics System", wait event types).
+// countSessions classifies the wait events (PostgreSQL manual, "The Cumulative Statistics System",
+// wait event types).
 func countSessions(u *result.Utilization) sessions {
 	if u.DatabaseWaits == nil {
 		return sessions{math.NaN(), math.NaN(), math.NaN()}
@@ -117,7 +120,7 @@ func countSessions(u *result.Utilization) sessions {
 	return s
 }
 
-// workers returns how many built-in workers got messages at most.
+// workers returns the maximum number of built-in workers that received messages.
 func (m *run) workers() float64 {
 	n := m.p.Workers.Count
 	if scaled := m.r.Signals.WorkersMax; scaled != nil {
@@ -136,10 +139,10 @@ func (m *run) busy() float64 {
 	return min(1, (value(m.u.Handlers)+orZero(m.u.Admission))*max(1, float64(m.p.Workers.Count)/m.workers()))
 }
 
-// databaseTime returns the time of an attempt in the database.
+// databaseTime returns the time that an attempt spends in the database.
 func (m *run) databaseTime() float64 { return m.service * orZero(m.u.Database) }
 
-// databaseTrips returns the round trips of an attempt.
+// databaseTrips returns the number of database round trips per attempt.
 func (m *run) databaseTrips() float64 {
 	if m.p.Inbox.Strategy == strategyTransaction {
 		return 3
@@ -154,7 +157,8 @@ const (
 	strategyBatch       = "batch"
 )
 
-// simulatedWork returns the mean time that the profile gives a handler before its transaction.
+// simulatedWork returns the mean service time that the profile simulates before the handler's
+// transaction.
 func simulatedWork(p *profile.Profile) float64 {
 	s := &p.Workers.Service
 	t := s.Mean
@@ -167,7 +171,8 @@ func simulatedWork(p *profile.Profile) float64 {
 	return t.Seconds()
 }
 
-// delay returns what the profile adds to each round trip to a target during the whole load.
+// delay returns the latency that the profile adds to each round trip to a target throughout the
+// load.
 func (m *run) delay(target string) float64 {
 	d := m.p.Network.Delay(target)
 	for _, f := range m.p.Faults {
@@ -178,7 +183,7 @@ func (m *run) delay(target string) float64 {
 	return d.Seconds()
 }
 
-// lasting reports whether a fault is a condition of the whole load, like a key of the profile.
+// lasting reports whether a fault spans nearly the entire load, and so acts like a profile setting.
 func (m *run) lasting(f profile.Fault) bool {
 	const whole = 0.9
 	return slices.Contains([]string{profile.FaultDelay, profile.FaultJitter, profile.FaultWorkersFail}, f.Kind) &&
@@ -194,7 +199,7 @@ func value(x *float64) float64 {
 
 func orZero(x *float64) float64 { return known(value(x)) }
 
-// known returns 0 for what is not a finite number.
+// finite returns x, or 0 if x is NaN or infinite.
 func known(x float64) float64 {
 	if math.IsNaN(x) || math.IsInf(x, 0) {
 		return 0

@@ -8,10 +8,11 @@ import (
 	"spillway/internal/result"
 )
 
-// serviceRules explain waits in front of a user's service, of which only the outside is seen. The first that applies counts.
+// serviceRules explain waits for a user's service, which is observed only from outside. The first
+// that applies wins.
 var serviceRules = []rule{orRetries(serviceRowLock), orRetries(servicePrefetch), orRetries(serviceCapacity)}
 
-// serviceRowLock: most of the service's sessions wait for a row.
+// serviceRowLock applies if most of the service's sessions wait for a row lock.
 func serviceRowLock(m *run) *finding {
 	if !m.rowsContended() {
 		return nil
@@ -22,7 +23,8 @@ func serviceRowLock(m *run) *finding {
 	}
 }
 
-// servicePrefetch: a prefetch slot spends more time on the way to the broker and back than in the service.
+// servicePrefetch applies if a prefetch slot spends more time on the round trip to the broker than
+// in the service.
 func servicePrefetch(m *run) *finding {
 	prefetch, inside := m.servicePrefetch(), value(m.r.Stages.Unseen)*(1-m.retried)
 	if prefetch > 0 && m.done > 0 && m.ready >= 1 && m.roundTrip >= inside {
@@ -36,7 +38,8 @@ func servicePrefetch(m *run) *finding {
 	return nil
 }
 
-// servicePrefetch returns the prefetch of the service's work queue; 0 if it is unknown or unlimited.
+// servicePrefetch returns the prefetch of the service's work queue, or 0 if it is unknown or
+// unlimited.
 func (m *run) servicePrefetch() int {
 	if s := m.r.Service; s != nil {
 		for _, c := range s.Consumers {
@@ -48,15 +51,16 @@ func (m *run) servicePrefetch() int {
 	return 0
 }
 
-// serviceCapacity: the service does less than it is offered. It is named only if its database, which all instances share, is mostly idle.
+// serviceCapacity applies if the service handles less than it is offered. Concurrency is named only
+// if the database, which all instances share, is mostly idle.
 func serviceCapacity(m *run) *finding {
 	if !m.behind && m.p.Load.Backlog == 0 {
 		return nil
 	}
 	f := &finding{
 		names:    []string{result.BottleneckConcurrency},
-		evidence: fmt.Sprintf("The service does %s msg/s%s.", number(m.done), m.whileWaiting()),
-		advice:   advice{text: "Let it work on more messages at once, with a prefetch to match, or run more instances. That helps unless they share a limit."},
+		evidence: fmt.Sprintf("The service handles %s msg/s%s.", number(m.done), m.whileWaiting()),
+		advice:   advice{text: "Raise its concurrency and its prefetch together, or run more instances. That helps unless they share a limit."},
 	}
 	instances := max(1, m.p.Service.Count)
 	if !m.p.InUse() {
@@ -67,16 +71,16 @@ func serviceCapacity(m *run) *finding {
 		f.names = append(f.names, result.BottleneckPrefetch, result.BottleneckDatabase)
 		f.evidence += " Its deliveries were not observed, so it is unknown where it spends its time."
 	case m.sessions.all < most*float64(instances):
-		f.evidence += " Its database sessions are mostly idle; its handlers and what else they call cannot be seen."
+		f.evidence += " Its database sessions are mostly idle; its handlers and their other dependencies cannot be observed."
 	case m.u.DatabaseWaits == nil:
 		f.names = append(f.names, result.BottleneckRowLock, result.BottleneckDatabase)
-		f.evidence = sentences(f.evidence, "Its handlers cannot be seen.", m.waitsUnknown())
+		f.evidence = sentences(f.evidence, "Its handlers cannot be observed.", m.waitsUnknown())
 	default:
 		f.names = append(f.names, result.BottleneckPool)
 		if m.sessions.active >= 1 {
 			f.names = append(f.names, result.BottleneckDatabase)
 		}
-		f.evidence += fmt.Sprintf(" On average %s of its database sessions are busy (%s); its handlers and its pool cannot be seen.", number(m.sessions.all), m.topWait())
+		f.evidence += fmt.Sprintf(" On average %s of its database sessions are busy (%s); its handlers and its pool cannot be observed.", number(m.sessions.all), m.topWait())
 	}
 	return f
 }

@@ -10,14 +10,15 @@ import (
 	"spillway/internal/result"
 )
 
-// places say where a message is during each stage.
+// places describe where a message is during each stage.
 var places = map[string]string{
 	"before_publish": "before publishing", "broker": "in the broker", "ready": "ready in the queue", "prefetch": "in a prefetch buffer",
 	"admission": "at the rate limit or breaker", "pool": "waiting for a database connection", "handler": "in the handler",
 	"database": "in the database", "retry_delay": "in retry delays", "unseen": "where it could not be observed",
 }
 
-// Waits says where messages spent most of their time, as a clause: "of a mean 2.10 s, messages spent 81 % ready in the queue".
+// Waits returns a clause on where messages spent most of their time: "of a mean 2.10 s, messages
+// spent 81 % ready in the queue".
 func Waits(r *result.Result) string {
 	if r.Stages == nil || orZero(r.Stages.Total) <= 0 {
 		return "it is unknown where messages waited"
@@ -48,11 +49,12 @@ func place(r *result.Result, s result.Stage) string {
 	}
 }
 
-// InProgress returns by how many the messages grew during the measured load that were under way without waiting, at a rate per second.
-// They are unfinished at its end and yet no backlog: a load of 50/s always has 400 messages in handlers of 8 s (Little's law).
+// InProgress returns by how much the number of messages in progress grew during the measured load,
+// at the given rate per second. Such messages are unfinished at the end, but are no backlog: at 50
+// msg/s and a service time of 8 s, 400 messages are always in handlers (Little's law).
 func InProgress(r *result.Result, p *profile.Profile, rate float64) float64 {
 	transit := known(latency(r.Latency.Confirm).Min)
-	work := fastestWork(r) // in a user's service, all beyond that may be a wait
+	work := fastestWork(r) // in a user's service, any longer time may be waiting
 	room := rate * work
 	if !p.Service.Given() {
 		w := &p.Workers
@@ -65,7 +67,7 @@ func InProgress(r *result.Result, p *profile.Profile, rate float64) float64 {
 	return max(0, rate*transit+room-rate*p.Load.Warmup.Seconds())
 }
 
-// fastestWork returns the shortest time that a message took in a consumer; 0 if it is unknown.
+// fastestWork returns the shortest time that a message spent in a consumer, or 0 if it is unknown.
 func fastestWork(r *result.Result) float64 {
 	if s := r.Latency.Service; s != nil {
 		return s.Min
@@ -73,10 +75,10 @@ func fastestWork(r *result.Result) float64 {
 	return max(0, known(latency(r.Latency.Sojourn).Min)-known(latency(r.Latency.Confirm).Min))
 }
 
-// calm is the evidence of a run without a bottleneck.
+// keptUp returns the evidence for a run without a bottleneck.
 func (m *run) calm() string {
 	if m.p.Service.Given() {
-		return "The service kept up: " + Waits(m.r) + ". Waits inside it cannot be seen."
+		return "The service kept up: " + Waits(m.r) + ". Waits inside it cannot be observed."
 	}
 	text := "No queue built up: " + Waits(m.r) + "."
 	if busy := m.busy(); busy >= 0 {
@@ -85,9 +87,9 @@ func (m *run) calm() string {
 	return text
 }
 
-// nothingSaturated is the evidence of waits that no rule explains.
+// nothingSaturated returns the evidence for waits that no rule explains.
 func (m *run) nothingSaturated() string {
-	return sentences(append([]string{"Nothing that was measured is saturated on average, but " + Waits(m.r) + "."}, m.u.Unknown...)...)
+	return sentences(append([]string{"No measured resource is saturated on average, but " + Waits(m.r) + "."}, m.u.Unknown...)...)
 }
 
 func percent(share float64) string { return fmt.Sprintf("%.0f %%", 100*share) }

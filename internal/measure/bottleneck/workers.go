@@ -8,7 +8,8 @@ import (
 	"spillway/internal/result"
 )
 
-// workerRules explain waits between the queue and the commit of the built-in workers. The first that applies counts.
+// workerRules explain waits between the queue and the commit, for the built-in workers. The first
+// that applies wins.
 var workerRules = []rule{
 	orRetries(rateLimit),
 	orRetries(rowLock),
@@ -26,12 +27,12 @@ var workerRules = []rule{
 	prefetchTooHigh,
 }
 
-// rateLimit: attempts start as fast as the limit allows, and handlers wait for it.
+// rateLimit applies if attempts start as fast as the limit allows, and handlers wait for it.
 func rateLimit(m *run) *finding {
 	limit := m.p.Workers.RateLimit
 	if limit > 0 && m.attempts >= saturated*limit && (value(m.u.Admission) >= material || orZero(m.r.Stages.Admission) >= most*m.wait.consume) {
 		a := m.size(m.service)
-		a.text = "If the limit protects nothing that needs it, raise it."
+		a.text = "Raise the limit, unless a downstream needs it."
 		return &finding{
 			names: []string{result.BottleneckRateLimit}, advice: a, byProfile: true,
 			evidence: fmt.Sprintf("The limit is %s attempts/s, and handlers wait for it %s of the time%s.", number(limit), percent(orZero(m.u.Admission)), m.whileWaiting()),
@@ -40,22 +41,23 @@ func rateLimit(m *run) *finding {
 	return nil
 }
 
-// serviceSlots: the simulated service that the handlers call is full.
+// serviceSlots applies if the simulated downstream that the handlers call is at capacity.
 func serviceSlots(m *run) *finding {
 	slots, call := m.p.Workers.Service.Slots, simulatedWork(m.p)
 	if slots == 0 || m.attempts*call < saturated*float64(slots) {
 		return nil
 	}
 	a := m.size(call + m.databaseTime())
-	a.text = "More handlers alone do not help: the called service needs more capacity."
+	a.text = "More handlers alone do not help: the downstream needs more capacity."
 	a.raise("workers.service.slots", slots, m.targetAttempts()*call)
 	return &finding{
 		names: []string{result.BottleneckConcurrency}, advice: a, byProfile: true,
-		evidence: fmt.Sprintf("The service that the handlers call works on %d calls at once, which is %s calls/s.", slots, number(float64(slots)/call)),
+		evidence: fmt.Sprintf("The downstream that the handlers call serves %d calls concurrently, which is %s calls/s.", slots, number(float64(slots)/call)),
 	}
 }
 
-// breaker: an open breaker is the effect of failures, and no limit of its own.
+// breaker applies if the circuit breaker was open for long. That is a symptom of failures, not a
+// limit in itself.
 func breaker(m *run) *finding {
 	open := orZero(m.r.Signals.BreakerOpenSeconds)
 	if open < material*m.seconds {
@@ -63,11 +65,12 @@ func breaker(m *run) *finding {
 	}
 	return &finding{
 		unsure: true, byProfile: true, evidence: fmt.Sprintf("The circuit breaker was open for %s.", span(open)),
-		advice: advice{text: "Fix what makes the handlers fail; see the errors of the run."},
+		advice: advice{text: "Fix the handler failures; see the run's errors."},
 	}
 }
 
-// shards: each shard is worked on in order, and the utilization of a single one is not measured.
+// shards applies to any sharded run: each shard is processed serially, and its utilization is not
+// measured.
 func shards(m *run) *finding {
 	if !m.p.Sharded() {
 		return nil
@@ -77,11 +80,12 @@ func shards(m *run) *finding {
 	a.raise("workers.count", m.p.Workers.Count, float64(n))
 	return &finding{
 		names: []string{result.BottleneckConcurrency}, unsure: true, advice: a,
-		evidence: fmt.Sprintf("Each of %d shards is worked on in order; the load of a single shard is not measured.", m.p.Order.Shards),
+		evidence: fmt.Sprintf("Each of %d shards is processed serially; the load of a single shard is not measured.", m.p.Order.Shards),
 	}
 }
 
-// prefetchTooLow: handlers are idle while messages are ready, and the round trip from an ack to the next delivery explains it.
+// prefetchTooLow applies if handlers are idle while messages are ready, and the round trip from an
+// ack to the next delivery explains it.
 func prefetchTooLow(m *run) *finding {
 	w, s := &m.p.Workers, m.r.Stages
 	slots := m.workers() * float64(w.Prefetch)
@@ -99,11 +103,12 @@ func prefetchTooLow(m *run) *finding {
 	return nil
 }
 
-// prefetchHidesBacklog: a scaler counts ready messages, and those in prefetch buffers are not ready.
+// prefetchHidesBacklog applies if the scaler, which counts ready messages, misses a backlog in the
+// prefetch buffers.
 func prefetchHidesBacklog(m *run) *finding {
 	w := &m.p.Workers
 	ready, buffered := known(m.ready), m.attempts*orZero(m.r.Stages.Prefetch)
-	enough := 2 * w.Concurrency // one message in work and one at hand for each handler
+	enough := 2 * w.Concurrency // per handler, one message in progress and one buffered
 	if float64(w.Scale.Max) > m.workers() && m.handlersFull() && w.Prefetch > enough && buffered >= ready {
 		a := m.lowerPrefetch(enough)
 		if need := m.targetAttempts() * m.service / float64(w.Concurrency); float64(w.Scale.Depth)*need > ready+buffered {
@@ -118,7 +123,8 @@ func prefetchHidesBacklog(m *run) *finding {
 	return nil
 }
 
-// prefetchTooHigh: with uneven handler times, messages wait in one worker's buffer while another worker is idle.
+// prefetchTooHigh applies if service times vary, and messages wait in one worker's buffer while
+// another worker is idle.
 func prefetchTooHigh(m *run) *finding {
 	w, buffered := &m.p.Workers, orZero(m.r.Stages.Prefetch)
 	uneven := w.Service.Distribution != "fixed" && len(m.p.Load.Shape) == 0 && m.p.Load.Backlog == 0
@@ -133,7 +139,8 @@ func prefetchTooHigh(m *run) *finding {
 	return nil
 }
 
-// adaptiveLimit: the limit holds handlers back, since calls take longer than its target even without contention.
+// adaptiveLimit applies if the adaptive limit throttles handlers because calls exceed its target
+// even without contention.
 func adaptiveLimit(m *run) *finding {
 	w := &m.p.Workers
 	if w.Adaptive.Enabled && value(m.u.Admission) >= material && m.service >= most*w.Adaptive.Target.Seconds() {
@@ -141,14 +148,14 @@ func adaptiveLimit(m *run) *finding {
 		a.put("workers.adaptive.target", duration(2*max(m.r.Latency.Service.P99, w.Adaptive.Target.Seconds())))
 		return &finding{
 			names: []string{result.BottleneckConcurrency}, advice: a, byProfile: simulatedWork(m.p) >= most*m.service,
-			evidence: fmt.Sprintf("The adaptive limit holds handlers back %s of the time: an attempt takes %s, and its target is %v.",
+			evidence: fmt.Sprintf("The adaptive limit throttles handlers %s of the time: an attempt takes %s, and the target is %v.",
 				percent(*m.u.Admission), span(m.service), w.Adaptive.Target),
 		}
 	}
 	return nil
 }
 
-// concurrency: all handlers are busy, and nothing that they use is saturated.
+// concurrency applies if all handlers are busy, and none of their dependencies is saturated.
 func concurrency(m *run) *finding {
 	if !m.handlersFull() {
 		return nil
@@ -159,7 +166,7 @@ func concurrency(m *run) *finding {
 		evidence:  fmt.Sprintf("Handlers are busy %s of the time%s.", percent(m.busy()), m.whileWaiting()),
 	}
 	if m.service > 0 {
-		f.evidence += fmt.Sprintf(" With %s at once and %s each, they do at most %s attempts/s.", number(m.handlers()), span(m.service), number(m.handlers()/m.service))
+		f.evidence += fmt.Sprintf(" With a concurrency of %s and %s per attempt, they complete at most %s attempts/s.", number(m.handlers()), span(m.service), number(m.handlers()/m.service))
 	}
 	if orZero(m.u.Database)+orZero(m.u.PoolWait) >= most {
 		m.doubtDatabase(f)
@@ -167,8 +174,8 @@ func concurrency(m *run) *finding {
 	return f
 }
 
-// handlersFull reports whether there are too few handlers. Slow ones take much of a load to fill up, which lowers their mean
-// utilization; for them the utilization law decides.
+// handlersFull reports whether there are too few handlers. Slow handlers take much of the load
+// phase to fill up, which lowers their mean utilization, so for them the utilization law decides.
 func (m *run) handlersFull() bool {
 	return m.busy() >= saturated || m.busy() >= most && m.service >= material*m.seconds && m.offered*m.service/(1-m.retried) >= m.handlers()
 }

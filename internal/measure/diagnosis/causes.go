@@ -5,7 +5,8 @@ import (
 	"spillway/internal/result"
 )
 
-// cause is one way in which a service harms messages, or may. Several share a finding code. They are in the order of their findings.
+// cause is one way in which a service harms messages, or risks doing so. Several causes share a
+// finding code. Findings are reported in this order.
 type cause int
 
 const (
@@ -46,7 +47,8 @@ const (
 	causes
 )
 
-// kinds has the finding code of each cause, and the problem that it explains. A risk explains none.
+// kinds has the finding code of each cause, and the problem that it explains. A risk has no
+// problem.
 var kinds = [causes]struct {
 	code    string
 	problem ledger.Problem

@@ -8,17 +8,17 @@ import (
 	"spillway/internal/measure/ledger"
 )
 
-// Audit is what the run knows of its messages after the audit.
+// Audit is what the run knows about its messages after the audit.
 type Audit struct {
 	Exceptions iter.Seq[ledger.Exception]
-	Bad        func(seq int64) bool // whether load.bad broke a message on purpose
-	Failing    ledger.Problem       // the problems that fail the run: there are more than the profile's expect allows
+	Bad        func(seq int64) bool // whether load.bad made the message invalid on purpose
+	Failing    ledger.Problem       // problems that exceed the profile's expect, and so fail the run
 	Refusals   *int64               // expect.without_effect
-	// Disruptions is how often a fault may have closed the service's connections.
+	// Disruptions is the number of times that a fault may have closed the service's connections.
 	Disruptions int
-	// Healed is when the last fault ended. A message that fails after that is not the fault's.
+	// Healed is when the last fault ended. Later failures are not attributed to a fault.
 	Healed time.Time
-	// Exits is how often a process of the service ended by itself.
+	// Exits is the number of times that a process of the service exited by itself.
 	Exits int
 	// DeadLettering names the queues whose dead letters have a route to a queue.
 	DeadLettering map[string]bool
@@ -31,10 +31,10 @@ type Diagnosis struct {
 	Failing bool   // it explains why the run fails
 }
 
-// crashAt is the number of releases, beyond those by faults, that makes a crash loop.
+// crashAt is the number of releases, beyond those caused by faults, that counts as a crash loop.
 const crashAt = 2
 
-// Diagnose returns the defects that the evidence shows, the gravest first, and then the risks.
+// Diagnose returns the defects that the evidence shows, most severe first, and then the risks.
 func (r *Recorder) Diagnose(a Audit) []Diagnosis {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -48,8 +48,8 @@ func (r *Recorder) Diagnose(a Audit) []Diagnosis {
 	return j.diagnoses()
 }
 
-// NeverAcked counts the messages that were handled, and that the service then held without an ack until it was stopped, idle for longer than
-// it had ever needed. It is 0 if the wire does not tell.
+// NeverAcked counts the handled messages that the service held without an ack until it was stopped,
+// while idle for longer than any delivery had taken. It is 0 if the wire observation is incomplete.
 func (r *Recorder) NeverAcked(exceptions iter.Seq[ledger.Exception]) (n int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -64,36 +64,38 @@ func (r *Recorder) NeverAcked(exceptions iter.Seq[ledger.Exception]) (n int64) {
 	return n
 }
 
-// forgotten reports whether an idle consumer held the message to the end. Frameworks hold their own copies on purpose, until a retry is due.
+// forgotten reports whether an idle consumer held the message until the end. It excludes the
+// service's own copies, which frameworks hold on purpose until a retry is due.
 func (r *Recorder) forgotten(t *trail) bool {
 	return t.unsettled() && !t.has(ownCopy) && r.queues.at(t.queue).atStop.idle > 0
 }
 
-// join sorts the harmed messages by cause.
+// join groups the harmed messages by cause.
 type join struct {
 	*Recorder
 
 	audit     Audit
 	groups    [causes]group
 	waiting   map[string]int64     // stuck messages without a cause of their own, by queue
-	explained map[int64]bool       // messages of loops that have a cause
+	explained map[int64]bool       // looping messages that already have a cause
 	outputs   [maxPlaces + 1]int64 // by route: messages that were published to it, and took effect at their only delivery
-	refusals  int64                // valid messages without an effect whose first delivery was their last
+	refusals  int64                // valid messages without an effect that were delivered only once
 }
 
 // group is the messages with one cause.
 type group struct {
 	messages int64
-	bad      int64 // of these, broken on purpose
-	handled  int64 // of these, with an effect
-	repeats  int64 // their requeues, or the most releases of one
+	bad      int64 // of messages: invalid on purpose
+	handled  int64 // of messages: had an effect
+	repeats  int64 // total requeues, or the maximum releases of one message
 	queue    *queue
 	route    *route
-	several  bool // they are from more than that queue or route
+	several  bool // the messages span several queues or routes
 }
 
-// outputAt is the number of sound messages that makes their route one of output events, which reuse the id of their message. A retry route may have
-// a few: those whose commit succeeded with an error.
+// outputAt is the number of healthy messages at which their route is taken to carry output events,
+// which reuse the id of the input message. A retry route may have a few: those whose commit
+// succeeded but returned an error.
 const outputAt = 10
 
 func (j *join) countOutputs() {
@@ -109,7 +111,8 @@ func (j *join) countOutputs() {
 	}
 }
 
-// copied reports whether the service published the message again after its last delivery, and not just an event about it.
+// copied reports whether the service republished the message itself after its last delivery, rather
+// than an output event.
 func (j *join) copied(t *trail) bool {
 	return t.copy == copyNacked || t.copy != noCopy && j.outputs[t.route] < outputAt
 }
@@ -166,7 +169,7 @@ func (j *join) whyDuplicated(seq int64, t *trail) cause {
 	}
 }
 
-// addWithoutEffect tells a likely refusal from a message whose first attempt failed.
+// addWithoutEffect distinguishes a likely refusal from a message whose first attempt failed.
 func (j *join) addWithoutEffect(seq int64, t *trail) {
 	j.note(withoutEffect, seq, t)
 	if t.has(redelivered | retried) {
@@ -176,7 +179,7 @@ func (j *join) addWithoutEffect(seq int64, t *trail) {
 	}
 }
 
-// whyLost goes by how the last delivery ended.
+// whyLost derives the cause from how the last delivery ended.
 func (j *join) whyLost(seq int64, t *trail) cause {
 	switch {
 	case t.has(rejected|requeued) && j.audit.DeadLettering[j.queues.at(t.queue).counts.Queue]:
@@ -217,7 +220,7 @@ func (j *join) whyCopyLost(t *trail) cause {
 
 func (j *join) crashed(t *trail) bool { return int(t.releases) >= j.audit.Disruptions+crashAt }
 
-// addLooping notes a message with how often it came back.
+// addLooping records a message, and how often it came back.
 func (j *join) addLooping(c cause, seq int64, t *trail) {
 	g := j.note(c, seq, t)
 	switch c {
@@ -229,7 +232,8 @@ func (j *join) addLooping(c cause, seq int64, t *trail) {
 	}
 }
 
-// addStuck sorts a message that is still in a queue. One that was handled before can block its queue just as well.
+// addStuck classifies a message that is still in a queue. One that was already handled can block
+// its queue too.
 func (j *join) addStuck(e ledger.Exception, t *trail) {
 	handled := e.Problems&ledger.Unacked != 0
 	switch {
@@ -246,7 +250,8 @@ func (j *join) addStuck(e ledger.Exception, t *trail) {
 	}
 }
 
-// addWaiting notes a stuck message that shows no cause of its own. Its queue may have lost its consumer.
+// addWaiting records a stuck message that shows no cause of its own. Its queue may have lost its
+// consumer.
 func (j *join) addWaiting(e ledger.Exception) {
 	for _, name := range e.Queues {
 		if j.queues.byName[name] != nil {
@@ -256,7 +261,8 @@ func (j *join) addWaiting(e ledger.Exception) {
 	}
 }
 
-// addParked finds risks that only a parked message proves: it went around until a delivery limit, or its copy had no confirm.
+// addParked finds risks that only a parked message proves: it looped until a delivery limit, or its
+// copy had no confirm.
 func (j *join) addParked(seq int64, t *trail) {
 	switch {
 	case t.has(released) && j.crashed(t) && j.audit.Exits >= crashAt:
@@ -289,7 +295,7 @@ func (j *join) addStalled() {
 // behind counts the messages that wait in the queue of a group.
 func (j *join) behind(g *group) int64 { return j.waiting[g.queue.counts.Queue] }
 
-// addRisks finds what did no harm in this run.
+// addRisks finds unsafe patterns that did no harm in this run.
 func (j *join) addRisks() {
 	for seq, l := range j.loops {
 		if t := j.trails.At(seq); l.hot() && !j.explained[seq] {
@@ -340,12 +346,12 @@ func rank(d Diagnosis) int {
 	return 1
 }
 
-// shows reports whether a group proves something that no other one says.
+// shows reports whether a group proves something that no other group reports.
 func (j *join) shows(c cause) bool {
 	switch c {
-	case withoutEffect: // the profile says how many refusals there may be
+	case withoutEffect: // the profile sets the allowed number of refusals
 		return j.audit.Refusals != nil && j.groups[c].messages > *j.audit.Refusals
-	case withoutEffectAfterRetry: // without that, only a service that refuses nothing else is suspect
+	case withoutEffectAfterRetry: // without that limit, only a service with no other refusals is suspect
 		return j.audit.Refusals == nil && j.refusals == 0 && j.complete()
 	case usesAutoAck:
 		return j.groups[lostByAutoAck].messages == 0

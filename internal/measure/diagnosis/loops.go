@@ -5,9 +5,10 @@ import "time"
 const (
 	// maxLoops bounds the messages whose requeues are counted, to about 5 MiB. A loop shows in the first ones.
 	maxLoops = 1 << 16
-	// loopAt is the number of requeues that makes a loop of a message that was never handled.
+	// loopAt is the number of requeues at which an unhandled message counts as looping.
 	loopAt = 3
-	// A loop is hot from hotAt requeues on, if they are less than hotInterval apart on average. A backoff is slower than that.
+	// A loop is hot if it has at least hotAt requeues, less than hotInterval apart on average. A
+	// backoff is slower than that.
 	hotAt       = 10
 	hotInterval = 500 * time.Millisecond
 )

@@ -19,18 +19,19 @@ const (
 	findCrash       = "find the crash in the service's log, and let a delivery limit dead-letter such a message"
 )
 
-// texts has the message of each cause. The first "; " starts the remedy. placeholders lists what is in braces.
+// texts has the message of each cause. The first "; " starts the remedy. placeholders fills in the
+// names in braces.
 var texts = [causes]string{
 	lostByAutoAck:     "{messages} lost from {queue} under auto-ack: the broker forgets a message on delivery, so a failed one never comes back; " + ackAfterCommit,
 	lostByAck:         "{messages} acked and lost from {queue}: the service acks before its commit, or after an error; ack after the commit, and retry or dead-letter a message that fails",
 	lostByReject:      "{messages} rejected and lost from {queue}: the queue has no dead-letter route; " + addDeadLetter,
-	lostAsDeadLetter:  "{messages} rejected and lost from {queue}: the dead-letter queue refused or dropped them, and dead-lettering is at-most-once by default; check its limits, and use a quorum queue with dead-letter-strategy at-least-once",
+	lostAsDeadLetter:  "{messages} rejected and lost from {queue}: the dead-letter queue rejected or dropped them, and dead-lettering is at-most-once by default; check its limits, and use a quorum queue with dead-letter-strategy at-least-once",
 	lostAfterRequeue:  "{messages} requeued and lost from {queue}: the queue has a delivery limit or TTL, and no dead-letter route; " + addDeadLetter,
 	lostInRequeueLoop: "{messages} requeued {repeats} times and lost from {queue}: the loop ran into a delivery limit or TTL without a dead-letter route; retry after a delay, and " + addDeadLetter,
 	lostInCrashLoop:   "{messages} lost from {queue} after up to {repeats} deliveries without an ack: the service {crashes} until a delivery limit drops the message; " + findCrash,
 
 	copyWasReturned:   "{messages} lost as a copy to {route}: the broker returned it as unroutable, and the service acked the original; bind a queue to that route, " + ackAfterConfirm,
-	copyWasNacked:     "{messages} lost as a copy to {route}: the broker refused it, and the service acked the original; " + ackAfterConfirm,
+	copyWasNacked:     "{messages} lost as a copy to {route}: the broker nacked it, and the service acked the original; " + ackAfterConfirm,
 	copyClosedChannel: "{messages} lost as a copy to {route}: the broker closed the channel ({failure}), and the service acked the original; fix that error, " + ackAfterConfirm,
 	copyWasDropped:    "{messages} lost as a copy to {route}: a queue took it, and dropped it by a TTL or length limit without a dead-letter route; " + addDeadLetter,
 	copyVanished:      "{messages} lost as a copy to {route}: no queue is bound to that route, or the queue dropped it; check the route, " + ackAfterConfirm,
@@ -44,15 +45,15 @@ var texts = [causes]string{
 	stuckInCrashLoop:   "{messages} delivered up to {repeats} times from {queue} and never settled{behind}: the service {crashes}; " + findCrash,
 	stuckInRequeueLoop: "{messages} requeued {repeats} times to {queue} and never acked{behind}: the service requeues a failing message without a limit; " + limitAttempts,
 	heldUnsettled:      "{messages} held from {queue} for {idle} without an ack or reject{behind}: {stall}; settle every delivery, also after an error, and give the handler a timeout",
-	withoutConsumer:    "{messages} left in {queue} without a consumer for {abandoned}: the service did not consume again after its consumer ended{reason}; reconnect and consume again, or exit so that a supervisor restarts it",
+	withoutConsumer:    "{messages} left in {queue} without a consumer for {abandoned}: the service did not resubscribe after its consumer stopped{reason}; reconnect and resubscribe, or exit so that a supervisor restarts it",
 	withoutEffect:      "{messages} recorded as handled without an effect{retried}: the service commits the id before the effect, or refuses more than expect.without_effect allows; " + claimWithEffect,
 
 	withoutEffectAfterRetry: "{messages} recorded as handled without an effect, each after a second delivery: the service seems to commit the id before the effect; " + claimWithEffect + ", and set expect.without_effect to fail on this",
 	parkedAfterCrashLoop:    "{messages} parked after up to {repeats} deliveries from {queue} without an ack: the service {crashes}; find the crash in the service's log",
-	hotLoop:                 "{messages} requeued {repeats} times to {queue} without a backoff: each failure loads broker and database at once again; " + limitAttempts,
+	hotLoop:                 "{messages} requeued {repeats} times to {queue} without a backoff: each failure immediately puts more load on the broker and the database; " + limitAttempts,
 	usesAutoAck:             "{messages} delivered from {queue} under auto-ack: a crash or an error loses what the service holds; " + ackAfterCommit,
-	ackedBeforeConfirm:      "{messages} acked before the broker had confirmed the copy: a refused copy or a lost connection loses the message; " + ackAfterConfirm,
-	unlimitedPrefetch:       "{messages} delivered from {queue} without a prefetch limit: one consumer takes a whole backlog into its memory; set a prefetch count (basic.qos)",
+	ackedBeforeConfirm:      "{messages} acked before the broker had confirmed the copy: a nacked copy or a lost connection loses the message; " + ackAfterConfirm,
+	unlimitedPrefetch:       "{messages} delivered from {queue} without a prefetch limit: one consumer loads the entire backlog into memory; set a prefetch count (basic.qos)",
 }
 
 func (j *join) message(c cause) string { return j.placeholders(&j.groups[c], c).Replace(texts[c]) }
@@ -64,7 +65,7 @@ func (j *join) placeholders(g *group, c cause) *strings.Replacer {
 		route, failure = g.route.String()+when(g.several, " and others"), g.route.failure
 	}
 	retried := j.groups[withoutEffectAfterRetry].messages
-	stall := "the service leaves some deliveries unanswered"
+	stall := "the service leaves some deliveries unsettled"
 	if state.full > 0 {
 		stall = fmt.Sprintf("the prefetch of %d is full, so the broker delivers no more", state.full)
 	}
@@ -88,7 +89,8 @@ func (j *join) placeholders(g *group, c cause) *strings.Replacer {
 	)
 }
 
-// subject counts the messages of a group, with its verb. Of harmed ones it says how many were broken on purpose.
+// subject returns the number of messages in a group, with noun and verb. For harmed messages it
+// adds how many were invalid on purpose.
 func (g *group) subject(harmed bool) string {
 	noun, verb := " messages", " were"
 	if g.messages == 1 {
@@ -111,7 +113,7 @@ func when(condition bool, text string) string {
 	return ""
 }
 
-// clause keeps a name or a reason from ending the headline of a message.
+// clause replaces "; " in a name or reason, where it would end the message's headline.
 func clause(text string) string { return strings.ReplaceAll(text, "; ", ", ") }
 
 func number(n int64) string { return result.NumberText(float64(n)) }

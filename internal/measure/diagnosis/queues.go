@@ -11,14 +11,16 @@ import (
 type placeID uint8
 
 const (
-	// maxPlaces bounds the queues, and the routes, that are counted one by one. The last one counts all others, under the name otherPlaces.
+	// maxPlaces bounds the queues, and the routes, that are counted individually. The last entry
+	// counts all others, under the name otherPlaces.
 	maxPlaces   = 255
 	otherPlaces = "(others)"
-	// maxQueues bounds the queues whose consumers are followed. Most are temporary ones of a framework, and are forgotten with their consumer.
+	// maxQueues bounds the queues whose consumers are tracked. Most are a framework's temporary
+	// queues, which are dropped with their consumer.
 	maxQueues = 4096
 )
 
-// queues follows the consumers of each queue.
+// queues tracks the consumers of each queue.
 type queues struct {
 	byName map[string]*queue
 	used   []*queue // those that had messages of the run, by id - 1
@@ -34,7 +36,7 @@ type queue struct {
 	unlimited bool // it has delivered to a consumer without a prefetch limit
 
 	held     int           // unsettled deliveries of the run's messages
-	active   time.Time     // of the last delivery or settlement
+	active   time.Time     // time of the last delivery or settlement
 	holdMax  time.Duration // the longest time from a delivery to its ack or reject
 	cancel   cancellation  // of the last consumer
 	lastSeen channel       // of the newest consumer
@@ -62,10 +64,10 @@ func (c channel) closedBy(e *wiretap.Event) bool {
 
 // queueState is what the consumers of a queue were doing at one time.
 type queueState struct {
-	idle      time.Duration // for how long they had settled none of the deliveries that they held; 0 if they still may
-	full      int           // their prefetch, if it was used up
-	abandoned time.Duration // for how long there had been no consumer any more
-	reason    string        // why the last one ended
+	idle      time.Duration // time since they last settled, while holding deliveries; 0 unless stalled
+	full      int           // their prefetch, if it was exhausted
+	abandoned time.Duration // time since the last consumer stopped
+	reason    string        // why the last consumer stopped
 }
 
 func (qs *queues) consumerChanged(e *wiretap.Event) {
@@ -99,7 +101,7 @@ func (qs *queues) add(name string) *queue {
 	return q
 }
 
-// closed keeps the broker's reason for ending a consumer.
+// closed records the broker's reason for stopping a consumer.
 func (qs *queues) closed(e *wiretap.Event) {
 	if e.Text == "" {
 		return
@@ -129,7 +131,7 @@ func (qs *queues) use(name string) *queue {
 	return q
 }
 
-// at returns the queue of a trail; an empty one for a message that was never delivered.
+// at returns the queue of a trail, or an empty queue for a message that was never delivered.
 func (qs *queues) at(id placeID) *queue {
 	if id == 0 {
 		return &queue{}
@@ -167,7 +169,7 @@ func (qs *queues) settled(e *wiretap.Event) {
 	q.holdMax = max(q.holdMax, e.At.Sub(e.DeliveredAt))
 }
 
-// stalled reports whether the consumers have been idle for grace longer than any delivery took.
+// stalled reports whether the consumers have been idle for the longest delivery time plus grace.
 func (q *queue) stalled(now time.Time, grace time.Duration) bool {
 	return now.Sub(q.active) >= q.holdMax+grace
 }

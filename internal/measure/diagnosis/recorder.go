@@ -1,7 +1,9 @@
-// Package diagnosis names the defects of a user's service. A Recorder hears what the wire observer reports, and keeps a few bytes about each
-// message. After the audit, Diagnose joins those with the messages that were harmed, so each diagnosis rests on evidence about its own messages.
+// Package diagnosis identifies the defects of a user's service. A Recorder receives the wire
+// observer's events, and keeps a few bytes per message. After the audit, Diagnose joins them with
+// the harmed messages, so each diagnosis rests on evidence about its own messages.
 //
-// The package decides no verdict. Where the wire observer missed traffic, it concludes nothing from the absence of an event.
+// The package decides no verdict. If the wire observer missed traffic, it concludes nothing from
+// the absence of an event.
 package diagnosis
 
 import (
@@ -16,16 +18,16 @@ import (
 	"spillway/internal/measure/wiretap"
 )
 
-// maxAhead is how far a sequence on the wire may be ahead of the load. Other instances report their arrivals late; a sequence beyond that is from
-// a damaged id, and must not size the table.
+// maxAhead is how far a sequence number on the wire may be ahead of the load, since other instances
+// report their arrivals late. A higher number comes from a corrupt id, and must not grow the table.
 const maxAhead = 1 << 24
 
-// Recorder keeps the evidence of one run. It is safe for concurrent use. Memory is at most 8 bytes for each message, and next to none for
-// those that are delivered and acked once.
+// Recorder collects the evidence of one run. It is safe for concurrent use. It takes at most 8
+// bytes per message, and almost nothing for messages that are delivered and acked once.
 type Recorder struct {
 	event.NopLoad
 
-	newest atomic.Int64 // the highest sequence that was due
+	newest atomic.Int64 // the highest sequence number that was due
 
 	mu          sync.Mutex // guards all below
 	onWire      bool
@@ -36,7 +38,7 @@ type Recorder struct {
 	loops       loops
 	queues      queues
 	routes      routes
-	stopped     bool // the run has begun to stop the service
+	stopped     bool // the run has started to stop the service
 }
 
 // NewRecorder returns a recorder for a service that is observed on the wire, or from outside.
@@ -120,7 +122,8 @@ func (r *Recorder) published(e *wiretap.Event) {
 	r.trails.Set(e.Seq, t)
 }
 
-// Busy reports whether the service holds deliveries that it may still settle. It may until it has been idle for grace longer than any delivery took.
+// Busy reports whether the service holds deliveries that it may still settle, that is, it has not
+// been idle for the longest delivery time plus grace.
 func (r *Recorder) Busy(now time.Time, grace time.Duration) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -138,12 +141,13 @@ func (r *Recorder) Stopping(now time.Time, grace time.Duration) {
 	}
 }
 
-// Missed records why some traffic was not seen, where no event tells, such as a connection that bypassed the proxy. "" changes nothing.
+// Missed records why traffic was not observed when no event reports it, such as a connection that
+// bypassed the proxy. An empty reason has no effect.
 func (r *Recorder) Missed(reason string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.blind = cmp.Or(r.blind, reason)
 }
 
-// complete reports whether every event of the service was seen.
+// complete reports whether all of the service's traffic was observed.
 func (r *Recorder) complete() bool { return r.onWire && r.blind == "" }

@@ -26,8 +26,8 @@ type route struct {
 	id placeID
 
 	published, confirmed, nacked, returned int64
-	confirming, mandatory                  bool // some publish was
-	optional                               bool // some publish was not mandatory
+	confirming, mandatory                  bool // set if any publish had the option
+	optional                               bool // set if any publish was not mandatory
 
 	lastSeen channel
 	failure  string // why the broker closed that channel
@@ -66,7 +66,7 @@ func (rs *routes) use(a address) *route {
 	return r
 }
 
-// closed keeps the broker's reason for closing a channel that has published, such as a missing exchange.
+// closed records the broker's reason for closing a publishing channel, such as a missing exchange.
 func (rs *routes) closed(e *wiretap.Event) {
 	if e.Kind != wiretap.ChannelFailed {
 		return

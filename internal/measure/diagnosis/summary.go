@@ -7,7 +7,7 @@ import (
 	"spillway/internal/result"
 )
 
-// Summary returns what the service did on its broker connections, as far as that was seen.
+// Summary returns the observed activity on the service's broker connections.
 func (r *Recorder) Summary() *result.UserService {
 	r.mu.Lock()
 	defer r.mu.Unlock()

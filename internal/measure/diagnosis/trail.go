@@ -2,7 +2,8 @@ package diagnosis
 
 import "spillway/internal/measure/wiretap"
 
-// trail is what the wire showed of one message. Its counters saturate, so that there are few different trails, as sparse.Table wants.
+// trail is what the wire showed of one message. Its counters saturate, which keeps the number of
+// distinct trails low, as sparse.Table requires.
 type trail struct {
 	flags    flag
 	copy     copyState // of the newest copy since the last delivery
@@ -52,7 +53,8 @@ const maxCount = 255
 
 func (t *trail) has(f flag) bool { return t.flags&f != 0 }
 
-// deliver starts a delivery. republished says that the producer has sent the message twice, so a second delivery need not be the service's copy.
+// deliver starts a delivery. republished is set if the producer sent the message twice, so a second
+// delivery need not be the service's copy.
 func (t *trail) deliver(e *wiretap.Event, queue placeID, republished bool) {
 	next := t.flags&^ofLastDelivery | delivered
 	if t.has(delivered) {
@@ -75,7 +77,7 @@ func (t *trail) deliver(e *wiretap.Event, queue placeID, republished bool) {
 	t.flags, t.queue, t.copy, t.route = next, queue, noCopy, 0
 }
 
-// settle ends a delivery. stopped says that the run is stopping the service.
+// settle ends a delivery. stopped is set if the run is stopping the service.
 func (t *trail) settle(e *wiretap.Event, stopped bool) {
 	if t.held > 0 {
 		t.held--
@@ -83,7 +85,7 @@ func (t *trail) settle(e *wiretap.Event, stopped bool) {
 	switch {
 	case e.Kind == wiretap.Acked:
 		t.flags |= acked
-		if t.copy == copyUnconfirmed && t.held == 0 { // else the copy may be that of another delivery
+		if t.copy == copyUnconfirmed && t.held == 0 { // otherwise the copy may belong to another delivery
 			t.flags |= ackedUnconfirmed
 		}
 	case e.Kind == wiretap.Rejected && e.Requeue:
@@ -100,7 +102,7 @@ func (t *trail) settle(e *wiretap.Event, stopped bool) {
 	}
 }
 
-// publish follows a copy from its publish to the broker's response.
+// publish tracks a copy from its publish to the broker's response.
 func (t *trail) publish(e *wiretap.Event, route placeID) {
 	if e.Kind == wiretap.Published {
 		t.copy, t.route = copyUnconfirmed, route
@@ -111,7 +113,7 @@ func (t *trail) publish(e *wiretap.Event, route placeID) {
 		}
 		return
 	}
-	if t.copy == noCopy || t.route != route { // the copy was delivered already, or a newer one has taken its place
+	if t.copy == noCopy || t.route != route { // the copy was already delivered, or superseded
 		return
 	}
 	switch e.Kind {
@@ -124,5 +126,6 @@ func (t *trail) publish(e *wiretap.Event, route placeID) {
 	}
 }
 
-// unsettled reports whether the service held the message when the run began to stop it, and never settled it.
+// unsettled reports whether the service held the message when the run started to stop it, and never
+// settled it.
 func (t *trail) unsettled() bool { return t.has(heldAtStop) || t.held > 0 }

@@ -11,16 +11,17 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// Log is one file in the HdrHistogram log format 1.3, which the tools of that family read: a line for each interval,
-// with its start in seconds since the Unix epoch, its length in seconds, its maximum in milliseconds, and the encoded
-// histogram, whose values are nanoseconds. Not safe for concurrent use; who opened it closes it.
+// Log is one file in the HdrHistogram log format 1.3. Each line is an interval: its start in Unix
+// seconds, its length in seconds, its maximum in milliseconds, and the encoded histogram of
+// nanoseconds. A Log is not safe for concurrent use. The caller must close it.
 type Log struct {
 	file   *os.File
 	buffer *bufio.Writer
 	writer *hdrhistogram.HistogramLogWriter
 }
 
-// OpenLog creates dir/name.hlog, replacing a former one, and writes its head. start is the wall time of the run's start.
+// OpenLog creates or truncates dir/name.hlog, and writes its header. start is the wall time of the
+// run's start.
 func OpenLog(dir, name string, start time.Time) (*Log, error) {
 	path := filepath.Join(dir, name+".hlog")
 	file, err := os.Create(path)
@@ -35,8 +36,8 @@ func OpenLog(dir, name string, start time.Time) (*Log, error) {
 	return l, nil
 }
 
-// head writes the lines before the first interval. There is no base time: intervals carry the full wall time, since
-// the format's base time has whole seconds only.
+// writeHeader writes the lines before the first interval. Intervals carry the full wall time,
+// because the format's base time has only whole seconds.
 func (l *Log) head(name string, start time.Time) error {
 	return errors.Join(
 		l.writer.OutputComment(fmt.Sprintf("[spillway %s latency, values in nanoseconds]", name)),
@@ -53,7 +54,8 @@ func (l *Log) write(line string) error {
 	return nil
 }
 
-// Close notes how many samples of r lay out of range, flushes and closes the file. It is called once.
+// Close writes the number of r's out-of-range samples as a comment, then flushes and closes the
+// file. Call it once.
 func (l *Log) Close(r *Recorder) error {
 	note := fmt.Sprintf("[Not recorded: %d negative, %d above %s]", r.Negatives(), r.Overflows(), Max)
 	err := errors.Join(l.writer.OutputComment(note), l.buffer.Flush(), l.file.Close())
@@ -71,11 +73,11 @@ type Logs struct {
 	logs  []*Log // in the order of set.All
 }
 
-// OpenLogs creates dir and a log in it for each recorder: dir/confirm.hlog and so on. start is the start of the run's
-// time base. The caller closes them.
+// OpenLogs creates dir, and one log in it per recorder, such as dir/confirm.hlog. start is the
+// start of the run's clock. The caller must close the logs.
 func (s *Set) OpenLogs(dir string, start time.Time) (*Logs, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return nil, fmt.Errorf("make the folder of latency logs: %w", err)
+		return nil, fmt.Errorf("create latency log directory: %w", err)
 	}
 	l := &Logs{set: s, start: start}
 	for _, r := range s.All() {
@@ -88,8 +90,8 @@ func (s *Set) OpenLogs(dir string, start time.Time) (*Logs, error) {
 	return l, nil
 }
 
-// Rotate writes what was recorded since the last call, or since the start, as the interval that ends at now, an offset
-// on the run's time base. It is meant to be called every few seconds. All files are tried; errors are joined.
+// Rotate writes the samples since the last call as an interval that ends at now, an offset on the
+// run's clock. Call it every few seconds. It tries all files and joins their errors.
 func (l *Logs) Rotate(now time.Duration) error {
 	from, to := l.start.Add(l.last), l.start.Add(now)
 	l.last = now
@@ -100,7 +102,7 @@ func (l *Logs) Rotate(now time.Duration) error {
 			err = errors.Join(err, r.Interval(from, to, l.of(r)...))
 		}
 	}
-	for _, log := range l.logs { // a process that is killed leaves whole lines
+	for _, log := range l.logs { // so that a killed process leaves complete lines
 		err = errors.Join(err, log.buffer.Flush())
 	}
 	return err
@@ -116,7 +118,7 @@ func (l *Logs) of(r *Recorder) (logs []*Log) {
 	return logs
 }
 
-// Close writes the last interval, ending at now, and closes every file. It is called once.
+// Close writes the last interval, ending at now, and closes every file. Call it once.
 func (l *Logs) Close(now time.Duration) error {
 	return errors.Join(l.Rotate(now), l.close())
 }

@@ -16,17 +16,20 @@ import (
 // ErrOutOfBounds is returned by ReadLog for a log with samples that a Recorder cannot hold.
 var ErrOutOfBounds = errors.New("samples outside the bounds of a recorder")
 
-// ReadLog returns a recorder with every interval of a log merged. Its out-of-range counts are zero: the format has no
-// place for them but a comment. A line that is no interval is passed over, as the format asks; an interval that cannot
-// be decoded is an error, and so is one whose values lie outside a Recorder's bounds.
+// ReadLog returns a recorder with all intervals of a log merged. Its out-of-range counts are zero,
+// because the log has them only as a comment. Lines that are not intervals are skipped, as the
+// format requires. It is an error if an interval cannot be decoded, or has values outside a
+// Recorder's bounds.
 func ReadLog(name string, from io.Reader) (*Recorder, error) {
 	return ReadIntervals(name, from, nil, func(time.Duration, []time.Duration) {})
 }
 
-// ReadIntervals is ReadLog that also tells of each interval: its end, counted from the start of the log's first interval and so of the
-// run, and its own quantiles qs, see Quantiles; they are nil for an interval without samples.
+// ReadIntervals is like ReadLog, and also calls visit for each interval. It passes the interval's
+// end, relative to the start of the first interval and so of the run, and its quantiles qs (see
+// Quantiles), which are nil for an empty interval.
 //
-// An interval is decoded into the few counts that are not zero: with all of them, as the library's own reader has it, the logs of a day take minutes.
+// Intervals are decoded sparsely. With the library's own reader, which expands every count, a day
+// of logs takes minutes.
 func ReadIntervals(name string, from io.Reader, qs []float64, tell func(end time.Duration, quantiles []time.Duration)) (*Recorder, error) {
 	r, sum, began := NewRecorder(name), newHistogram(), math.NaN()
 	lines := bufio.NewReader(from)
@@ -56,7 +59,7 @@ func ReadIntervals(name string, from io.Reader, qs []float64, tell func(end time
 	}
 }
 
-// interval reads a line with an interval: its start and its length in seconds, and its histogram. A tag may stand in front.
+// interval parses an interval line, with an optional leading tag. start and length are in seconds.
 func interval(line string) (start, length float64, histogram string, is bool) {
 	if tag, rest, _ := strings.Cut(line, ","); strings.HasPrefix(tag, "Tag=") {
 		line = rest
@@ -70,12 +73,12 @@ func interval(line string) (start, length float64, histogram string, is bool) {
 	return start, length, cells[3], err == nil && again == nil
 }
 
-// Quantiles returns the durations that the shares qs, 0 to 1 and rising, of all samples do not exceed, and nil when there are none.
+// Quantiles returns the quantiles qs (ascending, 0 to 1) of all samples, or nil if there are none.
 func (r *Recorder) Quantiles(qs []float64) []time.Duration {
 	return quantiles(r.snapshot(), qs)
 }
 
-// samplesOf is a histogram of the library, with all counts or those alone that are not zero.
+// histogram is the library's dense or packed histogram.
 type samplesOf interface {
 	TotalCount() int64
 	ValueAtPercentilesSlice(percentiles []float64) []int64
@@ -96,12 +99,12 @@ func quantiles(h samplesOf, qs []float64) []time.Duration {
 	return out
 }
 
-// ticksPerHalf is how many lines a distribution has for each halving of the distance to 100 %: what the tools of the
-// HdrHistogram family write.
+// ticksPerHalf is the number of lines per halving of the distance to 100 %, as in the HdrHistogram
+// tools.
 const ticksPerHalf = 5
 
-// WriteDistribution writes all samples as a percentile distribution in milliseconds, the text format (.hgrm) that plotters of
-// the HdrHistogram family read.
+// WriteDistribution writes all samples as a percentile distribution in milliseconds, in the .hgrm
+// format that HdrHistogram plotters read.
 func (r *Recorder) WriteDistribution(w io.Writer) error {
 	_, err := r.snapshot().PercentilesPrint(w, ticksPerHalf, float64(time.Millisecond))
 	return err

@@ -1,9 +1,9 @@
-// Package latency keeps the durations of a run as full HDR histograms: no sampling, no averages of averages.
+// Package latency records the durations of a run in full HDR histograms, without sampling or
+// averages of averages.
 //
-// A Recorder takes durations in the hot path, a Set holds the run's recorders and hears of its events, Logs write them
-// interval by interval as HdrHistogram logs. What a duration means, and when its clock starts, is said by the fields of
-// Set. The package judges nothing: whether a run with out-of-range samples is valid is for others to say, from the
-// counts kept here.
+// A Recorder records durations on the hot path. A Set holds the run's recorders and observes its
+// events; its fields define each duration. Logs writes the recorders to HdrHistogram interval logs.
+// The package only counts out-of-range samples; its callers decide whether they invalidate a run.
 package latency
 
 import (
@@ -20,45 +20,47 @@ import (
 const (
 	// Max is the longest duration that is recorded; a longer one is counted in Overflows.
 	Max = time.Hour
-	// lowest is the unit of the histograms: a nanosecond, so that from 1 µs on all three digits hold. With a unit of
-	// 1 µs they would hold from 1 ms on only.
+	// lowest is the histograms' unit. With 1 ns, three digits are exact from 1 µs up; with 1 µs,
+	// only from 1 ms up.
 	lowest = int64(time.Nanosecond)
-	// digits is the number of significant decimal digits kept: a value is at most 0.1 % above the one recorded.
+	// digits is the number of significant decimal digits: a reported value is at most 0.1 % above
+	// the recorded one.
 	digits = 3
 )
 
-// Recorder is a histogram of durations with three significant digits, 1 µs to 1 h; shorter ones are kept to the
-// nanosecond. It is safe for concurrent use; call NewRecorder.
+// Recorder is a histogram of durations with three significant digits from 1 µs to 1 h; shorter ones
+// are exact to the nanosecond. It is safe for concurrent use; call NewRecorder.
 //
-// One mutex guards the histogram that samples go to. It is held for as long as it takes to append to a list: a sample costs
-// some 25 ns (see the benchmark), so even 100,000 of them a second keep the lock taken for 0.25 % of the time. A
-// recorder per goroutine would cost 264 KiB of counts each instead, several times over. Everything slow works on a
-// histogram that was swapped out.
+// One mutex guards the active histogram, and is normally held only for an append. A sample costs
+// about 25 ns (see the benchmark), so even 100,000 samples a second hold the lock 0.25 % of the
+// time. A recorder per goroutine would instead cost several 264 KiB count arrays each. Slow
+// operations work on a histogram that has been swapped out.
 type Recorder struct {
 	name string
 	*samples
 }
 
-// samples is what a recorder holds, under one name or two.
+// samples is a recorder's data, which its aliases share.
 type samples struct {
-	mu        *sync.Mutex     // guards the next five; taken after slow. Recorders of one event share it
+	mu        *sync.Mutex     // guards the next five; acquired after slow; shared by recorders of one event
 	fresh     []time.Duration // samples that are not in the histogram yet
 	active    *hdrhistogram.Histogram
-	total     *hdrhistogram.Snapshot // of all intervals, the active one included: a scrape reads it where it is
+	total     *hdrhistogram.Snapshot // all intervals, including the active one; scrapes read it in place
 	negatives int64
 	overflows int64
 
 	slow  sync.Mutex              // guards the next two
 	spare *hdrhistogram.Histogram // empty; the next active one
-	empty string                  // an empty histogram as logs have it; "" until there was one
+	empty string                  // cached encoding of an empty histogram
 }
 
-// NewRecorder returns an empty recorder. The name is that of its key in results and of its file.
+// NewRecorder returns an empty recorder. name is its key in results, and its log's file name.
 func NewRecorder(name string) *Recorder {
 	return newRecorder(name, newMutex())
 }
 
-// newMutex returns a mutex in a cache line of its own. Small ones are allocated side by side, and then each waits for the others' processor.
+// newMutex returns a mutex padded to a cache line. Unpadded mutexes are allocated side by side,
+// which causes false sharing.
 func newMutex() *sync.Mutex {
 	return &new(struct {
 		sync.Mutex
@@ -72,7 +74,7 @@ func newRecorder(name string, mu *sync.Mutex) *Recorder {
 	}}
 }
 
-// together returns recorders that are recorded in one event, under one lock.
+// sharingLock returns recorders that share one mutex, because one event updates them all.
 func together(names ...string) (*sync.Mutex, []*Recorder) {
 	mu, all := newMutex(), make([]*Recorder, len(names))
 	for i, name := range names {
@@ -83,25 +85,26 @@ func together(names ...string) (*sync.Mutex, []*Recorder) {
 
 func newHistogram() *hdrhistogram.Histogram { return hdrhistogram.New(lowest, int64(Max), digits) }
 
-// As returns the same recorder under another name: a duration that has two is recorded once.
+// As returns an alias of the recorder, so that a duration with two names is recorded once.
 func (r *Recorder) As(name string) *Recorder { return &Recorder{name, r.samples} }
 
 // Name returns the recorder's name.
 func (r *Recorder) Name() string { return r.name }
 
-// Record adds one duration. A negative one, and one above Max, are counted apart and not recorded: neither is turned
-// into a value that was never measured. It does not allocate.
+// Record adds one duration, without allocating. A duration that is negative or above Max is counted
+// separately instead of being clamped to a value that was never measured.
 func (r *Recorder) Record(d time.Duration) {
 	r.mu.Lock()
 	r.record(d)
 	r.mu.Unlock()
 }
 
-// batch is how many samples go into the histogram at once. The counts of all recorders do not fit the processor's cache beside the
-// messages, so additions to one of them are made together. What that saves is less than runs differ by.
+// batch is the number of samples that are buffered before they are added to the histogram. The
+// counts of all recorders do not fit in the CPU cache together with the messages, so batching
+// improves locality. The saving is smaller than the variation between runs.
 const batch = 256
 
-// record is Record for who holds the lock.
+// record is Record for a caller that holds the lock.
 func (r *Recorder) record(d time.Duration) {
 	r.fresh = append(r.fresh, d)
 	if len(r.fresh) == batch {
@@ -109,7 +112,7 @@ func (r *Recorder) record(d time.Duration) {
 	}
 }
 
-// enter puts the fresh samples into the histogram; mu is held.
+// flush adds the buffered samples to the histogram. The caller holds mu.
 func (r *Recorder) enter() {
 	for _, d := range r.fresh {
 		switch {
@@ -124,13 +127,14 @@ func (r *Recorder) enter() {
 	r.fresh = r.fresh[:0]
 }
 
-// lock takes mu to read what was recorded.
+// lock acquires mu and flushes, so that all samples can be read.
 func (r *Recorder) lock() {
 	r.mu.Lock()
 	r.enter()
 }
 
-// Negatives returns how many durations were below zero: a clock or an order of events that is not what it was taken for.
+// Negatives returns the number of negative durations, which indicate a clock error or an unexpected
+// order of events.
 func (r *Recorder) Negatives() int64 {
 	r.lock()
 	defer r.mu.Unlock()
@@ -144,8 +148,8 @@ func (r *Recorder) Overflows() int64 {
 	return r.overflows
 }
 
-// Interval ends the interval from start to end, wall times, and writes it as one line to each log, an empty one too. Without
-// a log it only closes the interval. Samples recorded meanwhile belong to the next.
+// Interval closes the interval between the wall times start and end, and writes it as one line to
+// each log, even if it is empty. Samples recorded meanwhile belong to the next interval.
 func (r *Recorder) Interval(start, end time.Time, logs ...*Log) error {
 	r.slow.Lock()
 	defer r.slow.Unlock()
@@ -163,8 +167,8 @@ func (r *Recorder) Interval(start, end time.Time, logs ...*Log) error {
 	return err
 }
 
-// line returns an interval as a line of a log. To encode an empty histogram costs as much as a full one, and there are many:
-// it is done once.
+// line formats an interval as a log line. Empty histograms are common and cost as much to encode as
+// full ones, so their encoding is cached.
 func (r *Recorder) line(h *hdrhistogram.Histogram, start, end time.Time) (string, error) {
 	encoded := r.empty
 	if encoded == "" || h.TotalCount() > 0 {
@@ -181,7 +185,7 @@ func (r *Recorder) line(h *hdrhistogram.Histogram, start, end time.Time) (string
 		float64(h.ValueAtPercentile(100))/1e6, encoded), nil
 }
 
-// swap makes the spare histogram the active one and returns the former; slow is held.
+// swap activates the spare histogram and returns the previous one. The caller holds slow.
 func (r *Recorder) swap() *hdrhistogram.Histogram {
 	r.lock()
 	defer r.mu.Unlock()
@@ -189,7 +193,7 @@ func (r *Recorder) swap() *hdrhistogram.Histogram {
 	return r.spare
 }
 
-// snapshot returns a copy of all that was recorded.
+// snapshot returns a copy of all samples.
 func (r *Recorder) snapshot() *hdrhistogram.Histogram {
 	r.lock()
 	sum := *r.total

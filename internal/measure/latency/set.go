@@ -8,19 +8,20 @@ import (
 	"spillway/internal/event"
 )
 
-// Set is the recorders of one run. It implements event.LoadObserver and event.WorkObserver, is safe for concurrent use
-// and never blocks. Only the measured part is recorded: what belongs to the warm-up, by its due instant, is not.
+// Set holds the recorders of one run. It implements event.LoadObserver and event.WorkObserver, is
+// safe for concurrent use and never blocks. Messages that were due during the warm-up are not
+// recorded.
 //
-// A duration whose clock starts at the due instant is free of coordinated omission: when the generator or the broker
-// stalls, the messages that should have been sent meanwhile have waited too. Beside it stands the uncorrected one,
-// whose clock starts when the message was sent, so that the difference shows.
+// A duration measured from the due time is free of coordinated omission: when the generator or the
+// broker stalls, the messages that should have been sent meanwhile count as waiting. Each has an
+// uncorrected counterpart, measured from the send time, for comparison.
 type Set struct {
-	event.NopLoad // an arrival has no duration yet, and what was never sent has none
+	event.NopLoad // arrivals and shed messages have no duration
 	event.NopWork
 
 	Confirm               *Recorder // confirm seen - sent, of the publish that was confirmed
 	Acceptance            *Recorder // confirm seen - scheduled
-	AcceptanceUncorrected *Recorder // confirm seen - sent: Confirm under the name that stands beside Acceptance
+	AcceptanceUncorrected *Recorder // alias of Confirm
 	Sojourn               *Recorder // effect or refusal committed - scheduled
 	SojournUncorrected    *Recorder // effect or refusal committed - sent, of the publish by the producer
 	Service               *Recorder // COMMIT - handler start, of effects and refusals
@@ -28,8 +29,8 @@ type Set struct {
 	RelayLag              *Recorder // confirm seen - outbox row written
 	DelayError            *Recorder // delivered again - written to a retry tier - its TTL; warm-up included
 
-	confirming *sync.Mutex // of Confirm and Acceptance
-	handling   *sync.Mutex // of Service and both sojourns
+	confirming *sync.Mutex // shared by Confirm and Acceptance
+	handling   *sync.Mutex // shared by Service and both sojourns
 }
 
 // NewSet returns empty recorders.
@@ -59,7 +60,7 @@ func (s *Set) All() []*Recorder {
 	}
 }
 
-// repeats reports whether a recorder is one of the others under another name.
+// isAliasOf reports whether r is an alias of one of the others.
 func (r *Recorder) repeats(others []*Recorder) bool {
 	return slices.ContainsFunc(others, func(o *Recorder) bool { return o.samples == r.samples })
 }
@@ -89,15 +90,16 @@ func (s *Set) Delivered(e event.Delivered) {
 	}
 }
 
-// Handled implements event.WorkObserver. A message of no sequence was not scheduled by this run and has a service time
-// only; an unknown time of sending is 0, since nothing is sent at the very start of a run.
+// Handled implements event.WorkObserver. A message without a sequence number was not scheduled by
+// this run, and has only a service time. A SentAt of 0 means unknown, since nothing is sent at
+// offset 0.
 func (s *Set) Handled(e event.Handled) {
 	if e.Warmup || (e.Result != event.Applied && e.Result != event.Refused) {
 		return
 	}
 	s.handling.Lock()
 	defer s.handling.Unlock()
-	if e.Started != 0 { // else only its end was seen
+	if e.Started != 0 { // otherwise only completion was observed
 		s.Service.record(e.Finished - e.Started)
 	}
 	if e.Seq < 0 {

@@ -7,8 +7,8 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// Summary is what results say of one recorder. All but Count are seconds, each at most 0.1 % above the sample that it
-// stands for; so P999 is never above Max. The zero value is no summary: a recorder without samples has none.
+// Summary is a recorder's entry in a result. All fields but Count are in seconds, and at most 0.1 %
+// above the true sample; P999 never exceeds Max. A recorder without samples has no summary.
 type Summary struct {
 	Count int64   `json:"count"`
 	Min   float64 `json:"min"`
@@ -30,7 +30,8 @@ func (r *Recorder) Summary() (Summary, bool) {
 	return summarise(samples), true
 }
 
-// summarise takes the extremes as quantiles, which the library finds without its slow walk over every count.
+// summarise reads minimum and maximum as quantiles, which avoids the library's slow iteration over
+// every count.
 func summarise(h *hdrhistogram.Histogram) Summary {
 	q := h.ValueAtPercentilesSlice([]float64{0, 50, 90, 95, 99, 99.9, 100})
 	return Summary{
@@ -53,17 +54,18 @@ func mean(h *hdrhistogram.Histogram) float64 {
 
 func seconds(ns int64) float64 { return time.Duration(ns).Seconds() }
 
-// Recent returns quantiles, shares of 0 to 1 that rise, of the interval under way: of the latest samples, those since the logs
-// were last written. It is nil when there are none. The histogram is read where it is, which takes some microseconds, for
-// which Record waits.
+// Recent returns the quantiles (ascending, 0 to 1) of the samples since the logs were last written,
+// or nil if there are none. It reads the histogram in place, which blocks Record for a few
+// microseconds.
 func (r *Recorder) Recent(shares ...float64) []time.Duration {
 	r.lock()
 	defer r.mu.Unlock()
 	return quantiles(r.active, shares)
 }
 
-// Buckets returns how many samples so far are at most as long as each bound, how many there are in all, and their sum: what a
-// Prometheus histogram shows. Bounds rise. Edges and sum are exact to the recorder's three digits. Record waits meanwhile, some 40 µs (BenchmarkBuckets).
+// Buckets returns the data of a Prometheus histogram: the cumulative count at each ascending bound,
+// the total count and the sum. Bounds and sum are exact to the recorder's three digits. It blocks
+// Record for about 40 µs (BenchmarkBuckets).
 func (r *Recorder) Buckets(bounds []time.Duration) (atMost []uint64, count uint64, sum time.Duration) {
 	r.lock()
 	defer r.mu.Unlock()
@@ -80,17 +82,20 @@ func (r *Recorder) Buckets(bounds []time.Duration) (atMost []uint64, count uint6
 	return atMost, count, time.Duration(total)
 }
 
-// subBuckets is half the number of steps between a power of two and the next: 2^11 steps are the least that hold three digits.
+// subBuckets is the number of counts per power of two: half of 2^11, the smallest number of steps
+// that holds three digits.
 const subBuckets = 1 << 10
 
-// indexOf returns which count a duration belongs to, in the layout of HdrHistogram with a unit of 1. The lengths of one count differ by 2^magnitude.
+// indexOf returns the index of a duration's count, in the HdrHistogram layout with a unit of 1.
+// Each count is 2^magnitude wide.
 func indexOf(d time.Duration) int {
 	magnitude := max(0, bits.Len64(uint64(d))-bits.Len(subBuckets))
 	return magnitude*subBuckets + int(d>>magnitude)
 }
 
-// sumUp returns how many samples some counts have, the first of which has this index, and the sum of their lengths in nanoseconds. Each sample counts
-// as the middle of its count, as in the library. That has iterators, but a scrape each second is a large part of what observing takes.
+// sumUp returns the number of samples in counts, whose first element has index first, and their sum
+// in nanoseconds. As in the library, each sample counts as the midpoint of its range. The library's
+// iterators are too slow: a scrape per second is a large part of the observation overhead.
 func sumUp(counts []int64, first int) (samples uint64, sum float64) {
 	for i, n := range counts {
 		if n == 0 {
@@ -105,8 +110,8 @@ func sumUp(counts []int64, first int) (samples uint64, sum float64) {
 	return samples, sum
 }
 
-// Shares returns n durations, shortest first: the samples so far in n equal parts, each part by its mean. What is made of them
-// has the mean of the samples. Nil without samples.
+// Shares splits the sorted samples into n equal parts and returns the mean of each, shortest first.
+// Their mean equals that of the samples. It returns nil without samples.
 func (r *Recorder) Shares(n int) []time.Duration {
 	samples := r.snapshot()
 	total := samples.TotalCount()
@@ -122,13 +127,13 @@ func (r *Recorder) Shares(n int) []time.Duration {
 			taken := min(count, left)
 			sum += taken * value
 			count -= taken
-			if left -= taken; left <= room*1e-9 { // but for roundings the part is full
+			if left -= taken; left <= room*1e-9 { // the part is full, within rounding error
 				out[part] = time.Duration(sum / room)
 				part, left, sum = part+1, room, 0
 			}
 		}
 	}
-	if part < n { // the last part lacks a rounding
+	if part < n { // rounding left the last part slightly short
 		out[part] = time.Duration(sum / (room - left))
 	}
 	return out

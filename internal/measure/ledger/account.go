@@ -8,46 +8,48 @@ import (
 	"spillway/internal/broker"
 )
 
-// maxSamples bounds the sequences named for each broken guarantee.
+// maxSamples bounds the sequence numbers listed for each violated guarantee.
 const maxSamples = 10
 
-// Account is what came of every message, over distinct ids. See docs/measurement.md for each definition.
+// Account is the final state of every message, counted over distinct ids. docs/measurement.md
+// defines each count.
 type Account struct {
 	Offered, Shed                        int64
-	Confirmed, Returned, Nacked, Unknown int64 // by id: confirmed once, or else the last outcome
-	Unanswered                           int64 // offered, but with no outcome at all: the producer was stopped before it
-	OutboxPending                        int64 // of these, in the outbox, unsent
+	Confirmed, Returned, Nacked, Unknown int64 // per id: confirmed if it ever was, otherwise its last outcome
+	Unanswered                           int64 // offered without an outcome: the producer stopped first
+	OutboxPending                        int64 // of Unanswered: still unsent in the outbox
 	Publishes, Republished               int64
 
-	// The fates: each id has one, the first that is true.
+	// The final states. Each id has the first one that applies.
 	Applied, Refused, Ignored, Parked, Queued, Expired, Lost, NeverSent int64
 
-	// Of ways of publishing through a database: what became of orders and their events.
+	// Orders and their events, in modes that publish through a database.
 	Orders, OrdersWithoutEvent, EventsWithoutOrder int64
 
-	// Settled ids have left the queues, where nobody was to tell of effects. None is lost then, applied, or applied twice, as far as is known.
+	// Settled counts the ids that left the queues in a run that does not check effects. In such a
+	// run, none is known to be lost, applied or applied twice.
 	Settled int64
 
 	DuplicateEffects int64 // effects beyond the first, over all ids
 	MissingEffects   int64 // ids claimed in the inbox with no effect
-	Overlaps         int64 // ids found in two places, applied and parked for example
-	Unacked          int64 // of these, handled and in the work queue
-	WithoutEffect    int64 // of those applied, known to have had no effect
-	Foreign          int64 // things found that carry no sequence of this run
-	Kept             int64 // of those queued, by number: the broker keeps them where nobody can read them
-	UnreadParked     int64 // of those parked, by number: so many more than before the run lie in the parking queue of others
-	UnreadQueued     int64 // of those queued, the same in other queues
+	Overlaps         int64 // ids found in two places, such as applied and parked
+	Unacked          int64 // of Overlaps: handled, but still in the work queue
+	WithoutEffect    int64 // of Applied: known to have had no effect
+	Foreign          int64 // rows and messages without a sequence number of this run
+	Kept             int64 // of Queued: held by the broker, countable but unreadable
+	UnreadParked     int64 // of Parked: growth of a running service's parking queue, ids unread
+	UnreadQueued     int64 // of Queued: growth of its other queues, ids unread
 	Unaudited        []string
-	NotAudited       int64 // ids found nowhere while a place could not be read: lost or not, nobody can say
-	Absent           int64 // ids found nowhere that may lie where nobody can read: the lost ones, and those that wait at the broker unconfirmed
+	NotAudited       int64 // ids not found while a place was unreadable: possibly lost
+	Absent           int64 // ids not found: the lost ones, and unconfirmed ones last seen waiting at the broker
 
 	Queues []QueueCount // where the parked and queued messages are; nil if the queues were not read
 
-	// Samples names up to ten sequences for each broken guarantee.
+	// Up to ten sequence numbers for each violated guarantee.
 	LostSamples, DuplicateSamples, MissingSamples []int64
 }
 
-// Account joins the producer's outcomes with the truth. Call it when no more events come.
+// Account joins the producer's outcomes with the audit's truth. Call it after the last event.
 func (l *Ledger) Account(t *Truth) Account {
 	c := l.Counts()
 	a := Account{
@@ -61,89 +63,100 @@ func (l *Ledger) Account(t *Truth) Account {
 		if i := int(seq >> pageBits); i < len(pages) {
 			s = pages[i].state(int(seq & (pageSize - 1)))
 		}
-		if s&stateOffered == 0 { // a sequence that never became due
+		if s&stateOffered == 0 { // never offered
 			a.Foreign += int64(bits.OnesCount16(uint16(m &^ markRows)))
 			continue
 		}
-		if t.unwatched && s.outcome() == broker.Confirmed {
+		if t.unchecked && s.outcome() == broker.Confirmed {
 			t.add(seq, markConfirmed)
 		}
 		a.outcome(s, m)
-		a.reportedResult(seq, s, m, t, &waiting)
+		a.classify(seq, s, m, t, &waiting)
 	}
 	a.Absent = a.Lost + waiting.others
-	if t.unwatched {
-		a.takeUnread(t)
+	if t.unchecked {
+		a.creditUnread(t)
 		a.settle(t)
 	} else {
-		a.takeKept(&waiting, t)
-		a.takeUnread(t)
+		a.creditUnreadable(&waiting, t)
+		a.creditUnread(t)
 	}
 	a.doubtAbsences(t)
 	return a
 }
 
-// absent is messages that were found nowhere, though they were last told to wait at the broker.
+// absent counts the messages that the audit did not find, although they were last reported as
+// waiting at the broker.
 type absent struct {
-	confirmed, others int64 // the others were never the broker's to keep
+	confirmed, others int64 // others were never confirmed, so they cannot be lost
 	samples           []int64
 }
 
-// takeKept counts what the broker keeps where nobody can read it as queued. It is known by number only, and so it stands for those that were told to
-// wait at the broker. If it is fewer, some of these are lost. If it is more, a worker may have died before it told. If it is more than all that is missing,
-// copies are among it, and any number of them may hide a loss: such a count proves nothing. Of how many nobody can say whether they are lost, the account says.
-func (a *Account) takeKept(waiting *absent, t *Truth) {
-	a.Kept = min(t.kept, waiting.confirmed+waiting.others)
+// creditUnreadable counts the messages that the broker holds, but that cannot be read, as queued.
+// Only their number is known, so it is matched against the messages last reported as waiting at the
+// broker:
+//
+//   - If it is lower, some of those are lost.
+//   - If it is higher, a worker may have died before reporting.
+//   - If it exceeds all missing messages, it includes duplicates, which could hide any number of
+//     losses. The count then proves nothing.
+//
+// Messages that may or may not be lost are counted as NotAudited.
+func (a *Account) creditUnreadable(waiting *absent, t *Truth) {
+	a.Kept = min(t.unreadable, waiting.confirmed+waiting.others)
 	missing := waiting.confirmed + waiting.others - a.Kept
-	least, most := max(0, waiting.confirmed-a.Kept), min(waiting.confirmed, missing)
-	elsewhere := min(t.kept-a.Kept, a.Lost-waiting.confirmed)
-	doubtful := most - least + elsewhere
-	if t.kept > a.Kept+elsewhere {
+	minLost, maxLost := max(0, waiting.confirmed-a.Kept), min(waiting.confirmed, missing)
+	elsewhere := min(t.unreadable-a.Kept, a.Lost-waiting.confirmed)
+	doubtful := maxLost - minLost + elsewhere
+	if t.unreadable > a.Kept+elsewhere {
 		a.Kept, doubtful = a.Kept-waiting.confirmed, doubtful+waiting.confirmed
 	}
 	a.Queued += a.Kept
-	a.NeverSent += missing - most - waiting.others
-	a.Lost += least - waiting.confirmed - elsewhere
+	a.NeverSent += missing - maxLost - waiting.others
+	a.Lost += minLost - waiting.confirmed - elsewhere
 	a.NotAudited += doubtful
 	switch {
-	case t.kept == 0:
+	case t.unreadable == 0:
 		a.LostSamples = append(a.LostSamples, waiting.samples...)[:min(maxSamples, len(a.LostSamples)+len(waiting.samples))]
-	case elsewhere > 0: // any of them may be one that is kept
+	case elsewhere > 0: // any sample could be an unreadable message
 		a.LostSamples = nil
 	}
 	if doubtful > 0 {
-		a.Unaudited = append(slices.Clip(a.Unaudited), fmt.Sprintf("%d messages that were found nowhere: the broker keeps %d where nobody can "+
-			"read them, and which these are cannot be told", doubtful, t.kept))
+		a.Unaudited = append(slices.Clip(a.Unaudited), fmt.Sprintf("%d messages that were not found: the broker holds %d that cannot be read, "+
+			"so their ids are unknown", doubtful, t.unreadable))
 	}
 }
 
-// OnlyCounted returns how many of the parked and queued messages are known by a count, and not by their ids.
+// OnlyCounted returns the number of parked and queued messages whose ids are unknown.
 func (a *Account) OnlyCounted() int64 { return a.Kept + a.UnreadParked + a.UnreadQueued }
 
-// takeUnread takes what was found nowhere for as many messages as nobody has read in queues of others.
-func (a *Account) takeUnread(t *Truth) {
+// creditUnread reclassifies lost messages as parked or queued, up to the number of unread messages
+// in a running service's queues.
+func (a *Account) creditUnread(t *Truth) {
 	a.UnreadParked = min(t.unreadParked, a.Lost)
 	a.UnreadQueued = min(t.unreadQueued, a.Lost-a.UnreadParked)
 	a.Parked, a.Queued = a.Parked+a.UnreadParked, a.Queued+a.UnreadQueued
 	if taken := a.UnreadParked + a.UnreadQueued; taken > 0 {
-		a.Lost, a.LostSamples = a.Lost-taken, nil // any of them may be one of those
+		a.Lost, a.LostSamples = a.Lost-taken, nil // any sample could be an unread message
 	}
 }
 
-// settle takes what was found nowhere for settled, but for as much as the broker keeps where nobody can read it.
+// settle reclassifies lost messages as settled, or as queued up to the number of unreadable
+// messages at the broker.
 func (a *Account) settle(t *Truth) {
-	a.Kept = min(t.kept, a.Lost)
+	a.Kept = min(t.unreadable, a.Lost)
 	a.Queued += a.Kept
 	a.Settled, a.Lost, a.LostSamples = a.Lost-a.Kept, 0, nil
 }
 
-// doubtAbsences takes back what is concluded from not finding something, where a place could not be read.
+// doubtAbsences withdraws the conclusions that rest on not finding something, if a place could not
+// be read.
 func (a *Account) doubtAbsences(t *Truth) {
-	silent := len(t.silent) > 0 && a.Lost > 0
-	if silent {
-		a.Unaudited = append(slices.Clip(a.Unaudited), t.silent...)
+	inconclusive := len(t.inconclusive) > 0 && a.Lost > 0
+	if inconclusive {
+		a.Unaudited = append(slices.Clip(a.Unaudited), t.inconclusive...)
 	}
-	if len(t.unaudited) == 0 && !silent {
+	if len(t.unaudited) == 0 && !inconclusive {
 		return
 	}
 	a.NotAudited, a.Lost, a.Settled, a.Absent, a.LostSamples = a.NotAudited+a.Lost+a.Settled, 0, 0, 0, nil
@@ -178,9 +191,10 @@ func (a *Account) outcomeCount(o broker.Outcome) *int64 {
 	}
 }
 
-// reportedResult finds the first that is true: applied | refused | ignored > parked > queued > expired > lost. Only a confirmed id can be
-// lost; one that was never confirmed and is nowhere was never the broker's to keep. What was redriven cannot expire in parking any more.
-func (a *Account) reportedResult(seq int64, s state, m mark, t *Truth, waiting *absent) {
+// classify counts a message under its final state, by precedence: applied | refused | ignored >
+// parked > queued > expired > lost. Only a confirmed id can be lost; the broker never took
+// responsibility for the others. A redriven message can no longer expire in the parking queue.
+func (a *Account) classify(seq int64, s state, m mark, t *Truth, waiting *absent) {
 	switch {
 	case m&markApplied != 0:
 		a.Applied++
@@ -216,7 +230,8 @@ func (a *Account) lose(seq int64, s state, waiting *absent) {
 	a.LostSamples = sample(a.LostSamples, seq)
 }
 
-// pair counts orders and events that lack each other. A pending event is not lacking: a relay will publish it.
+// pair counts orders without an event, and events without an order. An event pending in the outbox
+// is not missing: a relay will publish it.
 func (a *Account) pair(s state, m mark, t *Truth) {
 	confirmed := s.outcome() == broker.Confirmed
 	switch {
@@ -244,12 +259,12 @@ func (a *Account) check(seq int64, m mark) {
 	if m.places()&markApplied != 0 && m&markWork != 0 {
 		a.Unacked++
 	}
-	if m&markIdle != 0 {
+	if m&markNoEffect != 0 {
 		a.WithoutEffect++
 	}
 }
 
-// places folds a mark to one bit for each distinct place: done, parked, queued.
+// places reduces a mark to one bit per distinct place: done, parked, queued.
 func (m mark) places() mark {
 	var p mark
 	if m&(markApplied|markRefused|markIgnored) != 0 {
@@ -268,22 +283,23 @@ func sample(samples []int64, seq int64) []int64 {
 	return samples
 }
 
-// Balance checks that the account adds up; an error is a defect of spillway, and makes a run invalid.
+// Balance checks that the account adds up. An error is a defect in spillway and invalidates the
+// run.
 //
-//	offered   = shed + confirmed + returned + nacked + unknown + unanswered
-//	offered   = applied + refused + ignored + parked + queued + expired + settled + lost + not audited + never sent
-//	publishes = offered - shed - unanswered + republished, when every unanswered id was never written
+//	offered = shed + confirmed + returned + nacked + unknown + unanswered
+//	offered = applied + refused + ignored + parked + queued + expired + settled + lost + not audited + never sent
+//	publishes = offered - shed - unanswered + republished, if no unanswered id was ever written
 func (a *Account) Balance() error {
 	outcomes := a.Shed + a.Confirmed + a.Returned + a.Nacked + a.Unknown + a.Unanswered
 	if outcomes != a.Offered {
-		return fmt.Errorf("%w: offered %d, but the outcomes add up to %d", ErrUnbalanced, a.Offered, outcomes)
+		return fmt.Errorf("%w: %d messages offered, but the publish outcomes add up to %d", ErrUnbalanced, a.Offered, outcomes)
 	}
 	fates := a.Applied + a.Refused + a.Ignored + a.Parked + a.Queued + a.Expired + a.Settled + a.Lost + a.NotAudited + a.NeverSent
 	if fates != a.Offered {
-		return fmt.Errorf("%w: offered %d, but the fates add up to %d", ErrUnbalanced, a.Offered, fates)
+		return fmt.Errorf("%w: %d messages offered, but the final states add up to %d", ErrUnbalanced, a.Offered, fates)
 	}
 	if first := a.Publishes - a.Republished; first > a.Offered-a.Shed || first < a.Offered-a.Shed-a.Unanswered {
-		return fmt.Errorf("%w: %d first publishes of %d offered, %d shed, %d unanswered",
+		return fmt.Errorf("%w: %d first publishes for %d messages offered, %d shed, %d unanswered",
 			ErrUnbalanced, first, a.Offered, a.Shed, a.Unanswered)
 	}
 	return nil

@@ -5,50 +5,55 @@ import (
 	"time"
 )
 
-// View is the ledger at one instant: how old the oldest message is in each place, and how many lie where. Ages are 0 where
-// nothing lies, and Unknown in tiers of which workers do not tell, see Lies. They are exact but for the time between an event and its being told, plus, for messages back from a
-// tier, the delay error of that tier. The broker cannot say them: quorum queues report no age, and classic ones a time in whole seconds.
+// View is a snapshot of the ledger: the number of messages in each place, and the age of the
+// oldest. An age is 0 for an empty place, and Unknown for tiers that workers do not report; see
+// SetDepths.
+//
+// Ages are exact, except for the delay in reporting an event and, for messages back from a tier,
+// that tier's delay error. The broker cannot provide them: quorum queues report no age, and classic
+// queues only a timestamp in whole seconds.
 type View struct {
 	At        time.Duration
-	Work      time.Duration            // oldest in the work queue, from its entry (sent, or the end of its tier's delay)
+	Work      time.Duration            // oldest in the work queue, since it was sent or its tier's delay expired
 	Retry     time.Duration            // oldest in any tier
-	Parking   time.Duration            // oldest in the parking lot
-	Unsettled time.Duration            // oldest not settled anywhere, from scheduled
-	WorkBound time.Duration            // of a service seen from outside: Work, if nothing has ended since the last poll; else 0
+	Parking   time.Duration            // oldest in the parking queue
+	Unsettled time.Duration            // oldest unsettled anywhere, since it was due
+	WorkBound time.Duration            // for a polled service: Work if nothing finished since the last poll; otherwise 0
 	Tiers     map[string]time.Duration // by nominal tier
 	InTier    map[string]int
-	Backlog   int // in the work queue, as far as events tell
+	Backlog   int // in the work queue, according to events
 	Held      int // delivered, unsettled
 	Pending   int // due, not known to be at the broker
 	RetryDebt int // in the tiers
 
-	Unreported int // settled with the broker by a user's service, and not known to be done or parked
+	Unreported int // settled by a user's service, but not known to be done or parked
 
-	Patience time.Duration // after which a message is given up that no queue shows and of which nothing is heard
+	Patience time.Duration // how long a message may have no events and be in no queue before it is given up
 }
 
-// View looks at every page that may hold an unsettled message. It is meant to be called about ten times a second: a page
-// without changes costs a few nanoseconds, one with changes about 10 µs.
+// View scans every page that may hold an unsettled message. It is designed to be called about ten
+// times a second: an unchanged page costs a few nanoseconds, a changed one about 10 µs.
 func (l *Ledger) View(now time.Duration) View {
-	return l.view(now, l.look(now, time.Duration(l.emptied.Load())))
+	return l.view(now, l.scan(now, time.Duration(l.emptied.Load())))
 }
 
-// look puts together what the pages have to say. One that has nothing to say is not asked again until a message comes back to it: so a single one that
-// never comes to an end does not make every look as long as the run.
-func (l *Ledger) look(now, emptied time.Duration) pageSummary {
-	l.looking.Lock()
-	defer l.looking.Unlock()
+// scan merges the summaries of the active pages. A fully closed page is skipped until one of its
+// messages is reopened, so a single stuck message does not make the cost of a scan grow with the
+// run.
+func (l *Ledger) scan(now, emptied time.Duration) pageSummary {
+	l.scanMu.Lock()
+	defer l.scanMu.Unlock()
 	l.mu.Lock()
-	back, pages := l.reopened, l.table()
+	reopened, pages := l.reopened, l.table()
 	l.reopened = nil
 	l.mu.Unlock()
-	l.ask(back...)
-	l.ask(pages[l.looked:]...)
-	l.looked = len(pages)
+	l.activate(reopened...)
+	l.activate(pages[l.scanned:]...)
+	l.scanned = len(pages)
 	total := emptySummary()
-	l.open = slices.DeleteFunc(l.open, func(p *page) bool {
-		seen, done := p.pageSummary(now, emptied)
-		if p.asked = !done; p.asked {
+	l.active = slices.DeleteFunc(l.active, func(p *page) bool {
+		seen, done := p.summary(now, emptied)
+		if p.active = !done; p.active {
 			total.merge(seen)
 		}
 		return done
@@ -56,19 +61,19 @@ func (l *Ledger) look(now, emptied time.Duration) pageSummary {
 	return total
 }
 
-// ask has looks go on to these pages. The caller holds looking.
-func (l *Ledger) ask(pages ...*page) {
+// activate adds pages to future scans. The caller holds scanMu.
+func (l *Ledger) activate(pages ...*page) {
 	for _, p := range pages {
-		if !p.asked {
-			p.asked = true
-			l.open = append(l.open, p)
+		if !p.active {
+			p.active = true
+			l.active = append(l.active, p)
 		}
 	}
 }
 
 func (l *Ledger) view(now time.Duration, total pageSummary) View {
 	v := View{
-		At: now, Patience: l.patience, Work: age(now, total.ready), Unsettled: age(now, total.unsettled), Backlog: total.backlog, Held: total.held,
+		At: now, Patience: l.gracePeriod, Work: age(now, total.ready), Unsettled: age(now, total.unsettled), Backlog: total.backlog, Held: total.held,
 		Pending: total.inFlight, Tiers: make(map[string]time.Duration, len(l.tiers)), InTier: make(map[string]int, len(l.tiers)),
 	}
 	for i, name := range l.tiers {
@@ -77,9 +82,9 @@ func (l *Ledger) view(now time.Duration, total pageSummary) View {
 		v.Retry = max(v.Retry, v.Tiers[name])
 		v.RetryDebt += t.count
 	}
-	v.Parking = age(now, l.parkedCounts.oldest(now))
-	if where := l.lying.Load(); where != nil {
-		l.complete(&v, where)
+	v.Parking = age(now, l.parking.oldest(now))
+	if d := l.depths.Load(); d != nil {
+		l.complete(&v, d)
 	}
 	return v
 }
@@ -91,38 +96,41 @@ func age(now, since time.Duration) time.Duration {
 	return max(0, now-since)
 }
 
-// Signs are what can be known of a path from outside, at one instant.
+// DrainState is the input for deciding whether the queues have drained.
 type Signs struct {
 	View  View
-	Ready int           // messages ready in the work queues and tiers; Unread when the broker did not say
-	Still time.Duration // for how long nothing has moved
+	Ready int           // messages ready in the work queues and tiers; Unread if the broker did not respond
+	Still time.Duration // time since the last progress
 }
 
-// Unread stands for a number that could not be read.
+// Unread is a count that could not be read.
 const Unread = -1
 
-// MinPatience is how long nothing must move, with the queues empty, before messages that are not settled are given up. It is longer than a
-// dead letter needs from an expired tier to the work queue, where for a moment no queue holds it. Where the broker delays what comes back, that
-// is added: no queue shows it either, and a worker that let go of a message, or died with it, has told of no delay.
+// MinGracePeriod is how long the queues must be empty and idle before unsettled messages are given
+// up. It exceeds the time a dead letter takes from an expired tier to the work queue, during which
+// no queue shows it. If the broker delays redeliveries, that delay is added: no queue shows those
+// messages either, and a worker that released a message or died with it reports no delay.
 const MinPatience = 3 * time.Second
 
-// Ending says whether a path has come to its end.
+// DrainStatus is the progress of a drain.
 type Ending uint8
 
 const (
-	// Going: there is work left, or it cannot be told yet.
+	// Draining: work is left, or it is too early to know.
 	Going Ending = iota
-	// Settled: every message is settled, and no queue has one.
+	// Settled: every message is settled, and the queues are empty.
 	Settled
-	// Silent: no queue has a message and no worker holds one, yet of some nobody has heard the end. The audit says what became of them.
+	// Silent: the queues are empty and no worker holds a message, but some messages were never
+	// reported as finished. The audit determines their state.
 	Silent
 )
 
-// Work says whether there is some that is known to be left for the workers.
+// HasWork reports whether work is known to be left for the workers.
 func (s *Signs) Work() bool { return s.Ready > 0 || s.View.Held+s.View.RetryDebt > 0 }
 
-// Ending is the one notion of an empty path: a drain, a redrive and those who process parked messages end by it. That nothing is ready is not
-// enough: a message may be held by a worker, or wait for its next attempt where no queue shows it.
+// Status is the single definition of "drained", shared by the drain, the redrive and the processing
+// of parked messages. Zero ready messages is not enough: a worker may hold a message, or it may
+// await its next attempt where no queue shows it.
 func (s *Signs) Ending() Ending {
 	v := &s.View
 	switch {

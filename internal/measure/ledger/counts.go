@@ -7,62 +7,64 @@ import (
 	"spillway/internal/event"
 )
 
-// counters are the sums that need no record. All are atomics, since events come from many goroutines. What arrivals, confirms and
-// workers count lies apart: in one cache line, each would wait for the others' processor. An event adds to one of them; what is made
-// of several is summed up by who asks.
+// counters are the totals that need no per-message record. They are atomic, because events come
+// from many goroutines. The counters for arrivals, confirms and workers are padded into separate
+// cache lines to avoid false sharing. Each event increments one counter; readers compute derived
+// totals.
 type counters struct {
-	_                            [cacheLine]byte // before it lies what every event reads
-	offered, shed, first, again  atomic.Int64
-	_                            [cacheLine]byte
-	outcomes                     [broker.Unknown + 1]atomic.Int64
-	repeated                     atomic.Int64 // of the confirmed
-	_                            [cacheLine]byte
-	fresh, redelivered, distinct atomic.Int64
-	returned, released, acked    atomic.Int64
-	handled                      [len(event.Results) + 1]atomic.Int64
-	conflicts                    atomic.Int64 // of the handled
-	copies                       [broker.Unknown + 1]atomic.Int64
-	retries                      [maxRetriesCounted + 1]atomic.Int64
-	retriedTo                    []atomic.Int64 // by tier; the last is for tiers that are not this run's
+	_                                      [cacheLine]byte // separates these from the fields that every event reads
+	offered, shed, first, republished      atomic.Int64
+	_                                      [cacheLine]byte
+	outcomes                               [broker.Unknown + 1]atomic.Int64
+	repeated                               atomic.Int64 // of the confirmed outcomes
+	_                                      [cacheLine]byte
+	firstDeliveries, redelivered, distinct atomic.Int64
+	returned, released, acked              atomic.Int64
+	handled                                [len(event.Results) + 1]atomic.Int64
+	conflicts                              atomic.Int64 // subset of handled
+	copies                                 [broker.Unknown + 1]atomic.Int64
+	retries                                [maxRetriesCounted + 1]atomic.Int64
+	retriedTo                              []atomic.Int64 // by tier; the last entry is for unknown tiers
 }
 
-const cacheLine = 64 // bytes, of usual processors
+const cacheLine = 64 // bytes, on common CPUs
 
-// maxRetriesCounted bounds the histogram of retries per message; the last bin holds all above.
+// maxRetriesCounted bounds the histogram of retries per message; the last bin holds the overflow.
 const maxRetriesCounted = 64
 
-// Counts is a snapshot of the sums, for progress lines, series and metrics.
+// Counts is a snapshot of the totals, for progress lines, series and metrics.
 type Counts struct {
 	Offered, Shed                        int64
-	Publishes, Republished               int64 // writes by the producer; again is every one after a message's first
-	Confirmed, Returned, Nacked, Unknown int64 // answers seen, each publish counted
-	Repeated                             int64 // of the confirmed: answers for messages that were confirmed before
+	Publishes, Republished               int64 // writes by the producer; Republished excludes each message's first
+	Confirmed, Returned, Nacked, Unknown int64 // outcomes, per publish
+	Repeated                             int64 // of Confirmed: the message was already confirmed once
 	Delivered, Redelivered, Distinct     int64
-	Returns                              int64 // deliveries of messages that came back from a retry
+	Returns                              int64 // deliveries of retried messages
 	Applied, Refused, Duplicates         int64
 	Retried, Parked, Acked, Released     int64
-	Conflicts                            int64                         // attempts that the database undid since others changed the same rows
+	Conflicts                            int64                         // attempts rolled back because of a concurrent update
 	Handled                              [len(event.Results) + 1]int64 // by event.Result
 	Copies                               [broker.Unknown + 1]int64     // publishes by workers, by broker.Outcome
-	RetriedTo                            []int64                       // by tier; the last is for tiers that are not this run's
+	RetriedTo                            []int64                       // by tier; the last entry is for unknown tiers
 	ParkedFor                            map[string]int64              // by reason
-	RetriesPerMessage                    map[int]int64                 // messages by the retries that they had when they came to an end
+	RetriesPerMessage                    map[int]int64                 // finished messages, by their number of retries
 }
 
-// Counts returns the sums so far. They are read one after the other, so they may differ by events under way; none ever falls.
+// Counts returns the current totals. They never decrease. They are not read atomically as a group,
+// so they may disagree by the events in progress.
 func (l *Ledger) Counts() Counts {
 	c := &l.counts
 	out := Counts{
-		Offered: c.offered.Load(), Shed: c.shed.Load(), Republished: c.again.Load(),
+		Offered: c.offered.Load(), Shed: c.shed.Load(), Republished: c.republished.Load(),
 		Confirmed: c.outcomes[broker.Confirmed].Load(), Returned: c.outcomes[broker.Returned].Load(),
 		Nacked: c.outcomes[broker.Nacked].Load(), Unknown: c.outcomes[broker.Unknown].Load(),
 		Repeated: c.repeated.Load(), Conflicts: c.conflicts.Load(),
 		Redelivered: c.redelivered.Load(), Distinct: c.distinct.Load(), Returns: c.returned.Load(),
 		Acked: c.acked.Load(), Released: c.released.Load(), RetriedTo: make([]int64, len(c.retriedTo)),
-		ParkedFor: l.parkedCounts.copy(), RetriesPerMessage: c.histogram(),
+		ParkedFor: l.parking.countsByReason(), RetriesPerMessage: c.histogram(),
 	}
 	out.Publishes = c.first.Load() + out.Republished
-	out.Delivered = c.fresh.Load() + out.Redelivered
+	out.Delivered = c.firstDeliveries.Load() + out.Redelivered
 	for i := range c.handled {
 		out.Handled[i] = c.handled[i].Load()
 	}

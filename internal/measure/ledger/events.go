@@ -5,18 +5,18 @@ import (
 	"fmt"
 )
 
-// ErrEvents is returned when the messages that were refused, the events of refusals in the outbox, and the distinct events at
-// the broker are not the same.
-var ErrEvents = errors.New("refused messages, rows of their events and distinct events at the broker differ")
+// ErrEvents is returned when the refused messages, their outbox rows and the distinct refusal
+// events at the broker do not match.
+var ErrEvents = errors.New("refused messages, their outbox rows and their events at the broker do not match")
 
-// Events is what the servers hold of the outgoing events of refusals, by id. It is filled by the audit, one goroutine. The
-// zero value is ready for use; it takes about 50 bytes an event.
+// Events collects, by id, the outgoing refusal events that the audit finds on the servers. It takes
+// about 50 bytes per event. The zero value is ready to use. It is not safe for concurrent use.
 type Events struct {
 	found   map[[16]byte]eventMark
 	account EventsAccount
 }
 
-// eventMark says where an event was found.
+// eventMark records where an event was found.
 type eventMark uint8
 
 const (
@@ -25,27 +25,28 @@ const (
 	eventStored
 )
 
-// EventsAccount is what came of the outgoing events.
+// EventsAccount is the result of auditing the outgoing events.
 type EventsAccount struct {
 	Refused    int64 // messages with a refusal in the effect log
 	Rows       int64 // events in the outbox
-	Unsent     int64 // of these, not marked sent
-	Distinct   int64 // ids of events at the broker
-	Duplicates int64 // events at the broker beyond the first of each id: published more than once, which is allowed
+	Unsent     int64 // of Rows: not marked sent
+	Distinct   int64 // distinct event ids at the broker
+	Duplicates int64 // extra copies at the broker, which are allowed
 
-	RefusedWithoutRow  int64 // refused messages of which no event was written
-	RowsWithoutRefusal int64 // events of messages that were not refused
+	RefusedWithoutRow  int64 // refused messages without an outbox row
+	RowsWithoutRefusal int64 // outbox rows for messages that were not refused
 	SentWithoutEvent   int64 // rows marked sent whose event is not at the broker
-	EventsWithoutRow   int64 // events at the broker that no row has
+	EventsWithoutRow   int64 // events at the broker without an outbox row
 }
 
-// Refused notes how many messages have a refusal in the effect log.
+// Refused records the number of messages with a refusal in the effect log.
 func (e *Events) Refused(messages int64) { e.account.Refused = messages }
 
-// RefusedWithoutRow notes a refused message of which no event was written.
+// RefusedWithoutRow records a refused message that has no outbox row.
 func (e *Events) RefusedWithoutRow() { e.account.RefusedWithoutRow++ }
 
-// Written notes the row of an event: whether it is marked sent, and whether the message that it is about was refused.
+// Written records an event's outbox row: whether it is marked sent, and whether its message was
+// refused.
 func (e *Events) Written(id [16]byte, sent, refused bool) {
 	e.account.Rows++
 	if !refused {
@@ -59,7 +60,7 @@ func (e *Events) Written(id [16]byte, sent, refused bool) {
 	e.mark(id, eventWritten|eventSent)
 }
 
-// Stored notes one copy of an event found at the broker.
+// Stored records one copy of an event found at the broker.
 func (e *Events) Stored(id [16]byte) {
 	if e.found[id]&eventStored != 0 {
 		e.account.Duplicates++
@@ -76,7 +77,7 @@ func (e *Events) mark(id [16]byte, m eventMark) {
 	e.found[id] |= m
 }
 
-// Account compares what was noted, id by id. Call it when all is.
+// Account compares the recorded rows and events by id. Call it after everything is recorded.
 func (e *Events) Account() EventsAccount {
 	a := e.account
 	for _, m := range e.found {
@@ -90,9 +91,10 @@ func (e *Events) Account() EventsAccount {
 	return a
 }
 
-// Broken returns an error that wraps ErrEvents and names the numbers, or nil when every refused message has its event in the
-// outbox and at the broker, and nothing else is there. A row that is unsent breaks it too: its event is not lost, but its
-// refusal has not been told to anybody.
+// Check returns nil if every refused message has its event in the outbox and at the broker, and
+// there are no other events. Otherwise it returns an error that wraps ErrEvents and lists the
+// counts. An unpublished row also fails the check: its event is not lost, but no subscriber has
+// received the refusal.
 func (a *EventsAccount) Broken() error {
 	equal := a.Refused == a.Rows && a.Rows == a.Distinct
 	if equal && a.RefusedWithoutRow+a.RowsWithoutRefusal+a.SentWithoutEvent+a.EventsWithoutRow == 0 {

@@ -8,17 +8,17 @@ import (
 	"spillway/internal/measure/ledger"
 )
 
-// event n's id.
+// eventID returns the id of event n.
 func eventID(n byte) [16]byte { return [16]byte{15: n} }
 
-func TestEventsOfRefusalsAreComparedIDByID(t *testing.T) {
+func TestEvents_Account(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		note func(*ledger.Events)
 		want ledger.EventsAccount
 		fine bool
 	}{
-		"nothing refused is nothing to tell": {func(*ledger.Events) {}, ledger.EventsAccount{}, true},
+		"no refusals": {func(*ledger.Events) {}, ledger.EventsAccount{}, true},
 		"each refusal has its row and its event": {func(e *ledger.Events) {
 			e.Refused(2)
 			e.Written(eventID(1), true, true)
@@ -33,7 +33,7 @@ func TestEventsOfRefusalsAreComparedIDByID(t *testing.T) {
 			e.Stored(eventID(1))
 			e.Written(eventID(1), true, true)
 		}, ledger.EventsAccount{Refused: 1, Rows: 1, Distinct: 1, Duplicates: 2}, true},
-		"an event that arrived before its relay died is there, whatever its mark says": {func(e *ledger.Events) {
+		"an event published before its relay died counts although its row is unsent": {func(e *ledger.Events) {
 			e.Refused(1)
 			e.Written(eventID(1), false, true)
 			e.Stored(eventID(1))
@@ -74,15 +74,15 @@ func TestEventsOfRefusalsAreComparedIDByID(t *testing.T) {
 	}
 }
 
-func TestWhatViolatesAnOrderDependsOnThePromise(t *testing.T) {
+func TestOrder_Violations(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		order ledger.Order
 		want  int64
 		names string
 	}{
-		"states must not go back":                {ledger.Order{}, 1, "[1]"},
-		"no version may be left out":             {ledger.Order{PromisesAll: true}, 3, "[1 2 3]"},
+		"states must not go backwards":           {ledger.Order{}, 1, "[1]"},
+		"no version may be skipped":              {ledger.Order{PromisesAll: true}, 3, "[1 2 3]"},
 		"none may be overtaken in its own shard": {ledger.Order{PromisesShard: true}, 2, "[1 4]"},
 	} {
 		o := row.order

@@ -13,9 +13,9 @@ type Problem uint8
 
 // The problems.
 const (
-	// Lost: confirmed, and found nowhere.
+	// Lost: confirmed, but not found.
 	Lost Problem = 1 << iota
-	// NotAudited: found nowhere, while some place could not be read.
+	// NotAudited: not found, while some place could not be read.
 	NotAudited
 	// Duplicated: it took effect more than once.
 	Duplicated
@@ -29,15 +29,15 @@ const (
 	Unacked
 )
 
-// Exception is a message that did not simply take effect once.
+// Exception is a message with at least one Problem.
 type Exception struct {
 	Seq      int64
 	Problems Problem
-	Queues   []string // in which the audit found it
+	Queues   []string // where the audit found it
 }
 
-// Exceptions returns the exceptions in the order of their sequences. a is the account of the same truth. Where the account knows only how many of
-// the absent messages are lost, and not which, they are NotAudited.
+// Exceptions returns the exceptions in sequence order. a must be the account of t. If the account
+// knows how many absent messages are lost, but not which, they are NotAudited.
 func (l *Ledger) Exceptions(t *Truth, a Account) iter.Seq[Exception] {
 	names := slices.Sorted(maps.Keys(t.queues))
 	return func(yield func(Exception) bool) {
@@ -61,10 +61,10 @@ func (l *Ledger) Exceptions(t *Truth, a Account) iter.Seq[Exception] {
 func (l *Ledger) problems(seq int64, t *Truth, a *Account) Problem {
 	m := t.marks.At(seq)
 	p := m.problems()
-	if t.databaseUnread { // then a claim without an effect proves nothing
+	if t.databaseUnread { // a claim without an effect proves nothing then
 		p &^= WithoutEffect
 	}
-	if p == 0 && m&markHandled != 0 { // nearly all: the page is not locked for them
+	if p == 0 && m&markHandled != 0 { // fast path: avoids locking the page
 		return 0
 	}
 	switch s := l.stateOf(seq); {
@@ -77,12 +77,12 @@ func (l *Ledger) problems(seq int64, t *Truth, a *Account) Problem {
 	}
 }
 
-// problems returns those that follow from where a message was found.
+// problems returns the problems implied by where a message was found.
 func (m mark) problems() (p Problem) {
 	if m&markEffects != 0 {
 		p |= Duplicated
 	}
-	if m&markIdle != 0 || m&markClaimed != 0 && m&markEffect == 0 {
+	if m&markNoEffect != 0 || m&markClaimed != 0 && m&markEffect == 0 {
 		p |= WithoutEffect
 	}
 	switch {
@@ -97,19 +97,19 @@ func (m mark) problems() (p Problem) {
 	return p
 }
 
-// absent reports whether a confirmed message was found nowhere, and has not expired.
+// absent reports whether a confirmed message was not found and has not expired.
 func (s state) absent(m mark) bool {
 	expired := m&markExpirable != 0 && s.reportedResult() == reportedParked
 	return s.outcome() == broker.Confirmed && m&(markHandled|markParked|markWork|markTier) == 0 && !expired
 }
 
-// absence returns what the account has made of an absent message.
+// absence returns how the account classified an absent message.
 func (a *Account) absence(s state, t *Truth) Problem {
 	queued := a.Kept + a.UnreadQueued
 	switch {
 	case a.Settled > 0:
 		return 0
-	case a.NotAudited+queued+a.UnreadParked == 0, len(a.LostSamples) > 0 && t.kept > 0 && !s.waits():
+	case a.NotAudited+queued+a.UnreadParked == 0, len(a.LostSamples) > 0 && t.unreadable > 0 && !s.waits():
 		return Lost
 	case a.Lost+a.NotAudited+a.UnreadParked == 0:
 		return Stuck

@@ -10,8 +10,8 @@ func (l *Ledger) LivePages() (n int) {
 	return n
 }
 
-// KeptBytes returns how many bytes the compact pages keep of their messages.
-func (l *Ledger) KeptBytes() (n int) {
+// CompactBytes returns the size of the compacted pages' states.
+func (l *Ledger) CompactBytes() (n int) {
 	for _, p := range l.table() {
 		n += len(p.compact)
 	}
@@ -21,11 +21,11 @@ func (l *Ledger) KeptBytes() (n int) {
 // PageMessages is how many messages share a page.
 const PageMessages = pageSize
 
-// OpenPages returns how many pages a look asks.
-func (l *Ledger) OpenPages() int { return len(l.open) }
+// ActivePages returns the number of pages that a scan visits.
+func (l *Ledger) ActivePages() int { return len(l.active) }
 
-// MakePages has the ledger make room for so many pages, one after the other.
-func (l *Ledger) MakePages(n int) {
+// AddPages grows the ledger to n pages, one at a time.
+func (l *Ledger) AddPages(n int) {
 	for i := range n {
 		l.page(i)
 	}

@@ -1,9 +1,10 @@
 package ledger
 
-// Gaps is the set of measures that a run cannot take. They are null or absent wherever they would be shown. The zero value has none.
+// Gaps is the set of measurements that are unavailable in a run. Output shows them as null or omits
+// them. The zero value is the empty set.
 type Gaps uint8
 
-// The groups of measures.
+// The groups of measurements.
 const (
 	// NoDeliveries: deliveries, retries and returns, and so amplification and storm size.
 	NoDeliveries Gaps = 1 << iota
@@ -11,11 +12,12 @@ const (
 	NoAcks
 	// NoEffects: applied messages.
 	NoEffects
-	// NoHandlers: handler times, and all results of handlers but applied.
+	// NoHandlers: service times, and all handler results except applied.
 	NoHandlers
-	// NoInternals: circuit breaker, connection pool, reconnects and cancels of the consumer, and its database's statistics.
+	// NoInternals: the consumer's circuit breaker, connection pool, reconnects, cancellations and
+	// database statistics.
 	NoInternals
-	// NoMessages: ages, latencies, parkings, and how many messages are where.
+	// NoMessages: ages, latencies, parked messages, and the number of messages in each place.
 	NoMessages
 )
 

@@ -6,31 +6,34 @@ import (
 	"strings"
 )
 
-// The guarantees. The text of each is its definition.
+// The guarantees. Each error text defines its violation.
 var (
-	// ErrLost: a message that the broker confirmed was found nowhere: not applied, refused, parked, queued or expired.
+	// ErrLost: the broker confirmed a message that is not applied, refused, parked, queued or
+	// expired.
 	ErrLost = errors.New("confirmed messages were found nowhere: lost")
 	// ErrDuplicateEffects: a message had more than one row in the append-only effect log.
 	ErrDuplicateEffects = errors.New("messages took effect more than once: duplicate effects")
 	// ErrMissingEffects: an id was claimed in the inbox, yet no effect of it was logged.
 	ErrMissingEffects = errors.New("messages were claimed in the inbox without an effect: missing effects")
-	// ErrOrder: events took effect out of turn where their order was promised.
-	ErrOrder = errors.New("events changed the state of their order out of turn: order violations")
+	// ErrOrder: events took effect out of order although ordering was guaranteed.
+	ErrOrder = errors.New("events were applied to their order out of sequence: order violations")
 )
 
 // ErrUnbalanced is returned when the account does not add up: a defect of the measurement, never of the system under test.
 var ErrUnbalanced = errors.New("the account does not balance")
 
-// ErrUnaudited is returned when a place could not be read, so that nothing is proved of it.
+// ErrUnaudited is returned when the audit could not read a place, so its result proves nothing.
 var ErrUnaudited = errors.New("not audited")
 
-// Allowance is the loss that a profile declares because its settings cannot avoid it. The zero value allows none.
+// Allowance is the number of violations that a profile declares as unavoidable with its settings.
+// The zero value allows none.
 type Allowance struct {
 	Lost, DuplicateEffects, MissingEffects int64
 }
 
-// Broken returns the guarantees that the account breaks beyond the allowance, each wrapping its sentinel and naming
-// sequences. Where a place could not be read, absence proves nothing: only an effect that is there twice does.
+// Violations returns an error for each guarantee that is violated beyond the allowance. Each wraps
+// its sentinel and lists sample sequence numbers. If a place could not be read, absence proves
+// nothing, but a duplicate effect still does.
 func (a *Account) Broken(allowed Allowance) []error {
 	var broken []error
 	add := func(found, allowance int64, guarantee error, samples []int64) {
@@ -44,7 +47,7 @@ func (a *Account) Broken(allowed Allowance) []error {
 	return broken
 }
 
-// Sound returns why the account cannot be trusted, or nil.
+// Validate returns an error if the account cannot be trusted.
 func (a *Account) Sound() error {
 	if len(a.Unaudited) > 0 {
 		return fmt.Errorf("%w: %s", ErrUnaudited, strings.Join(a.Unaudited, "; "))

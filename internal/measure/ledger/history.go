@@ -2,22 +2,24 @@ package ledger
 
 import "time"
 
-// History books each message at the time when it ended. A user's service reports that time later, by a polled query, so the ages and rates that are
-// sampled during a run are revised from it afterwards. It is not safe for concurrent use; call NewHistory.
+// History records each message at the time it finished. For a user's service that time arrives
+// later, from a polled query, so the ages and rates sampled during a run are corrected from the
+// History afterwards. It is not safe for concurrent use; call NewHistory.
 type History struct {
-	// Undated is set if some ends were booked at the time of a poll. Ages are upper bounds then, and are not reported.
+	// Undated is set if some messages were recorded with the poll time instead of their finish
+	// time. Ages are then only upper bounds, and are not reported.
 	Undated bool
 
 	width   time.Duration // of a slot
-	slots   []slot        // by the time of the end
-	open    time.Duration // earliest due time of the messages that never ended
-	longest time.Duration // from due to end
+	slots   []slot        // indexed by finish time
+	open    time.Duration // earliest due time of the unfinished messages
+	longest time.Duration // maximum time from due to finish
 	sealed  bool
 }
 
-// slot has the messages that ended in it.
+// slot summarises the messages that finished in one interval.
 type slot struct {
-	due         time.Duration // the earliest; once sealed, also of all later slots
+	due         time.Duration // earliest due time; once sealed, includes all later slots
 	ended, done int32
 }
 
@@ -30,13 +32,13 @@ const (
 // NewHistory returns an empty history.
 func NewHistory() *History { return &History{width: slotWidth, open: never} }
 
-// Done books a message that was applied or, where effects are not checked, settled.
+// Done records a message that was applied or, if effects are not checked, settled.
 func (h *History) Done(due, at time.Duration) { h.end(due, at).done++ }
 
-// Dropped books a message that was parked, discarded or lost.
+// Dropped records a message that was parked, discarded or lost.
 func (h *History) Dropped(due, at time.Duration) { h.end(due, at) }
 
-// Open books a message that was still waiting at the end of the run.
+// Open records a message that was still waiting at the end of the run.
 func (h *History) Open(due time.Duration) { h.open = min(h.open, due) }
 
 func (h *History) end(due, at time.Duration) *slot {
@@ -66,8 +68,8 @@ func (h *History) widen() {
 	h.slots, h.width = h.slots[:(len(h.slots)+1)/2], 2*h.width
 }
 
-// Age returns the age of the oldest unsettled message at an instant. It leaves out messages that end in the same slot. Nothing may be booked after the
-// first call.
+// Age returns the age of the oldest unsettled message at the given time, excluding messages that
+// finish in the same slot. Nothing may be recorded after the first call.
 func (h *History) Age(at time.Duration) time.Duration {
 	if !h.sealed {
 		for i := len(h.slots) - 2; i >= 0; i-- {
@@ -82,12 +84,13 @@ func (h *History) Age(at time.Duration) time.Duration {
 	return age(at, due)
 }
 
-// MaxAge returns the highest age of any message, in whole milliseconds. Those that never ended age until the given instant.
+// MaxAge returns the maximum age of any message, truncated to milliseconds. Unfinished messages age
+// up to until.
 func (h *History) MaxAge(until time.Duration) time.Duration {
 	return max(h.longest, age(until, h.open)).Truncate(time.Millisecond)
 }
 
-// Count returns how many messages ended in [from, until), and how many of these were done.
+// Count returns how many messages finished in [from, until), and how many of those were done.
 func (h *History) Count(from, until time.Duration) (ended, done int64) {
 	for i := int(max(0, from) / h.width); i < min(int(until/h.width), len(h.slots)); i++ {
 		ended, done = ended+int64(h.slots[i].ended), done+int64(h.slots[i].done)

@@ -30,7 +30,7 @@ func TestHistory(t *testing.T) {
 	}
 }
 
-func TestUnreportedMessagesAreNoBacklogButKeepTheDrainWaiting(t *testing.T) {
+func TestView_unreportedMessages(t *testing.T) {
 	t.Parallel()
 	b := counted(3)
 	b.Watch(func() ledger.Polled { return ledger.Polled{Wire: true, Unreported: 3, Copied: time.Minute} })
@@ -48,7 +48,7 @@ func TestUnreportedMessagesAreNoBacklogButKeepTheDrainWaiting(t *testing.T) {
 	}
 }
 
-func TestAgesFromOutsideAreThoseOfTheLastPoll(t *testing.T) {
+func TestView_subtractsPollLag(t *testing.T) {
 	t.Parallel()
 	b := counted(1)
 	b.Watch(func() ledger.Polled { return ledger.Polled{Lag: 900 * time.Millisecond} })

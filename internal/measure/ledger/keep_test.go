@@ -9,10 +9,10 @@ import (
 	"spillway/internal/measure/ledger"
 )
 
-func TestWhereNobodyTellsOfTheEndTheOldestAreTakenForDone(t *testing.T) {
+func TestLedger_Keep(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	look := func(keep, backlog int, oldest time.Duration) {
+	check := func(keep, backlog int, oldest time.Duration) {
 		t.Helper()
 		b.Keep(keep, 100*ms)
 		if v := b.View(100 * ms); v.Backlog != backlog || v.Work != oldest {
@@ -22,19 +22,19 @@ func TestWhereNobodyTellsOfTheEndTheOldestAreTakenForDone(t *testing.T) {
 	for seq := range int64(10) {
 		b.confirmed(seq, time.Duration(seq)*10*ms)
 	}
-	look(20, 10, 100*ms)
-	look(4, 4, 40*ms)
-	look(6, 4, 40*ms) // more than there are
+	check(20, 10, 100*ms)
+	check(4, 4, 40*ms)
+	check(6, 4, 40*ms) // more than there are
 	b.Parked(event.Parked{Seq: 7})
-	look(2, 2, 20*ms)
-	b.arrive(10, 100*ms) // the broker has not answered yet
+	check(2, 2, 20*ms)
+	b.arrive(10, 100*ms) // not confirmed yet
 	b.confirmed(11, 100*ms)
-	look(0, 1, 0)
+	check(0, 1, 0)
 	b.settle(10, 100*ms, broker.Confirmed)
-	look(0, 0, 0)
+	check(0, 0, 0)
 }
 
-func TestWhatIsGoneAnywayIsNotTakenForDoneInPlaceOfOthers(t *testing.T) {
+func TestKeep_skipsDrainedMessages(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	for seq := range int64(10) {

@@ -7,7 +7,7 @@ import (
 	"spillway/internal/measure/ledger"
 )
 
-func TestALateCountOfZeroEndsNoBacklog(t *testing.T) {
+func TestEmptied_withLateCounts(t *testing.T) {
 	t.Parallel()
 	b := bundle{ledger.New(nil, 0, 0).WithLateCounts(time.Minute)}
 	b.confirmed(0, time.Second)

@@ -1,14 +1,16 @@
-// Package ledger keeps one state per message and, at the end, the account: what came of every one of them.
+// Package ledger tracks the state of every message, and accounts for each one at the end of a run.
 //
-// It hears every event of a run (see package event) and answers two kinds of question. While the run goes on: how old is
-// the oldest message in each place, how many are where. After it: the account, for which it is given the truth that was
-// read from the servers (see Truth); what the workers believed is never part of a verdict.
+// The ledger observes every event (see package event). During the run, it reports how many messages
+// are in each place and the age of the oldest. After the run, it builds an Account from what the
+// audit read from the servers (see Truth). A verdict never relies on what the workers reported.
 //
-// Messages are keyed by their dense sequence, since a bad message may have no id. Records live in pages of 4096; a page
-// whose messages are all settled shrinks to one byte a message, or to a single byte when all ended alike, so memory is
-// bounded by what is unsettled plus one byte for each message ever offered, and on a path where nothing breaks by what is
-// unsettled alone. In a map, finding the oldest message ten times a second would mean reading all of them. The price of
-// pages: one unsettled message keeps the 128 KiB of its page. Each page has its own lock. The ledger never blocks on I/O.
+// Messages are keyed by their dense sequence number, because a malformed message may have no id.
+// Records are stored in pages of 4096, each with its own lock. A fully settled page is compacted to
+// one byte per message, or to a single byte if all ended alike. Memory is therefore bounded by the
+// unsettled messages plus one byte per message offered, and in a run without failures by the
+// unsettled messages alone. With a map, finding the oldest message ten times a second would need a
+// full scan. The cost of pages is that one unsettled message pins 128 KiB. The ledger never blocks
+// on I/O.
 package ledger
 
 import (
@@ -20,8 +22,8 @@ import (
 	"spillway/internal/event"
 )
 
-// pageSize is the number of messages in one page: 4096 records are 128 KiB, large enough that pages are few, small enough
-// that one slow message keeps little alive.
+// pageSize is the number of messages per page. 4096 records take 128 KiB: large enough to keep
+// pages few, and small enough that one slow message pins little memory.
 const pageSize = 1 << pageBits
 
 const pageBits = 12
@@ -32,40 +34,40 @@ const maxPages = 1 << 18
 // Ledger is the state of every message of one run. It implements event.LoadObserver and event.WorkObserver and is safe
 // for concurrent use.
 type Ledger struct {
-	tiers    []string
-	tier     map[string]uint16 // name -> index; read-only after New
-	patience time.Duration
-	countAge time.Duration // how old a count may be of which Emptied hears
+	tiers       []string
+	tier        map[string]uint16 // name -> index; read-only after New
+	gracePeriod time.Duration
+	countAge    time.Duration // maximum staleness of the counts passed to Emptied
 
-	mu       sync.Mutex              // held to make a page; guards reopened
-	pages    atomic.Pointer[[]*page] // a longer one takes its place when there is a new page: each event looks here, few make one
-	reopened []*page                 // compact pages to which a message came back since the last look
+	mu       sync.Mutex              // held to add a page; guards reopened
+	pages    atomic.Pointer[[]*page] // replaced on growth, so that events can read it without a lock
+	reopened []*page                 // compacted pages with a message reopened since the last scan
 
-	counts       counters
-	parkedCounts parkedCounts
+	counts  counters
+	parking parkingQueue
 
-	looking sync.Mutex // guards open and looked; taken before mu
-	open    []*page    // of the pages that were looked at, those that may have something to say
-	looked  int        // pages that were looked at
+	scanMu  sync.Mutex // guards active and scanned; acquired before mu
+	active  []*page    // scanned pages that may hold unsettled messages
+	scanned int        // number of pages scanned at least once
 
-	kept    int64        // sequence of the first message that Keep has not looked at
-	emptied atomic.Int64 // offset in nanoseconds: what was ready before it is not in the queue any more
+	keepNext int64        // first sequence number that Keep has not visited
+	emptied  atomic.Int64 // offset in ns; messages ready before it have left the queue
 
-	lying atomic.Pointer[Lying] // nil where workers tell of every message
-	lay   atomic.Int64          // offset in nanoseconds at which it was seen last that something lay anywhere
+	depths     atomic.Pointer[Lying] // nil if workers report every message
+	lastQueued atomic.Int64          // offset in ns at which the broker last counted a waiting message
 
 	polled func() Polled // nil without a user's service
 }
 
-// New returns an empty ledger. tiers are the nominal names of the retry tiers; retention is after what time the parking lot lets messages
-// expire, 0 for never. delayed is for how long at most a message may be where no number shows it: the broker keeps what came back before it gives it out
-// again, or counts late what workers hold.
+// New returns an empty ledger. tiers are the nominal names of the retry tiers. retention is the
+// message TTL of the parking queue, or 0 for none. delayed is the longest time a message can be
+// missing from all counts, because the broker delays a redelivery or counts unacked messages late.
 func New(tiers []string, retention, delayed time.Duration) *Ledger {
 	index := make(map[string]uint16, len(tiers))
 	for i, name := range tiers {
 		index[name] = uint16(i)
 	}
-	l := &Ledger{tiers: tiers, tier: index, patience: MinPatience + delayed, parkedCounts: parkedCounts{reasons: map[string]int64{}, retention: retention}}
+	l := &Ledger{tiers: tiers, tier: index, gracePeriod: MinPatience + delayed, parking: parkingQueue{reasons: map[string]int64{}, retention: retention}}
 	l.counts.retriedTo = make([]atomic.Int64, len(tiers)+1)
 	l.pages.Store(new([]*page))
 	return l
@@ -83,10 +85,10 @@ func (l *Ledger) Shed(seq int64, _ time.Duration) {
 	l.update(seq, func(r *record) { r.shed() })
 }
 
-// Sent implements event.LoadObserver. The message's record hears of the publish with its outcome.
+// Sent implements event.LoadObserver. It only counts; Settled updates the message's record.
 func (l *Ledger) Sent(e event.Sent) {
 	if e.Republish {
-		l.counts.again.Add(1)
+		l.counts.republished.Add(1)
 	} else {
 		l.counts.first.Add(1)
 	}
@@ -106,7 +108,7 @@ func (l *Ledger) Delivered(e event.Delivered) {
 	if e.Redelivered {
 		l.counts.redelivered.Add(1)
 	} else {
-		l.counts.fresh.Add(1)
+		l.counts.firstDeliveries.Add(1)
 	}
 	if e.Attempt > 1 {
 		l.counts.returned.Add(1)
@@ -127,7 +129,7 @@ func (l *Ledger) Handled(e event.Handled) {
 	switch e.Result {
 	case event.Applied, event.Refused, event.Duplicate, event.Ignored:
 		l.finish(e.Seq, e.Attempt, reportedDone)
-	default: // the message goes on; Retried or Parked will say where
+	default: // not finished: Retried or Parked follows
 	}
 }
 
@@ -144,14 +146,14 @@ func (l *Ledger) Retried(e event.Retried) {
 
 // Parked implements event.WorkObserver.
 func (l *Ledger) Parked(e event.Parked) {
-	l.parkedCounts.add(e)
+	l.parking.add(e)
 	l.finish(e.Seq, e.Attempt, reportedParked)
 }
 
-// Redriven notes that a message is on its way from the parking lot back to the work queue. It is to be told before the copy is written,
-// since a worker may have that at once.
+// Redriven records that a message is moving from the parking queue back to the work queue. Call it
+// before publishing the copy, which a worker may receive immediately.
 func (l *Ledger) Redriven(seq int64, at time.Duration) {
-	l.parkedCounts.leave(seq)
+	l.parking.leave(seq)
 	l.update(seq, func(r *record) { r.redrive(at) })
 }
 
@@ -164,17 +166,19 @@ func (l *Ledger) Released(e event.Released) {
 	l.update(e.Seq, func(r *record) { r.release(e.At) })
 }
 
-// WithLateCounts returns l, which now takes the counts behind Emptied to be up to age old. Call it before the first event.
+// WithLateCounts declares that the counts passed to Emptied may be up to age old, and returns l.
+// Call it before the first event.
 func (l *Ledger) WithLateCounts(age time.Duration) *Ledger {
 	l.countAge = age
 	return l
 }
 
-// Emptied notes that no message was ready in the work queues. What must have lain there for the ledger's patience by then is gone, though nobody has told:
-// a worker died with it, or the broker has lost it. Should it be delivered after all, it counts again.
+// Emptied records that the work queues had no ready message at the given time. A message that
+// should have been ready for longer than the grace period is then considered gone: a worker died
+// with it, or the broker lost it. If it is delivered later, it counts again.
 func (l *Ledger) Emptied(at time.Duration) {
-	if l.lying.Load() == nil {
-		l.emptied.Store(int64(at - l.countAge - l.patience))
+	if l.depths.Load() == nil {
+		l.emptied.Store(int64(at - l.countAge - l.gracePeriod))
 	}
 }
 
@@ -186,7 +190,7 @@ func (l *Ledger) Republished(outcome broker.Outcome, _ time.Duration) {
 	l.counts.copies[outcome].Add(1)
 }
 
-// finish settles the work side of a message and counts its retries, once.
+// finish records the final result of a message and counts its retries, once.
 func (l *Ledger) finish(seq int64, attempt int, f reportedResult) {
 	retries, first := 0, false
 	l.update(seq, func(r *record) { retries, first = r.finish(attempt, f) })
@@ -195,7 +199,8 @@ func (l *Ledger) finish(seq int64, attempt int, f reportedResult) {
 	}
 }
 
-// update changes the record of one message under its page's lock. Messages without a sequence of this run are left alone.
+// update changes a message's record under its page's lock. It ignores sequence numbers outside the
+// run's range.
 func (l *Ledger) update(seq int64, change func(*record)) {
 	if seq < 0 || seq >= maxPages*pageSize {
 		return
@@ -207,7 +212,7 @@ func (l *Ledger) update(seq int64, change func(*record)) {
 	}
 }
 
-// page returns the i-th page, made on first use.
+// page returns the i-th page, creating it on first use.
 func (l *Ledger) page(i int) *page {
 	if pages := l.table(); i < len(pages) {
 		return pages[i]
@@ -215,18 +220,18 @@ func (l *Ledger) page(i int) *page {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	pages := l.table()
-	for len(pages) <= i { // behind what others see of it
+	for len(pages) <= i { // appends beyond the length that readers see
 		pages = append(pages, newPage())
 	}
 	l.pages.Store(&pages)
 	return pages[i]
 }
 
-// Expired calls f for every message that has been in the parking lot for longer than that keeps them.
-func (l *Ledger) Expired(now time.Duration, f func(seq int64)) { l.parkedCounts.expired(now, f) }
+// Expired calls f for every message that was parked longer ago than the parking queue's retention.
+func (l *Ledger) Expired(now time.Duration, f func(seq int64)) { l.parking.expired(now, f) }
 
-// Span returns a number above every sequence seen so far.
+// Span returns an exclusive upper bound of the sequence numbers seen so far.
 func (l *Ledger) Span() int64 { return int64(len(l.table())) * pageSize }
 
-// table returns the pages that exist now.
+// table returns the current pages.
 func (l *Ledger) table() []*page { return *l.pages.Load() }

@@ -48,10 +48,10 @@ func (b bundle) deliver(seq int64, attempt int, at time.Duration) {
 
 func (b bundle) apply(seq int64) { b.Handled(event.Handled{Seq: seq, Result: event.Applied}) }
 
-func TestAgesFollowAMessageThroughEveryPlace(t *testing.T) {
+func TestView_ages(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	pageSummary := func(at time.Duration, work, retry, unsettled, parking time.Duration) {
+	wantAges := func(at time.Duration, work, retry, unsettled, parking time.Duration) {
 		t.Helper()
 		v := b.View(at)
 		if v.Work != work || v.Retry != retry || v.Unsettled != unsettled || v.Parking != parking {
@@ -60,33 +60,33 @@ func TestAgesFollowAMessageThroughEveryPlace(t *testing.T) {
 		}
 	}
 	b.arrive(0, 10*ms)
-	pageSummary(30*ms, 0, 0, 20*ms, 0)
+	wantAges(30*ms, 0, 0, 20*ms, 0)
 	b.publish(0, 40*ms, broker.Confirmed)
-	pageSummary(50*ms, 10*ms, 0, 40*ms, 0)
+	wantAges(50*ms, 10*ms, 0, 40*ms, 0)
 	b.deliver(0, 1, 60*ms)
-	pageSummary(70*ms, 0, 0, 60*ms, 0)
+	wantAges(70*ms, 0, 0, 60*ms, 0)
 	b.Retried(event.Retried{Seq: 0, Attempt: 1, Tier: "30s", Delay: 100 * ms, At: 80 * ms})
-	pageSummary(100*ms, 0, 20*ms, 90*ms, 0)
+	wantAges(100*ms, 0, 20*ms, 90*ms, 0)
 	if v := b.View(100 * ms); v.Tiers["30s"] != 20*ms || v.Tiers["5s"] != 0 || v.RetryDebt != 1 || v.InTier["30s"] != 1 {
 		t.Fatalf("tiers %v, debt %d, in tier %v", v.Tiers, v.RetryDebt, v.InTier)
 	}
-	pageSummary(200*ms, 20*ms, 0, 190*ms, 0) // its tier let it go at 180 ms
+	wantAges(200*ms, 20*ms, 0, 190*ms, 0) // its tier's delay expired at 180 ms
 	b.deliver(0, 2, 210*ms)
-	pageSummary(220*ms, 0, 0, 210*ms, 0)
+	wantAges(220*ms, 0, 0, 210*ms, 0)
 	b.Released(event.Released{Seq: 0, At: 230 * ms})
-	pageSummary(240*ms, 60*ms, 0, 230*ms, 0) // back in the work queue, where it has been since 180 ms
+	wantAges(240*ms, 60*ms, 0, 230*ms, 0) // back in the work queue, where it has been since 180 ms
 	b.deliver(0, 2, 250*ms)
 	b.Parked(event.Parked{Seq: 0, At: 260 * ms})
-	pageSummary(300*ms, 0, 0, 0, 40*ms)
-	b.Redriven(0, 310*ms) // a new life
-	pageSummary(320*ms, 10*ms, 0, 10*ms, 0)
+	wantAges(300*ms, 0, 0, 0, 40*ms)
+	b.Redriven(0, 310*ms) // restarts its ages
+	wantAges(320*ms, 10*ms, 0, 10*ms, 0)
 	b.deliver(0, 1, 330*ms)
-	pageSummary(340*ms, 0, 0, 30*ms, 0)
+	wantAges(340*ms, 0, 0, 30*ms, 0)
 	b.apply(0)
-	pageSummary(400*ms, 0, 0, 0, 0)
+	wantAges(400*ms, 0, 0, 0, 0)
 }
 
-func TestAParkingLotIsAsOldAsWhatLiesThere(t *testing.T) {
+func TestView_parkingAge(t *testing.T) {
 	t.Parallel()
 	b := bundle{ledger.New(nil, time.Second, 0)}
 	for seq := range int64(4) {
@@ -108,7 +108,7 @@ func TestAParkingLotIsAsOldAsWhatLiesThere(t *testing.T) {
 	}
 }
 
-func TestAMessageThatComesBackToASettledPageHasAges(t *testing.T) {
+func TestView_reopenedPage(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	for seq := range int64(ledger.PageMessages) {
@@ -130,7 +130,7 @@ func TestAMessageThatComesBackToASettledPageHasAges(t *testing.T) {
 	b.Parked(event.Parked{Seq: 7, Attempt: 3, At: 1520 * ms})
 	b.Redriven(7, 1530*ms)
 	if v := b.View(1550 * ms); v.Backlog != 1 {
-		t.Fatalf("%d messages wait, want the one that came back twice between two looks", v.Backlog)
+		t.Fatalf("backlog %d, want the message that was redriven twice between two scans", v.Backlog)
 	}
 	b.deliver(7, 1, 1600*ms)
 	b.apply(7)
@@ -142,10 +142,10 @@ func TestAMessageThatComesBackToASettledPageHasAges(t *testing.T) {
 	}
 }
 
-func TestWhatWasConfirmedOnceCanBeLostWhateverCameOfItsReplay(t *testing.T) {
+func TestAccount_lostAfterFailedReplay(t *testing.T) {
 	t.Parallel()
 	for _, o := range []broker.Outcome{broker.Returned, broker.Nacked, broker.Unknown} {
-		for _, others := range []int64{0, ledger.PageMessages} { // with them, its page has settled meanwhile
+		for _, others := range []int64{0, ledger.PageMessages} { // the others fill the page, so it is compacted
 			b := setup(t)
 			b.confirmed(0, 0)
 			b.deliver(0, 1, ms)
@@ -166,13 +166,13 @@ func TestWhatWasConfirmedOnceCanBeLostWhateverCameOfItsReplay(t *testing.T) {
 				t.Errorf("%v: %d confirmed, %d lost, %v; want %d and 1", o, a.Confirmed, a.Lost, a.Sound(), max(1, others))
 			}
 			if v := b.View(time.Second); v.Backlog+v.Held != 0 || v.Unsettled != 0 {
-				t.Errorf("%v: what is gone is waited for: %+v", o, v)
+				t.Errorf("%v: a lost message is still outstanding: %+v", o, v)
 			}
 		}
 	}
 }
 
-func TestARedriveEndsTheParking(t *testing.T) {
+func TestAccount_redrivenCannotExpire(t *testing.T) {
 	t.Parallel()
 	b := bundle{ledger.New(nil, time.Second, 0)}
 	for seq := range int64(2) {
@@ -187,7 +187,7 @@ func TestARedriveEndsTheParking(t *testing.T) {
 	}
 }
 
-func TestTheOldestOfManyIsFoundAcrossPages(t *testing.T) {
+func TestView_oldestAcrossPages(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	for seq := range int64(10_000) {
@@ -207,7 +207,7 @@ func TestTheOldestOfManyIsFoundAcrossPages(t *testing.T) {
 	}
 }
 
-func TestADeliveryMayBeSeenBeforeItsConfirm(t *testing.T) {
+func TestView_deliveryBeforeConfirm(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.arrive(0, 0)
@@ -220,7 +220,7 @@ func TestADeliveryMayBeSeenBeforeItsConfirm(t *testing.T) {
 	}
 }
 
-func TestWhatIsReleasedAfterAnEarlyDeliveryHasWaitedSinceItWasSent(t *testing.T) {
+func TestView_releasedAgesFromSend(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.arrive(0, 100*ms)
@@ -232,7 +232,7 @@ func TestWhatIsReleasedAfterAnEarlyDeliveryHasWaitedSinceItWasSent(t *testing.T)
 	}
 }
 
-func TestAMessageThatWasRefusedFirstHasWaitedSinceThePublishThatWasConfirmed(t *testing.T) {
+func TestView_agesFromConfirmedPublish(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.arrive(0, 100*ms)
@@ -246,7 +246,7 @@ func TestAMessageThatWasRefusedFirstHasWaitedSinceThePublishThatWasConfirmed(t *
 	}
 }
 
-func TestACopyDeliveredBeforeItsRetryWasToldStaysDelivered(t *testing.T) {
+func TestView_deliveryBeforeRetried(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.confirmed(0, 0)
@@ -258,7 +258,7 @@ func TestACopyDeliveredBeforeItsRetryWasToldStaysDelivered(t *testing.T) {
 	}
 }
 
-func TestRetriesPerMessageAreCountedOnce(t *testing.T) {
+func TestCounts_retriesPerMessage(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	for seq, attempts := range []int{1, 3, 3, 200} {
@@ -275,7 +275,7 @@ func TestRetriesPerMessageAreCountedOnce(t *testing.T) {
 	}
 }
 
-func TestEventsOfForeignMessagesChangeNoRecord(t *testing.T) {
+func TestLedger_foreignEvents(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.deliver(-1, 1, 0)
@@ -289,9 +289,9 @@ func TestEventsOfForeignMessagesChangeNoRecord(t *testing.T) {
 	}
 }
 
-// TestTheAccountConservesUnderAnyInterleaving drives random messages through random fates from several goroutines, and
-// expects every one of them back in the account, in the place where the truth says it is.
-func TestTheAccountConservesUnderAnyInterleaving(t *testing.T) {
+// TestAccount_conservesUnderAnyInterleaving emits random events from several goroutines, and
+// expects the account to have every message where the truth says it is.
+func TestAccount_conservesUnderAnyInterleaving(t *testing.T) {
 	t.Parallel()
 	const messages, goroutines = 12_000, 4
 	b := setup(t)
@@ -308,7 +308,7 @@ func TestTheAccountConservesUnderAnyInterleaving(t *testing.T) {
 	truth := ledger.NewTruth(b.Span())
 	want := map[string]int64{}
 	for seq := range int64(messages) {
-		want[tell(truth, seq)]++
+		want[fillTruth(truth, seq)]++
 	}
 	a := b.Account(truth)
 	must.Do(t, a.Sound())
@@ -321,7 +321,7 @@ func TestTheAccountConservesUnderAnyInterleaving(t *testing.T) {
 	}
 }
 
-// live gives one message a random life as the events would tell it.
+// live emits a random life cycle for one message.
 func (b bundle) live(seq int64, r *rand.Rand) {
 	b.arrive(seq, 0)
 	if seq%6 == 4 {
@@ -350,8 +350,8 @@ func (b bundle) live(seq int64, r *rand.Rand) {
 	}
 }
 
-// tell puts a message where its sequence says, and names the fate that the account must give it.
-func tell(t *ledger.Truth, seq int64) string {
+// fillTruth records a location chosen by the sequence number, and returns the expected final state.
+func fillTruth(t *ledger.Truth, seq int64) string {
 	switch seq % 6 {
 	case 0:
 		t.Claimed(seq)
@@ -375,7 +375,7 @@ func tell(t *ledger.Truth, seq int64) string {
 	}
 }
 
-func TestBrokenGuaranteesAreNamed(t *testing.T) {
+func TestAccount_Violations(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
 		name       string
@@ -392,23 +392,23 @@ func TestBrokenGuaranteesAreNamed(t *testing.T) {
 			tr.Claimed(0)
 			tr.Effects(0, 1, 1)
 		}, ledger.ErrDuplicateEffects, 0},
-		{"a claim without an effect is a missing effect, wherever the message lies", func(tr *ledger.Truth) {
+		{"a claim without an effect is a missing effect, wherever the message is", func(tr *ledger.Truth) {
 			tr.Claimed(0)
 			tr.Stored(0, ledger.InWork)
 		}, ledger.ErrMissingEffects, 0},
-		{"claims and effects were read, so it is proved also where the queues were not", func(tr *ledger.Truth) {
+		{"a missing effect is proved even if the queues were not read", func(tr *ledger.Truth) {
 			tr.Claimed(0)
 			tr.Unaudited("the queues")
 		}, ledger.ErrMissingEffects, 1},
-		{"a duplicate effect is proved where others may not have been seen", func(tr *ledger.Truth) {
+		{"a duplicate effect is proved even if the database was only partly read", func(tr *ledger.Truth) {
 			tr.Effects(0, 2, 0)
-			tr.UnreadDatabase("it was away")
+			tr.UnreadDatabase("unreachable")
 		}, ledger.ErrDuplicateEffects, 0},
-		{"where a place was not read, what was not found may lie there", func(tr *ledger.Truth) {
+		{"a missing effect is not proved if the database was not read", func(tr *ledger.Truth) {
 			tr.Claimed(0)
-			tr.UnreadDatabase("it was away")
+			tr.UnreadDatabase("unreachable")
 		}, nil, 1},
-		{"and so may a message that was seen nowhere", func(tr *ledger.Truth) { tr.UnreadDatabase("it was away") }, nil, 1},
+		{"a loss is not proved if the database was not read", func(tr *ledger.Truth) { tr.UnreadDatabase("unreachable") }, nil, 1},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -429,7 +429,7 @@ func TestBrokenGuaranteesAreNamed(t *testing.T) {
 	}
 }
 
-func TestWhatWasNeverConfirmedCannotBeLost(t *testing.T) {
+func TestAccount_unconfirmedIsNotLost(t *testing.T) {
 	t.Parallel()
 	for _, o := range []broker.Outcome{broker.Returned, broker.Nacked, broker.Unknown} {
 		b := setup(t)
@@ -442,7 +442,7 @@ func TestWhatWasNeverConfirmedCannotBeLost(t *testing.T) {
 	}
 }
 
-func TestAMessageInTwoPlacesIsAnOverlapWithTheFirstFate(t *testing.T) {
+func TestAccount_overlap(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.confirmed(0, 0)
@@ -456,17 +456,17 @@ func TestAMessageInTwoPlacesIsAnOverlapWithTheFirstFate(t *testing.T) {
 	}
 }
 
-func TestWhatTheBrokerKeepsStandsForWhatWasToldToWait(t *testing.T) {
+func TestAccount_unreadableMessages(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
 		name                     string
 		kept                     int64
 		lost, queued, notAudited int64
 	}{
-		{"nothing is kept", 0, 3, 0, 0},
-		{"one of those that wait", 1, 2, 1, 0},
-		{"all that wait", 2, 1, 2, 0},
-		{"more than wait: nobody can say of the third", 3, 0, 2, 1},
+		{"no unreadable messages", 0, 3, 0, 0},
+		{"fewer than are waiting", 1, 2, 1, 0},
+		{"as many as are waiting", 2, 1, 2, 0},
+		{"more than are waiting: the third is inconclusive", 3, 0, 2, 1},
 		{"more than are missing: copies may hide a loss", 4, 0, 0, 3},
 	}
 	for _, tt := range tests {
@@ -486,26 +486,26 @@ func TestWhatTheBrokerKeepsStandsForWhatWasToldToWait(t *testing.T) {
 			t.Errorf("%s: lost %d, queued %d, not audited %d, balance %v; want %d, %d, %d and none", tt.name, a.Lost, a.Queued, a.NotAudited, a.Balance(),
 				tt.lost, tt.queued, tt.notAudited)
 		}
-		if sound := a.Sound() == nil; sound != (tt.notAudited == 0) {
-			t.Errorf("%s: sound %v", tt.name, a.Sound())
+		if valid := a.Sound() == nil; valid != (tt.notAudited == 0) {
+			t.Errorf("%s: Validate: %v", tt.name, a.Sound())
 		}
 	}
 }
 
-func TestAPlaceThatWasNotReadIsNeverSound(t *testing.T) {
+func TestValidate_unauditedPlace(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.confirmed(0, 0)
 	truth := ledger.NewTruth(b.Span())
 	truth.Effects(0, 1, 0)
-	truth.Unaudited("the parking lot")
+	truth.Unaudited("the parking queue")
 	a := b.Account(truth)
 	if err := a.Sound(); !errors.Is(err, ledger.ErrUnaudited) {
-		t.Fatalf("sound: %v, want ErrUnaudited", err)
+		t.Fatalf("Validate: %v, want ErrUnaudited", err)
 	}
 }
 
-func TestAnAccountThatDoesNotAddUpSaysSo(t *testing.T) {
+func TestAccount_Balance(t *testing.T) {
 	t.Parallel()
 	for name, a := range map[string]ledger.Account{
 		"outcomes":  {Offered: 2, Confirmed: 1, Applied: 2, Publishes: 2},
@@ -518,7 +518,7 @@ func TestAnAccountThatDoesNotAddUpSaysSo(t *testing.T) {
 	}
 }
 
-func TestThingsFoundThatWereNeverOfferedAreForeign(t *testing.T) {
+func TestAccount_foreign(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.confirmed(0, 0)
@@ -533,9 +533,9 @@ func TestThingsFoundThatWereNeverOfferedAreForeign(t *testing.T) {
 	}
 }
 
-// TestSettledPagesShrink holds the bound on memory: a page of settled messages keeps one byte for each, and one in all when
-// they ended alike. The last page has one that did not.
-func TestSettledPagesShrink(t *testing.T) {
+// TestLedger_compactsSettledPages checks the memory bound: a settled page keeps one byte per
+// message, or one in total if all ended alike. The last page has one message that differs.
+func TestLedger_compactsSettledPages(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	const messages = 3 * ledger.PageMessages
@@ -545,7 +545,7 @@ func TestSettledPagesShrink(t *testing.T) {
 	}
 	b.arrive(messages-1, 0)
 	b.Shed(messages-1, 0)
-	if kept, want := b.KeptBytes(), messages/ledger.PageMessages-1+ledger.PageMessages; kept != want {
+	if kept, want := b.CompactBytes(), messages/ledger.PageMessages-1+ledger.PageMessages; kept != want {
 		t.Errorf("%d bytes are kept, want one for each page and %d for the last", kept, ledger.PageMessages)
 	}
 	if live := b.LivePages(); live != 0 {
@@ -563,50 +563,52 @@ func TestSettledPagesShrink(t *testing.T) {
 	}
 }
 
-// TestALookPassesOverWhatIsDone also when one of the first messages never comes to an end, and others come back.
-func TestALookPassesOverWhatIsDone(t *testing.T) {
+// TestView_skipsSettledPages includes an early message that never finishes, and messages that are
+// redriven.
+func TestView_skipsSettledPages(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	const pages, messages = 20, 20 * ledger.PageMessages
 	for seq := range int64(messages) {
 		b.confirmed(seq, 0)
 		switch {
-		case seq == 0: // nobody ever hears of it again
+		case seq == 0: // never finishes
 		case seq%ledger.PageMessages < 3:
 			b.Parked(event.Parked{Seq: seq})
 		default:
 			b.apply(seq)
 		}
 	}
-	look := func(messages, pages int) {
+	check := func(messages, pages int) {
 		t.Helper()
-		if v := b.View(time.Second); v.Backlog+v.Held != messages || b.OpenPages() != pages {
-			t.Fatalf("%d messages are left, and %d pages are looked at; want %d and %d", v.Backlog+v.Held, b.OpenPages(), messages, pages)
+		if v := b.View(time.Second); v.Backlog+v.Held != messages || b.ActivePages() != pages {
+			t.Fatalf("%d messages left and %d pages scanned; want %d and %d", v.Backlog+v.Held, b.ActivePages(), messages, pages)
 		}
 	}
-	look(1, 1)
+	check(1, 1)
 	for page := range int64(pages) {
 		b.Redriven(page*ledger.PageMessages+1, time.Second)
 		b.Redriven(page*ledger.PageMessages+2, time.Second)
 	}
-	look(1+2*pages, pages)
+	check(1+2*pages, pages)
 	for page := range int64(pages) {
 		b.deliver(page*ledger.PageMessages+1, 1, time.Second)
 		b.apply(page*ledger.PageMessages + 1)
 	}
-	look(1+pages, pages)
+	check(1+pages, pages)
 	for page := range int64(pages) {
 		b.apply(page*ledger.PageMessages + 2)
 	}
-	look(1, 1)
+	check(1, 1)
 }
 
-// TestTheTableOfPagesGrowsWithThem: to make a table for each new page would take their square.
-func TestTheTableOfPagesGrowsWithThem(t *testing.T) { //nolint:paralleltest // it measures what the whole process takes
+// TestLedger_pageTableGrowsLinearly guards against copying the table for each new page, which is
+// quadratic.
+func TestLedger_pageTableGrowsLinearly(t *testing.T) { //nolint:paralleltest // it measures what the whole process takes
 	taken := func(pages int) float64 {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		ledger.New(nil, 0, 0).MakePages(pages)
+		ledger.New(nil, 0, 0).AddPages(pages)
 		runtime.ReadMemStats(&after)
 		return float64(after.TotalAlloc - before.TotalAlloc)
 	}
@@ -638,13 +640,13 @@ func BenchmarkViewOfABacklog(b *testing.B) {
 	}
 }
 
-func TestWhereNobodyTellsOfEffectsNothingIsProvedToBeLost(t *testing.T) {
+func TestAccount_inconclusive(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.confirmed(0, 0)
 	b.confirmed(1, 0)
 	truth := ledger.NewTruth(b.Span())
-	truth.Silent("nobody told")
+	truth.Silent("no effects reported")
 	truth.Stored(0, ledger.InParking)
 	a := b.Account(truth)
 	if a.Lost != 0 || a.NotAudited != 1 || a.Parked != 1 || !errors.Is(a.Sound(), ledger.ErrUnaudited) {
@@ -652,11 +654,11 @@ func TestWhereNobodyTellsOfEffectsNothingIsProvedToBeLost(t *testing.T) {
 	}
 	truth.Stored(1, ledger.InWork)
 	if a := b.Account(truth); a.Queued != 1 || a.Sound() != nil {
-		t.Errorf("nothing is missing, and the account is unsound: %+v", a)
+		t.Errorf("nothing is missing, but the account is invalid: %+v", a)
 	}
 }
 
-func TestWhereNobodyIsToTellOfEffectsMessagesLeaveTheQueues(t *testing.T) {
+func TestAccount_uncheckedEffects(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	for seq := range int64(5) {

@@ -2,82 +2,84 @@ package ledger
 
 import "time"
 
-// Unknown is an age that nobody can tell.
+// Unknown is an age that cannot be determined.
 const Unknown time.Duration = -1
 
-// Lying is where messages are on a path whose workers tell only of what is done: the broker has counted them, and says of none which it is. To the
-// records they are all in the work queue.
+// QueueDepths are the broker's message counts, for consumers that report only completed messages.
+// The counts carry no ids, so the records have all of these messages in the work queue.
 type Lying struct {
 	Ready  int            // in the work queue
-	Held   int            // by workers; the ledger's patience is longer than this number is old
+	Held   int            // unacked; the ledger's grace period exceeds this count's staleness
 	Tiers  map[string]int // waiting for their next attempt, by nominal tier
-	Parked int            // given up, and no event has told of them by name
+	Parked int            // parked messages that no event has reported
 
-	Unwatched bool // nobody tells of what is done, either: what was counted is all that is known
+	Unwatched bool // completions are not reported either: only the counts are known
 }
 
-// Waiting returns how many are not at their end.
-func (w *Lying) Waiting() int {
-	n := w.Ready + w.Held
-	for _, tier := range w.Tiers {
+// Waiting returns the number of messages that are ready, held or in a tier.
+func (d *Lying) Waiting() int {
+	n := d.Ready + d.Held
+	for _, tier := range d.Tiers {
 		n += tier
 	}
 	return n
 }
 
-// Lies notes where messages are. What is not done though nothing has lain anywhere for the ledger's patience is gone. On an unwatched path, where
-// everything stays undone, it is gone as soon as the queues are empty: its consumers always hold something. Emptied, which sees the work queue alone, is
-// not heard any more.
-func (l *Ledger) Lies(at time.Duration, where Lying) {
-	if where.Waiting() > 0 {
-		l.lay.Store(int64(at))
+// SetDepths records the broker's counts. Once all queues have been empty for the grace period,
+// unfinished messages are considered gone. If effects are unchecked, no message is ever reported as
+// finished and the consumers always hold some, so messages are gone as soon as the queues are
+// empty. After the first call, Emptied has no effect, because it covers only the work queue.
+func (l *Ledger) Lies(at time.Duration, d Lying) {
+	if d.Waiting() > 0 {
+		l.lastQueued.Store(int64(at))
 	}
-	l.lying.Store(&where)
-	before := at - l.patience
-	if time.Duration(l.lay.Load()) <= before || where.Unwatched && where.Waiting() == where.Held {
+	l.depths.Store(&d)
+	before := at - l.gracePeriod
+	if time.Duration(l.lastQueued.Load()) <= before || d.Unwatched && d.Waiting() == d.Held {
 		l.emptied.Store(int64(before))
 	}
 }
 
-// spread puts what the records have in the work queue where the broker has counted it.
-func (v *View) spread(where *Lying) {
+// distribute moves messages from the view's backlog to the places where the broker counted them.
+func (v *View) distribute(d *Lying) {
 	take := func(n int) int {
-		if !where.Unwatched {
-			n = min(n, v.Backlog) // the others are not the run's, or done by now
+		if !d.Unwatched {
+			n = min(n, v.Backlog) // the excess is not from this run, or already done
 		}
 		v.Backlog = max(0, v.Backlog-n)
 		return n
 	}
-	take(where.Parked)
+	take(d.Parked)
 	for name := range v.Tiers {
 		v.Tiers[name] = Unknown
 	}
-	for name, counted := range where.Tiers {
+	for name, counted := range d.Tiers {
 		v.InTier[name] = take(counted)
 		v.RetryDebt += v.InTier[name]
 	}
-	v.Held, v.Retry = take(where.Held), Unknown
+	v.Held, v.Retry = take(d.Held), Unknown
 }
 
-// Keep notes that of the messages whose end nobody tells, only so many are still on the path. Which these are is not known: those that were due
-// first are taken for done. One goroutine at a time calls it.
+// Keep records that at most n messages are still outstanding, for consumers that do not report
+// completions. Their ids are unknown, so the oldest messages are marked done. Keep must not be
+// called concurrently.
 func (l *Ledger) Keep(n int, now time.Duration) {
 	emptied := time.Duration(l.emptied.Load())
-	open := l.look(now, emptied).backlog
-	for going := true; going && open > n && l.kept < l.Span(); {
-		l.update(l.kept, func(r *record) {
+	open := l.scan(now, emptied).backlog
+	for going := true; going && open > n && l.keepNext < l.Span(); {
+		l.update(l.keepNext, func(r *record) {
 			switch r.place {
 			case ready:
 				r.finish(1, reportedDone)
-				if r.due >= emptied { // else it was taken for gone, and is not among the open ones
+				if r.due >= emptied { // otherwise it is already gone and not counted in open
 					open--
 				}
-			case unseen, pending: // what is due after it waits for it
+			case unseen, pending: // later messages wait for this one
 				going = false
 			}
 		})
 		if going {
-			l.kept++
+			l.keepNext++
 		}
 	}
 }

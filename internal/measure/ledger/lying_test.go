@@ -8,7 +8,8 @@ import (
 	"spillway/internal/measure/ledger"
 )
 
-// counted is a ledger whose workers tell of what is done alone, with messages 0 to n-1 at the broker.
+// counted returns a ledger whose consumers report only completions, with messages 0 to n-1 at the
+// broker.
 func counted(n int64) bundle {
 	b := bundle{ledger.New([]string{"5s", "30s"}, 0, 6*time.Second)}
 	b.Lies(0, ledger.Lying{})
@@ -18,7 +19,7 @@ func counted(n int64) bundle {
 	return b
 }
 
-func TestMessagesAreWhereTheBrokerHasCountedThem(t *testing.T) {
+func TestLedger_SetDepths(t *testing.T) {
 	t.Parallel()
 	b := counted(10)
 	b.Lies(time.Second, ledger.Lying{Ready: 2, Held: 3, Tiers: map[string]int{"5s": 1, "30s": 2}, Parked: 2})
@@ -42,11 +43,11 @@ func TestMessagesAreWhereTheBrokerHasCountedThem(t *testing.T) {
 	}
 }
 
-func TestAMessageIsGivenUpOnceNothingHasLainAnywhereForLongEnough(t *testing.T) {
+func TestSetDepths_gracePeriod(t *testing.T) {
 	t.Parallel()
 	b := counted(1)
 	signs := func(at time.Duration) ledger.Ending {
-		b.Emptied(at) // the work queue is empty all the time, which says little
+		b.Emptied(at) // an empty work queue alone must not end the drain
 		s := ledger.Signs{View: b.View(at), Still: at - 2*time.Second}
 		return s.Ending()
 	}
@@ -57,11 +58,11 @@ func TestAMessageIsGivenUpOnceNothingHasLainAnywhereForLongEnough(t *testing.T) 
 		held int
 		want ledger.Ending
 	}{
-		{"the service has just got it, and the statistics do not say so yet", 7 * time.Second, 0, ledger.Going},
-		{"they do now", 8 * time.Second, 1, ledger.Going},
-		{"for as long as it takes", 20 * time.Second, 1, ledger.Going},
-		{"it has let go, and may have put the message elsewhere", 22 * time.Second, 0, ledger.Silent},
-		{"the message was nowhere for nine seconds", 30 * time.Second, 0, ledger.Settled},
+		{"the service holds it, but the statistics lag", 7 * time.Second, 0, ledger.Going},
+		{"the statistics have caught up", 8 * time.Second, 1, ledger.Going},
+		{"the service still holds it", 20 * time.Second, 1, ledger.Going},
+		{"the service released it, and may have moved it", 22 * time.Second, 0, ledger.Silent},
+		{"no queue has shown it for nine seconds", 30 * time.Second, 0, ledger.Settled},
 	} {
 		b.Lies(step.at, ledger.Lying{Held: step.held})
 		if got := signs(step.at); got != step.want {
@@ -70,7 +71,7 @@ func TestAMessageIsGivenUpOnceNothingHasLainAnywhereForLongEnough(t *testing.T) 
 	}
 }
 
-func TestWhatNobodyHasReadCountsByNumber(t *testing.T) {
+func TestAccount_unreadQueues(t *testing.T) {
 	t.Parallel()
 	b := counted(10)
 	truth := ledger.NewTruth(b.Span())
@@ -93,7 +94,7 @@ func TestWhatNobodyHasReadCountsByNumber(t *testing.T) {
 	}
 }
 
-func TestAgesOfAnUnwatchedPathGoByTheBroker(t *testing.T) {
+func TestSetDepths_uncheckedEffects(t *testing.T) {
 	t.Parallel()
 	b := counted(5)
 	b.Lies(20*time.Second, ledger.Lying{Ready: 1, Held: 2, Tiers: map[string]int{"5s": 3}, Unwatched: true})

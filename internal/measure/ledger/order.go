@@ -2,19 +2,19 @@ package ledger
 
 import "fmt"
 
-// Order is what the audit found of events about one order that did not follow each other.
+// Order counts the events that the audit found applied out of sequence.
 type Order struct {
-	Backwards int64 // changes to a version at or below the one before
-	Skipped   int64 // changes that left versions out
-	Overtaken int64 // messages that came to their shard in order, and were ignored since a later one was first
+	Backwards int64 // changes to a version at or below the previous one
+	Skipped   int64 // changes that skipped versions
+	Overtaken int64 // reached their shard in order, but were ignored because a later one was handled first
 
-	PromisesAll   bool // to leave no version out
-	PromisesShard bool // to let none be overtaken in its shard
+	PromisesAll   bool // no version may be skipped
+	PromisesShard bool // no message may be overtaken within its shard
 
 	samples []int64
 }
 
-// Changed notes a change of a state that did not go to the next version.
+// Changed records a state change that did not go to the next version.
 func (o *Order) Changed(seq int64, backwards bool) {
 	if backwards {
 		o.Backwards++
@@ -26,7 +26,8 @@ func (o *Order) Changed(seq int64, backwards bool) {
 	}
 }
 
-// Ignored notes a message that was ignored although it was published once, and so in order.
+// Ignored records a message that was ignored although it was published only once, and therefore in
+// order.
 func (o *Order) Ignored(seq int64) {
 	o.Overtaken++
 	if o.PromisesShard {
@@ -34,7 +35,8 @@ func (o *Order) Ignored(seq int64) {
 	}
 }
 
-// Violations is what counts as one under the promises. That states do not go back is always among them.
+// Violations returns the number of violations of the promised guarantees. A state going backwards
+// always counts.
 func (o *Order) Violations() int64 {
 	n := o.Backwards
 	if o.PromisesAll {
@@ -46,7 +48,8 @@ func (o *Order) Violations() int64 {
 	return n
 }
 
-// Broken returns an error that wraps ErrOrder and names sequences when there are more violations than allowed.
+// Check returns an error if there are more violations than allowed. It wraps ErrOrder and lists
+// sample sequence numbers.
 func (o *Order) Broken(allowed int64) error {
 	n := o.Violations()
 	if n <= allowed {

@@ -7,54 +7,54 @@ import (
 	"time"
 )
 
-// never stands for "no such time" in minima.
+// never is the minimum of an empty set of times.
 const never = time.Duration(math.MaxInt64)
 
-// page holds the records of pageSize consecutive messages, or, when all of them are closed, one byte each; or one byte for
-// all, when they ended alike, as they do on a path where nothing breaks. A message that comes back after that has a record of its own
-// until it is closed again.
+// page holds the records of pageSize consecutive messages. Once all are closed, it is compacted to
+// one byte each, or to a single byte if all ended alike, as they do in a run without failures. A
+// message that is reopened after that gets its own record until it closes again.
 type page struct {
-	asked bool // is in Ledger.open, and guarded with it
+	active bool // listed in Ledger.active; guarded by Ledger.scanMu
 
-	mu      sync.Mutex      // guards all below
-	records []record        // nil before the first of them has an event, and once compact
-	compact []state         // pageSize states once compact, or a single one that all share
-	back    map[int]*record // of a compact page: messages that came back
-	used    int             // records from here on had no event
-	closed  int             // how many records are closed
-	dirty   bool            // records changed since the last look
-	seen    pageSummary     // the last look
+	mu       sync.Mutex      // guards all below
+	records  []record        // nil before the first event and after compaction
+	compact  []state         // after compaction: pageSize states, or one shared by all
+	reopened map[int]*record // messages reopened after compaction
+	used     int             // records from this index on have had no event
+	closed   int             // number of closed records
+	dirty    bool            // records changed since the last scan
+	cached   pageSummary     // result of the last scan
 }
 
-// pageSummary is what one page has to say about ages and places at an instant.
+// pageSummary is a snapshot of the ages and counts of one page.
 type pageSummary struct {
-	unsettled time.Duration // earliest scheduled among unsettled, never when none
-	ready     time.Duration // earliest entry among those in the work queue
-	nextDue   time.Duration // when the next waiting message leaves its tier: the look is stale from then on
-	longest   time.Duration // since when the first of those in the work queue has been there: stale when the queue was empty after
-	inFlight  int           // pending: due and not known to be at the broker
-	backlog   int           // in the work queue
-	held      int
-	tiers     []tierLook // up to the last tier that has a message
+	unsettled  time.Duration // earliest due time of the unsettled messages, or never
+	ready      time.Duration // earliest entry into the work queue
+	nextDue    time.Duration // when the next message leaves its tier, which makes the summary stale
+	readySince time.Duration // earliest record.due in the work queue; stale if the queue was empty since
+	inFlight   int           // pending: due and not known to be at the broker
+	backlog    int           // in the work queue
+	held       int
+	tiers      []tierSummary // up to the last tier that has a message
 }
 
-type tierLook struct {
+type tierSummary struct {
 	oldest time.Duration
 	count  int
 }
 
-// tier returns the i-th tier, which may be new.
-func (l *pageSummary) tier(i int) *tierLook {
-	for len(l.tiers) <= i {
-		l.tiers = append(l.tiers, tierLook{oldest: never})
+// tier returns the i-th tier, adding it if needed.
+func (s *pageSummary) tier(i int) *tierSummary {
+	for len(s.tiers) <= i {
+		s.tiers = append(s.tiers, tierSummary{oldest: never})
 	}
-	return &l.tiers[i]
+	return &s.tiers[i]
 }
 
 func newPage() *page { return &page{dirty: true} }
 
-// update changes one record, and reports whether it is the first message to come back to a compact page.
-func (p *page) update(i int, change func(*record)) (back bool) {
+// update changes one record, and reports whether that reopened a compacted page.
+func (p *page) update(i int, change func(*record)) (reopened bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.dirty = true
@@ -74,9 +74,9 @@ func (p *page) update(i int, change func(*record)) (back bool) {
 	return false
 }
 
-// reopen changes a record of a compact page. The caller holds the lock.
-func (p *page) reopen(i int, change func(*record)) (back bool) {
-	r, open := p.back[i]
+// reopen changes a record of a compacted page. The caller holds the lock.
+func (p *page) reopen(i int, change func(*record)) (reopened bool) {
+	r, open := p.reopened[i]
 	if !open {
 		closed := p.at(i).record()
 		r = &closed
@@ -84,20 +84,20 @@ func (p *page) reopen(i int, change func(*record)) (back bool) {
 	change(r)
 	switch {
 	case !r.closed() && !open:
-		if p.back == nil {
-			p.back = map[int]*record{}
+		if p.reopened == nil {
+			p.reopened = map[int]*record{}
 		}
-		p.back[i] = r
-		return len(p.back) == 1
+		p.reopened[i] = r
+		return len(p.reopened) == 1
 	case !r.closed():
 		return false
 	}
 	p.put(i, r.state())
-	delete(p.back, i)
+	delete(p.reopened, i)
 	return false
 }
 
-// at returns a state of a compact page. The caller holds the lock.
+// at returns a state of a compacted page. The caller holds the lock.
 func (p *page) at(i int) state {
 	if len(p.compact) == 1 {
 		return p.compact[0]
@@ -105,7 +105,7 @@ func (p *page) at(i int) state {
 	return p.compact[i]
 }
 
-// put replaces a state of a compact page. The caller holds the lock.
+// put replaces a state of a compacted page. The caller holds the lock.
 func (p *page) put(i int, s state) {
 	if p.at(i) == s {
 		return
@@ -116,8 +116,8 @@ func (p *page) put(i int, s state) {
 	p.compact[i] = s
 }
 
-// close counts a record that became closed (or, never seen so far, open again) and compacts the page with the last one.
-// The caller holds the lock.
+// close counts a record that has closed or, though that has never been observed, reopened. It
+// compacts the page when the last record closes. The caller holds the lock.
 func (p *page) close(closed bool) {
 	if !closed {
 		p.closed--
@@ -131,7 +131,7 @@ func (p *page) close(closed bool) {
 	p.records = nil
 }
 
-// statesOf returns the states of records, or the one that they all have.
+// statesOf returns the states of records, or a single state if all are equal.
 func statesOf(records []record) []state {
 	states := make([]state, len(records))
 	alike := true
@@ -145,95 +145,96 @@ func statesOf(records []record) []state {
 	return states
 }
 
-// state returns what the account needs of the i-th record.
+// state returns the state of the i-th record.
 func (p *page) state(i int) state {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	switch r, open := p.back[i]; {
+	switch r, open := p.reopened[i]; {
 	case p.records != nil:
 		return p.records[i].state()
 	case open:
 		return r.state()
 	case p.compact != nil:
 		return p.at(i)
-	default: // none had an event
+	default: // no events yet
 		return 0
 	}
 }
 
-// pageSummary returns the page's view at an instant; the last one serves as long as nothing changed and no tier let go. done is
-// true for a compact page to which nothing came back: it has nothing to say.
-func (p *page) pageSummary(now, emptied time.Duration) (l pageSummary, done bool) {
+// summary returns the page's summary at now. It is cached until a record changes or a tier's delay
+// expires. done is true for a compacted page without reopened messages.
+func (p *page) summary(now, emptied time.Duration) (s pageSummary, done bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.compact != nil && len(p.back) == 0 {
+	if p.compact != nil && len(p.reopened) == 0 {
 		return emptySummary(), true
 	}
-	if p.dirty || now >= p.seen.nextDue || p.seen.longest < emptied {
-		p.seen, p.dirty = p.survey(now, emptied), false
+	if p.dirty || now >= p.cached.nextDue || p.cached.readySince < emptied {
+		p.cached, p.dirty = p.summarise(now, emptied), false
 	}
-	return p.seen, false
+	return p.cached, false
 }
 
 func emptySummary() pageSummary {
-	return pageSummary{unsettled: never, ready: never, nextDue: never, longest: never}
+	return pageSummary{unsettled: never, ready: never, nextDue: never, readySince: never}
 }
 
-func (p *page) survey(now, emptied time.Duration) pageSummary {
-	l := emptySummary()
+func (p *page) summarise(now, emptied time.Duration) pageSummary {
+	s := emptySummary()
 	if p.records != nil {
 		for i := range p.records[:p.used] {
-			l.add(&p.records[i], now, emptied)
+			s.add(&p.records[i], now, emptied)
 		}
 	}
-	for _, r := range p.back {
-		l.add(r, now, emptied)
+	for _, r := range p.reopened {
+		s.add(r, now, emptied)
 	}
-	return l
+	return s
 }
 
-// add takes one record into the view.
-func (l *pageSummary) add(r *record, now, emptied time.Duration) {
+// add adds one record to the summary.
+func (s *pageSummary) add(r *record, now, emptied time.Duration) {
 	if r.place == unseen || r.place == finished || r.place == ready && r.due < emptied {
 		return
 	}
-	l.unsettled = min(l.unsettled, r.scheduled)
+	s.unsettled = min(s.unsettled, r.scheduled)
 	switch r.place {
 	case pending:
-		l.inFlight++
+		s.inFlight++
 	case ready:
-		l.backlog++
-		l.ready, l.longest = min(l.ready, r.entered), min(l.longest, r.due)
+		s.backlog++
+		s.ready, s.readySince = min(s.ready, r.entered), min(s.readySince, r.due)
 	case held:
-		l.held++
+		s.held++
 	case waiting:
-		l.addWaiting(r, now)
+		s.addWaiting(r, now)
 	}
 }
 
-// addWaiting takes a message of a tier into the view: past its due time it lies in the work queue, or the broker has it on the way there.
-func (l *pageSummary) addWaiting(r *record, now time.Duration) {
+// addWaiting adds a message that was sent to a tier. Past its due time, it counts as in the work
+// queue, although the broker may still be moving it there.
+func (s *pageSummary) addWaiting(r *record, now time.Duration) {
 	if now >= r.due {
-		l.backlog++
-		l.ready = min(l.ready, r.due)
+		s.backlog++
+		s.ready = min(s.ready, r.due)
 		return
 	}
-	l.nextDue = min(l.nextDue, r.due)
-	t := l.tier(int(r.tier))
+	s.nextDue = min(s.nextDue, r.due)
+	t := s.tier(int(r.tier))
 	t.count++
 	t.oldest = min(t.oldest, r.entered)
 }
 
-// merge joins another page's view to this one.
-func (l *pageSummary) merge(o pageSummary) {
-	l.unsettled = min(l.unsettled, o.unsettled)
-	l.ready = min(l.ready, o.ready)
-	l.nextDue = min(l.nextDue, o.nextDue)
-	l.inFlight += o.inFlight
-	l.backlog += o.backlog
-	l.held += o.held
+// merge adds another page's summary to this one.
+func (s *pageSummary) merge(o pageSummary) {
+	s.unsettled = min(s.unsettled, o.unsettled)
+	s.ready = min(s.ready, o.ready)
+	s.nextDue = min(s.nextDue, o.nextDue)
+	s.inFlight += o.inFlight
+	s.backlog += o.backlog
+	s.held += o.held
 	for i, other := range o.tiers {
-		t := l.tier(i)
+		t := s.tier(i)
 		t.count, t.oldest = t.count+other.count, min(t.oldest, other.oldest)
 	}
 }

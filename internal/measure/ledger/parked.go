@@ -8,79 +8,81 @@ import (
 	"spillway/internal/event"
 )
 
-// parkedCounts is the parking lot as the events tell of it: seldom enough for a lock.
-type parkedCounts struct {
-	retention time.Duration // after which the broker lets a message expire; 0 is never
+// parkingQueue models the parking queue from events. Parking is rare enough to use a lock.
+type parkingQueue struct {
+	retention time.Duration // message TTL; 0 for none
 
 	mu      sync.Mutex // guards all below
 	reasons map[string]int64
-	parked  []parking     // as they were told, those that have left included
-	first   int           // of parked: those before it have left
-	there   map[int64]int // by sequence, copies that were told and not redriven; nil before the first redrive
-	left    map[int64]int // by sequence, redriven copies whose parking is not before first yet
+	parked  []parking     // in reported order, including those that have left
+	first   int           // index into parked; earlier entries have left
+	present map[int64]int // copies not yet redriven, by sequence number; nil before the first redrive
+	left    map[int64]int // redriven copies that first has not passed yet, by sequence number
 }
 
-// parking is one copy in the lot.
+// parking is one copy in the parking queue.
 type parking struct {
 	seq int64
 	at  time.Duration
 }
 
-func (l *parkedCounts) add(e event.Parked) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.reasons[e.Reason]++
-	l.parked = append(l.parked, parking{e.Seq, e.At})
-	if l.there != nil {
-		l.there[e.Seq]++
+func (q *parkingQueue) add(e event.Parked) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.reasons[e.Reason]++
+	q.parked = append(q.parked, parking{e.Seq, e.At})
+	if q.present != nil {
+		q.present[e.Seq]++
 	}
 }
 
-// leave notes that a copy was moved out. Those that the broker has parked at a limit that was not known were never told.
-func (l *parkedCounts) leave(seq int64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.there == nil {
-		l.there, l.left = map[int64]int{}, map[int64]int{}
-		for _, p := range l.parked {
-			l.there[p.seq]++
+// leave records that a copy was redriven. The copy may be unknown, if the broker parked it at a
+// delivery limit that the workers did not know.
+func (q *parkingQueue) leave(seq int64) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.present == nil {
+		q.present, q.left = map[int64]int{}, map[int64]int{}
+		for _, p := range q.parked {
+			q.present[p.seq]++
 		}
 	}
-	if l.there[seq] > 0 {
-		l.there[seq]--
-		l.left[seq]++
+	if q.present[seq] > 0 {
+		q.present[seq]--
+		q.left[seq]++
 	}
 }
 
-// oldest returns since when the oldest copy in the lot is there, never for an empty one.
-func (l *parkedCounts) oldest(now time.Duration) time.Duration {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for ; l.first < len(l.parked); l.first++ {
-		p := l.parked[l.first]
+// oldest returns when the oldest copy still in the queue was parked, or never if the queue is
+// empty.
+func (q *parkingQueue) oldest(now time.Duration) time.Duration {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for ; q.first < len(q.parked); q.first++ {
+		p := q.parked[q.first]
 		switch {
-		case l.left[p.seq] > 0:
-			l.left[p.seq]--
-		case l.retention == 0 || p.at+l.retention > now:
+		case q.left[p.seq] > 0:
+			q.left[p.seq]--
+		case q.retention == 0 || p.at+q.retention > now:
 			return p.at
 		}
 	}
 	return never
 }
 
-// expired calls f for every message that was parked at least a retention before now.
-func (l *parkedCounts) expired(now time.Duration, f func(seq int64)) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, p := range l.parked {
-		if l.retention > 0 && p.at+l.retention <= now {
+// expired calls f for every message whose retention has passed.
+func (q *parkingQueue) expired(now time.Duration, f func(seq int64)) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, p := range q.parked {
+		if q.retention > 0 && p.at+q.retention <= now {
 			f(p.seq)
 		}
 	}
 }
 
-func (l *parkedCounts) copy() map[string]int64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return maps.Clone(l.reasons)
+func (q *parkingQueue) countsByReason() map[string]int64 {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return maps.Clone(q.reasons)
 }

@@ -7,7 +7,7 @@ import (
 	"spillway/internal/measure/sparse"
 )
 
-// foundQueue is the run's messages that the audit found in one queue.
+// foundQueue holds the run's messages that the audit found in one queue.
 type foundQueue struct {
 	role Place
 	has  sparse.Table[bool]
@@ -20,7 +20,7 @@ type QueueCount struct {
 	Messages int64 // distinct ids
 }
 
-// StoredIn is Stored, and notes the name of the queue.
+// StoredIn is like Stored, and also records the name of the queue.
 func (t *Truth) StoredIn(queue string, seq int64, where Place) {
 	t.Stored(seq, where)
 	if !t.known(seq) {
@@ -32,10 +32,11 @@ func (t *Truth) StoredIn(queue string, seq int64, where Place) {
 	t.queues[queue].has.Set(seq, true)
 }
 
-// QueuesRead notes that StoredIn has heard of all queues.
+// QueuesRead records that all queues have been passed to StoredIn.
 func (t *Truth) QueuesRead() { t.queuesRead = true }
 
-// queueCounts returns where the parked and the queued messages are, by name; nil if the queues were not read.
+// queueCounts returns the queues with parked or queued messages, sorted by name, or nil if the
+// queues were not read.
 func (t *Truth) queueCounts() []QueueCount {
 	if !t.queuesRead {
 		return nil
@@ -59,7 +60,7 @@ func (t *Truth) queueCounts() []QueueCount {
 // Handled reports whether a message was applied, refused or ignored.
 func (t *Truth) Handled(seq int64) bool { return t.marks.At(seq)&markHandled != 0 }
 
-// AllHandled returns the number of such messages.
+// AllHandled returns the number of handled messages.
 func (t *Truth) AllHandled() (n int64) {
 	for _, m := range t.marks.All() {
 		if m&markHandled != 0 {
@@ -75,7 +76,7 @@ func (l *Ledger) Unresolved(seq int64) bool {
 	return s&stateOffered != 0 && s.reportedResult() != reportedDone && s.reportedResult() != reportedParked
 }
 
-// stateOf returns the state of any sequence; 0 if it had no event.
+// stateOf returns the state of any sequence number, or 0 if it had no event.
 func (l *Ledger) stateOf(seq int64) state {
 	pages := l.table()
 	if seq < 0 || seq>>pageBits >= int64(len(pages)) {

@@ -7,19 +7,20 @@ import (
 	"spillway/internal/event"
 )
 
-// place is where a message lies, as far as the events tell.
+// place is the location of a message, according to events.
 type place uint8
 
 const (
 	unseen   place = iota // not offered yet
-	pending               // due, not (yet, or no longer) at the broker
+	pending               // due, but not at the broker
 	ready                 // in the work queue
 	held                  // delivered, unsettled
 	waiting               // in a retry tier, until due
-	finished              // applied, refused or parked, never to arrive, or gone with its worker
+	finished              // applied, refused, parked, undeliverable, or lost with its worker
 )
 
-// reportedResult is what the workers say came of a message. The verdict does not use it, but for what no queue shows: see Account.
+// reportedResult is a message's result as reported by the workers. The verdict uses it only for
+// messages that no queue shows; see Account.
 type reportedResult uint8
 
 const (
@@ -28,12 +29,13 @@ const (
 	reportedParked
 )
 
-// record is the state of one message: 32 bytes. All changes are small transitions. A message may be published again after its
-// confirm, and come back after its end: no transition takes back what is settled for good, and redrive begins a new life.
+// record is the state of one message, in 32 bytes. A message may be republished after its confirm,
+// and redelivered after it finished. No transition undoes a final result, except redrive, which
+// restarts the message's life cycle.
 type record struct {
-	scheduled      time.Duration // when it was due or, after a redrive, when that put it back
+	scheduled      time.Duration // when it was due, or last redriven
 	entered        time.Duration // when it entered its place; for ready, the work queue
-	due            time.Duration // waiting: when its tier lets it go, which no event tells; ready: since when it has been there without a break
+	due            time.Duration // waiting: when the tier's delay expires; ready: since when it has been queued continuously
 	tier           uint16
 	place          place
 	attempt        uint8 // the last attempt delivered, capped
@@ -42,16 +44,16 @@ type record struct {
 	marks          marks
 }
 
-// marks are what is either so or not.
+// marks are the boolean flags of a record.
 type marks uint8
 
 const (
-	final     marks = 1 << iota // nothing more will be published for it
+	final     marks = 1 << iota // no further publish follows
 	wasShed                     // never sent
-	delivered                   // once at least
-	counted                     // its retries are
-	risked                      // the broker counts it as settled before its work is done: if the worker dies, it is gone
-	awaited                     // a user's service has settled it, and a result or another delivery may follow
+	delivered                   // at least once
+	counted                     // its retries have been counted
+	risked                      // settled before its work is done: lost if the worker dies
+	awaited                     // settled by a user's service; a result or redelivery may follow
 )
 
 func (r *record) is(m marks) bool { return r.marks&m != 0 }
@@ -76,9 +78,10 @@ func (r *record) shed() {
 	r.set(wasShed|final, true)
 }
 
-// settle notes the outcome of a publish. A message that the broker has confirmed once is the broker's to keep, whatever becomes of other
-// publishes of it. If this one was confirmed, the message entered the queue after it was sent. A worker may have had it
-// before we see the confirm; until then it counts as having entered when it was due.
+// settle records the outcome of a publish. One confirm makes the broker responsible for the
+// message, whatever happens to its other publishes. A confirmed publish entered the queue after it
+// was sent. A worker may receive the message before the confirm arrives; until then, its entry time
+// is its due time.
 func (r *record) settle(e *event.Settled) {
 	if r.outcome != broker.Confirmed {
 		r.outcome = e.Outcome
@@ -95,15 +98,15 @@ func (r *record) settle(e *event.Settled) {
 	}
 }
 
-// deliver notes a delivery and reports whether it is the message's first.
+// deliver records a delivery and reports whether it is the message's first.
 func (r *record) deliver(attempt int) (first bool) {
 	first = !r.is(delivered)
 	r.set(delivered, true)
 	if r.reportedResult != reportedNone {
-		return first // a copy of something that is done
+		return first // a duplicate of a finished message
 	}
 	r.attempt = uint8(min(max(attempt, int(r.attempt)), 255))
-	if r.place == waiting { // it left the tier when that let it go, and lay in the work queue since
+	if r.place == waiting { // it has been in the work queue since the tier's delay expired
 		r.entered = r.due
 	}
 	r.place = held
@@ -111,8 +114,8 @@ func (r *record) deliver(attempt int) (first bool) {
 	return first
 }
 
-// retry notes a confirmed copy in a tier. With a short tier the copy may have been delivered already; then it says nothing
-// new.
+// retry records a confirmed copy in a tier. With a short delay, the copy may already have been
+// delivered; the event is then ignored.
 func (r *record) retry(tier uint16, attempt int, at, due time.Duration) {
 	if r.reportedResult != reportedNone || int(r.attempt) > attempt {
 		return
@@ -120,11 +123,12 @@ func (r *record) retry(tier uint16, attempt int, at, due time.Duration) {
 	r.place, r.tier, r.entered, r.due = waiting, tier, at, due
 }
 
-// risk notes that the broker will not give a held message out again.
+// risk records that the broker will not redeliver a held message.
 func (r *record) risk() { r.set(risked, r.place == held) }
 
-// release notes that the worker of a held message has let it go: it is back in the work queue, with the time it first entered it. Where the broker has
-// counted it as settled it is gone, until the producer publishes it again.
+// release records that a worker gave up a held message. It returns to the work queue with its
+// original entry time. If it was already settled with the broker, it is gone until the producer
+// publishes it again.
 func (r *record) release(at time.Duration) {
 	switch {
 	case r.place != held:
@@ -137,7 +141,8 @@ func (r *record) release(at time.Duration) {
 	}
 }
 
-// leave notes that a user's service has settled the message with the broker. If it is delivered again, it goes on with its old times.
+// leave records that a user's service settled the message with the broker. If it is redelivered, it
+// keeps its earlier times.
 func (r *record) leave(expected bool) {
 	if r.reportedResult == reportedNone {
 		r.place = finished
@@ -145,8 +150,8 @@ func (r *record) leave(expected bool) {
 	}
 }
 
-// finish notes what came of a message at an attempt, which need not have been a delivery of its own, and returns its retries; first is false
-// when they were counted before.
+// finish records the result of a message at an attempt, which need not have had its own delivery.
+// It returns the number of retries; first is false if they were already counted.
 func (r *record) finish(attempt int, f reportedResult) (retries int, first bool) {
 	if r.reportedResult != reportedNone {
 		return 0, false
@@ -159,8 +164,8 @@ func (r *record) finish(attempt int, f reportedResult) (retries int, first bool)
 	return max(int(r.attempt), 1) - 1, first
 }
 
-// redrive puts a parked message back into the work queue: a new life, whose ages count from now. Of one that the broker has parked, at a delivery
-// limit that was not known, nobody has told.
+// redrive returns a parked message to the work queue and restarts its ages. The message need not
+// have been reported as parked: the broker may have parked it at an unknown delivery limit.
 func (r *record) redrive(at time.Duration) {
 	if r.reportedResult == reportedDone {
 		return
@@ -169,11 +174,12 @@ func (r *record) redrive(at time.Duration) {
 	r.scheduled, r.entered, r.due = at, at, at
 }
 
-// closed reports whether nothing more is expected: the producer is through with the message, and it was worked on, or it
-// never reached a queue.
+// closed reports whether no more events are expected: the producer is done with the message, and it
+// was either handled or never reached a queue.
 func (r *record) closed() bool { return r.marks&(final|awaited) == final && r.place == finished }
 
-// state is what stays of a closed record, and what the account needs of any: one byte.
+// state is the one-byte form of a record. It is all that the account needs, and all that is kept
+// after compaction.
 type state byte
 
 // Bits of a state.
@@ -182,8 +188,8 @@ const (
 	stateShed      state = 0b0000_1000
 	stateOffered   state = 0b0001_0000
 	stateDelivered state = 0b0010_0000
-	stateReported  state = 0b1100_0000 // none, done, parked, or:
-	stateWaiting   state = 0b1100_0000 // not closed: the broker keeps it, in a tier or given back
+	stateReported  state = 0b1100_0000 // a reportedResult, or stateWaiting
+	stateWaiting   state = 0b1100_0000 // not closed: in a tier, or released to the broker
 )
 
 const stateReportedShift = 6
@@ -199,7 +205,7 @@ func (r *record) state() state {
 	if r.is(delivered) {
 		s |= stateDelivered
 	}
-	if r.place == waiting || r.place == ready && r.is(delivered) { // from there the delivery limit may have taken it
+	if r.place == waiting || r.place == ready && r.is(delivered) { // the delivery limit may have removed it from there
 		s |= stateWaiting
 	}
 	return s
@@ -209,13 +215,13 @@ func (s state) outcome() broker.Outcome { return broker.Outcome(s & stateOutcome
 
 func (s state) reportedResult() reportedResult { return reportedResult(s >> stateReportedShift) }
 
-// waits reports whether the broker was last told to keep the message: for its next attempt, or for the parking lot, to which a rejected one may still be
-// on its way.
+// waits reports whether the message was last reported as handed to the broker: for its next
+// attempt, or for the parking queue, to which a rejected message may still be in transit.
 func (s state) waits() bool {
 	return s.reportedResult() == reportedParked || s&stateReported == stateWaiting
 }
 
-// record returns a closed record that stands for the one that the state was taken of: all that a later event can ask of it.
+// record expands the state into a closed record with everything that a later event needs.
 func (s state) record() record {
 	r := record{place: finished, outcome: s.outcome(), reportedResult: s.reportedResult(), marks: final}
 	r.set(wasShed, s&stateShed != 0)

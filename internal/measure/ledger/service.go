@@ -2,60 +2,61 @@ package ledger
 
 import "time"
 
-// Polled is what the watcher of a user's service knows beyond the events that it has reported.
+// Polled is what the poller of a user's service knows in addition to the events it has reported.
 type Polled struct {
 	Wire bool          // deliveries and acks are reported as they happen
-	Lag  time.Duration // since the last poll for results began; 0 if it failed
+	Lag  time.Duration // since the last poll for results started; 0 if it failed
 
-	// On the wire, of messages that are settled with the broker and have no result yet:
+	// With Wire, for messages that are settled with the broker but have no result yet:
 	Unreported int
 	Working    time.Duration // age of the oldest that the service may still be working on
-	Copied     time.Duration // age of the oldest that it has published again or rejected
+	Copied     time.Duration // age of the oldest that it has republished or rejected
 }
 
-// Watch sets the source of what is known of a user's service. Call it before the first View.
+// Watch sets the source of Polled for a user's service. Call it before the first View.
 func (l *Ledger) Watch(polled func() Polled) { l.polled = polled }
 
-// Left notes that a user's service has settled a delivery with the broker, so that no queue is known to have the message. Its record is kept if a
-// result or another delivery is expected.
+// Left records that a user's service settled a delivery with the broker, so no queue is known to
+// hold the message. Its record stays open if a result or a redelivery is expected.
 func (l *Ledger) Left(seq int64, expected bool) {
 	l.update(seq, func(r *record) { r.leave(expected) })
 }
 
-// complete adds the broker's counts, and what the polls have found, to the view of a user's service.
-func (l *Ledger) complete(v *View, where *Lying) {
+// complete adds the broker's counts and the poll results to the view of a user's service.
+func (l *Ledger) complete(v *View, d *Lying) {
 	var p Polled
 	if l.polled != nil {
 		p = l.polled()
 	}
 	if p.Wire {
-		v.addUnreported(&p, where)
+		v.addUnreported(&p, d)
 		return
 	}
-	v.spread(where)
+	v.distribute(d)
 	v.WorkBound = v.Work
-	v.Work, v.Unsettled = max(0, v.Work-p.Lag), max(0, v.Unsettled-p.Lag) // they may have ended since the poll
+	v.Work, v.Unsettled = max(0, v.Work-p.Lag), max(0, v.Unsettled-p.Lag) // they may have finished since the poll
 }
 
-// addUnreported puts unreported messages where the broker has counted more than the records have.
-func (v *View) addUnreported(p *Polled, where *Lying) {
+// addUnreported assigns unreported messages to the places where the broker counts more than the
+// records do.
+func (v *View) addUnreported(p *Polled, d *Lying) {
 	v.Unreported = p.Unreported
 	take := func(counted, known int) int {
 		n := min(max(0, counted-known), v.Unreported)
 		v.Unreported -= n
 		return n
 	}
-	take(where.Parked, 0)
+	take(d.Parked, 0)
 	for name := range v.Tiers {
-		v.Tiers[name] = Unknown // the records lack the copies whose routes are not known
+		v.Tiers[name] = Unknown // the records miss copies with unknown routes
 	}
-	for name, counted := range where.Tiers {
+	for name, counted := range d.Tiers {
 		n := take(counted, v.InTier[name])
 		v.InTier[name] += n
 		v.RetryDebt += n
 	}
-	v.Held += take(where.Held, v.Held)
-	v.Backlog += take(where.Ready, v.Backlog)
+	v.Held += take(d.Held, v.Held)
+	v.Backlog += take(d.Ready, v.Backlog)
 	v.Retry, v.Unsettled = Unknown, max(v.Unsettled, p.Working)
 	if v.RetryDebt > 0 {
 		v.Unsettled = max(v.Unsettled, p.Copied)

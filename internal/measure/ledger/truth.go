@@ -2,32 +2,33 @@ package ledger
 
 import "spillway/internal/measure/sparse"
 
-// Truth is what the servers really hold at the end of a run, by sequence: effects and claims from PostgreSQL, messages
-// lying in queues from the broker. It is filled by the audit, one goroutine, and read once by Account. It takes two bytes
-// a message, and next to nothing where neighbours ended alike.
+// Truth is what the servers hold at the end of a run, by sequence number: effects and claims from
+// PostgreSQL, and queued messages from the broker. The audit fills it from one goroutine, and
+// Account reads it once. It takes two bytes per message, and almost nothing for consecutive
+// messages that ended alike.
 //
 // The zero value is not usable; call NewTruth.
 type Truth struct {
 	marks   sparse.Table[mark]
-	span    int64 // sequences from here on are none of the run's
-	excess  int64 // effects above the first, over all ids
-	ordered bool  // there are orders
-	foreign int64 // things found that carry no sequence of this run
+	span    int64 // exclusive upper bound of the run's sequence numbers
+	excess  int64 // effects beyond the first, over all ids
+	ordered bool  // the run has orders
+	foreign int64 // rows and messages without a sequence number of this run
 
 	queues     map[string]*foundQueue // by name
 	queuesRead bool
 
-	kept int64 // messages that the broker keeps where nobody can read them
+	unreadable int64 // messages that the broker holds but that cannot be read
 
-	unreadParked, unreadQueued int64 // messages more than before the run, in queues of others
+	unreadParked, unreadQueued int64 // growth of a running service's queues during the run
 
 	unaudited      []string
 	databaseUnread bool
-	silent         []string // why the absence of a message proves nothing
-	unwatched      bool     // nobody was to tell of effects
+	inconclusive   []string // reasons why a message's absence proves nothing
+	unchecked      bool     // the run does not check effects
 }
 
-// mark says where a message was found.
+// mark records where a message was found.
 type mark uint16
 
 const (
@@ -39,12 +40,12 @@ const (
 	markTier
 	markOrdered   // its order is committed
 	markPending   // its outbox row is unsent
-	markExpirable // it was parked for longer than parking keeps messages
+	markExpirable // it was parked for longer than the retention
 	markIgnored
-	markIdle      // it was handled, and had no effect
-	markConfirmed // the broker has taken it; Account says so, where nobody tells of effects
-	markEffect    // the effect log has a row of it
-	markEffects   // and another one
+	markNoEffect  // it was handled, and had no effect
+	markConfirmed // confirmed by the broker; set by Account if effects are unchecked
+	markEffect    // it has a row in the effect log
+	markEffects   // it has more than one row
 
 	markRows    = markEffect | markEffects
 	markHandled = markApplied | markRefused | markIgnored
@@ -60,10 +61,10 @@ const (
 	InParking
 )
 
-// NewTruth makes room for the sequences 0 to span-1; see Ledger.Span.
+// NewTruth returns an empty Truth for the sequence numbers 0 to span-1; see Ledger.Span.
 func NewTruth(span int64) *Truth { return &Truth{span: span, queues: map[string]*foundQueue{}} }
 
-// Effects notes the rows of one message in the effect log.
+// Effects records a message's applied and refused rows in the effect log.
 func (t *Truth) Effects(seq int64, applied, refused int64) {
 	if !t.known(seq) {
 		t.foreign += applied + refused
@@ -79,7 +80,7 @@ func (t *Truth) Effects(seq int64, applied, refused int64) {
 	t.count(seq, m, applied+refused)
 }
 
-// Ignored notes the rows of one message in the effect log that say that it was let be.
+// Ignored records a message's ignored rows in the effect log.
 func (t *Truth) Ignored(seq, rows int64) {
 	if rows == 0 {
 		return
@@ -91,7 +92,7 @@ func (t *Truth) Ignored(seq, rows int64) {
 	t.count(seq, markIgnored, rows)
 }
 
-// count notes rows of the effect log, and what they say.
+// count records rows of the effect log, and their marks.
 func (t *Truth) count(seq int64, m mark, rows int64) {
 	before := t.marks.At(seq)
 	m |= before
@@ -106,76 +107,82 @@ func (t *Truth) count(seq int64, m mark, rows int64) {
 	t.marks.Set(seq, m)
 }
 
-// Claimed notes a message whose id is in the inbox.
+// Claimed records a message whose id is in the inbox.
 func (t *Truth) Claimed(seq int64) { t.mark(seq, markClaimed) }
 
-// Stored notes a message found in a queue.
+// Stored records a message found in a queue.
 func (t *Truth) Stored(seq int64, where Place) {
 	t.mark(seq, [...]mark{InWork: markWork, InTier: markTier, InParking: markParked}[where])
 }
 
-// Ordered notes a message whose order is committed. Only ways of publishing through a database have orders.
+// Ordered records a message whose order is committed. Only modes that publish through a database
+// have orders.
 func (t *Truth) Ordered(seq int64) {
 	t.ordered = true
 	t.mark(seq, markOrdered)
 }
 
-// Pending notes a message whose outbox row is not marked sent.
+// Pending records a message whose outbox row is not marked sent.
 func (t *Truth) Pending(seq int64) { t.mark(seq, markPending) }
 
-// Expirable notes a message that was parked for longer than the parking lot keeps messages, so that its absence there is an expiry; see
-// Ledger.Expired.
+// Expirable records a message that was parked for longer than the retention, so that its absence
+// counts as expiry; see Ledger.Expired.
 func (t *Truth) Expirable(seq int64) { t.mark(seq, markExpirable) }
 
-// Kept notes how many messages the broker keeps where nobody can read them: until a delay of its own is over, or until a dead-letter target
-// takes them. Their ids cannot be told.
-func (t *Truth) Kept(n int64) { t.kept = n }
+// Unreadable records how many messages the broker holds that cannot be read, because they await the
+// broker's own delay or a dead-letter target. Their ids are unknown.
+func (t *Truth) Kept(n int64) { t.unreadable = n }
 
-// Unread notes how many messages more than before the run lie in queues of others, where nobody has read which they are: parked, and on their way.
+// Unread records by how many messages a running service's parking queue and other queues grew
+// during the run. These queues are counted, not read.
 func (t *Truth) Unread(parked, queued int64) { t.unreadParked, t.unreadQueued = parked, queued }
 
-// Unaudited notes a place that could not be read. A run with one is never passed.
+// Unaudited records a place that could not be read. Such a run never passes.
 func (t *Truth) Unaudited(what string) { t.unaudited = append(t.unaudited, what) }
 
-// Silent notes why a message that is found nowhere need not be lost: the source of effects knows no message at all, or a place cannot be read. Unlike
-// Unaudited, it changes nothing if every message is found.
-func (t *Truth) Silent(why string) { t.silent = append(t.silent, why) }
+// Inconclusive records why a missing message need not be lost: the source of effects knows no
+// message at all, or a place cannot be read. Unlike Unaudited, it has no effect if every message is
+// found.
+func (t *Truth) Silent(why string) { t.inconclusive = append(t.inconclusive, why) }
 
-// Unwatched notes that nobody was to tell of effects. So of a message that is found nowhere it is known that it has left the queues, and no more.
-func (t *Truth) Unwatched() { t.unwatched = true }
+// Unchecked records that the run does not check effects. A message that is not found is then only
+// known to have left the queues.
+func (t *Truth) Unwatched() { t.unchecked = true }
 
-// UnreadDatabase notes that claims and effects could not be read: nothing follows from not having seen one.
+// UnreadDatabase records that claims and effects could not be read, so their absence proves
+// nothing.
 func (t *Truth) UnreadDatabase(why string) {
 	t.databaseUnread = true
 	t.Unaudited("the database: " + why)
 }
 
-// Found reports whether anything is left of a message: an effect, or a copy in a queue.
+// Found reports whether the audit found an effect of the message, or a copy in a queue.
 func (t *Truth) Found(seq int64) bool {
 	return t.marks.At(seq)&(markApplied|markRefused|markIgnored|markParked|markWork|markTier|markExpirable) != 0
 }
 
-// Span returns how many sequences there is room for.
+// Span returns the span given to NewTruth.
 func (t *Truth) Span() int64 { return t.span }
 
-// Idle notes of a message that counts as applied that it had no effect.
+// NoEffect records that a message counted as applied had no effect.
 func (t *Truth) Idle(seq int64) {
 	if t.known(seq) {
-		t.add(seq, markIdle)
+		t.add(seq, markNoEffect)
 	}
 }
 
-// TookEffect reports whether a message was applied, and nobody knows that it had no effect.
+// TookEffect reports whether a message was applied and is not marked by NoEffect.
 func (t *Truth) TookEffect(seq int64) bool {
-	return t.marks.At(seq)&(markApplied|markIdle) == markApplied
+	return t.marks.At(seq)&(markApplied|markNoEffect) == markApplied
 }
 
-// Settled reports whether a message has left the queues, and nobody was to tell of its effects. It is known after Ledger.Account.
+// Settled reports whether a message left the queues in a run that does not check effects. It is
+// valid after Ledger.Account.
 func (t *Truth) Settled(seq int64) bool {
-	return t.unwatched && t.marks.At(seq)&markConfirmed != 0 && !t.Found(seq)
+	return t.unchecked && t.marks.At(seq)&markConfirmed != 0 && !t.Found(seq)
 }
 
-// Parked reports whether a message is in the parking lot, or was there for longer than that keeps messages.
+// Parked reports whether a message is in the parking queue, or has expired from it.
 func (t *Truth) Parked(seq int64) bool {
 	return t.marks.At(seq)&(markParked|markExpirable) != 0
 }
@@ -192,24 +199,25 @@ func (t *Truth) add(seq int64, m mark) { t.marks.Set(seq, t.marks.At(seq)|m) }
 
 func (t *Truth) known(seq int64) bool { return seq >= 0 && seq < t.span }
 
-// Beyond says how an effect beyond the database stands, of a message that was applied there.
+// ExternalStatus is the status of an applied message's side effect outside the database.
 type Beyond uint8
 
 const (
-	// EffectHad: the service has had it.
+	// EffectDone: the downstream has performed the effect.
 	EffectHad Beyond = iota
-	// EffectPending: a row asks for it, and a relay will see to it.
+	// EffectPending: a row requests the effect, and a relay will perform it.
 	EffectPending
-	// EffectMissing: nobody will ever ask for it.
+	// EffectMissing: the effect was not performed, and nothing requests it.
 	EffectMissing
 )
 
-// EffectBeyond decides by whether the service has the effect, and whether a row still asks for it. A call may be answered before its row is marked.
-func EffectBeyond(had, waits bool) Beyond {
+// ExternalStatusOf returns the status, given whether the downstream has the effect and whether a
+// row still requests it. A call can succeed before its row is marked.
+func EffectBeyond(done, pending bool) Beyond {
 	switch {
-	case had:
+	case done:
 		return EffectHad
-	case waits:
+	case pending:
 		return EffectPending
 	default:
 		return EffectMissing

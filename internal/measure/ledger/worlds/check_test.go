@@ -8,28 +8,28 @@ import (
 	"spillway/internal/measure/ledger"
 )
 
-// look compares what the ledger says of ages and places with the truth.
-func (w *world) look() error {
-	if w.sight != inside && !w.late {
-		w.see()
+// checkView compares the ledger's ages and counts with the truth.
+func (w *world) checkView() error {
+	if w.visibility != inside && !w.late {
+		w.poll()
 	}
 	got := w.ledger.View(w.now)
-	if err := w.checkEnding(got); err != nil {
+	if err := w.checkDrainStatus(got); err != nil {
 		return err
 	}
-	if w.sight != inside {
+	if w.visibility != inside {
 		return w.checkCounted(got)
 	}
 	want := ledger.View{At: w.now}
 	for i := range w.messages {
 		m := &w.messages[i]
-		if m.tangled || m.unheard != 0 && w.emptied <= m.unheard+got.Patience {
-			return nil // no place is the right one, or nobody can know it yet
+		if m.tangled || m.unreported != 0 && w.emptied <= m.unreported+got.Patience {
+			return nil // its place is ambiguous, or not knowable yet
 		}
 		w.place(&want, i, m)
 	}
 	for i := range w.copies {
-		if c := &w.copies[i]; c.where == lot || c.where == onTheWay {
+		if c := &w.copies[i]; c.where == inParking || c.where == inTransit {
 			want.Parking = max(want.Parking, w.now-c.entered)
 		}
 	}
@@ -43,7 +43,8 @@ func (w *world) look() error {
 	return nil
 }
 
-// place counts a message where it is, as far as anybody can know: one that arrived unanswered and was returned later shows with its delivery.
+// place counts a message at its observable location. One that reached the broker without a confirm
+// and was returned later appears only with its delivery.
 func (w *world) place(v *ledger.View, seq int, m *message) {
 	if m.shed || m.end != open || m.final && !m.known {
 		return
@@ -70,7 +71,7 @@ func (w *world) place(v *ledger.View, seq int, m *message) {
 		}
 		v.Backlog++
 		v.Work = max(v.Work, w.now-c.entered)
-	case c.where == hand:
+	case c.where == inWorker:
 		v.Held++
 	case c.where == tier, c.where == delayed:
 		v.RetryDebt++
@@ -79,48 +80,49 @@ func (w *world) place(v *ledger.View, seq int, m *message) {
 	}
 }
 
-// checkEnding holds the decision that nothing is left against what is left.
-func (w *world) checkEnding(v ledger.View) error {
+// checkDrainStatus compares the drain status with the messages that are really left.
+func (w *world) checkDrainStatus(v ledger.View) error {
 	signs := ledger.Signs{View: v, Ready: w.count(work, tier), Still: w.now - w.moved}
-	left, waiting, tangled, unheard := false, false, false, false
+	left, waiting, tangled, unreported := false, false, false, false
 	for i := range w.copies {
 		c := &w.copies[i]
 		m := &w.messages[c.seq]
 		tangled = tangled || m.tangled
-		left = left || m.end == open && c.where != lot && c.where != onTheWay && w.canKnow(c)
+		left = left || m.end == open && c.where != inParking && c.where != inTransit && w.canKnow(c)
 	}
 	for i := range w.messages {
 		m := &w.messages[i]
-		waiting = waiting || !m.final && (!m.known || w.sight != inside)
+		waiting = waiting || !m.final && (!m.known || w.visibility != inside)
 		tangled = tangled || m.tangled
-		unheard = unheard || m.unheard != 0 && w.emptied <= m.unheard+v.Patience
+		unreported = unreported || m.unreported != 0 && w.emptied <= m.unreported+v.Patience
 	}
 	ending := signs.Ending()
-	if w.sight != inside && waiting { // nobody drains before the producer is through
+	if w.visibility != inside && waiting { // a drain starts only after the producer has finished
 		return nil
 	}
 	if ending != ledger.Going && left && !tangled {
 		return fmt.Errorf("nothing is left, says the drain, and there is %+v", w.copies)
 	}
-	soon := w.sight != inside && w.now < w.busy+2*v.Patience
-	if ending == ledger.Going && len(w.copies) == w.count(lot, onTheWay) && !waiting && !unheard && !tangled && !soon {
+	soon := w.visibility != inside && w.now < w.busy+2*v.Patience
+	if ending == ledger.Going && len(w.copies) == w.count(inParking, inTransit) && !waiting && !unreported && !tangled && !soon {
 		return fmt.Errorf("the drain goes on, and nothing is left: %+v", v)
 	}
 	return nil
 }
 
-// account is the sums that the world and the ledger must agree on.
+// account holds the totals on which the world and the ledger must agree.
 type account struct {
 	offered, shed, confirmed, returned, nacked, unknown, unanswered int64
 	applied, refused, ignored                                       int64
 	parked, queued, expired, lost, neverSent                        int64
 }
 
-// audit stops the workers, has the ledger make its account of what can be read, and compares it with the truth.
+// audit stops the workers, builds the ledger's account from what is readable, and compares it with
+// the truth.
 func (w *world) audit() error {
-	if w.sight != inside {
+	if w.visibility != inside {
 		w.pass(time.Minute)
-		if err := w.look(); err != nil {
+		if err := w.checkView(); err != nil {
 			return err
 		}
 		w.seenFromOutside()
@@ -129,7 +131,7 @@ func (w *world) audit() error {
 		w.kill(byte(worker), 1)
 	}
 	truth := ledger.NewTruth(int64(len(w.messages)))
-	if w.sight == untold {
+	if w.visibility == byCount {
 		truth.Unwatched()
 	}
 	readable := w.readQueues(truth)
@@ -152,16 +154,16 @@ func (w *world) audit() error {
 		a.Applied, a.Refused, a.Ignored, a.Parked, a.Queued, a.Expired, a.Lost + a.Settled, a.NeverSent,
 	}
 	want, copies, tangled := w.truth()
-	if a.NotAudited > 0 && (copies > 0 || w.crashes) { // of so many nobody can say, and the account says so
+	if a.NotAudited > 0 && (copies > 0 || w.crashes) { // the account must report these as inconclusive
 		if short := want.lost + want.queued - got.lost - got.queued; short != a.NotAudited || got.lost > want.lost || a.Sound() == nil {
 			return fmt.Errorf("%+v with %d not audited, want %+v", got, a.NotAudited, want)
 		}
 		got.lost, got.queued = want.lost, want.queued
 	}
-	if tangled && got.expired+got.lost+got.queued == want.expired+want.lost+want.queued { // one copy expired, another is lost, or where nobody sees it
+	if tangled && got.expired+got.lost+got.queued == want.expired+want.lost+want.queued { // one copy expired; another is lost or unreadable
 		got.expired, got.lost, got.queued = want.expired, want.lost, want.queued
 	}
-	if copies > 0 && got.lost+got.queued == want.lost+want.queued { // a number cannot tell a copy of what is done from one of what is missing
+	if copies > 0 && got.lost+got.queued == want.lost+want.queued { // a count cannot distinguish a duplicate from a missing message
 		got.lost, got.queued = want.lost, want.queued
 	}
 	if got != want {
@@ -170,7 +172,7 @@ func (w *world) audit() error {
 	return errors.Join(a.Balance(), w.checkCounts())
 }
 
-// readQueues tells the truth of every message that can be read, and returns how many copies these are.
+// readQueues records every readable copy in truth, and returns their number.
 func (w *world) readQueues(truth *ledger.Truth) (n int) {
 	for i := range w.copies {
 		c := &w.copies[i]
@@ -179,7 +181,7 @@ func (w *world) readQueues(truth *ledger.Truth) (n int) {
 			truth.Stored(int64(c.seq), ledger.InWork)
 		case tier:
 			truth.Stored(int64(c.seq), ledger.InTier)
-		case lot:
+		case inParking:
 			truth.Stored(int64(c.seq), ledger.InParking)
 		default:
 			continue
@@ -189,8 +191,8 @@ func (w *world) readQueues(truth *ledger.Truth) (n int) {
 	return n
 }
 
-// truth is the right account. hidden counts copies that nobody can read, of messages that are somewhere else too; tangled says that a message
-// had another copy beside the one that expired in parking.
+// truth returns the correct account. hidden counts unreadable copies of messages that are also
+// found elsewhere. tangled is set if a message that expired in the parking queue had another copy.
 func (w *world) truth() (a account, hidden int, tangled bool) {
 	for i := range w.messages {
 		m := &w.messages[i]
@@ -211,7 +213,7 @@ func (w *world) truth() (a account, hidden int, tangled bool) {
 			a.refused++
 		case m.ignored:
 			a.ignored++
-		case places[lot] > 0:
+		case places[inParking] > 0:
 			a.parked++
 		case places[work]+places[tier] > 0:
 			a.queued++
@@ -226,28 +228,28 @@ func (w *world) truth() (a account, hidden int, tangled bool) {
 			a.neverSent++
 		}
 		hidden += unreadable
-		tangled = tangled || m.expired && (m.tangled || places[delayed]+places[onTheWay] > 0)
+		tangled = tangled || m.expired && (m.tangled || places[delayed]+places[inTransit] > 0)
 	}
 	return a, hidden, tangled
 }
 
-func (w *world) placesOf(seq int) (n [lot + 1]int, unreadable int) {
+func (w *world) placesOf(seq int) (n [inParking + 1]int, unreadable int) {
 	for i := range w.copies {
 		if w.copies[i].seq == seq {
 			n[w.copies[i].where]++
 		}
 	}
-	return n, n[delayed] + n[onTheWay]
+	return n, n[delayed] + n[inTransit]
 }
 
-// checkCounts compares what the figures of a storm and the counters of a run are made of.
+// checkCounts checks the storm series and the run's counters.
 func (w *world) checkCounts() error {
 	s := w.storm.Series()
 	if got := [...]int{sum(s.Arrivals), sum(s.Returns)}; got != [...]int{len(w.messages), w.returns} {
 		return fmt.Errorf("the storm counts %v arrivals and returns, want %d and %d", got, len(w.messages), w.returns)
 	}
-	if c := w.ledger.Counts(); c.Released != w.released && w.sight == inside {
-		return fmt.Errorf("%d deliveries were let go of, says the ledger, and there were %d", c.Released, w.released)
+	if c := w.ledger.Counts(); c.Released != w.released && w.visibility == inside {
+		return fmt.Errorf("the ledger counts %d released deliveries, want %d", c.Released, w.released)
 	}
 	return nil
 }

@@ -1,3 +1,5 @@
-// Package worlds tests the account of a run against small random worlds whose truth is known: messages that are published with every outcome and
-// again, workers that fail and die, retries, parkings, redrives, and a look at any instant. Some workers are others', who tell little. It holds tests only.
+// Package worlds checks the ledger against small random simulations whose ground truth is known.
+// They cover every publish outcome, republishing, workers that fail and die, retries, parking,
+// redrives, snapshots at any instant, and external consumers that report little. The package
+// contains only tests.
 package worlds

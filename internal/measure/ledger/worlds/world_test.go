@@ -12,8 +12,9 @@ import (
 	"spillway/internal/measure/storm"
 )
 
-// world is a broker, a database and some workers in memory. What happens in it is read from steps, so that a world can be told again and made smaller.
-// It keeps the truth by itself and tells the production ledger what a run would.
+// world simulates a broker, a database and workers in memory. It is driven by steps, so that it can
+// be replayed and shrunk. It tracks the ground truth, and sends the real ledger the events that a
+// run would.
 type world struct {
 	rules
 	outside
@@ -21,50 +22,50 @@ type world struct {
 	messages []message
 	copies   []copyOf
 	workers  [2]event.Held
-	emptied  time.Duration // when the work queue was last seen without a message
-	moved    time.Duration // when something happened last, or a queue had a message
-	refusing bool          // the parking lot takes nothing
-	doubtful bool          // for all that anybody knows the broker has parked a message, or it has not
+	emptied  time.Duration // when the work queue was last seen empty
+	moved    time.Duration // time of the last event, or of the last non-empty queue
+	refusing bool          // the parking queue rejects messages
+	doubtful bool          // it is unknowable whether the broker parked a message
 
 	ledger   *ledger.Ledger
 	storm    *storm.Recorder
-	returns  int   // retries that were told
-	released int64 // deliveries that a worker let go of, or that were left when it died
+	returns  int   // reported retries
+	released int64 // deliveries that a worker released or died with
 
-	story func(format string, args ...any) // nil is nobody
+	story func(format string, args ...any) // may be nil
 }
 
-// rules are what does not change in a world.
+// rules are the fixed settings of a world.
 type rules struct {
-	early     bool          // deliveries are acked when they come
-	returned  bool          // a retry goes back to the work queue, which keeps it until it is due; else its copy goes to a tier
-	rejected  bool          // what is parked is dead-lettered by the broker
-	retention time.Duration // of the parking lot; 0 is for ever
-	crashes   bool          // workers may die before they have told what they did
-	sight     sight
+	early      bool          // deliveries are acked on receipt
+	returned   bool          // retries are delayed in the work queue instead of copied to a tier
+	rejected   bool          // the broker dead-letters parked messages
+	retention  time.Duration // of the parking queue; 0 for no limit
+	crashes    bool          // workers may die before reporting a result
+	visibility visibility
 }
 
-// message is the truth about one.
+// message is the ground truth about one message.
 type message struct {
-	due, born time.Duration // born is when its present life began: due, or its redrive
-	shed      bool
-	published int
-	known     bool // to be at the broker: confirmed, or delivered
-	confirmed bool
-	last      broker.Outcome
-	final     bool // nothing more will be published
-	replay    bool // it will be, once more
-	applied   bool
-	refused   bool
-	ignored   bool
-	intent    intent
-	end       end
-	expired   bool
-	tangled   bool          // it had several copies in one life: where it is has no single answer
-	unheard   time.Duration // when a worker died that had not told its end; 0 is never
+	due, born  time.Duration // born is due, or the time of the last redrive
+	shed       bool
+	published  int
+	known      bool // to be at the broker: confirmed, or delivered
+	confirmed  bool
+	last       broker.Outcome
+	final      bool // no further publish follows
+	replay     bool // it will be published once more
+	applied    bool
+	refused    bool
+	ignored    bool
+	intent     intent
+	end        end
+	expired    bool
+	tangled    bool          // it had several copies, so its place is ambiguous
+	unreported time.Duration // when a worker died without reporting its result; 0 for never
 }
 
-// intent is the row that asks for the effect beyond the database of an applied message.
+// intent is the row that requests an applied message's external effect.
 type intent struct{ written, had, marked bool }
 
 type end uint8
@@ -81,28 +82,28 @@ type copyOf struct {
 	where   where
 	worker  int
 	attempt int
-	entered time.Duration // the work queue, or the lot
+	entered time.Duration // the work queue or the parking queue
 	due     time.Duration // of a retry
 	acked   bool
-	last    bool // its delivery limit is reached: the broker parks it when a worker lets go of it
-	back    bool // of a delayed one: a worker let go of it, and knows of no delay
-	sent    bool // of a parked one: it is on its way to a redrive
+	last    bool // at its delivery limit: the broker parks it on release
+	back    bool // delayed after a release, which the worker does not know
+	sent    bool // parked, and in transit to a redrive
 }
 
 type where uint8
 
 const (
-	work    where = iota
-	hand          // of a worker
-	tier          // a queue of its own for retries
-	delayed       // in the work queue, where nobody can read it
-	onTheWay
-	lot
+	work     where = iota
+	inWorker       // held by a worker
+	tier           // in a retry queue
+	delayed        // in the work queue, but unreadable
+	inTransit
+	inParking
 )
 
 const (
 	delay     = 700 * time.Millisecond
-	longest   = 8 * time.Second // that the broker keeps what came back
+	longest   = 8 * time.Second // the broker's maximum redelivery delay
 	retention = 1500 * time.Millisecond
 )
 
@@ -119,37 +120,37 @@ func newWorld(config [3]byte) *world {
 	if w.returned {
 		delayed = longest
 	}
-	if w.sight = sightOf(config[2]); w.sight != inside {
+	if w.visibility = visibilityOf(config[2]); w.visibility != inside {
 		w.returned, w.rejected, w.retention, delayed = false, false, 0, service.StatisticsWithin
 	}
 	w.ledger = ledger.New([]string{"retry"}, w.retention, delayed)
-	if w.sight != inside {
-		w.outside = outside{late: config[2]/32%2 == 0, unchecked: service.Unchecked{Records: w.ledger}, done: map[int]bool{}, given: map[int]bool{}}
-		w.see()
+	if w.visibility != inside {
+		w.outside = outside{late: config[2]/32%2 == 0, unchecked: service.Unchecked{Records: w.ledger}, done: map[int]bool{}, knownParked: map[int]bool{}}
+		w.poll()
 	}
 	return w
 }
 
-func (w *world) tell(format string, args ...any) {
+func (w *world) logf(format string, args ...any) {
 	if w.story != nil {
 		w.story("%6v  %s", w.now, fmt.Sprintf(format, args...))
 	}
 }
 
-// heard is who hears of a worker.
-func (w *world) heard(worker int) event.Work {
-	if w.sight != inside {
+// observers returns the observers of a worker.
+func (w *world) observers(worker int) event.Work {
+	if w.visibility != inside {
 		return event.Work{w.storm}
 	}
 	return event.Work{&w.workers[worker], w.ledger, w.storm}
 }
 
-// pass lets time go by, in which who looks from outside does so again and again.
+// pass advances time, polling at intervals if the consumers are external.
 func (w *world) pass(d time.Duration) {
 	until := w.now + d
-	for w.sight != inside && w.looked+lookEvery <= until {
-		w.advance(w.looked + lookEvery)
-		w.see()
+	for w.visibility != inside && w.polled+pollInterval <= until {
+		w.advance(w.polled + pollInterval)
+		w.poll()
 	}
 	w.advance(until)
 }
@@ -163,10 +164,10 @@ func (w *world) advance(until time.Duration) {
 			c.where, c.back = work, false
 		case (c.where == tier || c.where == delayed) && c.due <= w.now:
 			c.where, c.entered = work, c.due
-		case c.where == onTheWay && !w.refusing:
-			c.where = lot
-		case c.where == lot && !c.sent && w.retention > 0 && c.entered+w.retention <= w.now:
-			w.tell("message %d expires in parking", c.seq)
+		case c.where == inTransit && !w.refusing:
+			c.where = inParking
+		case c.where == inParking && !c.sent && w.retention > 0 && c.entered+w.retention <= w.now:
+			w.logf("message %d expires in parking", c.seq)
 			w.messages[c.seq].expired = true
 			w.take(i)
 			i--
@@ -179,7 +180,7 @@ func (w *world) advance(until time.Duration) {
 	if w.count(work, tier) > 0 {
 		w.moved = w.now
 	}
-	if w.count(work, tier, hand) > 0 {
+	if w.count(work, tier, inWorker) > 0 {
 		w.busy = w.now
 	}
 }
@@ -213,9 +214,10 @@ func (w *world) pick(in where, choice byte) int {
 	return -1
 }
 
-// put adds a copy. A second one of a message that is not done tangles it, and so does one of a message whose end nobody has heard.
+// put adds a copy. A second copy of an unfinished message makes it tangled, as does a copy of a
+// message whose result went unreported.
 func (w *world) put(c copyOf) {
-	if w.messages[c.seq].unheard != 0 {
+	if w.messages[c.seq].unreported != 0 {
 		w.messages[c.seq].tangled = true
 	}
 	for i := range w.copies {
@@ -237,11 +239,11 @@ func (w *world) arrive(choice byte) {
 	w.messages = append(w.messages, message{due: w.now, born: w.now})
 	w.ledger.Arrived(event.Arrival{Seq: int64(seq), Scheduled: w.now})
 	w.storm.Arrived(event.Arrival{Seq: int64(seq), Scheduled: w.now})
-	w.tell("message %d is due", seq)
+	w.logf("message %d is due", seq)
 	if choice%16 == 15 {
 		w.messages[seq].shed, w.messages[seq].final = true, true
 		w.ledger.Shed(int64(seq), w.now)
-		w.tell("it is shed")
+		w.logf("it is shed")
 	}
 }
 
@@ -267,7 +269,7 @@ func (w *world) publish(which, choice byte) {
 	case 6:
 		outcome, arrives = broker.Unknown, false
 	case 7:
-		outcome, entered = broker.Unknown, m.due // nobody knows which publish it was
+		outcome, entered = broker.Unknown, m.due // the successful publish is unknown
 	}
 	replays := outcome == broker.Confirmed && !m.replay && choice%3 == 0
 	again, replay := m.published > 0, m.replay
@@ -276,7 +278,7 @@ func (w *world) publish(which, choice byte) {
 	m.known = m.known || outcome == broker.Confirmed
 	m.final = !replays && (outcome == broker.Confirmed || outcome == broker.Returned)
 	m.replay = m.replay || replays
-	w.tell("message %d is published: %v, arrives: %v", seq, outcome, arrives)
+	w.logf("message %d is published: %v, arrives: %v", seq, outcome, arrives)
 	if arrives {
 		w.put(copyOf{seq: seq, attempt: 1, entered: entered})
 	}
@@ -291,18 +293,18 @@ func (w *world) deliver(which, to byte) {
 	}
 	c := &w.copies[i]
 	c.last = !w.early && int(to)/len(w.workers)%4 == 0
-	for k := range w.copies { // of two copies at work nobody knows which one came too often, so that is left out here
-		if other := &w.copies[k]; k != i && other.seq == c.seq && other.where == hand {
+	for k := range w.copies { // skipped: with two held copies, it is ambiguous which reached the limit
+		if other := &w.copies[k]; k != i && other.seq == c.seq && other.where == inWorker {
 			c.last = false
 			if other.last {
 				return
 			}
 		}
 	}
-	c.where, c.worker, c.acked = hand, int(to)%len(w.workers), w.early
+	c.where, c.worker, c.acked = inWorker, int(to)%len(w.workers), w.early
 	w.messages[c.seq].known = true
-	w.tell("message %d is delivered to worker %d", c.seq, c.worker)
-	o := w.heard(c.worker)
+	w.logf("message %d is delivered to worker %d", c.seq, c.worker)
+	o := w.observers(c.worker)
 	o.Delivered(event.Delivered{Seq: int64(c.seq), Attempt: c.attempt, At: w.now, ParkedFor: c.parkedFor()})
 	if c.acked {
 		o.Risked(int64(c.seq), w.now)
@@ -311,25 +313,25 @@ func (w *world) deliver(which, to byte) {
 
 // handle ends the attempt of a copy that a worker holds.
 func (w *world) handle(which, choice byte) {
-	i := w.pick(hand, which)
+	i := w.pick(inWorker, which)
 	if i < 0 {
 		return
 	}
 	c := w.take(i)
-	m, o := &w.messages[c.seq], w.heard(c.worker)
+	m, o := &w.messages[c.seq], w.observers(c.worker)
 	handled := event.Handled{Seq: int64(c.seq), Attempt: c.attempt, Finished: w.now}
 	switch choice % 8 {
 	case 0, 1, 2:
 		handled.Result = w.effect(m, event.Result(1+choice/8%4))
 		w.end(m, done)
-		w.tell("worker %d: message %d is %v", c.worker, c.seq, handled.Result)
+		w.logf("worker %d: message %d is %v", c.worker, c.seq, handled.Result)
 		o.Handled(handled)
 	case 3, 4, 5:
 		handled.Result = event.Transient
 		o.Handled(handled)
 		o.Retried(event.Retried{Seq: int64(c.seq), Attempt: c.attempt, Tier: "retry", Delay: delay, At: w.now})
 		w.returns++
-		w.tell("worker %d: message %d is to be retried", c.worker, c.seq)
+		w.logf("worker %d: message %d is to be retried", c.worker, c.seq)
 		next := copyOf{seq: c.seq, attempt: c.attempt + 1, where: tier, due: w.now + delay}
 		if w.returned {
 			next.where = delayed
@@ -339,22 +341,22 @@ func (w *world) handle(which, choice byte) {
 		handled.Result = event.Permanent
 		o.Handled(handled)
 		o.Parked(event.Parked{Seq: int64(c.seq), Attempt: c.attempt, At: w.now})
-		w.tell("worker %d: message %d is parked", c.worker, c.seq)
-		next := copyOf{seq: c.seq, attempt: c.attempt, where: lot, entered: w.now}
+		w.logf("worker %d: message %d is parked", c.worker, c.seq)
+		next := copyOf{seq: c.seq, attempt: c.attempt, where: inParking, entered: w.now}
 		if w.rejected && w.refusing {
-			next.where = onTheWay
+			next.where = inTransit
 		}
 		w.put(next)
 		w.end(m, parked)
 	default:
 		w.released++
-		w.tell("worker %d lets go of message %d", c.worker, c.seq)
+		w.logf("worker %d lets go of message %d", c.worker, c.seq)
 		event.LetGo(o, event.Released{Seq: int64(c.seq), At: w.now}, c.parkedFor())
 		w.back(c)
 	}
 }
 
-// effect has the inbox take a message, once.
+// effect applies a message through the inbox, at most once.
 func (w *world) effect(m *message, result event.Result) event.Result {
 	if m.applied || m.refused || m.ignored {
 		return event.Duplicate
@@ -371,12 +373,12 @@ func (w *world) effect(m *message, result event.Result) event.Result {
 	return result
 }
 
-// relay has the next effect that a row asks for, and may die before it has marked the row.
+// relay performs the next requested effect, and may die before marking its row.
 func (w *world) relay(choice byte) {
 	for i := range w.messages {
 		if in := &w.messages[i].intent; in.written && !in.marked {
 			in.had, in.marked = true, choice%4 != 0
-			w.tell("the effect of message %d is had, its row marked: %v", i, in.marked)
+			w.logf("the effect of message %d is had, its row marked: %v", i, in.marked)
 			return
 		}
 	}
@@ -402,8 +404,8 @@ func (w *world) returning(c copyOf) copyOf {
 	c.where = work
 	switch {
 	case c.last:
-		w.tell("the broker parks message %d: it was given out too often", c.seq)
-		c.where, c.entered = lot, w.now
+		w.logf("the broker parks message %d: it was given out too often", c.seq)
+		c.where, c.entered = inParking, w.now
 		w.end(&w.messages[c.seq], parked)
 	case w.returned:
 		c.where, c.back, c.due = delayed, true, w.now+longest
@@ -411,7 +413,7 @@ func (w *world) returning(c copyOf) copyOf {
 	return c
 }
 
-// parkedFor is what a worker knows of the delivery limit.
+// parkedFor returns the parking reason if the delivery limit is reached.
 func (c *copyOf) parkedFor() string {
 	if c.last {
 		return "delivery-limit"
@@ -419,29 +421,30 @@ func (c *copyOf) parkedFor() string {
 	return ""
 }
 
-// lose notes that a copy is gone: its message is known to be at the broker once it is published again.
+// lose records that a copy is gone. Its message is known to be at the broker again only after a
+// republish.
 func (w *world) lose(c copyOf) {
-	w.tell("message %d is not the broker's any more", c.seq)
+	w.logf("message %d is not the broker's any more", c.seq)
 	m := &w.messages[c.seq]
 	m.known = m.known && m.final
 }
 
-// kill ends a worker. One that crashes may have settled what it held without having told.
+// kill stops a worker. One that crashes may have settled its messages without reporting them.
 func (w *world) kill(which, choice byte) {
 	worker := int(which) % len(w.workers)
-	w.tell("worker %d dies", worker)
+	w.logf("worker %d dies", worker)
 	left := w.copies[:0]
 	for _, c := range w.copies {
-		if c.where != hand || c.worker != worker {
+		if c.where != inWorker || c.worker != worker {
 			left = append(left, c)
 			continue
 		}
 		w.released++
 		switch {
 		case w.crashes && choice%2 == 0:
-			w.tell("message %d was applied, and nobody has heard", c.seq)
+			w.logf("message %d was applied, but not reported", c.seq)
 			w.effect(&w.messages[c.seq], event.Applied)
-			w.messages[c.seq].unheard = w.now
+			w.messages[c.seq].unreported = w.now
 			w.doubtful = w.doubtful || c.last
 			if c.acked {
 				w.lose(c)
@@ -457,19 +460,19 @@ func (w *world) kill(which, choice byte) {
 }
 
 func (w *world) redrive(which byte) {
-	if i := w.pick(lot, which); i >= 0 && w.sight == inside {
+	if i := w.pick(inParking, which); i >= 0 && w.visibility == inside {
 		w.putBack(i)
 	}
 }
 
-// redriveAll has a reader take everything out of the parking lot, over a link on which messages may be under way for long.
+// redriveAll empties the parking queue through a reader whose connection may delay messages.
 func (w *world) redriveAll(chance uint32) error {
-	if w.sight != inside {
+	if w.visibility != inside {
 		return nil
 	}
-	w.tell("all that is parked is to be redriven")
-	lay, seen, ending := w.count(lot), 0, false
-	for seen < lay {
+	w.logf("all that is parked is to be redriven")
+	total, seen, ending := w.count(inParking), 0, false
+	for seen < total {
 		chance = chance*1_664_525 + 1_013_904_223 // Numerical Recipes, 7.1
 		if chance>>30 > 1 {
 			w.pass(200 * time.Millisecond) // in which some may expire
@@ -479,7 +482,7 @@ func (w *world) redriveAll(chance uint32) error {
 		case 0:
 			if len(ready) > 0 && !ending {
 				w.copies[ready[0]].sent = true
-				w.tell("message %d is on its way to the redrive", w.copies[ready[0]].seq)
+				w.logf("message %d is on its way to the redrive", w.copies[ready[0]].seq)
 			}
 		case 1:
 			if len(sent) > 0 {
@@ -494,8 +497,8 @@ func (w *world) redriveAll(chance uint32) error {
 			case redrive.ReadOn:
 				ending = false
 			case redrive.Over:
-				if n := w.count(lot); n > 0 {
-					return fmt.Errorf("the redrive is over, and %d of %d messages have not come yet", n, lay)
+				if n := w.count(inParking); n > 0 {
+					return fmt.Errorf("the redrive is over, and %d of %d messages have not come yet", n, total)
 				}
 				return nil
 			case redrive.Wait:
@@ -505,10 +508,10 @@ func (w *world) redriveAll(chance uint32) error {
 	return nil
 }
 
-// parked lists the copies in the lot, those that are on their way to a redrive or the others.
+// parked lists the parked copies that are, or are not, in transit to a redrive.
 func (w *world) parked(sent bool) (some []int) {
 	for i := range w.copies {
-		if c := &w.copies[i]; c.where == lot && c.sent == sent {
+		if c := &w.copies[i]; c.where == inParking && c.sent == sent {
 			some = append(some, i)
 		}
 	}
@@ -519,10 +522,10 @@ func (w *world) parked(sent bool) (some []int) {
 func (w *world) putBack(i int) {
 	c := &w.copies[i]
 	m := &w.messages[c.seq]
-	w.tell("message %d is redriven", c.seq)
+	w.logf("message %d is redriven", c.seq)
 	w.ledger.Redriven(int64(c.seq), w.now)
 	c.where, c.attempt, c.entered, c.acked, c.sent = work, 1, w.now, false, false
 	if m.end != done {
-		m.end, m.born, m.known, m.unheard = open, w.now, true, 0
+		m.end, m.born, m.known, m.unreported = open, w.now, true, 0
 	}
 }

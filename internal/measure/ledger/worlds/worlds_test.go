@@ -10,16 +10,16 @@ import (
 	"time"
 )
 
-// step is one thing that happens: what, to whom, and how. A world is told by its steps; the first holds its rules.
+// step encodes an action, its target and its variant. The first step of a world holds its rules.
 type step [3]byte
 
-// play tells a world and returns where the ledger is wrong.
+// play runs a world, and returns an error if the ledger disagrees with it.
 func play(steps []step, story func(string, ...any)) error {
 	w := newWorld(steps[0])
 	w.story = story
 	for _, s := range steps[1:] {
 		w.pass(time.Duration(s[1]) * time.Duration(s[2]) / 16 * time.Millisecond)
-		if s[0]%16 < 14 { // which most often changes something
+		if s[0]%16 < 14 { // these steps usually change something
 			w.moved = w.now
 		}
 		switch s[0] % 16 {
@@ -43,7 +43,7 @@ func play(steps []step, story func(string, ...any)) error {
 			w.refusing = !w.refusing
 			w.relay(s[2])
 		}
-		if err := w.look(); err != nil {
+		if err := w.checkView(); err != nil {
 			return err
 		}
 	}
@@ -59,8 +59,8 @@ func draw(r *rand.Rand) []step {
 	return steps
 }
 
-// smaller takes steps out, and makes what is left plainer, as long as the world still shows a fault.
-func smaller(steps []step) []step {
+// shrink removes and simplifies steps for as long as the world still fails.
+func shrink(steps []step) []step {
 	fails := func(s []step) bool { return len(s) > 0 && play(s, nil) != nil }
 	for again := true; again; {
 		again = false
@@ -84,8 +84,9 @@ func smaller(steps []step) []step {
 	return steps
 }
 
-// TestTheLedgerKnowsWhatBecameOfEveryMessage plays random worlds. $WORLDS is their number, and $WORLDS_SEED another seed than the usual one.
-func TestTheLedgerKnowsWhatBecameOfEveryMessage(t *testing.T) {
+// TestLedger_randomWorlds plays random worlds. $WORLDS sets their number, and $WORLDS_SEED the
+// seed.
+func TestLedger_randomWorlds(t *testing.T) {
 	t.Parallel()
 	worlds, seed := setting(t, "WORLDS", 2_000), setting(t, "WORLDS_SEED", 1)
 	const parts = 4
@@ -106,15 +107,15 @@ func playOne(t *testing.T, seed, i uint64) {
 		return
 	}
 	var story strings.Builder
-	err := play(smaller(steps), func(format string, args ...any) { fmt.Fprintf(&story, format+"\n", args...) })
+	err := play(shrink(steps), func(format string, args ...any) { fmt.Fprintf(&story, format+"\n", args...) })
 	t.Fatalf("world %d of seed %d: %v\nThe smallest world that shows it:\n%s", i, seed, err, story.String())
 }
 
-func setting(t *testing.T, name string, usual uint64) uint64 {
+func setting(t *testing.T, name string, fallback uint64) uint64 {
 	t.Helper()
 	text := os.Getenv(name)
 	if text == "" {
-		return usual
+		return fallback
 	}
 	n, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {

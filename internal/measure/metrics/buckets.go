@@ -2,5 +2,6 @@ package metrics
 
 import "slices"
 
-// LatencyBuckets returns the upper bounds of the classic buckets of every latency histogram, in seconds. The slice is the caller's.
+// LatencyBuckets returns a copy of the classic bucket bounds of every latency histogram, in
+// seconds.
 func LatencyBuckets() []float64 { return slices.Clone(latencyBuckets) }

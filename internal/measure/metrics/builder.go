@@ -8,16 +8,18 @@ import (
 
 const namespace = "spillway"
 
-// other is the series of label values from outside a closed set.
+// other replaces label values that are outside their closed set.
 const other = "other"
 
-// latencyBuckets are the upper bounds of every latency histogram, in seconds: 0.5 ms, below which a confirm over
-// loopback hardly comes, to 60 s, beyond which an outage is the story and not its quantiles.
+// latencyBuckets are the upper bounds of every latency histogram, in seconds. A confirm over
+// loopback is rarely faster than 0.5 ms, and beyond 60 s the outage matters more than its
+// quantiles.
 var latencyBuckets = []float64{
 	0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60,
 }
 
-// builder makes instruments and registers them. It goes on after an error, so that one call says all that is wrong.
+// builder creates and registers instruments. It accumulates errors, so that one call reports them
+// all.
 type builder struct {
 	reg prometheus.Registerer
 	err error
@@ -39,29 +41,29 @@ func (b *builder) gauge(name, help string) prometheus.Gauge {
 	return g
 }
 
-// optionalGauge makes a gauge that has no series until it is set.
+// optionalGauge creates a gauge that has no series until it is set.
 func (b *builder) optionalGauge(name, help string) *prometheus.GaugeVec {
 	vec := prometheus.NewGaugeVec(prometheus.GaugeOpts{Namespace: namespace, Name: name, Help: help}, nil)
 	b.register(vec)
 	return vec
 }
 
-// counters makes a counter for each value of a closed set of one label, and one for what lies outside.
+// counters creates a counter for each value of a label, and one for "other".
 func (b *builder) counters(name, help, label string, values []string) family[prometheus.Counter] {
 	vec := prometheus.NewCounterVec(prometheus.CounterOpts{Namespace: namespace, Name: name, Help: help}, []string{label})
 	b.register(vec)
 	return familyOf(vec.WithLabelValues, values)
 }
 
-// gauges makes a gauge for each value of a closed set of one label, and one for what lies outside.
+// gauges creates a gauge for each value of a label, and one for "other".
 func (b *builder) gauges(name, help, label string, values []string) family[prometheus.Gauge] {
 	vec := prometheus.NewGaugeVec(prometheus.GaugeOpts{Namespace: namespace, Name: name, Help: help}, []string{label})
 	b.register(vec)
 	return familyOf(vec.WithLabelValues, values)
 }
 
-// family is the series of one instrument by the value of its label. It is never changed after it was made, so it is
-// read without a lock.
+// family holds the series of one instrument by label value. It is immutable, so it is read without
+// a lock.
 type family[T any] struct {
 	of      map[string]T
 	outside T
@@ -75,7 +77,7 @@ func familyOf[T any](series func(...string) T, values []string) family[T] {
 	return f
 }
 
-// at returns the series of a value, that of "other" for a value outside the set.
+// at returns the series of a value, or that of "other" for an unknown value.
 func (f family[T]) at(value string) T {
 	if series, ok := f.of[value]; ok {
 		return series
@@ -83,7 +85,7 @@ func (f family[T]) at(value string) T {
 	return f.outside
 }
 
-// only sets one gauge of a family to 1 and the others to 0, as for a state that is one of several.
+// setOneHot sets the gauge of value to 1, and the rest of the family to 0.
 func only(f family[prometheus.Gauge], value string) {
 	for v, g := range f.of {
 		g.Set(truth(v == value))
@@ -99,7 +101,7 @@ func truth(b bool) float64 {
 	return 0
 }
 
-// names returns the label values of a closed set of named things.
+// names returns the String of each element, for use as label values.
 func names[T interface{ String() string }](of []T) []string {
 	out := make([]string, len(of))
 	for i, v := range of {

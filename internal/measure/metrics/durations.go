@@ -12,8 +12,9 @@ import (
 	"spillway/internal/measure/latency"
 )
 
-// durations shows a recorder of package latency as a histogram. It is read when somebody asks for the page, so a sample costs
-// nothing here: an instrument of its own for each of six durations took half of what all metrics take.
+// durations exports a latency.Recorder as a histogram. It reads the recorder at scrape time, so a
+// sample costs nothing here. Separate instruments for six durations would take half of the CPU time
+// of all metrics.
 type durations struct {
 	recorder *latency.Recorder
 	desc     *prometheus.Desc
@@ -24,13 +25,13 @@ func (b *builder) latencies(l *latency.Set) {
 		recorder   *latency.Recorder
 		name, help string
 	}{
-		{l.ScheduleLag, "schedule_lag_seconds", "Time from the due instant to the first write of a message. Measured part only."},
-		{l.Confirm, "confirm_latency_seconds", "Time from a publish to its own confirm. Measured part only."},
-		{l.Acceptance, "acceptance_latency_seconds", "Time from the due instant to the confirm. Measured part only."},
-		{l.RelayLag, "relay_lag_seconds", "Time from the outbox row to the confirm. Measured part only, and only with an outbox."},
-		{l.Sojourn, "sojourn_seconds", "Time from the due instant to the commit of an effect or refusal. Measured part only."},
-		{l.Service, "service_seconds", "Time from handler start to COMMIT, of effects and refusals. Measured part only."},
-		{l.DelayError, "delay_error_seconds", "How late a retry returns, compared with its tier's delay. Warm-up included."},
+		{l.ScheduleLag, "schedule_lag_seconds", "Time from when a message is due to its first write. Excludes the warm-up."},
+		{l.Confirm, "confirm_latency_seconds", "Time from a publish to its confirm. Excludes the warm-up."},
+		{l.Acceptance, "acceptance_latency_seconds", "Time from when a message is due to its confirm. Excludes the warm-up."},
+		{l.RelayLag, "relay_lag_seconds", "Time from writing an outbox row to its confirm. Outbox mode only; excludes the warm-up."},
+		{l.Sojourn, "sojourn_seconds", "Time from when a message is due to the commit of its effect or refusal. Excludes the warm-up."},
+		{l.Service, "service_seconds", "Time from handler start to COMMIT, for effects and refusals. Excludes the warm-up."},
+		{l.DelayError, "delay_error_seconds", "Time by which a retry is delivered later than its tier's delay. Includes the warm-up."},
 	} {
 		b.register(durations{d.recorder, describe(d.name, d.help)})
 	}
@@ -39,7 +40,8 @@ func (b *builder) latencies(l *latency.Set) {
 // Describe implements prometheus.Collector.
 func (d durations) Describe(to chan<- *prometheus.Desc) { to <- d.desc }
 
-// Collect implements prometheus.Collector. The recorder is read once, so that both forms tell of the same samples.
+// Collect implements prometheus.Collector. It reads the recorder once, so that both forms describe
+// the same samples.
 func (d durations) Collect(to chan<- prometheus.Metric) {
 	atMost, count, sum := d.recorder.Buckets(edges)
 	native, lowest := nativeBuckets(atMost)
@@ -50,21 +52,21 @@ func (d durations) Collect(to chan<- prometheus.Metric) {
 	}
 }
 
-// Native histograms have an edge at each power of 2^(1/8) seconds, which is schema 3: a quantile is then known to 9 %, where
-// the classic buckets know it to a factor of 2.5.
+// Native histograms use schema 3, with a bound at each power of 2^(1/8) seconds. Quantiles are then
+// accurate to 9 %, against a factor of 2.5 with the classic buckets.
 const (
 	nativeSchema  = 3
-	nativeLowest  = -160 // 2^(-160/8) s, 0.95 µs: what is shorter falls into one bucket
+	nativeLowest  = -160 // 2^(-160/8) s, 0.95 µs: the zero bucket's threshold
 	nativeHighest = 95   // 2^(95/8) s, 3,750 s: above latency.Max
 )
 
-// nativeEdge returns the upper end of the native bucket with an index.
+// nativeEdge returns the upper bound of a native bucket.
 func nativeEdge(index int) time.Duration {
 	return time.Duration(math.Exp2(float64(index)/8) * float64(time.Second))
 }
 
-// edges are the upper ends of all buckets in their order, and where among them those of each form are. They are never
-// changed.
+// edges are the sorted upper bounds of all buckets. classicAt and nativeAt are the indexes of each
+// form's bounds in edges. All three are read-only.
 var edges, classicAt, nativeAt = layout()
 
 func layout() (all []time.Duration, classic, native []int) {
@@ -87,7 +89,7 @@ func layout() (all []time.Duration, classic, native []int) {
 
 func inSeconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 
-// classicBuckets takes the cumulative buckets by upper bound out of the counts at all edges.
+// classicBuckets selects the classic buckets from the cumulative counts at all edges.
 func classicBuckets(atMost []uint64) map[float64]uint64 {
 	buckets := make(map[float64]uint64, len(latencyBuckets))
 	for i, s := range latencyBuckets {
@@ -96,8 +98,7 @@ func classicBuckets(atMost []uint64) map[float64]uint64 {
 	return buckets
 }
 
-// nativeBuckets returns what lies between one native edge and the next, by index, where there is something, and what lies
-// below the lowest.
+// nativeBuckets returns the non-empty native buckets by index, and the count of the zero bucket.
 func nativeBuckets(atMost []uint64) (buckets map[int]int64, lowest uint64) {
 	buckets = make(map[int]int64)
 	for i := 1; i < len(nativeAt); i++ {
@@ -108,8 +109,9 @@ func nativeBuckets(atMost []uint64) (buckets map[int]int64, lowest uint64) {
 	return buckets, atMost[nativeAt[0]]
 }
 
-// dualHistogram is one histogram in both forms: classic buckets, which every Prometheus reads, and native ones beside them for
-// those that ask for protobuf. The client library makes both from samples of its own only.
+// dualHistogram is one histogram in both forms: classic buckets, which every Prometheus reads, and
+// native buckets for scrapers that request protobuf. The client library offers both forms only for
+// samples that it records itself.
 type dualHistogram struct {
 	prometheus.Metric // classic
 

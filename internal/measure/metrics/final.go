@@ -10,12 +10,12 @@ import (
 	"spillway/internal/result"
 )
 
-// Verdicts returns the values of the label verdict. The slice is the caller's.
+// Verdicts returns the values of the verdict label, as a new slice.
 func Verdicts() []string {
 	return []string{string(result.Pass), string(result.Fail), string(result.Invalid)}
 }
 
-// Entries returns the entries of the account, named as in result.json. The slice is the caller's.
+// Entries returns the names of the account's entries in result.json, as a new slice.
 func Entries() []string {
 	return []string{
 		"offered", "shed", "outbox_pending", "confirmed", "returned", "nacked", "unknown", "applied", "refused", "ignored", "parked",
@@ -34,7 +34,7 @@ type final struct {
 func (b *builder) final() *final {
 	f := &final{
 		verdict:  describe("verdict", "1 for the run's verdict, 0 for the others. Absent until the audit is done.", "verdict"),
-		account:  describe("account_messages", "What became of the messages, by the names in result.json. Absent until the audit is done.", "entry"),
+		account:  describe("account_messages", "Messages by outcome and final state, named as in result.json. Absent until the audit is done.", "entry"),
 		finished: describe("result_finished_timestamp_seconds", "When the run ended, in Unix time. Absent until the audit is done."),
 		measures: map[string]*prometheus.Desc{},
 	}
@@ -49,7 +49,7 @@ func (b *builder) final() *final {
 	return f
 }
 
-// SetResult exports the result of the run. The caller may go on changing its own copy.
+// SetResult exports a copy of the run's result.
 func (f *final) SetResult(res *result.Result) { f.result.Store(new(*res)) }
 
 // Describe implements prometheus.Collector.
@@ -102,7 +102,8 @@ func unproven(m *result.Messages, entry string) bool {
 // Labels returns the labels that every series of a stored run has.
 func Labels(res *result.Result) prometheus.Labels { return short(tags(optionsOf(res))) }
 
-// OfResult returns the series of a stored run that do not change over time: its identity, verdict, account and measures.
+// OfResult returns the constant series of a stored run: its identity, verdict, account and
+// measures.
 func OfResult(res *result.Result) (prometheus.Gatherer, error) {
 	registry := prometheus.NewRegistry()
 	b := newBuilder(registry, optionsOf(res), res.Environment.Go)

@@ -10,7 +10,8 @@ import (
 	"spillway/internal/measure/ledger"
 )
 
-// absentWith has the gaps that remove a metric, by its name, or some of its series, by name and label value.
+// absentWith lists the gaps that remove a metric, keyed by its name, or one of its series, keyed by
+// name and label.
 var absentWith = map[string]ledger.Gaps{
 	"deliveries_total":              ledger.NoDeliveries,
 	"distinct_deliveries_total":     ledger.NoDeliveries,
@@ -53,7 +54,7 @@ var absentWith = map[string]ledger.Gaps{
 	"sojourn_seconds":            ledger.NoMessages | ledger.NoEffects,
 }
 
-// Measured returns the series of a run without those that it cannot measure. gaps is called for each scrape.
+// Measured filters out the series that the run cannot measure. It calls gaps on each scrape.
 func Measured(all prometheus.Gatherer, gaps func() ledger.Gaps) prometheus.Gatherer {
 	return prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
 		families, err := all.Gather()

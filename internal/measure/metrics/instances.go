@@ -6,17 +6,18 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Instance is another spillway that publishes or works for the run.
+// Instance is another spillway process that publishes or consumes for the run.
 type Instance struct {
-	Name, Role string        // together they are those of no other
-	Messages   int64         // that became due there, or were delivered there
-	Lag        time.Duration // from due instants to first writes, summed over messages
+	Name, Role string        // unique as a pair
+	Messages   int64         // that became due at the instance, or were delivered to it
+	Lag        time.Duration // schedule lag, summed over messages
 	CPU        time.Duration
-	ClockError time.Duration // by which its clock may be wrong at most
-	EventDelay time.Duration // which its latest events had
+	ClockError time.Duration // upper bound
+	EventDelay time.Duration // age of its latest events on arrival
 }
 
-// instances shows the others that share a run. Their names are no closed set, but there are no more of them than the run was started for.
+// instances exports the other instances of a run. Their names are not a closed set, but their
+// number is fixed when the run starts.
 type instances struct {
 	read func() []Instance
 	all  []instanceValue
@@ -38,9 +39,9 @@ func (b *builder) instances(read func() []Instance) {
 	}
 	add("messages_total", "Messages that became due at an instance, or were delivered to it.", prometheus.CounterValue,
 		func(i *Instance) float64 { return float64(i.Messages) })
-	add("schedule_lag_seconds_total", "Schedule lag of an instance's messages, summed. 0 for one that works.",
+	add("schedule_lag_seconds_total", "Total schedule lag of an instance's messages. 0 for a worker instance.",
 		prometheus.CounterValue, func(i *Instance) float64 { return i.Lag.Seconds() })
-	add("cpu_seconds_total", "Processor time of an instance.", prometheus.CounterValue, func(i *Instance) float64 { return i.CPU.Seconds() })
+	add("cpu_seconds_total", "CPU time of an instance.", prometheus.CounterValue, func(i *Instance) float64 { return i.CPU.Seconds() })
 	add("clock_error_seconds", "Largest possible error of an instance's clock.", prometheus.GaugeValue,
 		func(i *Instance) float64 { return i.ClockError.Seconds() })
 	add("event_delay_seconds", "Age of an instance's latest events when they were counted.", prometheus.GaugeValue,

@@ -10,7 +10,7 @@ import (
 	"spillway/workers/breaker"
 )
 
-// links is the instruments of connections.
+// links holds the connection metrics.
 type links struct {
 	event.NopLinks
 	reconnects family[prometheus.Counter]
@@ -18,15 +18,15 @@ type links struct {
 	blocked    family[*span]
 }
 
-// roles of connections, as package event names them.
+// roles are the connection roles of package event.
 var roles = []string{"producer", "relay", "worker", "republisher"}
 
 func newLinks(b *builder) links {
-	now := b.gauges("blocked_connections", "Connections that the broker blocks now because of an alarm.", "role", roles)
+	now := b.gauges("blocked_connections", "Connections that the broker currently blocks because of an alarm.", "role", roles)
 	seconds := b.counters("blocked_seconds_total",
-		"Time that connections were blocked, summed. It moves when their number changes.", "role", roles)
+		"Total time that connections were blocked. Updated when their number changes.", "role", roles)
 	return links{
-		reconnects: b.counters("reconnects_total", "Connections opened again after a loss.", "role", roles),
+		reconnects: b.counters("reconnects_total", "Reconnections after a lost connection.", "role", roles),
 		cancels:    b.counter("consumer_cancels_total", "Consumers that the broker cancelled."),
 		blocked:    familyOf(func(role ...string) *span { return &span{now: now.at(role[0]), seconds: seconds.at(role[0])} }, roles),
 	}
@@ -47,9 +47,9 @@ func (l *links) Blocked(role string, blocked bool, at time.Duration) {
 	}
 }
 
-// span is the time during which things were in some condition, added up over the things.
+// stateTime accumulates the time that items, such as connections, spend in a state.
 type span struct {
-	now     prometheus.Gauge // how many are; nil shows none
+	now     prometheus.Gauge // items currently in the state; may be nil
 	seconds prometheus.Counter
 
 	mu    sync.Mutex // guards the next two
@@ -57,7 +57,8 @@ type span struct {
 	since time.Duration
 }
 
-// change adds the time since the last change and then delta things; there are never fewer than none.
+// change accounts for the time since the last change, and adds delta to the count, which never goes
+// below 0.
 func (s *span) change(delta int, at time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -71,9 +72,9 @@ func (s *span) set(is bool, at time.Duration) {
 	s.become(int(truth(is)), at)
 }
 
-// become adds the time since the last change; mu is held.
+// update accounts for the time since the last change, and sets the count. The caller holds mu.
 func (s *span) become(count int, at time.Duration) {
-	if elapsed := at - s.since; elapsed > 0 { // events of several goroutines may come out of order
+	if elapsed := at - s.since; elapsed > 0 { // events from several goroutines may be out of order
 		s.seconds.Add(float64(s.count) * elapsed.Seconds())
 		s.since = at
 	}
@@ -83,7 +84,7 @@ func (s *span) become(count int, at time.Duration) {
 	}
 }
 
-// breakerMetrics is the instruments of the circuit breaker.
+// breakerMetrics holds the circuit breaker's metrics.
 type breakerMetrics struct {
 	states family[prometheus.Gauge]
 	opens  prometheus.Counter
@@ -92,11 +93,11 @@ type breakerMetrics struct {
 
 func newBreakerMetrics(b *builder) breakerMetrics {
 	c := breakerMetrics{
-		states: b.gauges("breaker_state", "1 for the state of the circuit breaker, 0 for the others.",
+		states: b.gauges("breaker_state", "1 for the current state of the circuit breaker, 0 for the others.",
 			"state", names(breaker.States[:])),
-		opens: b.counter("breaker_opens_total", "How often the circuit breaker opened, also from half-open."),
+		opens: b.counter("breaker_opens_total", "Times that the circuit breaker opened, including from half-open."),
 		open: &span{seconds: b.counter("breaker_open_seconds_total",
-			"Time that the circuit breaker was open or half-open. It moves when the state changes.")},
+			"Total time that the circuit breaker was open or half-open. Updated when the state changes.")},
 	}
 	only(c.states, breaker.Closed.String())
 	return c

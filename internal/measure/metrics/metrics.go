@@ -1,12 +1,16 @@
-// Package metrics shows a run to Prometheus while it goes on.
+// Package metrics exports a live run to Prometheus.
 //
-// Sums are read from the ledger and latencies from their recorders when somebody asks; the probe feeds the gauges, and links and breaker
-// tell of themselves. Metrics keeps no truth: a verdict is made from the ledger, a published latency from the full histograms, and these
-// instruments are for watching. Labels come from closed sets, never from ids of messages or error text; every series of a closed set exists
-// from the start, at zero, so that a rate is right from the first event on; those of the result exist once it is known. A label value from outside its set is counted
-// under "other" rather than lost. Run, profile, broker and the run's own labels are the same on every series, so they add none; very long ones are on run_info alone.
+// Totals are read from the ledger, and latencies from their recorders, at scrape time. The probe
+// sets the gauges, and connections and the breaker report their own events. Metrics are for
+// monitoring only: verdicts come from the ledger, and published latencies from the full histograms.
 //
-// METRICS.md lists every instrument. This package's test makes the list from the registry.
+// Label values come from closed sets, never from message ids or error text; an unknown value is
+// counted under "other". Every series of a closed set exists from the start, at zero, so that rates
+// are correct from the first event. The result's series appear once it is known. Run, profile,
+// broker and the run's own labels are the same on every series, so they add no cardinality; very
+// long labels are only on run_info.
+//
+// METRICS.md lists every metric. A test of this package generates the list from the registry.
 package metrics
 
 import (
@@ -21,25 +25,26 @@ import (
 	"spillway/internal/measure/ledger"
 )
 
-// Options says what a run's metrics are labelled with.
+// Options configures a run's metrics.
 type Options struct {
 	RunID    string            // constant label of every series
 	Profile  string            // constant label of every series
-	Broker   string            // constant label of every series: which kind it is, as profiles name it
+	Broker   string            // constant label of every series, as named in profiles
 	Version  string            // of this build
 	Revision string            // of this build
 	Tiers    []string          // nominal names of the retry tiers, a closed set
 	Faults   []string          // kinds of faults, a closed set
-	Labels   map[string]string // free text by name; constant labels of every series as far as they are short, see tags
+	Labels   map[string]string // the user's labels; on every series unless too long, see tags
 
-	Latencies *latency.Set              // the run's recorders, shown as histograms
-	Counts    func() ledger.Counts      // the ledger's sums, with the same tiers
-	Instances func() []Instance         // others that share the run; nil for a run of one
+	Latencies *latency.Set              // exported as histograms
+	Counts    func() ledger.Counts      // the ledger's totals, with the same tiers
+	Instances func() []Instance         // the run's other instances; nil if there are none
 	Stages    func() map[string]float64 // seconds by stage; nil for a run without observers
 }
 
-// Metrics is the instruments of one run. It implements event.LinkObserver and event.BreakerObserver, is safe for concurrent use and
-// never blocks for longer than an addition. Call New.
+// Metrics holds the instruments of one run. It implements event.LinkObserver and
+// event.BreakerObserver, is safe for concurrent use, and holds locks only for an addition. Call
+// New.
 type Metrics struct {
 	links
 	breakerMetrics
@@ -52,8 +57,9 @@ var (
 	_ event.BreakerObserver = (*Metrics)(nil)
 )
 
-// New registers the instruments of a run. It fails when the registry has them already, or when a run id or profile name
-// is not valid UTF-8; then some may be registered, and the registry is of no further use.
+// New registers the instruments of a run. It fails if they are already registered, or if the run id
+// or profile name is not valid UTF-8. After an error, some may be registered, and the registry must
+// be discarded.
 func New(reg prometheus.Registerer, o Options) (*Metrics, error) {
 	b := newBuilder(reg, o, runtime.Version())
 	b.sums(o.Counts, o.Tiers)
@@ -67,7 +73,8 @@ func New(reg prometheus.Registerer, o Options) (*Metrics, error) {
 	return m, nil
 }
 
-// newBuilder registers the series that identify a run, and returns a builder that gives its labels to all others.
+// newBuilder registers the series that identify a run, and returns a builder that adds the run's
+// labels to all other series.
 func newBuilder(reg prometheus.Registerer, o Options, goVersion string) *builder {
 	all := tags(o)
 	b := &builder{reg: prometheus.WrapRegistererWith(short(all), reg)}
@@ -76,9 +83,9 @@ func newBuilder(reg prometheus.Registerer, o Options, goVersion string) *builder
 	return b
 }
 
-// runInfo has every label of the run in full, once.
+// runInfo registers the one series that has all of the run's labels, however long.
 func (b *builder) runInfo(reg prometheus.Registerer) {
-	info := prometheus.NewGauge(prometheus.GaugeOpts{Namespace: namespace, Name: "run_info", Help: "Always 1. It has every label of the run, however long."})
+	info := prometheus.NewGauge(prometheus.GaugeOpts{Namespace: namespace, Name: "run_info", Help: "Always 1. Carries every label of the run, however long."})
 	info.Set(1)
 	b.err = errors.Join(b.err, reg.Register(info))
 }
@@ -87,7 +94,7 @@ func (b *builder) buildInfo(o Options, goVersion string) {
 	info := prometheus.NewGauge(prometheus.GaugeOpts{
 		Namespace: namespace,
 		Name:      "build_info",
-		Help:      "Always 1. The labels say which build ran.",
+		Help:      "Always 1. The labels identify the spillway build.",
 		ConstLabels: prometheus.Labels{
 			"version": o.Version, "revision": o.Revision, "goversion": goVersion,
 		},

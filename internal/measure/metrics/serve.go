@@ -17,18 +17,19 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// DefaultAddr is where metrics are served when nothing else is asked for.
+// DefaultAddr is the default listen address for metrics.
 const DefaultAddr = "127.0.0.1:9464"
 
 const (
-	// portsTried is how many ports are tried, upwards from the one asked for, before the system picks one: as many
-	// runs as a person starts at once, and then some.
+	// portsTried is the number of consecutive ports to try before the system picks one. It exceeds
+	// the number of runs that a user starts concurrently.
 	portsTried = 20
-	// headerTimeout bounds the time a scraper takes to send its request, so that idle connections do not pile up.
+	// headerTimeout bounds reading a request's headers, so that idle connections do not pile up.
 	headerTimeout = 5 * time.Second
-	// answerTimeout bounds the time in which a scraper takes its answer, so that a slow one gives its place back. A Prometheus waits no longer either.
+	// writeTimeout bounds writing a response, so that a slow scraper frees its slot. It equals
+	// Prometheus's default scrape timeout.
 	answerTimeout = 10 * time.Second
-	// scrapesAtOnce bounds the scrapes served at the same time: Prometheus and a person or two.
+	// maxConcurrentScrapes allows for Prometheus and a user or two.
 	scrapesAtOnce = 4
 )
 
@@ -39,15 +40,16 @@ type Server struct {
 	stopped  chan struct{} // closed when the accept loop has ended
 
 	mu       sync.Mutex         // guards the next four
-	begun    int64              // scrapes begun
-	finished int64              // scrapes answered in full
-	scrapers map[string]scraper // by host and program
+	begun    int64              // scrapes started
+	finished int64              // scrapes completed
+	scrapers map[string]scraper // by host and user agent
 	changed  chan struct{}
 }
 
-// Serve starts to serve what g gathers under http://addr/metrics and returns at once. addr is host:port, DefaultAddr when
-// empty. When the port is taken the next ones are tried, and then any: Addr says which it became. ctx bounds the start
-// alone, so that a run that is being stopped is still scraped until Close.
+// Serve starts serving g at http://addr/metrics, and returns immediately. addr is host:port, or
+// empty for DefaultAddr. If the port is in use, it tries the following ports and then any free one;
+// Addr returns the result. ctx bounds only the start, so a run that is being stopped can be scraped
+// until Close.
 func Serve(ctx context.Context, g prometheus.Gatherer, addr string) (*Server, error) {
 	if addr == "" {
 		addr = DefaultAddr
@@ -59,7 +61,7 @@ func Serve(ctx context.Context, g prometheus.Gatherer, addr string) (*Server, er
 	return Take(listener, g, nil), nil
 }
 
-// Take serves what g gathers on a port that is open already. Those who are known, see Leave, are waited for by WaitScrape.
+// ServeListener serves g on an open listener. WaitScrape waits for the known scrapers; see Handoff.
 func Take(listener net.Listener, g prometheus.Gatherer, known []string) *Server {
 	s := &Server{listener: listener, stopped: make(chan struct{}), changed: make(chan struct{}), scrapers: make(map[string]scraper, len(known))}
 	for _, who := range known {
@@ -67,17 +69,18 @@ func Take(listener net.Listener, g prometheus.Gatherer, known []string) *Server 
 	}
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", s.count(promhttp.HandlerFor(g, promhttp.HandlerOpts{
-		MaxRequestsInFlight: scrapesAtOnce, EnableOpenMetrics: true, DisableCompression: true, // the network has more to spare than the processors of a run
+		MaxRequestsInFlight: scrapesAtOnce, EnableOpenMetrics: true, DisableCompression: true, // during a run, CPU is scarcer than bandwidth
 	})))
 	s.http = &http.Server{Handler: mux, ReadHeaderTimeout: headerTimeout, WriteTimeout: answerTimeout}
 	go s.accept()
 	return s
 }
 
-// Leave returns the port for another process, which the caller closes, and every Prometheus that was here.
+// Handoff returns a duplicate of the listener for another process, and the known Prometheus
+// servers. The caller must close the file.
 func (s *Server) Leave() (port *os.File, known []string, err error) {
 	if port, err = duplicate(s.listener.(*net.TCPListener)); err != nil {
-		return nil, nil, fmt.Errorf("leave the port of metrics: %w", err)
+		return nil, nil, fmt.Errorf("hand off the metrics port: %w", err)
 	}
 	return port, s.Prometheuses(), nil
 }
@@ -98,7 +101,7 @@ func duplicate(listener *net.TCPListener) (*os.File, error) {
 	return os.NewFile(uintptr(copied), "metrics"), nil
 }
 
-// Prometheuses returns every Prometheus that was here, by host and program.
+// Scrapers returns every Prometheus server that has scraped, by host and user agent.
 func (s *Server) Prometheuses() (known []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -112,13 +115,13 @@ func (s *Server) Prometheuses() (known []string) {
 
 func (s *Server) accept() {
 	defer close(s.stopped)
-	_ = s.http.Serve(s.listener) // ends with ErrServerClosed; a lost listener shows as scrapes that stop
+	_ = s.http.Serve(s.listener) // returns ErrServerClosed; a lost listener shows up as missing scrapes
 }
 
 // Addr returns the address that is served, host:port.
 func (s *Server) Addr() string { return s.listener.Addr().String() }
 
-// Close stops serving: scrapes under way are finished, and cut off when ctx ends first.
+// Close stops serving. It waits for the scrapes in progress, and aborts them if ctx is done first.
 func (s *Server) Close(ctx context.Context) error {
 	err := s.http.Shutdown(ctx)
 	if err != nil {
@@ -128,7 +131,7 @@ func (s *Server) Close(ctx context.Context) error {
 	return err
 }
 
-// listen listens on addr, or near it.
+// listen listens on addr, or on another port if that one is in use.
 func listen(ctx context.Context, addr string) (net.Listener, error) {
 	host, port, err := split(addr)
 	if err != nil {
@@ -144,7 +147,7 @@ func listen(ctx context.Context, addr string) (net.Listener, error) {
 	return config.Listen(ctx, "tcp", net.JoinHostPort(host, "0"))
 }
 
-// CheckAddr returns why Serve would refuse an address, nil when it would not; "" is the default address.
+// CheckAddr returns an error if addr is not a valid address for Serve. "" means the default.
 func CheckAddr(addr string) error {
 	if addr == "" {
 		return nil
@@ -153,7 +156,7 @@ func CheckAddr(addr string) error {
 	return err
 }
 
-// split takes addr apart. The name localhost is taken for what it stands for.
+// split parses addr, mapping localhost to 127.0.0.1.
 func split(addr string) (host string, port int, err error) {
 	host, text, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -168,25 +171,26 @@ func split(addr string) (host string, port int, err error) {
 	return host, port, nil
 }
 
-// Scrapes returns how many scrapes were answered in full.
+// Scrapes returns the number of completed scrapes.
 func (s *Server) Scrapes() int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.finished
 }
 
-// scraper is one who takes metrics.
+// scraper is a client of /metrics.
 type scraper struct {
-	prometheus bool  // it says so, as others do who scrape by its rules
-	latest     int64 // the latest scrape that was answered in full
+	prometheus bool  // it sends timeoutHeader, as compatible scrapers also do
+	latest     int64 // number of its latest completed scrape
 }
 
-// timeoutHeader is in every request of a Prometheus (2.0 and later), and of none that a person makes.
+// timeoutHeader is sent by Prometheus 2.0 and later, but not by browsers or curl.
 const timeoutHeader = "X-Prometheus-Scrape-Timeout-Seconds"
 
-// WaitScrape returns nil once every Prometheus that was here has had a full answer to a scrape that began after the call, so that it has
-// the last values of a run; it returns the context's error when ctx ends first. A scrape already under way does not do: it may have
-// gathered before the last values were set. Where none was here it waits for the first if one is expected, else for anybody.
+// WaitScrape waits until every known Prometheus has completed a scrape that started after the call,
+// and so has the run's final values. A scrape in progress does not count: it may have gathered
+// earlier values. If no Prometheus is known, it waits for the first one if expected is set, and
+// otherwise for any client. It returns the context's error if ctx is done first.
 func (s *Server) WaitScrape(ctx context.Context, expected bool) error {
 	s.mu.Lock()
 	before := s.begun
@@ -194,7 +198,8 @@ func (s *Server) WaitScrape(ctx context.Context, expected bool) error {
 	return s.waitScrapeAfter(ctx, before, expected)
 }
 
-// WaitFirstScrape is WaitScrape for a server whose values never change: scrapes before the call count, too. It expects a Prometheus.
+// WaitFirstScrape is WaitScrape for a server whose values never change, so earlier scrapes count
+// too. It expects a Prometheus.
 func (s *Server) WaitFirstScrape(ctx context.Context) error {
 	return s.waitScrapeAfter(ctx, 0, true)
 }
@@ -215,7 +220,8 @@ func (s *Server) waitScrapeAfter(ctx context.Context, before int64, expected boo
 	}
 }
 
-// taken reports whether those who count have had an answer to a scrape after another one. The caller has the lock.
+// scrapedAfter reports whether the relevant scrapers have completed a scrape numbered above before.
+// The caller holds the lock.
 func (s *Server) taken(before int64, expected bool) bool {
 	anybody, known, all := false, false, true
 	for _, one := range s.scrapers {
@@ -231,13 +237,13 @@ func (s *Server) taken(before int64, expected bool) bool {
 	return anybody
 }
 
-// count counts the scrapes that next answers.
+// count wraps next to count its scrapes.
 func (s *Server) count(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		number := s.begin()
 		answer := &answer{ResponseWriter: w}
 		next.ServeHTTP(answer, r)
-		if r.Method == http.MethodGet && answer.complete() { // a HEAD, which the route takes too, is no scrape
+		if r.Method == http.MethodGet && answer.complete() { // the route also matches HEAD, which is not a scrape
 			s.finish(number, r)
 		}
 	})
@@ -251,7 +257,7 @@ func (s *Server) begin() int64 {
 }
 
 func (s *Server) finish(number int64, r *http.Request) {
-	host, _, _ := net.SplitHostPort(r.RemoteAddr) // each connection has a port of its own
+	host, _, _ := net.SplitHostPort(r.RemoteAddr) // the port differs per connection
 	who := host + " " + r.UserAgent()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -266,10 +272,10 @@ func (s *Server) finish(number int64, r *http.Request) {
 	s.changed = make(chan struct{})
 }
 
-// maxScrapers bounds who is remembered: a name is whatever a client says.
+// maxScrapers bounds the scrapers that are remembered, since clients choose their user agent.
 const maxScrapers = 100
 
-// answer notes whether a response went out as it should.
+// responseWriter records whether a response was sent successfully.
 type answer struct {
 	http.ResponseWriter
 

@@ -11,7 +11,7 @@ type stageSeconds struct {
 func (b *builder) stages(read func() map[string]float64) {
 	if read != nil {
 		b.register(&stageSeconds{read, describe("stage_seconds_total",
-			"Time from due to done by stage, added when a message takes effect. Without the warm-up, and without stages that cannot be seen.", "stage")})
+			"Total time from due to done by stage, added when a message takes effect. Excludes the warm-up and stages that cannot be observed.", "stage")})
 	}
 }
 

@@ -9,8 +9,8 @@ import (
 	"spillway/workers/retry"
 )
 
-// sums shows what the ledger counts. It reads the ledger when somebody asks for the page, so that an event is counted once, and a
-// message pays nothing for being watched.
+// sums exports the ledger's counts. It reads them at scrape time, so each event is counted once and
+// metrics add no cost per message.
 type sums struct {
 	read    func() ledger.Counts
 	tiers   []string
@@ -27,7 +27,7 @@ type sum struct {
 func (b *builder) sums(read func() ledger.Counts, tiers []string) {
 	s := &sums{
 		read: read, tiers: tiers,
-		retries: describe("message_retries", "Retries of a message until it was first applied, refused, ignored or parked."),
+		retries: describe("message_retries", "Retries per message until it was first applied, refused, ignored or parked."),
 	}
 	s.countLoad()
 	s.countWork()
@@ -50,7 +50,7 @@ func (s *sums) countLoad() {
 	s.one("arrivals_total", "Messages that became due.", func(c *ledger.Counts) int64 { return c.Offered })
 	s.one("shed_total", "Messages that were due and never sent.",
 		func(c *ledger.Counts) int64 { return c.Shed })
-	s.several("publishes_total", "Publishes by the producer. again is every one after a message's first.", "write",
+	s.several("publishes_total", "Publishes by the producer. write=again counts all but the first of each message.", "write",
 		func(c *ledger.Counts, series func(int64, ...string)) {
 			series(c.Publishes-c.Republished, "first")
 			series(c.Republished, "again")
@@ -72,7 +72,7 @@ func (s *sums) countWork() {
 		})
 	s.one("distinct_deliveries_total", "Messages delivered at least once.", func(c *ledger.Counts) int64 { return c.Distinct })
 	s.one("retry_returns_total", "Deliveries of messages that returned from a retry.", func(c *ledger.Counts) int64 { return c.Returns })
-	s.one("released_total", "Deliveries that returned to the work queue because their channel ended.",
+	s.one("released_total", "Deliveries that returned to the work queue because their channel closed.",
 		func(c *ledger.Counts) int64 { return c.Released })
 	s.one("acks_total", "Deliveries settled with the broker.", func(c *ledger.Counts) int64 { return c.Acked })
 	s.several("handled_total", "Finished handler calls, by result.", "result",
@@ -81,7 +81,7 @@ func (s *sums) countWork() {
 				series(c.Handled[r], r.String())
 			}
 		})
-	s.several("worker_publish_outcomes_total", "Publishes by workers to retry tiers and parking, by outcome.", "outcome",
+	s.several("worker_publish_outcomes_total", "Publishes by workers to the retry tiers and the parking queue, by outcome.", "outcome",
 		func(c *ledger.Counts, series func(int64, ...string)) {
 			for _, o := range broker.Outcomes {
 				series(c.Copies[o], o.String())
@@ -130,7 +130,8 @@ func (s *sums) Collect(to chan<- prometheus.Metric) {
 	to <- retriesHistogram(s.retries, c.RetriesPerMessage)
 }
 
-// retriesBuckets are upper bounds of the retries of one message: each of the first few, then by about a half.
+// retriesBuckets are the upper bounds for retries per message: each of the first few, then steps of
+// about 50 %.
 var retriesBuckets = []float64{0, 1, 2, 3, 4, 5, 7, 10, 15, 20, 30, 50}
 
 func retriesHistogram(desc *prometheus.Desc, messages map[int]int64) prometheus.Metric {

@@ -10,16 +10,17 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// maxTagBytes bounds the names and texts of a run's own labels on every series. There are some 300 series, so a scrape has up to 0.6 MB of
-// them; without a bound it could have 120.
+// maxTagBytes bounds the total size of the user's labels on each series. With about 300 series,
+// they add up to 0.6 MB to a scrape; unbounded, they could add 120 MB.
 const maxTagBytes = 2048
 
-// tagPrefix begins the names of the labels that a run was given, so that none can take the place of one of ours.
+// tagPrefix is prepended to the names of the user's labels, so that they cannot collide with
+// built-in ones.
 const tagPrefix = "label_"
 
-// tags returns the labels of the run: its id, its profile, its broker, and what it was labelled with. The texts are a
-// person's: what Prometheus does not take in a name becomes "_", and in a value the sign for what is no text. Two names that
-// become one are told apart by a number, in the order of the names.
+// tags returns the run's labels: its id, profile and broker, and the user's labels. The latter are
+// sanitised: an invalid character in a name becomes "_", and invalid UTF-8 in a value becomes
+// U+FFFD. Names that then collide get a numeric suffix, in sorted order.
 func tags(o Options) prometheus.Labels {
 	all := prometheus.Labels{"run_id": o.RunID, "profile": o.Profile, "broker": o.Broker}
 	for _, name := range slices.Sorted(maps.Keys(o.Labels)) {
@@ -29,7 +30,8 @@ func tags(o Options) prometheus.Labels {
 	return all
 }
 
-// short returns the tags that every series has: without those labels of the run that are too long together, the longest left out first.
+// short returns the labels for every series. It drops the user's longest labels until the rest fit
+// in maxTagBytes.
 func short(all prometheus.Labels) prometheus.Labels {
 	out, own := prometheus.Labels{}, []string{}
 	for name, text := range all {
@@ -51,7 +53,7 @@ func short(all prometheus.Labels) prometheus.Labels {
 	return out
 }
 
-// free returns the name, with a number behind it where it is taken.
+// uniqueName returns name, with a numeric suffix if it is taken.
 func free(name string, taken prometheus.Labels) string {
 	free := name
 	for n := 2; ; n++ {

@@ -1,5 +1,7 @@
-// Package lastscrape lets Prometheus take the last values of a run that is over. It comes once a second, and finds a new run only after some seconds,
-// for which nobody should have to wait. So a small process stays behind: it has the run's port, answers in its place, and ends when it was asked.
+// Package lastscrape lets Prometheus scrape the final values of a run after the command has exited.
+// Prometheus scrapes once a second, but takes several seconds to discover a new run, and the user
+// should not have to wait for that. A small child process therefore inherits the metrics port,
+// serves the final values, and exits once they are scraped.
 package lastscrape
 
 import (
@@ -25,42 +27,42 @@ import (
 // DefaultTimeout is long enough for the stack's Prometheus, which takes up to 6 s to discover a run and then scrapes it within one.
 const DefaultTimeout = 10 * time.Second
 
-// closeTimeout bounds the end of the answers under way.
+// closeTimeout bounds the wait for responses in progress.
 const closeTimeout = time.Second
 
-// role is that of the process that stays.
+// role identifies the child process.
 const role child.Role = "metrics"
 
-// words are what it is told.
+// request is the child's input.
 type words struct {
-	Values []byte   // as Prometheus reads them
-	Known  []string // who has to come; see metrics.Server.Leave
-	Target string   // the file by which Prometheus finds them, to be removed in the end
+	Values []byte   // encoded in valuesFormat
+	Known  []string // scrapers to wait for; see metrics.Server.Handoff
+	Target string   // Prometheus's discovery file, which the child removes on exit
 
 	Timeout time.Duration // how long to wait for the scrapes
 }
 
-// values is the format of those.
+// valuesFormat is the encoding of request.Values.
 var values = expfmt.NewFormat(expfmt.TypeProtoDelim)
 
-// Leave starts the process with what g gathers now. The server can be closed after that; its port stays open until the last
-// scrape or the timeout.
+// Start starts the child with the current values of g. The server can then be closed; its port
+// stays open until the last scrape or the timeout.
 func Leave(s *metrics.Server, g prometheus.Gatherer, target string, timeout time.Duration) error {
 	port, known, err := s.Leave()
 	if err != nil {
 		return err
 	}
-	defer port.Close() // the process has its own
+	defer port.Close() // the child has its own copy
 	w := words{Known: known, Target: target, Timeout: timeout}
 	if w.Values, err = encode(g); err != nil {
 		return err
 	}
-	cmd, err := role.Command() // it ends by itself
+	cmd, err := role.Command() // the child exits by itself
 	if err != nil {
 		return err
 	}
 	cmd.Dir, cmd.ExtraFiles = "/", []*os.File{port}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // the end of a terminal is not its end
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // survives the terminal closing
 	in, err := cmd.StdinPipe()
 	if err != nil {
 		return err
@@ -69,7 +71,7 @@ func Leave(s *metrics.Server, g prometheus.Gatherer, target string, timeout time
 		return err
 	}
 	err = errors.Join(json.NewEncoder(in).Encode(w), in.Close())
-	go func() { _ = cmd.Wait() }() // a caller that goes on, with more runs, must not collect dead processes
+	go func() { _ = cmd.Wait() }() // reap the child, in case the caller keeps running
 	return err
 }
 
@@ -102,13 +104,13 @@ func decode(text []byte) (families []*dto.MetricFamily, err error) {
 	}
 }
 
-// IsChild reports whether this process was started to stay.
+// IsChild reports whether this process is the child.
 func IsChild() bool { return role.IsOurs() }
 
-// RunChild is the life of that process. It returns its exit code.
+// RunChild runs the child, and returns its exit code.
 func RunChild() int {
 	if err := serve(os.Stdin, os.NewFile(portFD, "port")); err != nil {
-		return 1 // nobody is left to read why
+		return 1 // the parent has exited, so the error has no reader
 	}
 	return 0
 }
@@ -129,7 +131,7 @@ func serve(in io.Reader, port *os.File) error {
 	if err != nil {
 		return err
 	}
-	_ = port.Close() // the listener has its own
+	_ = port.Close() // the listener has its own copy
 	server := metrics.Take(listener, prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) { return families, nil }), w.Known)
 	ctx, cancel := context.WithTimeout(context.Background(), w.Timeout)
 	defer cancel()

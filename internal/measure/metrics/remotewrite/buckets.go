@@ -9,8 +9,8 @@ import (
 	"spillway/internal/measure/metrics"
 )
 
-// fineHistogram gets more buckets than a scrape has. It is one of the four measures, and without
-// native histograms its quantiles would be known to a factor of 2.5 only.
+// fineHistogram gets more buckets than in a scrape. It is one of the four headline measures, and
+// without native histograms its quantiles would be accurate only to a factor of 2.5.
 const fineHistogram = "spillway_confirm_latency_seconds"
 
 // fineBounds are the powers of 2^(1/4) from 0.12 ms to 32 s, 19 % apart, and the classic bounds.

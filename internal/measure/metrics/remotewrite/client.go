@@ -23,7 +23,7 @@ type limits struct {
 	queue   int           // samples
 	batch   int           // samples per request
 	request time.Duration // timeout of one attempt
-	retry   time.Duration // timeout of all attempts at one batch of a stored run
+	retry   time.Duration // timeout of all attempts for one batch of a stored run
 	flush   time.Duration // timeout of Close
 }
 
@@ -53,8 +53,8 @@ type Client struct {
 	limits    limits
 
 	start   sync.Once          // starts the sender
-	abort   context.CancelFunc // ends the sender's request
-	wake    chan struct{}      // holds one signal that the queue is not empty
+	abort   context.CancelFunc // cancels the sender's request
+	wake    chan struct{}      // signals that the queue is not empty
 	closing chan struct{}
 	done    chan struct{} // closed when the sender has returned
 	close   sync.Once
@@ -170,8 +170,9 @@ func (c *Client) drain(ctx context.Context) {
 	}
 }
 
-// Close sends what is queued, for at most 5 s. Its error says how many samples of live runs were
-// dropped, why, and what to do; only the first call returns it. It does nothing on a nil client.
+// Close sends the queued samples, for at most 5 s. The first call returns an error if samples of
+// live runs were dropped, with their number, the cause and the fix. It does nothing on a nil
+// client.
 func (c *Client) Close() (err error) {
 	if c != nil {
 		c.close.Do(func() {

@@ -16,11 +16,11 @@ var ErrCredentialsInURL = errors.New("the URL must not contain credentials")
 var ErrTooOld = errors.New("the samples are too old for the receiver")
 
 // ErrOutOfOrder is returned when the receiver has later samples of a series, and so of the same run.
-var ErrOutOfOrder = errors.New("the receiver has samples of this run already")
+var ErrOutOfOrder = errors.New("the receiver already has samples of this run")
 
 var errSlow = errors.New("timeout waiting for the receiver; check its load and the network")
 
-// The protocol has no error codes, so only the text tells these rejections from others.
+// The protocol has no error codes, so these rejections can be recognised only by their text.
 var (
 	tooOld     = regexp.MustCompile(`(?i)too[ -]old|out of bounds|too[ -]far[ -]in[ -](the )?past`)
 	outOfOrder = regexp.MustCompile(`(?i)out of order sample|sample-out-of-order|duplicate sample`)

@@ -90,7 +90,7 @@ func flattenHistogram(metric string, h *dto.Histogram, add func(suffix string, v
 	add("_count", float64(h.GetSampleCount()))
 }
 
-// formatBound writes a bucket's bound as Prometheus 3 stores a scraped one: 1 is "1.0".
+// formatBound formats a bucket's bound as Prometheus 3 stores a scraped one: 1 is "1.0".
 func formatBound(bound float64) string {
 	text := strconv.FormatFloat(bound, 'g', -1, 64)
 	if !strings.ContainsAny(text, ".e") {

@@ -16,11 +16,11 @@ import (
 
 // Run holds the samples of a finished run, under the names that a live run uses.
 type Run struct {
-	// Missing names the files without which the run has only some of its series.
+	// Missing names the files that were not found, and whose series are therefore absent.
 	Missing []string
 
 	labels []*dto.LabelPair // of every series
-	times  []int64          // Unix milliseconds, rising: the start, each row of series.csv, and the end
+	times  []int64          // Unix milliseconds, ascending: the start, each row of series.csv, and the end
 	tracks []track
 }
 
@@ -67,8 +67,8 @@ func Load(res *result.Result) (*Run, error) {
 	return r, nil
 }
 
-// clockStart returns the time from which series.csv counts. That is after run.started_at, by the
-// time of the setup. Only the latency logs record it; without them, it is estimated from the end.
+// clockStart returns the origin of the times in series.csv, which is run.started_at plus the setup
+// time. Only the latency logs record it; without them, it is estimated from the end.
 func clockStart(res *result.Result, logs []latencyLog) int64 {
 	if len(logs) > 0 {
 		return logs[0].times[0]

@@ -18,7 +18,7 @@ const (
 	kindMask   = 1<<5 - 1
 	flagBit    = 1 << 5
 	numberBit  = 1 << 6 // a number follows; otherwise it is that of the previous entry of the kind
-	stringsBit = 1 << 7 // text and extra follow; otherwise the same
+	stringsBit = 1 << 7 // text and extra follow; otherwise they repeat likewise
 )
 
 // block holds encoded entries: a first byte, then sequence and time as differences from the previous entry. It decodes without other blocks.

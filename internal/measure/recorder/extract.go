@@ -20,7 +20,7 @@ const (
 	maxTextsMemory = 32 << 20 // bytes of the distinct texts of all timelines
 )
 
-// Audit is what is known of a run after its audit.
+// Audit is what is known about a run after its audit.
 type Audit struct {
 	Exceptions   iter.Seq[ledger.Exception]
 	Messages     *result.Messages
@@ -88,7 +88,8 @@ func (x *extraction) visit(seq int64, e *entry) {
 	}
 }
 
-// publishable masks the secrets in a text, and then truncates it, which could otherwise split one.
+// publishable masks the secrets in a text and then truncates it. Truncating first could split a
+// secret.
 func (x *extraction) publishable(text string) string {
 	if text == "" {
 		return ""
@@ -142,7 +143,7 @@ func (x *extraction) addListed(p *journal.Problem, problem ledger.Problem) {
 	p.InFlightAt = byCount(inFlight)
 }
 
-// notes say what the timelines cannot show.
+// notes returns the limitations of the timelines.
 func (x *extraction) notes(m *result.Messages, onWire bool) []string {
 	notes := []string{}
 	add := func(condition bool, format string, args ...any) {

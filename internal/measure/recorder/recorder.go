@@ -15,14 +15,14 @@ import (
 	"spillway/internal/result/journal"
 )
 
-// Config is what a Recorder needs.
+// Config configures a Recorder.
 type Config struct {
 	Run     string
 	Clock   *event.Clock
 	Start   time.Duration // when the first message is due
 	TempDir string
 	Key     journal.KeyTemplate
-	Service bool                // a user's service consumes the messages, and not the built-in workers
+	Service bool                // a user's service consumes the messages, not the built-in workers
 	Redact  func(string) string // masks secrets
 }
 

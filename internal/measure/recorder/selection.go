@@ -32,12 +32,12 @@ func indexes(problems ledger.Problem) iter.Seq[int] {
 
 func worst(problems ledger.Problem) int { return bits.TrailingZeros8(uint8(problems)) }
 
-// selection is the messages with a problem, and those of them that are listed.
+// selection holds the messages with a problem, and the subset that is listed.
 type selection struct {
 	problems sparse.Table[ledger.Problem]
 	total    int64
 	counts   perProblem
-	listed   []*timeline // in the order of their sequences
+	listed   []*timeline // in sequence order
 	bySeq    map[int64]*timeline
 }
 

@@ -3,13 +3,14 @@ package recorder
 import "sync"
 
 const (
-	// shardCount keeps producers and workers from meeting at one lock. All events of a message go to the same shard, in order.
+	// shardCount reduces lock contention between producers and workers. All events of a message go
+	// to the same shard, in order.
 	shardCount = 16
 	// slotCount is the number of messages whose events a shard counts. Messages that are shardCount*slotCount apart share a slot.
 	slotCount = 1024
 )
 
-// The events that are kept of a message in a loop: its first and its last.
+// The numbers of first and last events that are kept for a looping message.
 const (
 	headLength = 48
 	tailLength = 16
@@ -58,7 +59,7 @@ func (s *shard) record(seq int64, e *entry) {
 	slot.tail[slot.count%tailLength] = *e
 }
 
-// flush passes on the entries in the tail, after one that counts those that were overwritten.
+// flush emits the entries in the tail, preceded by an entry that counts the overwritten ones.
 func (s *slot) flush(to func(seq int64, e *entry)) {
 	if s.count <= headLength {
 		return

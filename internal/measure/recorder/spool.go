@@ -29,7 +29,8 @@ type chunk struct {
 	minSeq, maxSeq int64
 }
 
-// loss is the range of messages that dropped blocks may have had events of. The zero value is no loss.
+// loss is the range of messages whose events may have been in dropped blocks. The zero value is no
+// loss.
 type loss struct {
 	err            error // the first cause
 	minSeq, maxSeq int64

@@ -50,7 +50,8 @@ func (t *timeline) add(e entry, l limits) {
 	}
 }
 
-// laterFaults returns the kinds of the faults that were not active when the message was due, but before it was last seen.
+// laterFaults returns the kinds of the faults that started after the message was due, and before
+// its last event.
 func (t *timeline) laterFaults(faults []result.Fault) []string {
 	if t.due == nil {
 		return nil
@@ -64,7 +65,8 @@ func (t *timeline) laterFaults(faults []result.Fault) []string {
 	return slices.DeleteFunc(journal.ActiveFaults(faults, start, seconds(last)), func(kind string) bool { return slices.Contains(atDue, kind) })
 }
 
-// events returns the timeline in the order of time. Goroutines report events in another order, and service.done is polled.
+// events returns the timeline sorted by time. Goroutines report events out of order, and
+// service.done is polled.
 func (t *timeline) events() []journal.Event {
 	entries := slices.Concat(t.head, t.tail)
 	if t.omitted > 0 {

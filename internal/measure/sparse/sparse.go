@@ -1,5 +1,6 @@
-// Package sparse keeps a small value for each message of a run, by its sequence. Neighbours that all have the same one, as nearly all messages do that
-// came through, share it: so memory grows with what is unusual, and not with the messages.
+// Package sparse stores a small value for each message of a run, by sequence number. A page of
+// consecutive messages with equal values stores the value once. Nearly all successful messages are
+// alike, so memory grows with the exceptions, not with the number of messages.
 package sparse
 
 import (
@@ -7,30 +8,30 @@ import (
 	"slices"
 )
 
-// pageSize is the number of messages that may share a value: large enough that pages are few, small enough that one unusual message keeps little
-// alive.
+// pageSize is the number of messages that can share a value: large enough to keep pages few, and
+// small enough that one exception pins little memory.
 const pageSize = 1 << pageBits
 
 const pageBits = 12
 
-// Table has a value for each message. The zero value has the zero value for all of them. There should be few different ones. It is not safe for
-// concurrent use.
+// Table maps sequence numbers to values, and works best with few distinct values. The zero Table
+// maps everything to the zero value. It is not safe for concurrent use.
 type Table[T comparable] struct{ pages []page[T] }
 
-// page has the values of pageSize messages.
+// page holds the values of pageSize messages.
 type page[T comparable] struct {
-	all   T         // what each message has, where each is nil
+	all   T         // the shared value, if each is nil
 	each  []T       // by message
-	kinds []kind[T] // the different values in each
+	kinds []kind[T] // the distinct values in each
 }
 
-// kind is how many messages of a page have a value.
+// valueCount is the number of a page's messages that have a value.
 type kind[T comparable] struct {
 	value T
 	n     int
 }
 
-// At returns the value of a message, which may be any number.
+// At returns the value of a message. seq may be out of range.
 func (t *Table[T]) At(seq int64) (value T) {
 	if seq < 0 || seq>>pageBits >= int64(len(t.pages)) {
 		return value
@@ -38,7 +39,7 @@ func (t *Table[T]) At(seq int64) (value T) {
 	return t.pages[seq>>pageBits].at(int(seq & (pageSize - 1)))
 }
 
-// Set gives a message a value. Its sequence is 0 or more.
+// Set sets the value of a message. seq must not be negative.
 func (t *Table[T]) Set(seq int64, value T) {
 	i := int(seq >> pageBits)
 	if missing := i + 1 - len(t.pages); missing > 0 {
@@ -47,7 +48,7 @@ func (t *Table[T]) Set(seq int64, value T) {
 	t.pages[i].set(int(seq&(pageSize-1)), value)
 }
 
-// All gives every message whose value is not the zero value, in the order of their sequences.
+// All yields the messages with a non-zero value, in sequence order.
 func (t *Table[T]) All() iter.Seq2[int64, T] {
 	return func(yield func(int64, T) bool) {
 		var none T
@@ -87,7 +88,7 @@ func (p *page[T]) set(i int, value T) {
 	}
 }
 
-// count adds to how many messages have a value, and returns how many these are now.
+// count adds delta to the count of a value, and returns the new count.
 func (p *page[T]) count(value T, more int) int {
 	free := len(p.kinds)
 	for i := range p.kinds {

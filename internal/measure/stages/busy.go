@@ -6,7 +6,8 @@ import (
 	"spillway/internal/event"
 )
 
-// Busy sums the time within the window that attempts and publishes took, also those of messages that never took effect.
+// Busy is the total time that attempts and publishes took within the window, including those of
+// messages that never took effect.
 type Busy struct {
 	Handlers    time.Duration // in attempts, and in scheduling their retries
 	PoolWait    time.Duration // part of Handlers, like the next two
@@ -22,7 +23,7 @@ func (t *Tracker) Begin(at time.Duration) { t.from.Store(int64(at)) }
 // End ends the window. Work that is reported later still counts with its part inside.
 func (t *Tracker) End(at time.Duration) { t.until.Store(int64(at)) }
 
-// inWindow returns how much of an interval lies in the window.
+// inWindow returns the overlap of an interval with the window.
 func (t *Tracker) inWindow(start, end time.Duration) time.Duration {
 	start, end = max(start, time.Duration(t.from.Load())), min(end, time.Duration(t.until.Load()))
 	if end <= start {

@@ -30,7 +30,7 @@ const (
 	transitTime
 )
 
-// transit is a split one: the broker's part, and the rest with its stage.
+// transit is a split transit time: the broker's part, and the rest with its stage.
 type transit struct {
 	broker, rest time.Duration
 	stage        Stage
@@ -45,7 +45,7 @@ func (c *confirms) slot(seq int64) (s *slot, lap uint32) {
 	return &c.ring[i%ringSize], uint32(i/ringSize) + 1
 }
 
-// confirmed notes a confirm, and returns the transit that has waited in its slot, if any.
+// confirmed records a confirm, and returns the transit that was waiting in its slot, if any.
 func (c *confirms) confirmed(seq int64, latency time.Duration) transit {
 	c.sum, c.n = c.sum+latency, c.n+1
 	s, lap := c.slot(seq)
@@ -60,7 +60,7 @@ func (c *confirms) confirmed(seq int64, latency time.Duration) transit {
 	}
 }
 
-// arrived notes a transit, and returns it if it can be split by now.
+// arrived records a transit, and returns it if it can already be split.
 func (c *confirms) arrived(seq int64, length time.Duration, stage Stage) transit {
 	s, lap := c.slot(seq)
 	switch {
@@ -74,7 +74,7 @@ func (c *confirms) arrived(seq int64, length time.Duration, stage Stage) transit
 	}
 }
 
-// replace overwrites a slot. A transit in it is returned as the broker's.
+// replace overwrites a slot. A transit in it is returned, attributed entirely to the broker.
 func (c *confirms) replace(s *slot, with slot) (old transit) {
 	if s.holds == transitTime {
 		c.pending -= s.length

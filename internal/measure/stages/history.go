@@ -28,7 +28,8 @@ func (h *history) advance(to time.Duration, stage Stage) {
 	}
 }
 
-// deliver advances to a delivery. taken is when a handler took it, which ends the delay of a retry in place: that has no new delivery.
+// deliver advances to a delivery. taken is when a handler took the message. It ends the delay of an
+// in-place retry, which has no new delivery.
 func (h *history) deliver(delivered, taken time.Duration) {
 	switch {
 	case !h.waiting:
@@ -44,7 +45,7 @@ func (h *history) deliver(delivered, taken time.Duration) {
 
 // attempt advances to the end of an attempt.
 func (h *history) attempt(e *event.Handled) {
-	if e.Started == 0 { // only its end was seen
+	if e.Started == 0 { // only completion was observed
 		return
 	}
 	taken := e.Started - e.Admission
@@ -57,7 +58,8 @@ func (h *history) attempt(e *event.Handled) {
 	h.waiting, h.readyAt = true, never // until Retried gives the delay
 }
 
-// release advances to the moment when a consumer let go of the message. What it did with it is unknown, except for a wait for admission.
+// release advances to the moment when a consumer released the message. What the consumer did with
+// it is unknown, except for the wait for admission.
 func (h *history) release(e *event.Released) {
 	if e.Delivered > h.at {
 		h.deliver(e.Delivered, e.Delivered)
@@ -71,8 +73,8 @@ func (h *history) release(e *event.Released) {
 	h.waiting, h.readyAt = true, e.At
 }
 
-// fit makes the history last exactly from first to end. It can be longer if two copies were handled at once, or if clocks differ; the excess is
-// taken from the stages that come first.
+// fit makes the history span exactly first to end. It can be longer if two copies were handled
+// concurrently, or if clocks differ; the excess is taken from the earliest stages.
 func (h *history) fit(first, end time.Duration) {
 	excess := h.at - h.first - (end - first)
 	if excess <= 0 {

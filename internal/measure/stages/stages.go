@@ -1,8 +1,9 @@
-// Package stages splits the time from due to done into stages, and sums how long handlers and publishes were busy. It only observes events;
-// docs/measurement.md describes the method.
+// Package stages splits the time from due to done into stages, and sums how long handlers and
+// publishes were busy. It only observes events; docs/measurement.md describes the method.
 //
-// Invariants: no stage is negative, and the stages of a message add up to its sojourn time, in whatever order its events arrive and whatever the
-// clocks say. Memory is constant, except for one history for each message that is being retried or that a user's service holds.
+// Invariants: no stage is negative, and the stages of a message add up to its sojourn time,
+// regardless of event order and clock error. Memory is constant, except for one history per message
+// that is being retried or held by a user's service.
 package stages
 
 import (
@@ -64,7 +65,7 @@ type shard struct {
 	confirms  confirms
 }
 
-// New returns a tracker whose window has not begun.
+// New returns a tracker whose window has not started.
 func New(cfg Config) *Tracker {
 	t := &Tracker{cfg: cfg}
 	t.from.Store(math.MaxInt64)
@@ -75,7 +76,7 @@ func New(cfg Config) *Tracker {
 	return t
 }
 
-// lock returns the locked shard of a message, which may have no sequence.
+// lock locks and returns the shard of a message. seq may be negative.
 func (t *Tracker) lock(seq int64) *shard {
 	s := &t.shards[uint64(seq)%numShards]
 	s.mu.Lock()
@@ -87,7 +88,7 @@ func (t *Tracker) Settled(e event.Settled) {
 	s := t.lock(e.Seq)
 	defer s.mu.Unlock()
 	s.busy.Unconfirmed += t.inWindow(e.Sent, e.At)
-	if e.Outcome == broker.Confirmed && !e.Replay && e.Seq >= 0 { // also of the warm-up: an initial backlog is published as one, and counts when it is handled
+	if e.Outcome == broker.Confirmed && !e.Replay && e.Seq >= 0 { // includes the warm-up: an initial backlog is published as warm-up, but counts when handled
 		s.charge(s.confirms.confirmed(e.Seq, max(0, e.At-e.Sent)))
 	}
 }
@@ -176,7 +177,7 @@ func (t *Tracker) Parked(e event.Parked) {
 	delete(s.histories, e.Seq)
 }
 
-// history returns that of a message, or a new one that begins with a delivery.
+// history returns a message's history, or a new one that starts with the delivery.
 func (s *shard) history(seq int64, attempt int, delivered time.Duration) history {
 	if h, ok := s.histories[seq]; ok {
 		return h
@@ -213,11 +214,12 @@ func (s *shard) charge(t transit) {
 	s.seconds[t.stage] += t.rest.Seconds()
 }
 
-// Totals are the seconds that the messages of the measured load which took effect have spent in each stage.
+// Totals are the seconds spent in each stage by the measured messages that took effect.
 type Totals struct {
 	Messages int64
 	Seconds  [numStages]float64 // by Stage; none ever decreases
-	// Unconfirmed is the transit of messages whose confirm has not been seen. It is not in Seconds, and belongs to Broker if none comes.
+	// Unconfirmed is the transit time of messages that have no confirm yet. It is not in Seconds,
+	// and belongs to Broker if no confirm arrives.
 	Unconfirmed float64
 }
 

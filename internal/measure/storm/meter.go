@@ -10,8 +10,8 @@ import (
 // retention is how long a bin is kept after it was polled, for events that arrive late from other processes.
 const retention = 10 * time.Second
 
-// Meter measures the return rate while a run goes on, in the same bins as a Recorder. Its memory does not grow with the length of the run.
-// It implements event.WorkObserver and is safe for concurrent use.
+// Meter measures the return rate during a run, in the same bins as a Recorder. Its memory does not
+// grow with the length of the run. It implements event.WorkObserver and is safe for concurrent use.
 type Meter struct {
 	event.NopWork
 	width time.Duration
@@ -26,7 +26,7 @@ type Meter struct {
 // NewMeter returns a meter with bins of the given width.
 func NewMeter(width time.Duration) *Meter { return &Meter{width: width, counts: map[int64]int{}} }
 
-// Retried implements event.WorkObserver: the message returns when its delay is over.
+// Retried implements event.WorkObserver. The return is counted when the delay expires.
 func (m *Meter) Retried(e event.Retried) {
 	bin := int64(max(0, e.At+e.Delay) / m.width)
 	m.mu.Lock()

@@ -29,8 +29,8 @@ type Recorder struct {
 
 	mu      sync.Mutex // guards all below
 	samples []Sample
-	halved  int // how often two samples were made one; each but the last stands for 2^halved
-	open    int // how many the last one stands for
+	halved  int // times the samples were halved; each but the last merges 2^halved
+	open    int // number of samples merged into the last one
 }
 
 // NewRecorder returns a recorder with bins of the given width.
@@ -41,7 +41,7 @@ func NewRecorder(width time.Duration) *Recorder {
 // Arrived implements event.LoadObserver.
 func (r *Recorder) Arrived(e event.Arrival) { r.arrivals.count(e.Scheduled) }
 
-// Retried implements event.WorkObserver: the copy will be let go when its delay is over.
+// Retried implements event.WorkObserver. The return is counted when the delay expires.
 func (r *Recorder) Retried(e event.Retried) { r.returns.count(e.At + e.Delay) }
 
 // Handled implements event.WorkObserver.
@@ -51,10 +51,11 @@ func (r *Recorder) Handled(e event.Handled) {
 	}
 }
 
-// maxSamples bounds the samples: seven hours at ten a second. Of a longer run there is one for each two, four and so on, with the worst of them.
+// maxSamples bounds the samples to seven hours at ten a second. A longer run merges every two, four
+// and so on, keeping the worst values.
 const maxSamples = 1 << 18
 
-// Sample adds the state of the path at an instant; instants must not fall.
+// Sample adds a sample. Times must not decrease.
 func (r *Recorder) Sample(s Sample) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -73,7 +74,7 @@ func (r *Recorder) Sample(s Sample) {
 	r.samples, r.open = append(r.samples, s), 1
 }
 
-// worse stands for two samples, at the time of the later one.
+// worse merges two samples into their maximums, at the time of the later one.
 func worse(a, b Sample) Sample {
 	return Sample{At: b.At, Age: max(a.Age, b.Age), Debt: max(a.Debt, b.Debt)}
 }
@@ -88,13 +89,14 @@ func (r *Recorder) Series() Series {
 	}
 }
 
-// bins count events by their time. Each kind of event has a lock of its own, as producer and workers would meet at a common one.
+// bins counts events by time. Each kind of event has its own lock, so that producer and workers do
+// not contend.
 type bins struct {
 	width time.Duration
 
 	mu     sync.Mutex // guards counts
 	counts []int
-	_      [64]byte // a cache line, so that nobody waits for the lock of another kind
+	_      [64]byte // padding against false sharing
 }
 
 func (b *bins) count(at time.Duration) {

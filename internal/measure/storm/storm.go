@@ -1,8 +1,10 @@
-// Package storm measures what a fault does to the retry traffic: how many messages come back, how much at once, how long
-// until the path is as it was. A Recorder collects while a run goes on; Analyse is pure.
+// Package storm measures how a fault affects retry traffic: how many messages return, how
+// synchronised they are, and how long recovery takes. A Recorder collects data during a run;
+// Analyse is pure.
 //
-// A return is counted when its tier lets it go (confirm in the tier + its TTL), not when a worker gets to it: that is
-// the demand, which is what a storm is made of; what the workers get through is the goodput beside it.
+// A return is counted when its tier's delay expires (confirm in the tier + TTL), not when a worker
+// receives it. That measures demand, which is what constitutes a storm. What the workers complete
+// is reported separately, as goodput.
 package storm
 
 import (
@@ -12,16 +14,17 @@ import (
 	"time"
 )
 
-// Outcome says how a fault window ended for the path under test.
+// Outcome is how the system under test responded to a fault window.
 type Outcome string
 
 // Outcomes.
 const (
-	// Stable: age and debt never left their bounds after the fault, and did not during it.
+	// Stable: age and debt stayed within their bounds, during and after the fault.
 	Stable Outcome = "stable"
-	// Recovered: they came back to their bounds and stayed there.
+	// Recovered: age and debt returned to their bounds and stayed there.
 	Recovered Outcome = "recovered"
-	// Metastable: the fault was gone, load was offered for at least three times its length more, and goodput was not back.
+	// Metastable: load continued for at least three times the fault's length after it ended, and
+	// goodput did not recover.
 	Metastable Outcome = "metastable"
 	// Undecided: not recovered, and the load ended too early to call it metastable.
 	Undecided Outcome = "undecided"
@@ -29,45 +32,46 @@ const (
 
 // Bounds of the definition, see docs/measurement.md.
 const (
-	ageFactor    = 3                      // of the pre-fault p99 of the oldest age
-	ageFloor     = 250 * time.Millisecond // the bound is never below this
-	holdFor      = 5 * time.Second        // within bounds for this long is recovered
-	loadFactor   = 3                      // of the fault's length: load offered this long after it decides metastable
-	goodputBack  = 0.9                    // of the baseline: goodput at or above it counts as back
+	ageFactor    = 3                      // times the pre-fault p99 of the oldest age
+	ageFloor     = 250 * time.Millisecond // minimum age bound
+	holdFor      = 5 * time.Second        // time within bounds that counts as recovered
+	loadFactor   = 3                      // times the fault's length: load needed after it to call it metastable
+	goodputBack  = 0.9                    // share of the baseline at which goodput counts as recovered
 	baselineSpan = 10 * time.Second       // before the fault, for the arrival rate
 )
 
-// Window is a fault's time. LoadStart and LoadEnd bound the offered load; RunEnd is the last instant observed.
+// Window is the interval of a fault. LoadStart and LoadEnd bound the offered load; RunEnd is the
+// last observed instant.
 type Window struct {
 	Start, End         time.Duration
 	LoadStart, LoadEnd time.Duration
 	RunEnd             time.Duration
-	Next               time.Duration // start of the next fault, which is to blame for what a path that was stable until then does after it; 0 without one
-	Drained            bool          // nothing was left unsettled at RunEnd: bounds that hold then hold for ever
+	Next               time.Duration // start of the next fault, which is blamed if the system was stable until then; 0 if none
+	Drained            bool          // nothing was unsettled at RunEnd, so bounds that hold then hold for good
 }
 
-// Storm is the measure of one fault window.
+// Storm is the analysis of one fault window.
 type Storm struct {
-	BaselinePerSecond    float64 // arrivals per second before the fault, or from its start on where there were none
-	CapacityPerSecond    float64 // calibrated: the most first-time effects in one second of the run, at least the baseline
+	BaselinePerSecond    float64 // arrivals per second before the fault or, if there were none, from its start
+	CapacityPerSecond    float64 // the run's maximum first-time effects in one second, at least the baseline
 	PeakReturnsPerSecond float64 // in one bin
 	Synchronisation      float64 // peak bin / mean bin, from the first to the last return; 0 without returns
-	DebtMax              int     // messages in tiers, at most
+	DebtMax              int     // maximum number of messages in tiers
 	AreaMessages         float64 // sum over bins of (fresh + returning - capacity) where positive
 	Recovery             time.Duration
 	Outcome              Outcome
 }
 
-// Series is what a Recorder collected: bins of equal width from offset 0 on, and samples in order of time.
+// Series is the data of a Recorder: bins of equal width from offset 0, and samples in time order.
 type Series struct {
 	Width    time.Duration
-	Arrivals []int // due
-	Returns  []int // let go by their tier
-	Goodput  []int // first-time effects, in whole seconds
+	Arrivals []int // by due time
+	Returns  []int // by expiry of the tier's delay
+	Goodput  []int // first-time effects, in one-second bins
 	Samples  []Sample
 }
 
-// Sample is the state of the path at an instant.
+// Sample is the state of the system at an instant.
 type Sample struct {
 	At   time.Duration
 	Age  time.Duration // oldest unsettled
@@ -77,13 +81,15 @@ type Sample struct {
 // Analyse measures the window of the only fault of a run.
 func Analyse(s Series, w Window) Storm { return s.analyse(w, calmBefore(w)) }
 
-// stretch is a part of a run.
+// interval is a time range of a run.
 type stretch struct{ from, until time.Duration }
 
 func calmBefore(w Window) stretch { return stretch{w.LoadStart, max(w.LoadStart, w.Start)} }
 
-// AnalyseAll measures the windows of all faults of a run, each in its place, and fills in Next. All are held against the calm before the first of
-// them, as what that one left is no measure for the others. If it began with the load, what follows its recovery is calm.
+// AnalyseAll measures all fault windows of a run, returns them in the same order, and fills in
+// Next. All are compared with the calm period before the first fault, because its aftermath is no
+// baseline for the others. If the first fault started with the load, the period after its recovery
+// is used.
 func AnalyseAll(s Series, windows []Window) []Storm {
 	out, calm := make([]Storm, len(windows)), stretch{}
 	for nth, i := range byStart(windows) {
@@ -100,7 +106,7 @@ func AnalyseAll(s Series, windows []Window) []Storm {
 	return out
 }
 
-// byStart returns the indices of windows in the order of time.
+// byStart returns the indices of windows, sorted by start.
 func byStart(windows []Window) []int {
 	order := make([]int, len(windows))
 	for i := range order {
@@ -110,7 +116,7 @@ func byStart(windows []Window) []int {
 	return order
 }
 
-// nextAfter returns when the next fault after one begins; 0 when it was the last.
+// nextAfter returns the start of the next fault after w, or 0 if there is none.
 func nextAfter(w Window, all []Window) (next time.Duration) {
 	for _, other := range all {
 		if other.Start > w.Start && (next == 0 || other.Start < next) {
@@ -120,10 +126,10 @@ func nextAfter(w Window, all []Window) (next time.Duration) {
 	return next
 }
 
-// Back reports whether the path was as before in the end, so that there is a Recovery.
+// HasRecovered reports whether the system ended within its bounds, so that Recovery is meaningful.
 func (s Storm) Back() bool { return s.Outcome == Stable || s.Outcome == Recovered }
 
-// analyse measures one window. The path has to come back to what it was like while all was calm.
+// analyse measures one window against the bounds from the calm period.
 func (s Series) analyse(w Window, calm stretch) Storm {
 	out := Storm{BaselinePerSecond: s.baseline(w)}
 	out.CapacityPerSecond = max(out.BaselinePerSecond, float64(slices.Max(append([]int{0}, s.Goodput...))))
@@ -141,8 +147,8 @@ func (s Series) analyse(w Window, calm stretch) Storm {
 	return out
 }
 
-// baseline returns the arrivals per second before the fault. Where nothing had arrived yet, those from the fault on are as good: they are
-// counted when they are due, whatever has become of the path.
+// baseline returns the arrivals per second before the fault. If there were none, it uses those from
+// the fault's start: arrivals are counted when due, so the fault does not affect them.
 func (s Series) baseline(w Window) float64 {
 	if before := s.rate(max(w.LoadStart, w.Start-baselineSpan), w.Start); before > 0 {
 		return before
@@ -151,7 +157,8 @@ func (s Series) baseline(w Window) float64 {
 	return s.rate(from, min(from+baselineSpan, w.LoadEnd))
 }
 
-// rate returns the arrivals per second over the bins that lie wholly in a stretch; 0 when there is none.
+// rate returns the arrivals per second over the bins that are entirely in [from, until), or 0 if
+// there are none.
 func (s Series) rate(from, until time.Duration) float64 {
 	first, end := int((from+s.Width-1)/s.Width), int(until/s.Width)
 	if first >= end {
@@ -164,7 +171,7 @@ func (s Series) rate(from, until time.Duration) float64 {
 	return float64(arrivals) / (float64(end-first) * s.Width.Seconds())
 }
 
-// returns measures peak, synchronisation and area over a stretch.
+// returns measures peak, synchronisation and area over an interval.
 func (s Series) returns(out *Storm, from, until time.Duration) {
 	bins := s.bins(s.Returns, from, until)
 	peak := slices.Max(append([]int{0}, bins...))
@@ -191,7 +198,7 @@ func synchronisation(bins []int, peak int) float64 {
 	return float64(peak) * float64(last-first+1) / float64(all)
 }
 
-// bounds are the levels that the path has to come back to.
+// bounds are the levels to which the system has to return.
 type bounds struct {
 	age  time.Duration
 	debt int
@@ -199,7 +206,7 @@ type bounds struct {
 
 func (b bounds) hold(s Sample) bool { return s.Age <= b.age && s.Debt <= b.debt }
 
-// boundsOf returns the bounds from what was seen while all was calm.
+// boundsOf derives the bounds from the samples of the calm period.
 func (s Series) boundsOf(calm stretch) bounds {
 	samples := s.between(calm.from, calm.until)
 	ages := make([]time.Duration, 0, len(samples))
@@ -215,15 +222,16 @@ func (s Series) boundsOf(calm stretch) bounds {
 	return b
 }
 
-// recovery is when the path was back.
+// recovery is the time at which the system was back within its bounds.
 type recovery struct {
 	at      time.Duration
 	found   bool
-	settled bool // the bounds were never left, from the fault's start on until the next one
+	settled bool // the bounds held from this fault's start until the next fault
 }
 
-// recovered finds the earliest instant from the fault's end on at which the bounds hold, and go on to hold long enough. A path that has not
-// left them yet is watched for as long as no other fault begins: some effects come late.
+// recovered finds the earliest instant after the fault from which the bounds hold for long enough.
+// If they were never exceeded, it keeps checking until the next fault starts, because some effects
+// are delayed.
 func (s Series) recovered(w Window, b bounds) recovery {
 	during := s.between(w.Start, w.End)
 	settled := !slices.ContainsFunc(during, func(x Sample) bool { return !b.hold(x) })
@@ -253,7 +261,7 @@ func (s Series) recovered(w Window, b bounds) recovery {
 	}
 }
 
-// isOver reports whether what happens at an instant is the next fault's doing.
+// isOver reports whether an instant is attributed to the next fault.
 func (w Window) isOver(at time.Duration) bool {
 	return w.Next > 0 && at >= max(w.Next, w.End+holdFor)
 }
@@ -265,7 +273,7 @@ func (s Series) outcome(w Window, r recovery, baseline float64) Outcome {
 	case r.found && r.at <= w.LoadEnd:
 		return Recovered
 	case w.LoadEnd-w.End >= loadFactor*(w.End-w.Start) && s.lastGoodput(w) < goodputBack*baseline:
-		return Metastable // also when it came back once nothing more was offered
+		return Metastable // even if it recovered after the load ended
 	case r.found:
 		return Recovered
 	default:
@@ -273,9 +281,10 @@ func (s Series) outcome(w Window, r recovery, baseline float64) Outcome {
 	}
 }
 
-// lastGoodput returns the effects per second over the second half of the load after the fault, in whole seconds: long enough that no stall
-// of the machine decides, and late enough that the way back may have taken a while. Without a whole second it is infinite:
-// nobody can say that it was low.
+// lastGoodput returns the effects per second over the second half of the load after the fault,
+// using whole seconds. That period is long enough that a stall of the machine does not decide the
+// outcome, and late enough to allow for a slow recovery. Without a whole second it returns +Inf, so
+// goodput never counts as low.
 func (s Series) lastGoodput(w Window) float64 {
 	first := int((w.End + (w.LoadEnd-w.End)/2 + time.Second - 1) / time.Second)
 	end := int(w.LoadEnd / time.Second)
@@ -289,7 +298,7 @@ func (s Series) lastGoodput(w Window) float64 {
 	return float64(effects) / float64(end-first)
 }
 
-// bins returns those bins that begin in [from, until).
+// bins returns the bins that start in [from, until).
 func (s Series) bins(of []int, from, until time.Duration) []int {
 	first := int((from + s.Width - 1) / s.Width)
 	end := min(int((until+s.Width-1)/s.Width), len(of))

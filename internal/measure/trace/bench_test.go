@@ -13,8 +13,9 @@ import (
 	"spillway/internal/testutil/porttest"
 )
 
-// BenchmarkNotes takes a message through the events of one that is applied at once, and has no trace. This is what each message costs.
-func BenchmarkNotes(b *testing.B) {
+// BenchmarkSteps measures the cost that every message pays: the events of an unsampled message that
+// is applied at its first attempt.
+func BenchmarkSteps(b *testing.B) {
 	cfg := configOf(b, "http://"+porttest.Closed(b)) // nothing is sent
 	cfg.Every = 1 << 40
 	r := trace.New(cfg)
@@ -30,7 +31,7 @@ func BenchmarkNotes(b *testing.B) {
 	}
 }
 
-// BenchmarkTrace makes the trace of such a message, up to the receiver's answer. One message in so many costs this, too.
+// BenchmarkTrace measures the extra cost of a sampled message, up to the receiver's response.
 func BenchmarkTrace(b *testing.B) {
 	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) }))
 	defer server.Close()
@@ -39,7 +40,7 @@ func BenchmarkTrace(b *testing.B) {
 	for seq := int64(0); b.Loop(); seq++ {
 		due := time.Duration(seq) * time.Microsecond
 		r.Handled(event.Handled{Seq: seq, Attempt: 1, Scheduled: due, Delivered: due + 5, Started: due + 6, Finished: due + 7, Result: event.Applied})
-		r.Settled(event.Settled{Seq: seq, Scheduled: due, Sent: due + 1, At: due + 3, Outcome: broker.Confirmed}) // there may be more
+		r.Settled(event.Settled{Seq: seq, Scheduled: due, Sent: due + 1, At: due + 3, Outcome: broker.Confirmed}) // not final, so it stays open
 		trace.WriteOpen(r, seq)
 	}
 	r.Close()

@@ -11,33 +11,34 @@ import (
 	"spillway/internal/input/address"
 )
 
-// Endpoint is where traces are sent. The zero value is nowhere.
+// Endpoint is the address of an OTLP receiver. The zero value means none.
 type Endpoint struct {
-	url     string      // without secrets
-	headers http.Header // with them
+	url     string      // contains no secrets
+	headers http.Header // may contain secrets
 }
 
 // String returns the address, which holds no secret.
 func (e Endpoint) String() string { return e.url }
 
-// Variables that hold headers, as OpenTelemetry defines them (OTLP exporter configuration): the first that is set counts.
+// headerVariables are defined by OpenTelemetry's OTLP exporter configuration. The first that is set
+// is used.
 var headerVariables = []string{"OTEL_EXPORTER_OTLP_TRACES_HEADERS", "OTEL_EXPORTER_OTLP_HEADERS"}
 
-// tracesPath is where a receiver takes traces, below the address that all kinds of data share (OTLP 1.0, OTLP/HTTP request).
+// tracesPath is appended to the base address (OTLP 1.0, OTLP/HTTP request).
 const tracesPath = "/v1/traces"
 
-// Errors of an address. None holds any of its text, which may be a secret.
+// These errors never quote the input, which may contain a secret.
 var (
-	errAddress     = errors.New("this is no address; want one such as http://127.0.0.1:4318")
+	errAddress     = errors.New("invalid address; want a URL such as http://127.0.0.1:4318")
 	errScheme      = errors.New("the address must begin with http:// or https://")
-	errHost        = errors.New("the address has no host; want one such as http://127.0.0.1:4318")
-	errPort        = errors.New("the port must be a number from 1 to 65535; receivers of OTLP over HTTP usually have 4318")
-	errCredentials = errors.New("the address must not hold a user, a password or a query, since others can read it; " +
-		"give secrets as headers in $OTEL_EXPORTER_OTLP_HEADERS, such as authorization=Bearer%20TOKEN")
-	errHeaders = errors.New("want key=value, with % codes for blanks and commas, such as authorization=Bearer%20TOKEN")
+	errHost        = errors.New("the address has no host; want a URL such as http://127.0.0.1:4318")
+	errPort        = errors.New("the port must be a number from 1 to 65535; OTLP/HTTP receivers usually listen on 4318")
+	errCredentials = errors.New("the address must not contain a user, a password or a query, because other users can read it; " +
+		"pass secrets as headers in $OTEL_EXPORTER_OTLP_HEADERS, such as authorization=Bearer%20TOKEN")
+	errHeaders = errors.New("want key=value, with spaces and commas percent-encoded, such as authorization=Bearer%20TOKEN")
 )
 
-// ParseEndpoint reads an address, and headers from the environment.
+// ParseEndpoint parses an address, and reads its headers from the environment.
 func ParseEndpoint(text string, getenv func(string) string) (Endpoint, error) {
 	u, err := parse(text)
 	if err != nil {
@@ -80,7 +81,8 @@ func parse(text string) (*url.URL, error) {
 	return u, nil
 }
 
-// readHeaders reads a list of headers. Its errors say which one is wrong, and nothing of it.
+// readHeaders parses a list of headers. An error gives the position of the invalid header, but not
+// its content.
 func (e *Endpoint) readHeaders(list string) error {
 	for i, text := range strings.Split(list, ",") {
 		if strings.TrimSpace(text) == "" {
@@ -97,7 +99,7 @@ func (e *Endpoint) readHeaders(list string) error {
 	return nil
 }
 
-// isToken reports whether a text can name a header (RFC 9110, section 5.6.2).
+// isToken reports whether name is a valid header name (RFC 9110, section 5.6.2).
 func isToken(name string) bool {
 	return name != "" && !strings.ContainsFunc(name, func(r rune) bool {
 		return r <= ' ' || r > '~' || strings.ContainsRune(`"(),/:;<=>?@[\]{}`, r)

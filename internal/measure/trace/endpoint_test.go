@@ -7,7 +7,7 @@ import (
 	"spillway/internal/measure/trace"
 )
 
-func TestWhereTracesGo(t *testing.T) {
+func TestParseEndpoint(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
 		"http://127.0.0.1:4318":            "http://127.0.0.1:4318/v1/traces",
@@ -24,7 +24,7 @@ func TestWhereTracesGo(t *testing.T) {
 	}
 }
 
-func TestAnAddressThatIsRefusedIsNotRepeated(t *testing.T) {
+func TestParseEndpoint_invalidAddress(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
 		"":                                "must begin with http",
@@ -35,9 +35,9 @@ func TestAnAddressThatIsRefusedIsNotRepeated(t *testing.T) {
 		"http://h:0":                      "port",
 		"http://h:65536":                  "port",
 		"http://h:":                       "port",
-		"http://h:s3cret":                 "no address",
-		"http://h/%zzs3cret":              "no address",
-		"http://h\n/s3cret":               "no address",
+		"http://h:s3cret":                 "invalid address",
+		"http://h/%zzs3cret":              "invalid address",
+		"http://h\n/s3cret":               "invalid address",
 		"http://user:s3cret@h:4318":       "$OTEL_EXPORTER_OTLP_HEADERS",
 		"http://user:s3c/ret@h":           "$OTEL_EXPORTER_OTLP_HEADERS",
 		"http://s3cret@h":                 "$OTEL_EXPORTER_OTLP_HEADERS",
@@ -52,7 +52,7 @@ func TestAnAddressThatIsRefusedIsNotRepeated(t *testing.T) {
 	}
 }
 
-func TestAHeaderThatIsWrongIsNotRepeated(t *testing.T) {
+func TestParseEndpoint_invalidHeader(t *testing.T) {
 	t.Parallel()
 	for list, want := range map[string]string{
 		"s3cret":                   "header 1",

@@ -11,35 +11,37 @@ import (
 	"spillway/workers/retry"
 )
 
-// Arrived implements event.LoadObserver. Of all others what is noted begins with their publish.
+// Arrived implements event.LoadObserver. Only sampled messages are recorded here; the others start
+// with their publish.
 func (r *Recorder) Arrived(e event.Arrival) {
 	if !r.sampled(e.Seq) {
 		return
 	}
-	if u := r.usual(e.Seq); u != nil {
-		u.isDue(e.Scheduled, e.Warmup)
+	if u := r.lockSlot(e.Seq); u != nil {
+		u.setDue(e.Scheduled, e.Warmup)
 		u.mu.Unlock()
 		return
 	}
-	first := note{kind: published}
-	first.isDue(e.Scheduled, e.Warmup)
+	first := step{kind: published}
+	first.setDue(e.Scheduled, e.Warmup)
 	s := r.shard(e.Seq)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.begin(e.Seq, first) == nil {
-		r.leftOut.Add(1)
+		r.dropped.Add(1)
 	}
 }
 
 // Shed implements event.LoadObserver.
 func (r *Recorder) Shed(seq int64, at time.Duration) {
-	r.note(r.usual(seq), seq, func(_ *shard, first *note) {
+	r.update(r.lockSlot(seq), seq, func(_ *shard, first *step) {
 		first.to = at
 		first.marks |= final | done | unsent
 	})
 }
 
-// Settled implements event.LoadObserver. A message that no queue took has no worker to wait for.
+// Settled implements event.LoadObserver. A returned message is done, because no worker will receive
+// it.
 func (r *Recorder) Settled(e event.Settled) {
 	var m marks
 	if e.Outcome == broker.Confirmed {
@@ -51,44 +53,44 @@ func (r *Recorder) Settled(e event.Settled) {
 	if e.Final && e.Outcome == broker.Returned {
 		m |= done
 	}
-	u := r.usual(e.Seq)
+	u := r.lockSlot(e.Seq)
 	if u != nil && u.sent == 0 {
-		u.isDue(e.Scheduled, e.Warmup)
-		u.sent, u.answered, u.outcome = e.Sent, e.At, e.Outcome
+		u.setDue(e.Scheduled, e.Warmup)
+		u.sent, u.settled, u.outcome = e.Sent, e.At, e.Outcome
 		u.marks |= m
-		r.noted(u, e.Seq)
+		r.release(u, e.Seq)
 		return
 	}
-	r.note(u, e.Seq, func(s *shard, first *note) {
-		first.isDue(e.Scheduled, e.Warmup)
+	r.update(u, e.Seq, func(s *shard, first *step) {
+		first.setDue(e.Scheduled, e.Warmup)
 		first.marks |= m
 		if first.from == 0 {
 			first.from, first.to, first.what = e.Sent, e.At, uint8(e.Outcome)
 			return
 		}
-		s.add(first, note{kind: published, from: e.Sent, to: e.At, what: uint8(e.Outcome)})
+		s.add(first, step{kind: published, from: e.Sent, to: e.At, what: uint8(e.Outcome)})
 	})
 }
 
-// Handled implements event.WorkObserver. The delivery is noted with its first attempt.
+// Handled implements event.WorkObserver. The delivery is recorded with its first attempt.
 func (r *Recorder) Handled(e event.Handled) {
-	e.Started = cmp.Or(e.Started, e.Finished) // where only its end was seen
+	e.Started = cmp.Or(e.Started, e.Finished) // if only completion was observed
 	e.Delivered = cmp.Or(e.Delivered, e.Started)
 	var m marks
 	switch e.Result {
 	case event.Applied, event.Refused, event.Duplicate, event.Ignored:
 		m = done
-	default: // it goes on
+	default: // not finished yet
 	}
-	u := r.usual(e.Seq)
+	u := r.lockSlot(e.Seq)
 	if u != nil && u.finished == 0 && e.Attempt == 1 {
 		u.delivered, u.started, u.finished, u.result = e.Delivered, e.Started, e.Finished, e.Result
 		u.marks |= m
-		r.noted(u, e.Seq)
+		r.release(u, e.Seq)
 		return
 	}
-	known := r.note(u, e.Seq, func(s *shard, first *note) {
-		if s.has(first, e.Delivered) { // it is an attempt in place of the last one
+	known := r.update(u, e.Seq, func(s *shard, first *step) {
+		if s.has(first, e.Delivered) { // a retry within the same delivery
 			e.Delivered = e.Started
 		}
 		s.add(first, handled(&e))
@@ -96,53 +98,54 @@ func (r *Recorder) Handled(e event.Handled) {
 	})
 	if !known && e.Seq >= 0 && r.sampled(e.Seq) {
 		e.Delivered = e.Started
-		r.tryToMake(&message{seq: e.Seq, due: e.Scheduled, late: true, notes: []note{handled(&e)}})
+		r.tryEnqueue(&message{seq: e.Seq, due: e.Scheduled, late: true, steps: []step{handled(&e)}})
 	}
 }
 
-func handled(e *event.Handled) note {
-	return note{kind: delivered, since: e.Delivered, from: e.Started, to: e.Finished, what: uint8(e.Result), attempt: attempt(e.Attempt)}
+func handled(e *event.Handled) step {
+	return step{kind: delivered, since: e.Delivered, from: e.Started, to: e.Finished, what: uint8(e.Result), attempt: attempt(e.Attempt)}
 }
 
 // Released implements event.WorkObserver.
 func (r *Recorder) Released(e event.Released) {
-	r.note(r.usual(e.Seq), e.Seq, func(s *shard, first *note) {
-		if !s.has(first, e.Delivered) { // else its handler has told of it
-			s.add(first, note{kind: delivered, since: e.Delivered, to: e.At, attempt: attempt(e.Attempt)})
+	r.update(r.lockSlot(e.Seq), e.Seq, func(s *shard, first *step) {
+		if !s.has(first, e.Delivered) { // otherwise Handled has recorded it
+			s.add(first, step{kind: delivered, since: e.Delivered, to: e.At, attempt: attempt(e.Attempt)})
 		}
 	})
 }
 
 // Retried implements event.WorkObserver.
 func (r *Recorder) Retried(e event.Retried) {
-	r.note(r.usual(e.Seq), e.Seq, func(s *shard, first *note) {
-		s.add(first, note{kind: retried, from: e.At, to: e.At + e.Delay, what: r.tier(e.Tier), attempt: attempt(e.Attempt)})
+	r.update(r.lockSlot(e.Seq), e.Seq, func(s *shard, first *step) {
+		s.add(first, step{kind: retried, from: e.At, to: e.At + e.Delay, what: r.tier(e.Tier), attempt: attempt(e.Attempt)})
 	})
 }
 
-// Parked implements event.WorkObserver. The notes stay until the run is over: the message may be redriven.
+// Parked implements event.WorkObserver. The steps are kept until the end of the run, because the
+// message may be redriven.
 func (r *Recorder) Parked(e event.Parked) {
-	r.note(r.usual(e.Seq), e.Seq, func(s *shard, first *note) {
-		n := note{kind: parked, from: e.At, what: uint8(slices.Index(reasons, retry.Reason(e.Reason)) + 1), attempt: attempt(e.Attempt)}
+	r.update(r.lockSlot(e.Seq), e.Seq, func(s *shard, first *step) {
+		n := step{kind: parked, from: e.At, what: uint8(slices.Index(reasons, retry.Reason(e.Reason)) + 1), attempt: attempt(e.Attempt)}
 		if e.ByBroker {
 			n.marks = byBroker
 		}
 		s.add(first, n)
-		first.marks |= inLot
+		first.marks |= reportedParked
 	})
 }
 
-// reasons are those for parking, from 1 on in a note.
+// reasons are the parking reasons. A step stores their 1-based index.
 var reasons = retry.Reasons()
 
-func (n *note) reason() string {
+func (n *step) reason() string {
 	if n.what == 0 {
 		return ""
 	}
 	return string(reasons[n.what-1])
 }
 
-// tier returns the place of a retry tier in the plan; one that is not there is named as the last.
+// tier returns the index of a retry tier in the plan, or 255 for an unknown tier.
 func (r *Recorder) tier(name string) uint8 {
 	return uint8(slices.IndexFunc(r.cfg.Plan.Tiers, func(t topology.Tier) bool { return t.Name == name }))
 }
@@ -151,31 +154,33 @@ func attempt(n int) uint8 { return uint8(min(n, 255)) }
 
 func (r *Recorder) shard(seq int64) *shard { return &r.shards[seq&(shards-1)] }
 
-// ended is what a message is marked with when nothing more is expected of it.
+// ended marks a message for which no more events are expected.
 const ended = final | done
 
-// noted unlocks the place of a message. When nothing more is expected of the message, its trace is made, if it is to have one.
-func (r *Recorder) noted(u *usual, seq int64) {
+// release unlocks a message's slot. If the message has ended and may need a trace, it passes the
+// message on.
+func (r *Recorder) release(u *slot, seq int64) {
 	if u.marks&ended != ended {
 		u.mu.Unlock()
 		return
 	}
 	u.open = false
-	took := u.took()
+	took := u.sojourn()
 	if !r.wanted(seq, took) {
 		u.mu.Unlock()
 		return
 	}
-	m := message{seq: seq, due: u.due, why: Sampled, took: took, notes: u.notes()}
+	m := message{seq: seq, due: u.due, why: Sampled, took: took, steps: u.steps()}
 	u.mu.Unlock()
 	r.end(&m)
 }
 
-// note changes what is noted of an open message in its shard, where it goes if it has a place among the usual ones, which is unlocked. It reports
-// whether there is such a message. For its end see noted.
-func (r *Recorder) note(u *usual, seq int64, change func(*shard, *note)) (known bool) {
+// update applies change to an open message in its shard, and reports whether the message was found.
+// If u is not nil, it first evicts the message from that slot and unlocks it. An ended message is
+// treated as in release.
+func (r *Recorder) update(u *slot, seq int64, change func(*shard, *step)) (known bool) {
 	if u != nil {
-		r.leave(u, seq&(places-1))
+		r.evict(u, seq&(numSlots-1))
 		u.mu.Unlock()
 	}
 	if seq < 0 {
@@ -197,7 +202,7 @@ func (r *Recorder) note(u *usual, seq int64, change func(*shard, *note)) (known 
 	m := message{seq: seq, due: first.since, why: Sampled, took: s.sojourn(first)}
 	wanted := r.wanted(seq, m.took)
 	if wanted {
-		m.notes = s.notes(first)
+		m.steps = s.steps(first)
 	}
 	s.forget(seq)
 	s.mu.Unlock()
@@ -207,21 +212,23 @@ func (r *Recorder) note(u *usual, seq int64, change func(*shard, *note)) (known 
 	return true
 }
 
-// wanted reports whether a message that has ended may have a trace.
+// wanted reports whether an ended message may need a trace.
 func (r *Recorder) wanted(seq int64, took time.Duration) bool {
 	return r.slowest.mayHave(took) || r.sampled(seq)
 }
 
-// end has the trace of a message made that has ended, or keeps it for later.
+// end queues an ended message for tracing if it is sampled, and keeps it if it is among the
+// slowest.
 func (r *Recorder) end(m *message) {
 	if r.sampled(m.seq) {
-		m.made = r.tryToMake(m)
+		m.queued = r.tryEnqueue(m)
 	}
 	r.slowest.offer(m)
 }
 
-// sojourn returns the time from when a message was due to its effect; 0 when it has none, or is not measured.
-func (s *shard) sojourn(first *note) time.Duration {
+// sojourn returns the time from a message's due time to its effect, or 0 if it has no effect or is
+// part of the warm-up.
+func (s *shard) sojourn(first *step) time.Duration {
 	if first.marks&warmup != 0 {
 		return 0
 	}
@@ -234,18 +241,18 @@ func (s *shard) sojourn(first *note) time.Duration {
 	return 0
 }
 
-// tryToMake hands a message over to have its trace made, and reports whether there was room for it. What comes late belongs to a trace that was
-// counted before.
-func (r *Recorder) tryToMake(m *message) bool {
+// tryEnqueue queues a message for tracing without blocking, and reports whether there was capacity.
+// A late message adds to a trace that is already counted.
+func (r *Recorder) tryEnqueue(m *message) bool {
 	select {
-	case r.toMake <- *m:
+	case r.queue <- *m:
 		r.wake()
 		if !m.late {
-			r.made.Add(1)
+			r.traced.Add(1)
 		}
 		return true
 	default:
-		r.leftOut.Add(1)
+		r.dropped.Add(1)
 		return false
 	}
 }

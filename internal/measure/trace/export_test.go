@@ -6,39 +6,39 @@ import (
 	"unsafe"
 )
 
-// Patient gives a receiver that answers as long as a busy machine can need. It comes before the first event.
-func Patient(r *Recorder) {
-	r.endWithin, r.receiver.timeout = time.Minute, time.Minute
+// ExtendTimeouts sets timeouts that suffice on a busy machine. Call it before the first event.
+func ExtendTimeouts(r *Recorder) {
+	r.endTimeout, r.exporter.timeout = time.Minute, time.Minute
 }
 
-// WriteOpen makes the trace of an open message on the caller's goroutine, where otherwise nobody may be at it.
+// WriteOpen writes the trace of an open message on the caller's goroutine. The writer must be idle.
 func WriteOpen(r *Recorder, seq int64) {
-	u := r.usual(seq)
-	r.leave(u, seq&(places-1))
+	u := r.lockSlot(seq)
+	r.evict(u, seq&(numSlots-1))
 	u.mu.Unlock()
-	for _, m := range r.shard(seq).left(Sampled, func(open int64, _ *note) bool { return open == seq }) {
+	for _, m := range r.shard(seq).extract(Sampled, func(open int64, _ *step) bool { return open == seq }) {
 		r.writer.write(&m)
 	}
 }
 
-// NoteBytes is the size of a note, UsualBytes that of a usual message, and NotesFit how many open messages have room in each of the Shards.
+// Actual and assumed sizes of a step and a slot. MaxSteps is the capacity of each of the Shards.
 const (
-	NoteBytes    = unsafe.Sizeof(note{})
-	UsualBytes   = unsafe.Sizeof(usual{})
-	Counted      = noteBytes
-	CountedUsual = usualBytes
-	Shards       = shards
-	NotesFit     = maxNotes
+	StepBytes        = unsafe.Sizeof(step{})
+	SlotBytes        = unsafe.Sizeof(slot{})
+	AssumedStepBytes = stepBytes
+	AssumedSlotBytes = slotBytes
+	Shards           = shards
+	MaxSteps         = maxSteps
 )
 
-// Answered reports whether the receiver has taken or refused any spans.
-func Answered(r *Recorder) bool {
-	sent, unsent, _ := r.receiver.state()
+// Exported reports whether any export has succeeded or failed.
+func Exported(r *Recorder) bool {
+	sent, unsent, _ := r.exporter.state()
 	return sent+unsent > 0
 }
 
-// Places is after how many messages two share one.
-const Places = places
+// NumSlots is the distance between messages that share a slot.
+const NumSlots = numSlots
 
 // SendBatches sends n batches of one span each.
 func SendBatches(t *testing.T, url string, n int) (sent, unsent int64, why error) {
@@ -47,11 +47,11 @@ func SendBatches(t *testing.T, url string, n int) (sent, unsent int64, why error
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := newReceiver(e)
+	r := newExporter(e)
 	r.timeout = time.Minute
 	defer r.close()
 	for range n {
-		r.take(nil, 1)
+		r.export(nil, 1)
 	}
 	return r.state()
 }

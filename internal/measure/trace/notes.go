@@ -5,91 +5,92 @@ import (
 	"time"
 )
 
-// kind is what a note tells of.
+// kind is the type of a step. It determines the meaning of the step's fields.
 type kind uint8
 
 const (
-	published kind = iota + 1 // since: when the message was due; from, to: written and answered; what: the broker's outcome
-	delivered                 // since: when a worker got it; from, to: its handler's begin and end; what: the result. Without that it was let go of
-	retried                   // from, to: when it came to its tier, and is to leave that; what: the tier
-	parked                    // from: when; what: the reason
+	published kind = iota + 1 // since: due; from, to: write and response; what: broker.Outcome
+	delivered                 // since: received; from, to: handler start and end; what: event.Result, or 0 if released
+	retried                   // from, to: entry into the tier and expiry of its delay; what: the tier
+	parked                    // from: time of parking; what: the reason
 )
 
-// note is one step of a message. A usual one has two: its publish and its delivery.
-type note struct {
+// step is one step in a message's life. Most messages have two: a publish and a delivery.
+type step struct {
 	since, from, to time.Duration
-	next            uint32 // the message's note before this one; of its first note, the latest one
+	next            uint32 // the previous step; in the first step, the latest one
 	kind            kind
 	what            uint8
 	attempt         uint8
 	marks           marks
 }
 
-// isDue notes when a message is due.
-func (n *note) isDue(at time.Duration, early bool) {
+// setDue records the message's due time.
+func (n *step) setDue(at time.Duration, isWarmup bool) {
 	n.since = at
-	if early {
+	if isWarmup {
 		n.marks |= warmup
 	}
 }
 
-// marks are what is either so or not. All but byBroker stand in a message's first note.
+// marks are boolean flags. All except byBroker are stored in a message's first step.
 type marks uint8
 
 const (
-	final     marks = 1 << iota // nothing more will be published
-	done                        // a worker is through with it, or none will ever have it
-	inLot                       // workers have told that it was parked
-	warmup                      // it is not part of the measurement
-	cut                         // not all of its notes had room
-	unsent                      // it was given up before it was sent
-	confirmed                   // the broker has confirmed one of its publishes
-	byBroker                    // no worker has parked it
+	final          marks = 1 << iota // no further publish follows
+	done                             // a worker has finished it, or none will receive it
+	reportedParked                   // reported as parked
+	warmup                           // not part of the measurement
+	truncated                        // some steps were dropped for lack of memory
+	unsent                           // shed before it was sent
+	confirmed                        // at least one publish was confirmed
+	byBroker                         // parked by the broker, not a worker
 )
 
-// Memory is what the notes of all open messages take at most, in bytes.
+// Memory is the maximum size of the steps of all open messages, in bytes.
 const Memory = 64 << 20
 
 const (
-	shards     = 64  // each with a lock of its own; messages that follow each other are in different ones
-	noteBytes  = 32  // as TestANoteIsSmall has it
-	usualBytes = 64  // the same
-	mapBytes   = 40  // of an entry in a map, at its emptiest
-	chunkSize  = 128 // notes that are made room for at once
-	maxNotes   = (Memory - places*usualBytes) / shards / (noteBytes + mapBytes)
+	shards    = 64  // each has its own lock; consecutive messages use different shards
+	stepBytes = 32  // checked by TestStepAndSlotSizes
+	slotBytes = 64  // checked by TestStepAndSlotSizes
+	mapBytes  = 40  // per map entry, at the lowest load factor
+	chunkSize = 128 // steps per allocation
+	maxSteps  = (Memory - numSlots*slotBytes) / shards / (stepBytes + mapBytes)
 )
 
-// shard holds the notes of some of the messages. It has no pointers but those to its chunks, so that the garbage collector has nothing to read.
+// shard holds the steps of a subset of the messages. Its chunks contain no pointers, so the garbage
+// collector need not scan them.
 type shard struct {
 	mu     sync.Mutex
-	open   map[int64]uint32 // by sequence: the first note
-	chunks []*[chunkSize]note
-	used   uint32 // notes that were ever taken; the n-th is number n
-	free   uint32 // the first of a chain of those given back; 0 is none
+	open   map[int64]uint32 // sequence number -> first step
+	chunks []*[chunkSize]step
+	used   uint32 // steps ever allocated; their indexes are 1-based
+	free   uint32 // head of the free list; 0 if empty
 	_      [64]byte
 }
 
-func (s *shard) at(i uint32) *note { return &s.chunks[(i-1)/chunkSize][(i-1)%chunkSize] }
+func (s *shard) at(i uint32) *step { return &s.chunks[(i-1)/chunkSize][(i-1)%chunkSize] }
 
-// take returns the number of an unused note, 0 when there is no room.
-func (s *shard) take() uint32 {
+// alloc returns the index of an unused step, or 0 if the shard is full.
+func (s *shard) alloc() uint32 {
 	if i := s.free; i != 0 {
 		s.free = s.at(i).next
 		return i
 	}
-	if s.used == maxNotes {
+	if s.used == maxSteps {
 		return 0
 	}
 	if s.used%chunkSize == 0 {
-		s.chunks = append(s.chunks, new([chunkSize]note))
+		s.chunks = append(s.chunks, new([chunkSize]step))
 	}
 	s.used++
 	return s.used
 }
 
-// begin takes up a message and returns its first note; nil when there is no room for it.
-func (s *shard) begin(seq int64, n note) *note {
-	i := s.take()
+// begin adds a message and returns its first step, or nil if the shard is full.
+func (s *shard) begin(seq int64, n step) *step {
+	i := s.alloc()
 	if i == 0 {
 		return nil
 	}
@@ -101,19 +102,20 @@ func (s *shard) begin(seq int64, n note) *note {
 	return s.at(i)
 }
 
-// add adds a note to those of a message. One that has no room is forgotten.
-func (s *shard) add(first *note, n note) {
-	i := s.take()
+// add appends a step to a message. If the shard is full, it drops the step and marks the message as
+// truncated.
+func (s *shard) add(first *step, n step) {
+	i := s.alloc()
 	if i == 0 {
-		first.marks |= cut
+		first.marks |= truncated
 		return
 	}
 	n.next, first.next = first.next, i
 	*s.at(i) = n
 }
 
-// has reports whether a delivery of a message is noted that came at the given time.
-func (s *shard) has(first *note, at time.Duration) bool {
+// has reports whether the message has a delivery that was received at the given time.
+func (s *shard) has(first *step, at time.Duration) bool {
 	for i := first.next; i != 0; i = s.at(i).next {
 		if n := s.at(i); n.kind == delivered && n.since == at {
 			return true
@@ -122,13 +124,13 @@ func (s *shard) has(first *note, at time.Duration) bool {
 	return false
 }
 
-// notes returns those of a message in the order in which they came.
-func (s *shard) notes(first *note) []note {
+// steps returns a message's steps in the order in which they were recorded.
+func (s *shard) steps(first *step) []step {
 	count := 1
 	for i := first.next; i != 0; i = s.at(i).next {
 		count++
 	}
-	out := make([]note, count)
+	out := make([]step, count)
 	out[0] = *first
 	for i := first.next; i != 0; i = s.at(i).next {
 		count--
@@ -137,7 +139,7 @@ func (s *shard) notes(first *note) []note {
 	return out
 }
 
-// forget gives the notes of a message back.
+// forget removes a message and frees its steps.
 func (s *shard) forget(seq int64) {
 	first := s.open[seq]
 	last := first

@@ -7,9 +7,9 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-// Places at the broker are named as the conventions for RabbitMQ say: exchange, routing key and queue, with colons between, without those that are
-// empty.
-func joined(parts ...string) string {
+// destination builds a destination name by the OpenTelemetry conventions for RabbitMQ: exchange,
+// routing key and queue, joined by colons, omitting empty and repeated parts.
+func destination(parts ...string) string {
 	var out []string
 	for _, part := range parts {
 		if part != "" && (len(out) == 0 || out[len(out)-1] != part) {
@@ -19,20 +19,22 @@ func joined(parts ...string) string {
 	return strings.Join(out, ":")
 }
 
-// consumed returns where an attempt had the message from. A copy comes back from its tier by another key.
+// consumed returns the destination from which an attempt was consumed. A copy returns from its tier
+// with a different routing key.
 func (s *spans) consumed(attempt int) string {
 	plan := s.cfg.Plan
-	if len(plan.Shards) > 0 { // whose queue goes by the key
+	if len(plan.Shards) > 0 { // the queue depends on the key
 		return s.published
 	}
 	if attempt > 1 && s.cfg.Copies {
-		return joined(plan.Orders, s.cfg.again, plan.Work)
+		return destination(plan.Orders, s.cfg.retryKey, plan.Work)
 	}
-	return joined(plan.Orders, s.key, plan.Work)
+	return destination(plan.Orders, s.key, plan.Work)
 }
 
-// keyAgain returns the routing key that copies have when a tier lets them go; "" where nobody knows.
-func keyAgain(p *topology.Plan) string {
+// retryRoutingKey returns the routing key of copies that return from a tier, or "" if it is
+// unknown.
+func retryRoutingKey(p *topology.Plan) string {
 	for _, tier := range p.TierQueues() {
 		for i := range p.Queues {
 			if p.Queues[i].Name == tier.Queue {
@@ -44,8 +46,9 @@ func keyAgain(p *topology.Plan) string {
 	return ""
 }
 
-// tierOf returns the name of a note's tier, and the key by which copies reach its queue; "" where several have the same delay.
-func (c *Config) tierOf(n *note) (name, key string) {
+// tierOf returns the name of a step's tier and the routing key of its queue. The key is "" if
+// several queues have the same delay.
+func (c *Config) tierOf(n *step) (name, key string) {
 	if int(n.what) >= len(c.Plan.Tiers) {
 		return "unknown", ""
 	}

@@ -16,66 +16,67 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// receiver sends spans over HTTP. OpenTelemetry's own client links gRPC, which would make the program a fifth larger.
-// It never fails: what was not taken is counted, and told when the run is over.
-type receiver struct {
+// exporter sends spans over OTLP/HTTP. OpenTelemetry's own client links gRPC, which would make the
+// binary 20% larger. Export errors do not fail the run: unsent spans are counted and reported at
+// the end.
+type exporter struct {
 	endpoint Endpoint
 	client   *http.Client
-	timeout  time.Duration // of one batch
-	life     context.Context
-	abort    context.CancelFunc // ends what is under way; all that comes after is given up at once
+	timeout  time.Duration // per batch
+	ctx      context.Context
+	abort    context.CancelFunc // cancels the current request, and fails later ones immediately
 
 	mu      sync.Mutex // guards all below
 	sent    int64      // spans
 	unsent  int64
-	why     error // of the last batch that failed
+	lastErr error // of the last batch that failed
 	failing bool  // the latest batch failed, or the first has no response yet
 }
 
-// sendTimeout usually bounds the sending of one batch.
+// sendTimeout is the default timeout for one batch.
 const sendTimeout = 5 * time.Second
 
-// answerBytes bounds what is read of an answer.
-const answerBytes = 64 << 10
+// maxResponseBytes bounds how much of a response is read.
+const maxResponseBytes = 64 << 10
 
-func newReceiver(e Endpoint) *receiver {
-	r := &receiver{endpoint: e, timeout: sendTimeout, client: &http.Client{
+func newExporter(endpoint Endpoint) *exporter {
+	r := &exporter{endpoint: endpoint, timeout: sendTimeout, client: &http.Client{
 		Transport:     http.DefaultTransport.(*http.Transport).Clone(),
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // secrets are for this host alone
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // never send secret headers to another host
 	}}
-	r.life, r.abort = context.WithCancel(context.Background())
+	r.ctx, r.abort = context.WithCancel(context.Background())
 	return r
 }
 
-// close ends its connections. Nothing may be sent after that.
-func (r *receiver) close() {
-	r.abort()
-	r.client.CloseIdleConnections()
+// close closes the connections. Nothing may be sent afterwards.
+func (e *exporter) close() {
+	e.abort()
+	e.client.CloseIdleConnections()
 }
 
-// take sends a batch with so many spans.
-func (r *receiver) take(batch []byte, spans int64) {
-	r.mu.Lock()
-	r.failing = r.failing || r.sent+r.unsent == 0 // until its first response
-	r.mu.Unlock()
-	refused, err := r.send(batch)
+// export sends a batch that contains the given number of spans.
+func (e *exporter) export(batch []byte, spans int64) {
+	e.mu.Lock()
+	e.failing = e.failing || e.sent+e.unsent == 0 // until its first response
+	e.mu.Unlock()
+	rejected, err := e.send(batch)
 	if err != nil {
-		refused = spans
-	} else if refused > 0 {
-		err = errRefused
+		rejected = spans
+	} else if rejected > 0 {
+		err = errRejected
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.sent, r.unsent, r.failing = r.sent+spans-refused, r.unsent+refused, err != nil
-	if err != nil && (r.why == nil || !errors.Is(err, errSilent)) { // an earlier cause says more than a timeout
-		r.why = err
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.sent, e.unsent, e.failing = e.sent+spans-rejected, e.unsent+rejected, err != nil
+	if err != nil && (e.lastErr == nil || !errors.Is(err, errTimeout)) { // an earlier error is more informative than a timeout
+		e.lastErr = err
 	}
 }
 
 var (
-	errRefused = errors.New("it refused them")
-	errSilent  = errors.New("it did not answer in time")
-	errWebPage = errors.New("it answered with a web page, so it is no OTLP receiver; receivers of OTLP over HTTP usually have port 4318")
+	errRejected = errors.New("the receiver rejected them")
+	errTimeout  = errors.New("the request timed out")
+	errWebPage  = errors.New("the response is a web page, not OTLP; OTLP/HTTP receivers usually listen on port 4318")
 )
 
 // A batch is retried with exponential backoff, within its timeout (OTLP 1.0, "Retryable Response Codes" and "OTLP/HTTP Throttling").
@@ -84,21 +85,21 @@ const (
 	firstBackoff = 100 * time.Millisecond
 )
 
-// retryableError is a failure that a later attempt may not meet.
+// retryableError is an error that may not recur on a later attempt.
 type retryableError struct {
 	error
-	after time.Duration // from Retry-After; 0 without
+	after time.Duration // from Retry-After; 0 if absent
 }
 
 // send posts a batch, and returns how many of its spans the receiver rejected.
-func (r *receiver) send(batch []byte) (refused int64, err error) {
-	ctx, cancel := context.WithTimeout(r.life, r.timeout)
+func (e *exporter) send(batch []byte) (rejected int64, err error) {
+	ctx, cancel := context.WithTimeout(e.ctx, e.timeout)
 	defer cancel()
 	for attempt, backoff := 1, firstBackoff; ; attempt, backoff = attempt+1, 2*backoff {
-		refused, err = r.post(ctx, batch)
+		rejected, err = e.post(ctx, batch)
 		retry, ok := errors.AsType[retryableError](err)
 		if !ok || attempt == maxAttempts {
-			return refused, err
+			return rejected, err
 		}
 		select {
 		case <-time.After(max(retry.after, backoff)):
@@ -108,34 +109,34 @@ func (r *receiver) send(batch []byte) (refused int64, err error) {
 	}
 }
 
-func (r *receiver) post(ctx context.Context, batch []byte) (refused int64, err error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, r.endpoint.url, bytes.NewReader(batch))
+func (e *exporter) post(ctx context.Context, batch []byte) (rejected int64, err error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, e.endpoint.url, bytes.NewReader(batch))
 	if err != nil {
 		return 0, err
 	}
-	request.Header = r.endpoint.headers.Clone()
+	request.Header = e.endpoint.headers.Clone()
 	request.Header.Set("Content-Type", "application/x-protobuf")
-	response, err := r.client.Do(request)
-	if where, ok := errors.AsType[*url.Error](err); ok {
-		err = where.Err // without the address, which the finding has anyway
+	response, err := e.client.Do(request)
+	if urlErr, ok := errors.AsType[*url.Error](err); ok {
+		err = urlErr.Err // the finding already names the address
 	}
 	switch {
 	case err != nil && ctx.Err() != nil:
-		return 0, errSilent
+		return 0, errTimeout
 	case err != nil:
 		return 0, retryableError{error: err}
 	}
 	defer response.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(response.Body, answerBytes))
+	body, err := io.ReadAll(io.LimitReader(response.Body, maxResponseBytes))
 	if err := responseError(response); err != nil {
 		return 0, err
 	}
-	return refusedOf(body), err
+	return rejectedSpans(body), err
 }
 
-// responseError returns nil for a response that accepts the batch, in whole or in part.
+// responseError returns nil for a response that accepts all or part of the batch.
 func responseError(response *http.Response) error {
-	err := fmt.Errorf("it answered %d %s", response.StatusCode, http.StatusText(response.StatusCode))
+	err := fmt.Errorf("the receiver returned HTTP %d %s", response.StatusCode, http.StatusText(response.StatusCode))
 	switch code := response.StatusCode; {
 	case code == http.StatusTooManyRequests, code == http.StatusBadGateway, code == http.StatusServiceUnavailable, code == http.StatusGatewayTimeout:
 		return retryableError{err, retryAfter(response.Header.Get("Retry-After"))}
@@ -148,7 +149,8 @@ func responseError(response *http.Response) error {
 	}
 }
 
-// retryAfter parses the header of that name: seconds, or a date. It returns 0 or less for anything else.
+// retryAfter parses a Retry-After header: seconds, or a date. It returns 0 or less for anything
+// else.
 func retryAfter(header string) time.Duration {
 	if seconds, err := strconv.ParseUint(header, 10, 32); err == nil {
 		return time.Duration(seconds) * time.Second
@@ -157,9 +159,10 @@ func retryAfter(header string) time.Duration {
 	return time.Until(at)
 }
 
-// refusedOf reads the number of refused spans from an ExportTraceServiceResponse: the first field of its first (OTLP 1.0, partial success).
-func refusedOf(answer []byte) int64 {
-	partial, ok := field(answer, protowire.BytesType)
+// rejectedSpans reads partial_success.rejected_spans from an ExportTraceServiceResponse (OTLP 1.0,
+// partial success). Both fields have number 1.
+func rejectedSpans(response []byte) int64 {
+	partial, ok := field(response, protowire.BytesType)
 	if !ok {
 		return 0
 	}
@@ -171,7 +174,7 @@ func refusedOf(answer []byte) int64 {
 	return 0
 }
 
-// field returns a message from the value of its field 1 on.
+// field returns the rest of a protobuf message, starting at the value of field 1.
 func field(message []byte, want protowire.Type) (value []byte, ok bool) {
 	for len(message) > 0 {
 		number, kind, tag := protowire.ConsumeTag(message)
@@ -191,14 +194,14 @@ func field(message []byte, want protowire.Type) (value []byte, ok bool) {
 }
 
 // state returns how many spans were accepted, how many were not, and why.
-func (r *receiver) state() (sent, unsent int64, why error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.sent, r.unsent, r.why
+func (e *exporter) state() (sent, unsent int64, why error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.sent, e.unsent, e.lastErr
 }
 
-func (r *receiver) isFailing() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.failing
+func (e *exporter) isFailing() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.failing
 }

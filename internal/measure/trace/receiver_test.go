@@ -17,7 +17,7 @@ import (
 	"spillway/internal/testutil/porttest"
 )
 
-func TestHeadersOfTheEnvironmentGoWithTheTraces(t *testing.T) {
+func TestExporter_sendsHeaders(t *testing.T) {
 	t.Parallel()
 	to := tracetest.Start(t)
 	cfg := configOf(t, to.URL)
@@ -31,46 +31,46 @@ func TestHeadersOfTheEnvironmentGoWithTheTraces(t *testing.T) {
 	must.Do(t, err)
 	r := startWith(t, cfg)
 	publish(r, 0, time.Second)
-	r.End(asTold)
+	r.End(asReported)
 	if h := to.Headers(); h.Get("Authorization") != "Bearer s3cret" || h.Get("X-Scope-Orgid") != "me" {
 		t.Errorf("the receiver had the headers %v", h)
 	}
 }
 
-// events takes many more sampled messages through their life than anything has room for, and returns how long that took.
+// events emits far more sampled messages than the queues hold, and returns how long that took.
 func events(r *trace.Recorder) time.Duration {
-	began := time.Now()
+	startedAt := time.Now()
 	for seq := int64(0); seq < 1_000_000; seq += 100 {
 		publish(r, seq, time.Second)
 		attempt(r, seq, 1, 2*time.Second, event.Applied)
 	}
-	return time.Since(began)
+	return time.Since(startedAt)
 }
 
-func TestAReceiverThatTakesNothingHoldsNobodyUp(t *testing.T) {
+func TestExporter_failingReceiverDoesNotBlock(t *testing.T) {
 	t.Parallel()
-	deaf, asked := make(chan struct{}), make(chan struct{}, 1)
+	unblock, asked := make(chan struct{}), make(chan struct{}, 1)
 	silent := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
 		select {
 		case asked <- struct{}{}:
 		default:
 		}
-		<-deaf
+		<-unblock
 	}))
-	t.Cleanup(func() { close(deaf); silent.Close() })
-	answering := func(handler http.HandlerFunc) string {
+	t.Cleanup(func() { close(unblock); silent.Close() })
+	serve := func(handler http.HandlerFunc) string {
 		server := httptest.NewServer(handler)
 		t.Cleanup(server.Close)
 		return server.URL
 	}
 	for name, c := range map[string]struct{ url, why string }{
-		"nobody listens":      {"http://" + porttest.Closed(t), "connection refused"},
-		"it never answers":    {silent.URL, "did not answer in time"},
-		"it wants a login":    {answering(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }), "403 Forbidden"},
-		"it sends us on":      {answering(http.RedirectHandler("http://"+porttest.Closed(t), http.StatusFound).ServeHTTP), "302 Found"},
-		"it is a web page":    {answering(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("<html>Sign in</html>")) }), "web page"},
-		"it stays busy":       {answering(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) }), "503 Service Unavailable"},
-		"it refuses the rest": {answering(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte{0x0a, 0x03, 0x08, 0x80, 0x04}) }), "refused them"},
+		"no listener":        {"http://" + porttest.Closed(t), "connection refused"},
+		"no response":        {silent.URL, "the request timed out"},
+		"login required":     {serve(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }), "403 Forbidden"},
+		"redirect":           {serve(http.RedirectHandler("http://"+porttest.Closed(t), http.StatusFound).ServeHTTP), "302 Found"},
+		"web page":           {serve(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("<html>Sign in</html>")) }), "web page"},
+		"always unavailable": {serve(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) }), "503 Service Unavailable"},
+		"spans rejected":     {serve(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte{0x0a, 0x03, 0x08, 0x80, 0x04}) }), "rejected them"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -81,16 +81,16 @@ func TestAReceiverThatTakesNothingHoldsNobodyUp(t *testing.T) {
 			if c.url == silent.URL {
 				<-asked
 			}
-			for c.url != silent.URL && !trace.Answered(r) { // within the test's own time
+			for c.url != silent.URL && !trace.Exported(r) { // bounded by the test timeout
 				time.Sleep(10 * time.Millisecond)
 			}
-			began := time.Now()
-			sum := r.End(asTold)
-			if took := time.Since(began); took > 2*time.Minute {
+			startedAt := time.Now()
+			sum := r.End(asReported)
+			if took := time.Since(startedAt); took > 2*time.Minute {
 				t.Errorf("the end took %v", took)
 			}
 			if sum.Unsent == 0 || sum.Why == nil || !strings.Contains(sum.Why.Error(), c.why) {
-				t.Errorf("%d spans were not taken, since: %v; want %q", sum.Unsent, sum.Why, c.why)
+				t.Errorf("%d spans unsent: %v; want %q", sum.Unsent, sum.Why, c.why)
 			}
 			if sum.Made+sum.LeftOut != 10_000 {
 				t.Errorf("%d traces and %d left out of 10,000", sum.Made, sum.LeftOut)
@@ -99,7 +99,7 @@ func TestAReceiverThatTakesNothingHoldsNobodyUp(t *testing.T) {
 	}
 }
 
-func TestReceiverRetries(t *testing.T) {
+func TestExporter_retries(t *testing.T) {
 	t.Parallel()
 	for status, wantRetry := range map[int]bool{429: true, 502: true, 503: true, 504: true, 400: false, 500: false} {
 		t.Run(strconv.Itoa(status), func(t *testing.T) {
@@ -128,7 +128,7 @@ func TestReceiverRetries(t *testing.T) {
 	}
 }
 
-func TestEventsAfterTheEndAreLetBe(t *testing.T) {
+func TestRecorder_ignoresEventsAfterClose(t *testing.T) {
 	t.Parallel()
 	r, to := receive(t)
 	r.Close()
@@ -138,32 +138,32 @@ func TestEventsAfterTheEndAreLetBe(t *testing.T) {
 	}
 }
 
-func TestANoteIsSmall(t *testing.T) {
+func TestStepAndSlotSizes(t *testing.T) {
 	t.Parallel()
-	if trace.NoteBytes != trace.Counted {
-		t.Errorf("a note has %d bytes, and is counted with %d", trace.NoteBytes, trace.Counted)
+	if trace.StepBytes != trace.AssumedStepBytes {
+		t.Errorf("a step has %d bytes, want %d", trace.StepBytes, trace.AssumedStepBytes)
 	}
-	if trace.UsualBytes != trace.CountedUsual {
-		t.Errorf("the notes of a usual message have %d bytes, want one line of a cache", trace.UsualBytes)
+	if trace.SlotBytes != trace.AssumedSlotBytes {
+		t.Errorf("a slot has %d bytes, want one cache line", trace.SlotBytes)
 	}
 }
 
-// TestNotesKeepWithinTheirMemory fills some of the shards, which are all alike, with messages that take each other's place. It is not parallel:
-// others would allocate, too.
-func TestNotesKeepWithinTheirMemory(t *testing.T) { //nolint:paralleltest // see above
+// TestRecorder_memoryBound fills some of the shards with messages that evict each other. It is not
+// parallel, because other tests would allocate too.
+func TestRecorder_memoryBound(t *testing.T) { //nolint:paralleltest // see above
 	cfg := configOf(t, tracetest.Start(t).URL)
 	cfg.Every = 1
 	r := startWith(t, cfg)
 	before := heap()
 	const filled, more = 8, 10_000
-	for i := range int64(filled*trace.NotesFit + more) {
-		r.Arrived(event.Arrival{Seq: i/filled*trace.Places + i%filled, Scheduled: time.Second})
+	for i := range int64(filled*trace.MaxSteps + more) {
+		r.Arrived(event.Arrival{Seq: i/filled*trace.NumSlots + i%filled, Scheduled: time.Second})
 	}
-	if took, most := heap()-before, int64(trace.Memory/trace.Shards*filled); took > most {
-		t.Errorf("the notes take %d KiB, want %d at most", took>>10, most>>10)
+	if took, limit := heap()-before, int64(trace.Memory/trace.Shards*filled); took > limit {
+		t.Errorf("the steps take %d KiB, want at most %d", took>>10, limit>>10)
 	}
-	if sum := r.End(asTold); sum.LeftOut < more {
-		t.Errorf("%d messages are told to have had no room, want %d at least", sum.LeftOut, more)
+	if sum := r.End(asReported); sum.LeftOut < more {
+		t.Errorf("%d messages reported as dropped, want at least %d", sum.LeftOut, more)
 	}
 }
 

@@ -1,9 +1,12 @@
-// Package trace makes traces of messages and sends them to a receiver of OpenTelemetry: from the instant at which a message was due through
-// its publishes, attempts and retry tiers to its effect or to the parking lot.
+// Package trace builds traces of messages and exports them to an OpenTelemetry receiver. A trace
+// runs from a message's due time through its publishes, attempts and retry tiers to its effect or
+// the parking queue.
 //
-// One message in so many has a trace, by its sequence. Nobody knows beforehand which will be the slowest, or which will be parked or lost. So a
-// Recorder takes short notes of every open message, within Memory, and makes traces of notes: that of a sampled message when nothing more is
-// expected of it, all others when the run is over. Nothing waits for the receiver: what does not fit is counted.
+// Every n-th message is sampled, by sequence number. The slowest, parked and lost messages are
+// traced too, but they are not known in advance. A Recorder therefore keeps compact steps for every
+// open message, bounded by Memory. It builds the trace of a sampled message when that message ends,
+// and the others at the end of the run. Events never wait for the receiver: what does not fit is
+// dropped and counted.
 package trace
 
 import (
@@ -16,21 +19,21 @@ import (
 	"spillway/internal/event"
 )
 
-// Config is what a Recorder needs.
+// Config configures a Recorder.
 type Config struct {
 	Endpoint Endpoint
-	Every    int64 // one message in so many has a trace, whatever becomes of it; at least 1
+	Every    int64 // sample every n-th message; at least 1
 
-	Run, Profile, Version string // of this build
+	Run, Profile, Version string // Version is spillway's
 	Base                  *event.Clock
-	System                string // the broker's product, as the messaging conventions of OpenTelemetry name it
-	Server                string // its host; "" where there are several
+	System                string // the broker, as named by OpenTelemetry's messaging conventions
+	Server                string // the broker's host; "" if there are several
 	Plan                  *topology.Plan
-	Copies                bool                                              // what is to be retried is published again, not returned
-	Rejects               bool                                              // the same of parking
-	Message               func(seq int64, due time.Duration) broker.Message // as it was published; its body may lack
+	Copies                bool                                              // retries publish a copy instead of returning the message
+	Rejects               bool                                              // parking rejects the message instead of publishing a copy
+	Message               func(seq int64, due time.Duration) broker.Message // returns the message as published; the body may be missing
 
-	again string // see keyAgain
+	retryKey string // see retryRoutingKey
 }
 
 // Recorder implements event.LoadObserver and event.WorkObserver, and is safe for concurrent use. Call New, and Close when done.
@@ -39,31 +42,31 @@ type Recorder struct {
 	event.NopWork
 
 	cfg     Config
-	usuals  *usuals
-	shards  [shards]shard // of all other messages
+	slots   *slotTable
+	shards  [shards]shard // messages that are not in a slot
 	slowest slowest
-	made    atomic.Int64 // traces
-	leftOut atomic.Int64 // messages without one, or without notes
+	traced  atomic.Int64 // traces
+	dropped atomic.Int64 // messages whose trace or steps were dropped
 
-	toMake    chan message  // those that have ended
-	many      chan struct{} // has one when some of these wait
-	receiver  *receiver
-	writer    *writer
-	endWithin time.Duration // what End may take where the receiver answers
-	closing   sync.Once
-	quit      chan struct{} // closed when no more will end
-	over      chan struct{} // closed when the last trace is made
+	queue      chan message  // ended messages that await tracing
+	batchReady chan struct{} // signalled when the queue holds a batch
+	exporter   *exporter
+	writer     *writer
+	endTimeout time.Duration // timeout of End if the receiver is healthy
+	closing    sync.Once
+	quit       chan struct{} // closed when no more messages will be queued
+	stopped    chan struct{} // closed when the last trace has been written
 }
 
-// message is one whose trace can be made.
+// message is the input for one trace.
 type message struct {
-	seq   int64
-	due   time.Duration
-	why   string
-	late  bool          // the rest of it has been made into a trace before
-	made  bool          // so has this
-	took  time.Duration // from when it was due to its effect; 0 for one without, or that is not measured
-	notes []note
+	seq    int64
+	due    time.Duration
+	why    string
+	late   bool          // holds only steps that came after its trace was built
+	queued bool          // already queued for tracing
+	took   time.Duration // from due time to effect; 0 without an effect, or during warm-up
+	steps  []step
 }
 
 // Reasons for a trace.
@@ -74,74 +77,74 @@ const (
 	Lost    = "lost"
 )
 
-// Bounds of the ended messages that wait for their traces: some hundred kilobytes. Made one after the other, traces take a fraction of the time that
-// each takes when it is made between other work.
+// Limits of the queue of ended messages, which takes a few hundred kilobytes. Traces are built in
+// batches, because that takes a fraction of the CPU time of building them between other work.
 const (
-	queued = 1024 // at most
-	atOnce = 64   // that are worth a beginning; fewer wait for the next beat
+	queueSize = 1024 // capacity
+	batchSize = 64   // wakes the writer; fewer wait for the next tick
 )
 
-// New returns a Recorder that is ready to hear of messages. Nothing is connected yet.
+// New returns a Recorder that is ready for events. It does not connect yet.
 func New(cfg Config) *Recorder {
-	cfg.again = keyAgain(cfg.Plan)
+	cfg.retryKey = retryRoutingKey(cfg.Plan)
 	r := &Recorder{
-		cfg: cfg, usuals: new(usuals), toMake: make(chan message, queued), many: make(chan struct{}, 1), receiver: newReceiver(cfg.Endpoint), endWithin: endWithin,
-		quit: make(chan struct{}), over: make(chan struct{}),
+		cfg: cfg, slots: new(slotTable), queue: make(chan message, queueSize), batchReady: make(chan struct{}, 1), exporter: newExporter(cfg.Endpoint), endTimeout: endTimeout,
+		quit: make(chan struct{}), stopped: make(chan struct{}),
 	}
-	r.writer = newWriter(&r.cfg, r.receiver)
+	r.writer = newWriter(&r.cfg, r.exporter)
 	go r.write()
 	return r
 }
 
-// write makes traces until there will be no more, and sends them.
+// write builds and sends traces until quit is closed.
 func (r *Recorder) write() {
-	defer close(r.over)
-	beat := time.Tick(sendEvery)
+	defer close(r.stopped)
+	tick := time.Tick(sendEvery)
 	for {
 		select {
-		case <-r.many:
-			r.writeWaiting()
-		case <-beat:
-			r.writeWaiting()
+		case <-r.batchReady:
+			r.writeQueued()
+		case <-tick:
+			r.writeQueued()
 			r.writer.send()
 		case <-r.quit:
-			r.writeWaiting()
+			r.writeQueued()
 			r.writer.send()
-			r.receiver.close()
+			r.exporter.close()
 			return
 		}
 	}
 }
 
-func (r *Recorder) writeWaiting() {
-	for len(r.toMake) > 0 {
-		m := <-r.toMake
+func (r *Recorder) writeQueued() {
+	for len(r.queue) > 0 {
+		m := <-r.queue
 		r.writer.write(&m)
 	}
 }
 
-// wake has the traces made of what waits, if it is worth it. Who has added to that calls it.
+// wake wakes the writer if a batch is ready. Call it after adding to the queue.
 func (r *Recorder) wake() {
-	if len(r.toMake) < atOnce {
+	if len(r.queue) < batchSize {
 		return
 	}
 	select {
-	case r.many <- struct{}{}:
-	default: // somebody else did
+	case r.batchReady <- struct{}{}:
+	default: // already signalled
 	}
 }
 
-// Close ends what New began. What is not sent by then never will be.
+// Close stops the Recorder and drops unsent traces.
 func (r *Recorder) Close() {
-	r.receiver.abort()
+	r.exporter.abort()
 	r.flush()
 }
 
-// flush returns when all traces are sent, or given up.
+// flush returns when all traces are sent or dropped.
 func (r *Recorder) flush() {
 	r.closing.Do(func() {
 		close(r.quit)
-		<-r.over
+		<-r.stopped
 	})
 }
 

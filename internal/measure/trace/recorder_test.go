@@ -15,17 +15,17 @@ import (
 	"spillway/internal/measure/trace/tracetest"
 )
 
-// lines says of each span what it is, when, and in milliseconds how long.
+// lines formats each span: start and duration in milliseconds, kind, name and error type.
 func lines(spans []*tracepb.Span) (out []string) {
 	for _, s := range spans {
-		from := time.Unix(0, int64(s.StartTimeUnixNano)).Sub(began).Milliseconds()
+		from := time.Unix(0, int64(s.StartTimeUnixNano)).Sub(epoch).Milliseconds()
 		out = append(out, fmt.Sprintf("%d+%d %s %s %s", from, (s.EndTimeUnixNano-s.StartTimeUnixNano)/1e6, s.Kind.String()[len("SPAN_KIND_"):], s.Name,
 			tracetest.Text(s, "error.type")))
 	}
 	return out
 }
 
-func TestTheTraceOfAMessageThatWentThroughTwoTiers(t *testing.T) {
+func TestRecorder_twoRetryTiers(t *testing.T) {
 	t.Parallel()
 	r, to := receive(t)
 	publish(r, 200, time.Second)
@@ -34,7 +34,7 @@ func TestTheTraceOfAMessageThatWentThroughTwoTiers(t *testing.T) {
 	attempt(r, 200, 2, 5020*time.Millisecond, event.Transient)
 	r.Retried(event.Retried{Seq: 200, Attempt: 2, Tier: "30s", Delay: 30 * time.Second, At: 5027 * time.Millisecond})
 	attempt(r, 200, 3, 35_030*time.Millisecond, event.Applied)
-	if sum := r.End(asTold); sum.Made != 1 || sum.Sent != 12 || sum.Unsent != 0 || sum.Why != nil {
+	if sum := r.End(asReported); sum.Made != 1 || sum.Sent != 12 || sum.Unsent != 0 || sum.Why != nil {
 		t.Errorf("summary %+v", sum)
 	}
 	spans := to.Traces()[idOf(200, time.Second)]
@@ -78,7 +78,7 @@ func TestTheTraceOfAMessageThatWentThroughTwoTiers(t *testing.T) {
 	}
 }
 
-func TestWhoHasATrace(t *testing.T) {
+func TestRecorder_selection(t *testing.T) {
 	t.Parallel()
 	r, to := receive(t)
 	for seq := range int64(250) {
@@ -88,17 +88,17 @@ func TestWhoHasATrace(t *testing.T) {
 		case 30: // parked
 			attempt(r, seq, 1, due+10*time.Millisecond, event.Permanent)
 			r.Parked(event.Parked{Seq: seq, Attempt: 1, Reason: "bad-json", At: due + 20*time.Millisecond})
-		case 40, 41: // one is lost with its worker, the other lies in the queue
+		case 40, 41: // one is lost with its worker, the other stays queued
 			r.Released(event.Released{Seq: seq, Attempt: 1, Delivered: due + 10*time.Millisecond, At: due + 15*time.Millisecond})
 		default:
 			attempt(r, seq, 1, due+10*time.Millisecond+time.Duration(seq%50)*time.Millisecond, event.Applied)
 		}
 	}
-	sum := r.End(func(seq int64, told bool) string {
+	sum := r.End(func(seq int64, reported bool) string {
 		if seq == 40 {
 			return trace.Lost
 		}
-		return asTold(seq, told)
+		return asReported(seq, reported)
 	})
 	var got []string
 	for _, n := range sum.Named {
@@ -127,7 +127,7 @@ func TestWhoHasATrace(t *testing.T) {
 	}
 }
 
-func TestWhatElseCanBecomeOfASampledMessage(t *testing.T) {
+func TestRecorder_outcomes(t *testing.T) {
 	t.Parallel()
 	const due = time.Second
 	arrive := func(r *trace.Recorder) { r.Arrived(event.Arrival{Seq: 0, Scheduled: due}) }
@@ -148,7 +148,7 @@ func TestWhatElseCanBecomeOfASampledMessage(t *testing.T) {
 			func(r *trace.Recorder) { arrive(r); settle(r, broker.Returned, 5, true) }, "returned",
 			[]string{"1000+5 PRODUCER create orders:order.created ", "1005+1 CLIENT publish orders:order.created returned"},
 		},
-		"it is published twice, and applied before the confirm is heard": {
+		"it is published twice, and applied before the confirm arrives": {
 			func(r *trace.Recorder) {
 				arrive(r)
 				settle(r, broker.Nacked, 1, false)
@@ -188,8 +188,8 @@ func TestWhatElseCanBecomeOfASampledMessage(t *testing.T) {
 				settle(r, broker.Confirmed, 1, true)
 				got := due + 8*time.Millisecond
 				for i := range 2 {
-					began := got + time.Duration(2+10*i)*time.Millisecond
-					r.Handled(event.Handled{Seq: 0, Attempt: 1 + i, Delivered: got, Started: began, Finished: began + 3*time.Millisecond, Result: event.Transient})
+					startedAt := got + time.Duration(2+10*i)*time.Millisecond
+					r.Handled(event.Handled{Seq: 0, Attempt: 1 + i, Delivered: got, Started: startedAt, Finished: startedAt + 3*time.Millisecond, Result: event.Transient})
 				}
 				r.Released(event.Released{Seq: 0, Attempt: 3, Delivered: got, At: 2 * due})
 			}, "open",
@@ -217,7 +217,7 @@ func TestWhatElseCanBecomeOfASampledMessage(t *testing.T) {
 			t.Parallel()
 			r, to := receive(t)
 			c.happens(r)
-			if sum := r.End(asTold); sum.Made != 1 {
+			if sum := r.End(asReported); sum.Made != 1 {
 				t.Errorf("%d messages have a trace, want 1", sum.Made)
 			}
 			spans := to.Traces()[idOf(0, due)]
@@ -231,16 +231,16 @@ func TestWhatElseCanBecomeOfASampledMessage(t *testing.T) {
 	}
 }
 
-// TestMessagesThatShareAPlaceAreToldApart has one that is still open when another needs the place of its notes.
-func TestMessagesThatShareAPlaceAreToldApart(t *testing.T) {
+// TestRecorder_slotCollision has a message that is still open when another needs its slot.
+func TestRecorder_slotCollision(t *testing.T) {
 	t.Parallel()
 	r, to := receive(t)
-	const first, second = 0, 100 * trace.Places // both are sampled
+	const first, second = 0, 100 * trace.NumSlots // both are sampled
 	publish(r, first, time.Second)
 	publish(r, second, 2*time.Second)
 	r.Handled(event.Handled{Seq: first, Attempt: 1, Delivered: 1010 * time.Millisecond, Started: 3 * time.Second, Finished: 3010 * time.Millisecond, Result: event.Applied})
 	attempt(r, second, 1, 4*time.Second, event.Refused)
-	if sum := r.End(asTold); sum.Made != 2 || sum.LeftOut != 0 {
+	if sum := r.End(asReported); sum.Made != 2 || sum.LeftOut != 0 {
 		t.Errorf("%d traces were made and %d left out, want 2", sum.Made, sum.LeftOut)
 	}
 	const path = "orders:order.created"
@@ -258,22 +258,22 @@ func TestMessagesThatShareAPlaceAreToldApart(t *testing.T) {
 	}
 }
 
-// TestAMessageIsNotedWhoseTurnIsOver has messages that were held up until others had their places: one with a trace by its sequence, and one that is
-// parked.
-func TestAMessageIsNotedWhoseTurnIsOver(t *testing.T) {
+// TestRecorder_slotAlreadyReused delays two messages until later ones have used their slots. One is
+// sampled, and the other is parked.
+func TestRecorder_slotAlreadyReused(t *testing.T) {
 	t.Parallel()
 	r, to := receive(t)
 	for _, seq := range []int64{200, 201} {
-		publish(r, seq+trace.Places, time.Second)
-		attempt(r, seq+trace.Places, 1, 1010*time.Millisecond, event.Applied)
+		publish(r, seq+trace.NumSlots, time.Second)
+		attempt(r, seq+trace.NumSlots, 1, 1010*time.Millisecond, event.Applied)
 	}
-	r.Handled(event.Handled{Seq: 1 << 39, Attempt: 1, Finished: time.Second, Result: event.Applied}) // no run comes so far
+	r.Handled(event.Handled{Seq: 1 << 39, Attempt: 1, Finished: time.Second, Result: event.Applied}) // beyond the range of any run
 	publish(r, 200, 2*time.Second)
 	attempt(r, 200, 1, 2010*time.Millisecond, event.Refused)
 	publish(r, 201, 2*time.Second)
 	attempt(r, 201, 1, 2010*time.Millisecond, event.Permanent)
 	r.Parked(event.Parked{Seq: 201, Attempt: 1, Reason: "permanent", At: 2017 * time.Millisecond})
-	r.End(asTold)
+	r.End(asReported)
 	want := []string{
 		"2000+1 PRODUCER create orders:order.created ", "2001+2 CLIENT publish orders:order.created ", "2010+2 INTERNAL wait for handler ",
 		"2012+3 CONSUMER consume orders:order.created:work ",
@@ -288,14 +288,14 @@ func TestAMessageIsNotedWhoseTurnIsOver(t *testing.T) {
 	}
 }
 
-func TestAnotherBrokerIsNamed(t *testing.T) {
+func TestRecorder_otherBroker(t *testing.T) {
 	t.Parallel()
 	to := tracetest.Start(t)
 	cfg := configOf(t, to.URL)
 	cfg.System = "nats"
 	r := startWith(t, cfg)
 	publish(r, 0, time.Second)
-	r.End(asTold)
+	r.End(asReported)
 	for _, s := range to.Traces()[idOf(0, time.Second)] {
 		if system, key := tracetest.Text(s, "messaging.system.name"), tracetest.Text(s, "rabbitmq.destination.routing_key"); system != "nats" || key != "" {
 			t.Errorf("%s is of %q, with the key %q of RabbitMQ", s.Name, system, key)

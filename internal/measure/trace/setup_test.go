@@ -15,14 +15,14 @@ import (
 
 const run = "20260101t000000-abcd"
 
-// began is long enough ago that no event of a test lies in the future.
-var began = time.Now().Add(-time.Hour)
+// epoch is early enough that no event of a test is in the future.
+var epoch = time.Now().Add(-time.Hour)
 
 func configOf(tb testing.TB, url string) trace.Config {
 	tb.Helper()
 	to := must.Get(trace.ParseEndpoint(url, func(string) string { return "" }))(tb)
 	return trace.Config{
-		Endpoint: to, Every: 100, Run: run, Profile: "steady", Version: "1.2.3", Base: event.ClockAt(began), System: "rabbitmq", Server: "broker.test", Copies: true,
+		Endpoint: to, Every: 100, Run: run, Profile: "steady", Version: "1.2.3", Base: event.ClockAt(epoch), System: "rabbitmq", Server: "broker.test", Copies: true,
 		Plan: &topology.Plan{
 			Queues: []topology.Queue{{Name: "work"}, {Name: "again.5s.1", Intended: map[string]any{"dead-letter-routing-key": "order.retry"}}},
 			Orders: "orders", Work: "work", Retry: "again", DeadLetter: "dlx", ParkingKey: "failed",
@@ -33,7 +33,7 @@ func configOf(tb testing.TB, url string) trace.Config {
 		},
 		Message: func(seq int64, due time.Duration) broker.Message {
 			return broker.Message{
-				MessageID:     envelope.Identity{Run: run, Seq: seq}.MessageID(event.ClockAt(began).Wall(due)),
+				MessageID:     envelope.Identity{Run: run, Seq: seq}.MessageID(event.ClockAt(epoch).Wall(due)),
 				CorrelationID: "req-1", RoutingKey: "order.created",
 			}
 		},
@@ -48,14 +48,14 @@ func start(tb testing.TB, url string) *trace.Recorder {
 func startWith(tb testing.TB, cfg trace.Config) *trace.Recorder {
 	tb.Helper()
 	r := trace.New(cfg)
-	trace.Patient(r)
+	trace.ExtendTimeouts(r)
 	tb.Cleanup(r.Close)
 	return r
 }
 
-// idOf returns the id of a message's trace as its header "traceparent" has it.
+// idOf returns a message's trace id, as in its traceparent header.
 func idOf(seq int64, due time.Duration) string {
-	return envelope.Identity{Run: run, Seq: seq}.UUID(event.ClockAt(began).Wall(due)).Trace().Parent(true)[3:35]
+	return envelope.Identity{Run: run, Seq: seq}.UUID(event.ClockAt(epoch).Wall(due)).Trace().Parent(true)[3:35]
 }
 
 func publish(r *trace.Recorder, seq int64, due time.Duration) {
@@ -68,15 +68,15 @@ func attempt(r *trace.Recorder, seq int64, number int, at time.Duration, result 
 	r.Handled(event.Handled{Seq: seq, Attempt: number, Delivered: at, Started: at + 2*time.Millisecond, Finished: at + 5*time.Millisecond, Result: result})
 }
 
-// asTold believes of messages that were parked what workers have told.
-func asTold(_ int64, told bool) string {
-	if told {
+// asReported returns the final state that the workers reported.
+func asReported(_ int64, reported bool) string {
+	if reported {
 		return trace.Parked
 	}
 	return ""
 }
 
-// receive returns a recorder, and what its receiver has when it has finished.
+// receive returns a recorder and its receiver.
 func receive(t *testing.T) (*trace.Recorder, *tracetest.Receiver) {
 	t.Helper()
 	to := tracetest.Start(t)

@@ -8,12 +8,12 @@ import (
 	"time"
 )
 
-// named is how many messages of each kind are told of by name.
-const named = 10
+// maxExamples is the number of example messages reported for each reason.
+const maxExamples = 10
 
 // slowest keeps the messages that took longest.
 type slowest struct {
-	bound atomic.Int64 // what a message must exceed to be among them
+	bound atomic.Int64 // duration that a message must exceed to be added
 
 	mu       sync.Mutex // guards messages
 	messages []message  // the slowest first
@@ -21,7 +21,7 @@ type slowest struct {
 
 func (s *slowest) mayHave(took time.Duration) bool { return int64(took) > s.bound.Load() }
 
-// offer takes a message in if it is among the slowest.
+// offer adds a message if it is among the slowest.
 func (s *slowest) offer(m *message) {
 	if !s.mayHave(m.took) {
 		return
@@ -30,10 +30,10 @@ func (s *slowest) offer(m *message) {
 	defer s.mu.Unlock()
 	i, _ := slices.BinarySearchFunc(s.messages, m.took, func(m message, took time.Duration) int { return cmp.Compare(took, m.took) })
 	s.messages = slices.Insert(s.messages, i, *m)
-	if len(s.messages) > named {
-		s.messages = s.messages[:named]
+	if len(s.messages) > maxExamples {
+		s.messages = s.messages[:maxExamples]
 	}
-	if len(s.messages) == named {
-		s.bound.Store(int64(s.messages[named-1].took))
+	if len(s.messages) == maxExamples {
+		s.bound.Store(int64(s.messages[maxExamples-1].took))
 	}
 }

@@ -8,82 +8,86 @@ import (
 	"spillway/internal/event"
 )
 
-// usual is the place of messages that are published once and handled once, as nearly all are. It has a lock of its own and fills one line of the
-// processors' caches: events of one message come from several of them, and to fetch a line from another is most of what a note costs.
-// A message to which anything else happens goes on in its shard, as does one that is still open when another needs its place.
-type usual struct {
+// slot is the fast path, for messages that are published once and handled once, as nearly all are.
+// It has its own lock and fills exactly one cache line: a message's events come from several CPUs,
+// and moving a line between them is most of the cost of recording a step. A message is evicted to
+// its shard if anything else happens to it, or if it is still open when another message needs the
+// slot.
+type slot struct {
 	mu sync.Mutex
-	usualNotes
+	slotData
 }
 
-// usualNotes are those of the message that came last.
-type usualNotes struct {
-	next                         uint32 // which message is to come after it, of those that share the place
+// slotData is the state of a slot's latest message.
+type slotData struct {
+	next                         uint32 // which of the messages that share the slot comes next
 	open                         bool
 	marks                        marks
 	outcome                      broker.Outcome
 	result                       event.Result
-	due, sent, answered          time.Duration
+	due, sent, settled           time.Duration
 	delivered, started, finished time.Duration
 }
 
-// Places of usual messages: half a megabyte, and more than are open at once where the workers keep up.
+// The slots take half a megabyte, and outnumber the open messages as long as the workers keep up.
 const (
-	placeBits = 13
-	places    = 1 << placeBits
+	slotBits = 13
+	numSlots = 1 << slotBits
 )
 
-// usuals has one place for every message, which it shares with those that come places after it.
-type usuals [places]usual
+// slotTable is indexed by sequence number modulo numSlots.
+type slotTable [numSlots]slot
 
-// isDue notes when the message is due.
-func (u *usualNotes) isDue(at time.Duration, early bool) {
+// setDue records the message's due time.
+func (u *slotData) setDue(at time.Duration, isWarmup bool) {
 	u.due = at
-	if early {
+	if isWarmup {
 		u.marks |= warmup
 	}
 }
 
-// first returns the note of the message's publish.
-func (u *usualNotes) first() note {
-	return note{kind: published, since: u.due, from: u.sent, to: u.answered, what: uint8(u.outcome), marks: u.marks}
+// publishStep returns the step of the message's publish.
+func (u *slotData) publishStep() step {
+	return step{kind: published, since: u.due, from: u.sent, to: u.settled, what: uint8(u.outcome), marks: u.marks}
 }
 
-// second returns the note of its delivery.
-func (u *usualNotes) second() note {
-	return note{kind: delivered, since: u.delivered, from: u.started, to: u.finished, what: uint8(u.result), attempt: 1}
+// deliveryStep returns the step of its delivery.
+func (u *slotData) deliveryStep() step {
+	return step{kind: delivered, since: u.delivered, from: u.started, to: u.finished, what: uint8(u.result), attempt: 1}
 }
 
-// notes returns those that the message has.
-func (u *usualNotes) notes() []note {
+// steps returns the steps recorded so far.
+func (u *slotData) steps() []step {
 	if u.finished == 0 {
-		return []note{u.first()}
+		return []step{u.publishStep()}
 	}
-	return []note{u.first(), u.second()}
+	return []step{u.publishStep(), u.deliveryStep()}
 }
 
-// took returns the time from when the message was due to its effect; 0 when it has none, or is not measured.
-func (u *usualNotes) took() time.Duration {
+// sojourn returns the time from the message's due time to its effect, or 0 if it has no effect or
+// is part of the warm-up.
+func (u *slotData) sojourn() time.Duration {
 	if u.marks&warmup != 0 || u.result != event.Applied && u.result != event.Refused {
 		return 0
 	}
 	return u.finished - u.due
 }
 
-// usual returns the place of an open message that has gone nowhere else, and locks it; nil for any other. A message is taken up by its first event.
-// Those that were to come here before and had none go on in their shards; a sampled one will do so when it is due.
-func (r *Recorder) usual(seq int64) *usual {
+// lockSlot locks and returns the slot of an open message, or returns nil if the message is not in a
+// slot. A message claims its slot with its first event. Earlier messages of that slot that have had
+// no event yet move to their shards; a sampled one does so on arrival.
+func (r *Recorder) lockSlot(seq int64) *slot {
 	if seq < 0 || seq >= maxMessages {
 		return nil
 	}
-	place, turn := seq&(places-1), uint32(seq>>placeBits)
-	u := &r.usuals[place]
+	index, turn := seq&(numSlots-1), uint32(seq>>slotBits)
+	u := &r.slots[index]
 	u.mu.Lock()
 	for u.next <= turn {
 		if u.open {
-			r.leave(u, place)
+			r.evict(u, index)
 		}
-		u.usualNotes = usualNotes{next: u.next + 1, open: u.next == turn || !r.sampled(int64(u.next)<<placeBits|place)}
+		u.slotData = slotData{next: u.next + 1, open: u.next == turn || !r.sampled(int64(u.next)<<slotBits|index)}
 	}
 	if u.next != turn+1 || !u.open {
 		u.mu.Unlock()
@@ -92,31 +96,32 @@ func (r *Recorder) usual(seq int64) *usual {
 	return u
 }
 
-// maxMessages is how many messages a run has at most, as the ledger has it. What says that it comes after them is none of the run.
+// maxMessages is the maximum number of messages in a run, as in the ledger. Higher sequence numbers
+// are foreign.
 const maxMessages = 1 << 30
 
-// leave takes the message in a place to its shard. The caller holds the place's lock.
-func (r *Recorder) leave(u *usual, place int64) {
+// evict moves the message in a slot to its shard. The caller holds the slot's lock.
+func (r *Recorder) evict(u *slot, index int64) {
 	u.open = false
-	seq := int64(u.next-1)<<placeBits | place
+	seq := int64(u.next-1)<<slotBits | index
 	s := r.shard(seq)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	switch first := s.begin(seq, u.first()); {
+	switch first := s.begin(seq, u.publishStep()); {
 	case first == nil:
-		r.leftOut.Add(1)
+		r.dropped.Add(1)
 	case u.finished != 0:
-		s.add(first, u.second())
+		s.add(first, u.deliveryStep())
 	}
 }
 
-// leaveAll takes every open message to its shard.
-func (r *Recorder) leaveAll() {
-	for i := range r.usuals {
-		u := &r.usuals[i]
+// evictAll moves every open message to its shard.
+func (r *Recorder) evictAll() {
+	for i := range r.slots {
+		u := &r.slots[i]
 		u.mu.Lock()
 		if u.open {
-			r.leave(u, int64(i))
+			r.evict(u, int64(i))
 		}
 		u.mu.Unlock()
 	}

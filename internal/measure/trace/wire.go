@@ -8,24 +8,25 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// wire is a message of protobuf that grows field by field. Traces are made beside the load that is measured: OpenTelemetry's SDK takes four times
-// as long, and its types, filled in and encoded, twice.
+// wire is a protobuf message that is encoded field by field. Traces are built concurrently with the
+// measured load, so cost matters: OpenTelemetry's SDK takes four times as long, and filling and
+// marshalling its generated types twice as long.
 type wire []byte
 
 // Fields of opentelemetry/proto, version 1.11: trace/v1/trace.proto and common/v1/common.proto.
 const (
 	allResources = 1 // of ExportTraceServiceRequest
 
-	resourceAbout  = 1 // of ResourceSpans
-	resourceScopes = 2
-	resourceSchema = 3
-	aboutPairs     = 1 // of Resource
+	resourceField      = 1 // of ResourceSpans
+	resourceScopes     = 2
+	resourceSchema     = 3
+	resourceAttributes = 1 // of Resource
 
-	scopeAbout   = 1 // of ScopeSpans
+	scopeField   = 1 // of ScopeSpans
 	scopeSpans   = 2
 	scopeSchema  = 3
-	aboutName    = 1 // of InstrumentationScope
-	aboutVersion = 2
+	scopeName    = 1 // of InstrumentationScope
+	scopeVersion = 2
 
 	spanTrace      = 1 // of Span
 	spanID         = 2
@@ -55,7 +56,8 @@ func (w *wire) bytes(field protowire.Number, value []byte) {
 	*w = protowire.AppendBytes(protowire.AppendTag(*w, field, protowire.BytesType), value)
 }
 
-// text replaces what is no UTF-8, for which the receiver would refuse all that is sent together.
+// text encodes a string. It replaces invalid UTF-8, for which the receiver would reject the entire
+// batch.
 func (w *wire) text(field protowire.Number, value string) {
 	if !utf8.ValidString(value) {
 		value = strings.ToValidUTF8(value, "\ufffd")
@@ -75,9 +77,9 @@ func (w *wire) fixed64(field protowire.Number, value uint64) {
 	*w = protowire.AppendFixed64(protowire.AppendTag(*w, field, protowire.Fixed64Type), value)
 }
 
-// begin opens a message in this one. What is added until end belongs to it.
+// begin opens a nested message, which contains everything added until end.
 func (w *wire) begin(field protowire.Number) (inner int) {
-	*w = append(protowire.AppendTag(*w, field, protowire.BytesType), 0) // room for a short length
+	*w = append(protowire.AppendTag(*w, field, protowire.BytesType), 0) // placeholder for a one-byte length
 	return len(*w)
 }
 

@@ -1,4 +1,4 @@
-// Package tracetest is a receiver of traces for tests: it takes OTLP over HTTP, as a collector does.
+// Package tracetest provides an OTLP/HTTP trace receiver for tests.
 package tracetest
 
 import (
@@ -16,7 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// Receiver gathers spans. It is safe for concurrent use.
+// Receiver collects spans. It is safe for concurrent use.
 type Receiver struct {
 	URL string
 
@@ -25,7 +25,7 @@ type Receiver struct {
 	headers http.Header // of the last request
 }
 
-// Start returns a receiver that ends with the test.
+// Start starts a receiver that stops when the test ends.
 func Start(t *testing.T) *Receiver {
 	t.Helper()
 	r := &Receiver{}
@@ -43,7 +43,7 @@ func (r *Receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		err = proto.Unmarshal(body, &batch)
 	}
 	if err != nil || request.URL.Path != "/v1/traces" || request.Header.Get("Content-Type") != "application/x-protobuf" {
-		http.Error(w, "this is no batch of traces", http.StatusBadRequest)
+		http.Error(w, "invalid OTLP trace request", http.StatusBadRequest)
 		return
 	}
 	r.mu.Lock()
@@ -56,14 +56,14 @@ func (r *Receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	}
 }
 
-// Headers returns those of the last request.
+// Headers returns the headers of the last request.
 func (r *Receiver) Headers() http.Header {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.headers
 }
 
-// Traces returns all spans by the id of their trace, each trace in the order of time.
+// Traces returns all spans by trace id, sorted by start time.
 func (r *Receiver) Traces() map[string][]*tracepb.Span {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -78,7 +78,7 @@ func (r *Receiver) Traces() map[string][]*tracepb.Span {
 	return out
 }
 
-// Text returns an attribute of a span as text; "" for none.
+// Text returns an attribute of a span as text, or "" if it is absent.
 func Text(s *tracepb.Span, key string) string {
 	for _, a := range s.Attributes {
 		if a.Key == key {

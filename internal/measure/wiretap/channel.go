@@ -13,7 +13,8 @@ var (
 	errRecoverAsync = errors.New("the service uses basic.recover-async, which does not show which deliveries it requeues")
 )
 
-// channel is the state of one channel, from channel.open to its close. A number that is used again gets a new one.
+// channel is the state of one channel, from channel.open to its close. A reused channel number gets
+// new state.
 type channel struct {
 	session *session
 	tracker *tracker
@@ -25,11 +26,11 @@ type channel struct {
 	ended    bool       // it is no longer in the session
 	incoming [2]content // by direction
 
-	declares  []bool // whether each unanswered queue.declare is passive
+	declares  []bool // whether each outstanding queue.declare is passive
 	lastQueue string // the last one declared, which an empty queue name stands for
 
 	consumers consumers
-	gets      []get // unanswered
+	gets      []get // awaiting a response
 	lastTag   uint64
 	unacked   pending[delivery]
 
@@ -111,7 +112,7 @@ func (c *channel) brokerMethod(m *frame.Method) error {
 		c.emit(&Event{Kind: ChannelFailed, Seq: envelope.NoSeq, Text: strings.Clone(m.Text)})
 		c.end()
 	case frame.ChannelCloseOk:
-		if c.closing { // otherwise both sides closed an earlier channel with this number at once
+		if c.closing { // otherwise both sides closed an earlier channel with this number concurrently
 			c.end()
 		}
 	}
@@ -137,7 +138,7 @@ func (c *channel) declareOk(m *frame.Method) error {
 
 func (c *channel) declared(queue string, passive bool) {
 	c.lastQueue = c.tracker.intern(queue)
-	if !passive && queue != "" { // with no-wait, the broker never tells a name that it chose
+	if !passive && queue != "" { // with no-wait, the broker never reports a generated name
 		c.emit(&Event{Kind: Declared, Seq: envelope.NoSeq, Queue: c.lastQueue})
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"spillway/internal/envelope"
 )
 
-var errUnknownConsumer = errors.New("the queue of a delivery is unknown, since the broker never told the name of the queue or consumer")
+var errUnknownConsumer = errors.New("the queue of a delivery is unknown, because the broker never reported the name of the queue or consumer")
 
 type consumer struct {
 	tag      string
@@ -20,19 +20,19 @@ type consumer struct {
 	prefetch int // its own limit; 0 is none
 }
 
-// consumers are those of one channel.
+// consumers holds the consumers of one channel.
 type consumers struct {
 	prefetch       int // for each new consumer
-	globalPrefetch int // for all together
+	globalPrefetch int // shared by all consumers
 
 	starting  []*consumer          // until basic.consume-ok
-	running   map[string]*consumer // by tag; under "" is one with no-wait whose tag the broker chose, until its first delivery
+	running   map[string]*consumer // by tag; "" holds a no-wait consumer with a generated tag until its first delivery
 	cancelled []*consumer          // the last maxCancelled, oldest first
 }
 
 func (all *consumers) count() int { return len(all.starting) + len(all.running) + len(all.cancelled) }
 
-// limit returns the most deliveries that a consumer can have unacked; 0 is unlimited.
+// limit returns a consumer's maximum number of unacked deliveries; 0 is unlimited.
 func (all *consumers) limit(one *consumer) int {
 	if one.autoAck {
 		return 0

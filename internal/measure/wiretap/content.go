@@ -46,7 +46,8 @@ func (c *channel) contentFrame(in *content, f *frame.Frame) error {
 	return nil
 }
 
-// readHeader identifies a message as the audit does: by the id in its place, or else by the property message_id.
+// readHeader identifies a message as the audit does: by the id at its configured location, or else
+// by the message_id property.
 func (t *tracker) readHeader(in *content, f *frame.Frame) error {
 	var h frame.Header
 	t.header.text = ""

@@ -10,7 +10,7 @@ import (
 
 var errTagOrder = errors.New("the delivery tags of a channel do not increase")
 
-// delivery is one that is not settled yet.
+// delivery is an unsettled delivery.
 type delivery struct {
 	seq       int64
 	queue     string

@@ -14,10 +14,10 @@ var ErrClosed = errors.New("the AMQP proxy is closed")
 // errAckDropped tells the session that the current frame must not be forwarded.
 var errAckDropped = errors.New("ack dropped")
 
-// drop is a call of DropAck that waits.
+// drop is a pending call of DropAck.
 type drop struct {
 	afterPublish bool
-	done         chan struct{} // closed when it has its ack
+	done         chan struct{} // closed when an ack has been dropped
 }
 
 // DropAck waits for the next ack of one of the run's messages, does not forward it, and closes its connection on both sides. With afterPublish it

@@ -8,10 +8,11 @@ package wiretap
 
 import "time"
 
-// Kind says what an Event reports.
+// Kind is the type of an Event.
 type Kind uint8
 
-// The kinds of event. Each comment names the fields that are set, beside At, Connection and Channel.
+// The kinds of event. Each comment names the fields that are set in addition to At, Connection and
+// Channel.
 const (
 	_ Kind = iota
 	// Connected: the broker has accepted a connection.
@@ -26,7 +27,7 @@ const (
 	Consuming
 	// PrefetchChanged: basic.qos has changed the limit of a running consumer. Queue, Prefetch.
 	PrefetchChanged
-	// Cancelled: a consumer has ended, also with its channel. Queue.
+	// Cancelled: a consumer has stopped, possibly because its channel closed. Queue.
 	Cancelled
 	// Delivered: by basic.deliver or basic.get-ok. Seq, Queue, Redelivered, AutoAck. With AutoAck, no other event settles the delivery.
 	Delivered
@@ -34,13 +35,14 @@ const (
 	Acked
 	// Rejected: by basic.nack or basic.reject, as for Acked. Seq, Queue, DeliveredAt, Requeue.
 	Rejected
-	// Released: an unacked delivery is back in its queue, since its channel has ended or by basic.recover. Seq, Queue, DeliveredAt.
+	// Released: an unacked delivery is back in its queue, because its channel closed or by
+	// basic.recover. Seq, Queue, DeliveredAt.
 	Released
 	// Published: by the service; in a transaction, at its commit. Seq, Exchange, RoutingKey, Mandatory, Confirming, Transacted.
 	Published
 	// Confirmed: the broker has acked a publish that it did not return. Seq, Exchange, RoutingKey.
 	Confirmed
-	// Nacked: the broker has refused a publish. Seq, Exchange, RoutingKey.
+	// Nacked: the broker has nacked a publish. Seq, Exchange, RoutingKey.
 	Nacked
 	// Returned: a mandatory publish had no route. Seq, Exchange, RoutingKey.
 	Returned
@@ -55,7 +57,7 @@ type Event struct {
 	Connection int       // from 1, in the order of connecting
 	Channel    uint16
 
-	Seq         int64 // the run's message whose id the content has; envelope.NoSeq for foreign content, and for events without content
+	Seq         int64 // from the content's id; envelope.NoSeq for foreign content, and for events without content
 	Queue       string
 	Exchange    string
 	RoutingKey  string

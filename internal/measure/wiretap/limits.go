@@ -2,7 +2,8 @@ package wiretap
 
 import "fmt"
 
-// Limits of what the proxy parses. A connection that exceeds one is Blind from then on. Beside maxMemory, each connection has two read buffers.
+// Limits of what the proxy parses. A connection that exceeds one is Blind from then on. In addition
+// to maxMemory, each connection has two read buffers.
 const (
 	// maxFrame is the maximum size of a frame, in bytes: eight times RabbitMQ's default frame_max.
 	maxFrame = 1 << 20
@@ -32,7 +33,7 @@ var (
 	errFrameSize = fmt.Errorf("a frame is larger than %d MiB", maxFrame>>20)
 	errBodySize  = fmt.Errorf("a body is larger than %d MiB, too large to search for the message id", maxBody>>20)
 	errMemory    = fmt.Errorf("unacked deliveries, unconfirmed publishes and channels need more than %d MiB to track", maxMemory>>20)
-	errBacklog   = fmt.Errorf("more than %d events occurred before the run began", maxBacklog)
+	errBacklog   = fmt.Errorf("more than %d events occurred before the run started", maxBacklog)
 )
 
 // reuse empties a slice, and frees it if it has grown beyond limit elements.

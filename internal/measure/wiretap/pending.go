@@ -8,8 +8,8 @@ import (
 // smallSlice is the capacity up to which a slice is kept for reuse however empty it is.
 const smallSlice = 64
 
-// pending holds the deliveries or publishes of a channel that await an ack, in the order of their tags. Its memory is proportional to their number,
-// also if the oldest one is never acked. The zero value is empty.
+// pending holds a channel's deliveries or publishes that await an ack, in tag order. Its memory is
+// proportional to their number, even if the oldest is never acked. The zero value is empty.
 type pending[T any] struct {
 	entries []entry[T]
 	head    int // all entries before it are removed

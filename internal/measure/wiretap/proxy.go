@@ -20,7 +20,7 @@ const (
 	acceptRetry = 50 * time.Millisecond
 )
 
-// Config is what a Proxy needs.
+// Config configures a Proxy.
 type Config struct {
 	Host     string           // to listen on; it must be a loopback address or name; default 127.0.0.1
 	Upstream string           // the broker, as host:port
@@ -53,7 +53,8 @@ func Listen(c Config) (*Proxy, error) {
 	return p, nil
 }
 
-// listenOnLoopback refuses other addresses: the broker would take remote clients for local ones, which may log in as guest.
+// listenOnLoopback rejects other addresses: the broker would treat remote clients as local ones,
+// which may log in as guest.
 func listenOnLoopback(host string) (*net.TCPListener, error) {
 	address, err := net.ResolveTCPAddr("tcp", net.JoinHostPort(host, "0"))
 	if err != nil {
@@ -112,7 +113,8 @@ func (p *Proxy) Incomplete() string {
 	return ""
 }
 
-// Close ends all connections, and returns after their last events. It can be called more than once.
+// Close closes all connections, and returns after their last events. It can be called more than
+// once.
 func (p *Proxy) Close() {
 	_ = p.listener.Close()
 	p.stop()

@@ -2,7 +2,7 @@ package wiretap
 
 import "spillway/internal/broker/rabbit/frame"
 
-// publish is one that awaits its confirm or its commit.
+// publish is a publish that awaits its confirm or its commit.
 type publish struct {
 	seq        int64
 	exchange   string

@@ -11,7 +11,8 @@ import (
 	"spillway/internal/sys/rawio"
 )
 
-// flushTimeout bounds how long the last bytes of a peer that is gone wait for the other peer to read them.
+// flushTimeout bounds how long a disconnected peer's last bytes wait for the other peer to read
+// them.
 const flushTimeout = time.Second
 
 // direction names the sender of bytes.
@@ -63,7 +64,7 @@ func (r *relay) copy(from direction, src, dst *net.TCPConn) {
 	}
 }
 
-// passOn ends dst as src has ended: by a half-close, or by a reset.
+// propagateClose closes dst in the same way as src was closed: by a half-close, or by a reset.
 func passOn(readErr error, src, dst *net.TCPConn) {
 	if errors.Is(readErr, io.EOF) {
 		_ = dst.CloseWrite()

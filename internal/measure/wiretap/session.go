@@ -23,7 +23,7 @@ type session struct {
 	channels map[uint16]*channel
 	charged  int // memory of the streams
 
-	noGlobalQos bool // the broker takes a global basic.qos for one per consumer
+	noGlobalQos bool // the broker treats a global basic.qos as per consumer
 	connected   bool
 	done        bool // ended or Blind: no more events
 }
@@ -138,7 +138,8 @@ func (s *session) eachChannel(visit func(*channel)) {
 	}
 }
 
-// closed handles the end of one direction. Without the service's, deliveries may still arrive, but none can be acked.
+// closed handles the end of one direction. After the service's direction ends, deliveries may still
+// arrive, but none can be acked.
 func (s *session) closed(from direction) {
 	s.tracker.mu.Lock()
 	defer s.tracker.mu.Unlock()

@@ -12,8 +12,8 @@ const protocolHeaderSize = 8
 
 var (
 	errTLS      = errors.New("the service uses TLS")
-	errVersion  = errors.New("the service uses another version of AMQP than 0-9-1")
-	errProtocol = errors.New("the service uses another protocol than AMQP")
+	errVersion  = errors.New("the service uses an AMQP version other than 0-9-1")
+	errProtocol = errors.New("the service uses a protocol other than AMQP")
 )
 
 // stream splits the bytes of one direction into frames.
@@ -22,7 +22,8 @@ type stream struct {
 	partial     []byte // the start of a frame, or of the protocol header, from earlier reads
 }
 
-// next consumes bytes of chunk up to the end of the next frame. If whole, f is that frame, and is valid until the next call.
+// next consumes bytes of chunk up to the end of the next frame. If complete is true, f is that
+// frame, and is valid until the next call.
 func (s *stream) next(chunk []byte, f *frame.Frame) (used int, whole bool, err error) {
 	if s.needsHeader {
 		used, err = s.readHeader(chunk)

@@ -28,7 +28,7 @@ type tracker struct {
 	header   headerSink
 	memory   int // estimated, of all sessions
 	names    map[string]string
-	held     map[int64]heldMessage // by sequence
+	held     map[int64]heldMessage // by sequence number
 	drops    []*drop
 }
 

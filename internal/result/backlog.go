@@ -1,16 +1,17 @@
 package result
 
-// Backlog is what became of the messages that were published before any consumer started (load.backlog).
+// Backlog describes the messages that were published before any consumer started (load.backlog).
 //
-// It has drained when each of its messages is handled or parked, and the work queue has caught up with the load on top. Times count from
-// the start of the consumers. The drain's figures are null if it did not drain.
+// The backlog has drained when each of its messages is handled or parked and the work queue has
+// caught up with the ongoing load. Times count from the start of the consumers. The drain figures
+// are null if it did not drain.
 type Backlog struct {
 	Messages           int64    `json:"messages"`             // confirmed when the consumers started
-	FillSeconds        float64  `json:"fill_seconds"`         // to publish them
-	DrainSeconds       *float64 `json:"drain_seconds"`        // until it had drained
+	FillSeconds        float64  `json:"fill_seconds"`         // time to publish them
+	DrainSeconds       *float64 `json:"drain_seconds"`        // time to drain
 	DrainPerSecond     *float64 `json:"drain_per_second"`     // Messages / DrainSeconds: how fast the queue shrank
-	ProcessedPerSecond *float64 `json:"processed_per_second"` // the same with the messages that arrived meanwhile: what the consumers did
-	OutlastedLoad      bool     `json:"outlasted_load"`       // the load on top ended first, so under a lasting load it would take longer
+	ProcessedPerSecond *float64 `json:"processed_per_second"` // consumer throughput, including new arrivals
+	OutlastedLoad      bool     `json:"outlasted_load"`       // the load ended first, so DrainSeconds is optimistic
 }
 
 func (s *summary) backlog() {
@@ -21,15 +22,15 @@ func (s *summary) backlog() {
 	s.section("Backlog")
 	s.printf("  %s messages, published in %s before the consumers started\n", NumberText(float64(b.Messages)), SpanText(b.FillSeconds))
 	if b.DrainSeconds == nil || b.DrainPerSecond == nil || b.ProcessedPerSecond == nil {
-		s.printf("  not drained when the run ended; raise load.duration or drain.timeout, or add consumers\n")
+		s.printf("  the backlog had not drained when the run ended; raise load.duration or drain.timeout, or add consumers\n")
 		return
 	}
 	s.printf("  drained in %s, at %s msg/s", SpanText(*b.DrainSeconds), NumberText(*b.DrainPerSecond))
 	if *b.ProcessedPerSecond > *b.DrainPerSecond {
-		s.printf(" (%s msg/s processed, with the load on top)", NumberText(*b.ProcessedPerSecond))
+		s.printf(" (%s msg/s processed, including new arrivals)", NumberText(*b.ProcessedPerSecond))
 	}
 	s.printf("\n")
 	if b.OutlastedLoad {
-		s.printf("  the load on top ended first; raise load.duration to see the drain time under load\n")
+		s.printf("  the load ended before the backlog drained; raise load.duration to measure the drain time under load\n")
 	}
 }

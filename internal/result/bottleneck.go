@@ -22,7 +22,7 @@ const (
 // Bottleneck is what limited a run.
 type Bottleneck struct {
 	Name     string `json:"name"`
-	Evidence string `json:"evidence"` // whole sentences, with the measured numbers
+	Evidence string `json:"evidence"` // full sentences with the measured numbers
 	Advice   string `json:"advice"`   // a sentence; "" if there is none
 	// Set is the advice as arguments of --set, such as workers.prefetch=20; empty if no profile key helps.
 	Set []string `json:"set"`

@@ -46,7 +46,7 @@ func (f Finding) Headline() string {
 	return headline
 }
 
-// Remedy returns the message after its headline; "" if there is nothing more.
+// Remedy returns the part of the message after its headline, or "" if there is none.
 func (f Finding) Remedy() string {
 	_, remedy, _ := strings.Cut(f.Message, "; ")
 	return remedy

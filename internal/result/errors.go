@@ -1,11 +1,11 @@
 package result
 
-// Errors are the errors of a run by text, most frequent first.
+// Errors groups the errors of a run by text, most frequent first.
 type Errors struct {
 	Handlers []ErrorCount `json:"handlers"`
 }
 
-// ErrorCount is how often the handlers failed with one error.
+// ErrorCount is the number of handler failures with one error.
 type ErrorCount struct {
 	Text  string `json:"text"`  // with secrets masked; "" stands for all errors of the class that are not listed
 	Class string `json:"class"` // transient, permanent or unknown

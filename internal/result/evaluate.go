@@ -8,8 +8,8 @@ import (
 	"spillway/internal/profile"
 )
 
-// Evaluate holds thresholds against a result, in their order. A path that has no samples, or that no result has, fails:
-// no data is never a pass.
+// Evaluate checks thresholds against a result, in order. A threshold whose path is unknown or has
+// no samples fails: missing data is never a pass.
 func Evaluate(thresholds []profile.Threshold, r *Result) []ThresholdOutcome {
 	out := make([]ThresholdOutcome, len(thresholds))
 	for i, t := range thresholds {
@@ -29,8 +29,8 @@ func Evaluate(thresholds []profile.Threshold, r *Result) []ThresholdOutcome {
 	return out
 }
 
-// Threshold returns what came of a threshold: as the run was judged by it, or, when its profile had none such, as it would have been. Without
-// samples, and for what is no threshold, the outcome is the zero one.
+// Threshold returns the recorded outcome of a threshold, or evaluates it if the run's profile did
+// not have it. It returns the zero value for an expression that does not parse.
 func (r *Result) Threshold(expression string) ThresholdOutcome {
 	for _, t := range r.Thresholds {
 		if t.Expression == expression {
@@ -44,7 +44,8 @@ func (r *Result) Threshold(expression string) ThresholdOutcome {
 	return Evaluate([]profile.Threshold{t}, r)[0]
 }
 
-// CheckThresholds is a profile.Check: it reports thresholds whose paths no result has, before a run is spent on them.
+// CheckThresholds is a profile.Check that reports thresholds with invalid paths before the run
+// starts.
 func CheckThresholds(p *profile.Profile, report func(path, message string)) {
 	for i, text := range p.Thresholds {
 		t, err := profile.ParseThreshold(text)
@@ -57,7 +58,7 @@ func CheckThresholds(p *profile.Profile, report func(path, message string)) {
 	}
 }
 
-// CheckThreshold reports a threshold that no result can be held against: its path is none, or its word no outcome.
+// CheckThreshold returns an error if a threshold names an unknown path or an unknown storm outcome.
 func CheckThreshold(t profile.Threshold) error {
 	if t.Word == "" {
 		return CheckPath(t.Path)
@@ -66,7 +67,7 @@ func CheckThreshold(t profile.Threshold) error {
 		return err
 	}
 	if outcomes := []string{StormStable, StormRecovered, StormMetastable, StormUndecided}; !slices.Contains(outcomes, t.Word) {
-		return fmt.Errorf("%q is no outcome of a storm; want one of %s", t.Word, strings.Join(outcomes, ", "))
+		return fmt.Errorf("%q is not a retry storm outcome; want one of %s", t.Word, strings.Join(outcomes, ", "))
 	}
 	return nil
 }

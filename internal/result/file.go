@@ -18,44 +18,44 @@ import (
 	"spillway/internal/profile"
 )
 
-// Names of a run's files in its folder.
+// Names of the files in a run's directory.
 const (
 	FileResult   = "result.json"
 	FileProfile  = "profile.yaml"
 	FileSeries   = "series.csv"
 	FileReport   = "report.html"
 	DirLatency   = "latency"
-	DirStackLogs = "stack-logs" // of the servers
+	DirStackLogs = "stack-logs" // server logs
 )
 
 var (
-	// ErrSchema is returned by Read for a file of another version, or for one that is no result.
-	ErrSchema = errors.New("not a result that this build reads")
+	// ErrSchema is returned by Read for a file that is not a result or has another schema version.
+	ErrSchema = errors.New("not a supported result file")
 	// ErrNotFinite is returned by Write for a NaN or an infinity in a field that cannot be null.
 	ErrNotFinite = errors.New("is not a finite number")
 )
 
-// maxBytes bounds a result.json that is read. A result has some tens of kilobytes.
+// maxBytes limits the size of a result.json that is read. A typical one has tens of kilobytes.
 const maxBytes = 64 << 20
 
-// Write writes dir/result.json in one step: a reader sees the old file or the whole new one. It sets r.Schema and
-// r.Dir, replaces nil lists and maps by empty ones and, where null is allowed, NaN and infinity by null. Its errors wrap
+// Write writes dir/result.json atomically. It sets r.Schema and r.Dir, replaces nil slices and maps
+// with empty ones, and replaces NaN and infinity with null in nullable fields. Errors wrap
 // ErrNotFinite or come from the file system.
 func Write(dir string, r *Result) error {
-	text := takeText()
-	defer texts.Put(text)
+	text := getBuffer()
+	defer buffers.Put(text)
 	if err := encode(text, r); err != nil {
 		return fmt.Errorf("write %s: %w", filepath.Join(dir, FileResult), err)
 	}
 	r.Dir = dir
-	return replace(filepath.Join(dir, FileResult), text.Bytes())
+	return writeAtomically(filepath.Join(dir, FileResult), text.Bytes())
 }
 
-// texts are buffers for the JSON of results. Commands read and write hundreds in a row.
-var texts sync.Pool
+// buffers pools JSON buffers, because some commands read and write hundreds of results.
+var buffers sync.Pool
 
-func takeText() *bytes.Buffer {
-	text, ok := texts.Get().(*bytes.Buffer)
+func getBuffer() *bytes.Buffer {
+	text, ok := buffers.Get().(*bytes.Buffer)
 	if !ok {
 		return new(bytes.Buffer)
 	}
@@ -65,12 +65,12 @@ func takeText() *bytes.Buffer {
 
 func encode(to *bytes.Buffer, r *Result) error {
 	r.Schema = Schema
-	const deepest = 8 // parts of a usual path, for which there is room at once
-	if err := tidy(reflect.ValueOf(r).Elem(), make([]string, 0, deepest)); err != nil {
+	const typicalDepth = 8 // path depth to preallocate
+	if err := normalise(reflect.ValueOf(r).Elem(), make([]string, 0, typicalDepth)); err != nil {
 		return err
 	}
-	line := takeText()
-	defer texts.Put(line)
+	line := getBuffer()
+	defer buffers.Put(line)
 	e := json.NewEncoder(line)
 	e.SetEscapeHTML(false)
 	if err := e.Encode(r); err != nil {
@@ -79,28 +79,28 @@ func encode(to *bytes.Buffer, r *Result) error {
 	return json.Indent(to, line.Bytes(), "", "  ")
 }
 
-// tidy makes a value fit to be written: see Write.
-func tidy(v reflect.Value, path []string) error {
+// normalise prepares a value for encoding, as described at Write.
+func normalise(v reflect.Value, path []string) error {
 	switch v.Kind() {
 	case reflect.Float64:
 		if x := v.Float(); math.IsNaN(x) || math.IsInf(x, 0) {
 			return fmt.Errorf("%s %w", strings.Join(path, "."), ErrNotFinite)
 		}
 	case reflect.Pointer:
-		return tidyPointer(v, path)
+		return normalisePointer(v, path)
 	case reflect.Struct:
-		return tidyFields(v, path)
+		return normaliseFields(v, path)
 	case reflect.Slice, reflect.Map:
-		return tidyParts(v, path)
+		return normaliseElements(v, path)
 	}
 	return nil
 }
 
-func tidyPointer(v reflect.Value, path []string) error {
+func normalisePointer(v reflect.Value, path []string) error {
 	if v.IsNil() {
 		return nil
 	}
-	err := tidy(v.Elem(), path)
+	err := normalise(v.Elem(), path)
 	if errors.Is(err, ErrNotFinite) && v.Elem().Kind() == reflect.Float64 {
 		v.SetZero()
 		return nil
@@ -108,20 +108,19 @@ func tidyPointer(v reflect.Value, path []string) error {
 	return err
 }
 
-func tidyFields(v reflect.Value, path []string) error {
+func normaliseFields(v reflect.Value, path []string) error {
 	for _, k := range keysOf(v.Type()) {
 		if k.nullable && v.Field(k.index).IsNil() {
 			continue
 		}
-		if err := tidy(v.Field(k.index), append(path, k.name)); err != nil {
+		if err := normalise(v.Field(k.index), append(path, k.name)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// tidyParts is for lists and maps.
-func tidyParts(v reflect.Value, path []string) error {
+func normaliseElements(v reflect.Value, path []string) error {
 	switch {
 	case v.Type() == reflect.TypeFor[json.RawMessage]():
 		return nil
@@ -131,15 +130,15 @@ func tidyParts(v reflect.Value, path []string) error {
 		v.Set(reflect.MakeMap(v.Type()))
 	}
 	for key, part := range v.Seq2() {
-		if err := tidy(part, append(path, fmt.Sprint(key))); err != nil {
+		if err := normalise(part, append(path, fmt.Sprint(key))); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// replace writes a file beside its final name and renames it.
-func replace(path string, data []byte) (err error) {
+// writeAtomically writes a temporary file in the same directory and renames it.
+func writeAtomically(path string, data []byte) (err error) {
 	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*")
 	if err != nil {
 		return err
@@ -156,8 +155,8 @@ func replace(path string, data []byte) (err error) {
 	return os.Rename(f.Name(), path)
 }
 
-// Read reads a result.json, or the one in a folder. A file of another schema version is refused with ErrSchema. Keys
-// that this build does not know are ignored: a later build of the same version may have added them.
+// Read reads a result.json, given its path or its directory. It returns ErrSchema for another
+// schema version. Unknown keys are ignored, since a later build may add keys to the same version.
 func Read(path string) (*Result, error) {
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
 		path = filepath.Join(path, FileResult)
@@ -166,7 +165,7 @@ func Read(path string) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = f.Close() }() // read only: nothing to lose
+	defer func() { _ = f.Close() }() // read-only
 	r, err := decode(io.LimitReader(f, maxBytes))
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", path, err)
@@ -175,10 +174,10 @@ func Read(path string) (*Result, error) {
 	return r, nil
 }
 
-// decode looks at the version before the rest: another version may have other types.
+// decode checks the schema version first, since another version may use other types.
 func decode(from io.Reader) (*Result, error) {
-	text := takeText()
-	defer texts.Put(text) // encoding/json copies what a result keeps
+	text := getBuffer()
+	defer buffers.Put(text) // encoding/json copies what it keeps
 	if _, err := text.ReadFrom(from); err != nil {
 		return nil, err
 	}
@@ -191,7 +190,7 @@ func decode(from io.Reader) (*Result, error) {
 		return nil, fmt.Errorf("%w: %w", ErrSchema, err)
 	}
 	if head.Schema != Schema {
-		return nil, fmt.Errorf("%w: its schema is %q, want %q", ErrSchema, head.Schema, Schema)
+		return nil, fmt.Errorf("%w: schema is %q, want %q", ErrSchema, head.Schema, Schema)
 	}
 	r := new(Result)
 	if err := textfile.JSON(data, r); err != nil {

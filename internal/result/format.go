@@ -9,8 +9,8 @@ import (
 	"unicode/utf8"
 )
 
-// whole writes a count with separated thousands.
-func whole(n int64) string {
+// countText formats a count with thousands separators.
+func countText(n int64) string {
 	digits := strconv.FormatInt(n, 10)
 	sign := ""
 	if n < 0 {
@@ -22,13 +22,13 @@ func whole(n int64) string {
 	return sign + digits
 }
 
-// NumberText writes a number with about three digits that count, and thousands separated.
+// NumberText formats a number with about three significant digits and thousands separators.
 func NumberText(x float64) string {
 	switch size := math.Abs(x); {
 	case math.IsNaN(x) || math.IsInf(x, 0) || size >= 1e15:
 		return strconv.FormatFloat(x, 'g', 3, 64)
 	case size >= 100 || x == math.Trunc(x):
-		return whole(int64(math.Round(x)))
+		return countText(int64(math.Round(x)))
 	case size >= 10:
 		return strconv.FormatFloat(x, 'f', 1, 64)
 	case size >= 0.01:
@@ -38,7 +38,7 @@ func NumberText(x float64) string {
 	}
 }
 
-// SpanText writes seconds in the unit that suits a reader: 850 µs, 12.3 ms, 4.56 s, 2 min 5 s.
+// DurationText formats seconds in a readable unit: 850 µs, 12.3 ms, 4.56 s, 2 min 5 s.
 func SpanText(seconds float64) string {
 	switch size := math.Abs(seconds); {
 	case seconds == 0:
@@ -51,13 +51,13 @@ func SpanText(seconds float64) string {
 		return digits3(seconds) + " s"
 	case size < 1e9:
 		total := int64(math.Round(seconds))
-		return whole(total/60) + " min " + strconv.FormatInt(max(total%60, -(total%60)), 10) + " s"
+		return countText(total/60) + " min " + strconv.FormatInt(max(total%60, -(total%60)), 10) + " s"
 	default:
 		return NumberText(seconds) + " s"
 	}
 }
 
-// digits3 writes three digits that count, of a number from 1 to 1000.
+// digits3 formats a number from 1 to 1000 with three significant digits.
 func digits3(x float64) string {
 	switch size := math.Abs(x); {
 	case size < 9.995:
@@ -69,7 +69,10 @@ func digits3(x float64) string {
 	}
 }
 
-// Runs writes how many there are: "1 run".
+// PercentText formats a ratio as a rounded percentage: 0.25 is "25 %".
+func PercentText(ratio float64) string { return fmt.Sprintf("%.0f %%", ratio*100) }
+
+// RunsText formats a number of runs: "1 run", "2 runs".
 func Runs(n int) string {
 	if n == 1 {
 		return "1 run"
@@ -77,9 +80,10 @@ func Runs(n int) string {
 	return strconv.Itoa(n) + " runs"
 }
 
-// Instances writes how many publish or work for a run: "3 load instances and 1 work instance"; "" without any.
+// InstancesText formats instance counts: "3 load instances and 1 work instance". It returns "" if
+// both are 0.
 func Instances(load, work int) string {
-	var some []string
+	var parts []string
 	for _, one := range []struct {
 		role string
 		n    int
@@ -87,15 +91,15 @@ func Instances(load, work int) string {
 		switch one.n {
 		case 0:
 		case 1:
-			some = append(some, "1 "+one.role+" instance")
+			parts = append(parts, "1 "+one.role+" instance")
 		default:
-			some = append(some, strconv.Itoa(one.n)+" "+one.role+" instances")
+			parts = append(parts, strconv.Itoa(one.n)+" "+one.role+" instances")
 		}
 	}
-	return strings.Join(some, " and ")
+	return strings.Join(parts, " and ")
 }
 
-// ValueText writes a number as people read it, in the unit of its path or of a threshold's: 12.3 ms, 1,200.
+// ValueText formats x in the unit of a result path or threshold expression: 12.3 ms, 1,200.
 func ValueText(expression string, x float64) string {
 	path := expression
 	if end := strings.IndexAny(expression, "<=>"); end >= 0 {
@@ -108,7 +112,8 @@ func ValueText(expression string, x float64) string {
 	return NumberText(x)
 }
 
-// List writes some lines under a title, safe for a terminal; without any it writes nothing.
+// WriteList writes lines under a title, escaped for a terminal. It writes nothing if there are no
+// lines.
 func List(b *strings.Builder, title string, lines []string) {
 	if len(lines) == 0 {
 		return
@@ -119,8 +124,9 @@ func List(b *strings.Builder, title string, lines []string) {
 	}
 }
 
-// Align returns the rows of a table as lines, indented by two: the first column to the left, the others to the right. Every row has as
-// many cells as the first. Texts from outside come out safe for a terminal.
+// AlignTable formats rows as lines indented by two spaces, with the first column left-aligned and
+// the others right-aligned. All rows must have the same number of cells. Cells are escaped for a
+// terminal.
 func Align(rows [][]string) []string {
 	first := 0
 	for _, row := range rows {
@@ -135,7 +141,7 @@ func Align(rows [][]string) []string {
 		}
 		fmt.Fprintln(t)
 	}
-	_ = t.Flush() // a Builder takes all
+	_ = t.Flush() // a Builder never fails
 	lines := strings.Split(strings.TrimSuffix(b.String(), "\n"), "\n")
 	for i := range lines {
 		lines[i] = strings.TrimRight(lines[i], " ")
@@ -143,7 +149,30 @@ func Align(rows [][]string) []string {
 	return lines
 }
 
-// Markdown makes a text mean nothing but itself: no markup, no HTML, nobody who is told, no link to an issue.
+// Wrap breaks text at spaces into lines of at most width runes, splitting longer words. If maxLines
+// is positive, further lines are dropped and an ellipsis marks the truncation.
+func Wrap(text string, width, maxLines int) []string {
+	var lines []string
+	rest := []rune(text)
+	for len(rest) > width {
+		if len(lines) == maxLines-1 {
+			return append(lines, string(rest[:width-1])+"…")
+		}
+		end := width
+		for end > 0 && rest[end] != ' ' {
+			end--
+		}
+		if end == 0 {
+			end = width
+		}
+		lines = append(lines, string(rest[:end]))
+		rest = []rune(strings.TrimLeft(string(rest[end:]), " "))
+	}
+	return append(lines, string(rest))
+}
+
+// EscapeMarkdown escapes text so that it renders literally, without markup, HTML, mentions or issue
+// links.
 func Markdown(text string) string {
 	var b strings.Builder
 	for _, c := range Plain(text) {

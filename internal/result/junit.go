@@ -5,7 +5,7 @@ import (
 	"io"
 )
 
-// Suite is a list of outcomes under one name, for CI systems, which read JUnit XML. WriteJUnit fills in the counts.
+// Suite is a JUnit XML test suite. WriteJUnit fills in the counts.
 type Suite struct {
 	XMLName  xml.Name `xml:"testsuite"`
 	Name     string   `xml:"name,attr"`
@@ -16,7 +16,8 @@ type Suite struct {
 	Cases    []Case   `xml:"testcase"`
 }
 
-// Case is one outcome. Failure and Skipped are nil for a pass. Texts from outside must be printable.
+// Case is a JUnit test case. Failure and Skipped are nil for a pass. The caller must escape control
+// characters in untrusted text.
 type Case struct {
 	Name    string  `xml:"name,attr"`
 	Class   string  `xml:"classname,attr"`
@@ -26,12 +27,12 @@ type Case struct {
 	Output  string  `xml:"system-out,omitempty"`
 }
 
-// Reason says why a case did not pass.
+// Reason explains why a case failed or was skipped.
 type Reason struct {
 	Message string `xml:"message,attr"`
 }
 
-// WriteJUnit writes a suite with its counts. It returns the error of w.
+// WriteJUnit computes the counts of a suite and writes it to w.
 func WriteJUnit(w io.Writer, s Suite) error {
 	s.Tests = len(s.Cases)
 	for _, c := range s.Cases {

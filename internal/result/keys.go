@@ -6,18 +6,18 @@ import (
 	"sync"
 )
 
-// key is a field of a struct that JSON has.
+// key is a struct field that is encoded in JSON.
 type key struct {
 	name     string
 	index    int
-	of       reflect.Type
+	typ      reflect.Type
 	nullable bool // tagged result:"nullable": a nil list or map is unknown, and written as null
 }
 
-// knownKeys caches the keys by type, so that tags are not read again for each number of each run.
+// knownKeys caches the keys by type, so that struct tags are parsed once.
 var knownKeys sync.Map
 
-// keysOf returns the keys of a struct in the order of the file. They are to be read only.
+// keysOf returns the keys of a struct in file order. The caller must not modify the slice.
 func keysOf(t reflect.Type) []key {
 	known, _ := knownKeys.Load(t)
 	keys, found := known.([]key)

@@ -14,33 +14,35 @@ import (
 )
 
 var (
-	// ErrNoPath is returned for a path that no result has.
+	// ErrNoPath is returned for a path that is not in the result schema.
 	ErrNoPath = errors.New("is not a path into result.json")
-	// ErrNoNumber is returned for a path whose end is not a number.
+	// ErrNoNumber is returned for a path to a value that is not a number.
 	ErrNoNumber = errors.New("is not a number in result.json")
-	// ErrNoOutcome is returned for a path whose end is not the outcome of a storm, the one measure that is a word.
+	// ErrNoOutcome is returned for a path that is not a storm outcome, the only non-numeric
+	// measure.
 	ErrNoOutcome = errors.New("is not the outcome of a storm in result.json; want retry_storm.outcome or faults.0.storm.outcome")
 )
 
-// Lookup returns the number at a dotted path, with ok false when it is null: not measured, or no samples. Items of
-// lists go by number from 0, entries of maps by key; one that is not there has no samples. The error wraps ErrNoPath or
-// ErrNoNumber for a path that can never have a number.
+// Lookup returns the number at a dotted path. List items are addressed by index from 0, map entries
+// by key. ok is false if the value is null or the item is absent. The error wraps ErrNoPath or
+// ErrNoNumber for a path that can never hold a number.
 func (r *Result) Lookup(path string) (value float64, ok bool, err error) {
 	if err := CheckPath(path); err != nil {
 		return 0, false, err
 	}
 	v := r.find(path)
-	if !v.IsValid() || r.Messages.Settled > 0 && slices.Contains(ofEffects, path) || slices.Contains(r.NotMeasured, path) {
+	if !v.IsValid() || r.Messages.Settled > 0 && slices.Contains(effectCounts, path) || slices.Contains(r.NotMeasured, path) {
 		return 0, false, nil
 	}
 	return number(v)
 }
 
-// ofEffects are numbers that nobody knows of a service whose effects were not checked. They are 0 in its result, since they were never null.
-var ofEffects = []string{"messages.applied", "messages.lost", "messages.duplicate_effects", "messages.missing_effects"}
+// effectCounts are unknown for a service whose effects were not checked. The result stores them as
+// 0, because the schema does not allow null there.
+var effectCounts = []string{"messages.applied", "messages.lost", "messages.duplicate_effects", "messages.missing_effects"}
 
-// Outcome returns the outcome of a storm at a dotted path, "" when there was no such storm. The error wraps ErrNoOutcome for any
-// other path.
+// Outcome returns the storm outcome at a dotted path, or "" if there was no such storm. The error
+// wraps ErrNoOutcome for any other path.
 func (r *Result) Outcome(path string) (string, error) {
 	if owner, isOutcome := strings.CutSuffix(path, ".outcome"); !isOutcome || typeAt(owner) != reflect.TypeFor[Storm]() {
 		return "", fmt.Errorf("%q %w", path, ErrNoOutcome)
@@ -51,7 +53,7 @@ func (r *Result) Outcome(path string) (string, error) {
 	return "", nil
 }
 
-// find returns the value at a path that results can have, or the zero Value when this one has nothing there.
+// find returns the value at a valid path, or the zero Value if r has none there.
 func (r *Result) find(path string) reflect.Value {
 	v := reflect.ValueOf(r).Elem()
 	for part := range strings.SplitSeq(path, ".") {
@@ -62,7 +64,7 @@ func (r *Result) find(path string) reflect.Value {
 	return v
 }
 
-// step goes one part down, or returns the zero Value when there is nothing.
+// step descends by one path element. It returns the zero Value if the element is absent.
 func step(v reflect.Value, part string) reflect.Value {
 	if v.Kind() == reflect.Pointer {
 		v = v.Elem()
@@ -100,8 +102,8 @@ func number(v reflect.Value) (value float64, ok bool, err error) {
 	}
 }
 
-// CheckPath reports whether results have a number at a path, whatever one run measured. Its errors wrap ErrNoPath, with
-// the nearest path that there is, or ErrNoNumber.
+// CheckPath checks that a path names a number in the result schema. The error wraps ErrNoNumber, or
+// ErrNoPath with a suggestion.
 func CheckPath(path string) error {
 	switch t := typeAt(path); {
 	case t == nil:
@@ -113,7 +115,7 @@ func CheckPath(path string) error {
 	}
 }
 
-// typeAt returns what results have at a path, behind a pointer or not; nil for nothing.
+// typeAt returns the dereferenced type at a path, or nil if the path is unknown.
 func typeAt(path string) reflect.Type {
 	t := reflect.TypeFor[Result]()
 	for part := range strings.SplitSeq(path, ".") {
@@ -121,7 +123,7 @@ func typeAt(path string) reflect.Type {
 			return nil
 		}
 	}
-	return target(t)
+	return deref(t)
 }
 
 func noPath(path string) error {
@@ -131,16 +133,16 @@ func noPath(path string) error {
 	return fmt.Errorf("%q %w", path, ErrNoPath)
 }
 
-// stepType goes one part down a type, or returns nil.
+// stepType descends by one path element. It returns nil if the element is unknown.
 func stepType(t reflect.Type, part string) reflect.Type {
-	t = target(t)
+	t = deref(t)
 	switch {
-	case part == "" || closed(t):
+	case part == "" || isOpaque(t):
 		return nil
 	case t.Kind() == reflect.Struct:
 		for _, k := range keysOf(t) {
 			if k.name == part {
-				return k.of
+				return k.typ
 			}
 		}
 	case t.Kind() == reflect.Map:
@@ -153,12 +155,13 @@ func stepType(t reflect.Type, part string) reflect.Type {
 	return nil
 }
 
-// closed reports whether a path ends at a type although Go sees parts in it. The profile is a setting, not a measure.
-func closed(t reflect.Type) bool {
+// isOpaque reports whether paths cannot descend into a composite type. That includes the profile,
+// which holds settings, not measures.
+func isOpaque(t reflect.Type) bool {
 	return t == reflect.TypeFor[time.Time]() || t == reflect.TypeFor[json.RawMessage]()
 }
 
-func target(t reflect.Type) reflect.Type {
+func deref(t reflect.Type) reflect.Type {
 	if t.Kind() == reflect.Pointer {
 		return t.Elem()
 	}
@@ -166,7 +169,7 @@ func target(t reflect.Type) reflect.Type {
 }
 
 func isNumber(t reflect.Type) bool {
-	switch target(t).Kind() {
+	switch deref(t).Kind() {
 	case reflect.Int, reflect.Int64, reflect.Uint64, reflect.Float64:
 		return true
 	default:
@@ -174,21 +177,21 @@ func isNumber(t reflect.Type) bool {
 	}
 }
 
-// Paths lists the paths of result.json in the order of the file, with "*" for keys of maps and items of lists.
+// Paths lists the paths of result.json in file order, with "*" for map keys and list indexes.
 func Paths() []string { return PathsOf(reflect.TypeFor[Result]()) }
 
-// PathsOf returns the same for the type of another JSON document.
+// PathsOf is like Paths for the type of another JSON document.
 func PathsOf(document reflect.Type) []string { return pathsOf(document, "") }
 
 func pathsOf(t reflect.Type, path string) []string {
-	t = target(t)
+	t = deref(t)
 	switch {
-	case closed(t):
+	case isOpaque(t):
 		return []string{path}
 	case t.Kind() == reflect.Struct:
 		var out []string
 		for _, k := range keysOf(t) {
-			out = append(out, pathsOf(k.of, join(path, k.name))...)
+			out = append(out, pathsOf(k.typ, join(path, k.name))...)
 		}
 		return out
 	case t.Kind() == reflect.Map || t.Kind() == reflect.Slice:

@@ -1,67 +1,73 @@
 package result
 
-// Messages is the account, over distinct messages unless a comment says otherwise, warm-up included:
+// Messages accounts for every message of the run, warm-up included. Fields count distinct messages
+// unless noted. These identities hold, by each message's last outcome and for the producer only:
 //
-//	offered   = shed + outbox_pending + confirmed + returned + nacked + unknown    last outcome of each message
-//	publishes = offered - shed - outbox_pending + republished                      the producer's alone
-//	fate of a message, the first that is true: applied | refused | ignored > parked > queued > expired > lost
-//	where nobody tells of effects: parked > queued > settled, and neither applied nor lost is known
+//	offered   = shed + outbox_pending + confirmed + returned + nacked + unknown
+//	publishes = offered - shed - outbox_pending + republished
+//
+// The final state of a message is the first that applies:
+//
+//	applied | refused | ignored > parked > queued > expired > lost
+//
+// If effects are not checked, the order is parked > queued > settled, and applied and lost are
+// unknown.
 type Messages struct {
 	Offered             int64            `json:"offered"`
 	Shed                int64            `json:"shed"`                 // due but not sent
 	OutboxPending       int64            `json:"outbox_pending"`       // in the outbox, not yet sent
 	Confirmed           int64            `json:"confirmed"`            // the broker took responsibility
 	Returned            int64            `json:"returned"`             // no queue was bound
-	Nacked              int64            `json:"nacked"`               // the broker refused
-	Unknown             int64            `json:"unknown"`              // no answer; may have arrived
+	Nacked              int64            `json:"nacked"`               // rejected by the broker
+	Unknown             int64            `json:"unknown"`              // no confirm or nack; may have arrived
 	Publishes           int64            `json:"publishes"`            // writes by the producer
-	Republished         int64            `json:"republished"`          // of these, after the first of a message
+	Republished         int64            `json:"republished"`          // of these, repeats of a message
 	Delivered           int64            `json:"delivered"`            // deliveries to workers
-	Redelivered         int64            `json:"redelivered"`          // of these, with the broker's hint
+	Redelivered         int64            `json:"redelivered"`          // of these, flagged as redelivered
 	Applied             int64            `json:"applied"`              // a first-time effect is in the database
 	Refused             int64            `json:"refused"`              // a business refusal is in the database
-	Ignored             int64            `json:"ignored"`              // let be: overtaken by a later event, or of a type that workers do not know
+	Ignored             int64            `json:"ignored"`              // superseded by a later event, or of an unknown type
 	DuplicateDeliveries int64            `json:"duplicate_deliveries"` // deliveries that the inbox absorbed
-	RetriesScheduled    int64            `json:"retries_scheduled"`    // copies confirmed in a tier, or returns to the work queue where topology.strategy makes no copy
+	RetriesScheduled    int64            `json:"retries_scheduled"`    // copies confirmed in a tier, or requeues if topology.strategy makes no copy
 	Parked              int64            `json:"parked"`
 	ParkedValid         *int64           `json:"parked_valid"` // of these, not made invalid by the profile; null in older results
 	ParkedByReason      map[string]int64 `json:"parked_by_reason"`
 	QueuedAtEnd         int64            `json:"queued_at_end"`            // in the work queue or a tier
-	OnlyCounted         *int64           `json:"only_counted"`             // of the parked and queued, known by a count of the broker and not by id; null in older results
+	OnlyCounted         *int64           `json:"only_counted"`             // parked or queued, known by queue depth and not by id; null in older results
 	Queues              []QueueAtEnd     `json:"queues" result:"nullable"` // where parked and queued messages are; null if the queues were not read
-	Expired             int64            `json:"expired"`                  // by a TTL of parking
-	Settled             int64            `json:"settled"`                  // left the queues of a service of which nobody tells effects
-	Lost                int64            `json:"lost"`                     // confirmed, and found nowhere
-	NotAudited          int64            `json:"not_audited"`              // found nowhere while a place could not be read: lost or not
+	Expired             int64            `json:"expired"`                  // by the parking queue's TTL
+	Settled             int64            `json:"settled"`                  // left the queues of a service whose effects are not checked
+	Lost                int64            `json:"lost"`                     // confirmed, but not found by the audit
+	NotAudited          int64            `json:"not_audited"`              // not found by an incomplete audit; possibly lost
 	DuplicateEffects    int64            `json:"duplicate_effects"`
 	MissingEffects      int64            `json:"missing_effects"`     // claimed in the inbox without an effect
-	Overlaps            int64            `json:"overlaps"`            // found in two places, applied and parked say
+	Overlaps            int64            `json:"overlaps"`            // in two states, such as applied and parked
 	Unacked             *int64           `json:"unacked"`             // applied by a user's service, and back in the work queue after it stopped; null if spillway did not stop one
 	WithoutEffect       *int64           `json:"without_effect"`      // of those applied, handled without an effect; null without service.done.effects
 	OrderViolations     *int64           `json:"order_violations"`    // null when no event could overtake another
 	RetriesPerMessage   map[string]int64 `json:"retries_per_message"` // messages by number of retries
-	// Deliveries by what the broker had counted of the message before; null where retries are copies.
-	ByDeliveryCount map[string]int64 `json:"deliveries_by_delivery_count"` // how often it had failed
-	ByAcquiredCount map[string]int64 `json:"deliveries_by_acquired_count"` // how often it had been given out (RabbitMQ 4.3)
+	// Deliveries by the broker's counters on the message; null if retries are copies.
+	ByDeliveryCount map[string]int64 `json:"deliveries_by_delivery_count"` // earlier failed deliveries
+	ByAcquiredCount map[string]int64 `json:"deliveries_by_acquired_count"` // earlier acquisitions (RabbitMQ 4.3)
 }
 
-// Order is what became of events about one order that could overtake each other, and what their policy cost.
+// Order describes how reordered events of one order were handled, and what the order policy cost.
 type Order struct {
 	Policy    string `json:"policy"`
-	WentBack  int64  `json:"went_back"` // changes of a state to a version at or below the one before
-	Skipped   int64  `json:"skipped"`   // changes that left versions out
-	Overtaken int64  `json:"overtaken"` // messages that were ignored since a later one was first, less those that were published again
+	WentBack  int64  `json:"went_back"` // state changes to an equal or lower version
+	Skipped   int64  `json:"skipped"`   // state changes that skipped versions
+	Overtaken int64  `json:"overtaken"` // messages ignored because a later one came first, excluding republished ones
 
-	Waits            int64   `json:"waits"`       // times that an event was put off for those before it
-	Waiters          int64   `json:"waiters"`     // events that were
-	WaitersMax       int64   `json:"waiters_max"` // at once
+	Waits            int64   `json:"waits"`       // times an event was deferred until its predecessors arrived
+	Waiters          int64   `json:"waiters"`     // distinct events that were deferred
+	WaitersMax       int64   `json:"waiters_max"` // concurrently
 	WaitedSeconds    float64 `json:"waited_seconds"`
-	WaitedSecondsMax float64 `json:"waited_seconds_max"` // by one event
-	Blocks           int64   `json:"blocks"`             // times that a shard stood still for a retry
-	BlockedSeconds   float64 `json:"blocked_seconds"`    // over all shards
+	WaitedSecondsMax float64 `json:"waited_seconds_max"` // by a single event
+	Blocks           int64   `json:"blocks"`             // times a shard was blocked by a retry
+	BlockedSeconds   float64 `json:"blocked_seconds"`    // sum over all shards
 }
 
-// Rates are means over the measured load, per second; null when the load had no length.
+// Rates are means per second over the measured load; null if its duration was 0.
 type Rates struct {
 	Offered   *float64 `json:"offered_per_second"`
 	Confirmed *float64 `json:"confirmed_per_second"`
@@ -69,16 +75,16 @@ type Rates struct {
 	Acked     *float64 `json:"acked_per_second"`
 	Applied   *float64 `json:"applied_per_second"` // goodput
 	Parked    *float64 `json:"parked_per_second"`
-	Settled   *float64 `json:"settled_per_second"` // messages that left the queues of a service that tells nothing; null for all others
+	Settled   *float64 `json:"settled_per_second"` // only for a service whose effects are not checked
 }
 
 // Latencies are the distributions of a run, in seconds, without the warm-up. One without samples is null.
 type Latencies struct {
 	Confirm               *Latency `json:"confirm"`                // confirm seen - sent
 	Acceptance            *Latency `json:"acceptance"`             // confirm seen - scheduled
-	AcceptanceUncorrected *Latency `json:"acceptance_uncorrected"` // the same from the moment of sending
+	AcceptanceUncorrected *Latency `json:"acceptance_uncorrected"` // confirm seen - sent
 	Sojourn               *Latency `json:"sojourn"`                // effect committed - scheduled
-	SojournUncorrected    *Latency `json:"sojourn_uncorrected"`    // the same from the moment of sending
+	SojournUncorrected    *Latency `json:"sojourn_uncorrected"`    // effect committed - sent
 	Service               *Latency `json:"service"`                // handler start to COMMIT
 	ScheduleLag           *Latency `json:"schedule_lag"`           // sent - scheduled: the generator's own health
 	RelayLag              *Latency `json:"relay_lag"`              // outbox row committed to confirm
@@ -98,16 +104,17 @@ type Latency struct {
 	Max   float64 `json:"max"`
 }
 
-// OldestAges are the ages of the oldest message by place, sampled ten times a second.
+// OldestAges are the ages of the oldest message by location, sampled ten times a second.
 type OldestAges struct {
 	Work      *Age            `json:"work"`    // ready in the work queue
 	Retry     *Age            `json:"retry"`   // in any tier
-	Parking   *Age            `json:"parking"` // in the parking lot
+	Parking   *Age            `json:"parking"` // in the parking queue
 	Unsettled *Age            `json:"unsettled"`
 	Tiers     map[string]*Age `json:"tiers"` // by nominal name
 }
 
-// Age is how old the oldest message of one place was over the run, in seconds. An empty place has the age 0.
+// Age summarises the age of the oldest message in one location over the run, in seconds. An empty
+// location has age 0.
 type Age struct {
 	P50 float64 `json:"p50"`
 	P99 float64 `json:"p99"`
@@ -117,26 +124,27 @@ type Age struct {
 
 // Outcomes of a retry storm.
 const (
-	StormStable     = "stable"     // the system never left its state
-	StormRecovered  = "recovered"  // it left it and came back
-	StormMetastable = "metastable" // the fault is gone, goodput did not come back
-	StormUndecided  = "undecided"  // it did not come back, and the load ended too early to say more
+	StormStable     = "stable"     // the system stayed in its steady state
+	StormRecovered  = "recovered"  // it left the steady state and returned
+	StormMetastable = "metastable" // the fault ended, but goodput did not recover
+	StormUndecided  = "undecided"  // the load ended before recovery could be judged
 )
 
-// Storm is what a fault did to the retries; for a run, its worst fault window. A number that could not be taken is null.
+// Storm describes the retries that a fault caused. For a run, it describes the worst fault window.
+// A value that could not be measured is null.
 type Storm struct {
 	Amplification        *float64 `json:"amplification"`           // deliveries per distinct message
 	BaselinePerSecond    *float64 `json:"baseline_per_second"`     // arrivals before the fault
 	PeakReturnsPerSecond *float64 `json:"peak_returns_per_second"` // from tiers, in the peak bin
-	SizePerSecond        *float64 `json:"size_per_second"`         // the same; for a run, over all of it, with or without a fault
+	SizePerSecond        *float64 `json:"size_per_second"`         // like the peak; for a run, over its full length, with or without a fault
 	Synchronisation      *float64 `json:"synchronisation"`         // peak bin over mean bin
 	DebtMax              *float64 `json:"debt_max"`                // messages in tiers
 	AreaMessages         *float64 `json:"area_messages"`           // arrivals above capacity, over time
-	RecoverySeconds      *float64 `json:"recovery_seconds"`        // from the fault's end; null when it never came
-	Outcome              string   `json:"outcome"`                 // one of the outcomes above; "" without a fault
+	RecoverySeconds      *float64 `json:"recovery_seconds"`        // from the end of the fault; null without recovery
+	Outcome              string   `json:"outcome"`                 // a Storm* constant; "" without a fault
 }
 
-// Inbox is the database's side of the work.
+// Inbox holds the database measures.
 type Inbox struct {
 	AppliedPerSecond   *float64   `json:"applied_per_second"`
 	ClaimsPerSecond    *float64   `json:"claims_per_second"`
@@ -148,59 +156,60 @@ type Inbox struct {
 	WALBytesPerMessage *float64   `json:"wal_bytes_per_message"`
 	DeadTuples         *float64   `json:"dead_tuples"`
 	Events             *Events    `json:"events"`    // null when no relay publishes them, or when they could not be audited
-	Retention          *Retention `json:"retention"` // null in an inbox that forgets nothing
+	Retention          *Retention `json:"retention"` // null if the inbox is never purged
 }
 
-// Retention is what the purges of the inbox did and took.
+// Retention describes the purges of the inbox.
 type Retention struct {
 	Policy         string  `json:"policy"`          // delete or partitions
-	Purges         int64   `json:"purges"`          // that ran to their end
-	Claims         int64   `json:"claims"`          // that were forgotten
-	Postponed      int64   `json:"postponed"`       // purges put off, at least in part, since others were using the inbox
-	Failed         int64   `json:"failed"`          // purges that the database did not carry out
+	Purges         int64   `json:"purges"`          // completed
+	Claims         int64   `json:"claims"`          // claims removed
+	Postponed      int64   `json:"postponed"`       // purges at least partly deferred because the inbox was in use
+	Failed         int64   `json:"failed"`          // purges that failed in the database
 	BusySeconds    float64 `json:"busy_seconds"`    // spent purging
-	LongestSeconds float64 `json:"longest_seconds"` // by one purge
+	LongestSeconds float64 `json:"longest_seconds"` // of a single purge
 }
 
-// Events is what became of the outgoing events of refusals: refused, rows and distinct are the same, or the run fails.
+// Events accounts for the outgoing events of business refusals. The run fails unless Refused, Rows
+// and Distinct are equal.
 type Events struct {
 	Refused    int64  `json:"refused"`    // messages with a refusal in the effect log
 	Rows       int64  `json:"rows"`       // events in the outbox
 	Unsent     int64  `json:"unsent"`     // of these, not marked sent
 	Distinct   int64  `json:"distinct"`   // events at the broker, by id
-	Duplicates int64  `json:"duplicates"` // copies there beyond the first of each
+	Duplicates int64  `json:"duplicates"` // extra copies at the broker
 	Relay      *Relay `json:"relay"`
 }
 
-// Redrive is what the phase of that name moved.
+// Redrive counts what the redrive phase moved.
 type Redrive struct {
-	Parked int64 `json:"parked"` // messages that lay in parking at its start
-	Moved  int64 `json:"moved"`  // of these, back in the work queue
-	Back   int64 `json:"back"`   // messages that were parked meanwhile
+	Parked int64 `json:"parked"` // messages parked at its start
+	Moved  int64 `json:"moved"`  // of these, moved to the work queue
+	Back   int64 `json:"back"`   // messages parked during the redrive
 }
 
-// Publish is how the messages reached the broker, and what that way lost.
+// Publish describes how messages reached the broker, and what that publish mode lost.
 type Publish struct {
 	Mode               string `json:"mode"`                 // direct, outbox, db-first or publish-first
 	Orders             *int64 `json:"orders"`               // business rows committed; null without a database on the load side
-	OrdersWithoutEvent *int64 `json:"orders_without_event"` // committed, and no publish of their event was confirmed or is pending
-	EventsWithoutOrder *int64 `json:"events_without_order"` // confirmed, and no such order is committed
+	OrdersWithoutEvent *int64 `json:"orders_without_event"` // committed, but the event is neither confirmed nor pending
+	EventsWithoutOrder *int64 `json:"events_without_order"` // confirmed, but the order is not committed
 	Relay              *Relay `json:"relay"`                // null without an outbox
-	// SentEachSecond is the first publishes in each whole second of the measured load, by the instant of sending;
-	// empty when nothing heard of them.
+	// SentEachSecond counts first publishes by send time, for each full second of the measured
+	// load. It is empty if observers were off.
 	SentEachSecond []int64 `json:"sent_each_second"`
 }
 
-// Relay is what the outbox relays did.
+// Relay counts the work of the outbox relays.
 type Relay struct {
 	Batches    int64 `json:"batches"`     // claims with at least one row
 	Published  int64 `json:"published"`   // writes to the broker
-	Duplicates int64 `json:"duplicates"`  // of these, of rows that the broker had confirmed before
-	LostClaims int64 `json:"lost_claims"` // claims whose transaction was gone before the marks were written
-	Kills      int64 `json:"kills"`       // relays that the profile let die
-	Skipped    int64 `json:"skipped"`     // rows left behind by rows written later; must be 0
+	Duplicates int64 `json:"duplicates"`  // of these, rows that were already confirmed
+	LostClaims int64 `json:"lost_claims"` // claims whose transaction ended before the rows were marked
+	Kills      int64 `json:"kills"`       // relays killed by the profile
+	Skipped    int64 `json:"skipped"`     // rows overtaken by later rows and left unsent; must be 0
 
-	PendingMax *int64 `json:"pending_max"` // most rows written and not yet confirmed; null for the events of refusals
+	PendingMax *int64 `json:"pending_max"` // maximum of unconfirmed rows; null for refusal events
 }
 
 // Signals are what an operator would see.
@@ -211,86 +220,88 @@ type Signals struct {
 	BreakerOpens       int64    `json:"breaker_opens"`
 	BreakerOpenSeconds *float64 `json:"breaker_open_seconds"`
 	PoolWaitSeconds    *float64 `json:"pool_wait_seconds"`
-	Nacks              int64    `json:"nacks"`    // publishes of the producer that the broker refused, each time
-	Unknowns           int64    `json:"unknowns"` // publishes of the producer whose answer never came, each time
+	Nacks              int64    `json:"nacks"`    // nacked publishes of the producer, repeats included
+	Unknowns           int64    `json:"unknowns"` // its publishes with no confirm or nack, repeats included
 	CatchUp            CatchUp  `json:"catch_up"`
 
-	ConcurrencyLimit *ConcurrencyLimit `json:"concurrency_limit"` // null without an adaptive one
-	WorkersMax       *int64            `json:"workers_max"`       // at once; null in a run whose workers stay as many as they are
+	ConcurrencyLimit *ConcurrencyLimit `json:"concurrency_limit"` // null without an adaptive limit
+	WorkersMax       *int64            `json:"workers_max"`       // concurrent; null if the worker count is fixed
 }
 
-// ConcurrencyLimit is how many handlers the adaptive limit let work at once.
+// ConcurrencyLimit is the range of the adaptive limit on concurrent handlers.
 type ConcurrencyLimit struct {
 	Min int64 `json:"min"`
 	Max int64 `json:"max"`
 	End int64 `json:"end"`
 }
 
-// CatchUp says what the generator did about arrivals that it was late for.
+// CatchUp describes how the generator handled arrivals that it was late for.
 type CatchUp struct {
 	Policy string `json:"policy"`
 	Late   int64  `json:"late"`
 	Bursts int64  `json:"bursts"`
 }
 
-// Process is what the generator and the workers cost.
+// Process is the resource usage of the generator and the workers.
 type Process struct {
 	CPUSeconds                *float64 `json:"cpu_seconds"`
 	CPUMicrosecondsPerMessage *float64 `json:"cpu_microseconds_per_message"`
-	AllocationsPerMessage     *float64 `json:"allocations_per_message"` // objects on the heap; null with workers in processes of their own
-	MaxRSSBytes               int64    `json:"max_rss_bytes"`           // since the run began; elsewhere than on Linux since the process did
-	GCPauseMaxSeconds         *float64 `json:"gc_pause_max_seconds"`    // since the process began
+	AllocationsPerMessage     *float64 `json:"allocations_per_message"` // heap objects; null if workers run in separate processes
+	MaxRSSBytes               int64    `json:"max_rss_bytes"`           // since the run started (Linux) or the process did (elsewhere)
+	GCPauseMaxSeconds         *float64 `json:"gc_pause_max_seconds"`    // since the process started
 
-	// Over the measured load; null, and 0 processors, when it did not get that far. The bounds are in docs/measurement.md.
-	GOMAXPROCS              int      `json:"gomaxprocs"`              // processors on which Go code ran at once
-	CPUShareOfMachine       *float64 `json:"cpu_share_of_machine"`    // own processor time / all processors' time
-	CPUShareOfGOMAXPROCS    *float64 `json:"cpu_share_of_gomaxprocs"` // own processor time / that of so many processors
+	// Over the measured load; null, and GOMAXPROCS 0, if the run ended before it. The validity
+	// limits are in docs/measurement.md.
+	GOMAXPROCS              int      `json:"gomaxprocs"`
+	CPUShareOfMachine       *float64 `json:"cpu_share_of_machine"`    // own CPU time / capacity of all CPUs
+	CPUShareOfGOMAXPROCS    *float64 `json:"cpu_share_of_gomaxprocs"` // own CPU time / capacity of GOMAXPROCS CPUs
 	GCPauseP99Seconds       *float64 `json:"gc_pause_p99_seconds"`    // of stop-the-world pauses
 	GCPauseLoadMaxSeconds   *float64 `json:"gc_pause_load_max_seconds"`
-	GoroutineWaitP99Seconds *float64 `json:"goroutine_wait_p99_seconds"` // from being able to run to running
-	ThreadWaitMeanSeconds   *float64 `json:"thread_wait_mean_seconds"`   // for a processor, before each time that a thread ran; null when unknown
-	ThreadWaitRatio         *float64 `json:"thread_wait_ratio"`          // all threads' wait / the load's length: so many waited at a time
-	ThrottledRatio          *float64 `json:"throttled_ratio"`            // periods of a CPU limit in which it stopped this process / all; null without one
+	GoroutineWaitP99Seconds *float64 `json:"goroutine_wait_p99_seconds"` // from runnable to running
+	ThreadWaitMeanSeconds   *float64 `json:"thread_wait_mean_seconds"`   // run queue wait per time slice; null when unknown
+	ThreadWaitRatio         *float64 `json:"thread_wait_ratio"`          // mean number of threads waiting for a CPU
+	ThrottledRatio          *float64 `json:"throttled_ratio"`            // throttled / all periods of a CPU limit; null without one
 	StealRatio              *float64 `json:"steal_ratio"`                // of the machine; null when unknown
-	OthersShareOfMachine    *float64 `json:"others_share_of_machine"`    // by programs that are neither spillway nor its servers; null when unknown
+	OthersShareOfMachine    *float64 `json:"others_share_of_machine"`    // CPU used by other than spillway and its servers; null when unknown
 
 	// Over the whole run.
-	GeneratorLagP50Seconds *float64 `json:"generator_lag_p50_seconds"` // due to handed over, in which no broker has a part; null without a schedule
+	GeneratorLagP50Seconds *float64 `json:"generator_lag_p50_seconds"` // due to handoff, independent of the broker; null without a schedule
 	GeneratorLagP99Seconds *float64 `json:"generator_lag_p99_seconds"`
-	PublisherSlowRatio     *float64 `json:"publisher_slow_ratio"`  // of messages: late by 50 ms or shed through their publisher alone; null without one
+	PublisherSlowRatio     *float64 `json:"publisher_slow_ratio"`  // share of messages 50 ms late or shed due to the publisher alone; null without one
 	ProbeGapMaxSeconds     *float64 `json:"probe_gap_max_seconds"` // between two samples of the ages
-	ClockDriftSeconds      *float64 `json:"clock_drift_seconds"`   // furthest that the wall clock was ahead of the monotonic clock; negative is behind
+	ClockDriftSeconds      *float64 `json:"clock_drift_seconds"`   // maximum lead of the wall clock over the monotonic clock; negative if behind
 }
 
-// Subscriber is what reached another service at the orders exchange.
+// Subscriber counts what a second service, bound to the orders exchange, received.
 type Subscriber struct {
 	Deliveries int64 `json:"deliveries"`
-	Retries    int64 `json:"retries"` // of these, messages that the inventory's workers wanted again, and nobody else
+	Retries    int64 `json:"retries"` // of these, retries meant only for the inventory workers
 }
 
-// Effect is what came of effects beyond the database.
+// Effect describes side effects outside the database.
 type Effect struct {
 	Kind    string   `json:"kind"`    // http or command
-	Service *Service `json:"service"` // by its own record; null for one that is not spillway's
+	Service *Service `json:"service"` // from its own records; null unless it is spillway's
 	Command *Command `json:"command"` // null without one
-	// RelayDeaths is how many processes that called for the workers ended too early; null without such a relay.
+	// RelayDeaths is the number of effect relay processes that exited early; null without such a
+	// relay.
 	RelayDeaths *int64 `json:"relay_deaths"`
 }
 
-// Service is what the called service knows.
+// Service holds the counts of the HTTP service that handlers call.
 type Service struct {
 	Calls      int64 `json:"calls"`
 	Effects    int64 `json:"effects"`
 	Duplicates int64 `json:"duplicates"` // effects beyond the first of each message
-	Missing    int64 `json:"missing"`    // messages that were applied in the database and had no effect here, and will have none
-	Pending    int64 `json:"pending"`    // the same, but the relay has their row: it was not done with them when the run ended
-	Unapplied  int64 `json:"unapplied"`  // messages that had one and were not applied: parked after it, say
+	Missing    int64 `json:"missing"`    // applied in the database, but will never take effect here
+	Pending    int64 `json:"pending"`    // applied, and still pending in the relay when the run ended
+	Unapplied  int64 `json:"unapplied"`  // took effect here but were not applied, for example parked afterwards
 }
 
-// Command is what became of the processes that deliveries were given to.
+// Command counts the external processes that handled deliveries.
 type Command struct {
 	Started int64 `json:"started"`
-	Died    int64 `json:"died"`    // by themselves, instead of an answer
-	Silent  int64 `json:"silent"`  // killed, since no answer came in time
-	Garbled int64 `json:"garbled"` // killed, since they said what is no answer
+	Died    int64 `json:"died"`    // exited without responding
+	Silent  int64 `json:"silent"`  // killed after a response timeout
+	Garbled int64 `json:"garbled"` // killed after an invalid response
 }

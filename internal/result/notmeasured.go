@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// counted reports whether the count at a path was taken. It is for integer fields, which cannot be nil.
+// counted reports whether the count at a path was measured. It is for integer fields, which cannot
+// be nil.
 func (r *Result) counted(path string) bool { return !slices.Contains(r.NotMeasured, path) }
 
 // MarshalJSON writes null for the counts that were not measured.
@@ -46,14 +47,14 @@ func (r *Result) encodeAt(out *bytes.Buffer, v reflect.Value, path string) error
 // traffic prints the counts that come from events.
 func (s *summary) traffic() {
 	m := &s.r.Messages
-	s.printf("  %s publishes (%s again), ", whole(m.Publishes), whole(m.Republished))
+	s.printf("  %s publishes (%s republished), ", countText(m.Publishes), countText(m.Republished))
 	switch {
 	case !s.r.counted("messages.delivered"):
 		s.printf("deliveries and retries %s\n", NotMeasured)
 	case !s.r.counted("messages.duplicate_deliveries"):
-		s.printf("%s deliveries (%s again), %s retries through the broker\n", whole(m.Delivered), whole(m.Redelivered), whole(m.RetriesScheduled))
+		s.printf("%s deliveries (%s redelivered), %s retries through the broker\n", countText(m.Delivered), countText(m.Redelivered), countText(m.RetriesScheduled))
 	default:
-		s.printf("%s deliveries (%s again), %s duplicates absorbed, %s retries\n",
-			whole(m.Delivered), whole(m.Redelivered), whole(m.DuplicateDeliveries), whole(m.RetriesScheduled))
+		s.printf("%s deliveries (%s redelivered), %s duplicates absorbed, %s retries\n",
+			countText(m.Delivered), countText(m.Redelivered), countText(m.DuplicateDeliveries), countText(m.RetriesScheduled))
 	}
 }

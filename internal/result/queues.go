@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// maxQueuesNamed bounds the queues in one sentence.
+// maxQueuesNamed limits the number of queues named in one sentence.
 const maxQueuesNamed = 3
 
 // WhereParked names the queues of the parked messages: "8 in orders.error". It is "" if they are not known.
@@ -20,7 +20,7 @@ func (m *Messages) where(parked bool) string {
 	slices.SortStableFunc(queues, func(a, b QueueAtEnd) int { return cmp.Compare(b.Messages, a.Messages) })
 	var parts []string
 	for _, q := range queues[:min(len(queues), maxQueuesNamed)] {
-		part := whole(q.Messages) + " in " + Plain(q.Name)
+		part := countText(q.Messages) + " in " + Plain(q.Name)
 		if !parked {
 			part += " (" + Plain(q.Role) + ")"
 		}
@@ -30,7 +30,7 @@ func (m *Messages) where(parked bool) string {
 	case more == 1:
 		parts = append(parts, "and 1 more queue")
 	case more > 1:
-		parts = append(parts, "and "+whole(int64(more))+" more queues")
+		parts = append(parts, "and "+countText(int64(more))+" more queues")
 	}
 	return strings.Join(parts, ", ")
 }

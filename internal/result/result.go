@@ -1,9 +1,10 @@
-// Package result is what a run leaves behind: result.json, series.csv, and the summary that a person reads. It knows the
-// shape of the files, looks numbers up in them by path, and holds thresholds against them. It measures nothing and
-// judges nothing else: experiment fills a Result, report, compare and gate read one.
+// Package result defines the output of a run: result.json, series.csv and the terminal summary. It
+// reads and writes the files, looks up numbers by path, and evaluates thresholds. It measures
+// nothing: experiment fills in a Result, and report, compare and gate read it.
 //
-// Invariants: keys are added, never renamed (a golden file lists them all); every time is in seconds and every size in
-// bytes; NaN and infinity are never written; what was not measured is null, never 0.
+// Invariants: keys are added, never renamed (a golden file lists them all); times are in seconds
+// and sizes in bytes; NaN and infinity are never written; a value that was not measured is null,
+// never 0.
 package result
 
 import (
@@ -38,24 +39,24 @@ type Result struct {
 	Backlog     *Backlog           `json:"backlog"` // null without load.backlog
 	RetryStorm  Storm              `json:"retry_storm"`
 	Errors      *Errors            `json:"errors"`  // null where the handlers cannot be seen
-	Service     *UserService       `json:"service"` // null without a user's own
+	Service     *UserService       `json:"service"` // null without a user's service
 	Inbox       Inbox              `json:"inbox"`
 	Order       *Order             `json:"order"`      // null when no event could overtake another
-	Redrive     *Redrive           `json:"redrive"`    // null without that phase
+	Redrive     *Redrive           `json:"redrive"`    // null without a redrive phase
 	Subscriber  *Subscriber        `json:"subscriber"` // null without one
-	Effect      *Effect            `json:"effect"`     // beyond the database; null without
+	Effect      *Effect            `json:"effect"`     // outside the database; null if there are none
 	Publish     Publish            `json:"publish"`
 	Signals     Signals            `json:"signals"`
 	Process     Process            `json:"process"`
-	Traces      *Traces            `json:"traces"` // null when none were asked for
+	Traces      *Traces            `json:"traces"` // null unless tracing was on
 
 	NotMeasured []string `json:"not_measured,omitempty" result:"nullable"` // paths of counts that are null in JSON, and 0 here
 
-	Dir   string   `json:"-"` // the folder that the result was read from or written to
-	Files []string `json:"-"` // the run's files in it, for the summary
+	Dir   string   `json:"-"` // directory that the result was read from or written to
+	Files []string `json:"-"` // the run's files in Dir, for the summary
 }
 
-// Run says which run this is.
+// Run identifies a run.
 type Run struct {
 	ID         string            `json:"id"`
 	Name       string            `json:"name"` // of the profile
@@ -64,12 +65,12 @@ type Run struct {
 	Labels     map[string]string `json:"labels"`
 	Version    string            `json:"version"`
 	Revision   string            `json:"revision"`
-	Seed       uint64            `json:"seed"` // the one that was used, never 0
+	Seed       uint64            `json:"seed"` // the effective seed, never 0
 	ExitCode   int               `json:"exit_code"`
 	Kept       bool              `json:"kept"`      // its virtual host and schema were left on the servers
-	LoadMode   string            `json:"load_mode"` // "open", or "closed": without a schedule; "" in results before there were modes
+	LoadMode   string            `json:"load_mode"` // "open" or "closed" (no schedule); "" in older results
 	Instances  []Instance        `json:"instances"`
-	Replays    []Replay          `json:"replays"` // files that arrivals were taken from; empty for none
+	Replays    []Replay          `json:"replays"` // files of replayed arrival times
 }
 
 // Replay is a file of arrival times.
@@ -79,18 +80,18 @@ type Replay struct {
 	Arrivals int64  `json:"arrivals"` // in the file; the run may have ended before the last
 }
 
-// Instance is one spillway that shared the run.
+// Instance is a spillway process that took part in the run.
 type Instance struct {
 	ID      int    `json:"id"`      // from 0
 	Offered int64  `json:"offered"` // messages
-	Name    string `json:"name"`    // "" in a run of one
-	Role    string `json:"role"`    // "load" or "work"; "" in a run of one, which does both
+	Name    string `json:"name"`    // "" in a single-instance run
+	Role    string `json:"role"`    // "load" or "work"; "" in a single-instance run
 
-	CPUSeconds        *float64 `json:"cpu_seconds"`         // null in a run of one, whose are in process
-	ClockErrorSeconds *float64 `json:"clock_error_seconds"` // by which its times may be wrong at most; null in a run of one
+	CPUSeconds        *float64 `json:"cpu_seconds"`         // null in a single-instance run; see Process
+	ClockErrorSeconds *float64 `json:"clock_error_seconds"` // maximum clock error; null in a single-instance run
 }
 
-// SharedBy says how many other instances took part; "" for a run of one.
+// OtherInstances describes the other instances that took part, or returns "" if there were none.
 func (r *Run) SharedBy() string {
 	n := map[string]int{}
 	for _, i := range r.Instances {
@@ -99,7 +100,7 @@ func (r *Run) SharedBy() string {
 	return Instances(n["load"], n["work"])
 }
 
-// Environment is what the run ran on.
+// Environment describes the machine and servers of the run.
 type Environment struct {
 	Host      Host     `json:"host"`
 	Broker    Broker   `json:"broker"`
@@ -114,7 +115,7 @@ type Host struct {
 	Kernel       string   `json:"kernel"`
 	CPUs         int      `json:"cpus"`
 	MemoryBytes  int64    `json:"memory_bytes"`
-	StealRatio   *float64 `json:"steal_ratio"`   // CPU time that the hypervisor took, of all; null when unknown
+	StealRatio   *float64 `json:"steal_ratio"`   // share of CPU time taken by the hypervisor; null when unknown
 	FsyncSeconds *float64 `json:"fsync_seconds"` // median of a small write and fsync; null when not measured
 }
 
@@ -122,52 +123,53 @@ type Host struct {
 type Broker struct {
 	Product string `json:"product"`
 	Version string `json:"version"`
-	Nodes   *int64 `json:"nodes"`  // null when not known, without the management API
-	Synced  *bool  `json:"synced"` // whether a message was on disk when it was confirmed; null when not known
+	Nodes   *int64 `json:"nodes"`  // null when unknown, as without the management API
+	Synced  *bool  `json:"synced"` // whether confirms wait for fsync; null when unknown
 }
 
-// Postgres is the database, with the settings that bear on throughput.
+// Postgres is the database, with the settings that affect throughput.
 type Postgres struct {
 	Version  string            `json:"version"`
 	Settings map[string]string `json:"settings"`
 }
 
-// Phase is one stretch of the run. Times are seconds since the run's start.
+// Phase is one phase of the run. Times are seconds since the run's start.
 type Phase struct {
 	Name         string  `json:"name"`
 	StartSeconds float64 `json:"start_seconds"`
 	EndSeconds   float64 `json:"end_seconds"`
 }
 
-// Fault is one failure on purpose, and what proves that it happened.
+// Fault is an injected fault, with the evidence that it took effect.
 type Fault struct {
 	Kind         string             `json:"kind"`
 	StartSeconds float64            `json:"start_seconds"` // since the run's start
 	EndSeconds   float64            `json:"end_seconds"`
-	Evidence     map[string]float64 `json:"evidence"` // marks inside the window by name, such as errors or blocked_seconds
-	Storm        *Storm             `json:"storm"`    // null when the fault set off no retries
+	Evidence     map[string]float64 `json:"evidence"` // observations in the window, such as errors or blocked_seconds
+	Storm        *Storm             `json:"storm"`    // null if the fault caused no retries
 }
 
-// Traces is what was sent to a receiver of traces.
+// Traces describes the traces that were exported.
 type Traces struct {
-	Every       int64           `json:"every"`        // one message in so many has one, whatever became of it
-	Made        int64           `json:"made"`         // messages with one
-	LeftOut     int64           `json:"left_out"`     // messages whose notes or trace found no room or no time
-	UnsentSpans int64           `json:"unsent_spans"` // that the receiver did not take
-	Messages    []TracedMessage `json:"messages"`     // the lost, the slowest and the parked, ten of each at most
+	Every       int64           `json:"every"`        // one in this many messages is sampled, whatever its outcome
+	Made        int64           `json:"made"`         // messages with a trace
+	LeftOut     int64           `json:"left_out"`     // messages whose trace was dropped for lack of capacity or time
+	UnsentSpans int64           `json:"unsent_spans"` // spans that the receiver did not accept
+	Messages    []TracedMessage `json:"messages"`     // up to ten each of the lost, slowest and parked
 }
 
-// TracedMessage is a message that somebody may look for.
+// TracedMessage is a notable message and its trace.
 type TracedMessage struct {
 	Why       string   `json:"why"` // "lost", "slowest" or "parked"
 	Seq       int64    `json:"seq"`
 	MessageID string   `json:"message_id"`
 	TraceID   string   `json:"trace_id"`
-	Seconds   *float64 `json:"seconds"` // from when it was due to its effect or the parking lot; null for a lost one
-	Reason    string   `json:"reason"`  // of a parked one
+	Seconds   *float64 `json:"seconds"` // from due to effect or parking; null if lost
+	Reason    string   `json:"reason"`  // why it was parked
 }
 
-// Verdict is the outcome of a run. The empty verdict is none, so that a forgotten one never reads as a pass.
+// Verdict is the outcome of a run. The zero value is no verdict, so an unset one never reads as a
+// pass.
 type Verdict string
 
 // The verdicts.
@@ -177,43 +179,46 @@ const (
 	Invalid Verdict = "invalid" // the measurement cannot be trusted
 )
 
-// Exit codes of every verb, and of the run in a result. Where several apply: 4 before 5 before 3 before 130.
+// Exit codes of every command, also recorded in a result. If several apply, the precedence is 4, 5,
+// 3, 130.
 const (
 	ExitPass        = 0
 	ExitInternal    = 1
 	ExitUsage       = 2 // flags or profile
 	ExitMissed      = 3 // a threshold or gate failed
-	ExitBroken      = 4 // a guarantee: a message lost, an effect doubled or missing
+	ExitBroken      = 4 // a message was lost, or an effect is duplicated or missing
 	ExitInvalid     = 5 // the measurement cannot be trusted, or is undecided
-	ExitEnvironment = 6 // unreachable, refused, too old, missing rights
+	ExitEnvironment = 6 // a server is unreachable or too old, or denies access
 	ExitInterrupted = 130
 )
 
-// Word returns a verdict as it is shown: PASS, FAIL, INVALID or NO VERDICT.
+// Word returns the verdict for display: PASS, FAIL, INVALID or NO VERDICT.
 func (v Verdict) Word() string {
 	return cmp.Or(map[Verdict]string{Pass: "PASS", Fail: "FAIL", Invalid: "INVALID"}[v], "NO VERDICT")
 }
 
-// Measured reports whether the figures of a run stand for something: it was neither invalid nor cut off by hand.
+// Measured reports whether the figures of a run are usable: it was neither invalid nor interrupted.
 func (r *Result) Measured() bool {
 	return (r.Verdict == Pass || r.Verdict == Fail) && !r.Interrupted()
 }
 
-// Interrupted reports whether a run was cut off by hand. Where something else was wrong, too, the exit code says that instead.
+// Interrupted reports whether the run was interrupted. It checks the findings too, because other
+// failures take precedence in the exit code.
 func (r *Result) Interrupted() bool {
-	_, cut := r.Said(CodeInterrupted)
-	return cut || r.Run.ExitCode == ExitInterrupted
+	_, found := r.Said(CodeInterrupted)
+	return found || r.Run.ExitCode == ExitInterrupted
 }
 
-// Said returns the message of the first finding with a code, and whether there is one.
-func (r *Result) Said(code string) (message string, said bool) {
+// FindingMessage returns the message of the first finding with a code, and whether there is one.
+func (r *Result) Said(code string) (message string, found bool) {
 	if i := slices.IndexFunc(r.Findings, func(f Finding) bool { return f.Code == code }); i >= 0 {
 		return r.Findings[i].Message, true
 	}
 	return "", false
 }
 
-// FirstError returns the message of the heaviest error that a run found, "" without any: those of guarantees come before all others.
+// FirstError returns the message of the most serious error finding, or "" if there is none. Broken
+// guarantees come first.
 func (r *Result) FirstError() string {
 	for _, f := range r.Findings {
 		if f.Severity == Error {
@@ -223,10 +228,11 @@ func (r *Result) FirstError() string {
 	return ""
 }
 
-// BrokeGuarantee reports whether messages were lost, or effects doubled or missing, beyond what the profile declares.
+// BrokeGuarantee reports whether messages were lost, or effects duplicated or missing, beyond what
+// the profile expects.
 func (r *Result) BrokeGuarantee() bool { return r.Run.ExitCode == ExitBroken }
 
-// Severity says how much a finding weighs.
+// Severity is the importance of a finding.
 type Severity string
 
 // The severities.
@@ -236,37 +242,40 @@ const (
 	Error   Severity = "error" // decides the verdict, or is the diagnosis of an error that does
 )
 
-// Codes of findings that other packages look for.
+// Codes of findings that other packages check for.
 const (
-	CodeExpectation  = "expectation" // the account is not what the profile expects
+	CodeExpectation  = "expectation" // message counts differ from the profile's expectations
 	CodeThreshold    = "threshold"
 	CodeInterrupted  = "interrupted"
 	CodeFellBehind   = "fell-behind"
-	CodeDisconnected = "disconnected" // connections ended without a fault
-	CodeAuditor      = "auditor"      // what a second account of the run says of it
+	CodeDisconnected = "disconnected" // connections closed without a fault
+	CodeAuditor      = "auditor"      // reported by the independent auditor
 )
 
-// Finding is one thing that a reader should know.
+// Finding is an error, warning or note about a run.
 type Finding struct {
 	Severity Severity `json:"severity"`
 	Code     string   `json:"code"` // from a closed set, for programs
 	Message  string   `json:"message"`
 }
 
-// OwnLimit reports whether the finding says that spillway itself was the bottleneck, on the machine that it ran on, and not what it tested.
+// IsOwnLimit reports whether the finding means that spillway itself, not the system under test, was
+// the bottleneck.
 func (f Finding) OwnLimit() bool {
 	return slices.Contains([]string{"generator-lagged", "publisher-slow", "own-cpu", "goroutines-waited", "threads-waited", "throttled-cpu"}, f.Code)
 }
 
-// OfMachine reports whether the finding is about what this machine did to the measurement, or another that shared the run. It spoils times and rates, and no account.
+// IsHostIssue reports whether the finding is about interference by a machine that spillway ran on.
+// Such findings invalidate timings and rates, but not message counts.
 func (f Finding) OfMachine() bool {
 	return f.OwnLimit() || slices.Contains([]string{"clock-stepped", "gc-pauses", "stolen-cpu", "probe-gap", "clocks-apart", "events-late"}, f.Code)
 }
 
-// only reports whether the measurement is invalid for nothing but errors of a kind. Errors with some codes do not count.
-func (r *Result) only(kind func(Finding) bool, without ...string) (only bool) {
+// invalidOnlyBy reports whether the run is invalid and all its errors are of one kind. Diagnoses
+// and errors with the ignored codes do not count.
+func (r *Result) invalidOnlyBy(kind func(Finding) bool, ignored ...string) (only bool) {
 	for _, f := range r.Findings {
-		if f.Severity != Error || IsDiagnosis(f.Code) || slices.Contains(without, f.Code) {
+		if f.Severity != Error || IsDiagnosis(f.Code) || slices.Contains(ignored, f.Code) {
 			continue
 		}
 		if !kind(f) {
@@ -277,25 +286,28 @@ func (r *Result) only(kind func(Finding) bool, without ...string) (only bool) {
 	return only && r.Verdict == Invalid
 }
 
-// OnlyMachine reports whether the measurement is invalid for nothing but what its machine did, and what was held to figures that this spoilt.
+// InvalidOnlyByHost reports whether host issues are the only reason that the run is invalid. It
+// ignores missed thresholds and expectations, which rest on the invalidated figures.
 func (r *Result) OnlyMachine() bool {
-	return r.only(Finding.OfMachine, CodeThreshold, CodeExpectation)
+	return r.invalidOnlyBy(Finding.OfMachine, CodeThreshold, CodeExpectation)
 }
 
-// OnlyOwnLimit reports whether spillway itself was the bottleneck, and nothing else is wrong with the run: see Finding.OwnLimit.
-func (r *Result) OnlyOwnLimit() bool { return r.only(Finding.OwnLimit) }
+// InvalidOnlyByOwnLimit reports whether spillway itself was the bottleneck and the run has no other
+// error. See Finding.IsOwnLimit.
+func (r *Result) OnlyOwnLimit() bool { return r.invalidOnlyBy(Finding.OwnLimit) }
 
-// OnlyNeighbours reports whether the measurement is invalid for nothing but what other machines took on the same host: bad luck, which passes.
+// InvalidOnlyByCPUSteal reports whether CPU steal is the only reason that the run is invalid. Steal
+// is transient, so a rerun may succeed.
 func (r *Result) OnlyNeighbours() bool {
-	return r.only(func(f Finding) bool { return f.Code == "stolen-cpu" })
+	return r.invalidOnlyBy(func(f Finding) bool { return f.Code == "stolen-cpu" })
 }
 
 // ThresholdOutcome is one threshold and what was observed.
 type ThresholdOutcome struct {
 	Expression string   `json:"expression"`
-	Observed   *float64 `json:"observed"` // null when there were no samples, which fails, and for a word
+	Observed   *float64 `json:"observed"` // null without samples, which fails, and for a storm outcome
 	OK         bool     `json:"ok"`
-	Word       string   `json:"observed_word"` // of a threshold on a word; "" when there was none, which fails
+	Word       string   `json:"observed_word"` // the storm outcome; "" if there was none, which fails
 }
 
 // Text returns what was observed, in the unit of the threshold; "" when there were no samples.
@@ -306,7 +318,8 @@ func (t ThresholdOutcome) Text() string {
 	return ValueText(t.Expression, *t.Observed)
 }
 
-// Number returns a measure for a field that may be null: nil for NaN and infinity, which stand for "no samples".
+// Number converts x for a nullable field. It returns nil for NaN and infinity, which mean "no
+// samples".
 func Number(x float64) *float64 {
 	if math.IsNaN(x) || math.IsInf(x, 0) {
 		return nil
@@ -314,5 +327,5 @@ func Number(x float64) *float64 {
 	return &x
 }
 
-// Seconds returns a duration as a measure in seconds.
+// Seconds converts a duration for a nullable field in seconds.
 func Seconds(d time.Duration) *float64 { return Number(d.Seconds()) }

@@ -13,16 +13,17 @@ import (
 // ElapsedColumn is the name of the column of seconds since the run's start, at the end of each step.
 const ElapsedColumn = "elapsed_seconds"
 
-// Row is one second of a run. Counts are of that second, pointers to the levels at its end; nil is not known, and an empty cell. The fields are the
-// columns of series.csv in the order of the file, to whose end new ones go.
+// Row is one second of a run. Counts cover that second; gauges are pointers and hold the value at
+// its end. A nil pointer is unknown and is written as an empty cell. The fields are the columns of
+// series.csv in order; add new ones at the end.
 type Row struct {
 	Elapsed           float64  `csv:"elapsed_seconds"`
 	Phase             string   `csv:"phase"`
-	Offered           int64    `csv:"offered"`             // came due
+	Offered           int64    `csv:"offered"`             // became due
 	Sent              int64    `csv:"sent"`                // written, republishes included
 	Confirmed         int64    `csv:"confirmed"`           // outcome of a publish
 	Delivered         int64    `csv:"delivered"`           // to workers
-	Applied           *float64 `csv:"applied"`             // first-time effects: goodput; nil where nobody tells
+	Applied           *float64 `csv:"applied"`             // first-time effects (goodput); nil if effects are not checked
 	Retried           int64    `csv:"retried"`             // copies confirmed in a tier
 	ReturnedFromRetry int64    `csv:"returned_from_retry"` // deliveries with an attempt above 1
 	Parked            int64    `csv:"parked"`
@@ -36,7 +37,7 @@ type Row struct {
 	OldestUnsettled   *float64 `csv:"oldest_unsettled_seconds"`
 	InFlight          *float64 `csv:"in_flight"` // published, unconfirmed
 	BreakerState      string   `csv:"breaker_state"`
-	Fault             string   `csv:"fault"`    // kinds under way, joined by "+"; "" is none
+	Fault             string   `csv:"fault"`    // active kinds, joined by "+"
 	Returned          int64    `csv:"returned"` // outcome of a publish
 	Nacked            int64    `csv:"nacked"`   // outcome of a publish
 	Unknown           int64    `csv:"unknown"`  // outcome of a publish
@@ -59,8 +60,8 @@ func SeriesColumns() []string {
 	return names
 }
 
-// SeriesWriter writes series.csv, one row per second. Each row is flushed, so that a run that dies leaves its series.
-// One goroutine uses it; the caller closes the underlying file.
+// SeriesWriter writes series.csv, one row per second. Each row is flushed, so that the series
+// survives a crash. It is not safe for concurrent use. The caller closes the underlying file.
 type SeriesWriter struct{ csv *csv.Writer }
 
 // NewSeriesWriter writes the header.
@@ -93,7 +94,7 @@ func (s *SeriesWriter) line(cells []string) error {
 	return s.csv.Error()
 }
 
-// cell writes numbers to the microsecond, without zeros at their end.
+// cell formats a value. Floats are rounded to six decimals, without trailing zeros.
 func cell(value any) string {
 	const micro = 1e6
 	switch x := value.(type) {

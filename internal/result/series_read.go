@@ -22,28 +22,29 @@ const (
 	maxTitleRows   = 20
 )
 
-// ErrSeries is returned by ReadSeries for a file that is no series.
-var ErrSeries = errors.New("not a series that this build reads")
+// ErrSeries is returned by ReadSeries for an invalid file.
+var ErrSeries = errors.New("invalid series file")
 
-// Series is series.csv as it was read: a column for each name, all of the same length. Columns of later builds are kept.
+// Series holds the columns of series.csv by name, all of the same length. Unknown columns from
+// later builds are kept.
 type Series struct {
-	Names   []string             // of the columns, in the order of the file
-	Numbers map[string][]float64 // NaN is not known
-	Words   map[string][]string  // columns with a cell that is no number, such as phase and fault
+	Names   []string             // in file order
+	Numbers map[string][]float64 // NaN is unknown
+	Words   map[string][]string  // non-numeric columns, such as phase and fault
 }
 
 // Steps returns the number of rows.
 func (s *Series) Steps() int { return len(s.Numbers[ElapsedColumn]) }
 
-// ReadSeries reads the series.csv in a folder. A last line that is cut off, as a run that died leaves it, is left out. Its errors
-// wrap ErrSeries or come from the file system.
+// ReadSeries reads the series.csv in a directory. It drops a truncated last line, as left by a
+// crash. Errors wrap ErrSeries or come from the file system.
 func ReadSeries(dir string) (*Series, error) {
 	path := filepath.Join(dir, FileSeries)
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = f.Close() }() // read only: nothing to lose
+	defer func() { _ = f.Close() }() // read-only
 	if info, err := f.Stat(); err == nil && info.Size() > maxSeriesBytes {
 		return nil, fmt.Errorf("read %s: %w: it has more than 1 GiB", path, ErrSeries)
 	}
@@ -72,7 +73,8 @@ var (
 	errSeriesSize = errors.New("it has more than 100 million cells")
 )
 
-// seriesHeader skips a title. It refuses other separators than the comma, since a spreadsheet that writes them changes the numbers, too.
+// seriesHeader skips title rows and returns the header. It rejects separators other than the comma,
+// since a spreadsheet that writes them also reformats the numbers.
 func seriesHeader(table *textfile.Table) ([]string, error) {
 	for range maxTitleRows {
 		row, err := table.Next()
@@ -93,7 +95,7 @@ func seriesHeader(table *textfile.Table) ([]string, error) {
 
 func seriesColumns(table *textfile.Table, head []string, maxCells int) ([]column, error) {
 	columns, numeric := make([]column, len(head)), numericColumns()
-	var short error // of the row before, which is allowed if it is the last
+	var short error // the previous row was short, which is allowed only for the last
 	for cells := len(head); cells <= maxCells; cells += len(head) {
 		row, err := table.Next()
 		switch {
@@ -111,7 +113,7 @@ func seriesColumns(table *textfile.Table, head []string, maxCells int) ([]column
 			continue
 		}
 		for i, cell := range row.Cells {
-			if columns[i].add(cell); columns[i].words != nil && numeric[head[i]] {
+			if columns[i].add(cell); columns[i].texts != nil && numeric[head[i]] {
 				return nil, fmt.Errorf("line %d: %s is %.40q, which is not a number", row.Line, head[i], cell)
 			}
 		}
@@ -131,8 +133,8 @@ func numericColumns() map[string]bool {
 func asSeries(head []string, columns []column) *Series {
 	s := &Series{Names: head, Numbers: map[string][]float64{}, Words: map[string][]string{}}
 	for i, name := range head {
-		if c := &columns[i]; c.words != nil {
-			s.Words[name] = c.words
+		if c := &columns[i]; c.texts != nil {
+			s.Words[name] = c.texts
 		} else {
 			s.Numbers[name] = append([]float64{}, c.numbers...)
 		}
@@ -140,10 +142,10 @@ func asSeries(head []string, columns []column) *Series {
 	return s
 }
 
-// column is the cells of one, as numbers until one of them is none.
+// column holds cells as numbers until it meets a non-numeric one, and as text from then on.
 type column struct {
 	numbers []float64
-	words   []string // nil as long as there are numbers alone
+	texts   []string // nil while all cells are numeric
 }
 
 func (c *column) add(cell string) {
@@ -151,23 +153,23 @@ func (c *column) add(cell string) {
 	if cell == "" {
 		x, err = math.NaN(), nil
 	}
-	if c.words == nil && err == nil {
+	if c.texts == nil && err == nil {
 		c.numbers = append(c.numbers, x)
 		return
 	}
 	for _, before := range c.numbers {
-		c.words = append(c.words, textOf(before))
+		c.texts = append(c.texts, textOf(before))
 	}
 	c.numbers = nil
-	if n := len(c.words); n > 0 && c.words[n-1] == cell { // as most do
-		cell = c.words[n-1]
+	if n := len(c.texts); n > 0 && c.texts[n-1] == cell { // the common case
+		cell = c.texts[n-1]
 	} else {
-		cell = strings.Clone(cell) // else it would keep the whole line
+		cell = strings.Clone(cell) // do not retain the whole line
 	}
-	c.words = append(c.words, cell)
+	c.texts = append(c.texts, cell)
 }
 
-// textOf returns a cell that was read as a number.
+// textOf converts a numeric cell back to text.
 func textOf(x float64) string {
 	if math.IsNaN(x) {
 		return ""

@@ -9,14 +9,15 @@ const (
 // UserService is what a user's own service did on its broker connections.
 type UserService struct {
 	Observed string `json:"observed"`
-	// Incomplete says why some traffic was not parsed; "" if all was. The keys below are null then, and if the service was observed from outside.
+	// Incomplete is the reason that some traffic was not parsed, or "". The fields below are null
+	// if it is set, or if the service was observed from outside.
 	Incomplete  string             `json:"incomplete"`
 	Connections *int64             `json:"connections"`
 	Consumers   []ServiceConsumer  `json:"consumers" result:"nullable"`
 	Publishes   []ServicePublishes `json:"publishes" result:"nullable"`
 }
 
-// ServiceConsumer counts the run's messages that a service took from one queue.
+// ServiceConsumer counts the run's messages that a service consumed from one queue.
 type ServiceConsumer struct {
 	Queue      string `json:"queue"`
 	Prefetch   int    `json:"prefetch"` // the first one; 0 is unlimited
@@ -25,7 +26,7 @@ type ServiceConsumer struct {
 	Acked      int64  `json:"acked"`
 	Requeued   int64  `json:"requeued"` // by nack or reject
 	Rejected   int64  `json:"rejected"` // without requeue
-	Released   int64  `json:"released"` // unacked when their channel ended
+	Released   int64  `json:"released"` // unacked when their channel closed
 }
 
 // ServicePublishes counts what a service published to one route with the id of one of the run's messages: retries, parked copies and events.
@@ -34,13 +35,13 @@ type ServicePublishes struct {
 	RoutingKey string `json:"routing_key"`
 	Published  int64  `json:"published"`
 	Confirmed  *int64 `json:"confirmed"` // null without publisher confirms
-	Nacked     *int64 `json:"nacked"`    // the same
+	Nacked     *int64 `json:"nacked"`    // null without publisher confirms
 	Returned   *int64 `json:"returned"`  // null without the mandatory flag
 }
 
 // Roles of a queue.
 const (
-	RoleWork    = "work"    // something consumes it
+	RoleWork    = "work"    // has consumers
 	RoleRetry   = "retry"   // its messages return later
 	RoleParking = "parking" // its messages stay
 )

@@ -15,7 +15,7 @@ type Stages struct {
 	Handler       *float64 `json:"handler"`        // the handler's own work, without pool and database
 	Database      *float64 `json:"database"`       // statements and commit, with their round trips
 	RetryDelay    *float64 `json:"retry_delay"`    // between a failed attempt and the end of its delay
-	Unseen        *float64 `json:"unseen"`         // what no stage above can be charged with, such as the time inside a user's service
+	Unseen        *float64 `json:"unseen"`         // not attributable to a stage, such as time inside a user's service
 }
 
 // Stage is one row of Stages.
@@ -49,8 +49,9 @@ func (s *Stages) List() []Stage {
 	}
 }
 
-// Utilization says how busy each resource was during the measured load. Ratios are means over that time, from 0 to 1, and null where not measured.
-// Unlike Stages, it includes the work on messages that never finished.
+// Utilization describes how busy each resource was during the measured load. Ratios are means over
+// that time, from 0 to 1, and null where not measured. Unlike Stages, it includes the work on
+// messages that never finished.
 type Utilization struct {
 	// Shares of the time of all handlers; the rest is idle.
 	Handlers  *float64 `json:"handlers"`  // in an attempt, with pool and database
@@ -73,7 +74,7 @@ type Utilization struct {
 	DatabaseRoundTripSeconds *float64 `json:"database_round_trip_seconds"` // median of a statement that does no work
 	// DatabaseWaits are the sampled states of the handlers' sessions in pg_stat_activity, largest first; null if they could not be read.
 	DatabaseWaits []DatabaseWait `json:"database_waits" result:"nullable"`
-	// Unknown says why a measure is null that such a run usually has, such as a missing privilege.
+	// Unknown gives the reasons for unexpected nulls, such as a missing privilege.
 	Unknown []string `json:"unknown"`
 }
 

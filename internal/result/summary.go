@@ -12,8 +12,8 @@ import (
 	"spillway/internal/profile"
 )
 
-// Summary writes a result as text that a person understands without the manual: the verdict first, then what came of
-// the messages, then the measures, where the files are, and a footer with what matters most. It returns the error of w.
+// Summary writes a result for a terminal: the verdict, what happened to the messages, the measures,
+// the files, and a footer with the key figures.
 func Summary(w io.Writer, r *Result) error {
 	s := &summary{r: r}
 	s.verdict()
@@ -36,19 +36,18 @@ func Summary(w io.Writer, r *Result) error {
 	return err
 }
 
-// summary gathers the text.
+// summary builds the text of Summary.
 type summary struct {
 	r    *Result
 	text strings.Builder
 }
 
-// printf adds text. Texts from outside (names, labels, errors) come in as arguments and must go through plain.
+// printf appends text. Untrusted arguments (names, labels, errors) must go through Plain.
 func (s *summary) printf(format string, args ...any) { fmt.Fprintf(&s.text, format, args...) }
 
-// Plain makes a text from outside safe for a terminal and keeps it on one line.
+// Plain escapes untrusted text for a terminal and keeps it on one line.
 func Plain(text string) string { return profile.Printable(text) }
 
-// section starts a part of the summary.
 func (s *summary) section(title string) { s.printf("\n%s\n", title) }
 
 func (s *summary) verdict() {
@@ -72,28 +71,29 @@ func (s *summary) verdict() {
 	}
 }
 
-func labels(of map[string]string) string {
+func labels(values map[string]string) string {
 	var out []string
-	for _, name := range slices.Sorted(maps.Keys(of)) {
-		out = append(out, Plain(name)+"="+Plain(of[name]))
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		out = append(out, Plain(name)+"="+Plain(values[name]))
 	}
 	return strings.Join(out, " ")
 }
 
-// Advice says what to do about a verdict when the findings leave that open; "" when there is nothing to add to them.
+// Advice returns what to do about a run that host issues invalidated, or "" for any other run.
 func (r *Result) Advice() string {
 	if !r.OnlyMachine() {
 		return ""
 	}
-	again := "run it again while the machine does less, or with a lower rate"
-	if others := r.Process.OthersShareOfMachine; others != nil && *others >= manyOthers {
-		again = fmt.Sprintf("other programs took %.0f %% of this machine's processor time, so end them and run it again", *others*100)
+	advice := "rerun when the machine is less busy, or at a lower rate"
+	if others := r.Process.OthersShareOfMachine; others != nil && *others >= minOthersShare {
+		advice = fmt.Sprintf("other programs used %s of this machine's CPU time, so stop them and rerun", PercentText(*others))
 	}
-	return again + "; where only the account matters, with --set expect.busy_machine=true"
+	return advice + "; if only the message counts matter, add --set expect.busy_machine=true"
 }
 
-// manyOthers is the share of the processors from which on others are named as the reason: half a processor of two.
-const manyOthers = 0.25
+// minOthersShare is the CPU share from which other programs are named as the cause: half a CPU out
+// of two.
+const minOthersShare = 0.25
 
 func (s *summary) findings() {
 	if len(s.r.Findings) == 0 {

@@ -8,30 +8,31 @@ import (
 	"time"
 )
 
-// account shows what came of the messages. Rows of zeros are left out, except those that must be seen to be zero.
+// account prints what happened to the messages. Rows with a zero count are omitted, unless the zero
+// itself is a result.
 func (s *summary) account() {
 	m := &s.r.Messages
-	checked := m.Settled == 0 // else there are no effects to be seen, nor missed
+	checked := m.Settled == 0 // otherwise effects were not checked
 	s.section("Account                        messages")
 	s.row(0, "offered", m.Offered, true)
 	s.row(1, "confirmed by the broker", m.Confirmed, true)
 	s.row(1, "returned, no queue bound", m.Returned, false)
 	s.row(1, "nacked by the broker", m.Nacked, false)
-	s.row(1, "unknown, no answer came", m.Unknown, false)
+	s.row(1, "unknown, never confirmed", m.Unknown, false)
 	s.row(1, "shed, never sent", m.Shed, true)
 	s.row(1, "waiting in the outbox", m.OutboxPending, false)
-	s.printf("  came to\n")
+	s.printf("  final state\n")
 	s.row(1, "settled, effects unknown", m.Settled, false)
 	s.row(1, "applied to the database", m.Applied, checked)
 	s.appliedDetails()
-	s.row(1, "refused by the business", m.Refused, false)
+	s.row(1, "refused by business rule", m.Refused, false)
 	s.row(1, "ignored", m.Ignored, false)
 	s.row(1, "parked", m.Parked, true)
 	parkings := int64(0)
 	for _, reason := range slices.Sorted(maps.Keys(m.ParkedByReason)) {
 		parkings += m.ParkedByReason[reason]
 		if m.ParkedByReason[reason] == 0 {
-			continue // results list every reason there is
+			continue // results list every reason
 		}
 		s.row(2, reason, m.ParkedByReason[reason], false)
 	}
@@ -40,37 +41,37 @@ func (s *summary) account() {
 	s.note(m.WhereQueued())
 	s.row(1, "expired in parking", m.Expired, false)
 	s.row(1, "lost", m.Lost, checked)
-	s.row(1, "not audited, perhaps lost", m.NotAudited, false)
+	s.row(1, "unaudited, possibly lost", m.NotAudited, false)
 	s.row(0, "duplicate effects", m.DuplicateEffects, checked)
 	s.row(0, "missing effects", m.MissingEffects, checked)
-	s.row(0, "in two places", m.Overlaps, false)
+	s.row(0, "found in two states", m.Overlaps, false)
 	if m.OrderViolations != nil {
 		s.row(0, "out of order", *m.OrderViolations, true)
 	}
 	if parkings > m.Parked {
-		s.printf("  parked %s times, for the reasons above; %s messages stayed there\n", whole(parkings), whole(m.Parked))
+		s.printf("  the reasons above count %s parking events; %s messages remained parked\n", countText(parkings), countText(m.Parked))
 	}
 	if o := s.r.Order; o != nil {
-		s.printf("  order %s: %s went back, %s skipped versions, %s overtaken; %s waited, the longest %s; shards blocked for %s\n", Plain(o.Policy),
-			whole(o.WentBack), whole(o.Skipped), whole(o.Overtaken), whole(o.Waiters), SpanText(o.WaitedSecondsMax), SpanText(o.BlockedSeconds))
+		s.printf("  order policy %s: %s version regressions, %s version gaps, %s overtaken; %s deferred for up to %s; shards blocked for %s\n", Plain(o.Policy),
+			countText(o.WentBack), countText(o.Skipped), countText(o.Overtaken), countText(o.Waiters), SpanText(o.WaitedSecondsMax), SpanText(o.BlockedSeconds))
 	}
 	if e := s.r.Inbox.Events; e != nil && e.Refused+e.Rows+e.Distinct > 0 {
-		s.printf("  %s refusals, %s events of them written, %s at the broker (%s copies besides)\n",
-			whole(e.Refused), whole(e.Rows), whole(e.Distinct), whole(e.Duplicates))
+		s.printf("  %s refusals: %s events in the outbox, %s at the broker (plus %s duplicates)\n",
+			countText(e.Refused), countText(e.Rows), countText(e.Distinct), countText(e.Duplicates))
 	}
 	if f := s.r.Inbox.Retention; f != nil {
-		s.printf("  %s claims forgotten in %s purges, the longest %s\n", whole(f.Claims), whole(f.Purges), SpanText(f.LongestSeconds))
+		s.printf("  %s inbox claims removed in %s purges (longest %s)\n", countText(f.Claims), countText(f.Purges), SpanText(f.LongestSeconds))
 	}
 	if e := s.r.Effect; e != nil && e.Service != nil {
-		s.printf("  %s effects at the called service by %s calls: %s too many, %s missing\n",
-			whole(e.Service.Effects), whole(e.Service.Calls), whole(e.Service.Duplicates), whole(e.Service.Missing))
+		s.printf("  %s effects at the called service from %s calls: %s duplicated, %s missing\n",
+			countText(e.Service.Effects), countText(e.Service.Calls), countText(e.Service.Duplicates), countText(e.Service.Missing))
 	}
 	if e := s.r.Effect; e != nil && e.Command != nil {
-		s.printf("  %s commands started; %s died, %s said nothing, %s said what is no answer\n",
-			whole(e.Command.Started), whole(e.Command.Died), whole(e.Command.Silent), whole(e.Command.Garbled))
+		s.printf("  %s commands started; %s exited, %s timed out, %s sent an invalid response\n",
+			countText(e.Command.Started), countText(e.Command.Died), countText(e.Command.Silent), countText(e.Command.Garbled))
 	}
 	if b := s.r.Subscriber; b != nil {
-		s.printf("  %s deliveries to another service, %s of them retries of this one\n", whole(b.Deliveries), whole(b.Retries))
+		s.printf("  %s deliveries to the second subscriber, %s of them leaked retries\n", countText(b.Deliveries), countText(b.Retries))
 	}
 	s.traffic()
 }
@@ -78,7 +79,7 @@ func (s *summary) account() {
 // row writes one line of the account, indented by depth.
 func (s *summary) row(depth int, name string, n int64, always bool) {
 	if n != 0 || always {
-		s.printf("  %-27s%10s\n", strings.Repeat("  ", depth)+Plain(name), whole(n))
+		s.printf("  %-27s%10s\n", strings.Repeat("  ", depth)+Plain(name), countText(n))
 	}
 }
 
@@ -89,7 +90,7 @@ func (s *summary) note(text string) {
 	}
 }
 
-// rate writes a measure that may be missing.
+// rate formats an optional value, with "-" for nil.
 func rate(x *float64) string {
 	if x == nil {
 		return "-"
@@ -115,27 +116,27 @@ func (s *summary) latencies() {
 		name string
 		of   *Latency
 	}{
-		{"confirm (from sending)", l.Confirm},
-		{"acceptance (from due)", l.Acceptance},
-		{"acceptance (from sending)", l.AcceptanceUncorrected},
-		{"sojourn (from due)", l.Sojourn},
-		{"sojourn (from sending)", l.SojournUncorrected},
-		{"service", l.Service},
+		{"confirm (from send time)", l.Confirm},
+		{"acceptance (from due time)", l.Acceptance},
+		{"acceptance (from send time)", l.AcceptanceUncorrected},
+		{"sojourn (from due time)", l.Sojourn},
+		{"sojourn (from send time)", l.SojournUncorrected},
+		{"service time", l.Service},
 		{"schedule lag", l.ScheduleLag},
 		{"relay lag", l.RelayLag},
 		{"tier delay error", l.DelayError},
 	} {
 		if row.of != nil {
-			rows = append(rows, []string{row.name, SpanText(row.of.P50), SpanText(row.of.P99), SpanText(row.of.P999), SpanText(row.of.Max), whole(row.of.Count)})
+			rows = append(rows, []string{row.name, SpanText(row.of.P50), SpanText(row.of.P99), SpanText(row.of.P999), SpanText(row.of.Max), countText(row.of.Count)})
 		}
 	}
 	s.table(rows)
 }
 
-// table writes the heads as the section's title, and the rows under them.
+// table writes the header row as a section title, and the other rows below it.
 func (s *summary) table(rows [][]string) {
 	lines, name := Align(rows), rows[0][0]
-	s.section(name + "  " + strings.TrimPrefix(lines[0], "  "+name)) // not indented, and above its column all the same
+	s.section(name + "  " + strings.TrimPrefix(lines[0], "  "+name)) // unindented, with the columns still aligned
 	for _, line := range lines[1:] {
 		s.printf("%s\n", line)
 	}
@@ -146,7 +147,7 @@ func (s *summary) table(rows [][]string) {
 
 func (s *summary) ages() {
 	a := &s.r.OldestAge
-	rows := [][]string{{"Oldest message", "p50", "p99", "max", "end"}}
+	rows := [][]string{{"Oldest-message age", "p50", "p99", "max", "end"}}
 	add := func(name string, of *Age) {
 		if of != nil {
 			rows = append(rows, []string{name, SpanText(of.P50), SpanText(of.P99), SpanText(of.Max), SpanText(of.End)})
@@ -157,7 +158,7 @@ func (s *summary) ages() {
 	for _, tier := range slices.SortedFunc(maps.Keys(a.Tiers), byDelay) {
 		add("  tier "+tier, a.Tiers[tier])
 	}
-	add("in parking", a.Parking)
+	add("in the parking queue", a.Parking)
 	add("unsettled anywhere", a.Unsettled)
 	s.table(rows)
 }
@@ -169,23 +170,23 @@ func byDelay(a, b string) int {
 	return cmp.Or(cmp.Compare(x, y), cmp.Compare(a, b))
 }
 
-// storm shows the run's worst fault window. Numbers that were not taken are left out.
+// storm prints the run's worst fault window, without the values that were not measured.
 func (s *summary) storm() {
-	st := &s.r.RetryStorm
-	if *st == (Storm{}) {
+	storm := &s.r.RetryStorm
+	if *storm == (Storm{}) {
 		return
 	}
-	s.section("Retry storm: " + stormOutcome(st))
+	s.section("Retry storm: " + stormOutcome(storm))
 	for _, row := range []struct {
 		name string
 		x    *float64
 	}{
-		{"deliveries per message", st.Amplification},
-		{"arrivals/s before", st.BaselinePerSecond},
-		{"peak returns/s", st.PeakReturnsPerSecond},
-		{"peak over mean", st.Synchronisation},
-		{"most messages in tiers", st.DebtMax},
-		{"messages above capacity", st.AreaMessages},
+		{"deliveries per message", storm.Amplification},
+		{"baseline arrivals/s", storm.BaselinePerSecond},
+		{"peak returns/s", storm.PeakReturnsPerSecond},
+		{"peak-to-mean ratio", storm.Synchronisation},
+		{"peak messages in tiers", storm.DebtMax},
+		{"messages above capacity", storm.AreaMessages},
 	} {
 		if row.x != nil {
 			s.printf("  %-27s%10s\n", row.name, NumberText(*row.x))
@@ -193,7 +194,7 @@ func (s *summary) storm() {
 	}
 }
 
-// stormOutcome puts outcome and recovery into words.
+// stormOutcome formats the outcome and the recovery time.
 func stormOutcome(st *Storm) string {
 	text := Plain(st.Outcome)
 	if text == "" {
@@ -218,45 +219,45 @@ func (s *summary) faults() {
 	}
 }
 
-func evidence(of map[string]float64) string {
+func evidence(values map[string]float64) string {
 	var parts []string
-	for _, name := range slices.Sorted(maps.Keys(of)) {
-		parts = append(parts, Plain(name)+" "+ValueText(name, of[name]))
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		parts = append(parts, Plain(name)+" "+ValueText(name, values[name]))
 	}
 	if len(parts) == 0 {
-		return "left no mark"
+		return "no observed effect"
 	}
 	return strings.Join(parts, ", ")
 }
 
-// signals shows only what happened.
+// signals prints the signals that occurred.
 func (s *summary) signals() {
-	g := &s.r.Signals
+	signals := &s.r.Signals
 	var parts []string
 	for _, c := range []struct {
 		n    int64
 		what string
 	}{
-		{g.Reconnects, "reconnects"}, {g.ConsumerCancels, "consumer cancels"}, {g.BreakerOpens, "breaker openings"},
-		{g.Nacks, "publishes refused"}, {g.Unknowns, "publishes without an answer"}, {g.CatchUp.Late, "late arrivals"}, {g.CatchUp.Bursts, "bursts"},
+		{signals.Reconnects, "reconnects"}, {signals.ConsumerCancels, "consumer cancels"}, {signals.BreakerOpens, "breaker openings"},
+		{signals.Nacks, "publishes nacked"}, {signals.Unknowns, "publishes with unknown outcome"}, {signals.CatchUp.Late, "late arrivals"}, {signals.CatchUp.Bursts, "bursts"},
 	} {
 		if c.n > 0 {
-			parts = append(parts, whole(c.n)+" "+c.what)
+			parts = append(parts, countText(c.n)+" "+c.what)
 		}
 	}
 	for _, d := range []struct {
 		x    *float64
 		what string
-	}{{g.BlockedSeconds, "blocked"}, {g.BreakerOpenSeconds, "with the breaker open"}, {g.PoolWaitSeconds, "waiting for database connections"}} {
+	}{{signals.BlockedSeconds, "blocked"}, {signals.BreakerOpenSeconds, "with the breaker open"}, {signals.PoolWaitSeconds, "waiting for database connections"}} {
 		if d.x != nil && *d.x >= 0.001 {
 			parts = append(parts, SpanText(*d.x)+" "+d.what)
 		}
 	}
-	if l := g.ConcurrencyLimit; l != nil {
-		parts = append(parts, whole(l.Min)+" to "+whole(l.Max)+" handlers at once")
+	if l := signals.ConcurrencyLimit; l != nil {
+		parts = append(parts, countText(l.Min)+" to "+countText(l.Max)+" concurrent handlers")
 	}
-	if g.WorkersMax != nil {
-		parts = append(parts, "up to "+whole(*g.WorkersMax)+" workers")
+	if signals.WorkersMax != nil {
+		parts = append(parts, "up to "+countText(*signals.WorkersMax)+" workers")
 	}
 	if len(parts) > 0 {
 		s.section("Signals")
@@ -264,7 +265,7 @@ func (s *summary) signals() {
 	}
 }
 
-// traces names one message of each kind; the result and the report have the others.
+// traces prints one message of each kind; result.json and the report list the others.
 func (s *summary) traces() {
 	if s.r.Traces == nil || len(s.r.Traces.Messages) == 0 {
 		return

@@ -17,13 +17,11 @@ func (s *summary) stages() {
 	rows := [][]string{{"Time from due to done", "share", "mean"}}
 	for _, stage := range st.List() {
 		if x := stage.Seconds; x != nil && *x / *st.Total >= minStageShare {
-			rows = append(rows, []string{stage.Title, percentText(*x / *st.Total), SpanText(*x)})
+			rows = append(rows, []string{stage.Title, PercentText(*x / *st.Total), SpanText(*x)})
 		}
 	}
 	s.table(append(rows, []string{"total", "", SpanText(*st.Total)}))
 }
-
-func percentText(share float64) string { return fmt.Sprintf("%.0f %%", share*100) }
 
 // utilization shows how busy the resources were. Conditions that did not occur are left out.
 func (s *summary) utilization() {
@@ -42,7 +40,7 @@ func (s *summary) utilization() {
 		{"broker blocked", u.BrokerBlocked, false}, {"flow control", u.BrokerFlow, false},
 	} {
 		if m.share != nil && (m.always || *m.share >= minStageShare) {
-			parts = append(parts, m.name+" "+percentText(*m.share))
+			parts = append(parts, m.name+" "+PercentText(*m.share))
 		}
 	}
 	s.section("Utilization under load")
@@ -53,7 +51,7 @@ func (s *summary) utilization() {
 	}
 }
 
-// The summary names the largest wait events, if they hold a tenth of a session.
+// The summary lists the largest wait events that average at least a tenth of a session.
 const (
 	maxWaitsShown   = 3
 	minWaitSessions = 0.1

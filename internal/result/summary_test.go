@@ -187,7 +187,7 @@ func TestSummaryReturnsTheWritersError(t *testing.T) {
 func TestNumbersAreWrittenForPeople(t *testing.T) {
 	t.Parallel()
 	for n, want := range map[int64]string{0: "0", 999: "999", 1000: "1,000", 1234567: "1,234,567", -1000: "-1,000", math.MinInt64: "-9,223,372,036,854,775,808"} {
-		if got := whole(n); got != want {
+		if got := countText(n); got != want {
 			t.Errorf("whole(%d) is %s, want %s", n, got, want)
 		}
 	}

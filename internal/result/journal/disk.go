@@ -10,7 +10,8 @@ import (
 // ErrLowDisk is returned for a write that would use up the reserve.
 var ErrLowDisk = errors.New("the disk is nearly full")
 
-// Reserving writes to a file as long as Reserve bytes stay free on its disk. Each write costs a system call more, so buffer them.
+// ReserveWriter writes to a file as long as Reserve bytes stay free on its disk. Each write costs
+// an extra system call, so buffer them.
 type Reserving struct {
 	File    *os.File
 	Reserve uint64

@@ -18,7 +18,8 @@ import (
 var (
 	// ErrID is wrapped for an id that names no message of the run, or several.
 	ErrID = errors.New("invalid message id")
-	// ErrNoTimelines is wrapped for a result that counts messages with a problem, but has no timelines beside it.
+	// ErrNoTimelines is wrapped for a result that counts messages with a problem, but has no
+	// timelines file.
 	ErrNoTimelines = errors.New("no timelines")
 )
 
@@ -29,7 +30,7 @@ const (
 	StatusUnknown   = "unknown"    // it is not listed, and neither are some messages with a problem
 )
 
-// Explanation is all that a run's directory says about one message.
+// Explanation is everything that a run's directory records about one message.
 type Explanation struct {
 	Run     string        `json:"run"`
 	Seq     int64         `json:"seq"`
@@ -126,7 +127,7 @@ func Explain(res *result.Result, text string) (*Explanation, error) {
 	case m != nil:
 		e.Seq, e.Status, e.Faults = m.Seq, StatusListed, windowsOf(res.Faults, m)
 	case q.seq == envelope.NoSeq:
-		return nil, fmt.Errorf("%w: no listed message starts with %s; give the whole id or the sequence number", ErrID, q.prefix)
+		return nil, fmt.Errorf("%w: no listed message starts with %s; give the full id or the sequence number", ErrID, q.prefix)
 	case q.seq >= s.Sequences && !hasGaps(res):
 		return nil, fmt.Errorf("%w: run %s has no message %d; it offered %s, numbered from 0", ErrID, result.Plain(s.Run), q.seq, count(s.Offered))
 	case s.Listed < s.Messages:
@@ -210,7 +211,7 @@ func find(res *result.Result, q query) (*Message, error) {
 			return m, nil
 		case q.prefix == "" || !strings.HasPrefix(compactID(m.ID), q.prefix):
 		case found != nil:
-			return nil, fmt.Errorf("%w: several messages start with %s, such as %s and %s; give the whole id or the sequence number",
+			return nil, fmt.Errorf("%w: several messages start with %s, such as %s and %s; give the full id or the sequence number",
 				ErrID, q.prefix, result.Plain(found.ID), result.Plain(m.ID))
 		default:
 			found = m

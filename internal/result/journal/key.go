@@ -12,7 +12,8 @@ import (
 	"spillway/internal/result"
 )
 
-// KeyTemplate is service.done.key, by which a service knows a message. It is "" if the service uses the message id.
+// KeyTemplate is service.done.key, the business key by which a service identifies a message. It is
+// "" if the service uses the message id.
 type KeyTemplate string
 
 var keyValue = regexp.MustCompile(`\{\{\s*(run|seq|order|id)\s*\}\}`)

@@ -27,7 +27,7 @@ const logTruncated = " more bytes were left out)"
 
 // Log holds the lines of a service's logs that contain the id or the key of a message.
 type Log struct {
-	Key     string    `json:"key,omitempty"` // that was searched for, besides the id
+	Key     string    `json:"key,omitempty"` // searched for in addition to the id
 	Files   []string  `json:"files"`         // that were searched
 	Matches int64     `json:"matches"`       // lines
 	Lines   []LogLine `json:"lines"`         // the first of them

@@ -45,7 +45,8 @@ func (l *recordLimit) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// ReadSummary reads the summary beside a result. The error wraps fs.ErrNotExist if the run has no timelines.
+// ReadSummary reads the summary in a result's directory. The error wraps fs.ErrNotExist if the run
+// has no timelines.
 func ReadSummary(res *result.Result) (*Summary, error) {
 	r, err := open(res)
 	if err != nil {
@@ -79,7 +80,7 @@ func open(res *result.Result) (*reader, error) {
 	return r, nil
 }
 
-func (r *reader) close() { _ = r.file.Close() } // it was only read
+func (r *reader) close() { _ = r.file.Close() } // read-only
 
 func (r *reader) readSummary(run string) error {
 	s := &r.summary

@@ -14,7 +14,7 @@ import (
 // meanings define the problems.
 var meanings = map[string]string{
 	Lost:          "confirmed by the broker, and found neither in the database nor in a queue",
-	NotAudited:    "found nowhere, while the audit could not read everything",
+	NotAudited:    "not found, but the audit was incomplete",
 	Duplicated:    "took effect more than once",
 	WithoutEffect: "recorded as handled, without an effect",
 	Stuck:         "not handled, and still in a work or retry queue",

@@ -25,7 +25,8 @@ const timeLayout = "2006-01-02T15:04:05.000Z07:00"
 // resultReserve is the disk space, in bytes, that Write leaves for the result and the report, which are written later.
 const resultReserve = 4 << 20
 
-// Write writes both files to dir. It iterates over messages twice. A file that cannot be written whole is removed.
+// Write writes both files to dir. It iterates over messages twice. A partially written file is
+// removed.
 func Write(dir string, s *Summary, messages iter.Seq[*Message]) error {
 	err := writeFile(filepath.Join(dir, FileMessages), func(w io.Writer) error { return writeMessages(w, s, messages) })
 	if err != nil {

@@ -1,4 +1,4 @@
-// Package resulttest makes results of runs for the tests of what reads them.
+// Package resulttest builds run results for the tests of packages that read them.
 package resulttest
 
 import (
@@ -15,8 +15,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// Runs are what n runs leave behind whose workers are busy all the time with a handler of so many milliseconds, with 1 % of noise. The
-// same arguments make the same runs.
+// Runs returns the results of n runs with saturated workers, a service time of handler
+// milliseconds, and 1 % noise. It is deterministic.
 func Runs(n int, handler float64, seed uint64) []*result.Result {
 	source := rand.New(rand.NewPCG(seed, seed))
 	out := make([]*result.Result, n)
@@ -40,7 +40,7 @@ func Runs(n int, handler float64, seed uint64) []*result.Result {
 	return out
 }
 
-// Write writes each run into a folder of its own below dir, in order.
+// Write writes each run into its own numbered subdirectory of dir.
 func Write(t *testing.T, dir string, runs []*result.Result) {
 	t.Helper()
 	for i, r := range runs {

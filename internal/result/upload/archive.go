@@ -11,9 +11,10 @@ import (
 	"path/filepath"
 )
 
-// packed returns the folder as an archive in which it has a name. The file is gone when it is closed: it never has a place among those of the folder,
-// which is the one that can be written for sure.
-func packed(dir, name string) (*os.File, error) {
+// createArchive packs dir into a temporary .tar.gz under the top-level directory name. The file is
+// created in dir, which is known to be writable, and unlinked first, so it is not packed itself and
+// disappears on Close.
+func createArchive(dir, name string) (*os.File, error) {
 	file, err := os.CreateTemp(dir, ".archive-")
 	if err != nil {
 		return nil, err
@@ -31,17 +32,17 @@ func pack(to io.Writer, dir, name string) error {
 		if err != nil || !entry.Type().IsRegular() {
 			return err
 		}
-		within, err := filepath.Rel(dir, from)
+		rel, err := filepath.Rel(dir, from)
 		if err != nil {
 			return err
 		}
-		return add(archive, from, path.Join(name, filepath.ToSlash(within)))
+		return addFile(archive, from, path.Join(name, filepath.ToSlash(rel)))
 	})
 	return errors.Join(err, archive.Close(), zipped.Close())
 }
 
-// add has nothing of who owns the file: that is of no use elsewhere.
-func add(archive *tar.Writer, from, name string) error {
+// addFile adds a file without its owner, which means nothing on another machine.
+func addFile(archive *tar.Writer, from, name string) error {
 	file, err := os.Open(from)
 	if err != nil {
 		return err
@@ -54,6 +55,6 @@ func add(archive *tar.Writer, from, name string) error {
 	if err := archive.WriteHeader(&tar.Header{Name: name, Size: info.Size(), Mode: 0o644, ModTime: info.ModTime()}); err != nil {
 		return err
 	}
-	_, err = io.CopyN(archive, file, info.Size()) // what is added meanwhile has no place
+	_, err = io.CopyN(archive, file, info.Size()) // the file may still be growing
 	return err
 }

@@ -13,115 +13,119 @@ import (
 	"time"
 )
 
-// A storage that is busy is asked again, for ten minutes in all at most.
+// Transient failures are retried. All attempts together take less than ten minutes.
 const (
-	tries      = 4
-	tryTimeout = 2 * time.Minute // an archive has some megabytes
-	firstPause = time.Second
+	maxAttempts    = 4
+	attemptTimeout = 2 * time.Minute // an archive has a few megabytes
+	initialBackoff = time.Second
 )
 
-// Send puts the folder to the address as an archive (.tar.gz), in which it has a name.
+// Send uploads dir as a .tar.gz archive whose top-level directory is name.
 func (t *Target) Send(ctx context.Context, dir, name string) error {
-	archive, err := packed(dir, name)
+	archive, err := createArchive(dir, name)
 	if err != nil {
 		return fmt.Errorf("pack %s: %w", dir, err)
 	}
 	defer archive.Close()
 	client := newClient()
 	defer client.CloseIdleConnections()
-	pause := t.pause
-	for try := 1; ; try++ {
+	backoff := t.backoff
+	for attempt := 1; ; attempt++ {
 		err := t.put(ctx, client, archive)
-		if err == nil || try == tries || ctx.Err() != nil || !mayPass(err) {
+		if err == nil || attempt == maxAttempts || ctx.Err() != nil || !isRetryable(err) {
 			return err
 		}
 		select {
-		case <-time.After(pause):
-			pause *= 2
+		case <-time.After(backoff):
+			backoff *= 2
 		case <-ctx.Done():
-			return fmt.Errorf("%w; before that, %w", context.Cause(ctx), err)
+			return fmt.Errorf("%w; last error: %w", context.Cause(ctx), err)
 		}
 	}
 }
 
-// newClient follows nobody to another host: that would be one which the user did not name, and a signature is for one host.
+// newClient returns a client that does not follow redirects: the user did not name the other host,
+// and a signature is valid for one host only.
 func newClient() *http.Client {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.DisableCompression = true // it is a header more
+	transport.DisableCompression = true // avoids an Accept-Encoding header
 	return &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 }
 
-// put tries it once. There is a length, without which S3 takes nothing, and no header that could be missing in the signature, such as a type.
+// put makes one attempt. It sets Content-Length, which S3 requires, and no header that would have
+// to be signed, such as Content-Type.
 func (t *Target) put(ctx context.Context, client *http.Client, archive *os.File) error {
 	info, err := archive.Stat()
 	if err != nil {
 		return err
 	}
-	trying, cancel := context.WithTimeout(ctx, tryTimeout)
+	attemptCtx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
-	request, err := http.NewRequestWithContext(trying, http.MethodPut, t.url.String(), io.NewSectionReader(archive, 0, info.Size()))
+	request, err := http.NewRequestWithContext(attemptCtx, http.MethodPut, t.url.String(), io.NewSectionReader(archive, 0, info.Size()))
 	if err != nil {
-		return errAddress
+		return errInvalidURL
 	}
 	request.ContentLength = info.Size()
-	request.Header.Set("Expect", "100-continue") // so that a refusal is heard, and not the end of a connection on which nobody reads any more
+	request.Header.Set("Expect", "100-continue") // get the error response instead of a connection reset
 	response, err := client.Do(request)
 	if err != nil {
-		return unanswered(ctx, trying, err)
+		return requestError(ctx, attemptCtx, err)
 	}
 	defer response.Body.Close()
 	if response.StatusCode/100 == 2 {
 		return nil
 	}
-	text, _ := io.ReadAll(io.LimitReader(response.Body, answerBytes)) // what there is of it
-	return &refusal{response.StatusCode, text}
+	text, _ := io.ReadAll(io.LimitReader(response.Body, maxResponseBytes)) // a partial body is enough
+	return &statusError{response.StatusCode, text}
 }
 
-// unanswered says why there is no answer. An error of the client has the whole address.
-func unanswered(ctx, trying context.Context, err error) error {
-	if where, is := errors.AsType[*url.Error](err); is {
-		err = where.Err
+// requestError returns the cause of a failed request. It unwraps url.Error, which contains the
+// secret URL.
+func requestError(ctx, attemptCtx context.Context, err error) error {
+	if urlErr, is := errors.AsType[*url.Error](err); is {
+		err = urlErr.Err
 	}
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
-	case trying.Err() != nil:
-		return fmt.Errorf("it did not take the archive within %v", tryTimeout)
+	case attemptCtx.Err() != nil:
+		return fmt.Errorf("upload timed out after %v", attemptTimeout)
 	default:
 		return err
 	}
 }
 
-// answerBytes bounds what is read of an answer.
-const answerBytes = 64 << 10
+// maxResponseBytes limits how much of an error response is read.
+const maxResponseBytes = 64 << 10
 
-// refusal is an answer that is no success.
-type refusal struct {
+// statusError is a response with a status other than 2xx.
+type statusError struct {
 	status int
-	text   []byte
+	body   []byte
 }
 
-// code is where S3 and Google Cloud Storage say what was wrong. Beside it they repeat what was signed, which nobody else should read.
-var code = regexp.MustCompile(`<Code>([A-Za-z]{1,64})</Code>`)
+// errorCode matches the error code of S3 and Google Cloud Storage. The rest of the body echoes the
+// signed request and must not be shown.
+var errorCode = regexp.MustCompile(`<Code>([A-Za-z]{1,64})</Code>`)
 
 // Error implements error.
-func (r *refusal) Error() string {
-	said := fmt.Sprintf("it answered %d %s", r.status, http.StatusText(r.status))
-	if found := code.FindSubmatch(r.text); found != nil {
-		said += fmt.Sprintf(" (%s)", found[1])
+func (e *statusError) Error() string {
+	text := fmt.Sprintf("the server responded %d %s", e.status, http.StatusText(e.status))
+	if found := errorCode.FindSubmatch(e.body); found != nil {
+		text += fmt.Sprintf(" (%s)", found[1])
 	}
 	switch {
-	case r.status/100 == 3:
-		said += "; sign an address of the host that has the bucket, such as that of its region"
-	case r.status == http.StatusForbidden:
-		said += "; was the address signed for a PUT, by somebody who may write there?"
+	case e.status/100 == 3:
+		text += "; presign a URL for the host that serves the bucket, such as its regional endpoint"
+	case e.status == http.StatusForbidden:
+		text += "; check that the URL was presigned for PUT with credentials that have write access"
 	}
-	return said
+	return text
 }
 
-// mayPass reports whether another try may do better: after lost connections, and answers that are about the moment.
-func mayPass(err error) bool {
-	r, is := errors.AsType[*refusal](err)
+// isRetryable reports whether err is a connection error or a transient status.
+func isRetryable(err error) bool {
+	r, is := errors.AsType[*statusError](err)
 	return !is || r.status/100 == 5 || r.status == http.StatusTooManyRequests || r.status == http.StatusRequestTimeout ||
-		bytes.Contains(r.text, []byte("<Code>RequestTimeout</Code>")) // S3 sends it with status 400, and its SDK retries it
+		bytes.Contains(r.body, []byte("<Code>RequestTimeout</Code>")) // S3 sends it with status 400, and its SDK retries it
 }

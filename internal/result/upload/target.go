@@ -1,5 +1,5 @@
-// Package upload puts a folder, as one archive, to an address that was signed for it: the presigned addresses of Amazon S3, Google Cloud Storage and
-// others, which take one HTTP PUT.
+// Package upload sends a directory as one archive to a presigned URL, such as those of Amazon S3
+// and Google Cloud Storage, with a single HTTP PUT.
 package upload
 
 import (
@@ -11,51 +11,52 @@ import (
 	"spillway/internal/input/address"
 )
 
-// Target is an address that takes one archive. Whoever knows it can write there, so no text or error shows more of it than its host.
+// Target is a presigned URL. It grants write access, so messages and errors show only its host.
 type Target struct {
-	url   *url.URL
-	until time.Time     // it takes nothing later; zero when it does not say
-	pause time.Duration // before the second try; then twice as long each time
+	url     *url.URL
+	expiry  time.Time     // zero if the URL states none
+	backoff time.Duration // before the first retry; doubles each time
 }
 
-// Errors of an address. None holds any of its text.
+// Errors for invalid URLs. None includes the URL.
 var (
-	errAddress = errors.New("this is no address; want one that was signed for a PUT, such as https://bucket.s3.region.amazonaws.com/run.tar.gz?X-Amz-Signature=abc")
-	errPlain   = errors.New("others could read the files and the address on their way; want one that begins with https://")
-	errTorn    = errors.New("the address has no signature: it was cut off, as a shell does at a & outside quotation marks")
-	errHeaders = errors.New("the address was signed with headers that are not known here; sign it with host as the only one, so without a content type")
-	errExpires = errors.New("the address does not say until when it can be used; was it changed after it was signed?")
+	errInvalidURL  = errors.New("invalid URL; want one presigned for PUT, such as https://bucket.s3.region.amazonaws.com/run.tar.gz?X-Amz-Signature=abc")
+	errPlainHTTP   = errors.New("plain HTTP would expose the files and the signed URL; use https://")
+	errNoSignature = errors.New("the URL has no signature; quote it, since a shell cuts it off at an unquoted &")
+	errHeaders     = errors.New("the URL was signed with extra headers; sign only the host header, without a content type")
+	errExpires     = errors.New("the URL has no valid expiry time; check that it was not changed after signing")
 )
 
-// Parse reads an address. What a signature says of itself is held to what Send does, since the storage looks at it only when the run is over.
+// Parse parses a presigned URL. It checks the signature parameters against the request that Send
+// makes, because the server would reject them only after the run.
 func Parse(text string) (*Target, error) {
 	u, err := url.Parse(text)
 	switch {
 	case err != nil || u.Hostname() == "" || u.Scheme != "https" && u.Scheme != "http":
-		return nil, errAddress
+		return nil, errInvalidURL
 	case u.Scheme == "http" && !address.IsLoopback(u.Hostname()):
-		return nil, errPlain
+		return nil, errPlainHTTP
 	}
-	t := &Target{url: u, pause: firstPause}
-	t.until, err = signedUntil(u.Query())
+	t := &Target{url: u, backoff: initialBackoff}
+	t.expiry, err = signatureExpiry(u.Query())
 	return t, err
 }
 
-// signedUntil returns until when a signed address can be used. The parameters are those of AWS Signature Version 4, which Google Cloud Storage has
-// under names of its own, and of the older kind of both.
-func signedUntil(q url.Values) (time.Time, error) {
-	for _, its := range []string{"X-Amz-", "X-Goog-"} {
-		if !q.Has(its + "Algorithm") {
+// signatureExpiry returns when a presigned URL expires. It understands AWS Signature Version 4, its
+// Google Cloud Storage equivalent, and the older scheme of both.
+func signatureExpiry(q url.Values) (time.Time, error) {
+	for _, prefix := range []string{"X-Amz-", "X-Goog-"} {
+		if !q.Has(prefix + "Algorithm") {
 			continue
 		}
-		from, err := time.Parse("20060102T150405Z", q.Get(its+"Date"))
-		seconds, notNumber := strconv.ParseUint(q.Get(its+"Expires"), 10, 31)
+		from, err := time.Parse("20060102T150405Z", q.Get(prefix+"Date"))
+		seconds, expiresErr := strconv.ParseUint(q.Get(prefix+"Expires"), 10, 31)
 		switch {
-		case !q.Has(its + "Signature"):
-			return time.Time{}, errTorn
-		case q.Get(its+"SignedHeaders") != "host":
+		case !q.Has(prefix + "Signature"):
+			return time.Time{}, errNoSignature
+		case q.Get(prefix+"SignedHeaders") != "host":
 			return time.Time{}, errHeaders
-		case err != nil || notNumber != nil:
+		case err != nil || expiresErr != nil:
 			return time.Time{}, errExpires
 		}
 		return from.Add(time.Duration(seconds) * time.Second), nil
@@ -66,8 +67,8 @@ func signedUntil(q url.Values) (time.Time, error) {
 	return time.Time{}, nil
 }
 
-// Host returns the host of the address.
+// Host returns the host name of the URL.
 func (t *Target) Host() string { return t.url.Hostname() }
 
-// Until returns when the address ends to take anything; zero when it does not say.
-func (t *Target) Until() time.Time { return t.until }
+// Expiry returns when the URL expires, or the zero time if it does not say.
+func (t *Target) Until() time.Time { return t.expiry }

@@ -13,13 +13,13 @@ func TestAddressesThatTakeNothingAreRefused(t *testing.T) {
 	t.Parallel()
 	const s3 = "https://b.s3.test/o?X-Amz-Algorithm=AWS4-HMAC-SHA256"
 	for text, want := range map[string]error{
-		"":                             errAddress,
-		"b.s3.test/secret":             errAddress,
-		"s3://bucket/secret":           errAddress,
-		"https:///secret":              errAddress,
-		"https://b.s3.test/%zz?secret": errAddress,
-		"http://b.s3.test/o?secret":    errPlain,
-		s3:                             errTorn,
+		"":                             errInvalidURL,
+		"b.s3.test/secret":             errInvalidURL,
+		"s3://bucket/secret":           errInvalidURL,
+		"https:///secret":              errInvalidURL,
+		"https://b.s3.test/%zz?secret": errInvalidURL,
+		"http://b.s3.test/o?secret":    errPlainHTTP,
+		s3:                             errNoSignature,
 		s3 + "&X-Amz-Signature=secret&X-Amz-SignedHeaders=content-type%3Bhost": errHeaders,
 		s3 + "&X-Amz-Signature=secret&X-Amz-SignedHeaders=host":                errExpires,
 	} {

@@ -75,7 +75,7 @@ func (s *storage) take(_ http.ResponseWriter, r *http.Request, _ int64) {
 func (s *storage) target(t *testing.T) *Target {
 	t.Helper()
 	to := must.Get(Parse(s.URL + signed))(t)
-	to.pause = time.Millisecond
+	to.backoff = time.Millisecond
 	return to
 }
 
@@ -143,9 +143,9 @@ func TestARefusalSaysWhyAndNothingOfTheAddress(t *testing.T) {
 		"another region":          {http.StatusTemporaryRedirect, "TemporaryRedirect", 1, "it answered 307 Temporary Redirect (TemporaryRedirect); sign an address of the host"},
 		"another host":            {http.StatusFound, "", 1, "it answered 302 Found; sign an address of the host"},
 		"something else":          {http.StatusBadRequest, "", 1, "it answered 400 Bad Request"},
-		"S3's timeout":            {http.StatusBadRequest, "RequestTimeout", tries, "it answered 400 Bad Request (RequestTimeout)"},
-		"a storage that is down":  {http.StatusInternalServerError, "InternalError", tries, "it answered 500 Internal Server Error (InternalError)"},
-		"a storage that is asked": {http.StatusTooManyRequests, "SlowDown", tries, "it answered 429 Too Many Requests (SlowDown)"},
+		"S3's timeout":            {http.StatusBadRequest, "RequestTimeout", maxAttempts, "it answered 400 Bad Request (RequestTimeout)"},
+		"a storage that is down":  {http.StatusInternalServerError, "InternalError", maxAttempts, "it answered 500 Internal Server Error (InternalError)"},
+		"a storage that is asked": {http.StatusTooManyRequests, "SlowDown", maxAttempts, "it answered 429 Too Many Requests (SlowDown)"},
 	} {
 		s := newStorage(t, func(w http.ResponseWriter, _ *http.Request, _ int64) {
 			w.Header().Set("Location", "/elsewhere") // which the storage would not know

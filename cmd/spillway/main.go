@@ -1,4 +1,5 @@
-// Command spillway is a load and backpressure benchmark for reliable messaging on RabbitMQ and PostgreSQL.
+// Command spillway is a load and backpressure benchmark for reliable messaging on RabbitMQ, NATS
+// JetStream, Kafka and Amazon SQS, with PostgreSQL.
 package main
 
 import (
@@ -15,20 +16,21 @@ import (
 )
 
 func main() {
-	// Child processes come before anything else. The environment says what they are, so no argument of a user can.
-	if stack.IsChild() { // this process was started as the keeper of a server
+	// The binary re-executes itself in several child roles. The environment selects the role, so no
+	// command-line argument can.
+	if stack.IsChild() { // supervises a server
 		os.Exit(stack.RunChild())
 	}
-	if workergroup.IsChild() { // as workers of another spillway
+	if workergroup.IsChild() { // runs workers for the parent
 		os.Exit(workergroup.RunChild())
 	}
-	if cleanup.IsChild() { // to clean up when another is killed
+	if cleanup.IsChild() { // cleans up if the parent is killed
 		os.Exit(cleanup.RunChild())
 	}
-	if inventory.IsChild() { // to have the effects that another's workers only noted
+	if inventory.IsChild() { // performs the effects that the parent's workers recorded
 		os.Exit(inventory.RunChild())
 	}
-	if lastscrape.IsChild() { // to answer Prometheus when another's run is over
+	if lastscrape.IsChild() { // serves Prometheus's last scrape after the run
 		os.Exit(lastscrape.RunChild())
 	}
 	child.KeepInherited()

@@ -62,17 +62,18 @@ func savePage(answer *report.Answer, path string, overwrite bool) (headline stri
 	})
 }
 
-// isEmptyFile finds what a full disk leaves of a file.
+// isEmptyFile detects the empty file that a write to a full disk leaves.
 func isEmptyFile(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && info.Size() == 0
 }
 
 func foreignFileError(path string) error {
-	return environmentError(fmt.Errorf("%s is not from an earlier answer and was not replaced; remove it, or use -o to write elsewhere", profile.Printable(path)))
+	return environmentError(fmt.Errorf("%s is not from an earlier run of this command and was not replaced; remove it, or use -o to write elsewhere", profile.Printable(path)))
 }
 
-// answerDir returns the directory of the answer that an argument of report names, if it does.
+// answerDir returns the directory that path refers to, and whether it holds a saved answer and not
+// a single run.
 func answerDir(path string) (dir string, ok bool) {
 	if filepath.Base(path) == report.FileAnswer {
 		path = filepath.Dir(path)
@@ -98,7 +99,7 @@ func (a *app) reportAnswer(dir string, f *reportFlags) error {
 	case err == nil || hasCode:
 		return err
 	case errors.Is(err, report.ErrNoPage) && fileExists(page):
-		return usageError(fmt.Errorf("the page of this %s cannot be rendered again; open %s", profile.Printable(answer.Command), profile.Printable(page)))
+		return usageError(fmt.Errorf("the report of this %s cannot be rendered again; open %s", profile.Printable(answer.Command), profile.Printable(page)))
 	case errors.Is(err, report.ErrNoPage) || errors.Is(err, report.ErrNotAnswer):
 		return usageError(fmt.Errorf("%w; %s", err, repeatAdvice(dir)))
 	default:
@@ -114,7 +115,7 @@ func (a *app) writeAnswer(answer *report.Answer, dir string, f *reportFlags) err
 		_, err := answer.HTML(a.stdout, ".")
 		return err
 	case f.format != "html" && f.format != "text":
-		return usageError(fmt.Errorf("%w: --format %s is for single runs, and %s holds the answer of a %s; use html or json, or name one of its runs",
+		return usageError(fmt.Errorf("%w: --format %s is for single runs, and %s holds the result of a %s; use html or json, or name one of its runs",
 			errFlag, f.format, profile.Printable(dir), profile.Printable(answer.Command)))
 	}
 	page := cmp.Or(f.out, filepath.Join(dir, result.FileReport))
@@ -126,23 +127,23 @@ func (a *app) writeAnswer(answer *report.Answer, dir string, f *reportFlags) err
 }
 
 func repeatAdvice(dir string) string {
-	return "repeat the command with -o " + profile.ShellWord(dir) + ", which reuses the finished runs and writes the page"
+	return "repeat the command with -o " + profile.ShellWord(dir) + ", which reuses the finished runs and writes the report"
 }
 
-// notARunError says what a directory without a result is, and what to do with it.
+// notARunError explains what a directory without a result.json holds, and what to do instead.
 func notARunError(path string) error {
 	name, page := profile.Printable(path), filepath.Join(path, result.FileReport)
 	run := firstRunBelow(path)
 	_, isAnswer := answerDir(path)
 	switch {
 	case isAnswer:
-		return fmt.Errorf("%s holds the answer of a command, not one run; give it as the only argument", name)
+		return fmt.Errorf("%s holds the result of several runs; pass it as the only argument", name)
 	case run == "":
-		return fmt.Errorf("%s is not the folder of a run: there is no %s in it", name, result.FileResult)
+		return fmt.Errorf("%s is not a run directory: it has no %s", name, result.FileResult)
 	case fileExists(page):
 		return fmt.Errorf("%s holds several runs; open %s, or name one run, such as %s", name, profile.Printable(page), profile.Printable(run))
 	default:
-		return fmt.Errorf("%s holds runs but no %s. Name one run, such as %s. If it is from a search, compare or gate that was interrupted or of an earlier release, %s",
+		return fmt.Errorf("%s holds runs but no %s. Name one run, such as %s. If it is from an interrupted search, compare or gate, or from an earlier release, %s",
 			name, report.FileAnswer, profile.Printable(run), repeatAdvice(path))
 	}
 }

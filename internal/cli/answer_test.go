@@ -62,7 +62,7 @@ func TestReportRendersAnAnswer(t *testing.T) {
 		{[]string{filepath.Join(dir, report.FileAnswer), "--format", "html", "-o", elsewhere}, "", elsewhere},
 		{[]string{dir, "--format", "json"}, string(must.Get(os.ReadFile(filepath.Join(dir, report.FileAnswer)))(t)), ""},
 	} {
-		if code, out, errs := runVerb(t, "", append([]string{"report"}, c.args...)...); code != result.ExitPass || out != c.out {
+		if code, out, errs := runCommand(t, "", append([]string{"report"}, c.args...)...); code != result.ExitPass || out != c.out {
 			t.Errorf("%v: exit %d, %.200q, %s", c.args, code, out, errs)
 		}
 		if c.saved != "" && string(must.Get(os.ReadFile(c.saved))(t)) != want {
@@ -91,7 +91,7 @@ func TestReportSaysWhatToDoWithADirectoryWithoutAPage(t *testing.T) {
 		"give it as the only argument":                            {gated, gated},
 		"is not the folder of a run":                              {t.TempDir()},
 	} {
-		if code, out, errs := runVerb(t, "", append([]string{"report"}, args...)...); code != result.ExitUsage || out != "" || !strings.Contains(errs, want) {
+		if code, out, errs := runCommand(t, "", append([]string{"report"}, args...)...); code != result.ExitUsage || out != "" || !strings.Contains(errs, want) {
 			t.Errorf("exit %d, %q, want %q", code, errs, want)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"spillway/internal/profile"
 )
 
-// named returns the broker whose addresses were given; "" for none.
+// uriBroker returns the broker that the --uri schemes indicate, or "".
 func (f *serverFlags) named() string {
 	if f == nil {
 		return ""
@@ -21,11 +21,11 @@ func (f *serverFlags) named() string {
 	return open.Named(f.uris)
 }
 
-// broker returns the same, and the usual one without any address.
+// broker is like uriBroker, but defaults to RabbitMQ.
 func (f *serverFlags) broker() string { return cmp.Or(f.named(), profile.BrokerRabbitMQ) }
 
-// brokerOr returns the broker that --broker has named, unless a setting does ("" then), or else the one whose addresses were given; "" for neither. What is
-// typed wins over $SPILLWAY_BROKER.
+// resolveBroker returns the value of --broker, or "" if --set chooses the broker, or else the
+// broker of --uri. The command line overrides $SPILLWAY_BROKER.
 func (f *serverFlags) brokerOr(named string, sets []string) string {
 	switch {
 	case named != "" && f.variable("broker") == "":
@@ -39,15 +39,16 @@ func (f *serverFlags) brokerOr(named string, sets []string) string {
 	}
 }
 
-// forBroker returns the flags with the addresses of a broker. After `spillway stack env` the environment has those of several: $SPILLWAY_URI, and
-// one such as $SPILLWAY_JETSTREAM, which is for that broker alone. An address of another broker there is for other runs.
+// forBroker returns f with the addresses for the named broker. After `spillway stack env`, the
+// environment has addresses of several brokers: $SPILLWAY_URI, and per-broker variables such as
+// $SPILLWAY_JETSTREAM. An address of another broker is ignored there, but is an error in --uri.
 func (a *app) forBroker(f serverFlags, name string) (serverFlags, error) {
 	is := f.named()
-	if is == name || is == "" && len(f.uris) > 0 { // what is no address of any broker is refused by this one
+	if is == name || is == "" && len(f.uris) > 0 { // the driver rejects an unknown scheme later
 		return f, nil
 	}
 	if f.typed("uri") {
-		return f, usageError(fmt.Errorf("%w: --uri is an address of %s, and broker is %s: change one of them", errFlag, is, name))
+		return f, usageError(fmt.Errorf("%w: --uri is an address of %s, but the broker is %s; change one of them", errFlag, is, name))
 	}
 	f.uris = nil
 	if variable := variablePrefix + strings.ToUpper(name); a.getenv(variable) != "" {
@@ -56,8 +57,8 @@ func (a *app) forBroker(f serverFlags, name string) (serverFlags, error) {
 	return f, nil
 }
 
-// login returns the name, the password and the file that take the place of what the addresses have. What is typed wins over the environment, and the
-// address of one broker alone has the login for that broker.
+// login returns the user name, password and credentials file that override those in the addresses.
+// The command line overrides the environment, and so does the login in a per-broker variable.
 func (a *app) login(f *serverFlags) (username, password, credentials string, err error) {
 	if password, err = a.password(f); err != nil {
 		return "", "", "", err
@@ -78,8 +79,8 @@ func (a *app) login(f *serverFlags) (username, password, credentials string, err
 	return username, password, credentials, nil
 }
 
-// managementOf returns the management API that was given for the broker. One in the environment belongs to the broker there: beside the address of another
-// one that was typed, it says nothing.
+// managementOf returns the management API addresses for the broker. $SPILLWAY_MANAGEMENT belongs to
+// $SPILLWAY_URI, so it is ignored if --uri names a different host.
 func (a *app) managementOf(f *serverFlags) []string {
 	there := hostsOf(splitList(a.getenv(variablePrefix + "URI")))
 	same := func(host string) bool { return slices.Contains(there, host) }
@@ -89,29 +90,30 @@ func (a *app) managementOf(f *serverFlags) []string {
 	return f.management
 }
 
-// hostsOf returns the hosts of some addresses, with their ports where these are unusual. Another user or virtual host there has the same broker.
+// hostsOf returns the hosts of the URIs, without default AMQP ports. URIs that differ only in user
+// or virtual host name the same broker.
 func hostsOf(uris []string) (all []string) {
 	for _, uri := range uris {
-		if u, err := url.Parse(uri); err == nil { // another one is refused where it is used
+		if u, err := url.Parse(uri); err == nil { // an invalid URI is reported when it is used
 			all = append(all, strings.TrimSuffix(strings.TrimSuffix(u.Host, ":5672"), ":5671"))
 		}
 	}
 	return all
 }
 
-// userIn returns the login in the first of some addresses; nil for none.
+// userIn returns the login in the first URI, or nil.
 func userIn(uris []string) *url.Userinfo {
 	if len(uris) == 0 {
 		return nil
 	}
 	u, err := url.Parse(uris[0])
 	if err != nil {
-		return nil // it is refused where it is used
+		return nil // reported when the URI is used
 	}
 	return u.User
 }
 
-// openGiven returns the broker at an address. Its error names the place that has what is wrong.
+// openBroker returns the broker at an address. Errors name the flag or variable at fault.
 func (f *serverFlags) openGiven(a open.Address) (admin.Broker, error) {
 	b, err := open.Broker(a)
 	if err == nil {
@@ -129,7 +131,7 @@ func (f *serverFlags) openGiven(a open.Address) (admin.Broker, error) {
 	return nil, usageError(fmt.Errorf("%s: %w", place, err))
 }
 
-// tlsPlaces names where the TLS settings were given; "" for nowhere but in an address.
+// tlsOrigins names the flags and variables that hold TLS settings, or returns "" if there are none.
 func (f *serverFlags) tlsPlaces() string {
 	var places []string
 	for _, one := range [][2]string{{"tls-ca", f.tls.CAFile}, {"tls-cert", f.tls.CertFile}, {"tls-key", f.tls.KeyFile}, {"tls-server-name", f.tls.ServerName}} {

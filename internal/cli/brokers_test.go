@@ -30,7 +30,7 @@ func TestALoginForOneBrokerIsNotToldToAnother(t *testing.T) {
 
 func TestDoctorReportsAnAddressThatIsNone(t *testing.T) {
 	t.Parallel()
-	code, out, _ := runVerb(t, "", "doctor", "--uri", "amqp://"+closed(t), "--management", "localhost:15672", "--postgres", "postgres://"+closed(t)+"/d")
+	code, out, _ := runCommand(t, "", "doctor", "--uri", "amqp://"+closed(t), "--management", "localhost:15672", "--postgres", "postgres://"+closed(t)+"/d")
 	if code != result.ExitEnvironment || !strings.Contains(out, "--management") {
 		t.Errorf("exit %d, want %d and a line about --management in\n%s", code, result.ExitEnvironment, out)
 	}
@@ -244,7 +244,7 @@ func TestADrillIsForTheBrokerOfTheAddressUnlessAnotherIsNamed(t *testing.T) {
 	t.Parallel()
 	nats := "nats://" + closed(t)
 	for set, want := range map[string]string{"load.rate=10": "skipped", "broker=rabbitmq": "and broker is rabbitmq"} {
-		_, out, said := runVerb(t, "", "drill", "consumer-timeout", "--uri", nats, "--postgres", "postgres://"+closed(t)+"/d", "--set", set, "-o", t.TempDir())
+		_, out, said := runCommand(t, "", "drill", "consumer-timeout", "--uri", nats, "--postgres", "postgres://"+closed(t)+"/d", "--set", set, "-o", t.TempDir())
 		if !strings.Contains(out+said, want) {
 			t.Errorf("--set %s: %q is not in\n%s\n%s", set, want, out, said)
 		}

@@ -1,5 +1,5 @@
-// Package cli is the command line: one file per verb, and the composition root that joins the parts of a run. Nothing
-// here decides anything about messages.
+// Package cli implements the command line, with one file per command. It parses flags, wires up the
+// parts of a run and prints results. It contains no message-handling logic.
 package cli
 
 import (
@@ -19,20 +19,20 @@ import (
 	"spillway/profiles"
 )
 
-// app is what every verb gets: where to print, and where the environment comes from.
+// app holds the output streams and environment that all commands share.
 type app struct {
 	stdout io.Writer
 	stderr io.Writer
 	getenv func(string) string
 	status *statusLine // nil unless stdout is a terminal
 
-	interrupted <-chan struct{} // closed at the end of the call's context; nil for never
-	files       load.Files      // that the profiles of this call name
-	described   []string        // what was said of them
+	interrupted <-chan struct{} // closed when the command's context is done; may be nil
+	files       load.Files      // files that this command's profiles refer to
+	described   []string        // notices already printed, to avoid repeats
 }
 
-// Run executes one command line and returns the exit code. It prints errors on stderr, one sentence each, and never
-// calls os.Exit. The context ends with the cause errInterrupted on the first Ctrl-C (see Signals).
+// Run executes one command line and returns the exit code. It prints errors to stderr and never
+// calls os.Exit. The first Ctrl-C should cancel ctx with the cause errInterrupted; see Signals.
 func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	out := &output{to: stdout}
 	secrets := secretsOf(args)
@@ -63,28 +63,52 @@ func secretsOf(args []string) *secret.Set {
 
 func (a *app) newRoot() *cobra.Command {
 	root := &cobra.Command{
-		Use:           "spillway",
-		Short:         "Load and backpressure benchmark for reliable messaging on RabbitMQ and PostgreSQL",
+		Use:   "spillway",
+		Short: "Load and backpressure benchmark for reliable messaging",
+		Long: `spillway is a load and backpressure benchmark for reliable messaging on RabbitMQ, NATS JetStream,
+Kafka and Amazon SQS. It sends load through retry queues into a PostgreSQL inbox or your own
+service, injects faults, and accounts for every message.
+
+A profile is a YAML file that describes the load, the workers and the faults of a run.
+
+Exit codes:
+  0    success
+  1    internal error
+  2    invalid flags or profile
+  3    a threshold, objective or gate was missed
+  4    a guarantee was broken: a message was lost, or an effect is duplicated or missing
+  5    the measurement is invalid or undecided
+  6    environment error, such as an unreachable server or an unwritable file
+  130  interrupted`,
+		Example: `  spillway run steady                    # steady load, on local servers
+  spillway run outage                    # the same with a database outage
+  spillway search steady                 # find the highest sustained rate
+  spillway init --framework celery load  # create a profile for your own service`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
-	root.SetOut(a.stdout) // before finish: completion scripts go where output goes at that moment
+	root.SetOut(a.stdout) // before configure: the completion command captures the writer when it is created
 	root.SetErr(a.stderr)
-	root.AddCommand(a.newRun(), a.newJoin(), a.newInit(), a.newDrill(), a.newRedrive(), a.newCompare(), a.newGate(), a.newPlan(), a.newSearch(), a.newSweep(), a.newReport(), a.newExplain(), a.newPush(), a.newDashboards(), a.newVersion(), a.newStack(), a.newDoctor(), a.newProfile(), a.newMan())
+	addCommandGroup(root, "Run benchmarks", a.newRun(), a.newDrill(), a.newInit(), a.newJoin())
+	addCommandGroup(root, "Find limits and regressions", a.newSearch(), a.newSweep(), a.newPlan(), a.newCompare(), a.newGate())
+	addCommandGroup(root, "Inspect and export results", a.newReport(), a.newExplain(), a.newPush(), a.newDashboards())
+	addCommandGroup(root, "Set up and operate", a.newProfile(), a.newStack(), a.newDoctor(), a.newRedrive())
+	root.AddCommand(a.newVersion(), a.newMan())
 	a.finish(root)
 	return root
 }
 
-// errUnknownVerb is returned for a word that is no verb where one was expected.
-var errUnknownVerb = errors.New("unknown verb")
+// errUnknownCommand is returned for an unknown subcommand.
+var errUnknownVerb = errors.New("unknown command")
 
-// finish gives every verb below root what all have in common: mistakes on the command line are usage errors with a
-// suggestion, flags come from the environment too, and a group of verbs alone prints its help.
+// configure applies the shared behaviour to all commands: command-line mistakes are usage errors
+// with a suggestion, flags can be set in the environment, and a parent command without arguments
+// prints its help.
 func (a *app) finish(root *cobra.Command) {
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
 	root.SetFlagErrorFunc(flagError)
-	root.SetUsageTemplate(root.UsageTemplate() + environmentHelp)
+	root.SetUsageFunc(printUsage)
 	a.finishVerb(root)
 }
 
@@ -124,7 +148,8 @@ func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 	}
 }
 
-// knownVerb refuses the arguments of a group of verbs: the first would have been a verb of it.
+// rejectUnknownCommand is the Args check of parent commands, where any argument is an unknown
+// subcommand.
 func knownVerb(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
@@ -142,7 +167,7 @@ func knownVerb(cmd *cobra.Command, args []string) error {
 	return usageError(fmt.Errorf("%w %q for %q; %s", errUnknownVerb, args[0], cmd.CommandPath(), advice))
 }
 
-// flagError marks what is wrong with a flag as a usage error, and suggests a flag for one that does not exist.
+// flagError marks a flag error as a usage error, with a suggestion for an unknown flag.
 func flagError(cmd *cobra.Command, err error) error {
 	var unknown *pflag.NotExistError
 	if !errors.As(err, &unknown) {

@@ -26,16 +26,25 @@ func (a *app) newCompare() *cobra.Command {
 	var f compareFlags
 	cmd := &cobra.Command{
 		Use:   "compare RESULT RESULT... | --run PROFILE PROFILE",
-		Short: "Say by how much runs differ, and whether chance could have done it",
-		Long: `Compare results. Each RESULT is the folder of a run, or a folder of such folders. The first is compared with each of the others. A change
-is called better or worse if a test, corrected for the number of metrics, shows that chance does not explain it. Everything else is ~, undecided. One or two
-runs of each side decide nothing: the answer says how many it takes.
+		Short: "Compare runs and test whether the differences are significant",
+		Long: `Compare the first RESULT with each of the others. A RESULT is a run directory, or a directory of
+runs.
 
-With --run, two profiles run in pairs on the same servers first, in the order A B, B A, A B, so that a machine that gets slower does so for
-both. Run the same command with the same --out to continue.
+A change is reported as better or worse only if it is statistically significant after correcting for
+the number of metrics. Any other change is shown as ~ (undecided). One or two runs per side are too
+few to decide; the output says how many are needed.
 
-Exit codes: 0 compared, 2 usage or profile, 4 a run broke a guarantee, 5 nothing to compare or too few runs to decide, 6 environment,
-130 interrupted.`,
+With --run, spillway first runs two profiles in pairs on the same servers. The order alternates (A
+B, B A, A B), so that a machine that slows down affects both sides equally. To resume, repeat the
+command with the same --out.
+
+Exit codes:
+  0    the runs were compared
+  2    invalid flags or profile
+  4    a run broke a guarantee
+  5    nothing to compare, or too few runs to decide
+  6    environment error
+  130  interrupted`,
 		Example: `  spillway compare results/before results/after
   spillway compare --run steady mine.yaml --pairs 10 -o results/mine
   spillway compare --paired results/mine/a results/mine/b --metric latency_seconds.sojourn.p99`,
@@ -43,11 +52,11 @@ Exit codes: 0 compared, 2 usage or profile, 4 a run broke a guarantee, 5 nothing
 		RunE: func(cmd *cobra.Command, args []string) error { return a.compare(cmd, args, &f) },
 	}
 	flags := cmd.Flags()
-	flags.BoolVar(&f.run, "run", false, "the arguments are two profiles: run them in pairs")
-	flags.BoolVar(&f.paired, "paired", false, "the first runs of each were made next to each other, and so were the second, and so on")
-	flags.StringArrayVar(&f.metrics, "metric", nil, "compare by this path into result.json, repeatable (default: what messages waited for and cost)")
+	flags.BoolVar(&f.run, "run", false, "treat the arguments as two profiles and run them in pairs")
+	flags.BoolVar(&f.paired, "paired", false, "treat the nth runs of both sides as a pair that ran back to back")
+	flags.StringArrayVar(&f.metrics, "metric", nil, "compare this `path` in result.json; repeatable (default: latency and cost metrics)")
 	addSetFlag(cmd, &f.sets)
-	f.pairs.register(flags, a.getenv, 10, "pairs of runs")
+	f.pairs.register(flags, a.getenv, 10, "number of pairs to run")
 	return cmd
 }
 
@@ -81,7 +90,8 @@ func (a *app) compare(cmd *cobra.Command, args []string, f *compareFlags) error 
 	return withWriteError(verdict, a.printComparisons(cmd.Context(), all, next, &f.pairs))
 }
 
-// compareFolders compares the runs in each folder with those in the first. It returns what there is to show, also with an error.
+// compareDirs compares the runs in each directory with those in the first. On error it still
+// returns the comparisons made so far.
 func compareFolders(folders, metrics []string, o compare.Options) (all []*compare.Comparison, err error) {
 	first, err := loadSide(folders[0])
 	if err != nil {
@@ -96,7 +106,7 @@ func compareFolders(folders, metrics []string, o compare.Options) (all []*compar
 		}
 		c, err := compare.Of(first, other, o)
 		broke = broke || len(c.Broken) > 0
-		if err == nil || len(c.Broken) > 0 { // what broke is named even if there is nothing to compare
+		if err == nil || len(c.Broken) > 0 { // report broken guarantees even if nothing is comparable
 			all = append(all, c)
 		}
 		if err := cmp.Or(err, noData(c, metrics)); err != nil {
@@ -120,7 +130,8 @@ func (a *app) printComparisons(ctx context.Context, all []*compare.Comparison, n
 	return errors.Join(err, a.endAnswer(ctx, f.out, answer, next, f.json))
 }
 
-// comparedError gives what kept a comparison from its answer, if anything did, the exit code for it. A broken guarantee outweighs it.
+// compareExit attaches the exit code to the error of a comparison. A broken guarantee takes
+// precedence.
 func comparedError(err error, broke bool) error {
 	switch {
 	case broke:
@@ -132,7 +143,7 @@ func comparedError(err error, broke bool) error {
 	}
 }
 
-// comparePairs runs two profiles in pairs, and returns the folders of both sides.
+// comparePairs runs two profiles in pairs and returns the directories of both sides.
 func (a *app) comparePairs(cmd *cobra.Command, args []string, f *compareFlags, metrics []compare.Metric) (folders []string, err error) {
 	if len(args) != 2 {
 		return nil, usageError(fmt.Errorf("%w: --run takes two profiles, not %d", errFlag, len(args)))
@@ -145,7 +156,7 @@ func (a *app) comparePairs(cmd *cobra.Command, args []string, f *compareFlags, m
 	}
 	profiles[compare.A] = profiles[compare.A].WithSecretsOf(profiles[compare.B])
 	if need := compare.MinPairs(metrics); f.pairs.pairs > 0 && f.pairs.pairs < need {
-		a.warn("--pairs %d is too few to rule out chance: use %d, or choose fewer metrics with --metric", f.pairs.pairs, need)
+		a.warn("--pairs %d is too few for a significant result; use %d, or choose fewer metrics with --metric", f.pairs.pairs, need)
 	}
 	settings := map[string]string{compare.A: "a: " + args[0], compare.B: "b: " + args[1]}
 	err = a.runPairs(cmd.Context(), &f.pairs, "compare", profiles, settings, func(s *compare.Series) error {
@@ -155,7 +166,8 @@ func (a *app) comparePairs(cmd *cobra.Command, args []string, f *compareFlags, m
 	return folders, err
 }
 
-// loadSide gives a folder that is not there the exit code of a usage error; results that cannot be read are no measurement.
+// loadSide loads the runs in a directory. A missing or empty directory is a usage error; unreadable
+// results are an invalid measurement.
 func loadSide(path string) (compare.Side, error) {
 	side, err := compare.Load(path)
 	switch {
@@ -170,10 +182,10 @@ func loadSide(path string) (compare.Side, error) {
 
 var (
 	errNoData    = errors.New("cannot be compared")
-	errUndecided = errors.New("nothing is decided")
+	errUndecided = errors.New("undecided")
 )
 
-// noData refuses a metric that was asked for and that a run lacks.
+// checkMetricData returns an error if a run lacks an explicitly requested metric.
 func noData(c *compare.Comparison, asked []string) error {
 	for _, row := range c.Rows {
 		if len(asked) > 0 && row.NoData != "" {

@@ -17,12 +17,16 @@ import (
 func (a *app) newDashboards() *cobra.Command {
 	return &cobra.Command{
 		Use:   "dashboards DIR",
-		Short: "Write the Grafana dashboards and Prometheus alert rules into a directory",
-		Long: `Write the Grafana dashboards (*.json) and the Prometheus alert rules (alerts.yml) of this version into DIR, which is created if
-needed. Files with the same names are replaced, and other files stay. Import or provision the dashboards in Grafana, and add
-alerts.yml to rule_files in Prometheus.
+		Short: "Write the Grafana dashboards and Prometheus alert rules",
+		Long: `Write this version's Grafana dashboards (*.json) and Prometheus alert rules (alerts.yml) into DIR,
+creating it if needed. Files with the same names are replaced; other files are kept.
 
-Exit codes: 0 written, 2 usage, 6 environment.`,
+Import or provision the dashboards in Grafana, and add alerts.yml to rule_files in Prometheus.
+
+Exit codes:
+  0    the files were written
+  2    invalid flags or arguments
+  6    environment error`,
 		Example: "  spillway dashboards spillway-grafana",
 		Args:    cobra.ExactArgs(1),
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
@@ -40,7 +44,7 @@ Exit codes: 0 written, 2 usage, 6 environment.`,
 	}
 }
 
-// writeDashboards prints the path of each file that it has written.
+// writeDashboards writes the files and prints their paths.
 func writeDashboards(dir string, out io.Writer) error {
 	names, err := fs.Glob(dashboards.Files, "*.json")
 	if err != nil {

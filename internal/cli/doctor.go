@@ -16,11 +16,11 @@ import (
 // Conditions of a check.
 const (
 	checkOK      = "ok"
-	checkMissing = "missing" // needed, and not there: a run would not start
-	checkNote    = "note"    // not as it could be, and not needed
+	checkMissing = "missing" // required, so a run would not start
+	checkNote    = "note"    // not ideal, but not required
 )
 
-// check is one thing that the doctor looked at.
+// check is one line of the doctor's report.
 type check struct {
 	Area      string `json:"area"`
 	Name      string `json:"name"`
@@ -29,7 +29,7 @@ type check struct {
 	Fix       string `json:"fix,omitempty"`
 }
 
-// found makes a check of something that a run needs.
+// required returns a check of something that a run needs.
 func found(area, name string, ok bool, detail, fix string) check {
 	if ok {
 		return check{area, name, checkOK, detail, ""}
@@ -37,7 +37,7 @@ func found(area, name string, ok bool, detail, fix string) check {
 	return check{area, name, checkMissing, detail, fix}
 }
 
-// optional turns a missing thing into a note when it is not needed.
+// requiredIf downgrades a failed check to a note unless needed is true.
 func (c check) optional(needed bool) check {
 	if c.Condition == checkMissing && !needed {
 		c.Condition = checkNote
@@ -52,21 +52,27 @@ type doctorFlags struct {
 	asJSON  bool
 }
 
-// doctorProfile is the profile that the needs are taken from when none is named: everything at its default.
+// doctorProfile is the default of --profile. It uses the default settings.
 const doctorProfile = "steady"
 
 func (a *app) newDoctor() *cobra.Command {
 	var f doctorFlags
 	cmd := &cobra.Command{
 		Use:   "doctor",
-		Short: "Say what this machine and the servers can do, and what a run is missing",
-		Long: `Look at everything that a run needs and print one line for each: where servers can come from, the broker's version,
-rights, plugins, feature flags and alarms, the database's version, rights and connections, the faults that are available,
-and this machine. The servers are those of --uri and --postgres, else a stack that is up. Else the servers that a run would
-start are started, frozen, killed and restarted. If they are not installed yet, the cache directory and the mirror are
-checked, and nothing is installed. Containers are not started.
+		Short: "Check that this machine and the servers are ready for a run",
+		Long: `Check everything that a run needs, and print one line per check: the sources of local servers; the
+broker's version, permissions, plugins, feature flags and alarms; the database's version, privileges
+and connections; the available faults; and this machine's resources.
 
-Exit codes: 0 when all that is needed is there, 6 when something is missing.`,
+doctor checks the servers of --uri and --postgres, or else a running stack. Without either, it
+starts the servers that a run would start, and freezes, kills and restarts them. If they are not
+installed yet, it only checks the cache directory and the package mirror. It installs nothing and
+starts no containers.
+
+Exit codes:
+  0    all requirements are met
+  2    invalid flags or profile
+  6    a requirement is missing`,
 		Example: `  spillway doctor
   spillway doctor --uri amqp://user@localhost/ --postgres postgres://user@localhost/postgres --profile outage
   spillway doctor --clean`,
@@ -74,9 +80,9 @@ Exit codes: 0 when all that is needed is there, 6 when something is missing.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.doctor(cmd.Context(), &f) },
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.profile, "profile", doctorProfile, "profile whose needs count: a file or the name of a built-in one")
-	flags.BoolVar(&f.clean, "clean", false, "remove what runs that are gone have left on the servers")
-	flags.BoolVar(&f.asJSON, "json", false, "print JSON")
+	flags.StringVar(&f.profile, "profile", doctorProfile, "check the requirements of this `profile`, a file or a built-in name")
+	flags.BoolVar(&f.clean, "clean", false, "remove what finished or killed runs left on the servers")
+	flags.BoolVar(&f.asJSON, "json", false, "print the checks as JSON")
 	f.servers.register(flags, a.getenv)
 	_ = cmd.RegisterFlagCompletionFunc("profile", completeProfiles) // fails only for an unknown flag
 	return cmd
@@ -114,7 +120,7 @@ func (a *app) doctor(ctx context.Context, f *doctorFlags) error {
 	return d.verdict()
 }
 
-// verdict says whether anything is missing; the checks themselves have been printed.
+// verdict returns exit code 6 if a requirement is missing. The checks have already been printed.
 func (d *diagnosis) verdict() error {
 	for _, c := range d.checks {
 		if c.Condition == checkMissing {

@@ -11,25 +11,25 @@ import (
 	"spillway/internal/broker/admin"
 )
 
-// schemasOfRuns starts the name of every schema and database of a run.
+// runSchemaPrefix starts the name of every schema and database of a run.
 const schemasOfRuns = "spillway_"
 
-// runName matches what follows the prefix of a run's virtual host or schema: the run id, see newRunID. Others that happen
-// to start alike are nobody's leftovers.
+// runName matches the run id (see newRunID) after the prefix of a virtual host or schema. Other
+// names with the same prefix are not leftovers.
 var runName = regexp.MustCompile(`^(\d{8}t\d{6})-[0-9a-f]{4}$`)
 
-// youngest is the age from which a run without connections counts as gone. The broker knows a connection 5 s after it
-// was opened at the latest; a run makes its first well within the rest.
+// minLeftoverAge is the age from which a run without connections counts as finished. The broker
+// lists a connection at most 5 s after it opens, and a run connects well within the remainder.
 const youngest = time.Minute
 
-// leftovers is what runs that are gone have left on the servers.
+// leftovers are the resources that finished runs left on the servers.
 type leftovers struct {
 	atBroker  []admin.Leftover
 	schemas   []string
-	databases []string // whole ones, of runs with a service of the user's own
+	databases []string // of runs with a user's service
 }
 
-// leftovers looks for them on the servers that were reached. What is to be removed must be certain.
+// leftovers lists the leftovers on the reachable servers. Set certain if they will be removed.
 func (d *diagnosis) leftovers(ctx context.Context, certain bool) (leftovers, error) {
 	var gone leftovers
 	var err error
@@ -48,17 +48,17 @@ func (d *diagnosis) leftovers(ctx context.Context, certain bool) (leftovers, err
 	return gone, err
 }
 
-// isMissing reports whether a check of an area has said already that it does not work.
+// isMissing reports whether a required check of the area has failed.
 func (d *diagnosis) isMissing(area string) bool {
 	return slices.ContainsFunc(d.checks, func(c check) bool { return c.Area == area && c.Condition == checkMissing })
 }
 
-// ofOldRuns leaves out names in the database that are of no run, or of one that may just begin.
+// filterOldRuns keeps the schema or database names of runs that are at least minLeftoverAge old.
 func ofOldRuns(all []string, err error) ([]string, error) {
 	return slices.DeleteFunc(all, func(name string) bool { return !oldRun(strings.TrimPrefix(name, schemasOfRuns), time.Now()) }), err
 }
 
-// oldRun reports whether a name is a run id, and one of a run that began long enough ago.
+// isOldRun reports whether name is the id of a run that started at least minLeftoverAge ago.
 func oldRun(name string, now time.Time) bool {
 	parts := runName.FindStringSubmatch(name)
 	if parts == nil {
@@ -68,7 +68,7 @@ func oldRun(name string, now time.Time) bool {
 	return err == nil && now.Sub(began) >= youngest
 }
 
-// remove deletes them, and goes on after an error.
+// remove deletes the leftovers, continuing after errors.
 func (l leftovers) remove(ctx context.Context, d *diagnosis) error {
 	var problems []error
 	for _, one := range l.atBroker {

@@ -16,7 +16,7 @@ import (
 	"spillway/internal/stack"
 )
 
-// What a run with servers of its own wants of the machine. Less is noted, and refused only where a run could not work.
+// Recommended resources for a run with local servers. Too little CPU or memory is only a note.
 const (
 	wantedCPUs     = 2
 	wantedMemory   = 2 << 30 // RabbitMQ, PostgreSQL, Prometheus and the load take about 1 GB
@@ -26,7 +26,7 @@ const (
 
 func (d *diagnosis) host(ctx context.Context) {
 	cpus := runtime.NumCPU()
-	d.add(found("machine", "processors", cpus >= wantedCPUs, fmt.Sprint(cpus), "latencies on one processor measure its scheduler").optional(false))
+	d.add(found("machine", "processors", cpus >= wantedCPUs, fmt.Sprint(cpus), "use 2 CPUs or more; on one, latencies mostly measure the scheduler").optional(false))
 	d.add(hostMemory())
 	d.add(freeDisk("results", "."))
 	if cache, err := stack.WorkDir(); err == nil && len(d.flags.missing(d.profile)) > 0 {
@@ -40,13 +40,13 @@ func hostMemory() check {
 	if bytes == 0 {
 		return check{"machine", "memory", checkNote, "unknown on this system", ""}
 	}
-	c := found("machine", "memory", bytes >= wantedMemory, gibibytes(uint64(bytes)), "give servers and load 2 GiB or more")
+	c := found("machine", "memory", bytes >= wantedMemory, gibibytes(uint64(bytes)), "provide 2 GiB or more for the servers and the load")
 	return c.optional(false)
 }
 
 func gibibytes(bytes uint64) string { return fmt.Sprintf("%.1f GiB", float64(bytes)/(1<<30)) }
 
-// existing returns the folder, or the nearest one above it that exists.
+// nearestExistingDir returns dir, or its nearest ancestor that exists.
 func existing(dir string) string {
 	for {
 		if _, err := os.Stat(dir); err == nil || dir == filepath.Dir(dir) {
@@ -76,16 +76,17 @@ func (d *diagnosis) openFiles() check {
 	return found("machine", "open files", limit.Cur >= need, fmt.Sprintf("limit %d, needed about %d", limit.Cur, need), "raise it with ulimit -n")
 }
 
-// metricsPort says where /metrics would be served. A taken port is no fault: the next free one is used.
+// metricsPort checks the default address of /metrics. A port in use is fine, since a run takes the
+// next free one.
 func metricsPort(ctx context.Context) check {
 	var config net.ListenConfig
 	l, err := config.Listen(ctx, "tcp", metrics.DefaultAddr)
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return check{"machine", "metrics port", checkOK, metrics.DefaultAddr + " is taken; the next free port is used", ""}
+		return check{"machine", "metrics port", checkOK, metrics.DefaultAddr + " is in use; a run takes the next free port", ""}
 	case err != nil:
-		return found("machine", "metrics port", false, err.Error(), "give another with --metrics-addr")
+		return found("machine", "metrics port", false, err.Error(), "choose another address with --metrics-addr")
 	}
-	_ = l.Close() // it was only a try
+	_ = l.Close() // only a probe
 	return check{"machine", "metrics port", checkOK, metrics.DefaultAddr + " is free", ""}
 }

@@ -15,19 +15,19 @@ import (
 	"spillway/internal/stack"
 )
 
-// diagnosis is what the doctor finds out. It is used by one goroutine.
+// diagnosis collects the doctor's checks. It is not safe for concurrent use.
 type diagnosis struct {
 	app     *app
 	flags   serverFlags
 	profile *profile.Profile
 	checks  []check
 
-	source   *stack.Candidate // that a run would take its own servers from; nil if none is usable
-	started  *stack.Selection // servers that were started for the checks; nil if none were
-	noFaults error            // why these cannot have faults; nil if they can
+	source   *stack.Candidate // where a run would get local servers; nil if no source is usable
+	started  *stack.Selection // servers started for the checks, or nil
+	noFaults error            // why faults cannot be injected into them, or nil
 	servers  experiment.Servers
-	broker   admin.Broker // nil when there is none to ask
-	db       *postgres.DB // nil when there is no database to ask
+	broker   admin.Broker // nil if there is no broker to check
+	db       *postgres.DB // nil if there is no database to check
 }
 
 func (d *diagnosis) add(checks ...check) { d.checks = append(d.checks, checks...) }
@@ -40,11 +40,12 @@ func (d *diagnosis) close() {
 		d.broker.Close()
 	}
 	if d.started != nil {
-		_ = closeStack(d.started) // the next start removes what is left
+		_ = closeStack(d.started) // the next start cleans up
 	}
 }
 
-// examine fills in the checks. An error is one of use: a flag that makes no sense.
+// examine runs the checks. It returns an error only for invalid flags, or if it cannot query the
+// stack.
 func (d *diagnosis) examine(ctx context.Context) error {
 	needed := d.flags.missing(d.profile)
 	d.sources(ctx, needed)
@@ -65,14 +66,14 @@ func (d *diagnosis) examine(ctx context.Context) error {
 		d.askBroker(ctx)
 		d.askDatabase(ctx)
 	} else {
-		d.broker = nil // nor is anything asked later
+		d.broker = nil // do not contact it later either
 	}
 	d.faults()
 	d.host(ctx)
 	return nil
 }
 
-// allowed says whether every host may be touched, by the rule of a run; nothing is sent to one that may not.
+// hostsAllowed applies the --allow-host rule of a run. Nothing is sent to a host that it rejects.
 func (d *diagnosis) allowed() bool {
 	var hosts []string
 	if d.broker != nil {
@@ -120,7 +121,7 @@ func (d *diagnosis) askDatabase(ctx context.Context) {
 	}
 }
 
-// faults lists which can be had; one that the profile has is needed.
+// faults checks which faults are available. Those in the profile are required.
 func (d *diagnosis) faults() {
 	for _, kind := range profile.FaultKinds() {
 		planned := slices.ContainsFunc(d.profile.Faults, func(f profile.Fault) bool { return f.Kind == kind.Name })
@@ -128,7 +129,7 @@ func (d *diagnosis) faults() {
 		case err != nil:
 			d.add(found("faults", kind.Name, false, err.Error(), "").optional(planned))
 		case kind.Service != "" && d.servers.Control == nil:
-			d.add(check{"faults", kind.Name, checkNote, "not tried, since no server was started", ""})
+			d.add(check{"faults", kind.Name, checkNote, "not checked, since no server was started", ""})
 		default:
 			d.add(found("faults", kind.Name, true, kind.Doc, ""))
 		}
@@ -137,8 +138,8 @@ func (d *diagnosis) faults() {
 
 var (
 	errNoServersOfOurOwn = errors.New("spillway cannot start servers on this machine")
-	errNoCluster         = errors.New("it takes a cluster, and containers have a single node: use --source root or host")
-	errSmallStack        = errors.New("it takes a cluster: take the stack that is up down, and start one")
+	errNoCluster         = errors.New("needs a cluster, but containers run a single node; use --source root or host")
+	errSmallStack        = errors.New("needs a cluster; stop the running stack and start one")
 )
 
 func (d *diagnosis) faultAvailable(kind profile.FaultKind) error {
@@ -162,7 +163,8 @@ func (d *diagnosis) faultAvailable(kind profile.FaultKind) error {
 	}
 }
 
-// canClose reports whether a run could have the broker close its connections. One that is not up yet will be ours.
+// canClose reports whether a run could make the broker close its connections. A broker that is not
+// running yet will be a local one, which can.
 func (d *diagnosis) canClose() bool {
 	if d.broker == nil || d.servers.Control != nil && len(d.flags.uris) == 0 {
 		return true
@@ -170,7 +172,7 @@ func (d *diagnosis) canClose() bool {
 	return d.broker.Attach("").Closer(nil, nil) != nil
 }
 
-// serviceOf returns the server that a fault breaks.
+// serviceOf returns the server that a fault targets.
 func (d *diagnosis) serviceOf(kind profile.FaultKind) string {
 	if kind.Service == stack.RabbitMQ {
 		return d.profile.Broker
@@ -178,7 +180,8 @@ func (d *diagnosis) serviceOf(kind profile.FaultKind) string {
 	return kind.Service
 }
 
-// clusterAvailable says whether the stack that is up, or else the one that a run would start, has so many nodes.
+// clusterAvailable checks that the running stack, or the one that a run would start, can have that
+// many nodes.
 func (d *diagnosis) clusterAvailable(nodes int) error {
 	switch attached := d.servers.Control != nil && d.started == nil; {
 	case nodes <= 1:

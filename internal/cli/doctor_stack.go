@@ -13,7 +13,7 @@ func (d *diagnosis) stackOptions(needed []string) stack.Options {
 	return stack.Options{Services: needed, Nodes: d.profile.Topology.Nodes, Root: d.flags.root, Source: stack.Source(d.flags.source)}
 }
 
-// sources lists where spillway's own servers could come from.
+// sources checks each source of local servers.
 func (d *diagnosis) sources(ctx context.Context, needed []string) {
 	for _, c := range stack.Describe(ctx, d.stackOptions(needed)) {
 		switch {
@@ -31,7 +31,8 @@ func (d *diagnosis) sources(ctx context.Context, needed []string) {
 	}
 }
 
-// ownServers gets the servers that were not given as a run would: from the stack that is up, or else from the first source.
+// localServers gets the servers without an address as a run would: from the running stack, or else
+// from the first usable source.
 func (d *diagnosis) ownServers(ctx context.Context, needed []string) error {
 	if len(needed) == 0 {
 		return nil
@@ -41,10 +42,10 @@ func (d *diagnosis) ownServers(ctx context.Context, needed []string) error {
 	case err != nil:
 		return environmentError(err)
 	case up && o.Source == stack.SourceAuto:
-		d.add(check{"servers", "stack", checkOK, "up: " + listVersions(remote), ""})
+		d.add(check{"servers", "stack", checkOK, "running: " + listVersions(remote), ""})
 		complete(&d.servers, &stack.Selection{Control: remote, Attached: true}, d.flags)
 	case d.source == nil:
-		d.add(found("servers", "any source", false, "no source is usable on this machine, and no stack is up", stack.Remedy))
+		d.add(found("servers", "any source", false, "no source is usable on this machine, and no stack is running", stack.Remedy))
 	case d.source.Source == stack.SourceCompose:
 		d.add(check{"servers", "stack", checkOK, "no stack is running; `run` starts containers and removes them afterwards", ""})
 	case d.source.Pending:
@@ -62,10 +63,11 @@ func (d *diagnosis) tryInstall(ctx context.Context, o stack.Options) {
 		d.cannotStart("installed", err)
 		return
 	}
-	d.add(check{"servers", "installed", checkNote, "not yet; the first run installs them, and the directory and the mirror are ready for that", "spillway stack setup does it now"})
+	d.add(check{"servers", "installed", checkNote, "not yet; the first run installs them, and the cache directory and the mirror are ready", "spillway stack setup installs them now"})
 }
 
-// tryServers starts the servers, and breaks them in each way that faults use: by signals, by Erlang, and by a restart.
+// tryServers starts the servers and tries each mechanism that faults use: signals, Erlang
+// evaluation and a restart.
 func (d *diagnosis) tryServers(ctx context.Context, o stack.Options) {
 	var err error
 	if d.started, err = stack.Choose(ctx, o); err != nil {
@@ -96,7 +98,7 @@ func tryDisruption(ctx context.Context, c stack.Control, service string, disrupt
 
 func (d *diagnosis) cannotStart(name string, err error) {
 	d.source = nil
-	d.add(check{"servers", name, checkMissing, strings.ReplaceAll(err.Error(), "\n", "\n\t\t"), ""}) // in the table's last column
+	d.add(check{"servers", name, checkMissing, strings.ReplaceAll(err.Error(), "\n", "\n\t\t"), ""}) // continue in the table's last column
 }
 
 func listVersions(c stack.Control) string {

@@ -23,7 +23,7 @@ func withoutStack(t *testing.T) []string {
 }
 
 func TestDoctorStartsTheServersThatItReports(t *testing.T) { //nolint:paralleltest // withoutStack sets a variable
-	code, out, _ := runVerb(t, "", append([]string{"doctor"}, withoutStack(t)...)...)
+	code, out, _ := runCommand(t, "", append([]string{"doctor"}, withoutStack(t)...)...)
 	said := strings.Join(strings.Fields(out), " ")
 	for _, want := range []string{"ok servers: stack started for this check", "ok broker: alarms", "ok database: version", "ok faults: broker.kill"} {
 		if code != result.ExitPass || !strings.Contains(said, want) {
@@ -42,7 +42,7 @@ func TestDoctorFailsWhereServersAreFoundButDoNotStart(t *testing.T) {
 	}
 	must.Do(t, os.Chmod(path, 0o755))
 	t.Setenv("PATH", path)
-	code, out, _ := runVerb(t, "", "doctor", "--source", "host")
+	code, out, _ := runCommand(t, "", "doctor", "--source", "host")
 	said := strings.Join(strings.Fields(out), " ")
 	for _, want := range []string{"missing servers: stack", "libssl is missing", "note faults: broker.kill spillway cannot start servers"} {
 		if code != result.ExitEnvironment || !strings.Contains(said, want) {

@@ -44,7 +44,7 @@ func TestDoctorRefusesAForeignHostWithoutAskingIt(t *testing.T) {
 	_, port, err := net.SplitHostPort(server.Addr().String())
 	must.Do(t, err)
 	at := "u:secret@0.0.0.0:" + port + "/" // answered by this machine, and foreign by the rule
-	code, out, _ := runVerb(t, "", "doctor", "--json", "--uri", "amqp://"+at, "--management", "http://"+at, "--postgres", "postgres://"+at+"d")
+	code, out, _ := runCommand(t, "", "doctor", "--json", "--uri", "amqp://"+at, "--management", "http://"+at, "--postgres", "postgres://"+at+"d")
 	if code != result.ExitEnvironment || strings.Contains(out, "secret") {
 		t.Errorf("exit %d with %s", code, out)
 	}
@@ -86,13 +86,13 @@ func TestDoctorSaysWhichFaultsCannotBeHad(t *testing.T) {
 	t.Parallel()
 	at := closed(t)
 	doctor := []string{"doctor", "--uri", "amqp://" + at + "/", "--management", "http://" + at, "--postgres", "postgres://" + at + "/d"}
-	_, out, _ := runVerb(t, "", append(doctor, "--profile", "outage")...)
+	_, out, _ := runCommand(t, "", append(doctor, "--profile", "outage")...)
 	for _, want := range []string{"missing  faults: postgres.stop", "ok       faults: workers.fail", "missing  broker: broker", "missing  database: answers"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("%q is not in\n%s", want, out)
 		}
 	}
-	_, out, _ = runVerb(t, "", doctor...)
+	_, out, _ = runCommand(t, "", doctor...)
 	if !strings.Contains(out, "note     faults: postgres.stop") {
 		t.Errorf("a fault that the profile does not have is needed:\n%s", out)
 	}
@@ -101,7 +101,7 @@ func TestDoctorSaysWhichFaultsCannotBeHad(t *testing.T) {
 func TestDoctorAsksTheBrokerWhoseAddressItGets(t *testing.T) {
 	t.Parallel()
 	at := closed(t)
-	code, out, _ := runVerb(t, "", "doctor", "--uri", "nats://"+at, "--postgres", "postgres://"+closed(t)+"/d")
+	code, out, _ := runCommand(t, "", "doctor", "--uri", "nats://"+at, "--postgres", "postgres://"+closed(t)+"/d")
 	if want := "missing  broker: answers"; code != result.ExitEnvironment || !strings.Contains(out, want) || !strings.Contains(out, "nats://"+at) {
 		t.Errorf("exit %d, want %d with %q\n%s", code, result.ExitEnvironment, want, out)
 	}
@@ -112,7 +112,7 @@ func TestDoctorSaysThatContainersHaveNoCluster(t *testing.T) {
 	t.Setenv("PATH", path)
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	must.Do(t, os.WriteFile(filepath.Join(path, "docker"), []byte("#!/bin/sh\n"), 0o755)) // an engine that answers
-	code, out, _ := runVerb(t, "", "doctor", "--source", "compose")
+	code, out, _ := runCommand(t, "", "doctor", "--source", "compose")
 	said := strings.Join(strings.Fields(out), " ")
 	for _, want := range []string{
 		"note faults: broker.kill not tried", "note faults: broker.node-kill it takes a cluster",

@@ -41,24 +41,35 @@ func (a *app) newDrill() *cobra.Command {
 	var f drillFlags
 	cmd := &cobra.Command{
 		Use:   "drill PROFILE | NAME... | --all | --random N",
-		Short: "Break the path on purpose, and prove what came of every message",
-		Long: `With a PROFILE that has a service of your own, run that service through duplicates, crashes, poison messages, outages
-and restarts, and name each defect. The drills take the profile's message, service and setup, and bring their own load and
-faults. "spillway drill PROFILE --list" names them. A drill whose fault did not occur, or whose harm would not show, is skipped.
+		Short: "Inject faults and check what happens to every message",
+		Long: `A drill is a run under load with an injected fault and conditions for passing. Drills run one after
+another on shared servers; those that need a cluster run last.
 
-With names, run built-in drills on spillway's own workers: each is a run under load with a fault in it, and with the conditions under which it passes. They
-share servers (those that need a cluster come last) and run one after the other. A drill whose fault left no mark is inconclusive,
-and fails; one that this machine cannot run is skipped, with the reason.
+Your own service: given a PROFILE with a service section, drill tests that service with duplicates,
+crashes, poison messages, outages and restarts, and names each defect. The drills use the profile's
+message, service and setup, with their own load and faults. A drill is skipped if its fault did not
+occur or the damage could not be detected. "spillway drill PROFILE --list" lists these drills.
 
-A name that others begin with stands for all of them: "reorder" is a drill for each order policy.
+Built-in drills: given names or --all, drill tests spillway's own workers. A drill whose fault had
+no observable effect is inconclusive and fails. One that this machine cannot run is skipped, with
+the reason. A name prefix selects a family: "reorder" runs one drill per order policy. "spillway
+drill --list" lists these drills. Each is an ordinary profile, which you can run from a checkout
+with "spillway run profiles/drills/NAME.yaml".
 
-Each drill is an ordinary profile: "spillway drill --list" names them, and "spillway run profiles/drills/NAME.yaml", in a
-checkout, runs one alone. Random drills draw their whole profile by their seed; the N of them have the seeds from --seed on, so any of them
-is run again by its own. After each an auditor makes a second account of every message, which must be the same. With -o, those that have
-passed in that folder before, by the same build, are not run again.
+Random drills: --random N generates N profiles from consecutive seeds, starting at --seed, so each
+can be reproduced from its own seed. After each drill, an independent auditor recounts every message
+and must agree with the run. With -o, drills that the same build has already passed in that
+directory are not repeated.
 
-Exit codes: 0 all passed, 1 two accounts of one drill differ, 3 a condition missed, 4 a guarantee broken, 5 inconclusive or all skipped,
-6 environment.`,
+Exit codes:
+  0    all drills passed
+  1    the auditor disagrees with a run
+  2    invalid flags or profile
+  3    a condition was missed
+  4    a guarantee was broken
+  5    a drill was inconclusive, or all were skipped
+  6    environment error
+  130  interrupted`,
 		Example: `  spillway drill load/spillway.yaml --junit drills.xml
   spillway drill load/spillway.yaml --only poison-message,database-outage
   spillway drill crash-after-commit
@@ -74,20 +85,20 @@ Exit codes: 0 all passed, 1 two accounts of one drill differ, 3 a condition miss
 		RunE: func(cmd *cobra.Command, args []string) error { return a.drill(cmd, args, &f) },
 	}
 	flags := cmd.Flags()
-	flags.BoolVar(&f.all, "all", false, "every drill")
-	flags.StringSliceVar(&f.only, "only", nil, "with a PROFILE: run only these drills, separated by commas")
-	flags.IntVar(&f.random, "random", 0, "so many random drills")
-	flags.Uint64Var(&f.seed, "seed", 1, "of the first random drill")
-	flags.IntVar(&f.again, "again", 0, "run a drill that proved nothing (inconclusive) again, at most so many times")
-	flags.BoolVar(&f.list, "list", false, "say what drills there are, and run none")
+	flags.BoolVar(&f.all, "all", false, "run all built-in drills")
+	flags.StringSliceVar(&f.only, "only", nil, "with a PROFILE, run only the drills with these comma-separated `names`")
+	flags.IntVar(&f.random, "random", 0, "number of random drills to run")
+	flags.Uint64Var(&f.seed, "seed", 1, "seed of the first random drill")
+	flags.IntVar(&f.again, "again", 0, "maximum number of reruns of an inconclusive drill")
+	flags.BoolVar(&f.list, "list", false, "list the drills and exit")
 	addSetFlag(cmd, &f.sets)
-	flags.StringVar(&f.broker, "broker", "", "what messages go through: rabbitmq, jetstream, kafka or sqs; drills that it cannot have are skipped")
-	flags.StringVarP(&f.out, "out", "o", "", "folder for the drills' files, one folder each (default results/drill-<time>)")
-	flags.StringVar(&f.json, "json", "", "write the outcomes as JSON to a file; - is standard output, in place of the table")
+	flags.StringVar(&f.broker, "broker", "", "broker `name`: rabbitmq, jetstream, kafka or sqs; drills that it does not support are skipped")
+	flags.StringVarP(&f.out, "out", "o", "", "output `directory`, with a subdirectory per drill (default results/drill-<id>)")
+	flags.StringVar(&f.json, "json", "", "write the outcomes as JSON to this `file`; - prints them instead of the table")
 	ownVariable(flags, "drill", "json")
-	flags.StringVar(&f.junit, "junit", "", "write the outcomes as JUnit XML to a file")
-	flags.BoolVar(&f.keep, "keep", false, "leave each drill's virtual host and schema on the servers, for a look")
-	flags.BoolVar(&f.quiet, "quiet", false, "no progress, only the table")
+	flags.StringVar(&f.junit, "junit", "", "write the outcomes as JUnit XML to this `file`")
+	flags.BoolVar(&f.keep, "keep", false, "leave each drill's queues and schema on the servers for inspection")
+	flags.BoolVar(&f.quiet, "quiet", false, "print only the table, without progress")
 	f.export.register(flags)
 	f.servers.register(flags, a.getenv)
 	return cmd
@@ -120,7 +131,7 @@ func (a *app) drill(cmd *cobra.Command, names []string, f *drillFlags) error {
 	series := runner.series(f.dir())
 	err = errors.Join(series.Run(cmd.Context(), drills), runner.close())
 	if len(series.Outcomes) == 0 && err != nil {
-		return err // there is nothing to tell
+		return err // no outcomes to print
 	}
 	err = errors.Join(err, a.printDrills(series.Outcomes, f, func(w io.Writer) error { return drill.Table(w, series.Outcomes) }))
 	if f.random > 0 && f.json != "-" {
@@ -130,7 +141,8 @@ func (a *app) drill(cmd *cobra.Command, names []string, f *drillFlags) error {
 	return withWriteError(exitOf(cmd.Context(), series.Outcomes), err)
 }
 
-// chosenDrills parses what is asked for, those that need more servers last. Each has a database.
+// chosenDrills parses the selected drills and sorts them by cluster size. All of them use a
+// database.
 func (a *app) chosenDrills(names []string, f *drillFlags) (all []drill.Job, err error) {
 	if err := f.checkChoice(names); err != nil {
 		return nil, err
@@ -172,17 +184,18 @@ func (f *drillFlags) checkChoice(names []string) error {
 	}
 	switch {
 	case ways == 0:
-		return usageError(fmt.Errorf("%w: which drill? give a profile with a service, names (see --list), --all or --random N", errFlag))
+		return usageError(fmt.Errorf("%w: no drill selected; give a profile with a service, drill names (see --list), --all or --random N", errFlag))
 	case ways > 1:
-		return usageError(fmt.Errorf("%w: names, --all and --random do not go together; give one of them", errFlag))
+		return usageError(fmt.Errorf("%w: drill names, --all and --random are mutually exclusive", errFlag))
 	case f.random < 0 || f.again < 0:
-		return usageError(fmt.Errorf("%w: --random %d, --again %d: want no number below 0", errFlag, f.random, f.again))
+		return usageError(fmt.Errorf("%w: --random %d, --again %d: want 0 or more", errFlag, f.random, f.again))
 	default:
 		return nil
 	}
 }
 
-// drawnFor returns the broker for which random drills are drawn. A name that is none is refused where their profiles are read.
+// targetBroker returns the broker that the drills run on. An unknown name is rejected when the
+// profiles are parsed.
 func (f *drillFlags) drawnFor() string {
 	name := f.broker
 	for _, set := range f.sets {
@@ -193,7 +206,7 @@ func (f *drillFlags) drawnFor() string {
 	return cmp.Or(name, profile.BrokerRabbitMQ)
 }
 
-// drillsOf puts the drills of a family in the place of its name, each once.
+// expandDrillNames replaces each family name with its drills, without duplicates.
 func drillsOf(names []string) (all []string) {
 	for _, name := range names {
 		for _, drill := range profiles.DrillsOf(name) {
@@ -205,7 +218,8 @@ func drillsOf(names []string) (all []string) {
 	return all
 }
 
-// add parses a drill for the chosen broker. One that the broker cannot have is added as unsupported; an invalid --set is an error.
+// appendDrill parses a drill for the chosen broker and appends it. A drill that the broker cannot
+// run is marked unsupported; an invalid --set is an error.
 func (a *app) add(all []drill.Job, name string, source profile.Source, f *drillFlags) ([]drill.Job, error) {
 	var broker []profile.Set
 	if f.broker != "" {
@@ -216,7 +230,7 @@ func (a *app) add(all []drill.Job, name string, source profile.Source, f *drillF
 	if broker == nil || !invalid || wrong[0].Path == "broker" {
 		return append(all, drill.Job{Name: name, Profile: p}), err
 	}
-	ofBroker := func(set string) bool { return strings.HasPrefix(set, f.broker+".") } // valid only with it
+	ofBroker := func(set string) bool { return strings.HasPrefix(set, f.broker+".") } // valid only with that broker
 	if slices.ContainsFunc(wrong, func(p profile.Problem) bool { return ofBroker(p.Path) }) {
 		return nil, err
 	}
@@ -243,8 +257,8 @@ func (f *drillFlags) files() []string {
 	return []string{f.json, f.junit}
 }
 
-// exitOf returns the code of the worst outcome: two accounts that differ before a broken guarantee before what proves nothing before a missed
-// condition.
+// drillExit returns the exit code of the worst outcome. From worst to best: the auditor disagrees,
+// a guarantee broke, inconclusive, a condition was missed.
 func exitOf(ctx context.Context, all []drill.Outcome) error {
 	skipped, codes := 0, map[int]bool{}
 	for _, o := range all {
@@ -274,4 +288,4 @@ func exitOf(ctx context.Context, all []drill.Outcome) error {
 	}
 }
 
-var errAllSkipped = errors.New("every drill was skipped, so nothing was proved")
+var errAllSkipped = errors.New("all drills were skipped, so nothing was tested")

@@ -27,14 +27,14 @@ type drillRunner struct {
 	export  *exporter
 }
 
-// newDrillRunner opens the progress panel. Close the runner in the end.
+// newDrillRunner opens the progress panel. The caller must close the runner.
 func (a *app) newDrillRunner(f *drillFlags, export *exporter) *drillRunner {
 	panel := a.newPanel(f.quiet || f.json == "-")
 	panel.showFaults = true
 	return &drillRunner{app: a, flags: f, panel: panel, export: export, servers: &drillServers{app: a, flags: f.servers, panel: panel}}
 }
 
-// close stops the servers, and leaves the screen to the answer.
+// close stops the servers and clears the progress display.
 func (r *drillRunner) close() error {
 	r.export.stopServing()
 	err := r.servers.leave()
@@ -58,7 +58,7 @@ func (r *drillRunner) series(dir string) *drill.Series {
 	return s
 }
 
-// replayFlags returns the flags that changed what random drills drew, each after a space.
+// replayFlags returns the flags needed to reproduce a random drill, each preceded by a space.
 func (f *drillFlags) replayFlags() string {
 	var flags strings.Builder
 	if f.broker != "" {
@@ -108,18 +108,20 @@ func (r *drillRunner) Run(ctx context.Context, job drill.Job, dir string) drill.
 	return o
 }
 
-// drillServers are the servers that drills share, one set at a time: those with a larger cluster come when the first drill needs it.
+// drillServers are the servers that drills share. They are replaced when a drill needs a larger
+// cluster.
 type drillServers struct {
 	app   *app
 	flags serverFlags
 	panel *panel
 
-	nodes   int // of the broker that is there; 0 while none is
+	nodes   int // of the current broker; 0 if there is none
 	servers experiment.Servers
-	stop    func() error // nil while nothing is to be stopped
+	stop    func() error // nil if there is nothing to stop
 }
 
-// of returns servers for a profile. The error wraps fault.ErrUnavailable where its cluster cannot be had here.
+// acquire returns servers for a profile. The error wraps fault.ErrUnavailable if this machine
+// cannot run the required cluster.
 func (g *drillServers) of(ctx context.Context, p *profile.Profile) (experiment.Servers, error) {
 	if p.Topology.Nodes <= g.nodes {
 		return g.servers, nil

@@ -21,7 +21,8 @@ import (
 	"spillway/profiles"
 )
 
-// isProfileFile reports whether an argument of drill is a profile of the user's. The name of a built-in drill never is, whatever files there are.
+// isProfileFile reports whether an argument of drill names a profile file. Built-in drill names
+// take precedence over files.
 func isProfileFile(arg string) bool {
 	if _, err := profiles.Drill(profiles.DrillsOf(arg)[0]); err == nil {
 		return false
@@ -35,7 +36,7 @@ type suiteRun struct {
 	app    *app
 	flags  *drillFlags
 	source profile.Source
-	sets   []profile.Set // of the command line, for every drill
+	sets   []profile.Set // from the command line; apply to every drill
 	suite  drill.Suite
 }
 
@@ -82,7 +83,7 @@ func (a *app) drillService(cmd *cobra.Command, args []string, f *drillFlags) err
 func chosenServiceDrills(args []string, f *drillFlags) ([]drill.ServiceDrill, error) {
 	switch {
 	case len(args) > 1 || f.all || f.random != 0:
-		return nil, usageError(fmt.Errorf("%w: a profile does not go with other names, --all or --random; choose among its drills with --only", errFlag))
+		return nil, usageError(fmt.Errorf("%w: a profile cannot be combined with drill names, --all or --random; select its drills with --only", errFlag))
 	case f.again < 0:
 		return nil, usageError(fmt.Errorf("%w: --again %d: want 0 or more", errFlag, f.again))
 	}
@@ -123,7 +124,7 @@ func (r *suiteRun) readProfile(arg string, stdin io.Reader) (err error) {
 		switch {
 		case isAtOrBelow(s.Path, "faults") && s.Value != "[]":
 			return usageError(fmt.Errorf("%w: --set %s: each drill has its own faults; choose drills with --only, or use spillway run", errFlag, s.Path))
-		case !isAtOrBelow(s.Path, "faults") && !isAtOrBelow(s.Path, "load.bad"): // only the drills with poison take load.bad
+		case !isAtOrBelow(s.Path, "faults") && !isAtOrBelow(s.Path, "load.bad"): // only the poison-message drills use load.bad
 			r.sets = append(r.sets, s)
 		}
 	}
@@ -132,7 +133,7 @@ func (r *suiteRun) readProfile(arg string, stdin io.Reader) (err error) {
 		return err
 	}
 	if !r.suite.Profile.Service.Given() {
-		return usageError(fmt.Errorf("%w: %s has no service of your own (service.queue); use spillway run for it, or a drill of --list",
+		return usageError(fmt.Errorf("%w: %s defines no service (service.queue); use spillway run, or a built-in drill (see --list)",
 			errFlag, profile.Printable(r.source.Name)))
 	}
 	return nil
@@ -145,7 +146,8 @@ func (r *suiteRun) parse(sets ...[]profile.Set) (*profile.Profile, error) {
 	return r.app.profileToRun(r.source, overrides{servers: &r.flags.servers, flags: slices.Concat(sets...)})
 }
 
-// runAll starts the servers, unless no drill can run, and gives every drill an outcome. The error is that of the servers.
+// runAll starts the servers, unless no drill can run, and returns an outcome for every drill. It
+// fails only if the servers do not start.
 func (r *suiteRun) runAll(ctx context.Context, runner *drillRunner, dir string, drills []drill.ServiceDrill) (_ []drill.Outcome, err error) {
 	var servers experiment.Servers
 	if r.suite.Obstacle() == "" {

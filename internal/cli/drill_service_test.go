@@ -22,7 +22,7 @@ func TestDrillProfileUsage(t *testing.T) {
 		"--only needs a profile":       {"poison", "--only", "steady-load"},
 		"is neither a file":            {"missing.yaml"},
 	} {
-		if code, _, said := runVerb(t, "", append([]string{"drill"}, args...)...); code != result.ExitUsage || !strings.Contains(said, want) {
+		if code, _, said := runCommand(t, "", append([]string{"drill"}, args...)...); code != result.ExitUsage || !strings.Contains(said, want) {
 			t.Errorf("%v: exit %d, want %d and %q in\n%s", args, code, result.ExitUsage, want, said)
 		}
 	}
@@ -30,7 +30,7 @@ func TestDrillProfileUsage(t *testing.T) {
 
 func TestASuiteThatIsSkippedDoesNotPass(t *testing.T) {
 	t.Parallel()
-	code, out, said := runVerb(t, "", "drill", exampleProfile, "--set", "service.done={}", "-o", t.TempDir())
+	code, out, said := runCommand(t, "", "drill", exampleProfile, "--set", "service.done={}", "-o", t.TempDir())
 	if code != result.ExitInvalid || !strings.HasPrefix(out, "INVALID  inventory: 11 of 11 drills skipped") {
 		t.Errorf("exit %d\n%s%s", code, out, said)
 	}

@@ -23,7 +23,7 @@ func TestADrillOfAClusterIsSkippedWhereThereAreOnlyContainers(t *testing.T) {
 	t.Setenv("PATH", path)
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	must.Do(t, os.WriteFile(filepath.Join(path, "docker"), []byte("#!/bin/sh\n"), 0o755)) // an engine that answers
-	code, out, said := runVerb(t, "", "drill", "leader-loss", "partition", "--source", "compose", "-o", t.TempDir())
+	code, out, said := runCommand(t, "", "drill", "leader-loss", "partition", "--source", "compose", "-o", t.TempDir())
 	if code != result.ExitInvalid || strings.Count(out, "skipped") != 2 || !strings.Contains(out, "containers are of a single node") {
 		t.Errorf("exit %d, want %d and both skipped\n%s\n%s", code, result.ExitInvalid, out, said)
 	}
@@ -31,12 +31,12 @@ func TestADrillOfAClusterIsSkippedWhereThereAreOnlyContainers(t *testing.T) {
 
 func TestADrillThatItsBrokerCannotHaveIsSkippedWithTheReason(t *testing.T) {
 	t.Parallel()
-	code, out, said := runVerb(t, "", "drill", "consumer-timeout", "--broker", "jetstream", "-o", t.TempDir())
+	code, out, said := runCommand(t, "", "drill", "consumer-timeout", "--broker", "jetstream", "-o", t.TempDir())
 	if code != result.ExitInvalid || !strings.Contains(out, "skipped") || !strings.Contains(out, "topology.consumer_timeout") {
 		t.Errorf("exit %d, want %d and the reason\n%s\n%s", code, result.ExitInvalid, out, said)
 	}
 	for _, flags := range []string{"consumer-timeout --broker pigeon", "--random 1 --broker pigeon", "--random 1 --set broker=pigeon"} {
-		if code, _, said := runVerb(t, "", append([]string{"drill"}, strings.Fields(flags)...)...); code != result.ExitUsage || !strings.Contains(said, "jetstream") {
+		if code, _, said := runCommand(t, "", append([]string{"drill"}, strings.Fields(flags)...)...); code != result.ExitUsage || !strings.Contains(said, "jetstream") {
 			t.Errorf("drill %s: exit %d, want %d and the brokers that there are in\n%s", flags, code, result.ExitUsage, said)
 		}
 	}

@@ -21,12 +21,12 @@ type serviceTrial struct {
 	servers *serverFlags
 }
 
-// workingWithin is the longest pause between two applied messages of a service that still works.
+// maxIdleGap is how long a service may go without applying a message and still count as working.
 const workingWithin = 5 * time.Second
 
 // attach adds the callbacks of the trial to a run.
 func (t *serviceTrial) attach(o *experiment.Options) {
-	t.Result = nil // of an earlier attempt
+	t.Result = nil // discard an earlier attempt's
 	var appliedAt, now atomic.Int64
 	show := o.Progress
 	o.Progress = func(p experiment.Progress) {

@@ -17,15 +17,21 @@ func (a *app) newExplain() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "explain RESULT [ID]",
 		Short: "Show what happened to lost, duplicated, stuck or parked messages",
-		Long: `Show what happened to the messages of a run that did not simply take effect once. RESULT is the directory of a run, or its result.json.
+		Long: `Show what happened to the messages of a run that did not take effect exactly once. RESULT is a run
+directory, or its result.json.
 
-Without ID, it prints for each problem how many messages had it, when they were due, during which fault, and their first ids.
-With ID, it prints the timeline of that message, the active faults, and the lines of your service's logs that contain its id or key.
-ID is a message id, a unique prefix of one, a sequence number, or the business key of service.done.key.
-messages.csv in the run's directory lists up to 100,000 of them.
+Without ID, explain prints a summary of each problem: how many messages had it, when they were due,
+which fault was active, and their first ids. messages.csv in the run directory lists up to 100,000
+of these messages.
 
-Exit codes: 0 printed, also for a message without a problem; 2 usage, not the directory of a run, or an unknown or ambiguous id;
-6 the timelines are missing or cannot be read.`,
+With ID, it prints that message's timeline, the active faults, and the lines of your service's logs
+that contain its id or key. ID is a message id, a unique prefix of one, a sequence number, or the
+business key of service.done.key.
+
+Exit codes:
+  0    success, also for a message without a problem
+  2    invalid flags, not a run directory, or an unknown or ambiguous id
+  6    the timelines are missing or unreadable`,
 		Example: `  spillway explain results/20261201t101500-1a2b
   spillway explain results/20261201t101500-1a2b 01a2ad33-5e10-7000-8f3c-5d000000031c
   spillway explain results/20261201t101500-1a2b 796 --json`,
@@ -35,7 +41,7 @@ Exit codes: 0 printed, also for a message without a problem; 2 usage, not the di
 			return onlyReading(a, func() error { return a.explain(args, asJSON) })
 		},
 	}
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print the explanation as JSON")
 	return cmd
 }
 

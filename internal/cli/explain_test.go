@@ -51,7 +51,7 @@ func explainedRun(t *testing.T, unlisted int64) (dir string) {
 
 func wantExplained(t *testing.T, args []string, wantCode int, wants ...string) string {
 	t.Helper()
-	code, out, errs := runVerb(t, "", append([]string{"explain"}, args...)...)
+	code, out, errs := runCommand(t, "", append([]string{"explain"}, args...)...)
 	for _, want := range wants {
 		if code != wantCode || !strings.Contains(out+errs, want) {
 			t.Errorf("explain %q: exit %d, want %d and %q in\n%s%s", args, code, wantCode, want, out, errs)
@@ -66,7 +66,7 @@ func TestExplainSummarisesARun(t *testing.T) {
 	wantExplained(t, []string{dir}, 0, "2 of 10 messages had a problem", "2 of 2 lost messages were due during postgres.stop; all were due from 3.00 s to 4.00 s.",
 		"spillway explain "+dir+" "+explainedID(3))
 	wantExplained(t, []string{filepath.Join(dir, result.FileResult), "--json"}, 0, `"fault": "postgres.stop"`)
-	if _, out, _ := runVerb(t, "", "__complete", "explain", dir, ""); !strings.Contains(out, explainedID(4)+"\tlost\n") {
+	if _, out, _ := runCommand(t, "", "__complete", "explain", dir, ""); !strings.Contains(out, explainedID(4)+"\tlost\n") {
 		t.Errorf("completion %q lacks the ids", out)
 	}
 }

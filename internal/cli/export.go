@@ -17,7 +17,7 @@ import (
 	"spillway/internal/measure/metrics/remotewrite"
 )
 
-// exportFlags say how the runs of a command reach Prometheus and Grafana.
+// exportFlags configure the export of metrics to Prometheus, and the Grafana link.
 type exportFlags struct {
 	labels  map[string]string
 	addr    string
@@ -26,10 +26,10 @@ type exportFlags struct {
 }
 
 func (f *exportFlags) register(flags *pflag.FlagSet) {
-	flags.Var((*labelFlag)(&f.labels), "label", "label of the result and its metrics: key=value, repeatable")
-	flags.StringVar(&f.addr, "metrics-addr", "", "address of /metrics, which has no login; :9464 is every interface (default 127.0.0.1:9464; the next free port when taken)")
+	flags.Var((*labelFlag)(&f.labels), "label", "add the label `key=value` to the result and its metrics; repeatable")
+	flags.StringVar(&f.addr, "metrics-addr", "", "listen `address` of /metrics, which has no authentication; :9464 listens on all interfaces (default 127.0.0.1:9464, or the next free port)")
 	f.remote.register(flags)
-	flags.StringVar(&f.grafana, "grafana", "", "URL of your Grafana, to print the link to the dashboard and time range")
+	flags.StringVar(&f.grafana, "grafana", "", "`URL` of your Grafana; prints a link to the dashboard and time range")
 }
 
 // exporter exports the metrics of all runs of one command.
@@ -44,7 +44,8 @@ type exporter struct {
 	runIDs   []string // of the runs that were added
 }
 
-// newExporter validates the flags. Call stopServing before the servers stop, and close when the progress panel is gone.
+// newExporter validates the flags. Call stopServing before the servers stop, and close after the
+// progress panel is closed.
 func (a *app) newExporter(ctx context.Context, f *exportFlags, command string) (*exporter, error) {
 	if err := metrics.CheckAddr(f.addr); err != nil {
 		return nil, usageError(fmt.Errorf("--metrics-addr %q: %w; want host:port such as %s", f.addr, err, metrics.DefaultAddr))
@@ -63,7 +64,8 @@ func (a *app) newExporter(ctx context.Context, f *exportFlags, command string) (
 	}, nil
 }
 
-// add makes o one of the command's runs, and labels it with the command and its settings. Labels of the user win.
+// add registers a run and labels it with the command and its settings. The user's labels take
+// precedence.
 func (e *exporter) add(o *experiment.Options, settings string) {
 	o.Metrics, o.Labels = e.endpoint, map[string]string{"command": e.command, "settings": settings}
 	maps.DeleteFunc(o.Labels, func(name, _ string) bool { return o.Profile.Labels[name] != "" })

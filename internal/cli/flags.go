@@ -15,23 +15,19 @@ import (
 	"spillway/internal/result"
 )
 
-// variablePrefix starts the name of the variable that stands for a flag.
+// variablePrefix starts the name of each flag's environment variable.
 const variablePrefix = "SPILLWAY_"
 
 // variableAnnotation marks a flag whose value came from the environment, and names the variable.
 const variableAnnotation = "spillway_variable"
 
-// environmentHelp ends the help of every verb that has flags.
-const environmentHelp = `{{if .HasAvailableLocalFlags}}
-Environment: every flag is also SPILLWAY_<NAME>, with _ for -, such as SPILLWAY_OUT for --out. The flag wins. Values of
-repeatable flags are separated by spaces or commas.{{end}}
-`
-
-// ownVariableAnnotation marks a flag whose name means something else to another subcommand. Its value is the subcommand.
+// ownVariableAnnotation marks a flag whose name has another meaning in another command. Its value
+// is the command's name.
 const ownVariableAnnotation = "spillway_own_variable"
 
-// ownVariable gives a flag a variable of its own, since SPILLWAY_OUT, the directory of "run", is no file for "report" to
-// write. The shared variable remains as a fallback, see sharedValueFits.
+// ownVariable gives a flag a command-specific variable. For example, SPILLWAY_OUT is a directory
+// for "run", so "report" must not write a file there. The shared variable remains a fallback; see
+// sharedValueFits.
 func ownVariable(flags *pflag.FlagSet, verb, name string) {
 	_ = flags.SetAnnotation(name, ownVariableAnnotation, []string{verb}) // fails only for an unknown flag
 	f := flags.Lookup(name)
@@ -50,9 +46,11 @@ func variableNamed(flag string) string {
 	return variablePrefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
-// applyEnvironment sets the flags that the command line left out from their variables; an empty variable is as good as
-// none. Hidden flags are between spillway and itself and have no variable; a process started with one has been told
-// everything by its parent, whose environment it merely inherits.
+// applyEnvironment sets the flags that are not on the command line from their variables. An empty
+// variable counts as unset.
+//
+// Hidden flags are internal and have no variable. A process started with one ignores the
+// environment: it only inherited that from its parent, which passes everything as flags.
 func (a *app) applyEnvironment(cmd *cobra.Command) error {
 	var problems []error
 	flags := cmd.Flags()
@@ -79,10 +77,10 @@ func (a *app) applyEnvironment(cmd *cobra.Command) error {
 	return nil
 }
 
-var errBadVariable = errors.New("bad value")
+var errBadVariable = errors.New("invalid value")
 
-// setFrom gives a flag its value from the environment. The error does not repeat the value of a text flag, which could
-// be a secret: texts are never refused here.
+// setFromVariable sets a flag from the environment. The error cannot leak a secret, because string
+// flags accept any value.
 func setFrom(flags *pflag.FlagSet, f *pflag.Flag, variable, text string) error {
 	values := []string{text}
 	if repeatable(f) {
@@ -115,11 +113,12 @@ func repeatable(f *pflag.Flag) bool {
 
 const separators = ", \t\n"
 
-// anAddress is where the next address of a list begins.
+// uriStart matches the start of the next URI in a list.
 var anAddress = regexp.MustCompile(`(?:^|[, \t\n])[a-z][a-z0-9+.-]*://`)
 
-// splitList splits at spaces and commas, but not inside brackets: "topology.tiers=[1s,2s], load.rate=5" is two. Addresses are split where
-// the next one begins, since a password may hold a comma.
+// splitList splits at spaces and commas, except inside brackets: "topology.tiers=[1s,2s],
+// load.rate=5" has two items. A list of URIs is split only where the next URI starts, since a
+// password may contain a comma.
 func splitList(text string) []string {
 	if starts := anAddress.FindAllStringIndex(text, -1); len(starts) > 0 && starts[0][0] == 0 {
 		var all []string
@@ -144,7 +143,7 @@ func splitList(text string) []string {
 	})
 }
 
-// variableFrom returns the variable that a flag's value came from, "" for the command line.
+// variableFrom returns the variable that set a flag, or "" if none did.
 func variableFrom(f *pflag.Flag) string {
 	if names := f.Annotations[variableAnnotation]; len(names) > 0 {
 		return names[0]
@@ -152,7 +151,8 @@ func variableFrom(f *pflag.Flag) string {
 	return ""
 }
 
-// nameVariables adds to a usage error which variables had a say: a bad value may be in one of them, where nobody looks.
+// nameVariables appends to a usage error the variables that set flags, since a bad value there is
+// easy to overlook.
 func nameVariables(cmd *cobra.Command, err error) error {
 	if exitCode(err) != result.ExitUsage {
 		return err
@@ -170,15 +170,16 @@ func nameVariables(cmd *cobra.Command, err error) error {
 	return usageError(fmt.Errorf("%w\n(set in the environment: %s)", e.err, strings.Join(names, ", ")))
 }
 
-// overrides are the settings of a command line over a profile, the weakest first.
+// overrides are the settings that a command line applies to a profile, in ascending precedence.
 type overrides struct {
-	servers     *serverFlags  // whose addresses choose the broker where nothing else does; nil for none
-	environment []profile.Set // shortcut flags that came from the environment
+	servers     *serverFlags  // its addresses choose the broker by default; may be nil
+	environment []profile.Set // shortcut flags set in the environment
 	sets        []string      // --set
-	flags       []profile.Set // shortcut flags as written
+	flags       []profile.Set // shortcut flags on the command line
 }
 
-// parse returns all of them in order. The broker of an address that was typed wins over one that the environment names.
+// parse returns the settings in ascending precedence. The broker of an explicit --uri overrides
+// $SPILLWAY_BROKER.
 func (o overrides) parse() ([]profile.Set, error) {
 	sets, err := parseSets(o.sets)
 	if err != nil {
@@ -191,7 +192,7 @@ func (o overrides) parse() ([]profile.Set, error) {
 	return slices.Concat(environment, sets, o.flags), nil
 }
 
-// durationFlag reads durations as profiles do: 90 is as good as 90s.
+// durationFlag parses durations as profiles do: 90 means 90s.
 type durationFlag time.Duration
 
 func durationVar(flags *pflag.FlagSet, to *time.Duration, name string, value time.Duration, usage string) {

@@ -186,7 +186,7 @@ func TestMistakesOnTheCommandLineExitTwoWithAdvice(t *testing.T) {
 		"nodes of none that has some":  {[]string{"stack", "up", "--nodes", "3", "--services", "sqs"}, "--nodes 3: sqs has one node here"},
 		"no such service":              {[]string{"stack", "up", "--services", "postgres,pigeon"}, `--services "pigeon"`},
 	} {
-		code, out, errs := runVerb(t, "", row.args...)
+		code, out, errs := runCommand(t, "", row.args...)
 		if code != result.ExitUsage || out != "" || !strings.Contains(errs, row.want) {
 			t.Errorf("%s: exit %d with %q and %q, want %d with %q", name, code, out, errs, result.ExitUsage, row.want)
 		}
@@ -196,7 +196,7 @@ func TestMistakesOnTheCommandLineExitTwoWithAdvice(t *testing.T) {
 func TestAGroupOfVerbsAlonePrintsItsHelp(t *testing.T) {
 	t.Parallel()
 	for _, group := range [][]string{{}, {"stack"}, {"profile"}} {
-		if code, out, _ := runVerb(t, "", group...); code != result.ExitPass || !strings.Contains(out, "Available Commands:") {
+		if code, out, _ := runCommand(t, "", group...); code != result.ExitPass || !strings.Contains(out, "Available Commands:") {
 			t.Errorf("%v: exit %d with %q, want the help", group, code, out)
 		}
 	}
@@ -204,7 +204,7 @@ func TestAGroupOfVerbsAlonePrintsItsHelp(t *testing.T) {
 
 func TestHelpTellsOfTheEnvironmentAndHidesInternalFlags(t *testing.T) {
 	t.Parallel()
-	code, out, _ := runVerb(t, "", "stack", "up", "--help")
+	code, out, _ := runCommand(t, "", "stack", "up", "--help")
 	if code != result.ExitPass || !strings.Contains(out, "every flag is also SPILLWAY_<NAME>") || strings.Contains(out, "--supervisor") {
 		t.Errorf("exit %d with\n%s", code, out)
 	}
@@ -213,12 +213,12 @@ func TestHelpTellsOfTheEnvironmentAndHidesInternalFlags(t *testing.T) {
 func TestCompletion(t *testing.T) {
 	t.Parallel()
 	for _, args := range [][]string{{"run", ""}, {"profile", "show", ""}, {"profile", "validate", ""}, {"doctor", "--profile", ""}} {
-		code, out, _ := runVerb(t, "", append([]string{"__complete"}, args...)...)
+		code, out, _ := runCommand(t, "", append([]string{"__complete"}, args...)...)
 		if code != result.ExitPass || !slices.Contains(strings.Split(out, "\n"), "outage-breaker") {
 			t.Errorf("%v: exit %d with %q, want the profiles", args, code, out)
 		}
 	}
-	if code, out, _ := runVerb(t, "", "completion", "bash"); code != result.ExitPass || !strings.Contains(out, "__start_spillway") {
+	if code, out, _ := runCommand(t, "", "completion", "bash"); code != result.ExitPass || !strings.Contains(out, "__start_spillway") {
 		t.Errorf("exit %d with %d bytes, want a script", code, len(out))
 	}
 }

@@ -25,10 +25,10 @@ type gateFlags struct {
 	policy    gate.Policy
 	undecided string
 	stopEarly bool
-	more      bool // pairs may follow those that are there
+	more      bool // --more-to-come
 
 	accept    string
-	accepting bool // --accept was given, whatever it says
+	accepting bool // --accept was given, even if empty
 	validDays int
 
 	markdown, junit, runner, csv string
@@ -40,37 +40,56 @@ const (
 	undecidedPasses = "pass"
 )
 
-// maxPairs are worth their time where ten do not decide: a gate that needs no more ends after four to ten.
+// maxPairs is the default of --pairs. Most gates stop after four to ten pairs; the others benefit
+// from more.
 const maxPairs = 15
 
-// baselineDays is long enough to be no burden, and short enough that somebody remembers why.
+// baselineDays is the default of --valid-days: renewal is rare, and the reason for the baseline is
+// still remembered.
 const baselineDays = 90
 
 func (a *app) newGate() *cobra.Command {
 	f := gateFlags{policy: gate.Default()}
 	cmd := &cobra.Command{
-		Use:   "gate --baseline FOLDER [PROFILE] | --against FOLDER --results FOLDER",
-		Short: "Fail when a change made things slower, more costly or unsafe",
-		Long: `Decide whether a change may be merged. The baseline's profile and the changed one run in pairs on the same servers, so it does not matter
-which machine the job got. The changed one is PROFILE, or the baseline's with --set. Without either, the baseline runs against itself:
-this shows whether the machine is quiet enough for a gate.
+		Use:   "gate --baseline DIR [PROFILE] | --against DIR --results DIR",
+		Short: "Fail on a performance or correctness regression",
+		Long: `Decide whether a change may be merged. The baseline's profile and the candidate run in pairs on the
+same servers, so the result does not depend on which machine runs the job. The candidate is PROFILE,
+or the baseline's profile with --set. With neither, the baseline runs against itself, which shows
+whether the machine is quiet enough for a gate.
 
-The gate fails if a metric is worse by more than --min-effect, by more than twice its noise, and in nearly all pairs; and if the change broke
-a guarantee. The time from due to done must also be longer by more than --min-wait-effect. Too few or too noisy pairs are undecided, which is no
-pass unless --undecided says so. The gate stops as soon as more pairs would hardly change the answer.
+The gate fails if the candidate breaks a guarantee, or if a metric is worse by more than
+--min-effect, by more than twice its noise, and in nearly all pairs. Sojourn time (from due to done)
+must also grow by more than --min-wait-effect. Too few or too noisy pairs leave the gate undecided,
+which fails unless you give --undecided pass. The gate stops when more pairs are unlikely to change
+the result.
 
-Tail latency, oldest-message age, retry storm size and recovery time are always shown. They fail the gate when they are clearly worse: by
-more than --min-tail-effect plus 50 ms, 250 ms, 10 returns/s and 1 s, in that order. spillway's own CPU time and allocations are shown, and
-judged only with --own-cost.
+Four tail metrics are always shown. Each fails the gate if it is worse by more than
+--min-tail-effect plus a fixed margin:
 
-Both sides are run by this build of spillway. To compare two builds or two programs of yours, make the runs with each, in the order A B, B A, A B, and
-give both folders with --against and --results. With --results alone, the runs are compared with those that were recorded with the baseline.
+  tail latency         50 ms
+  oldest-message age   250 ms
+  retry storm size     10 returns/s
+  recovery time        1 s
 
---accept REASON writes PROFILE as the new baseline into the folder, with --results also the runs, and runs nothing. A baseline expires.
+spillway's own CPU time and allocations are shown, but judged only with --own-cost.
 
-Exit codes: 0 pass, 2 usage or profile, 3 worse, 4 a guarantee broken, 5 undecided or nothing to decide by, 6 environment, 130
-interrupted.`,
-		Example: `  spillway gate --baseline results/baselines/ci --accept "first measure" gate
+This build of spillway runs both sides. To compare two builds, or two versions of your service,
+produce the runs yourself in the order A B, B A, A B, and pass the two directories as --against and
+--results. With --results alone, the runs are compared with those recorded in the baseline.
+
+--accept REASON writes PROFILE as the new baseline, with the runs of --results if given, and runs
+nothing. A baseline expires after --valid-days.
+
+Exit codes:
+  0    pass
+  2    invalid flags or profile
+  3    a metric regressed
+  4    a guarantee was broken
+  5    undecided, or no usable runs or baseline
+  6    environment error
+  130  interrupted`,
+		Example: `  spillway gate --baseline results/baselines/ci --accept "initial baseline" gate
   spillway gate --baseline results/baselines/ci --pairs 10 --min-effect 5% --junit gate.xml
   spillway gate --baseline results/baselines/ci --set workers.prefetch=16
   spillway gate --baseline results/baselines/ci candidate.yaml --markdown summary.md
@@ -80,36 +99,36 @@ interrupted.`,
 		RunE:              func(cmd *cobra.Command, args []string) error { return a.gate(cmd, args, &f) },
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.baseline, "baseline", "", "folder of the baseline")
-	flags.StringVar(&f.results, "results", "", "folder of runs that were made before, in place of running any")
-	flags.StringVar(&f.against, "against", "", "in place of a baseline: folder of runs that were made in turn with those of --results, pair by pair")
+	flags.StringVar(&f.baseline, "baseline", "", "`directory` of the baseline")
+	flags.StringVar(&f.results, "results", "", "judge the existing runs in this `directory` instead of running any")
+	flags.StringVar(&f.against, "against", "", "use the runs in this `directory` as the baseline; they must have alternated with those of --results, pair by pair")
 	addSetFlag(cmd, &f.sets)
-	flags.StringArrayVar(&f.metrics, "metric", nil, "gate by this path into result.json, repeatable (default: goodput, handler time, what a message costs, and the four tails)")
-	flags.Var((*share)(&f.policy.MinEffect), "min-effect", "by how much a time or a rate may be worse")
-	flags.Var((*share)(&f.policy.MinCountedEffect), "min-counted-effect", "by how much a count for each message may be: bytes of WAL, commits, deliveries; with --own-cost, CPU and allocations")
-	flags.Var((*share)(&f.policy.MinTailEffect), "min-tail-effect", "by how much tail latency, oldest age, storm size and recovery may be worse, on top of their floors")
-	flags.BoolVar(&f.policy.OwnCost, "own-cost", false, "also judge spillway's own CPU time and allocations, as between two builds of it")
-	durationVar(flags, &f.policy.MinWaitEffect, "min-wait-effect", f.policy.MinWaitEffect, "by how much longer a message may take from due to done, whatever the share")
+	flags.StringArrayVar(&f.metrics, "metric", nil, "judge this `path` in result.json; repeatable (default: goodput, service time, cost per message and the four tail metrics)")
+	flags.Var((*share)(&f.policy.MinEffect), "min-effect", "tolerated regression of a time or a rate")
+	flags.Var((*share)(&f.policy.MinCountedEffect), "min-counted-effect", "tolerated regression of a per-message count: WAL bytes, commits, deliveries and, with --own-cost, CPU time and allocations")
+	flags.Var((*share)(&f.policy.MinTailEffect), "min-tail-effect", "tolerated regression of the tail metrics, on top of their fixed margins")
+	flags.BoolVar(&f.policy.OwnCost, "own-cost", false, "also judge spillway's own CPU time and allocations, to compare two builds of it")
+	durationVar(flags, &f.policy.MinWaitEffect, "min-wait-effect", f.policy.MinWaitEffect, "tolerated absolute increase of the sojourn time, whatever the percentage")
 	flags.Var((*share)(&f.policy.MaxNoise), "max-noise", "run-to-run noise above which a metric is undecided")
-	flags.StringVar(&f.undecided, "undecided", undecidedFails, "what an undecided gate does: fail (exit 5) or pass")
-	flags.BoolVar(&f.stopEarly, "stop-early", true, "end as soon as more pairs would hardly change the answer")
-	flags.BoolVar(&f.more, "more-to-come", false, "for a script that makes the runs of --against and --results itself: exit 5 as long as more pairs could change the answer")
-	flags.StringVar(&f.accept, "accept", "", "make this the baseline, for this reason")
-	flags.IntVar(&f.validDays, "valid-days", baselineDays, "after how many days a baseline that is accepted expires")
-	flags.StringVar(&f.markdown, "markdown", "", "write the report as Markdown to a file")
-	flags.StringVar(&f.junit, "junit", "", "write the report as JUnit XML to a file")
-	flags.StringVar(&f.runner, "bench", "", "write every run in the Go benchmark format to a file, for benchstat -col side")
-	flags.StringVar(&f.csv, "csv", "", "add a row to this history, a CSV file")
-	f.pairs.register(flags, a.getenv, maxPairs, "pairs of runs, at most")
+	flags.StringVar(&f.undecided, "undecided", undecidedFails, "`outcome` of an undecided gate: fail (exit code 5) or pass")
+	flags.BoolVar(&f.stopEarly, "stop-early", true, "stop when more pairs are unlikely to change the result")
+	flags.BoolVar(&f.more, "more-to-come", false, "exit with code 5 while more pairs could change the result; for scripts that produce the runs of --against and --results")
+	flags.StringVar(&f.accept, "accept", "", "write a new baseline, recording this `reason`")
+	flags.IntVar(&f.validDays, "valid-days", baselineDays, "number of days until a new baseline expires")
+	flags.StringVar(&f.markdown, "markdown", "", "write the report as Markdown to this `file`")
+	flags.StringVar(&f.junit, "junit", "", "write the report as JUnit XML to this `file`")
+	flags.StringVar(&f.runner, "bench", "", "write all runs in Go benchmark format to this `file`, for benchstat -col side")
+	flags.StringVar(&f.csv, "csv", "", "append a row to this CSV history `file`")
+	f.pairs.register(flags, a.getenv, maxPairs, "maximum number of pairs to run")
 	return cmd
 }
 
 func (f *gateFlags) check() error {
 	switch {
 	case f.accepting && f.baseline == "":
-		return usageError(fmt.Errorf("%w: --accept: into which folder? name it with --baseline", errFlag))
+		return usageError(fmt.Errorf("%w: --accept requires --baseline DIR", errFlag))
 	case f.accepting && strings.TrimSpace(f.accept) == "":
-		return usageError(fmt.Errorf("%w: --accept: %w: say why", errFlag, gate.ErrNoReason))
+		return usageError(fmt.Errorf("%w: --accept: %w; state why the baseline changes", errFlag, gate.ErrNoReason))
 	case f.undecided != undecidedFails && f.undecided != undecidedPasses:
 		return usageError(fmt.Errorf("%w: --undecided %q: want %s or %s", errFlag, f.undecided, undecidedFails, undecidedPasses))
 	case f.policy.MinWaitEffect < 0:
@@ -121,15 +140,15 @@ func (f *gateFlags) check() error {
 	}
 }
 
-// checkFolders finds out whether it is said what to hold against what.
+// checkDirs checks that the flags select exactly one baseline.
 func (f *gateFlags) checkFolders() error {
 	switch {
 	case f.against != "" && (f.baseline != "" || f.results == ""):
-		return usageError(fmt.Errorf("%w: --against: it takes the place of --baseline, and goes with --results", errFlag))
+		return usageError(fmt.Errorf("%w: --against requires --results and cannot be combined with --baseline", errFlag))
 	case f.more && f.against == "":
-		return usageError(fmt.Errorf("%w: --more-to-come: it goes with --against and --results", errFlag))
+		return usageError(fmt.Errorf("%w: --more-to-come requires --against and --results", errFlag))
 	case f.baseline == "" && f.against == "":
-		return usageError(fmt.Errorf("%w: --baseline: which folder? make one with --accept REASON", errFlag))
+		return usageError(fmt.Errorf("%w: --baseline DIR is required; create a baseline with --accept REASON", errFlag))
 	default:
 		return nil
 	}
@@ -170,7 +189,7 @@ func (a *app) gate(cmd *cobra.Command, args []string, f *gateFlags) error {
 	return withWriteError(gateExit(report.Status, f.undecided), a.printGate(cmd.Context(), report, f.next(cmd, args, report), f))
 }
 
-// next returns the command to go on with.
+// next returns the follow-up command to suggest.
 func (f *gateFlags) next(cmd *cobra.Command, args []string, r *gate.Report) followUp {
 	const morePairsBy = 10
 	switch {
@@ -194,7 +213,7 @@ func (f *gateFlags) next(cmd *cobra.Command, args []string, r *gate.Report) foll
 	}
 }
 
-// checkFiles finds before any run what could not be written after it.
+// checkFiles verifies before the first run that the output files can be written.
 func (f *gateFlags) checkFiles(metrics []compare.Metric) error {
 	if f.csv != "" {
 		if err := gate.CheckHistory(f.csv, metrics, len(f.metrics) > 0); err != nil {
@@ -204,14 +223,15 @@ func (f *gateFlags) checkFiles(metrics []compare.Metric) error {
 	return canWrite(f.markdown, f.junit, f.runner, f.csv)
 }
 
-// ofUserService reports whether the baseline is one of a service of the user's own, for a history that must have its columns.
+// hasUserService reports whether the baseline measures a user's service, which determines the
+// columns of --csv. It returns false without --csv.
 func (f *gateFlags) ofUserService() bool {
 	if f.csv == "" || f.baseline == "" {
 		return false
 	}
 	b, err := gate.Open(f.baseline)
 	if err != nil {
-		return false // what is wrong with it is said when it is used
+		return false // reported when the baseline is used
 	}
 	p, err := readProfile(b.Profile(), nil)
 	return err == nil && p.Service.Given()
@@ -227,13 +247,13 @@ func gatedMetrics(paths []string, outside bool) ([]compare.Metric, error) {
 	}
 	for _, m := range metrics {
 		if m.Direction() == compare.Neither {
-			return nil, usageError(fmt.Errorf("%w: --metric %s: whether more of it is worse is not known", errFlag, m.Path))
+			return nil, usageError(fmt.Errorf("%w: --metric %s: cannot tell whether higher or lower is better", errFlag, m.Path))
 		}
 	}
 	return metrics, nil
 }
 
-// printGate prints the report and writes it to where it was asked for.
+// printGate prints the report and writes the requested files.
 func (a *app) printGate(ctx context.Context, r *gate.Report, next followUp, f *gateFlags) (err error) {
 	if !f.pairs.json {
 		err = r.Text(a.stdout)
@@ -249,7 +269,8 @@ func (a *app) printGate(ctx context.Context, r *gate.Report, next followUp, f *g
 	return err
 }
 
-// gateExit returns the exit code of a status. Only what was measured and is not clear can be waved through.
+// gateExit returns the exit code for a status. --undecided pass applies only to a valid measurement
+// with an unclear result.
 func gateExit(s gate.Status, undecided string) error {
 	switch {
 	case s == gate.Pass, s == gate.Undecided && undecided == undecidedPasses:
@@ -263,13 +284,13 @@ func gateExit(s gate.Status, undecided string) error {
 	}
 }
 
-// share is a flag such as 5% or 0.05.
+// ratioFlag is a flag value such as 5% or 0.05.
 type share float64
 
 func (s *share) String() string { return strconv.FormatFloat(100*float64(*s), 'f', -1, 64) + "%" }
-func (s *share) Type() string   { return "share" }
+func (s *share) Type() string   { return "ratio" }
 
-var errShare = errors.New("want a share such as 5%")
+var errShare = errors.New("want a percentage or ratio such as 5% or 0.05")
 
 func (s *share) Set(text string) error {
 	number, percent := strings.CutSuffix(strings.TrimSpace(text), "%")

@@ -19,7 +19,7 @@ import (
 	"spillway/internal/result"
 )
 
-// gateRecorded judges runs that were made before.
+// gateRecorded judges existing runs.
 func gateRecorded(args []string, f *gateFlags, g gate.Gate) (*gate.Report, error) {
 	both, err := recorded(args, f)
 	if err != nil {
@@ -30,16 +30,16 @@ func gateRecorded(args []string, f *gateFlags, g gate.Gate) (*gate.Report, error
 	case err != nil:
 		return nil, invalidError(err)
 	case f.more && !report.Settled():
-		return nil, invalidError(fmt.Errorf("%w by %s: more may change the answer", errUndecided, plural(len(both[0].Runs), "pair")))
+		return nil, invalidError(fmt.Errorf("%w after %s: more pairs may change the result", errUndecided, plural(len(both[0].Runs), "pair")))
 	default:
 		return report, nil
 	}
 }
 
-// recorded reads the runs of both sides, those of the baseline first.
+// loadRecorded reads the runs of the baseline and of the candidate, in that order.
 func recorded(args []string, f *gateFlags) (both [2]compare.Side, err error) {
 	if len(args)+len(f.sets) > 0 {
-		return both, usageError(fmt.Errorf("%w: --results holds runs that were made; a profile or --set cannot change them", errFlag))
+		return both, usageError(fmt.Errorf("%w: --results names finished runs, so it cannot be combined with a profile or --set", errFlag))
 	}
 	if f.against != "" {
 		both[0], err = loadSide(f.against)
@@ -89,17 +89,17 @@ func (a *app) gateProfiles(cmd *cobra.Command, args []string, f *gateFlags) (map
 	both[compare.A] = both[compare.A].WithSecretsOf(both[compare.B])
 	a.matchEarlierBuiltIn(both)
 	if d := a.otherLoad(both); d != nil {
-		return nil, invalidError(fmt.Errorf("%w, %s: accept a new one with --accept REASON", errOtherSettings, d))
+		return nil, invalidError(fmt.Errorf("%w, %s; accept a new one with --accept REASON", errOtherSettings, d))
 	}
 	if len(f.metrics) == 0 && (both[compare.A].Service.Unchecked() || both[compare.B].Service.Unchecked()) {
-		return nil, invalidError(fmt.Errorf("%w, or choose with --metric what to judge", gate.ErrUntold))
+		return nil, invalidError(fmt.Errorf("%w, or choose the metrics to judge with --metric", gate.ErrUntold))
 	}
 	return both, nil
 }
 
-var errOtherSettings = errors.New("the baseline is from other settings")
+var errOtherSettings = errors.New("the baseline has different load settings")
 
-// otherLoad finds before any run what would make it worthless.
+// loadDifference returns a difference in load that would make the profiles incomparable, or nil.
 func (a *app) otherLoad(both map[string]*profile.Profile) *compare.Difference {
 	return gate.OtherLoad(a.differences(both[compare.A], both[compare.B]))
 }
@@ -109,7 +109,7 @@ func (a *app) differences(was, now *profile.Profile) []compare.Difference {
 	for i, p := range []*profile.Profile{was, now} {
 		text, err := json.Marshal(p)
 		if err != nil {
-			return nil // those who ask find it in the results
+			return nil // the comparison of the results reports any difference
 		}
 		sides[i] = []*result.Result{{Profile: text, Run: result.Run{Replays: a.files.Of(p)}}}
 	}
@@ -124,7 +124,8 @@ func (a *app) profileOf(cmd *cobra.Command, arg string, o overrides) (*profile.P
 	return a.profileToRun(source, o)
 }
 
-// openBaseline refuses a baseline that is not there as a mistake, and one that says nothing any more as no measurement.
+// openBaseline opens a baseline. A missing one is a usage error; an expired or incompatible one is
+// an invalid measurement.
 func openBaseline(dir string) (*gate.Baseline, error) {
 	b, err := gate.Open(dir)
 	if err == nil {
@@ -152,7 +153,7 @@ func runsOfBaseline(dir string) (compare.Side, error) {
 	return side, nil
 }
 
-// acceptBaseline writes a new baseline. The profile is the one that is named, or that of the recorded runs.
+// acceptBaseline writes a new baseline from the named profile, or from the runs of --results.
 func (a *app) acceptBaseline(cmd *cobra.Command, args []string, f *gateFlags) error {
 	now := time.Now().UTC()
 	as := gate.Acceptance{At: now, Until: now.AddDate(0, 0, f.validDays), Reason: f.accept, Version: version, Revision: revision()}
@@ -165,7 +166,7 @@ func (a *app) acceptBaseline(cmd *cobra.Command, args []string, f *gateFlags) er
 		args = []string{filepath.Join(side.Runs[0].Dir, result.FileProfile)}
 	}
 	if len(args) == 0 {
-		return usageError(fmt.Errorf("%w: --accept: accept what? name a profile, or runs with --results", errFlag))
+		return usageError(fmt.Errorf("%w: --accept requires a profile, or runs with --results", errFlag))
 	}
 	p, err := a.profileOf(cmd, args[0], overrides{servers: &f.pairs.servers, sets: f.sets})
 	if err != nil {
@@ -175,7 +176,7 @@ func (a *app) acceptBaseline(cmd *cobra.Command, args []string, f *gateFlags) er
 	unlisted := unlistedCopies(f.baseline)
 	switch err := gate.Accept(f.baseline, profile.Marshal(p), side.Runs, as); {
 	case errors.Is(err, gate.ErrSchema):
-		return invalidError(fmt.Errorf("%w; to begin anew, without its history, remove that folder", err))
+		return invalidError(fmt.Errorf("%w; to start a new baseline without its history, remove that directory", err))
 	case errors.Is(err, gate.ErrUnfit), errors.Is(err, gate.ErrNotOurs):
 		return usageError(err)
 	case err != nil:
@@ -188,7 +189,8 @@ func (a *app) acceptBaseline(cmd *cobra.Command, args []string, f *gateFlags) er
 	return nil
 }
 
-// unlistedCopies returns the files of the baseline in dir that are copies by their names, since earlier releases listed none.
+// unlistedCopies returns the baseline's files that are named like copies. Earlier releases did not
+// list their copies.
 func unlistedCopies(dir string) []string {
 	b, err := gate.Open(dir)
 	if err != nil {
@@ -201,7 +203,8 @@ func unlistedCopies(dir string) []string {
 	return slices.DeleteFunc(load.Names(p), func(name string) bool { return !gate.IsCopyName(name) })
 }
 
-// keepFiles copies the files that a profile names into its baseline, which cannot run without them, and removes the copies that it no longer needs.
+// copyFiles copies the files that a profile refers to into its baseline, which needs them to run,
+// and removes obsolete copies.
 func (a *app) keepFiles(dir string, p *profile.Profile, copies []string) error {
 	there := slices.DeleteFunc(load.Names(p), func(name string) bool { return !fileExists(filepath.Join(dir, name)) }) // may be the user's own
 	kept, err := a.files.Keep(dir, p)

@@ -47,14 +47,14 @@ func writeFor(t *testing.T, path, text string) {
 func TestTheGatePassesTheSameAndFailsASlowedCopy(t *testing.T) {
 	t.Parallel()
 	g := newGrounds(t)
-	if code, out, errs := runVerb(t, "", "gate", "--baseline", g.baseline, "--results", g.same); code != result.ExitPass || !strings.HasPrefix(out, "PASS  busy") {
+	if code, out, errs := runCommand(t, "", "gate", "--baseline", g.baseline, "--results", g.same); code != result.ExitPass || !strings.HasPrefix(out, "PASS  busy") {
 		t.Errorf("the same: exit %d\n%s%s", code, out, errs)
 	}
-	if code, out, errs := runVerb(t, "", "gate", "--against", g.same, "--results", g.slowed); code != result.ExitMissed || !strings.HasPrefix(out, "FAIL  busy: do not merge it as it is; rates.applied_per_second: worse by") {
+	if code, out, errs := runCommand(t, "", "gate", "--against", g.same, "--results", g.slowed); code != result.ExitMissed || !strings.HasPrefix(out, "FAIL  busy: do not merge it as it is; rates.applied_per_second: worse by") {
 		t.Errorf("the slowed copy against runs of another build: exit %d\n%s%s", code, out, errs)
 	}
 	files := t.TempDir()
-	code, out, errs := runVerb(t, "", "gate", "--baseline", g.baseline, "--results", g.slowed, "--markdown", filepath.Join(files, "a.md"),
+	code, out, errs := runCommand(t, "", "gate", "--baseline", g.baseline, "--results", g.slowed, "--markdown", filepath.Join(files, "a.md"),
 		"--junit", filepath.Join(files, "a.xml"), "--bench", filepath.Join(files, "a.txt"), "--csv", filepath.Join(files, "a.csv"))
 	if code != result.ExitMissed || !strings.HasPrefix(out, "FAIL  busy: do not merge it as it is; rates.applied_per_second: worse by 9.3 %") {
 		t.Errorf("the slowed copy: exit %d\n%s%s", code, out, errs)
@@ -75,14 +75,14 @@ func TestABaselineHasTheArrivalsOfItsProfile(t *testing.T) {
 		writeFor(t, filepath.Join(dir, "p.yaml"), "name: day\nload: {duration: 3s, shape: [{kind: replay, file: day.csv}]}\n")
 		writeFor(t, filepath.Join(dir, "day.csv"), "1\n2\n")
 	}
-	if code, out, errs := runVerb(t, "", "gate", "--baseline", baseline, "--accept", "first", filepath.Join(home, "p.yaml")); code != result.ExitPass {
+	if code, out, errs := runCommand(t, "", "gate", "--baseline", baseline, "--accept", "first", filepath.Join(home, "p.yaml")); code != result.ExitPass {
 		t.Fatalf("exit %d\n%s%s", code, out, errs)
 	}
 	must.Do(t, os.RemoveAll(home))
 	const want = "the baseline is from other settings, load.duration: 3s against 4s"
 	for _, candidate := range [][]string{nil, {filepath.Join(moved, "p.yaml")}} {
 		args := append([]string{"gate", "--baseline", baseline, "--set", "load.duration=4s"}, candidate...)
-		if code, out, errs := runVerb(t, "", args...); code != result.ExitInvalid || !strings.Contains(errs, want) {
+		if code, out, errs := runCommand(t, "", args...); code != result.ExitInvalid || !strings.Contains(errs, want) {
 			t.Errorf("%v: exit %d, want %q in\n%s%s", candidate, code, want, out, errs)
 		}
 	}
@@ -93,11 +93,11 @@ func TestAGateThatWouldHaveNothingToJudgeRunsNothing(t *testing.T) {
 	home, baseline := t.TempDir(), filepath.Join(t.TempDir(), "ci")
 	writeFor(t, filepath.Join(home, "p.yaml"), "name: mine\nload: {rate: 10, duration: 3s}\nmessage: {routing_key: q, body: m.json}\nservice: {queue: q}\ntopology: {isolation: predeclared}\n")
 	writeFor(t, filepath.Join(home, "m.json"), "{}")
-	if code, out, errs := runVerb(t, "", "gate", "--baseline", baseline, "--accept", "first", filepath.Join(home, "p.yaml")); code != result.ExitPass {
+	if code, out, errs := runCommand(t, "", "gate", "--baseline", baseline, "--accept", "first", filepath.Join(home, "p.yaml")); code != result.ExitPass {
 		t.Fatalf("exit %d\n%s%s", code, out, errs)
 	}
 	const want = "set service.done.sql or service.done.event in its profile, or choose with --metric what to judge"
-	if code, out, errs := runVerb(t, "", "gate", "--baseline", baseline); code != result.ExitInvalid || !strings.Contains(errs, want) {
+	if code, out, errs := runCommand(t, "", "gate", "--baseline", baseline); code != result.ExitInvalid || !strings.Contains(errs, want) {
 		t.Errorf("exit %d, want %q in\n%s%s", code, want, out, errs)
 	}
 }
@@ -196,7 +196,7 @@ func TestNothingToDecideByIsNeverAPass(t *testing.T) {
 				row.spoil(t, g)
 			}
 			folders := strings.NewReplacer("BASELINE", g.baseline, "SAME", g.same, "SLOWED", g.slowed, "ALL", filepath.Dir(g.same))
-			code, out, errs := runVerb(t, "", strings.Fields(folders.Replace(cmp.Or(row.call, "gate --baseline BASELINE --results SAME --undecided pass")))...)
+			code, out, errs := runCommand(t, "", strings.Fields(folders.Replace(cmp.Or(row.call, "gate --baseline BASELINE --results SAME --undecided pass")))...)
 			if code != row.code || !strings.Contains(out+errs, row.says) {
 				t.Errorf("exit %d, want %d and %q in\n%s%s", code, row.code, row.says, out, errs)
 			}
@@ -208,10 +208,10 @@ func TestAnUndecidedGateIsAPassOnlyWhereThatIsAskedFor(t *testing.T) {
 	t.Parallel()
 	g := newGrounds(t)
 	args := []string{"gate", "--baseline", g.baseline, "--results", g.same, "--max-noise", "0.1%"}
-	if code, out, _ := runVerb(t, "", args...); code != result.ExitInvalid || !strings.HasPrefix(out, "UNDECIDED") {
+	if code, out, _ := runCommand(t, "", args...); code != result.ExitInvalid || !strings.HasPrefix(out, "UNDECIDED") {
 		t.Errorf("exit %d, want %d\n%s", code, result.ExitInvalid, out)
 	}
-	if code, out, _ := runVerb(t, "", append(args, "--undecided", "pass")...); code != result.ExitPass || !strings.HasPrefix(out, "UNDECIDED") {
+	if code, out, _ := runCommand(t, "", append(args, "--undecided", "pass")...); code != result.ExitPass || !strings.HasPrefix(out, "UNDECIDED") {
 		t.Errorf("exit %d, want a pass that says so\n%s", code, out)
 	}
 }
@@ -220,10 +220,10 @@ func TestAFileThatCannotBeWrittenHidesNoFailure(t *testing.T) {
 	t.Parallel()
 	g := newGrounds(t)
 	args := []string{"gate", "--baseline", g.baseline, "--junit", "/dev/full", "--results"}
-	if code, _, errs := runVerb(t, "", append(args, g.slowed)...); code != result.ExitMissed || !strings.Contains(errs, "/dev/full") {
+	if code, _, errs := runCommand(t, "", append(args, g.slowed)...); code != result.ExitMissed || !strings.Contains(errs, "/dev/full") {
 		t.Errorf("a failed gate: exit %d, %s", code, errs)
 	}
-	if code, _, errs := runVerb(t, "", append(args, g.same)...); code != result.ExitEnvironment || !strings.Contains(errs, "/dev/full") {
+	if code, _, errs := runCommand(t, "", append(args, g.same)...); code != result.ExitEnvironment || !strings.Contains(errs, "/dev/full") {
 		t.Errorf("a passed gate: exit %d, %s", code, errs)
 	}
 }
@@ -237,20 +237,20 @@ func TestABrokenGuaranteeIsToldWhenNoRunCanBeCompared(t *testing.T) {
 	}
 	resulttest.Write(t, g.same, was)
 	args := []string{"gate", "--against", g.same, "--results", g.slowed, "--undecided", "pass"}
-	if code, out, errs := runVerb(t, "", args...); code != result.ExitInvalid || !strings.HasPrefix(out, "INVALID  busy: nothing was decided; comparable: the baseline has no run") {
+	if code, out, errs := runCommand(t, "", args...); code != result.ExitInvalid || !strings.HasPrefix(out, "INVALID  busy: nothing was decided; comparable: the baseline has no run") {
 		t.Errorf("nothing broke: exit %d\n%s%s", code, out, errs)
 	}
 	turned := []string{"gate", "--against", g.slowed, "--results", filepath.Join(g.same, "01")}
 	now[6].Verdict, now[6].Run.ExitCode = result.Fail, result.ExitBroken
 	resulttest.Write(t, g.slowed, now)
-	if code, out, errs := runVerb(t, "", turned...); code != result.ExitInvalid || !strings.Contains(errs, "10 runs of the baseline and 1 of the candidate are no pairs") {
+	if code, out, errs := runCommand(t, "", turned...); code != result.ExitInvalid || !strings.Contains(errs, "10 runs of the baseline and 1 of the candidate are no pairs") {
 		t.Errorf("the baseline broke one, and the runs are no pairs: exit %d\n%s%s", code, out, errs)
 	}
-	if code, out, errs := runVerb(t, "", args...); code != result.ExitBroken || !strings.Contains(out, "do not merge it; guarantees: its exit code says so (run run-3-7)") {
+	if code, out, errs := runCommand(t, "", args...); code != result.ExitBroken || !strings.Contains(out, "do not merge it; guarantees: its exit code says so (run run-3-7)") {
 		t.Errorf("a run broke a guarantee: exit %d\n%s%s", code, out, errs)
 	}
 	must.Do(t, os.RemoveAll(filepath.Join(g.same, "03")))
-	if code, out, errs := runVerb(t, "", args...); code != result.ExitBroken || !strings.Contains(out, "are no pairs") {
+	if code, out, errs := runCommand(t, "", args...); code != result.ExitBroken || !strings.Contains(out, "are no pairs") {
 		t.Errorf("a run broke a guarantee, and the runs are no pairs: exit %d\n%s%s", code, out, errs)
 	}
 }
@@ -259,14 +259,14 @@ func TestAcceptTakesRunsWithTheirProfile(t *testing.T) {
 	t.Parallel()
 	g := newGrounds(t)
 	must.Do(t, os.WriteFile(filepath.Join(g.slowed, "01", result.FileProfile), []byte("name: busy\nload: {rate: 900, duration: 6s}\n"), 0o600))
-	if code, out, errs := runVerb(t, "", "gate", "--baseline", g.baseline, "--results", g.slowed, "--accept", "safer, and slower"); code != result.ExitPass || !strings.Contains(out, "with 10 recorded runs") {
+	if code, out, errs := runCommand(t, "", "gate", "--baseline", g.baseline, "--results", g.slowed, "--accept", "safer, and slower"); code != result.ExitPass || !strings.Contains(out, "with 10 recorded runs") {
 		t.Fatalf("exit %d\n%s%s", code, out, errs)
 	}
-	if code, out, errs := runVerb(t, "", "gate", "--baseline", g.baseline, "--results", g.slowed); code != result.ExitInvalid || !strings.Contains(errs, "a run says nothing against itself") {
+	if code, out, errs := runCommand(t, "", "gate", "--baseline", g.baseline, "--results", g.slowed); code != result.ExitInvalid || !strings.Contains(errs, "a run says nothing against itself") {
 		t.Errorf("what was accepted, against itself: exit %d\n%s%s", code, out, errs)
 	}
 	resulttest.Write(t, g.slowed, resulttest.Runs(10, 44, 7))
-	if code, out, errs := runVerb(t, "", "gate", "--baseline", g.baseline, "--results", g.slowed); code != result.ExitPass {
+	if code, out, errs := runCommand(t, "", "gate", "--baseline", g.baseline, "--results", g.slowed); code != result.ExitPass {
 		t.Errorf("runs like those that were accepted: exit %d\n%s%s", code, out, errs)
 	}
 }
@@ -274,7 +274,7 @@ func TestAcceptTakesRunsWithTheirProfile(t *testing.T) {
 func TestCompareTellsOneFolderFromTheOthers(t *testing.T) {
 	t.Parallel()
 	g := newGrounds(t)
-	code, out, errs := runVerb(t, "", "compare", g.same, g.slowed, filepath.Join(g.slowed, "03"))
+	code, out, errs := runCommand(t, "", "compare", g.same, g.slowed, filepath.Join(g.slowed, "03"))
 	if code != result.ExitInvalid || strings.Count(out, "\nB  ") != 2 || !strings.Contains(out, "  worse\n") || !strings.Contains(out, "10 and 1 runs are too few") {
 		t.Errorf("exit %d\n%s%s", code, out, errs)
 	}

@@ -20,25 +20,28 @@ type initFlags struct {
 	queue     string
 	running   bool
 	framework string
-	uriGiven  bool // as a flag: with a framework, a broker in the environment is not asked
+	uriGiven  bool // --uri was set; with --framework, the broker is queried only then
 }
 
-// ofBroker are the flags of servers that lead to a broker.
+// brokerFlagNames are the server flags that init uses.
 var ofBroker = []string{"uri", "management", "username", "password-file", "prefer-env-login", "tls-ca", "tls-cert", "tls-key", "tls-server-name", "allow-host"}
 
 func (a *app) newInit() *cobra.Command {
 	var f initFlags
 	cmd := &cobra.Command{
-		Use:   "init (--framework NAME | --queue NAME --uri ADDRESS) [FOLDER]",
-		Short: "Write a profile for a service of your own, from its framework or from what the broker knows of its queue",
-		Long: `Write a profile that puts a service of your own under load, and a message to fill in.
+		Use:   "init (--framework NAME | --queue NAME --uri ADDRESS) [DIR]",
+		Short: "Create a profile for your own service",
+		Long: `Write a profile that puts your own service under load, and a message template to fill in. The files
+go into DIR, or the current directory. Existing files are never overwritten.
 
-With --framework, the message has that framework's envelope, and no broker is needed: the service declares its own queues.
-With --uri, the definitions of its queues are written, too. The broker is only read.
+With --framework, the message has that framework's envelope. No broker is needed, since the service
+declares its own queues. With --uri, init also exports the queue definitions from RabbitMQ. It
+changes nothing on the broker.
 
-Nothing that exists in FOLDER is written over; without one the files are written here.
-
-Exit codes: 0 written, 2 usage, 6 environment.`,
+Exit codes:
+  0    the files were written
+  2    invalid flags or arguments
+  6    environment error`,
 		Example: `  spillway init --framework celery load
   spillway init --framework spring --queue inventory.orders load
   spillway init --uri amqp://user@localhost --queue inventory.orders load
@@ -49,15 +52,15 @@ Exit codes: 0 written, 2 usage, 6 environment.`,
 			return a.init(cmd.Context(), cmp.Or(strings.Join(args, ""), "."), &f)
 		},
 	}
-	cmd.Flags().StringVar(&f.queue, "queue", "", "the queue that the service consumes; celery and dramatiq have a default")
-	cmd.Flags().StringVar(&f.framework, "framework", "", "the framework of the service: "+frameworkNames())
-	cmd.Flags().BoolVar(&f.running, "running", false, "measure the service that consumes the queue already, in place of one that the run starts")
+	cmd.Flags().StringVar(&f.queue, "queue", "", "`name` of the queue that the service consumes; celery and dramatiq have a default")
+	cmd.Flags().StringVar(&f.framework, "framework", "", "`name` of the service's framework: "+frameworkNames())
+	cmd.Flags().BoolVar(&f.running, "running", false, "measure a service that is already running, instead of starting one")
 	all := pflag.NewFlagSet("", pflag.ContinueOnError)
 	f.servers.register(all, a.getenv)
 	for _, name := range ofBroker {
 		cmd.Flags().AddFlag(all.Lookup(name))
 	}
-	cmd.Flags().Lookup("uri").Usage = "address of the broker that has the queue, with its virtual host; repeatable for the nodes of a cluster"
+	cmd.Flags().Lookup("uri").Usage = "`URI` of the broker that has the queue, including its virtual host; repeat for the nodes of a cluster"
 	return cmd
 }
 
@@ -69,7 +72,7 @@ func (a *app) init(ctx context.Context, folder string, f *initFlags) error {
 	queue := cmp.Or(f.queue, fw.queue)
 	switch {
 	case f.framework == "" && (queue == "" || len(f.servers.uris) == 0):
-		return usageError(fmt.Errorf("%w: give --framework, or --queue and the broker that has it with --uri", errFlag))
+		return usageError(fmt.Errorf("%w: give --framework, or both --queue and --uri", errFlag))
 	case queue == "":
 		return usageError(fmt.Errorf("%w: %s has no default queue; give --queue with %s", errFlag, f.framework, fw.queueHint))
 	}
@@ -86,7 +89,7 @@ func (a *app) init(ctx context.Context, folder string, f *initFlags) error {
 	return a.writeDraft(folder, d)
 }
 
-// exportPlan reads from the broker how a queue is set up.
+// exportPlan reads a queue's topology from the broker.
 func (a *app) exportPlan(ctx context.Context, queue string, f *initFlags) (*topology.Plan, error) {
 	servers, err := a.given(f.servers, &profile.Profile{Broker: f.servers.broker()})
 	if err != nil {
@@ -119,4 +122,4 @@ func (a *app) exportPlan(ctx context.Context, queue string, f *initFlags) (*topo
 	return plan, nil
 }
 
-var errNotRabbitMQ = errors.New("a service of your own can be measured on RabbitMQ only; give an address that begins with amqp:// or amqps://")
+var errNotRabbitMQ = errors.New("init can read queue definitions from RabbitMQ only; give an amqp:// or amqps:// address")

@@ -18,7 +18,7 @@ import (
 	"spillway/internal/profile"
 )
 
-// draft is what init knows of a service. Exported fields are for draftTemplate.
+// draft is what init knows about a service. The exported fields are for draftTemplate.
 type draft struct {
 	Framework      framework
 	Queue          string
@@ -35,14 +35,15 @@ type draft struct {
 
 // newDraft returns the draft of a service that declares its own queues.
 func newDraft(f framework, queue string, running bool) *draft {
-	d := &draft{Framework: f, Queue: queue, Route: topology.Binding{Key: queue}, Running: running} // by the default exchange
+	d := &draft{Framework: f, Queue: queue, Route: topology.Binding{Key: queue}, Running: running} // via the default exchange
 	if f.retrySuffix != "" {
 		d.Retry, d.Parking = []string{queue + f.retrySuffix}, queue+f.parkingSuffix
 	}
 	return d
 }
 
-// usePlan adds what the broker knows. The framework's queue names stay where these queues exist and the broker names no others.
+// usePlan adds the broker's topology. It keeps those of the framework's retry queues that exist,
+// and takes the parking queue from the broker.
 func (d *draft) usePlan(plan *topology.Plan) (err error) {
 	if d.others, _, err = topology.Names(plan.Definitions); err != nil {
 		return err
@@ -63,7 +64,7 @@ func (d *draft) usePlan(plan *topology.Plan) (err error) {
 
 var notInNames = regexp.MustCompile(`[^A-Za-z0-9]+`)
 
-// Name returns that of the profile.
+// Name returns the name of the profile.
 func (d *draft) Name() string {
 	return cmp.Or(strings.Trim(notInNames.ReplaceAllString(d.Queue, "-"), "-"), "service")
 }
@@ -73,7 +74,7 @@ func (d *draft) KeyIsPattern() bool {
 	return d.Route.Exchange != "" && strings.ContainsAny(d.Route.Key, "*#")
 }
 
-// Unplaced lists the queues of the virtual host that the profile does not name; "" for none.
+// Unassigned lists the queues of the virtual host that have no role in the profile, or returns "".
 func (d *draft) Unplaced() string {
 	const maxListed = 40 // Celery has 28 delay queues
 	return topology.List(slices.DeleteFunc(slices.Clone(d.others), func(name string) bool {
@@ -88,7 +89,7 @@ type draftFile struct {
 
 const draftProfile = "spillway.yaml"
 
-// files returns the profile and what it names.
+// files returns the profile and the files that it refers to.
 func (d *draft) files() ([]draftFile, error) {
 	var text, definitions bytes.Buffer
 	if err := draftTemplate.Execute(&text, d); err != nil {
@@ -111,14 +112,14 @@ func asJSON(value any) (string, error) {
 	return string(text), err
 }
 
-// draftTemplate writes names as JSON, which YAML reads.
+// draftTemplate quotes names as JSON, which is valid YAML.
 var draftTemplate = template.Must(template.New("").Funcs(template.FuncMap{"json": asJSON}).Parse(
-	"# Fill in what is empty. `spillway profile validate` names what has to be there." + `
+	"# Fill in the empty values. `spillway profile validate` lists the required ones." + `
 name: {{json .Name}}
 load: {rate: 100, duration: 30s}
 message:
-  exchange: {{json .Route.Exchange}}{{if not .Route.Exchange}} # the default exchange, whose routing keys are names of queues{{end}}
-  routing_key: {{json .Route.Key}}{{if .KeyIsPattern}} # a pattern: write a key that fits it{{end}}
+  exchange: {{json .Route.Exchange}}{{if not .Route.Exchange}} # the default exchange, which routes by queue name{{end}}
+  routing_key: {{json .Route.Key}}{{if .KeyIsPattern}} # this is a binding pattern: replace it with a matching key{{end}}
   body: message.json # as your producer sends it
   properties: {{.Framework.Properties}}
 {{- with .Framework.Headers}}
@@ -134,24 +135,24 @@ service:
 {{- end}}
   queue: {{json .Queue}}
 {{- with .Unplaced}}
-  # Not placed: {{.}}.
-  # If messages of this service wait for a retry in one of these queues, or end there, name it in retry or parking.
+  # Queues without a role: {{.}}.
+  # If the service uses any of them for retries or dead letters, list it under retry or parking.
 {{- end}}
 {{- with .Retry}}
   retry: {{json .}}
 {{- end}}
 {{- if .ParkingUnknown}}
-  parking: "" # name the queue of dead letters: {{.ParkingUnknown}}
+  parking: "" # name the dead-letter queue: {{.ParkingUnknown}}
 {{- else if .Parking}}
   parking: {{json .Parking}}
 {{- end}}
-  done: # with neither sql nor event, the run cannot check what the service has done
-    # A query of the ids of handled messages ({{.Framework.DoneHint}}), such as:
+  done: # with neither sql nor event, the run cannot check the effects of the service
+    # A query that returns the ids of handled messages ({{.Framework.DoneHint}}), such as:
     #   select message_id, processed_at from processed_messages where processed_at >= $1
-    # If it returns a business key, add the template of that, such as key: "order-{{if .Running}}{{"{{run}}-"}}{{end}}{{"{{seq}}"}}"
+    # If it returns a business key, add its template, such as key: "order-{{if .Running}}{{"{{run}}-"}}{{end}}{{"{{seq}}"}}"
     sql: ""
 {{if .Running -}}
-topology: {isolation: predeclared} # the queues are there, and stay as they are
+topology: {isolation: predeclared} # use the existing queues unchanged
 {{else -}}
 setup:
 {{- if .FromBroker}}
@@ -160,7 +161,7 @@ setup:
   sql: [] # SQL files or migration directories that create its tables
 {{end}}`))
 
-// writeDraft writes the files where none of them is.
+// writeDraft writes the files, unless any of them exists.
 func (a *app) writeDraft(folder string, d *draft) error {
 	files, err := d.files()
 	if err != nil {
@@ -168,7 +169,7 @@ func (a *app) writeDraft(folder string, d *draft) error {
 	}
 	for _, f := range files {
 		if _, err := os.Lstat(filepath.Join(folder, f.name)); !errors.Is(err, fs.ErrNotExist) {
-			return usageError(fmt.Errorf("%w: %s is there already; name another folder", errFlag, filepath.Join(folder, f.name)))
+			return usageError(fmt.Errorf("%w: %s already exists; name another directory", errFlag, filepath.Join(folder, f.name)))
 		}
 	}
 	if err := os.MkdirAll(folder, 0o755); err != nil {
@@ -183,10 +184,10 @@ func (a *app) writeDraft(folder string, d *draft) error {
 	for _, f := range files[1:] {
 		others = append(others, f.name)
 	}
-	fmt.Fprintf(a.stdout, "%s is written, with %s\n", path, strings.Join(others, " and "))
+	fmt.Fprintf(a.stdout, "Wrote %s, with %s\n", path, strings.Join(others, " and "))
 	if unplaced := d.Unplaced(); unplaced != "" {
-		fmt.Fprintf(a.stdout, "Queues not placed: %s. Name the service's retry and error queues in service.retry and service.parking\n", unplaced)
+		fmt.Fprintf(a.stdout, "Queues without a role: %s. List the service's retry and error queues in service.retry and service.parking\n", unplaced)
 	}
-	fmt.Fprintf(a.stdout, "Put a message of your producer into message.json, and fill in what is empty; `spillway profile validate %s` names what is missing\n", path)
+	fmt.Fprintf(a.stdout, "Put a sample of your producer's messages into message.json and fill in the empty values; `spillway profile validate %s` lists what is missing\n", path)
 	return nil
 }

@@ -19,7 +19,7 @@ type framework struct {
 	DoneHint   string // where a handler finds the message id
 	// body is the template of a message. <queue> stands for the name of the queue, as a JSON string.
 	body string
-	// Suffixes of the queues that it declares beside the work queue; "" for none.
+	// Suffixes of the extra queues that the framework declares; "" for none.
 	retrySuffix, parkingSuffix string
 }
 
@@ -29,10 +29,10 @@ const (
 	fillPayload    = `{{fill "a message of your producer, such as {\"order_id\": \"order-{{seq}}\"}"}}`
 )
 
-// noFramework is a service of which only the broker tells.
+// noFramework is the template for a service that is known only from the broker's definitions.
 var noFramework = framework{
 	Properties: jsonProperties, Command: "[./inventory]", DoneHint: "the property message_id",
-	Env:  `{} # how it finds its servers, such as AMQP_URL: "{{amqp}}" and DATABASE_URL: "{{postgres}}"`,
+	Env:  `{} # server addresses, such as AMQP_URL: "{{amqp}}" and DATABASE_URL: "{{postgres}}"`,
 	body: `{"id": "{{id}}", "order": {{order}}}`,
 }
 
@@ -85,7 +85,7 @@ var frameworks = map[string]framework{
 
 func frameworkNames() string { return strings.Join(slices.Sorted(maps.Keys(frameworks)), ", ") }
 
-// frameworkOf returns the framework of a flag's value; "" is none.
+// frameworkOf returns the named framework, or noFramework for "".
 func frameworkOf(name string) (framework, error) {
 	if name == "" {
 		return noFramework, nil

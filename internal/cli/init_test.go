@@ -25,10 +25,10 @@ func TestValidateNamesWhatAFrameworkDraftLacks(t *testing.T) {
 		for _, running := range []string{"--running=false", "--running"} {
 			dir := t.TempDir()
 			path := filepath.Join(dir, draftProfile)
-			if code, _, errs := runVerb(t, "", append([]string{"init", "--framework", name, running, dir}, row.flags...)...); code != result.ExitPass {
+			if code, _, errs := runCommand(t, "", append([]string{"init", "--framework", name, running, dir}, row.flags...)...); code != result.ExitPass {
 				t.Fatalf("%s: exit %d: %s", name, code, errs)
 			}
-			code, out, errs := runVerb(t, "", "profile", "validate", path)
+			code, out, errs := runCommand(t, "", "profile", "validate", path)
 			if code != result.ExitUsage || strings.Contains(out+errs, "service.command: is required") == (running == "--running") {
 				t.Errorf("%s %s: exit %d: %s%s", name, running, code, out, errs)
 			}
@@ -39,7 +39,7 @@ func TestValidateNamesWhatAFrameworkDraftLacks(t *testing.T) {
 				must.Do(t, os.WriteFile(file, []byte(text), 0o600))
 				all += text
 			}
-			if code, out, errs := runVerb(t, "", "profile", "validate", path); code != result.ExitPass {
+			if code, out, errs := runCommand(t, "", "profile", "validate", path); code != result.ExitPass {
 				t.Errorf("%s, filled in: exit %d: %s%s", name, code, out, errs)
 			}
 			if running != "--running" {
@@ -66,7 +66,7 @@ func TestInitRefusesIncompleteFlags(t *testing.T) {
 		"--framework=spring": "spring has no default queue; give --queue with the queue of its @RabbitListener",
 	} {
 		dir := filepath.Join(t.TempDir(), "load")
-		code, _, errs := runVerb(t, "", "init", flags, dir)
+		code, _, errs := runCommand(t, "", "init", flags, dir)
 		if _, err := os.Stat(dir); code != result.ExitUsage || !strings.Contains(errs, want) || err == nil {
 			t.Errorf("%s: exit %d: %s; want %q, and no directory", flags, code, errs, want)
 		}

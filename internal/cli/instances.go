@@ -15,17 +15,17 @@ import (
 	"spillway/internal/profile"
 )
 
-// tokenVariable has the secret by which the instances of a run know each other. There is no flag for it: everybody on a machine can read the flags of
-// its processes.
+// tokenVariable holds the shared secret that authenticates the instances of a run. It has no flag,
+// because other users of a machine can read a process's arguments.
 const tokenVariable = "SPILLWAY_TOKEN"
 
-// joinPort is where a lead listens when nothing else is asked for.
+// joinPort is the lead's default port.
 const joinPort = "7070"
 
-// joinTimeout is for machines that are started at the same time, and may have to load the image first.
+// joinTimeout allows for machines that start concurrently and must pull the image first.
 const joinTimeout = 5 * time.Minute
 
-// instanceFlags say which instances share a run.
+// instanceFlags configure a run that several instances share.
 type instanceFlags struct {
 	load, work int
 	listen     string
@@ -33,10 +33,10 @@ type instanceFlags struct {
 }
 
 func (f *instanceFlags) register(flags *pflag.FlagSet) {
-	flags.IntVar(&f.load, "load-instances", 0, "number of other instances that publish, see \"spillway join\"; 0: this one does")
-	flags.IntVar(&f.work, "work-instances", 0, "number of other instances that run the workers; 0: this one does")
-	flags.StringVar(&f.listen, "listen", "127.0.0.1:"+joinPort, "where this one waits for them; all know the secret in $"+tokenVariable)
-	durationVar(flags, &f.patience, "join-timeout", joinTimeout, "how long it waits until all are there")
+	flags.IntVar(&f.load, "load-instances", 0, "number of other instances that publish (see \"spillway join\"); 0 publishes from this one")
+	flags.IntVar(&f.work, "work-instances", 0, "number of other instances that run workers; 0 runs them in this one")
+	flags.StringVar(&f.listen, "listen", "127.0.0.1:"+joinPort, "`address` on which to wait for other instances, which authenticate with $"+tokenVariable)
+	durationVar(flags, &f.patience, "join-timeout", joinTimeout, "how long to wait for all instances to join")
 }
 
 func (f *instanceFlags) any() bool { return f.load > 0 || f.work > 0 }
@@ -51,19 +51,19 @@ func (f *instanceFlags) check(getenv func(string) string) error {
 		return usageError(fmt.Errorf("%w: --join-timeout %v: want more than 0", errFlag, f.patience))
 	}
 	if _, port, err := net.SplitHostPort(f.listen); err != nil || port == "" {
-		return usageError(fmt.Errorf("%w: --listen %q: want host:port, or :%s for every address of this machine", errFlag, f.listen, joinPort))
+		return usageError(fmt.Errorf("%w: --listen %q: want host:port, or :%s for all interfaces", errFlag, f.listen, joinPort))
 	}
 	return checkToken(getenv)
 }
 
 func checkToken(getenv func(string) string) error {
 	if err := instances.CheckToken(getenv(tokenVariable)); err != nil {
-		return usageError(fmt.Errorf("$%s, which all instances of a run have to know: %w", tokenVariable, err))
+		return usageError(fmt.Errorf("$%s, the shared secret of all instances: %w", tokenVariable, err))
 	}
 	return nil
 }
 
-// config returns what the run has to know of them.
+// config returns the instance configuration of a run.
 func (f *instanceFlags) config(getenv func(string) string) instances.Config {
 	if !f.any() {
 		return instances.Config{}
@@ -71,10 +71,11 @@ func (f *instanceFlags) config(getenv func(string) string) instances.Config {
 	return instances.Config{Load: f.load, Work: f.work, Listen: f.listen, Patience: f.patience, Token: getenv(tokenVariable), Build: build()}
 }
 
-// build says what must be the same in all instances: instants of arrivals differ between processors of different kinds.
+// buildID must match across instances. It includes the architecture, because computed arrival times
+// differ between CPU architectures.
 func build() string { return version + " " + revision() + " for " + runtime.GOARCH }
 
-// sets returns the settings that deal a profile's publishers and workers out.
+// sets returns the settings that distribute a profile's publishers and workers over the instances.
 func (f *instanceFlags) sets(p *profile.Profile) (sets []profile.Set) {
 	add := func(path string, n int, flag string) {
 		value := strconv.Itoa(n)
@@ -89,7 +90,8 @@ func (f *instanceFlags) sets(p *profile.Profile) (sets []profile.Set) {
 	return sets
 }
 
-// shareRuns has all runs of a runner use the same instances, and releases them when the runner is closed.
+// shareRuns makes all runs of a runner use the same instances, and releases them when the runner is
+// closed.
 func (b *runner) shareRuns(c instances.Config) {
 	c.Series = &instances.Series{}
 	b.instances = c
@@ -99,7 +101,7 @@ func (b *runner) shareRuns(c instances.Config) {
 	})
 }
 
-// forInstances returns a profile as it is run by several instances, and refuses one that cannot be.
+// forInstances adapts a profile to a multi-instance run, or rejects it if that is unsupported.
 func (a *app) forInstances(source profile.Source, o overrides, p *profile.Profile, f *runFlags) (*profile.Profile, error) {
 	if !f.instances.any() {
 		return p, nil
@@ -120,7 +122,7 @@ func (a *app) shareProfile(source profile.Source, o overrides, p *profile.Profil
 	o.flags = slices.Concat(o.flags, f.sets(p))
 	p, err := a.profileToRun(source, o, instances.Check(f.load, f.work))
 	if err != nil {
-		return nil, usageError(fmt.Errorf("the profile does not fit a run of several instances: %w", err))
+		return nil, usageError(fmt.Errorf("the profile cannot run on several instances: %w", err))
 	}
 	servers, err := a.forBroker(*o.servers, p.Broker)
 	if err == nil && (len(servers.uris) == 0 || p.NeedsDatabase() && servers.postgres == "") {
@@ -129,5 +131,5 @@ func (a *app) shareProfile(source profile.Source, o overrides, p *profile.Profil
 	return p, err
 }
 
-var errServersOfOne = errors.New("other instances need the addresses of broker and database, and so does this one: give --uri and --postgres; " +
-	"servers that spillway starts for a run are for one instance")
+var errServersOfOne = errors.New("a run on several instances needs --uri and --postgres; " +
+	"servers that spillway starts for a run are reachable from one instance only")

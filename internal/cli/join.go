@@ -25,25 +25,31 @@ func (a *app) newJoin() *cobra.Command {
 	var f joinFlags
 	cmd := &cobra.Command{
 		Use:   "join LEAD",
-		Short: "Publish or work for a run that another machine leads",
-		Long: `Publish or work for a run that another machine leads.
+		Short: "Publish or consume for a run that another machine leads",
+		Long: `Publish or consume for a run that another machine leads. LEAD is the host:port of a run, search or
+sweep that was started with --load-instances or --work-instances, and --listen.
 
-LEAD is host:port of "spillway run --load-instances N --work-instances M --listen ...", or of a search or sweep with these flags.
-This instance calls until the lead is there, does its share of each run, and ends after the last. The results are with the lead.
+This instance retries until the lead is reachable, does its share of each run, and exits after the
+last one. The lead writes the results.
 
-Both need the same secret of 32 characters or more in $SPILLWAY_TOKEN, and the same build of spillway. This instance has its own
-addresses of broker and database, and its own --allow-host, which also applies to effect.url. It checks its servers before the load,
-and runs no command that the lead sends.
+Both sides need the same build of spillway, and the same secret of at least 32 characters in
+$SPILLWAY_TOKEN. This instance uses its own broker and database addresses and its own --allow-host,
+which also applies to effect.url. It checks its servers before the load starts, and never executes a
+command that the lead sends.
 
-Exit codes: 0 the last run is over, whatever its verdict, 2 usage, 6 no lead, refused, or the lead is gone, 130 interrupted.`,
-		Example: `  spillway join lead.test:7070 --role load --uri amqp://user@broker.test:5672/ --allow-host broker.test`,
+Exit codes:
+  0    the last run finished, whatever its verdict
+  2    invalid flags or arguments
+  6    the lead is unreachable, rejected this instance, or disconnected
+  130  interrupted`,
+		Example: `  spillway join lead.test:7070 --role load --uri amqp://user@broker.test/ --allow-host broker.test`,
 		Args:    cobra.ExactArgs(1),
 		RunE:    func(cmd *cobra.Command, args []string) error { return a.join(cmd.Context(), args[0], &f) },
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.role, "role", "", "load: publish; work: consume; required")
-	flags.StringVar(&f.name, "name", "", "name in the result, of no other instance of the run (default: the machine's)")
-	durationVar(flags, &f.patience, "join-timeout", joinTimeout, "how long to call until the lead is there")
+	flags.StringVar(&f.role, "role", "", "`role` of this instance: load (publish) or work (consume); required")
+	flags.StringVar(&f.name, "name", "", "unique `name` of this instance in the result (default: the host name)")
+	durationVar(flags, &f.patience, "join-timeout", joinTimeout, "how long to keep trying to connect to the lead")
 	f.servers.registerGiven(flags)
 	return cmd
 }
@@ -62,10 +68,10 @@ func (a *app) join(ctx context.Context, lead string, f *joinFlags) error {
 		lead = net.JoinHostPort(lead, joinPort)
 	}
 	if f.name == "" {
-		f.name, _ = os.Hostname() // without one the next line says so
+		f.name, _ = os.Hostname() // CheckName reports an empty name
 	}
 	if err := instances.CheckName(f.name); err != nil {
-		return usageError(fmt.Errorf("--name, which is that of the machine by default: %w", err))
+		return usageError(fmt.Errorf("--name (default: the host name): %w", err))
 	}
 	err := instances.Join(ctx, instances.Options{
 		Lead: lead, Role: f.role, Name: f.name, Token: a.getenv(tokenVariable), Build: build(), Patience: f.patience, AllowHosts: f.servers.allowHosts,
@@ -82,7 +88,7 @@ func (a *app) join(ctx context.Context, lead string, f *joinFlags) error {
 	}
 }
 
-// reach returns this machine's own addresses of the servers.
+// instanceServers returns this instance's own addresses of the servers.
 func (a *app) reach(f serverFlags, p *profile.Profile) (instances.Servers, error) {
 	f, err := a.forBroker(f, p.Broker)
 	if err != nil {

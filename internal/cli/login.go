@@ -1,7 +1,8 @@
 package cli
 
-// brokerLogin returns the login that replaces the one in the broker's addresses. A login typed in --uri wins
-// over the environment, unless --prefer-env-login asks for the order of release fa378d8.
+// brokerLogin returns the login that overrides the one in the broker's addresses. A login in an
+// explicit --uri overrides the environment, unless --prefer-env-login restores the precedence of
+// release fa378d8.
 func (a *app) brokerLogin(f *serverFlags) (username, password, credentials string, err error) {
 	if f.preferEnvLogin && f.own == "" {
 		password, err = a.password(f)

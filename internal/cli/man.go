@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -8,17 +9,20 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// newMan is for packages and `make install`, and so does not show in the help.
+// newMan is hidden, because only packages and `make install` use it.
 func (a *app) newMan() *cobra.Command {
 	return &cobra.Command{
-		Use:    "man FOLDER",
-		Short:  "Write the manual pages into a folder",
+		Use:    "man DIR",
+		Short:  "Write the manual pages into a directory",
 		Args:   cobra.ExactArgs(1),
 		Hidden: true,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := os.MkdirAll(args[0], 0o755); err != nil {
+				return environmentError(err)
+			}
 			root := cmd.Root()
-			root.DisableAutoGenTag = true // it would name the day of the build
-			forMarkdown(root)
+			root.DisableAutoGenTag = true // the tag contains the build date
+			convertHelpToMarkdown(root)
 			header := doc.GenManHeader{Section: "1", Source: "spillway " + version, Manual: "spillway"}
 			if err := doc.GenManTree(root, &header, args[0]); err != nil {
 				return environmentError(err)
@@ -28,11 +32,28 @@ func (a *app) newMan() *cobra.Command {
 	}
 }
 
-// forMarkdown keeps placeholders such as <id>, which the pages would lose as HTML.
-func forMarkdown(cmd *cobra.Command) {
-	cmd.Long = strings.ReplaceAll(cmd.Long, "<", `\<`)
-	cmd.Flags().VisitAll(func(f *pflag.Flag) { f.Usage = strings.ReplaceAll(f.Usage, "<", `\<`) })
+// markdownEscaper protects placeholders such as <id> and globs such as *.json.
+var markdownEscaper = strings.NewReplacer("<", `\<`, "*", `\*`)
+
+// helpMarkdown converts a command's long help to Markdown. Indented lists become code blocks.
+func helpMarkdown(text string) string {
+	blocks := strings.Split(strings.ReplaceAll(text, ":\n  ", ":\n\n  "), "\n\n")
+	for i, block := range blocks {
+		if strings.HasPrefix(block, "  ") {
+			blocks[i] = "```\n" + block + "\n```"
+		} else {
+			blocks[i] = markdownEscaper.Replace(block)
+		}
+	}
+	return strings.Join(blocks, "\n\n")
+}
+
+// convertHelpToMarkdown rewrites the help of cmd and its subcommands, because cobra renders manual
+// pages from Markdown.
+func convertHelpToMarkdown(cmd *cobra.Command) {
+	cmd.Long = helpMarkdown(cmd.Long)
+	cmd.Flags().VisitAll(func(f *pflag.Flag) { f.Usage = markdownEscaper.Replace(f.Usage) })
 	for _, child := range cmd.Commands() {
-		forMarkdown(child)
+		convertHelpToMarkdown(child)
 	}
 }

@@ -14,14 +14,15 @@ import (
 	"spillway/internal/result"
 )
 
-// output is standard output. A reader that has seen enough (`| head`) ends nothing: the rest is left out, and the exit code is what it
-// would have been. Any other trouble is kept for the end, so that no verb can forget it. It is safe for concurrent use.
+// output wraps standard output. After EPIPE (`| head`), it discards further writes and leaves the
+// exit code alone. It keeps any other error for finish, so that no command can drop it. It is safe
+// for concurrent use.
 type output struct {
 	to io.Writer
 
 	mu     sync.Mutex
-	closed bool  // nobody reads any more
-	err    error // the first one
+	closed bool  // the reader is gone, or the command has finished
+	err    error // first write error
 }
 
 func (o *output) Write(p []byte) (int, error) {
@@ -41,8 +42,8 @@ func (o *output) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// finish takes what a verb has returned and adds what kept its output from being written, unless the verb says so itself. Nothing is
-// written after it: a verb that was left behind may still be at it.
+// finish adds a write error to a command's error, unless that already contains it. Later writes are
+// discarded, since an interrupted command's goroutine may still be running.
 func (o *output) finish(verdict error) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -67,7 +68,7 @@ func unredacted(w io.Writer) io.Writer {
 	return w
 }
 
-// fileOf returns the file that is written to, if it is one.
+// fileOf returns the file behind w, if there is one.
 func fileOf(w io.Writer) (*os.File, bool) {
 	w = unredacted(w)
 	if o, ok := w.(*output); ok {
@@ -77,11 +78,12 @@ func fileOf(w io.Writer) (*os.File, bool) {
 	return file, ok
 }
 
-// canWrite proves that files can be written, and makes the folders that they are to lie in. It changes none of them; "" is no file.
+// checkWritable verifies that the files can be written, and creates their directories. It does not
+// change the files, and skips "".
 func canWrite(paths ...string) error {
 	for _, path := range paths {
 		info, err := os.Stat(path)
-		if path == "" || err == nil && !info.IsDir() && !info.Mode().IsRegular() { // opening a pipe twice would end it
+		if path == "" || err == nil && !info.IsDir() && !info.Mode().IsRegular() { // opening a pipe twice would send EOF to its reader
 			continue
 		}
 		missing := errors.Is(err, fs.ErrNotExist)
@@ -104,7 +106,7 @@ func canWrite(paths ...string) error {
 	return nil
 }
 
-// writeFile writes a file; "" is none.
+// writeFile writes a file. It does nothing if path is "".
 func writeFile(path string, write func(w io.Writer) error) error {
 	if path == "" {
 		return nil
@@ -119,7 +121,8 @@ func writeFile(path string, write func(w io.Writer) error) error {
 	return nil
 }
 
-// exitError carries the exit code of a verb. A nil err means that everything there is to say has been printed.
+// exitError carries a command's exit code. A nil err means that the command has already printed its
+// message.
 type exitError struct {
 	code int
 	err  error
@@ -134,27 +137,26 @@ func (e *exitError) Error() string {
 
 func (e *exitError) Unwrap() error { return e.err }
 
-// usageError, environmentError and so on mark an error with its exit code.
+// usageError and the functions below attach an exit code to an error.
 func usageError(err error) error       { return &exitError{result.ExitUsage, err} }
 func environmentError(err error) error { return &exitError{result.ExitEnvironment, err} }
 func invalidError(err error) error     { return &exitError{result.ExitInvalid, err} }
 func exitWith(code int) error          { return &exitError{code, nil} }
 
-// withWriteError returns the verdict of a verb with what went wrong in telling it: a file that could not be written is named, and the verdict's
-// code stays.
+// withWriteError adds an output error to a command's verdict and keeps the verdict's exit code.
 func withWriteError(verdict, err error) error {
 	var e *exitError
 	switch {
 	case verdict == nil || err == nil:
 		return errors.Join(verdict, err)
-	case errors.As(verdict, &e) && e.err == nil: // all that it has to say is printed
+	case errors.As(verdict, &e) && e.err == nil: // the verdict is already printed
 		return &exitError{e.code, err}
 	default:
 		return &exitError{exitCode(verdict), errors.Join(verdict, err)}
 	}
 }
 
-// exitCode returns the code for what a verb returned.
+// exitCode returns the exit code for a command's error.
 func exitCode(err error) int {
 	var e *exitError
 	switch {

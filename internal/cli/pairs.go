@@ -22,27 +22,28 @@ import (
 	"spillway/internal/stack"
 )
 
-// runner is where a verb makes runs that are held against each other: servers that serve all of them, and a machine that no other such
-// verb uses meanwhile.
+// runner executes a series of comparable runs. They share one set of servers, and hold the machine
+// lock against other series.
 type runner struct {
 	servers    experiment.Servers
 	allowHosts []string
 	files      load.Files
 	panel      *panel
 	export     *exporter
-	release    []func() error   // in the order in which things were taken
-	instances  instances.Config // of the runs; the zero value is this machine alone
-	first      *result.Result   // of all runs that were made or read
+	release    []func() error   // in order of acquisition
+	instances  instances.Config // the zero value means this machine only
+	first      *result.Result   // first run executed or loaded
 	resuming   bool             // a directory of an earlier release was found and reported
 }
 
-// newRunner waits for the machine and has servers for every profile. Close it in the end.
+// newRunner acquires the machine lock, and servers that suit all profiles. The caller must close
+// the runner.
 func (a *app) newRunner(ctx context.Context, f serverFlags, export *exporter, quiet bool, profiles ...*profile.Profile) (*runner, error) {
 	if f.flags == nil || f.flags.Lookup("load-instances") == nil {
 		a.warnOfInstances()
 	}
 	for _, p := range profiles {
-		if err := f.checkInUse(p); err != nil { // of each: the servers are chosen for all together
+		if err := f.checkInUse(p); err != nil { // per profile, since the servers are chosen for their union
 			export.close()
 			return nil, err
 		}
@@ -77,10 +78,10 @@ func (a *app) newRunner(ctx context.Context, f serverFlags, export *exporter, qu
 	return b, nil
 }
 
-var errTwoBrokers = errors.New("the profiles are for different brokers, and all runs go to the same servers: run each by itself, and compare the folders of the runs")
+var errTwoBrokers = errors.New("the profiles use different brokers, but all runs share their servers; run each profile separately and compare the run directories")
 
-// needsMore returns a profile that needs the servers of both: a database if one does, the larger cluster, and the management API if one uses it.
-// It is only for choosing servers.
+// mergeRequirements returns a profile that needs the servers of both: a database if one does, the
+// larger cluster, and the management API if one uses it. Use it only to choose servers.
 func needsMore(a, b *profile.Profile) *profile.Profile {
 	union := *a
 	if b.NeedsDatabase() && !a.NeedsDatabase() {
@@ -95,7 +96,7 @@ func needsMore(a, b *profile.Profile) *profile.Profile {
 	return &union
 }
 
-// close gives everything back, the last taken first. A second call does nothing.
+// close releases all resources in reverse order. It is idempotent.
 func (b *runner) close() (err error) {
 	for _, release := range slices.Backward(b.release) {
 		err = errors.Join(err, release())
@@ -104,8 +105,9 @@ func (b *runner) close() (err error) {
 	return err
 }
 
-// run makes one run that leaves nothing on the servers. One that was interrupted has a result and is an error all the same. The backlog stays where
-// it is when the load alone shows that it is hopeless; nil always drains. settings tells the run from the others in its labels.
+// run executes one run and leaves nothing on the servers. An interrupted run returns both a result
+// and an error. If hopeless is not nil and returns true after the load, the drain is skipped.
+// settings is the label that distinguishes the run from the others.
 func (b *runner) run(ctx context.Context, p *profile.Profile, settings, dir string, hopeless func(dir string) bool) (*result.Result, error) {
 	options := experiment.Options{
 		Profile: p, Servers: b.servers, RunID: newRunID(time.Now()), Dir: dir, Version: version, Revision: revision(),
@@ -120,9 +122,10 @@ func (b *runner) run(ctx context.Context, p *profile.Profile, settings, dir stri
 	return res, err
 }
 
-var errElsewhere = errors.New("were not made on the same machine; give another folder with -o")
+var errElsewhere = errors.New("did not run on the same machine; choose another directory with -o")
 
-// sameMachine refuses a run that stands beside others from elsewhere, as in a folder that was moved: how much they do is not for one answer.
+// checkSameMachine rejects a run from a different machine than the first, as in a directory that
+// was copied. Such runs are not comparable.
 func (b *runner) sameMachine(r *result.Result) error {
 	if b.first == nil {
 		b.first = r
@@ -133,7 +136,7 @@ func (b *runner) sameMachine(r *result.Result) error {
 	return nil
 }
 
-// series is two profiles to be run in pairs below a folder.
+// series returns a series that runs two profiles in n pairs below dir.
 func (b *runner) series(dir string, n int, profiles map[string]*profile.Profile, settings map[string]string) *compare.Series {
 	s := &compare.Series{Dir: dir, Pairs: n, Profiles: map[string][]byte{}}
 	for side, p := range profiles {
@@ -154,16 +157,18 @@ func (b *runner) series(dir string, n int, profiles map[string]*profile.Profile,
 	return s
 }
 
-// text returns a profile as it stands in the folder of its runs, where the files that it names are, too.
+// storedProfile copies the files that a profile refers to into dir, and returns the profile as it
+// is stored there.
 func (b *runner) text(dir string, p *profile.Profile) []byte {
 	kept, err := b.files.Keep(dir, p)
 	if err != nil {
-		b.panel.say("%v", err) // its runs need no copy
+		b.panel.say("%v", err) // the runs do not need the copies
 	}
 	return profile.Marshal(kept)
 }
 
-// seriesError says how an interrupted series goes on.
+// seriesError attaches an exit code to the error of a series. After an interrupt, it explains how
+// to resume.
 func seriesError(ctx context.Context, err error, dir string) error {
 	switch {
 	case err == nil:
@@ -177,7 +182,7 @@ func seriesError(ctx context.Context, err error, dir string) error {
 	}
 }
 
-// pairFlags are the flags of verbs that run two profiles in pairs.
+// pairFlags are the flags of commands that run two profiles in pairs.
 type pairFlags struct {
 	servers serverFlags
 	export  exportFlags
@@ -190,23 +195,23 @@ type pairFlags struct {
 
 func (f *pairFlags) register(flags *pflag.FlagSet, getenv func(string) string, usual int, what string) {
 	flags.IntVar(&f.pairs, "pairs", usual, what)
-	flags.StringVarP(&f.out, "out", "o", "", "folder for the runs, answer.json and report.html; what is there already is not run again (default results/<verb>-<time>)")
-	durationVar(flags, &f.maxTime, "max-time", 0, "begin no pair that would not end within this time")
-	flags.BoolVar(&f.quiet, "quiet", false, "no progress, only the answer")
-	flags.BoolVar(&f.json, "json", false, "print JSON")
+	flags.StringVarP(&f.out, "out", "o", "", "`directory` for the runs, answer.json and report.html; finished runs in it are reused (default results/<command>-<id>)")
+	durationVar(flags, &f.maxTime, "max-time", 0, "time limit; a pair that would exceed it is not started")
+	flags.BoolVar(&f.quiet, "quiet", false, "print only the result, without progress")
+	flags.BoolVar(&f.json, "json", false, "print the result as JSON")
 	f.export.register(flags)
 	f.servers.register(flags, getenv)
 }
 
 func (f *pairFlags) check() error {
 	if f.pairs < 1 || f.maxTime < 0 {
-		return usageError(fmt.Errorf("%w: --pairs %d, --max-time %v: want 1 pair or more, and no time below 0", errFlag, f.pairs, f.maxTime))
+		return usageError(fmt.Errorf("%w: --pairs %d, --max-time %v: want at least 1 pair and a time of 0 or more", errFlag, f.pairs, f.maxTime))
 	}
 	return nil
 }
 
-// runPairs makes the series of both profiles, in --out or a directory named after the command, and lets run carry it out, alone on the machine
-// as far as other series go. It leaves that directory in f.out.
+// runPairs builds the series of both profiles and calls run with it, holding the machine lock. It
+// sets f.out to the output directory.
 func (a *app) runPairs(ctx context.Context, f *pairFlags, command string, profiles map[string]*profile.Profile, settings map[string]string, run func(*compare.Series) error) (err error) {
 	if err := f.check(); err != nil {
 		return err

@@ -15,7 +15,7 @@ import (
 	"spillway/internal/result"
 )
 
-// followUp is the command that an answer of compare or gate ends with. The zero value is none.
+// followUp is the command that compare or gate suggests next. The zero value is none.
 type followUp struct{ why, command string }
 
 func newFollowUp(why string, words ...string) followUp {
@@ -26,7 +26,7 @@ func newFollowUp(why string, words ...string) followUp {
 	return followUp{why, command}
 }
 
-// morePairs is the command as it was typed, resuming the runs in dir.
+// morePairs returns the same command line with more pairs, resuming the runs in dir.
 func morePairs(cmd *cobra.Command, args []string, dir string, pairs int) followUp {
 	words := slices.Concat([]string{cmd.Name()}, args)
 	cmd.Flags().Visit(func(f *pflag.Flag) {
@@ -56,7 +56,8 @@ func inspect(c *compare.Comparison) followUp {
 	}
 }
 
-// endAnswer saves an answer in dir, unless that is "". Then it prints the answer as JSON, or the end of its text.
+// finishAnswer saves an answer in dir, unless that is "". It then prints the answer as JSON, or the
+// report path and the follow-up command.
 func (a *app) endAnswer(ctx context.Context, dir string, answer any, next followUp, asJSON bool) (err error) {
 	page := ""
 	if dir != "" {

@@ -34,7 +34,7 @@ func TestGate_savesWhatJSONPrints(t *testing.T) {
 	g := newGrounds(t)
 	out := filepath.Join(filepath.Dir(g.same), "out")
 	args := []string{"gate", "--baseline", g.baseline, "--results", g.slowed, "-o", out}
-	code, printed, errs := runVerb(t, "", append(args, "--json")...)
+	code, printed, errs := runCommand(t, "", append(args, "--json")...)
 	var answer gate.Answer
 	if err := json.Unmarshal([]byte(printed), &answer); err != nil || code != result.ExitMissed {
 		t.Fatalf("exit %d, %v\n%s%s", code, err, printed, errs)
@@ -45,7 +45,7 @@ func TestGate_savesWhatJSONPrints(t *testing.T) {
 	if answer.Command != "gate" || answer.Status != gate.Fail || answer.Candidate.Dirs[0] != "../slowed/01" || len(answer.Metrics[0].ValuesB) != 10 {
 		t.Errorf("%+v", answer)
 	}
-	if _, text, _ := runVerb(t, "", args...); !strings.HasSuffix(text, "Next, if the change is intended: "+answer.Next+"\n") || !strings.Contains(answer.Next, "--accept REASON --results") {
+	if _, text, _ := runCommand(t, "", args...); !strings.HasSuffix(text, "Next, if the change is intended: "+answer.Next+"\n") || !strings.Contains(answer.Next, "--accept REASON --results") {
 		t.Errorf("the next command is %q, and the text\n%s", answer.Next, text)
 	}
 }
@@ -53,7 +53,7 @@ func TestGate_savesWhatJSONPrints(t *testing.T) {
 func TestCompare_json(t *testing.T) {
 	t.Parallel()
 	g := newGrounds(t)
-	code, printed, errs := runVerb(t, "", "compare", g.same, g.slowed, "--json")
+	code, printed, errs := runCommand(t, "", "compare", g.same, g.slowed, "--json")
 	var answer compare.Answer
 	if err := json.Unmarshal([]byte(printed), &answer); err != nil || code != result.ExitPass {
 		t.Fatalf("exit %d, %v\n%s%s", code, err, printed, errs)
@@ -71,7 +71,7 @@ func TestAccept_removesOnlyItsOwnOldCopies(t *testing.T) {
 		writeFor(t, filepath.Join(dir, "p.yaml"), "name: day\nload: {duration: 3s, shape: [{kind: replay, file: "+file+"}]}\n")
 		must.Do(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, file)), 0o755))
 		writeFor(t, filepath.Join(dir, file), arrivals)
-		if code, out, errs := runVerb(t, "", "gate", "--baseline", baseline, "--accept", "why", filepath.Join(dir, "p.yaml")); code != result.ExitPass {
+		if code, out, errs := runCommand(t, "", "gate", "--baseline", baseline, "--accept", "why", filepath.Join(dir, "p.yaml")); code != result.ExitPass {
 			t.Fatalf("exit %d\n%s%s", code, out, errs)
 		}
 		for _, entry := range must.Get(os.ReadDir(baseline))(t) {
@@ -102,9 +102,9 @@ func TestGate_namesBothFilesOfOneName(t *testing.T) {
 	file, arrivals := filepath.Join(home, "p.yaml"), filepath.Join(home, "day.csv")
 	writeFor(t, file, "name: day\nload: {duration: 3s, shape: [{kind: replay, file: day.csv}]}\n")
 	writeFor(t, arrivals, "1\n2\n")
-	runVerb(t, "", "gate", "--baseline", baseline, "--accept", "first", file)
+	runCommand(t, "", "gate", "--baseline", baseline, "--accept", "first", file)
 	writeFor(t, arrivals, "1\n1.5\n")
-	code, _, errs := runVerb(t, "", "gate", "--baseline", baseline, file)
+	code, _, errs := runCommand(t, "", "gate", "--baseline", baseline, file)
 	if want := filepath.Join(baseline, "day.csv") + " and " + arrivals; code != result.ExitUsage || !strings.Contains(errs, want) || !strings.Contains(errs, "--accept REASON") {
 		t.Errorf("exit %d, want %q in\n%s", code, want, errs)
 	}

@@ -17,19 +17,20 @@ import (
 	"spillway/internal/ui/live"
 )
 
-// panel shows a run while it goes on: on a terminal a few lines that are drawn anew each second, in a pipe one line a
-// second. As a Writer it takes the run's log, a line each. A command of several runs calls progress, and gets a progress bar instead.
-// It is safe for concurrent use.
+// panel displays a run's progress: on a terminal as a few lines redrawn each second, in a pipe as
+// one line per second. As an io.Writer it receives the run's log, one line per call. Commands with
+// several runs call progress and get a progress bar instead. It is safe for concurrent use.
 //
-// One goroutine writes. Nobody else waits for the output: a reader that stalls (a full pipe, Ctrl-S) must hold up neither
-// the probe nor a fault. Words that find no room are left out and counted; of the states only the latest is kept.
+// One goroutine does all output, so that a stalled reader (a full pipe, Ctrl-S) cannot block the
+// probe or a fault. Log lines that overflow the buffer are dropped and counted, and only the latest
+// state is kept.
 type panel struct {
 	out      io.Writer
 	terminal bool
 	quiet    bool
 
-	words    chan string              // room for all that a run says while its reader pauses for a minute
-	states   chan experiment.Progress // room for the latest
+	words    chan string              // capacity logBuffer
+	states   chan experiment.Progress // capacity 1: the latest state
 	dropped  atomic.Int64
 	stopOnce sync.Once
 	stop     chan struct{}
@@ -37,20 +38,20 @@ type panel struct {
 
 	status      *statusLine                  // for the progress bar; nil in a pipe
 	step        atomic.Pointer[progressStep] // nil for a single run
-	stepped     chan struct{}                // room for one redraw
+	stepped     chan struct{}                // capacity 1: a pending redraw
 	shown       sync.Map                     // log lines that are shown only once
-	showFaults  bool                         // also between steps, since they are the point of a drill
+	showFaults  bool                         // show fault lines in a series too; drills need them
 	interrupted <-chan struct{}
 
-	page    *live.Page // is told all words, too; nil without one. Like the next it is set before the run begins
-	address string     // of the live page
+	page    *live.Page // also receives the log; may be nil; set before the run starts
+	address string     // of the live page; set with page
 
-	drawn    int      // lines of the panel on the screen; the goroutine owns it and the next two
-	last     []string // the panel
+	drawn    int      // lines on the screen; run owns this and the next two
+	last     []string // the panel's current lines
 	stopping bool     // after Ctrl-C
 }
 
-// wordsBuffer is some lines more than a run with a fault says, and a minute of lines in a pipe.
+// logBuffer holds the log of a run with a fault, plus a minute of progress lines in a pipe.
 const wordsBuffer = 256
 
 func (a *app) newPanel(quiet bool) *panel {
@@ -71,7 +72,7 @@ func isTerminal(w io.Writer) bool {
 	return ok && term.IsTerminal(int(file.Fd()))
 }
 
-// Write implements io.Writer for lines of words; the panel, if one is drawn, stays below them. It never blocks.
+// Write implements io.Writer for log lines, which appear above the panel. It never blocks.
 func (p *panel) Write(line []byte) (int, error) {
 	if text := string(line); !p.isNoise(text) {
 		p.enqueue(text)
@@ -93,22 +94,22 @@ func (p *panel) enqueue(line string) {
 	}
 }
 
-// show takes the state of the run, once a second. It never blocks.
+// show receives the state of the run, once a second. It never blocks.
 func (p *panel) show(s experiment.Progress) {
 	if p.quiet || p.step.Load() != nil {
 		return
 	}
 	select {
-	case <-p.states: // an older one that nobody has read
+	case <-p.states: // drop an unread older state
 	default:
 	}
 	select {
 	case p.states <- s:
-	default: // another caller's is as good
+	default: // a concurrent caller's state is just as recent
 	}
 }
 
-// close writes what is left and leaves the screen to what comes next.
+// close flushes the log and erases the panel.
 func (p *panel) close() {
 	p.stopOnce.Do(func() { close(p.stop) })
 	<-p.done
@@ -142,7 +143,7 @@ func (p *panel) drawBar() {
 	if s == nil || p.status == nil || p.stopping {
 		return
 	}
-	p.erase() // the panel of a run before the first step
+	p.erase() // a run's panel from before the first step
 	p.last = nil
 	p.status.set(s.bar(time.Now(), widthOf(p.out)))
 }
@@ -156,7 +157,7 @@ func (p *panel) interrupt() {
 	}
 }
 
-// finish writes the words that are left.
+// finish erases the display and writes the buffered log lines.
 func (p *panel) finish() {
 	if p.status != nil {
 		p.status.set("")
@@ -167,13 +168,13 @@ func (p *panel) finish() {
 		p.write(<-p.words)
 	}
 	if n := p.dropped.Load(); n > 0 {
-		p.write(fmt.Sprintf("%d lines were left out: nobody read them in time\n", n))
+		p.write(fmt.Sprintf("%d log lines were dropped because the output was blocked\n", n))
 	}
 }
 
 func (p *panel) write(words string) {
 	p.erase()
-	_, _ = io.WriteString(p.status.above(p.out), words) // a screen that is gone ends with the run
+	_, _ = io.WriteString(p.status.above(p.out), words) // progress output is best effort
 	p.draw()
 }
 
@@ -193,7 +194,7 @@ func (p *panel) state(s experiment.Progress) {
 	p.draw()
 }
 
-// erase takes the drawn panel off the screen: up, and clear to the end (ECMA-48 CUU and ED).
+// erase removes the panel from the screen: cursor up, then clear to the end (ECMA-48 CUU and ED).
 func (p *panel) erase() {
 	if p.drawn > 0 {
 		fmt.Fprintf(p.out, "\x1b[%dA\x1b[J", p.drawn)
@@ -210,11 +211,12 @@ func (p *panel) draw() {
 	for _, l := range p.last {
 		b.WriteString(cut(l, width) + "\n")
 	}
-	_, _ = p.out.Write(b.Bytes()) // a screen that is gone ends with the run
+	_, _ = p.out.Write(b.Bytes()) // progress output is best effort
 	p.drawn = len(p.last)
 }
 
-// widthOf returns how many characters a line of the screen holds. A line that went on in the next could not be erased.
+// widthOf returns the terminal's width in columns. Lines must not exceed it, because a wrapped line
+// cannot be erased.
 func widthOf(out io.Writer) int {
 	if file, ok := fileOf(out); ok {
 		if width, _, err := term.GetSize(int(file.Fd())); err == nil && width > 0 {
@@ -226,7 +228,7 @@ func widthOf(out io.Writer) int {
 
 const defaultWidth = 80
 
-// line is the state of a run in a pipe.
+// pipeLine formats the state of a run for a pipe.
 func line(s experiment.Progress) string {
 	per := rates(s)
 	text := fmt.Sprintf("%6.1fs %-7s offered %s/s confirmed %s/s applied %s/s | oldest %s backlog %d retry %d | parked %d",
@@ -241,7 +243,7 @@ func line(s experiment.Progress) string {
 	return text
 }
 
-// lines are the panel of a terminal.
+// panelLines formats the state of a run for a terminal.
 func lines(s experiment.Progress) []string {
 	per := rates(s)
 	return []string{
@@ -253,10 +255,10 @@ func lines(s experiment.Progress) []string {
 	}
 }
 
-// barWidth is the progress bar's, in characters.
+// barWidth is the width of the progress bar, in columns.
 const barWidth = 30
 
-// bar shows how far the load is and how long it has to go; the drain's end is known only by its bound.
+// loadBar formats the progress of the load and the time left. The drain has no estimate.
 func bar(s experiment.Progress) string {
 	left := "draining"
 	filled := barWidth
@@ -268,7 +270,7 @@ func bar(s experiment.Progress) string {
 		short(s.Elapsed), short(s.Planned), left)
 }
 
-// perSecond are rates as text.
+// perSecond holds formatted rates.
 type perSecond struct{ offered, confirmed, delivered, applied string }
 
 func rates(s experiment.Progress) perSecond {
@@ -291,10 +293,10 @@ func rates(s experiment.Progress) perSecond {
 	return all
 }
 
-// short writes a duration with as many digits as a person reads at a glance.
+// shortDuration rounds a duration for display.
 func short(d time.Duration) string {
 	switch {
-	case d < 0: // nobody can tell
+	case d < 0: // unknown
 		return "-"
 	case d < time.Second:
 		return d.Round(time.Millisecond).String()

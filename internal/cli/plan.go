@@ -47,25 +47,36 @@ func (a *app) newPlan() *cobra.Command {
 	var f planFlags
 	cmd := &cobra.Command{
 		Use:   "plan --from RESULT... --rate MSG/S",
-		Short: "Say how many workers a load or a backlog needs, what an outage does, and what breaks first",
-		Long: `Plan from measured runs: the fewest workers that meet every objective, with their prefetch, database connections and retry settings.
-For a service of your own, the plan is in instances, and needs runs at two or more values of service.count.
+		Short: "Size workers for a load, a backlog or an outage, from measured runs",
+		Long: `Use measured runs to find the fewest workers that meet every objective, with their prefetch,
+database connections and retry settings. The plan also shows what an outage does and which limit is
+reached first. For your own service it counts instances, and needs runs at two or more values of
+service.count.
 
-RESULT is the directory of a run, of several runs, of a search or of a sweep. The plan begins with the settings of the first run, or with
-those that a sweep recommends. --set changes them, and the plan keeps what you set. Settings that the model ignores are named.
-Only a run that saturated the broker or the database shows their limit; a plan that needs more than any run reached is undecided.
+RESULT is the directory of a run, several runs, a search or a sweep. The plan starts from the
+settings of the first run, or from those that a sweep recommends. --set overrides them, and the plan
+keeps what you set. It lists the settings that the model ignores.
 
-Messages arrive at random, unless you give --set load.arrivals=constant. An objective has the syntax of a threshold.
+Only a run that saturated the broker or the database shows their limit, so a plan that needs more
+than any run reached is undecided. Arrivals are random unless you give --set load.arrivals=constant.
+Objectives (--slo) have the syntax of thresholds.
 
---backlog prints the drain time by number of workers; with --within it finds the workers for a drain time.
---verify runs the recommendation and prints predicted beside measured. That run decides the exit code.
---predict searches for nothing, and prints what a run of a profile should show.
+  --backlog   prints the drain time by worker count; with --within, finds the count for a target
+  --verify    runs the recommended settings; that run decides the exit code
+  --predict   prints the predicted result of a profile instead of planning
 
-Exit codes: 0 met, 2 usage or profile, 3 missed, 5 undecided or nothing to plan from. With --verify also: 4 a guarantee broke,
-5 an invalid run, 6 environment, 130 interrupted.`,
+Exit codes:
+  0    the objectives are met
+  2    invalid flags or profile
+  3    an objective is missed
+  4    the --verify run broke a guarantee
+  5    undecided, no usable runs, or the --verify run is invalid
+  6    environment error
+  130  interrupted`,
 		Example: `  spillway plan --from results/steady --rate 300 --slo 'latency_seconds.sojourn.p99<1s' --verify
   spillway plan --from results/steady --backlog 180000 --rate 50 --within 15m
-  spillway plan --from results/steady --rate 8000 --size 2KB --outage 10m --slo 'oldest_age_seconds.unsettled.max<15m' --disk 50GB
+  spillway plan --from results/steady --rate 8000 --size 2KB --outage 10m --disk 50GB \
+    --slo 'oldest_age_seconds.unsettled.max<15m'
   spillway plan --from results/steady --rate 11600 --day 0.3,0.2,0.5,1,0.9,0.6
   spillway plan --from results/steady --predict outage --json`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -85,36 +96,37 @@ Exit codes: 0 met, 2 usage or profile, 3 missed, 5 undecided or nothing to plan 
 
 func (f *planFlags) register(cmd *cobra.Command, getenv func(string) string) {
 	flags := cmd.Flags()
-	flags.StringArrayVar(&f.from, "from", nil, "directory of a run, of several, of a search or of a sweep; more may follow")
+	flags.StringArrayVar(&f.from, "from", nil, "`directory` of a run, several runs, a search or a sweep; further directories may follow as arguments")
 	ownVariable(flags, "plan", "from")
-	flags.StringVar(&f.predict, "predict", "", "say what a run of this `profile` should show, and look for nothing")
-	flags.Float64VarP(&f.rate, "rate", "r", 0, "messages per second to plan for, in total")
-	flags.StringVarP(&f.size, "size", "s", "", "body size, such as 2KB (default that of the first result)")
-	durationVar(flags, &f.outage, "outage", 0, "how long the database is away, such as 10m")
-	flags.StringArrayVar(&f.slos, "slo", nil, "objective, such as 'oldest_age_seconds.unsettled.max<15m'; repeatable")
-	flags.IntVar(&f.brokers, "brokers", 1, "brokers, each with a database, that share the load")
-	flags.IntVar(&f.queues, "queues", 1, "work queues of each broker that share its load")
-	flags.StringVar(&f.disk, "disk", "", "free on a broker's disk until its alarm, such as 50GB")
-	flags.StringVar(&f.memory, "memory", "", "memory that a broker may use until its alarm, such as 4GB")
-	flags.Float64SliceVar(&f.day, "day", nil, "the load over a day in equal parts, as shares of the rate")
-	flags.BoolVar(&f.json, "json", false, "print JSON")
-	flags.Int64Var(&f.backlog, "backlog", 0, "messages that are waiting; --rate is then what still arrives")
-	durationVar(flags, &f.within, "within", 0, "time in which --backlog has to drain, such as 15m")
-	flags.BoolVar(&f.verify, "verify", false, "run the recommendation, and print predicted beside measured")
-	durationVar(flags, &f.verifyFor, "verify-for", 0, "how long --verify runs, after the outage if there is one (default 30s, longer for slow loads)")
-	flags.StringVarP(&f.out, "out", "o", "", "directory for the answer, its page and the run of --verify (default results/plan-<id>)")
+	flags.StringVar(&f.predict, "predict", "", "predict the result of this `profile` instead of planning")
+	flags.Float64VarP(&f.rate, "rate", "r", 0, "total rate to plan for, in messages per second")
+	flags.StringVarP(&f.size, "size", "s", "", "body `size`, such as 2KB (default: that of the first run)")
+	durationVar(flags, &f.outage, "outage", 0, "length of a database outage to plan for, such as 10m")
+	flags.StringArrayVar(&f.slos, "slo", nil, "`objective` to meet, such as 'oldest_age_seconds.unsettled.max<15m'; repeatable")
+	flags.IntVar(&f.brokers, "brokers", 1, "number of brokers that share the load, each with its own database")
+	flags.IntVar(&f.queues, "queues", 1, "number of work queues per broker")
+	flags.StringVar(&f.disk, "disk", "", "`size` of a broker's free disk space above its alarm limit, such as 50GB")
+	flags.StringVar(&f.memory, "memory", "", "`size` of the memory that a broker may use before its alarm, such as 4GB")
+	flags.Float64SliceVar(&f.day, "day", nil, "daily load curve, as comma-separated `fractions` of --rate for equal intervals")
+	flags.BoolVar(&f.json, "json", false, "print the result as JSON")
+	flags.Int64Var(&f.backlog, "backlog", 0, "number of queued messages to drain; --rate is then the load that still arrives")
+	durationVar(flags, &f.within, "within", 0, "target drain time for --backlog, such as 15m")
+	flags.BoolVar(&f.verify, "verify", false, "run the recommended settings and compare predicted with measured values")
+	durationVar(flags, &f.verifyFor, "verify-for", 0, "length of the --verify run, after any outage (default 30s, longer at low rates)")
+	flags.StringVarP(&f.out, "out", "o", "", "`directory` for answer.json, report.html and the --verify run (default results/plan-<id>)")
 	ownVariable(flags, "plan", "out")
-	flags.BoolVar(&f.quiet, "quiet", false, "no progress, only the answer")
+	flags.BoolVar(&f.quiet, "quiet", false, "print only the result, without progress")
 	addSetFlag(cmd, &f.sets)
 	f.export.register(flags)
 	f.servers.register(flags, getenv)
 }
 
-// alone refuses what --predict would not look at. What stands in the environment is for other calls, too.
+// check requires --from, and rejects flags that --predict would ignore. Values from the environment
+// are tolerated, since they may be meant for other commands.
 func (f *planFlags) alone(flags *pflag.FlagSet) error {
 	for _, name := range []string{"rate", "size", "outage", "slo", "brokers", "queues", "disk", "memory", "day", "backlog", "within", "verify", "verify-for", "out"} {
 		if f.predict != "" && flags.Changed(name) && variableFrom(flags.Lookup(name)) == "" {
-			return fmt.Errorf("%w: --%s: --predict plays the profile as it is; change that with --set", errFlag, name)
+			return fmt.Errorf("%w: --%s cannot be combined with --predict, which simulates the profile as it is; change the profile with --set", errFlag, name)
 		}
 	}
 	if len(f.from) == 0 {
@@ -123,14 +135,14 @@ func (f *planFlags) alone(flags *pflag.FlagSet) error {
 	return nil
 }
 
-// planning is a plan with what it was made from.
+// planning is a plan together with its inputs.
 type planning struct {
 	*plan.Plan
 
 	ask         plan.Ask
 	base        *planBase
 	calibration *plan.Calibration // nil for a user's service
-	dir         string            // of the answer
+	dir         string            // output directory
 }
 
 func (a *app) plan(ctx context.Context, f *planFlags) error {
@@ -139,7 +151,7 @@ func (a *app) plan(ctx context.Context, f *planFlags) error {
 		return err
 	}
 	if fileExists(filepath.Join(made.dir, result.FileResult)) || holdsOtherAnswer(made.dir) {
-		return usageError(fmt.Errorf("%w: -o %s holds a run or the answer of another command; give another directory", errFlag, profile.Printable(made.dir)))
+		return usageError(fmt.Errorf("%w: -o %s holds a run or the result of another command; choose another directory", errFlag, profile.Printable(made.dir)))
 	}
 	var verdict error
 	switch {
@@ -159,7 +171,7 @@ func (a *app) plan(ctx context.Context, f *planFlags) error {
 	return withWriteError(verdict, a.printPlan(ctx, f, made))
 }
 
-// plan reads the runs and makes the plan.
+// plan reads the runs and computes the plan.
 func (f *planFlags) plan() (*planning, error) {
 	ask, err := f.ask()
 	if err != nil {
@@ -197,7 +209,7 @@ func holdsOtherAnswer(dir string) bool {
 func (a *app) printPlan(ctx context.Context, f *planFlags, made *planning) error {
 	page, saveErr := saveAnswer(ctx, made.dir, made.Plan)
 	if saveErr != nil && f.out == "" {
-		a.warn("the answer was not saved: %v", saveErr)
+		a.warn("the plan was not saved: %v", saveErr)
 		saveErr = nil
 	}
 	if f.json {
@@ -214,7 +226,8 @@ func (a *app) printPlan(ctx context.Context, f *planFlags, made *planning) error
 	return errors.Join(saveErr, err)
 }
 
-// planError gives an error its exit code: what was not measured decides nothing.
+// planError attaches an exit code to an error. Missing measurements make the plan undecided;
+// anything else is a usage error.
 func planError(err error) error {
 	if errors.Is(err, plan.ErrNoMetric) || errors.Is(err, plan.ErrNoRun) {
 		return &exitError{result.ExitInvalid, err}
@@ -237,7 +250,7 @@ func (f *planFlags) ask() (*plan.Ask, error) {
 	ask.SLOs = slos
 	for _, level := range f.day {
 		if !(level >= 0) {
-			return nil, fmt.Errorf("%w: --day: %g is no share of the rate", errFlag, level)
+			return nil, fmt.Errorf("%w: --day %g: want a fraction of the rate, 0 or more", errFlag, level)
 		}
 	}
 	size, err := bytesOf("--size", f.size)
@@ -251,7 +264,7 @@ func (f *planFlags) ask() (*plan.Ask, error) {
 	return ask, err
 }
 
-// bytesOf reads a number of bytes, which may have a unit; "" is 0.
+// parseBytesFlag parses a size with an optional unit. It returns 0 for "".
 func bytesOf(flag, text string) (float64, error) {
 	if text == "" {
 		return 0, nil
@@ -263,7 +276,7 @@ func bytesOf(flag, text string) (float64, error) {
 	return x, nil
 }
 
-// predict prints what a run of a profile should show: a result of which only what the model knows is filled.
+// predict prints the measures that the model predicts for a run of a profile.
 func (a *app) predict(f *planFlags) error {
 	runs, err := f.runs()
 	if err != nil {
@@ -288,7 +301,7 @@ func (a *app) predict(f *planFlags) error {
 	for _, m := range measures {
 		unsure := ""
 		if m.Unsure != "" && len(forecast.Missing) == 0 {
-			unsure = "  (unsure: " + m.Unsure + ")"
+			unsure = "  (uncertain: " + m.Unsure + ")"
 		}
 		fmt.Fprintf(a.stdout, "%-44s %s%s\n", m.Path, m.Text(), unsure)
 	}

@@ -40,10 +40,10 @@ func (f *planFlags) runs() (runs []plan.Run, err error) {
 	return runs, nil
 }
 
-// planBase is the profile that a plan begins with: that of the first run, changed by --set.
+// planBase is the profile that a plan starts from: that of the first run, with --set applied.
 type planBase struct {
 	file    string
-	sets    []string // those of the user, after what they imply
+	sets    []string // implied settings, then the user's
 	fixed   []string // paths that the user has set
 	profile *profile.Profile
 }
@@ -63,7 +63,8 @@ func newPlanBase(first plan.Run, texts []string) (*planBase, error) {
 	return b, err
 }
 
-// impliedSets keeps a saved profile valid, in which defaults no longer follow the prefetch since every key is written out.
+// impliedSets returns the settings that keep a saved profile valid after set. A saved profile has
+// every key written out, so its defaults no longer follow the prefetch.
 func impliedSets(saved *profile.Workers, set profile.Set) (sets []string) {
 	n, err := strconv.Atoi(set.Value)
 	switch {
@@ -76,7 +77,7 @@ func impliedSets(saved *profile.Workers, set profile.Set) (sets []string) {
 	return sets
 }
 
-// complete adds to the question what the profile decides.
+// complete fills in the parts of the request that come from the profile.
 func (b *planBase) complete(ask *plan.Ask) error {
 	load := &b.profile.Load
 	if ask.Size != 0 && ask.Size != load.Size && slices.Contains(b.fixed, "load.size") {
@@ -89,13 +90,13 @@ func (b *planBase) complete(ask *plan.Ask) error {
 	return nil
 }
 
-var errNoResult = errors.New("there is no result.json; want the folder of a run, of several runs, or of a sweep")
+var errNoResult = errors.New("no result.json found; want the directory of a run, several runs or a sweep")
 
-// runsBelow returns the folders of runs in a folder, which may be one itself, in the order of their names. Those of the setting that
-// a sweep recommends come first.
+// runsBelow returns the run directories at or below path, sorted by name. Those of a sweep's
+// recommended setting come first.
 func runsBelow(path string) (folders []string, err error) {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
-		path = target // a walk does not follow a link that it begins with
+		path = target // WalkDir does not follow a symlink at its root
 	}
 	err = filepath.WalkDir(path, func(file string, entry fs.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() && entry.Name() == result.FileResult {
@@ -112,7 +113,7 @@ func runsBelow(path string) (folders []string, err error) {
 	return folders, err
 }
 
-// inside returns 1 for what lies in a folder, and 0 for the rest.
+// inside returns 1 if path is below dir and 0 otherwise, for sorting.
 func inside(path, folder string) int {
 	if strings.HasPrefix(path, folder+string(filepath.Separator)) {
 		return 1
@@ -120,8 +121,8 @@ func inside(path, folder string) int {
 	return 0
 }
 
-// recommended returns the folder of the cell that a sweep recommends, or that was the best before an undecided final; "" for what is no sweep, or
-// one without a choice.
+// recommendedDir returns the directory of the cell that a sweep recommends, or of its best cell if
+// the final was undecided. It returns "" if dir is not a sweep or has no choice.
 func recommended(dir string) string {
 	data, err := os.ReadFile(filepath.Join(dir, fileSweep))
 	if err != nil {

@@ -18,10 +18,11 @@ import (
 	"spillway/internal/result"
 )
 
-// verifyOverhead is what a run takes beyond its load, for the progress bar.
+// verifyOverhead is the estimated time that a run takes in addition to its load, for the progress
+// bar.
 const verifyOverhead = 5 * time.Second
 
-// verify runs the plan's settings, and lets that run decide the plan. After an error the plan is as it was.
+// verify runs the plan's settings and judges the plan by that run. On error the plan is unchanged.
 func (a *app) verify(ctx context.Context, f *planFlags, made *planning) error {
 	check, err := reading(a, func() (*plan.Check, error) {
 		return plan.NewCheck(made.Plan, made.ask, made.base.profile, made.calibration, f.verifyFor)
@@ -56,16 +57,17 @@ func (a *app) verify(ctx context.Context, f *planFlags, made *planning) error {
 	case err != nil:
 		err = runError(ctx, err)
 	case res.BrokeGuarantee():
-		err = &exitError{result.ExitBroken, fmt.Errorf("a guarantee broke in the run of the plan: see %s", dir)}
+		err = &exitError{result.ExitBroken, fmt.Errorf("the verification run broke a guarantee; see %s", dir)}
 	case !res.Measured():
-		err = invalidError(fmt.Errorf("the run of the plan is invalid, so it verifies nothing: see %s", dir))
+		err = invalidError(fmt.Errorf("the verification run is invalid, so the plan is not verified; see %s", dir))
 	default:
 		check.Judge(res, name)
 	}
 	return withWriteError(err, closeErr)
 }
 
-// freeVerifyName returns a directory name for the run of --verify. An earlier run there may be of another plan.
+// freeVerifyName returns an unused directory name for the --verify run. Existing runs may belong to
+// another plan.
 func freeVerifyName(dir string) string {
 	for n := 1; ; n++ {
 		name := fmt.Sprintf("verify-%02d", n)
@@ -87,7 +89,7 @@ func (f *planFlags) next(made *planning) []plan.Next {
 	case len(made.Measure) > 0:
 		out := filepath.Join(made.dir, "run")
 		run := "spillway run " + profile.ShellWord(made.base.file) + flagWords("set", made.Measure...) + flagWords("out", out) + servers
-		return []plan.Next{{Why: "Measure another number of instances", Command: run}, {Why: "Plan again", Command: f.command(out)}}
+		return []plan.Next{{Why: "Measure with a different number of instances", Command: run}, {Why: "Plan again", Command: f.command(out)}}
 	case made.Verifiable():
 		return []plan.Next{{Why: "Run these settings and compare", Command: f.command() + " --verify" + servers}}
 	default:
@@ -99,11 +101,11 @@ func (f *planFlags) next(made *planning) []plan.Next {
 		if f.outage > 0 {
 			search += " --for outage --longest " + f.outage.String()
 		}
-		return []plan.Next{{Why: "Measure what these settings do sustain", Command: search + slos + servers}}
+		return []plan.Next{{Why: "Measure what these settings sustain", Command: search + slos + servers}}
 	}
 }
 
-// command returns the plan command with the same question, and with further runs to plan from.
+// command returns the same plan command, with more runs to plan from.
 func (f *planFlags) command(more ...string) string {
 	text := "spillway plan --from"
 	for _, from := range slices.Concat(f.from, more) {
@@ -120,7 +122,7 @@ func (f *planFlags) command(more ...string) string {
 	return text + flagWords("slo", f.slos...) + flagWords("set", f.sets...)
 }
 
-// flagWords returns a flag once for each value, as words of a shell command.
+// flagWords formats a flag once per value, quoted for a shell.
 func flagWords(name string, values ...string) (text string) {
 	for _, value := range values {
 		text += " --" + name + " " + profile.ShellWord(value)

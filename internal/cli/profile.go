@@ -24,7 +24,7 @@ const stdinArg = "-"
 func (a *app) newProfile() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "profile",
-		Short: "List, show, check and explain profiles",
+		Short: "List, show and validate profiles, and describe their keys",
 	}
 	cmd.AddCommand(a.newProfileList(), a.newProfileShow(), a.newProfileValidate(), a.newProfileKeys(), a.newProfileSchema())
 	return cmd
@@ -33,13 +33,13 @@ func (a *app) newProfile() *cobra.Command {
 func (a *app) newProfileList() *cobra.Command {
 	return &cobra.Command{
 		Use:   "list",
-		Short: "List the profiles that come with spillway",
+		Short: "List the built-in profiles",
 		Args:  cobra.NoArgs,
 		RunE:  func(*cobra.Command, []string) error { return a.listProfiles(profiles.List(), profiles.Get) },
 	}
 }
 
-// listProfiles names each profile with the first sentence of what it shows.
+// listProfiles prints each profile's name and the first sentence of its description.
 func (a *app) listProfiles(names []string, get func(name string) (profile.Source, error)) error {
 	w := tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)
 	for _, name := range names {
@@ -69,8 +69,15 @@ func (a *app) newProfileShow() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "show NAME|FILE|-",
 		Short: "Print a profile",
-		Long:  "Print a profile as it is written, or with --effective as a run would use it: with defaults and --set.",
-		Args:  cobra.ExactArgs(1),
+		Long: `Print a built-in profile, a file, or standard input (-) as it is written. With --effective or --set,
+print it as a run would use it, with all defaults. Secrets are masked.
+
+Exit codes:
+  0    success
+  2    invalid flags or profile`,
+		Example: `  spillway profile show steady > mine.yaml
+  spillway profile show mine.yaml --effective --set load.rate=500`,
+		Args: cobra.ExactArgs(1),
 
 		ValidArgsFunction: completeProfiles,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -90,19 +97,20 @@ func (a *app) newProfileShow() *cobra.Command {
 			return err
 		},
 	}
-	cmd.Flags().BoolVar(&effective, "effective", false, "with defaults and settings written out")
+	cmd.Flags().BoolVar(&effective, "effective", false, "print the profile with all defaults and --set values written out")
 	addSetFlag(cmd, &sets)
 	return cmd
 }
 
-// withoutSecrets returns a profile as it is written, unless it has a secret: then it is the effective one, masked.
+// withoutSecrets returns a profile as written or, if it contains a secret, the masked effective
+// profile.
 func (a *app) withoutSecrets(source profile.Source) []byte {
 	p, err := profile.Parse(source, nil)
 	if err != nil {
-		return source.Data // without its keys, nothing tells what is a secret
+		return source.Data // secrets cannot be identified without parsing
 	}
 	if masked := profile.Marshal(p); !bytes.Equal(masked, profile.MarshalWithSecrets(p)) {
-		a.warn("the profile has a secret, so it is shown as with --effective, and masked")
+		a.warn("the profile contains a secret, so it is shown masked, as with --effective")
 		return masked
 	}
 	return source.Data
@@ -112,8 +120,15 @@ func (a *app) newProfileValidate() *cobra.Command {
 	var sets []string
 	cmd := &cobra.Command{
 		Use:   "validate NAME|FILE|- ...",
-		Short: "Check profiles and print every problem with its position",
-		Args:  cobra.MinimumNArgs(1),
+		Short: "Validate profiles and print every problem with its position",
+		Long: `Validate profiles and the files that they refer to, and print every problem with its position. Each
+argument is a built-in profile, a file, or standard input (-).
+
+Exit codes:
+  0    all profiles are valid
+  2    invalid flags or profile`,
+		Example: `  spillway profile validate mine.yaml`,
+		Args:    cobra.MinimumNArgs(1),
 
 		ValidArgsFunction: completeProfiles,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -138,7 +153,7 @@ func (a *app) newProfileValidate() *cobra.Command {
 	return cmd
 }
 
-// validateOne prints that a profile is sound, or returns what is wrong with it.
+// validateOne prints "ok" for a valid profile, or returns its problems.
 func (a *app) validateOne(arg string, sets []string, stdin io.Reader) error {
 	source, err := resolveProfile(arg, stdin)
 	if err != nil {
@@ -172,13 +187,13 @@ func (a *app) newProfileSchema() *cobra.Command {
 	}
 }
 
-// addSetFlag adds --set. Its values may hold commas, so each is one setting.
+// addSetFlag adds --set. It is not split at commas, which values may contain.
 func addSetFlag(cmd *cobra.Command, sets *[]string) {
-	cmd.Flags().StringArrayVar(sets, "set", nil, "set a key of the profile, `path=value`; repeatable")
+	cmd.Flags().StringArrayVar(sets, "set", nil, "override a profile key with `path=value`; repeatable")
 }
 
-// profileSource returns the profile that an argument means; "-" is standard input. It ends when the call is interrupted, since that may be a
-// terminal.
+// profileSource reads the profile that an argument names; "-" is standard input. An interrupt
+// aborts it, since the input may be a terminal.
 func (a *app) profileSource(arg string, stdin io.Reader) (profile.Source, error) {
 	return reading(a, func() (profile.Source, error) { return resolveProfile(arg, stdin) })
 }
@@ -197,18 +212,19 @@ func resolveProfile(arg string, stdin io.Reader) (profile.Source, error) {
 	return source, nil
 }
 
-// folderOf returns the folder that a profile's own names of files count from: where it lies, or here when it came through a pipe.
+// profileDir returns the directory that a profile's relative paths start from: its own, or the
+// working directory for standard input.
 func folderOf(source profile.Source) string { return filepath.Dir(source.Name) }
 
-// parseProfile applies settings from outside the profile and returns the sound profile, or a usage error with
-// every problem on a line of its own, so that an editor can follow the positions.
+// parseProfile applies overrides and validates the profile. The usage error lists one problem per
+// line, so that an editor can jump to the positions.
 func parseProfile(source profile.Source, o overrides, more ...profile.Check) (*profile.Profile, error) {
 	settings, err := o.parse()
 	if err != nil {
 		return nil, usageError(err)
 	}
 	if of := o.servers.named(); of != "" && !slices.Contains(profile.Written(source), "broker") {
-		settings = append([]profile.Set{{Path: "broker", Value: of, Words: o.servers.place("uri")}}, settings...) // the weakest
+		settings = append([]profile.Set{{Path: "broker", Value: of, Words: o.servers.place("uri")}}, settings...) // lowest precedence
 	}
 	p, err := profiles.Parse(source, settings, append(more, result.CheckThresholds)...)
 	if problems, are := errors.AsType[profile.Problems](err); are {
@@ -217,7 +233,8 @@ func parseProfile(source profile.Source, o overrides, more ...profile.Check) (*p
 	return p, err
 }
 
-// readProfile returns a profile that is only looked at: a file, or one that comes with spillway, changed by --set.
+// readProfile parses a profile file or built-in profile with --set applied, without reading the
+// files that it refers to.
 func readProfile(arg string, sets []string) (*profile.Profile, error) {
 	source, err := profiles.Resolve(arg)
 	if err != nil {
@@ -226,7 +243,8 @@ func readProfile(arg string, sets []string) (*profile.Profile, error) {
 	return parseProfile(source, overrides{sets: sets})
 }
 
-// profileToRun is parseProfile for a profile that is to be run: it reads the files which that names, too, and says once what it read.
+// profileToRun is like parseProfile, but also reads the files that the profile refers to and
+// reports each of them once.
 func (a *app) profileToRun(source profile.Source, o overrides, more ...profile.Check) (*profile.Profile, error) {
 	p, err := reading(a, func() (*profile.Profile, error) {
 		return parseProfile(source, o, append(more, a.files.Reader(folderOf(source)), service.CheckEnvironment)...)
@@ -243,7 +261,7 @@ func (a *app) profileToRun(source profile.Source, o overrides, more ...profile.C
 	return p, nil
 }
 
-// adaptations returns a line for each change that has fitted a built-in profile to its broker.
+// adaptations returns a line for each change that adapted a built-in profile to its broker.
 func adaptations(p *profile.Profile) (lines []string) {
 	for _, change := range p.Adapted {
 		lines = append(lines, fmt.Sprintf("%s adapted to %s: %s", p.Name, p.Broker, result.Plain(change)))

@@ -8,17 +8,24 @@ import (
 	"github.com/spf13/cobra"
 
 	"spillway/internal/profile"
+	"spillway/internal/result"
 	"spillway/profiles"
 )
 
 func (a *app) newProfileKeys() *cobra.Command {
 	return &cobra.Command{
 		Use:   "keys [WORD]",
-		Short: "Explain the keys of a profile",
-		Long: "Print every key that a profile or --set can have, with its default and what it means. Keys that the profiles of spillway use come first. " +
-			"With a word, print only the keys that have it in their path or their text.",
-		Args: cobra.MaximumNArgs(1),
-		RunE: func(_ *cobra.Command, args []string) error { return a.printKeys(strings.Join(args, "")) },
+		Short: "Describe the keys of a profile",
+		Long: `Print every key that a profile or --set accepts, with its default and description. The keys that
+built-in profiles use come first. With WORD, print only the keys whose path or description contains
+it.
+
+Exit codes:
+  0    success
+  2    no key matches WORD`,
+		Example: `  spillway profile keys prefetch`,
+		Args:    cobra.MaximumNArgs(1),
+		RunE:    func(_ *cobra.Command, args []string) error { return a.printKeys(strings.Join(args, "")) },
 	}
 }
 
@@ -31,7 +38,7 @@ func (a *app) printKeys(word string) error {
 		return !strings.Contains(strings.ToLower(f.Path+" "+f.Alias+" "+f.Doc), strings.ToLower(word))
 	})
 	if len(fields) == 0 {
-		return usageError(fmt.Errorf("no key has %q in its path or its text; `spillway profile keys` lists all", word))
+		return usageError(fmt.Errorf("no key has %q in its path or description; `spillway profile keys` lists all keys", word))
 	}
 	for _, often := range []bool{true, false} {
 		for _, f := range fields {
@@ -43,7 +50,7 @@ func (a *app) printKeys(word string) error {
 	return nil
 }
 
-// usedKeys returns the keys that the profiles of spillway write.
+// usedKeys returns the keys that the built-in profiles set.
 func usedKeys() (map[string]bool, error) {
 	used := map[string]bool{}
 	for _, name := range profiles.List() {
@@ -77,21 +84,9 @@ func (a *app) printKey(f *profile.Field) {
 	if len(f.Choices) > 0 {
 		text += " One of: " + strings.Join(f.Choices, ", ") + "."
 	}
-	for _, line := range wrapped(text, keyTextWidth) {
+	for _, line := range result.Wrap(text, keyTextWidth, 0) {
 		fmt.Fprintln(a.stdout, "    "+line)
 	}
 }
 
 const keyTextWidth = 96
-
-// wrapped breaks a text between words.
-func wrapped(text string, width int) (lines []string) {
-	line := ""
-	for _, word := range strings.Fields(text) {
-		if line != "" && len(line)+1+len(word) > width {
-			lines, line = append(lines, line), ""
-		}
-		line = strings.TrimPrefix(line+" "+word, " ")
-	}
-	return append(lines, line)
-}

@@ -12,8 +12,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// runVerb executes one command line and returns its exit code and what it printed.
-func runVerb(t *testing.T, stdin string, args ...string) (code int, stdout, stderr string) {
+// runCommand executes one command line and returns its exit code and what it printed.
+func runCommand(t *testing.T, stdin string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, errs strings.Builder
 	a := &app{stdout: &out, stderr: &errs, getenv: func(string) string { return "" }, files: load.Files{}}
@@ -31,7 +31,7 @@ func runVerb(t *testing.T, stdin string, args ...string) (code int, stdout, stde
 
 func TestProfileListNamesEachWithASentence(t *testing.T) {
 	t.Parallel()
-	code, out, _ := runVerb(t, "", "profile", "list")
+	code, out, _ := runCommand(t, "", "profile", "list")
 	lines := strings.Split(strings.TrimSpace(out), "\n")
 	if code != result.ExitPass || len(lines) != 12 {
 		t.Fatalf("exit %d with\n%s\nwant 12 profiles", code, out)
@@ -44,11 +44,11 @@ func TestProfileListNamesEachWithASentence(t *testing.T) {
 
 func TestProfileShowPrintsTheFileOrTheEffectiveProfile(t *testing.T) {
 	t.Parallel()
-	code, out, _ := runVerb(t, "", "profile", "show", "steady")
+	code, out, _ := runCommand(t, "", "profile", "show", "steady")
 	if code != result.ExitPass || !strings.HasPrefix(out, "# The everyday case") {
 		t.Errorf("exit %d with %q, want the file as it is", code, out)
 	}
-	code, out, _ = runVerb(t, "", "profile", "show", "profiles/steady.yaml", "--effective", "--set", "topology.tiers=[1s,2s]")
+	code, out, _ = runCommand(t, "", "profile", "show", "profiles/steady.yaml", "--effective", "--set", "topology.tiers=[1s,2s]")
 	if code != result.ExitPass || !strings.Contains(out, "  tiers:\n    - 1s\n    - 2s\n") || !strings.Contains(out, "confirm_window: 256") {
 		t.Errorf("exit %d with\n%s\nwant defaults and settings written out", code, out)
 	}
@@ -62,7 +62,7 @@ func TestProfileValidateReportsAllProblemsOfAllFiles(t *testing.T) {
 	t.Parallel()
 	bad := filepath.Join(t.TempDir(), "bad.yaml")
 	must.Do(t, os.WriteFile(bad, []byte("name: bad\nload: {rate: 0, duration: 1s, sise: 5}\nthresholds: [mesages.lost==0]\n"), 0o600))
-	code, out, errs := runVerb(t, "name: x\n", "profile", "validate", bad, "steady", "-", "stedy")
+	code, out, errs := runCommand(t, "name: x\n", "profile", "validate", bad, "steady", "-", "stedy")
 	if code != result.ExitUsage || out != "profiles/steady.yaml: ok\n" {
 		t.Errorf("exit %d with %q, want %d and steady alone", code, out, result.ExitUsage)
 	}
@@ -81,25 +81,25 @@ func TestProfileValidateReportsAllProblemsOfAllFiles(t *testing.T) {
 
 func TestProfileSchemaPrintsTheSchema(t *testing.T) {
 	t.Parallel()
-	if code, out, _ := runVerb(t, "", "profile", "schema"); code != result.ExitPass || out != string(profile.Schema()) {
+	if code, out, _ := runCommand(t, "", "profile", "schema"); code != result.ExitPass || out != string(profile.Schema()) {
 		t.Errorf("exit %d with %q", code, out)
 	}
 }
 
 func TestProfileKeysExplainsThemThoseOfTheShippedProfilesFirst(t *testing.T) {
 	t.Parallel()
-	code, out, _ := runVerb(t, "", "profile", "keys")
+	code, out, _ := runCommand(t, "", "profile", "keys")
 	if n := strings.Count(out, "\n    "); code != result.ExitPass || n < len(profile.Fields()) {
 		t.Errorf("exit %d with %d texts for %d keys", code, n, len(profile.Fields()))
 	}
 	if rate, mode := strings.Index(out, "\nload.rate "), strings.Index(out, "\nload.catch_up "); rate < 0 || mode < rate {
 		t.Errorf("load.rate, which every profile has, is at %d, and load.catch_up, which none has, at %d", rate, mode)
 	}
-	code, out, _ = runVerb(t, "", "profile", "keys", "BUDGET of retries")
+	code, out, _ = runCommand(t, "", "profile", "keys", "BUDGET of retries")
 	if code != result.ExitPass || !strings.HasPrefix(out, "retry.tokens (or budget)\n    A budget of retries over all messages") {
 		t.Errorf("exit %d with\n%s", code, out)
 	}
-	if code, _, errs := runVerb(t, "", "profile", "keys", "nonsense"); code != result.ExitUsage || !strings.Contains(errs, "`spillway profile keys` lists all") {
+	if code, _, errs := runCommand(t, "", "profile", "keys", "nonsense"); code != result.ExitUsage || !strings.Contains(errs, "`spillway profile keys` lists all") {
 		t.Errorf("exit %d with %s", code, errs)
 	}
 }
@@ -107,7 +107,7 @@ func TestProfileKeysExplainsThemThoseOfTheShippedProfilesFirst(t *testing.T) {
 func TestProfileShowMasksSecrets(t *testing.T) {
 	t.Parallel()
 	const text = "name: a\nload: {rate: 1, duration: 1s}\neffect: {kind: command, command: [./handler, --token, hunter2]}\n"
-	code, out, errs := runVerb(t, text, "profile", "show", "-")
+	code, out, errs := runCommand(t, text, "profile", "show", "-")
 	if code != result.ExitPass || strings.Contains(out, "hunter2") || !strings.Contains(out, "xxxxx") || !strings.Contains(errs, "--effective") {
 		t.Errorf("exit %d with\n%s%s", code, out, errs)
 	}

@@ -13,11 +13,11 @@ import (
 	"spillway/internal/result"
 )
 
-// progressStep is where a command of several runs stands.
+// progressStep is the current step of a command with several runs.
 type progressStep struct {
 	text        string
 	done, total int
-	left        time.Duration // at began; negative if unknown
+	left        time.Duration // at start; negative if unknown
 	began       time.Time
 }
 
@@ -55,7 +55,7 @@ func (p *panel) isNoise(line string) bool {
 	return shown
 }
 
-// line is the step in a pipe.
+// line formats the step for a pipe.
 func (s *progressStep) line() string {
 	if s.left < 0 {
 		return s.text
@@ -69,7 +69,8 @@ const (
 	minStepBar = 8 // a narrower terminal gets the percentage alone
 )
 
-// bar is the step on a terminal. The text comes last, since the line is cut to the terminal's width.
+// bar formats the step for a terminal. The text comes last, since the line is truncated to the
+// terminal's width.
 func (s *progressStep) bar(now time.Time, columns int) string {
 	elapsed := now.Sub(s.began)
 	share := s.share(elapsed)
@@ -84,7 +85,8 @@ func (s *progressStep) bar(now time.Time, columns int) string {
 	return text + "  " + s.text
 }
 
-// share returns the part of the work that is done, from 0 to 0.99. It grows with time during a step, but not beyond the step's end.
+// fraction returns the part of the work that is done, from 0 to 0.99. It grows with time during a
+// step, but not beyond the step's end.
 func (s *progressStep) share(elapsed time.Duration) float64 {
 	if s.total <= 0 {
 		return 0
@@ -126,14 +128,14 @@ func canRedraw(out io.Writer, getenv func(string) string) bool {
 func (l *statusLine) set(text string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	text = l.redact(text) // before it is cut: half a secret would not be found
+	text = l.redact(text) // before truncating, which could split a secret
 	if !l.midLine && (text != "" || l.text != "") {
 		l.draw(text)
 	}
 	l.text = text
 }
 
-// draw leaves room for the "^C" that the terminal echoes: a line that wraps cannot be erased.
+// draw leaves space for the "^C" that the terminal echoes, because a wrapped line cannot be erased.
 func (l *statusLine) draw(text string) {
 	_, _ = io.WriteString(l.terminal, eraseLine+cut(text, widthOf(l.terminal)-len("^C")-1)) // a closed terminal ends the command
 }
@@ -168,7 +170,7 @@ func (w aboveStatus) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// cut truncates a line to a number of terminal columns.
+// truncate shortens a line to a number of terminal columns.
 func cut(line string, columns int) string {
 	for i, r := range line {
 		columns--

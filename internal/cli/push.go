@@ -24,13 +24,17 @@ func (a *app) newPush() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "push RESULT...",
 		Short: "Send finished runs to Prometheus by remote write",
-		Long: `Send the one-second samples, latency histograms and final values of finished runs, with their original timestamps, oldest first.
-RESULT is the directory of a run, or a directory with runs below it, such as that of a sweep.
+		Long: `Send the one-second samples, latency histograms and final values of finished runs by Prometheus
+remote write, with their original timestamps, oldest first. RESULT is a run directory, or a
+directory with runs below it, such as that of a sweep.
 
-Credentials come from $SPILLWAY_REMOTE_WRITE_USERNAME and _PASSWORD, or _TOKEN, and a tenant from _TENANT. With _FILE appended, each of
-these variables names a file with the value.
+Credentials come from $SPILLWAY_REMOTE_WRITE_USERNAME and _PASSWORD, or _TOKEN, and a tenant from
+_TENANT. Append _FILE to any of these variables to read the value from a file.
 
-Exit codes: 0 sent, whatever the runs' verdicts; 2 usage, or no run found; 6 the receiver failed, or a file cannot be read.`,
+Exit codes:
+  0    the samples were sent, whatever the runs' verdicts
+  2    invalid flags, or no run was found
+  6    the receiver failed, or a file is unreadable`,
 		Example: `  spillway push results/20261201t101500-1a2b --remote-write http://localhost:9090/api/v1/write
   SPILLWAY_REMOTE_WRITE=https://mimir.example.com/api/v1/push spillway push results`,
 		Args:              cobra.MinimumNArgs(1),
@@ -49,7 +53,7 @@ func (a *app) push(ctx context.Context, args []string, receiver *remoteWriteFlag
 	if client == nil {
 		return usageError(errors.New("no receiver: give --remote-write URL, or set $SPILLWAY_REMOTE_WRITE"))
 	}
-	defer client.Close() // it reports on live runs only
+	defer client.Close() // its error concerns live runs only
 	results, err := reading(a, func() ([]*result.Result, error) { return findResults(args) })
 	if err != nil {
 		return err
@@ -69,7 +73,7 @@ func (a *app) push(ctx context.Context, args []string, receiver *remoteWriteFlag
 			failure = err
 			break
 		}
-		if !errors.Is(failure, remotewrite.ErrTooOld) { // that one has a remedy; a newer run may still be accepted
+		if !errors.Is(failure, remotewrite.ErrTooOld) { // keep ErrTooOld, which has a fix; newer runs may still succeed
 			failure = err
 		}
 	}
@@ -108,7 +112,7 @@ func (a *app) loadSamples(res *result.Result) (*remotewrite.Run, error) {
 		return nil, environmentError(err)
 	}
 	if len(run.Missing) > 0 {
-		a.warn("%s has no %s, so those series are left out", profile.Printable(res.Dir), strings.Join(run.Missing, " and no "))
+		a.warn("%s has no %s, so those series are omitted", profile.Printable(res.Dir), strings.Join(run.Missing, " and no "))
 	}
 	return run, nil
 }
@@ -135,7 +139,7 @@ func findResults(paths []string) (results []*result.Result, err error) {
 	return results, nil
 }
 
-// resultFiles returns the result files below a directory, or path itself if it is no directory.
+// resultFiles returns the result files below a directory, or path itself if it is not a directory.
 func resultFiles(path string) (files []string, err error) {
 	if info, err := os.Stat(path); err != nil || !info.IsDir() {
 		return []string{path}, nil //nolint:nilerr // reading the file reports it

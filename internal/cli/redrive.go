@@ -30,7 +30,7 @@ type redriveFlags struct {
 	ids      []string
 	idsFile  string
 	idAt     string
-	place    envelope.IDPlace // that idAt names
+	place    envelope.IDPlace // parsed from idAt
 	key      string
 	dropUser bool
 	rate     float64
@@ -45,52 +45,59 @@ type redriveFlags struct {
 func (a *app) newRedrive() *cobra.Command {
 	var f redriveFlags
 	cmd := &cobra.Command{
-		Use:   "redrive [RUN-FOLDER]",
-		Short: "Move parked messages back to the work queue, at a bounded rate",
-		Long: `Move messages from the parking lot back to the work queue: those that the filters choose, under the same ids, each with a
-new budget. A message leaves parking only once the broker has confirmed its copy. The redrive ends when too many of the messages
-come back.
+		Use:   "redrive [RUN-DIR]",
+		Short: "Move parked messages back to the work queue at a limited rate",
+		Long: `Move the selected messages from the parking queue back to the work queue. Each keeps its id and gets
+a new retry budget. A message is removed from the parking queue only after the broker has confirmed
+its copy. The redrive stops if too many messages are parked again (--stop-share).
 
-RUN-FOLDER is the folder of a run that was kept (--keep, or a run that did not pass, on servers that last); it says which queues
-these are, and with --work its workers work the messages off. Without it the newest such run under results is taken, drills included,
-unless --from and --to name the queues. A dry run moves nothing.
+RUN-DIR identifies the queues. It is the directory of a kept run: one with --keep, or one that did
+not pass on persistent servers. Without RUN-DIR, --from and --to name the queues. Without those,
+redrive uses the newest kept run or drill under results.
 
-Messages of other producers keep their body, properties, headers and original routing key, and reach no queue but --to. If the broker
-does not allow that, nothing is moved. A message that is too large for the broker is skipped and named. See docs/redrive.md.
+Messages from other producers keep their body, properties, headers and original routing key, and
+reach only the --to queue. If the broker cannot guarantee that, nothing is moved. A message that is
+too large for the broker is skipped and reported. See docs/redrive.md.
 
-With --remove, the chosen messages are deleted and not moved, such as those that a run has left in the parking queue of your own service.
+--remove deletes the selected messages instead, for example those that a run left in the parking
+queue of your own service.
 
-Exit codes: 0 moved, 2 usage, 3 ended since messages came back, 6 environment, refused, or messages skipped.`,
+Exit codes:
+  0    the messages were moved
+  2    invalid flags or arguments
+  3    stopped because too many messages were parked again
+  6    environment error, the broker cannot copy safely, or messages were skipped
+  130  interrupted`,
 		Example: `  spillway drill db-outage-long --keep
   spillway redrive --dry-run
   spillway redrive --rate 500 --work
   spillway redrive results/20261201t101500-1a2b --dry-run
-  spillway redrive --from inventory.orders.parking --to inventory.orders --error-class transient --older-than 1h
-  spillway redrive --remove --from inventory.orders.parking --run 20261201t101500-1a2b --id-at header:x-event-id`,
+  spillway redrive --from orders.parking --to orders --error-class transient --older-than 1h
+  spillway redrive --remove --from orders.parking --run 20261201t101500-1a2b --id-at header:event-id`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error { return a.redrive(cmd, args, &f) },
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.from, "from", "", "the parking queue")
-	flags.StringVar(&f.to, "to", "", "the work queue")
-	flags.StringVar(&f.vhost, "vhost", "", "virtual host, in place of the address's or the run's")
-	flags.StringArrayVar(&f.filter.Types, "type", nil, "only messages of this type, repeatable")
-	flags.StringArrayVar(&f.filter.ErrorClasses, "error-class", nil, "only messages whose last failure was of this class: transient, permanent, unknown; repeatable")
-	flags.StringArrayVar(&f.ids, "id", nil, "only the message with this id, repeatable")
-	flags.StringVar(&f.idsFile, "ids", "", "only messages whose id stands in this file: one a line, or a table (CSV) with a column id")
-	flags.StringVar(&f.idAt, "id-at", "", "where the ids of messages stand, as message.id of a profile says: correlation_id, header:NAME or body:/path/to/field; message_id without it")
-	durationVar(flags, &f.filter.OlderThan, "older-than", 0, "only messages whose first failure is older than this")
-	durationVar(flags, &f.filter.YoungerThan, "younger-than", 0, "only messages that failed first more recently than this")
-	flags.StringVar(&f.key, "routing-key", "", "routing key of the moved messages, in place of their original one (RabbitMQ)")
-	flags.BoolVar(&f.dropUser, "drop-user-id", false, "remove the property user_id, which RabbitMQ accepts only from that user or an impersonator")
-	flags.Float64Var(&f.rate, "rate", 100, "messages per second")
-	flags.Int64Var(&f.limit, "limit", 0, "move no more than so many; 0 is all")
-	flags.Float64Var(&f.stop, "stop-share", 0.5, "stop when more than this share of the moved messages is parked again; 0 never")
-	flags.BoolVar(&f.dryRun, "dry-run", false, "say what would be moved, and move nothing")
-	flags.StringVar(&f.filter.Run, "run", "", "only messages that the run with this id has sent")
-	flags.BoolVar(&f.remove, "remove", false, "delete the messages for good, and move none; choose them with --run, --id or --ids")
-	flags.BoolVar(&f.work, "work", false, "let the workers of the run's profile work the messages off, and say what came of them")
-	flags.BoolVar(&f.showBody, "show-body", false, "show the bodies in a dry run, which may hold what is nobody's business")
+	flags.StringVar(&f.from, "from", "", "parking `queue` to read from")
+	flags.StringVar(&f.to, "to", "", "work `queue` to move the messages to")
+	flags.StringVar(&f.vhost, "vhost", "", "virtual host `name`, overriding that of the address or the run")
+	flags.StringArrayVar(&f.filter.Types, "type", nil, "select messages of this `type`; repeatable")
+	flags.StringArrayVar(&f.filter.ErrorClasses, "error-class", nil, "select messages by the `class` of their last failure: transient, permanent or unknown; repeatable")
+	flags.StringArrayVar(&f.ids, "id", nil, "select the message with this `id`; repeatable")
+	flags.StringVar(&f.idsFile, "ids", "", "select the ids in this `file`: one per line, or CSV with an id column")
+	flags.StringVar(&f.idAt, "id-at", "", "`location` of the message id, as in a profile's message.id: correlation_id, header:NAME or body:/path/to/field (default message_id)")
+	durationVar(flags, &f.filter.OlderThan, "older-than", 0, "select messages that first failed longer ago than this")
+	durationVar(flags, &f.filter.YoungerThan, "younger-than", 0, "select messages that first failed more recently than this")
+	flags.StringVar(&f.key, "routing-key", "", "publish with this routing `key` instead of the original one (RabbitMQ)")
+	flags.BoolVar(&f.dropUser, "drop-user-id", false, "remove the user_id property, which RabbitMQ accepts only from that user or an impersonator")
+	flags.Float64Var(&f.rate, "rate", 100, "maximum rate, in messages per second")
+	flags.Int64Var(&f.limit, "limit", 0, "maximum number of messages to move; 0 is unlimited")
+	flags.Float64Var(&f.stop, "stop-share", 0.5, "stop when more than this fraction of the moved messages is parked again; 0 never stops")
+	flags.BoolVar(&f.dryRun, "dry-run", false, "list the selected messages without moving them")
+	flags.StringVar(&f.filter.Run, "run", "", "select messages published by the run with this `id`")
+	flags.BoolVar(&f.remove, "remove", false, "permanently delete the messages instead of moving them; requires --run, --id or --ids")
+	flags.BoolVar(&f.work, "work", false, "process the moved messages with the workers of the run's profile, and report the outcome")
+	flags.BoolVar(&f.showBody, "show-body", false, "print message bodies in a dry run; they may contain sensitive data")
 	f.servers.register(flags, a.getenv)
 	return cmd
 }
@@ -101,7 +108,7 @@ func (a *app) redrive(cmd *cobra.Command, args []string, f *redriveFlags) error 
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(a.stderr, "the newest run that was kept: %s\n", folder)
+		fmt.Fprintf(a.stderr, "using the newest kept run: %s\n", folder)
 		args = []string{folder}
 	}
 	if err := f.check(args); err != nil {
@@ -114,11 +121,11 @@ func (a *app) redrive(cmd *cobra.Command, args []string, f *redriveFlags) error 
 	if err != nil {
 		return errors.Join(err, stop())
 	}
-	defer func() { _ = stop() }() // a server that was started for this alone ends with the process at the latest
+	defer func() { _ = stop() }() // a server started for this command exits with the process anyway
 	parking.RoutingKey, parking.DropUserID = f.key, f.dropUser
 	parking.Warn = func(text string) { fmt.Fprintf(a.stderr, "warning: %s\n", text) }
 	sum, worked, err := parking.Redrive(cmd.Context(), a.redriveOptions(f), f.work)
-	if (err == nil || sum.Parked > 0) && !errors.Is(err, broker.ErrUnsafeCopy) { // else it has not begun
+	if (err == nil || sum.Parked > 0) && !errors.Is(err, broker.ErrUnsafeCopy) { // otherwise the redrive never started
 		a.printRedrive(sum, worked, f)
 	}
 	switch {
@@ -140,7 +147,7 @@ func (a *app) redriveOptions(f *redriveFlags) redrive.Options {
 		o.Chosen = func(d *broker.Delivery, id string, failedAt time.Time) { a.showParked(d, id, failedAt, f.showBody) }
 	} else {
 		o.Progress = func(s redrive.Summary) {
-			fmt.Fprintf(a.stderr, "%d of %d moved, %d came back\n", s.Moved, s.Parked, s.Back)
+			fmt.Fprintf(a.stderr, "%d of %d moved, %d parked again\n", s.Moved, s.Parked, s.Back)
 		}
 	}
 	return o
@@ -155,10 +162,10 @@ func (f *redriveFlags) check(args []string) error {
 	}
 	switch {
 	case len(args) == 0 && (f.from == "" || f.to == "" && !f.remove):
-		return bad("name the parking queue: give a run folder, or --from and --to")
+		return bad("name the parking queue: give a run directory, or --from and --to")
 	case f.from != "" && f.from == f.to:
 		return bad("--from and --to are the same queue, %q", f.from)
-	case !(f.rate > 0): // written so that NaN is refused, as below
+	case !(f.rate > 0): // negated to reject NaN, as below
 		return bad("--rate %g: want above 0", f.rate)
 	case len(f.key) > maxRoutingKey:
 		return bad("--routing-key has %d bytes: want at most %d", len(f.key), maxRoutingKey)
@@ -167,13 +174,13 @@ func (f *redriveFlags) check(args []string) error {
 	case !(f.stop >= 0 && f.stop <= 1):
 		return bad("--stop-share %g: want 0 to 1", f.stop)
 	case f.filter.OlderThan < 0 || f.filter.YoungerThan < 0:
-		return bad("an age below 0")
+		return bad("--older-than and --younger-than: want 0 or more")
 	default:
 		return errors.Join(f.checkClasses(), f.checkRemove(), f.checkModes(len(args) == 1))
 	}
 }
 
-// checkClasses finds classes that no message can have.
+// checkClasses rejects unknown error classes.
 func (f *redriveFlags) checkClasses() error {
 	known := make([]string, 0, len(retry.Classes))
 	for _, class := range retry.Classes {
@@ -190,11 +197,11 @@ func (f *redriveFlags) checkClasses() error {
 func (f *redriveFlags) checkModes(ofRun bool) error {
 	switch {
 	case f.work && !ofRun:
-		return usageError(fmt.Errorf("%w: --work needs the folder of a run: only that says what the workers are", errFlag))
+		return usageError(fmt.Errorf("%w: --work requires a run directory, whose profile defines the workers", errFlag))
 	case f.work && f.dryRun:
-		return usageError(fmt.Errorf("%w: --work has nothing to do in a dry run", errFlag))
+		return usageError(fmt.Errorf("%w: --work cannot be combined with --dry-run", errFlag))
 	case f.showBody && !f.dryRun:
-		return usageError(fmt.Errorf("%w: --show-body is for a dry run", errFlag))
+		return usageError(fmt.Errorf("%w: --show-body requires --dry-run", errFlag))
 	default:
 		return nil
 	}
@@ -205,11 +212,11 @@ func (f *redriveFlags) checkRemove() error {
 	case !f.remove:
 		return nil
 	case f.filter.Run == "" && len(f.ids) == 0 && f.idsFile == "":
-		return usageError(fmt.Errorf("%w: --remove is for good: choose the messages with --run, --id or --ids", errFlag))
+		return usageError(fmt.Errorf("%w: --remove deletes permanently; select the messages with --run, --id or --ids", errFlag))
 	case f.work || f.to != "":
-		return usageError(fmt.Errorf("%w: --remove moves nothing: leave out --to and --work", errFlag))
+		return usageError(fmt.Errorf("%w: --remove cannot be combined with --to or --work", errFlag))
 	case f.key != "" || f.dropUser:
-		return usageError(fmt.Errorf("%w: --remove moves nothing: leave out --routing-key and --drop-user-id", errFlag))
+		return usageError(fmt.Errorf("%w: --remove cannot be combined with --routing-key or --drop-user-id", errFlag))
 	default:
 		return nil
 	}
@@ -227,7 +234,7 @@ func (a *app) parking(ctx context.Context, args []string, f *redriveFlags) (p ex
 	}
 	needs := *effective
 	if !f.work {
-		needs.Inbox.Strategy = profile.InboxNone // what only moves needs no database
+		needs.Inbox.Strategy = profile.InboxNone // moving messages needs no database
 	}
 	var servers experiment.Servers
 	servers, stop, err = a.servers(ctx, f.servers, &needs, io.Discard)
@@ -235,12 +242,12 @@ func (a *app) parking(ctx context.Context, args []string, f *redriveFlags) (p ex
 		return p, stop, runError(ctx, err)
 	}
 	if !servers.Persistent {
-		return p, stop, usageError(fmt.Errorf("%w: there is no broker to redrive on: give --uri, or start one with `spillway stack up --detach` before the run", errFlag))
+		return p, stop, usageError(fmt.Errorf("%w: no broker to redrive on; give --uri, or start one with `spillway stack up --detach` before the run", errFlag))
 	}
 	p = experiment.Parking{Servers: servers}
 	if kept != nil {
 		if p, err = experiment.ParkingOf(effective, kept.Run.ID, kept.Environment.Broker.Version, kept.Run.Seed, servers); err != nil {
-			return p, stop, usageError(err) // of what it was given: the run
+			return p, stop, usageError(err) // the run is the user's input
 		}
 	}
 	p.Version = version
@@ -248,7 +255,7 @@ func (a *app) parking(ctx context.Context, args []string, f *redriveFlags) (p ex
 	return p, stop, nil
 }
 
-// keptRun reads what a run has left in its folder.
+// keptRun reads the result and profile in a run directory.
 func keptRun(folder string) (*result.Result, *profile.Profile, error) {
 	kept, err := result.Read(folder)
 	if err != nil {
@@ -258,7 +265,7 @@ func keptRun(folder string) (*result.Result, *profile.Profile, error) {
 	return kept, p, err
 }
 
-// showParked writes a line about a message. What a message says is not to be trusted, so it is quoted.
+// showParked prints one line about a message. Its fields are untrusted, so they are quoted.
 func (a *app) showParked(d *broker.Delivery, id string, failedAt time.Time, body bool) {
 	f := &d.Headers.Failure
 	first := "unknown"
@@ -279,27 +286,28 @@ func (a *app) printRedrive(s redrive.Summary, w experiment.Processed, f *redrive
 	}
 	switch {
 	case f.dryRun && s.Whole():
-		fmt.Fprintf(a.stdout, "dry run: %d of %d parked messages would be %s; nothing was\n", s.Chosen-s.Skipped, s.Parked, done)
+		fmt.Fprintf(a.stdout, "dry run: %d of %d parked messages would be %s; nothing was changed\n", s.Chosen-s.Skipped, s.Parked, done)
 		return
 	case f.dryRun:
-		fmt.Fprintf(a.stdout, "dry run, ended after %d of %d parked messages: %d of these would be %s; nothing was\n", s.Seen, s.Parked, s.Chosen-s.Skipped, done)
+		fmt.Fprintf(a.stdout, "dry run, ended after %d of %d parked messages: %d of these would be %s; nothing was changed\n", s.Seen, s.Parked, s.Chosen-s.Skipped, done)
 		return
 	case f.remove:
 		fmt.Fprintf(a.stdout, "%d of %d parked messages removed\n", s.Moved, s.Parked)
 		return
 	}
-	fmt.Fprintf(a.stdout, "%d of %d parked messages moved back (%d chosen); %d were parked meanwhile\n", s.Moved, s.Parked, s.Chosen, s.Back)
+	fmt.Fprintf(a.stdout, "%d of %d parked messages moved back (%d selected); %d were parked during the redrive\n", s.Moved, s.Parked, s.Chosen, s.Back)
 	if f.work {
 		fmt.Fprintf(a.stdout, "processed: %d applied, %d refused, %d duplicates absorbed, %d retries, %d parked again\n",
 			w.Applied, w.Refused, w.Duplicates, w.Retried, w.Parked)
 	}
 }
 
-// printUnseen says which ids and classes no message has, and who else may hold messages.
+// printUnmatched reports the ids and classes that matched no message, and other consumers that may
+// hold messages.
 func (a *app) printUnseen(s redrive.Summary, f *redriveFlags) {
 	const few = 5
 	if n := len(s.Absent); n > 0 {
-		fmt.Fprintf(a.stderr, "no parked message has %d of the %d ids: %.200q", n, len(f.filter.IDs), s.Absent[:min(n, few)])
+		fmt.Fprintf(a.stderr, "%d of the %d ids match no parked message: %.200q", n, len(f.filter.IDs), s.Absent[:min(n, few)])
 		if n > few {
 			fmt.Fprint(a.stderr, " and others")
 		}
@@ -309,31 +317,31 @@ func (a *app) printUnseen(s redrive.Summary, f *redriveFlags) {
 		fmt.Fprintln(a.stderr, noClassMatched(s, f.filter.ErrorClasses))
 	}
 	if s.Others > 0 {
-		fmt.Fprintf(a.stderr, "%s: the messages that they hold are not in these numbers\n", plural(s.Others, "other consumer"))
+		fmt.Fprintf(a.stderr, "%s on the parking queue: their unacked messages are not counted\n", plural(s.Others, "other consumer"))
 	}
 }
 
-// noClassMatched explains why --error-class chose nothing.
+// noClassMatched explains why --error-class selected nothing.
 func noClassMatched(s redrive.Summary, wanted []string) string {
 	classes := strings.Join(wanted, " or ")
 	switch {
 	case s.OfClass > 0:
 		return fmt.Sprintf("%d of %d parked messages have error class %s, but the other filters exclude them", s.OfClass, s.Seen, classes)
 	case s.Unclassified > 0:
-		return fmt.Sprintf("--error-class chose nothing: %d of %d parked messages have no header x-error-class. spillway's workers set it, and the broker "+
-			"does not; leave out --error-class, or choose by --type, --ids or --older-than", s.Unclassified, s.Seen)
+		return fmt.Sprintf("--error-class matched nothing: %d of %d parked messages have no x-error-class header. spillway's workers set it, but the broker "+
+			"does not; omit --error-class, or select by --type, --ids or --older-than", s.Unclassified, s.Seen)
 	default:
-		return fmt.Sprintf("--error-class chose nothing: the header x-error-class is not %s in any of %d parked messages; --dry-run without it lists their classes",
+		return fmt.Sprintf("--error-class matched nothing: x-error-class is not %s in any of %d parked messages; --dry-run without the filter lists their classes",
 			classes, s.Seen)
 	}
 }
 
-// newestKept returns the folder of the newest run under dir, drills included, that was left on its servers with something in parking.
-// What cannot be read is no such run.
+// newestKept returns the directory of the newest run or drill under dir that was kept on its
+// servers with parked messages. Unreadable results are skipped.
 func newestKept(dir string) (string, error) {
 	var newest *result.Result
-	for _, depth := range []string{"*", "*/*"} { // of a run, and of a drill in the folder of its kind
-		found, _ := filepath.Glob(filepath.Join(dir, depth, result.FileResult)) // the pattern is sound
+	for _, depth := range []string{"*", "*/*"} { // a run, or a drill in a subdirectory
+		found, _ := filepath.Glob(filepath.Join(dir, depth, result.FileResult)) // the pattern is valid
 		for _, path := range found {
 			r, err := result.Read(path)
 			if err == nil && r.Run.Kept && r.Messages.Parked > 0 && (newest == nil || r.Run.StartedAt.After(newest.Run.StartedAt)) {
@@ -342,7 +350,7 @@ func newestKept(dir string) (string, error) {
 		}
 	}
 	if newest == nil {
-		return "", usageError(fmt.Errorf("%w: no run under %s was kept with parked messages; name the parking queue: give a run folder, or --from and --to", errFlag, dir))
+		return "", usageError(fmt.Errorf("%w: no run under %s was kept with parked messages; name the parking queue: give a run directory, or --from and --to", errFlag, dir))
 	}
 	return newest.Dir, nil
 }

@@ -14,7 +14,7 @@ import (
 	"spillway/internal/input/textfile"
 )
 
-// readIDs makes a set of the ids that were given and those of the file, and reads where messages have theirs.
+// readIDs parses --id-at, and collects the ids of --id and --ids into the filter.
 func (f *redriveFlags) readIDs() (err error) {
 	if f.place, err = envelope.ParseIDPlace(f.idAt); err != nil {
 		return usageError(fmt.Errorf("%w: --id-at %q: %w", errFlag, f.idAt, err))
@@ -27,7 +27,7 @@ func (f *redriveFlags) readIDs() (err error) {
 		}
 		all = append(all, more...)
 		if len(more) == 0 {
-			return usageError(fmt.Errorf("%w: --ids %s: there is no id in it, which would choose every message", errFlag, f.idsFile))
+			return usageError(fmt.Errorf("%w: --ids %s: the file has no ids, which would select every message", errFlag, f.idsFile))
 		}
 	}
 	if len(all) > 0 {
@@ -51,24 +51,25 @@ func idsOf(path string) ([]string, error) {
 	return idsIn(file)
 }
 
-// Limits of a file of ids. The output of a dry run has about 200 bytes a message.
+// Limits of an id file. The output of a dry run has about 200 bytes per message.
 const (
 	maxIDsBytes = 256 << 20
 	maxIDs      = 5_000_000
-	// maxTitleLines is how far down the header is looked for.
+	// maxTitleLines is the number of lines searched for the header.
 	maxTitleLines = 20
-	// maxIDLine is above any id, and any line of a dry run, whose headers fit into one frame of 128 KiB.
+	// maxIDLine exceeds any id and any line of a dry run, whose headers fit into one 128 KiB frame.
 	maxIDLine = 1 << 20
 )
 
 var (
-	errIDColumn = errors.New(`more than one column; name that of the ids "id" in the first line, or write one id a line, in quotation marks if it has separators`)
+	errIDColumn = errors.New(`more than one column; name the id column "id" in the first line, or write one id per line, quoted if it contains a separator`)
 	errIDsSize  = fmt.Errorf("more than %d MiB or %d ids; split the file", maxIDsBytes>>20, maxIDs)
-	errIDLine   = errors.New("a line of more than 1 MiB; want one id a line")
+	errIDLine   = errors.New("line longer than 1 MiB; want one id per line")
 )
 
-// idsIn reads one id a line, with blanks within it, or the column of a table that is named id. A line may be one of a dry run. Lines above a
-// header are a title, and a line that begins with "# " is a comment.
+// parseIDs reads one id per line, which may contain spaces, or the id column of a table. It also
+// accepts the output of a dry run. Lines above a header are a title, and lines that start with "# "
+// are comments.
 func idsIn(from io.Reader) ([]string, error) {
 	var all strings.Builder
 	n, err := io.Copy(&all, io.LimitReader(textfile.Text(from), maxIDsBytes+1))
@@ -88,7 +89,7 @@ func idsIn(from io.Reader) ([]string, error) {
 	return tableIDs(textfile.NewTable(strings.NewReader(text)))
 }
 
-// withoutNotes returns the text with empty lines in place of title and comments, so that line numbers stay.
+// blankComments blanks out title and comment lines, preserving line numbers.
 func withoutNotes(text string) (string, error) {
 	var kept strings.Builder
 	kept.Grow(len(text))
@@ -130,7 +131,7 @@ func headerLine(text string) int {
 	return 0
 }
 
-// tableIDs reads the column of ids. A table without a header may have only one.
+// tableIDs reads the id column. A table without a header must have a single column.
 func tableIDs(table *textfile.Table) (ids []string, err error) {
 	column, header := -1, false
 	for {
@@ -151,7 +152,7 @@ func tableIDs(table *textfile.Table) (ids []string, err error) {
 			return nil, row.At(1, errIDColumn)
 		}
 		if column >= len(row.Cells) || row.Cells[column] == "" {
-			return nil, row.At(column, errors.New("there is no id"))
+			return nil, row.At(column, errors.New("missing id"))
 		}
 		ids = append(ids, strings.Clone(row.Cells[column]))
 	}
@@ -160,7 +161,8 @@ func tableIDs(table *textfile.Table) (ids []string, err error) {
 // endOfDryRun matches the last line of a dry run, which has no id.
 var endOfDryRun = regexp.MustCompile(`^dry run(: |, ended after )\d+ of \d+ parked messages`)
 
-// plainIDs reads lines that hold an id each, as it is or as a dry run quotes it, and reports whether all do.
+// plainIDs reads one id per line, bare or quoted as by a dry run. ok is false if any line has
+// another form.
 func plainIDs(text string) (ids []string, ok bool) {
 	for line := range strings.Lines(text) {
 		line = strings.TrimSpace(line)
@@ -171,7 +173,7 @@ func plainIDs(text string) (ids []string, ok bool) {
 			if rest := line[len(quoted):]; rest != "" && !strings.HasPrefix(rest, " type ") {
 				return nil, false
 			}
-			line, _ = strconv.Unquote(quoted) // it is quoted
+			line, _ = strconv.Unquote(quoted) // QuotedPrefix validated it
 		} else if strings.ContainsAny(line, ",;\t|\"") {
 			return nil, false
 		}

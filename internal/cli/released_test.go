@@ -31,7 +31,7 @@ import (
 	"spillway/workers/retry"
 )
 
-var update = flag.Bool("update", false, "add what is new to testdata/released.txt")
+var update = flag.Bool("update", false, "add new names to testdata/released.txt, and write docs/commands.md")
 
 // TestWhatIsReleasedStays compares the names that users write into scripts, profiles, queries and thresholds with
 // testdata/released.txt. A line of that file is a promise: lines are added, never changed or removed.

@@ -15,8 +15,8 @@ import (
 	"spillway/internal/measure/metrics/remotewrite"
 )
 
-// remoteWritePrefix begins the variables with the receiver's credentials. They have no flags, since
-// other users of a machine can read a process's arguments.
+// remoteWritePrefix starts the names of the variables with the receiver's credentials. They have no
+// flags, since other users of a machine can read a process's arguments.
 const remoteWritePrefix = "SPILLWAY_REMOTE_WRITE_"
 
 // maxCredentialBytes limits a file with a password or token.

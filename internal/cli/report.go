@@ -28,10 +28,10 @@ type reportFlags struct {
 
 // reportFormat is one value of --format.
 type reportFormat struct {
-	// write writes runs that have been read, the first being the one that others are held against.
+	// write formats the runs. The first is the reference for the others.
 	write func(w io.Writer, f *reportFlags, runs []*report.Run) error
-	read  func(path string) (*report.Run, error) // as much of a run as it writes
-	fits  func(runs int) error                   // refuses a number of runs before any is read; nil takes all
+	read  func(path string) (*report.Run, error) // loads the parts of a run that write needs
+	fits  func(runs int) error                   // checks the number of runs before reading; nil accepts any
 }
 
 var reportFormats = map[string]reportFormat{
@@ -51,24 +51,27 @@ func (a *app) newReport() *cobra.Command {
 	var f reportFlags
 	cmd := &cobra.Command{
 		Use:   "report RUN...",
-		Short: "Show what runs have left, as a page, a comment or a table",
-		Long: `Show the results of runs that are over. RUN is the folder of a run, such as results/20261201t101500-1a2b. Several runs are held
-against the first.
+		Short: "Render finished runs as text, HTML, Markdown, CSV or JSON",
+		Long: `Render the results of finished runs. RUN is a run directory, such as results/20261201t101500-1a2b.
+Several runs are compared with the first. The formats are:
 
-  text      the summary that a run prints
-  html      one page with charts, which opens offline; each run has its own as report.html
-  markdown  fits a comment on a pull request
-  csv       every number, a column for each run
-  json      result.json; of several runs, a list
-  hdr       the percentile distribution of one latency, for plotters of HdrHistogram
+  text          the summary that a run prints
+  html          one offline page with charts; every run also has its own report.html
+  markdown      a summary that fits a pull request comment
+  csv           every number, with one column per run
+  json          result.json, or a list of them for several runs
+  hdr           the percentile distribution of one latency, for HdrHistogram plotters
+  openmetrics   the samples of "spillway push", for "promtool tsdb create-blocks-from openmetrics"
 
-Given the directory of a search, plan, compare or gate, it renders that answer's page from answer.json, as report.html in the directory
-or to --out. There, --format html and json print the page and the answer.
+For the directory of a search, plan, compare or gate, report renders answer.json to report.html in
+that directory, or to --out. --format html prints that page, and --format json prints answer.json.
 
---format openmetrics writes the samples that "spillway push" sends, for "promtool tsdb create-blocks-from openmetrics". With it, RUN may
-also be the directory of a sweep, search, gate or drill.
+With --format openmetrics, RUN may also be the directory of a sweep, search, gate or drill.
 
-Exit codes: 0 written, whatever the runs' verdicts; 2 usage, or not the folder of a run; 6 a file cannot be read or written.`,
+Exit codes:
+  0    the report was written, whatever the runs' verdicts
+  2    invalid flags, or not a run directory
+  6    a file cannot be read or written`,
 		Example: `  spillway report results/20261201t101500-1a2b
   spillway report results/search-20261201t101500-1a2b
   spillway report results/before results/after --format html -o comparison.html
@@ -79,11 +82,11 @@ Exit codes: 0 written, whatever the runs' verdicts; 2 usage, or not the folder o
 		RunE:              func(_ *cobra.Command, args []string) error { return a.report(args, &f) },
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.format, "format", "text", strings.Join(formatNames(), ", "))
-	flags.StringVarP(&f.out, "out", "o", "", "file to write (default standard output)")
+	flags.StringVar(&f.format, "format", "text", "output `format`: "+strings.Join(formatNames(), ", "))
+	flags.StringVarP(&f.out, "out", "o", "", "write to this `file` instead of standard output")
 	ownVariable(flags, "report", "out")
-	flags.StringVar(&f.latency, "latency", "sojourn", "which latency --format hdr writes")
-	_ = cmd.RegisterFlagCompletionFunc("format", cobra.FixedCompletions(formatNames(), cobra.ShellCompDirectiveNoFileComp)) // fails for an unknown flag only
+	flags.StringVar(&f.latency, "latency", "sojourn", "`name` of the latency that --format hdr writes")
+	_ = cmd.RegisterFlagCompletionFunc("format", cobra.FixedCompletions(formatNames(), cobra.ShellCompDirectiveNoFileComp)) // fails only for an unknown flag
 	return cmd
 }
 
@@ -103,7 +106,7 @@ func (a *app) report(args []string, f *reportFlags) error {
 		return a.reportAnswer(dir, f)
 	}
 	text, err := reading(a, func() ([]byte, error) { return reportOf(args, f, format) })
-	if err != nil { // nothing is written when something is wrong
+	if err != nil { // no partial output
 		return err
 	}
 	return a.writeReport(text, f.out)
@@ -148,7 +151,7 @@ func (a *app) reportOpenMetrics(args []string, path string) error {
 	})
 }
 
-// reportOf reads runs and returns what is written of them.
+// renderRuns reads the runs and formats them.
 func reportOf(args []string, f *reportFlags, format reportFormat) ([]byte, error) {
 	if format.fits != nil {
 		if err := format.fits(len(args)); err != nil {
@@ -170,7 +173,7 @@ func reportOf(args []string, f *reportFlags, format reportFormat) ([]byte, error
 	return out.Bytes(), nil
 }
 
-// openRun reads a run, and says what a folder without one is.
+// openRun reads a run. For a directory without one, the error explains what it holds.
 func openRun(path string, read func(path string) (*report.Run, error)) (*report.Run, error) {
 	run, err := read(path)
 	switch {
@@ -218,7 +221,7 @@ func writeJSON(w io.Writer, _ *reportFlags, runs []*report.Run) error {
 	return printJSON(w, all)
 }
 
-// oneRun refuses several for the format hdr, which has no place for more.
+// requireOneRun rejects several runs, which the hdr format cannot hold.
 func oneRun(runs int) error {
 	if runs != 1 {
 		return usageError(fmt.Errorf("%w: --format hdr writes one run, not %d", errFlag, runs))
@@ -237,14 +240,14 @@ func writeDistribution(w io.Writer, f *reportFlags, runs []*report.Run) error {
 	for i, log := range logs {
 		names[i] = strings.TrimSuffix(filepath.Base(log), ".hlog")
 	}
-	if !slices.Contains(names, f.latency) { // which also keeps the path inside the folder
+	if !slices.Contains(names, f.latency) { // also prevents path traversal
 		return fmt.Errorf("%w: --latency %q; this run has %s", errNoLatency, f.latency, strings.Join(names, ", "))
 	}
 	log, err := os.Open(filepath.Join(dir, f.latency+".hlog"))
 	if err != nil {
 		return environmentError(err)
 	}
-	defer func() { _ = log.Close() }() // read only: nothing to lose
+	defer func() { _ = log.Close() }() // read-only
 	recorder, err := latency.ReadLog(f.latency, log)
 	if err != nil {
 		return environmentError(err)
@@ -252,9 +255,9 @@ func writeDistribution(w io.Writer, f *reportFlags, runs []*report.Run) error {
 	return recorder.WriteDistribution(w)
 }
 
-// completeRuns completes folders of runs, the latest first.
+// completeRuns completes run directories, newest first.
 func completeRuns(_ *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
-	found, _ := filepath.Glob(filepath.Join("results", "*", result.FileResult)) // the pattern is sound
+	found, _ := filepath.Glob(filepath.Join("results", "*", result.FileResult)) // the pattern is valid
 	for i, path := range found {
 		found[i] = filepath.Dir(path)
 	}

@@ -38,7 +38,7 @@ func TestTooManyRunsForAFormatAreRefusedUnread(t *testing.T) {
 		for range row.runs {
 			args = append(args, filepath.Join(t.TempDir(), "nothing"))
 		}
-		if code, _, errs := runVerb(t, "", args...); code != result.ExitUsage || !strings.Contains(errs, row.says) {
+		if code, _, errs := runCommand(t, "", args...); code != result.ExitUsage || !strings.Contains(errs, row.says) {
 			t.Errorf("%s: exit %d, %s, want %q", format, code, errs, row.says)
 		}
 	}

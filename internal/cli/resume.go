@@ -12,8 +12,9 @@ import (
 	"spillway/internal/result"
 )
 
-// resumed returns the profile for further runs in dir. That is the first of forms, unless an earlier
-// release made the directory for another of them: runs in one directory must be alike.
+// resumed returns the profile for further runs in dir. That is the first of forms, unless an
+// earlier release created the directory for another of them: all runs in a directory must use the
+// same profile.
 func (b *runner) resumed(dir string, forms ...*profile.Profile) *profile.Profile {
 	stored, err := os.ReadFile(filepath.Join(dir, result.FileProfile))
 	if err != nil {
@@ -24,7 +25,7 @@ func (b *runner) resumed(dir string, forms ...*profile.Profile) *profile.Profile
 			if p != nil && profile.Same(stored, b.text(dir, p)) {
 				if p != forms[0] && !b.resuming {
 					b.resuming = true
-					b.panel.say("%s is from an earlier release: stored runs are used, with the profile that they had", dir)
+					b.panel.say("%s is from an earlier release: its runs and their profile are reused", dir)
 				}
 				return p
 			}

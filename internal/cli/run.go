@@ -31,11 +31,11 @@ type runFlags struct {
 	keep    bool
 	maxTime time.Duration
 	quiet   bool
-	cpu     string // where a CPU profile of the run goes
-	observe string // whether anything hears of the messages
-	ui      string // where the live page is served; "" is nowhere
-	otlp    string // where traces go; "" is nowhere
-	every   int64  // one message in so many has one
+	cpu     string // --cpuprofile
+	observe string // --observers
+	ui      string // address of the live page; "" disables it
+	otlp    string // trace endpoint; "" disables tracing
+	every   int64  // trace one in this many messages
 
 	instances instanceFlags
 	upload    uploadFlag
@@ -47,38 +47,44 @@ const (
 	observersOff = "off"
 )
 
-// shortcuts are the flags that stand for a key of the profile; the letters are those that users of RabbitMQ's own tools
-// know.
+// shortcuts are the flags that set a profile key. Their letters follow RabbitMQ's own tools.
 var shortcuts = []struct{ name, short, path, usage string }{
-	{"broker", "", "broker", "what messages go through: rabbitmq, jetstream, kafka or sqs; default: the broker of --uri"},
-	{"rate", "r", "load.rate", "total offered rate, messages per second"},
-	{"duration", "z", "load.duration", "measured load: 30 or 30s"},
-	{"size", "s", "load.size", "body size in bytes"},
-	{"confirm-window", "c", "load.confirm_window", "unconfirmed messages per publisher"},
-	{"workers", "y", "workers.count", "workers, each with a connection of its own"},
-	{"prefetch", "q", "workers.prefetch", "unacked deliveries per worker"},
+	{"broker", "", "broker", "broker `name`: rabbitmq, jetstream, kafka or sqs; defaults to that of --uri"},
+	{"rate", "r", "load.rate", "total offered `rate`, in messages per second"},
+	{"duration", "z", "load.duration", "`duration` of the measured load, such as 30s"},
+	{"size", "s", "load.size", "body size in `bytes`"},
+	{"confirm-window", "c", "load.confirm_window", "maximum `number` of unconfirmed messages per publisher"},
+	{"workers", "y", "workers.count", "`number` of workers, each with its own connection"},
+	{"prefetch", "q", "workers.prefetch", "maximum `number` of unacked deliveries per worker"},
 }
 
 func (a *app) newRun() *cobra.Command {
 	var f runFlags
 	cmd := &cobra.Command{
 		Use:   "run PROFILE",
-		Short: "Run one experiment and say what came of every message",
-		Long: `Run one experiment: a profile's load through a retry topology into a PostgreSQL inbox, with its faults, and
-then account for every message.
+		Short: "Run a profile and account for every message",
+		Long: `Run a profile: publish its load, process it through the retry topology into a PostgreSQL inbox,
+inject its faults, and then account for every message.
 
-PROFILE is a file or the name of a built-in profile (see "spillway profile list"). Without --uri and --postgres real
-servers are started on this machine and stopped again. Ctrl-C stops the offering, drains, audits and saves; a second one
-aborts.
+PROFILE is a file or the name of a built-in profile (see "spillway profile list"). Without --uri and
+--postgres, spillway starts real servers on this machine and stops them afterwards.
 
-Exit codes: 0 pass, 2 usage or profile, 3 threshold missed, 4 guarantee broken, 5 measurement invalid, 6 environment,
-130 interrupted.`,
+Ctrl-C stops the load, then drains, audits and saves the run. A second Ctrl-C aborts.
+
+Exit codes:
+  0    pass
+  2    invalid flags or profile
+  3    a threshold was missed
+  4    a guarantee was broken
+  5    the measurement is invalid
+  6    environment error
+  130  interrupted`,
 		Example: `  spillway run steady
   spillway run profiles/outage.yaml -o results/outage
   spillway run steady -r 500 -z 10s --set workers.breaker.enabled=true
   spillway run steady --broker jetstream
   spillway run steady --uri amqp://user@broker.test:5672/ --allow-host broker.test
-  spillway run steady --uri nats://user@localhost:4222   # the address says which broker it is`,
+  spillway run steady --uri nats://user@localhost:4222   # the scheme selects the broker`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: completeProfiles,
 		RunE:              func(cmd *cobra.Command, args []string) error { return a.run(cmd, args[0], &f) },
@@ -88,16 +94,16 @@ Exit codes: 0 pass, 2 usage or profile, 3 threshold missed, 4 guarantee broken, 
 		flags.StringP(s.name, s.short, "", s.usage+" ("+s.path+")")
 	}
 	addSetFlag(cmd, &f.sets)
-	flags.StringVarP(&f.out, "out", "o", "", "folder for the run's files (default results/<run-id>)")
-	flags.BoolVar(&f.keep, "keep", false, "leave the run's virtual host and schema on the servers")
-	durationVar(flags, &f.maxTime, "max-time", 0, "end the offering after this time; a run cut short is invalid")
-	flags.StringVar(&f.cpu, "cpuprofile", "", "write a CPU profile of this process to a file, for go tool pprof")
-	flags.StringVar(&f.observe, "observers", observersOn, "off: no ledger, histograms or metrics hear of the messages, to see what they cost; the run is invalid")
-	flags.BoolVar(&f.quiet, "quiet", false, "no progress, only the summary")
-	flags.StringVar(&f.ui, "ui", "", "show the run in a browser while it goes on: at a free port of this machine, or at --ui=HOST:PORT; off when $CI is set")
+	flags.StringVarP(&f.out, "out", "o", "", "`directory` for the run's files (default results/<run-id>)")
+	flags.BoolVar(&f.keep, "keep", false, "leave the run's queues and schema on the servers")
+	durationVar(flags, &f.maxTime, "max-time", 0, "stop the load after this time; a run that is cut short is invalid")
+	flags.StringVar(&f.cpu, "cpuprofile", "", "write a CPU profile of this process to this `file`, for go tool pprof")
+	flags.StringVar(&f.observe, "observers", observersOn, "`on|off`: off disables the ledger, histograms and metrics to measure their overhead, and makes the run invalid")
+	flags.BoolVar(&f.quiet, "quiet", false, "print only the summary, without progress")
+	flags.StringVar(&f.ui, "ui", "", "serve a live page on a free local port, or on `HOST:PORT`; disabled if $CI is set")
 	flags.Lookup("ui").NoOptDefVal = live.DefaultAddr
-	flags.StringVar(&f.otlp, "otlp", "", "send traces of messages to this receiver of OpenTelemetry, such as http://127.0.0.1:4318; secrets in $OTEL_EXPORTER_OTLP_HEADERS")
-	flags.Int64Var(&f.every, "otlp-every", 100, "one message in so many has a trace, beside the slowest, the parked and the lost")
+	flags.StringVar(&f.otlp, "otlp", "", "export message traces to this OTLP/HTTP `URL`, such as http://127.0.0.1:4318; put credentials in $OTEL_EXPORTER_OTLP_HEADERS")
+	flags.Int64Var(&f.every, "otlp-every", 100, "trace one in `N` messages, in addition to the slowest, parked and lost ones")
 	f.instances.register(flags)
 	f.upload.register(flags)
 	f.export.register(flags)
@@ -105,7 +111,7 @@ Exit codes: 0 pass, 2 usage or profile, 3 threshold missed, 4 guarantee broken, 
 	return cmd
 }
 
-// traces returns where traces go; nil for nowhere.
+// traces returns the trace configuration, or nil without --otlp.
 func (f *runFlags) traces(getenv func(string) string) (*experiment.Traces, error) {
 	if f.otlp == "" {
 		return nil, nil //nolint:nilnil // without traces there is nothing to say
@@ -114,7 +120,7 @@ func (f *runFlags) traces(getenv func(string) string) (*experiment.Traces, error
 		return nil, usageError(fmt.Errorf("%w: --otlp-every %d: want 1 or more", errFlag, f.every))
 	}
 	if f.observe == observersOff {
-		return nil, usageError(fmt.Errorf("%w: --otlp hears of every message, and --observers off lets nobody hear; leave one out", errFlag))
+		return nil, usageError(fmt.Errorf("%w: --otlp cannot be combined with --observers off, since tracing observes every message", errFlag))
 	}
 	to, err := trace.ParseEndpoint(f.otlp, getenv)
 	if err != nil {
@@ -123,7 +129,8 @@ func (f *runFlags) traces(getenv func(string) string) (*experiment.Traces, error
 	return &experiment.Traces{To: to, Every: f.every}, nil
 }
 
-// givenLabels returns those that win over the profile's. One from the environment gives way to a setting that was typed.
+// labelOverrides returns the labels that override the profile's. An explicit --set overrides a
+// label from the environment.
 func (f *runFlags) givenLabels(p *profile.Profile) map[string]string {
 	labels := maps.Clone(f.export.labels)
 	maps.DeleteFunc(labels, func(name, _ string) bool {
@@ -133,7 +140,7 @@ func (f *runFlags) givenLabels(p *profile.Profile) map[string]string {
 	return labels
 }
 
-// keepOf says after which runs what they made stays: after all with --keep.
+// keepPolicy returns which runs keep their resources on the servers: all of them with --keep.
 func keepOf(all bool, otherwise experiment.Keep) experiment.Keep {
 	if all {
 		return experiment.KeepAll
@@ -141,7 +148,7 @@ func keepOf(all bool, otherwise experiment.Keep) experiment.Keep {
 	return otherwise
 }
 
-// check refuses what the flags cannot mean, before anything is started.
+// check validates the flags before anything is started.
 func (f *runFlags) check() error {
 	if f.maxTime < 0 {
 		return usageError(fmt.Errorf("%w: --max-time %v: want 0 or more", errFlag, f.maxTime))
@@ -161,7 +168,7 @@ func (f *runFlags) check() error {
 	return nil
 }
 
-// folder returns where the files of a run go, if they can.
+// outputDir returns the directory for a run's files, after checking that it is usable.
 func (f *runFlags) folder(id string, p *profile.Profile) (string, error) {
 	out := cmp.Or(f.out, filepath.Join("results", id))
 	if err := experiment.CheckFolder(out); err != nil {
@@ -235,7 +242,8 @@ func (a *app) run(cmd *cobra.Command, arg string, f *runFlags) error {
 	return endOf(res, errors.Join(err, f.upload.send(cmd.Context(), res, a.stdout)))
 }
 
-// endOf returns how a call ends that has a result. What went wrong with its files changes the exit code of a pass alone.
+// runExit returns the exit status of a run that has a result. An output error changes the exit code
+// only if the run passed.
 func endOf(res *result.Result, err error) error {
 	if res.Run.ExitCode == result.ExitPass {
 		return err
@@ -243,8 +251,8 @@ func endOf(res *result.Result, err error) error {
 	return withWriteError(exitWith(res.Run.ExitCode), err)
 }
 
-// runError gives the error of a run that has no result its exit code. What fails before the load after Ctrl-C does so
-// because of it.
+// runError attaches an exit code to the error of a run without a result. A setup failure after
+// Ctrl-C is attributed to the interrupt.
 func runError(ctx context.Context, err error) error {
 	early := errors.Is(err, experiment.ErrEnvironment) || exitCode(err) == result.ExitEnvironment
 	switch {
@@ -259,9 +267,10 @@ func runError(ctx context.Context, err error) error {
 	}
 }
 
-var errInterruptedEarly = errors.New("interrupted before the load began; nothing was measured")
+var errInterruptedEarly = errors.New("interrupted before the load started; nothing was measured")
 
-// overridesOf returns the settings over the profile. Shortcut flags win over --set, which wins over the environment.
+// overridesOf returns the profile overrides. Shortcut flags override --set, which overrides the
+// environment.
 func overridesOf(cmd *cobra.Command, sets []string) overrides {
 	o := overrides{sets: sets}
 	for _, s := range shortcuts {
@@ -277,10 +286,10 @@ func overridesOf(cmd *cobra.Command, sets []string) overrides {
 	return o
 }
 
-// runIDBytes of chance keep two runs of one second apart.
+// runIDBytes is the number of random bytes that distinguish runs started in the same second.
 const runIDBytes = 2
 
-// newRunID returns an id that sorts by time and fits into names of vhosts, schemas and files.
+// newRunID returns an id that sorts by time and is valid in vhost, schema and file names.
 func newRunID(now time.Time) string {
 	var chance [runIDBytes]byte
 	_, _ = rand.Read(chance[:]) // never fails, see crypto/rand
@@ -297,11 +306,11 @@ func profileCPU(path string) (stop func(), err error) {
 		return nil, usageError(fmt.Errorf("--cpuprofile: %w", err))
 	}
 	if err := pprof.StartCPUProfile(file); err != nil {
-		_ = file.Close() // the error that matters is the profile's
+		_ = file.Close() // report the profiler's error instead
 		return nil, fmt.Errorf("--cpuprofile: %w", err)
 	}
 	return func() {
 		pprof.StopCPUProfile()
-		_ = file.Close() // a profile cut short is seen by its reader
+		_ = file.Close() // pprof detects a truncated profile
 	}, nil
 }

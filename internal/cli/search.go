@@ -45,41 +45,51 @@ func (a *app) newSearch() *cobra.Command {
 	var f searchFlags
 	cmd := &cobra.Command{
 		Use:   "search PROFILE",
-		Short: "Find the highest rate, or the longest outage, that is sustained under objectives",
-		Long: fmt.Sprintf(`Run a profile again and again, at most %d times, and answer between which two values the limit lies. Both are run twice, unless
-one run is clear, and a third time when the runs disagree. The profile's thresholds are left out: what has to hold is said by --slo, in the same syntax.
+		Short: "Find the highest sustained rate or the longest survivable outage",
+		Long: fmt.Sprintf(`Run a profile up to %d times to find two values that bracket its limit. Each of the two is run twice
+unless the first run is clear, and a third time if the runs disagree. The profile's thresholds are
+ignored; state objectives with --slo, in the same syntax.
 
---for rate (default): the highest load. A rate is sustained if no backlog grows, every objective holds, every message was sent, none was parked
-after its retries, and the account is as the profile expects. The profile's own rate comes first. Runs at low rates or with slow
-handlers are lengthened, to at most 5 minutes, unless you give --set load.duration.
+--for rate (the default) finds the highest sustained rate, starting at the profile's own. A rate is
+sustained if no backlog grows, every objective is met, every message is sent, none is parked after
+exhausting its retries, and the message counts match the profile's expectations. Runs at low rates
+or with slow handlers are extended to at most 5 minutes, unless you give --set load.duration.
 
---for outage: the longest outage at the profile's rate, or at each of --rates. It is survived when the retries that it causes die down
-while load goes on, or the backlog at least becomes smaller; no message is parked for it; every objective holds; and every
-message was sent. What breaks is the profile's own fault, or --fault, or the database. To try an outage takes about four times its
-length, and more where retries wait in long tiers: topology.time_scale shortens them.
+--for outage finds the longest survivable outage at the profile's rate, or at each of --rates. An
+outage is survived if its retries subside under load (or at least the backlog shrinks), no message
+is parked because of it, every objective is met, and every message is sent. The fault is --fault, or
+else the profile's own, or else a database stop. Testing an outage takes about four times its
+length, and longer with long retry tiers, which topology.time_scale shortens.
 
-Ctrl-C prints what is known so far; run the same command with -o to continue.
+Ctrl-C prints the result so far. To resume, repeat the command with -o and the same directory.
 
-Exit codes: 0 found, 2 usage or profile, 3 no tested value holds, 4 a guarantee broke, 5 a run that says nothing, 6 environment,
-130 interrupted.`, search.MaxProbes),
+Exit codes:
+  0    a limit was found
+  2    invalid flags or profile
+  3    no tested value passed
+  4    a guarantee was broken
+  5    a run was inconclusive
+  6    environment error
+  130  interrupted`, search.MaxProbes),
 		Example: `  spillway search steady --slo 'oldest_age_seconds.work.p99<1s'
   spillway search steady --slo 'latency_seconds.confirm.p99<50ms' --set load.duration=20s
   spillway search outage --for outage --longest 1m --slo 'retry_storm.recovery_seconds<20s'
   spillway search metastable --for outage --rates 20,30,40
-  spillway search steady --for outage --fault broker.restart --longest 10s --set topology.time_scale=0.02`,
+  spillway search steady --for outage --fault broker.restart --longest 10s \
+    --set topology.time_scale=0.02`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: completeProfiles,
 		RunE:              func(cmd *cobra.Command, args []string) error { return a.search(cmd, args[0], &f) },
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.asked, "for", forRate, "what is searched: rate or outage")
-	flags.StringVar(&f.fault, "fault", "", "kind of the outage (default the profile's first fault, or "+profile.FaultPostgresStop+")")
-	durationVar(flags, &f.longest, "longest", 30*time.Second, "longest outage to try")
-	flags.Float64SliceVar(&f.rates, "rates", nil, "loads to search the outage at, messages per second: 500,1000,2000")
-	flags.StringArrayVar(&f.slos, "slo", nil, "objective, such as 'oldest_age_seconds.work.p99<1s'; repeatable")
-	flags.StringVarP(&f.out, "out", "o", "", "folder for the runs; what is there already is not run again (default results/search-<id>)")
-	flags.BoolVar(&f.json, "json", false, "print JSON")
-	flags.BoolVar(&f.quiet, "quiet", false, "no progress, only the answer")
+	flags.StringVar(&f.asked, "for", forRate, "`quantity` to search for: rate or outage")
+	flags.StringVar(&f.fault, "fault", "", "fault `kind` of the outage (default: the profile's first fault, or "+profile.FaultPostgresStop+")")
+	durationVar(flags, &f.longest, "longest", 30*time.Second, "longest outage to test")
+	flags.Float64SliceVar(&f.rates, "rates", nil, "comma-separated `rates` at which to search for the outage, in messages per second")
+	flags.StringArrayVar(&f.slos, "slo", nil, "`objective` to meet, such as 'oldest_age_seconds.work.p99<1s'; repeatable")
+	flags.StringVarP(&f.out, "out", "o", "", "`directory` for the runs; finished runs in it are reused (default results/search-<id>)")
+	flags.BoolVar(&f.json, "json", false, "print the result as JSON")
+	flags.BoolVar(&f.quiet, "quiet", false, "print only the result, without progress")
 	addSetFlag(cmd, &f.sets)
 	f.instances.register(flags)
 	f.export.register(flags)
@@ -87,13 +97,13 @@ Exit codes: 0 found, 2 usage or profile, 3 no tested value holds, 4 a guarantee 
 	return cmd
 }
 
-// check refuses flags that mean nothing together.
+// check rejects invalid flag combinations.
 func (f *searchFlags) check(flags *pflag.FlagSet) error {
 	switch f.asked {
 	case forRate:
 		for _, name := range []string{"fault", "longest", "rates"} {
 			if flags.Changed(name) {
-				return usageError(fmt.Errorf("%w: --%s is for --for outage", errFlag, name))
+				return usageError(fmt.Errorf("%w: --%s requires --for outage", errFlag, name))
 			}
 		}
 	case forOutage:
@@ -148,7 +158,7 @@ func (a *app) search(cmd *cobra.Command, arg string, f *searchFlags) error {
 	return withWriteError(verdict, errors.Join(b.close(), a.printSearch(cmd.Context(), s, next, f.json)))
 }
 
-// fixedLengths returns which lengths of a run the settings give.
+// fixedLengths reports whether --set fixes the duration or the warm-up.
 func fixedLengths(sets []string) (fixed search.Fixed) {
 	for _, set := range sets {
 		key, value, _ := strings.Cut(set, "=")
@@ -158,7 +168,7 @@ func fixedLengths(sets []string) (fixed search.Fixed) {
 	return fixed
 }
 
-// searches returns what is asked: one search, or one for each of the loads.
+// searches returns the requested searches: one, or one per value of --rates.
 func (a *app) searches(f *searchFlags, source profile.Source) ([]*search.Search, error) {
 	if f.asked == forRate {
 		p, err := a.searched(f, source)
@@ -167,7 +177,7 @@ func (a *app) searches(f *searchFlags, source profile.Source) ([]*search.Search,
 		}
 		fixed := fixedLengths(f.sets)
 		if fixed.Duration && p.Load.Duration < search.MinDuration {
-			return nil, usageError(fmt.Errorf("%w: --set load.duration=%v: a search needs %v or more to see whether a backlog grows; leave it out, and the search chooses",
+			return nil, usageError(fmt.Errorf("%w: --set load.duration=%v: a search needs %v or more to detect a growing backlog; omit it to let the search choose",
 				errFlag, p.Load.Duration, search.MinDuration))
 		}
 		return []*search.Search{search.ForRate(p, fixed)}, nil
@@ -195,20 +205,22 @@ func (a *app) searches(f *searchFlags, source profile.Source) ([]*search.Search,
 	return all, nil
 }
 
-// searched returns what a search varies: without thresholds, since what has to hold is asked for here.
+// searchProfile returns the profile to search with. Its thresholds are dropped, since --slo
+// replaces them.
 func (a *app) searched(f *searchFlags, source profile.Source, sets ...profile.Set) (*profile.Profile, error) {
 	p, err := a.profileForSeries(source, overrides{servers: &f.servers, sets: f.sets, flags: sets}, &f.instances)
 	if err != nil {
 		return nil, err
 	}
 	if p.Load.Closed() || p.Load.ReplaysOnly() {
-		return nil, usageError(fmt.Errorf("%w: profile %s has no rate that could be changed", errFlag, p.Name))
+		return nil, usageError(fmt.Errorf("%w: profile %s has no rate to vary", errFlag, p.Name))
 	}
 	p.Thresholds = nil
 	return p, nil
 }
 
-// outageFault returns the fault whose length is searched: the profile's own of that kind, or one with the defaults.
+// outageFault returns the fault whose length is searched: the profile's own of that kind, or else a
+// default one.
 func (a *app) outageFault(f *searchFlags, p *profile.Profile, source profile.Source) (profile.Fault, error) {
 	for _, own := range p.Faults {
 		if f.fault == "" || own.Kind == f.fault {
@@ -217,7 +229,7 @@ func (a *app) outageFault(f *searchFlags, p *profile.Profile, source profile.Sou
 	}
 	kind, fails := cmp.Or(f.fault, profile.FaultPostgresStop), ""
 	if kind == profile.FaultWorkersFail {
-		fails = ", fail: {transient: 1}" // all of them: half an outage is asked for in a profile
+		fails = ", fail: {transient: 1}" // a full outage; a partial one needs a profile
 	}
 	value := "[{kind: " + strconv.Quote(kind) + ", from: 0s, for: 1ms" + fails + "}]" // any length that fits into the load
 	with, err := a.searched(f, source, profile.Set{Path: "faults", Value: value, Words: "--fault " + kind})
@@ -229,14 +241,14 @@ func (a *app) outageFault(f *searchFlags, p *profile.Profile, source profile.Sou
 	return fault, nil
 }
 
-// retryDelays returns those of the retry queues of a service of the user's own.
+// retryDelays returns the delays of the retry queues of a user's service.
 func (a *app) retryDelays(p *profile.Profile) (delays []time.Duration) {
 	if !p.Service.Given() {
 		return nil
 	}
 	plan, err := topology.Defined(a.files.Text(p.Setup.Definitions), settings.Path(p))
 	if err != nil {
-		return nil // they were held to the profile when that was read
+		return nil // validated when the profile was read
 	}
 	for _, tier := range plan.Tiers {
 		delays = append(delays, tier.Nominal)

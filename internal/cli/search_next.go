@@ -23,8 +23,8 @@ type rerun struct {
 	flags   [][2]string // name and value, with secrets masked
 }
 
-// newRerun returns the flags that were typed, except those that say where the output goes. The profiles that
-// they gave show which values are secrets.
+// newRerun captures the explicit flags, except the output flags. The profiles identify which values
+// are secrets.
 func newRerun(arg string, flags *pflag.FlagSet, profiles ...*profile.Profile) rerun {
 	var secrets secret.Set
 	for _, p := range profiles {
@@ -76,7 +76,7 @@ func (r rerun) without(names ...string) rerun {
 	return r
 }
 
-// unset returns it without the --set of some keys.
+// unset returns the command line without the --set flags of some keys.
 func (r rerun) unset(keys ...string) rerun {
 	r.flags = slices.DeleteFunc(slices.Clone(r.flags), func(f [2]string) bool {
 		key, _, _ := strings.Cut(f[1], "=")
@@ -85,14 +85,14 @@ func (r rerun) unset(keys ...string) rerun {
 	return r
 }
 
-// with returns it with a flag, in place of any earlier value.
+// with returns the command line with a flag set, replacing any earlier value.
 func (r rerun) with(name, value string) rerun {
 	r = r.without(name)
 	r.flags = append(r.flags, [2]string{name, value})
 	return r
 }
 
-// set returns it with settings of the form key=value, in place of earlier ones of the same keys.
+// set returns the command line with key=value settings, replacing earlier ones of the same keys.
 func (r rerun) set(settings ...string) rerun {
 	for _, setting := range settings {
 		key, _, _ := strings.Cut(setting, "=")
@@ -102,7 +102,7 @@ func (r rerun) set(settings ...string) rerun {
 	return r
 }
 
-// command returns it for a subcommand, quoted for a shell.
+// command formats the command line for a subcommand, quoted for a shell.
 func (r rerun) command(subcommand string) string {
 	words := []string{subcommand, r.profile}
 	for _, f := range r.flags {
@@ -137,11 +137,12 @@ func printNextCommand(w io.Writer, why, command string) {
 	fmt.Fprintf(w, "  # %s\n  %s\n", result.Plain(why), result.Plain(command))
 }
 
-// afterSearch returns the commands that follow a search. One that was cut short is continued.
+// afterSearch returns the commands to suggest after a search. For an incomplete search, that is the
+// command to resume it.
 func afterSearch(s *search.Series, r rerun, f *searchFlags, complete bool) []search.Next {
 	one := s.Searches[len(s.Searches)-1]
 	if s.BrokenDir != "" {
-		return []search.Next{{Why: "Look at the run that broke a guarantee", Command: shellCommand("report", s.BrokenDir)}}
+		return []search.Next{{Why: "Inspect the run that broke a guarantee", Command: shellCommand("report", s.BrokenDir)}}
 	}
 	if !complete || len(one.Probes) == 0 {
 		return []search.Next{{Why: "Continue the search", Command: r.with("out", s.Dir).command("search")}}
@@ -163,7 +164,7 @@ func afterSearch(s *search.Series, r rerun, f *searchFlags, complete bool) []sea
 	}
 	_, high := one.Answer()
 	failed := max(0, slices.IndexFunc(one.Probes, func(p search.Probe) bool { return p.At == high && !p.Holds }))
-	return []search.Next{{Why: "Look at the run at " + one.Value(one.Probes[failed].At), Command: shellCommand("report", filepath.Join(s.Dir, one.Probes[failed].Dir))}}
+	return []search.Next{{Why: "Inspect the run at " + one.Value(one.Probes[failed].At), Command: shellCommand("report", filepath.Join(s.Dir, one.Probes[failed].Dir))}}
 }
 
 // higherLimit returns a search that may get further than this one, if there is any.

@@ -100,7 +100,7 @@ func TestSearchKeepsGivenDuration(t *testing.T) {
 			t.Errorf("--set %s: load.duration = %v, want %v", set, got, want)
 		}
 	}
-	if code, _, errs := runVerb(t, "", "search", "tune-prefetch", "--set", "load.duration=5s"); code != result.ExitUsage || !strings.Contains(errs, "a search needs 8s or more") {
+	if code, _, errs := runCommand(t, "", "search", "tune-prefetch", "--set", "load.duration=5s"); code != result.ExitUsage || !strings.Contains(errs, "a search needs 8s or more") {
 		t.Errorf("exit %d with %q", code, errs)
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"spillway/internal/result"
 )
 
-// runOnce returns the run in dir, and makes it unless it is stored there. forms are the profile, followed by those
-// that earlier releases used for the same run.
+// runOnce returns the run stored in dir, executing it first if there is none. forms are the
+// profile, followed by the variants that earlier releases used for the same run.
 func (b *runner) runOnce(ctx context.Context, dir, settings string, hopeless func(dir string) bool, forms ...*profile.Profile) (*result.Result, error) {
 	p, err := b.claim(filepath.Dir(dir), forms...)
 	if err != nil {
@@ -28,7 +28,7 @@ func (b *runner) runOnce(ctx context.Context, dir, settings string, hopeless fun
 	return res, b.sameMachine(res)
 }
 
-// claim reserves a directory for the runs of one profile, and returns that.
+// claim reserves a directory for the runs of one profile, and returns that profile.
 func (b *runner) claim(dir string, forms ...*profile.Profile) (*profile.Profile, error) {
 	p := b.resumed(dir, forms...)
 	return p, compare.Claim(dir, b.text(dir, p))
@@ -49,7 +49,7 @@ func (b *runner) runProbe(ctx context.Context, job search.Job) (*result.Result, 
 	return res, series, err
 }
 
-// searchError gives the errors of a search their exit codes.
+// searchError attaches an exit code to the error of a search.
 func searchError(err error) error {
 	switch {
 	case errors.Is(err, search.ErrBroken):
@@ -72,7 +72,8 @@ func probeSettings(s *search.Search, p *profile.Profile, at float64) string {
 	return value + " at " + rate
 }
 
-// printSearch prints what was found, also after an error, and saves it beside the runs if there are any.
+// printSearch prints the findings so far, also after an error, and saves them if there are any
+// runs.
 func (a *app) printSearch(ctx context.Context, s *search.Series, next []search.Next, asJSON bool) (err error) {
 	answer, page, begun := s.Report(next), "", len(s.Searches[0].Probes) > 0
 	if begun {

@@ -30,7 +30,7 @@ func TestWhatASearchCannotMeanIsRefusedBeforeARun(t *testing.T) {
 		"a metric that no result has":   {[]string{"--slo", "oldest_age_seconds.works.p99<1s"}, `did you mean "oldest_age_seconds.work.p99"?`},
 		"a load without a rate to vary": {[]string{"--set", "load.mode=closed"}, "has no rate that could be changed"},
 	} {
-		if code, _, errs := runVerb(t, "", append([]string{"search", "steady"}, row.args...)...); code != result.ExitUsage || !strings.Contains(errs, row.says) {
+		if code, _, errs := runCommand(t, "", append([]string{"search", "steady"}, row.args...)...); code != result.ExitUsage || !strings.Contains(errs, row.says) {
 			t.Errorf("%s: exit %d, want %q in\n%s", name, code, row.says, errs)
 		}
 	}

@@ -23,8 +23,8 @@ import (
 	"spillway/internal/stack"
 )
 
-// serverFlags say where the servers are. Secrets come from the environment or from files, so that none stands in the
-// process list.
+// serverFlags locate the servers. Secrets come from the environment or from files, which keeps them
+// out of the process list.
 type serverFlags struct {
 	uris           []string
 	management     []string
@@ -38,34 +38,34 @@ type serverFlags struct {
 	source         string
 	root           string
 
-	flags *pflag.FlagSet // of the verb, which know where their values came from; nil in tests
-	own   string         // the variable that uris came from, where it is one for a single broker; else ""
+	flags *pflag.FlagSet // records where each value came from; nil in tests
+	own   string         // the per-broker variable that uris came from, or ""
 }
 
 func (f *serverFlags) register(flags *pflag.FlagSet, getenv func(string) string) {
 	f.registerGiven(flags)
-	flags.StringArrayVar(&f.management, "management", nil, "management API address, repeatable for the nodes of a cluster (default: port 15672 of the brokers' hosts)")
+	flags.StringArrayVar(&f.management, "management", nil, "`URL` of RabbitMQ's management API; repeat for the nodes of a cluster (default: port 15672 on the broker's hosts)")
 	flags.StringVar(&f.source, "source", "", sourceUsage)
 	flags.StringVar(&f.root, "root", getenv("SPILLWAY_STACK_ROOT"), rootUsage)
 }
 
-// registerGiven is for verbs that need servers which are there.
+// registerExternal registers the flags for existing servers only.
 func (f *serverFlags) registerGiven(flags *pflag.FlagSet) {
 	f.flags = flags
-	flags.StringArrayVar(&f.uris, "uri", nil, "address of RabbitMQ (amqp://, amqps://), NATS (nats://, tls://), Kafka (kafka://, kafka+tls://) or Amazon SQS (sqs+https://, sqs+http://), repeatable for the nodes of a cluster; default: spillway starts its own")
-	flags.StringVar(&f.postgres, "postgres", "", "PostgreSQL address; its password from $PGPASSWORD or a password file; default: spillway starts its own")
-	flags.StringVar(&f.username, "username", "", "broker user, in place of the one in --uri")
-	flags.StringVar(&f.passwordFile, "password-file", "", "file with the broker password ($SPILLWAY_PASSWORD holds the password itself)")
+	flags.StringArrayVar(&f.uris, "uri", nil, "broker `URI`: RabbitMQ (amqp://, amqps://), NATS (nats://, tls://), Kafka (kafka://, kafka+tls://) or Amazon SQS (sqs+https://, sqs+http://); repeat for the nodes of a cluster (default: a local broker)")
+	flags.StringVar(&f.postgres, "postgres", "", "PostgreSQL `URI`; the password may come from $PGPASSWORD or a password file (default: a local server)")
+	flags.StringVar(&f.username, "username", "", "broker user `name`, overriding the one in --uri")
+	flags.StringVar(&f.passwordFile, "password-file", "", "`file` with the broker password; alternatively set $SPILLWAY_PASSWORD")
 	flags.BoolVar(&f.preferEnvLogin, "prefer-env-login", false, "use $SPILLWAY_USERNAME and $SPILLWAY_PASSWORD even if --uri has a login")
-	flags.StringVar(&f.credentials, "credentials", "", ".creds file or nkey seed of a NATS user, or with an AWS key and its session token (JSON), in place of user and password")
-	flags.StringVar(&f.tls.CAFile, "tls-ca", "", "certificate authority of the broker (PEM file)")
-	flags.StringVar(&f.tls.CertFile, "tls-cert", "", "client certificate for the broker (PEM file)")
-	flags.StringVar(&f.tls.KeyFile, "tls-key", "", "its key (PEM file)")
-	flags.StringVar(&f.tls.ServerName, "tls-server-name", "", "name that the broker's certificate must carry")
-	flags.StringArrayVar(&f.allowHosts, "allow-host", nil, "a host that is not this machine and may be loaded, repeatable")
+	flags.StringVar(&f.credentials, "credentials", "", "`file` with NATS credentials (.creds or nkey seed), or an AWS key and session token as JSON; replaces user name and password")
+	flags.StringVar(&f.tls.CAFile, "tls-ca", "", "PEM `file` with the broker's CA certificate")
+	flags.StringVar(&f.tls.CertFile, "tls-cert", "", "PEM `file` with the client certificate for the broker")
+	flags.StringVar(&f.tls.KeyFile, "tls-key", "", "PEM `file` with the key of the client certificate")
+	flags.StringVar(&f.tls.ServerName, "tls-server-name", "", "host `name` to verify the broker's certificate against")
+	flags.StringArrayVar(&f.allowHosts, "allow-host", nil, "allow connections and load to this remote `host`; repeatable")
 }
 
-// variable returns the one that a flag's value came from; "" for one that was typed, or not given.
+// variable returns the environment variable that set a flag, or "" if none did.
 func (f *serverFlags) variable(flag string) string {
 	if f == nil || f.flags == nil || f.flags.Lookup(flag) == nil {
 		return ""
@@ -76,17 +76,18 @@ func (f *serverFlags) variable(flag string) string {
 	return variableFrom(f.flags.Lookup(flag))
 }
 
-// typed reports whether a flag stands on the command line.
+// explicit reports whether a flag is on the command line.
 func (f *serverFlags) typed(flag string) bool {
 	return f != nil && f.flags != nil && f.flags.Changed(flag) && f.variable(flag) == ""
 }
 
-// overruled reports whether the value of a flag is from the environment, and one of the settings that were typed says the same thing.
+// overridden reports whether a flag comes from the environment and an explicit --set covers the
+// same path.
 func (f *serverFlags) overruled(flag string, sets []string, path string) bool {
 	return f.variable(flag) != "" && f.typed("set") && slices.ContainsFunc(sets, func(set string) bool { return strings.HasPrefix(set, path) })
 }
 
-// place names where a value came from, for an error.
+// origin names the flag or variable that a value came from, for error messages.
 func (f *serverFlags) place(flag string) string {
 	if variable := f.variable(flag); variable != "" {
 		return "$" + variable
@@ -94,7 +95,8 @@ func (f *serverFlags) place(flag string) string {
 	return "--" + flag
 }
 
-// servers returns the addresses to use, starting what was not given, and a function that stops what was started.
+// servers returns the server addresses, starting local servers for those that are missing, and a
+// function that stops what was started.
 func (a *app) servers(ctx context.Context, f serverFlags, p *profile.Profile, log io.Writer) (experiment.Servers, func() error, error) {
 	nothing := func() error { return nil }
 	f, err := a.forBroker(f, p.Broker)
@@ -127,21 +129,22 @@ func (a *app) servers(ctx context.Context, f serverFlags, p *profile.Profile, lo
 	return given, func() error { return closeStack(chosen) }, nil
 }
 
-// checkInUse wants the addresses of the servers that a service works on which runs already.
+// checkInUse requires the server addresses if the profile measures a service that is already
+// running.
 func (f *serverFlags) checkInUse(p *profile.Profile) error {
 	switch {
 	case !p.InUse():
 		return nil
 	case len(f.uris) == 0:
-		return usageError(fmt.Errorf("%w: the profile measures a service that runs already: give the broker that has %s with --uri", errFlag, profile.Printable(p.Service.Queue)))
+		return usageError(fmt.Errorf("%w: the profile measures a service that is already running; give the broker that has %s with --uri", errFlag, profile.Printable(p.Service.Queue)))
 	case f.postgres == "" && p.NeedsDatabase():
-		return usageError(fmt.Errorf("%w: service.done.sql asks the database of the service: give its address with --postgres; a user who may only read is enough", errFlag))
+		return usageError(fmt.Errorf("%w: service.done.sql queries the service's database; give its address with --postgres (read-only access is enough)", errFlag))
 	default:
 		return nil
 	}
 }
 
-// checkGiven finds what is wrong with the addresses as they are written, before anything is started or dialled.
+// checkExternal validates the addresses before anything is started or dialled.
 func checkGiven(given experiment.Servers, f serverFlags) error {
 	if err := checkSource(f.source); err != nil {
 		return usageError(err)
@@ -169,8 +172,8 @@ func checkGiven(given experiment.Servers, f serverFlags) error {
 	return nil
 }
 
-// missing lists the services that the profile needs and that were not given by address. Prometheus comes, for the run's
-// metrics, when none was given.
+// missing lists the servers that the profile needs and that have no address. Prometheus is included
+// only if all servers are local.
 func (f *serverFlags) missing(p *profile.Profile) []string {
 	var needed []string
 	if len(f.uris) == 0 {
@@ -185,7 +188,8 @@ func (f *serverFlags) missing(p *profile.Profile) []string {
 	return needed
 }
 
-// given turns the flags into addresses, as far as they go. Servers of our own have their logins in theirs.
+// externalServers converts the flags to addresses. Local servers are filled in later, with their
+// own logins.
 func (a *app) given(f serverFlags, p *profile.Profile) (experiment.Servers, error) {
 	username, password, credentials, err := a.brokerLogin(&f)
 	if err != nil {
@@ -193,9 +197,9 @@ func (a *app) given(f serverFlags, p *profile.Profile) (experiment.Servers, erro
 	}
 	s := experiment.Servers{Broker: open.Address{Broker: p.Broker}, Postgres: f.postgres}
 	if len(f.uris) == 0 && slices.ContainsFunc([]string{"tls-ca", "tls-cert", "tls-key", "tls-server-name"}, f.typed) {
-		return s, usageError(fmt.Errorf("%w: %s: spillway's own servers have no TLS; give your broker's address with --uri", errFlag, f.tlsPlaces()))
+		return s, usageError(fmt.Errorf("%w: %s: local servers have no TLS; give your broker's address with --uri", errFlag, f.tlsPlaces()))
 	}
-	if len(f.uris) == 0 { // then name and password are for a broker that is not used
+	if len(f.uris) == 0 { // the login is for a broker that is not used
 		return s, nil
 	}
 	s.Broker = open.Address{Broker: p.Broker, URIs: f.uris, Username: username, Password: password, Credentials: credentials, TLS: f.tls, AllowHosts: f.allowHosts}
@@ -206,7 +210,7 @@ func (a *app) given(f serverFlags, p *profile.Profile) (experiment.Servers, erro
 	return s, nil
 }
 
-// complete fills in what the stack provides.
+// addLocalServers fills in the addresses that the stack provides.
 func complete(s *experiment.Servers, chosen *stack.Selection, f serverFlags) {
 	at := chosen.Addresses()
 	s.Control, s.TargetsDir = hideGivenServers(chosen.Control, f), at.TargetsDir
@@ -220,18 +224,19 @@ func complete(s *experiment.Servers, chosen *stack.Selection, f serverFlags) {
 	}
 }
 
-// forgetVariables takes PostgreSQL's own variables away from this process and from what it starts. They are meant for a server of somebody
-// else's, and the driver would apply them to ours: PGSERVICE, PGSSLROOTCERT and others keep it from connecting.
+// unsetPostgresVariables removes the PG* variables from this process and its children. They are
+// meant for another server, but the driver would apply them to the local one, where PGSERVICE,
+// PGSSLROOTCERT and others make the connection fail.
 func forgetVariables() {
 	for _, line := range os.Environ() {
 		if name, _, _ := strings.Cut(line, "="); strings.HasPrefix(name, "PG") {
-			_ = os.Unsetenv(name) // fails only for names that cannot be
+			_ = os.Unsetenv(name) // fails only for invalid names
 		}
 	}
 }
 
-// hideGivenServers hides the services of a stack that the run does not use, since their addresses were given: a fault must not stop another
-// server than the one in use.
+// hideUnusedServers hides the stack's servers that external addresses replace, so that a fault
+// cannot stop a server that the run does not use.
 func hideGivenServers(control stack.Control, f serverFlags) stack.Control {
 	if len(f.uris) > 0 {
 		for _, broker := range stack.Brokers() {
@@ -244,7 +249,7 @@ func hideGivenServers(control stack.Control, f serverFlags) stack.Control {
 	return control
 }
 
-// hiddenService is a stack that does not know one of its services.
+// hiddenService is a stack with one server hidden.
 type hiddenService struct {
 	stack.Control
 	service string
@@ -263,7 +268,8 @@ func describe(log io.Writer, chosen *stack.Selection) {
 	}
 }
 
-// stackCloseTimeout bounds the orderly stop of our own servers; the stack forces what is left.
+// stackCloseTimeout limits the graceful shutdown of local servers, after which the stack kills
+// them.
 const stackCloseTimeout = 30 * time.Second
 
 func closeStack(chosen *stack.Selection) error {
@@ -272,10 +278,10 @@ func closeStack(chosen *stack.Selection) error {
 	return chosen.Close(ctx)
 }
 
-// maxPasswordBytes limits a password file. It leaves room for tokens such as JWTs.
+// maxPasswordBytes limits a password file. It allows for tokens such as JWTs.
 const maxPasswordBytes = 64 << 10
 
-// password returns the broker's password: from a file, or from the environment without one.
+// password returns the broker's password from --password-file, or else from the environment.
 func (a *app) password(f *serverFlags) (string, error) {
 	file := f.passwordFile
 	if file == "" {
@@ -283,7 +289,7 @@ func (a *app) password(f *serverFlags) (string, error) {
 	}
 	data, err := textfile.ReadFile(file, maxPasswordBytes)
 	if errors.Is(err, textfile.ErrTooLarge) {
-		err = fmt.Errorf("%s %w; want the password alone", file, err)
+		err = fmt.Errorf("%s %w; want only the password", file, err)
 	}
 	if err != nil {
 		return "", usageError(fmt.Errorf("%s: %w", f.place("password-file"), err))
@@ -296,12 +302,13 @@ func (a *app) password(f *serverFlags) (string, error) {
 }
 
 var (
-	errPasswordLines  = errors.New("has more than one line; want the password alone")
-	errPasswordBlanks = errors.New("has blanks around the password; take them out, or set $SPILLWAY_PASSWORD if they belong to it")
+	errPasswordLines  = errors.New("has more than one line; want only the password")
+	errPasswordBlanks = errors.New("has whitespace around the password; remove it, or set $SPILLWAY_PASSWORD if it is part of the password")
 )
 
-// passwordIn returns the password that a file holds. Lines without content below it do not matter. Blanks beside it are hardly ever meant,
-// and a broker only says that the login is wrong.
+// parsePassword returns the password in a file, ignoring trailing blank lines. It rejects
+// surrounding whitespace, which is rarely intended and which a broker would report only as a failed
+// login.
 func passwordIn(data []byte) (string, error) {
 	text, err := textfile.Bytes(data)
 	if err != nil {

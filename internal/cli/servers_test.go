@@ -65,7 +65,7 @@ func TestAnAddressWithAReservedCharacterIsExplainedAndNotShown(t *testing.T) {
 				if flag == "--management" {
 					args = append(args, "--uri", "amqp://"+at)
 				}
-				code, out, errs := runVerb(t, "", args...)
+				code, out, errs := runCommand(t, "", args...)
 				if said := out + errs; code != result.ExitUsage || strings.Contains(said, "cret") || strings.Contains(said, start+c) || !strings.Contains(said, "%2F") {
 					t.Errorf("%v: exit %d with %q; want %d and how to encode it", args, code, said, result.ExitUsage)
 				}

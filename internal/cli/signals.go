@@ -8,29 +8,30 @@ import (
 	"syscall"
 )
 
-// errInterrupted is the cause of the context's end after the first Ctrl-C or SIGTERM: stop offering, drain, audit, save.
+// errInterrupted is the cancellation cause after the first Ctrl-C or SIGTERM. A run then stops the
+// load, drains, audits and saves.
 var errInterrupted = errors.New("interrupted")
 
-// Signals returns a context that ends, with the cause errInterrupted, at the first SIGINT or SIGTERM. After that the
-// signals have their default effect again, so a second one aborts; the servers' own first processes see to it that
-// nothing stays behind. Call stop in the end.
+// Signals returns a context that is cancelled with the cause errInterrupted at the first SIGINT or
+// SIGTERM. The signals then regain their default action, so a second one aborts; the servers'
+// supervising processes clean up. The caller must call stop.
 //
-// A terminal that is closed (SIGHUP) interrupts too, but never aborts: shell and kernel both tell of it. Under nohup it does nothing.
-// A closed pipe (SIGPIPE) and a file that must not grow (SIGXFSZ) are errors of the one who writes.
+// SIGHUP also interrupts, but never aborts, because both the shell and the kernel send it when a
+// terminal closes. Under nohup it stays ignored. SIGPIPE and SIGXFSZ become write errors.
 func Signals(parent context.Context) (ctx context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(parent)
-	signals := make(chan os.Signal, 1) // the first one counts; later ones take the default road
+	signals := make(chan os.Signal, 1) // only the first is handled; later ones get the default action
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
-	hangUps := make(chan os.Signal, 1) // the same, and nobody reads later ones
+	hangUps := make(chan os.Signal, 1) // later ones are dropped
 	if !signal.Ignored(syscall.SIGHUP) {
 		signal.Notify(hangUps, syscall.SIGHUP)
 	}
-	ofWriters := make(chan os.Signal, 1) // read by nobody. To ignore the signals would make all that we start ignore them
+	ofWriters := make(chan os.Signal, 1) // never read; children would inherit signal.Ignore
 	signal.Notify(ofWriters, syscall.SIGPIPE, syscall.SIGXFSZ)
 	ctx = context.WithValue(ctx, interruptKey{}, func() {
 		select {
 		case signals <- os.Interrupt:
-		default: // there is one already
+		default: // an interrupt is already pending
 		}
 	})
 	go func() {
@@ -44,23 +45,24 @@ func Signals(parent context.Context) (ctx context.Context, stop func()) {
 		cancel(errInterrupted)
 	}()
 	return ctx, func() {
-		signal.Stop(signals) // the others stay caught: the second hang-up may come as the process ends
+		signal.Stop(signals) // keep catching the others: a second SIGHUP may arrive during exit
 		cancel(context.Canceled)
 	}
 }
 
-// errCutShort is what remains of a call that was interrupted while it only read. Run turns it into exit code 130, whatever is made of it
-// on its way.
+// errAborted is returned by interruptible after an interrupt. Run maps it to exit code 130, however
+// it is wrapped.
 var errCutShort = errors.New("interrupted")
 
-// reading returns what f returns, or errCutShort as soon as the call is interrupted. f goes on until the process ends, so it may
-// only read, and print: whatever has to be ended in order looks at its context.
+// interruptible returns the result of f, or errAborted as soon as the command is interrupted. f
+// then keeps running until the process exits, so it may only read and print. Work that needs
+// cleanup must watch its context instead.
 func reading[T any](a *app, f func() (T, error)) (T, error) {
 	type answer struct {
 		value T
 		err   error
 	}
-	answers := make(chan answer, 1) // room for one that nobody waits for
+	answers := make(chan answer, 1) // f must not block if it was abandoned
 	go func() {
 		value, err := f()
 		answers <- answer{value, err}
@@ -74,17 +76,17 @@ func reading[T any](a *app, f func() (T, error)) (T, error) {
 	}
 }
 
-// onlyReading is reading for what has no answer but an error.
+// interruptibleErr is interruptible for a function that returns only an error.
 func onlyReading(a *app, f func() error) error {
 	_, err := reading(a, func() (struct{}, error) { return struct{}{}, f() })
 	return err
 }
 
-// interruptKey is the key under which a context of Signals has what interrupt calls.
+// interruptKey is the context key of the function that interrupt calls.
 type interruptKey struct{}
 
-// interrupt does what the first Ctrl-C does, by the same road, to a context of Signals. A second call does nothing: only a
-// person at the terminal aborts.
+// interrupt acts like the first Ctrl-C on a context from Signals. A second call does nothing: only
+// a real signal aborts.
 func interrupt(ctx context.Context) {
 	if f, ok := ctx.Value(interruptKey{}).(func()); ok {
 		f()

@@ -19,14 +19,16 @@ import (
 func (a *app) newStack() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "stack",
-		Short: "Run RabbitMQ, PostgreSQL and Prometheus on this machine",
-		Long: `Run real servers on this machine: RabbitMQ, PostgreSQL and Prometheus as child processes on free loopback ports, and NATS
-JetStream, Kafka or ElasticMQ (for Amazon SQS) where they are asked for.
+		Short: "Manage local brokers, PostgreSQL and Prometheus",
+		Long: `Run real servers on this machine, as child processes on free loopback ports. The default stack is
+RabbitMQ, PostgreSQL and Prometheus. NATS JetStream, Kafka and ElasticMQ (for Amazon SQS) are
+optional.
 
-"run" starts its own and stops them again; a stack that is up already is used instead, which saves the start.`,
-		Example: `  spillway stack setup               # installs the servers; the first run does that, too
-  spillway stack up --detach         # servers in the background, for an hour
-  eval "$(spillway stack env)"       # their addresses, for this shell
+"spillway run" starts and stops its own servers. If a stack is already running, it uses that
+instead, which saves the startup time.`,
+		Example: `  spillway stack setup           # install the servers; the first run also does this
+  spillway stack up --detach     # run them in the background for an hour
+  eval "$(spillway stack env)"   # export their addresses in this shell
   spillway stack down`,
 	}
 	cmd.AddCommand(a.newStackSetup(), a.newStackUp(), a.newStackDown(), a.newStackStatus(), a.newStackLogs(), a.newStackEnv())
@@ -38,26 +40,36 @@ func (a *app) newStackSetup() *cobra.Command {
 	var source string
 	cmd := &cobra.Command{
 		Use:   "setup",
-		Short: "Install the servers into spillway's cache, unless they are there",
-		Long: `Install RabbitMQ, PostgreSQL and Prometheus into spillway's cache: Debian's packages are downloaded with apt and unpacked
-(150 MB of download, 370 MB on disk). This needs no privileges and changes nothing else on the machine. What is there already
-is left alone, so a second call is quick.
+		Short: "Install the servers into spillway's cache",
+		Long: `Install RabbitMQ, PostgreSQL and Prometheus into spillway's cache. Debian packages are downloaded
+with apt and unpacked (150 MB to download, 370 MB on disk). This needs no privileges and changes
+nothing else on the machine. Servers that are already installed are skipped.
 
-No packages are installed where $SPILLWAY_STACK_ROOT names a root, with --source host or compose, or on a machine without apt.
+No packages are installed if $SPILLWAY_STACK_ROOT is set, with --source host or compose, or on a
+machine without apt.
 
-Kafka and ElasticMQ, for sqs, run on Java, which takes 0.3 GB more. Their jars are fetched by Maven, which must be on PATH.`,
-		Example: "  spillway stack setup\n  spillway stack setup --with jetstream   # a NATS server, too\n  spillway stack setup --with kafka,sqs",
-		Args:    cobra.NoArgs,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return a.stackSetup(cmd.Context(), source, with) },
+Kafka and ElasticMQ (for sqs) need Java, which takes another 0.3 GB. Their jars are fetched by
+Maven, which must be on PATH.
+
+Exit codes:
+  0    the servers are installed
+  2    invalid flags or arguments
+  6    environment error
+  130  interrupted`,
+		Example: `  spillway stack setup
+  spillway stack setup --with jetstream   # also install a NATS server
+  spillway stack setup --with kafka,sqs`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return a.stackSetup(cmd.Context(), source, with) },
 	}
-	cmd.Flags().StringSliceVar(&with, "with", nil, "add servers that few need: jetstream, kafka, sqs")
+	cmd.Flags().StringSliceVar(&with, "with", nil, "also install these optional `servers`: jetstream, kafka, sqs")
 	cmd.Flags().StringVar(&source, "source", "", sourceUsage)
 	return cmd
 }
 
 const (
-	sourceUsage = "where spillway's own servers come from: root (Debian's packages in its cache), host (programs on PATH) or compose; default: the first that is usable"
-	rootUsage   = "directory of installed servers, in place of the one in the cache ($SPILLWAY_STACK_ROOT)"
+	sourceUsage = "`source` of local servers: root (Debian packages in spillway's cache), host (programs on PATH) or compose (default: the first usable one)"
+	rootUsage   = "`directory` of installed servers to use instead of the cache ($SPILLWAY_STACK_ROOT)"
 )
 
 func (a *app) stackSetup(ctx context.Context, source string, with []string) error {
@@ -65,7 +77,7 @@ func (a *app) stackSetup(ctx context.Context, source string, with []string) erro
 		return usageError(err)
 	}
 	o := stack.Options{Root: a.getenv("SPILLWAY_STACK_ROOT"), Source: stack.Source(source), Progress: a.stderr}
-	if o.Services = with; o.Root == "" { // a root that is named need only have what is asked for
+	if o.Services = with; o.Root == "" { // a custom root needs only the requested servers
 		o.Services = slices.DeleteFunc(stack.AllServices(), func(s string) bool {
 			return !slices.Contains(with, s) && !slices.Contains(stack.DefaultServices(), s)
 		})
@@ -91,34 +103,42 @@ type stackFlags struct {
 	ttl        time.Duration
 	detach     bool
 	asJSON     bool
-	supervisor bool   // print one line for the program that started this one
-	lifeline   bool   // end with standard input
-	socket     string // control socket; empty for the usual one
+	supervisor bool   // print one status line for the parent process
+	lifeline   bool   // exit when standard input closes
+	socket     string // control socket; "" for the default
 }
 
 func (a *app) newStackUp() *cobra.Command {
 	var f stackFlags
 	cmd := &cobra.Command{
 		Use:   "up",
-		Short: "Start the servers and hold them until Ctrl-C, or in the background with --detach",
+		Short: "Start the servers, in the foreground or with --detach",
+		Long: `Start the servers and keep them running until Ctrl-C, or in the background with --detach. Their data
+is removed when they stop.
+
+Exit codes:
+  0    the servers were started (--detach), or stopped normally
+  2    invalid flags or arguments
+  6    environment error
+  130  interrupted during startup`,
 		Example: `  spillway stack up
   spillway stack up --detach --ttl 4h
-  spillway stack up --nodes 3           # a cluster of RabbitMQ
+  spillway stack up --nodes 3          # a RabbitMQ cluster
   spillway stack up --nodes 3 --services jetstream,postgres
-  spillway stack up --source host       # programs on PATH
-  spillway stack up --source compose    # containers`,
+  spillway stack up --source host      # programs on PATH
+  spillway stack up --source compose   # containers`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.stackUp(cmd.Context(), f) },
 	}
 	flags := cmd.Flags()
-	flags.BoolVar(&f.detach, "detach", false, "return when all is up and leave the servers to a supervisor")
-	durationVar(flags, &f.ttl, "ttl", 0, "end after this time; 0 means never, but an hour with --detach")
+	flags.BoolVar(&f.detach, "detach", false, "return once the servers are ready and leave them running in the background")
+	durationVar(flags, &f.ttl, "ttl", 0, "stop the servers after this time (default: never, or 1h with --detach)")
 	flags.StringVar(&f.source, "source", "", sourceUsage)
 	flags.StringVar(&f.stack.Root, "root", a.getenv("SPILLWAY_STACK_ROOT"), rootUsage)
-	flags.IntVar(&f.stack.Nodes, "nodes", 1, fmt.Sprintf("nodes of RabbitMQ, JetStream and Kafka, up to %d; several form a cluster (not with compose)", stack.MaxNodes))
-	flags.BoolVar(&f.stack.Fsync, "fsync", false, "JetStream and Kafka write a message to disk before they confirm it, as RabbitMQ does")
-	flags.StringSliceVar(&f.stack.Services, "services", nil, "rabbitmq, jetstream, kafka, sqs, postgres, prometheus; default: rabbitmq, postgres, prometheus")
-	flags.BoolVar(&f.asJSON, "json", false, "print the state as JSON, credentials included")
+	flags.IntVar(&f.stack.Nodes, "nodes", 1, fmt.Sprintf("number of RabbitMQ, JetStream or Kafka nodes, up to %d; compose supports only 1", stack.MaxNodes))
+	flags.BoolVar(&f.stack.Fsync, "fsync", false, "make JetStream and Kafka sync a message to disk before confirming it, as RabbitMQ does")
+	flags.StringSliceVar(&f.stack.Services, "services", nil, "comma-separated `servers` to start: rabbitmq, jetstream, kafka, sqs, postgres, prometheus (default: rabbitmq, postgres, prometheus)")
+	flags.BoolVar(&f.asJSON, "json", false, "print the state as JSON, including credentials")
 	flags.BoolVar(&f.supervisor, "supervisor", false, "")
 	flags.BoolVar(&f.lifeline, "lifeline", false, "")
 	flags.StringVar(&f.socket, "socket", "", "")
@@ -128,7 +148,7 @@ func (a *app) newStackUp() *cobra.Command {
 	return cmd
 }
 
-// detachedTTL keeps a forgotten stack from running for ever.
+// detachedTTL stops a forgotten stack eventually.
 const detachedTTL = time.Hour
 
 func (a *app) stackUp(ctx context.Context, f stackFlags) error {
@@ -143,9 +163,9 @@ func (a *app) stackUp(ctx context.Context, f stackFlags) error {
 	return a.stackHold(ctx, f)
 }
 
-var errFlag = errors.New("bad flag")
+var errFlag = errors.New("invalid flag")
 
-// checkSource refuses a --source that is none.
+// checkSource validates --source.
 func checkSource(source string) error {
 	switch stack.Source(source) {
 	case stack.SourceAuto, stack.SourceRoot, stack.SourceHost, stack.SourceCompose:
@@ -169,7 +189,7 @@ func checkStackFlags(f stackFlags) error {
 		return err
 	}
 	if f.stack.Nodes > 1 && !stack.HasClusterOf(f.stack.Services) {
-		return fmt.Errorf("%w: --nodes %d: %s has one node here; only rabbitmq, jetstream and kafka can have several", errFlag, f.stack.Nodes, strings.Join(f.stack.Services, ", "))
+		return fmt.Errorf("%w: --nodes %d: %s cannot be clustered; only rabbitmq, jetstream and kafka can", errFlag, f.stack.Nodes, strings.Join(f.stack.Services, ", "))
 	}
 	return nil
 }
@@ -177,13 +197,13 @@ func checkStackFlags(f stackFlags) error {
 func checkServices(flag string, services []string) error {
 	for _, s := range services {
 		if !slices.Contains(stack.AllServices(), s) {
-			return fmt.Errorf("%w: %s %q: want some of %s", errFlag, flag, s, strings.Join(stack.AllServices(), ", "))
+			return fmt.Errorf("%w: %s %q: want one or more of %s", errFlag, flag, s, strings.Join(stack.AllServices(), ", "))
 		}
 	}
 	return nil
 }
 
-// stackDetach starts a supervisor; a stack that is up already is as good.
+// stackDetach starts a supervisor in the background, unless a stack is already running.
 func (a *app) stackDetach(ctx context.Context, f stackFlags) error {
 	if f.ttl == 0 {
 		f.ttl = detachedTTL
@@ -196,7 +216,7 @@ func (a *app) stackDetach(ctx context.Context, f stackFlags) error {
 		return environmentError(err)
 	}
 	if up {
-		fmt.Fprintln(a.stderr, "a stack is up already")
+		fmt.Fprintln(a.stderr, "a stack is already running")
 		return a.stackShow(ctx, remote, f.asJSON, f.asJSON)
 	}
 	state, err := stack.Detach(ctx, stack.SuperviseOptions{Stack: f.stack, TTL: f.ttl})
@@ -206,7 +226,7 @@ func (a *app) stackDetach(ctx context.Context, f stackFlags) error {
 	return printState(a.stdout, state, f.asJSON, f.asJSON)
 }
 
-// stackHold is the supervisor, in the foreground or behind --detach.
+// stackSupervise runs the supervisor, in the foreground or as the child of --detach.
 func (a *app) stackHold(ctx context.Context, f stackFlags) error {
 	o := stack.SuperviseOptions{Stack: f.stack, TTL: f.ttl, Socket: f.socket}
 	if f.lifeline {
@@ -215,7 +235,7 @@ func (a *app) stackHold(ctx context.Context, f stackFlags) error {
 	ready := false
 	o.Ready = func(s stack.State) {
 		ready = true
-		_ = a.stackReady(s, f) // a reader that has gone does not stop the servers
+		_ = a.stackReady(s, f) // an output error must not stop the servers
 	}
 	err := stack.Supervise(ctx, o)
 	if err != nil && f.supervisor && !ready {
@@ -224,7 +244,7 @@ func (a *app) stackHold(ctx context.Context, f stackFlags) error {
 	switch {
 	case err == nil:
 		return nil
-	case !ready && ctx.Err() != nil: // Ctrl-C is how a stack that is up ends, but not how one comes up
+	case !ready && ctx.Err() != nil: // Ctrl-C is the normal way to stop, but not during startup
 		return exitWith(result.ExitInterrupted)
 	default:
 		return environmentError(err)
@@ -245,8 +265,14 @@ func (a *app) stackReady(s stack.State, f stackFlags) error {
 func (a *app) newStackDown() *cobra.Command {
 	return &cobra.Command{
 		Use:   "down",
-		Short: "Stop the stack that is up and remove its data",
-		Args:  cobra.NoArgs,
+		Short: "Stop the running stack and remove its data",
+		Long: `Stop the running stack and remove its data. If none is running, remove the containers that a killed
+spillway left behind.
+
+Exit codes:
+  0    the stack was stopped, or none was running
+  6    environment error`,
+		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			remote, up, err := stack.Attach(cmd.Context())
 			switch {
@@ -264,16 +290,17 @@ func (a *app) newStackDown() *cobra.Command {
 	}
 }
 
-// stackDownLeftovers ends the containers of a spillway that was killed: they outlive it, as children do not.
+// stackDownLeftovers removes the containers of a killed spillway. Unlike child processes, they
+// outlive it.
 func (a *app) stackDownLeftovers(ctx context.Context) error {
 	projects, err := stack.TakeDownLeftovers(ctx)
 	if projects > 0 {
-		fmt.Fprintf(a.stdout, "containers of a spillway that was killed are taken down; compose projects: %d\n", projects)
+		fmt.Fprintf(a.stdout, "removed the containers of a killed spillway process; compose projects: %d\n", projects)
 	}
 	if err != nil {
 		return environmentError(err)
 	}
-	fmt.Fprintln(a.stdout, "no stack is up")
+	fmt.Fprintln(a.stdout, "no stack is running")
 	return nil
 }
 
@@ -281,8 +308,14 @@ func (a *app) newStackStatus() *cobra.Command {
 	var secrets, asJSON bool
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Show what is up: addresses, versions, processes, age",
-		Args:  cobra.NoArgs,
+		Short: "Show the running stack's addresses, versions, processes and uptime",
+		Long: `Show the running stack's addresses, versions, processes and uptime. Passwords are masked unless you
+give --show-secrets.
+
+Exit codes:
+  0    success
+  6    no stack is running, or it is unreachable`,
+		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			remote, err := attached(cmd.Context())
 			if err != nil {
@@ -292,13 +325,13 @@ func (a *app) newStackStatus() *cobra.Command {
 		},
 	}
 	cmd.Flags().BoolVar(&secrets, "show-secrets", false, "show passwords")
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print the state as JSON")
 	return cmd
 }
 
-var errNoStack = errors.New("no stack is up; start one with: spillway stack up --detach")
+var errNoStack = errors.New("no stack is running; start one with: spillway stack up --detach")
 
-// attached finds the stack that is up; its absence is an error of the environment.
+// attachStack returns the running stack, or an environment error if there is none.
 func attached(ctx context.Context) (*stack.Remote, error) {
 	remote, up, err := stack.Attach(ctx)
 	if err != nil {

@@ -42,7 +42,7 @@ func printStateText(w io.Writer, s stack.State, now time.Time) error {
 	return table.Flush()
 }
 
-// serviceState is a word for whether a service runs, and as which process where that is one of this machine.
+// serviceState describes whether a server is running, with its pid if it is a local process.
 func serviceState(s stack.State, one stack.Status) string {
 	switch {
 	case s.Problem != "":
@@ -61,7 +61,7 @@ func firstLine(text string) string {
 	return line
 }
 
-// uris returns the addresses of a broker in one text.
+// uris joins the addresses of a broker.
 func uris(a stack.Addresses, broker, separator string) string {
 	messages, _ := a.Of(broker)
 	return strings.Join(messages, separator)
@@ -74,8 +74,14 @@ func addressLines(a stack.Addresses) [][2]string {
 
 func (a *app) newStackLogs() *cobra.Command {
 	return &cobra.Command{
-		Use:       "logs [service]",
-		Short:     "Print the logs of the stack that is up, of all services or of one",
+		Use:   "logs [SERVER]",
+		Short: "Print the logs of the running stack's servers",
+		Long: `Print the logs of all servers of the running stack, or of one SERVER.
+
+Exit codes:
+  0    success
+  2    the stack has no such server
+  6    no stack is running, or it is unreachable`,
 		Example:   "  spillway stack logs rabbitmq\n  spillway stack logs rabbitmq-2    # the second node of a cluster",
 		ValidArgs: stack.AllServices(),
 		Args:      cobra.MaximumNArgs(1),
@@ -86,7 +92,7 @@ func (a *app) newStackLogs() *cobra.Command {
 			}
 			held := remote.Services()
 			if len(args) == 1 && !slices.Contains(held, args[0]) {
-				return usageError(fmt.Errorf("%w: %q: the stack that is up holds %s", errNoService, args[0], strings.Join(held, ", ")))
+				return usageError(fmt.Errorf("%w: %q: the running stack has %s", errNoService, args[0], strings.Join(held, ", ")))
 			}
 			if len(args) == 1 {
 				return a.printLog(cmd, remote, args[0])
@@ -102,7 +108,7 @@ func (a *app) newStackLogs() *cobra.Command {
 	}
 }
 
-var errNoService = errors.New("no such service")
+var errNoService = errors.New("no such server")
 
 func (a *app) printLog(cmd *cobra.Command, remote *stack.Remote, service string) error {
 	log, err := remote.Log(cmd.Context(), service, "")
@@ -118,10 +124,16 @@ func (a *app) newStackEnv() *cobra.Command {
 	var prefix string
 	cmd := &cobra.Command{
 		Use:   "env",
-		Short: "Print the addresses of the stack that is up as shell variables, credentials included",
-		Long: `Print the addresses of the stack that is up as shell variables, credentials included. Every verb reads
-SPILLWAY_URI, SPILLWAY_MANAGEMENT and SPILLWAY_POSTGRES. With --broker jetstream, or that broker in the profile, SPILLWAY_JETSTREAM takes the
-place of SPILLWAY_URI. The same goes for kafka and SPILLWAY_KAFKA, and for sqs and SPILLWAY_SQS. All other addresses are for other programs.`,
+		Short: "Print the running stack's addresses as shell variables",
+		Long: `Print the running stack's addresses as shell variables, including credentials.
+
+spillway's commands read SPILLWAY_URI, SPILLWAY_MANAGEMENT and SPILLWAY_POSTGRES. If the broker is
+jetstream, kafka or sqs, they read SPILLWAY_JETSTREAM, SPILLWAY_KAFKA or SPILLWAY_SQS instead of
+SPILLWAY_URI. The remaining variables are for other programs.
+
+Exit codes:
+  0    success
+  6    no stack is running, or it is unreachable`,
 		Example: `  eval "$(spillway stack env)"`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -133,11 +145,11 @@ place of SPILLWAY_URI. The same goes for kafka and SPILLWAY_KAFKA, and for sqs a
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&prefix, "prefix", "SPILLWAY_", "how the names begin")
+	cmd.Flags().StringVar(&prefix, "prefix", "SPILLWAY_", "`prefix` of the variable names")
 	return cmd
 }
 
-// printEnv quotes for POSIX shells; addresses of ours hold no single quote.
+// printEnv quotes for POSIX shells. Local addresses never contain a single quote.
 func printEnv(w io.Writer, prefix string, a stack.Addresses) {
 	for _, v := range [][2]string{
 		{"URI", uris(a, stack.RabbitMQ, ",")}, {"MANAGEMENT", a.Management},

@@ -19,7 +19,7 @@ func TestANamedRootThatIsNoneIsRefused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			code, _, stderr := runVerb(t, "", args...)
+			code, _, stderr := runCommand(t, "", args...)
 			if want := "no stack root: " + dir + " has no rabbitmq"; code != result.ExitEnvironment || stderr != want {
 				t.Errorf("exit %d with %q, want %d with %q", code, stderr, result.ExitEnvironment, want)
 			}

@@ -40,7 +40,8 @@ type sweepFlags struct {
 	instances instanceFlags
 }
 
-// finalSpare is how many pairs a final has beyond the least that can decide: with these alone, one that a neighbour spoils would leave it open.
+// finalSpare is the number of pairs that a final gets beyond the minimum that can decide. Without
+// them, one pair disturbed by a noisy neighbour would leave it undecided.
 const finalSpare = 2
 
 func defaultFinalPairs() int { return stats.MinPairs(1) + finalSpare }
@@ -49,39 +50,51 @@ func (a *app) newSweep() *cobra.Command {
 	var f sweepFlags
 	cmd := &cobra.Command{
 		Use:   "sweep PROFILE [--vary KEY=VALUE,VALUE...]",
-		Short: "Try settings against each other and recommend one",
-		Long: `Run a profile with every combination of some settings, in random order, and recommend one. The settings stand in --vary, or in the profile's
-section sweep.
+		Short: "Try combinations of settings and recommend one",
+		Long: `Run a profile with every combination of some settings, in random order, and recommend one. The
+settings come from --vary, or from the profile's sweep section.
 
-Each combination is judged by its goodput, the 99th percentile of its sojourn, deliveries and commits per message, and memory. Goodput weighs most:
-3 % of it count as much as a wait three times as long. Keys of the load, the network or the faults are conditions: the recommended
-setting has to be good under each. Only load.publishers, load.confirm_window and load.catch_up are settings. At the end two settings
-run again in pairs: the best, and the second best or the cheapest that is level with it. If they tie, the cheaper one is recommended: the one
-with fewer workers, handlers or prefetched messages, or else with fewer deliveries, commits or less memory.
+Each combination is scored by goodput, p99 sojourn time, deliveries and commits per message, and
+memory. Goodput has the most weight: losing 3 % of it costs as much as tripling the sojourn time.
 
-Run the same command with the same --out to continue.
+Keys of the load, the network and the faults are conditions, not settings: the recommendation must
+do well under each of their values. The exceptions are load.publishers, load.confirm_window and
+load.catch_up.
 
-Exit codes: 0 recommended, 2 usage or profile, 3 no setting meets what the profile asks for, 4 a guarantee broke, 5 undecided or nothing
-measured, 6 environment, 130 interrupted.`,
+In a final round, the best combination runs in pairs against the second best, or against the
+cheapest one with an equal score. A tie goes to the cheaper one: fewer workers, handlers or
+prefetched messages, or else fewer deliveries, fewer commits or less memory.
+
+To resume, repeat the command with the same --out.
+
+Exit codes:
+  0    a combination is recommended
+  2    invalid flags or profile
+  3    no combination meets the profile's thresholds and expectations
+  4    a guarantee was broken
+  5    undecided, or nothing was measured
+  6    environment error
+  130  interrupted`,
 		Example: `  spillway sweep tune-prefetch
-  spillway sweep steady --vary workers.prefetch=64,128,256 --vary inbox.strategy=statement,batch --repeat 3
+  spillway sweep steady --vary workers.prefetch=64,128,256 --vary inbox.strategy=statement,batch
   spillway sweep mine.yaml --vary topology.tiers=[1s],[5s,30s] --vary network.broker_delay=0s,5ms
-  spillway sweep mine.yaml --vary workers.count=1,2,4,8 --vary workers.concurrency=1,4,16,64 --sample 8 --budget 20m`,
+  spillway sweep mine.yaml --vary workers.count=1,2,4,8 --vary workers.concurrency=1,4,16,64 \
+    --sample 8 --repeat 3 --budget 20m`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: completeProfiles,
 		RunE:              func(cmd *cobra.Command, args []string) error { return a.sweep(cmd, args[0], &f) },
 	}
 	flags := cmd.Flags()
-	flags.StringArrayVar(&f.vary, "vary", nil, "a key of the profile and the `values` that it takes, key=v1,v2; repeatable (default: the profile's own sweep)")
-	flags.IntVar(&f.repeat, "repeat", 0, "runs of each combination (default: the profile's own, or 2)")
-	flags.IntVar(&f.sample, "sample", 0, "try only so many settings, a Latin hypercube sample; 0 is all")
-	flags.IntVar(&f.pairs, "pairs", defaultFinalPairs(), "pairs of runs, at most, in which the two best are held against each other")
-	flags.Uint64Var(&f.seed, "seed", 1, "seeds the order and the sample")
-	flags.BoolVar(&f.early, "stop-early", true, "make no more runs of what is far behind, and end the final when it is decided")
-	durationVar(flags, &f.budget, "budget", 0, "time for all runs; what would not end within it is left out, and said to be")
-	flags.StringVarP(&f.out, "out", "o", "", "folder for the runs; what is there already is not run again (default results/sweep-<id>)")
-	flags.BoolVar(&f.json, "json", false, "print JSON")
-	flags.BoolVar(&f.quiet, "quiet", false, "no progress, only the answer")
+	flags.StringArrayVar(&f.vary, "vary", nil, "vary a profile key, as `key=v1,v2`; repeatable (default: the profile's sweep section)")
+	flags.IntVar(&f.repeat, "repeat", 0, "number of runs per combination (default: the profile's sweep.repeat, or 2)")
+	flags.IntVar(&f.sample, "sample", 0, "try only this many combinations, chosen by Latin hypercube sampling; 0 tries all")
+	flags.IntVar(&f.pairs, "pairs", defaultFinalPairs(), "maximum number of pairs in the final between the two best combinations")
+	flags.Uint64Var(&f.seed, "seed", 1, "seed for the run order and the sample")
+	flags.BoolVar(&f.early, "stop-early", true, "stop running combinations that are far behind, and stop the final once it is decided")
+	durationVar(flags, &f.budget, "budget", 0, "time limit for all runs; those that would exceed it are skipped and reported")
+	flags.StringVarP(&f.out, "out", "o", "", "`directory` for the runs; finished runs in it are reused (default results/sweep-<id>)")
+	flags.BoolVar(&f.json, "json", false, "print the result as JSON")
+	flags.BoolVar(&f.quiet, "quiet", false, "print only the result, without progress")
 	addSetFlag(cmd, &f.sets)
 	f.instances.register(flags)
 	f.export.register(flags)
@@ -114,10 +127,10 @@ func (a *app) sweep(cmd *cobra.Command, arg string, f *sweepFlags) error {
 	return withWriteError(sweepExit(r), a.printSweep(r, s.Dir, f.json))
 }
 
-// planSweep finds everything that would keep a sweep from its first run.
+// planSweep builds the series and validates everything before the first run.
 func (a *app) planSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*sweep.Series, error) {
 	if f.repeat < 0 || f.sample < 0 || f.pairs < 1 || f.budget < 0 {
-		return nil, usageError(fmt.Errorf("%w: --repeat %d, --sample %d, --pairs %d, --budget %v: want 1 pair or more, and nothing below 0", errFlag, f.repeat, f.sample, f.pairs, f.budget))
+		return nil, usageError(fmt.Errorf("%w: --repeat %d, --sample %d, --pairs %d, --budget %v: want at least 1 pair and no negative value", errFlag, f.repeat, f.sample, f.pairs, f.budget))
 	}
 	source, err := a.profileSource(arg, cmd.InOrStdin())
 	if err != nil {
@@ -148,7 +161,7 @@ func (a *app) planSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*sweep.S
 		return nil, usageError(errNothingToVary)
 	}
 	if f.instances.work > 0 && slices.ContainsFunc(s.Axes, func(a profile.Axis) bool { return a.Key == "workers.processes" }) {
-		return nil, usageError(fmt.Errorf("%w: workers.processes cannot vary, since it is the number of --work-instances; make a sweep for each", errFlag))
+		return nil, usageError(fmt.Errorf("%w: workers.processes cannot vary, since --work-instances sets it; run one sweep per value", errFlag))
 	}
 	if s.Cells, err = sweep.Cells(s.Axes, f.sample, f.seed); err != nil {
 		return nil, usageError(err)
@@ -161,9 +174,9 @@ func (a *app) addCellProfiles(s *sweep.Series, source profile.Source, f *sweepFl
 	for _, c := range s.Cells {
 		p, err := a.profileForSeries(source, overrides{servers: &f.servers, sets: f.sets, flags: slices.Concat(axes, c.Sets(s.Axes))}, &f.instances)
 		if err != nil {
-			return usageError(fmt.Errorf("no run was made, since one combination cannot be run, %s: %w", c.Name(s.Axes), err))
+			return usageError(fmt.Errorf("nothing was run, because the combination %s is invalid: %w", c.Name(s.Axes), err))
 		}
-		p.Sweep = profile.Sweep{Repeat: 1} // a cell is one of these, and its folder must not depend on the others
+		p.Sweep = profile.Sweep{Repeat: 1} // a cell's stored profile must not depend on the other cells
 		s.Profiles = append(s.Profiles, p)
 	}
 	if err := s.Check(); err != nil {
@@ -172,9 +185,10 @@ func (a *app) addCellProfiles(s *sweep.Series, source profile.Source, f *sweepFl
 	return nil
 }
 
-var errNothingToVary = errors.New("nothing to vary: give --vary KEY=VALUE,VALUE, or a profile with a section sweep")
+var errNothingToVary = errors.New("nothing to vary: give --vary KEY=VALUE,VALUE, or a profile with a sweep section")
 
-// settings turns --vary and --repeat into settings of the profile, which judges them like its own section.
+// settings converts --vary and --repeat to profile settings, so that they are validated like the
+// sweep section.
 func (f *sweepFlags) settings() (sets []profile.Set, err error) {
 	if len(f.vary) > 0 {
 		sets = append(sets, profile.Set{Path: "sweep.vary", Value: "[]", Words: "--vary"})
@@ -185,7 +199,7 @@ func (f *sweepFlags) settings() (sets []profile.Set, err error) {
 			return nil, fmt.Errorf("%w: --vary %s: want key=value,value, such as workers.prefetch=8,32,128", errFlag, text)
 		}
 		axis := profile.Axis{Key: key, Values: splitList(values)}
-		if len(axis.Values) == 1 { // in brackets, as the environment needs it
+		if len(axis.Values) == 1 { // a bracketed list, as required in the environment
 			axis.Values = splitList(strings.TrimSuffix(strings.TrimPrefix(values, "["), "]"))
 		}
 		value, err := json.Marshal(axis)
@@ -200,26 +214,27 @@ func (f *sweepFlags) settings() (sets []profile.Set, err error) {
 	return sets, nil
 }
 
-// The report of a sweep for programs and for spreadsheets, in its folder.
+// Names of the machine-readable reports in a sweep's directory.
 const (
 	fileSweep = "sweep.json"
 	fileCells = "sweep.csv"
 )
 
-// notOurs refuses a folder in which the report would be written over files that no sweep has left: those lie beside its cells.
+// checkSweepDir rejects a directory in which the reports would overwrite foreign files. A sweep's
+// own directory has a cells subdirectory.
 func notOurs(dir string) error {
 	if _, err := os.Stat(filepath.Join(dir, "cells")); err == nil {
 		return nil
 	}
 	for _, name := range []string{report.FileAnswer, fileSweep, fileCells, result.FileReport} {
 		if _, err := os.Lstat(filepath.Join(dir, name)); err == nil {
-			return environmentError(fmt.Errorf("results folder %s: its %s is not from a sweep; it is left alone, so give another folder with -o", dir, name))
+			return environmentError(fmt.Errorf("results directory %s: its %s is not from a sweep and was not replaced; choose another directory with -o", dir, name))
 		}
 	}
 	return nil
 }
 
-// printSweep prints the report, and writes it into the folder as JSON, as CSV and as a page.
+// printSweep prints the report and writes it to dir as JSON, CSV and HTML.
 func (a *app) printSweep(r *sweep.Report, dir string, asJSON bool) error {
 	written := errors.Join(
 		writeFile(filepath.Join(dir, report.FileAnswer), r.JSON),

@@ -10,8 +10,8 @@ import (
 	"spillway/internal/result"
 )
 
-// runSweep claims the directories of all cells, so that one of another profile is found before the first run, and
-// makes the runs.
+// runSweep executes a sweep. It first claims the directories of all cells, to detect a conflicting
+// profile before any run.
 func (b *runner) runSweep(ctx context.Context, s *sweep.Series) (*sweep.Report, error) {
 	for i, p := range s.Profiles {
 		var err error
@@ -26,7 +26,7 @@ func (b *runner) runSweep(ctx context.Context, s *sweep.Series) (*sweep.Report, 
 	return s.Go(ctx)
 }
 
-// cellFolder returns where a sweep's runs of one cell lie.
+// cellDir returns the directory of a cell's runs.
 func cellFolder(dir string, cell int) string { return filepath.Join(dir, sweep.CellDir(cell)) }
 
 // afterSweep returns the command that follows a sweep.
@@ -37,12 +37,12 @@ func afterSweep(s *sweep.Series, report *sweep.Report, r rerun) []sweep.Next {
 	case outcome == sweep.Recommended:
 		return []sweep.Next{withRecommended(s, report, cell, r)}
 	case report.Unmeasured() > 0 || outcome == sweep.Undecided && (c.Final == nil || c.Final.Pairs == 0) && !report.Broken():
-		return []sweep.Next{{Why: "Make the runs that are missing or invalid", Command: again.command("sweep")}}
+		return []sweep.Next{{Why: "Repeat the runs that are missing or invalid", Command: again.command("sweep")}}
 	case outcome == sweep.Undecided && !report.Broken() && len(c.Final.Missed) == 0:
 		return []sweep.Next{{Why: "Continue the final with more pairs", Command: again.with("pairs", strconv.Itoa(max(2*s.Pairs, defaultFinalPairs()))).command("sweep")}}
 	}
 	cell = max(0, slices.IndexFunc(report.Rows, func(row sweep.Row) bool { return row.Broken || !report.Broken() && !row.Eligible }))
-	return []sweep.Next{{Why: "Look at a run of cell " + strconv.Itoa(cell+1), Command: shellCommand("report", filepath.Join(cellFolder(s.Dir, cell), "01"))}}
+	return []sweep.Next{{Why: "Inspect a run of cell " + strconv.Itoa(cell+1), Command: shellCommand("report", filepath.Join(cellFolder(s.Dir, cell), "01"))}}
 }
 
 // withRecommended returns the command that finds the limit of the recommended setting.

@@ -34,7 +34,7 @@ func TestASweepIsRefusedBeforeItsFirstRun(t *testing.T) {
 		"repeats beyond what is needed": {"tune-prefetch --repeat 1000", "--repeat 1000: sweep.repeat: 1000 is out of range"},
 	} {
 		dir := filepath.Join(t.TempDir(), "out")
-		code, out, errs := runVerb(t, "", append([]string{"sweep", "-o", dir}, strings.Fields(row.args)...)...)
+		code, out, errs := runCommand(t, "", append([]string{"sweep", "-o", dir}, strings.Fields(row.args)...)...)
 		if code != result.ExitUsage || out != "" || !strings.Contains(errs, row.says) {
 			t.Errorf("%s: exit %d\n%s%s\nwant %q", name, code, out, errs, row.says)
 		}
@@ -65,7 +65,7 @@ func TestASweepLeavesFilesThatAreNotItsOwn(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	must.Do(t, os.WriteFile(filepath.Join(dir, "report.html"), []byte("mine"), 0o600))
-	code, _, errs := runVerb(t, "", "sweep", "steady", "--vary", "workers.prefetch=8,32", "-o", dir)
+	code, _, errs := runCommand(t, "", "sweep", "steady", "--vary", "workers.prefetch=8,32", "-o", dir)
 	if code != result.ExitEnvironment || !strings.Contains(errs, "its report.html is not from a sweep") {
 		t.Errorf("exit %d with %q", code, errs)
 	}

@@ -14,7 +14,7 @@ import (
 	"spillway/internal/ui/web"
 )
 
-// uiCloseTimeout bounds the wait for browsers that have not been given the end of a run yet.
+// uiCloseTimeout limits the wait for browsers to receive the final result.
 const uiCloseTimeout = 3 * time.Second
 
 // ui is the live page of a run and its server. A nil ui is a run without one.
@@ -23,10 +23,10 @@ type ui struct {
 	server  *live.Server
 	secrets *secret.Set
 	folder  string
-	forget  func() bool // of the interruption
+	forget  func() bool // unregisters the interrupt callback
 }
 
-// openUI serves the live page when a run was asked for it, and tells its address.
+// openUI serves the live page and prints its URL. It returns nil if the page is disabled.
 func (a *app) openUI(ctx context.Context, addr, folder string, p *panel) (*ui, error) {
 	if addr == "" {
 		return nil, nil
@@ -43,17 +43,17 @@ func (a *app) openUI(ctx context.Context, addr, folder string, p *panel) (*ui, e
 	}
 	u.forget = context.AfterFunc(ctx, u.page.Stopping)
 	a.announce(u.server, p)
-	p.page, p.address = u.page, u.server.URL() // after its address was said: the page need not tell its own
+	p.page, p.address = u.page, u.server.URL() // after announce, to keep the URL out of the page's own log
 	return u, nil
 }
 
-// inCI reports whether a value of $CI says that nobody is there to look: most services set it to true.
+// inCI reports whether a value of $CI indicates a CI job. Most providers set it to true.
 func inCI(value string) bool {
 	on, err := strconv.ParseBool(value)
 	return value != "" && (on || err != nil)
 }
 
-// announce tells where the page is, also to who wants no progress: without its address there is no way to it.
+// announce prints the page's URL, even with --quiet, since the page is unreachable without it.
 func (a *app) announce(s *live.Server, p *panel) {
 	say := p.say
 	if p.quiet {
@@ -61,11 +61,11 @@ func (a *app) announce(s *live.Server, p *panel) {
 	}
 	say("live page: %s", s.URL())
 	if s.Exposed() {
-		say("warning: other machines can reach the live page, and it is not encrypted: who knows its address can see this run and stop it")
+		say("warning: other machines can reach the live page, which is not encrypted: anyone with its URL can watch and stop this run")
 	}
 }
 
-// shown returns the page that a run tells what happens; nil for none.
+// livePage returns the page that the run reports to, or nil.
 func (u *ui) shown() *live.Page {
 	if u == nil {
 		return nil
@@ -73,7 +73,7 @@ func (u *ui) shown() *live.Page {
 	return u.page
 }
 
-// finish gives every browser the result, or the error for which there is none, and stops serving. It returns err.
+// finish sends the result or the error to the browsers and stops serving. It returns err.
 func (u *ui) finish(res *result.Result, err error) error {
 	if u == nil {
 		return err
@@ -95,7 +95,7 @@ func (u *ui) finish(res *result.Result, err error) error {
 	u.page.Finish(end)
 	ctx, cancel := context.WithTimeout(context.Background(), uiCloseTimeout)
 	defer cancel()
-	_ = u.server.Close(ctx) // a browser that does not read its end is cut off
+	_ = u.server.Close(ctx) // slow browsers are disconnected
 	return err
 }
 

@@ -16,18 +16,18 @@ import (
 	"spillway/internal/result/upload"
 )
 
-// uploadFlag says where the files of a run go when it is over.
+// uploadFlag is --upload.
 type uploadFlag struct {
-	address string // a secret; "" is nowhere
+	address string // a secret; "" disables the upload
 	to      *upload.Target
 }
 
 func (u *uploadFlag) register(flags *pflag.FlagSet) {
-	flags.StringVar(&u.address, "upload", "", "after the verdict, put the run's files as one archive (.tar.gz) to this presigned address, by HTTP PUT; "+
-		"in $SPILLWAY_UPLOAD other users of the machine cannot read it")
+	flags.StringVar(&u.address, "upload", "", "after the run, PUT its files as one .tar.gz archive to this presigned `URL`; "+
+		"set $SPILLWAY_UPLOAD instead to keep it out of the process list")
 }
 
-// check refuses an address that takes nothing, or leads to a host that was not named on purpose.
+// check rejects an invalid URL, and a remote host without --allow-host.
 func (u *uploadFlag) check(allowed []string) (err error) {
 	if u.address == "" {
 		return nil
@@ -36,36 +36,38 @@ func (u *uploadFlag) check(allowed []string) (err error) {
 		return usageError(fmt.Errorf("--upload: %w", err))
 	}
 	if host := u.to.Host(); !address.IsLoopback(host) && !slices.Contains(allowed, host) {
-		return environmentError(fmt.Errorf("--upload: host %q is not on this machine: give --allow-host %s if the run's files may go there", host, host))
+		return environmentError(fmt.Errorf("--upload: host %q is not on this machine; add --allow-host %s to upload the run's files there", host, host))
 	}
 	return nil
 }
 
-// fits refuses what would go wrong when the run is over: a folder with more in it than the run's files, and an address that takes nothing any more.
+// preflight rejects what would fail after the run: a directory that already has other files, and a
+// URL that expires before the load ends.
 func (u *uploadFlag) fits(dir string, p *profile.Profile, maxTime time.Duration) error {
 	if u.to == nil {
 		return nil
 	}
-	if there, _ := os.ReadDir(dir); len(there) > 0 { // one that cannot be read is no folder for a run either
-		return usageError(fmt.Errorf("--upload sends the whole folder, and %s has files already: give a new one with -o", dir))
+	if there, _ := os.ReadDir(dir); len(there) > 0 { // the run reports an unreadable directory
+		return usageError(fmt.Errorf("--upload sends the entire directory, and %s is not empty; choose a new one with -o", dir))
 	}
 	load := p.Load.Warmup + p.Load.Duration
 	if maxTime > 0 {
 		load = min(load, maxTime)
 	}
 	if until := u.to.Until(); !until.IsZero() && until.Before(time.Now().Add(load)) {
-		return usageError(fmt.Errorf("--upload: the address can be used until %s, and the load alone takes %v: sign one for a longer time",
+		return usageError(fmt.Errorf("--upload: the URL expires at %s, but the load alone takes %v; presign one with a later expiry",
 			until.Format("2006-01-02 15:04:05 MST"), load))
 	}
 	return nil
 }
 
-// send puts the files of a run to the address. An error is one about files that could not be written: it changes the exit code of a pass alone.
+// send uploads the files of a run. Like other output errors, a failure changes the exit code only
+// if the run passed.
 func (u *uploadFlag) send(ctx context.Context, res *result.Result, out io.Writer) error {
 	if u.to == nil {
 		return nil
 	}
-	if ctx.Err() != nil { // the run was interrupted, and has a result all the same
+	if ctx.Err() != nil { // an interrupted run still has a result
 		ctx = context.WithoutCancel(ctx)
 	}
 	err := u.to.Send(ctx, res.Dir, res.Run.ID)

@@ -11,8 +11,9 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// lookupVariable returns the variable that sets a flag, and its value. A flag with a variable of its own
-// falls back to the shared one, the only one in release fa378d8, unless that is meant for another subcommand.
+// lookupVariable returns the variable that sets a flag, and its value. A flag with a
+// command-specific variable falls back to the shared one (the only one in release fa378d8), unless
+// that value is meant for another command.
 func (a *app) lookupVariable(f *pflag.Flag) (name, value string) {
 	own, shared := variableOf(f), variableNamed(f.Name)
 	if value = a.getenv(own); value != "" || own == shared {
@@ -53,15 +54,16 @@ func (a *app) isReportFile(path string) bool {
 	if slices.Contains(reportExtensions, strings.ToLower(filepath.Ext(path))) {
 		return true
 	}
-	a.warn("$SPILLWAY_OUT is taken for the directory of a run, so the report goes to standard output; to write a file, set $SPILLWAY_REPORT_OUT")
+	a.warn("$SPILLWAY_OUT looks like a run directory, so the report goes to standard output; to write a file, set $SPILLWAY_REPORT_OUT")
 	return false
 }
 
-// warnOfInstances is for subcommands that make runs, but cannot share them with other instances.
+// warnIgnoredInstances warns of instance variables in commands that cannot share their runs with
+// other instances.
 func (a *app) warnOfInstances() {
 	for _, name := range []string{"SPILLWAY_LOAD_INSTANCES", "SPILLWAY_WORK_INSTANCES"} {
 		if value := a.getenv(name); value != "" && value != "0" {
-			a.warn(`$%s is ignored: only run, search and sweep use other instances, so these runs use this machine alone`, name)
+			a.warn(`$%s is ignored: only run, search and sweep use other instances, so these runs use only this machine`, name)
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// nextVersion is what commits without a tag are on the way to.
+// nextVersion is the version of untagged builds.
 const nextVersion = "0.1.0-dev"
 
 const unknownRevision = "unknown"
@@ -21,7 +21,7 @@ var version, thisRevision = identify(debug.ReadBuildInfo())
 func (a *app) newVersion() *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
-		Short: "Print version, revision and Go version",
+		Short: "Print the version, revision and Go version",
 		Args:  cobra.NoArgs,
 		Run: func(*cobra.Command, []string) {
 			fmt.Fprintf(a.stdout, "spillway %s %s %s %s/%s\n", version, revision(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
@@ -29,12 +29,12 @@ func (a *app) newVersion() *cobra.Command {
 	}
 }
 
-// revision returns the commit that the binary was built from, with "+dirty" for uncommitted changes; the tag where only that is
-// known, and "unknown" where nothing is.
+// revision returns the commit that the binary was built from, with "+dirty" for uncommitted
+// changes. It falls back to the tag, and then to "unknown".
 func revision() string { return thisRevision }
 
-// identify reads what Go writes into a binary. The version of the main module is that of its tag, or one that Go makes up from the
-// commit, or "(devel)". A build in a checkout has the commit as well.
+// identify extracts version and revision from Go's build info. The main module's version is a tag,
+// a pseudo-version or "(devel)". A build in a checkout also records the commit.
 func identify(info *debug.BuildInfo, known bool) (version, revision string) {
 	if !known {
 		return nextVersion, unknownRevision
@@ -42,9 +42,9 @@ func identify(info *debug.BuildInfo, known bool) (version, revision string) {
 	version, revision = nextVersion, unknownRevision
 	switch of := info.Main.Version; {
 	case module.IsPseudoVersion(of):
-		revision, _ = module.PseudoVersionRev(of) // it is one
+		revision, _ = module.PseudoVersionRev(of) // cannot fail for a pseudo-version
 	case semver.IsValid(of):
-		revision, _, _ = strings.Cut(of, "+") // which marks uncommitted changes, as the revision will
+		revision, _, _ = strings.Cut(of, "+") // drop "+dirty", which is added below
 		version = strings.TrimPrefix(revision, "v")
 	}
 	settings := map[string]string{}

@@ -10,7 +10,7 @@ import (
 	"spillway/internal/profile"
 )
 
-// option is something that a drill has or has not, as the coverage names it.
+// option is a column of the coverage table for a setting that is either on or off.
 type option struct {
 	name string
 	has  func(*profile.Profile) bool
@@ -24,18 +24,18 @@ func options() []option {
 		{"replay", func(p *profile.Profile) bool { return p.Publish.Replay.Share > 0 }},
 		{"calls", func(p *profile.Profile) bool { return p.Effect.Kind != profile.EffectNone }},
 		{"redrive", func(p *profile.Profile) bool { return p.Redrive.Rate > 0 }},
-		{"cut drain", func(p *profile.Profile) bool { return p.Drain.Timeout <= cutDrain }},
+		{"cut drain", func(p *profile.Profile) bool { return p.Drain.Timeout <= shortDrain }},
 	}
 }
 
-// Coverage counts, for each kind of fault, the settings that it has met in some drills.
+// Coverage counts how often each kind of fault was combined with each setting.
 type Coverage struct {
-	broker string // of the drills; "" before the first
+	broker string // "" before the first drill
 	cells  map[string]map[string]int
 }
 
-// settingsMet are the columns of the coverage.
-func settingsMet() []string {
+// coverageColumns returns the columns of the coverage table.
+func coverageColumns() []string {
 	all := []string{"direct", "outbox", "db-first", "publish-first", "transaction", "statement", "batch", "in process", "processes", "ttl-tiers", "message-ttl",
 		"delayed-retry", "requeue", "sleep", anyOrder, "ignore-stale", "wait-for-gap", "sharded"}
 	for _, o := range options() {
@@ -44,11 +44,11 @@ func settingsMet() []string {
 	return all
 }
 
-// anyOrder stands for events that can overtake each other, and nothing done about it.
+// anyOrder is the column for events that can overtake each other, without an order policy.
 const anyOrder = "any order"
 
-// orderMet returns the column of a drill's order policy; "" where no event can overtake another, for which there is none.
-func orderMet(p *profile.Profile) string {
+// orderColumn returns the column of a drill's order policy, or "" if no event can overtake another.
+func orderColumn(p *profile.Profile) string {
 	switch {
 	case !p.WatchesOrder():
 		return ""
@@ -69,7 +69,7 @@ func (c *Coverage) Cover(p *profile.Profile) {
 	if p.Workers.Processes > 0 {
 		workers = "processes"
 	}
-	all := []string{p.Publish.Mode, p.Inbox.Strategy, workers, p.Topology.Strategy, orderMet(p)}
+	all := []string{p.Publish.Mode, p.Inbox.Strategy, workers, p.Topology.Strategy, orderColumn(p)}
 	for _, o := range options() {
 		if o.has(p) {
 			all = append(all, o.name)
@@ -87,9 +87,9 @@ func (c *Coverage) Cover(p *profile.Profile) {
 	}
 }
 
-// Table writes how often each kind of fault has met each setting, all kinds included that could have been drawn.
+// Table writes the coverage table, with a row for every kind of fault that could have been drawn.
 func (c *Coverage) Table(w io.Writer) error {
-	columns := settingsMet()
+	columns := coverageColumns()
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintf(t, "fault\t%s\t\n", strings.Join(columns, "\t"))
 	var kinds []string

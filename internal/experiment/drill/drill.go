@@ -1,6 +1,7 @@
-// Package drill says what came of drills: runs whose fault is the point, each with its passing conditions in its own profile.
-// It also derives the drills of a user's service from its profile, and judges them. Series runs them through a Runner; the package
-// itself connects to no server.
+// Package drill runs and reports drills: runs that inject a fault, and whose profile holds the
+// conditions for passing. It also generates random drills, derives drills from the profile of a
+// user's service, and judges those. A Series executes drills through a Runner; the package itself
+// connects to no server.
 package drill
 
 import (
@@ -17,34 +18,34 @@ import (
 	"spillway/internal/result"
 )
 
-// Status is what came of one drill.
+// Status is the result of one drill.
 type Status string
 
-// The statuses. Inconclusive is a drill whose fault left no mark, or whose measurement cannot be trusted: it proves nothing, and
-// counts as failed.
+// Statuses of a drill. Inconclusive means that the fault left no evidence or the measurement is
+// invalid: the drill proves nothing, and counts as failed.
 const (
 	Pass         Status = "pass"
 	Fail         Status = "fail"
 	Inconclusive Status = "inconclusive"
-	Skipped      Status = "skipped" // this machine, or these servers, cannot have its fault
+	Skipped      Status = "skipped" // its fault is unsupported on this machine or these servers
 )
 
-// Outcome is what came of one drill.
+// Outcome is the report of one drill.
 type Outcome struct {
 	Name     string             `json:"name"`
 	Status   Status             `json:"status"`
-	ExitCode int                `json:"exit_code"` // that its run alone would have had
+	ExitCode int                `json:"exit_code"` // of its run alone
 	Seconds  float64            `json:"seconds"`
 	Reasons  []string           `json:"reasons"`  // why it did not pass; empty when it did
-	Attempts int                `json:"attempts"` // runs that it took, of which this is the last; 0 when none was made
-	Earlier  []string           `json:"earlier"`  // what those before it gave, with their reasons, in their order
-	Notes    []string           `json:"notes"`    // what else is to be known of it, such as how to go on
-	Evidence map[string]float64 `json:"evidence"` // marks of its faults
+	Attempts int                `json:"attempts"` // number of runs, of which this is the last; 0 if it was not run
+	Earlier  []string           `json:"earlier"`  // status and reasons of each earlier attempt, in order
+	Notes    []string           `json:"notes"`    // further information, such as next steps
+	Evidence map[string]float64 `json:"evidence"` // evidence that its faults occurred
 	Messages *result.Messages   `json:"messages"` // null without a result
 	RunID    string             `json:"run_id"`
-	Folder   string             `json:"folder"` // of the run's files
+	Folder   string             `json:"folder"` // directory of the run's files
 
-	// Of the drills of a user's service.
+	// Set only for the drills of a user's service.
 	Title       string           `json:"title,omitempty"`
 	Description string           `json:"description,omitempty"`
 	Summary     string           `json:"summary,omitempty"` // the diagnosis, or what the drill showed
@@ -61,7 +62,8 @@ func Skip(name, reason string) Outcome {
 	return o
 }
 
-// Of makes the outcome of a drill from its run's result, or from the error that kept it from having one.
+// NewOutcome builds the outcome of a drill from its run's result, or from the error that prevented
+// a result.
 func Of(name string, res *result.Result, err error, seconds float64) Outcome {
 	o := Outcome{Name: name, Seconds: seconds, Evidence: map[string]float64{}, Reasons: []string{}, Attempts: 1, Earlier: []string{}, Notes: []string{}}
 	switch {
@@ -75,14 +77,14 @@ func Of(name string, res *result.Result, err error, seconds float64) Outcome {
 	return o
 }
 
-// Follow notes what the run before gave, of a drill that was run again.
+// Follow records the previous attempt of a drill that was repeated.
 func (o *Outcome) Follow(before *Outcome) {
-	gave := string(before.Status)
+	summary := string(before.Status)
 	if len(before.Reasons) > 0 {
-		gave += ": " + strings.Join(before.Reasons, "; ")
+		summary += ": " + strings.Join(before.Reasons, "; ")
 	}
 	o.Attempts += before.Attempts
-	o.Earlier = append(slices.Clone(before.Earlier), gave)
+	o.Earlier = append(slices.Clone(before.Earlier), summary)
 }
 
 func (o *Outcome) read(res *result.Result) {
@@ -101,7 +103,7 @@ func (o *Outcome) read(res *result.Result) {
 		o.Status = Fail
 	}
 	for _, f := range res.Findings {
-		if f.Severity == result.Error && f.Code != result.CodeThreshold { // told below, with what was observed
+		if f.Severity == result.Error && f.Code != result.CodeThreshold { // thresholds follow below, with their observed values
 			o.Reasons = append(o.Reasons, f.Message)
 		}
 		if f.Severity == result.Info && f.Code == result.CodeAuditor {
@@ -126,8 +128,8 @@ func missed(t result.ThresholdOutcome) string {
 	}
 }
 
-// words say what a drill shows: its marks, then what came of the messages.
-func (o *Outcome) words() string {
+// evidenceText summarises the evidence of the faults, followed by the message counts.
+func (o *Outcome) evidenceText() string {
 	var parts []string
 	for name, value := range o.Evidence {
 		parts = append(parts, fmt.Sprintf("%s %.4g", strings.ReplaceAll(name, "_", " "), value))
@@ -139,13 +141,13 @@ func (o *Outcome) words() string {
 	return strings.Join(parts, ", ")
 }
 
-// Table writes the outcomes for people.
+// Table writes the outcomes as a text table.
 func Table(w io.Writer, all []Outcome) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "drill\toutcome\tseconds\tevidence")
 	for i := range all {
 		o := &all[i]
-		fmt.Fprintf(t, "%s\t%s\t%.1f\t%s\n", o.Name, o.verdict(), o.Seconds, o.words())
+		fmt.Fprintf(t, "%s\t%s\t%.1f\t%s\n", o.Name, o.verdict(), o.Seconds, o.evidenceText())
 		for _, line := range slices.Concat(o.Reasons, o.attempts(), o.Notes) {
 			fmt.Fprintf(t, "\t\t\t  %s\n", plain(line))
 		}
@@ -153,7 +155,7 @@ func Table(w io.Writer, all []Outcome) error {
 	return t.Flush()
 }
 
-// verdict is the status, with the attempt that gave it unless that was the first.
+// verdict returns the status, with the attempt number if it was not the first.
 func (o *Outcome) verdict() string {
 	if o.Attempts > 1 {
 		return fmt.Sprintf("%s (attempt %d)", o.Status, o.Attempts)
@@ -161,24 +163,24 @@ func (o *Outcome) verdict() string {
 	return string(o.Status)
 }
 
-// attempts say what those before the last gave.
+// attempts describes the earlier attempts, one per line.
 func (o *Outcome) attempts() []string {
 	all := make([]string, len(o.Earlier))
-	for i, gave := range o.Earlier {
-		all[i] = fmt.Sprintf("attempt %d %s", i+1, gave)
+	for i, summary := range o.Earlier {
+		all[i] = fmt.Sprintf("attempt %d %s", i+1, summary)
 	}
 	return all
 }
 
-// commands returns those that follow up a drill.
+// commands returns the follow-up commands of a drill.
 func (o *Outcome) commands() []string {
 	return slices.DeleteFunc([]string{o.Details, o.Reproduce}, func(command string) bool { return command == "" })
 }
 
-// plain keeps what a server said on one line, and from drawing on the terminal.
+// plain puts a server's text on one line, and removes terminal control characters.
 func plain(text string) string { return result.Plain(strings.ReplaceAll(text, "\n", " ")) }
 
-// JSON writes the outcomes for programs.
+// JSON writes the outcomes as JSON.
 func JSON(w io.Writer, all []Outcome) error {
 	e := json.NewEncoder(w)
 	e.SetIndent("", "  ")
@@ -188,12 +190,12 @@ func JSON(w io.Writer, all []Outcome) error {
 	}{"spillway.drills/1", all})
 }
 
-// JUnit writes the outcomes as a CI system reads them.
+// JUnit writes the outcomes as JUnit XML.
 func JUnit(w io.Writer, all []Outcome) error {
 	s := result.Suite{Name: "spillway drill"}
 	for i := range all {
 		o := &all[i]
-		c := result.Case{Name: o.Name, Class: "spillway.drill", Seconds: o.Seconds, Output: plain(strings.Join(slices.Concat(o.attempts(), []string{cmp.Or(o.Summary, o.words())}, o.Notes, o.commands()), "; "))}
+		c := result.Case{Name: o.Name, Class: "spillway.drill", Seconds: o.Seconds, Output: plain(strings.Join(slices.Concat(o.attempts(), []string{cmp.Or(o.Summary, o.evidenceText())}, o.Notes, o.commands()), "; "))}
 		why := cmp.Or(plain(strings.Join(o.Reasons, "; ")), string(o.Status))
 		switch o.Status {
 		case Skipped:

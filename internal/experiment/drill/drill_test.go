@@ -36,13 +36,13 @@ func outcomes() []Outcome {
 	}
 }
 
-// written is what one of the formats shows of some outcomes.
-func written(t *testing.T, write func(io.Writer, []Outcome) error, all []Outcome) string {
+// render returns the outcomes in one of the formats.
+func render(t *testing.T, write func(io.Writer, []Outcome) error, all []Outcome) string {
 	t.Helper()
 	return golden.Written(t, func(w io.Writer) error { return write(w, all) })
 }
 
-func TestTheStatusOfADrillFollowsFromItsRun(t *testing.T) {
+func TestNewOutcome_status(t *testing.T) {
 	t.Parallel()
 	all := outcomes()
 	for i, want := range []struct {
@@ -58,9 +58,9 @@ func TestTheStatusOfADrillFollowsFromItsRun(t *testing.T) {
 	}
 }
 
-func TestTheTableShowsEvidenceAndReasonsAndCannotBeDrawnOn(t *testing.T) {
+func TestTable(t *testing.T) {
 	t.Parallel()
-	table := written(t, Table, outcomes())
+	table := render(t, Table, outcomes())
 	for _, want := range []string{"rounds 50, silent seconds 1.5, 10 offered, 7 applied, 3 parked", "a>1: no samples", "skipped", "inconclusive"} {
 		if !strings.Contains(table, want) {
 			t.Errorf("no %q in\n%s", want, table)
@@ -71,17 +71,17 @@ func TestTheTableShowsEvidenceAndReasonsAndCannotBeDrawnOn(t *testing.T) {
 	}
 }
 
-func TestAPassAfterOtherAttemptsDoesNotLookLikeAFirst(t *testing.T) {
+func TestOutcome_showsEarlierAttempts(t *testing.T) {
 	t.Parallel()
 	all := outcomes()
 	last := all[0]
-	all[2].Follow(&all[4]) // a third, after two that proved nothing
+	all[2].Follow(&all[4]) // a third attempt, after two inconclusive ones
 	last.Follow(&all[2])
 	if want := []string{"inconclusive: broker: refused", "inconclusive: no mark\x1b[31m"}; last.Attempts != 3 || !slices.Equal(last.Earlier, want) {
 		t.Errorf("attempts %d, earlier %q; want 3 and %q", last.Attempts, last.Earlier, want)
 	}
 	for name, write := range map[string]func(io.Writer, []Outcome) error{"table": Table, "JSON": JSON, "JUnit": JUnit} {
-		text := written(t, write, []Outcome{last})
+		text := render(t, write, []Outcome{last})
 		if !strings.Contains(text, "inconclusive: broker: refused") || strings.Contains(text, "\x1b") {
 			t.Errorf("%s:\n%s", name, text)
 		}
@@ -91,17 +91,17 @@ func TestAPassAfterOtherAttemptsDoesNotLookLikeAFirst(t *testing.T) {
 	}
 }
 
-func TestOutcomesAreReadByPrograms(t *testing.T) {
+func TestJSONAndJUnit(t *testing.T) {
 	t.Parallel()
 	var read struct {
 		Schema string
 		Drills []Outcome
 	}
-	if err := json.Unmarshal([]byte(written(t, JSON, outcomes())), &read); err != nil || read.Schema != "spillway.drills/1" || len(read.Drills) != 5 || read.Drills[3].Status != Skipped {
+	if err := json.Unmarshal([]byte(render(t, JSON, outcomes())), &read); err != nil || read.Schema != "spillway.drills/1" || len(read.Drills) != 5 || read.Drills[3].Status != Skipped {
 		t.Errorf("%v: %+v", err, read)
 	}
 	var s result.Suite
-	must.Do(t, xml.Unmarshal([]byte(written(t, JUnit, outcomes())), &s))
+	must.Do(t, xml.Unmarshal([]byte(render(t, JUnit, outcomes())), &s))
 	if s.Tests != 5 || s.Failures != 3 || s.Skipped != 1 || s.Cases[1].Failure == nil || s.Cases[3].Skipped == nil || s.Cases[0].Failure != nil {
 		t.Errorf("suite %+v", s)
 	}

@@ -19,7 +19,7 @@ type Trial struct {
 	Working bool
 }
 
-// Judgement is what a trial shows.
+// Judgement is the verdict on a trial.
 type Judgement struct {
 	Status   Status
 	Summary  string           // one line
@@ -27,7 +27,7 @@ type Judgement struct {
 	Warnings []result.Finding
 }
 
-// Codes of findings that the judgement uses.
+// Finding codes that the judgement depends on.
 const (
 	codeFaultFailed      = "fault-failed"
 	codeFaultWithoutMark = "fault-without-mark"
@@ -44,7 +44,8 @@ func (t *Trial) Judge() Judgement {
 	return j
 }
 
-// setupWarnings are about the profile or the service. The others describe a measurement, which a drill is not.
+// setupWarnings are the warnings about the profile or the service. Other warnings concern
+// measurement quality, which does not matter to a drill.
 var setupWarnings = []string{
 	"no-known-id", "no-events", "events-without-id", "event-kinds", "definitions-omitted", "masked-secret", "left-behind", "service-ended",
 }
@@ -54,7 +55,7 @@ func (t *Trial) decide() Judgement {
 	if res.BrokeGuarantee() {
 		return t.fail(t.findings(func(f result.Finding) bool { return f.Severity == result.Error && slices.Contains(guarantees, f.Code) })...)
 	}
-	if why := t.untrusted(); why != "" {
+	if why := t.invalidReason(); why != "" {
 		return Judgement{Status: Inconclusive, Summary: why}
 	}
 	harm := t.findings(func(f result.Finding) bool {
@@ -64,7 +65,7 @@ func (t *Trial) decide() Judgement {
 		return t.fail(harm...)
 	}
 	if stuck := t.stuck(); stuck > 0 && t.Working {
-		return Judgement{Status: Inconclusive, Summary: "the service still worked on " + count(stuck, "message") + " at the end: lower load.rate or raise drain.timeout with --set"}
+		return Judgement{Status: Inconclusive, Summary: "the service was still working on " + count(stuck, "message") + " at the end: lower load.rate or raise drain.timeout with --set"}
 	}
 	if why := cmp.Or(t.stalled(), t.looping(), t.notRecovered()); why != "" {
 		return t.fail(result.Finding{Severity: result.Error, Code: result.CodeExpectation, Message: why})
@@ -72,12 +73,12 @@ func (t *Trial) decide() Judgement {
 	if why := t.Drill.unproved(res); why != "" {
 		return Judgement{Status: Skipped, Summary: why}
 	}
-	return Judgement{Status: Pass, Summary: t.Drill.shown(res) + t.leftovers()}
+	return Judgement{Status: Pass, Summary: t.Drill.summary(res) + t.leftovers()}
 }
 
 var guarantees = []string{"lost", "duplicate-effects", "missing-effects", codeOrderViolations}
 
-// aboutQueued reports whether a finding is that of expect.queued, which has no code of its own.
+// aboutQueued reports whether a finding comes from expect.queued, which has no code of its own.
 func aboutQueued(f result.Finding) bool { return strings.HasPrefix(f.Message, "queued_at_end ") }
 
 func (t *Trial) findings(keep func(result.Finding) bool) []result.Finding {
@@ -94,14 +95,14 @@ func (t *Trial) fails(f result.Finding) bool {
 
 func (t *Trial) fail(harm ...result.Finding) Judgement {
 	j := Judgement{Status: Fail, Failures: append(t.diagnoses(), harm...), Summary: t.Result.Sentence()}
-	if len(t.diagnoses()) > 0 || !t.Result.BrokeGuarantee() || said(t.Result, codeOrderViolations) {
+	if len(t.diagnoses()) > 0 || !t.Result.BrokeGuarantee() || hasFinding(t.Result, codeOrderViolations) {
 		j.Summary = j.Failures[0].Headline()
 	}
 	return j
 }
 
-// untrusted returns why the run says nothing about the service; "" if it does.
-func (t *Trial) untrusted() string {
+// invalidReason returns why the run proves nothing about the service, or "" if it is valid.
+func (t *Trial) invalidReason() string {
 	res, m := t.Result, &t.Result.Messages
 	invalid := t.findings(func(f result.Finding) bool {
 		if f.Code == codeFaultFailed {
@@ -126,7 +127,8 @@ func (t *Trial) untrusted() string {
 	}
 }
 
-// stuck returns the number of queued messages that do not wait for a retry. Without a fault or poison, no message has a reason to wait.
+// stuck returns the number of queued messages that are not waiting for a retry. Without a fault or
+// poison, no message has a reason to wait.
 func (t *Trial) stuck() (n int64) {
 	m := &t.Result.Messages
 	if m.Queues == nil || len(t.Profile.Faults) == 0 && !t.Drill.poisons {
@@ -175,10 +177,11 @@ func (t *Trial) prefetchOfRetries() int {
 	return 0
 }
 
-// maxPoisonDeliveries is more than a back-off allows during a drill: one that doubles from 0.1 s needs 50 s for as many.
+// maxPoisonDeliveries is more than a backoff allows during a drill: one that doubles from 0.1 s
+// needs 50 s for that many.
 const maxPoisonDeliveries = 10
 
-// looping finds poison messages that circle through a retry queue.
+// looping describes poison messages that loop through a retry queue, or returns "".
 func (t *Trial) looping() string {
 	m := &t.Result.Messages
 	if !t.Drill.poisons || m.QueuedAtEnd == 0 || len(t.Profile.Faults) > 0 {
@@ -188,14 +191,15 @@ func (t *Trial) looping() string {
 	if each < maxPoisonDeliveries {
 		return ""
 	}
-	return fmt.Sprintf("%s still retried after about %s deliveries each: the service does not give up on poison; limit the attempts, and park what fails",
+	return fmt.Sprintf("%s still retried after about %s deliveries each: the service does not give up on poison messages; limit the attempts, and park the messages that fail",
 		count(m.QueuedAtEnd, "message"), number(each))
 }
 
 // minRecoveryLoad is the load after a fault, in seconds, that a service needs to show its recovery.
 const minRecoveryLoad = 3
 
-// notRecovered finds a service that parks or retries the messages which arrive after the fault, too.
+// notRecovered describes a service that also parks or retries the messages that arrive after the
+// fault, or returns "".
 func (t *Trial) notRecovered() string {
 	res := t.Result
 	i := slices.IndexFunc(res.Phases, func(p result.Phase) bool { return p.Name == "load" })
@@ -207,10 +211,10 @@ func (t *Trial) notRecovered() string {
 		return ""
 	}
 	return fmt.Sprintf("only %s: the service still failed %.0f s after the database was back; make it replace broken connections",
-		shownApplied(res), after*3/4)
+		summaryApplied(res), after*3/4)
 }
 
-// leftovers names the messages of a passed drill that were not applied.
+// leftovers describes the messages of a passed drill that were not applied.
 func (t *Trial) leftovers() (text string) {
 	m := &t.Result.Messages
 	if m.Parked > 0 && !t.Drill.poisons {

@@ -6,8 +6,9 @@ import (
 	"spillway/internal/profile"
 )
 
-// withoutRedrive returns the profile of a drill whose parking lot is kept for inspection: without the redrive that would empty it, and without the
-// thresholds that depend on the redrive, which it returns too.
+// withoutRedrive returns the profile of a drill whose parking queue is kept for inspection. It
+// removes the redrive, which would empty the queue, and the thresholds that depend on it, which it
+// returns as dropped.
 func withoutRedrive(p *profile.Profile) (kept *profile.Profile, dropped []string) {
 	if p.Redrive.Rate == 0 {
 		return p, nil
@@ -24,13 +25,13 @@ func withoutRedrive(p *profile.Profile) (kept *profile.Profile, dropped []string
 	return &changed, dropped
 }
 
-// noteKept says what --keep left out of a drill, and how to continue.
+// noteKept adds notes on what --keep removed from a drill, and how to continue.
 func (o *Outcome) noteKept(persistent bool, dropped []string) {
 	switch {
 	case !persistent:
-		o.Notes = append(o.Notes, "not kept, as its servers end with it: start some that last with `spillway stack up --detach`, or give addresses")
+		o.Notes = append(o.Notes, "--keep has no effect, since these servers stop with the drill: start persistent ones with `spillway stack up --detach`, or give server addresses")
 	case len(dropped) > 0 && o.Folder != "":
-		o.Notes = append(o.Notes, "not redriven, as it is kept, so not held to "+strings.Join(dropped, ", "),
-			"to go on: spillway redrive "+profile.ShellWord(o.Folder)+" --dry-run")
+		o.Notes = append(o.Notes, "--keep skipped the redrive, so these thresholds were not checked: "+strings.Join(dropped, ", "),
+			"to continue: spillway redrive "+profile.ShellWord(o.Folder)+" --dry-run")
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"spillway/internal/ui/web"
 )
 
-// FilePage is the name of the suite's page, beside the directories of its drills.
+// FilePage is the name of the suite's HTML page, next to the directories of its drills.
 const FilePage = "drills.html"
 
 //go:embed page.html

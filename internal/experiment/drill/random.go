@@ -11,9 +11,10 @@ import (
 	"spillway/internal/profile"
 )
 
-// Random returns the profile of a random drill on a broker, as it would be written by hand: nearly everything that a profile can ask for, and one
-// or two faults. The same seed gives the same profile, and on another broker the nearest that it can have. Where its settings cannot but lose
-// messages, or repeat effects, it declares so; everywhere else that is a defect, of spillway or of what it runs on.
+// Random returns the YAML profile of a random drill, drawn from nearly all profile settings, with
+// one or two faults. The same seed gives the same profile, or the closest one that another broker
+// supports. If the settings inevitably lose messages or repeat effects, the profile's expect
+// section allows that. Any other loss or duplicate is a defect in spillway or the servers.
 func Random(seed uint64, broker string) profile.Source {
 	d := &draws{rand.New(rand.NewPCG(seed, 0x7370696c6c776179))}
 	s, command := d.setting(), fmt.Sprintf("spillway drill --random 1 --seed %d", seed)
@@ -21,8 +22,8 @@ func Random(seed uint64, broker string) profile.Source {
 		s.withoutExchanges()
 		command += " --broker " + broker
 	}
-	if broker == profile.BrokerKafka && s.way == profile.StrategyDelayedRetry { // which holds nothing back
-		s.way = profile.StrategyTTLTiers
+	if broker == profile.BrokerKafka && s.retryStrategy == profile.StrategyDelayedRetry { // Kafka cannot delay a redelivery
+		s.retryStrategy = profile.StrategyTTLTiers
 	}
 	if broker == profile.BrokerSQS {
 		s.withVisibility()
@@ -54,7 +55,7 @@ redrive: {rate: %d, stop_share: 0}
 faults:
 `, command, seed|1, broker, s.rate, seconds, s.arrivals, s.versions, s.bad, s.mode, s.killShare, s.replay, s.replayAfter, s.strategy, s.eventsKilled, s.effect,
 		s.workers, s.processes, s.ack, s.prefetch, s.concurrency, s.ackBatch, s.heartbeat, s.transient, s.permanent, s.refused, s.dies, s.breaker,
-		s.order, s.workShards, s.attempts, s.attempts, s.ratio, s.over, s.way, s.shards, s.returnBy, s.tiers, s.timeScale, s.jitter, s.deliveryLimit, s.limitTo, s.deadLetters, s.drain, s.redrive)
+		s.order, s.workShards, s.attempts, s.attempts, s.ratio, s.over, s.retryStrategy, s.shards, s.returnBy, s.tiers, s.timeScale, s.jitter, s.deliveryLimit, s.limitTo, s.deadLetters, s.drain, s.redrive)
 	for _, f := range d.faults(s, broker) {
 		fmt.Fprintf(text, "  - {%s}\n", f)
 	}
@@ -68,16 +69,16 @@ faults:
 	return profile.Source{Name: fmt.Sprintf("random drill, seed %d", seed), Data: []byte(text.String())}
 }
 
-// A drain has time for all retries, or is too short for them.
+// A drain is either long enough for all retries, or deliberately too short.
 const (
-	wholeDrain = "60s"
-	cutDrain   = 2 * time.Second
+	fullDrain  = "60s"
+	shortDrain = 2 * time.Second
 )
 
-// seconds is how long the load of a random drill lasts, after a second of warm-up.
+// seconds is the duration of a random drill's load, after one second of warm-up.
 const seconds = 7
 
-// setting is everything but the faults.
+// setting holds everything about a random drill except its faults.
 type setting struct {
 	rate                                                int
 	arrivals, bad, mode, strategy, effect, ack          string
@@ -86,16 +87,17 @@ type setting struct {
 	workers, processes, prefetch, concurrency, ackBatch int
 	transient, permanent, refused, dies                 float64
 	breaker, jitter                                     bool
-	way, returnBy, over                                 string // the retry strategy, how it returns, what is over the budget
+	retryStrategy, returnBy, over                       string // topology.strategy, topology.return_by, retry.tokens.over
 	tiers, heartbeat                                    string
 	shards, attempts, deliveryLimit, redrive            int
-	limitTo, deadLetters                                string // where the delivery limit leads, and how
+	limitTo, deadLetters                                string // delivery_limit_to, dead_letter_strategy
 	versions, workShards                                int
-	order                                               string // the policy for events out of turn
+	order                                               string // order.policy
 	ratio, timeScale                                    float64
 }
 
-// draws are the numbers of one seed.
+// draws is the random source of one seed. Changing the order of draws changes the drill of every
+// seed.
 type draws struct{ *rand.Rand }
 
 func pick[T any](d *draws, of ...T) T { return of[d.IntN(len(of))] }
@@ -108,22 +110,22 @@ func (d *draws) setting() setting {
 		prefetch: 50 + d.IntN(150), concurrency: 8 + d.IntN(8), ackBatch: 2 + d.IntN(30), ack: profile.AckAfterCommit,
 		transient: pick(d, 0, 0.05, 0.1), permanent: pick(d, 0, 0.02), refused: pick(d, 0, 0.03),
 		breaker: pick(d, true, false), jitter: pick(d, true, false), replayAfter: pick(d, "500ms", "2s"), effect: "kind: none",
-		deliveryLimit: -1, limitTo: "parking", deadLetters: "at-least-once", drain: wholeDrain, tiers: "[5s, 30s, 5m]", timeScale: 0.01, heartbeat: "2s",
+		deliveryLimit: -1, limitTo: "parking", deadLetters: "at-least-once", drain: fullDrain, tiers: "[5s, 30s, 5m]", timeScale: 0.01, heartbeat: "2s",
 	}
 	if s.mode == "direct" {
 		s.replay = pick(d, 0, 0.3)
 	} else {
 		s.killShare = pick(d, 0, 0.02)
 	}
-	d.wayBack(&s)
-	d.orderOfEvents(&s)
+	d.drawRetries(&s)
+	d.drawOrdering(&s)
 	if s.order != profile.OrderWaitForGap && s.order != profile.OrderSharded {
-		d.whatLoses(&s)
-		d.whatIsParked(&s)
-		s.effect = d.effectBeyond()
+		d.drawLossySettings(&s)
+		d.drawParking(&s)
+		s.effect = d.drawEffect()
 	}
-	if d.IntN(4) == 0 { // the run ends with much of its work undone
-		s.drain, s.timeScale = cutDrain.String(), 0.1
+	if d.IntN(4) == 0 { // the run ends with a backlog
+		s.drain, s.timeScale = shortDrain.String(), 0.1
 	}
 	if s.refused > 0 {
 		s.eventsKilled = pick(d, 0, 0.02)
@@ -134,29 +136,30 @@ func (d *draws) setting() setting {
 	return s
 }
 
-// withoutExchanges puts the nearest that other brokers have in the place of what only RabbitMQ has.
+// withoutExchanges replaces RabbitMQ-only settings with the closest equivalents.
 func (s *setting) withoutExchanges() {
-	if s.way == profile.StrategyMessageTTL {
-		s.way = profile.StrategyTTLTiers
+	if s.retryStrategy == profile.StrategyMessageTTL {
+		s.retryStrategy = profile.StrategyTTLTiers
 	}
 	s.returnBy, s.limitTo, s.deadLetters = profile.ReturnByReject, "parking", "at-least-once"
 }
 
-// withVisibility has delays that Amazon SQS has, too, and a handler that ends before somebody else gets its message.
+// withVisibility uses delays that Amazon SQS supports, and a visibility timeout that outlasts the
+// handler.
 func (s *setting) withVisibility() {
 	s.tiers, s.timeScale, s.jitter, s.heartbeat = "[1s, 2s, 3s]", 1, false, "4s"
-	if s.order == profile.OrderSharded { // a queue that keeps the order shows only its first messages: what is left in it could not be audited
-		s.drain = wholeDrain
+	if s.order == profile.OrderSharded { // a FIFO queue shows only its first messages, so leftovers could not be audited
+		s.drain = fullDrain
 	}
 }
 
-// wayBack draws how what failed comes back.
-func (d *draws) wayBack(s *setting) {
+// drawRetries draws the retry strategy and its budget.
+func (d *draws) drawRetries(s *setting) {
 	s.returnBy, s.over, s.shards = profile.ReturnByReject, profile.OverPark, 1
-	s.attempts = pick(d, manyAttempts, 20, 3) // what has used them up is parked, and not lost
-	s.way = pick(d, profile.StrategyTTLTiers, profile.StrategyTTLTiers, profile.StrategyMessageTTL, profile.StrategyDelayedRetry, profile.StrategySleep,
+	s.attempts = pick(d, manyAttempts, 20, 3) // an exhausted message is parked, not lost
+	s.retryStrategy = pick(d, profile.StrategyTTLTiers, profile.StrategyTTLTiers, profile.StrategyMessageTTL, profile.StrategyDelayedRetry, profile.StrategySleep,
 		profile.StrategyRequeue)
-	switch s.way {
+	switch s.retryStrategy {
 	case profile.StrategyTTLTiers:
 		s.shards = pick(d, 1, 3)
 		if s.ratio = pick(d, 0, 0.2); s.ratio > 0 {
@@ -164,13 +167,14 @@ func (d *draws) wayBack(s *setting) {
 		}
 	case profile.StrategyDelayedRetry:
 		s.returnBy = pick(d, profile.ReturnByReject, profile.ReturnByNack)
-	case profile.StrategyRequeue: // it comes back at once, and would go round for as long as a fault lasts
+	case profile.StrategyRequeue: // it returns immediately, and would loop for as long as a fault lasts
 		s.attempts = min(s.attempts, 20)
 	}
 }
 
-// orderOfEvents draws whether events can overtake each other, and what becomes of them then. The policy has the last word on what contradicts it.
-func (d *draws) orderOfEvents(s *setting) {
+// drawOrdering draws whether events can overtake each other, and the order policy. The policy
+// overrides settings that conflict with it.
+func (d *draws) drawOrdering(s *setting) {
 	s.versions, s.order, s.workShards = 1, profile.OrderNone, defaultWorkShards
 	if s.strategy == "statement" || d.IntN(3) == 0 {
 		return
@@ -181,31 +185,32 @@ func (d *draws) orderOfEvents(s *setting) {
 	case s.order == profile.OrderWaitForGap && (!s.copies() || s.mode != "direct"):
 		s.order = profile.OrderIgnoreStale
 	case s.order == profile.OrderWaitForGap:
-		s.permanent, s.attempts, s.over = 0, manyAttempts, profile.OverDefer // what is parked keeps all that is behind it waiting for a minute
+		s.permanent, s.attempts, s.over = 0, manyAttempts, profile.OverDefer // a parked event blocks its successors for a minute
 	case s.order == profile.OrderSharded:
 		s.workShards, s.workers, s.concurrency, s.rate = 4, 5, 1, 200
-		s.strategy, s.mode, s.way, s.returnBy = "transaction", "direct", profile.StrategySleep, profile.ReturnByReject
+		s.strategy, s.mode, s.retryStrategy, s.returnBy = "transaction", "direct", profile.StrategySleep, profile.ReturnByReject
 		s.attempts, s.killShare = manyAttempts, 0
 		s.shards, s.ratio, s.over, s.transient = 1, 0, profile.OverPark, min(s.transient, 0.05)
 	}
 }
 
-// whatLoses draws settings that cannot but lose messages when a worker dies: an ack before the work is done, and a dead-letter cycle.
-func (d *draws) whatLoses(s *setting) {
+// drawLossySettings draws settings that inevitably lose messages when a worker dies: an early ack,
+// or a dead-letter cycle.
+func (d *draws) drawLossySettings(s *setting) {
 	if !s.copies() {
 		return
 	}
 	if s.ack = pick(d, profile.AckAfterCommit, profile.AckBeforeCommit, profile.AckOnDelivery, profile.AckAuto); s.ack == profile.AckBeforeCommit {
 		s.strategy = "transaction"
 	}
-	if s.ack == profile.AckAfterCommit && s.way == profile.StrategyTTLTiers && d.IntN(2) == 0 {
+	if s.ack == profile.AckAfterCommit && s.retryStrategy == profile.StrategyTTLTiers && d.IntN(2) == 0 {
 		s.dies, s.deliveryLimit, s.limitTo = 0.02, 3, "retry"
-		s.deadLetters = "at-most-once" // else the broker keeps for ever, where nobody can read them, what goes round
+		s.deadLetters = "at-most-once" // otherwise the broker holds cycling messages forever, where they cannot be read
 	}
 }
 
-// whatIsParked draws more ways into parking, and the one out of it.
-func (d *draws) whatIsParked(s *setting) {
+// drawParking draws further causes of parking, and whether to redrive.
+func (d *draws) drawParking(s *setting) {
 	if s.limitTo == "parking" && s.ack == profile.AckAfterCommit && d.IntN(4) == 0 {
 		s.dies, s.deliveryLimit = 0.02, 5
 	}
@@ -215,8 +220,8 @@ func (d *draws) whatIsParked(s *setting) {
 	s.redrive = pick(d, 0, 500)
 }
 
-// effectBeyond draws what handlers call.
-func (d *draws) effectBeyond() string {
+// drawEffect draws the external effect of the handlers.
+func (d *draws) drawEffect() string {
 	service := "service: {busy: 0.02, down: 0.02, unclear: 0.05}"
 	return pick(d, "kind: none", "kind: none", "kind: http, "+service, "kind: http, key: false, "+service, "kind: http, via: intent, "+service)
 }
@@ -224,11 +229,11 @@ func (d *draws) effectBeyond() string {
 // expect allows the losses and duplicates that the settings cause. The run and the auditor must agree on their number.
 func (s *setting) expect() string {
 	all := s.rate * (seconds + 1)
-	declared := []string{"busy_machine: true", "confirmed_shortage: any", "shed: any"} // what has no route is returned, and never the broker's to keep
+	declared := []string{"busy_machine: true", "confirmed_shortage: any", "shed: any"} // an unroutable message is returned, so the broker never owns it
 	if s.ack != profile.AckAfterCommit || s.limitTo == "retry" {
 		declared = append(declared, fmt.Sprintf("lost: %d", all))
 	}
-	if s.drain != wholeDrain || s.limitTo == "retry" {
+	if s.drain != fullDrain || s.limitTo == "retry" {
 		declared = append(declared, "queued: any")
 	}
 	if s.keyless() { // each delivery may repeat the effect
@@ -240,34 +245,35 @@ func (s *setting) expect() string {
 // keyless reports whether handlers call a service without an idempotency key.
 func (s *setting) keyless() bool { return strings.Contains(s.effect, "key: false") }
 
-// manyAttempts are more than any drill has time for.
+// manyAttempts is more than any drill has time for.
 const manyAttempts = 1000
 
 // defaultWorkShards is the default of order.shards.
 const defaultWorkShards = 2
 
-// copies reports whether a retry is a copy, which can be lost on its way to a queue.
+// copies reports whether a retry is a republished copy, which can be lost on its way to a queue.
 func (s *setting) copies() bool {
-	return s.way == profile.StrategyTTLTiers || s.way == profile.StrategyMessageTTL
+	return s.retryStrategy == profile.StrategyTTLTiers || s.retryStrategy == profile.StrategyMessageTTL
 }
 
-// candidate is a fault with the settings under which it can be had and is sure to be felt.
+// candidate is a fault, with the condition under which it is supported and certain to have an
+// effect.
 type candidate struct {
-	family string // of two faults of one family the second would find the first
-	words  string // besides from and for
+	family string // two faults of one family would interfere
+	yaml   string // YAML keys other than from and for
 	fits   func(setting) bool
-	slow   bool // it takes seconds to be healed, in which others cannot be felt
+	slow   bool // recovery takes seconds, during which other faults have no effect
 }
 
 func always(setting) bool { return true }
 
-// kind returns which fault it is.
+// kind returns the kind of the fault.
 func (c *candidate) kind() string {
-	kind, _, _ := strings.Cut(strings.TrimPrefix(c.words, "kind: "), ",")
+	kind, _, _ := strings.Cut(strings.TrimPrefix(c.yaml, "kind: "), ",")
 	return kind
 }
 
-// candidatesOn returns those that a broker can have.
+// candidatesOn returns the candidates that a broker supports.
 func candidatesOn(broker string) []candidate {
 	on := profile.Profile{Broker: broker}
 	return slices.DeleteFunc(candidates(), func(c candidate) bool { return on.Lacks(c.kind()) != "" })
@@ -277,37 +283,37 @@ func candidates() []candidate {
 	inProcess := func(s setting) bool { return s.processes == 0 }
 	apart := func(s setting) bool { return s.processes > 0 }
 	return []candidate{
-		{family: "database", words: "kind: postgres.stop", fits: always, slow: true},
-		{family: "database", words: "kind: postgres.freeze", fits: always},
-		{family: "database", words: "kind: postgres.held-snapshot", fits: always},
-		{family: "database", words: "kind: postgres.row-lock", fits: always},
-		{family: "database", words: "kind: postgres.pool-squeeze, leave: 1", fits: func(s setting) bool {
-			return s.processes == 0 && s.strategy != "batch" && s.arrivals == "poisson" // evenly spaced ones would find it idle, each time
+		{family: "database", yaml: "kind: postgres.stop", fits: always, slow: true},
+		{family: "database", yaml: "kind: postgres.freeze", fits: always},
+		{family: "database", yaml: "kind: postgres.held-snapshot", fits: always},
+		{family: "database", yaml: "kind: postgres.row-lock", fits: always},
+		{family: "database", yaml: "kind: postgres.pool-squeeze, leave: 1", fits: func(s setting) bool {
+			return s.processes == 0 && s.strategy != "batch" && s.arrivals == "poisson" // evenly spaced arrivals would always find the pool idle
 		}},
-		{family: "database", words: "kind: network.delay, target: database, delay: 50ms", fits: inProcess},
-		{family: "database", words: "kind: network.reset, target: database", fits: inProcess},
-		{family: "broker", words: "kind: broker.restart", fits: always, slow: true},
-		{family: "broker", words: "kind: broker.kill", fits: always, slow: true},
-		{family: "broker", words: "kind: broker.freeze", fits: always},
-		{family: "broker", words: "kind: broker.memory-alarm", fits: always},
-		{family: "broker", words: "kind: broker.disk-alarm", fits: always},
-		{family: "broker", words: "kind: broker.close-connections", fits: always},
-		{family: "broker", words: "kind: topology.binding-removed", fits: func(s setting) bool { return s.mode == "direct" && s.order != profile.OrderWaitForGap }},
-		{family: "broker", words: "kind: topology.binding-removed, binding: retry", fits: func(s setting) bool { return s.transient > 0 && s.copies() }},
-		{family: "broker", words: "kind: topology.parking-unavailable", fits: func(s setting) bool { return s.permanent > 0 }},
-		{family: "broker", words: "kind: network.jitter, target: broker, delay: 20ms", fits: inProcess},
-		{family: "broker", words: "kind: network.reset, target: broker", fits: inProcess},
-		{family: "broker", words: "kind: network.bandwidth, target: broker, bandwidth: 131072", fits: inProcess},
-		{family: "workers", words: "kind: workers.fail, fail: {transient: 0.5}", fits: always},
-		{family: "workers", words: "kind: workers.kill, point: after-commit, times: 2", fits: apart},
-		{family: "workers", words: "kind: workers.kill, point: before-commit, times: 2", fits: func(s setting) bool { return s.processes > 0 && s.strategy == "transaction" }},
-		{family: "workers", words: "kind: workers.kill, point: after-retry, times: 2", fits: func(s setting) bool { return s.processes > 0 && s.transient > 0 && s.copies() }},
-		{family: "workers", words: "kind: workers.freeze", fits: apart},
+		{family: "database", yaml: "kind: network.delay, target: database, delay: 50ms", fits: inProcess},
+		{family: "database", yaml: "kind: network.reset, target: database", fits: inProcess},
+		{family: "broker", yaml: "kind: broker.restart", fits: always, slow: true},
+		{family: "broker", yaml: "kind: broker.kill", fits: always, slow: true},
+		{family: "broker", yaml: "kind: broker.freeze", fits: always},
+		{family: "broker", yaml: "kind: broker.memory-alarm", fits: always},
+		{family: "broker", yaml: "kind: broker.disk-alarm", fits: always},
+		{family: "broker", yaml: "kind: broker.close-connections", fits: always},
+		{family: "broker", yaml: "kind: topology.binding-removed", fits: func(s setting) bool { return s.mode == "direct" && s.order != profile.OrderWaitForGap }},
+		{family: "broker", yaml: "kind: topology.binding-removed, binding: retry", fits: func(s setting) bool { return s.transient > 0 && s.copies() }},
+		{family: "broker", yaml: "kind: topology.parking-unavailable", fits: func(s setting) bool { return s.permanent > 0 }},
+		{family: "broker", yaml: "kind: network.jitter, target: broker, delay: 20ms", fits: inProcess},
+		{family: "broker", yaml: "kind: network.reset, target: broker", fits: inProcess},
+		{family: "broker", yaml: "kind: network.bandwidth, target: broker, bandwidth: 131072", fits: inProcess},
+		{family: "workers", yaml: "kind: workers.fail, fail: {transient: 0.5}", fits: always},
+		{family: "workers", yaml: "kind: workers.kill, point: after-commit, times: 2", fits: apart},
+		{family: "workers", yaml: "kind: workers.kill, point: before-commit, times: 2", fits: func(s setting) bool { return s.processes > 0 && s.strategy == "transaction" }},
+		{family: "workers", yaml: "kind: workers.kill, point: after-retry, times: 2", fits: func(s setting) bool { return s.processes > 0 && s.transient > 0 && s.copies() }},
+		{family: "workers", yaml: "kind: workers.freeze", fits: apart},
 	}
 }
 
-// faults draws one or two of different families, the slow one last. The second begins while the first is under way, and goes on for
-// seconds after that is over: what one has stopped, the other could not be felt on.
+// faults draws one or two faults of different families, the slow one last. The second starts during
+// the first and outlasts it by seconds, since it cannot affect what the first has stopped.
 func (d *draws) faults(s setting, broker string) []string {
 	fitting := slices.DeleteFunc(candidatesOn(broker), func(c candidate) bool { return !c.fits(s) })
 	d.Shuffle(len(fitting), func(i, k int) { fitting[i], fitting[k] = fitting[k], fitting[i] })
@@ -322,13 +328,13 @@ func (d *draws) faults(s setting, broker string) []string {
 	slices.SortStableFunc(drawn, func(a, b candidate) int { return cmp.Compare(slowness(a), slowness(b)) })
 	var all []string
 	for i, c := range drawn {
-		all = append(all, fmt.Sprintf("%s, from: %.1fs, for: %.1fs", c.words, windows[i].from+d.Float64()/4, windows[i].length))
+		all = append(all, fmt.Sprintf("%s, from: %.1fs, for: %.1fs", c.yaml, windows[i].from+d.Float64()/4, windows[i].length))
 	}
 	return all
 }
 
-// windows are those of the faults, in seconds. To break and to mend something may take two seconds each, and both are to be felt:
-// the second outlasts the first by more than that.
+// windows are the fault windows, in seconds. Injecting and healing a fault may each take two
+// seconds, so the second window outlasts the first by more than that.
 var windows = []struct{ from, length float64 }{{0.5, 2.5}, {2.2, 4.5}}
 
 func slowness(c candidate) int {

@@ -13,7 +13,7 @@ import (
 	"spillway/internal/testutil/golden"
 )
 
-func TestRandomDrillsAreSoundAndTheSameBySeed(t *testing.T) {
+func TestRandom_validAndDeterministic(t *testing.T) {
 	t.Parallel()
 	for _, broker := range []string{profile.BrokerRabbitMQ, profile.BrokerJetStream, profile.BrokerKafka, profile.BrokerSQS} {
 		t.Run(broker, func(t *testing.T) {
@@ -27,7 +27,7 @@ func TestRandomDrillsAreSoundAndTheSameBySeed(t *testing.T) {
 	}
 }
 
-func TestOnlyCallsWithoutAKeyMayTakeEffectAgain(t *testing.T) {
+func TestRandom_allowsDuplicatesOnlyWithoutKey(t *testing.T) {
 	t.Parallel()
 	keyless := 0
 	for seed := range uint64(100) {
@@ -53,7 +53,7 @@ func TestOnlyCallsWithoutAKeyMayTakeEffectAgain(t *testing.T) {
 	}
 }
 
-// drawn returns the profile of a random drill, and fails when it is not sound.
+// drawn returns the profile of a random drill, and fails if it is invalid.
 func drawn(t *testing.T, seed uint64, broker string) *profile.Profile {
 	t.Helper()
 	source := Random(seed, broker)
@@ -77,13 +77,14 @@ func drawn(t *testing.T, seed uint64, broker string) *profile.Profile {
 	if sure != (p.Expect.Lost == 0) {
 		t.Errorf("seed %d may lose %d messages\n%s", seed, p.Expect.Lost, source.Data)
 	}
-	if broker == profile.BrokerSQS && p.Order.Policy == profile.OrderSharded && p.Drain.Timeout <= cutDrain {
+	if broker == profile.BrokerSQS && p.Order.Policy == profile.OrderSharded && p.Drain.Timeout <= shortDrain {
 		t.Errorf("seed %d leaves messages where nobody can read them\n%s", seed, source.Data)
 	}
 	return p
 }
 
-// check fails for a fault that loses messages, for one that has hardly met anything, and for one that the table leaves out.
+// check fails for a fault that loses messages, that has hardly any coverage, or that the table
+// omits.
 func (c *Coverage) check(t *testing.T) {
 	t.Helper()
 	table := golden.Written(t, c.Table)

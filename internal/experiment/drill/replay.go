@@ -40,6 +40,6 @@ func (s *Series) passedBefore(job Job) (Outcome, bool) {
 		return Outcome{}, false
 	}
 	o := Of(job.Name, res, nil, res.Run.FinishedAt.Sub(res.Run.StartedAt).Seconds())
-	o.Notes = append(o.Notes, "run before, with the same build and the same settings")
+	o.Notes = append(o.Notes, "not repeated: it already passed with the same build and settings")
 	return o, true
 }

@@ -13,7 +13,7 @@ import (
 	"spillway/internal/result"
 )
 
-// Job is a drill that is to be run.
+// Job is a drill to run.
 type Job struct {
 	Name        string
 	Profile     *profile.Profile
@@ -21,39 +21,40 @@ type Job struct {
 	Trial       *Trial // nil for a built-in drill
 }
 
-// Runner makes the runs of a Series.
+// Runner executes the runs of a Series.
 type Runner interface {
-	// Prepare provides the servers for a profile, and reports whether they outlive the command. The error wraps fault.ErrUnavailable if this
-	// machine cannot have them.
+	// Prepare provides the servers for a profile, and reports whether they outlive the command. The
+	// error wraps fault.ErrUnavailable if this machine cannot provide them.
 	Prepare(ctx context.Context, p *profile.Profile) (persistent bool, err error)
-	// Run makes one run into dir, on the servers of the last Prepare.
+	// Run executes one run on the servers of the last Prepare, and writes its files to dir.
 	Run(ctx context.Context, job Job, dir string) Outcome
 	// ExitCode returns the exit code for an error of Prepare.
 	ExitCode(err error) int
 }
 
-// Series runs drills one after the other. Outcomes has those that have ended, whatever becomes of the next.
+// Series runs drills in sequence. Outcomes holds the finished ones, even if a later drill fails to
+// start.
 type Series struct {
 	Runner      Runner
 	Dir         string // each drill has a directory in it
-	Again       int    // how often an inconclusive drill is repeated at most
+	Again       int    // how often an inconclusive drill may be repeated
 	Keep        bool   // the runs leave their queues and schemas for inspection
 	Resume      *Build // random drills that this build has passed in Dir are not run again; nil runs all
-	ReplayFlags string // ends the command that replays a random drill; each flag follows a space
+	ReplayFlags string // appended to the command that replays a random drill; starts with a space
 
 	Progress func(step string, done, total int, left time.Duration) // called before each drill
 	Log      func(format string, args ...any)
 
 	Outcomes []Outcome
-	Coverage Coverage // of drills that proved something
+	Coverage Coverage // of drills that passed or failed
 
 	persistent bool
 	runs       int
 	overhead   time.Duration // of all runs, beyond their load
 }
 
-// Run runs built-in drills, up to one for which there are no servers: those after it would need them too. If that is the first, it returns the
-// error.
+// Run runs built-in drills. It stops at a drill whose servers cannot be started, since later drills
+// would need them too. If that is the first drill, it returns the error.
 func (s *Series) Run(ctx context.Context, jobs []Job) error {
 	for i := 0; i < len(jobs) && ctx.Err() == nil; i++ {
 		job := jobs[i]
@@ -84,8 +85,8 @@ func (s *Series) Run(ctx context.Context, jobs []Job) error {
 	return nil
 }
 
-// RunSuite gives every drill of a user's service an outcome, on servers that the caller has prepared. derive returns the profile of a drill, or the
-// reason to skip it.
+// RunSuite runs the drills of a user's service on servers that the caller has prepared. derive
+// returns the profile of a drill, or the reason to skip it.
 func (s *Series) RunSuite(ctx context.Context, suite *Suite, drills []ServiceDrill, persistent bool, derive func(*ServiceDrill) (p *profile.Profile, skip string)) {
 	s.persistent = persistent
 	for i := range drills {
@@ -134,7 +135,8 @@ func (s *Series) timeLeft(jobs []Job) (left time.Duration) {
 
 func loadTime(p *profile.Profile) time.Duration { return p.Load.Warmup + p.Load.Duration }
 
-// notStarted records a drill without servers, which keeps the remaining ones from starting too. If it is the first, it returns the error instead.
+// notStarted records a drill whose servers did not start, which also cancels the remaining drills.
+// If it is the first, it returns the error instead.
 func (s *Series) notStarted(name string, err error, remaining int) error {
 	if len(s.Outcomes) == 0 {
 		return err
@@ -143,15 +145,15 @@ func (s *Series) notStarted(name string, err error, remaining int) error {
 	o.ExitCode, o.Attempts = s.Runner.ExitCode(err), 0
 	switch {
 	case remaining == 1:
-		o.Reasons = append(o.Reasons, "not run for the same reason: 1 drill after it")
+		o.Reasons = append(o.Reasons, "1 later drill was not run for the same reason")
 	case remaining > 1:
-		o.Reasons = append(o.Reasons, fmt.Sprintf("not run for the same reason: %d drills after it", remaining))
+		o.Reasons = append(o.Reasons, fmt.Sprintf("%d later drills were not run for the same reason", remaining))
 	}
 	s.Outcomes = append(s.Outcomes, o)
 	return nil
 }
 
-// untilConclusive runs a drill, and repeats it while it is inconclusive and Again allows.
+// untilConclusive runs a drill, and repeats it up to MaxRepeats times while it is inconclusive.
 func (s *Series) untilConclusive(ctx context.Context, job Job) Outcome {
 	o := s.once(ctx, job)
 	for again := 0; o.Status == Inconclusive && again < s.Again && ctx.Err() == nil; again++ {
@@ -165,7 +167,7 @@ func (s *Series) untilConclusive(ctx context.Context, job Job) Outcome {
 // timeout ends the load of a built-in drill; the backlog is then drained within the profile's own timeout.
 const timeout = 4 * time.Minute
 
-var errTimeout = fmt.Errorf("the drill was not over after %v", timeout)
+var errTimeout = fmt.Errorf("the drill timed out after %v", timeout)
 
 func (s *Series) once(ctx context.Context, job Job) Outcome {
 	var dropped []string
@@ -184,7 +186,7 @@ func (s *Series) once(ctx context.Context, job Job) Outcome {
 		o.failOnTimeout()
 	}
 	if o.Status != Pass && IsRandom(job.Name) {
-		o.Reasons = append(o.Reasons, "again: "+replayCommand(job.Name)+s.ReplayFlags)
+		o.Reasons = append(o.Reasons, "to reproduce: "+replayCommand(job.Name)+s.ReplayFlags)
 	}
 	if s.Keep {
 		o.noteKept(s.persistent, dropped)

@@ -19,7 +19,7 @@ import (
 	"spillway/profiles"
 )
 
-// fakeRunner answers with its statuses in turn, and then with passes.
+// fakeRunner returns its statuses in order, and then passes.
 type fakeRunner struct {
 	statuses []drill.Status
 	hangs    bool
@@ -54,7 +54,7 @@ func builtInJob(t *testing.T, name string) drill.Job {
 	return drill.Job{Name: name, Profile: must.Get(profile.Parse(must.Get(profiles.Drill(name))(t), nil))(t)}
 }
 
-func TestSeriesReportsProgressAndRepeatsInconclusiveDrills(t *testing.T) {
+func TestSeries_reportsProgressAndRepeatsInconclusive(t *testing.T) {
 	t.Parallel()
 	job := builtInJob(t, "poison")
 	job.Profile.Load.Warmup, job.Profile.Load.Duration = 0, 10*time.Second
@@ -72,7 +72,7 @@ func TestSeriesReportsProgressAndRepeatsInconclusiveDrills(t *testing.T) {
 	}
 }
 
-func TestSeriesFailsADrillThatTimesOut(t *testing.T) {
+func TestSeries_timeout(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := (&fakeRunner{hangs: true}).series()
@@ -83,7 +83,7 @@ func TestSeriesFailsADrillThatTimesOut(t *testing.T) {
 	})
 }
 
-func TestKeptDrillLeavesItsParkingLotFull(t *testing.T) {
+func TestSeries_keepSkipsRedrive(t *testing.T) {
 	t.Parallel()
 	whole, other, runner := builtInJob(t, "db-outage-long"), builtInJob(t, "poison"), &fakeRunner{}
 	s := runner.series()
@@ -100,7 +100,7 @@ func TestKeptDrillLeavesItsParkingLotFull(t *testing.T) {
 	}
 }
 
-func TestSeriesResumesOnlyWhatThisBuildHasPassed(t *testing.T) {
+func TestSeries_resume(t *testing.T) {
 	t.Parallel()
 	job := drill.Job{Name: drill.RandomName(5), Profile: must.Get(profile.Parse(drill.Random(5, profile.BrokerRabbitMQ), nil))(t)}
 	for name, change := range map[string]func(*result.Result){

@@ -17,17 +17,18 @@ type ServiceDrill struct {
 	Doc  string
 
 	plan func(*Suite) plan
-	// unproved returns why a run without harm proves nothing, such as a fault that did not occur; "" if it proves something.
+	// unproved returns why a run without failures proves nothing, for example because its fault did
+	// not occur, or "" if it is conclusive.
 	unproved func(*result.Result) string
-	shown    func(*result.Result) string // summarises a pass
+	summary  func(*result.Result) string // summarises a pass
 
 	poisons     bool // some messages are invalid
 	blocksQueue bool // a retry or parking queue rejects publishes
 	stopsServer bool // its fault can fail for reasons that are not the service's
-	mustRecover bool // its load goes on long enough after the fault to show whether the service works again
+	mustRecover bool // its load outlasts the fault long enough to show recovery
 }
 
-// Title returns the name as words.
+// Title returns the name with spaces for dashes.
 func (d *ServiceDrill) Title() string { return strings.ReplaceAll(d.Name, "-", " ") }
 
 // The drills whose results later ones use.
@@ -41,38 +42,39 @@ const (
 func ServiceDrills() []ServiceDrill {
 	return []ServiceDrill{
 		{Name: steadyLoad, Doc: "Valid messages arrive, and nothing fails.",
-			plan: func(*Suite) plan { return plan{duration: 4 * time.Second} }, unproved: func(*result.Result) string { return "" }, shown: shownApplied},
+			plan: func(*Suite) plan { return plan{duration: 4 * time.Second} }, unproved: func(*result.Result) string { return "" }, summary: summaryApplied},
 		{Name: "duplicate-delivery", Doc: "One message in five is published again with the same id.",
-			plan: (*Suite).planDuplicates, unproved: unprovedDuplicates, shown: shownDuplicates},
+			plan: (*Suite).planDuplicates, unproved: unprovedDuplicates, summary: summaryDuplicates},
 		{Name: "crash-before-ack", Doc: "Acks are lost with their connection, and then the service is killed while it works.",
-			plan: (*Suite).planCrash, unproved: unprovedCrash, shown: shownCrash},
+			plan: (*Suite).planCrash, unproved: unprovedCrash, summary: summaryCrash},
 		{Name: poisonMessage, Doc: "Some messages are invalid.", poisons: true,
-			plan: (*Suite).planPoison, unproved: unprovedPoison, shown: shownPoison},
+			plan: (*Suite).planPoison, unproved: unprovedPoison, summary: summaryPoison},
 		{Name: databaseOutage, Doc: "The database is down for 3 s.", stopsServer: true, mustRecover: true,
-			plan: (*Suite).planOutage, unproved: unfelt("the service did not notice the outage"), shown: shownOutage},
+			plan: (*Suite).planOutage, unproved: requireImpact("the service did not notice the outage"), summary: summaryOutage},
 		{Name: "broker-restart", Doc: "The broker is stopped and started again.", stopsServer: true,
-			plan: (*Suite).planBrokerRestart, unproved: unfelt("the restart interrupted no connection"), shown: shownAs("reconnected, nothing lost")},
+			plan: (*Suite).planBrokerRestart, unproved: requireImpact("the restart interrupted no connection"), summary: fixedSummary("reconnected, nothing lost")},
 		{Name: "rolling-restart", Doc: "The service gets SIGTERM while it works, and is started again.",
-			plan: (*Suite).planRollingRestart, unproved: lacks("the service did not exit on SIGTERM in time", "processes_ended"), shown: shownAs("nothing lost after SIGTERM")},
+			plan: (*Suite).planRollingRestart, unproved: requireEvidence("the service did not exit on SIGTERM in time", "processes_ended"), summary: fixedSummary("nothing lost after SIGTERM")},
 		{Name: "lost-ack-after-retry", Doc: "The service publishes a retry, and its ack of the original is lost.",
-			plan: (*Suite).planLostRetryAck, unproved: unprovedLostRetryAck, shown: shownAs("original and retry both delivered, no double effect")},
+			plan: (*Suite).planLostRetryAck, unproved: unprovedLostRetryAck, summary: fixedSummary("original and retry both delivered, no duplicate effect")},
 		{Name: "retry-queue-unavailable", Doc: "The retry queues reject publishes during a database outage.", blocksQueue: true,
-			plan: (*Suite).planRetryUnavailable, unproved: unblocked("no retry queue rejected a message"), shown: shownBlocked},
+			plan: (*Suite).planRetryUnavailable, unproved: requireBlocked("no retry queue rejected a message"), summary: summaryBlocked},
 		{Name: "parking-unavailable", Doc: "The parking queue rejects publishes while invalid messages arrive.", poisons: true, blocksQueue: true,
-			plan: (*Suite).planParkingUnavailable, unproved: unblocked("the parking queue rejected no message"), shown: shownBlocked},
+			plan: (*Suite).planParkingUnavailable, unproved: requireBlocked("the parking queue rejected no message"), summary: summaryBlocked},
 		{Name: "reordering", Doc: "Events about one order arrive out of order.",
-			plan: (*Suite).planReordering, unproved: unprovedReordering, shown: shownAs("every order kept its newest version")},
+			plan: (*Suite).planReordering, unproved: unprovedReordering, summary: fixedSummary("every order kept its newest version")},
 	}
 }
 
-// blockEvidence is that of a queue which rejects publishes.
+// blockEvidence names the evidence that a queue rejected publishes.
 var blockEvidence = []string{"copies_refused", "not_enqueued"}
 
 func (s *Suite) planDuplicates() plan {
-	return plan{skip: s.needsDoubles(), duration: 4 * time.Second, sets: []profile.Set{set("publish.replay", "{share: 0.2, after: 500ms}")}}
+	return plan{skip: s.needsEffectCounts(), duration: 4 * time.Second, sets: []profile.Set{set("publish.replay", "{share: 0.2, after: 500ms}")}}
 }
 
-// planCrash loses acks where the wire allows it. Otherwise the kill alone shows what the service acks too early.
+// planCrash drops acks if the wire is observed. Otherwise it only kills the service, which still
+// exposes early acks.
 func (s *Suite) planCrash() plan {
 	if s.needsWire() != "" {
 		return plan{
@@ -81,12 +83,13 @@ func (s *Suite) planCrash() plan {
 		}
 	}
 	return plan{
-		skip: cmp.Or(s.needsStarted(), s.needsDoubles(), s.needsWire()), duration: 5 * time.Second,
+		skip: cmp.Or(s.needsStarted(), s.needsEffectCounts(), s.needsWire()), duration: 5 * time.Second,
 		faults: append(s.slowDatabase("3s"), "{kind: service.lost-ack, from: 500ms, for: 2s, times: 2}", "{kind: service.kill, from: 4s, for: 500ms}"),
 	}
 }
 
-// slowDatabase delays the database for 1.5 s, so that a process which ends in that time has uncommitted work.
+// slowDatabase delays the database for 1.5 s, so that a process that exits in that time has
+// uncommitted work.
 func (s *Suite) slowDatabase(from string) []string {
 	if s.needsDatabase() != "" {
 		return nil
@@ -97,7 +100,7 @@ func (s *Suite) slowDatabase(from string) []string {
 func (s *Suite) planPoison() plan {
 	p := plan{duration: 4 * time.Second, sets: []profile.Set{s.poison()}}
 	if len(s.Profile.Load.Bad) == 0 && s.Profile.InUse() {
-		p.skip = "a service that already runs gets only the invalid messages that you choose: set load.bad"
+		p.skip = "a service that is already running gets only the invalid messages that you choose: set load.bad"
 	}
 	return p
 }
@@ -134,12 +137,13 @@ func (s *Suite) planRollingRestart() plan {
 	return plan{skip: s.needsStarted(), duration: 4 * time.Second, faults: append(s.slowDatabase("500ms"), "{kind: service.stop, from: 1500ms, for: 2s}")}
 }
 
-// shortOutage makes the service retry. It ends before the usual first retry tier does, which keeps the drain short.
+// shortOutage makes the service retry. It ends before a typical first retry tier expires, which
+// keeps the drain short.
 const shortOutage = "{kind: network.reset, target: database, from: 1500ms, for: 1700ms}"
 
 func (s *Suite) planLostRetryAck() plan {
 	return plan{
-		skip: cmp.Or(s.needsStarted(), s.needsDoubles(), s.needsWire(), s.needsDatabase(), s.needsRetries()), duration: 4 * time.Second,
+		skip: cmp.Or(s.needsStarted(), s.needsEffectCounts(), s.needsWire(), s.needsDatabase(), s.needsRetries()), duration: 4 * time.Second,
 		faults: []string{shortOutage, "{kind: service.lost-ack, point: after-retry, from: 1s, for: 2500ms}"},
 	}
 }
@@ -180,7 +184,7 @@ func (s *Suite) planReordering() plan {
 	}}
 	switch done := &s.Profile.Service.Done; {
 	case done.Versions == "":
-		p.skip = "an old version would not show: set service.done.versions"
+		p.skip = "a stale version could not be detected: set service.done.versions"
 	case strings.Contains(done.Key, "{{order}}"):
 		p.skip = "service.done.key has {{order}}, which the events of an order share: use {{seq}}"
 	}

@@ -20,8 +20,8 @@ func evidence(res *result.Result, names ...string) (sum int64) {
 	return sum
 }
 
-// lacks returns why for a run without any of the named evidence.
-func lacks(why string, names ...string) func(*result.Result) string {
+// requireEvidence returns a check that yields why if a run has none of the named evidence.
+func requireEvidence(why string, names ...string) func(*result.Result) string {
 	return func(res *result.Result) string {
 		if evidence(res, names...) > 0 {
 			return ""
@@ -30,32 +30,35 @@ func lacks(why string, names ...string) func(*result.Result) string {
 	}
 }
 
-// unblocked returns why no queue rejected a message: the reason that it could not be blocked, or else why.
-func unblocked(why string) func(*result.Result) string {
+// requireBlocked returns a check that a queue rejected a message. It yields the reason that the
+// fault failed, or else why.
+func requireBlocked(why string) func(*result.Result) string {
 	return func(res *result.Result) string {
 		failure, _ := res.Said(codeFaultFailed)
-		return lacks(cmp.Or(failure, why), blockEvidence...)(res)
+		return requireEvidence(cmp.Or(failure, why), blockEvidence...)(res)
 	}
 }
 
-// unfelt returns why for a run whose only fault was left out or had no effect.
-func unfelt(why string) func(*result.Result) string {
+// requireImpact returns a check that yields why if the run's only fault was skipped or had no
+// effect.
+func requireImpact(why string) func(*result.Result) string {
 	return func(res *result.Result) string {
-		if len(res.Faults) == 0 || said(res, codeFaultWithoutMark, "fault-unseen") {
+		if len(res.Faults) == 0 || hasFinding(res, codeFaultWithoutMark, "fault-unseen") {
 			return why
 		}
 		return ""
 	}
 }
 
-func said(res *result.Result, codes ...string) bool {
+func hasFinding(res *result.Result, codes ...string) bool {
 	return slices.ContainsFunc(res.Findings, func(f result.Finding) bool { return slices.Contains(codes, f.Code) })
 }
 
-// unseenDoubles returns why the events of a service do not show double effects; "" if they do.
-func unseenDoubles(res *result.Result) string {
-	if said(res, "events-unnamed") {
-		return "a double effect would not show: the service's events have no message_id"
+// undetectableDuplicates returns why the service's events cannot reveal duplicate effects, or "" if
+// they can.
+func undetectableDuplicates(res *result.Result) string {
+	if hasFinding(res, "events-unnamed") {
+		return "a duplicate effect could not be detected: the service's events have no message_id"
 	}
 	return ""
 }
@@ -64,30 +67,30 @@ func unprovedDuplicates(res *result.Result) string {
 	if res.Messages.Republished == 0 {
 		return "no message was published twice"
 	}
-	return unseenDoubles(res)
+	return undetectableDuplicates(res)
 }
 
 func unprovedCrash(res *result.Result) string {
 	if onlyKilled(res) {
-		return lacks("the service was not killed", "processes_ended")(res)
+		return requireEvidence("the service was not killed", "processes_ended")(res)
 	}
-	return cmp.Or(lacks("the service sent no ack to drop", "acks_dropped")(res), unseenDoubles(res))
+	return cmp.Or(requireEvidence("the service sent no ack to drop", "acks_dropped")(res), undetectableDuplicates(res))
 }
 
 func unprovedLostRetryAck(res *result.Result) string {
 	if evidence(res, "acks_dropped") == 0 {
 		return "the service acked no message after publishing a retry"
 	}
-	if res.Messages.QueuedAtEnd > 0 || said(res, codeNotDrained) {
-		return "retries still waited at the end, so a double effect would not show yet: raise drain.timeout with --set"
+	if res.Messages.QueuedAtEnd > 0 || hasFinding(res, codeNotDrained) {
+		return "retries were still waiting at the end, so a duplicate effect could not be detected yet: raise drain.timeout with --set"
 	}
-	return unseenDoubles(res)
+	return undetectableDuplicates(res)
 }
 
 func unprovedPoison(res *result.Result) string {
 	m := &res.Messages
 	switch {
-	case said(res, "bad-not-judged"):
+	case hasFinding(res, "bad-not-judged"):
 		return "the service handled the invalid messages, and only service.done.effects shows whether they took effect"
 	case m.Parked+m.QueuedAtEnd+refused(m) == 0:
 		return "no invalid message was seen"
@@ -114,35 +117,35 @@ func count(n int64, noun string) string {
 	return number(n) + " " + noun + "s"
 }
 
-func shownAs(text string) func(*result.Result) string {
+func fixedSummary(text string) func(*result.Result) string {
 	return func(*result.Result) string { return text }
 }
 
-func shownApplied(res *result.Result) string {
+func summaryApplied(res *result.Result) string {
 	return number(res.Messages.Applied) + " of " + number(res.Messages.Offered) + " applied"
 }
 
-func shownDuplicates(res *result.Result) string {
-	return count(res.Messages.Republished, "duplicate") + ", no double effect"
+func summaryDuplicates(res *result.Result) string {
+	return count(res.Messages.Republished, "duplicate") + ", no duplicate effect"
 }
 
-// onlyKilled reports whether the crash drill had no wire on which to lose acks.
+// onlyKilled reports whether the crash drill ran without dropping acks.
 func onlyKilled(res *result.Result) bool {
 	return !slices.ContainsFunc(res.Faults, func(f result.Fault) bool { return f.Kind == profile.FaultServiceLostAck })
 }
 
-func shownCrash(res *result.Result) string {
+func summaryCrash(res *result.Result) string {
 	if onlyKilled(res) {
-		return "SIGKILL during work: nothing lost; acks cannot be dropped without the wire"
+		return "SIGKILL during work: nothing lost; acks cannot be dropped without the wire observer"
 	}
 	text := count(evidence(res, "acks_dropped"), "ack") + " dropped"
 	if evidence(res, "processes_ended") > 0 {
 		text += ", then SIGKILL"
 	}
-	return text + ": nothing lost, no double effect"
+	return text + ": nothing lost, no duplicate effect"
 }
 
-func shownPoison(res *result.Result) string {
+func summaryPoison(res *result.Result) string {
 	var parts []string
 	if res.Messages.Parked > 0 {
 		parts = append(parts, number(res.Messages.Parked)+" parked"+parkedIn(res))
@@ -160,7 +163,7 @@ func parkedIn(res *result.Result) string {
 	return ""
 }
 
-func shownOutage(res *result.Result) string {
+func summaryOutage(res *result.Result) string {
 	text := "nothing lost"
 	if s := res.RetryStorm.RecoverySeconds; s != nil && *s > 0 && res.Messages.QueuedAtEnd == 0 {
 		text += fmt.Sprintf(", recovered in %.1f s", *s)
@@ -171,6 +174,6 @@ func shownOutage(res *result.Result) string {
 	return text
 }
 
-func shownBlocked(res *result.Result) string {
+func summaryBlocked(res *result.Result) string {
 	return "the queue rejected " + count(evidence(res, blockEvidence...), "message") + ", nothing lost"
 }

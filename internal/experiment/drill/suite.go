@@ -21,14 +21,15 @@ type Suite struct {
 	OwnBroker, OwnDatabase bool
 
 	results map[string]*result.Result // by drill
-	startup time.Duration             // of the steady load: all the time outside its phases
+	startup time.Duration             // time that the steady load spent outside its phases
 	aborted string                    // why the remaining drills are skipped
 }
 
 const (
 	// maxRate is a rate that a service sustains on a busy machine, and minRate gives the shortest drill the 100 messages that a run needs.
 	minRate, maxRate = 30.0, 50.0
-	// minDrain covers the usual reconnect delays and the first retry tiers. A drain ends early when the queues are empty.
+	// minDrain covers typical reconnect delays and the first retry tiers. A drain ends early when
+	// the queues are empty.
 	minDrain = 30 * time.Second
 )
 
@@ -69,10 +70,10 @@ func set(path, value string) profile.Set {
 	return profile.Set{Path: path, Value: value, Words: "the drill"}
 }
 
-// Obstacle returns why no further drill can prove anything; "" if one can.
+// SkipReason returns why all remaining drills must be skipped, or "".
 func (s *Suite) Obstacle() string {
 	if s.Profile.Service.Unchecked() {
-		return "a lost message would not show: set service.done.sql or service.done.event"
+		return "a lost message could not be detected: set service.done.sql or service.done.event"
 	}
 	return s.aborted
 }
@@ -102,7 +103,8 @@ func (s *Suite) rate() float64 {
 // maxWarmup limits the time that a slow service adds to each drill.
 const maxWarmup = 10 * time.Second
 
-// warmup returns the load before the faults: as long as the slowest message of the steady load took. A cold service would miss a short fault.
+// warmup returns the duration of the load before the faults: the longest sojourn of the steady
+// load. A cold service would miss a short fault.
 func (s *Suite) warmup() time.Duration {
 	steady := s.results[steadyLoad]
 	if steady == nil || steady.Latency.Sojourn == nil {
@@ -124,21 +126,21 @@ func (s *Suite) drainTimeout(load time.Duration) time.Duration {
 
 func (s *Suite) needsStarted() string {
 	if s.Profile.InUse() {
-		return "not safe for a service that already runs: set service.command"
+		return "not safe for a service that is already running: set service.command"
 	}
 	return ""
 }
 
-func (s *Suite) needsDoubles() string {
+func (s *Suite) needsEffectCounts() string {
 	if done := &s.Profile.Service.Done; done.Effects == "" && done.Event.Exchange == "" {
-		return "a double effect would not show: set service.done.effects"
+		return "a duplicate effect could not be detected: set service.done.effects"
 	}
 	return ""
 }
 
 func (s *Suite) needsWire() string {
 	if s.Profile.Hosted() {
-		return "it needs the wire observer, which is for RabbitMQ"
+		return "it needs the wire observer, which supports only RabbitMQ"
 	}
 	steady := s.results[steadyLoad]
 	if s.Profile.Service.Observe == profile.ObserveOutside || steady != nil && steady.Service != nil && steady.Service.Observed != result.ObservedWire {
@@ -147,7 +149,7 @@ func (s *Suite) needsWire() string {
 	return ""
 }
 
-// databaseTemplate matches the values of service.env that lead to the run's database.
+// databaseTemplate matches the values of service.env that refer to the run's database.
 var databaseTemplate = regexp.MustCompile(`\{\{[^}"]*\b(postgres|jdbc)`)
 
 func (s *Suite) needsDatabase() string {
@@ -161,12 +163,13 @@ func (s *Suite) needsDatabase() string {
 
 func (s *Suite) needsOwnBroker() string {
 	if !s.OwnBroker {
-		return "spillway restarts only a broker that it started: leave out --uri"
+		return "spillway restarts only a broker that it started: omit --uri"
 	}
 	return ""
 }
 
-// needsRetries goes by the database outage, if that was run and its publishes were seen. Copies that were parked are no retries.
+// needsRetries relies on the database outage, if that drill ran and its publishes were observed.
+// Parked copies do not count as retries.
 func (s *Suite) needsRetries() string {
 	outage := s.results[databaseOutage]
 	if outage == nil || outage.Service == nil || outage.Service.Observed != result.ObservedWire || outage.Service.Incomplete != "" {
@@ -184,9 +187,9 @@ func (s *Suite) needsRetries() string {
 
 // outageRoutes returns the routes to which the service published in the database outage, and not under steady load.
 func (s *Suite) outageRoutes() []result.ServicePublishes {
-	usual := publishesOf(s.results[steadyLoad])
+	steady := publishesOf(s.results[steadyLoad])
 	return slices.DeleteFunc(slices.Clone(publishesOf(s.results[databaseOutage])), func(p result.ServicePublishes) bool {
-		return slices.ContainsFunc(usual, func(u result.ServicePublishes) bool { return u.Exchange == p.Exchange && u.RoutingKey == p.RoutingKey })
+		return slices.ContainsFunc(steady, func(u result.ServicePublishes) bool { return u.Exchange == p.Exchange && u.RoutingKey == p.RoutingKey })
 	})
 }
 
@@ -197,7 +200,8 @@ func publishesOf(res *result.Result) []result.ServicePublishes {
 	return res.Service.Publishes
 }
 
-// retryQueues returns the queues to which the service published retries by name. The work queue is not among them: to block it would block the load.
+// retryQueues returns the queues to which the service published retries by name. It omits the work
+// queue, since blocking that would block the load.
 func (s *Suite) retryQueues() (names []string) {
 	parking := slices.Concat(parkingQueues(s.results[poisonMessage]), parkingQueues(s.results[databaseOutage]))
 	for _, route := range s.outageRoutes() {

@@ -35,7 +35,7 @@ func parseSets(t *testing.T, texts []string) (sets []profile.Set) {
 	return sets
 }
 
-// testSuite is a suite with the changes to usersProfile that it was made with.
+// testSuite is a suite, with the changes to usersProfile that it was built from.
 type testSuite struct {
 	*Suite
 	changes []profile.Set
@@ -71,7 +71,7 @@ func (s testSuite) skipped(text string) (names []string) {
 	return names
 }
 
-func TestDrillsReplaceLoadFaultsAndThresholds(t *testing.T) {
+func TestSuite_replacesLoadFaultsAndThresholds(t *testing.T) {
 	t.Parallel()
 	for _, rate := range []string{"3000", "2"} {
 		s := newSuite(t, "load.rate="+rate)
@@ -100,7 +100,7 @@ func TestDrillsReplaceLoadFaultsAndThresholds(t *testing.T) {
 	}
 }
 
-func TestDrillsThatCannotShowHarmAreSkipped(t *testing.T) {
+func TestSuite_skipsDrillsThatCannotFail(t *testing.T) {
 	t.Parallel()
 	running := []string{"service={queue: work, done: {sql: s, effects: e}}", "setup={}", "faults=[]", "topology.isolation=predeclared"}
 	for reason, row := range map[string]struct {
@@ -122,7 +122,7 @@ func TestDrillsThatCannotShowHarmAreSkipped(t *testing.T) {
 	}
 }
 
-func TestGivenServersAreNotStopped(t *testing.T) {
+func TestSuite_doesNotStopGivenServers(t *testing.T) {
 	t.Parallel()
 	s := newSuite(t)
 	s.OwnBroker, s.OwnDatabase = false, false
@@ -134,7 +134,7 @@ func TestGivenServersAreNotStopped(t *testing.T) {
 	}
 }
 
-func TestPoisonTakesTheProfilesKinds(t *testing.T) {
+func TestSuite_poisonUsesProfileKinds(t *testing.T) {
 	t.Parallel()
 	p, _ := newSuite(t, "load.bad=[{kind: missing-field, field: /sku, share: 0.0001}]").derive(t, poisonMessage)
 	if want := []profile.Bad{{Kind: "missing-field", Field: "/sku", Share: poisonShare}}; !slices.Equal(p.Load.Bad, want) {
@@ -146,7 +146,7 @@ func published(routes ...result.ServicePublishes) *result.Result {
 	return &result.Result{Service: &result.UserService{Observed: result.ObservedWire, Publishes: routes}}
 }
 
-func TestLaterDrillsUseEarlierResults(t *testing.T) {
+func TestSuite_usesEarlierResults(t *testing.T) {
 	t.Parallel()
 	s := newSuite(t)
 	events := result.ServicePublishes{Exchange: "events", RoutingKey: "done", Published: 200}
@@ -179,7 +179,7 @@ func TestLaterDrillsUseEarlierResults(t *testing.T) {
 	}
 }
 
-func TestFaultsWaitForAColdService(t *testing.T) {
+func TestSuite_warmsUpBeforeFaults(t *testing.T) {
 	t.Parallel()
 	s := newSuite(t)
 	for slowest, want := range map[float64]time.Duration{0.9: 0, 4.2: 4 * time.Second, 60: maxWarmup} {

@@ -66,7 +66,7 @@ func (r *Report) Warnings() (messages []string) {
 	return messages
 }
 
-// Word returns the status as the suite shows it.
+// Word returns the status as it is displayed.
 func (s Status) Word() string {
 	return map[Status]string{Pass: "pass", Fail: "FAIL", Inconclusive: "????", Skipped: "skip"}[s]
 }
@@ -96,7 +96,8 @@ func (r *Report) Text(w io.Writer) error {
 	return err
 }
 
-// footer has each remedy and warning once, and the commands for the first failed drill, or else for the first inconclusive one.
+// footer returns each distinct remedy and warning, and the commands for the first failed drill, or
+// else for the first inconclusive one.
 func (r *Report) footer() (lines []string) {
 	add := func(label string, texts ...string) {
 		for _, text := range texts {

@@ -1,5 +1,5 @@
-// Package audit connects the auditor to the run of a random drill: it tells the auditor where the messages are, and records in the result whether
-// both accounts agree.
+// Package audit connects the independent auditor to the run of a random drill. It points the
+// auditor at the run's queues and tables, and records in the result whether the two accounts agree.
 package audit
 
 import (
@@ -21,10 +21,10 @@ import (
 	"spillway/internal/result"
 )
 
-// publishLog is the file of a random drill's publishes, in its folder.
+// publishLog is the file in a random drill's directory that lists its publishes.
 const publishLog = "publishes.log"
 
-// Attach has the auditor make a second account of a run, and compare it with the run's own.
+// Attach makes the auditor compute a second account of a run, and compare it with the run's own.
 func Attach(o *experiment.Options) {
 	log := auditor.NewLog(filepath.Join(o.Dir, publishLog))
 	servers, id, path := o.Servers, o.RunID, filepath.Join(o.Dir, publishLog)
@@ -48,7 +48,7 @@ func Attach(o *experiment.Options) {
 	}
 }
 
-// auditedRun says where the run's messages are, in addresses that any client understands.
+// auditedRun returns the location of the run's messages, as standard client URLs.
 func auditedRun(s experiment.Servers, left experiment.Left) (auditor.Run, error) {
 	a := &s.Broker
 	r := auditor.Run{
@@ -72,7 +72,7 @@ func auditedRun(s experiment.Servers, left experiment.Left) (auditor.Run, error)
 func atRabbitMQ(r *auditor.Run, a *open.Address) error {
 	broker, err := url.Parse(a.URIs[0])
 	if err != nil {
-		return errNoAddress // the parser's error quotes its input, and with it a password
+		return errNoAddress // the parser's error would quote the password
 	}
 	if len(a.Management) == 0 {
 		return errNoManagement
@@ -82,7 +82,7 @@ func atRabbitMQ(r *auditor.Run, a *open.Address) error {
 		return errNoAddress
 	}
 	broker.Path, broker.RawPath = "/"+r.Scope, "/"+url.PathEscape(r.Scope)
-	if _, given := broker.User.Password(); !given { // as the run's client fills in what is left out
+	if _, given := broker.User.Password(); !given { // the same defaults as the run's client
 		broker.User = url.UserPassword(cmp.Or(broker.User.Username(), "guest"), "guest")
 	}
 	broker.User = userOf(broker.User, a.Username, a.Password)
@@ -94,7 +94,8 @@ func atRabbitMQ(r *auditor.Run, a *open.Address) error {
 	return err
 }
 
-// addressOf returns the address of a broker that has no other one beside it, with its login, and how to trust it; nil without TLS.
+// addressOf returns the URL, with credentials, of a broker that has no management API, and its TLS
+// configuration, which is nil without TLS.
 func addressOf(a *open.Address) (address string, secure *tls.Config, err error) {
 	at, err := url.Parse(a.URIs[0])
 	if err != nil {
@@ -111,11 +112,11 @@ func addressOf(a *open.Address) (address string, secure *tls.Config, err error) 
 }
 
 var (
-	errNoAddress    = errors.New("the broker has no address that could be read")
-	errNoManagement = errors.New("the auditor reads queues through the management API, and the run has none")
+	errNoAddress    = errors.New("the broker's address is not a valid URL")
+	errNoManagement = errors.New("the auditor reads queues through the management API, but the run has no management address")
 )
 
-// userOf returns the user of an address, with the name and the password that replace those in it.
+// userOf returns the user info of a URL, with name and password taking precedence if set.
 func userOf(in *url.Userinfo, name, password string) *url.Userinfo {
 	own, _ := in.Password()
 	if name = cmp.Or(name, in.Username()); name == "" {
@@ -124,20 +125,21 @@ func userOf(in *url.Userinfo, name, password string) *url.Userinfo {
 	return url.UserPassword(name, cmp.Or(password, own))
 }
 
-// noteAccount says in the result what account the auditor has made, and in what it differs from the run's own; "" for nothing. Where it does, one of
-// the two is wrong, and so is spillway: nothing else that the result says weighs as much.
+// noteAccount adds the auditor's account to the result. differs describes any difference from the
+// run's own account. A difference is a defect in spillway, which overrides any other verdict.
 func noteAccount(res *result.Result, account, differs string) {
 	if differs == "" {
-		noteAuditor(res, result.Info, "the auditor has the same account: "+account)
+		noteAuditor(res, result.Info, "the auditor agrees with the run: "+account)
 		return
 	}
-	noteAuditor(res, result.Error, "the auditor has another account than the run, which is a defect of spillway: "+differs)
+	noteAuditor(res, result.Error, "the auditor disagrees with the run, which is a defect in spillway: "+differs)
 	res.Verdict, res.Run.ExitCode = result.Fail, result.ExitInternal
 }
 
-// noteNoAccount says in the result why there is no second account. The first proves less alone than a random drill is to prove.
+// noteNoAccount records why the auditor failed. A random drill needs both accounts to be
+// conclusive.
 func noteNoAccount(res *result.Result, err error) {
-	noteAuditor(res, result.Error, fmt.Sprintf("no second account could be made: %v", err))
+	noteAuditor(res, result.Error, fmt.Sprintf("the auditor could not check the run: %v", err))
 	if res.Run.ExitCode != result.ExitBroken {
 		res.Verdict, res.Run.ExitCode = result.Invalid, result.ExitInvalid
 	}
@@ -147,7 +149,8 @@ func noteAuditor(res *result.Result, severity result.Severity, message string) {
 	res.Findings = append(res.Findings, result.Finding{Severity: severity, Code: result.CodeAuditor, Message: message})
 }
 
-// Disagrees reports whether the auditor had another account of a drill: nothing else fails with this code.
+// Disagrees reports whether the auditor disagreed with a drill's run. No other failure has this
+// exit code.
 func Disagrees(o *drill.Outcome) bool {
 	return o.Status == drill.Fail && o.ExitCode == result.ExitInternal
 }

@@ -13,7 +13,7 @@ import (
 	"spillway/internal/result"
 )
 
-func TestTwoAccountsOfARandomDrillAreADefect(t *testing.T) {
+func TestNoteAccount(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name string
@@ -33,7 +33,7 @@ func TestTwoAccountsOfARandomDrillAreADefect(t *testing.T) {
 	}
 }
 
-func TestTheAuditorReachesTheBrokerAsTheRunDoes(t *testing.T) {
+func TestAuditedRun(t *testing.T) {
 	t.Parallel()
 	left := experiment.Left{Vhost: "a/b"}
 	rabbits, err := auditedRun(experiment.Servers{Broker: open.Address{

@@ -2,34 +2,39 @@ package instances
 
 import "time"
 
-// ahead is by how much the lead's clock is ahead of an instance's: by something between the two for sure. No clock has to be right for that.
-type ahead struct{ least, most time.Duration }
+// offsetBounds is an interval that contains the offset of the lead's clock from an instance's,
+// positive if the lead is ahead. Neither clock has to be accurate.
+type offsetBounds struct{ lo, hi time.Duration }
 
-// exchanged returns what one question and its answer prove: the lead read told on its clock after the question was sent, and before the answer was
-// received, which the instance read on its own.
-func exchanged(sent, told, received time.Duration) ahead { return ahead{told - received, told - sent} }
-
-// driftShare is how far the clocks of two machines drift apart at most, as a share of the time that passes. Those of quartz keep to a tenth of that.
-const driftShare = 10_000
-
-// later returns what is still for sure when some time has passed.
-func (a ahead) later(passed time.Duration) ahead {
-	drift := passed / driftShare
-	return ahead{a.least - drift, a.most + drift}
+// boundsFromExchange returns the bounds that one round trip proves. The lead read leadTime after
+// the request was sent and before the response was received, both on the instance's clock.
+func boundsFromExchange(sent, leadTime, received time.Duration) offsetBounds {
+	return offsetBounds{leadTime - received, leadTime - sent}
 }
 
-// and returns what both prove. Where they exclude each other, somebody has set a clock, and the later counts.
-func (a ahead) and(later ahead) ahead {
-	both := ahead{max(a.least, later.least), min(a.most, later.most)}
-	if both.least > both.most {
+// driftDivisor bounds the drift between two machines' clocks to 1/10,000 of the elapsed time.
+// Quartz clocks stay within a tenth of that.
+const driftDivisor = 10_000
+
+// widen returns the bounds that still hold after some time has passed.
+func (b offsetBounds) widen(passed time.Duration) offsetBounds {
+	drift := passed / driftDivisor
+	return offsetBounds{b.lo - drift, b.hi + drift}
+}
+
+// intersect returns the intersection of two bounds. If they are disjoint, a clock was stepped, and
+// the later bounds win.
+func (b offsetBounds) intersect(later offsetBounds) offsetBounds {
+	both := offsetBounds{max(b.lo, later.lo), min(b.hi, later.hi)}
+	if both.lo > both.hi {
 		return later
 	}
 	return both
 }
 
-func (a ahead) middle() time.Duration { return a.least + (a.most-a.least)/2 }
+func (b offsetBounds) middle() time.Duration { return b.lo + (b.hi-b.lo)/2 }
 
-// wrongBy returns by how much a value may be wrong.
-func (a ahead) wrongBy(value time.Duration) time.Duration {
-	return max(a.most-value, value-a.least)
+// maxError returns the largest possible error of an estimate of the offset.
+func (b offsetBounds) maxError(value time.Duration) time.Duration {
+	return max(b.hi-value, value-b.lo)
 }

@@ -23,37 +23,38 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// BenchmarkLead has a lead on one processor, whose instances are in another process and tell of 500,000 messages a second. One in a thousand is parked. It
-// measures the processor time for a message, how late events came at most, and the most memory, with the audit.
+// BenchmarkLead runs a lead on one CPU, with instances in another process that report 500,000
+// messages per second, of which one in a thousand is parked. It measures CPU time per message, the
+// maximum event delay, and peak memory including the audit.
 func BenchmarkLead(b *testing.B) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	usage, messages := host.Begin(), int64(b.N)
 	r := newLeadRun(b, messages)
 	defer r.watch.Close()
 	others := exec.CommandContext(b.Context(), os.Args[0])
-	others.Env, others.Stderr = append(os.Environ(), fmt.Sprintf("%s=%v %d", tellersOf, r.listener.Addr(), messages)), os.Stderr
+	others.Env, others.Stderr = append(os.Environ(), fmt.Sprintf("%s=%v %d", emittersEnv, r.listener.Addr(), messages)), os.Stderr
 	must.Do(b, others.Start())
 	text, _, err := Pack(r.profile, nil)
 	must.Do(b, err)
 	must.Do(b, r.Gather(b.Context(), Task{Run: "run", Profile: text}))
-	took := r.carryOut(b, usage)
+	took := r.run(b, usage)
 	for _, lost := range r.losses {
 		b.Error(lost)
 	}
 	r.audit(b, messages)
 	late := time.Duration(0)
 	for _, m := range r.all() {
-		late = max(late, m.late)
+		late = max(late, m.maxDelay)
 	}
 	r.Close()
 	must.Do(b, others.Wait())
-	b.ReportMetric(0, "ns/op") // it is that of the schedule
+	b.ReportMetric(0, "ns/op") // the schedule's duration
 	b.ReportMetric(float64(took.Nanoseconds())/1e3/float64(messages), "us/msg")
 	b.ReportMetric(late.Seconds()*1e3, "ms")
 	b.ReportMetric(peak(b)/1e6, "MB")
 }
 
-// leadRun is a lead with all that hears of messages in a run without faults.
+// leadRun is a lead with all the observers of a run without faults.
 type leadRun struct {
 	*Lead
 	profile *profile.Profile
@@ -79,8 +80,8 @@ func newLeadRun(b *testing.B, messages int64) *leadRun {
 	return r
 }
 
-// carryOut returns the processor time from the first message to the last event.
-func (r *leadRun) carryOut(b *testing.B, usage *host.Usage) time.Duration {
+// run returns the CPU time from the first message to the last event.
+func (r *leadRun) run(b *testing.B, usage *host.Usage) time.Duration {
 	b.Helper()
 	work := r.Workers(WorkersConfig{
 		Shares: make([]workergroup.WorkerConfig, tellers), Observer: event.Work{r.heard, r.watch.Latencies}, Links: r.watch.Links(), Breakers: r.watch.Breakers(),
@@ -98,7 +99,7 @@ func (r *leadRun) carryOut(b *testing.B, usage *host.Usage) time.Duration {
 
 	ctx, stop := context.WithCancel(b.Context())
 	var loading, working, watching sync.WaitGroup
-	working.Go(func() { _ = work.Run(b.Context()) }) // it has no error
+	working.Go(func() { _ = work.Run(b.Context()) }) // never fails
 	loading.Go(func() { publishing.Run(b.Context()) })
 	start := time.Now()
 	r.cfg.Clock.Restart(start, start)
@@ -115,7 +116,7 @@ func (r *leadRun) carryOut(b *testing.B, usage *host.Usage) time.Duration {
 	return took
 }
 
-// audit finds of each message what became of it, and makes the account.
+// audit records each message's outcome, and computes the account.
 func (r *leadRun) audit(b *testing.B, messages int64) {
 	b.Helper()
 	truth, parked := ledger.NewTruth(r.heard.Span()), int64(0)
@@ -139,7 +140,8 @@ func (r *leadRun) audit(b *testing.B, messages int64) {
 	}
 }
 
-// peak returns the most memory that this process has had since host.Begin, in bytes. What getrusage(2) says holds that of who started it, too.
+// peak returns this process's peak memory since host.Begin, in bytes. getrusage(2) would include
+// the parent's.
 func peak(b *testing.B) (kB float64) {
 	b.Helper()
 	status := must.Get(os.ReadFile("/proc/self/status"))(b)

@@ -14,67 +14,68 @@ import (
 	"spillway/internal/profile"
 )
 
-// Options are those of an instance that joins a run.
+// Options configures an instance that joins a run.
 type Options struct {
 	Lead       string // host:port
 	Role, Name string
 	Token      string
 	Build      string
-	Patience   time.Duration // until the lead is there
-	AllowHosts []string      // that the lead may have the workers call
-	// Reach returns how this machine reaches the servers of a profile. Its error ends the instance.
+	Patience   time.Duration // how long to wait for the lead
+	AllowHosts []string      // hosts that the lead may direct the workers to call
+	// Reach returns this machine's addresses for the servers of a profile. If it fails, the
+	// instance exits.
 	Reach func(*profile.Profile) (Servers, error)
 	Say   func(format string, args ...any)
 
-	dial     func(ctx context.Context, network, address string) (net.Conn, error) // nil is the usual way
-	newShare func(ctx context.Context, i *instance, s *start) (share, error)      // nil is that of the role
+	dial     func(ctx context.Context, network, address string) (net.Conn, error) // nil uses a net.Dialer
+	newShare func(ctx context.Context, i *instance, s *start) (share, error)      // nil selects by role
 }
 
-// Servers is where an instance finds what the run works on.
+// Servers holds an instance's addresses for the run's servers.
 type Servers struct {
 	Broker   open.Address
 	Postgres string // URI
 }
 
-// Errors of Join.
+// Errors returned by Join.
 var (
-	ErrNoLead  = errors.New("there is no lead")
-	ErrRefused = errors.New("the lead has refused this instance")
-	ErrLost    = errors.New("the lead is gone")
+	ErrNoLead  = errors.New("no lead found")
+	ErrRefused = errors.New("the lead rejected this instance")
+	ErrLost    = errors.New("lost the connection to the lead")
 )
 
-// errAgain ends a run after which the lead has another.
+// errAgain ends a run that the lead follows with another.
 var errAgain = errors.New("another run follows")
 
-// Join calls the lead, does a share of each of its runs, and returns when the last is over.
+// Join connects to the lead, does its share of each run, and returns when the last run has ended.
 func Join(ctx context.Context, o Options) error {
 	for {
 		if err := joinRun(ctx, o); !errors.Is(err, errAgain) {
 			return err
 		}
-		o.Patience = silence // the lead listens already
+		o.Patience = readTimeout // the lead is already listening
 	}
 }
 
 func joinRun(ctx context.Context, o Options) error {
-	settings, err := secure(o.Token)
+	settings, err := tlsConfig(o.Token)
 	if err != nil {
 		return err
 	}
-	k, err := o.call(ctx, settings)
+	k, err := o.connect(ctx, settings)
 	if err != nil {
 		return err
 	}
 	defer k.close()
 	h := hello{Name: o.Name, Role: o.Role, Build: o.Build, Clock: true}
-	own, err := o.callOnce(ctx, settings) // the lead is there, and answers at once
+	clockLink, err := o.connectOnce(ctx, settings) // the lead is up, so no retry is needed
 	if err == nil {
-		defer own.close()
-		err = own.send(h)
+		defer clockLink.close()
+		err = clockLink.send(h)
 	}
 	var c *clock
 	if err == nil {
-		c, err = newClock(own)
+		c, err = newClock(clockLink)
 	}
 	if err != nil {
 		return fmt.Errorf("%w: compare clocks: %w", ErrLost, err)
@@ -83,16 +84,16 @@ func joinRun(ctx context.Context, o Options) error {
 	if err := k.send(h); err != nil {
 		return fmt.Errorf("%w: %w", ErrLost, err)
 	}
-	o.Say("joined %s as %s, to %s", o.Lead, o.Name, o.Role)
+	o.Say("joined %s as %s, in the role %s", o.Lead, o.Name, o.Role)
 	return newInstance(o, k, c).serve(ctx)
 }
 
-// call tries until the lead is there.
-func (o *Options) call(ctx context.Context, settings *tls.Config) (*link, error) {
+// connect dials the lead with backoff, until ConnectTimeout.
+func (o *Options) connect(ctx context.Context, settings *tls.Config) (*link, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, o.Patience, ErrNoLead)
 	defer cancel()
 	for tries := 0; ; tries++ {
-		k, err := o.callOnce(ctx, settings)
+		k, err := o.connectOnce(ctx, settings)
 		if err == nil || errors.Is(err, errOtherToken) {
 			return k, err
 		}
@@ -105,14 +106,14 @@ func (o *Options) call(ctx context.Context, settings *tls.Config) (*link, error)
 		if cause := context.Cause(ctx); !errors.Is(cause, ErrNoLead) {
 			return nil, cause
 		}
-		return nil, fmt.Errorf("%w at %s within %v (%w); give the address at which `spillway run --listen` waits", ErrNoLead, o.Lead, o.Patience, err)
+		return nil, fmt.Errorf("%w at %s within %v (%w); give the address on which `spillway run --listen` listens", ErrNoLead, o.Lead, o.Patience, err)
 	}
 }
 
-func (o *Options) callOnce(ctx context.Context, settings *tls.Config) (*link, error) {
+func (o *Options) connectOnce(ctx context.Context, settings *tls.Config) (*link, error) {
 	dial := o.dial
 	if dial == nil {
-		dial = (&net.Dialer{Timeout: silence}).DialContext
+		dial = (&net.Dialer{Timeout: readTimeout}).DialContext
 	}
 	c, err := dial(ctx, "tcp", o.Lead)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestAProfileThatOneMachineHasToRunIsRefused(t *testing.T) {
+func TestCheck(t *testing.T) {
 	t.Parallel()
 	const plain = "name: a\nload: {rate: 100, duration: 20s}\n"
 	for text, want := range map[string]string{
@@ -33,7 +33,7 @@ func TestAProfileThatOneMachineHasToRunIsRefused(t *testing.T) {
 	}
 }
 
-func TestAProfileComesOverWithItsFiles(t *testing.T) {
+func TestPack_roundTrip(t *testing.T) {
 	t.Parallel()
 	home := t.TempDir()
 	must.Do(t, os.Mkdir(filepath.Join(home, "days"), 0o700))

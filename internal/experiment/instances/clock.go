@@ -12,93 +12,97 @@ import (
 )
 
 const (
-	// firstExchanges come before the run, and moreExchanges follow every compareEvery.
+	// Clocks are compared with firstExchanges round trips before the run, then with moreExchanges
+	// every compareEvery.
 	firstExchanges = 50
 	moreExchanges  = 8
 	compareEvery   = time.Second
 )
 
-// origin is the beginning of a run's clock as instances can find it.
+// origin is the zero point of a run's clock, as sent to instances.
 type origin struct {
-	At   time.Duration // by the lead's clock
-	Wall time.Time     // what the lead called that moment
+	At   time.Duration // on the lead's clock
+	Wall time.Time     // the lead's wall time at that moment
 }
 
-// answer tells an instance what the lead's clock reads, as often as it asks, until the connection ends.
-func answer(k *link, began time.Time) {
-	question, reading := make([]byte, 1), make([]byte, 8)
+// serveClock responds to each request with the lead's clock reading, until the connection is
+// closed.
+func serveClock(k *link, epoch time.Time) {
+	request, reading := make([]byte, 1), make([]byte, 8)
 	for {
-		if _, err := io.ReadFull(k.conn, question); err != nil {
+		if _, err := io.ReadFull(k.conn, request); err != nil {
 			return
 		}
-		binary.BigEndian.PutUint64(reading, uint64(time.Since(began)))
+		binary.BigEndian.PutUint64(reading, uint64(time.Since(epoch)))
 		if _, err := k.conn.Write(reading); err != nil {
 			return
 		}
 	}
 }
 
-// clock lets an instance tell the time by the run's clock, which is in the lead. It has a connection of its own, where nothing is in the way.
+// clock keeps an instance's copy of the run's clock in sync with the lead. It has its own
+// connection, so that other traffic cannot delay it.
 type clock struct {
 	link  *link
-	began time.Time
+	epoch time.Time
 	run   *event.Clock
 
-	mu    sync.Mutex    // guards all below
-	known ahead         // as of the last exchange
-	at    time.Duration // when that was
-	begun bool          // the run's clock is set
-	set   time.Duration // by how much the lead's clock counted as ahead then
-	off   time.Duration // by how much the run's clock may have been wrong at most, since then
+	mu          sync.Mutex    // guards all below
+	bounds      offsetBounds  // as of the last exchange
+	at          time.Duration // time of the last exchange
+	begun       bool          // the run's clock is set
+	startOffset time.Duration // the offset that was assumed when it was set
+	worstError  time.Duration // largest possible error of the run's clock since then
 }
 
-// newClock compares the clocks.
+// newClock measures the initial offset.
 func newClock(k *link) (*clock, error) {
-	c := &clock{link: k, began: time.Now(), run: event.NewClock()}
+	c := &clock{link: k, epoch: time.Now(), run: event.NewClock()}
 	err := c.compare(firstExchanges)
 	return c, err
 }
 
-// compare asks the lead for its time some times.
+// compare performs the given number of round trips.
 func (c *clock) compare(times int) error {
-	question, reading := []byte{0}, make([]byte, 8)
+	request, reading := []byte{0}, make([]byte, 8)
 	for first := c.at == 0; times > 0; times-- {
-		sent := time.Since(c.began)
-		if _, err := c.link.conn.Write(question); err != nil {
+		sent := time.Since(c.epoch)
+		if _, err := c.link.conn.Write(request); err != nil {
 			return err
 		}
 		if _, err := io.ReadFull(c.link.conn, reading); err != nil {
 			return err
 		}
-		received := time.Since(c.began)
-		c.learn(exchanged(sent, time.Duration(binary.BigEndian.Uint64(reading)), received), received, first)
+		received := time.Since(c.epoch)
+		c.learn(boundsFromExchange(sent, time.Duration(binary.BigEndian.Uint64(reading)), received), received, first)
 		first = false
 	}
 	return nil
 }
 
-func (c *clock) learn(proved ahead, now time.Duration, first bool) {
+func (c *clock) learn(proved offsetBounds, now time.Duration, first bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !first {
-		proved = c.known.later(now - c.at).and(proved)
+		proved = c.bounds.widen(now - c.at).intersect(proved)
 	}
-	c.known, c.at = proved, now
+	c.bounds, c.at = proved, now
 }
 
 // start sets the run's clock.
 func (c *clock) start(o origin) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.begun, c.set = true, c.known.middle()
-	c.run.Restart(c.began.Add(o.At-c.set), o.Wall)
-	c.off = c.known.wrongBy(c.set)
+	c.begun, c.startOffset = true, c.bounds.middle()
+	c.run.Restart(c.epoch.Add(o.At-c.startOffset), o.Wall)
+	c.worstError = c.bounds.maxError(c.startOffset)
 }
 
-// follow keeps comparing the clocks until ctx ends, and the run's clock right once it is set. A lead that does not answer is lost on another connection.
+// follow keeps comparing the clocks until ctx is done, and corrects the run's clock once it is set.
+// A lost lead is detected on the main connection.
 func (c *clock) follow(ctx context.Context) {
 	for broker.Wait(ctx, compareEvery) {
-		_ = c.compare(moreExchanges) // then less and less is known for sure, which shows
+		_ = c.compare(moreExchanges) // after a failure, the bounds widen with drift
 		c.correct()
 	}
 }
@@ -109,13 +113,13 @@ func (c *clock) correct() {
 	if !c.begun {
 		return
 	}
-	c.run.Correct(c.known.middle() - c.set)
-	c.off = max(c.off, c.known.later(time.Since(c.began)-c.at).wrongBy(c.set+c.run.Corrected()))
+	c.run.Correct(c.bounds.middle() - c.startOffset)
+	c.worstError = max(c.worstError, c.bounds.widen(time.Since(c.epoch)-c.at).maxError(c.startOffset+c.run.Corrected()))
 }
 
-// wrongBy returns by how much the run's clock may have been wrong at most.
-func (c *clock) wrongBy() time.Duration {
+// maxError returns the largest possible error of the run's clock so far.
+func (c *clock) maxError() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.off
+	return c.worstError
 }

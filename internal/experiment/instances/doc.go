@@ -1,14 +1,18 @@
-// Package instances lets several machines carry out one run. One instance of spillway leads; the others join it, and publish or work for it.
+// Package instances distributes one run over several machines. One instance of spillway is the
+// lead; the others join it, and publish or consume for it.
 //
-// The lead is a run like any other, but its publishers or its workers are elsewhere: each instance has a share of them, tells the lead every event that
-// they hear, and keeps nothing. So there are no results to be joined: ledger, latencies and verdict are those of one process that heard the same
-// events. What an instance publishes, and when it is due, does not depend on how many there are.
+// The lead runs like any other run, but its publishers or workers are remote. Each instance has a
+// share of them, forwards every event to the lead, and stores nothing. There are no results to
+// merge: ledger, latencies and verdict are those of a single process that observed the same events.
+// The messages and their due times do not depend on the number of instances.
 //
-// Instances call the lead, by TLS. Both ends make the same key of a secret and trust that alone. An instance has its own addresses and logins of the
-// servers; none travels. It measures by how much its clock differs from the lead's, and tells all times by that.
+// Instances connect to the lead over TLS. Both ends derive the same key from a shared token, and
+// trust only that key. Each instance has its own addresses and credentials for the servers; none
+// are sent. It measures its clock offset from the lead, and reports all times on the lead's clock.
 //
-// A Series lets the same instances serve one run after another.
+// A [Series] lets the same instances serve consecutive runs.
 //
-// A side that says nothing for silence is gone. An instance that is lost makes the run invalid, since nobody can take its place in time: what it
-// would have sent meanwhile would be late. Without its lead an instance stops in order.
+// A peer that sends nothing for readTimeout is considered lost. A lost instance invalidates the
+// run, since a replacement would publish its messages late. An instance that loses its lead stops
+// gracefully.
 package instances

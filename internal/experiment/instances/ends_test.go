@@ -15,15 +15,15 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestAnInstanceThatIsGoneMakesTheRunInvalid ends one of each role: by its own end, or by its silence.
-func TestAnInstanceThatIsGoneMakesTheRunInvalid(t *testing.T) {
+// An instance of each role is lost, by disconnecting or by going silent.
+func TestLead_lostInstanceInvalidatesRun(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		end    func(*instance)
 		within time.Duration
 	}{
 		"it is killed":    {func(i *instance) { i.link.abort() }, 0},
-		"it says no more": {mute, silence},
+		"it says no more": {mute, readTimeout},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -60,7 +60,7 @@ func TestAnInstanceThatIsGoneMakesTheRunInvalid(t *testing.T) {
 	}
 }
 
-func TestWhatOtherMachinesSpoilIsNamed(t *testing.T) {
+func TestLead_reportsInstanceFindings(t *testing.T) {
 	t.Parallel()
 	slow, quick := &result.Latency{P50: 0.1}, &result.Latency{P50: 0.005}
 	throttled := []result.Finding{{Severity: result.Error, Code: "throttled-cpu", Message: "it was stopped"}}
@@ -69,16 +69,16 @@ func TestWhatOtherMachinesSpoilIsNamed(t *testing.T) {
 		sojourn *result.Latency
 		want    string // code
 	}{
-		"a clock that is right":                   {&member{status: status{WrongBy: maxWrongBy}}, quick, ""},
-		"a clock that is wrong":                   {&member{status: status{WrongBy: 2 * maxWrongBy}}, quick, "clocks-apart"},
-		"one that is wrong by little of the time": {&member{status: status{WrongBy: 2 * maxWrongBy}}, slow, ""},
+		"a clock that is right":                   {&member{status: status{WrongBy: maxClockError}}, quick, ""},
+		"a clock that is wrong":                   {&member{status: status{WrongBy: 2 * maxClockError}}, quick, "clocks-apart"},
+		"one that is wrong by little of the time": {&member{status: status{WrongBy: 2 * maxClockError}}, slow, ""},
 		"one where nothing was measured":          {&member{status: status{WrongBy: time.Hour}}, nil, ""},
-		"events that come late":                   {&member{late: maxToldLate + 1}, slow, "events-late"},
+		"events that come late":                   {&member{maxDelay: maxEventDelay + 1}, slow, "events-late"},
 		"a process that had too little":           {&member{outcome: outcome{Findings: throttled}}, slow, "throttled-cpu"},
 	} {
 		f := &verdict.Findings{}
 		row.member.Name = "a"
-		row.member.distrust(row.sojourn, f)
+		row.member.addFindings(row.sojourn, f)
 		switch found := f.All(); {
 		case len(found) == 0 && row.want == "":
 		case len(found) != 1 || found[0].Code != row.want || found[0].Severity != result.Error || !found[0].OfMachine() || !strings.Contains(found[0].Message, "a"):
@@ -87,14 +87,14 @@ func TestWhatOtherMachinesSpoilIsNamed(t *testing.T) {
 	}
 }
 
-func TestWithoutItsLeadAnInstanceStopsInOrder(t *testing.T) {
+func TestJoin_stopsGracefullyWithoutLead(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		x := newTestLead(t, 1, 1)
 		ended, over := x.gathered(event.Load{event.NopLoad{}}, event.Work{event.NopWork{}})
 		synctest.Wait()
-		_ = x.port.Close() // what a killed process leaves: closed sockets, and no word
-		for _, m := range append(x.of(RoleLoad), x.of(RoleWork)...) {
+		_ = x.port.Close() // like a killed process: closed sockets, and no message
+		for _, m := range append(x.withRole(RoleLoad), x.withRole(RoleWork)...) {
 			m.link.abort()
 		}
 		for name, one := range ended {
@@ -114,14 +114,14 @@ func TestWithoutItsLeadAnInstanceStopsInOrder(t *testing.T) {
 	})
 }
 
-// TestAnInstanceThatIsGivenUpTellsAllThatItHas has more of that than is kept at a time.
-func TestAnInstanceThatIsGivenUpTellsAllThatItHas(t *testing.T) {
+// The instance has more events than its buffer holds.
+func TestJoin_flushesEventsOnAbort(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		x := newTestLead(t, 0, 1)
 		x.last = func(a *testShare) {
 			for range 20 {
-				a.heard.BreakerChanged(strings.Repeat("x", 1<<20), time.Second)
+				a.events.BreakerChanged(strings.Repeat("x", 1<<20), time.Second)
 			}
 		}
 		ended, over := x.gathered(event.Load{event.NopLoad{}}, event.Work{event.NopWork{}})
@@ -135,7 +135,7 @@ func TestAnInstanceThatIsGivenUpTellsAllThatItHas(t *testing.T) {
 	})
 }
 
-func TestAnInstanceThatIsInterruptedSaysSo(t *testing.T) {
+func TestJoin_interrupted(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		x := newTestLead(t, 1, 0)
@@ -157,19 +157,19 @@ func TestAnInstanceThatIsInterruptedSaysSo(t *testing.T) {
 	})
 }
 
-// slow is who takes its time to hear of a message.
-type slow struct {
+// slowObserver takes a long time over each message.
+type slowObserver struct {
 	event.NopLoad
 	takes time.Duration
 }
 
-func (s slow) Arrived(event.Arrival) { time.Sleep(s.takes) }
+func (s slowObserver) Arrived(event.Arrival) { time.Sleep(s.takes) }
 
-func TestALeadThatIsSlowToListenLosesNobody(t *testing.T) {
+func TestLead_slowObserverLosesNoInstance(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		x := newTestLead(t, 2, 0)
-		ended, over := x.gathered(event.Load{slow{takes: 2 * silence}}, nil)
+		ended, over := x.gathered(event.Load{slowObserver{takes: 2 * readTimeout}}, nil)
 		over()
 		f := &verdict.Findings{}
 		x.Report(&part.Outcome{}, &result.Result{}, f)

@@ -17,36 +17,37 @@ import (
 	"spillway/workers/service"
 )
 
-// instance is one that joined, as it sees itself. One goroutine obeys the lead; the share is done by others.
+// instance is the joining side of the protocol. One goroutine handles the lead's orders; others run
+// the share.
 type instance struct {
 	Options
-	link  *link
-	clock *clock
-	heard *codec.Writer
-	usage *host.Usage
+	link   *link
+	clock  *clock
+	events *codec.Writer
+	usage  *host.Usage
 
 	task    *Task
 	profile *profile.Profile
 	files   load.Files
 	servers Servers
 
-	share  share         // nil before the start
-	giveUp func()        // ends it at once
-	over   chan struct{} // closed when it is done and told
+	share share         // nil before the start
+	abort func()        // cancels the share
+	over  chan struct{} // closed when the share has ended and was reported
 
-	turn    chan struct{} // held to tell, so that events keep their order
-	scratch []byte        // of who tells
+	sendLock chan struct{} // lock for send, which keeps events in order
+	scratch  []byte        // guarded by sendLock
 }
 
-// share is what an instance does of a run.
+// share is the work that an instance does in a run.
 type share interface {
-	// Run returns when everything under way has come to its end, or soon after the end of ctx.
+	// Run returns when all work in progress has finished, or soon after ctx is done.
 	Run(ctx context.Context) error
 	Begin()
 	Stop()
-	// Walked is closed when no more arrivals come; nil for a share that has none.
+	// Walked is closed when the schedule has ended. It is nil for a share without one.
 	Walked() <-chan struct{}
-	// Fail puts failure shares in place of the usual ones, until Heal.
+	// Fail overrides the default failure shares until Heal.
 	Fail(window service.Shares)
 	Heal()
 	Status(s *status)
@@ -55,18 +56,18 @@ type share interface {
 
 func newInstance(o Options, k *link, c *clock) *instance {
 	return &instance{
-		Options: o, link: k, clock: c, heard: codec.NewWriter(), usage: host.Begin(), giveUp: func() {}, over: make(chan struct{}), turn: make(chan struct{}, 1),
+		Options: o, link: k, clock: c, events: codec.NewWriter(), usage: host.Begin(), abort: func() {}, over: make(chan struct{}), sendLock: make(chan struct{}, 1),
 	}
 }
 
-// serve obeys the lead until the run is over.
+// serve handles the lead's orders until the run is over.
 func (i *instance) serve(ctx context.Context) error {
 	defer context.AfterFunc(ctx, i.link.abort)()
-	living, end := context.WithCancel(context.WithoutCancel(ctx))
-	defer i.rest()
-	defer end()
-	go i.clock.follow(living)
-	go part.Every(living, heartbeat, func() { _ = i.tell(report{}) }) // a lead that is gone is seen by who listens
+	serving, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer i.awaitShare()
+	defer cancel()
+	go i.clock.follow(serving)
+	go part.Every(serving, heartbeat, func() { _ = i.send(report{}) }) // the receive loop detects a lost lead
 	for {
 		var o order
 		if err := i.link.receive(&o); err != nil {
@@ -74,59 +75,59 @@ func (i *instance) serve(ctx context.Context) error {
 		}
 		switch {
 		case o.End:
-			i.Say("the run is over, and no other follows")
+			i.Say("the last run is over")
 			return nil
 		case o.Again:
 			return errAgain
 		case o.Refused != "":
 			return fmt.Errorf("%w: %s", ErrRefused, o.Refused)
 		}
-		if err := i.obey(living, &o); err != nil {
-			_ = i.tell(report{Failed: err.Error()}) // the same
+		if err := i.handle(serving, &o); err != nil {
+			_ = i.send(report{Failed: err.Error()}) // as above
 			return err
 		}
 	}
 }
 
-// rest returns when the share has ended.
-func (i *instance) rest() {
+// awaitShare waits until the share has ended.
+func (i *instance) awaitShare() {
 	if i.share != nil {
 		<-i.over
 	}
 }
 
-// pause ends the share, and keeps the connection for the lead's next order.
+// pause stops the share, and keeps the connection open for the lead's next order.
 func (i *instance) pause() {
-	i.giveUp()
-	i.rest()
+	i.abort()
+	i.awaitShare()
 	i.share = nil
 	i.Say("the run is over; waiting for the next one")
-	_ = i.tell(report{Idle: true}) // as in serve
+	_ = i.send(report{Idle: true}) // as in serve
 }
 
-// finishAlone ends the share in order, since nobody is there any more to say when.
+// finishAlone stops the share gracefully after the lead is lost.
 func (i *instance) finishAlone(ctx context.Context, lost error) error {
 	err := fmt.Errorf("%w, so there is no verdict: %w", ErrLost, lost)
 	if ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
-	i.link.abort() // nobody waits any more to be heard
+	i.link.abort() // unblocks pending sends
 	if i.share == nil {
 		return err
 	}
-	i.Say("%v; what is under way comes to its end, within %v", err, silence)
+	i.Say("%v; finishing the work in progress, for up to %v", err, readTimeout)
 	i.share.Stop()
-	timer := time.AfterFunc(silence, i.giveUp)
+	timer := time.AfterFunc(readTimeout, i.abort)
 	defer timer.Stop()
-	i.rest()
+	i.awaitShare()
 	return err
 }
 
-// obey carries out an order. An error keeps the instance from its share.
-func (i *instance) obey(ctx context.Context, o *order) error {
+// handle carries out an order. After an error the instance cannot do its share.
+func (i *instance) handle(ctx context.Context, o *order) error {
 	switch {
 	case o.Late:
-		i.Say("the run has begun without this instance, which now waits for its end")
+		i.Say("the run started without this instance; waiting for it to end")
 	case o.Pause:
 		i.pause()
 	case o.Task != nil:
@@ -138,22 +139,22 @@ func (i *instance) obey(ctx context.Context, o *order) error {
 	case o.Measure != 0:
 		i.usage.Measure(ctx, o.Measure)
 	case i.share != nil:
-		i.direct(o)
+		i.control(o)
 	}
 	return nil
 }
 
-// What an instance has to know by itself.
+// Server addresses are never sent by the lead.
 var (
-	errNoBroker   = errors.New("the broker's address is not known: give --uri or $SPILLWAY_URI")
-	errNoDatabase = errors.New("the database's address is not known: give --postgres or $SPILLWAY_POSTGRES")
+	errNoBroker   = errors.New("no broker address: set --uri or $SPILLWAY_URI")
+	errNoDatabase = errors.New("no database address: set --postgres or $SPILLWAY_POSTGRES")
 )
 
-// prepare finds what would keep the instance from its share, before anything is made on the servers.
+// prepare checks that the instance can do its share, before anything is provisioned.
 func (i *instance) prepare(t *Task) (err error) {
 	i.task = t
 	if i.profile, i.files, err = unpack(t.Profile, t.Files); err != nil {
-		return fmt.Errorf("the profile: %w", err)
+		return fmt.Errorf("profile: %w", err)
 	}
 	i.servers, err = i.Reach(i.profile)
 	switch {
@@ -163,39 +164,39 @@ func (i *instance) prepare(t *Task) (err error) {
 		return errNoBroker
 	case i.Role == RoleWork && i.profile.NeedsDatabase() && i.servers.Postgres == "":
 		return errNoDatabase
-	case i.Role == RoleWork && i.profile.Effect.Via != profile.ViaIntent: // else the lead makes the calls
+	case i.Role == RoleWork && i.profile.Effect.Via != profile.ViaIntent: // otherwise the lead makes the calls
 		if err := i.checkEffect(&i.profile.Effect); err != nil {
 			return err
 		}
 	}
-	return i.tell(report{Ready: true})
+	return i.send(report{Ready: true})
 }
 
-// start begins to connect.
+// start builds the share and runs it.
 func (i *instance) start(ctx context.Context, s *start) error {
 	newShare := i.Options.newShare
 	switch {
 	case newShare != nil:
 	case i.Role == RoleLoad:
-		newShare = newPublishing
+		newShare = newLoadShare
 	default:
-		newShare = newWorking
+		newShare = newWorkShare
 	}
 	share, err := newShare(ctx, i, s)
 	if err != nil {
 		return err
 	}
 	i.share = share
-	ctx, i.giveUp = context.WithCancel(ctx)
+	ctx, i.abort = context.WithCancel(ctx)
 	go i.run(ctx)
 	return nil
 }
 
-// direct is for orders during the run.
-func (i *instance) direct(o *order) {
+// control handles the orders that arrive during the run.
+func (i *instance) control(o *order) {
 	if o.Clock != nil {
 		i.clock.start(*o.Clock)
-		_ = i.tell(report{InTime: true}) // as in serve
+		_ = i.send(report{InTime: true}) // as in serve
 	}
 	switch {
 	case o.Begin:
@@ -203,7 +204,7 @@ func (i *instance) direct(o *order) {
 	case o.Stop:
 		i.share.Stop()
 	case o.GiveUp:
-		i.giveUp()
+		i.abort()
 	case o.Fail != nil:
 		i.share.Fail(*o.Fail)
 	case o.Heal:
@@ -211,17 +212,17 @@ func (i *instance) direct(o *order) {
 	}
 }
 
-// run does the share, and tells what comes of it.
+// run runs the share, and reports its events and outcome.
 func (i *instance) run(ctx context.Context) {
 	defer close(i.over)
-	working, stop := context.WithCancel(context.WithoutCancel(ctx)) // who works may have to wait until events are told
-	var telling sync.WaitGroup
-	telling.Go(func() { i.heard.Pass(working.Done(), func() { _ = i.tell(report{}) }) })
-	telling.Go(func() { part.Every(working, heartbeat, func() { _ = i.tell(report{Status: i.status()}) }) }) // as in serve
-	telling.Go(func() {
+	working, stop := context.WithCancel(context.WithoutCancel(ctx)) // workers may block until their events are sent
+	var reporters sync.WaitGroup
+	reporters.Go(func() { i.events.Pass(working.Done(), func() { _ = i.send(report{}) }) })
+	reporters.Go(func() { part.Every(working, heartbeat, func() { _ = i.send(report{Status: i.status()}) }) }) // as in serve
+	reporters.Go(func() {
 		select {
 		case <-i.share.Walked():
-			_ = i.tell(report{Walked: true}) // the same
+			_ = i.send(report{Walked: true}) // as in serve
 		case <-working.Done():
 		}
 	})
@@ -229,15 +230,15 @@ func (i *instance) run(ctx context.Context) {
 		i.Say("%v", err)
 	}
 	stop()
-	telling.Wait()
-	_ = i.tell(report{Status: i.status(), Done: i.outcome()}) // the same
+	reporters.Wait()
+	_ = i.send(report{Status: i.status(), Done: i.outcome()}) // as in serve
 }
 
-// tell writes a report, with all events that there are.
-func (i *instance) tell(r report) error {
-	i.turn <- struct{}{}
-	defer func() { <-i.turn }()
-	taken, first := i.heard.Take(i.scratch)
+// send writes a report, together with all buffered events.
+func (i *instance) send(r report) error {
+	i.sendLock <- struct{}{}
+	defer func() { <-i.sendLock }()
+	taken, first := i.events.Take(i.scratch)
 	r.Events, i.scratch = taken, taken
 	if len(taken) > 0 {
 		r.First = i.clock.run.Offset(first)
@@ -245,7 +246,7 @@ func (i *instance) tell(r report) error {
 	return i.link.send(r)
 }
 
-// outcome says what the instance found about itself.
+// outcome returns the instance's findings about itself.
 func (i *instance) outcome() *outcome {
 	var res result.Result
 	var f verdict.Findings
@@ -254,7 +255,7 @@ func (i *instance) outcome() *outcome {
 }
 
 func (i *instance) status() *status {
-	s := &status{CPU: i.usage.CPU(), WrongBy: i.clock.wrongBy()}
+	s := &status{CPU: i.usage.CPU(), WrongBy: i.clock.maxError()}
 	i.share.Status(s)
 	return s
 }

@@ -17,57 +17,58 @@ import (
 	"spillway/internal/result"
 )
 
-// Config is what a Lead needs.
+// Config configures a Lead.
 type Config struct {
 	Listen     string // host:port
 	Token      string
 	Build      string
-	Load, Work int           // instances of each role; without any the lead does it by itself
-	Patience   time.Duration // until all have come
+	Load, Work int           // instances per role; with 0, the lead does that role itself
+	Patience   time.Duration // how long to wait for all instances
 	Clock      *event.Clock  // of the run
 	Say        func(format string, args ...any)
-	Series     *Series // keeps the instances for further runs; nil lets them go after this one
+	Series     *Series // keeps the instances for further runs; nil dismisses them after this one
 }
 
-// Lead is the instance that leads, as a part of its run: Gather brings the others together, Publishers and Workers are what they do.
+// Lead is the part of a run that coordinates the other instances. Gather waits for them, and
+// Publishers and Workers control them.
 type Lead struct {
 	part.None
 
-	cfg      Config
-	began    time.Time // its clock counts from here
-	secure   *tls.Config
-	listener net.Listener
-	task     *Task
-	changed  chan struct{} // one token: somebody came, went, or is ready
-	gone     chan struct{} // closed when one is lost during the run
+	cfg       Config
+	epoch     time.Time // zero point of its clock
+	tlsConfig *tls.Config
+	listener  net.Listener
+	task      *Task
+	changed   chan struct{} // capacity 1: an instance joined, left or became ready
+	gone      chan struct{} // closed when an instance is lost during the run
 
-	mu      sync.Mutex // guards all below
-	members []*member  // those who are there; once begun, all of the run, by role and name
-	begun   bool
-	closing bool
-	unfit   error     // why one of them cannot have its share
-	guests  []*member // who came too late
-	losses  []loss
+	mu         sync.Mutex // guards all below
+	members    []*member  // connected instances; once begun, all of the run, sorted by role and name
+	begun      bool
+	closing    bool
+	unfit      error     // why an instance cannot do its share
+	latecomers []*member // joined after the start
+	losses     []loss
 }
 
-// loss is the end of an instance that was not to end.
+// loss is the unexpected disconnection of an instance.
 type loss struct {
-	of  *member
-	at  time.Duration // on the run's clock
-	why error
+	member *member
+	at     time.Duration // on the run's clock
+	err    error
 }
 
 func (l loss) String() string {
-	said := fmt.Sprintf("%s was gone from %.1f s on: %v", l.of.Name, l.at.Seconds(), l.why)
-	if l.of.Role == RoleLoad {
-		said += "; what it published last may be missing in the account, which does not balance then"
+	text := fmt.Sprintf("%s was lost at %.1f s: %v", l.member.Name, l.at.Seconds(), l.err)
+	if l.member.Role == RoleLoad {
+		text += "; its last publishes may be missing from the ledger, which then does not balance"
 	}
-	return said
+	return text
 }
 
-// Listen opens the port. Nobody is answered before Gather.
+// Listen opens the port. Connections are not accepted until Gather.
 func Listen(ctx context.Context, c Config) (*Lead, error) {
-	settings, err := secure(c.Token)
+	settings, err := tlsConfig(c.Token)
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +77,7 @@ func Listen(ctx context.Context, c Config) (*Lead, error) {
 	}
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", c.Listen)
 	if err != nil {
-		return nil, fmt.Errorf("wait for instances: %w", err)
+		return nil, fmt.Errorf("listen for instances: %w", err)
 	}
 	if c.Series != nil {
 		c.Series.addr = listener.Addr().String()
@@ -85,30 +86,32 @@ func Listen(ctx context.Context, c Config) (*Lead, error) {
 }
 
 func newLead(c Config, settings *tls.Config, listener net.Listener) *Lead {
-	return &Lead{cfg: c, began: time.Now(), secure: settings, listener: listener, changed: make(chan struct{}, 1), gone: make(chan struct{})}
+	return &Lead{cfg: c, epoch: time.Now(), tlsConfig: settings, listener: listener, changed: make(chan struct{}, 1), gone: make(chan struct{})}
 }
 
-// ErrMissing is wrapped when not all have come in time, and ErrUnfit when one cannot have its share.
+// ErrMissing is wrapped when not all instances join in time, and ErrUnfit when one cannot do its
+// share.
 var (
 	ErrMissing = errors.New("instances are missing")
 	ErrUnfit   = errors.New("an instance cannot take part")
 )
 
-// Gather returns when all are there and have their task.
+// Gather returns when all instances have joined and accepted the task.
 func (l *Lead) Gather(ctx context.Context, t Task) error {
 	l.task = &t
 	go l.accept()
 	if !l.cfg.Series.recall() {
 		return l.gather(ctx)
 	}
-	// An instance that is on its way from the previous run has to arrive, or it would never hear of an interrupt.
-	patient, cancel := withGrace(ctx)
+	// Wait for instances that are reconnecting from the previous run, or they would never learn of
+	// an interrupt.
+	graceful, cancel := withGrace(ctx)
 	defer cancel()
-	return cmp.Or(l.gather(patient), context.Cause(ctx))
+	return cmp.Or(l.gather(graceful), context.Cause(ctx))
 }
 
 func (l *Lead) gather(ctx context.Context) error {
-	l.cfg.Say("waiting at %v for %s, which `spillway join` starts", l.listener.Addr(), l.wanted())
+	l.cfg.Say("listening on %v for %s; start them with `spillway join`", l.listener.Addr(), l.wanted())
 	ctx, cancel := context.WithTimeoutCause(ctx, l.cfg.Patience, ErrMissing)
 	defer cancel()
 	for {
@@ -121,14 +124,14 @@ func (l *Lead) gather(ctx context.Context) error {
 			if cause := context.Cause(ctx); !errors.Is(cause, ErrMissing) {
 				return cause
 			}
-			return fmt.Errorf("%w: of %s these came within %v: %s", ErrMissing, l.wanted(), l.cfg.Patience, l.present())
+			return fmt.Errorf("%w: expected %s; joined within %v: %s", ErrMissing, l.wanted(), l.cfg.Patience, l.present())
 		}
 	}
 }
 
 func (l *Lead) wanted() string { return result.Instances(l.cfg.Load, l.cfg.Work) }
 
-// present names those who are there.
+// present lists the instances that have joined.
 func (l *Lead) present() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -140,7 +143,8 @@ func (l *Lead) present() string {
 	return cmp.Or(strings.Join(names, ", "), "none")
 }
 
-// begin reports whether all are there and ready. Then the run has begun: their numbers follow their names, and nobody takes the place of another any more.
+// begin reports whether all instances have joined and are ready. If so, the run has begun: they are
+// numbered in name order, and none can be replaced.
 func (l *Lead) begin() (all bool, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -160,7 +164,7 @@ func (l *Lead) begin() (all bool, err error) {
 	return true, nil
 }
 
-func (l *Lead) of(role string) (all []*member) {
+func (l *Lead) withRole(role string) (all []*member) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, m := range l.members {
@@ -171,30 +175,30 @@ func (l *Lead) of(role string) (all []*member) {
 	return all
 }
 
-func (l *Lead) change() {
+func (l *Lead) notify() {
 	select {
 	case l.changed <- struct{}{}:
-	default: // a token is there already
+	default: // already signalled
 	}
 }
 
 // Gone is closed when an instance is lost during the run.
 func (l *Lead) Gone() <-chan struct{} { return l.gone }
 
-// closeTimeout bounds the farewell.
+// closeTimeout bounds the wait for instances to disconnect.
 const closeTimeout = 5 * time.Second
 
-// Close implements part.Part: it tells everybody that the run is over.
+// Close implements part.Part. It notifies all instances that the run is over.
 func (l *Lead) Close() {
 	l.mu.Lock()
 	first := !l.closing
 	l.closing = true
-	all := slices.Concat(l.members, l.guests)
+	all := slices.Concat(l.members, l.latecomers)
 	l.mu.Unlock()
 	if !first {
 		return
 	}
-	_ = l.listener.Close() // nobody is wanted any more
+	_ = l.listener.Close() // no more instances are accepted
 	if l.cfg.Series == nil {
 		dismiss(all, order{End: true})
 		return

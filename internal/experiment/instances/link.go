@@ -12,75 +12,77 @@ import (
 )
 
 const (
-	// silence is after how long without a word the other side counts as gone.
-	silence = 10 * time.Second
-	// busy is for how long the other side may leave unread what it is sent, as a lead does that hears of more than it can take. Whether it is there
-	// shows by what it says.
-	busy = time.Minute
-	// heartbeat is how often each side says something.
+	// readTimeout is how long a peer may send nothing before it is considered lost.
+	readTimeout = 10 * time.Second
+	// writeTimeout is how long a peer may leave data unread, as an overloaded lead does. It is
+	// generous because liveness is judged by what the peer sends.
+	writeTimeout = time.Minute
+	// heartbeat is the interval at which each side sends a message.
 	heartbeat = 500 * time.Millisecond
 )
 
-var errSilent = errors.New("nothing was heard of it for " + silence.String())
+var errSilent = errors.New("nothing was received for " + readTimeout.String())
 
-// patient gives each read and each write of a connection its time, however much there is to be read or written.
-type patient struct {
+// deadlineConn sets a new deadline for each read and write, so that a long transfer does not time
+// out.
+type deadlineConn struct {
 	net.Conn
-	leaving atomic.Bool // TLS is about to say its last word
+	closing atomic.Bool // TLS is about to send close_notify
 }
 
-func (p *patient) Read(b []byte) (int, error) {
-	_ = p.SetReadDeadline(time.Now().Add(silence)) // fails only where the read will
-	return p.Conn.Read(b)
+func (c *deadlineConn) Read(b []byte) (int, error) {
+	_ = c.SetReadDeadline(time.Now().Add(readTimeout)) // if this fails, so does the read
+	return c.Conn.Read(b)
 }
 
-func (p *patient) Write(b []byte) (int, error) {
-	if !p.leaving.Load() {
-		_ = p.Conn.SetWriteDeadline(time.Now().Add(busy)) // the same
+func (c *deadlineConn) Write(b []byte) (int, error) {
+	if !c.closing.Load() {
+		_ = c.Conn.SetWriteDeadline(time.Now().Add(writeTimeout)) // as in Read
 	}
-	return p.Conn.Write(b)
+	return c.Conn.Write(b)
 }
 
-// SetWriteDeadline is what TLS calls for its last word, and for nothing else.
-func (p *patient) SetWriteDeadline(t time.Time) error {
-	p.leaving.Store(true)
-	return p.Conn.SetWriteDeadline(t)
+// SetWriteDeadline is called by TLS only before it sends close_notify.
+func (c *deadlineConn) SetWriteDeadline(t time.Time) error {
+	c.closing.Store(true)
+	return c.Conn.SetWriteDeadline(t)
 }
 
-// link is a connection between the lead and an instance, on which gob values go both ways. One goroutine at a time receives, and one sends.
+// link is a connection between the lead and an instance, carrying gob values in both directions. At
+// most one goroutine may receive, and one may send.
 type link struct {
 	conn *tls.Conn
 	in   *gob.Decoder
 	out  *gob.Encoder
 }
 
-// handshake makes a link of a connection when the other side has the same token; end is tls.Client or tls.Server. After an error the connection is
-// closed.
-func handshake(c net.Conn, secure *tls.Config, end func(net.Conn, *tls.Config) *tls.Conn) (*link, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), silence)
+// handshake turns a connection into a link if the peer has the same token. side is tls.Client or
+// tls.Server. On error the connection is closed.
+func handshake(c net.Conn, config *tls.Config, side func(net.Conn, *tls.Config) *tls.Conn) (*link, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), readTimeout)
 	defer cancel()
-	conn := end(&patient{Conn: c}, secure)
+	conn := side(&deadlineConn{Conn: c}, config)
 	if err := conn.HandshakeContext(ctx); err != nil {
-		_ = c.Close() // the error that matters is the first
+		_ = c.Close() // the handshake error matters more
 		return nil, err
 	}
 	return &link{conn: conn, in: gob.NewDecoder(conn), out: gob.NewEncoder(conn)}, nil
 }
 
-func (k *link) send(value any) error { return inWords(k.out.Encode(value)) }
+func (l *link) send(value any) error { return translateTimeout(l.out.Encode(value)) }
 
-func (k *link) receive(value any) error { return inWords(k.in.Decode(value)) }
+func (l *link) receive(value any) error { return translateTimeout(l.in.Decode(value)) }
 
-// inWords says what a timeout means here.
-func inWords(err error) error {
+// translateTimeout replaces a deadline error with errSilent.
+func translateTimeout(err error) error {
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		return errSilent
 	}
 	return err
 }
 
-// close ends the link; the other side hears that it is no accident.
-func (k *link) close() { _ = k.conn.Close() } // nothing is left to be said
+// close closes the link gracefully, with a TLS close_notify.
+func (l *link) close() { _ = l.conn.Close() } // nothing is left to send
 
-// abort ends it at once.
-func (k *link) abort() { _ = k.conn.NetConn().Close() } // the same
+// abort closes the link immediately.
+func (l *link) abort() { _ = l.conn.NetConn().Close() } // as in close

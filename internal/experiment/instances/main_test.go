@@ -8,8 +8,8 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	if lead := os.Getenv(tellersOf); lead != "" {
-		tellAll(lead)
+	if lead := os.Getenv(emittersEnv); lead != "" {
+		runEmitters(lead)
 		return
 	}
 	leaktest.Main(m)

@@ -15,7 +15,7 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// arrivals is the messages that the lead heard of, by their sequences.
+// arrivals collects the sequences that the lead observed.
 type arrivals struct {
 	event.NopLoad
 	seqs chan int64
@@ -23,7 +23,7 @@ type arrivals struct {
 
 func (a arrivals) Arrived(e event.Arrival) { a.seqs <- e.Seq }
 
-// deliveries is the same for the work.
+// deliveries does the same for work events.
 type deliveries struct {
 	event.NopWork
 	came, back chan int64
@@ -36,7 +36,7 @@ func newDeliveries() deliveries {
 	return deliveries{came: make(chan int64, 9), back: make(chan int64, 9)}
 }
 
-func TestInstancesDoTheirSharesAndEndWithTheRun(t *testing.T) {
+func TestLead_runsAllShares(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		x := newTestLead(t, 3, 2)
@@ -72,7 +72,7 @@ func TestInstancesDoTheirSharesAndEndWithTheRun(t *testing.T) {
 	})
 }
 
-func TestAnInstanceThatDoesNotFitIsRefusedInOneSentence(t *testing.T) {
+func TestLead_rejectsUnsuitableInstance(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		role, name string
@@ -118,7 +118,7 @@ func TestAnInstanceThatDoesNotFitIsRefusedInOneSentence(t *testing.T) {
 	}
 }
 
-func TestARunDoesNotBeginWithoutAll(t *testing.T) {
+func TestGather_missingInstances(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		x := newTestLead(t, 2, 1)
@@ -136,7 +136,7 @@ func TestARunDoesNotBeginWithoutAll(t *testing.T) {
 	})
 }
 
-func TestWhoComesAgainBeforeTheStartTakesItsPlace(t *testing.T) {
+func TestGather_replacesInstanceOfSameName(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		x := newTestLead(t, 2, 0)
@@ -153,7 +153,7 @@ func TestWhoComesAgainBeforeTheStartTakesItsPlace(t *testing.T) {
 			t.Error(err)
 		}
 		late := x.join(t.Context(), RoleLoad, "a", nil)
-		x.says("a (load) came when the run had begun")
+		x.wantLog("a (load) came when the run had begun")
 		x.Close()
 		for name, one := range map[string]<-chan error{"the second": again, "the other": other, "one too late": late} {
 			if err := <-one; err != nil {
@@ -163,7 +163,7 @@ func TestWhoComesAgainBeforeTheStartTakesItsPlace(t *testing.T) {
 	})
 }
 
-func TestAnInstanceThatCannotReachTheServersEndsTheRunBeforeItBegins(t *testing.T) {
+func TestGather_instanceCannotReachServers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		x := newTestLead(t, 2, 0)
@@ -184,7 +184,7 @@ func TestAnInstanceThatCannotReachTheServersEndsTheRunBeforeItBegins(t *testing.
 	})
 }
 
-func TestNobodyWaitsForALeadThatDoesNotCome(t *testing.T) {
+func TestJoin_noLead(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		x := newTestLead(t, 1, 0)

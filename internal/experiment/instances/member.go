@@ -10,35 +10,35 @@ import (
 	"spillway/internal/event/codec"
 )
 
-// member is an instance as the lead sees it.
+// member is the lead's view of an instance.
 type member struct {
 	hello
 	link   *link
 	orders chan order
 	over   chan struct{} // closed when the link has ended
 
-	verified, inTime, walked, done, idle chan struct{} // closed when it has said so
+	verified, synced, walked, done, idle chan struct{} // closed on the corresponding report
 
-	mu      sync.Mutex    // guards all below
-	ready   bool          // for its start
-	failed  string        // why it cannot have its share; "" when it can
-	events  *codec.Reader // nil until it has its start
-	work    event.Work    // who hears of its workers
-	status  status
-	delay   time.Duration // between its latest events and their arrival here
-	late    time.Duration // the longest of these
-	outcome outcome
+	mu       sync.Mutex    // guards all below
+	ready    bool          // it has accepted the task
+	failed   string        // why it cannot do its share; "" if it can
+	events   *codec.Reader // nil until it is started
+	work     event.Work    // observers of its workers
+	status   status
+	delay    time.Duration // transit time of its latest events
+	maxDelay time.Duration // maximum of delay
+	outcome  outcome
 
 	tally tally
-	held  event.Held // messages that its workers have. It belongs to the goroutine that listens
+	held  event.Held // messages unacked at its workers; owned by readLoop
 }
 
-// tally counts what an instance tells of its messages.
+// tally counts the events that an instance reports.
 type tally struct {
 	event.NopLoad
 	event.NopWork
 	offered, delivered atomic.Int64
-	lag                atomic.Int64 // from due instants to first writes, summed, in nanoseconds
+	lag                atomic.Int64 // total schedule lag of first publishes, in nanoseconds
 }
 
 // Arrived implements event.LoadObserver.
@@ -54,26 +54,27 @@ func (t *tally) Sent(e event.Sent) {
 // Delivered implements event.WorkObserver.
 func (t *tally) Delivered(event.Delivered) { t.delivered.Add(1) }
 
-// orderRoom is for as many orders as an instance may be behind with. There are a dozen in a run, and one for each fault.
-const orderRoom = 256
+// orderBuffer is how many orders may be queued for an instance. A run has about a dozen, plus one
+// per fault.
+const orderBuffer = 256
 
 func newMember(h hello, k *link) *member {
 	return &member{
-		hello: h, link: k, orders: make(chan order, orderRoom), over: make(chan struct{}),
-		verified: make(chan struct{}), inTime: make(chan struct{}), walked: make(chan struct{}), done: make(chan struct{}), idle: make(chan struct{}),
+		hello: h, link: k, orders: make(chan order, orderBuffer), over: make(chan struct{}),
+		verified: make(chan struct{}), synced: make(chan struct{}), walked: make(chan struct{}), done: make(chan struct{}), idle: make(chan struct{}),
 	}
 }
 
-// tell gives an order. It does not wait until it is written, and orders keep their order.
-func (m *member) tell(o order) {
+// send queues an order without waiting for the write. Orders are written in sequence.
+func (m *member) send(o order) {
 	select {
 	case m.orders <- o:
 	case <-m.over:
 	}
 }
 
-// speak writes orders, and a word now and then, until the link ends.
-func (m *member) speak() {
+// writeLoop writes orders and heartbeats until the link is closed.
+func (m *member) writeLoop() {
 	beat := time.Tick(heartbeat)
 	for {
 		var o order
@@ -90,37 +91,39 @@ func (m *member) speak() {
 	}
 }
 
-// start lets the instance do its share. The observers hear what comes of it.
+// start starts the instance's share, whose events go to the given observers.
 func (m *member) start(s *start, to codec.Observers) {
 	m.mu.Lock()
 	m.work = to.Work
 	to.Load, to.Work = append(event.Load{&m.tally}, to.Load...), append(event.Work{&m.held, &m.tally}, to.Work...)
 	m.events = codec.NewReader(to)
 	m.mu.Unlock()
-	m.tell(order{Start: s})
+	m.send(order{Start: s})
 }
 
-// letGo tells that what its workers had is back at the broker: with the end of their connections, of which they cannot tell any more.
-func (m *member) letGo(at time.Duration) {
+// releaseHeld reports the unacked messages of its workers as released. The broker requeues them
+// when the connections close, which the instance can no longer report.
+func (m *member) releaseHeld(at time.Duration) {
 	m.mu.Lock()
 	work := m.work
 	m.mu.Unlock()
 	m.held.LetGo(work, at)
 }
 
-// listen hears reports until the link ends, and says why it did. now reads the run's clock.
-func (m *member) listen(now func() time.Duration, changed func()) error {
+// readLoop handles reports until the link is closed, and returns the cause. now reads the run's
+// clock.
+func (m *member) readLoop(now func() time.Duration, changed func()) error {
 	var scratch []byte
 	for {
 		r := report{Events: scratch[:0]}
 		if err := m.link.receive(&r); err != nil {
 			return err
 		}
-		if err := m.hear(&r, now); err != nil {
+		if err := m.handle(&r, now); err != nil {
 			return err
 		}
 		if r.Idle && !isClosed(m.idle) {
-			m.letGo(now())
+			m.releaseHeld(now())
 			close(m.idle)
 		}
 		if r.Ready || r.Failed != "" {
@@ -130,8 +133,8 @@ func (m *member) listen(now func() time.Duration, changed func()) error {
 	}
 }
 
-// hear takes a report: its events first.
-func (m *member) hear(r *report, now func() time.Duration) error {
+// handle processes a report, its events first.
+func (m *member) handle(r *report, now func() time.Duration) error {
 	if len(r.Events) > 0 {
 		m.mu.Lock()
 		events := m.events
@@ -145,9 +148,9 @@ func (m *member) hear(r *report, now func() time.Duration) error {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if isClosed(m.inTime) && len(r.Events) > 0 {
+	if isClosed(m.synced) && len(r.Events) > 0 {
 		m.delay = max(0, now()-r.First)
-		m.late = max(m.late, m.delay)
+		m.maxDelay = max(m.maxDelay, m.delay)
 	}
 	m.ready, m.failed = m.ready || r.Ready, m.failed+r.Failed
 	if r.Status != nil {
@@ -156,16 +159,16 @@ func (m *member) hear(r *report, now func() time.Duration) error {
 	if r.Done != nil {
 		m.outcome = *r.Done
 	}
-	shut(m.verified, r.Verified)
-	shut(m.inTime, r.InTime)
-	shut(m.walked, r.Walked || r.Done != nil)
-	shut(m.done, r.Done != nil)
+	closeIf(m.verified, r.Verified)
+	closeIf(m.synced, r.InTime)
+	closeIf(m.walked, r.Walked || r.Done != nil)
+	closeIf(m.done, r.Done != nil)
 	return nil
 }
 
-// shut closes a channel once; mu is held.
-func shut(c chan struct{}, now bool) {
-	if now && !isClosed(c) {
+// closeIf closes c if cond holds and c is still open. The caller holds mu.
+func closeIf(c chan struct{}, cond bool) {
+	if cond && !isClosed(c) {
 		close(c)
 	}
 }
@@ -183,10 +186,10 @@ func isClosed(c chan struct{}) bool {
 func (m *member) failure() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return cmp.Or(m.failed, "its connection has ended")
+	return cmp.Or(m.failed, "its connection was closed")
 }
 
-// state returns what was heard last of how it fares.
+// state returns the instance's latest status.
 func (m *member) state() status {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"spillway/internal/profile"
 )
 
-// Pack writes a profile as text, with the files that it names.
+// Pack serialises a profile and the files that it names.
 func Pack(p *profile.Profile, files load.Files) (text []byte, named map[string][]byte, err error) {
 	if len(files.Of(p)) == 0 {
 		return marshal(p), nil, nil
@@ -18,7 +18,7 @@ func Pack(p *profile.Profile, files load.Files) (text []byte, named map[string][
 	if err != nil {
 		return nil, nil, err
 	}
-	defer func() { _ = os.RemoveAll(dir) }() // it is for temporary files
+	defer func() { _ = os.RemoveAll(dir) }() // best effort
 	kept, err := files.Keep(dir, p)
 	if err != nil {
 		return nil, nil, err
@@ -34,14 +34,14 @@ func Pack(p *profile.Profile, files load.Files) (text []byte, named map[string][
 	return marshal(kept), named, err
 }
 
-// marshal leaves out all secrets but those in messages, which other instances publish.
+// marshal omits all secrets except those in messages, which other instances have to publish.
 func marshal(p *profile.Profile) []byte {
 	sent := p.Redacted()
 	sent.Message = p.Message
 	return profile.MarshalWithSecrets(sent)
 }
 
-// unpack is the inverse of Pack. The files are in memory then.
+// unpack is the inverse of Pack. It leaves no files on disk.
 func unpack(text []byte, named map[string][]byte) (*profile.Profile, load.Files, error) {
 	source, files := profile.Source{Name: "the run's profile", Data: text}, load.Files{}
 	_, err := profile.Parse(source, nil, localFiles)
@@ -62,7 +62,7 @@ func unpack(text []byte, named map[string][]byte) (*profile.Profile, load.Files,
 	return p, files, err
 }
 
-// localFiles refuses a profile that names a file of the member's own machine.
+// localFiles rejects a profile that names a path on the member's own machine.
 func localFiles(p *profile.Profile, report func(path, message string)) {
 	for key, name := range load.NamedFiles(p) {
 		if !filepath.IsLocal(name) {
@@ -71,16 +71,16 @@ func localFiles(p *profile.Profile, report func(path, message string)) {
 	}
 }
 
-// write puts files into a folder, and nowhere else.
+// write stores files in dir. No name can escape it.
 func write(dir string, named map[string][]byte) error {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = root.Close() }() // what was written is closed
+	defer func() { _ = root.Close() }() // the files are already closed
 	for name, text := range named {
-		if folder := filepath.Dir(name); folder != "." {
-			if err := root.MkdirAll(folder, 0o700); err != nil {
+		if parent := filepath.Dir(name); parent != "." {
+			if err := root.MkdirAll(parent, 0o700); err != nil {
 				return err
 			}
 		}

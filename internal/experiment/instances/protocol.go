@@ -17,76 +17,78 @@ const (
 	RoleWork = "work" // it consumes
 )
 
-// An instance says hello. After that it sends reports, and the lead orders.
+// The types below are the wire protocol. gob matches fields by name, so do not rename them. An
+// instance sends a hello and then reports; the lead sends orders.
 
-// hello is who calls.
+// hello identifies the connecting instance.
 type hello struct {
 	Name, Role string
-	Build      string // both ends must be of the same
-	Clock      bool   // the connection is only there to compare clocks
+	Build      string // must be the same on both ends
+	Clock      bool   // this connection is only for comparing clocks
 }
 
-// Task is what an instance is told of a run before anything is made on the servers.
+// Task describes a run to an instance, before anything is provisioned.
 type Task struct {
-	Run     string            // its id
-	Profile []byte            // as text
-	Files   map[string][]byte // that it names
+	Run     string            // run id
+	Profile []byte            // YAML
+	Files   map[string][]byte // the files that the profile names
 	Seed    uint64
 	Prefix  string // of the run's names at the broker
 	Traced  int64  // see load.Config
 }
 
-// start is where the run is, once it is made there, and what the instance is to do. It opens its connections for it.
+// start tells an instance where the provisioned run is and what its share is. The instance then
+// opens its connections.
 type start struct {
-	Scope    string        // at the broker
-	Plan     topology.Plan // as much of it as publishers ask for
+	Scope    string        // the broker namespace
+	Plan     topology.Plan // only the fields that publishers use
 	Share    load.Share
-	Workers  *workergroup.WorkerConfig // of an instance that works; nil otherwise
-	Database postgres.Config           // of the same, without an address; the zero value is none
+	Workers  *workergroup.WorkerConfig // for a work instance; nil otherwise
+	Database postgres.Config           // for a work instance, without an address; the zero value is none
 }
 
-// order is a word of the lead. The zero value says that it is there.
+// order is a message from the lead. The zero value is a heartbeat.
 type order struct {
-	Refused string // why the instance is not wanted
-	Late    bool   // the run has begun without it, and it waits for the end
+	Refused string // why the instance is rejected
+	Late    bool   // the run started without it; wait for the end
 	Task    *Task
 	Verify  *Site
 	Start   *start
 	Clock   *origin         // the run's clock was set
-	Begin   bool            // the load begins
-	Stop    bool            // finish what is under way
-	GiveUp  bool            // end, whatever is under way
-	Fail    *service.Shares // in place of the usual ones
-	Heal    bool            // back to them
-	Measure time.Duration   // an end of the measured load; 0 is none
-	End     bool            // the run is over, or will not be
-	Pause   bool            // the same, and further runs may follow: stay connected
+	Begin   bool            // start the load
+	Stop    bool            // finish the work in progress
+	GiveUp  bool            // abort the work in progress
+	Fail    *service.Shares // override the default failure shares
+	Heal    bool            // restore them
+	Measure time.Duration   // start or end of the measured load; 0 is none
+	End     bool            // the run is over or cancelled
+	Pause   bool            // like End, but stay connected for further runs
 	Again   bool            // after Pause: join the next run
 }
 
-// report is a word of an instance. The zero value says that it is there.
+// report is a message from an instance. The zero value is a heartbeat.
 type report struct {
-	Events   []byte        // see wire.Writer
-	First    time.Duration // when the first of them was heard, by the run's clock
-	Ready    bool          // for the start
-	Verified bool          // it has found the Site
-	Failed   string        // why it cannot have its share
+	Events   []byte        // see codec.Writer
+	First    time.Duration // when the first event was observed, on the run's clock
+	Ready    bool          // it has accepted the task
+	Verified bool          // it has found the Resources
+	Failed   string        // why it cannot do its share
 	Status   *status
-	InTime   bool     // it goes by the run's clock
-	Walked   bool     // no more arrivals come
+	InTime   bool     // its clock is synchronised
+	Walked   bool     // its schedule has ended
 	Done     *outcome // its share is done, and no event follows
 	Idle     bool     // after Pause: its share has ended
 }
 
-// status is how an instance fares just now.
+// status is a snapshot of an instance's counters.
 type status struct {
 	Pool      postgres.PoolStats
-	Simulated int64 // attempts that the failure model let fail
+	Simulated int64 // attempts that the failure model failed
 	CPU       time.Duration
-	WrongBy   time.Duration // of its clock, at most so far
+	WrongBy   time.Duration // largest possible clock error so far
 }
 
-// outcome is what it knows of itself in the end.
+// outcome is an instance's final report about itself.
 type outcome struct {
 	Punctuality load.Punctuality
 	Findings    []result.Finding // about its process and its machine

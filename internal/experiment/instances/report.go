@@ -11,26 +11,29 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// Bounds of what other machines may do to the figures of a run.
+// Validity limits of a distributed run.
 const (
-	// A clock that is wrong spoils what begins on one machine and ends on another: by more than maxWrongBy, and more than that share of the median sojourn.
-	maxWrongBy      = time.Millisecond
-	maxShareOfWrong = 0.1
-	// maxToldLate is how often the ages of messages are sampled: events that come later are not in the sample that they belong to.
-	maxToldLate = 100 * time.Millisecond
+	// Clock error distorts latencies that start on one machine and end on another. It is reported
+	// when it exceeds both maxClockError and maxClockErrorShare of the median sojourn.
+	maxClockError      = time.Millisecond
+	maxClockErrorShare = 0.1
+	// maxEventDelay is the sampling interval of message ages. An event that arrives later misses
+	// its sample.
+	maxEventDelay = 100 * time.Millisecond
 )
 
-// all returns the instances of the run, those that publish first.
-func (l *Lead) all() []*member { return slices.Concat(l.of(RoleLoad), l.of(RoleWork)) }
+// all returns the instances of the run, load instances first.
+func (l *Lead) all() []*member { return slices.Concat(l.withRole(RoleLoad), l.withRole(RoleWork)) }
 
-// Measure implements part.Part: every instance looks at itself at both ends of the measured load.
+// Measure implements part.Part. Every instance samples its resource usage at the start and end of
+// the measured load.
 func (l *Lead) Measure(_ context.Context, at time.Duration) {
 	for _, m := range l.all() {
-		m.tell(order{Measure: at})
+		m.send(order{Measure: at})
 	}
 }
 
-// Instances returns who shared the run, as the result has them.
+// Instances returns the run's instances for the result.
 func (l *Lead) Instances() (all []result.Instance) {
 	for i, m := range l.all() {
 		s := m.state()
@@ -41,7 +44,7 @@ func (l *Lead) Instances() (all []result.Instance) {
 	return all
 }
 
-// Shown returns the same as the run's metrics show them.
+// Metrics returns the run's instances for the Prometheus metrics.
 func (l *Lead) Shown() (all []metrics.Instance) {
 	for _, m := range l.all() {
 		m.mu.Lock()
@@ -63,34 +66,36 @@ func (l *Lead) Report(_ *part.Outcome, res *result.Result, f *verdict.Findings) 
 	}
 	l.mu.Unlock()
 	for _, m := range l.all() {
-		m.distrust(res.Latency.Sojourn, f)
+		m.addFindings(res.Latency.Sojourn, f)
 	}
 }
 
-// distrust names what the instance, its clock or the way to it did to the figures of a run.
-func (m *member) distrust(sojourn *result.Latency, f *verdict.Findings) {
+// addFindings reports how the instance, its clock or its network may have distorted the results.
+func (m *member) addFindings(sojourn *result.Latency, f *verdict.Findings) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if wrongBy := m.status.WrongBy; wrongBy > maxWrongBy && spoils(wrongBy, sojourn) {
-		f.Machine("clocks-apart", "the clock of %s may have been wrong by %v (bound %v, or %s of the median sojourn): latencies that begin on one machine "+
-			"and end on another are doubtful", m.Name, wrongBy.Round(time.Microsecond), maxWrongBy, verdict.Percent(maxShareOfWrong))
+	if clockError := m.status.WrongBy; clockError > maxClockError && distortsSojourn(clockError, sojourn) {
+		f.Machine("clocks-apart", "the clock of %s may have been off by %v (limit %v, or %s of the median sojourn): latencies that start on one machine "+
+			"and end on another are unreliable", m.Name, clockError.Round(time.Microsecond), maxClockError, verdict.Percent(maxClockErrorShare))
 	}
-	if m.late > maxToldLate {
-		f.Machine("events-late", "%s told events up to %v after they had happened (bound %v): the network, or the machine of the lead, could not follow, and "+
-			"the ages of messages are doubtful", m.Name, m.late.Round(time.Millisecond), maxToldLate)
+	if m.maxDelay > maxEventDelay {
+		f.Machine("events-late", "events from %s arrived up to %v late (limit %v): the network or the lead's machine could not keep up, so "+
+			"message ages are unreliable", m.Name, m.maxDelay.Round(time.Millisecond), maxEventDelay)
 	}
 	for _, found := range m.outcome.Findings {
-		weigh(found, f)("%s: %s", m.Name, found.Message)
+		adderFor(found, f)("%s: %s", m.Name, found.Message)
 	}
 }
 
-// spoils reports whether an error of a clock is more than a small part of the usual sojourn. Without one it spoils nothing.
-func spoils(wrongBy time.Duration, sojourn *result.Latency) bool {
-	return sojourn != nil && wrongBy.Seconds() > maxShareOfWrong*sojourn.P50
+// distortsSojourn reports whether a clock error is significant relative to the median sojourn. It
+// is false if no sojourn was measured.
+func distortsSojourn(clockError time.Duration, sojourn *result.Latency) bool {
+	return sojourn != nil && clockError.Seconds() > maxClockErrorShare*sojourn.P50
 }
 
-// weigh returns what adds a finding of another instance with the weight that it would have here.
-func weigh(found result.Finding, f *verdict.Findings) func(format string, args ...any) {
+// adderFor returns a function that adds a remote finding with the severity that it would have
+// locally.
+func adderFor(found result.Finding, f *verdict.Findings) func(format string, args ...any) {
 	add := f.Invalid
 	switch {
 	case found.OfMachine():

@@ -5,17 +5,17 @@ import (
 	"time"
 )
 
-// Series keeps the instances between the runs of one command. At the end of a run they stay connected to its lead,
-// idle, so they notice if the command is killed. The lead of the next run listens at the same address, and then has
-// them join again.
+// Series keeps instances connected between the runs of one command. After a run they stay connected
+// to its lead, idle, so that they notice if the command is killed. The next run's lead listens on
+// the same address, and has them rejoin.
 //
 // The zero value is ready to use. Its runs must not overlap. Call Close after the last one.
 type Series struct {
-	addr string    // at which the first lead listened, in case it had to choose a port
+	addr string    // the first lead's address, in case its port was chosen automatically
 	idle []*member // of the latest run
 }
 
-// recall has the idle instances join the lead that now listens, and reports whether there are any.
+// recall asks the idle instances to join the new lead, and reports whether there were any.
 func (s *Series) recall() bool {
 	if s == nil {
 		return false
@@ -23,7 +23,7 @@ func (s *Series) recall() bool {
 	idle := s.idle
 	s.idle = nil
 	for _, m := range idle {
-		m.tell(order{Again: true})
+		m.send(order{Again: true})
 	}
 	return len(idle) > 0
 }
@@ -34,11 +34,11 @@ func (s *Series) Close() {
 	s.idle = nil
 }
 
-// dismiss gives an order that ends a run, and waits until every member has left or, after Pause, is idle. It drops
-// those that take longer than closeTimeout.
+// dismiss sends an order that ends a run, and waits until every member has left or, after Pause, is
+// idle. It drops those that take longer than closeTimeout.
 func dismiss(all []*member, o order) {
 	for _, m := range all {
-		m.tell(o)
+		m.send(o)
 	}
 	timer := time.NewTimer(closeTimeout)
 	defer timer.Stop()

@@ -12,7 +12,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// testSeries is a series with one instance, whose calls go to the port of the latest lead.
+// testSeries is a series with one instance, which dials the latest lead's port.
 type testSeries struct {
 	Series
 	t     *testing.T
@@ -42,7 +42,7 @@ func (s *testSeries) next() *testLead {
 	return x
 }
 
-func TestInstanceServesASeries(t *testing.T) {
+func TestSeries_reusesInstance(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newTestSeries(t)
@@ -57,8 +57,8 @@ func TestInstanceServesASeries(t *testing.T) {
 	})
 }
 
-// TestInterruptWhileInstancesRejoin cancels the run before the instance has called its lead.
-func TestInterruptWhileInstancesRejoin(t *testing.T) {
+// The run is cancelled before the instance has connected to its lead.
+func TestSeries_interruptWhileInstancesRejoin(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newTestSeries(t)
@@ -74,7 +74,7 @@ func TestInterruptWhileInstancesRejoin(t *testing.T) {
 	})
 }
 
-func TestIdleInstanceNoticesAKilledLead(t *testing.T) {
+func TestSeries_idleInstanceNoticesKilledLead(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newTestSeries(t)

@@ -22,7 +22,7 @@ import (
 
 const token = "0123456789abcdef0123456789abcdef"
 
-// pipeListener is a port whose callers come by pipes, so that time can be faked.
+// pipeListener is a listener on in-memory pipes, so that time can be faked.
 type pipeListener struct {
 	calls  chan net.Conn
 	once   sync.Once
@@ -33,36 +33,36 @@ func newPipeListener() *pipeListener {
 	return &pipeListener{calls: make(chan net.Conn), closed: make(chan struct{})}
 }
 
-func (h *pipeListener) Accept() (net.Conn, error) {
+func (l *pipeListener) Accept() (net.Conn, error) {
 	select {
-	case c := <-h.calls:
+	case c := <-l.calls:
 		return c, nil
-	case <-h.closed:
+	case <-l.closed:
 		return nil, net.ErrClosed
 	}
 }
 
-func (h *pipeListener) Close() error   { h.once.Do(func() { close(h.closed) }); return nil }
-func (h *pipeListener) Addr() net.Addr { return &net.TCPAddr{Port: 7070} }
+func (l *pipeListener) Close() error   { l.once.Do(func() { close(l.closed) }); return nil }
+func (l *pipeListener) Addr() net.Addr { return &net.TCPAddr{Port: 7070} }
 
-func (h *pipeListener) dial(context.Context, string, string) (net.Conn, error) {
+func (l *pipeListener) dial(context.Context, string, string) (net.Conn, error) {
 	here, there := net.Pipe()
 	select {
-	case h.calls <- there:
-		return &line{Conn: here, muted: make(chan struct{}), closed: make(chan struct{})}, nil
-	case <-h.closed:
+	case l.calls <- there:
+		return &mutableConn{Conn: here, muted: make(chan struct{}), closed: make(chan struct{})}, nil
+	case <-l.closed:
 		return nil, net.ErrClosed
 	}
 }
 
-// line is an instance's end of a connection, which can become silent.
-type line struct {
+// mutableConn is an instance's end of a connection, which can be muted.
+type mutableConn struct {
 	net.Conn
 	muted, closed chan struct{}
 	once          sync.Once
 }
 
-func (l *line) Write(b []byte) (int, error) {
+func (l *mutableConn) Write(b []byte) (int, error) {
 	select {
 	case <-l.muted:
 		<-l.closed
@@ -72,33 +72,33 @@ func (l *line) Write(b []byte) (int, error) {
 	}
 }
 
-func (l *line) Close() error {
+func (l *mutableConn) Close() error {
 	l.once.Do(func() { close(l.closed) })
 	return l.Conn.Close()
 }
 
-// mute lets an instance say no more, as one does that is frozen, or whose network is gone.
-func mute(i *instance) { close(i.link.conn.NetConn().(*patient).Conn.(*line).muted) }
+// mute drops an instance's writes, as if it were frozen or partitioned.
+func mute(i *instance) { close(i.link.conn.NetConn().(*deadlineConn).Conn.(*mutableConn).muted) }
 
-// testLead is the lead of a run with its instances, in one process and a bubble.
+// testLead is a lead with its instances, in one process and a synctest bubble.
 type testLead struct {
 	*Lead
 	port *pipeListener
 	t    *testing.T
 	task Task
 
-	last func(*testShare) // what a share does before it ends; nil for nothing
+	last func(*testShare) // runs before a share ends; optional
 
 	mu     sync.Mutex   // guards the next two
 	said   []string     // by the lead
 	shares []*testShare // shares that have begun
 }
 
-// newTestLead is a lead that waits for so many instances of each role.
+// newTestLead returns a lead that waits for the given number of instances of each role.
 func newTestLead(t *testing.T, loaders, workers int) *testLead {
 	t.Helper()
 	p := must.Get(profile.Parse(profile.Source{Data: []byte("name: a\nload: {rate: 100, duration: 1s}\n")}, nil))(t)
-	settings := must.Get(secure(token))(t)
+	settings := must.Get(tlsConfig(token))(t)
 	text, _, err := Pack(p, nil)
 	must.Do(t, err)
 	x := &testLead{port: newPipeListener(), t: t, task: Task{Run: "run", Profile: text}}
@@ -113,7 +113,7 @@ func newTestLead(t *testing.T, loaders, workers int) *testLead {
 	return x
 }
 
-// reachable is where the instances of these tests find the servers, which they never call.
+// reachable returns server addresses, which these tests never dial.
 func reachable(*profile.Profile) (Servers, error) {
 	return Servers{Broker: open.Address{URIs: []string{"amqp://broker.test"}}, Postgres: "postgres://database.test"}, nil
 }
@@ -139,7 +139,7 @@ func (x *testLead) join(ctx context.Context, role, name string, change func(*Opt
 	return ended
 }
 
-// gathered has everybody come, and starts the run: each tells of one message.
+// gathered has all instances join and starts the run. Each reports one message.
 func (x *testLead) gathered(heard event.Load, worked event.Work) (ended map[string]<-chan error, over func()) {
 	x.t.Helper()
 	ended = map[string]<-chan error{}
@@ -155,8 +155,8 @@ func (x *testLead) gathered(heard event.Load, worked event.Work) (ended map[stri
 	publishers := x.Publishers(&topology.Plan{}, "", event.NopLinks{})
 	workers := x.Workers(WorkersConfig{Shares: make([]workergroup.WorkerConfig, x.cfg.Work), Observer: worked, Links: event.NopLinks{}, Breakers: event.Breakers{}})
 	var running sync.WaitGroup
-	running.Go(func() { _ = publishers.Run(x.t.Context(), heard) }) // it has no error
-	running.Go(func() { _ = workers.Run(x.t.Context()) })           // the same
+	running.Go(func() { _ = publishers.Run(x.t.Context(), heard) }) // never fails
+	running.Go(func() { _ = workers.Run(x.t.Context()) })           // never fails
 	start := time.Now()
 	x.cfg.Clock.Restart(start, start)
 	workers.Synchronise(x.t.Context())
@@ -169,7 +169,7 @@ func (x *testLead) gathered(heard event.Load, worked event.Work) (ended map[stri
 	}
 }
 
-// testShare is the share of an instance, which tells of one message and then waits for its end.
+// testShare reports one message, and then waits until it is stopped.
 type testShare struct {
 	*instance
 	start   *start
@@ -179,31 +179,31 @@ type testShare struct {
 	walked  chan struct{}
 }
 
-func (a *testShare) Run(ctx context.Context) error {
-	if a.Role == RoleWork {
-		a.heard.Delivered(event.Delivered{Seq: 7, Attempt: 1, At: a.clock.run.Now()})
+func (s *testShare) Run(ctx context.Context) error {
+	if s.Role == RoleWork {
+		s.events.Delivered(event.Delivered{Seq: 7, Attempt: 1, At: s.clock.run.Now()})
 	}
 	select {
-	case <-a.stopped:
+	case <-s.stopped:
 	case <-ctx.Done():
 	}
-	if a.last != nil {
-		a.last(a)
+	if s.last != nil {
+		s.last(s)
 	}
 	return nil
 }
 
-func (a *testShare) Begin() {
-	a.heard.Arrived(event.Arrival{Seq: int64(a.start.Share.Instance), Scheduled: a.clock.run.Now()})
-	close(a.walked)
+func (s *testShare) Begin() {
+	s.events.Arrived(event.Arrival{Seq: int64(s.start.Share.Instance), Scheduled: s.clock.run.Now()})
+	close(s.walked)
 }
 
-func (a *testShare) Stop()                         { a.once.Do(func() { close(a.stopped) }) }
-func (a *testShare) Walked() <-chan struct{}       { return a.walked }
-func (a *testShare) Fail(service.Shares)           {}
-func (a *testShare) Heal()                         {}
+func (s *testShare) Stop()                         { s.once.Do(func() { close(s.stopped) }) }
+func (s *testShare) Walked() <-chan struct{}       { return s.walked }
+func (s *testShare) Fail(service.Shares)           {}
+func (s *testShare) Heal()                         {}
 func (a *testShare) Status(s *status)              { s.Simulated = 3 }
-func (a *testShare) Punctuality() load.Punctuality { return load.Punctuality{Late: 5} }
+func (s *testShare) Punctuality() load.Punctuality { return load.Punctuality{Late: 5} }
 
 // begun returns the shares of a role.
 func (x *testLead) begun(role string) (all []*testShare) {
@@ -217,8 +217,8 @@ func (x *testLead) begun(role string) (all []*testShare) {
 	return all
 }
 
-// says fails unless the lead has said something with the given words.
-func (x *testLead) says(words string) {
+// wantLog fails unless the lead has logged the given text.
+func (x *testLead) wantLog(words string) {
 	x.t.Helper()
 	synctest.Wait()
 	x.mu.Lock()

@@ -14,60 +14,61 @@ import (
 	"spillway/workers/service"
 )
 
-// team is the instances of one role, as the run's load or as its workers.
+// team is the instances of one role.
 type team struct {
 	lead    *Lead
 	members []*member
-	started chan struct{} // closed when all have their start, which is their first order
+	started chan struct{} // closed when all were sent Start, which must precede other orders
 }
 
 func (l *Lead) team(role string) team {
-	return team{lead: l, members: l.of(role), started: make(chan struct{})}
+	return team{lead: l, members: l.withRole(role), started: make(chan struct{})}
 }
 
-// giveUpTimeout is for what instances have still to tell when the run does not wait for their work any more.
+// giveUpTimeout is how long instances have to send their remaining events after an abort.
 const giveUpTimeout = 5 * time.Second
 
-// run gives each its start, and returns when all are done or gone, or some time after the end of ctx.
+// run starts each instance, and returns when all are done or lost, or giveUpTimeout after ctx is
+// done.
 func (t *team) run(ctx context.Context, start func(i int) *start, to codec.Observers) {
 	for i, m := range t.members {
 		m.start(start(i), to)
 	}
 	close(t.started)
-	defer context.AfterFunc(ctx, func() { t.tell(order{GiveUp: true}) })()
+	defer context.AfterFunc(ctx, func() { t.send(order{GiveUp: true}) })()
 	bounded, release := broker.Outlive(ctx, giveUpTimeout)
 	defer release()
-	t.each(bounded, func(m *member) <-chan struct{} { return m.done })
+	t.awaitAll(bounded, func(m *member) <-chan struct{} { return m.done })
 }
 
-// each waits until every instance has said something, or is gone, or ctx ends.
-func (t *team) each(ctx context.Context, said func(*member) <-chan struct{}) {
+// awaitAll waits until each instance has signalled or is lost, or until ctx is done.
+func (t *team) awaitAll(ctx context.Context, signal func(*member) <-chan struct{}) {
 	for _, m := range t.members {
 		select {
-		case <-said(m):
+		case <-signal(m):
 		case <-m.over:
 		case <-ctx.Done():
 		}
 	}
 }
 
-func (t *team) tell(o order) {
+func (t *team) send(o order) {
 	<-t.started
 	for _, m := range t.members {
-		m.tell(o)
+		m.send(o)
 	}
 }
 
-// clock returns the run's clock as it was set.
+// clock returns the origin of the run's clock.
 func (t *team) clock() *origin {
 	start := t.lead.cfg.Clock.Start()
-	return &origin{At: start.Sub(t.lead.began), Wall: start.Round(0)}
+	return &origin{At: start.Sub(t.lead.epoch), Wall: start.Round(0)}
 }
 
-// Stop lets them take nothing new, and finish the rest.
-func (t *team) Stop() { t.tell(order{Stop: true}) }
+// Stop makes the instances stop taking new work and finish the rest.
+func (t *team) Stop() { t.send(order{Stop: true}) }
 
-// CPU returns the processor time of the instances, as far as they have told.
+// CPU returns the total CPU time that the instances have reported.
 func (t *team) CPU() (sum time.Duration) {
 	for _, m := range t.members {
 		sum += m.state().CPU
@@ -75,7 +76,7 @@ func (t *team) CPU() (sum time.Duration) {
 	return sum
 }
 
-// Publishers is the load instances as the load of a run.
+// Publishers controls the load instances of a run.
 type Publishers struct {
 	team
 	plan   topology.Plan
@@ -84,31 +85,31 @@ type Publishers struct {
 	walked chan struct{}
 }
 
-// Publishers returns the load of a run whose queues are there.
+// Publishers returns the load instances. The queues must exist.
 func (l *Lead) Publishers(plan *topology.Plan, scope string, links event.LinkObserver) *Publishers {
 	asked := topology.Plan{Orders: plan.Orders, Shards: plan.Shards}
 	return &Publishers{team: l.team(RoleLoad), plan: asked, scope: scope, links: links, walked: make(chan struct{})}
 }
 
-// Run implements load.Elsewhere.
-func (p *Publishers) Run(ctx context.Context, heard event.LoadObserver) error {
+// Run implements load.Remote.
+func (p *Publishers) Run(ctx context.Context, observer event.LoadObserver) error {
 	go func() {
-		p.each(context.WithoutCancel(ctx), func(m *member) <-chan struct{} { return m.walked })
+		p.awaitAll(context.WithoutCancel(ctx), func(m *member) <-chan struct{} { return m.walked })
 		close(p.walked)
 	}()
 	p.run(ctx, func(i int) *start {
 		return &start{Scope: p.scope, Plan: p.plan, Share: load.Share{Instance: i, Instances: len(p.members)}}
-	}, codec.Observers{Load: event.Load{heard}, Links: event.Links{p.links}})
+	}, codec.Observers{Load: event.Load{observer}, Links: event.Links{p.links}})
 	return nil
 }
 
-// Begin implements load.Elsewhere.
-func (p *Publishers) Begin() { p.tell(order{Clock: p.clock(), Begin: true}) }
+// Begin implements load.Remote.
+func (p *Publishers) Begin() { p.send(order{Clock: p.clock(), Begin: true}) }
 
-// Walked implements load.Elsewhere.
+// Walked implements load.Remote.
 func (p *Publishers) Walked() <-chan struct{} { return p.walked }
 
-// Punctuality implements load.Elsewhere.
+// Punctuality implements load.Remote.
 func (p *Publishers) Punctuality() (all []load.Punctuality) {
 	for _, m := range p.members {
 		m.mu.Lock()
@@ -120,13 +121,13 @@ func (p *Publishers) Punctuality() (all []load.Punctuality) {
 	return all
 }
 
-// Workers is the work instances as the workers of a run.
+// Workers controls the work instances of a run.
 type Workers struct {
 	team
 	cfg WorkersConfig
 }
 
-// WorkersConfig is what a run has for its workers.
+// WorkersConfig configures Workers.
 type WorkersConfig struct {
 	Shares   []workergroup.WorkerConfig // one for each instance
 	Scope    string
@@ -136,7 +137,7 @@ type WorkersConfig struct {
 	Breakers event.BreakerObserver
 }
 
-// Workers returns the workers of a run whose queues and tables are there.
+// Workers returns the work instances. The queues and tables must exist.
 func (l *Lead) Workers(c WorkersConfig) *Workers { return &Workers{l.team(RoleWork), c} }
 
 // Run implements workergroup.Elsewhere.
@@ -149,17 +150,17 @@ func (w *Workers) Run(ctx context.Context) error {
 
 // Synchronise implements workergroup.Elsewhere.
 func (w *Workers) Synchronise(ctx context.Context) {
-	w.tell(order{Clock: w.clock()})
-	w.each(ctx, func(m *member) <-chan struct{} { return m.inTime })
+	w.send(order{Clock: w.clock()})
+	w.awaitAll(ctx, func(m *member) <-chan struct{} { return m.synced })
 }
 
-// Open puts failure shares in place of the usual ones, until Close.
-func (w *Workers) Open(window service.Shares) { w.tell(order{Fail: &window}) }
+// Open overrides the default failure shares until Close.
+func (w *Workers) Open(window service.Shares) { w.send(order{Fail: &window}) }
 
-// Close ends that.
-func (w *Workers) Close() { w.tell(order{Heal: true}) }
+// Close restores the default failure shares.
+func (w *Workers) Close() { w.send(order{Heal: true}) }
 
-// Simulated returns how many attempts the failure model has let fail, as far as the instances have told.
+// Simulated returns the total number of simulated failures that the instances have reported.
 func (w *Workers) Simulated() (sum int64) {
 	for _, m := range w.members {
 		sum += m.state().Simulated
@@ -175,5 +176,5 @@ func (w *Workers) Pool() (sum postgres.PoolStats) {
 	return sum
 }
 
-// Deaths implements workergroup.Elsewhere. Instances that are gone are told of by the Lead.
+// Deaths implements workergroup.Elsewhere. The Lead reports lost instances.
 func (w *Workers) Deaths() []error { return nil }

@@ -13,30 +13,32 @@ import (
 	"spillway/internal/experiment/part"
 )
 
-// tellersOf has the address of a lead, and a number of messages. A process that finds it is the instances of BenchmarkLead, and no test.
-const tellersOf = "SPILLWAY_TEST_TELLERS_OF"
+// emittersEnv holds the address of a lead and a number of messages. A process that has it set runs
+// the instances of BenchmarkLead instead of tests.
+const emittersEnv = "SPILLWAY_TEST_TELLERS_OF"
 
 const (
-	tellers     = 10                   // that publish, and as many that work: one processor does so much
-	interval    = 2 * time.Microsecond // between two messages of all: 500,000 a second
-	behind      = 2500                 // messages that are due until one is confirmed, and until one is handled: 5 ms
+	tellers     = 10                   // load instances, and as many work instances: what one CPU can run
+	interval    = 2 * time.Microsecond // between two messages overall: 500,000 per second
+	behind      = 2500                 // messages until a confirm, and until handling: 5 ms
 	parkedEvery = 1000
 	ackedAtOnce = 10
-	apart       = 250_000 // messages that an instance may be ahead of another: half a second
+	apart       = 250_000 // messages that one instance may be ahead of another: half a second
 )
 
 func dueAt(seq int64) time.Duration { return part.LeadTime + time.Duration(seq)*interval }
 
-// teller is the share of an instance that tells of messages when they are due, as if it had published them, or worked for them.
-type teller struct {
+// emitter is a share that emits the events of messages when they are due, as if it had published or
+// handled them.
+type emitter struct {
 	*testShare
-	first, messages int64 // its own are every so manyth from the first on
+	first, messages int64 // it owns every n-th message from first
 	told            *atomic.Int64
-	all             []atomic.Int64 // how far each instance has told, this one included
+	all             []atomic.Int64 // progress of each instance, including this one
 }
 
-// tellAll has all instances join a lead, and returns when the run is over.
-func tellAll(lead string) {
+// runEmitters has all instances join a lead, and returns when the run is over.
+func runEmitters(lead string) {
 	var address string
 	var messages int64
 	if _, err := fmt.Sscan(lead, &address, &messages); err != nil {
@@ -52,7 +54,7 @@ func tellAll(lead string) {
 				Say: func(string, ...any) {},
 				newShare: func(_ context.Context, in *instance, s *start) (share, error) {
 					a := &testShare{instance: in, start: s, stopped: make(chan struct{}), walked: make(chan struct{})}
-					return &teller{a, i, messages, &told[2*int(i)+k], told}, nil
+					return &emitter{a, i, messages, &told[2*int(i)+k], told}, nil
 				},
 			}
 			all.Go(func() {
@@ -65,71 +67,71 @@ func tellAll(lead string) {
 	all.Wait()
 }
 
-// Begin implements share. The run's clock says when messages are due.
-func (t *teller) Begin() {}
+// Begin implements share. Messages are due by the run's clock.
+func (e *emitter) Begin() {}
 
 // Run implements share.
-func (t *teller) Run(ctx context.Context) error {
-	tell := t.published
-	if t.Role == RoleWork {
-		tell = t.worked
+func (e *emitter) Run(ctx context.Context) error {
+	tell := e.published
+	if e.Role == RoleWork {
+		tell = e.worked
 	}
 	until := int64(0)
-	for seq := t.first; seq < t.messages+behind; seq += tellers {
-		for ; seq >= until; until = t.until(seq) {
+	for seq := e.first; seq < e.messages+behind; seq += tellers {
+		for ; seq >= until; until = e.until(seq) {
 			if !broker.Wait(ctx, time.Millisecond) {
 				return nil
 			}
 		}
 		tell(seq)
 	}
-	close(t.walked)
-	if t.Role == RoleWork {
-		<-t.stopped
+	close(e.walked)
+	if e.Role == RoleWork {
+		<-e.stopped
 	}
 	return nil
 }
 
-// until returns the first message that is not to be told of yet, since it is not due, or since the lead is behind with what others tell: no worker has
-// messages that were not published.
-func (t *teller) until(seq int64) int64 {
-	t.told.Store(seq)
-	until := int64((t.now()-part.LeadTime)/interval) + 1
-	for i := range t.all {
-		until = min(until, t.all[i].Load()+apart)
+// until returns the first message that must not be emitted yet, because it is not due or the lead
+// is behind with other instances' events: a worker cannot have an unpublished message.
+func (e *emitter) until(seq int64) int64 {
+	e.told.Store(seq)
+	until := int64((e.now()-part.LeadTime)/interval) + 1
+	for i := range e.all {
+		until = min(until, e.all[i].Load()+apart)
 	}
 	return until
 }
 
 // now reads the run's clock, 0 before it is set.
-func (t *teller) now() time.Duration {
-	t.clock.mu.Lock()
-	defer t.clock.mu.Unlock()
-	if !t.clock.begun {
+func (e *emitter) now() time.Duration {
+	e.clock.mu.Lock()
+	defer e.clock.mu.Unlock()
+	if !e.clock.begun {
 		return 0
 	}
-	return t.clock.run.Now()
+	return e.clock.run.Now()
 }
 
-// published tells that a message was sent, and that an earlier one is confirmed.
-func (t *teller) published(seq int64) {
+// published emits that a message was sent, and that an earlier one was confirmed.
+func (e *emitter) published(seq int64) {
 	const late = 20 * time.Microsecond
 	due := dueAt(seq)
-	if seq < t.messages {
-		t.heard.Arrived(event.Arrival{Seq: seq, Scheduled: due})
-		t.heard.Sent(event.Sent{Seq: seq, Scheduled: due, At: due + late})
+	if seq < e.messages {
+		e.events.Arrived(event.Arrival{Seq: seq, Scheduled: due})
+		e.events.Sent(event.Sent{Seq: seq, Scheduled: due, At: due + late})
 	}
 	if earlier := seq - behind; earlier >= 0 {
-		t.heard.Settled(event.Settled{
+		e.events.Settled(event.Settled{
 			Seq: earlier, Scheduled: dueAt(earlier), Sent: dueAt(earlier) + late, At: due, Outcome: broker.Confirmed, Final: true,
 		})
 	}
 }
 
-// worked tells that a message was delivered, and that an earlier one is done or parked.
-func (t *teller) worked(seq int64) {
-	if seq < t.messages {
-		t.heard.Delivered(event.Delivered{Seq: seq, Attempt: 1, At: dueAt(seq)})
+// worked emits that a message was delivered, and that an earlier one is done or parked.
+func (e *emitter) worked(seq int64) {
+	if seq < e.messages {
+		e.events.Delivered(event.Delivered{Seq: seq, Attempt: 1, At: dueAt(seq)})
 	}
 	earlier, now := seq-behind, dueAt(seq)
 	if earlier < 0 {
@@ -142,11 +144,11 @@ func (t *teller) worked(seq int64) {
 	if earlier%parkedEvery == 0 {
 		done.Result = event.Permanent
 	}
-	t.heard.Handled(done)
+	e.events.Handled(done)
 	if done.Result == event.Permanent {
-		t.heard.Parked(event.Parked{Seq: earlier, Attempt: 1, Reason: "permanent", At: now})
+		e.events.Parked(event.Parked{Seq: earlier, Attempt: 1, Reason: "permanent", At: now})
 	}
 	if earlier/tellers%ackedAtOnce == 0 {
-		t.heard.Acked(ackedAtOnce, now)
+		e.events.Acked(ackedAtOnce, now)
 	}
 }

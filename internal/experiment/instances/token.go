@@ -13,16 +13,16 @@ import (
 	"time"
 )
 
-// minToken is how many characters a token has at least, so that nobody finds it by trying.
+// minToken is the minimum length of a token, which puts it beyond brute force.
 const minToken = 32
 
-// Errors of tokens.
+// Token errors.
 var (
-	ErrShortToken = fmt.Errorf("want %d characters or more, such as those of `openssl rand -hex 32`", minToken)
-	errOtherToken = errors.New("the other side has another token; give the lead and all instances the same")
+	ErrShortToken = fmt.Errorf("want at least %d characters, such as the output of `openssl rand -hex 32`", minToken)
+	errOtherToken = errors.New("the peer has a different token; use the same token for the lead and all instances")
 )
 
-// CheckToken returns why nobody can meet by a token, nil when they can.
+// CheckToken returns an error if the token is too short.
 func CheckToken(token string) error {
 	if len(token) < minToken {
 		return ErrShortToken
@@ -30,9 +30,10 @@ func CheckToken(token string) error {
 	return nil
 }
 
-// secure returns the settings of TLS for both ends. They make one key of the token, and trust nobody who has not proved to have it, too: there
-// is no authority, and names and dates of certificates mean nothing.
-func secure(token string) (*tls.Config, error) {
+// tlsConfig returns the TLS configuration for both ends. Each derives the same key from the token,
+// and accepts only a peer that proves it has that key. There is no CA, and the certificates' names
+// and dates are ignored.
+func tlsConfig(token string) (*tls.Config, error) {
 	if err := CheckToken(token); err != nil {
 		return nil, err
 	}
@@ -41,8 +42,8 @@ func secure(token string) (*tls.Config, error) {
 		return nil, err
 	}
 	key := ed25519.NewKeyFromSeed(seed)
-	form := &x509.Certificate{SerialNumber: big.NewInt(1), NotBefore: time.Unix(0, 0), NotAfter: time.Unix(1<<32, 0)}
-	certificate, err := x509.CreateCertificate(rand.Reader, form, form, key.Public(), key)
+	template := &x509.Certificate{SerialNumber: big.NewInt(1), NotBefore: time.Unix(0, 0), NotAfter: time.Unix(1<<32, 0)}
+	certificate, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
 		return nil, err
 	}

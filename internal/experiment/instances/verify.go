@@ -15,9 +15,9 @@ import (
 	"spillway/internal/profile"
 )
 
-// Site is what the lead has provisioned, and every member must find on its own servers.
+// Resources names what the lead has provisioned, which every member must find on its own servers.
 type Site struct {
-	Scope  string // at the broker
+	Scope  string // the broker namespace
 	Queue  string // a work queue
 	Schema string // in the database; "" is none
 }
@@ -27,9 +27,9 @@ const verifyTimeout = 30 * time.Second
 
 // Verify returns when every member has found the run on its servers. The error names those that have not, and wraps ErrUnfit.
 func (l *Lead) Verify(ctx context.Context, s Site) (problems error) {
-	members := slices.Concat(l.of(RoleLoad), l.of(RoleWork))
+	members := slices.Concat(l.withRole(RoleLoad), l.withRole(RoleWork))
 	for _, m := range members {
-		m.tell(order{Verify: &s})
+		m.send(order{Verify: &s})
 	}
 	for _, m := range members {
 		select {
@@ -48,14 +48,14 @@ func (i *instance) verify(ctx context.Context, s *Site) error {
 	ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
 	defer cancel()
 	if err := i.verifyBroker(ctx, s); err != nil {
-		return fmt.Errorf("broker: %w; --uri must lead to the broker of the lead", err)
+		return fmt.Errorf("broker: %w; --uri must point to the same broker as the lead's", err)
 	}
 	if i.Role == RoleWork && s.Schema != "" {
 		if err := i.verifyDatabase(ctx, s.Schema); err != nil {
-			return fmt.Errorf("database: %w; --postgres must name the database of the lead", err)
+			return fmt.Errorf("database: %w; --postgres must point to the same database as the lead's", err)
 		}
 	}
-	return i.tell(report{Verified: true})
+	return i.send(report{Verified: true})
 }
 
 func (i *instance) verifyBroker(ctx context.Context, s *Site) error {
@@ -64,15 +64,15 @@ func (i *instance) verifyBroker(ctx context.Context, s *Site) error {
 		return err
 	}
 	defer b.Close()
-	site := b.Attach(s.Scope)
-	defer site.Close()
-	publisher, err := site.Driver(0).OpenPublisher(ctx, "spillway-check", 1, func([]broker.Settlement) {}, nil)
+	ns := b.Attach(s.Scope)
+	defer ns.Close()
+	publisher, err := ns.Driver(0).OpenPublisher(ctx, "spillway-check", 1, func([]broker.Settlement) {}, nil)
 	if err != nil {
 		return err
 	}
 	publisher.Abort()
 	<-publisher.Done()
-	if _, err := site.Depth(ctx, s.Queue); errors.Is(err, admin.ErrNotFound) { // a user who only publishes may not be allowed to ask
+	if _, err := ns.Depth(ctx, s.Queue); errors.Is(err, admin.ErrNotFound) { // other errors pass: a publish-only user may lack the permission
 		return err
 	}
 	return nil
@@ -98,7 +98,8 @@ var (
 	errHost    = errors.New("the host is not allowed on this member")
 )
 
-// checkEffect refuses what the lead may not make a member do. Loopback needs --allow-host as well: the lead has no business there.
+// checkEffect rejects effects that the lead may not make a member perform. Loopback also needs
+// --allow-host, so that the lead cannot reach the member's local services.
 func (i *instance) checkEffect(e *profile.Effect) error {
 	switch {
 	case e.Kind == profile.EffectCommand:

@@ -15,8 +15,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestAMemberRefusesATaskBeyondItsRights sends profiles that only an altered lead would.
-func TestAMemberRefusesATaskBeyondItsRights(t *testing.T) {
+// Only a modified lead would send these profiles.
+func TestJoin_rejectsForbiddenTask(t *testing.T) {
 	t.Parallel()
 	local := filepath.Join(t.TempDir(), "times.csv")
 	must.Do(t, os.WriteFile(local, []byte("time_s\n0.1\n0.2\n"), 0o600))
@@ -43,8 +43,8 @@ func TestAMemberRefusesATaskBeyondItsRights(t *testing.T) {
 	}
 }
 
-// TestAMemberChecksItsStartOrderToo has an order that differs from the profile, which the member has accepted.
-func TestAMemberChecksItsStartOrderToo(t *testing.T) {
+// The start order differs from the profile that the member has accepted.
+func TestJoin_checksStartOrder(t *testing.T) {
 	t.Parallel()
 	p := must.Get(profile.Parse(profile.Source{Data: []byte("name: a\nload: {rate: 100, duration: 1s}\n")}, nil))(t)
 	i := &instance{profile: p, task: &Task{}, servers: must.Get(reachable(p))(t), clock: &clock{}}
@@ -52,17 +52,17 @@ func TestAMemberChecksItsStartOrderToo(t *testing.T) {
 		errCommand: {Kind: profile.EffectCommand, Command: []string{"true"}},
 		errHost:    {Kind: profile.EffectHTTP, URL: "http://other.test/"},
 	} {
-		if _, err := newWorking(t.Context(), i, &start{Workers: &workergroup.WorkerConfig{Effect: effect}}); !errors.Is(err, want) {
+		if _, err := newWorkShare(t.Context(), i, &start{Workers: &workergroup.WorkerConfig{Effect: effect}}); !errors.Is(err, want) {
 			t.Errorf("%+v: %v, want %v", effect, err, want)
 		}
 	}
 	s := &start{Workers: &workergroup.WorkerConfig{}, Database: postgres.Config{URI: "not an address"}}
-	if _, _ = newWorking(t.Context(), i, s); s.Database.URI != "" {
+	if _, _ = newWorkShare(t.Context(), i, s); s.Database.URI != "" {
 		t.Errorf("the member uses the database address %q of the lead", s.Database.URI)
 	}
 }
 
-func TestPackSendsOnlyTheSecretsOfMessages(t *testing.T) {
+func TestPack_sendsOnlyMessageSecrets(t *testing.T) {
 	t.Parallel()
 	p := &profile.Profile{}
 	p.Service.Env, p.Message.Headers = map[string]string{"DB_PASSWORD": "of-the-service"}, map[string]string{"authorization": "of-the-message"}

@@ -9,23 +9,23 @@ import (
 	"spillway/internal/postgres"
 )
 
-// The database is asked for its figures as often as Prometheus asks for ours. During a fault it may be away.
+// The database is polled at Prometheus's scrape interval. It may be down during a fault.
 const (
 	databaseStatsInterval = time.Second
 	databaseStatsTimeout  = 2 * time.Second
 )
 
-// DatabaseStats shows in the metrics what PostgreSQL says of itself.
+// DatabaseStats is the part that exports PostgreSQL's statistics as metrics.
 type DatabaseStats struct {
 	part.None
 
-	db      *postgres.DB // a connection of its own: handlers must not wait for it, nor it for them
+	db      *postgres.DB // a dedicated connection, so that it does not compete with handlers
 	metrics *metrics.Metrics
 	last    postgres.Statistics
-	asking  part.Background
+	polling part.Background
 }
 
-// NewDatabaseStats asks by a connection that it closes in the end.
+// NewDatabaseStats returns a DatabaseStats that owns db, and closes it in Close.
 func NewDatabaseStats(ctx context.Context, db *postgres.DB, m *metrics.Metrics) (*DatabaseStats, error) {
 	s := &DatabaseStats{db: db, metrics: m}
 	var err error
@@ -34,28 +34,28 @@ func NewDatabaseStats(ctx context.Context, db *postgres.DB, m *metrics.Metrics) 
 }
 
 // Start implements part.Part.
-func (f *DatabaseStats) Start(hard context.Context) error {
-	f.asking.Begin(hard, func(ctx context.Context) { part.Every(ctx, databaseStatsInterval, func() { f.ask(ctx) }) })
+func (s *DatabaseStats) Start(hard context.Context) error {
+	s.polling.Begin(hard, func(ctx context.Context) { part.Every(ctx, databaseStatsInterval, func() { s.poll(ctx) }) })
 	return nil
 }
 
 // Finish implements part.Part.
-func (f *DatabaseStats) Finish(context.Context) { f.asking.End() }
+func (s *DatabaseStats) Finish(context.Context) { s.polling.End() }
 
 // Close implements part.Part.
-func (f *DatabaseStats) Close() { f.db.Close() }
+func (s *DatabaseStats) Close() { s.db.Close() }
 
-// ask takes one look. What was written while the database was away is in the next one that it answers.
-func (f *DatabaseStats) ask(ctx context.Context) {
+// poll takes one sample. Writes that a failed poll misses are included in the next successful one.
+func (s *DatabaseStats) poll(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, databaseStatsTimeout)
 	defer cancel()
-	now, err := f.db.Stats(ctx)
+	now, err := s.db.Stats(ctx)
 	if err != nil {
-		f.metrics.DatabaseSilent()
+		s.metrics.DatabaseSilent()
 		return
 	}
-	grown := now.Since(f.last)
-	f.last = now
-	f.metrics.Wrote(grown.WALBytes, grown.Commits)
-	f.metrics.SetDatabase(now.DeadTuples, now.LockWaits)
+	delta := now.Since(s.last)
+	s.last = now
+	s.metrics.Wrote(delta.WALBytes, delta.Commits)
+	s.metrics.SetDatabase(now.DeadTuples, now.LockWaits)
 }

@@ -10,11 +10,12 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// maxReturns is the last count that is told apart; it stands for more as well, as in retries_per_message.
+// maxReturns is the last bucket, which also holds all higher counts, as in retries_per_message.
 const maxReturns = 64
 
-// DeliveryCounts counts deliveries by what the broker had counted of them before: how often the message had failed, and how often it had
-// been given out. It is heard only where messages are returned instead of copied, and is safe for concurrent use.
+// DeliveryCounts counts deliveries by the broker's delivery count (earlier failures) and acquired
+// count (earlier deliveries). It is used only if retries return messages to the broker instead of
+// republishing them. It is safe for concurrent use.
 type DeliveryCounts struct {
 	part.None
 	event.NopWork
@@ -23,14 +24,14 @@ type DeliveryCounts struct {
 }
 
 // Delivered implements event.WorkObserver.
-func (r *DeliveryCounts) Delivered(e event.Delivered) {
-	r.byDeliveryCount[min(e.DeliveryCount, maxReturns)].Add(1)
-	r.byAcquiredCount[min(e.AcquiredCount, maxReturns)].Add(1)
+func (c *DeliveryCounts) Delivered(e event.Delivered) {
+	c.byDeliveryCount[min(e.DeliveryCount, maxReturns)].Add(1)
+	c.byAcquiredCount[min(e.AcquiredCount, maxReturns)].Add(1)
 }
 
-// Report implements part.Part: deliveries by count, without those that no delivery had.
-func (r *DeliveryCounts) Report(_ *part.Outcome, res *result.Result, _ *verdict.Findings) {
-	res.Messages.ByDeliveryCount, res.Messages.ByAcquiredCount = countsOf(&r.byDeliveryCount), countsOf(&r.byAcquiredCount)
+// Report implements part.Part. Empty buckets are omitted.
+func (c *DeliveryCounts) Report(_ *part.Outcome, res *result.Result, _ *verdict.Findings) {
+	res.Messages.ByDeliveryCount, res.Messages.ByAcquiredCount = countsOf(&c.byDeliveryCount), countsOf(&c.byAcquiredCount)
 }
 
 func countsOf(deliveries *[maxReturns + 1]atomic.Int64) map[string]int64 {

@@ -20,8 +20,9 @@ import (
 	"spillway/workers/inbox"
 )
 
-// EventRelay takes the outgoing events of refusals from the inventory's outbox to the broker. The workers write the rows, a
-// relay of the load side publishes them, and neither knows of the other: they meet at the table, and are joined here.
+// EventRelay is the part that publishes the stock-refused events from the inventory's outbox. The
+// workers write the rows and a relay from the load side publishes them. Those packages share only
+// the table, and are wired together here.
 type EventRelay struct {
 	part.None
 
@@ -30,30 +31,31 @@ type EventRelay struct {
 	relays  *outbox.Relays
 	working part.Background
 
-	found  ledger.Events  // the audit's
+	found  ledger.Events  // found by the audit
 	result *result.Events // nil until the rows were read
-	read   bool           // the queue was, too
+	read   bool           // the queue was read as well
 }
 
-// EventsConfig is what the relays need of their run.
+// EventsConfig configures an EventRelay.
 type EventsConfig struct {
 	Profile     *profile.Profile
 	Run         string
-	DB          *postgres.DB // a pool of EventConnections of its own, so that relays do not wait for handlers; it is closed in the end
+	DB          *postgres.DB // a dedicated pool of EventConnections, so that relays do not wait for handlers; closed by Close
 	Driver      broker.Driver
 	Exchange    string
 	Base        *event.Clock
 	MeasureFrom time.Duration
 	Links       event.LinkObserver
-	Kill        func(outbox.Point) bool // whether a relay dies at a point
-	Dead        func() bool             // whether a server has died: what it holds does not drain
-	Undrained   func()                  // hears that events were left when the drain's time was over
+	Kill        func(outbox.Point) bool // whether a relay crashes at a point
+	Dead        func() bool             // whether a server has died, so that draining is pointless
+	Undrained   func()                  // called if events are left at the drain timeout
 }
 
 const (
-	// eventsWindow is how many events of one relay are unconfirmed at most: at the knee, see load.confirm_window.
+	// eventsWindow is the maximum number of unconfirmed events per relay. It is at the knee; see
+	// load.confirm_window.
 	eventsWindow = 256
-	// stopTimeout bounds the orderly stop of the relays.
+	// stopTimeout bounds the graceful stop of the relays.
 	stopTimeout = 10 * time.Second
 )
 
@@ -62,7 +64,7 @@ func EventConnections(p *profile.Profile) int {
 	return outbox.RelayConnections(p.Inbox.Events.Relays, outbox.DefaultLanes)
 }
 
-// NewEventRelay makes the relays.
+// NewEventRelay builds the relays.
 func NewEventRelay(cfg EventsConfig) *EventRelay {
 	e, r := &cfg.Profile.Inbox.Events, &EventRelay{cfg: cfg, tracker: outbox.NewRelayTracker()}
 	r.relays = outbox.NewRelays(outbox.RelayConfig{
@@ -80,8 +82,8 @@ func (r *EventRelay) Start(hard context.Context) error {
 	return nil
 }
 
-// Finish implements part.Part. The workers have stopped, so no row comes any more, and an empty outbox stays empty. It lets
-// the relays publish what is left, for as long as the profile's drain allows.
+// Finish implements part.Part. It lets the relays publish the remaining rows, for up to
+// drain.timeout. The workers have stopped, so an empty outbox stays empty.
 func (r *EventRelay) Finish(ctx context.Context) {
 	if !r.cfg.Dead() {
 		bounded, cancel := context.WithTimeout(ctx, r.cfg.Profile.Drain.Timeout)
@@ -96,26 +98,27 @@ func (r *EventRelay) Finish(ctx context.Context) {
 	r.working.Wait()
 }
 
-// Audit implements part.Part: it reads the rows of the events, with what they are about. It comes before the queues are read.
+// Audit implements part.Part. It reads the refusals and their outbox rows, and runs before the
+// queues are read.
 func (r *EventRelay) Audit(ctx context.Context, _ *ledger.Truth) error {
 	db := r.cfg.DB
 	refused, err := db.Refused(ctx)
 	r.found.Refused(refused)
 	if err == nil {
-		err = db.Refusals(ctx, r.note)
+		err = db.Refusals(ctx, r.recordRow)
 	}
 	var skipped int64
 	if err == nil {
 		skipped, err = db.Skipped(ctx, postgres.OutboxInventory, outbox.SkipGrace)
 	}
 	if err != nil {
-		return fmt.Errorf("the events of refusals: %w", err)
+		return fmt.Errorf("read stock-refused events: %w", err)
 	}
 	r.result = &result.Events{Relay: part.RelaySummary(r.tracker.Counts(), r.relays.Kills(), skipped)}
 	return nil
 }
 
-func (r *EventRelay) note(row postgres.RefusalRow) error {
+func (r *EventRelay) recordRow(row postgres.RefusalRow) error {
 	if row.Written {
 		r.found.Written(row.Event, row.Sent, row.Refused)
 	} else {
@@ -124,10 +127,10 @@ func (r *EventRelay) note(row postgres.RefusalRow) error {
 	return nil
 }
 
-// Stored notes an event that was found in its queue. An id that is none is one that no row has.
+// Stored records an event that was found in its queue. An invalid id matches no row.
 func (r *EventRelay) Stored(run, messageID string, truth *ledger.Truth) {
 	if run != r.cfg.Run {
-		truth.Stored(envelope.NoSeq, ledger.InWork) // foreign, wherever it lies
+		truth.Stored(envelope.NoSeq, ledger.InWork) // foreign, whichever queue it is in
 		return
 	}
 	var id pgtype.UUID
@@ -135,18 +138,19 @@ func (r *EventRelay) Stored(run, messageID string, truth *ledger.Truth) {
 	r.found.Stored(id.Bytes)
 }
 
-// QueueRead says that all events in their queue were noted: without that, nothing is known of them.
+// QueueRead marks the event queue as completely read. Without it, Report reports nothing.
 func (r *EventRelay) QueueRead() { r.read = true }
 
-// Report implements part.Part: refusals, rows and events are held to each other. What was not audited makes the run invalid elsewhere.
+// Report implements part.Part. It reconciles refusals, rows and events. An incomplete audit
+// invalidates the run elsewhere.
 func (r *EventRelay) Report(_ *part.Outcome, res *result.Result, f *verdict.Findings) {
 	if r.result == nil || !r.read {
 		return
 	}
-	came, out := r.found.Account(), r.result
-	out.Refused, out.Rows, out.Unsent, out.Distinct, out.Duplicates = came.Refused, came.Rows, came.Unsent, came.Distinct, came.Duplicates
+	account, out := r.found.Account(), r.result
+	out.Refused, out.Rows, out.Unsent, out.Distinct, out.Duplicates = account.Refused, account.Rows, account.Unsent, account.Distinct, account.Duplicates
 	res.Inbox.Events = out
-	if err := came.Broken(); err != nil {
+	if err := account.Broken(); err != nil {
 		f.Broken("events-mismatch", "%v", err)
 	}
 	part.SkippedRows(out.Relay, f)

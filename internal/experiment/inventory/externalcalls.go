@@ -17,219 +17,226 @@ import (
 	"spillway/workers/effect"
 )
 
-// ExternalCalls is what the run has of effects beyond the database: the service that handlers call, where it is our own, and the relay that
-// calls it for them.
+// ExternalCalls is the part that manages effects outside the database: the simulated HTTP service
+// that handlers call, and the relay that makes the calls for them.
 type ExternalCalls struct {
 	part.None
 
 	cfg      CallsConfig
-	service  *service     // nil for a service that is not ours
-	db       *postgres.DB // to see what the relay has left; nil without one
+	service  *remoteService // nil if the profile names a real service
+	db       *postgres.DB   // for reading the relay's pending rows; nil without a relay
 	relay    *intentRelay
 	relaying part.Background
 
-	died     error                  // why the relay did not get to the end
-	messages sparse.Table[callMark] // by sequence, what is known of them; see Effect
+	relayErr error                  // why the relay did not finish
+	messages sparse.Table[callMark] // by sequence; see Effect
 }
 
-// callMark says what is known of the effect of a message beyond the database.
+// callMark is a set of flags about a message's external effect.
 type callMark uint8
 
 const (
-	wasApplied callMark = 1 << iota // by the audit
-	isPending                       // the relay had still to see to it at the end
-	wasHad                          // by the service
+	wasApplied   callMark = 1 << iota // the audit found it applied
+	isPending                         // still pending in the relay at the end
+	wasPerformed                      // the simulated service performed the effect
 )
 
-func (b *ExternalCalls) mark(seq int64, m callMark) { b.messages.Set(seq, b.messages.At(seq)|m) }
+func (x *ExternalCalls) mark(seq int64, m callMark) { x.messages.Set(seq, x.messages.At(seq)|m) }
 
-// CallsConfig is what the calls need of their run.
+// CallsConfig configures ExternalCalls.
 type CallsConfig struct {
-	Run       string // its id
+	Run       string // run id
 	Profile   *profile.Profile
-	Postgres  func(conns int) postgres.Config // how the relay reaches the run's schema
-	Command   func() *effect.Command          // that handlers give deliveries to; nil for none
-	Dead      func() bool                     // whether a server has died: it tells nothing more
-	Undrained func()                          // hears that effects were left when the drain's time was over
+	Postgres  func(conns int) postgres.Config // configures the relay's pool on the run's schema
+	Command   func() *effect.Command          // the command that handlers pass deliveries to; nil for none
+	Dead      func() bool                     // whether a server has died, so that draining is pointless
+	Undrained func()                          // called if effects are left at the drain timeout
 }
 
-// relayPoll is how often the relay's rows are looked at in the end, and relayTimeout bounds one look when all is over.
+// relayPoll is the interval at which pending rows are counted during the drain. relayTimeout bounds
+// the final count.
 const (
 	relayPoll    = 100 * time.Millisecond
 	relayTimeout = 2 * time.Second
 )
 
-// NewExternalCalls starts the service and makes the relay, as the profile asks for them. After an error nothing is left.
+// NewExternalCalls starts the simulated service and builds the relay, if the profile asks for them.
+// On error, nothing is left open.
 func NewExternalCalls(ctx context.Context, cfg CallsConfig) (*ExternalCalls, error) {
-	e, b := &cfg.Profile.Effect, &ExternalCalls{cfg: cfg}
+	e, x := &cfg.Profile.Effect, &ExternalCalls{cfg: cfg}
 	if e.OwnService() {
 		var err error
-		if b.service, err = startService(e.Service, cfg.Run); err != nil {
+		if x.service, err = startRemoteService(e.Service, cfg.Run); err != nil {
 			return nil, fmt.Errorf("effect.service: %w", err)
 		}
 	}
 	if e.Via != profile.ViaIntent {
-		return b, nil
+		return x, nil
 	}
 	var err error
-	if b.db, err = postgres.Open(ctx, cfg.Postgres(1)); err != nil {
-		b.Close()
+	if x.db, err = postgres.Open(ctx, cfg.Postgres(1)); err != nil {
+		x.Close()
 		return nil, fmt.Errorf("database: %w", err)
 	}
-	b.relay = &intentRelay{task: intentTask{
-		Postgres: cfg.Postgres(effect.RelayConnections), URL: b.url(e), Key: e.Key, BareKey: e.KeyFormat == profile.KeyBare,
+	x.relay = &intentRelay{task: intentTask{
+		Postgres: cfg.Postgres(effect.RelayConnections), URL: x.url(e), Key: e.Key, BareKey: e.KeyFormat == profile.KeyBare,
 	}}
-	return b, nil
+	return x, nil
 }
 
-func (b *ExternalCalls) url(e *profile.Effect) string {
-	if b.service != nil {
-		return b.service.URL()
+func (x *ExternalCalls) url(e *profile.Effect) string {
+	if x.service != nil {
+		return x.service.URL()
 	}
 	return e.URL
 }
 
-// OfHandlers returns the effect as the workers are to have it: none of their own where a relay calls, or where our service has ended
-// with its run and the messages are redriven later. It may be called on nil.
-func (b *ExternalCalls) OfHandlers(e profile.Effect) profile.Effect {
-	if e.Via == profile.ViaIntent || e.OwnService() && b == nil {
+// HandlerEffect returns the effect that the workers should perform. It is none if a relay makes the
+// calls, or in a later redrive, when the simulated service has ended with its run. The receiver may
+// be nil.
+func (x *ExternalCalls) OfHandlers(e profile.Effect) profile.Effect {
+	if e.Via == profile.ViaIntent || e.OwnService() && x == nil {
 		return profile.Effect{Kind: profile.EffectNone}
 	}
-	if b != nil {
-		e.URL = b.url(&e)
+	if x != nil {
+		e.URL = x.url(&e)
 	}
 	return e
 }
 
-// Record returns what tells of each message that our service has heard of, and how many effects it had; nil where there is no such service.
-func (b *ExternalCalls) Record() func(each func(messageID string, effects int64)) {
-	if b == nil || b.service == nil {
+// Record returns an iterator over the messages that had effects at the simulated service, with
+// their number. It returns nil without such a service.
+func (x *ExternalCalls) Record() func(each func(messageID string, effects int64)) {
+	if x == nil || x.service == nil {
 		return nil
 	}
-	return func(each func(string, int64)) { b.service.Record(each) }
+	return func(each func(string, int64)) { x.service.Record(each) }
 }
 
 // Start implements part.Part.
-func (b *ExternalCalls) Start(hard context.Context) error {
-	if b.relay != nil {
-		b.relaying.Begin(hard, func(ctx context.Context) { b.died = b.relay.Run(ctx) })
+func (x *ExternalCalls) Start(hard context.Context) error {
+	if x.relay != nil {
+		x.relaying.Begin(hard, func(ctx context.Context) { x.relayErr = x.relay.Run(ctx) })
 	}
 	return nil
 }
 
-// Finish implements part.Part: it lets the relay have the effects that are left, for as long as the profile's drain allows, and ends it.
-func (b *ExternalCalls) Finish(ctx context.Context) {
-	if b.relay == nil {
+// Finish implements part.Part. It lets the relay perform the remaining effects, for up to
+// drain.timeout, and then stops it.
+func (x *ExternalCalls) Finish(ctx context.Context) {
+	if x.relay == nil {
 		return
 	}
-	defer b.relaying.End()
-	ctx, cancel := context.WithTimeout(ctx, b.cfg.Profile.Drain.Timeout)
+	defer x.relaying.End()
+	ctx, cancel := context.WithTimeout(ctx, x.cfg.Profile.Drain.Timeout)
 	defer cancel()
-	for !b.cfg.Dead() {
-		if n, err := effect.Pending(ctx, b.db.Pool()); err == nil && n == 0 {
+	for !x.cfg.Dead() {
+		if n, err := effect.Pending(ctx, x.db.Pool()); err == nil && n == 0 {
 			return
 		}
 		if !broker.Wait(ctx, relayPoll) {
-			b.cfg.Undrained()
+			x.cfg.Undrained()
 			return
 		}
 	}
 }
 
-// Effect notes a message that the audit has found applied, where the service's record is to be held against it.
-func (b *ExternalCalls) Effect(e postgres.EffectRow) {
-	if b.service != nil && e.Applied > 0 && e.Seq >= 0 {
-		b.mark(e.Seq, wasApplied)
+// Effect records a message that the audit found applied, for comparison with the simulated
+// service's record.
+func (x *ExternalCalls) Effect(e postgres.EffectRow) {
+	if x.service != nil && e.Applied > 0 && e.Seq >= 0 {
+		x.mark(e.Seq, wasApplied)
 	}
 }
 
-// Audit implements part.Part: it reads which effects the relay has left.
-func (b *ExternalCalls) Audit(ctx context.Context, truth *ledger.Truth) error {
-	if b.relay == nil {
+// Audit implements part.Part. It reads the effects that are still pending in the relay.
+func (x *ExternalCalls) Audit(ctx context.Context, truth *ledger.Truth) error {
+	if x.relay == nil {
 		return nil
 	}
-	return effect.EachPending(ctx, b.db.Pool(), func(id string) {
+	return effect.EachPending(ctx, x.db.Pool(), func(id string) {
 		if _, seq, err := envelope.ParseMessageID(id); err == nil && seq < truth.Span() {
-			b.mark(seq, isPending)
+			x.mark(seq, isPending)
 		}
 	})
 }
 
-// Report implements part.Part. The service's record is held against what was applied, and its effects to what the profile allows of those in
-// the database.
-func (b *ExternalCalls) Report(_ *part.Outcome, res *result.Result, f *verdict.Findings) {
-	e, allowed := &b.cfg.Profile.Effect, &b.cfg.Profile.Expect
+// Report implements part.Part. It compares the simulated service's record with the applied
+// messages, under the same limits that the profile sets for database effects.
+func (x *ExternalCalls) Report(_ *part.Outcome, res *result.Result, f *verdict.Findings) {
+	e, allowed := &x.cfg.Profile.Effect, &x.cfg.Profile.Expect
 	res.Effect = &result.Effect{Kind: e.Kind}
-	b.reportCommand(res.Effect, f)
-	b.reportRelay(res.Effect, f)
-	if b.service == nil {
+	x.reportCommand(res.Effect, f)
+	x.reportRelay(res.Effect, f)
+	if x.service == nil {
 		if e.Kind == profile.EffectHTTP {
-			f.Warn("remote-not-audited", "what %s did is its own to know: neither duplicate nor missing effects there were looked for", e.URL)
+			f.Warn("remote-not-audited", "effects at %s cannot be audited, so duplicate and missing effects there were not checked", e.URL)
 			suggestHTTPSettings(e, &res.Messages, f)
 		}
 		return
 	}
-	s := b.compare()
+	s := x.compare()
 	res.Effect.Service = s
 	if s.Duplicates > allowed.DuplicateEffects {
-		f.Broken("remote-duplicates", "the service had %d effects beyond the first of a message, allowed %d: calls that came again "+
-			"were not known by a key", s.Duplicates, allowed.DuplicateEffects)
+		f.Broken("remote-duplicates", "the service had %d duplicate effects, allowed %d: repeated calls "+
+			"were not deduplicated by an idempotency key", s.Duplicates, allowed.DuplicateEffects)
 	}
 	if s.Missing > allowed.MissingEffects {
 		f.Broken("remote-missing", "%d messages were applied without their effect at the service, allowed %d", s.Missing, allowed.MissingEffects)
 	}
 }
 
-func (b *ExternalCalls) reportCommand(out *result.Effect, f *verdict.Findings) {
-	c := b.cfg.Command()
+func (x *ExternalCalls) reportCommand(out *result.Effect, f *verdict.Findings) {
+	c := x.cfg.Command()
 	if c == nil {
 		return
 	}
 	n := c.Counts()
 	out.Command = &result.Command{Started: n.Started, Died: n.Died, Silent: n.Silent, Garbled: n.Garbled}
 	if why := c.Trouble(); why != nil {
-		f.Warn("command-failed", "some deliveries got no answer from the command; the last time: %v", why)
+		f.Warn("command-failed", "the command did not respond to some deliveries; last error: %v", why)
 	}
 }
 
-// reportRelay says why effects are still to be had, where the relay has a reason.
-func (b *ExternalCalls) reportRelay(out *result.Effect, f *verdict.Findings) {
-	if b.relay == nil {
+// reportRelay reports the relay's crashes, and its last error if effects are still pending.
+func (x *ExternalCalls) reportRelay(out *result.Effect, f *verdict.Findings) {
+	if x.relay == nil {
 		return
 	}
-	out.RelayDeaths = new(b.relay.Deaths())
-	if b.died != nil {
-		f.Invalid("relay-died", "%v", b.died)
+	out.RelayDeaths = new(x.relay.Deaths())
+	if x.relayErr != nil {
+		f.Invalid("relay-died", "%v", x.relayErr)
 	}
-	why := b.relay.Trouble()
+	why := x.relay.LastError()
 	if why == "" {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), relayTimeout)
 	defer cancel()
-	if n, err := effect.Pending(ctx, b.db.Pool()); err != nil || n > 0 {
-		f.Warn("effects-failed", "the relay did not get to the end of the effects that were noted; it said last: %s", why)
-		suggestBareKey(&b.cfg.Profile.Effect, f)
+	if n, err := effect.Pending(ctx, x.db.Pool()); err != nil || n > 0 {
+		f.Warn("effects-failed", "the relay did not finish the pending effects; last error: %s", why)
+		suggestBareKey(&x.cfg.Profile.Effect, f)
 	}
 }
 
-// compare reads the record. What of it belongs to no message of the run has a sequence that none has, and counts as unapplied.
-func (b *ExternalCalls) compare() *result.Service {
+// compare reconciles the simulated service's record with the applied messages. An entry that
+// matches none counts as unapplied.
+func (x *ExternalCalls) compare() *result.Service {
 	out := &result.Service{}
-	out.Calls = b.service.Record(func(id string, effects int64) {
+	out.Calls = x.service.Record(func(id string, effects int64) {
 		out.Effects += effects
 		out.Duplicates += effects - 1
-		if _, seq, err := envelope.ParseMessageID(id); err == nil && b.messages.At(seq)&wasApplied != 0 {
-			b.mark(seq, wasHad)
+		if _, seq, err := envelope.ParseMessageID(id); err == nil && x.messages.At(seq)&wasApplied != 0 {
+			x.mark(seq, wasPerformed)
 		} else {
 			out.Unapplied++
 		}
 	})
-	for _, m := range b.messages.All() {
+	for _, m := range x.messages.All() {
 		if m&wasApplied == 0 {
 			continue
 		}
-		switch ledger.EffectBeyond(m&wasHad != 0, m&isPending != 0) {
+		switch ledger.EffectBeyond(m&wasPerformed != 0, m&isPending != 0) {
 		case ledger.EffectPending:
 			out.Pending++
 		case ledger.EffectMissing:
@@ -241,11 +248,11 @@ func (b *ExternalCalls) compare() *result.Service {
 }
 
 // Close implements part.Part.
-func (b *ExternalCalls) Close() {
-	if b.service != nil {
-		_ = b.service.Close() // it holds nothing but sockets
+func (x *ExternalCalls) Close() {
+	if x.service != nil {
+		_ = x.service.Close() // it holds only sockets
 	}
-	if b.db != nil {
-		b.db.Close()
+	if x.db != nil {
+		x.db.Close()
 	}
 }

@@ -6,8 +6,9 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// suggestHTTPSettings names the settings for a service that expects a bare key, or refuses orders with
-// 409. It goes by the message counts, since handlers in other processes do not report HTTP statuses.
+// suggestHTTPSettings suggests the settings for a service that expects a bare key, or that refuses
+// orders with status 409. It relies on message counts, since handlers in other processes do not
+// report HTTP statuses.
 func suggestHTTPSettings(e *profile.Effect, m *result.Messages, f *verdict.Findings) {
 	if !e.Key || e.Via == profile.ViaIntent {
 		return

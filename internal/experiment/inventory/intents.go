@@ -18,39 +18,41 @@ import (
 	"spillway/workers/effect"
 )
 
-// intentTask is what a relay needs to know.
+// intentTask is the configuration that the relay process reads from stdin.
 type intentTask struct {
-	Postgres postgres.Config // of the run's schema; its Dial does not travel
+	Postgres postgres.Config // for the run's schema; Dial is not transmitted
 	URL      string          // of the service
 	Key      bool            // whether calls carry the message's id as their idempotency key
 	BareKey  bool            // whether that key is sent without quotes
 }
 
-// intentRelay has the effects that handlers only noted, in a process of its own: what a service is asked for goes on while workers, or the
-// run, stand still, and a death between a call and its note shows what the idempotency key is for. The process is the same program. It
-// reads what to do from its standard input, whose end is its own.
+// intentRelay performs the effects that handlers have recorded as intents. It runs in a child
+// process, so that calls continue while the workers or the run are frozen, and so that a crash
+// between a call and its record shows what the idempotency key is for. The child is the same
+// binary. It reads its task from stdin, and exits when stdin is closed.
 type intentRelay struct {
 	task   intentTask
 	deaths atomic.Int64
-	words  atomic.Pointer[child.Tail] // what the present process says of its failures, or the last one
+	stderr atomic.Pointer[child.Tail] // of the current or last process
 }
 
-// Deaths returns how many processes ended before they were told to.
+// Deaths returns how many processes exited unexpectedly.
 func (r *intentRelay) Deaths() int64 { return r.deaths.Load() }
 
-// Trouble returns why the relay failed last, in its own words; "" when it never did since its last death.
-func (r *intentRelay) Trouble() string {
-	if words := r.words.Load(); words != nil {
-		return words.String()
+// LastError returns the relay's last error message, or "" if it has logged none since it was last
+// restarted.
+func (r *intentRelay) LastError() string {
+	if stderr := r.stderr.Load(); stderr != nil {
+		return stderr.String()
 	}
 	return ""
 }
 
-// Run keeps a process at work until ctx ends, and starts another for one that died. It returns why the last one could not go on to
-// the end; nil when it did.
+// Run keeps a relay process running until ctx is done, restarting it when it dies. It returns nil
+// if the last process ran to the end, and its error otherwise.
 func (r *intentRelay) Run(ctx context.Context) (err error) {
 	for tries := 0; ctx.Err() == nil; tries++ {
-		if err = r.once(ctx); err == nil {
+		if err = r.runProcess(ctx); err == nil {
 			return nil
 		}
 		r.deaths.Add(1)
@@ -59,18 +61,20 @@ func (r *intentRelay) Run(ctx context.Context) (err error) {
 	return err
 }
 
-// intentTimeout is how long a process has for the call under way, after which its row is left to the lease.
+// intentTimeout is how long a stopping process has to finish its current call. After that, the row
+// waits for its lease to expire.
 const intentTimeout = 5 * time.Second
 
-// once has one process work until ctx ends, which is no error, or until it dies.
-func (r *intentRelay) once(ctx context.Context) error {
-	cmd, err := role.Command() // the end of its input ends it, in order
+// runProcess runs one process. It returns nil when ctx is done, and an error if the process dies
+// first.
+func (r *intentRelay) runProcess(ctx context.Context) error {
+	cmd, err := role.Command() // closing its stdin stops it gracefully
 	if err != nil {
 		return fmt.Errorf("intents: %w", err)
 	}
-	words := new(child.Tail)
-	r.words.Store(words)
-	cmd.Stderr = words
+	stderr := new(child.Tail)
+	r.stderr.Store(stderr)
+	cmd.Stderr = stderr
 	in, err := cmd.StdinPipe()
 	if err != nil {
 		return fmt.Errorf("intents: %w", err)
@@ -79,26 +83,26 @@ func (r *intentRelay) once(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("intents: %w", err)
 	}
-	told := gob.NewEncoder(in).Encode(r.task)
+	sendErr := gob.NewEncoder(in).Encode(r.task)
 	select {
 	case err := <-ended:
-		return fmt.Errorf("intents: the relay ended by itself: %w: %s", errors.Join(err, told), words.String())
+		return fmt.Errorf("intents: the relay exited unexpectedly: %w: %s", errors.Join(err, sendErr), stderr.String())
 	case <-ctx.Done():
 	}
-	_ = in.Close() // it may have died this moment
+	_ = in.Close() // it may just have died
 	late := time.AfterFunc(intentTimeout, func() { child.KillGroup(cmd) })
 	defer late.Stop()
 	<-ended //nolint:errcheck // it was told to end, or killed since it was late: neither is a failure
 	return nil
 }
 
-// role is that of the relay's process.
+// role is the child role of the relay process.
 const role child.Role = "intents"
 
 // IsChild reports whether this process was started as a relay.
 func IsChild() bool { return role.IsOurs() }
 
-// RunChild is the life of a relay. It returns its exit code.
+// RunChild is the main function of the relay process. It returns the exit code.
 func RunChild() int {
 	if err := relayIntents(os.Stdin); err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -107,7 +111,7 @@ func RunChild() int {
 	return 0
 }
 
-// relayIntents relays by the task from in, until that ends.
+// relayIntents reads a task from in, and relays until in is closed.
 func relayIntents(in *os.File) error {
 	var task intentTask
 	if err := gob.NewDecoder(in).Decode(&task); err != nil {
@@ -115,12 +119,12 @@ func relayIntents(in *os.File) error {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	go func() { // it ends with the process at the latest: nothing follows the task
+	go func() { // nothing follows the task, so Read returns at EOF
 		_, _ = in.Read(make([]byte, 1))
 		cancel()
 	}()
-	var say complaints
-	db, err := postgres.Await(ctx, task.Postgres, say.of)
+	var errs errorLog
+	db, err := postgres.Await(ctx, task.Postgres, errs.log)
 	if err != nil {
 		return fmt.Errorf("database: %w", err)
 	}
@@ -130,21 +134,22 @@ func relayIntents(in *os.File) error {
 	if task.BareKey {
 		service.BareKey()
 	}
-	effect.NewRelay(db.Pool(), service, say.of).Run(ctx)
+	effect.NewRelay(db.Pool(), service, errs.log).Run(ctx)
 	return nil
 }
 
-// complaints tell the parent why nothing goes on: it keeps the end of what this process says. The same one is said once in a row.
-type complaints struct {
+// errorLog writes errors to stderr, whose tail the parent keeps. Consecutive duplicates are written
+// once.
+type errorLog struct {
 	mu   sync.Mutex // guards last
 	last string
 }
 
-func (c *complaints) of(why error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if said := strings.ReplaceAll(why.Error(), "\n", " "); said != c.last {
-		c.last = said
-		fmt.Fprintln(os.Stderr, said)
+func (l *errorLog) log(err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if text := strings.ReplaceAll(err.Error(), "\n", " "); text != l.last {
+		l.last = text
+		fmt.Fprintln(os.Stderr, text)
 	}
 }

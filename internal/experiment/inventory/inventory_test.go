@@ -17,7 +17,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestDeliveriesAreCountedByWhatTheBrokerHadCounted(t *testing.T) {
+func TestDeliveryCounts(t *testing.T) {
 	t.Parallel()
 	var c DeliveryCounts
 	for _, e := range []event.Delivered{{}, {AcquiredCount: 1}, {DeliveryCount: 1, AcquiredCount: 2}, {DeliveryCount: 1_000_000, AcquiredCount: 2}} {
@@ -31,9 +31,9 @@ func TestDeliveriesAreCountedByWhatTheBrokerHadCounted(t *testing.T) {
 	}
 }
 
-func TestASetOfSequencesHasEachOnce(t *testing.T) {
+func TestBitset(t *testing.T) {
 	t.Parallel()
-	var b bits
+	var b bitset
 	for _, n := range []int64{0, 63, 64, 1000, 64, -1} {
 		b.set(n)
 	}
@@ -45,7 +45,7 @@ func TestASetOfSequencesHasEachOnce(t *testing.T) {
 }
 
 // post calls a service once and returns the status.
-func post(t *testing.T, r *service, body, key string) int {
+func post(t *testing.T, r *remoteService, body, key string) int {
 	t.Helper()
 	q := must.Get(http.NewRequestWithContext(t.Context(), http.MethodPost, r.URL(), strings.NewReader(body)))(t)
 	q.Header.Set(keyHeader, key)
@@ -55,7 +55,7 @@ func post(t *testing.T, r *service, body, key string) int {
 	return answer.StatusCode
 }
 
-func TestTheRecordHoldsWhatTheServiceDidAndNotWhatItSaid(t *testing.T) {
+func TestRemoteService_recordsEffectsDespiteErrors(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		settings profile.Remote
@@ -72,7 +72,7 @@ func TestTheRecordHoldsWhatTheServiceDidAndNotWhatItSaid(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := must.Get(startService(row.settings, "r"))(t)
+			r := must.Get(startRemoteService(row.settings, "r"))(t)
 			defer func() { _ = r.Close() }()
 			own := envelope.Identity{Run: "r", Seq: 70_000}.MessageID(time.Now())
 			for id, key := range map[string]string{"m-1": row.key, own: strings.ReplaceAll(row.key, "a", own)} {
@@ -96,9 +96,9 @@ func TestTheRecordHoldsWhatTheServiceDidAndNotWhatItSaid(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoOrderIsRefused(t *testing.T) {
+func TestRemoteService_rejectsInvalidOrder(t *testing.T) {
 	t.Parallel()
-	r := must.Get(startService(profile.Remote{}, "r"))(t)
+	r := must.Get(startRemoteService(profile.Remote{}, "r"))(t)
 	defer func() { _ = r.Close() }()
 	for _, body := range []string{"", "{", `{"id":""}`, `[]`} {
 		if got := post(t, r, body, ""); got != http.StatusBadRequest {

@@ -1,5 +1,6 @@
-// Package inventory holds the parts of a run that belong to the service under test: its outgoing events, its calls of other services, the order in which
-// it applies events, what its inbox forgets, and who else listens.
+// Package inventory holds the parts of a run that belong to the built-in inventory workload: its
+// outgoing events, its calls to external services, event ordering, inbox retention, database
+// statistics, and a second subscriber.
 package inventory
 
 import (
@@ -15,37 +16,38 @@ import (
 	"spillway/workers/inbox"
 )
 
-// Retention lets the inbox forget, and remembers for the audit which claims it has let go: a claim without an effect must
-// be found also when it is gone.
+// Retention is the part that purges old claims from the inbox. It remembers them for the audit,
+// which must find a claim without an effect even after it was purged.
 type Retention struct {
 	part.None
 
-	db    *postgres.DB // a pool of its own: the purge is no handler
+	db    *postgres.DB // a dedicated pool, so that purges do not compete with handlers
 	cfg   *profile.Retention
 	inbox *inbox.Retention
 	purge part.Background
 
-	mu   sync.Mutex
-	gone bits // by sequence; guarded by mu
+	mu     sync.Mutex
+	purged bitset // by sequence; guarded by mu
 }
 
-// NewRetention purges by a connection that it closes in the end. forgotten hears how many claims each purge has let go.
-func NewRetention(db *postgres.DB, cfg *profile.Retention, forgotten func(claims int)) *Retention {
+// NewRetention returns a Retention that owns db, and closes it in Close. onPurge receives the
+// number of claims that each purge deleted.
+func NewRetention(db *postgres.DB, cfg *profile.Retention, onPurge func(claims int)) *Retention {
 	r := &Retention{db: db, cfg: cfg}
 	r.inbox = inbox.NewRetention(inbox.RetentionConfig{
 		DB: db, Policy: cfg.Policy, Keep: cfg.Keep, Every: cfg.Every, Gone: func(seqs []int64) {
-			forgotten(len(seqs))
-			r.note(seqs)
+			onPurge(len(seqs))
+			r.recordPurged(seqs)
 		},
 	})
 	return r
 }
 
-func (r *Retention) note(seqs []int64) {
+func (r *Retention) recordPurged(seqs []int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, seq := range seqs {
-		r.gone.set(seq)
+		r.purged.set(seq)
 	}
 }
 
@@ -55,14 +57,14 @@ func (r *Retention) Start(hard context.Context) error {
 	return nil
 }
 
-// Finish implements part.Part: what the inbox still knows, the audit reads.
+// Finish implements part.Part. The audit reads the remaining claims from the inbox.
 func (r *Retention) Finish(context.Context) { r.purge.End() }
 
 // Audit implements part.Part.
 func (r *Retention) Audit(_ context.Context, truth *ledger.Truth) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.gone.each(truth.Claimed)
+	r.purged.each(truth.Claimed)
 	return nil
 }
 
@@ -74,17 +76,17 @@ func (r *Retention) Report(o *part.Outcome, res *result.Result, f *verdict.Findi
 		BusySeconds: c.Busy.Seconds(), LongestSeconds: c.Longest.Seconds(),
 	}
 	if c.Claims > 0 && o.Account.DuplicateEffects > 0 {
-		f.Info("forgotten", "the inbox had forgotten %d claims: a message that comes again more than %s after it was due is applied again", c.Claims, r.cfg.Keep)
+		f.Info("forgotten", "the inbox had purged %d claims: a message that is redelivered more than %s after it was due is applied again", c.Claims, r.cfg.Keep)
 	}
 }
 
 // Close implements part.Part.
 func (r *Retention) Close() { r.db.Close() }
 
-// bits is a set of small numbers, a bit each.
-type bits []uint64
+// bitset is a set of small non-negative integers.
+type bitset []uint64
 
-func (b *bits) set(n int64) {
+func (b *bitset) set(n int64) {
 	if n < 0 {
 		return
 	}
@@ -94,7 +96,7 @@ func (b *bits) set(n int64) {
 	(*b)[n/64] |= 1 << (n % 64)
 }
 
-func (b bits) each(do func(n int64)) {
+func (b bitset) each(do func(n int64)) {
 	for i, word := range b {
 		for k := range 64 {
 			if word&(1<<k) != 0 {

@@ -16,66 +16,67 @@ import (
 	"spillway/internal/profile"
 )
 
-// keyHeader names the header of a call's idempotency key, whose value is taken as it is. A key that had its effect has no other.
+// keyHeader is the header that carries a call's idempotency key. Its value is compared verbatim,
+// and each key has at most one effect.
 const keyHeader = "Idempotency-Key"
 
-// service is one on the other side of an HTTP call, as bad as real ones: it takes its time, has too many requests, is down, and now and then
-// does what it was asked to and says that it failed. It keeps a record of every effect it had, which is the truth about them: whoever
-// called it may not know.
-type service struct {
+// remoteService simulates an unreliable HTTP service: it is slow, rate-limits, is sometimes
+// unavailable, and sometimes performs the effect but responds with an error. Its record of effects
+// is the ground truth, which callers may not know.
+type remoteService struct {
 	settings profile.Remote
 	server   *http.Server
 	address  string
 
-	run string // whose messages it is called for
+	run string // id of the run
 
 	mu      sync.Mutex           // guards all below
-	calls   int64                // with every answer
-	own     sparse.Table[record] // of the run's messages, by sequence
-	keys    map[string]bool      // of other calls, that had their effect
-	effects map[string]int64     // of other messages, by their ids
+	calls   int64                // whatever the response
+	own     sparse.Table[record] // the run's messages, by sequence
+	keys    map[string]bool      // keys of other calls that had their effect
+	effects map[string]int64     // other messages, by id
 }
 
-// record is what the service knows of a message of the run. Its idempotency key is its id.
+// record holds the effects of one of the run's messages. The idempotency key is the message id.
 type record struct {
 	effects uint32
-	keyed   bool // one of them came with the key
+	keyed   bool // one of the calls carried the key
 }
 
 const (
-	// bodyBytes is above what any profile can ask for, a MiB of body.
+	// bodyBytes is above the largest body that a profile can ask for, 1 MiB.
 	bodyBytes     = 2 << 20
 	headerTimeout = 10 * time.Second
 )
 
-// startService starts a service on a free port of the loopback interface.
-func startService(s profile.Remote, run string) (*service, error) {
+// startRemoteService starts a remoteService on a free loopback port.
+func startRemoteService(s profile.Remote, run string) (*remoteService, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0") //nolint:noctx // it does not wait
 	if err != nil {
 		return nil, err
 	}
-	r := &service{settings: s, run: run, address: listener.Addr().String(), keys: map[string]bool{}, effects: map[string]int64{}}
+	r := &remoteService{settings: s, run: run, address: listener.Addr().String(), keys: map[string]bool{}, effects: map[string]int64{}}
 	r.server = &http.Server{Handler: r, ReadHeaderTimeout: headerTimeout}
 	go func() { _ = r.server.Serve(listener) }() // until Close
 	return r, nil
 }
 
-// URL returns where to post.
-func (r *service) URL() string { return "http://" + r.address + "/" }
+// URL returns the URL to post to.
+func (r *remoteService) URL() string { return "http://" + r.address + "/" }
 
-// Close ends the service at once.
-func (r *service) Close() error { return r.server.Close() }
+// Close stops the server immediately.
+func (r *remoteService) Close() error { return r.server.Close() }
 
 // ServeHTTP implements http.Handler.
-func (r *service) ServeHTTP(w http.ResponseWriter, q *http.Request) {
-	id, err := messageID(q.Body)
+func (r *remoteService) ServeHTTP(w http.ResponseWriter, req *http.Request) {
+	id, err := messageID(req.Body)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	work := time.NewTimer(r.settings.Time) // it goes on when its caller has given up, as a real one would
+	work := time.NewTimer(r.settings.Time) // continues after the caller has given up, as a real service would
 	<-work.C
-	w.WriteHeader(r.take(id, q.Header.Get(keyHeader), rand.Float64()))
+	w.WriteHeader(r.respond(id, req.Header.Get(keyHeader), rand.Float64()))
 }
 
 var errNoID = errors.New("the order has no id")
@@ -93,8 +94,9 @@ func messageID(body io.Reader) (string, error) {
 	return order.ID, nil
 }
 
-// take has the effect, unless the draw, uniform in [0, 1), says otherwise, and returns the status of the answer.
-func (r *service) take(id, key string, draw float64) int {
+// respond picks an outcome by draw, which is uniform in [0, 1), applies the effect if the outcome
+// has one, and returns the HTTP status.
+func (r *remoteService) respond(id, key string, draw float64) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.calls++
@@ -105,15 +107,16 @@ func (r *service) take(id, key string, draw float64) int {
 	case draw < s.Busy+s.Down:
 		return http.StatusServiceUnavailable
 	}
-	r.have(id, key)
+	r.apply(id, key)
 	if draw < s.Busy+s.Down+s.Unclear {
 		return http.StatusInternalServerError
 	}
 	return http.StatusOK
 }
 
-// have has the effect, unless a call with the same key had it. What it keeps of the run's own messages hardly grows with their number.
-func (r *service) have(id, key string) {
+// apply performs the effect, unless a call with the same key already has. The run's own messages
+// are stored compactly, by sequence.
+func (r *remoteService) apply(id, key string) {
 	if seq := envelope.Sequence(r.run, &envelope.Headers{Seq: envelope.NoSeq}, id); seq != envelope.NoSeq && (key == "" || key == strconv.Quote(id)) {
 		known := r.own.At(seq)
 		if key == "" || !known.keyed {
@@ -131,9 +134,9 @@ func (r *service) have(id, key string) {
 	}
 }
 
-// Record returns how many calls came, and calls each for every message that had an effect, with how many. Of the ids of the run's own messages it knows all
-// but their time.
-func (r *service) Record(each func(messageID string, effects int64)) (calls int64) {
+// Record calls each for every message that had effects, with their number, and returns the total
+// number of calls. The ids of the run's own messages are rebuilt without their timestamp.
+func (r *remoteService) Record(each func(messageID string, effects int64)) (calls int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for seq, known := range r.own.All() {

@@ -13,42 +13,43 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// Subscriber is another service that listens at the orders exchange. It does nothing but count what reaches its queue: orders, and
-// with return_via exchange also what the inventory's workers retry, which is none of its business.
+// Subscriber is a second consumer of the orders exchange. It only counts what reaches its queue:
+// the orders and, with return_via exchange, the retries that leak from the inventory's workers.
 type Subscriber struct {
 	part.None
 
 	cfg        SubscriberConfig
 	deliveries atomic.Int64
-	retries    atomic.Int64 // of these, copies that somebody else wanted again
+	retries    atomic.Int64 // deliveries that were another consumer's retries
 	consuming  part.Background
 }
 
-// SubscriberConfig is what a subscriber is told.
+// SubscriberConfig configures a Subscriber.
 type SubscriberConfig struct {
-	Run    string // whose messages count
+	Run    string // only this run's messages count
 	Driver broker.Driver
 	Queue  string
-	Ready  func(ctx context.Context) (int, error) // messages that wait in it
-	Drain  time.Duration                          // for how long it may take what is left
-	Dead   func() bool                            // a broker that died gives nothing more
-	Linked func(e event.Link)                     // hears what came of each try to connect
+	Ready  func(ctx context.Context) (int, error) // returns the depth of Queue
+	Drain  time.Duration                          // drain timeout
+	Dead   func() bool                            // whether the broker has died, so that draining is pointless
+	Linked func(e event.Link)                     // receives the result of each connection attempt
 	Now    func() time.Duration
 }
 
-// NewSubscriber returns one that has not begun.
+// NewSubscriber returns a Subscriber. It connects in Start.
 func NewSubscriber(cfg SubscriberConfig) *Subscriber {
 	return &Subscriber{cfg: cfg}
 }
 
 const (
-	// SubscriberName names its connection; it is on the workers' side.
+	// SubscriberName is the name of its connection, which counts as a worker's.
 	SubscriberName = "spillway-subscriber"
-	// subscriberPrefetch is at the knee, as for the workers of the fast profiles: counting must not be what holds up the broker.
+	// subscriberPrefetch is at the knee, as for the workers of the fast profiles, so that counting
+	// never slows the broker.
 	subscriberPrefetch = 200
-	// subscriberStill is how long nothing must have come to an empty queue before that is all. It is longer than the broker takes to
-	// hand over what it has written.
-	subscriberStill = 500 * time.Millisecond
+	// subscriberQuiet is how long the queue must stay empty and idle to count as drained. It is
+	// longer than the broker takes to deliver a message that it has written.
+	subscriberQuiet = 500 * time.Millisecond
 	subscriberPoll  = 100 * time.Millisecond
 )
 
@@ -58,7 +59,7 @@ func (s *Subscriber) Start(hard context.Context) error {
 	return nil
 }
 
-// Finish implements part.Part: it waits until the queue is empty and nothing more has come for a while.
+// Finish implements part.Part. It waits until the queue is drained.
 func (s *Subscriber) Finish(ctx context.Context) {
 	defer s.consuming.End()
 	if s.cfg.Dead() {
@@ -67,7 +68,7 @@ func (s *Subscriber) Finish(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Drain)
 	defer cancel()
 	seen, since := s.deliveries.Load(), time.Now()
-	for time.Since(since) < subscriberStill && broker.Wait(ctx, subscriberPoll) {
+	for time.Since(since) < subscriberQuiet && broker.Wait(ctx, subscriberPoll) {
 		ready, err := s.cfg.Ready(ctx)
 		if n := s.deliveries.Load(); err != nil || ready > 0 || n != seen {
 			seen, since = n, time.Now()
@@ -80,7 +81,7 @@ func (s *Subscriber) Report(_ *part.Outcome, res *result.Result, _ *verdict.Find
 	res.Subscriber = &result.Subscriber{Deliveries: s.deliveries.Load(), Retries: s.retries.Load()}
 }
 
-// consume takes until ctx ends, reconnecting with backoff.
+// consume consumes until ctx is done, reconnecting with backoff.
 func (s *Subscriber) consume(ctx context.Context) {
 	for tries := 0; ctx.Err() == nil; tries++ {
 		consumer, err := s.cfg.Driver.OpenConsumer(ctx, SubscriberName, broker.ConsumerOptions{
@@ -94,12 +95,12 @@ func (s *Subscriber) consume(ctx context.Context) {
 			continue
 		}
 		tries = 0
-		s.take(ctx, consumer)
+		s.receive(ctx, consumer)
 	}
 }
 
-// take counts and acks until the channel or ctx ends.
-func (s *Subscriber) take(ctx context.Context, consumer broker.Consumer) {
+// receive counts and acks deliveries until the channel closes or ctx is done.
+func (s *Subscriber) receive(ctx context.Context, consumer broker.Consumer) {
 	defer consumer.Abort()
 	for {
 		select {

@@ -15,52 +15,53 @@ import (
 	"spillway/loadgen/publish"
 )
 
-// Fill publishes load.backlog as fast as the broker confirms it, on connections of its own, and returns how many messages it offered and how
-// many were confirmed. It gives up when gentle ends, or when nothing is confirmed for load.shed_after; open publishes then go on until
-// sending ends, and Run waits for them. Call it once, before Begin.
-func (r *Load) Fill(gentle, sending context.Context) (offered, confirmed int64) {
-	l := &r.cfg.Profile.Load
-	window := &fillWindow{LoadObserver: r.cfg.Observers(), open: make(chan struct{}, l.Publishers*l.ConfirmWindow), timeout: l.ShedAfter, warmup: !l.BacklogOnly()}
+// Fill publishes load.backlog as fast as the broker confirms it, on separate connections, and
+// returns how many messages were offered and confirmed. It gives up when gentle is done, or when
+// nothing is confirmed for load.shed_after. In-flight publishes then continue until sending is
+// done, and Run waits for them. Call it once, before Begin.
+func (ld *Load) Fill(gentle, sending context.Context) (offered, confirmed int64) {
+	l := &ld.cfg.Profile.Load
+	window := &fillWindow{LoadObserver: ld.cfg.Observers(), open: make(chan struct{}, l.Publishers*l.ConfirmWindow), timeout: l.ShedAfter, warmup: !l.BacklogOnly()}
 	publishers := make([]*publish.Publisher, l.Publishers)
 	for i := range publishers {
 		p := publish.New(publish.Config{
-			Name: fmt.Sprintf("spillway-producer-backlog-%d", i), Driver: r.cfg.Driver, Base: r.cfg.Base, Factory: r.messages,
-			Window: l.ConfirmWindow, ShedAfter: l.ShedAfter, Observer: window, Links: r.cfg.Links,
+			Name: fmt.Sprintf("spillway-producer-backlog-%d", i), Driver: ld.cfg.Driver, Base: ld.cfg.Base, Factory: ld.messages,
+			Window: l.ConfirmWindow, ShedAfter: l.ShedAfter, Observer: window, Links: ld.cfg.Links,
 		})
 		publishers[i] = p
-		r.filling.Go(func() { _ = p.Run(sending) }) // as in Run
+		ld.filling.Go(func() { _ = p.Run(sending) }) // as in Run
 	}
 	defer func() {
 		for _, p := range publishers {
 			p.Finish()
 		}
 	}()
-	broker.Wait(gentle, part.LeadTime-r.cfg.Base.Now())
+	broker.Wait(gentle, part.LeadTime-ld.cfg.Base.Now())
 	for ; offered < l.Backlog; offered++ {
-		if gentle.Err() != nil || !window.take(gentle) {
+		if gentle.Err() != nil || !window.acquire(gentle) {
 			return offered, window.confirmed.Load()
 		}
-		publishers[offered%int64(len(publishers))].Offer(publish.Arrival{Seq: offered, Scheduled: r.cfg.Base.Now()})
+		publishers[offered%int64(len(publishers))].Offer(publish.Arrival{Seq: offered, Scheduled: ld.cfg.Base.Now()})
 	}
 	for range cap(window.open) { // all slots are free when the last message has its outcome
-		if !window.take(gentle) {
+		if !window.acquire(gentle) {
 			break
 		}
 	}
 	return offered, window.confirmed.Load()
 }
 
-// fillWindow limits the messages of a backlog that have no outcome yet. It is safe for concurrent use.
+// fillWindow limits the in-flight messages of a backlog. It is safe for concurrent use.
 type fillWindow struct {
 	event.LoadObserver
-	open      chan struct{} // one token for each message without an outcome
+	open      chan struct{} // one token per message without an outcome
 	timeout   time.Duration
-	warmup    bool // keeps the publishes out of the latencies of a load on top, since their window is always full
+	warmup    bool // excludes these publishes, whose window is always full, from a later load's latencies
 	confirmed atomic.Int64
 }
 
-// take waits for a free slot, and reports false at the timeout or the end of ctx.
-func (w *fillWindow) take(ctx context.Context) bool {
+// acquire waits for a free slot. It returns false on timeout or when ctx is done.
+func (w *fillWindow) acquire(ctx context.Context) bool {
 	select {
 	case w.open <- struct{}{}:
 		return true
@@ -101,16 +102,17 @@ func (w *fillWindow) Shed(seq int64, at time.Duration) {
 	<-w.open
 }
 
-// Postpone moves the schedule behind a backlog: by a delay, and to the sequences from firstSeq. Call it before Begin.
-func (r *Load) Postpone(delay time.Duration, firstSeq int64) {
-	if g, ok := r.generator.(*loadgen.Generator); ok {
+// Postpone delays the schedule until after a backlog, and starts its sequences at firstSeq. Call it
+// before Begin.
+func (ld *Load) Postpone(delay time.Duration, firstSeq int64) {
+	if g, ok := ld.generator.(*loadgen.Generator); ok {
 		g.Postpone(delay, firstSeq)
 	}
-	if shape, ok := r.shape.(*postponed); ok {
+	if shape, ok := ld.shape.(*postponed); ok {
 		shape.delay.Store(int64(delay))
 	}
-	if r.sent != nil {
-		r.sent.start += delay
+	if ld.sent != nil {
+		ld.sent.start += delay
 	}
 }
 
@@ -122,7 +124,7 @@ type postponed struct {
 
 func newPostponed(shape arrival.Shape) *postponed {
 	p := &postponed{shape: shape}
-	p.delay.Store(math.MaxInt64 / 2) // not yet; half, so that sums do not overflow
+	p.delay.Store(math.MaxInt64 / 2) // not known yet; halved so that sums do not overflow
 	return p
 }
 
@@ -145,7 +147,8 @@ func (p *postponed) Invert(n float64) time.Duration { return p.start() + p.shape
 // Span implements arrival.Shape.
 func (p *postponed) Span() time.Duration { return p.start() + p.shape.Span() }
 
-// idle is the load after a backlog where load.rate is 0: it offers nothing, and lasts for load.duration or until Stop.
+// idle is the generator after a backlog if load.rate is 0. It offers nothing, and lasts for
+// load.duration or until Stop.
 type idle struct {
 	begin    <-chan struct{}
 	duration time.Duration
@@ -153,10 +156,10 @@ type idle struct {
 	end      context.CancelFunc
 }
 
-func (r *Load) newIdle() (*idle, error) {
-	g := &idle{begin: r.begin, duration: r.cfg.Profile.Load.Duration}
+func (ld *Load) newIdle() (*idle, error) {
+	g := &idle{begin: ld.begin, duration: ld.cfg.Profile.Load.Duration}
 	g.ended, g.end = context.WithCancel(context.Background())
-	_, err := r.makeMessages() // for the backlog
+	_, err := ld.buildMessages() // for the backlog
 	return g, err
 }
 

@@ -15,7 +15,7 @@ import (
 	"spillway/loadgen/random"
 )
 
-func TestAWayToSpoilMessagesHasToFitThem(t *testing.T) {
+func TestReader_badKindMustFitMessages(t *testing.T) {
 	t.Parallel()
 	const missing = "[{kind: missing-field, share: 0.1, field: /sku}]"
 	for name, row := range map[string]struct{ bad, body, want string }{
@@ -32,8 +32,9 @@ func TestAWayToSpoilMessagesHasToFitThem(t *testing.T) {
 	}
 }
 
-// TestBadMessagesMayNotTakeEffect has five of them: two refused, one parked, one that took effect, and one that was never sent.
-func TestBadMessagesMayNotTakeEffect(t *testing.T) {
+// Of five invalid messages, two are rejected, one is parked, one takes effect and one is never
+// sent.
+func TestLoad_judgeBad(t *testing.T) {
 	t.Parallel()
 	keys := must.Get(random.UniformKeys(1))(t)
 	for name, row := range map[string]struct {
@@ -58,10 +59,10 @@ func TestBadMessagesMayNotTakeEffect(t *testing.T) {
 		messages.Shed(4, 0)
 		bad := []profile.Bad{{Kind: publish.BadJSON, Share: 1}}
 		r := &Load{cfg: Config{Profile: &profile.Profile{Load: profile.Load{Bad: bad}, Service: row.service}}, truth: ledger.NewTruth(messages.Span())}
-		r.orders = &publish.Factory{Keys: keys, CountMin: 1, CountMax: 1, Bad: badOf(r.cfg.Profile)}
+		r.orders = &publish.Factory{Keys: keys, CountMin: 1, CountMax: 1, Bad: badKinds(r.cfg.Profile)}
 		r.truth.Stored(1, ledger.InParking)
 		r.truth.Effects(2, 0, 1)
-		r.truth.Effects(0, 1, 0) // it was handled, and refused
+		r.truth.Effects(0, 1, 0) // handled, but rejected
 		r.truth.Idle(0)
 		if row.applied {
 			r.truth.Effects(3, 1, 0)

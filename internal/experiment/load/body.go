@@ -22,14 +22,14 @@ type sample struct {
 
 // sampleOf renders the first message.
 func sampleOf(t *publish.Templates) sample {
-	first, m := &t.Bodies[0], anyMessage()
+	first, m := &t.Bodies[0], testMessage()
 	s := sample{body: first.Text.Append(nil, m)}
 	if first.Of != nil {
 		s.contentType, s.encoding = first.Of.ContentType, first.Of.Own.ContentEncoding
 	}
 	for _, p := range t.Properties {
 		switch {
-		case p.Text == nil: // its problem is reported
+		case p.Text == nil: // its error is reported elsewhere
 		case p.Name == "content_type":
 			s.contentType = p.Text.Text(m)
 		case p.Name == "content_encoding":
@@ -51,7 +51,8 @@ const notJSON = "if the body is not JSON, set message.properties.content_type to
 
 var errEmptyBody = errors.New("is empty; write the body of a message into it, or set message.properties.content_type to application/octet-stream for an empty body")
 
-// checkTemplate checks the message of a template. Without a content type, the name of the file says whether it is JSON.
+// checkTemplate checks the message of a template. Without a content type, the file extension
+// decides whether it is JSON.
 func (s *sample) checkTemplate(file string) error {
 	if s.contentType == "" && strings.EqualFold(filepath.Ext(file), ".json") {
 		s.contentType = "application/json"
@@ -66,7 +67,7 @@ func (s *sample) checkTemplate(file string) error {
 	return nil
 }
 
-// checkCaptured checks the first captured message, which is on a line of its file.
+// checkCaptured checks the first captured message. line is its line in the file.
 func (s *sample) checkCaptured(line int) error {
 	if _, err := s.syntaxError(); err != nil {
 		return &textfile.PlaceError{Line: line, Err: fmt.Errorf("payload: %w", err)}
@@ -74,7 +75,7 @@ func (s *sample) checkCaptured(line int) error {
 	return nil
 }
 
-// syntaxError returns why a body that should be JSON is not, and in which of its lines.
+// syntaxError returns the syntax error, and its line, of a body that should be JSON.
 func (s *sample) syntaxError() (line int, err error) {
 	if !s.isJSON() {
 		return 0, nil

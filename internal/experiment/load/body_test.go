@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestFirstMessageIsChecked(t *testing.T) {
+func TestReader_checksFirstMessage(t *testing.T) {
 	t.Parallel()
 	const asJSON = "{content_type: application/json}"
 	for name, row := range map[string]struct{ file, text, properties, want string }{
@@ -33,7 +33,7 @@ func TestFirstMessageIsChecked(t *testing.T) {
 	}
 }
 
-func TestTextsDrawIndependently(t *testing.T) {
+func TestTemplates_drawIndependently(t *testing.T) {
 	t.Parallel()
 	const pick = `{{pick "a" "b"}}`
 	p, all, problems := checkExample(t, map[string]string{"b.txt": pick + "{{uuid}}"}, map[string]string{
@@ -44,7 +44,7 @@ func TestTextsDrawIndependently(t *testing.T) {
 		t.Fatal(problems)
 	}
 	const n = 1600
-	messages, combinations, ids := made(t, p, all, n), map[string]int{}, map[string]bool{}
+	messages, combinations, ids := firstMessages(t, p, all, n), map[string]int{}, map[string]bool{}
 	for _, m := range messages {
 		combinations[string(m.Body[:1])+m.RoutingKey+m.Type+m.Own.Headers[1].Value]++
 		ids[string(m.Body[1:])], ids[m.CorrelationID], ids[m.Own.Headers[0].Value] = true, true, true
@@ -57,7 +57,7 @@ func TestTextsDrawIndependently(t *testing.T) {
 	if len(combinations) != 16 || len(ids) != 3*n {
 		t.Errorf("%d combinations of 16, and %d ids of %d", len(combinations), len(ids), 3*n)
 	}
-	if !reflect.DeepEqual(messages, made(t, p, all, n)) {
+	if !reflect.DeepEqual(messages, firstMessages(t, p, all, n)) {
 		t.Error("the same messages differ when they are made again")
 	}
 }

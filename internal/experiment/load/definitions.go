@@ -9,8 +9,9 @@ import (
 	"spillway/internal/input/textfile"
 )
 
-// keptDefinitions is the copy of an export that is kept with a run. Users, permissions, parameters and other virtual hosts are left out,
-// since they hold credentials. It counts as the original until somebody edits it, so stored results and baselines still match.
+// keptDefinitions is the copy of a definitions export that is stored with a run. It omits users,
+// permissions, parameters and other virtual hosts, which hold credentials. Unless it is edited it
+// has the checksum of the original, so stored results and baselines still match.
 type keptDefinitions struct {
 	Origin *origin `json:"spillway,omitempty"`
 
@@ -22,7 +23,7 @@ type keptDefinitions struct {
 }
 
 type origin struct {
-	Original string `json:"original_sha256"` // of the file that the copy was made of
+	Original string `json:"original_sha256"` // of the original file
 	Parts    string `json:"parts_sha256"`    // of the rest of the copy, as compact JSON
 }
 
@@ -31,7 +32,7 @@ var checksumPattern = regexp.MustCompile(`^[0-9a-f]{64}$`)
 func readDefinitions(path string) (File, error) {
 	r, err := readText(path)
 	r.definitions, r.reread = true, readDefinitions
-	text, _ := textfile.Bytes(r.text) // what is wrong with the text is reported when it is parsed
+	text, _ := textfile.Bytes(r.text) // encoding errors are reported when it is parsed
 	var kept keptDefinitions
 	if err != nil || !bytes.Contains(text, []byte("original_sha256")) || json.Unmarshal(text, &kept) != nil || kept.Origin == nil {
 		return r, err
@@ -45,9 +46,9 @@ func readDefinitions(path string) (File, error) {
 	return r, err
 }
 
-// keptDefinitions returns the copy to keep for the service that consumes a queue.
-func (r *File) keptDefinitions(queue string) ([]byte, error) {
-	text, err := textfile.Bytes(r.text)
+// keptDefinitions returns the copy to store for the service that consumes queue.
+func (f *File) keptDefinitions(queue string) ([]byte, error) {
+	text, err := textfile.Bytes(f.text)
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +56,7 @@ func (r *File) keptDefinitions(queue string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	kept := keptDefinitions{Origin: &origin{Original: r.SHA256, Parts: checksum(parts)}}
+	kept := keptDefinitions{Origin: &origin{Original: f.SHA256, Parts: checksum(parts)}}
 	if err := json.Unmarshal(parts, &kept); err != nil {
 		return nil, err
 	}

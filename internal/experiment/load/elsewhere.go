@@ -8,41 +8,42 @@ import (
 	"spillway/internal/settings"
 )
 
-// Elsewhere is the publishers of a run in other processes. It is called as a load is.
+// Remote controls the publishers of a run in other processes. Its methods mirror those of Load.
 type Elsewhere interface {
-	// Run has them publish, and lets an observer hear all that they have to tell. It returns when every message has its last outcome, or some time after
-	// the end of ctx.
-	Run(ctx context.Context, heard event.LoadObserver) error
-	// Begin lets their schedules begin, by the run's clock as it is now.
+	// Run makes them publish, and passes their events to observer. It returns when every message
+	// has its final outcome, or some time after ctx is done.
+	Run(ctx context.Context, observer event.LoadObserver) error
+	// Begin starts their schedules, based on the run's clock as it is now.
 	Begin()
-	// Walked is closed when no more arrivals come from any of them.
+	// Walked is closed when all their schedules have ended.
 	Walked() <-chan struct{}
 	Stop()
-	// Punctuality returns how each process has fared.
+	// Punctuality returns the timing of each process.
 	Punctuality() []Punctuality
 }
 
-// elsewhere is such a load with its observer.
-type elsewhere struct {
+// remoteGenerator adapts a Remote to the generator interface.
+type remoteGenerator struct {
 	Elsewhere
-	heard event.LoadObserver
+	observer event.LoadObserver
 }
 
 // Run implements generator.
-func (e elsewhere) Run(ctx context.Context) error { return e.Elsewhere.Run(ctx, e.heard) }
+func (e remoteGenerator) Run(ctx context.Context) error { return e.Elsewhere.Run(ctx, e.observer) }
 
-// newElsewhere makes what a run has to know of messages that others publish.
-func (r *Load) newElsewhere() (generator, error) {
-	if _, err := r.makeMessages(); err != nil {
+// newRemote prepares the messages and the shape, which the run needs even though other processes
+// publish.
+func (ld *Load) newRemote() (generator, error) {
+	if _, err := ld.buildMessages(); err != nil {
 		return nil, err
 	}
-	l := &r.cfg.Profile.Load
+	l := &ld.cfg.Profile.Load
 	if !l.Closed() {
-		shape, err := settings.Shape(l, r.cfg.Files.part)
+		shape, err := settings.Shape(l, ld.cfg.Files.replayShape)
 		if err != nil {
 			return nil, fmt.Errorf("load.shape: %w", err)
 		}
-		r.shape = shape
+		ld.shape = shape
 	}
-	return elsewhere{r.cfg.Elsewhere, r.observer}, nil
+	return remoteGenerator{ld.cfg.Elsewhere, ld.observer}, nil
 }

@@ -20,73 +20,77 @@ import (
 	"spillway/loadgen/captured"
 )
 
-// Files are those that a profile names, by the name that it uses: arrival times, and the texts that a service of the user's own needs.
+// Files holds the files that a profile refers to, keyed by the name in the profile: recorded
+// arrival times, message bodies, broker definitions and SQL.
 type Files map[string]File
 
-// File is what was read of one file.
+// File is the content of one file.
 type File struct {
 	arrival.Recording
-	SHA256 string // of the file, in hexadecimal: what a result is repeated with
-	text   []byte // of one that is no table of arrivals
+	SHA256 string // hexadecimal; identifies the input when a run is repeated
+	text   []byte // unless it holds arrival times
 
-	captured []captured.Message // of a file of such
+	captured []captured.Message // of a file of captured messages
 	script   *migration.Script  // of an entry of setup.sql
 
-	// Of files whose kept copy is not the same bytes.
+	// For files whose stored copy differs from the original.
 	definitions bool                            // it is setup.definitions
-	reread      func(path string) (File, error) // how it was read
+	reread      func(path string) (File, error) // reads a file of the same kind
 	reduced     bool                            // it is such a copy, and SHA256 is that of the original
 
-	path    string
-	refused bool // since there was no room for it
+	path     string
+	rejected bool // it would have exceeded maxArrivals
 }
 
-// maxArrivals bounds the arrivals of all files that are read together: twice what one may have, 160 MB in all.
+// maxArrivals bounds the total of all files: twice the limit of one file, or 160 MB.
 const maxArrivals = 2 * arrival.MaxReplay
 
-var errTooMany = fmt.Errorf("the files of arrivals have more than %s together; play shorter ones", result.NumberText(maxArrivals))
+var errTooMany = fmt.Errorf("the arrival files have more than %s arrivals in total; use shorter ones", result.NumberText(maxArrivals))
 
-// Reader returns a check of profiles that reads the files which they name, and keeps what it read. Relative names count from
-// folder. It is done before anything is started, and every bad line is a problem of the profile. Profiles that are run together share
-// their files, so one name cannot mean two; copies of one are the same.
-func (all Files) Reader(folder string) profile.Check {
+// Reader returns a profile.Check that reads the profile's files into all. Relative names are
+// resolved against dir. It runs before anything is started, and reports every bad line as a problem
+// of the profile. Profiles that run together share their files, so a name must refer to the same
+// content in each.
+func (all Files) Reader(dir string) profile.Check {
 	return func(p *profile.Profile, report func(path, message string)) {
 		for i, span := range settings.Spans(&p.Load) {
 			part := p.Load.Shape[i]
 			if part.Kind != profile.PartReplay || part.File == "" {
 				continue
 			}
-			err := all.read(part.File, folder, all.readArrivals)
+			err := all.read(part.File, dir, all.readArrivals)
 			if err == nil {
-				err = all[part.File].unclear(span)
+				err = all[part.File].checkUnit(span)
 			}
-			for _, problem := range each(err) {
+			for _, problem := range splitErrors(err) {
 				report(fmt.Sprintf("load.shape.%d.file", i), fmt.Sprintf("%s: %v", profile.Printable(part.File), problem))
 			}
 		}
-		all.readTexts(p, folder, report)
+		all.readTexts(p, dir, report)
 	}
 }
 
-// unclear reports a unit that was guessed and looks wrong: arrivals lie after the part's end, and the numbers are whole, or too far apart for
-// a load. Whoever recorded milliseconds would otherwise see a run of a few messages pass.
-func (r File) unclear(span time.Duration) error {
-	within := r.within(span)
-	thin := float64(within) < span.Seconds()
-	if !r.Guessed || within == len(r.Times) || !r.Whole && !thin {
+// checkUnit returns an error if the time unit was guessed and looks wrong: some arrivals fall after
+// the end of the part, and the times are integers or too sparse for a load. A recording in
+// milliseconds would otherwise pass as a run of a few messages.
+func (f File) checkUnit(span time.Duration) error {
+	within := f.within(span)
+	sparse := float64(within) < span.Seconds()
+	if !f.Guessed || within == len(f.Times) || !f.Whole && !sparse {
 		return nil
 	}
 	return fmt.Errorf("are the times in %s seconds? then %d of %d arrivals come after the part's end at %v; name the column time_s if they are, or time_ms, time_us or time_ns",
-		r.Column, len(r.Times)-within, len(r.Times), span)
+		f.Column, len(f.Times)-within, len(f.Times), span)
 }
 
 // within returns how many arrivals are due before a part of this length ends.
-func (r File) within(span time.Duration) int {
-	n, _ := slices.BinarySearch(r.Times, span)
+func (f File) within(span time.Duration) int {
+	n, _ := slices.BinarySearch(f.Times, span)
 	return n
 }
 
-// Describe says how the files of a profile were read, a line each, and what of them its parts have no time for.
+// Describe returns one line per file on how it was read, including any arrivals that fall after the
+// end of their part.
 func (all Files) Describe(p *profile.Profile) (lines []string) {
 	for i, span := range settings.Spans(&p.Load) {
 		if part := p.Load.Shape[i]; part.Kind == profile.PartReplay && len(all[part.File].Times) > 0 {
@@ -107,30 +111,30 @@ func (all Files) Describe(p *profile.Profile) (lines []string) {
 	return lines
 }
 
-func (r File) describe(span time.Duration) string {
-	n := len(r.Times)
-	text := fmt.Sprintf("%d arrivals in %v, read from %s as %s", n, r.Times[n-1], r.Column, r.Unit)
-	if r.Whole && r.Moments < n {
-		text += fmt.Sprintf("; its times are whole seconds, so they come in %d bursts, each at the beginning of its second", r.Moments)
+func (f File) describe(span time.Duration) string {
+	n := len(f.Times)
+	text := fmt.Sprintf("%d arrivals in %v, read from %s as %s", n, f.Times[n-1], f.Column, f.Unit)
+	if f.Whole && f.Moments < n {
+		text += fmt.Sprintf("; its times are whole seconds, so they come in %d bursts, each at the beginning of its second", f.Moments)
 	}
-	if left := n - r.within(span); left > 0 {
-		text += fmt.Sprintf("; left out, as they come after the part's end at %v: %d", span, left)
+	if left := n - f.within(span); left > 0 {
+		text += fmt.Sprintf("; arrivals skipped because they come after the part's end at %v: %d", span, left)
 	}
 	return text
 }
 
 var errTwoFiles = errors.New("both profiles use this name, for files with different content")
 
-func (all Files) read(name, folder string, how func(path string) (File, error)) error {
+func (all Files) read(name, dir string, readFile func(path string) (File, error)) error {
 	path := name
 	if !filepath.IsAbs(path) {
-		path = filepath.Join(folder, path)
+		path = filepath.Join(dir, path)
 	}
 	if known, read := all[name]; read {
 		if known.path == path {
 			return nil
 		}
-		other, err := known.readAlike(path)
+		other, err := known.readSameKind(path)
 		switch {
 		case err != nil:
 		case other.SHA256 != known.SHA256:
@@ -141,38 +145,39 @@ func (all Files) read(name, folder string, how func(path string) (File, error)) 
 		}
 		return err
 	}
-	one, err := how(path)
+	one, err := readFile(path)
 	all[name] = one
 	return err
 }
 
-// readArrivals reads a table of arrivals, unless there is no room for more.
+// readArrivals reads a table of arrivals, unless that would exceed maxArrivals.
 func (all Files) readArrivals(path string) (File, error) {
-	room := all.room()
-	if room <= 0 {
-		return File{path: path, refused: true}, errTooMany
+	capacity := all.remainingCapacity()
+	if capacity <= 0 {
+		return File{path: path, rejected: true}, errTooMany
 	}
 	one, err := readReplay(path)
-	if len(one.Times) > room {
-		return File{path: path, refused: true}, errTooMany
+	if len(one.Times) > capacity {
+		return File{path: path, rejected: true}, errTooMany
 	}
 	return one, err
 }
 
-// room returns how many arrivals may still be read: none once a file was refused, so that no other is read for nothing.
-func (all Files) room() int {
-	room := maxArrivals
+// remainingCapacity returns how many more arrivals may be read. It is 0 once a file was rejected,
+// so that no further file is read in vain.
+func (all Files) remainingCapacity() int {
+	capacity := maxArrivals
 	for _, r := range all {
-		if r.refused {
+		if r.rejected {
 			return 0
 		}
-		room -= len(r.Times)
+		capacity -= len(r.Times)
 	}
-	return room
+	return capacity
 }
 
-// each returns the errors that were joined into one; none of nil.
-func each(err error) []error {
+// splitErrors returns the errors that were joined into err, or nil for nil.
+func splitErrors(err error) []error {
 	var joined interface{ Unwrap() []error }
 	switch {
 	case err == nil:
@@ -199,8 +204,9 @@ func readReplay(path string) (r File, err error) {
 	return r, nil
 }
 
-// part plays a file for as long as its part lasts: what was due later is left out, and after the last arrival comes nothing.
-func (all Files) part(name string, span time.Duration) (arrival.Shape, error) {
+// replayShape returns a shape that replays a file for exactly span. Later arrivals are dropped, and
+// the rate is 0 after the last one.
+func (all Files) replayShape(name string, span time.Duration) (arrival.Shape, error) {
 	times, n := all[name].Times, all[name].within(span)
 	if n == 0 {
 		return nil, fmt.Errorf("%s has no arrival within %v: %w", profile.Printable(name), span, arrival.ErrNoTimes)
@@ -216,7 +222,7 @@ func (all Files) part(name string, span time.Duration) (arrival.Shape, error) {
 	return arrival.NewSequence(played, rest)
 }
 
-// namedFile is a key that names a file, and the place of that name in a profile.
+// namedFile is a profile key that names a file, with a pointer to its value.
 type namedFile struct {
 	key  string
 	name *string
@@ -233,7 +239,7 @@ func filesOf(p *profile.Profile) []namedFile {
 	return files
 }
 
-// Of says which files a profile names, in the order of their names.
+// Of returns the files that a profile names, sorted by name.
 func (all Files) Of(p *profile.Profile) []result.Replay {
 	files := filesOf(p)
 	return slices.DeleteFunc(all.report(), func(r result.Replay) bool {
@@ -241,7 +247,7 @@ func (all Files) Of(p *profile.Profile) []result.Replay {
 	})
 }
 
-// report says which files were read.
+// report returns all files that were read, sorted by name.
 func (all Files) report() []result.Replay {
 	out := []result.Replay{}
 	for name, r := range all {

@@ -13,8 +13,9 @@ import (
 	"spillway/loadgen/arrival"
 )
 
-// TestAKeptProfileFindsItsArrivals keeps profiles with all kinds of names in a folder that has files of its own, and reads them from there.
-func TestAKeptProfileFindsItsArrivals(t *testing.T) {
+// Profiles with all kinds of file names are stored in a directory that already has files, and read
+// back from there.
+func TestKeep_arrivals(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
 	home, dir := filepath.Join(root, "home"), filepath.Join(root, "results")
@@ -50,7 +51,7 @@ func TestAKeptProfileFindsItsArrivals(t *testing.T) {
 	}
 }
 
-func TestArrivalsThatChangedAreNotKept(t *testing.T) {
+func TestKeep_rejectsChangedFile(t *testing.T) {
 	t.Parallel()
 	home, dir := t.TempDir(), t.TempDir()
 	file := filepath.Join(home, "day.csv")
@@ -66,13 +67,13 @@ func TestArrivalsThatChangedAreNotKept(t *testing.T) {
 	}
 }
 
-func TestFilesOfArrivalsAreBoundedTogether(t *testing.T) {
+func TestReader_limitsTotalArrivals(t *testing.T) {
 	t.Parallel()
 	home := t.TempDir()
 	for name, text := range map[string]string{"one.csv": "1\n", "two.csv": "1\n2\n"} {
 		must.Do(t, os.WriteFile(filepath.Join(home, name), []byte(text), 0o600))
 	}
-	all := Files{"full.csv": {Recording: arrival.Recording{Times: make([]time.Duration, maxArrivals-2)}}} // pages that nobody touches cost nothing
+	all := Files{"full.csv": {Recording: arrival.Recording{Times: make([]time.Duration, maxArrivals-2)}}} // untouched pages use no memory
 	for _, file := range []struct {
 		name string
 		want error

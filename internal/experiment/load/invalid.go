@@ -1,12 +1,13 @@
 package load
 
-// InvalidParked returns how many of the offered messages were invalid on purpose, and are parked or may be. It is known after the audit.
-func (r *Load) InvalidParked(offered int64) (n int64) {
-	if len(r.cfg.Profile.Load.Bad) == 0 {
+// InvalidParked returns how many of the offered messages were deliberately invalid and are, or may
+// be, parked. Call it after the audit.
+func (ld *Load) InvalidParked(offered int64) (n int64) {
+	if len(ld.cfg.Profile.Load.Bad) == 0 {
 		return 0
 	}
 	for seq := range offered {
-		if r.orders.BadKind(seq) != "" && (r.truth.Parked(seq) || !r.truth.Found(seq)) { // a queue that is in use is counted, not read
+		if ld.orders.BadKind(seq) != "" && (ld.truth.Parked(seq) || !ld.truth.Found(seq)) { // a queue that is in use is counted, not read
 			n++
 		}
 	}

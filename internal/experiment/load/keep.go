@@ -18,9 +18,10 @@ import (
 
 var errChanged = errors.New("has changed since it was read")
 
-// Keep copies the files that a profile names into a folder, and returns the profile as it finds them from there, to be written beside
-// them. A name below the profile's own folder stays; others would lead elsewhere, so their copies have names of their own. Nothing
-// that is there is written over. With an error the profile comes back as it is.
+// Keep copies a profile's files into dir, and returns a profile that refers to the copies and is to
+// be written to dir. A name inside the profile's directory is kept; any other would point outside
+// dir, so its copy is renamed. Existing files are never overwritten. On error, p is returned
+// unchanged.
 func (all Files) Keep(dir string, p *profile.Profile) (*profile.Profile, error) {
 	kept := *p
 	kept.Load.Shape, kept.Setup.SQL = slices.Clone(p.Load.Shape), slices.Clone(p.Setup.SQL)
@@ -31,7 +32,7 @@ func (all Files) Keep(dir string, p *profile.Profile) (*profile.Profile, error) 
 		}
 		name, err := r.keep(dir, *f.name, p.Service.Queue)
 		if err != nil {
-			return p, fmt.Errorf("keep %s: %w", profile.Printable(*f.name), err)
+			return p, fmt.Errorf("copy %s: %w", profile.Printable(*f.name), err)
 		}
 		*f.name = name
 	}
@@ -48,63 +49,65 @@ func Names(p *profile.Profile) (names []string) {
 	return names
 }
 
-// keep copies a file into a folder, unless it is there, and returns its name in it. queue is that of the service.
-func (r *File) keep(dir, name, queue string) (string, error) {
-	ending := filepath.Ext(name)
-	own := strings.TrimSuffix(filepath.Base(name), ending) + "-" + r.SHA256[:8] + ending
-	if r.isDir() {
-		own = "migrations-" + r.SHA256[:8]
+// keep copies the file into dir unless it is already there, and returns its name in dir. queue is
+// the service's queue.
+func (f *File) keep(dir, name, queue string) (string, error) {
+	ext := filepath.Ext(name)
+	unique := strings.TrimSuffix(filepath.Base(name), ext) + "-" + f.SHA256[:8] + ext
+	if f.isDir() {
+		unique = "migrations-" + f.SHA256[:8]
 	}
-	if !filepath.IsLocal(name) || filepath.Clean(name) == "." || ofARun(name) {
-		name = own
+	if !filepath.IsLocal(name) || filepath.Clean(name) == "." || isReserved(name) {
+		name = unique
 	}
-	// The name may be somebody else's. A directory never keeps it: the original grows, and a gate reads both.
-	if _, err := os.Lstat(filepath.Join(dir, name)); (err == nil || r.isDir()) && !r.isAt(filepath.Join(dir, name)) {
-		name = own
+	// The name may be taken by another file. A directory is always renamed: the original grows, and
+	// a gate reads both.
+	if _, err := os.Lstat(filepath.Join(dir, name)); (err == nil || f.isDir()) && !f.isAt(filepath.Join(dir, name)) {
+		name = unique
 	}
 	path := filepath.Join(dir, name)
 	switch {
-	case r.isAt(path):
+	case f.isAt(path):
 		return name, nil
-	case r.isDir():
-		return name, writeDir(path, keptScript(r.script))
-	case r.script != nil:
-		return name, writeFile(path, bytes.NewReader(keptScript(r.script)[""]), "")
-	case r.definitions:
-		text, err := r.keptDefinitions(queue)
+	case f.isDir():
+		return name, writeDir(path, keptScript(f.script))
+	case f.script != nil:
+		return name, writeFile(path, bytes.NewReader(keptScript(f.script)[""]), "")
+	case f.definitions:
+		text, err := f.keptDefinitions(queue)
 		if err != nil {
 			return "", err
 		}
 		return name, writeFile(path, bytes.NewReader(text), "")
 	default:
-		return name, r.copyTo(path)
+		return name, f.copyTo(path)
 	}
 }
 
-func (r *File) isDir() bool { return r.script != nil && r.script.IsDir }
+func (f *File) isDir() bool { return f.script != nil && f.script.IsDir }
 
-// isAt reports whether a path holds this file, or a copy that was kept of it.
-func (r *File) isAt(path string) bool {
-	other, err := r.readAlike(path)
-	return err == nil && other.SHA256 == r.SHA256
+// isAt reports whether path holds this file, or a stored copy of it.
+func (f *File) isAt(path string) bool {
+	other, err := f.readSameKind(path)
+	return err == nil && other.SHA256 == f.SHA256
 }
 
-// readAlike reads another file of the same kind, as far as is needed for its checksum.
-func (r *File) readAlike(path string) (other File, err error) {
-	if r.reread != nil {
-		return r.reread(path)
+// readSameKind reads another file of the same kind, as far as is needed for its checksum.
+func (f *File) readSameKind(path string) (other File, err error) {
+	if f.reread != nil {
+		return f.reread(path)
 	}
-	other.SHA256, err = sumOf(path)
+	other.SHA256, err = fileChecksum(path)
 	return other, err
 }
 
-// ofARun reports whether a run, or a baseline, writes something of its own under a name.
-func ofARun(name string) bool {
+// isReserved reports whether a run or a baseline writes its own output under name.
+func isReserved(name string) bool {
 	first, _, _ := strings.Cut(filepath.ToSlash(filepath.Clean(name)), "/")
 	return slices.Contains([]string{result.FileResult, result.FileProfile, result.FileSeries, result.FileReport, result.DirLatency, result.DirStackLogs, "baseline.json", "runs", "messages.csv", "timelines.jsonl"}, first)
 }
 
-func sumOf(path string) (string, error) {
+func fileChecksum(path string) (string, error) {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() { // a device or a pipe may never end
 		return "", fmt.Errorf("%s is not a regular file", path)
 	}
@@ -123,16 +126,17 @@ func checksum(data []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-func (r *File) copyTo(path string) error {
-	from, err := os.Open(r.path)
+func (f *File) copyTo(path string) error {
+	from, err := os.Open(f.path)
 	if err != nil {
 		return err
 	}
 	defer from.Close()
-	return writeFile(path, from, r.SHA256)
+	return writeFile(path, from, f.SHA256)
 }
 
-// writeFile writes beside the final name first, so that there is never half a file. wantSum is the checksum that it must have, unless empty.
+// writeFile writes a file atomically, through a temporary file. Unless wantSum is empty, the
+// content must have that checksum.
 func writeFile(path string, from io.Reader, wantSum string) (err error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
@@ -157,7 +161,7 @@ func writeFile(path string, from io.Reader, wantSum string) (err error) {
 	return os.Rename(to.Name(), path)
 }
 
-// writeDir does the same for a directory. It fails if there is one of that name.
+// writeDir writes a directory atomically. It fails if the directory exists.
 func writeDir(path string, files map[string][]byte) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err

@@ -1,4 +1,5 @@
-// Package load is the part of a run that offers its messages: the schedule, the publishers or the tables before them, and files of recorded arrivals.
+// Package load is the part of a run that offers its messages. It builds the schedule and the
+// publishers or outbox writers, and reads the files that a profile refers to.
 package load
 
 import (
@@ -26,7 +27,8 @@ import (
 	"spillway/loadgen/random"
 )
 
-// Load offers the messages of a run, on a schedule or as fast as the broker takes them, and knows what became of the orders behind them.
+// Load offers the messages of a run, on a schedule or as fast as the broker accepts them, and
+// audits the orders behind them.
 type Load struct {
 	part.None
 
@@ -35,39 +37,39 @@ type Load struct {
 	generator  generator
 	filling    sync.WaitGroup // the publishers of the backlog
 	messages   publish.Messages
-	orders     *publish.Factory // what the messages are about, and which are bad
-	truth      *ledger.Truth    // what the audit found
+	orders     *publish.Factory // each message's order, and which messages are invalid
+	truth      *ledger.Truth    // set by Audit
 	observer   event.LoadObserver
 	shape      arrival.Shape        // nil without a schedule
 	lag        *latency.Recorder    // of the generator itself
 	sent       *sentPerSecond       // nil without observers
 	catchUps   []*publish.CatchUp   // one per sink
-	publishers []*publish.Publisher // of arrivals that come straight from the schedule
+	publishers []*publish.Publisher // those fed directly by the schedule
 	db         *postgres.DB         // the load side's own pool; nil in mode direct
-	outbox     *outbox.Sink         // nil but in mode outbox
-	pending    peak                 // rows of the outbox that are not confirmed yet
-	unwritten  unwritten            // orders that the database refused
-	published  result.Publish       // what the audit found
+	outbox     *outbox.Sink         // nil except in mode outbox
+	pending    peak                 // unconfirmed outbox rows
+	rejected   rejectedOrders       // orders that the database rejected
+	published  result.Publish       // set by Audit
 }
 
-// Config is what a load needs of its run.
+// Config configures a Load.
 type Config struct {
 	Profile    *profile.Profile
 	Run        string
 	Seed       uint64
-	Share      Share     // of the publishers
-	Elsewhere  Elsewhere // publishers in other processes, in place of this one's; nil for none
+	Share      Share     // this instance's publishers
+	Elsewhere  Elsewhere // publishers in other processes, used instead of local ones; optional
 	Files      Files
 	Base       *event.Clock
 	Driver     broker.Driver
 	Plan       *topology.Plan
-	Postgres   func(conns int) postgres.Config                    // the run's schema, for a pool of its own
-	Observers  func(own ...event.LoadObserver) event.LoadObserver // all that hear of messages, the load's own among them
+	Postgres   func(conns int) postgres.Config                    // configures a separate pool on the run's schema
+	Observers  func(own ...event.LoadObserver) event.LoadObserver // combines the run's observers with the load's own
 	Unobserved bool
 	Links      event.LinkObserver
 	Latencies  *latency.Set
 	Metrics    *metrics.Metrics
-	Traced     int64 // one message in so many says that its trace is recorded; 0 is each
+	Traced     int64 // one in this many messages is marked as sampled; 0 means all
 }
 
 // generator is a load with or without a schedule; see loadgen.Generator and publish.Closed.
@@ -77,7 +79,7 @@ type generator interface {
 	Stop()
 }
 
-// New makes the load side. An error about the database wraps ErrDatabase. After one nothing is left.
+// New builds the load side. A database error wraps ErrDatabase. On error, nothing is left open.
 func New(cfg Config) (*Load, error) {
 	l := &cfg.Profile.Load
 	r := &Load{cfg: cfg, begin: make(chan struct{}), lag: latency.NewRecorder("pacer_lag"), published: result.Publish{Mode: cfg.Profile.Publish.Mode}}
@@ -90,7 +92,7 @@ func New(cfg Config) (*Load, error) {
 	var err error
 	switch {
 	case cfg.Elsewhere != nil:
-		r.generator, err = r.newElsewhere()
+		r.generator, err = r.newRemote()
 	case l.BacklogOnly():
 		r.generator, err = r.newIdle()
 	case l.Closed():
@@ -105,108 +107,112 @@ func New(cfg Config) (*Load, error) {
 	return r, nil
 }
 
-// Begin lets the schedule begin. It is called once, when everybody has connected and the run's clock is set.
-func (r *Load) Begin() {
-	close(r.begin)
-	if r.cfg.Elsewhere != nil {
-		r.cfg.Elsewhere.Begin()
+// Begin starts the schedule. Call it once, when all clients have connected and the run's clock is
+// set.
+func (ld *Load) Begin() {
+	close(ld.begin)
+	if ld.cfg.Elsewhere != nil {
+		ld.cfg.Elsewhere.Begin()
 	}
 }
 
-// Run connects, waits for Begin, and offers until the schedule is over and every message has its last outcome, or ctx ends.
-func (r *Load) Run(ctx context.Context) {
-	_ = r.generator.Run(ctx) // its only error is the end of ctx, and what it could not send is counted
-	r.filling.Wait()
+// Run connects, waits for Begin, and offers messages. It returns when the schedule has ended and
+// every message has its final outcome, or when ctx is done.
+func (ld *Load) Run(ctx context.Context) {
+	_ = ld.generator.Run(ctx) // fails only when ctx is done, and counts unsent messages
+	ld.filling.Wait()
 }
 
-// Connections returns how many there are to the broker.
-func (r *Load) Connections() int {
-	switch p := r.cfg.Profile; {
+// Connections returns the number of connections to the broker.
+func (ld *Load) Connections() int {
+	switch p := ld.cfg.Profile; {
 	case p.Load.BacklogOnly():
 		return 0
-	case r.outbox != nil:
+	case ld.outbox != nil:
 		return p.Publish.Outbox.Relays
 	case p.Publish.Mode == modeDirect:
-		return len(r.cfg.Share.publishers(p.Load.Publishers))
+		return len(ld.cfg.Share.publishers(p.Load.Publishers))
 	default:
 		return 1
 	}
 }
 
-// Walked is closed when the schedule is over, or was stopped.
-func (r *Load) Walked() <-chan struct{} { return r.generator.Walked() }
+// Walked is closed when the schedule has ended or was stopped.
+func (ld *Load) Walked() <-chan struct{} { return ld.generator.Walked() }
 
-// Stop ends the schedule. What was offered comes to its outcome.
-func (r *Load) Stop() { r.generator.Stop() }
+// Stop ends the schedule. Messages already offered still get their outcome.
+func (ld *Load) Stop() { ld.generator.Stop() }
 
 // Shape returns the rate over time; nil without a schedule.
-func (r *Load) Shape() arrival.Shape { return r.shape }
+func (ld *Load) Shape() arrival.Shape { return ld.shape }
 
-// Message returns a message as it was published when it was due, without its body.
-func (r *Load) Message(seq int64, due time.Duration) (m broker.Message) {
-	r.messages.Head(&m, seq, due, due)
+// Message rebuilds a message as published at its due time, without its body.
+func (ld *Load) Message(seq int64, due time.Duration) (m broker.Message) {
+	ld.messages.Head(&m, seq, due, due)
 	return m
 }
 
 // Close implements part.Part.
-func (r *Load) Close() {
-	if r.db != nil {
-		r.db.Close()
+func (ld *Load) Close() {
+	if ld.db != nil {
+		ld.db.Close()
 	}
 }
 
-// newClosed makes the load that keeps every window full. It has no schedule, so there is nothing to catch up with.
-func (r *Load) newClosed() (*publish.Closed, error) {
-	messages, err := r.makeMessages()
+// newClosed builds the closed-loop load, which keeps every window full. It has no schedule, and so
+// no catch-up policy.
+func (ld *Load) newClosed() (*publish.Closed, error) {
+	messages, err := ld.buildMessages()
 	if err != nil {
 		return nil, err
 	}
-	l := &r.cfg.Profile.Load
+	l := &ld.cfg.Profile.Load
 	cfg := publish.ClosedConfig{
-		Base: r.cfg.Base, Begin: r.begin, Start: part.LeadTime, Warmup: l.Warmup, Span: l.Warmup + l.Duration,
-		Instance: r.cfg.Share.Instance, Instances: r.cfg.Share.Instances,
+		Base: ld.cfg.Base, Begin: ld.begin, Start: part.LeadTime, Warmup: l.Warmup, Span: l.Warmup + l.Duration,
+		Instance: ld.cfg.Share.Instance, Instances: ld.cfg.Share.Instances,
 	}
-	for _, i := range r.cfg.Share.publishers(l.Publishers) {
-		cfg.Publishers = append(cfg.Publishers, r.publisher(i, messages, nil, r.observer))
+	for _, i := range ld.cfg.Share.publishers(l.Publishers) {
+		cfg.Publishers = append(cfg.Publishers, ld.publisher(i, messages, nil, ld.observer))
 	}
 	return publish.NewClosed(cfg), nil
 }
 
-// newGenerator makes the load on a schedule: the shape, and what takes its arrivals to the broker.
-func (r *Load) newGenerator() (*loadgen.Generator, error) {
-	l := &r.cfg.Profile.Load
-	shape, err := settings.Shape(l, r.cfg.Files.part)
+// newGenerator builds the open-loop load: the shape, and the sinks for its arrivals.
+func (ld *Load) newGenerator() (*loadgen.Generator, error) {
+	l := &ld.cfg.Profile.Load
+	shape, err := settings.Shape(l, ld.cfg.Files.replayShape)
 	if err != nil {
 		return nil, fmt.Errorf("load.shape: %w", err)
 	}
-	r.shape = shape
+	ld.shape = shape
 	if l.Backlog > 0 {
-		r.shape = newPostponed(shape)
+		ld.shape = newPostponed(shape)
 	}
 	cfg := loadgen.Config{
-		Base: r.cfg.Base, Begin: r.begin, Start: part.LeadTime, Warmup: l.Warmup, Shape: shape, Arrivals: l.Arrivals, Seed: r.cfg.Seed, Lag: r.lag,
+		Base: ld.cfg.Base, Begin: ld.begin, Start: part.LeadTime, Warmup: l.Warmup, Shape: shape, Arrivals: l.Arrivals, Seed: ld.cfg.Seed, Lag: ld.lag,
 		Of: l.Publishers, Alarm: rawio.NewAlarm,
 	}
-	if cfg.Sinks, err = r.sinks(r.shape); err != nil {
+	if cfg.Sinks, err = ld.sinks(ld.shape); err != nil {
 		return nil, err
 	}
 	return loadgen.New(cfg)
 }
 
-// makeMessages makes what makes the messages: of the user's templates, where there are any, or orders.
-func (r *Load) makeMessages() (publish.Messages, error) {
-	factory, err := r.factory()
-	if err != nil || !r.cfg.Profile.Service.Given() {
+// buildMessages builds the message source: the user's templates for a service, otherwise the
+// built-in orders.
+func (ld *Load) buildMessages() (publish.Messages, error) {
+	factory, err := ld.factory()
+	if err != nil || !ld.cfg.Profile.Service.Given() {
 		return factory, err
 	}
-	own, _ := r.cfg.Files.templates(r.cfg.Profile) // they were without a problem when the profile was read
+	own, _ := ld.cfg.Files.templates(ld.cfg.Profile) // validated when the profile was read
 	own.Factory = factory
-	r.messages = &own
+	ld.messages = &own
 	return &own, nil
 }
 
-func (r *Load) factory() (*publish.Factory, error) {
-	l := &r.cfg.Profile.Load
+func (ld *Load) factory() (*publish.Factory, error) {
+	l := &ld.cfg.Profile.Load
 	size, err := sizeOf(l)
 	if err != nil {
 		return nil, fmt.Errorf("load.sizes: %w", err)
@@ -216,16 +222,16 @@ func (r *Load) factory() (*publish.Factory, error) {
 		return nil, fmt.Errorf("load.sku_draw: %w", err)
 	}
 	f := &publish.Factory{
-		Base: r.cfg.Base, Run: r.cfg.Run, Seed: r.cfg.Seed, Exchange: r.cfg.Plan.Orders, Size: size, Keys: keys,
+		Base: ld.cfg.Base, Run: ld.cfg.Run, Seed: ld.cfg.Seed, Exchange: ld.cfg.Plan.Orders, Size: size, Keys: keys,
 		CountMin: l.CountMin, CountMax: l.CountMax,
 	}
-	r.messages, r.orders, f.Traced = f, f, r.cfg.Traced
+	ld.messages, ld.orders, f.Traced = f, f, ld.cfg.Traced
 	f.Versions, f.Open, f.Reorder = l.Aggregates.Versions, l.Aggregates.Open, l.Aggregates.Reorder
 	f.Schemas = publish.Schemas{V2: l.Schemas.V2, V3: l.Schemas.V3, Own: l.Schemas.V3Type == profile.SchemaTypeOwn}
-	if len(r.cfg.Plan.Shards) > 0 {
-		f.Key = r.cfg.Plan.Key
+	if len(ld.cfg.Plan.Shards) > 0 {
+		f.Key = ld.cfg.Plan.Key
 	}
-	f.Bad = badOf(r.cfg.Profile)
+	f.Bad = badKinds(ld.cfg.Profile)
 	return f, nil
 }
 

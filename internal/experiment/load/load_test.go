@@ -15,7 +15,7 @@ import (
 	"spillway/loadgen/arrival"
 )
 
-func TestAReplayPlaysForAsLongAsItsPartLasts(t *testing.T) {
+func TestFiles_replayShape(t *testing.T) {
 	t.Parallel()
 	const second = time.Second
 	recorded := Files{"a.csv": {Recording: arrival.Recording{Times: []time.Duration{0, second / 2, second / 2, 3 * second, 5 * second}}}}
@@ -26,7 +26,7 @@ func TestAReplayPlaysForAsLongAsItsPartLasts(t *testing.T) {
 		"longer than the file":  {10 * second, []time.Duration{0, second / 2, second / 2, 3 * second, 5 * second}},
 		"shorter than the file": {4 * second, []time.Duration{0, second / 2, second / 2, 3 * second}},
 	} {
-		shape, err := settings.Shape(&profile.Load{Duration: row.duration, Shape: []profile.ShapePart{{Kind: "replay", Share: 1, File: "a.csv"}}}, recorded.part)
+		shape, err := settings.Shape(&profile.Load{Duration: row.duration, Shape: []profile.ShapePart{{Kind: "replay", Share: 1, File: "a.csv"}}}, recorded.replayShape)
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
@@ -40,7 +40,7 @@ func TestAReplayPlaysForAsLongAsItsPartLasts(t *testing.T) {
 		}
 	}
 	late := Files{"a.csv": {Recording: arrival.Recording{Times: []time.Duration{0}}}}
-	if _, err := (Files{}).part("b.csv", second); !errors.Is(err, arrival.ErrNoTimes) {
+	if _, err := (Files{}).replayShape("b.csv", second); !errors.Is(err, arrival.ErrNoTimes) {
 		t.Errorf("a file without arrivals: %v", err)
 	}
 	if got := late.report(); len(got) != 1 || got[0].File != "a.csv" || got[0].Arrivals != 1 {
@@ -48,7 +48,7 @@ func TestAReplayPlaysForAsLongAsItsPartLasts(t *testing.T) {
 	}
 }
 
-func TestWhatWasReadOfARecordingIsSaidAndItsUnitAskedFor(t *testing.T) {
+func TestFiles_describesRecordingAndChecksUnit(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct{ file, says, asks string }{
 		"all within the part": {"time\n0\n0\n2\n", "a.csv: 3 arrivals in 2s, read from column 1, \"time\" as seconds; its times are whole seconds, so they come in 2 bursts", ""},
@@ -57,18 +57,18 @@ func TestWhatWasReadOfARecordingIsSaidAndItsUnitAskedFor(t *testing.T) {
 		"with fractions":      {"0.5\n250.5\n500.5\n", "", "then 2 of 3 arrivals"},
 		"named as seconds":    {"time_s\n0\n250\n500\n", "at 4s: 2", ""},
 	} {
-		folder := t.TempDir()
-		must.Do(t, os.WriteFile(filepath.Join(folder, "a.csv"), []byte(row.file), 0o600))
+		dir := t.TempDir()
+		must.Do(t, os.WriteFile(filepath.Join(dir, "a.csv"), []byte(row.file), 0o600))
 		all, asked := Files{}, ""
 		p := &profile.Profile{Load: profile.Load{Duration: 4 * time.Second, Shape: []profile.ShapePart{{Kind: "replay", Share: 1, File: "a.csv"}}}}
-		all.Reader(folder)(p, func(_, message string) { asked += message })
+		all.Reader(dir)(p, func(_, message string) { asked += message })
 		if said := strings.Join(all.Describe(p), ""); !strings.Contains(asked, row.asks) || (asked == "") != (row.asks == "") || !strings.Contains(said, row.says) {
 			t.Errorf("%s: says %q, asks %q, want %q and %q", name, said, asked, row.says, row.asks)
 		}
 	}
 }
 
-func TestSizesKeepToTheirDistribution(t *testing.T) {
+func TestSizeOf(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		sizes       profile.Sizes
@@ -94,7 +94,7 @@ func TestSizesKeepToTheirDistribution(t *testing.T) {
 	}
 }
 
-func TestAHotSKUHasItsShareWhateverTheRest(t *testing.T) {
+func TestKeysOf_hotShare(t *testing.T) {
 	t.Parallel()
 	for _, distribution := range []string{"uniform", "zipf"} {
 		keys := must.Get(keysOf(&profile.Load{SKUs: 100, SKUDraw: profile.SKUDraw{Distribution: distribution, Exponent: 1, HotShare: 0.5}}))(t)

@@ -18,22 +18,23 @@ import (
 	"spillway/loadgen/random"
 )
 
-// checkExample reads the profile of the example service with other files in its folder and more settings, and returns what is wrong with it.
+// checkExample loads the example service's profile with other files and more settings, and returns
+// its problems.
 func checkExample(t *testing.T, files, sets map[string]string) (p *profile.Profile, all Files, problems string) {
 	t.Helper()
-	folder := t.TempDir()
-	must.Do(t, os.CopyFS(folder, os.DirFS("../../../examples/inventory")))
+	dir := t.TempDir()
+	must.Do(t, os.CopyFS(dir, os.DirFS("../../../examples/inventory")))
 	for name, text := range files {
-		must.Do(t, os.WriteFile(filepath.Join(folder, name), []byte(text), 0o600))
+		must.Do(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
-	text, err := os.ReadFile(filepath.Join(folder, "spillway.yaml"))
+	text, err := os.ReadFile(filepath.Join(dir, "spillway.yaml"))
 	must.Do(t, err)
 	var settings []profile.Set
 	for path, value := range sets {
 		settings = append(settings, profile.Set{Path: path, Value: value})
 	}
 	all = Files{}
-	p, err = profile.Parse(profile.Source{Data: text}, settings, all.Reader(folder))
+	p, err = profile.Parse(profile.Source{Data: text}, settings, all.Reader(dir))
 	var wrong profile.Problems
 	if err != nil && !errors.As(err, &wrong) {
 		t.Fatal(err)
@@ -44,7 +45,7 @@ func checkExample(t *testing.T, files, sets map[string]string) (p *profile.Profi
 	return p, all, problems
 }
 
-func TestAnIDInTheBodyIsWrittenByItsTemplate(t *testing.T) {
+func TestReader_idInBody(t *testing.T) {
 	t.Parallel()
 	const place = "body:/event/id"
 	for body, want := range map[string]string{
@@ -64,8 +65,8 @@ func TestAnIDInTheBodyIsWrittenByItsTemplate(t *testing.T) {
 
 const wholeMessage = `{"routing_key":"order.paid","properties":{"type":"paid","headers":{"tenant":"b","x-id":"old","beta":true}},"payload":"{\"id\": null, \"n\": 2}","payload_encoding":"string"}`
 
-// made returns the first messages of a run of the profile.
-func made(t *testing.T, p *profile.Profile, all Files, n int64) (messages []broker.Message) {
+// firstMessages returns the first messages of a run of the profile.
+func firstMessages(t *testing.T, p *profile.Profile, all Files, n int64) (messages []broker.Message) {
 	t.Helper()
 	own, problems := all.templates(p)
 	keys, err := random.UniformKeys(1)
@@ -81,7 +82,7 @@ func made(t *testing.T, p *profile.Profile, all Files, n int64) (messages []brok
 	return messages
 }
 
-func TestCapturedMessagesAreSentInTurnUnderTheRunsIDs(t *testing.T) {
+func TestCaptured_sentInOrderWithRunIDs(t *testing.T) {
 	t.Parallel()
 	files := map[string]string{"captured.jsonl": `{"n": 1, "id": "old"}` + "\r\n\r\n" + wholeMessage}
 	for place, bodies := range map[string][2]string{
@@ -98,7 +99,7 @@ func TestCapturedMessagesAreSentInTurnUnderTheRunsIDs(t *testing.T) {
 		if said := all.Describe(p); len(said) != 1 || said[0] != want {
 			t.Errorf("said %q, want %q", said, want)
 		}
-		for seq, m := range made(t, p, all, 4) {
+		for seq, m := range firstMessages(t, p, all, 4) {
 			if got := strings.ReplaceAll(string(m.Body), m.MessageID, "ID"); got != bodies[seq%2] || m.ContentType != "text/plain" || envelope.Sequence("r", &m.Headers, m.MessageID) != int64(seq) {
 				t.Errorf("%s: message %d is %s, %+v", place, seq, got, m)
 			}
@@ -125,7 +126,7 @@ func TestCapturedMessagesAreSentInTurnUnderTheRunsIDs(t *testing.T) {
 	}
 }
 
-func TestWhatIsWrongWithCapturedMessagesIsNamed(t *testing.T) {
+func TestCaptured_problems(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct{ file, text, id, want string }{
 		"a line that is cut":     {"a.jsonl", "{}\n{\"a\"", "message_id", "message.body: a.jsonl: line 2, column 4: a line has to be a whole document of JSON: unexpected end of JSON input\n"},
@@ -139,7 +140,7 @@ func TestWhatIsWrongWithCapturedMessagesIsNamed(t *testing.T) {
 	}
 }
 
-func TestTextsAreTheSameHoweverTheyWereSaved(t *testing.T) {
+func TestReader_normalisesEncodings(t *testing.T) {
 	t.Parallel()
 	const body = `{"id": {{id}}}` + "\r\n"
 	wide := "\xff\xfe"
@@ -150,16 +151,16 @@ func TestTextsAreTheSameHoweverTheyWereSaved(t *testing.T) {
 	if problems != "" || string(all.Text("schema.sql")) != "select 1;\n" {
 		t.Fatalf("%s, %q", problems, all.Text("schema.sql"))
 	}
-	if m := made(t, p, all, 1)[0]; string(m.Body) != `{"id": "`+m.MessageID+`"}`+"\n" {
+	if m := firstMessages(t, p, all, 1)[0]; string(m.Body) != `{"id": "`+m.MessageID+`"}`+"\n" {
 		t.Errorf("the body is %q", m.Body)
 	}
 	p, all, _ = checkExample(t, map[string]string{"order.json": "MSH|1\rPID|2\r"}, map[string]string{"message.properties": "{content_type: x-application/hl7-v2+er7}"})
-	if m := made(t, p, all, 1)[0]; string(m.Body) != "MSH|1\rPID|2\r" {
+	if m := firstMessages(t, p, all, 1)[0]; string(m.Body) != "MSH|1\rPID|2\r" {
 		t.Errorf("a text that is no JSON has become %q", m.Body)
 	}
 }
 
-func TestALongTextIsNotReadWhole(t *testing.T) {
+func TestReadText_sizeLimit(t *testing.T) {
 	t.Parallel()
 	name := filepath.Join(t.TempDir(), "rows.sql")
 	must.Do(t, errors.Join(os.WriteFile(name, nil, 0o600), os.Truncate(name, 10*maxTextFile)))
@@ -167,15 +168,15 @@ func TestALongTextIsNotReadWhole(t *testing.T) {
 		t.Errorf("%d bytes, %v", len(r.text), err)
 	}
 	endless := &zeros{}
-	if text, err := readWithin(endless, 1000); !errors.Is(err, errTooLong) || len(text) > 0 || endless.read != 1001 {
+	if text, err := readLimited(endless, 1000); !errors.Is(err, errTooLong) || len(text) > 0 || endless.read != 1001 {
 		t.Errorf("%d bytes, %v, after %d were read of a file without end", len(text), err, endless.read)
 	}
-	if text, err := readWithin(strings.NewReader("12345"), 5); err != nil || string(text) != "12345" {
+	if text, err := readLimited(strings.NewReader("12345"), 5); err != nil || string(text) != "12345" {
 		t.Errorf("%q, %v, of as much as is allowed", text, err)
 	}
 }
 
-// zeros is a file without end that does not know its size.
+// zeros is an endless file of unknown size.
 type zeros struct{ read int }
 
 func (z *zeros) Read(p []byte) (int, error) {
@@ -183,7 +184,7 @@ func (z *zeros) Read(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func TestABusinessKeyIsInTheMessage(t *testing.T) {
+func TestCheckKey(t *testing.T) {
 	t.Parallel()
 	for _, row := range []struct{ key, body, headers, want string }{
 		{"order-{{seq}}", `{"order": {{order}}}`, "{}", ""},
@@ -198,7 +199,7 @@ func TestABusinessKeyIsInTheMessage(t *testing.T) {
 	}
 }
 
-func TestValuesInCapturedMessagesGiveAWarning(t *testing.T) {
+func TestCaptured_warnsOfTemplateValues(t *testing.T) {
 	t.Parallel()
 	for _, row := range []struct{ line, id, want string }{
 		{`{"text": "Hello {{name}}", "order": "order-{{ order }}"}`, "message_id", "warning: a.jsonl: line 2 has {{order}}, which is sent as it stands"},
@@ -216,7 +217,7 @@ func TestValuesInCapturedMessagesGiveAWarning(t *testing.T) {
 	}
 }
 
-func TestVersionsNeedOrderAndVersionInTheMessage(t *testing.T) {
+func TestCheckVersion(t *testing.T) {
 	t.Parallel()
 	for body, refused := range map[string]bool{`{"o": {{order}}, "v": {{version}}}`: false, `{"o": {{order}}}`: true, `{"v": {{version}}}`: true} {
 		_, _, got := checkExample(t, map[string]string{"order.json": body}, map[string]string{"service.done.versions": "q"})

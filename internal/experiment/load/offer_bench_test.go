@@ -17,11 +17,11 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// offeredRate is what one core is to offer, in messages a second.
+// offeredRate is the rate that one core should sustain, in messages per second.
 const offeredRate = 60_000
 
-// BenchmarkOffer offers on a schedule to a sink, over four connections, with all who hear of messages in a run. An iteration is a second: what one core can
-// do is told by
+// BenchmarkOffer offers scheduled messages to a sink over four connections, with all observers of a
+// run. An iteration is one second. To measure one core:
 //
 //	go test -run '^$' -bench Offer -benchtime 10x -cpu 1 ./internal/experiment/load
 func BenchmarkOffer(b *testing.B) {

@@ -8,51 +8,53 @@ import (
 	"spillway/loadgen/publish"
 )
 
-// Bounds of self-distrust: beyond them the generator, not the system under test, may be what was measured.
+// Validity limits. Beyond them, the run may have measured the generator instead of the system under
+// test.
 const (
-	maxLagP50    = 10 * time.Millisecond // of due instant to hand-over: beyond, the generator is starved all the time (usually 0.05 ms)
-	maxLagP99    = 50 * time.Millisecond // the same: beyond, it was starved for a while (usually 0.2 to 25 ms)
-	maxSlowRatio = 0.01                  // of messages late by publish.SlowAfter through their publisher alone: the same at p99
+	maxLagP50    = 10 * time.Millisecond // due time to hand-over; above it, constant starvation (typically 0.05 ms)
+	maxLagP99    = 50 * time.Millisecond // above it, temporary starvation (typically 0.2 to 25 ms)
+	maxSlowRatio = 0.01                  // share of messages that their publisher alone delayed by publish.SlowAfter
 )
 
-// noCatchUp is the policy of a load without a schedule: nothing can be late.
+// noCatchUp is the policy reported for a load without a schedule, where nothing can be late.
 const noCatchUp = "none"
 
-// Punctuality is how the generator and the publishers of one process have fared, through their own work.
+// Punctuality describes the delays that one process's generator and publishers caused themselves.
 type Punctuality struct {
-	Of         string // its instance; "" for a run of one
+	Of         string // instance name; "" in a single-instance run
 	Offered    int64
-	Lag        []time.Duration // from due instant to hand-over, at p50 and p99; nil without a schedule
-	Publishers int             // that publish straight from a schedule
-	Slow       int64           // messages that their own work made late
-	Late       int64           // arrivals that the policy of catching up has heard of
+	Lag        []time.Duration // due time to hand-over, at p50 and p99; nil without a schedule
+	Publishers int             // those fed directly by a schedule
+	Slow       int64           // messages that the publishers' own work made late
+	Late       int64           // late arrivals seen by the catch-up policy
 	Bursts     int64
 }
 
-// Punctuality returns that of this process, of which so many messages are. It is for the end of a load.
-func (r *Load) Punctuality(offered int64) Punctuality {
-	p := Punctuality{Offered: offered, Lag: r.lag.Quantiles([]float64{0.50, 0.99}), Publishers: len(r.publishers)}
-	for _, one := range r.publishers {
+// Punctuality returns the timing of this process, which has offered the given number of messages. Call
+// it after the load.
+func (ld *Load) Punctuality(offered int64) Punctuality {
+	p := Punctuality{Offered: offered, Lag: ld.lag.Quantiles([]float64{0.50, 0.99}), Publishers: len(ld.publishers)}
+	for _, one := range ld.publishers {
 		p.Slow += one.Slow()
 	}
-	for _, c := range r.catchUps {
+	for _, c := range ld.catchUps {
 		p.Late += c.Late()
 		p.Bursts += c.Bursts()
 	}
 	return p
 }
 
-// reportPunctuality writes the sums of all processes, and the lag of the one that had the longest.
-func (r *Load) reportPunctuality(offered int64, res *result.Result, f *verdict.Findings) {
+// reportPunctuality reports the totals of all processes, and the lag of the slowest.
+func (ld *Load) reportPunctuality(offered int64, res *result.Result, f *verdict.Findings) {
 	all := []Punctuality{}
-	if r.cfg.Elsewhere != nil {
-		all = r.cfg.Elsewhere.Punctuality()
+	if ld.cfg.Elsewhere != nil {
+		all = ld.cfg.Elsewhere.Punctuality()
 	} else {
-		all = append(all, r.Punctuality(offered))
+		all = append(all, ld.Punctuality(offered))
 	}
 	out, sum := &res.Process, Punctuality{Offered: offered}
-	res.Signals.CatchUp.Policy = r.cfg.Profile.Load.CatchUp
-	if r.cfg.Profile.Load.Closed() {
+	res.Signals.CatchUp.Policy = ld.cfg.Profile.Load.CatchUp
+	if ld.cfg.Profile.Load.Closed() {
 		res.Signals.CatchUp.Policy = noCatchUp
 	}
 	for _, p := range all {
@@ -67,7 +69,8 @@ func (r *Load) reportPunctuality(offered int64, res *result.Result, f *verdict.F
 	out.PublisherSlowRatio = sum.slowRatio()
 }
 
-// slowRatio is the share of messages that a publisher's own work made late; nil where none publishes straight from a schedule.
+// slowRatio returns the share of messages that a publisher's own work made late, or nil if no
+// publisher is fed directly by a schedule.
 func (p *Punctuality) slowRatio() *float64 {
 	if p.Publishers == 0 || p.Offered == 0 {
 		return nil
@@ -75,21 +78,22 @@ func (p *Punctuality) slowRatio() *float64 {
 	return result.Number(float64(p.Slow) / float64(p.Offered))
 }
 
-// judge looks at the generator's own lag up to the hand-over to the publishers, in which no broker has a part, and at what publishers made late by
-// themselves after that. Two bounds tell a generator that is starved all the time from one that was for a while.
+// judge checks the generator's lag up to the hand-over to the publishers, which the broker cannot
+// affect, and the delay that the publishers then added themselves. The p50 limit detects constant
+// starvation, the p99 limit temporary starvation.
 func (p *Punctuality) judge(f *verdict.Findings) {
 	of := ""
 	if p.Of != "" {
 		of = " of " + p.Of
 	}
 	if len(p.Lag) > 0 && (p.Lag[0] > maxLagP50 || p.Lag[1] > maxLagP99) {
-		f.Machine("generator-lagged", "the generator%s handed its arrivals over late: %v at p50 (bound %v), %v at p99 (bound %v); "+
+		f.Machine("generator-lagged", "the generator%s lagged behind its schedule by %v at p50 (limit %v) and %v at p99 (limit %v); "+
 			"it had too little CPU, so these numbers do not describe the broker: give it more CPU or a lower rate",
 			of, p.Lag[0].Round(time.Microsecond), maxLagP50, p.Lag[1].Round(time.Microsecond), maxLagP99)
 	}
 	if slow := p.slowRatio(); verdict.Above(slow, maxSlowRatio) {
-		f.Machine("publisher-slow", "%s of the messages%s were late by %v or more, or shed, while their publisher waited for nobody (bound %s): it had "+
-			"more to do than time, and the broker was not the bottleneck; if nothing else keeps the machine busy, give it more load.publishers or a lower rate",
+		f.Machine("publisher-slow", "%s of the messages%s were shed or late by %v or more although their publisher was not blocked (limit %s): the publisher was "+
+			"CPU-bound, and the broker was not the bottleneck; if the machine is otherwise idle, raise load.publishers or lower the rate",
 			verdict.Percent(*slow), of, publish.SlowAfter, verdict.Percent(maxSlowRatio))
 	}
 }

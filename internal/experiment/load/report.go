@@ -16,60 +16,61 @@ import (
 )
 
 // Report implements part.Part.
-func (r *Load) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
-	res.Publish = r.published
-	if r.db != nil {
+func (ld *Load) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
+	res.Publish = ld.published
+	if ld.db != nil {
 		a := &o.Account
 		res.Publish.Orders, res.Publish.OrdersWithoutEvent, res.Publish.EventsWithoutOrder = &a.Orders, &a.OrdersWithoutEvent, &a.EventsWithoutOrder
 	}
-	if r.sent != nil {
-		res.Publish.SentEachSecond = r.sent.until(o.OfferedUntil)
+	if ld.sent != nil {
+		res.Publish.SentEachSecond = ld.sent.until(o.OfferedUntil)
 	}
-	r.reportPunctuality(o.Account.Offered, res, f)
+	ld.reportPunctuality(o.Account.Offered, res, f)
 	part.SkippedRows(res.Publish.Relay, f)
-	r.judgeBad(&o.Account, res, f)
-	if text := r.cfg.Files.bodyWarning(r.cfg.Profile); text != "" {
+	ld.judgeBad(&o.Account, res, f)
+	if text := ld.cfg.Files.bodyWarning(ld.cfg.Profile); text != "" {
 		f.Warn("literal-values", "%s", text)
 	}
-	r.unwritten.warn(f, o.Account.Offered)
+	ld.rejected.warn(f, o.Account.Offered)
 }
 
-// Audit implements part.Part: it reads the load side's tables, which events are pending, and what the way of publishing has lost.
-func (r *Load) Audit(ctx context.Context, truth *ledger.Truth) error {
-	r.truth = truth
-	if r.db == nil {
+// Audit implements part.Part. It reads the load side's tables: the orders, the pending outbox rows,
+// and the rows that the relay skipped.
+func (ld *Load) Audit(ctx context.Context, truth *ledger.Truth) error {
+	ld.truth = truth
+	if ld.db == nil {
 		return nil
 	}
-	err := r.db.Orders(ctx, func(seq int64) error {
+	err := ld.db.Orders(ctx, func(seq int64) error {
 		truth.Ordered(seq)
 		return nil
 	})
-	if err == nil && r.outbox != nil {
-		err = r.readOutbox(ctx, truth)
+	if err == nil && ld.outbox != nil {
+		err = ld.readOutbox(ctx, truth)
 	}
 	if err != nil {
-		return fmt.Errorf("the orders: %w", err)
+		return fmt.Errorf("read orders: %w", err)
 	}
 	return nil
 }
 
-func (r *Load) readOutbox(ctx context.Context, truth *ledger.Truth) error {
-	err := r.db.Unsent(ctx, func(seq int64) error {
+func (ld *Load) readOutbox(ctx context.Context, truth *ledger.Truth) error {
+	err := ld.db.Unsent(ctx, func(seq int64) error {
 		truth.Pending(seq)
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	skipped, err := r.db.Skipped(ctx, postgres.OutboxOrders, outbox.SkipGrace)
-	r.published.Relay = part.RelaySummary(r.outbox.Counts(), r.outbox.Kills(), skipped)
-	r.published.Relay.PendingMax = new(r.pending.most.Load())
+	skipped, err := ld.db.Skipped(ctx, postgres.OutboxOrders, outbox.SkipGrace)
+	ld.published.Relay = part.RelaySummary(ld.outbox.Counts(), ld.outbox.Kills(), skipped)
+	ld.published.Relay.PendingMax = new(ld.pending.highest.Load())
 	return err
 }
 
-// sentPerSecond counts the first publishes in each whole second of the measured load, by the instant of sending: whether the rate
-// was kept, second by second. The rows of the series cannot say so, since they end when the probe looks. It is safe for
-// concurrent use.
+// sentPerSecond counts first publishes in each full second of the measured load, by send time, to
+// show whether the rate was held. The time series cannot show that, since its rows end whenever the
+// probe samples. It is safe for concurrent use.
 type sentPerSecond struct {
 	event.NopLoad
 	start   time.Duration // of the measured load
@@ -91,10 +92,10 @@ func (p *sentPerSecond) Sent(e event.Sent) {
 	}
 }
 
-// until returns the counts of the seconds that were over when the offering ended.
+// until returns the counts of the seconds that were complete at end.
 func (p *sentPerSecond) until(end time.Duration) []int64 {
-	whole := min(len(p.seconds), int(max(0, end-p.start)/time.Second))
-	out := make([]int64, whole)
+	complete := min(len(p.seconds), int(max(0, end-p.start)/time.Second))
+	out := make([]int64, complete)
 	for i := range out {
 		out[i] = p.seconds[i].Load()
 	}

@@ -16,7 +16,7 @@ import (
 	"spillway/loadgen/publish"
 )
 
-func TestAGeneratorThatHadTooLittleTimeIsNamed(t *testing.T) {
+func TestReport_generatorLagged(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		spoil func(*Load)
@@ -25,7 +25,7 @@ func TestAGeneratorThatHadTooLittleTimeIsNamed(t *testing.T) {
 		"nothing is late":                 {func(*Load) {}, ""},
 		"a generator that always lags":    {func(r *Load) { many(r.lag, 400, 20*time.Millisecond) }, "generator-lagged"},
 		"a generator that lagged once":    {func(r *Load) { many(r.lag, 10, time.Second) }, "generator-lagged"},
-		"a generator often stopped":       {func(r *Load) { stopped(r.lag, 250*time.Millisecond) }, "generator-lagged"},
+		"a generator often stopped":       {func(r *Load) { stalled(r.lag, 250*time.Millisecond) }, "generator-lagged"},
 		"one late arrival of many is not": {func(r *Load) { many(r.lag, 1, time.Second) }, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -37,13 +37,13 @@ func TestAGeneratorThatHadTooLittleTimeIsNamed(t *testing.T) {
 	}
 }
 
-func TestAPublisherThatHadTooMuchToDoIsNamed(t *testing.T) {
+func TestReport_publisherSlow(t *testing.T) {
 	t.Parallel()
 	r := punctual()
 	p := publish.New(publish.Config{Base: r.cfg.Base, Window: 1, Observer: event.NopLoad{}, Factory: &publish.Factory{}})
 	r.publishers = append(r.publishers, p)
 	for slow, code := range []string{2: "", 3: "publisher-slow"} {
-		for p.Slow() < int64(slow) { // nobody runs it, so its backlog fills, and it has to shed with nothing at the broker
+		for p.Slow() < int64(slow) { // it never runs, so its backlog fills and it sheds with nothing in flight
 			p.Offer(publish.Arrival{})
 		}
 		wantMachineFinding(t, r, code)
@@ -57,7 +57,8 @@ func punctual() *Load {
 	return r
 }
 
-// wantMachineFinding fails unless a load of 200 messages is warned of in one way, or in none for "".
+// wantMachineFinding checks that a load of 200 messages has exactly the given finding, or none for
+// "".
 func wantMachineFinding(t *testing.T, r *Load, code string) {
 	t.Helper()
 	f := &verdict.Findings{BusyMachine: true}
@@ -68,8 +69,9 @@ func wantMachineFinding(t *testing.T, r *Load, code string) {
 	}
 }
 
-// stopped records the lags of a process that does not run for some time of each second, for ten seconds at 1,000/s.
-func stopped(lag *latency.Recorder, d time.Duration) {
+// stalled records the lags of a process that stalls for part of each second, for ten seconds at
+// 1,000/s.
+func stalled(lag *latency.Recorder, d time.Duration) {
 	for range 10 {
 		for due := range 1000 {
 			lag.Record(max(0, d-time.Duration(due)*time.Millisecond))
@@ -83,21 +85,21 @@ func many(r *latency.Recorder, n int, d time.Duration) {
 	}
 }
 
-func TestTheHighestOfANumberThatRisesAndFallsIsKept(t *testing.T) {
+func TestPeak(t *testing.T) {
 	t.Parallel()
 	var h peak
 	for _, n := range []int64{1, 1, -1, 1, 1, -1, -1, -1, 1} {
 		h.add(n)
 	}
-	if now, most := h.now.Load(), h.most.Load(); now != 1 || most != 3 {
+	if now, most := h.current.Load(), h.highest.Load(); now != 1 || most != 3 {
 		t.Errorf("%d now, %d at most; want 1 and 3", now, most)
 	}
 }
 
-func TestThePaceCountsFirstPublishesByTheSecondOfTheirSending(t *testing.T) {
+func TestSentPerSecond(t *testing.T) {
 	t.Parallel()
 	p := newSentPerSecond(1500*time.Millisecond, 3500*time.Millisecond)
-	for _, ms := range []int{1499, 1500, 2499, 2500, 4499, 4500, 9000} { // the load's half second at its end is none
+	for _, ms := range []int{1499, 1500, 2499, 2500, 4499, 4500, 9000} { // the final half second is not counted
 		p.Sent(event.Sent{At: time.Duration(ms) * time.Millisecond})
 	}
 	p.Sent(event.Sent{At: 1600 * time.Millisecond, Republish: true})
@@ -112,16 +114,16 @@ func TestThePaceCountsFirstPublishesByTheSecondOfTheirSending(t *testing.T) {
 	}
 }
 
-func TestRefusedOrdersAreToldWithTheDatabasesWords(t *testing.T) {
+func TestRejectedOrders_warn(t *testing.T) {
 	t.Parallel()
 	f := &verdict.Findings{}
-	var u unwritten
+	var u rejectedOrders
 	u.warn(f, 2400)
 	if found := f.All(); len(found) != 0 {
 		t.Errorf("found %+v where nothing was refused", found)
 	}
-	u.Refused(17, errors.New("ERROR: new row violates check constraint"))
-	u.Refused(18, errors.New("ERROR: another"))
+	u.add(17, errors.New("ERROR: new row violates check constraint"))
+	u.add(18, errors.New("ERROR: another"))
 	u.warn(f, 2400)
 	const want = "the database refused 2 of 2400 orders, and the others were written; it said of message 17: ERROR: new row violates check constraint"
 	if found := f.All(); len(found) != 1 || found[0].Message != want {

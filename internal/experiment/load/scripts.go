@@ -30,8 +30,8 @@ func readScript(path string) (File, error) {
 	return r, nil
 }
 
-// A kept copy whose passwords were masked ends with the checksums of the original and of the text above, so that it counts as the original
-// until somebody edits it.
+// A stored copy with masked passwords ends with the checksums of the original and of the masked
+// text, so that it counts as the original unless it is edited.
 const maskedNote = "\n-- spillway masked the passwords in this copy. Original: sha256:%s Copy: sha256:%s\n"
 
 var maskedNotePattern = regexp.MustCompile(fmt.Sprintf(maskedNote, "([0-9a-f]{64})", "([0-9a-f]{64})") + "$")
@@ -49,7 +49,7 @@ func originalSum(data []byte) (sum string, masked bool) {
 	return checksum(data), false
 }
 
-// keptScript returns the files of a script as they are kept with a run, by name.
+// keptScript returns the files of a script as they are stored with a run, by name.
 func keptScript(script *migration.Script) map[string][]byte {
 	files := make(map[string][]byte, len(script.Files))
 	for _, f := range script.Files {
@@ -61,7 +61,7 @@ func keptScript(script *migration.Script) map[string][]byte {
 	return files
 }
 
-// Script returns what was read of an entry of setup.sql.
+// Script returns the parsed script of an entry of setup.sql.
 func (all Files) Script(name string) *migration.Script { return all[name].script }
 
 // checkOneDatabase reports entries of setup.sql that connect to different databases.

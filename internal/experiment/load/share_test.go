@@ -19,29 +19,30 @@ import (
 	"spillway/internal/profile"
 )
 
-// memory is a broker that confirms each message and keeps it as text by its sequence, with how often it came. It is a connection to itself.
-type memory struct {
-	broker.Driver // nobody consumes
+// memoryBroker confirms each message and stores it as text by sequence, with the number of times it
+// arrived.
+type memoryBroker struct {
+	broker.Driver // no consumers
 
 	mu       sync.Mutex // guards messages
 	messages map[int64]string
 }
 
-// connection is one to a memory.
+// connection is a connection to a memoryBroker.
 type connection struct {
-	*memory
+	*memoryBroker
 	settled func([]broker.Settlement)
 	once    sync.Once
 	done    chan struct{}
 }
 
-func (m *memory) OpenPublisher(_ context.Context, _ string, _ int, settled func([]broker.Settlement), _ broker.Flow) (broker.Publisher, error) {
-	return &connection{memory: m, settled: settled, done: make(chan struct{})}, nil
+func (m *memoryBroker) OpenPublisher(_ context.Context, _ string, _ int, settled func([]broker.Settlement), _ broker.Flow) (broker.Publisher, error) {
+	return &connection{memoryBroker: m, settled: settled, done: make(chan struct{})}, nil
 }
 
 func (c *connection) Publish(_ context.Context, token uint64, m *broker.Message) error {
 	body := string(m.Body)
-	m.Headers.SentAt, m.Body = 0, nil // the time of sending alone may differ
+	m.Headers.SentAt, m.Body = 0, nil // only the send time may differ
 	c.mu.Lock()
 	c.messages[m.Headers.Seq] += fmt.Sprintf("%+v %s", *m, body)
 	c.mu.Unlock()
@@ -54,21 +55,22 @@ func (c *connection) Err() error                  { return nil }
 func (c *connection) Close(context.Context) error { c.Abort(); return nil }
 func (c *connection) Abort()                      { c.once.Do(func() { close(c.done) }) }
 
-// heard is what the load told of its messages.
-type heard struct {
+// arrivalRecorder records the load's arrivals.
+type arrivalRecorder struct {
 	event.NopLoad
 	mu       sync.Mutex // guards arrivals
 	arrivals map[int64]event.Arrival
 }
 
-func (h *heard) Arrived(e event.Arrival) {
+func (h *arrivalRecorder) Arrived(e event.Arrival) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.arrivals[e.Seq] = e
 }
 
-// published has one instance publish its share of a load that is due already, and adds it to what there is.
-func published(t *testing.T, p *profile.Profile, files Files, seed uint64, base *event.Clock, share Share, m *memory, h *heard) {
+// publishShare has one instance publish its share of an overdue load, and adds it to the messages
+// so far.
+func publishShare(t *testing.T, p *profile.Profile, files Files, seed uint64, base *event.Clock, share Share, m *memoryBroker, h *arrivalRecorder) {
 	t.Helper()
 	l, err := New(Config{
 		Profile: p, Run: "run", Seed: seed, Share: share, Files: files, Base: base, Driver: m, Plan: &topology.Plan{Orders: "orders"}, Links: event.NopLinks{},
@@ -81,8 +83,8 @@ func published(t *testing.T, p *profile.Profile, files Files, seed uint64, base 
 	l.Run(t.Context())
 }
 
-// anyLoad returns a random load, its parts those of every kind, or one of recorded arrivals.
-func anyLoad(chance *rand.Rand, publishers int) string {
+// randomLoad returns a random load with parts of every kind, or one of recorded arrivals.
+func randomLoad(chance *rand.Rand, publishers int) string {
 	level := func() string { return fmt.Sprintf("%.2f", chance.Float64()*3) }
 	parts := []string{
 		"{kind: flat, level: " + level() + "}", "{kind: ramp, from: " + level() + ", to: 1}", "{kind: steps, levels: [0, 1, " + level() + "]}",
@@ -97,9 +99,9 @@ func anyLoad(chance *rand.Rand, publishers int) string {
 		1+chance.IntN(400), publishers, arrivals, strings.Join(parts[:1+chance.IntN(len(parts))], ", "))
 }
 
-// TestInstancesPublishTogetherWhatOneWould is the promise that makes a load of many machines one load: no message is missing, none comes twice, and
-// each is due when it would be, whatever the shape and however many there are.
-func TestInstancesPublishTogetherWhatOneWould(t *testing.T) {
+// Several instances must publish exactly what one would: no message is missing or duplicated, and
+// each has the same due time, for any shape and number of instances.
+func TestShare_instancesMatchSingleProcess(t *testing.T) {
 	t.Parallel()
 	home := t.TempDir()
 	if err := os.WriteFile(filepath.Join(home, "day.csv"), []byte("time_ms\n0\n0.1\n3\n3\n47\n90\n91\n"), 0o600); err != nil {
@@ -109,17 +111,17 @@ func TestInstancesPublishTogetherWhatOneWould(t *testing.T) {
 		chance := rand.New(rand.NewPCG(seed, 0))
 		publishers := 1 + chance.IntN(9)
 		instances := 1 + chance.IntN(publishers)
-		text, files := anyLoad(chance, publishers), Files{}
+		text, files := randomLoad(chance, publishers), Files{}
 		p, err := profile.Parse(profile.Source{Data: []byte(text)}, nil, files.Reader(home))
 		if err != nil {
 			t.Fatalf("seed %d: %v\n%s", seed, err, text)
 		}
-		base := event.ClockAt(time.Now().Add(-part.LeadTime - 3*time.Second)) // all are late, so nobody waits
-		whole, all := &memory{messages: map[int64]string{}}, &heard{arrivals: map[int64]event.Arrival{}}
-		published(t, p, files, seed, base, Share{}, whole, all)
-		parts, some := &memory{messages: map[int64]string{}}, &heard{arrivals: map[int64]event.Arrival{}}
+		base := event.ClockAt(time.Now().Add(-part.LeadTime - 3*time.Second)) // all are overdue, so nothing waits
+		whole, all := &memoryBroker{messages: map[int64]string{}}, &arrivalRecorder{arrivals: map[int64]event.Arrival{}}
+		publishShare(t, p, files, seed, base, Share{}, whole, all)
+		parts, some := &memoryBroker{messages: map[int64]string{}}, &arrivalRecorder{arrivals: map[int64]event.Arrival{}}
 		for i := range instances {
-			published(t, p, files, seed, base, Share{i, instances}, parts, some)
+			publishShare(t, p, files, seed, base, Share{i, instances}, parts, some)
 		}
 		if len(whole.messages) == 0 || !maps.Equal(whole.messages, parts.messages) || !maps.Equal(all.arrivals, some.arrivals) {
 			t.Errorf("seed %d: %d messages of one process are not the %d of %d instances with %d publishers; the load is\n%s",

@@ -15,7 +15,7 @@ import (
 	"spillway/loadgen/captured"
 )
 
-// textFiles returns the keys that name a file of text.
+// textFiles returns the profile keys that name a text file.
 func textFiles(p *profile.Profile) []namedFile {
 	files := []namedFile{{"message.body", &p.Message.Body}, {"setup.definitions", &p.Setup.Definitions}}
 	for i := range p.Setup.SQL {
@@ -24,26 +24,27 @@ func textFiles(p *profile.Profile) []namedFile {
 	return slices.DeleteFunc(files, func(f namedFile) bool { return *f.name == "" })
 }
 
-// readTexts reads them, and holds to the profile what can be judged before anything starts.
-func (all Files) readTexts(p *profile.Profile, folder string, report func(path, message string)) {
-	whole := p.Service.Given()
+// readTexts reads the profile's text files, and validates them as far as is possible before the
+// run.
+func (all Files) readTexts(p *profile.Profile, dir string, report func(path, message string)) {
+	complete := p.Service.Given()
 	for _, f := range textFiles(p) {
-		how := readText
+		readFile := readText
 		switch {
 		case f.name == &p.Message.Body && captured.IsFile(*f.name):
-			how = readCaptured
+			readFile = readCaptured
 		case f.name == &p.Setup.Definitions:
-			how = readDefinitions
+			readFile = readDefinitions
 		case strings.HasPrefix(f.key, "setup.sql."):
-			how = readScript
+			readFile = readScript
 		}
-		for _, problem := range each(all.read(*f.name, folder, how)) {
-			whole = false
+		for _, problem := range splitErrors(all.read(*f.name, dir, readFile)) {
+			complete = false
 			report(f.key, fmt.Sprintf("%s: %v", profile.Printable(*f.name), problem))
 		}
 	}
 	all.checkOneDatabase(p, report)
-	if !whole {
+	if !complete {
 		return
 	}
 	if p.Setup.Definitions != "" {
@@ -57,10 +58,10 @@ func (all Files) readTexts(p *profile.Profile, folder string, report func(path, 
 	}
 }
 
-// maxTextFile bounds a file of text: captured messages may be many.
+// maxTextFile is the size limit of a text file, in bytes. Files of captured messages can be large.
 const maxTextFile = 64 << 20
 
-var errTooLong = fmt.Errorf("has more than %d MiB", maxTextFile>>20)
+var errTooLong = fmt.Errorf("is larger than %d MiB", maxTextFile>>20)
 
 func readText(path string) (r File, err error) {
 	r.path = path
@@ -72,17 +73,17 @@ func readText(path string) (r File, err error) {
 	if info, err := file.Stat(); err == nil && info.Size() > maxTextFile {
 		return r, errTooLong
 	}
-	if r.text, err = readWithin(file, maxTextFile); err != nil { // not every file knows its size
+	if r.text, err = readLimited(file, maxTextFile); err != nil { // Stat has no size for a pipe or a device
 		return r, err
 	}
 	r.SHA256 = checksum(r.text)
 	return r, nil
 }
 
-// readWithin reads all that there is, if that is no more than most bytes.
-func readWithin(from io.Reader, most int64) ([]byte, error) {
-	text, err := io.ReadAll(io.LimitReader(from, most+1))
-	if err == nil && int64(len(text)) > most {
+// readLimited reads to EOF, and returns errTooLong if there are more than limit bytes.
+func readLimited(from io.Reader, limit int64) ([]byte, error) {
+	text, err := io.ReadAll(io.LimitReader(from, limit+1))
+	if err == nil && int64(len(text)) > limit {
 		return nil, errTooLong
 	}
 	return text, err
@@ -94,14 +95,14 @@ func readCaptured(path string) (File, error) {
 	if err == nil {
 		r.captured, err = captured.Read(r.text)
 	}
-	r.text = nil // the messages are all of it
+	r.text = nil // only the parsed messages are needed
 	return r, err
 }
 
-// Text returns what a file of text holds, however somebody has saved it.
+// Text returns the content of a text file, normalised to UTF-8.
 func (all Files) Text(name string) []byte {
 	text, err := textfile.Bytes(all[name].text)
-	if err != nil { // it is for whoever reads it to refuse
+	if err != nil { // the caller's parser reports it
 		return all[name].text
 	}
 	return text

@@ -6,22 +6,23 @@ import (
 	"syscall"
 )
 
-// Ready returns nil when the service works.
+// Ready runs the readiness probe once, and returns nil if it passes.
 func (s *Service) Ready(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, readyAnswer)
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	return s.cfg.Ready(ctx)
 }
 
-// Broken returns how many processes have ended by Kill or Halt, and how many were frozen.
+// FaultCounts returns how many processes were stopped by Kill or Halt, and how many were frozen.
 func (s *Service) Broken() (ended, frozen int64) {
-	return s.broken.ended.Load(), s.broken.frozen.Load()
+	return s.faulted.recordExit.Load(), s.faulted.frozen.Load()
 }
 
-// turn returns the process whose turn it is to be broken; nil when none runs. mu is held.
-func (s *Service) turn() *process {
-	for range s.now {
-		p := s.now[s.next%len(s.now)]
+// nextTarget picks the next running process for a fault, round-robin, or nil if none is running.
+// The caller holds mu.
+func (s *Service) nextTarget() *process {
+	for range s.processes {
+		p := s.processes[s.next%len(s.processes)]
 		s.next++
 		if p != nil {
 			return p
@@ -30,27 +31,29 @@ func (s *Service) turn() *process {
 	return nil
 }
 
-// Kill ends one process by SIGKILL, and reports whether there was any. It is started again at once.
+// Kill sends SIGKILL to one process, and reports whether one was running. The process is restarted
+// immediately.
 func (s *Service) Kill() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	p := s.turn()
+	p := s.nextTarget()
 	if p == nil {
 		return false
 	}
-	p.onPurpose.Store(true)
+	p.faulted.Store(true)
 	kill(p)
 	return true
 }
 
-// ErrNobody is returned when there is no process to do it to.
+// ErrNotRunning is returned by Freeze when no process is running.
 var ErrNobody = errors.New("no process of the service is running")
 
-// Freeze stops one process, with all that it has started, until release. Of several on the same process, the last release counts.
+// Freeze sends SIGSTOP to one process and its children, until release is called. If freezes of a
+// process overlap, the last release resumes it.
 func (s *Service) Freeze() (release func(), err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	p := s.turn()
+	p := s.nextTarget()
 	if p == nil {
 		return nil, ErrNobody
 	}
@@ -58,27 +61,28 @@ func (s *Service) Freeze() (release func(), err error) {
 	if err := syscall.Kill(group, syscall.SIGSTOP); err != nil {
 		return nil, err
 	}
-	s.broken.frozen.Add(1)
+	s.faulted.frozen.Add(1)
 	p.freezes++
 	return func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if p.freezes--; p.freezes == 0 {
-			_ = syscall.Kill(group, syscall.SIGCONT) // it may be gone
+			_ = syscall.Kill(group, syscall.SIGCONT) // it may have exited
 		}
 	}, nil
 }
 
-// Halt lets every process end, and starts none until release. Of several that overlap, the last release counts.
+// Halt sends SIGTERM to every process, and restarts none until release is called. If halts overlap,
+// the last release counts.
 func (s *Service) Halt() (release func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.halts++; s.halts == 1 {
 		s.halted = make(chan struct{})
 	}
-	for _, p := range s.now {
+	for _, p := range s.processes {
 		if p != nil {
-			p.onPurpose.Store(true)
+			p.faulted.Store(true)
 			terminate(p)
 		}
 	}
@@ -91,8 +95,8 @@ func (s *Service) Halt() (release func()) {
 	}
 }
 
-// fault returns what is closed when no fault keeps the service down.
-func (s *Service) fault() <-chan struct{} {
+// restartAllowed returns a channel that is closed once no Halt is in effect.
+func (s *Service) restartAllowed() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.halted

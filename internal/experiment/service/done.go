@@ -10,18 +10,21 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// Done is where a run learns what the service has done. One goroutine at a time uses it.
+// Done is the source from which a run learns which messages the service has handled, as configured
+// in service.done. It is not safe for concurrent use.
 type Done interface {
-	// Look returns messages that were handled, all that are new among them. The last look comes when the service has ended, and leaves nothing out.
+	// Poll returns handled messages: all new ones, and possibly some that it has returned before.
+	// The last poll comes after the service has exited, and must not omit any.
 	Look(ctx context.Context, last bool) ([]Row, error)
-	// Audit tells of every effect.
+	// Audit adds every effect to truth.
 	Audit(ctx context.Context, truth *ledger.Truth) error
-	// Report says what is to be known of this source, and takes out of the result what it cannot tell.
+	// Report adds the findings about this source, and adjusts the result to what the source can
+	// measure.
 	Report(o *part.Outcome, res *result.Result, f *verdict.Findings)
 	Close()
 }
 
-// Row is a message that was handled. Seq is envelope.NoSeq for one that this run has not sent.
+// Row is a handled message. Seq is envelope.NoSeq if this run did not send it.
 type Row struct {
 	Seq int64
 	At  time.Time

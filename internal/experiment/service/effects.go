@@ -5,36 +5,38 @@ import (
 	"slices"
 )
 
-// effects counts the different events about each message, by their ids. It takes eight bytes a message, and more only for those with several.
+// effects counts the distinct events about each message, by event id. It uses eight bytes per
+// message, and more only for messages with several events.
 type effects struct {
 	seed  maphash.Seed
-	first []uint64           // by sequence: what stands for the id of its first event; 0 is none
-	more  map[int64][]uint64 // others
+	first []uint64           // by sequence: hash of the first event's id; 0 is none
+	more  map[int64][]uint64 // hashes of further events
 }
 
-// unnamed stands for an event without an id of its own.
-const unnamed = 1
+// noEventID is the hash of an event that has no id.
+const noEventID = 1
 
 func newEffects() effects { return effects{seed: maphash.MakeSeed(), more: map[int64][]uint64{}} }
 
-// add notes an event. One that has come before changes nothing, and one without an id counts only where there is no other.
+// add records an event. A duplicate is ignored, and an event without an id counts only if the
+// message has no other.
 func (e *effects) add(seq int64, event string) {
-	id := uint64(unnamed)
+	id := uint64(noEventID)
 	if event != "" {
-		id = maphash.String(e.seed, event) | 2 // neither of the two that mean something else
+		id = maphash.String(e.seed, event) | 2 // never 0 or noEventID
 	}
 	if missing := int(seq) + 1 - len(e.first); missing > 0 {
 		e.first = append(e.first, make([]uint64, missing)...)
 	}
 	switch first := &e.first[seq]; {
-	case *first <= unnamed:
+	case *first <= noEventID:
 		*first = id
-	case id != unnamed && id != *first && !slices.Contains(e.more[seq], id):
+	case id != noEventID && id != *first && !slices.Contains(e.more[seq], id):
 		e.more[seq] = append(e.more[seq], id)
 	}
 }
 
-// each gives every message with an effect, and how many.
+// each calls f for every message that had effects, with their number.
 func (e *effects) each(f func(seq, n int64)) {
 	for seq, first := range e.first {
 		if first != 0 {

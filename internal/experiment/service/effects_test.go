@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestEffectsAreCountedByDifferentEvents(t *testing.T) {
+func TestEffects_countsDistinctEvents(t *testing.T) {
 	t.Parallel()
 	e := newEffects()
 	for _, told := range []struct {

@@ -12,24 +12,25 @@ import (
 	"spillway/internal/profile"
 )
 
-// Environment returns the variables of the service: a few of ours, by which programs find what they need, then those of the profile. No other is
-// handed down, since it could lead the load to somebody's real server.
-func Environment(own map[string]string, s *Servers) ([]string, error) {
+// Environment returns the service's environment: a few inherited variables such as PATH, followed
+// by those of the profile. Nothing else is inherited, since it could point the service at a
+// production server.
+func Environment(profileEnv map[string]string, s *Servers) ([]string, error) {
 	var env []string
 	for _, line := range os.Environ() {
-		if name, _, _ := strings.Cut(line, "="); handedDown(name) {
+		if name, _, _ := strings.Cut(line, "="); isInherited(name) {
 			env = append(env, line)
 		}
 	}
-	t := templates{values: s.values(), env: variable, used: map[string]bool{}}
-	for _, name := range slices.Sorted(maps.Keys(own)) {
-		value, err := t.fill(own[name])
+	t := templates{values: s.values(), env: lookupEnv, used: map[string]bool{}}
+	for _, name := range slices.Sorted(maps.Keys(profileEnv)) {
+		value, err := t.fill(profileEnv[name])
 		if err != nil {
 			return nil, fmt.Errorf("service.env.%s: %w", name, err)
 		}
 		env = append(env, name+"="+value)
 	}
-	return env, s.fit(t.used)
+	return env, s.validate(t.used)
 }
 
 // AddSecrets adds the values that {{env}} gives the service to a set.
@@ -45,7 +46,7 @@ func AddSecrets(p *profile.Profile, to *secret.Set) {
 	}
 }
 
-func handedDown(name string) bool {
+func isInherited(name string) bool {
 	switch name {
 	case "PATH", "HOME", "TMPDIR", "LANG", "TZ", "JAVA_HOME", "VIRTUAL_ENV":
 		return true
@@ -54,8 +55,8 @@ func handedDown(name string) bool {
 	}
 }
 
-// variable returns one of ours, which the profile has named.
-func variable(name string) (string, error) {
+// lookupEnv implements {{env}}. An unset variable is an error.
+func lookupEnv(name string) (string, error) {
 	value, set := os.LookupEnv(name)
 	if !set {
 		return "", fmt.Errorf("$%s is not set", name)
@@ -63,7 +64,7 @@ func variable(name string) (string, error) {
 	return value, nil
 }
 
-// templates fills values into texts, and remembers which.
+// templates renders the values of service.env, and records which names they use.
 type templates struct {
 	values map[string]string
 	env    func(name string) (string, error)
@@ -80,25 +81,26 @@ func (t *templates) fill(text string) (string, error) {
 	}
 	parsed, err := template.New("value").Funcs(known).Parse(text)
 	if err != nil {
-		return "", fmt.Errorf("%w; known are %s", err, strings.Join(slices.Sorted(maps.Keys(known)), ", "))
+		return "", fmt.Errorf("%w; known names are %s", err, strings.Join(slices.Sorted(maps.Keys(known)), ", "))
 	}
 	var out strings.Builder
 	err = parsed.Execute(&out, nil)
 	return out.String(), err
 }
 
-// CheckEnvironment is a check of profiles: every value must be one that can be filled in, and what disturbs the network has to reach the service.
+// CheckEnvironment is a profile.Check. Every value of service.env must be a valid template, and if
+// the profile disturbs the network, the service must connect through the run's proxy.
 func CheckEnvironment(p *profile.Profile, report func(path, message string)) {
 	servers := blankServers(p.Broker)
 	t := templates{values: servers.values(), env: func(string) (string, error) { return "", nil }, used: map[string]bool{}}
-	sound := true
+	valid := true
 	for _, name := range slices.Sorted(maps.Keys(p.Service.Env)) {
 		if _, err := t.fill(p.Service.Env[name]); err != nil {
 			report("service.env."+name, err.Error())
-			sound = false
+			valid = false
 		}
 	}
-	if !sound || !p.Service.Given() || p.InUse() {
+	if !valid || !p.Service.Given() || p.InUse() {
 		return
 	}
 	for _, target := range []struct {
@@ -109,7 +111,7 @@ func CheckEnvironment(p *profile.Profile, report func(path, message string)) {
 		{profile.TargetDatabase, []string{"postgres", "postgres_port", "jdbc"}},
 	} {
 		if p.Disturbs(target.name) && !slices.ContainsFunc(target.addresses, func(name string) bool { return t.used[name] }) {
-			report("service.env", fmt.Sprintf("the profile disturbs the network to the %s, which the service feels only if it connects by the run's address; put {{%s}} into a variable",
+			report("service.env", fmt.Sprintf("the profile disturbs the network to the %s, which affects the service only if it connects to the run's address; put {{%s}} into a variable",
 				target.name, strings.Join(target.addresses, "}} or {{")))
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestTheEnvironmentLeadsToTheServersOfTheRun(t *testing.T) {
+func TestEnvironment(t *testing.T) {
 	t.Setenv("SECRET", "a{{b}}")
 	t.Setenv("DATABASE_URL", "postgres://production")
 	servers := &Servers{
@@ -40,7 +40,7 @@ func TestTheEnvironmentLeadsToTheServersOfTheRun(t *testing.T) {
 	}
 }
 
-func TestAValueThatIsUnknownIsAProblemOfTheProfile(t *testing.T) {
+func TestCheckEnvironment_unknownValue(t *testing.T) {
 	t.Parallel()
 	p := &profile.Profile{Service: profile.UserService{Env: map[string]string{"GOOD": `{{amqp}} {{env "ANY"}}`, "BAD": "{{ampq}}"}}}
 	var found []string
@@ -50,7 +50,7 @@ func TestAValueThatIsUnknownIsAProblemOfTheProfile(t *testing.T) {
 	}
 }
 
-func TestAddressesThatCannotWorkAreRefused(t *testing.T) {
+func TestEnvironment_rejectsUnusableAddresses(t *testing.T) {
 	t.Parallel()
 	behindProxy := &Servers{Broker: url.URL{Host: "127.0.0.1:1"}, Trust: Trust{ServerName: "broker.test", Moved: true}, Postgres: url.URL{Host: "h"}}
 	onSocket := &Servers{Postgres: url.URL{Scheme: "postgresql", User: url.User("u"), Path: "/d", RawQuery: "host=%2Frun%2Fpg&port=5432"}}
@@ -74,8 +74,8 @@ func TestAddressesThatCannotWorkAreRefused(t *testing.T) {
 	}
 }
 
-// TestPgjdbcGetsItsOwnWords for what it has, and libpq as well.
-func TestPgjdbcGetsItsOwnWords(t *testing.T) {
+// pgjdbc spells some of libpq's parameters differently.
+func TestServers_jdbc(t *testing.T) {
 	t.Parallel()
 	s := &Servers{Postgres: url.URL{User: url.User("u"), Host: "h:1", Path: "/d", RawQuery: "sslrootcert=system&sslnegotiation=direct"}}
 	const want = "jdbc:postgresql://h:1/d?sslNegotiation=direct&sslfactory=org.postgresql.ssl.DefaultJavaSSLFactory&sslmode=verify-full&user=u"
@@ -84,7 +84,7 @@ func TestPgjdbcGetsItsOwnWords(t *testing.T) {
 	}
 }
 
-func TestANetworkIsDisturbedForAServiceThatUsesTheRunsAddresses(t *testing.T) {
+func TestCheckEnvironment_networkFaultsNeedRunAddresses(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]int{"amqp://localhost": 2, "{{amqp}}": 1, "{{amqp_port}} {{jdbc}}": 0, "{{postgres_host}}": 2} {
 		p := &profile.Profile{

@@ -17,57 +17,59 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// Events are what the service publishes about its work. They lie in a queue of the run's own, so nothing is lost while nobody reads; each is acked
-// once it is noted.
+// Events implements Done by consuming the events that the service publishes about its work. They
+// collect in a queue owned by the run, so none is lost between polls. Each is acked once it is
+// recorded.
 type Events struct {
 	cfg      EventsConfig
 	place    envelope.IDPlace
-	consumer broker.Consumer // nil while there is none
-	unread   error           // why some may still lie in the queue
+	consumer broker.Consumer // nil while disconnected
+	unread   error           // why events may remain in the queue
 
 	effects effects
-	keys    []string // routing keys of events about messages of the run, some of them
+	keys    []string // up to maxKeys routing keys of events about this run's messages
 
-	read, strange, nameless int64 // all; those about no message of the run; those without anything where the id is to be
-	known, unnamed          int64 // about messages of the run; those of them without an id of their own
+	read, foreign, withoutSubject int64 // all events; those about other messages; those with nothing at From.ID
+	known, withoutEventID         int64 // events about this run's messages; those of them without a message_id
 }
 
-// EventsConfig is what Events need.
+// EventsConfig configures Events.
 type EventsConfig struct {
 	Run    string
 	From   profile.DoneEvent
-	Queue  string // that gathers them
+	Queue  string // collects the events
 	Driver broker.Driver
-	Header func(d *broker.Delivery, name string) string // of a message
-	Ready  func(ctx context.Context) (int, error)       // events in the queue
-	Span   func() int64                                 // above every sequence that was sent
-	GoesOn bool                                         // the service does when the run is over, for others
+	Header func(d *broker.Delivery, name string) string // returns a header of a delivery
+	Ready  func(ctx context.Context) (int, error)       // returns the depth of Queue
+	Span   func() int64                                 // exceeds every sequence sent so far
+	GoesOn bool                                         // the service keeps running after the run, with other traffic
 }
 
-// NewEvents makes what reads them. It connects when it first looks.
+// NewEvents returns an Events. It connects on the first poll.
 func NewEvents(cfg EventsConfig) *Events {
-	place, _ := envelope.ParseIDPlace(cfg.From.ID) // the profile has a rule for it
+	place, _ := envelope.ParseIDPlace(cfg.From.ID) // validated with the profile
 	return &Events{cfg: cfg, place: place, effects: newEffects()}
 }
 
-// Bounds of reading what is left when the service has ended: so many looks in a row must find nothing, since what it published last may still be on its
-// way inside the broker; and a broker that was just healed has some time to answer.
+// After the service has exited, quietPolls consecutive polls must be empty, since its last events
+// may still be in transit inside the broker. drainTimeout gives a broker that is recovering from a
+// fault time to respond.
 const (
 	eventsName     = "spillway-done"
-	eventsPrefetch = 10_000 // more than come between two looks
-	quietLooks     = 4
-	quietEvery     = 50 * time.Millisecond
-	restWithin     = 30 * time.Second
+	eventsPrefetch = 10_000 // more than arrive between two polls
+	quietPolls     = 4
+	quietInterval  = 50 * time.Millisecond
+	drainTimeout   = 30 * time.Second
 )
 
-var errStill = fmt.Errorf("nothing came for %v", restWithin)
+var errNoProgress = fmt.Errorf("no event arrived for %v", drainTimeout)
 
-// Look implements Done. A message counts as handled when its event arrives.
+// Poll implements Done. A message counts as handled when its event arrives.
 func (e *Events) Look(ctx context.Context, last bool) ([]Row, error) {
 	if last {
-		return e.rest(ctx)
+		return e.drain(ctx)
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	if e.consumer == nil {
 		c, err := e.cfg.Driver.OpenConsumer(ctx, eventsName, broker.ConsumerOptions{Queue: e.cfg.Queue, Tag: eventsName, Prefetch: eventsPrefetch})
@@ -76,68 +78,69 @@ func (e *Events) Look(ctx context.Context, last bool) ([]Row, error) {
 		}
 		e.consumer = c
 	}
-	defer context.AfterFunc(ctx, e.consumer.Abort)() // a broker that stands still takes no acks
-	return e.take(), nil
+	defer context.AfterFunc(ctx, e.consumer.Abort)() // an ack to a frozen broker would block
+	return e.receive(), nil
 }
 
-// take notes what has come.
-func (e *Events) take() (rows []Row) {
+// receive records and acks the events that have arrived, without blocking.
+func (e *Events) receive() (rows []Row) {
 	tag := uint64(0)
 	for {
 		select {
 		case batch, open := <-e.consumer.Deliveries():
-			if !open { // what is not acked comes again
+			if !open { // unacked events are redelivered
 				e.Close()
 				return rows
 			}
-			rows, tag = e.note(rows, batch), batch[len(batch)-1].Tag
+			rows, tag = e.record(rows, batch), batch[len(batch)-1].Tag
 		default:
 			if tag > 0 {
-				_ = e.consumer.Ack(tag, true) // without a connection there are no deliveries either, as the next look sees
+				_ = e.consumer.Ack(tag, true) // the next poll detects a lost connection
 			}
 			return rows
 		}
 	}
 }
 
-// rest reads until nothing is left. A service that goes on tells more and more: that is not waited for.
-func (e *Events) rest(ctx context.Context) (rows []Row, err error) {
-	moved := time.Now()
-	for quiet := 0; quiet < quietLooks; quiet++ {
+// drain reads until the queue is empty. It does not wait for further events of a service that keeps
+// running.
+func (e *Events) drain(ctx context.Context) (rows []Row, err error) {
+	lastEvent := time.Now()
+	for quiet := 0; quiet < quietPolls; quiet++ {
 		before, ready := e.read, 0
 		some, err := e.Look(ctx, false)
 		rows = append(rows, some...)
 		if err == nil {
 			ready, err = e.cfg.Ready(ctx)
 		}
-		came := e.read > before && !e.cfg.GoesOn
-		if came {
-			moved = time.Now()
+		progressed := e.read > before && !e.cfg.GoesOn
+		if progressed {
+			lastEvent = time.Now()
 		}
-		if err != nil || ready > 0 || came {
+		if err != nil || ready > 0 || progressed {
 			quiet = -1
 		}
-		if time.Since(moved) > restWithin || !broker.Wait(ctx, quietEvery) {
-			e.unread = fmt.Errorf("%d in their queue were not read: %w", ready, cmp.Or(err, context.Cause(ctx), errStill))
+		if time.Since(lastEvent) > drainTimeout || !broker.Wait(ctx, quietInterval) {
+			e.unread = fmt.Errorf("%d events were left unread in their queue: %w", ready, cmp.Or(err, context.Cause(ctx), errNoProgress))
 			return rows, e.unread
 		}
 	}
-	return append(rows, e.end(ctx)...), nil
+	return append(rows, e.cancelConsumer(ctx)...), nil
 }
 
-// end takes what was on its way to this process, and closes the connection.
-func (e *Events) end(ctx context.Context) (rows []Row) {
+// cancelConsumer records the deliveries that are still in transit, and closes the connection.
+func (e *Events) cancelConsumer(ctx context.Context) (rows []Row) {
 	if e.consumer == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	defer context.AfterFunc(ctx, e.consumer.Abort)()
-	_ = e.consumer.Cancel() // an error ends the deliveries, too
+	_ = e.consumer.Cancel() // an error also closes Deliveries
 	for batch := range e.consumer.Deliveries() {
-		rows = e.note(rows, batch)
+		rows = e.record(rows, batch)
 	}
-	_ = e.consumer.Close(ctx) // nobody needs these any more
+	_ = e.consumer.Close(ctx) // all deliveries are recorded
 	e.consumer = nil
 	return rows
 }
@@ -150,23 +153,23 @@ func (e *Events) Close() {
 	}
 }
 
-// note adds the messages that events are about.
-func (e *Events) note(rows []Row, batch []*broker.Delivery) []Row {
+// record counts a batch of events, and appends the messages that they refer to.
+func (e *Events) record(rows []Row, batch []*broker.Delivery) []Row {
 	for _, d := range batch {
 		e.read++
 		id := e.place.Find(d.MessageID, d.CorrelationID, func(name string) string { return e.cfg.Header(d, name) }, d.Body)
 		if id == "" {
-			e.nameless++
+			e.withoutSubject++
 			continue
 		}
 		seq := sequence(e.cfg.Run, id)
-		if seq < 0 || seq >= e.cfg.Span() { // few others' ids look like ours, and would take much memory
-			e.strange++
+		if seq < 0 || seq >= e.cfg.Span() { // a foreign id can parse as a huge sequence
+			e.foreign++
 			continue
 		}
 		e.known++
 		if d.MessageID == "" {
-			e.unnamed++
+			e.withoutEventID++
 		}
 		if len(e.keys) < maxKeys && !slices.Contains(e.keys, d.RoutingKey) {
 			e.keys = append(e.keys, d.RoutingKey)
@@ -177,14 +180,14 @@ func (e *Events) note(rows []Row, batch []*broker.Delivery) []Row {
 	return rows
 }
 
-// maxKeys is how many routing keys are named.
+// maxKeys limits the routing keys that a finding lists.
 const maxKeys = 5
 
 // Audit implements Done.
 func (e *Events) Audit(_ context.Context, truth *ledger.Truth) error {
 	e.effects.each(func(seq, n int64) { truth.Effects(seq, n, 0) })
 	if e.known == 0 {
-		truth.Silent(fmt.Sprintf("exchange %q has told of no message of this run", e.cfg.From.Exchange))
+		truth.Silent(fmt.Sprintf("exchange %q had no event about any message of this run", e.cfg.From.Exchange))
 	}
 	if e.unread != nil {
 		return fmt.Errorf("events of exchange %q: %w", e.cfg.From.Exchange, e.unread)
@@ -197,23 +200,23 @@ func (e *Events) Report(o *part.Outcome, _ *result.Result, f *verdict.Findings) 
 	from := &e.cfg.From
 	switch {
 	case e.read == 0:
-		f.Warn("no-events", "exchange %q published nothing with the routing key %q: name in service.done.event what the service publishes when it has handled a message",
+		f.Warn("no-events", "exchange %q received no event with the routing key %q: set service.done.event to the event that the service publishes after handling a message",
 			from.Exchange, from.RoutingKey)
 	case e.known == 0:
-		f.Warn("no-known-id", "%d events came from exchange %q, and none has an id that this run has sent at %s: say in service.done.event.id where the message id stands",
+		f.Warn("no-known-id", "%d events came from exchange %q, but none has a message id of this run at %s: set service.done.event.id to the location of the message id",
 			e.read, from.Exchange, from.ID)
-	case e.nameless > 0:
-		f.Warn("events-without-id", "%d of %d events of exchange %q have nothing at %s, so nobody knows which messages they are about", e.nameless, e.read, from.Exchange, from.ID)
+	case e.withoutSubject > 0:
+		f.Warn("events-without-id", "%d of %d events of exchange %q have no id at %s, so they cannot be matched to messages", e.withoutSubject, e.read, from.Exchange, from.ID)
 	}
-	if e.known > 0 && e.strange > 0 {
-		f.Warn("foreign-events", "%d of %d events of exchange %q are about messages that this run did not send; a narrower service.done.event.routing_key may leave them out",
-			e.strange, e.read, from.Exchange)
+	if e.known > 0 && e.foreign > 0 {
+		f.Warn("foreign-events", "%d of %d events of exchange %q are about messages that this run did not send; a narrower service.done.event.routing_key may exclude them",
+			e.foreign, e.read, from.Exchange)
 	}
-	if e.unnamed > 0 {
-		f.Warn("events-unnamed", "%d events of exchange %q have no message_id, so whether they came twice or their messages took effect twice is not known", e.unnamed, from.Exchange)
+	if e.withoutEventID > 0 {
+		f.Warn("events-unnamed", "%d events of exchange %q have no message_id, so a duplicate event cannot be distinguished from a duplicate effect", e.withoutEventID, from.Exchange)
 	}
 	if o.Account.DuplicateEffects > 0 && len(e.keys) > 1 {
-		f.Warn("event-kinds", "messages have events with the routing keys %s, and each counts as an effect: name in service.done.event.routing_key one that every message has once",
+		f.Warn("event-kinds", "messages have events with the routing keys %s, and each counts as an effect: set service.done.event.routing_key to one that occurs once per message",
 			strings.Join(e.keys, ", "))
 	}
 }

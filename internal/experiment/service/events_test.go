@@ -30,7 +30,7 @@ type exchange struct {
 
 const aboutHeader = "x-about"
 
-// open has sent so many messages, and reads events about them through a driver.
+// open returns an exchange whose Events belong to a run that has sent the given number of messages.
 func open(t *testing.T, sent int64) *exchange {
 	t.Helper()
 	b := rabbittest.Empty(t)
@@ -59,10 +59,10 @@ func open(t *testing.T, sent int64) *exchange {
 	return x
 }
 
-// notice is an event about a message.
-type notice struct{ id, about, key string }
+// testEvent is an event about a message.
+type testEvent struct{ id, about, key string }
 
-func (e *notice) message() *broker.Message {
+func (e *testEvent) message() *broker.Message {
 	return &broker.Message{
 		Exchange: "inventory", RoutingKey: e.key, MessageID: e.id, Headers: envelope.Headers{Seq: envelope.NoSeq}, Body: []byte("{}"),
 		Own: &broker.Own{Headers: []broker.Header{{Key: aboutHeader, Value: e.about}}},
@@ -74,7 +74,7 @@ func about(run string, seq int64) string {
 }
 
 // publish returns when the broker has all events.
-func (x *exchange) publish(t *testing.T, all ...notice) {
+func (x *exchange) publish(t *testing.T, all ...testEvent) {
 	t.Helper()
 	answers := make(chan broker.Settlement, len(all))
 	p, err := x.Driver.OpenPublisher(t.Context(), "test", len(all), func(some []broker.Settlement) {
@@ -94,7 +94,7 @@ func (x *exchange) publish(t *testing.T, all ...notice) {
 	}
 }
 
-// end reads what is left, and returns the account with the codes of what is said of it.
+// end drains the queue, and returns the account and the finding codes.
 func (x *exchange) end(t *testing.T) (seqs []int64, a ledger.Account, codes []string) {
 	t.Helper()
 	rows := must.Get(x.events.Look(t.Context(), true))(t)
@@ -112,20 +112,20 @@ func (x *exchange) end(t *testing.T) (seqs []int64, a ledger.Account, codes []st
 	return seqs, a, codes
 }
 
-func TestEventsTellWhatAServiceHasDone(t *testing.T) {
+func TestEvents(t *testing.T) {
 	t.Parallel()
 	x := open(t, 5)
 	proxy := x.Proxy(t)
 	x.events.cfg.Driver = proxy.Driver
-	x.publish(t, notice{"a", about("r", 0), "done"}, notice{"a", about("r", 0), "done"}, notice{"b", about("r", 1), "done"})
+	x.publish(t, testEvent{"a", about("r", 0), "done"}, testEvent{"a", about("r", 0), "done"}, testEvent{"b", about("r", 1), "done"})
 	eventually(t, "three events", func() bool {
 		_, err := x.events.Look(t.Context(), false) // a busy broker may be late
 		return err == nil && x.events.read == 3
 	})
 	proxy.Cut()
 	x.publish(t,
-		notice{"c", about("r", 1), "undone"}, notice{"", about("r", 2), "done"}, notice{"", about("r", 2), "done"}, notice{"d", "", "done"},
-		notice{"e", about("other", 3), "done"}, notice{"f", about("r", 1<<39), "done"}, // an id that only looks like one of the run
+		testEvent{"c", about("r", 1), "undone"}, testEvent{"", about("r", 2), "done"}, testEvent{"", about("r", 2), "done"}, testEvent{"d", "", "done"},
+		testEvent{"e", about("other", 3), "done"}, testEvent{"f", about("r", 1<<39), "done"}, // an id that only looks like one of the run
 	)
 	seqs, a, codes := x.end(t)
 	if !slices.Contains(seqs, 2) || a.Applied != 3 || a.DuplicateEffects != 1 || a.Lost != 2 || a.Foreign != 0 {
@@ -136,9 +136,9 @@ func TestEventsTellWhatAServiceHasDone(t *testing.T) {
 	}
 }
 
-func TestEventsThatTellOfNoMessageOfTheRunProveNothing(t *testing.T) {
+func TestEvents_noKnownMessage(t *testing.T) {
 	t.Parallel()
-	for code, events := range map[string][]notice{"no-events": nil, "no-known-id": {{"a", "an order", "done"}, {"b", "", "done"}}} {
+	for code, events := range map[string][]testEvent{"no-events": nil, "no-known-id": {{"a", "an order", "done"}, {"b", "", "done"}}} {
 		x := open(t, 2)
 		if events != nil {
 			x.publish(t, events...)
@@ -149,19 +149,19 @@ func TestEventsThatTellOfNoMessageOfTheRunProveNothing(t *testing.T) {
 	}
 }
 
-// TestAServiceThatGoesOnIsNotListenedToForEver has one that works for others all the time, in a queue of theirs.
-func TestAServiceThatGoesOnIsNotListenedToForEver(t *testing.T) {
+// The service keeps publishing events about other traffic, which must not delay the drain.
+func TestEvents_drainEndsWhileServiceKeepsRunning(t *testing.T) {
 	t.Parallel()
 	x := open(t, 1)
 	x.events.cfg.GoesOn = true
-	x.publish(t, notice{"a", about("r", 0), "done"})
+	x.publish(t, testEvent{"a", about("r", 0), "done"})
 	p := must.Get(x.Driver.OpenPublisher(t.Context(), "others", 1000, func([]broker.Settlement) {}, nil))(t)
 	defer p.Abort()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	var others sync.WaitGroup
 	others.Go(func() {
-		theirs := notice{"b", about("other", 3), "done"}
-		for i := uint64(0); broker.Wait(ctx, quietEvery/2) && p.Publish(ctx, i, theirs.message()) == nil; i++ {
+		theirs := testEvent{"b", about("other", 3), "done"}
+		for i := uint64(0); broker.Wait(ctx, quietInterval/2) && p.Publish(ctx, i, theirs.message()) == nil; i++ {
 		}
 	})
 	rows, err := x.events.Look(ctx, true)

@@ -11,10 +11,12 @@ import (
 	"spillway/internal/sys/child"
 )
 
-// maxLog bounds the log of one process. What comes later is counted, and only the end of it is kept.
+// maxLog is the size limit of one process's log, in bytes. Further output is counted, and only its
+// tail is kept.
 const maxLog = 32 << 20
 
-// log takes what a process writes, masks the secrets in it, and never holds the process up. It is safe for concurrent use.
+// log receives the output of a process and masks the secrets in it. It never blocks the process,
+// and is safe for concurrent use.
 type log struct {
 	*secret.LineWriter
 
@@ -32,27 +34,28 @@ type logFile struct {
 	lost int64
 }
 
-// Logs matches the names of the processes' logs.
+// Logs is the glob pattern of the log files.
 const Logs = "service-*.log"
 
-// openLog creates the log whose name has a process number, or "setup", in place of the * of Logs.
-func openLog(dir, of string, secrets *secret.Set) (*log, error) {
-	path := filepath.Join(dir, strings.Replace(Logs, "*", of, 1))
-	err := os.MkdirAll(dir, 0o755) // the first that a run writes
+// openLog creates a log file. Its suffix, a process number or "setup", replaces the * in Logs.
+func openLog(dir, suffix string, secrets *secret.Set) (*log, error) {
+	path := filepath.Join(dir, strings.Replace(Logs, "*", suffix, 1))
+	err := os.MkdirAll(dir, 0o755) // this may be the run's first file
 	if err != nil {
-		return nil, fmt.Errorf("log of the service: %w", err)
+		return nil, fmt.Errorf("create service log: %w", err)
 	}
 	file, err := os.Create(path)
 	if err != nil {
-		return nil, fmt.Errorf("log of the service: %w", err)
+		return nil, fmt.Errorf("create service log: %w", err)
 	}
 	stored := &logFile{file: file}
 	return &log{LineWriter: secrets.Lines(stored), path: path, file: stored}, nil
 }
 
-// String returns the last line, also one without an end. It is for a process that has ended, or is given up.
+// String returns the last line, even if it is unterminated. Call it only once the process has
+// exited or is abandoned.
 func (l *log) String() string {
-	_ = l.Flush() // logFile has no errors
+	_ = l.Flush() // logFile never fails
 	return l.file.tail.String()
 }
 
@@ -61,9 +64,9 @@ func (l *log) close() {
 	l.file.close()
 }
 
-// Write implements io.Writer. It has no errors: a full disk must not stop the service.
+// Write implements io.Writer. It never fails: a full disk must not stop the service.
 func (l *logFile) Write(p []byte) (int, error) {
-	_, _ = l.tail.Write(p) // it has none either
+	_, _ = l.tail.Write(p) // never fails
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	kept := p[:min(int64(len(p)), maxLog-l.size)]
@@ -77,7 +80,7 @@ func (l *logFile) close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.lost > 0 {
-		_, _ = fmt.Fprintf(l.file, "\n(%d more bytes were left out)\n%s\n", l.lost, l.tail.String())
+		_, _ = fmt.Fprintf(l.file, "\n(%d more bytes were omitted)\n%s\n", l.lost, l.tail.String())
 	}
-	_ = l.file.Close() // a log that is cut short is seen by its reader
+	_ = l.file.Close() // a truncated log is evident to its reader
 }

@@ -13,12 +13,12 @@ const (
 	pausePoll  = 10 * time.Millisecond
 )
 
-// Pause stops every process and returns when all have exited, or ctx has ended. resume starts them again.
+// Pause stops every process, and returns when all have exited or ctx is done. resume restarts them.
 func (s *Service) Pause(ctx context.Context) (resume func()) {
 	resume = s.Halt()
 	force := time.AfterFunc(pauseGrace, func() { s.each(kill) })
 	defer force.Stop()
-	for s.anyRuns() {
+	for s.anyRunning() {
 		if !broker.Wait(ctx, pausePoll) {
 			break
 		}
@@ -26,14 +26,15 @@ func (s *Service) Pause(ctx context.Context) (resume func()) {
 	return resume
 }
 
-func (s *Service) anyRuns() (runs bool) {
+func (s *Service) anyRunning() (runs bool) {
 	s.each(func(*process) { runs = true })
 	return runs
 }
 
-// AwaitResumed returns when the service is ready again after Pause. The error says what is missing at the timeout.
+// AwaitResumed waits until the service is ready again after Pause. On timeout it returns the error
+// of the last probe.
 func (s *Service) AwaitResumed(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, readyWithin)
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	for {
 		if err := s.Ready(ctx); err == nil || !broker.Wait(ctx, pausePoll) {

@@ -11,31 +11,31 @@ import (
 	"spillway/internal/sys/child"
 )
 
-// process is one process of the service, with all that it starts.
+// process is one process of the service, and the process group that it leads.
 type process struct {
-	cmd   *exec.Cmd
-	log   *log
-	ended <-chan error
-	guard *cleanup.Watchdog // ends the whole group if this process is killed
+	cmd      *exec.Cmd
+	log      *log
+	exited   <-chan error
+	watchdog *cleanup.Watchdog // kills the group if spillway is killed
 
-	onPurpose atomic.Bool // a fault has ended it
-	freezes   int         // faults that keep it from going on; guarded by the mutex of its service
+	faulted atomic.Bool // a fault stopped it
+	freezes int         // active Freeze calls; guarded by Service.mu
 }
 
-// lingers is how long what a process has started may write after it has ended.
-const lingers = 10 * time.Second
+// waitDelay is how long a process's children may keep writing after it has exited.
+const waitDelay = 10 * time.Second
 
 func start(cfg *Config, l *log) (*process, error) {
-	cmd := exec.CommandContext(context.Background(), cfg.Command[0], cfg.Command[1:]...) // it ends by Stop, or by force
-	cmd.Env, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = cfg.Env, l, l, lingers
+	cmd := exec.CommandContext(context.Background(), cfg.Command[0], cfg.Command[1:]...) // stopped by signals, not by a context
+	cmd.Env, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = cfg.Env, l, l, waitDelay
 	guard, err := cleanup.Start(cleanup.Access{})
 	if err != nil {
 		return nil, err
 	}
-	p := &process{cmd: cmd, log: l, guard: guard}
-	if p.ended, err = child.Start(cmd); err != nil {
-		_ = guard.Stop() // the error that matters is the service's
-		return nil, fmt.Errorf("the service cannot be started: %w; see service.command", err)
+	p := &process{cmd: cmd, log: l, watchdog: guard}
+	if p.exited, err = child.Start(cmd); err != nil {
+		_ = guard.Stop() // the start error matters more
+		return nil, fmt.Errorf("start the service: %w; check service.command", err)
 	}
 	if err := guard.Track(cleanup.Resource{Group: cmd.Process.Pid}); err != nil {
 		child.KillGroup(cmd)
@@ -45,11 +45,12 @@ func start(cfg *Config, l *log) (*process, error) {
 	return p, nil
 }
 
-// wait returns how the process ended, with its last words. All that it has started has ended, too, or is ended now.
+// wait waits for the process to exit, kills its remaining children, and returns its exit status and
+// last log line.
 func (p *process) wait() string {
-	err := <-p.ended
+	err := <-p.exited
 	child.KillGroup(p.cmd)
-	_ = p.guard.Stop() // there is nothing left to guard
+	_ = p.watchdog.Stop() // the group is gone
 	how := p.cmd.ProcessState.String()
 	if p.cmd.ProcessState == nil {
 		how = err.Error()

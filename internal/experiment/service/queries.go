@@ -16,54 +16,57 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// Queries read from the service's own database what it has done. They are the profile's, and run in transactions that can only read.
+// Queries implements Done by running the profile's queries on the service's database, in read-only
+// transactions.
 type Queries struct {
 	Run      string
 	SQL      string       // see profile.Done
-	Effects  string       // the same; "" is none
-	Versions string       // the same
-	Key      envelope.Key // what the first column of SQL and Effects is
+	Effects  string       // see profile.Done; optional
+	Versions string       // see profile.Done; optional
+	Key      envelope.Key // format of the first column of SQL and Effects
 	Pool     *pgxpool.Pool
-	Settled  func(ctx context.Context) error // returns when no transaction is under way that could add to what they read
-	Span     func() int64                    // above every sequence that was sent
-	Began    time.Time                       // nothing was done before
-	Shared   bool                            // the database is not the run's own, and may have years of other rows
+	Settled  func(ctx context.Context) error // waits for open transactions that could still add rows
+	Span     func() int64                    // exceeds every sequence sent so far
+	Began    time.Time                       // start of the run; no message was handled earlier
+	Shared   bool                            // the run does not own the database, which may hold years of other rows
 
-	retired sparse.Table[bool] // messages that Look returns no more
-	known   int64              // the span at the last far look
-	newest  time.Time          // of the run's rows; zero while there is none, and if times are unknown
-	offset  time.Duration      // of the first row whose time cannot be true; 0 for none
-	matched bool               // Look has returned a row
-	looks   int
+	retired sparse.Table[bool] // messages that Poll no longer returns
+	known   int64              // Span at the last deep poll
+	newest  time.Time          // time of the run's newest row; zero if there is none or times are unknown
+	offset  time.Duration      // error of the first implausible row time; 0 for none
+	matched bool               // Poll has returned a row
+	polls   int
 	audited bool
 }
 
-// lookTimeout bounds a query while the service works: it must not take the database from it.
-const lookTimeout = 5 * time.Second
+// pollTimeout bounds a poll during the load, so that it does not starve the service.
+const pollTimeout = 5 * time.Second
 
-// A row shows when its transaction commits, and its time may be that of the beginning. So each look goes back a little, and some go back far.
+// A row becomes visible when its transaction commits, but may carry the transaction's start time.
+// So each poll overlaps the previous one, and an occasional deep poll overlaps by much more.
 const (
-	lookBack = time.Second
-	farBack  = 30 * time.Second
-	farEvery = 20 // looks
+	overlap     = time.Second
+	deepOverlap = 30 * time.Second
+	deepEvery   = 20 // polls
 )
 
 const (
-	// maxSkew is by how much the clock of the database may differ from the run's.
+	// maxSkew is the tolerated difference between the database's clock and the run's.
 	maxSkew = 10 * time.Minute
-	// maxZoneError is by how much a time can be wrong that was read in another zone: these range from UTC-12 to UTC+14.
+	// maxZoneError is the largest error of a time read in the wrong zone. Zones range from UTC-12
+	// to UTC+14.
 	maxZoneError = 26 * time.Hour
 )
 
-// Look implements Done. At is zero if the query has no time column, or its times cannot be true.
+// Poll implements Done. At is zero if the query has no time column, or its times are implausible.
 func (q *Queries) Look(ctx context.Context, last bool) ([]Row, error) {
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
-	q.looks++
+	q.polls++
 	var rows []Row
 	match, span := q.Key.Matcher(q.Run), int64(0)
 	err := q.read(ctx, func(tx pgx.Tx) error {
-		return q.handled(ctx, tx, q.since(last || q.looks%farEvery == 0), func(key string, at time.Time) {
+		return q.handled(ctx, tx, q.since(last || q.polls%deepEvery == 0), func(key string, at time.Time) {
 			if span == 0 { // only now, so that it covers every row of the snapshot
 				span = q.Span()
 			}
@@ -76,14 +79,14 @@ func (q *Queries) Look(ctx context.Context, last bool) ([]Row, error) {
 		return nil, err
 	}
 	q.checkTimes(rows, time.Now())
-	if q.looks%farEvery == 0 {
+	if q.polls%deepEvery == 0 {
 		q.retire(rows, span)
 	}
 	return rows, nil
 }
 
-// retire keeps the result of a look small where it reads all rows. A message is retired only one far look after it was sent, since the caller may
-// hear late of what other instances publish.
+// retire keeps the result of Poll small when the query returns all rows. A message is retired only
+// one deep poll after it was sent, since the caller may learn late of other instances' publishes.
 func (q *Queries) retire(rows []Row, span int64) {
 	for _, r := range rows {
 		if r.Seq < q.known {
@@ -93,17 +96,18 @@ func (q *Queries) retire(rows []Row, span int64) {
 	q.known = span
 }
 
-// since returns the value of $1 for a look. Without true times, it has to read every row that may be the run's.
-func (q *Queries) since(far bool) time.Time {
+// since returns the value of $1 for a poll. Without usable times, the poll has to read every row
+// that may belong to the run.
+func (q *Queries) since(deep bool) time.Time {
 	switch {
-	case !q.matched && q.Shared && !far: // only far looks search a large table for rows in another zone
+	case !q.matched && q.Shared && !deep: // only deep polls scan a large table for rows in another zone
 		return q.Began.Add(-maxSkew)
 	case q.newest.IsZero():
 		return q.earliest()
-	case far:
-		return q.newest.Add(-farBack)
+	case deep:
+		return q.newest.Add(-deepOverlap)
 	default:
-		return q.newest.Add(-lookBack)
+		return q.newest.Add(-overlap)
 	}
 }
 
@@ -115,7 +119,7 @@ func (q *Queries) earliest() time.Time {
 	return time.Unix(0, 0)
 }
 
-// checkTimes follows the newest time of the rows, and removes all times once one of them is outside the run.
+// checkTimes tracks the newest row time, and clears all times once one of them is outside the run.
 func (q *Queries) checkTimes(rows []Row, now time.Time) {
 	for i := range rows {
 		at := rows[i].At
@@ -126,7 +130,7 @@ func (q *Queries) checkTimes(rows []Row, now time.Time) {
 		switch {
 		case q.offset != 0:
 			rows[i].At, q.newest = time.Time{}, time.Time{}
-		case at.After(now): // a time to come would hide what is done until then
+		case at.After(now): // a future time would hide the rows until then
 			q.newest = now
 		case at.After(q.newest):
 			q.newest = at
@@ -152,22 +156,25 @@ func (q *Queries) Audit(ctx context.Context, truth *ledger.Truth) error {
 	}
 	q.audited = true
 	if others && !known {
-		truth.Silent("service.done.sql knows no message of this run; " + q.wanted())
+		truth.Silent("service.done.sql returned no message of this run; " + q.keyHint())
 	}
 	return nil
 }
 
-// wanted says what the first column has to be.
-func (q *Queries) wanted() string {
+// keyHint returns advice on what the first column must be.
+func (q *Queries) keyHint() string {
 	if q.Key == (envelope.Key{}) {
-		return "return the message id as it came, or set service.done.key to the template of a business key"
+		return "return the message id unchanged, or set service.done.key to the template of a business key"
 	}
 	return "its first column must be exactly service.done.key"
 }
 
-// effects gives every message that was handled, with the number of its effects, and at least one for each. Idle are those that had none, where that is
-// known. Messages that are none of the run's, whose sequences are below span, are one with the sequence envelope.NoSeq; in a shared database only
-// those count that are known to be recent. others reports whether there are any that may be recent.
+// effects calls each for every handled message with its number of effects, which is at least 1.
+// idle is set if the message is known to have had no effect.
+//
+// The run's sequences are below span. All other rows are reported together under envelope.NoSeq; in
+// a shared database, only those known to be recent count. others reports whether any such row may
+// be recent.
 func (q *Queries) effects(ctx context.Context, span int64, each func(seq, n int64, idle bool)) (others bool, err error) {
 	var rows, effects perMessage
 	match, recent := q.Key.Matcher(q.Run), q.Began.Add(-maxSkew)
@@ -188,7 +195,7 @@ func (q *Queries) effects(ctx context.Context, span int64, each func(seq, n int6
 		return false, err
 	}
 	foreign := rows.others
-	if !q.Shared { // else the effects of others may be those of years
+	if !q.Shared { // a shared database may hold years of foreign effects
 		foreign = max(foreign, effects.others)
 	}
 	q.eachOwn(&rows, &effects, each)
@@ -210,14 +217,14 @@ func (q *Queries) eachOwn(rows, effects *perMessage, each func(seq, n int64, idl
 	}
 }
 
-// perMessage is a number for each message.
+// perMessage holds a count per message.
 type perMessage struct {
-	own    sparse.Table[int64] // of the run's, by sequence
-	others int64               // of all others together
+	own    sparse.Table[int64] // the run's messages, by sequence
+	others int64               // total of all other messages
 }
 
 func (p *perMessage) add(seq, span, n int64) {
-	if seq < 0 || seq >= span { // few others' ids look like ours
+	if seq < 0 || seq >= span { // a foreign id can parse as a huge sequence
 		p.others += n
 		return
 	}
@@ -230,14 +237,14 @@ func (q *Queries) Report(o *part.Outcome, res *result.Result, f *verdict.Finding
 		res.Messages.WithoutEffect = &o.Account.WithoutEffect
 	}
 	if a := &o.Account; a.Applied == 0 && a.Foreign > 0 {
-		f.Warn("no-known-id", "service.done.sql gave %d rows, and none with an id that this run has sent: %s", a.Foreign, q.wanted())
+		f.Warn("no-known-id", "service.done.sql returned %d rows, but none with an id that this run sent: %s", a.Foreign, q.keyHint())
 	}
 	if q.offset != 0 {
 		f.Warn("row-times-off", "%s", offsetText(q.offset))
 	}
 }
 
-// offsetText explains times that are off. All time zones differ by multiples of 15 minutes.
+// offsetText explains implausible row times. All time zones differ by multiples of 15 minutes.
 func offsetText(offset time.Duration) string {
 	const zoneStep, tolerance = 15 * time.Minute, 2 * time.Minute
 	direction, size := "ahead of", offset.Abs()
@@ -249,13 +256,13 @@ func offsetText(offset time.Duration) string {
 			"name the zone in which the service writes them, as in processed_at at time zone 'America/New_York'", zone.Hours(), direction)
 	}
 	return fmt.Sprintf("the times of service.done.sql are %.1f h %s the run's clock, and were ignored: "+
-		"return the time at which the message was handled, or leave out the column", size.Hours(), direction)
+		"return the time at which the message was handled, or omit the column", size.Hours(), direction)
 }
 
-// Close implements Done: the pool is the run's.
+// Close implements Done. The run owns the pool.
 func (q *Queries) Close() {}
 
-// sequence returns which message of the run an id is of.
+// sequence returns the sequence of a message id, or envelope.NoSeq if the id is from another run.
 func sequence(run, id string) int64 {
 	return envelope.Sequence(run, &envelope.Headers{Seq: envelope.NoSeq}, id)
 }
@@ -264,13 +271,13 @@ func (q *Queries) read(ctx context.Context, f func(pgx.Tx) error) error {
 	return pgx.BeginTxFunc(ctx, q.Pool, pgx.TxOptions{AccessMode: pgx.ReadOnly, IsoLevel: pgx.RepeatableRead}, f)
 }
 
-// handled gives each row of service.done.sql; at is zero without a time column.
+// handled calls each for every row of service.done.sql. at is zero without a time column.
 func (q *Queries) handled(ctx context.Context, tx pgx.Tx, since time.Time, each func(key string, at time.Time)) error {
 	var at time.Time
 	return eachRow(ctx, tx, q.SQL, &at, func(key string) { each(key, at) }, since)
 }
 
-// counted gives each row of service.done.effects, if there is such a query.
+// counted calls each for every row of service.done.effects, if that query is set.
 func (q *Queries) counted(ctx context.Context, tx pgx.Tx, each func(key string, n int64)) error {
 	if q.Effects == "" {
 		return nil
@@ -279,16 +286,17 @@ func (q *Queries) counted(ctx context.Context, tx pgx.Tx, each func(key string, 
 	return eachRow(ctx, tx, q.Effects, &n, func(key string) { each(key, n) })
 }
 
-// eachRow runs a query that may or may not take the instant to begin from, and scans its second column, if it has one. The first comes as text,
-// whatever its type, and as "" for null: rows of others may have no key.
+// eachRow runs a query, passing since only if the query has a parameter, and scans the second
+// column, if there is one, into second. The first column is passed as text whatever its type, and
+// as "" for null: foreign rows may have no key.
 func eachRow(ctx context.Context, tx pgx.Tx, query string, second any, each func(key string), since ...any) error {
-	prepared, err := tx.Prepare(ctx, query, query) // once on each connection, and known by its text
+	prepared, err := tx.Prepare(ctx, query, query) // cached per connection, keyed by its text
 	if err != nil {
 		return err
 	}
 	columns := min(2, len(prepared.Fields))
 	args := []any{pgx.QueryResultFormats{pgx.TextFormatCode, pgx.BinaryFormatCode}[:columns]}
-	rows, _ := tx.Query(ctx, query, append(args, since[:min(len(since), len(prepared.ParamOIDs))]...)...) // the rows have its error, too
+	rows, _ := tx.Query(ctx, query, append(args, since[:min(len(since), len(prepared.ParamOIDs))]...)...) // ForEachRow returns the error
 	_, err = pgx.ForEachRow(rows, []any{nil, second}[:columns], func() error {
 		each(string(rows.RawValues()[0]))
 		return nil

@@ -18,14 +18,14 @@ import (
 const checkTimeout = 30 * time.Second
 
 var (
-	errQuery  = errors.New("wants other columns")
+	errQuery  = errors.New("must return these columns")
 	errNoZone = errors.New("returns a timestamp without time zone; name the zone in which the service writes it, in select and in where, " +
-		"as in processed_at at time zone 'UTC', or leave out the time column")
-	errNumberID = errors.New(`returns a number, which is no message id; set service.done.key to its template in the message, such as "{{seq}}"`)
-	errKeyInUse = errors.New("before the first message, and would count it as this run's; start the keys with {{run}}, in the message and in service.done.key, or remove the row")
+		"as in processed_at at time zone 'UTC', or omit the time column")
+	errNumberID = errors.New(`returns a number, not a message id; set service.done.key to its template in the message, such as "{{seq}}"`)
+	errKeyInUse = errors.New("before the first message was sent, and it would count as handled; start the keys with {{run}}, in the message and in service.done.key, or delete the row")
 )
 
-// Check holds the queries to the tables that there are now.
+// Check validates the queries against the current schema.
 func (q *Queries) Check(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
@@ -81,7 +81,7 @@ func (q *Queries) checkColumns(found *pgconn.StatementDescription) error {
 	case n == 2 && found.Fields[1].DataTypeOID == pgtype.TimestampOID:
 		return errNoZone
 	case n < 1, n > 2, n == 2 && found.Fields[1].DataTypeOID != pgtype.TimestamptzOID, len(found.ParamOIDs) > 1:
-		return fmt.Errorf("%w: the message id or service.done.key, optionally its time (timestamptz), and at most $1, the time to begin from", errQuery)
+		return fmt.Errorf("%w: the message id or service.done.key, and optionally its time (timestamptz); its only parameter may be $1, the earliest time to return", errQuery)
 	case q.lacksKey(found):
 		return errNumberID
 	default:
@@ -94,7 +94,8 @@ func (q *Queries) lacksKey(found *pgconn.StatementDescription) bool {
 	return q.Key.Value == "" && isNumber(found.Fields[0])
 }
 
-// CheckUnused refuses tables that have a key of the run before its first message, such as from seed data.
+// CheckUnused fails if the tables contain a key of the run before its first message is sent, for
+// example from seed data.
 func (q *Queries) CheckUnused(ctx context.Context) error {
 	if q.Key.UniqueToRun() {
 		return nil

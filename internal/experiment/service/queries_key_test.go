@@ -22,7 +22,7 @@ func ordersOf(t *testing.T, key, query string) (q *Queries, insert func(values s
 	return q, func(values string) { must.Get(pool.Exec(t.Context(), "insert into placed "+values))(t) }
 }
 
-func TestLookFindsBusinessKeys(t *testing.T) {
+func TestQueries_Poll_businessKeys(t *testing.T) {
 	t.Parallel()
 	for _, row := range []struct {
 		key, query string
@@ -39,7 +39,7 @@ func TestLookFindsBusinessKeys(t *testing.T) {
 			if len(rows) != 2 || rows[0].Seq != int64(seq[0]-'0') || rows[0].At.IsZero() == row.timed {
 				t.Errorf("%s: %v, want only message %s, twice", row.query, rows, seq)
 			}
-			for range 2 * farEvery {
+			for range 2 * deepEvery {
 				must.Get(q.Look(t.Context(), false))(t)
 			}
 		}
@@ -51,7 +51,7 @@ func TestLookFindsBusinessKeys(t *testing.T) {
 	}
 }
 
-func TestTimesInAnotherZoneAreIgnored(t *testing.T) {
+func TestQueries_ignoresTimesInAnotherZone(t *testing.T) {
 	t.Parallel()
 	for shift, want := range map[string]string{
 		"-5 h": "are 5 h behind the run's clock, and were ignored: they are read in the wrong time zone", "330 min": "are 5.5 h ahead of",
@@ -60,7 +60,7 @@ func TestTimesInAnotherZoneAreIgnored(t *testing.T) {
 		for _, shared := range []bool{false, true} {
 			q, insert := ordersOf(t, "{{seq}}", "select id, at from placed where at >= $1")
 			q.Shared = shared
-			insert("values (99, now() - interval '1 h')") // of somebody else, before the run
+			insert("values (99, now() - interval '1 h')") // a foreign row from before the run
 			for i, seq := range []string{"0", "1"} {
 				insert("values (" + seq + ", now() + interval '" + shift + "')")
 				if rows := must.Get(q.Look(t.Context(), shared && i == 0))(t); len(rows) != i+1 || !rows[i].At.IsZero() {
@@ -76,7 +76,7 @@ func TestTimesInAnotherZoneAreIgnored(t *testing.T) {
 	}
 }
 
-func TestAKeyThatExistsBeforeTheRunIsRefused(t *testing.T) {
+func TestQueries_CheckUnused(t *testing.T) {
 	t.Parallel()
 	q, insert := ordersOf(t, "7{{seq}}", "select id from placed")
 	insert("values (1), (7)")

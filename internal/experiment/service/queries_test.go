@@ -13,8 +13,9 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// inboxOf makes a service's tables, with the messages 0 to 2 of a run, one of them twice, and one of somebody else.
-func inboxOf(t *testing.T, run string, began time.Time) *Queries {
+// inboxOf creates a service's tables with messages 0 to 2 of a run, one of them twice, and one
+// foreign message.
+func inboxOf(t *testing.T, run string, start time.Time) *Queries {
 	t.Helper()
 	db := postgrestest.New(t, postgres.Settings{})
 	execute := func(query string, args ...any) {
@@ -22,23 +23,23 @@ func inboxOf(t *testing.T, run string, began time.Time) *Queries {
 	}
 	execute(`create table handled (id uuid, at timestamptz); create table effects (id text)`)
 	for seq := range int64(3) {
-		id := envelope.Identity{Run: run, Seq: seq}.MessageID(began)
-		execute(`insert into handled values ($1, $2)`, id, began.Add(time.Duration(seq)*time.Minute))
+		id := envelope.Identity{Run: run, Seq: seq}.MessageID(start)
+		execute(`insert into handled values ($1, $2)`, id, start.Add(time.Duration(seq)*time.Minute))
 		execute(`insert into effects select $1 from generate_series(0, $2)`, id, seq)
 	}
 	execute(`insert into handled select id, at from handled order by at limit 1`)
-	execute(`insert into handled values (gen_random_uuid(), $1)`, began)
-	return &Queries{Run: run, SQL: "select id, at from handled where at >= $1", Pool: db.Pool(), Began: began, Span: func() int64 { return 3 }}
+	execute(`insert into handled values (gen_random_uuid(), $1)`, start)
+	return &Queries{Run: run, SQL: "select id, at from handled where at >= $1", Pool: db.Pool(), Began: start, Span: func() int64 { return 3 }}
 }
 
-func TestWhatAServiceHasDoneIsReadByItsOwnQueries(t *testing.T) {
+func TestQueries(t *testing.T) {
 	t.Parallel()
-	began := time.Now().Add(-time.Hour)
-	d := inboxOf(t, "r", began)
+	start := time.Now().Add(-time.Hour)
+	d := inboxOf(t, "r", start)
 	must.Do(t, d.Check(t.Context()))
-	d.newest = began.Add(90 * time.Second)
+	d.newest = start.Add(90 * time.Second)
 	late, err := d.Look(t.Context(), false)
-	if err != nil || len(late) != 1 || late[0].Seq != 2 || late[0].At.Sub(began).Round(time.Second) != 2*time.Minute {
+	if err != nil || len(late) != 1 || late[0].Seq != 2 || late[0].At.Sub(start).Round(time.Second) != 2*time.Minute {
 		t.Errorf("since then %v, %v", late, err)
 	}
 	check := func(want map[int64]int64, without ...int64) {
@@ -60,7 +61,7 @@ func TestWhatAServiceHasDoneIsReadByItsOwnQueries(t *testing.T) {
 	check(map[int64]int64{0: 2, 1: 1, 2: 3, envelope.NoSeq: 1}, envelope.NoSeq, 0, 1)
 }
 
-func TestAQueryThatDoesNotFitIsNamed(t *testing.T) {
+func TestQueries_Check(t *testing.T) {
 	t.Parallel()
 	d := inboxOf(t, "r", time.Now())
 	for query, want := range map[string]string{

@@ -21,46 +21,47 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// Queues is the part of a run that watches the queues of the user's service. The broker says how many messages wait, are held or were given up; which of
-// them were given up it says only where a look into their queue costs them nothing.
+// Queues is the part that polls the queues of the user's service. It reports how many messages are
+// ready, unacked and parked. It identifies the parked ones only if peeking does not raise their
+// delivery count.
 type Queues struct {
 	part.None
 
 	cfg     QueuesConfig
-	looking part.Background
+	polling part.Background
 	parking parking
 }
 
-// QueuesConfig is what Queues need.
+// QueuesConfig configures Queues.
 type QueuesConfig struct {
 	Run      string
 	Plan     *topology.Plan
 	Base     *event.Clock
 	Observer event.WorkObserver
-	Lies     func(at time.Duration, where ledger.Lying) // hears where messages are
+	Lies     func(at time.Duration, depths ledger.Lying) // receives the queue depths
 	Site     Site
 	Vhost    *Vhost // nil for a running service, of which only the plan's queues are watched
 
-	Peek   func(ctx context.Context, queue string) ([]admin.Stored, error) // see admin.Peeker; nil where a look has a price
-	Parked int                                                             // messages that lay in parking before the run
+	Peek   func(ctx context.Context, queue string) ([]admin.Stored, error) // see admin.Peeker; nil if a peek counts as a delivery
+	Parked int                                                             // depth of the parking queue before the run
 }
 
-// Site is what a broker says of queues.
+// QueueStats is the part of admin.Namespace that reports on queues.
 type Site interface {
 	Depth(ctx context.Context, queue string) (admin.Depth, error)
 	Traffic(ctx context.Context, queue string) (admin.Traffic, error)
 }
 
-// NewQueues makes what watches the queues from Start on.
+// NewQueues returns a Queues. Polling begins with Start.
 func NewQueues(cfg QueuesConfig) *Queues {
-	cfg.Lies(0, ledger.Lying{}) // so that nobody takes silence for empty tiers
+	cfg.Lies(0, ledger.Lying{}) // so that tiers are not assumed empty before the first poll
 	if cfg.Vhost != nil && cfg.Peek != nil {
 		cfg.Peek = cfg.Vhost.Peek
 	}
-	return &Queues{cfg: cfg, parking: parking{run: cfg.Run, queue: cfg.Plan.Parking, peek: cfg.Peek, seen: cfg.Parked, told: map[int64]struct{}{}}}
+	return &Queues{cfg: cfg, parking: parking{run: cfg.Run, queue: cfg.Plan.Parking, peek: cfg.Peek, seen: cfg.Parked, reported: map[int64]struct{}{}}}
 }
 
-// Vhost returns the one of the configuration.
+// Vhost returns QueuesConfig.Vhost.
 func (q *Queues) Vhost() *Vhost { return q.cfg.Vhost }
 
 // Observe implements wiretap.Observer.
@@ -70,16 +71,17 @@ func (q *Queues) Observe(e *wiretap.Event) {
 	}
 }
 
-// queuesEvery is the pause between two polls. Where hundreds of queues make a poll slow, it is three times the duration of the poll.
-const queuesEvery = time.Second
+// queuesInterval is the pause between two polls. If hundreds of queues make a poll slow, the pause
+// is three times its duration.
+const queuesInterval = time.Second
 
 // Start implements part.Part.
 func (q *Queues) Start(hard context.Context) error {
-	q.looking.Begin(hard, func(ctx context.Context) {
+	q.polling.Begin(hard, func(ctx context.Context) {
 		for {
-			began := time.Now()
-			q.look(ctx)
-			if !broker.Wait(ctx, max(queuesEvery, rest(time.Since(began))/3)) {
+			start := time.Now()
+			q.poll(ctx)
+			if !broker.Wait(ctx, max(queuesInterval, pauseAfter(time.Since(start))/3)) {
 				return
 			}
 		}
@@ -87,17 +89,19 @@ func (q *Queues) Start(hard context.Context) error {
 	return nil
 }
 
-// Finish implements part.Part: the service has ended, so this look sees the last that it gave up.
+// Finish implements part.Part. The service has exited, so this poll sees the last messages that it
+// parked.
 func (q *Queues) Finish(ctx context.Context) {
-	q.looking.End()
-	q.parking.rest = time.Time{}
-	q.look(ctx)
+	q.polling.End()
+	q.parking.nextPeek = time.Time{}
+	q.poll(ctx)
 }
 
-// Audit implements part.Part. While the dead-letter queue of a running service is unknown, a message that is found nowhere is not known to be lost.
+// Audit implements part.Part. If the dead-letter queue of a running service is unknown, a missing
+// message cannot be declared lost.
 func (q *Queues) Audit(_ context.Context, truth *ledger.Truth) error {
 	if why := q.cfg.Plan.ParkingUnknown; why != "" && q.cfg.Vhost == nil {
-		truth.Silent("messages that were found nowhere may be dead letters, since " + why + "; name their queue in service.parking")
+		truth.Silent("missing messages may have been dead-lettered, since " + why + "; name their queue in service.parking")
 	}
 	return nil
 }
@@ -117,39 +121,41 @@ func (q *Queues) Report(_ *part.Outcome, res *result.Result, f *verdict.Findings
 		omitted = append(omitted[:named:named], fmt.Sprintf("and %d more", more))
 	}
 	if len(omitted) > 0 {
-		f.Warn("definitions-omitted", "left out of setup.definitions: %s", strings.Join(omitted, "; "))
+		f.Warn("definitions-omitted", "omitted from setup.definitions: %s", strings.Join(omitted, "; "))
 	}
 }
 
-// look tells what is new. While the broker is away, what it said last holds.
-func (q *Queues) look(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+// poll reports queue depths and newly parked messages. If the broker is unreachable, the last
+// values stay.
+func (q *Queues) poll(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	count := q.count
 	if q.cfg.Vhost != nil {
 		count = q.countAll
 	}
-	where, err := count(ctx)
+	depths, err := count(ctx)
 	if err != nil {
 		return
 	}
-	given, err := q.parking.look(ctx, q.cfg.Site)
+	parked, err := q.parking.poll(ctx, q.cfg.Site)
 	if err != nil {
 		return
 	}
-	where.Parked = q.parking.nameless
+	depths.Parked = q.parking.unidentified
 	now := q.cfg.Base.Now()
-	q.cfg.Lies(now, where) // first, so that what is told now is not among the nameless any more
-	for _, seq := range given {
+	q.cfg.Lies(now, depths) // first, so that the messages below do not also count as unidentified
+	for _, seq := range parked {
 		q.cfg.Observer.Parked(event.Parked{Seq: seq, Attempt: 1, Reason: event.ReasonUnseen, At: now})
 	}
 }
 
-// countAll counts the messages in all work and retry queues of the virtual host. It also tells q.parking whether its queue can be peeked into.
-func (q *Queues) countAll(ctx context.Context) (where ledger.Lying, err error) {
-	census, err := q.cfg.Vhost.Poll(ctx, listEvery)
+// countAll counts the messages in all work and retry queues of the virtual host. It also sets
+// q.parking.queue, if that queue can be peeked into.
+func (q *Queues) countAll(ctx context.Context) (depths ledger.Lying, err error) {
+	snapshot, err := q.cfg.Vhost.Poll(ctx, listEvery)
 	if err != nil {
-		return where, err
+		return depths, err
 	}
 	tierOf := map[string]string{}
 	for _, tier := range q.cfg.Plan.Tiers {
@@ -157,64 +163,66 @@ func (q *Queues) countAll(ctx context.Context) (where ledger.Lying, err error) {
 			tierOf[one.Queue] = tier.Name
 		}
 	}
-	where.Tiers, q.parking.queue = map[string]int{}, ""
-	for _, c := range census {
+	depths.Tiers, q.parking.queue = map[string]int{}, ""
+	for _, c := range snapshot {
 		switch {
 		case c.Stream:
 		case c.Role == ledger.InWork:
-			where.Ready, where.Held = where.Ready+c.Ready, where.Held+c.Unacked
+			depths.Ready, depths.Held = depths.Ready+c.Ready, depths.Held+c.Unacked
 		case c.Role == ledger.InTier:
-			where.Tiers[cmp.Or(tierOf[c.Name], c.Name)] += c.Ready + c.Unacked
+			depths.Tiers[cmp.Or(tierOf[c.Name], c.Name)] += c.Ready + c.Unacked
 		case c.Name == q.cfg.Plan.Parking && c.Unreadable == "" && !c.AutoDelete:
 			q.parking.queue = c.Name
 		}
 	}
-	return where, nil
+	return depths, nil
 }
 
 // count counts the messages in the work queue and the tiers of the plan.
-func (q *Queues) count(ctx context.Context) (where ledger.Lying, err error) {
+func (q *Queues) count(ctx context.Context) (depths ledger.Lying, err error) {
 	work, err := q.cfg.Site.Depth(ctx, q.cfg.Plan.Work)
 	if err != nil {
-		return where, err
+		return depths, err
 	}
-	where.Ready, where.Tiers = work.Ready, map[string]int{}
+	depths.Ready, depths.Tiers = work.Ready, map[string]int{}
 	for _, tier := range q.cfg.Plan.Tiers {
 		for _, one := range tier.Queues {
 			depth, err := q.cfg.Site.Depth(ctx, one.Queue)
 			if err != nil {
-				return where, err
+				return depths, err
 			}
-			where.Tiers[tier.Name] += depth.Ready
+			depths.Tiers[tier.Name] += depth.Ready
 		}
 	}
-	if traffic, err := q.cfg.Site.Traffic(ctx, q.cfg.Plan.Work); err == nil { // without statistics, nobody knows what the service holds
-		where.Held = traffic.Unacked
+	if traffic, err := q.cfg.Site.Traffic(ctx, q.cfg.Plan.Work); err == nil { // without statistics, unacked messages are unknown
+		depths.Held = traffic.Unacked
 	}
-	return where, nil
+	return depths, nil
 }
 
-// parking is the queue of messages that were given up. One goroutine at a time uses it.
+// parking tracks the parking queue. It is not safe for concurrent use.
 type parking struct {
 	run, queue string
-	peek       func(ctx context.Context, queue string) ([]admin.Stored, error) // nil where a look has a price
-	failed     int                                                             // looks, each of which may have had that price
+	peek       func(ctx context.Context, queue string) ([]admin.Stored, error) // nil if a peek counts as a delivery
+	failed     int                                                             // failed peeks; each may have counted as a delivery
 
-	told     map[int64]struct{} // sequences
-	seen     int                // messages of which was told, and others'
-	nameless int                // messages that came, and whose sequences are not known
-	rest     time.Time          // until then nobody looks inside
+	reported     map[int64]struct{} // sequences that poll has returned
+	seen         int                // messages accounted for, including foreign ones
+	unidentified int                // new messages whose sequences are unknown
+	nextPeek     time.Time          // earliest time of the next peek
 }
 
-// maxFailed is how many such looks there may be: a message has 20 failed deliveries by default, and the service may have used some.
-const maxFailed = 3
+// maxFailedPeeks limits failed peeks: the default delivery limit is 20, and the service may have
+// used some of it.
+const maxFailedPeeks = 3
 
-// look returns the sequences of messages that are new, envelope.NoSeq for each of which that will never be known.
-func (p *parking) look(ctx context.Context, site Site) (given []int64, err error) {
+// poll returns the sequences of newly parked messages, with envelope.NoSeq for each that will never
+// be identified.
+func (p *parking) poll(ctx context.Context, stats Site) (parked []int64, err error) {
 	if p.queue == "" {
 		return nil, nil
 	}
-	depth, err := site.Depth(ctx, p.queue)
+	depth, err := stats.Depth(ctx, p.queue)
 	if err != nil {
 		return nil, err
 	}
@@ -224,43 +232,43 @@ func (p *parking) look(ctx context.Context, site Site) (given []int64, err error
 	case more == 0:
 		return nil, nil
 	case p.peek == nil:
-		return p.count(more), nil
-	case time.Now().Before(p.rest):
-		p.nameless = more
+		return p.addUnidentified(more), nil
+	case time.Now().Before(p.nextPeek):
+		p.unidentified = more
 		return nil, nil
 	}
-	began := time.Now()
+	start := time.Now()
 	found, err := p.peek(ctx, p.queue)
-	p.rest = time.Now().Add(rest(time.Since(began)))
+	p.nextPeek = time.Now().Add(pauseAfter(time.Since(start)))
 	switch {
 	case err == nil:
-		p.seen, p.nameless = len(found), max(0, depth.Ready-len(found))
-		return p.names(found), nil
-	case errors.Is(err, errors.ErrUnsupported), p.failed == maxFailed:
-		p.peek, p.nameless = nil, 0
-		return p.count(more), nil
+		p.seen, p.unidentified = len(found), max(0, depth.Ready-len(found))
+		return p.newSequences(found), nil
+	case errors.Is(err, errors.ErrUnsupported), p.failed == maxFailedPeeks:
+		p.peek, p.unidentified = nil, 0
+		return p.addUnidentified(more), nil
 	default:
 		p.failed++
-		p.nameless = more
+		p.unidentified = more
 		return nil, nil
 	}
 }
 
-// count takes messages as they are counted.
-func (p *parking) count(more int) []int64 {
+// addUnidentified accounts for messages that are known only by their number.
+func (p *parking) addUnidentified(more int) []int64 {
 	p.seen += more
-	p.nameless += more
+	p.unidentified += more
 	return slices.Repeat([]int64{envelope.NoSeq}, more)
 }
 
-// names returns those of the run that are new.
-func (p *parking) names(found []admin.Stored) (given []int64) {
+// newSequences returns the run's messages among found that were not reported yet.
+func (p *parking) newSequences(found []admin.Stored) (parked []int64) {
 	for _, m := range found {
 		seq := m.Sequence(p.run)
-		if _, known := p.told[seq]; seq != envelope.NoSeq && !known {
-			p.told[seq] = struct{}{}
-			given = append(given, seq)
+		if _, known := p.reported[seq]; seq != envelope.NoSeq && !known {
+			p.reported[seq] = struct{}{}
+			parked = append(parked, seq)
 		}
 	}
-	return given
+	return parked
 }

@@ -10,19 +10,20 @@ import (
 // Route is an exchange and a routing key that the load publishes to.
 type Route struct{ Exchange, Key string }
 
-// Queue is a queue of the run's virtual host, with what the evidence says of it.
+// Queue is a queue of the run's virtual host, with its inferred role.
 type Queue struct {
 	admin.Queue
 
 	Role ledger.Place
-	// OnPath means that whatever has a message's id there is that message: the queue is named, is an input, returns messages to one, or takes
-	// their dead letters. Elsewhere the id may be that of an output event.
+	// OnPath means that a message in this queue with a known id is that message: the queue is
+	// named, is an input, returns messages to one, or receives their dead letters. Elsewhere the id
+	// may belong to an output event.
 	OnPath bool
 	// Subscriber means that nothing consumes the queue, and the load reaches it only together with a work queue. Its copies prove nothing.
 	Subscriber bool
 }
 
-// evidence is what decides the roles of queues.
+// evidence is the input from which the roles of queues are inferred.
 type evidence struct {
 	layout   admin.Layout
 	named    map[string]ledger.Place // by the profile or the plan
@@ -60,7 +61,8 @@ func (e *evidence) queues() []Queue {
 	return all
 }
 
-// markInputs marks the queues that the load reaches: those beside the named work queue belong to others.
+// markInputs marks the queues that the load reaches. Those reached together with the named work
+// queue belong to other subscribers.
 func (e *evidence) markInputs(byName map[string]*Queue) {
 	for _, route := range e.load {
 		reached := e.layout.Route(route.Exchange, route.Key)
@@ -111,7 +113,8 @@ func joinPath(from, to *Queue) (changed bool) {
 	return true
 }
 
-// minEvents is the number of handled messages from which a queue can be told to hold output events.
+// minEvents is the minimum number of handled messages in a queue for it to be classified as holding
+// output events.
 const minEvents = 10
 
 // Overlap compares the ids in a parking queue off the path with the messages that were handled.
@@ -124,17 +127,19 @@ type Overlap struct {
 // Content is what the ids in a parking queue off the path stand for.
 type Content uint8
 
-// The contents.
+// Kinds of content.
 const (
 	// Copies: parked messages. Repeats explain the handled ones among them.
 	Copies Content = iota
-	// OutputEvents: the service publishes one for every message. That of an unhandled message does not make it a parked one.
+	// OutputEvents: the service publishes an event for every message. An event about an unhandled
+	// message does not mean that it was parked.
 	OutputEvents
-	// Ambiguous: events about some messages, such as refusals, or parked messages of which some are also recorded as handled.
+	// Ambiguous: events about some messages, such as rejections, or parked messages of which some
+	// are also recorded as handled.
 	Ambiguous
 )
 
-// Content tells what the queue holds.
+// Content classifies what the queue holds.
 func (o Overlap) Content() Content {
 	switch {
 	case o.Handled < minEvents:

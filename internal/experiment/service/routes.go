@@ -8,7 +8,8 @@ import (
 	"spillway/internal/measure/sparse"
 )
 
-// routes tells first deliveries, returns and onward deliveries apart, by the queues that have delivered each message.
+// routes distinguishes first deliveries, returns and onward deliveries by the queues that have
+// delivered each message.
 type routes struct {
 	plan   *topology.Plan
 	bits   map[string]uint64    // by queue; more than 64 queues share them
@@ -18,16 +19,16 @@ type routes struct {
 
 func newRoutes(plan *topology.Plan) *routes { return &routes{plan: plan, bits: map[string]uint64{}} }
 
-// hop is what a delivery means for its message.
+// hop is the kind of a delivery.
 type hop uint8
 
 const (
 	hopFirst  hop = iota
-	hopReturn     // a return: the same queue has delivered it before
+	hopReturn     // the same queue has delivered it before
 	hopOnward     // from a delay queue that the service consumes, or from the next service's queue
 )
 
-// maxQueues bounds the names that are kept, for a service that consumes from ever new queues.
+// maxQueues bounds the names that are kept, for a service that keeps creating queues.
 const maxQueues = 4096
 
 func (r *routes) bit(queue string) uint64 {
@@ -41,7 +42,7 @@ func (r *routes) bit(queue string) uint64 {
 	return bit
 }
 
-// deliver notes a delivery and classifies it.
+// deliver records a delivery and classifies it.
 func (r *routes) deliver(seq int64, queue string, redelivered bool) hop {
 	if r.delays(queue) {
 		return hopOnward
@@ -55,7 +56,7 @@ func (r *routes) deliver(seq int64, queue string, redelivered bool) hop {
 	case seen&bit == 0 && !redelivered:
 		r.seen.Set(seq, seen|bit)
 		return hopOnward
-	case r.inputs&bit != 0: // a new pass, in which the queues behind it may deliver it again
+	case r.inputs&bit != 0: // a new pass: downstream queues may deliver it again
 		seen &= r.inputs
 	}
 	r.seen.Set(seq, seen|bit)
@@ -64,16 +65,17 @@ func (r *routes) deliver(seq int64, queue string, redelivered bool) hop {
 
 func (r *routes) isInput(queue string) bool { return r.inputs&r.bits[queue] != 0 }
 
-// delays reports whether messages only wait in a queue.
+// delays reports whether queue is a delay queue.
 func (r *routes) delays(queue string) bool {
 	_, _, known := r.retry(queue)
 	return known
 }
 
-// DramatiqDelay ends the names of the queues whose messages Dramatiq holds unacked until their retry is due.
+// DramatiqDelay is the name suffix of the queues whose messages Dramatiq holds unacked until their
+// retry is due.
 const DramatiqDelay = ".DQ"
 
-// retry returns the tier of the retry queue with that name, and its delay; 0 if the queue has none of its own.
+// retry returns the tier and delay of a retry queue. The delay is 0 if the queue has no fixed one.
 func (r *routes) retry(queue string) (tier string, delay time.Duration, known bool) {
 	for _, t := range r.plan.Tiers {
 		for _, q := range t.Queues {

@@ -11,23 +11,23 @@ import (
 	"spillway/internal/profile"
 )
 
-// Servers are those of the run, as the service is to reach them.
+// Servers holds the addresses at which the service reaches the run's servers.
 type Servers struct {
 	Broker   url.URL           // with user, password and virtual host
 	Names    map[string]string // of the queues, see admin.Hosting; nil with RabbitMQ
-	Trust    Trust             // of the broker
-	Postgres url.URL           // with user, password, database and TLS settings, as libpq reads it; a Unix socket is a parameter
+	Trust    Trust             // for the broker
+	Postgres url.URL           // a libpq URI with credentials, database and TLS settings; a Unix socket is a parameter
 }
 
-// Trust says how a broker is reached over TLS. The zero value is for one without.
+// TLSConfig holds the TLS settings for the broker. The zero value means no TLS.
 type Trust struct {
 	CAFile, CertFile, KeyFile string // PEM; "" is none
 
-	ServerName string // that the broker's certificate is for
-	Moved      bool   // the address does not have that name, since a proxy is in between
+	ServerName string // the name in the broker's certificate
+	Moved      bool   // the address is a proxy's, so it does not match ServerName
 }
 
-// values returns what the names in a template stand for.
+// values returns the template values for service.env, by name.
 func (s *Servers) values() map[string]string {
 	password, _ := s.Postgres.User.Password()
 	socket := s.Postgres.Query()
@@ -50,7 +50,7 @@ func (s *Servers) values() map[string]string {
 	return values
 }
 
-// prefix begins the names of the broker's values.
+// prefix returns the prefix of the broker's template values.
 func (s *Servers) prefix() string {
 	if s.Names == nil {
 		return "amqp"
@@ -58,7 +58,7 @@ func (s *Servers) prefix() string {
 	return "broker"
 }
 
-// blankServers returns servers that have the names of a broker's values, to check templates with.
+// blankServers returns Servers with empty values, for validating templates.
 func blankServers(broker string) *Servers {
 	s := &Servers{}
 	if names := profile.ServiceNames(broker); names != nil {
@@ -70,7 +70,8 @@ func blankServers(broker string) *Servers {
 	return s
 }
 
-// jdbc returns the address of the database in the words of pgjdbc: most are libpq's. "" is for a Unix socket, which it does not speak.
+// jdbc returns the database URL for pgjdbc, which shares most parameters with libpq. It returns ""
+// for a Unix socket, which pgjdbc does not support.
 func (s *Servers) jdbc() string {
 	if s.Postgres.Host == "" {
 		return ""
@@ -80,7 +81,7 @@ func (s *Servers) jdbc() string {
 		settings.Del("sslnegotiation")
 		settings.Set("sslNegotiation", how)
 	}
-	if settings.Get("sslrootcert") == "system" { // it would look for a file of that name
+	if settings.Get("sslrootcert") == "system" { // pgjdbc would treat it as a file name
 		settings.Del("sslrootcert")
 		settings.Set("sslmode", "verify-full")
 		settings.Set("sslfactory", "org.postgresql.ssl.DefaultJavaSSLFactory")
@@ -92,16 +93,16 @@ func (s *Servers) jdbc() string {
 	return "jdbc:postgresql://" + s.Postgres.Host + s.Postgres.EscapedPath() + "?" + settings.Encode()
 }
 
-var errUnfit = errors.New("cannot be reached so")
+var errUnreachable = errors.New("is unreachable with these settings")
 
-// fit refuses addresses that cannot work for a service which uses the named ones.
-func (s *Servers) fit(used map[string]bool) error {
+// validate returns an error if the service cannot connect with the template values that it uses.
+func (s *Servers) validate(used map[string]bool) error {
 	if s.Trust.Moved && !used[s.prefix()+"_server_name"] {
-		return fmt.Errorf("service.env: the broker %w: its certificate is for %s, and the service finds a proxy at %s; let it expect the name {{%s_server_name}}",
-			errUnfit, s.Trust.ServerName, s.Broker.Host, s.prefix())
+		return fmt.Errorf("service.env: the broker %w: its certificate is for %s, but the service connects to a proxy at %s; configure the service to expect the name {{%s_server_name}}",
+			errUnreachable, s.Trust.ServerName, s.Broker.Host, s.prefix())
 	}
 	if s.Postgres.Host == "" && used["jdbc"] {
-		return fmt.Errorf("service.env: the database %w: {{jdbc}} needs a host, and the address names a Unix socket", errUnfit)
+		return fmt.Errorf("service.env: the database %w: {{jdbc}} needs a host, and the address names a Unix socket", errUnreachable)
 	}
 	return nil
 }

@@ -1,8 +1,13 @@
-// Package service is the user's own service as part of a run: its processes, and what it has done.
+// Package service runs and observes the user's own program, the consumer that a profile describes
+// under the key "service". In such a run it is the system under test, in place of spillway's
+// built-in workers.
 //
-// The processes start before the run's clock, since the load must not begin before the service is ready, and end with the run whatever becomes of
-// that. A Watcher learns what was handled, from the service's own database or from its events (see Done), and what was delivered, from the
-// wire. It reports both in the events of spillway's workers.
+// A [Service] supervises the program's processes. They start before the run's clock, since the load
+// must wait until the program is ready, and are stopped with the run whatever its outcome.
+//
+// A [Watcher] learns which messages were handled from the program's database or events (see
+// [Done]), and which were delivered from the AMQP proxy. It reports both as the same events that
+// the built-in workers emit. [Queues] polls the depths of the program's queues.
 package service
 
 import (
@@ -22,48 +27,48 @@ import (
 	"spillway/internal/sys/child"
 )
 
-// Config is what a service needs.
+// Config configures a Service.
 type Config struct {
 	Command []string
-	Count   int      // of processes; 0 for a service that others run
-	Env     []string // all of it
-	Dir     string   // where its logs go
-	// Ready reports whether the load may begin. An error says what is still missing.
+	Count   int      // number of processes; 0 if the service is already running
+	Env     []string // the complete environment
+	Dir     string   // directory for the logs
+	// Ready is the readiness probe. Its error describes what is still missing.
 	Ready func(ctx context.Context) error
 	Say   func(format string, args ...any)
-	// Within bounds the start; 0 is readyWithin.
+	// StartTimeout bounds the wait for readiness; 0 means readyTimeout.
 	Within time.Duration
 }
 
-// Service is the processes of a service. One that ends by itself is started again.
+// Service supervises the processes of the user's service, and restarts any that exits unexpectedly.
 type Service struct {
-	cfg     Config
-	logs    []*log
-	ready   chan struct{} // closed when the load may begin
-	early   chan error    // how a process ended before that
-	keeping sync.WaitGroup
+	cfg         Config
+	logs        []*log
+	ready       chan struct{} // closed when the load may begin
+	earlyExits  chan error    // exits before that
+	supervisors sync.WaitGroup
 
-	mu       sync.Mutex
-	stopping chan struct{} // closed by Stop; guarded by mu
-	now      []*process    // by number; guarded by mu
-	ends     []string      // of those that ended by themselves; guarded by mu
-	next     int           // the process that the next fault breaks; guarded by mu
-	halts    int           // faults that keep the service down; guarded by mu
-	halted   chan struct{} // closed while there is none; guarded by mu
+	mu        sync.Mutex
+	stopping  chan struct{} // closed by Stop; guarded by mu
+	processes []*process    // by index; nil while down; guarded by mu
+	exits     []string      // unexpected exits; guarded by mu
+	next      int           // target of the next fault; guarded by mu
+	halts     int           // active Halt calls; guarded by mu
+	halted    chan struct{} // closed while halts is 0; guarded by mu
 
-	broken struct{ ended, frozen atomic.Int64 } // processes, by faults
+	faulted struct{ recordExit, frozen atomic.Int64 } // processes hit by faults
 }
 
-// readyWithin bounds the start: a large Java program on a busy machine takes a minute.
+// readyTimeout bounds the start: a large Java program on a busy machine takes a minute.
 const (
-	readyWithin = 2 * time.Minute
-	readyPoll   = 100 * time.Millisecond
-	readyAnswer = 5 * time.Second // to one question: what listens already may answer only the next
+	readyTimeout = 2 * time.Minute
+	readyPoll    = 100 * time.Millisecond
+	probeTimeout = 5 * time.Second // a starting server may accept a probe and never respond to it
 )
 
-// Start starts a service and returns when it is ready. After an error nothing of it runs.
+// Start starts the service and waits until it is ready. On error, no process is left running.
 func Start(ctx context.Context, cfg Config) (*Service, error) {
-	s := &Service{cfg: cfg, ready: make(chan struct{}), early: make(chan error, cfg.Count), stopping: make(chan struct{}), now: make([]*process, cfg.Count), halted: make(chan struct{})}
+	s := &Service{cfg: cfg, ready: make(chan struct{}), earlyExits: make(chan error, cfg.Count), stopping: make(chan struct{}), processes: make([]*process, cfg.Count), halted: make(chan struct{})}
 	close(s.halted)
 	for i := range cfg.Count {
 		l, err := openLog(cfg.Dir, strconv.Itoa(i+1), secret.From(ctx))
@@ -79,7 +84,7 @@ func Start(ctx context.Context, cfg Config) (*Service, error) {
 			s.Close()
 			return nil, err
 		}
-		s.keeping.Go(func() { s.keep(i, first) })
+		s.supervisors.Go(func() { s.supervise(i, first) })
 	}
 	if err := s.awaitReady(ctx); err != nil {
 		s.Close()
@@ -90,13 +95,13 @@ func Start(ctx context.Context, cfg Config) (*Service, error) {
 }
 
 func (s *Service) awaitReady(ctx context.Context) error {
-	within := cmp.Or(s.cfg.Within, readyWithin)
-	ctx, cancel := context.WithTimeout(ctx, within)
+	timeout := cmp.Or(s.cfg.Within, readyTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	for {
 		missing := s.Ready(ctx)
 		select {
-		case err := <-s.early:
+		case err := <-s.earlyExits:
 			return err
 		default:
 		}
@@ -105,17 +110,17 @@ func (s *Service) awaitReady(ctx context.Context) error {
 		}
 		if !broker.Wait(ctx, readyPoll) {
 			if errors.Is(ctx.Err(), context.DeadlineExceeded) && len(s.logs) == 0 {
-				return fmt.Errorf("the service was not ready within %v: %w", within, missing)
+				return fmt.Errorf("the service was not ready within %v: %w", timeout, missing)
 			}
 			if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-				return fmt.Errorf("the service was not ready within %v: %w; it said last: %q (%s)", within, missing, s.logs[0].String(), s.logs[0].path)
+				return fmt.Errorf("the service was not ready within %v: %w; its last output was %q (%s)", timeout, missing, s.logs[0].String(), s.logs[0].path)
 			}
 			return context.Cause(ctx)
 		}
 	}
 }
 
-// start starts the process with a number; nil when the service is to end.
+// start starts process i. It returns nil if the service is stopping.
 func (s *Service) start(i int) (*process, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -123,7 +128,7 @@ func (s *Service) start(i int) (*process, error) {
 		return nil, nil
 	}
 	p, err := start(&s.cfg, s.logs[i])
-	s.now[i] = p
+	s.processes[i] = p
 	return p, err
 }
 
@@ -138,16 +143,16 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
-// Pauses before a process that ended by itself is started again: none of them keeps a crash loop from being seen, and together they keep it from
-// taking the machine.
+// Backoff before a crashed process is restarted. It is short enough for a crash loop to show, and
+// grows so that the loop does not saturate the machine.
 const (
-	firstPause = time.Second
-	maxPause   = 30 * time.Second
+	minBackoff = time.Second
+	maxBackoff = 30 * time.Second
 )
 
-// keep starts one process after the other, until the service is to end.
-func (s *Service) keep(i int, p *process) {
-	pause := firstPause
+// supervise restarts process i whenever it exits, until the service is stopped.
+func (s *Service) supervise(i int, p *process) {
+	pause := minBackoff
 	for p != nil {
 		how := p.wait()
 		s.forget(i)
@@ -155,70 +160,71 @@ func (s *Service) keep(i int, p *process) {
 		case s.isStopping():
 			return
 		case !isClosed(s.ready):
-			s.early <- fmt.Errorf("the service ended before it was ready: %s (%s)", how, s.logs[i].path)
+			s.earlyExits <- fmt.Errorf("the service exited before it was ready: %s (%s)", how, s.logs[i].path)
 			return
-		case p.onPurpose.Load():
-			s.broken.ended.Add(1)
+		case p.faulted.Load():
+			s.faulted.recordExit.Add(1)
 		default:
-			s.ended(fmt.Sprintf("process %d of the service ended by itself: %s (%s)", i+1, how, filepath.Base(s.logs[i].path)))
+			s.recordExit(fmt.Sprintf("process %d of the service exited unexpectedly: %s (%s)", i+1, how, filepath.Base(s.logs[i].path)))
 			timer := time.NewTimer(pause)
 			await(timer.C, s.stopping)
 			timer.Stop()
-			pause = min(2*pause, maxPause)
+			pause = min(2*pause, maxBackoff)
 		}
-		if !await(s.fault(), s.stopping) {
+		if !await(s.restartAllowed(), s.stopping) {
 			return
 		}
 		var err error
 		if p, err = s.start(i); err != nil {
-			s.ended(fmt.Sprintf("process %d of the service could not be started again: %v", i+1, err))
+			s.recordExit(fmt.Sprintf("process %d of the service could not be restarted: %v", i+1, err))
 			return
 		}
 	}
 }
 
-// await returns when something has come, or false when the service is to end before that.
-func await[T any](what <-chan T, stopping <-chan struct{}) bool {
+// await receives from c, and returns false if stopping is closed first.
+func await[T any](c <-chan T, stopping <-chan struct{}) bool {
 	select {
-	case <-what:
+	case <-c:
 		return true
 	case <-stopping:
 		return false
 	}
 }
 
-// forget takes a process off the list that has ended: its number may soon be another's.
+// forget removes a process that has exited, since its pid may be reused.
 func (s *Service) forget(i int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.now[i] = nil
+	s.processes[i] = nil
 }
 
-func (s *Service) ended(how string) {
+func (s *Service) recordExit(how string) {
 	s.cfg.Say("%s", how)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.ends = append(s.ends, how)
+	s.exits = append(s.exits, how)
 }
 
-// Ends returns how each process ended that nobody had told to.
+// Exits describes each unexpected exit of a process.
 func (s *Service) Ends() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return append([]string(nil), s.ends...)
+	return append([]string(nil), s.exits...)
 }
 
-// Run returns when the service has ended, after Stop. When ctx, the hard stop, ends, it is killed.
+// Run blocks until all processes have exited after Stop. When ctx, the hard stop, is done, they are
+// killed.
 func (s *Service) Run(ctx context.Context) error {
 	defer context.AfterFunc(ctx, func() {
-		s.ended("the service did not end by SIGTERM in time, and was killed")
+		s.recordExit("the service did not exit in time after SIGTERM, and was killed")
 		s.each(kill)
 	})()
-	s.keeping.Wait()
+	s.supervisors.Wait()
 	return nil
 }
 
-// Stop asks the service to end. It may be called at any time, more than once.
+// Stop sends SIGTERM to all processes. It may be called at any time, and more than once.
 func (s *Service) Stop() {
 	s.mu.Lock()
 	if !s.isStopping() {
@@ -228,21 +234,21 @@ func (s *Service) Stop() {
 	s.each(terminate)
 }
 
-// Close ends what is left of the service at once.
+// Close kills the remaining processes and closes the logs.
 func (s *Service) Close() {
 	s.Stop()
 	s.each(kill)
-	s.keeping.Wait()
+	s.supervisors.Wait()
 	for _, l := range s.logs {
 		l.close()
 	}
 }
 
-// each does something to every process that runs.
+// each calls do for every running process.
 func (s *Service) each(do func(*process)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, p := range s.now {
+	for _, p := range s.processes {
 		if p != nil {
 			do(p)
 		}
@@ -251,4 +257,4 @@ func (s *Service) each(do func(*process)) {
 
 func kill(p *process) { child.KillGroup(p.cmd) }
 
-func terminate(p *process) { _ = syscall.Kill(-p.cmd.Process.Pid, syscall.SIGTERM) } // it may be gone already
+func terminate(p *process) { _ = syscall.Kill(-p.cmd.Process.Pid, syscall.SIGTERM) } // it may have exited

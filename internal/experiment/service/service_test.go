@@ -19,14 +19,15 @@ import (
 
 var errSilent = errors.New("it has said nothing")
 
-// program is a service that is a shell script, which runs in the folder of its logs. It is ready when it has said so.
+// program configures a shell script as a service. It runs in its log directory, and is ready once
+// it has logged "ready".
 func program(t *testing.T, script string) Config {
 	t.Helper()
 	dir := t.TempDir()
 	return Config{
 		Command: []string{"/bin/sh", "-c", "cd '" + dir + "' && " + script}, Count: 1, Dir: dir, Env: []string{"PATH=" + os.Getenv("PATH")},
 		Ready: func(context.Context) error {
-			if said(dir, "ready") == 0 {
+			if countInLog(dir, "ready") == 0 {
 				return errSilent
 			}
 			return nil
@@ -35,14 +36,15 @@ func program(t *testing.T, script string) Config {
 	}
 }
 
-// said counts a word in the log of the first process.
-func said(dir, word string) int {
-	text, _ := os.ReadFile(filepath.Join(dir, "service-1.log")) // none is as good as an empty one
+// countInLog counts a word in the log of the first process.
+func countInLog(dir, word string) int {
+	text, _ := os.ReadFile(filepath.Join(dir, "service-1.log")) // a missing log counts as empty
 	return strings.Count(string(text), word)
 }
 
-// works starts nothing once it is ready: a shell that is frozen while it starts a program waits for that, and is not said to be stopped.
-const works = `trap 'echo bye; exit 0' TERM; sleep 1000 & echo ready; while :; do wait; done`
+// healthyScript forks nothing once it is ready: a shell that is frozen during a fork waits for the
+// child, and /proc does not show it as stopped.
+const healthyScript = `trap 'echo bye; exit 0' TERM; sleep 1000 & echo ready; while :; do wait; done`
 
 func begin(t *testing.T, cfg Config) *Service {
 	t.Helper()
@@ -61,17 +63,17 @@ func eventually(t *testing.T, what string, condition func() bool) {
 	}
 }
 
-func TestAServiceEndsWhenItIsAskedTo(t *testing.T) {
+func TestService_Stop(t *testing.T) {
 	t.Parallel()
-	cfg := program(t, works)
+	cfg := program(t, healthyScript)
 	s := begin(t, cfg)
 	s.Stop()
-	if err := s.Run(t.Context()); err != nil || said(cfg.Dir, "bye") != 1 || len(s.Ends()) > 0 {
+	if err := s.Run(t.Context()); err != nil || countInLog(cfg.Dir, "bye") != 1 || len(s.Ends()) > 0 {
 		t.Errorf("%v; ends %v", err, s.Ends())
 	}
 }
 
-func TestAServiceThatIsNeverReadyIsNamedWithItsLastWords(t *testing.T) {
+func TestStart_neverReady(t *testing.T) {
 	t.Parallel()
 	try := func(t *testing.T, script string, within time.Duration, want string) error {
 		cfg := program(t, script)
@@ -87,7 +89,7 @@ func TestAServiceThatIsNeverReadyIsNamedWithItsLastWords(t *testing.T) {
 	})
 	t.Run("it waits for nothing", func(t *testing.T) {
 		t.Parallel()
-		for within := time.Second; ; within *= 5 { // on a busy machine it takes longer until it has said something
+		for within := time.Second; ; within *= 5 { // on a busy machine, the first output takes longer
 			err := try(t, `echo connecting; sleep 1000`, within, fmt.Sprintf(`was not ready within %v: it has said nothing; it said last: "connecting"`, within))
 			if err == nil {
 				break
@@ -104,19 +106,19 @@ func TestAServiceThatIsNeverReadyIsNamedWithItsLastWords(t *testing.T) {
 	}
 }
 
-func TestAServiceThatEndsByItselfIsStartedAgain(t *testing.T) {
+func TestService_restartsAfterCrash(t *testing.T) {
 	t.Parallel()
 	cfg := program(t, `echo ready; while [ ! -e full ]; do sleep 0.02; done; echo "out of memory"; exit 1`)
 	s := begin(t, cfg)
 	must.Do(t, os.WriteFile(filepath.Join(cfg.Dir, "full"), nil, 0o600))
-	eventually(t, "a second life", func() bool { return said(cfg.Dir, "ready") > 1 })
+	eventually(t, "a second life", func() bool { return countInLog(cfg.Dir, "ready") > 1 })
 	if ends := s.Ends(); len(ends) == 0 || !strings.Contains(ends[0], "exit status 1: out of memory") {
 		t.Errorf("ends %v", ends)
 	}
 }
 
-// TestNothingOfAServiceIsLeft has a service that ignores SIGTERM, and one of its children, too.
-func TestNothingOfAServiceIsLeft(t *testing.T) {
+// The service and one of its children ignore SIGTERM.
+func TestService_leavesNoProcess(t *testing.T) {
 	t.Parallel()
 	cfg := program(t, `trap '' TERM; sleep 1000 & echo $! > child; echo ready; wait; wait`)
 	s := begin(t, cfg)
@@ -131,34 +133,34 @@ func TestNothingOfAServiceIsLeft(t *testing.T) {
 	eventually(t, "the end of its child", func() bool { return errors.Is(syscall.Kill(number, 0), syscall.ESRCH) })
 }
 
-func TestAServiceThatIsBrokenOnPurposeComesBack(t *testing.T) {
+func TestService_recoversFromFaults(t *testing.T) {
 	t.Parallel()
-	cfg := program(t, works)
+	cfg := program(t, healthyScript)
 	s := begin(t, cfg)
 	if !s.Kill() {
 		t.Fatal("there was nobody to kill")
 	}
-	eventually(t, "its second life", func() bool { return said(cfg.Dir, "ready") == 2 })
+	eventually(t, "its second life", func() bool { return countInLog(cfg.Dir, "ready") == 2 })
 	release, releaseLast := s.Halt(), s.Halt()
 	eventually(t, "its end", func() bool { ended, _ := s.Broken(); return ended == 2 })
 	if s.Kill() {
 		t.Error("it runs while it is halted")
 	}
 	release()
-	if isClosed(s.fault()) {
+	if isClosed(s.restartAllowed()) {
 		t.Error("the first of two faults that overlap has ended the second")
 	}
 	releaseLast()
-	eventually(t, "its third life", func() bool { return said(cfg.Dir, "ready") == 3 })
+	eventually(t, "its third life", func() bool { return countInLog(cfg.Dir, "ready") == 3 })
 	thaw, err := s.Freeze()
 	thawLast, errLast := s.Freeze()
 	must.Do(t, errors.Join(err, errLast))
-	number := s.now[0].cmd.Process.Pid
-	eventually(t, "it to stand still", func() bool { return standsStill(number) })
-	if thaw(); !standsStill(number) {
+	number := s.processes[0].cmd.Process.Pid
+	eventually(t, "it to stand still", func() bool { return isStopped(number) })
+	if thaw(); !isStopped(number) {
 		t.Error("it goes on while the second fault holds it")
 	}
-	if thawLast(); standsStill(number) {
+	if thawLast(); isStopped(number) {
 		t.Error("it stands still after the last fault")
 	}
 	if _, frozen := s.Broken(); frozen != 2 || len(s.Ends()) > 0 {
@@ -166,14 +168,14 @@ func TestAServiceThatIsBrokenOnPurposeComesBack(t *testing.T) {
 	}
 }
 
-// standsStill reports whether a process was stopped, as /proc says.
-func standsStill(number int) bool {
-	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", number)) // of one that is gone, there is none
+// isStopped reports whether /proc shows a process as stopped.
+func isStopped(number int) bool {
+	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", number)) // fails if the process is gone
 	_, state, _ := strings.Cut(string(text), ") ")
 	return strings.HasPrefix(state, "T")
 }
 
-func TestAServiceThatLeavesAQuestionOpenIsAskedAgain(t *testing.T) {
+func TestStart_retriesHungProbe(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		asked := 0
@@ -189,7 +191,7 @@ func TestAServiceThatLeavesAQuestionOpenIsAskedAgain(t *testing.T) {
 	})
 }
 
-func TestALogHasABound(t *testing.T) {
+func TestLog_sizeLimit(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "not there yet")
 	l := must.Get(openLog(dir, "7", &secret.Set{}))(t)

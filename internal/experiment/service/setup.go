@@ -20,12 +20,13 @@ const SetupTimeout = 10 * time.Minute
 // Setup is a command that prepares the service's database, such as a migration tool.
 type Setup struct {
 	Command []string
-	Env     []string // all of it
-	Dir     string   // where its log goes
+	Env     []string // the complete environment
+	Dir     string   // directory for the log
 	Timeout time.Duration
 }
 
-// Run runs the command once. When it returns, the command's process group is gone. An error has the end of its output.
+// Run runs the command once. When it returns, the command's process group is gone. An error
+// includes the tail of the output.
 func (s Setup) Run(ctx context.Context) error {
 	l, err := openLog(s.Dir, "setup", secret.From(ctx))
 	if err != nil {
@@ -35,7 +36,7 @@ func (s Setup) Run(ctx context.Context) error {
 	l.close()
 	end := lastLines(l.path)
 	if end == "" {
-		_ = os.Remove(l.path) // an empty log would only keep the directory of a failed run
+		_ = os.Remove(l.path) // an empty log would keep a failed run's directory from being removed
 	}
 	switch {
 	case err == nil:
@@ -75,8 +76,8 @@ func lastLines(path string) string {
 		return ""
 	}
 	defer file.Close()
-	_, _ = file.Seek(-maxBytes, io.SeekEnd) // fails for a shorter file, which is then read whole
-	data, _ := io.ReadAll(file)             // what could be read is shown
+	_, _ = file.Seek(-maxBytes, io.SeekEnd) // fails for a shorter file, which is then read in full
+	data, _ := io.ReadAll(file)             // a partial read is still useful
 	text := strings.TrimSpace(strings.ToValidUTF8(string(data), ""))
 	if text == "" {
 		return ""

@@ -10,50 +10,53 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// Unchecked stands where nobody tells what the service has done. Of a message it is known only whether it has left the queues, and during the run
-// only how many have.
+// Unchecked implements Done for a profile without service.done. The audit then knows only whether a
+// message has left the queues, and during the run only how many have.
 type Unchecked struct {
 	Records Records
 
-	moved     time.Duration // when something was seen to be on its way
-	confirmed int64
-	left      []leaving
+	lastActivity time.Duration // when messages were last seen queued or being published
+	confirmed    int64
+	left         []departures
 }
 
-// StatisticsWithin is after how long the broker's statistics have everything: channels report every 5 s, and when they end.
+// StatisticsLag is how far the broker's statistics may lag: channels report every 5 s, and when
+// they close.
 const StatisticsWithin = 6 * time.Second
 
-// Records are what a run knows of its messages.
+// Ledger is the part of ledger.Ledger that Unchecked uses.
 type Records interface {
 	Counts() ledger.Counts
-	Lies(at time.Duration, where ledger.Lying)
+	Lies(at time.Duration, depths ledger.Lying)
 	Keep(n int, now time.Duration)
 }
 
-// leaving is how many messages had left the queues at an instant, parked ones not counted.
-type leaving struct {
+// departures is the number of messages that had left the queues at an instant, excluding parked
+// ones.
+type departures struct {
 	at time.Duration
 	n  int64
 }
 
-// Lies hears where messages are, as Records do. Those that the service holds show so late that the last one may be held although the broker counts
-// none. One goroutine calls it; the run has ended when Report is called.
-func (u *Unchecked) Lies(at time.Duration, where ledger.Lying) {
-	n, c := where.Waiting(), u.Records.Counts()
+// SetDepths passes queue depths on to the ledger. Unacked messages appear late in the statistics,
+// so one is assumed to be unacked until the queues have been idle for StatisticsLag. Only one
+// goroutine may call it, and not concurrently with Report.
+func (u *Unchecked) Lies(at time.Duration, depths ledger.Lying) {
+	n, c := depths.Waiting(), u.Records.Counts()
 	confirmed := c.Confirmed - c.Repeated
-	u.left = append(u.left, leaving{at, confirmed - int64(n) - c.Parked})
+	u.left = append(u.left, departures{at, confirmed - int64(n) - c.Parked})
 	if n > 0 || confirmed != u.confirmed {
-		u.moved, u.confirmed = at, confirmed
+		u.lastActivity, u.confirmed = at, confirmed
 	}
-	if at-u.moved < StatisticsWithin {
-		where.Held = max(where.Held, 1)
+	if at-u.lastActivity < StatisticsWithin {
+		depths.Held = max(depths.Held, 1)
 	}
-	where.Unwatched, where.Parked = true, 0 // Keep has these among those that are done
-	u.Records.Lies(at, where)
+	depths.Unwatched, depths.Parked = true, 0 // Keep counts parked messages as done
+	u.Records.Lies(at, depths)
 	u.Records.Keep(n, at)
 }
 
-// Look implements Done.
+// Poll implements Done.
 func (*Unchecked) Look(context.Context, bool) ([]Row, error) { return nil, nil }
 
 // Audit implements Done.
@@ -70,13 +73,14 @@ func (u *Unchecked) Report(o *part.Outcome, res *result.Result, f *verdict.Findi
 			r.Settled = u.rate(p.StartSeconds, p.EndSeconds)
 		}
 	}
-	f.Warn("effects-not-checked", "%d messages left the queues, and nobody checked what the service did with them, so a lost or a doubled effect does not show: "+
+	f.Warn("effects-not-checked", "%d messages left the queues, but their effects were not checked, so lost or duplicate effects go undetected: "+
 		"set service.done.sql or service.done.event", o.Account.Settled)
 }
 
-// rate returns how many messages left the queues each second; nil when there were no two looks in that time.
+// rate returns how many messages per second left the queues, or nil if the interval has fewer than
+// two samples.
 func (u *Unchecked) rate(from, until float64) *float64 {
-	var first, last *leaving
+	var first, last *departures
 	for i := range u.left {
 		if l := &u.left[i]; l.at.Seconds() >= from && l.at.Seconds() <= until {
 			if first == nil {

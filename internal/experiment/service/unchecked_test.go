@@ -11,22 +11,22 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// kept is what records are told.
-type kept struct {
+// spyLedger records the calls to a ledger.
+type spyLedger struct {
 	*ledger.Ledger
 	counts     ledger.Counts
 	left, held []int
 }
 
-func (k *kept) Counts() ledger.Counts { return k.counts }
+func (k *spyLedger) Counts() ledger.Counts { return k.counts }
 
-func (k *kept) Lies(_ time.Duration, where ledger.Lying) { k.held = append(k.held, where.Held) }
+func (k *spyLedger) Lies(_ time.Duration, depths ledger.Lying) { k.held = append(k.held, depths.Held) }
 
-func (k *kept) Keep(n int, _ time.Duration) { k.left = append(k.left, n) }
+func (k *spyLedger) Keep(n int, _ time.Duration) { k.left = append(k.left, n) }
 
-func TestWhatLeavesTheQueuesIsCountedWhereNobodyTells(t *testing.T) {
+func TestUnchecked_countsDepartures(t *testing.T) {
 	t.Parallel()
-	k := &kept{Ledger: ledger.New(nil, 0, 0)}
+	k := &spyLedger{Ledger: ledger.New(nil, 0, 0)}
 	u := &Unchecked{Records: k}
 	for _, seen := range []struct {
 		at                time.Duration
@@ -37,7 +37,7 @@ func TestWhatLeavesTheQueuesIsCountedWhereNobodyTells(t *testing.T) {
 		{2 * time.Second, 10, 0, ledger.Lying{Ready: 2, Held: 1, Tiers: map[string]int{"5s": 4}, Parked: 2}},
 		{4 * time.Second, 60, 2, ledger.Lying{Parked: 9}},
 		{9 * time.Second, 60, 2, ledger.Lying{}},
-		{10 * time.Second, 60, 2, ledger.Lying{}}, // by now the broker would say if the last one was held
+		{10 * time.Second, 60, 2, ledger.Lying{}}, // by now the statistics would show an unacked message
 	} {
 		k.counts = ledger.Counts{Confirmed: seen.confirmed, Parked: seen.parked}
 		u.Lies(seen.at, seen.where)

@@ -15,14 +15,15 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// Versions is the part that checks whether the service has kept the newest version of each order, by service.done.versions. It must come after the
-// part that tells the audit which messages were handled.
+// Versions is the part that checks, with service.done.versions, whether the service has kept the
+// newest version of each order. It must be audited after the part that reports which messages were
+// handled.
 type Versions struct {
 	part.None
 
 	Queries *Queries
-	Event   func(seq int64) (order, version int64) // what a message is about
-	Bad     func(seq int64) bool                   // whether load.bad broke it, so that the service had to refuse it
+	Event   func(seq int64) (order, version int64) // returns a message's order and version
+	Bad     func(seq int64) bool                   // whether load.bad made it invalid
 	Allowed *int64                                 // expect.order_violations; nil allows none
 
 	read            bool

@@ -15,7 +15,7 @@ import (
 	"spillway/internal/measure/wiretap"
 )
 
-// Vhost watches every queue of a virtual host that is the run's own. It is safe for concurrent use.
+// Vhost watches every queue of a virtual host that the run owns. It is safe for concurrent use.
 type Vhost struct {
 	cfg VhostConfig
 
@@ -24,39 +24,39 @@ type Vhost struct {
 	carried  map[string]bool // queues that delivered a message of the run
 	declared bool            // the service has declared a queue since the last listing
 
-	mu        sync.Mutex // guards all below, and is held during a poll
-	layout    admin.Layout
-	listedAt  time.Time
-	last      Census
-	polledAt  time.Time
-	took      time.Duration      // the last poll
-	transient map[string]bool    // exclusive and auto-delete queues that had messages at the last poll, or were about to get some
-	deleted   map[string]bool    // those of them that were gone at the next
-	peeked    map[string]peeking // queues that the run itself has consumed
+	mu           sync.Mutex // guards all below, and is held during a poll
+	layout       admin.Layout
+	listedAt     time.Time
+	last         Census
+	polledAt     time.Time
+	pollDuration time.Duration         // duration of the last poll
+	transient    map[string]bool       // exclusive and auto-delete queues that had or expected messages at the last poll
+	deleted      map[string]bool       // those that were gone at the next poll
+	peeked       map[string]peekResult // queues that the run itself has consumed
 }
 
-// VhostConfig is what a Vhost needs.
+// VhostConfig configures a Vhost.
 type VhostConfig struct {
 	Run     string
 	Site    VhostSite
 	Work    string                  // the queue that the profile names
-	Named   map[string]ledger.Place // queues whose role is given; they need not exist
-	Own     []string                // the run's own queues, which are left out
+	Named   map[string]ledger.Place // queues with a fixed role; they need not exist
+	Own     []string                // spillway's own queues, which are ignored
 	Load    func() []Route          // called from the first poll on
-	Unacked func() map[string]int   // exact counts by queue; it returns nil where only the broker's statistics have them
+	Unacked func() map[string]int   // exact counts by queue, or nil if only the broker's statistics have them
 }
 
-// VhostSite is what a Vhost asks of the broker.
+// VhostAdmin is the part of admin.Namespace that a Vhost uses.
 type VhostSite interface {
 	Site
 	admin.Lister
 	admin.Peeker
 }
 
-// Census is the queues of the virtual host at one poll.
+// Snapshot holds the counts of all queues of the virtual host at one poll.
 type Census []Count
 
-// Count is the messages in one queue.
+// Count is the number of messages in one queue.
 type Count struct {
 	Queue
 
@@ -64,15 +64,15 @@ type Count struct {
 	Unreadable     string // why its messages cannot be read; "" if they can
 }
 
-// peeking is the last peek into a queue.
-type peeking struct {
+// peekResult is the result of the last peek into a queue.
+type peekResult struct {
 	depth     int
 	sequences []int64
 }
 
-// NewVhost returns a Vhost. It asks the broker nothing yet.
+// NewVhost returns a Vhost. It does not contact the broker.
 func NewVhost(cfg VhostConfig) *Vhost {
-	return &Vhost{cfg: cfg, consumed: map[string]bool{}, carried: map[string]bool{}, transient: map[string]bool{}, deleted: map[string]bool{}, peeked: map[string]peeking{}}
+	return &Vhost{cfg: cfg, consumed: map[string]bool{}, carried: map[string]bool{}, transient: map[string]bool{}, deleted: map[string]bool{}, peeked: map[string]peekResult{}}
 }
 
 // Observe implements wiretap.Observer. The wire also shows consumers between two polls, and basic.get.
@@ -102,7 +102,7 @@ const (
 func (v *Vhost) Poll(ctx context.Context, maxAge time.Duration) (Census, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	began := time.Now()
+	start := time.Now()
 	if err := v.list(ctx, maxAge); err != nil {
 		return v.last, err
 	}
@@ -123,7 +123,7 @@ func (v *Vhost) Poll(ctx context.Context, maxAge time.Duration) (Census, error) 
 		}
 	}
 	v.noteDeleted(counts)
-	v.polledAt, v.took = time.Now(), time.Since(began)
+	v.polledAt, v.pollDuration = time.Now(), time.Since(start)
 	return v.last, nil
 }
 
@@ -152,7 +152,7 @@ func (v *Vhost) evidence() *evidence {
 	return &evidence{layout: v.layout, named: v.cfg.Named, consumed: consumed, work: v.cfg.Work, load: v.cfg.Load()}
 }
 
-// count asks for the messages of one queue, and notes its consumers.
+// count queries the depth of one queue, and records whether it has consumers.
 func (v *Vhost) count(ctx context.Context, q admin.Queue, exact map[string]int) (c Count, err error) {
 	if q.Exclusive {
 		c.Unreadable = "is exclusive"
@@ -161,7 +161,7 @@ func (v *Vhost) count(ctx context.Context, q admin.Queue, exact map[string]int) 
 	}
 	depth, err := v.cfg.Site.Depth(ctx, q.Name)
 	if errors.Is(err, broker.ErrRightMissing) || errors.Is(err, admin.ErrExclusive) {
-		c.Unreadable = "refuses access"
+		c.Unreadable = "denies access"
 		c.Unacked, err = v.cfg.Site.Total(ctx, q.Name)
 		return c, err
 	}
@@ -188,8 +188,9 @@ func (v *Vhost) count(ctx context.Context, q admin.Queue, exact map[string]int) 
 	return c, err
 }
 
-// noteDeleted notes the exclusive and auto-delete queues that went away with messages. One that was empty at the last poll may have got some after
-// it, if it is on their way and other queues had work.
+// noteDeleted records the exclusive and auto-delete queues that were deleted with messages in them.
+// A queue that was empty at the last poll may have received some since, if it has carried the run's
+// messages and other queues had work.
 func (v *Vhost) noteDeleted(counts map[string]Count) {
 	for name := range v.transient {
 		if _, exists := counts[name]; !exists {
@@ -207,25 +208,26 @@ func (v *Vhost) noteDeleted(counts map[string]Count) {
 	}
 }
 
-// Peek is admin.Peeker's. Its consumer does not count as evidence of a work queue.
+// Peek implements admin.Peeker. Its consumer does not count as evidence of a work queue.
 func (v *Vhost) Peek(ctx context.Context, queue string) ([]admin.Stored, error) {
 	v.mu.Lock()
-	v.peeked[queue] = peeking{}
+	v.peeked[queue] = peekResult{}
 	v.mu.Unlock()
 	return v.cfg.Site.Peek(ctx, queue)
 }
 
-// Pending returns what a drain has to wait for: the ready messages of the path, and all others in work and retry queues, which may be unacked,
-// foreign or output events. While there are some, the broker is asked at most a quarter of the time.
+// Pending returns what a drain has to wait for: the ready messages on the path, and all others in
+// work and retry queues, which may be unacked, foreign or output events. While any are pending,
+// polling takes at most a quarter of the time.
 func (v *Vhost) Pending(ctx context.Context) (path, others int, err error) {
 	v.mu.Lock()
-	census, fresh := v.last, time.Since(v.polledAt) < 3*v.took
+	snapshot, fresh := v.last, time.Since(v.polledAt) < 3*v.pollDuration
 	v.mu.Unlock()
-	if path, others = census.pending(); fresh && path+others > 0 {
+	if path, others = snapshot.pending(); fresh && path+others > 0 {
 		return path, others, nil
 	}
-	census, err = v.Poll(ctx, time.Second)
-	path, others = census.pending()
+	snapshot, err = v.Poll(ctx, time.Second)
+	path, others = snapshot.pending()
 	return path, others, err
 }
 
@@ -242,8 +244,9 @@ func (c Census) pending() (path, others int) {
 	return path, others
 }
 
-// Parked returns the sequences in the parking queues at the last poll. A queue is peeked into once for each depth. One that
-// cannot be peeked into for free is left out: before RabbitMQ 4.3 all are, and an auto-delete queue would be deleted.
+// Parked returns the sequences in the parking queues at the last poll. It peeks into a queue only
+// when its depth has changed. Queues where a peek has side effects are skipped: all queues before
+// RabbitMQ 4.3, and auto-delete queues, which would be deleted.
 func (v *Vhost) Parked(ctx context.Context) map[int64]struct{} {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -254,7 +257,7 @@ func (v *Vhost) Parked(ctx context.Context) map[int64]struct{} {
 		}
 		if v.peeked[q.Name].depth != q.Ready {
 			found, _ := v.cfg.Site.Peek(ctx, q.Name) // the audit finds what this misses
-			p := peeking{depth: q.Ready}
+			p := peekResult{depth: q.Ready}
 			for _, m := range found {
 				p.sequences = append(p.sequences, m.Sequence(v.cfg.Run))
 			}
@@ -267,7 +270,8 @@ func (v *Vhost) Parked(ctx context.Context) map[int64]struct{} {
 	return parked
 }
 
-// Unreadable returns the places, as of the last poll, in which messages may be or have been that no audit can read.
+// Unreadable describes the queues and exchanges that may hold or have held messages but that the
+// audit cannot read, as of the last poll.
 func (v *Vhost) Unreadable() (places []string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

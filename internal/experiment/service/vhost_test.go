@@ -9,18 +9,18 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// listed is a broker with a work queue, and an empty exclusive queue until it is deleted.
-type listed struct {
-	names
+// fakeVhost is a broker with a work queue, and an empty exclusive queue until it is deleted.
+type fakeVhost struct {
+	peekableBroker
 
 	deleted bool
 }
 
-func (l *listed) Layout(context.Context) (admin.Layout, error) {
+func (l *fakeVhost) Layout(context.Context) (admin.Layout, error) {
 	return admin.Layout{Queues: []admin.Queue{{Name: "work"}, {Name: "private", Exclusive: true}}}, nil
 }
 
-func (l *listed) Total(context.Context, string) (int, error) {
+func (l *fakeVhost) Total(context.Context, string) (int, error) {
 	if l.deleted {
 		return 0, admin.ErrNotFound
 	}
@@ -37,7 +37,7 @@ func TestVhost_deletedQueueThatWasEmptyAtTheLastPoll(t *testing.T) {
 		"all work was done":                {seq: 1},
 		"it carries foreign messages":      {seq: -1, ready: 5},
 	} {
-		site := &listed{names: names{counts: counts{ready: map[string]int{"work": tt.ready}}}}
+		site := &fakeVhost{peekableBroker: peekableBroker{countingBroker: countingBroker{ready: map[string]int{"work": tt.ready}}}}
 		v := NewVhost(VhostConfig{Site: site, Load: func() []Route { return nil }, Unacked: func() map[string]int { return nil }})
 		v.Observe(&wiretap.Event{Kind: wiretap.Consuming, Queue: "work"})
 		v.Observe(&wiretap.Event{Kind: wiretap.Delivered, Queue: "private", Seq: tt.seq})

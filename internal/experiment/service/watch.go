@@ -15,37 +15,39 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// Watcher is the part of a run that reports what the service does, in the events of spillway's own workers. It polls Done for the messages that took
-// effect. With a proxy, it also translates the deliveries, acks and publishes on the wire (see Observe).
+// Watcher is the part that reports the service's work as the events that spillway's own workers
+// would emit. It polls Done for the messages that took effect. With a proxy, it also translates the
+// deliveries, acks and publishes on the wire (see Observe).
 type Watcher struct {
 	part.None
 	event.NopLoad
 
-	cfg       WatcherConfig
-	unchecked *Unchecked // cfg.Done, if effects are not checked
-	polling   part.Background
-	answered  bool  // a poll has succeeded; the polling goroutine owns it and firstErr
-	firstErr  error // of a poll
+	cfg           WatcherConfig
+	unchecked     *Unchecked // cfg.Done, if effects are not checked
+	polling       part.Background
+	pollSucceeded bool  // a poll has succeeded; the polling goroutine owns it and firstErr
+	firstErr      error // first error of a poll
 
 	mu       sync.Mutex         // guards all below; held while events are reported, to keep their order
-	open     map[int64]*message // by sequence, until they are booked
+	open     map[int64]*message // by sequence, until they are added to history
 	history  *ledger.History
-	polledAt time.Time // when the last poll began; zero if it failed
+	polledAt time.Time // start of the last poll; zero if it failed
 	wire     wire
 }
 
-// WatcherConfig is what a watcher needs.
+// WatcherConfig configures a Watcher.
 type WatcherConfig struct {
 	Service  *Service
 	Done     Done
 	Base     *event.Clock
 	Observer event.WorkObserver
-	Plan     *topology.Plan                             // of its queues
-	Lies     func(at time.Duration, where ledger.Lying) // see ledger.Ledger.Lies
-	Left     func(seq int64, expected bool)             // see ledger.Ledger.Left; nil to observe from outside
+	Plan     *topology.Plan                              // the service's queues
+	Lies     func(at time.Duration, depths ledger.Lying) // see ledger.Ledger.SetDepths
+	Left     func(seq int64, expected bool)              // see ledger.Ledger.Left; nil without a proxy
 }
 
-// message is what is known of one that has no result yet. Instants are 0 until they have happened.
+// message is the state of a message that has no result yet. Times are 0 until the event has
+// happened.
 type message struct {
 	due, sent time.Duration
 	warmup    bool
@@ -96,16 +98,16 @@ func (w *Watcher) forget(seq int64) {
 	delete(w.wire.unreported, seq)
 }
 
-// Parking returns the observer for those who find messages in the parking queue.
-func (w *Watcher) Parking() event.WorkObserver { return parkings{w.cfg.Observer, w} }
+// Parking returns the observer to which parked messages must be reported.
+func (w *Watcher) Parking() event.WorkObserver { return parkingObserver{w.cfg.Observer, w} }
 
-type parkings struct {
+type parkingObserver struct {
 	event.WorkObserver
 	w *Watcher
 }
 
 // Parked implements event.WorkObserver.
-func (p parkings) Parked(e event.Parked) {
+func (p parkingObserver) Parked(e event.Parked) {
 	p.w.mu.Lock()
 	defer p.w.mu.Unlock()
 	if m := p.w.open[e.Seq]; m != nil {
@@ -115,13 +117,13 @@ func (p parkings) Parked(e event.Parked) {
 	p.WorkObserver.Parked(e)
 }
 
-// Lies passes the broker's counts on to the ledger.
-func (w *Watcher) Lies(at time.Duration, where ledger.Lying) {
+// SetDepths passes the broker's queue depths on to the ledger.
+func (w *Watcher) Lies(at time.Duration, depths ledger.Lying) {
 	if w.unchecked != nil && !w.Polled().Wire {
-		w.unchecked.Lies(at, where)
+		w.unchecked.Lies(at, depths)
 		return
 	}
-	w.cfg.Lies(at, where)
+	w.cfg.Lies(at, depths)
 }
 
 // Polled returns what the ledger cannot know from events; see ledger.Ledger.Watch.
@@ -135,24 +137,25 @@ func (w *Watcher) Polled() ledger.Polled {
 	return p
 }
 
-// A slow poll is followed by a pause nine times as long, so that polling does not take the servers from the service. The pause is at most the timeout
-// of a poll: a frozen server makes the poll slow, too, and the drain waits for the next one.
+// A slow poll is followed by a pause nine times as long, so that polling does not starve the
+// service. The pause is capped at the poll timeout: a frozen server also makes the poll slow, and
+// the drain waits for the next one.
 const (
-	lookEvery = 250 * time.Millisecond
-	restFor   = 9
-	maxRest   = lookTimeout
+	pollInterval = 250 * time.Millisecond
+	pauseFactor  = 9
+	maxPollPause = pollTimeout
 )
 
-// rest returns the pause after a poll of that duration.
-func rest(took time.Duration) time.Duration { return min(restFor*took, maxRest) }
+// pauseAfter returns the pause after a poll of the given duration.
+func pauseAfter(took time.Duration) time.Duration { return min(pauseFactor*took, maxPollPause) }
 
 // Start implements part.Part.
 func (w *Watcher) Start(hard context.Context) error {
 	w.polling.Begin(hard, func(ctx context.Context) {
 		for {
-			began := time.Now()
+			start := time.Now()
 			w.poll(ctx, false)
-			if !broker.Wait(ctx, max(lookEvery, rest(time.Since(began)))) {
+			if !broker.Wait(ctx, max(pollInterval, pauseAfter(time.Since(start)))) {
 				return
 			}
 		}
@@ -160,7 +163,7 @@ func (w *Watcher) Start(hard context.Context) error {
 	return nil
 }
 
-// Finish implements part.Part: the service has ended, so this poll sees the last that it did.
+// Finish implements part.Part. The service has exited, so this poll sees its last results.
 func (w *Watcher) Finish(ctx context.Context) {
 	w.polling.End()
 	w.awaitDisconnect(ctx)
@@ -168,20 +171,21 @@ func (w *Watcher) Finish(ctx context.Context) {
 	w.poll(ctx, true)
 }
 
-// poll reports the new results. What a failed poll misses, the next one finds, or else the audit.
+// poll reports new results. Whatever a failed poll misses is found by the next one, or by the
+// audit.
 func (w *Watcher) poll(ctx context.Context, last bool) {
-	began := time.Now()
+	start := time.Now()
 	rows, err := w.cfg.Done.Look(ctx, last)
-	w.answered, w.firstErr = w.answered || err == nil, cmp.Or(w.firstErr, err)
+	w.pollSucceeded, w.firstErr = w.pollSucceeded || err == nil, cmp.Or(w.firstErr, err)
 	for _, r := range rows {
 		w.handled(r)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.polledAt = began; err != nil {
+	if w.polledAt = start; err != nil {
 		w.polledAt = time.Time{}
 	}
-	w.review(w.cfg.Base.Offset(began))
+	w.updateAges(w.cfg.Base.Offset(start))
 }
 
 // handled reports the first row of a message.
@@ -215,11 +219,11 @@ func (w *Watcher) timeOf(r Row, m *message, now time.Duration) (time.Duration, b
 		return w.cfg.Base.Offset(r.At), true
 	case m.attempt == 0:
 		return now, false
-	case m.held: // the row has overtaken the ack
+	case m.held: // the row was seen before the ack
 		return now, true
 	case w.polledAt.IsZero():
 		return m.settled, true
-	default: // after an early ack, the previous poll has not found the row
+	default: // acked early: the previous poll did not find the row
 		return max(m.settled, w.cfg.Base.Offset(w.polledAt)), true
 	}
 }
@@ -229,27 +233,29 @@ func (w *Watcher) Audit(ctx context.Context, truth *ledger.Truth) error {
 	return w.cfg.Done.Audit(ctx, truth)
 }
 
-// History books the messages that have no result by what the audit has found, and returns when each message ended; nil if that is unknown. Call it once.
+// History resolves the open messages from the audit's outcome, and returns when each message ended,
+// or nil if that is unknown. Call it once.
 func (w *Watcher) History(o *part.Outcome) *ledger.History {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.unchecked != nil && !w.onWire() || !w.answered {
+	if w.unchecked != nil && !w.onWire() || !w.pollSucceeded {
 		return nil
 	}
 	for e := range o.Exceptions {
 		if m := w.open[e.Seq]; m != nil {
-			w.book(m, e.Problems, o)
+			w.resolve(m, e.Problems, o)
 			w.forget(e.Seq)
 		}
 	}
 	for _, m := range w.open {
-		w.book(m, 0, o)
+		w.resolve(m, 0, o)
 	}
 	return w.history
 }
 
-// book ends a message without a result when it was last seen. One that vanished unseen has no age.
-func (w *Watcher) book(m *message, problems ledger.Problem, o *part.Outcome) {
+// resolve adds a message without a result to the history, as of when it was last seen. One that
+// vanished unseen has no age.
+func (w *Watcher) resolve(m *message, problems ledger.Problem, o *part.Outcome) {
 	end := cmp.Or(m.settled, m.parked)
 	gone := problems&ledger.Parked != 0 || problems&ledger.Lost != 0 && o.Account.Lost > 0
 	switch {
@@ -267,11 +273,11 @@ func (w *Watcher) Report(o *part.Outcome, res *result.Result, f *verdict.Finding
 	for _, how := range w.cfg.Service.Ends() {
 		f.Warn("service-ended", "%s", how)
 	}
-	if !w.answered && w.firstErr != nil {
-		f.Warn("service-unseen", "service.done had no answer while the service worked, so nobody knows when messages were handled: %v", w.firstErr)
+	if !w.pollSucceeded && w.firstErr != nil {
+		f.Warn("service-unseen", "every poll of service.done failed during the run, so the times at which messages were handled are unknown: %v", w.firstErr)
 	}
 	if why := w.Incomplete(); why != "" {
-		f.Warn("wire-incomplete", "deliveries, retries and storm size were not measured: %s; let the service reach the broker by AMQP 0-9-1 at {{amqp}}, "+
+		f.Warn("wire-incomplete", "deliveries, retries and storm size were not measured: %s; connect the service to {{amqp}} with AMQP 0-9-1, "+
 			"or set service.observe to outside", why)
 	}
 	w.cfg.Done.Report(o, res, f)

@@ -12,25 +12,25 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// told is a source that says at each look what look returns.
-type told struct {
+// fakeDone is a Done whose polls call a function.
+type fakeDone struct {
 	Done
-	look func(ctx context.Context) ([]Row, error)
+	poll func(ctx context.Context) ([]Row, error)
 }
 
-func (d *told) Look(ctx context.Context, _ bool) ([]Row, error) { return d.look(ctx) }
-func (*told) Close()                                            {}
+func (d *fakeDone) Look(ctx context.Context, _ bool) ([]Row, error) { return d.poll(ctx) }
+func (*fakeDone) Close()                                            {}
 
-// sums is what a run hears of its work.
-type sums struct {
+// workTotals sums the work events.
+type workTotals struct {
 	event.NopWork
 	applied atomic.Int64
 }
 
-func (s *sums) Handled(event.Handled) { s.applied.Add(1) }
+func (s *workTotals) Handled(event.Handled) { s.applied.Add(1) }
 
-// watched is a watcher that has heard of so many messages.
-func watched(messages int64, cfg WatcherConfig) *Watcher {
+// watcherWith returns a watcher that has observed the given number of messages.
+func watcherWith(messages int64, cfg WatcherConfig) *Watcher {
 	cfg.Base, cfg.Plan = event.NewClock(), &topology.Plan{Work: "work"}
 	w := NewWatcher(cfg)
 	for seq := range messages {
@@ -39,25 +39,25 @@ func watched(messages int64, cfg WatcherConfig) *Watcher {
 	return w
 }
 
-func TestAWatcherLooksAgainSoonAfterAServerStoodStill(t *testing.T) {
+func TestWatcher_pollsSoonAfterStall(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		looks, heard := 0, &sums{}
-		w := watched(1, WatcherConfig{
-			Observer: heard,
-			Done: &told{look: func(context.Context) ([]Row, error) {
-				if looks++; looks == 1 {
-					time.Sleep(lookTimeout)
-					return nil, errAway
+		polls, totals := 0, &workTotals{}
+		w := watcherWith(1, WatcherConfig{
+			Observer: totals,
+			Done: &fakeDone{poll: func(context.Context) ([]Row, error) {
+				if polls++; polls == 1 {
+					time.Sleep(pollTimeout)
+					return nil, errBrokerDown
 				}
 				return []Row{{Seq: 0, At: time.Now()}}, nil
 			}},
 		})
 		must.Do(t, w.Start(t.Context()))
 		defer w.Close()
-		time.Sleep(2*lookTimeout + time.Second)
-		if heard.applied.Load() != 1 {
-			t.Errorf("%d looks, and what is done was not seen within a second of the pause", looks)
+		time.Sleep(2*pollTimeout + time.Second)
+		if totals.applied.Load() != 1 {
+			t.Errorf("%d looks, and what is done was not seen within a second of the pause", polls)
 		}
 	})
 }

@@ -16,13 +16,13 @@ import (
 type wire struct {
 	routes *routes
 
-	connects, connected int    // connections so far, and now
+	connects, connected int    // total and current connections
 	incomplete          string // why some traffic was not seen
 
 	unreported      map[int64]*message // settled with the broker, and neither done, parked nor in a known tier
 	lastHandled     time.Duration      // latest delivery among the messages that are done
 	working, copied time.Duration      // see ledger.Polled
-	acked           []int64            // where effects are not checked: messages to be booked, in the order of their acks
+	acked           []int64            // if effects are not checked: messages to resolve, in ack order
 }
 
 func newWire(plan *topology.Plan) wire {
@@ -34,16 +34,17 @@ type delivery struct {
 	attempt   int
 	queue     string
 	delivered time.Duration
-	settled   time.Duration // when the service last gave up any delivery of the message
+	settled   time.Duration // when the service last settled any delivery of the message
 	held      bool
-	copied    bool // published again, or rejected, since the delivery
+	copied    bool // republished or rejected since the delivery
 	retried   bool // and that was reported as a retry
 }
 
 // onWire reports whether deliveries are known. The caller holds mu.
 func (w *Watcher) onWire() bool { return w.cfg.Left != nil && w.wire.incomplete == "" }
 
-// Incomplete says why the proxy has not seen all of the service's traffic; "" if it has, or if there is none.
+// Incomplete returns why the proxy has missed some of the service's traffic, or "" if it has not or
+// there is no proxy.
 func (w *Watcher) Incomplete() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -75,7 +76,7 @@ func (w *Watcher) Observe(e *wiretap.Event) {
 func (w *Watcher) translate(e *wiretap.Event) {
 	m, at := w.open[e.Seq], w.cfg.Base.Offset(e.At)
 	if m == nil {
-		m = &message{} // a copy of one that is booked: it only counts
+		m = &message{} // a copy of a resolved message, which is only counted
 	}
 	switch e.Kind {
 	case wiretap.Delivered:
@@ -116,7 +117,7 @@ func (w *Watcher) delivered(e *wiretap.Event, m *message, at time.Duration) {
 
 // settled handles the end of a delivery: an ack, also an automatic one, a reject, or the loss of its channel.
 func (w *Watcher) settled(e *wiretap.Event, m *message, at, delivered time.Duration) {
-	if !w.wire.routes.delays(e.Queue) { // after which the message only goes on
+	if !w.wire.routes.delays(e.Queue) { // a delay queue only forwards the message
 		m.settled = at
 	}
 	input := w.wire.routes.isInput(e.Queue)
@@ -145,7 +146,7 @@ func (w *Watcher) settled(e *wiretap.Event, m *message, at, delivered time.Durat
 	}
 }
 
-// leave notes that the service has settled a message, and that no queue is known to have it.
+// leave records that the service has settled a message, and that no queue is known to hold it.
 func (w *Watcher) leave(seq int64, m *message) {
 	switch {
 	case w.open[seq] == nil:
@@ -175,8 +176,8 @@ func (w *Watcher) published(e *wiretap.Event, m *message, at time.Duration) {
 // stored reports a copy as a retry if its route leads to a retry queue.
 func (w *Watcher) stored(e *wiretap.Event, m *message, at time.Duration) {
 	tier, delay, known := w.wire.routes.retry(e.RoutingKey)
-	booked := w.open[e.Seq] == nil // a service retries a message that took effect if it has missed the response to its commit
-	if !known || !booked && (!m.copied || m.retried) {
+	resolved := w.open[e.Seq] == nil // a service retries a message that took effect if it has missed the response to its commit
+	if !known || !resolved && (!m.copied || m.retried) {
 		return
 	}
 	m.retried = true
@@ -189,7 +190,8 @@ func (w *Watcher) stored(e *wiretap.Event, m *message, at time.Duration) {
 	delete(w.wire.unreported, e.Seq)
 }
 
-// handled notes the row of a message. The proxy reports a delivery before it forwards it.
+// handled records that a message took effect. Its delivery must be known by then, since the proxy
+// reports a delivery before forwarding it.
 func (s *wire) handled(seq int64, m *message) {
 	s.lastHandled = max(s.lastHandled, m.delivered)
 	if m.attempt == 0 && s.incomplete == "" {
@@ -197,15 +199,17 @@ func (s *wire) handled(seq int64, m *message) {
 	}
 }
 
-// lateCopy is how long after an early ack a copy is still taken for a retry of the message, where effects are not checked.
+// lateCopy is how long after an early ack a copy still counts as a retry of the message, if effects
+// are not checked.
 const lateCopy = 30 * time.Second
 
-// review ages the unreported messages after a poll that began at the given instant. One that a later delivery has overtaken was probably discarded.
-// These ages are only for watching: the history has the exact ones.
-func (w *Watcher) review(at time.Duration) {
+// updateAges updates the ages of the unreported messages after a poll that started at the given
+// time. A message that a later delivery has overtaken was probably discarded. These ages are for
+// live monitoring; the history has the exact ones.
+func (w *Watcher) updateAges(at time.Duration) {
 	s := &w.wire
 	if w.unchecked != nil {
-		w.bookAcked(at - lateCopy)
+		w.resolveAcked(at - lateCopy)
 		return
 	}
 	s.working, s.copied = 0, 0
@@ -219,8 +223,9 @@ func (w *Watcher) review(at time.Duration) {
 	}
 }
 
-// bookAcked books the messages that were acked before an instant, and have not been seen since.
-func (w *Watcher) bookAcked(before time.Duration) {
+// resolveAcked adds to the history the messages that were acked before the given time and not seen
+// since.
+func (w *Watcher) resolveAcked(before time.Duration) {
 	for s := &w.wire; len(s.acked) > 0; s.acked = s.acked[1:] {
 		m := w.open[s.acked[0]]
 		switch {
@@ -234,7 +239,7 @@ func (w *Watcher) bookAcked(before time.Duration) {
 	}
 }
 
-// Bounds of the wait for the proxy to pass on the last frames of a service that has ended.
+// Bounds of the wait for the proxy to forward the last frames of a service that has exited.
 const (
 	disconnectTimeout = 2 * time.Second
 	disconnectPoll    = 5 * time.Millisecond

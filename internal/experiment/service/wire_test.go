@@ -30,7 +30,7 @@ func play(t *testing.T, mode, steps string) *scenario {
 	cfg := WatcherConfig{
 		Base: event.NewClock(), Observer: s.ledger, Lies: s.ledger.Lies, Left: s.ledger.Left,
 		Plan: &topology.Plan{Work: "work", Tiers: []topology.Tier{{Name: "5s", Queues: []topology.TierQueue{{Queue: "retry", Delay: 5 * time.Second}}}}},
-		Done: &told{look: func(context.Context) ([]Row, error) { return s.rows, nil }},
+		Done: &fakeDone{poll: func(context.Context) ([]Row, error) { return s.rows, nil }},
 	}
 	switch mode {
 	case "outside":
@@ -53,7 +53,7 @@ func play(t *testing.T, mode, steps string) *scenario {
 	return s
 }
 
-// step is a verb, and after a colon a queue other than the work queue.
+// step plays one step: an action, and after a colon a queue other than the work queue.
 func (s *scenario) step(t *testing.T, step string) {
 	t.Helper()
 	verb, queue, named := strings.Cut(step, ":")
@@ -83,7 +83,7 @@ func (s *scenario) history(problems ledger.Problem) *ledger.History {
 	return s.History(&part.Outcome{Drained: true, Exceptions: slices.Values([]ledger.Exception{{Problems: problems}})})
 }
 
-func TestWireCounts(t *testing.T) {
+func TestWatcher_wireCounts(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		steps                       string
@@ -118,7 +118,7 @@ func TestWireCounts(t *testing.T) {
 	}
 }
 
-func TestMessagesAgeUntilTheyEnd(t *testing.T) {
+func TestWatcher_messageAges(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		mode, steps string
@@ -152,7 +152,7 @@ func TestMessagesAgeUntilTheyEnd(t *testing.T) {
 	}
 }
 
-func TestUndatedRowFromOutsideHasNoAge(t *testing.T) {
+func TestWatcher_undatedRowHasNoAge(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		if s := play(t, "outside", "undated"); !s.history(0).Undated || s.ledger.Counts().Delivered != 0 {
@@ -161,7 +161,7 @@ func TestUndatedRowFromOutsideHasNoAge(t *testing.T) {
 	})
 }
 
-func TestWireIsIncomplete(t *testing.T) {
+func TestWatcher_Incomplete(t *testing.T) {
 	t.Parallel()
 	for steps, want := range map[string]string{"get blind row": "blind", "row": "did not pass the proxy"} {
 		synctest.Test(t, func(t *testing.T) {

@@ -9,12 +9,12 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// Reasons why the server does not show what sessions wait for.
+// Errors returned when the server does not expose wait events.
 var (
 	// ErrActivityDenied is returned when the role may not read pg_stat_activity at all.
 	ErrActivityDenied = errors.New("the role may not read pg_stat_activity; grant it SELECT on that view and EXECUTE on pg_stat_get_activity")
 	// ErrActivityHidden is returned for sessions of another role. A role always sees its own.
-	ErrActivityHidden = errors.New("the sessions belong to another role; grant pg_read_all_stats to spillway's")
+	ErrActivityHidden = errors.New("the sessions belong to another role; grant pg_read_all_stats to spillway's role")
 	// ErrActivityDisabled is returned when the server does not track the state of sessions.
 	ErrActivityDisabled = errors.New("track_activities is off")
 )
@@ -28,7 +28,8 @@ type Activity struct {
 	Waits     []Wait        // one for each session that is not idle
 }
 
-// Sampler samples pg_stat_activity on a connection of its own, which it opens when it has none. It belongs to one goroutine.
+// Sampler samples pg_stat_activity on a dedicated connection, which it opens on demand. It is not
+// safe for concurrent use.
 type Sampler struct {
 	cfg    Config
 	query  string
@@ -41,7 +42,7 @@ const (
 select coalesce(state, ''), coalesce(wait_event_type, 'CPU'), coalesce(wait_event, '')
   from pg_stat_activity
  where datname = current_database() and pid <> pg_backend_pid() and state is distinct from 'idle' and `
-	// The server truncates application_name as it does a name.
+	// The server truncates application_name like an identifier.
 	sqlHandlers = sqlActivity + `application_name in ($1::text::name::text, $2::text::name::text)`
 	// Autovacuum has no user.
 	sqlOthers = sqlActivity + `usesysid is not null and not starts_with(application_name, 'spillway')`
@@ -56,7 +57,8 @@ func NewHandlerSampler(c Config) *Sampler {
 // NewServiceSampler samples the sessions in the config's database that are not spillway's.
 func NewServiceSampler(c Config) *Sampler { return &Sampler{cfg: c, query: sqlOthers} }
 
-// Sample takes one sample. RoundTrip may be set despite an error. The transaction is rolled back, so that it is not among the commits of a run.
+// Sample takes one sample. RoundTrip may be set despite an error. The transaction is rolled back,
+// so that it does not count among the run's commits.
 func (s *Sampler) Sample(ctx context.Context) (a Activity, err error) {
 	if s.conn == nil || s.conn.IsClosed() {
 		if s.conn, err = Connect(ctx, s.cfg); err != nil {

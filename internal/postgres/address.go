@@ -12,16 +12,17 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// AddressOf returns the address of a database on the server of another address, for clients that are not ours: a URI as libpq reads it, whole,
-// with the login and the TLS settings, since such a client has neither our environment nor our folder.
+// AddressOf returns a libpq URI for the database name on the server of uri. It is meant for
+// external clients, which share neither spillway's environment nor its working directory, so it
+// includes the credentials and all TLS settings.
 func AddressOf(uri, name string) (*url.URL, error) {
 	c, err := pgconn.ParseConfig(uri)
 	if err != nil {
 		return nil, badURI(uri, err)
 	}
-	u := &url.URL{Scheme: "postgresql", User: url.UserPassword(c.User, c.Password), Path: "/" + name} // SQLAlchemy knows no postgres://
+	u := &url.URL{Scheme: "postgresql", User: url.UserPassword(c.User, c.Password), Path: "/" + name} // SQLAlchemy rejects postgres://
 	settings, port := tlsSettings(uri), strconv.Itoa(int(c.Port))
-	if isSocket(c.Host) { // as a host, few drivers understand it
+	if isSocket(c.Host) { // few drivers accept a socket as the URI's host
 		settings.Set("host", c.Host)
 		settings.Set("port", port)
 	} else {
@@ -31,13 +32,15 @@ func AddressOf(uri, name string) (*url.URL, error) {
 	return u, nil
 }
 
-// ChecksName reports whether a client with an address of AddressOf compares its host with the name in the server's certificate.
+// VerifiesHostname reports whether a client that uses an address from AddressOf checks the host
+// against the server's certificate.
 func ChecksName(address *url.URL) bool {
 	settings := address.Query()
 	return settings.Get("sslmode") == "verify-full" || settings.Get("sslrootcert") == systemRoots
 }
 
-// tlsKeys say how a server is reached over TLS, in libpq's words. Where an address leaves one out, its variable counts.
+// tlsKeys are libpq's TLS parameters, each with the environment variable that applies if an address
+// omits it.
 var tlsKeys = []struct {
 	name, variable string
 	isFile         bool
@@ -50,10 +53,12 @@ var tlsKeys = []struct {
 	{"sslpassword", "PGSSLPASSWORD", false},
 }
 
-// systemRoots is the value of sslrootcert that is no file: the authorities that the system trusts. It stands for sslmode verify-full, too.
+// systemRoots is the sslrootcert value that selects the system's CAs instead of a file. It implies
+// sslmode verify-full.
 const systemRoots = "system"
 
-// tlsSettings returns what an address says of TLS, or the environment for it. Files get their whole paths.
+// tlsSettings returns the TLS parameters of an address, with defaults from the environment. File
+// paths are made absolute.
 func tlsSettings(uri string) url.Values {
 	given, settings := parameters(uri), url.Values{}
 	for _, key := range tlsKeys {
@@ -68,19 +73,20 @@ func tlsSettings(uri string) url.Values {
 			settings.Set(key.name, value)
 		}
 	}
-	if settings.Get("sslmode") == "disable" { // the rest is another server's
+	if settings.Get("sslmode") == "disable" { // any other TLS settings are meant for another server
 		return url.Values{"sslmode": {"disable"}}
 	}
 	return settings
 }
 
-// keyword finds one setting in an address without a scheme: host=h sslrootcert='a file'.
+// keyword matches one setting of a keyword/value string: host=h sslrootcert='a file'.
 var (
 	keyword = regexp.MustCompile(`(?s)(\w+)\s*=\s*('(?:[^'\\]|\\.)*'|(?:[^\s\\]|\\.)*)`)
 	escaped = regexp.MustCompile(`(?s)\\(.)`)
 )
 
-// parameters returns the settings in an address that the driver has read before. The last of a name counts.
+// parameters returns the settings of an address that the driver has already parsed. The last value
+// of a name wins.
 func parameters(uri string) map[string]string {
 	all := map[string]string{}
 	if !isURL(uri) {
@@ -100,7 +106,7 @@ func parameters(uri string) map[string]string {
 	for name, values := range settingsOf(u) {
 		all[name] = values[len(values)-1]
 	}
-	if _, there := all["sslmode"]; !there && all["ssl"] == "true" { // JDBC's word, which libpq takes in URIs
+	if _, there := all["sslmode"]; !there && all["ssl"] == "true" { // JDBC's parameter, which libpq accepts in URIs
 		all["sslmode"] = "require"
 	}
 	return all

@@ -6,15 +6,16 @@ import (
 	"time"
 )
 
-// Bounds of Await. The first pause is short, since most databases that are away are only busy; later ones are longer, and never quite the
-// same, so that processes which wait for one database do not all ask at once.
+// Timeout and backoff of Await. The first pause is short, since an unreachable database is usually
+// only busy. Later pauses grow, with jitter, so that waiting processes do not all retry together.
 const (
 	awaitTimeout  = 60 * time.Second
 	awaitMinPause = 50 * time.Millisecond
 	awaitMaxPause = 2 * time.Second
 )
 
-// Await opens a database that was there before, and waits for it while it is away. failed hears why each try was in vain.
+// Await opens a database that is known to exist, retrying while it is unreachable. failed is called
+// with the error of each attempt.
 func Await(ctx context.Context, cfg Config, failed func(why error)) (*DB, error) {
 	ctx, cancel := context.WithTimeout(ctx, awaitTimeout)
 	defer cancel()
@@ -30,7 +31,7 @@ func Await(ctx context.Context, cfg Config, failed func(why error)) (*DB, error)
 	}
 }
 
-// wait returns after a time, or false when ctx ends first.
+// wait sleeps for d, and returns false if ctx is done first.
 func wait(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):

@@ -13,26 +13,26 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// Class says what a later attempt at the same work may expect. The zero value is no class: a forgotten one never reads
-// as harmless.
+// Class says whether retrying an operation can succeed. The zero value is no class, so that an
+// unset Class is never taken for harmless.
 type Class uint8
 
 const (
 	_ Class = iota
-	// Transient: a later attempt may succeed; the cause lies in the server's state or between it and us.
+	// Transient: a retry may succeed; the cause is the server's state or the network.
 	Transient
-	// Permanent: every attempt with the same input fails alike.
+	// Permanent: every attempt with the same input fails in the same way.
 	Permanent
-	// Unknown: no known class. It is a new defect until somebody has looked at it.
+	// Unknown: an unclassified error, which is treated as a new defect.
 	Unknown
 )
 
 // String returns the class's name in lower case.
 func (c Class) String() string { return [...]string{"none", "transient", "permanent", "unknown"}[c] }
 
-// Classify returns the class of an error from the database or the driver, and 0 for nil. The server's own code decides
-// before the driver's wrapping. Syntax errors and missing tables (class 42) are Unknown: a deployment may be mending
-// them, and a person must look.
+// Classify returns the class of a database or driver error, and 0 for nil. The SQLSTATE takes
+// precedence over the driver's wrapping. Syntax errors and missing tables (class 42) are Unknown: a
+// deployment may be about to fix them, but they need attention.
 func Classify(err error) Class {
 	switch {
 	case err == nil:
@@ -51,7 +51,7 @@ func Classify(err error) Class {
 	return Unknown
 }
 
-// classifyCode goes by the server's code, and where that is not listed by its class, the first two characters
+// classifyCode classifies by SQLSTATE, falling back to its class, the first two characters
 // (PostgreSQL 18, appendix A).
 func classifyCode(code string) Class {
 	switch code {
@@ -79,19 +79,20 @@ func classifyCode(code string) Class {
 	}
 }
 
-// missedPartition reports a row that was on its way into the default partition while its own was being attached. The next attempt finds that. A
-// table's own check has a name, and what keeps partitions apart has none (PostgreSQL 18, ExecPartitionCheckEmitError).
+// missedPartition reports whether a row was routed to the default partition while its own partition
+// was being attached. A retry finds the new partition. Unlike a table's own check constraint, a
+// partition constraint has no name (PostgreSQL 18, ExecPartitionCheckEmitError).
 func missedPartition(err error) bool {
 	var pg *pgconn.PgError
 	return errors.As(err, &pg) && pg.Code == checkViolation && pg.TableName != "" && pg.ConstraintName == ""
 }
 
-// outOfTime reports a deadline or a cancelled context, the handler's own included.
+// timedOut reports whether err is a deadline or a cancelled context, including the handler's own.
 func outOfTime(err error) bool {
 	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) || pgconn.Timeout(err)
 }
 
-// lostConnection reports a connection that could not be made, was closed, or broke.
+// lostConnection reports whether a connection failed, was closed or broke.
 func lostConnection(err error) bool {
 	var connect *pgconn.ConnectError
 	var network net.Error
@@ -100,9 +101,10 @@ func lostConnection(err error) bool {
 		errors.Is(err, net.ErrClosed) || errors.Is(err, pgconn.ErrConnClosed)
 }
 
-// CommitError returns the error of a step that carried a COMMIT. A plain ERROR from the server, ROLLBACK as its answer, or
-// an error from before anything was sent means that nothing was committed, and comes back as it is. Anything else (a
-// broken connection, a FATAL during shutdown, a time-out) leaves the outcome open and is wrapped in ErrCommitUnknown.
+// CommitError interprets the error of a step that included a COMMIT. A plain ERROR from the server,
+// a ROLLBACK response, or a failure before anything was sent means that nothing was committed, and
+// is returned unchanged. Anything else (a broken connection, a FATAL during shutdown, a timeout)
+// leaves the outcome unknown, and is wrapped in ErrCommitUnknown.
 func CommitError(err error) error {
 	var pg *pgconn.PgError
 	switch {
@@ -125,15 +127,15 @@ func severity(pg *pgconn.PgError) string {
 	return strings.ToUpper(pg.Severity)
 }
 
-// ReadCommitted is the isolation level that PostgreSQL has by default, and that all statements here are made for.
+// ReadCommitted is PostgreSQL's default isolation level, which all statements here are written for.
 const ReadCommitted = "read committed"
 
-// NotSerializable reports an error by which the server undid a transaction since another one that ran at the same time had changed what it
-// read or writes (SQLSTATE 40001). It happens above the isolation level "read committed" only.
+// NotSerializable reports whether err is a serialisation failure (SQLSTATE 40001). These occur only
+// at isolation levels above "read committed".
 func NotSerializable(err error) bool { return sqlState(err) == "40001" }
 
-// Isolation returns the isolation level that transactions have where they ask for none: "read committed", unless somebody has changed
-// default_transaction_isolation for the server, the database or the user.
+// Isolation returns the default isolation level. It is "read committed" unless
+// default_transaction_isolation is set for the server, the database or the user.
 func Isolation(ctx context.Context, pool *pgxpool.Pool) (level string, err error) {
-	return value[string](ctx, pool, "ask for the isolation level", `select current_setting('default_transaction_isolation')`)
+	return value[string](ctx, pool, "read the isolation level", `select current_setting('default_transaction_isolation')`)
 }

@@ -28,28 +28,29 @@ select current_setting('server_version'),
          - coalesce(current_setting('reserved_connections', true)::int, 0),
        (select count(*) from pg_stat_activity where backend_type = 'client backend' and pid <> pg_backend_pid())`
 
-// Doctor returns the checks of a server that Open has accepted: version, primary, right to create schemas, and room for
-// the pool. A server that cannot be asked gives the one check "answers", not OK.
+// Doctor checks a server that Open has accepted: its version, that it is a primary, the privilege
+// to create schemas, and free connections for the pool. If the query fails, it returns the single
+// failed check "answers".
 func (db *DB) Doctor(ctx context.Context) []Check {
 	var (
 		version, database, user string
 		standby, mayCreate      bool
-		room                    int // connections that ordinary users may have
-		taken                   int // sessions of others, and of this pool beside the one that asks
+		room                    int // connections available to ordinary users
+		taken                   int // all client sessions except the one that runs this query
 	)
 	if err := db.pool.QueryRow(ctx, sqlDoctor).Scan(&version, &standby, &database, &user, &mayCreate, &room, &taken); err != nil {
-		detail := fmt.Sprintf("%s does not answer: %v", place(db.uri), rootCause(err))
-		return []Check{verdict("answers", false, detail, "check that it runs there and accepts connections")}
+		detail := fmt.Sprintf("%s does not respond: %v", place(db.uri), rootCause(err))
+		return []Check{verdict("answers", false, detail, "check that it is running and accepts connections")}
 	}
-	takes, may := "takes writes", "may"
+	takes, may := "accepts writes", "may"
 	if standby {
-		takes = "is a standby and takes no writes"
+		takes = "is a read-only standby"
 	}
 	if !mayCreate {
 		may = "may not"
 	}
 	stat := db.pool.Stat()
-	own := int(stat.TotalConns()) - 1 // counted in taken, but not in anybody's way
+	own := int(stat.TotalConns()) - 1 // included in inUse, but available to this pool
 	need, free := int(stat.MaxConns()), room-max(0, taken-own)
 	return []Check{
 		verdict("version", major(version) >= MinVersion, "PostgreSQL "+version, fmt.Sprintf("use PostgreSQL %d or later", MinVersion)),

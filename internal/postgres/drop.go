@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// schemaState is what the catalogue says of a schema.
+// schemaState describes a schema, as read from the system catalogue.
 type schemaState struct {
 	exists    bool
 	marked    bool // Provision created it
@@ -38,8 +38,9 @@ func readSchema(ctx context.Context, tx pgx.Tx, schema string) (schemaState, err
 	return s, nil
 }
 
-// Drop removes what Provision made: the schema with all in it where Provision created it, and only its tables where the
-// schema was there before. Without either it does nothing, so it may be called after a failed Provision and twice.
+// Drop removes what Provision created: the whole schema if Provision created it, or only spillway's
+// tables if the schema existed before. Otherwise it does nothing, so it is safe to call after a
+// failed Provision, or twice.
 func (db *DB) Drop(ctx context.Context) error {
 	if db.schema == "" {
 		return ErrNoSchema
@@ -47,7 +48,8 @@ func (db *DB) Drop(ctx context.Context) error {
 	return db.drop(ctx, db.schema)
 }
 
-// DropLeftover removes the schema of an earlier run as Drop does. Name only what Leftovers returned.
+// DropLeftover removes the schema of an earlier run, as Drop does. Pass only names that Leftovers
+// returned.
 func (db *DB) DropLeftover(ctx context.Context, schema string) error { return db.drop(ctx, schema) }
 
 func (db *DB) drop(ctx context.Context, schema string) error {
@@ -77,8 +79,8 @@ func dropSchema(ctx context.Context, tx pgx.Tx, schema string) error {
 	return nil
 }
 
-// sqlLeftovers finds the marked schemas that start with $1 and that no session of the same user works on; $2 is the
-// mark. A session's application_name starts with its schema.
+// sqlLeftovers finds the marked schemas that start with $1 and that no session of the same user is
+// using; $2 is the mark. A session's application_name starts with its schema.
 const sqlLeftovers = `
 select n.nspname
   from pg_namespace n
@@ -87,8 +89,8 @@ select n.nspname
    and not exists (select from pg_stat_activity a where starts_with(a.application_name, n.nspname || ' '))
  order by 1`
 
-// Leftovers returns the schemas of earlier runs whose names start with prefix, in order. A schema that any session
-// works on is left out, so a run that goes on in another process keeps its tables.
+// Leftovers returns the schemas of earlier runs whose names start with prefix, sorted. It omits
+// schemas that a session is using, so a run in another process keeps its tables.
 func (db *DB) Leftovers(ctx context.Context, prefix string) ([]string, error) {
 	names, err := column[string](ctx, db.pool, sqlLeftovers, prefix, mark)
 	if err != nil {

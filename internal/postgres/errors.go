@@ -13,49 +13,54 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// Errors of the environment. Their text starts the sentence that a user reads.
+// Errors caused by the environment. Their text starts the message that a user reads.
 var (
 	// ErrBadURI is returned for an address that cannot be parsed, or that names a file that cannot be read.
-	ErrBadURI = errors.New("the PostgreSQL address cannot be used")
-	// ErrUnreachable is returned when no connection could be made: refused, time-out, name not resolved, or a server that is
-	// starting up or shutting down.
+	ErrBadURI = errors.New("invalid PostgreSQL address")
+	// ErrUnreachable is returned when no connection could be established: connection refused,
+	// timeout, DNS failure, or a server that is starting up or shutting down.
 	ErrUnreachable = errors.New("PostgreSQL cannot be reached")
-	// ErrRefused is returned when the server answered, and no session came of it: without TLS that the address asks for, or
-	// with a parameter that it does not know.
-	ErrRefused = errors.New("PostgreSQL answered, but there is no session")
-	// ErrShared is returned for a pooler that lends one session to several clients: settings of a session, such as the run's
-	// schema, do not last there.
+	// ErrHandshake is returned when the server responded but no session was established, for
+	// example because it lacks the TLS that the address requires, or does not know a parameter.
+	ErrRefused = errors.New("the PostgreSQL handshake failed")
+	// ErrShared is returned for a pooler that shares a session among clients, so that session
+	// settings such as the run's schema do not persist.
 	ErrShared = errors.New("PostgreSQL is behind a pooler that shares sessions")
-	// ErrLoginRefused is returned when the server refused the user, the password or the client's address.
+	// ErrLoginRefused is returned when the server rejected the user, the password or the client's
+	// address.
 	ErrLoginRefused = errors.New("PostgreSQL refused the login")
-	// ErrRightMissing is returned when the user lacks a right that the run needs.
-	ErrRightMissing = errors.New("the PostgreSQL user lacks a right")
+	// ErrPermissionDenied is returned when the user lacks a privilege that the run needs.
+	ErrRightMissing = errors.New("the PostgreSQL user lacks a privilege")
 	// ErrNoDatabase is returned when the server has no database of that name.
 	ErrNoDatabase = errors.New("the PostgreSQL database does not exist")
-	// ErrFull is returned when the server has no connection left.
-	ErrFull = errors.New("PostgreSQL has no connection left")
+	// ErrFull is returned when the server has no free connections.
+	ErrFull = errors.New("PostgreSQL has no free connections")
 	// ErrTooOld is returned for a server below MinVersion.
 	ErrTooOld = errors.New("PostgreSQL is too old")
 	// ErrSchemaTaken is returned when the schema holds tables that are not spillway's, or messages of another run.
-	ErrSchemaTaken = errors.New("the PostgreSQL schema is taken")
+	ErrSchemaTaken = errors.New("the PostgreSQL schema is already in use")
 )
 
-// Errors of use.
+// Errors of individual operations.
 var (
-	// ErrNoSchema is returned by what needs the run's schema on a DB that was opened without one.
+	// ErrNoSchema is returned by methods that need the run's schema if the DB was opened without
+	// one.
 	ErrNoSchema = errors.New("the database was opened without a schema")
-	// ErrBadSchema is returned for a schema name that PostgreSQL would cut.
+	// ErrBadSchema is returned for a schema name that PostgreSQL would truncate.
 	ErrBadSchema = errors.New("the schema name is too long")
-	// ErrInvalidInput marks a value that the tables cannot hold, found before anything was sent. It is permanent.
+	// ErrInvalidInput marks a value that the tables cannot hold, detected before anything was sent.
+	// It is permanent.
 	ErrInvalidInput = errors.New("the value cannot be stored")
-	// ErrNoConnection is returned when the pool gave no connection: nothing was sent. It is transient.
+	// ErrNoConnection is returned when no connection could be acquired, so nothing was sent. It is
+	// transient.
 	ErrNoConnection = errors.New("no database connection")
-	// ErrCommitUnknown is returned when a COMMIT was sent and its answer was lost: the transaction may or may not
-	// have taken place. It is transient: the next attempt finds the claim or makes it.
+	// ErrCommitUnknown is returned when a COMMIT was sent and its response was lost: the
+	// transaction may or may not have committed. It is transient: the next attempt either finds the
+	// claim or creates it.
 	ErrCommitUnknown = errors.New("the outcome of the COMMIT is unknown")
 )
 
-// openError makes the sentence for a connection that could not be had: what, where, why, and what to do.
+// openError builds the user-facing error for a failed connection: what, where, why, and what to do.
 func openError(uri string, err error) error {
 	user, database := login(uri)
 	cause := rootCause(err)
@@ -69,22 +74,23 @@ func openError(uri string, err error) error {
 	case strings.HasPrefix(code, "53"):
 		return fmt.Errorf("%w: %s: %w; close other clients or raise max_connections", ErrFull, place(uri), cause)
 	case code == "" && !answered(err), strings.HasPrefix(code, "57P"):
-		return fmt.Errorf("%w: %s: %w; check that it runs there and accepts connections%s", ErrUnreachable, place(uri), cause, variables())
+		return fmt.Errorf("%w: %s: %w; check that it is running and accepts connections%s", ErrUnreachable, place(uri), cause, variables())
 	default:
-		return fmt.Errorf("%w: %s: %w; correct the address: its sslmode, certificates and further parameters%s", ErrRefused, place(uri), cause, variables())
+		return fmt.Errorf("%w: %s: %w; check the sslmode, certificates and other parameters of the address%s", ErrRefused, place(uri), cause, variables())
 	}
 }
 
-// answered reports whether somebody was there: no name that is not known, no refusal by the machine, no silence.
+// responded reports whether a server responded: the error is not a DNS failure, a network error, a
+// timeout or EOF.
 func answered(err error) bool {
 	var name *net.DNSError
 	var network *net.OpError
 	silence := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
-	return !silence && !errors.As(err, &name) && !(errors.As(err, &network) && network.Op != "remote error") // that is TLS's
+	return !silence && !errors.As(err, &name) && !(errors.As(err, &network) && network.Op != "remote error") // a TLS alert
 }
 
-// variables names those of PostgreSQL's own variables that are set and decide how a connection is made: they may be another project's. It is
-// the end of a sentence, "" for none.
+// envHint returns a suffix for an error message that lists the PG* connection variables that are
+// set, since they may be meant for another project. It returns "" if there are none.
 func variables() string {
 	var names []string
 	for _, name := range [...]string{
@@ -98,16 +104,16 @@ func variables() string {
 	if len(names) == 0 {
 		return ""
 	}
-	return "; what the address leaves out comes from the environment: " + strings.Join(names, ", ")
+	return "; settings missing from the address come from the environment: " + strings.Join(names, ", ")
 }
 
-// badURI makes the sentence for an address that cannot be parsed. The driver masks passwords only as well as it can, so
-// its text is not repeated; only the name of a file that could not be read is.
+// badURI builds the error for an address that cannot be parsed. It omits the driver's message,
+// whose password masking is only best effort, unless that is about an unreadable file.
 func badURI(uri string, err error) error {
 	if file, ok := errors.AsType[*fs.PathError](err); ok {
 		return fmt.Errorf("%w: %s: %w%s", ErrBadURI, Redact(uri), file, variables())
 	}
-	return fmt.Errorf("%w: %s; check its form, port, sslmode and the files that it names%s", ErrBadURI, Redact(uri), variables())
+	return fmt.Errorf("%w: %s; check its syntax, port, sslmode and the files that it names%s", ErrBadURI, Redact(uri), variables())
 }
 
 // sqlState returns the five-character code of the server's error; "" when the server sent none.
@@ -118,8 +124,9 @@ func sqlState(err error) string {
 	return ""
 }
 
-// rootCause returns the innermost error, whose text has no address and no line break: the driver's own text repeats
-// both for each address that it tried. Of several joined errors the last counts, which is the last address tried.
+// rootCause returns the innermost error, whose text has no address or line break; the driver's own
+// text repeats both for each address that it tried. Of joined errors it follows the last, which is
+// the last address tried.
 func rootCause(err error) error {
 	var pg *pgconn.PgError
 	for err != nil && !errors.As(err, &pg) {

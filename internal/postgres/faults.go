@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// HoldConnections takes connections out of the pool until at most leave are left for others, waiting as long as ctx allows for those
-// in use, and returns what gives them back. After an error all are given back.
+// HoldConnections acquires connections until at most leave remain in the pool, waiting for busy
+// ones until ctx is done. It returns a function that releases them. On error, all are released.
 func (db *DB) HoldConnections(ctx context.Context, leave int) (release func(), err error) {
 	var taken []*pgxpool.Conn
 	release = func() {
@@ -22,15 +22,16 @@ func (db *DB) HoldConnections(ctx context.Context, leave int) (release func(), e
 		conn, err := Acquire(ctx, db.pool)
 		if err != nil {
 			release()
-			return nil, fmt.Errorf("squeeze the pool: %w", err)
+			return nil, fmt.Errorf("hold pool connections: %w", err)
 		}
 		taken = append(taken, conn)
 	}
 	return release, nil
 }
 
-// beside opens a transaction on a connection of its own, outside the pool, and runs one statement in it, which may wait. The
-// server rolls it back when the connection ends, in whichever way.
+// beginOutsidePool starts a transaction on a new connection outside the pool, and runs one
+// statement in it, which may block. The server rolls it back when the connection closes, for
+// whatever reason.
 func (db *DB) beside(ctx context.Context, options pgx.TxOptions, sql string, args ...any) (*pgx.Conn, error) {
 	conn, err := pgx.ConnectConfig(ctx, db.pool.Config().ConnConfig)
 	if err != nil {
@@ -46,17 +47,17 @@ func (db *DB) beside(ctx context.Context, options pgx.TxOptions, sql string, arg
 	return conn, nil
 }
 
-// Snapshot is a transaction that keeps what it saw at its start: no row version that has died since may be removed, in any
-// table of the database.
+// Snapshot is an open transaction that holds back the xmin horizon: vacuum cannot remove any row
+// version that has died since it started, in any table of the database.
 type Snapshot struct {
 	db   *DB
 	conn *pgx.Conn
 }
 
-// Horizon says what a snapshot held up.
+// Horizon describes what a snapshot held back.
 type Horizon struct {
-	Transactions int64 // begun since the oldest that it still sees as running
-	DeadTuples   int64 // of the stock, or of all tables without a schema: left by a VACUUM that ran while it was held
+	Transactions int64 // age of its xmin, in transactions
+	DeadTuples   int64 // that VACUUM could not remove from stock, or from all tables without a schema
 }
 
 // HoldSnapshot begins a REPEATABLE READ transaction and takes its snapshot.
@@ -68,8 +69,8 @@ func (db *DB) HoldSnapshot(ctx context.Context) (*Snapshot, error) {
 	return &Snapshot{db, conn}, nil
 }
 
-// Release vacuums the stock, counts what that had to leave, and ends the transaction, whatever else fails. A service of the user's own has other
-// tables, which are all taken.
+// Release vacuums the stock table, counts the dead tuples that remain, and ends the transaction
+// even if that fails. For a user's service, it vacuums all tables.
 func (s *Snapshot) Release(ctx context.Context) (Horizon, error) {
 	h, err := s.horizon(ctx)
 	return h, errors.Join(err, s.conn.Close(ctx))
@@ -88,15 +89,15 @@ func (s *Snapshot) horizon(ctx context.Context) (h Horizon, err error) {
 		err = s.db.pool.QueryRow(ctx, sqlHorizon, s.conn.PgConn().PID(), s.db.schema).Scan(&h.Transactions, &h.DeadTuples)
 	}
 	if err != nil {
-		return Horizon{}, fmt.Errorf("see what a snapshot held up: %w", err)
+		return Horizon{}, fmt.Errorf("measure the held snapshot: %w", err)
 	}
 	return h, nil
 }
 
-// RowLock is a transaction that has one row of the stock locked.
+// RowLock is a transaction that holds a lock on one row of the stock table.
 type RowLock struct{ conn *pgx.Conn }
 
-// LockRow locks the stock of one SKU, waiting as long as ctx allows.
+// LockRow locks the stock row of one SKU, waiting until ctx is done.
 func (db *DB) LockRow(ctx context.Context, sku string) (*RowLock, error) {
 	conn, err := db.beside(ctx, pgx.TxOptions{}, `select from stock where sku = $1 for update`, sku)
 	if err != nil {
@@ -105,17 +106,18 @@ func (db *DB) LockRow(ctx context.Context, sku string) (*RowLock, error) {
 	return &RowLock{conn}, nil
 }
 
-// sqlWaiting counts by what starts the name of every session of the schema, of whichever process. Behind the first one others wait in a queue for
-// that one, so who waits for a lock at all is counted.
+// sqlWaiting counts the schema's sessions, of any process, by the prefix of their application_name.
+// It counts waits for any lock, since later waiters queue behind the first waiter and not behind
+// the holder.
 const sqlWaiting = `
 select count(*) from pg_stat_activity where wait_event_type = 'Lock'
    and starts_with(application_name, split_part(current_setting('application_name'), ' ', 1) || ' ')`
 
-// Release counts the run's sessions that wait for a lock, and ends the transaction, whatever else fails. Its own connection
-// asks: the pool's may all be waiting.
+// Release counts the run's sessions that are waiting for a lock, and ends the transaction even if
+// that fails. It queries on its own connection, since the pool's may all be blocked.
 func (l *RowLock) Release(ctx context.Context) (waiting int64, err error) {
 	if err = l.conn.QueryRow(ctx, sqlWaiting).Scan(&waiting); err != nil {
-		err = fmt.Errorf("see who waits for a lock: %w", err)
+		err = fmt.Errorf("count lock waiters: %w", err)
 	}
 	return waiting, errors.Join(err, l.conn.Close(ctx))
 }

@@ -1,11 +1,12 @@
-// Package postgres is the database side of a run: one pool on one server, a schema of its own per run with its
-// migrations, the classes of database errors, statistics, and the truth that the audit reads at the end.
+// Package postgres is the database side of a run: the connection pool, a schema per run with its
+// migrations, error classification, statistics, and the queries of the audit.
 //
-// It holds no business rule: claiming and reserving live in workers/inbox, which takes the pool from here. A run's
-// tables are found through the connections' search_path, so SQL elsewhere names tables without a schema.
+// It has no business logic: claiming and reserving are in workers/inbox, which takes its pool from
+// here. A run's tables are resolved through the connections' search_path, so SQL elsewhere uses
+// unqualified table names.
 //
-// Invariants: Provision is one transaction, so a failed one leaves nothing behind; Drop removes only what Provision
-// made; nothing here logs or returns a password.
+// Invariants: Provision is one transaction, so a failure leaves nothing behind; Drop removes only
+// what Provision created; nothing here logs or returns a password.
 package postgres
 
 import (
@@ -32,30 +33,33 @@ const (
 	MinVersion = 14
 	// DefaultMaxConns is the size of the pool when the caller gives none.
 	DefaultMaxConns = 8
-	// DefaultConnectTimeout bounds one attempt to connect when the caller gives no bound.
+	// DefaultConnectTimeout is the default timeout of one connection attempt.
 	DefaultConnectTimeout = 5 * time.Second
-	// MaxSchemaBytes bounds a schema's name. PostgreSQL cuts identifiers at 63 bytes in silence; two are kept back so
-	// that the name still ends visibly in the application_name that it starts.
+	// MaxSchemaBytes is the maximum length of a schema name. PostgreSQL silently truncates
+	// identifiers to 63 bytes; two are reserved so that the end of the name stays visible in the
+	// application_name that it prefixes.
 	MaxSchemaBytes = 61
 )
 
-// Config says which server to use and how.
+// Config configures a connection pool.
 type Config struct {
-	// URI is a URI (postgres://user:password@host:port/database?sslmode=...) or a keyword/value string. TLS is set by
-	// its sslmode, sslrootcert, sslcert and sslkey; what it leaves out comes from the usual PG... environment
-	// variables and the password file.
+	// URI is a URI (postgres://user:password@host:port/database?sslmode=...) or a keyword/value
+	// string. TLS is set by its sslmode, sslrootcert, sslcert and sslkey. Omitted settings come
+	// from the standard PG* environment variables and the password file.
 	URI string
-	// Schema is the run's schema, 1 to MaxSchemaBytes bytes, the search_path of every connection. "" leaves the
-	// server's search_path; Provision and what reads the tables then return ErrNoSchema.
+	// Schema is the run's schema, 1 to MaxSchemaBytes bytes, and the search_path of every
+	// connection. "" keeps the server's search_path; Provision and the methods that read the tables
+	// then return ErrNoSchema.
 	Schema string
-	// SearchPath is the search_path of every connection if there is no Schema. "" leaves the server's.
+	// SearchPath is the search_path of every connection if Schema is empty. "" keeps the server's.
 	SearchPath string
-	// MaxConns sizes the pool: the workers' handlers that run at once, and one for statistics. 0 is DefaultMaxConns.
+	// MaxConns is the pool size: one per concurrent handler, plus one for statistics. 0 means
+	// DefaultMaxConns.
 	MaxConns int
-	// ConnectTimeout bounds one attempt to connect, and the check of a connection that lay idle. 0 is
+	// ConnectTimeout bounds one connection attempt, and the ping of an idle connection. 0 means
 	// DefaultConnectTimeout.
 	ConnectTimeout time.Duration
-	// Dial makes the connections, for a way that leads through something; nil is the usual one.
+	// Dial opens the connections, for example through a proxy. nil uses the default dialer.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// ApplicationName is shown by pg_stat_activity after the schema. "" is "spillway".
 	ApplicationName string
@@ -64,17 +68,18 @@ type Config struct {
 // DB is a pool of connections to the run's schema. It is safe for concurrent use; the caller closes it.
 type DB struct {
 	pool   *pgxpool.Pool
-	uri    string // as given, with its password; only ever shown through Redact
+	uri    string // includes the password; show it only through Redact
 	schema string
 
-	filled         atomic.Pointer[PoolStats] // what the pool had counted when OpenAll was done
+	filled         atomic.Pointer[PoolStats] // the pool's counters at the end of OpenAll
 	activityDenied atomic.Bool               // the role may not read pg_stat_activity
 }
 
-// Open connects to the server and returns once one connection stands and the server's version is known. It tries once
-// and fails at once when the server refuses, and after ConnectTimeout when it does not answer. Its errors wrap
-// ErrBadURI, ErrUnreachable, ErrLoginRefused, ErrRightMissing, ErrNoDatabase, ErrFull or ErrTooOld, and are one
-// sentence fit for a user.
+// Open connects to the server, and returns once one connection is established and the version is
+// checked. It does not retry: it fails immediately if the server rejects it, and after
+// ConnectTimeout if there is no response. Its errors wrap ErrBadURI, ErrUnreachable,
+// ErrLoginRefused, ErrPermissionDenied, ErrNoDatabase, ErrFull or ErrTooOld, and can be shown to a
+// user.
 func Open(ctx context.Context, c Config) (*DB, error) {
 	pc, err := c.pool()
 	if err != nil {
@@ -106,10 +111,10 @@ func Connect(ctx context.Context, c Config) (*pgconn.PgConn, error) {
 	return conn, nil
 }
 
-// pool turns the config into the driver's.
+// pool converts the config to pgxpool's.
 func (c *Config) pool() (*pgxpool.Config, error) {
 	if len(c.Schema) > MaxSchemaBytes {
-		return nil, fmt.Errorf("%w: %q has %d bytes, at most %d fit", ErrBadSchema, c.Schema, len(c.Schema), MaxSchemaBytes)
+		return nil, fmt.Errorf("%w: %q has %d bytes, and the limit is %d", ErrBadSchema, c.Schema, len(c.Schema), MaxSchemaBytes)
 	}
 	if err := checkForm(c.URI); err != nil {
 		return nil, err
@@ -131,7 +136,7 @@ func (c *Config) pool() (*pgxpool.Config, error) {
 	if c.Schema != "" {
 		searchPath = pgx.Identifier{c.Schema}.Sanitize()
 	}
-	if searchPath != "" { // not among the parameters of the start, which poolers refuse or drop (pgbouncer: ignore_startup_parameters)
+	if searchPath != "" { // not a startup parameter, which poolers reject or drop (pgbouncer: ignore_startup_parameters)
 		pc.ConnConfig.AfterConnect = func(ctx context.Context, conn *pgconn.PgConn) error {
 			_, err := ask(ctx, conn, sqlSetPath, searchPath)
 			return err
@@ -140,10 +145,10 @@ func (c *Config) pool() (*pgxpool.Config, error) {
 	return pc, nil
 }
 
-// sqlSetPath sets a session's search_path, which is read back as it was written.
+// sqlSetPath sets a session's search_path, which reads back exactly as written.
 const sqlSetPath = "select set_config('search_path', $1, false)"
 
-// ask returns the one value that a query gives.
+// queryText returns the single value of a query as text.
 func ask(ctx context.Context, conn *pgconn.PgConn, query string, parameters ...string) (string, error) {
 	values := make([][]byte, len(parameters))
 	for i, p := range parameters {
@@ -156,7 +161,8 @@ func ask(ctx context.Context, conn *pgconn.PgConn, query string, parameters ...s
 	return string(answer.Rows[0][0]), nil
 }
 
-// applicationName puts the schema first, so that Leftovers can tell a schema in use by the sessions on it.
+// applicationName puts the schema first, so that Leftovers can detect a schema in use from its
+// sessions.
 func applicationName(schema, name string) string {
 	name = cmp.Or(name, "spillway")
 	if schema == "" {
@@ -165,7 +171,7 @@ func applicationName(schema, name string) string {
 	return schema + " " + name
 }
 
-// greet makes the first connection and reads the server's version from it.
+// checkServer opens the first connection, and checks the server's version and the session.
 func (db *DB) greet(ctx context.Context, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -184,21 +190,21 @@ func (db *DB) greet(ctx context.Context, timeout time.Duration) error {
 	return db.checkSession(ctx, conn.Conn())
 }
 
-// checkSession proves that the run's schema is this session's alone. Behind a pooler that lends sessions by the transaction, tables would
-// come to lie in another schema.
+// checkSession verifies that this session's search_path is not shared. Behind a transaction-mode
+// pooler, tables would be created in the wrong schema.
 func (db *DB) checkSession(ctx context.Context, conn *pgx.Conn) error {
 	process, err := ask(ctx, conn.PgConn(), "select pg_backend_pid()")
 	if err != nil {
 		return openError(db.uri, err)
 	}
-	if process == strconv.FormatUint(uint64(conn.PgConn().PID()), 10) { // nobody is in between
+	if process == strconv.FormatUint(uint64(conn.PgConn().PID()), 10) { // no pooler in between
 		return nil
 	}
 	other, err := pgx.ConnectConfig(ctx, db.pool.Config().ConnConfig)
 	if err != nil {
 		return openError(db.uri, err)
 	}
-	defer func() { _ = other.Close(ctx) }() // it has nothing to lose
+	defer func() { _ = other.Close(ctx) }() // it has written nothing
 	path := ""
 	if _, err = ask(ctx, other.PgConn(), sqlSetPath, "pg_catalog"); err == nil {
 		path, err = ask(ctx, conn.PgConn(), "select current_setting('search_path')")
@@ -207,7 +213,7 @@ func (db *DB) checkSession(ctx context.Context, conn *pgx.Conn) error {
 	case err != nil:
 		return openError(db.uri, err)
 	case path != pgx.Identifier{db.schema}.Sanitize():
-		return fmt.Errorf("%w: %s; give the address of PostgreSQL itself, or a pool by session (pgbouncer: pool_mode=session)", ErrShared, place(db.uri))
+		return fmt.Errorf("%w: %s; connect to PostgreSQL directly, or use session pooling (pgbouncer: pool_mode=session)", ErrShared, place(db.uri))
 	default:
 		return nil
 	}
@@ -216,19 +222,21 @@ func (db *DB) checkSession(ctx context.Context, conn *pgx.Conn) error {
 // major returns the leading number of a version such as "18.6 (Debian 18.6-3)" or "19beta1"; 0 when there is none.
 func major(version string) int {
 	n := 0
-	_, _ = fmt.Sscan(version, &n) // what follows the number does not count
+	_, _ = fmt.Sscan(version, &n) // the rest is ignored
 	return n
 }
 
-// sqlFree counts the connections that the server still has to give. Its own processes are counted among those in use.
+// sqlFree counts the server's free connections. Background processes count as in use.
 const sqlFree = `
 select current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int - count(*) from pg_stat_activity`
 
-// share is the part of the server's free connections that OpenAll takes: other pools of the run need some, and other runs may begin now.
+// freeConnsDivisor limits OpenAll to a fraction of the server's free connections: the run's other
+// pools need some, and so may other runs.
 const share = 8
 
-// OpenAll opens connections of the pool, all at once, so that the first work does not wait for them; PoolStats do not count the waits. It is for a
-// pool that nothing uses yet. What the server cannot spare is opened when it is needed, and what is wrong is said then.
+// OpenAll opens the pool's connections concurrently, so that the first work does not wait for them.
+// PoolStats does not count these waits. Call it before the pool is used. Connections that the
+// server cannot spare are opened on demand, and any error is reported then.
 func (db *DB) OpenAll(ctx context.Context) {
 	free := 0
 	if err := db.pool.QueryRow(ctx, sqlFree).Scan(&free); err != nil {
@@ -239,7 +247,7 @@ func (db *DB) OpenAll(ctx context.Context) {
 	db.filled.Store(&PoolStats{Wait: s.EmptyAcquireWaitTime(), Waits: s.EmptyAcquireCount()})
 }
 
-// open makes so many connections, which stay in the pool.
+// open opens n connections, which stay in the pool.
 func (db *DB) open(ctx context.Context, n int) {
 	opened := make(chan *pgxpool.Conn, n)
 	var opening sync.WaitGroup
@@ -263,7 +271,7 @@ func (db *DB) Pool() *pgxpool.Pool { return db.pool }
 // Schema returns the run's schema; "" when the DB has none.
 func (db *DB) Schema() string { return db.schema }
 
-// Ping reports whether the server answers on a connection of the pool, waiting as long as ctx allows for a free one.
+// Ping checks the server on a connection of the pool, waiting for a free one until ctx is done.
 func (db *DB) Ping(ctx context.Context) error {
 	if err := db.pool.Ping(ctx); err != nil {
 		return fmt.Errorf("ping %s: %w", place(db.uri), err)
@@ -271,11 +279,12 @@ func (db *DB) Ping(ctx context.Context) error {
 	return nil
 }
 
-// Close closes every connection, waiting until borrowed ones have come back. It may be called more than once.
+// Close closes every connection, waiting until acquired ones are released. It may be called more
+// than once.
 func (db *DB) Close() { db.pool.Close() }
 
-// Acquire borrows a connection, which the caller releases. Its error wraps ErrNoConnection: nothing was sent, so the
-// work may be tried again. That holds for a closed pool too.
+// Acquire acquires a connection, which the caller releases. Its error wraps ErrNoConnection, even
+// for a closed pool: nothing was sent, so the work may be retried.
 func Acquire(ctx context.Context, pool *pgxpool.Pool) (*pgxpool.Conn, error) {
 	conn, err := pool.Acquire(ctx)
 	if err != nil {

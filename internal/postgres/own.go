@@ -11,25 +11,30 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// A service of the user's own finds its tables where it always does, so a run gives it a whole database. That is marked in the statement that makes it, by a
-// limit of connections that no server reaches (262,143 is the most that PostgreSQL 18 takes): a comment would come second, and a run that is killed in between
-// would leave what nobody finds.
+// markerConnLimit marks the databases that runs create. A user's service expects its tables in
+// their normal schemas, so it gets a whole database. The marker is a connection limit that no
+// server reaches (PostgreSQL 18 allows at most 262,143), because CREATE DATABASE sets it
+// atomically. A comment would need a second statement, and a run killed in between would leave an
+// unmarked database.
 const ownLimit = 1_000_003
 
-// sqlCreate makes a database. Nobody is ever connected to template0.
+// sqlCreate returns the statement that creates a database. It copies template0, which never has
+// connections.
 func sqlCreate(name string) string {
 	return fmt.Sprintf("create database %s template template0 connection limit %d", pgx.Identifier{name}.Sanitize(), ownLimit)
 }
 
-// sqlIsOwn tells it of a database d. Those of earlier versions have the mark of a schema. A removal that was interrupted has left -2 in place of the limit,
-// and such a database can only be removed.
+// sqlIsOwn tests whether a run created the database d. Earlier versions marked theirs with a
+// comment, like a schema. An interrupted drop leaves -2 in place of the limit, and such a database
+// can only be dropped.
 var sqlIsOwn = fmt.Sprintf("(d.datconnlimit in (%d, -2) or shobj_description(d.oid, 'pg_database') = '%s')", ownLimit, mark)
 
-// createTimeout bounds the making of a database, which nobody can interrupt.
+// createTimeout bounds CREATE DATABASE, which cannot be interrupted.
 const createTimeout = 30 * time.Second
 
-// CreateDatabase makes a database for one run. A missing right is ErrRightMissing, and what to grant is in its text. When ctx ends meanwhile, the
-// server makes the database all the same, so the answer is waited for.
+// CreateDatabase creates a database for one run. A missing privilege is ErrPermissionDenied, with
+// the statement that grants it. It waits for the response even if ctx is cancelled, since the
+// server would create the database anyway.
 func (db *DB) CreateDatabase(ctx context.Context, name string) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -39,10 +44,10 @@ func (db *DB) CreateDatabase(ctx context.Context, name string) error {
 	_, err := db.pool.Exec(ctx, sqlCreate(name))
 	if sqlState(err) == "42501" {
 		user, _ := login(db.uri)
-		return fmt.Errorf("%w: %s, user %q may not make a database for the run: ALTER USER %s CREATEDB", ErrRightMissing, place(db.uri), user, pgx.Identifier{user}.Sanitize())
+		return fmt.Errorf("%w: %s, user %q may not create a database for the run: ALTER USER %s CREATEDB", ErrRightMissing, place(db.uri), user, pgx.Identifier{user}.Sanitize())
 	}
 	if sqlState(err) == "25006" {
-		return fmt.Errorf("%w, and the run makes a database there; give the address of a primary, with a user who may write", db.readOnly())
+		return fmt.Errorf("%w, but the run has to create a database there; give the address of a primary, with a user who may write", db.readOnly())
 	}
 	if err != nil {
 		return fmt.Errorf("create database %q: %w", name, err)
@@ -50,8 +55,9 @@ func (db *DB) CreateDatabase(ctx context.Context, name string) error {
 	return nil
 }
 
-// DropDatabase removes a database that CreateDatabase made, with its roles (see RoleMark), and ends the sessions in it. Any other is left alone, and none is no error. One that is still
-// being made is waited for: its maker may have been killed.
+// DropDatabase drops a database that CreateDatabase created, with its roles (see RoleMark), and
+// terminates its sessions. It leaves any other database alone, and a missing one is not an error.
+// It waits for a CREATE DATABASE in progress, whose client may have been killed.
 func (db *DB) DropDatabase(ctx context.Context, name string) error {
 	err := db.awaitMade(ctx, name)
 	ours := false
@@ -72,7 +78,8 @@ const roleMarkPrefix = "spillway drops this role with database "
 // RoleMark returns the comment for a role that was created for a run's database. DropDatabase drops such roles.
 func RoleMark(database string) string { return roleMarkPrefix + database }
 
-// dropRoles drops the marked roles whose database is gone. One that another run's database still depends on goes with that database.
+// dropRoles drops the marked roles whose database is gone. A role that another run's database still
+// depends on is dropped with that database.
 func (db *DB) dropRoles(ctx context.Context) error {
 	roles, err := column[string](ctx, db.pool, `
 select r.rolname from pg_roles r, shobj_description(r.oid, 'pg_authid') as mark
@@ -82,7 +89,8 @@ select r.rolname from pg_roles r, shobj_description(r.oid, 'pg_authid') as mark
 	}
 	for _, role := range roles {
 		_, err := db.pool.Exec(ctx, "drop role if exists "+pgx.Identifier{role}.Sanitize())
-		// It is still in use, it is another user's, or another run has dropped it just now.
+		// Ignore a role that is still in use, is another user's, or was just dropped by another
+		// run.
 		if err != nil && !slices.Contains([]string{"2BP01", "42501", "42704", "XX000"}, sqlState(err)) {
 			return fmt.Errorf("drop role %q: %w", role, err)
 		}
@@ -93,7 +101,7 @@ select r.rolname from pg_roles r, shobj_description(r.oid, 'pg_authid') as mark
 func (db *DB) awaitMade(ctx context.Context, name string) error {
 	const query = `select exists (select from pg_stat_activity where state = 'active' and query = $1)`
 	for {
-		making, err := value[bool](ctx, db.pool, "ask whether it is being made", query, sqlCreate(name))
+		making, err := value[bool](ctx, db.pool, "check for CREATE DATABASE in progress", query, sqlCreate(name))
 		if err != nil || !making {
 			return err
 		}
@@ -103,7 +111,8 @@ func (db *DB) awaitMade(ctx context.Context, name string) error {
 	}
 }
 
-// LeftoverDatabases returns those of earlier runs whose names start with prefix, in order. One with a session is in use, and left out.
+// LeftoverDatabases returns the databases of earlier runs whose names start with prefix, sorted. It
+// omits those that have a session.
 func (db *DB) LeftoverDatabases(ctx context.Context, prefix string) ([]string, error) {
 	names, err := column[string](ctx, db.pool, `
 select d.datname from pg_database d
@@ -116,17 +125,17 @@ select d.datname from pg_database d
 	return names, nil
 }
 
-// InDatabase returns an address that leads to another database of the same server.
+// InDatabase returns the address of another database on the same server.
 func InDatabase(uri, name string) (string, error) {
 	if err := checkForm(uri); err != nil {
 		return "", err
 	}
 	if !isURL(uri) {
-		return uri + " dbname=" + name, nil // the last one counts
+		return uri + " dbname=" + name, nil // the last one wins
 	}
 	u, err := url.Parse(uri)
 	if err != nil {
-		return "", fmt.Errorf("%w: it cannot be taken apart", ErrBadURI) // the parser quotes its input
+		return "", fmt.Errorf("%w: it cannot be parsed", ErrBadURI) // the parser's error would quote the password
 	}
 	query := settingsOf(u)
 	query.Del("dbname")
@@ -135,22 +144,22 @@ func InDatabase(uri, name string) (string, error) {
 	return u.String(), nil
 }
 
-// ErrReadOnly is returned for a server, or a user, that lets nobody write.
-var ErrReadOnly = errors.New("the database can only be read")
+// ErrReadOnly is returned when the server or the user is read-only.
+var ErrReadOnly = errors.New("the database is read-only")
 
 func (db *DB) readOnly() error { return fmt.Errorf("%w: %s", ErrReadOnly, place(db.uri)) }
 
-// CheckPrimary refuses a standby, which shows what was committed only later. A user who may only read is enough.
+// CheckPrimary rejects a standby, which shows commits late. A read-only user is sufficient.
 func (db *DB) CheckPrimary(ctx context.Context) error {
-	standby, err := value[bool](ctx, db.pool, "ask for the server's role", "select pg_is_in_recovery()")
+	standby, err := value[bool](ctx, db.pool, "check whether the server is a standby", "select pg_is_in_recovery()")
 	if err == nil && standby {
-		return fmt.Errorf("%w: it is a standby, which shows late what the service has done; give the address of its primary, where a user who may only read is enough", db.readOnly())
+		return fmt.Errorf("%w: it is a standby, which shows the service's writes late; give the address of its primary, where a read-only user is enough", db.readOnly())
 	}
 	return err
 }
 
-// sqlWriting returns the transactions under way that have written something in this database: those in others can take as long as they like. Unlike
-// pg_stat_activity, pg_locks tells of all users.
+// sqlWriting returns the open transactions that have written in this database; those in other
+// databases do not matter. Unlike pg_stat_activity, pg_locks shows the transactions of all users.
 const sqlWriting = `
 select l.transactionid::text from pg_locks l join pg_stat_activity a using (pid)
  where l.locktype = 'transactionid' and l.mode = 'ExclusiveLock' and a.datname = current_database()
@@ -173,22 +182,23 @@ func (db *DB) writing(ctx context.Context) ([]string, error) {
 	return column[string](ctx, db.pool, sqlWritingByLocks)
 }
 
-// awaitPoll is how often the transactions under way are looked at.
+// awaitPoll is the polling interval while waiting for other sessions.
 const awaitPoll = 50 * time.Millisecond
 
-// AwaitTransactions returns when every transaction has ended that is under way now and has written something in the database.
+// AwaitTransactions waits for the end of every transaction that is open now and has written in the
+// database.
 func (db *DB) AwaitTransactions(ctx context.Context) error {
 	writing, err := db.writing(ctx)
 	for waited := writing; err == nil && len(waited) > 0; {
 		if !wait(ctx, awaitPoll) {
-			return fmt.Errorf("a transaction does not end: %w", context.Cause(ctx))
+			return fmt.Errorf("a transaction is still open: %w", context.Cause(ctx))
 		}
 		if writing, err = db.writing(ctx); err == nil {
 			waited = slices.DeleteFunc(waited, func(id string) bool { return !slices.Contains(writing, id) })
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("ask for transactions: %w", err)
+		return fmt.Errorf("list open transactions: %w", err)
 	}
 	return nil
 }

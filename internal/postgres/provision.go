@@ -12,13 +12,14 @@ import (
 	"spillway/internal/envelope"
 )
 
-// Settings says what the run's stock holds at the start.
+// Settings configures the tables that Provision creates.
 type Settings struct {
 	SKUs         int   // distinct SKUs, named SKU(0) to SKU(SKUs-1); 0 or more
 	InitialStock int64 // units available of each; 0 or more
-	// InboxPartition splits the inbox into partitions by the time in the id, each so wide; 0 leaves it in one piece.
+	// InboxPartition is the width of the inbox's partitions, by the time in the message id. 0
+	// disables partitioning.
 	InboxPartition time.Duration
-	// Intents notes every effect for a relay that tells a service beyond the database.
+	// Intents records every effect as an intent, for a relay that calls an external service.
 	Intents bool
 }
 
@@ -28,9 +29,10 @@ const mark = "made by spillway for one run"
 // SKU returns the name of the i-th SKU, from 0.
 func SKU(i int) string { return envelope.SKU(i) }
 
-// Provision creates the run's schema, applies the migrations and fills the stock, in one transaction: on error nothing
-// is left behind. A schema that exists already may be empty or provisioned before without messages; otherwise the error
-// wraps ErrSchemaTaken. A missing right is ErrRightMissing, and what to grant is in its text.
+// Provision creates the run's schema, applies the migrations and fills the stock, in one
+// transaction: on error nothing is left behind. An existing schema must be empty, or provisioned
+// and without messages; otherwise the error wraps ErrSchemaTaken. A missing privilege is
+// ErrPermissionDenied, with the statement that grants it.
 func (db *DB) Provision(ctx context.Context, s Settings) error {
 	if db.schema == "" {
 		return ErrNoSchema
@@ -68,7 +70,8 @@ func (db *DB) provision(ctx context.Context, tx pgx.Tx, s Settings) error {
 	return seed(ctx, tx, s)
 }
 
-// createSchema creates and marks the schema, unless it is there already and either empty or spillway's.
+// createSchema creates and marks the schema, unless it already exists and is either empty or
+// spillway's.
 func (db *DB) createSchema(ctx context.Context, tx pgx.Tx) error {
 	state, err := readSchema(ctx, tx, db.schema)
 	switch {
@@ -84,7 +87,8 @@ func (db *DB) createSchema(ctx context.Context, tx pgx.Tx) error {
 	return err
 }
 
-// refuseMessages stops a run on tables that hold another run's messages, which its account would count as its own.
+// checkNoMessages rejects tables that hold another run's messages, which the audit would count as
+// this run's.
 func (db *DB) refuseMessages(ctx context.Context, tx pgx.Tx) error {
 	var used bool
 	const query = `select exists (select from inbox) or exists (select from effect_log) or exists (select from orders)`
@@ -97,7 +101,8 @@ func (db *DB) refuseMessages(ctx context.Context, tx pgx.Tx) error {
 	return nil
 }
 
-// seed fills the stock. The names come from SKU, never from SQL, so that there is one rule for them.
+// seed fills the stock. The names come from SKU and not from SQL, so that their format is defined
+// once.
 func seed(ctx context.Context, tx pgx.Tx, s Settings) error {
 	if _, err := tx.Exec(ctx, `truncate stock`); err != nil {
 		return err
@@ -122,14 +127,15 @@ func (db *DB) rightMissing(err error) error {
 //go:embed migrations/*.sql
 var migrationFiles embed.FS
 
-// sqlCreateMigrations makes the record of what was applied. Its presence also marks a schema as spillway's.
+// sqlCreateMigrations creates the table of applied migrations. Its presence also marks a schema as
+// spillway's.
 const sqlCreateMigrations = `
 create table if not exists schema_migration (
     name       text        primary key,
     applied_at timestamptz not null default clock_timestamp()
 )`
 
-// migrate applies what the schema does not have yet, inside the caller's transaction.
+// migrate applies the pending migrations inside the caller's transaction.
 func migrate(ctx context.Context, tx pgx.Tx) error {
 	if _, err := tx.Exec(ctx, sqlCreateMigrations); err != nil {
 		return fmt.Errorf("create schema_migration: %w", err)
@@ -159,9 +165,10 @@ func applyMigration(ctx context.Context, tx pgx.Tx, file string) error {
 	return err
 }
 
-// sqlIntents makes a row for every effect on the stock, in its transaction, whichever inbox strategy wrote it: what a service beyond
-// the database is to be told. due is when it may next be called, had_at when its effect was certain. Without such a service the
-// table is not made, and the inbox writes nothing more than it did.
+// sqlIntents adds a trigger that records an intent for every reservation, in the same transaction,
+// with any inbox strategy. An intent is a pending call to an external service: due is the earliest
+// time of the next call, and had_at is when its effect was confirmed. The table is created only if
+// needed, so other runs pay nothing for it.
 const sqlIntents = `
 create table effect_intent (
     message_id uuid        primary key,

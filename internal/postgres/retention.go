@@ -13,25 +13,29 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// The inbox can forget. A message id starts with the milliseconds of the instant that its message was due (UUID version 7,
-// RFC 9562, 5.7), so the ids of a time are a range of the primary key: they can be deleted without another index, and they
-// can be a partition of their own. Ids that start with no time would lie anywhere in it.
+// Inbox retention. A message id starts with its due time in milliseconds (UUID version 7, RFC 9562,
+// 5.7), so a time range is a range of the primary key. Old claims can therefore be deleted without
+// another index, or dropped as a partition. Ids without a timestamp would be scattered over the key
+// range.
 
-// ErrInUse means that the inbox could not be locked in time, since others were working on it. The next purge does the rest.
+// ErrInUse is returned when the inbox could not be locked in time. The next purge does the rest.
 var ErrInUse = errors.New("the inbox is in use")
 
 const (
-	// partitionsAhead is for how many widths from now there are partitions: a purge that comes late must not be felt.
+	// partitionsAhead is how many future partitions exist, so that a late purge has no effect on
+	// claims.
 	partitionsAhead = 3
-	// partitionPrefix starts a partition's name; the milliseconds of its lower bound follow.
+	// partitionPrefix starts a partition's name. Its lower bound follows, in Unix milliseconds.
 	partitionPrefix = "inbox_"
-	// purgeRows is the most claims that one statement deletes.
+	// purgeRows is the maximum number of claims that one statement deletes.
 	purgeRows = 10_000
-	// purgeLockTimeout bounds the wait for the lock that a change of partitions needs. While it waits, claims wait behind it.
+	// purgeLockTimeout bounds the wait for the lock that changing partitions needs, since claims
+	// queue behind that wait.
 	purgeLockTimeout = "200ms"
 )
 
-// sqlPartitionInbox makes the inbox anew, with a part for the claims that no other takes: those that come after their own is gone.
+// sqlPartitionInbox recreates the inbox as a partitioned table. Its default partition takes claims
+// that arrive after their own partition was dropped.
 const sqlPartitionInbox = `
 alter table inbox rename to inbox_plain;
 create table inbox (like inbox_plain including defaults) partition by range (message_id);
@@ -39,7 +43,7 @@ alter table inbox add primary key (message_id);
 drop table inbox_plain;
 create table inbox_rest partition of inbox default`
 
-// partitionInbox turns the empty inbox of a new schema into partitions that hold the ids of one width of time each.
+// partitionInbox partitions the empty inbox of a new schema into time ranges of the given width.
 func partitionInbox(ctx context.Context, tx pgx.Tx, now time.Time, width time.Duration) error {
 	if _, err := tx.Exec(ctx, sqlPartitionInbox); err != nil {
 		return fmt.Errorf("partition the inbox: %w", err)
@@ -52,7 +56,7 @@ func partitionInbox(ctx context.Context, tx pgx.Tx, now time.Time, width time.Du
 	return nil
 }
 
-// ahead returns the lower bounds of the partitions that there should be.
+// partitionBounds returns the lower bounds of the partitions that should exist.
 func ahead(now time.Time, width time.Duration) []time.Time {
 	bounds := make([]time.Time, partitionsAhead+1)
 	for i := range bounds {
@@ -61,8 +65,8 @@ func ahead(now time.Time, width time.Duration) []time.Time {
 	return bounds
 }
 
-// addPartition makes one that is missing. Attaching a finished table leaves the inbox open to claims, which creating one as a partition
-// would not.
+// addPartition creates a partition if it is missing. It attaches a separate table, since CREATE
+// TABLE ... PARTITION OF would block claims.
 func addPartition(ctx context.Context, tx pgx.Tx, from time.Time, width time.Duration) error {
 	name := pgx.Identifier{partitionPrefix + strconv.FormatInt(from.UnixMilli(), 10)}.Sanitize()
 	var there bool
@@ -85,8 +89,8 @@ func firstID(t time.Time) string {
 	return id.String()
 }
 
-// Purge deletes the claims of messages that were due before t. It calls gone with the sequences of each batch once they are
-// gone, and returns how many that were, also with an error.
+// Purge deletes the claims of messages that were due before t. It calls gone with the sequences of
+// each deleted batch, and returns the number deleted, even on error.
 func (db *DB) Purge(ctx context.Context, t time.Time, gone func(seqs []int64)) (n int64, err error) {
 	const query = `
 delete from inbox where message_id in (select message_id from inbox where message_id < $1 order by message_id limit $2)
@@ -104,9 +108,10 @@ returning seq`
 	}
 }
 
-// RollPartitions drops the partitions whose ids are all from before t, deletes claims as old as that which came too late for
-// theirs, and makes the partitions of the time to come. It calls gone with the sequences of each part once they are gone,
-// and returns how many that were, also with an error. ErrInUse leaves what is left to the next call.
+// RollPartitions creates the upcoming partitions, drops those whose ids are all from before t, and
+// deletes equally old claims from the default partition. It calls gone with the sequences of each
+// deleted batch, and returns the number deleted, even on error. After ErrInUse, the next call does
+// the rest.
 func (db *DB) RollPartitions(ctx context.Context, now, t time.Time, width time.Duration, gone func(seqs []int64)) (n int64, err error) {
 	if err := db.addPartitions(ctx, now, width); err != nil {
 		return 0, err
@@ -131,8 +136,9 @@ func (db *DB) RollPartitions(ctx context.Context, now, t time.Time, width time.D
 	return n + int64(len(late)), nil
 }
 
-// addPartitions makes those that are missing, each on its own. One whose time has claims in the rest already, since the last purge was long ago,
-// cannot be had any more, and they go with the rest.
+// addPartitions creates the missing partitions, each in its own transaction. If the last purge was
+// long ago, the default partition may already hold claims of a range. That partition cannot be
+// attached, and its claims are purged from the default one.
 func (db *DB) addPartitions(ctx context.Context, now time.Time, width time.Duration) error {
 	for _, from := range ahead(now, width) {
 		err := db.briefly(ctx, func(tx pgx.Tx) error { return addPartition(ctx, tx, from, width) })
@@ -143,10 +149,11 @@ func (db *DB) addPartitions(ctx context.Context, now time.Time, width time.Durat
 	return nil
 }
 
-// checkViolation is the SQLSTATE with which PostgreSQL refuses a partition whose rows lie in the default one, and a row that is not a table's to hold.
+// checkViolation is the SQLSTATE for attaching a partition whose rows are in the default partition,
+// and for a row that violates a check constraint.
 const checkViolation = "23514"
 
-// briefly runs a transaction that gives up soon where it would have to wait for a lock.
+// withLockTimeout runs a transaction that waits at most purgeLockTimeout for a lock.
 func (db *DB) briefly(ctx context.Context, work func(pgx.Tx) error) error {
 	err := pgx.BeginFunc(ctx, db.pool, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, `set local lock_timeout = '`+purgeLockTimeout+`'`); err != nil {
@@ -160,7 +167,7 @@ func (db *DB) briefly(ctx context.Context, work func(pgx.Tx) error) error {
 	return err
 }
 
-// partitionsBefore returns those whose lower bound is at or before t, the oldest first.
+// partitionsBefore returns the partitions whose lower bound is at or before t, oldest first.
 func (db *DB) partitionsBefore(ctx context.Context, t time.Time) (names []string, err error) {
 	const query = `select c.relname from pg_inherits i join pg_class c on c.oid = i.inhrelid where i.inhparent = 'inbox'::regclass order by 1`
 	all, err := column[string](ctx, db.pool, query)
@@ -169,14 +176,14 @@ func (db *DB) partitionsBefore(ctx context.Context, t time.Time) (names []string
 	}
 	for _, name := range all {
 		from, err := strconv.ParseInt(strings.TrimPrefix(name, partitionPrefix), 10, 64)
-		if err == nil && from <= t.UnixMilli() { // the rest has no number
+		if err == nil && from <= t.UnixMilli() { // the default partition has no number
 			names = append(names, name)
 		}
 	}
 	return names, nil
 }
 
-// dropPartition reads which messages a partition holds, and drops it.
+// dropPartition drops a partition, and returns the sequences that it held.
 func (db *DB) dropPartition(ctx context.Context, name string) (seqs []int64, err error) {
 	table := pgx.Identifier{name}.Sanitize()
 	err = db.briefly(ctx, func(tx pgx.Tx) error {
@@ -191,7 +198,8 @@ func (db *DB) dropPartition(ctx context.Context, name string) (seqs []int64, err
 	return seqs, nil
 }
 
-// purgeRest deletes claims by when they were made: their ids say that they should be gone already.
+// purgeDefault deletes from the default partition by claim time, since the ids there are already
+// expired.
 func (db *DB) purgeRest(ctx context.Context, t time.Time) ([]int64, error) {
 	seqs, err := column[int64](ctx, db.pool, `delete from inbox_rest where claimed_at < $1 returning seq`, t)
 	if err != nil {

@@ -9,17 +9,18 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Statistics are the server's own counters. They are absolute; a run takes them twice and keeps Since. Other work on
-// the same server is in WALBytes, and on the same database in Commits.
+// Statistics holds the server's counters. They are cumulative, so a run reads them twice and uses
+// Since. WALBytes includes other work on the same server, and Commits other work in the same
+// database.
 type Statistics struct {
-	WALBytes   int64 // bytes of write-ahead log since the cluster was made: exact, at once
+	WALBytes   int64 // write-ahead log since the cluster was created; exact and current
 	Commits    int64 // commits in the database; a backend reports its own within about a second of going idle
 	DeadTuples int64 // dead row versions in the run's schema, as of each table's last report
 	LockWaits  int64 // sessions on the run's schema that wait for a lock now; -1 if the role may not read pg_stat_activity
 }
 
-// Since returns what came after an earlier reading; DeadTuples and LockWaits are levels and stay as they are. A counter that went back,
-// as Commits does when a crash resets the statistics, counts from zero.
+// Since returns the increase since an earlier reading. DeadTuples and LockWaits are gauges, and are
+// returned unchanged. A counter that was reset, as Commits is by a crash, counts from zero.
 func (s Statistics) Since(earlier Statistics) Statistics {
 	return Statistics{
 		WALBytes:   since(s.WALBytes, earlier.WALBytes),
@@ -63,15 +64,15 @@ func (db *DB) Stats(ctx context.Context) (Statistics, error) {
 
 // PoolStats is the state of the pool at one moment.
 type PoolStats struct {
-	Wait     time.Duration // since Open, or since OpenAll, in all, by callers that found no idle connection and got one later
-	Waits    int64         // such callers
+	Wait     time.Duration // total time that callers waited for a connection, since Open or OpenAll
+	Waits    int64         // number of such waits
 	Acquired int           // connections in use
 	Idle     int
 	Max      int
-	Opened   int64 // connections made since Open
+	Opened   int64 // connections opened since Open
 }
 
-// Plus returns the state of two pools together.
+// Plus returns the sum of two pools' statistics.
 func (s PoolStats) Plus(o PoolStats) PoolStats {
 	return PoolStats{
 		Wait: s.Wait + o.Wait, Waits: s.Waits + o.Waits, Acquired: s.Acquired + o.Acquired, Idle: s.Idle + o.Idle, Max: s.Max + o.Max,
@@ -92,15 +93,15 @@ func (db *DB) PoolStats() PoolStats {
 	}
 }
 
-// Version returns the server's version, such as "18.6", without what the packager adds.
+// Version returns the server's version, such as "18.6", without the packager's suffix.
 func (db *DB) Version(ctx context.Context) (string, error) {
 	full, err := value[string](ctx, db.pool, "read the server's version", `select current_setting('server_version')`)
 	version, _, _ := strings.Cut(full, " ")
 	return version, err
 }
 
-// sqlSettings names the settings that a result must show for its numbers to be judged: what a commit waits for, what it
-// writes, and how much memory and how many connections there are.
+// sqlSettings selects the settings that are needed to interpret a result: durability, WAL volume,
+// memory and connections.
 const sqlSettings = `
 select name, current_setting(name)
   from pg_settings
@@ -109,10 +110,10 @@ select name, current_setting(name)
                 'autovacuum', 'default_transaction_isolation', 'synchronous_standby_names', 'io_method',
                 'data_checksums', 'jit')`
 
-// Settings returns the server's settings that bear on the results, with units, as SHOW prints them. A setting that the
-// server's version does not have is left out.
+// Settings returns the server settings that affect results, with units, as SHOW prints them.
+// Settings that the server's version lacks are omitted.
 func (db *DB) Settings(ctx context.Context) (map[string]string, error) {
-	rows, _ := db.pool.Query(ctx, sqlSettings) // the rows have its error, too
+	rows, _ := db.pool.Query(ctx, sqlSettings) // ForEachRow returns the error
 	settings := make(map[string]string)
 	var name, value string
 	_, err := pgx.ForEachRow(rows, []any{&name, &value}, func() error {

@@ -10,21 +10,21 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// The audit reads what the database really holds, after the workers have stopped. Call Claims before Effects: a
-// transaction that an abandoned backend commits between the two then shows as an effect of an id not seen among the
-// claims, never as a claim that lacks its effect.
+// The audit's queries, which run after the workers have stopped. Call Claims before Effects: a
+// transaction that an abandoned backend commits between the two then shows as an effect without a
+// claim, never as a claim without its effect.
 
-// EffectRow is what the effect log holds of one message.
+// EffectRow summarises the effect log for one message.
 type EffectRow struct {
-	Seq      int64 // -1 gathers the messages that carried no sequence, one row per instance
+	Seq      int64 // -1 groups the messages without a sequence, one row per instance
 	Instance int
 	Applied  int // rows of kind "reserved"; two or more are duplicate effects
 	Refused  int // rows of kind "refused"
 	Ignored  int // rows of kind "ignored"
 }
 
-// auditMemory is what the server may sort and hash with in one audit before it spills to disk: enough for about a
-// million messages, small enough for any server.
+// auditMemory is the work_mem of an audit query: enough for about a million messages, and small
+// enough for any server.
 const auditMemory = "64MB"
 
 // sqlEffects counts each message's effects. The server groups and sorts, on disk when it must; the client sees a stream.
@@ -35,26 +35,26 @@ select seq, instance, count(*) filter (where kind = 'reserved'), count(*) filter
  group by seq, instance
  order by instance, seq`
 
-// Effects streams one row per message in the effect log, by instance, then sequence. Memory does not grow with the
-// number of rows. An error of each stops the stream and is returned.
+// Effects streams one row per message in the effect log, by instance and then sequence, in constant
+// memory. An error from each stops the stream and is returned.
 func (db *DB) Effects(ctx context.Context, each func(EffectRow) error) error {
 	var row EffectRow
 	targets := []any{&row.Seq, &row.Instance, &row.Applied, &row.Refused, &row.Ignored}
 	return db.stream(ctx, "effects", sqlEffects, targets, func() error { return each(row) })
 }
 
-// sqlCommits counts the transactions that wrote an effect: each row keeps the id of its own.
+// sqlCommits counts the transactions that wrote an effect, by the xmin of the rows.
 const sqlCommits = `select count(*) from (select from effect_log group by xmin) as transactions`
 
-// Commits returns how many transactions the effects took. The server's statistics say it too, but seconds late and with everybody
-// else's work in them.
+// Commits returns how many transactions wrote the effects. The server's statistics lag by seconds,
+// and include other clients' commits.
 func (db *DB) Commits(ctx context.Context) (n int64, err error) {
 	err = db.stream(ctx, "commits", sqlCommits, []any{&n}, func() error { return nil })
 	return n, err
 }
 
-// Claims streams the sequence of every id in the inbox, in no order. Memory does not grow with the number of rows. An error of each
-// stops the stream and is returned.
+// Claims streams the sequence of every id in the inbox, unordered and in constant memory. An error
+// from each stops the stream and is returned.
 func (db *DB) Claims(ctx context.Context, each func(seq int64) error) error {
 	return db.sequences(ctx, "claims", `select seq from inbox`, each)
 }
@@ -64,23 +64,23 @@ func (db *DB) sequences(ctx context.Context, what, query string, each func(seq i
 	return db.stream(ctx, what, query, []any{&seq}, func() error { return each(seq) })
 }
 
-// RefusalRow is a refusal in the effect log and its outgoing event in the inventory's outbox, which are written in one
-// transaction. Either may be missing where that was broken.
+// RefusalRow joins a refusal in the effect log with its outgoing event in the inventory's outbox.
+// Both are written in one transaction, so a missing side is a violation.
 type RefusalRow struct {
-	Event   [16]byte // id of the event's row; of no meaning without one
-	Written bool     // there is such a row
-	Sent    bool     // it is marked: the broker confirmed the event
+	Event   [16]byte // id of the outbox row; valid only if Written
+	Written bool     // the outbox row exists
+	Sent    bool     // the row is marked as confirmed by the broker
 	Refused bool     // the effect log holds a refusal of the message that the event is about
 }
 
-// sqlRefusals joins in one statement, so both sides are of one moment.
+// sqlRefusals joins in one statement, so both sides come from one snapshot.
 const sqlRefusals = `
 select o.id, o.id is not null, o.sent_at is not null, e.message_id is not null
   from (select distinct message_id from effect_log where kind = 'refused') e
   full join inventory_outbox o on o.message_id = e.message_id`
 
-// Refusals streams every refusal and every outgoing event, in no order. Memory does not grow with their number. An error
-// of each stops the stream and is returned.
+// Refusals streams every refusal and every outgoing event, unordered and in constant memory. An
+// error from each stops the stream and is returned.
 func (db *DB) Refusals(ctx context.Context, each func(RefusalRow) error) error {
 	var row RefusalRow
 	var id pgtype.UUID
@@ -96,8 +96,8 @@ func (db *DB) Refused(ctx context.Context) (int64, error) {
 	return value[int64](ctx, db.pool, "count refused messages", `select count(distinct message_id) from effect_log where kind = 'refused'`)
 }
 
-// OrderBreach is an event that did not follow the one before it: Version is not one above Before, the version that the aggregate had by
-// then, 0 for none.
+// OrderBreach is an event that was applied out of sequence: Version is not Before+1. Before is the
+// aggregate's previous version, or 0.
 type OrderBreach struct {
 	Seq             int64
 	Before, Version int64
@@ -106,16 +106,16 @@ type OrderBreach struct {
 // Backwards reports whether the state went back. Otherwise versions were skipped.
 func (b OrderBreach) Backwards() bool { return b.Version <= b.Before }
 
-// sqlOrderBreaches holds each change of a state to the one before it. It reads the log alone, and not what the policy wrote down for
-// itself.
+// sqlOrderBreaches compares each state change with the previous one. It reads only the log, not the
+// policy's own state.
 const sqlOrderBreaches = `
 select seq, before, version
   from (select seq, version, place, coalesce(lag(version) over (partition by aggregate order by place), 0) as before from order_log) changes
  where version <> before + 1
  order by place`
 
-// OrderBreaches streams every change of an aggregate's state that did not go to the next version, in the order in which they happened. An
-// error of each stops the stream and is returned.
+// OrderBreaches streams every change of an aggregate's state that did not go to the next version,
+// in chronological order. An error from each stops the stream and is returned.
 func (db *DB) OrderBreaches(ctx context.Context, each func(OrderBreach) error) error {
 	var b OrderBreach
 	return db.stream(ctx, "the order log", sqlOrderBreaches, []any{&b.Seq, &b.Before, &b.Version}, func() error { return each(b) })
@@ -127,7 +127,8 @@ func (db *DB) stream(ctx context.Context, what, query string, targets []any, eac
 		return ErrNoSchema
 	}
 	err := pgx.BeginTxFunc(ctx, db.pool, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
-		// Compiling such a query takes longer than it saves, and on a small machine shows as a pause.
+		// JIT compilation costs more than it saves here, and causes a visible pause on a small
+		// machine.
 		if _, err := tx.Exec(ctx, "set local work_mem = '"+auditMemory+"'; set local jit = off"); err != nil {
 			return err
 		}
@@ -144,7 +145,7 @@ func (db *DB) stream(ctx context.Context, what, query string, targets []any, eac
 	return nil
 }
 
-// value returns the one value that a query gives; doing begins its error.
+// value returns the single value of a query. op prefixes its error.
 func value[T any](ctx context.Context, pool *pgxpool.Pool, doing, query string, args ...any) (v T, err error) {
 	if err := pool.QueryRow(ctx, query, args...).Scan(&v); err != nil {
 		return *new(T), fmt.Errorf("%s: %w", doing, err)
@@ -152,11 +153,11 @@ func value[T any](ctx context.Context, pool *pgxpool.Pool, doing, query string, 
 	return v, nil
 }
 
-// column returns the one column that a query gives.
+// column returns the single column of a query.
 func column[T any](ctx context.Context, from interface {
 	Query(ctx context.Context, query string, args ...any) (pgx.Rows, error)
 }, query string, args ...any) ([]T, error) {
-	rows, _ := from.Query(ctx, query, args...) // the rows have its error, too
+	rows, _ := from.Query(ctx, query, args...) // CollectRows returns the error
 	return pgx.CollectRows(rows, pgx.RowTo[T])
 }
 
@@ -166,8 +167,8 @@ const (
 	OutboxInventory = "inventory_outbox" // the inventory service's refusals
 )
 
-// Orders streams the sequence of every order, in no order. Memory does not grow with the number of rows. An error of each stops the
-// stream and is returned.
+// Orders streams the sequence of every order, unordered and in constant memory. An error from each
+// stops the stream and is returned.
 func (db *DB) Orders(ctx context.Context, each func(seq int64) error) error {
 	return db.sequences(ctx, "orders", `select seq from orders`, each)
 }
@@ -177,15 +178,15 @@ func (db *DB) Unsent(ctx context.Context, each func(seq int64) error) error {
 	return db.sequences(ctx, "outbox", `select seq from outbox where sent_at is null`, each)
 }
 
-// sqlSkipped takes the grace in microseconds.
+// sqlSkipped takes the grace period in microseconds.
 const sqlSkipped = `
 select count(*) from %[1]s where sent_at is null and tries = 0
    and created_at < (select max(created_at) - $1 * interval '1 microsecond' from %[1]s where sent_at is not null)`
 
-// Skipped returns how many unsent rows of an outbox there are for which no relay noted an answer although rows written later by more than
-// the grace are marked sent. Relays that work side by side overtake each other by a batch, never by much; a row that was skipped stays.
-// The table is OutboxOrders or OutboxInventory.
+// Skipped counts the outbox rows that the relays have skipped: unsent, with no recorded attempt,
+// and older than a sent row by more than grace. Concurrent relays overtake each other only by about
+// a batch, whereas a skipped row stays behind. table is OutboxOrders or OutboxInventory.
 func (db *DB) Skipped(ctx context.Context, table string, grace time.Duration) (int64, error) {
 	query := fmt.Sprintf(sqlSkipped, pgx.Identifier{table}.Sanitize())
-	return value[int64](ctx, db.pool, "look for skipped rows of "+table, query, grace.Microseconds())
+	return value[int64](ctx, db.pool, "count skipped rows of "+table, query, grace.Microseconds())
 }

@@ -14,17 +14,17 @@ import (
 	"spillway/internal/input/address"
 )
 
-// masked stands in for a secret. It is the word that net/url uses.
+// masked replaces a secret, as in net/url.
 const masked = "xxxxx"
 
-// unreadable stands in for an address that cannot be taken apart, since a secret may be anywhere in it.
+// unreadable replaces an address that cannot be parsed, since a secret may be anywhere in it.
 const unreadable = "(an unreadable PostgreSQL address)"
 
 // secretParams are the parameters of a URI that hold secrets.
 var secretParams = [...]string{"password", "sslpassword"}
 
-// Redact returns the address with its passwords masked, for anything that people or files see. A keyword/value string
-// comes back reduced to host, port, user and dbname; what cannot be read comes back as a fixed phrase.
+// Redact returns the address with its passwords masked, for display and files. A keyword/value
+// string is reduced to host, port, user and dbname. An unparsable address becomes a fixed phrase.
 func Redact(uri string) string {
 	if !isURL(uri) {
 		return redactKeywords(uri)
@@ -51,7 +51,8 @@ func redactKeywords(dsn string) string {
 	return "host=" + c.Host + " port=" + strconv.Itoa(int(c.Port)) + " user=" + c.User + " dbname=" + c.Database
 }
 
-// settingsOf returns the settings in an address, as libpq and pgx read them: a + is itself, and no blank.
+// settingsOf returns the query parameters of a URI as libpq and pgx read them: + is literal, not a
+// space.
 func settingsOf(u *url.URL) url.Values {
 	settings, _ := url.ParseQuery(strings.ReplaceAll(u.RawQuery, "+", "%2B"))
 	return settings
@@ -62,16 +63,17 @@ func rawQuery(settings url.Values) string {
 	return strings.ReplaceAll(settings.Encode(), "+", "%20")
 }
 
-// checkForm refuses addresses that the driver would read as something else, and then ask another server or show a password. Frameworks
-// have forms of their own: jdbc:postgresql://, postgresql+asyncpg://.
+// checkForm rejects addresses that the driver would misread, and so connect to the wrong server or
+// reveal a password. Frameworks have their own schemes, such as jdbc:postgresql:// and
+// postgresql+asyncpg://.
 func checkForm(uri string) error {
 	before, _, scheme := strings.Cut(uri, "://")
 	_, err := url.Parse(uri)
 	switch {
-	case isURL(uri) && (err != nil || address.Torn(uri)): // not wrapped: the parser quotes its input
-		return fmt.Errorf("%w: it cannot be taken apart; check its port, and %s", ErrBadURI, address.Hint)
+	case isURL(uri) && (err != nil || address.Torn(uri)): // not wrapped: the parser's error would quote the password
+		return fmt.Errorf("%w: it cannot be parsed; check its port, and %s", ErrBadURI, address.Hint)
 	case !isURL(uri) && scheme && !strings.Contains(before, "="):
-		return fmt.Errorf("%w: want postgres://user@host:port/database, or host=... dbname=...; other forms of address are not read", ErrBadURI)
+		return fmt.Errorf("%w: want postgres://user@host:port/database, or host=... dbname=...; other forms are not supported", ErrBadURI)
 	default:
 		return nil
 	}
@@ -81,9 +83,9 @@ func isURL(uri string) bool {
 	return strings.HasPrefix(uri, "postgres://") || strings.HasPrefix(uri, "postgresql://")
 }
 
-// Hosts returns the network hosts that the address may lead to, each once, in order; the caller checks them against
-// what is allowed. A Unix socket is on this machine by nature and is left out, so the list may be empty. The error
-// wraps ErrBadURI.
+// Hosts returns the distinct network hosts of an address, in order, for the caller to check against
+// its allow list. Unix sockets are always local and are omitted, so the list may be empty. The
+// error wraps ErrBadURI.
 func Hosts(uri string) ([]string, error) {
 	if err := checkForm(uri); err != nil {
 		return nil, err
@@ -109,10 +111,10 @@ func configuredHosts(c *pgconn.Config) []string {
 	return hosts
 }
 
-// isSocket reports whether a host is the folder of a Unix socket, or an abstract one.
+// isSocket reports whether a host is a Unix socket directory or an abstract socket.
 func isSocket(host string) bool { return strings.HasPrefix(host, "/") || strings.HasPrefix(host, "@") }
 
-// place names the server in a sentence: "PostgreSQL at host:port".
+// serverName describes the server for a message: "PostgreSQL at host:port".
 func place(uri string) string {
 	c, err := pgconn.ParseConfig(uri)
 	if err != nil {
@@ -130,5 +132,5 @@ func login(uri string) (user, database string) {
 	if err != nil {
 		return "", ""
 	}
-	return c.User, cmp.Or(c.Database, c.User) // PostgreSQL takes the user's name for the database when none is given
+	return c.User, cmp.Or(c.Database, c.User) // the database defaults to the user's name
 }

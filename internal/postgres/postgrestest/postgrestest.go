@@ -1,5 +1,6 @@
-// Package postgrestest gives a test a database of its own: a schema with a random name on the server that the
-// environment names, provisioned, and dropped when the test ends. Only tests import it.
+// Package postgrestest gives a test its own provisioned schema, with a random name, on the server
+// that the environment specifies. The schema is dropped when the test ends. Only tests import this
+// package.
 package postgrestest
 
 import (
@@ -17,7 +18,7 @@ import (
 // Variable is the environment variable with the address of the server that tests use.
 const Variable = "SPILLWAY_TEST_POSTGRES"
 
-// Patience bounds every wait of a test; nothing takes that long unless it hangs.
+// Timeout bounds every wait of a test; nothing takes that long unless it hangs.
 const Patience = 2 * time.Minute
 
 // URI returns the address of the test server. It fails the test when there is none: an absent server is not a pass.
@@ -49,8 +50,8 @@ func NewSized(tb testing.TB, s postgres.Settings, maxConns int) *postgres.DB {
 	return db
 }
 
-// Open opens a database by a config of the test's own, with Patience where that has no time-out. What the test provisions in it is dropped when the test ends, and
-// the pool closed.
+// Open opens a database with the given config, whose ConnectTimeout defaults to Timeout. When the
+// test ends, whatever it provisioned is dropped and the pool is closed.
 func Open(tb testing.TB, c postgres.Config) *postgres.DB {
 	tb.Helper()
 	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, Patience)
@@ -73,13 +74,13 @@ func Open(tb testing.TB, c postgres.Config) *postgres.DB {
 	return db
 }
 
-// Eventually waits for a condition of the server, which has no signal to wait on.
+// Eventually polls until condition holds, and fails the test after Timeout.
 func Eventually(tb testing.TB, what string, condition func() bool) {
 	tb.Helper()
 	pause := time.Millisecond
 	for limit := time.Now().Add(Patience); !condition(); pause = min(2*pause, 20*time.Millisecond) {
 		if time.Now().After(limit) {
-			tb.Fatalf("waited %v in vain: %s", Patience, what)
+			tb.Fatalf("timed out after %v: %s", Patience, what)
 		}
 		time.Sleep(pause)
 	}

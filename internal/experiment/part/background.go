@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Every calls f at each tick until ctx ends. Ticks that f is too slow for are left out.
+// Every calls f at each interval until ctx is done. Ticks are dropped while f is running.
 func Every(ctx context.Context, interval time.Duration, f func()) {
 	ticker := time.Tick(interval)
 	for {
@@ -18,13 +18,13 @@ func Every(ctx context.Context, interval time.Duration, f func()) {
 	}
 }
 
-// Background is work that a part does beside the load. The zero value has none.
+// Background runs one goroutine for a part. The zero value is idle.
 type Background struct {
 	stop context.CancelFunc
-	over chan struct{} // closed when it has ended
+	over chan struct{} // closed when the goroutine has returned
 }
 
-// Begin does the work until ctx ends, or End is called.
+// Start runs work in a goroutine. Its context is cancelled when ctx is done or Stop is called.
 func (b *Background) Begin(ctx context.Context, work func(ctx context.Context)) {
 	ctx, b.stop = context.WithCancel(ctx)
 	b.over = make(chan struct{})
@@ -34,7 +34,7 @@ func (b *Background) Begin(ctx context.Context, work func(ctx context.Context)) 
 	}()
 }
 
-// End stops the work and returns when it has ended. Without any it returns at once.
+// Stop cancels the goroutine and waits for it. It does nothing before Start.
 func (b *Background) End() {
 	if b.stop != nil {
 		b.stop()
@@ -42,7 +42,7 @@ func (b *Background) End() {
 	b.Wait()
 }
 
-// Wait returns when the work has ended by itself.
+// Wait waits for the goroutine without cancelling it.
 func (b *Background) Wait() {
 	if b.over != nil {
 		<-b.over

@@ -11,15 +11,15 @@ func TestWorkInTheBackgroundEndsWhenItIsToldTo(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var b Background
-		b.End() // there is none
+		b.End() // before Start
 		ended := false
 		b.Begin(t.Context(), func(ctx context.Context) {
 			<-ctx.Done()
-			time.Sleep(time.Second) // what it has to finish
+			time.Sleep(time.Second) // simulates cleanup
 			ended = true
 		})
 		if b.End(); !ended {
-			t.Error("it was not waited for")
+			t.Error("Stop did not wait for the goroutine")
 		}
 		b.End()
 	})

@@ -1,5 +1,6 @@
-// Package part is what the parts of a run have in common, and all that they know of it. Each part owns one concern: its state, its connections,
-// its keys in the result. None imports the run or another part; a constructor gives it what it needs.
+// Package part defines the interface between a run and its parts. Each part owns one concern, with
+// its state, its connections and its keys in the result. A part imports neither the run nor another
+// part; its constructor receives what it needs.
 package part
 
 import (
@@ -13,30 +14,34 @@ import (
 	"spillway/loadgen/outbox"
 )
 
-// LeadTime is what the run's clock reads when the first message may be due. An instant of 0 is one that is not known.
+// LeadTime is the offset on the run's clock at which the schedule starts. It is positive because an
+// offset of 0 means "unknown".
 const LeadTime = 500 * time.Millisecond
 
-// Part is called by one goroutine, in the order of its methods.
+// Part is one component of a run. Its methods are called in the order listed. Measure runs on a
+// separate goroutine.
 type Part interface {
-	// Start begins what goes on beside the load, and returns at once. The end of hard is the abort.
+	// Start starts the part's background work and does not block. Cancelling hard aborts that work.
 	Start(hard context.Context) error
-	// Measure is called at both ends of the measured load, offsets on the run's clock.
+	// Measure is called at the start and at the end of the measured load. at is an offset on the
+	// run's clock.
 	Measure(ctx context.Context, at time.Duration)
-	// Finish completes what is left when the workers have stopped.
+	// Finish completes outstanding work after the workers have stopped.
 	Finish(ctx context.Context)
-	// Audit reads what the servers hold. An error means that something was not audited.
+	// Audit adds what the part finds on the servers to truth. An error marks the audit as
+	// incomplete.
 	Audit(ctx context.Context, truth *ledger.Truth) error
-	// Report writes the part's keys of the result, and what is to be said of them.
+	// Report fills in the part's keys of the result and records its findings.
 	Report(o *Outcome, res *result.Result, f *verdict.Findings)
-	// Close lets go of what the part holds in this process. It may be called at any time.
+	// Close releases the part's resources in this process. It may be called at any time.
 	Close()
 }
 
-// EventsName starts the names of the relays' connections to both servers. The inventory service has them, so they belong to
-// the workers' side.
+// EventsName is the prefix of the event relays' connection names, at the broker and the database.
+// The relays belong to the inventory service, so they count as the workers' side.
 const EventsName = "spillway-events"
 
-// Phases of a run, in their order.
+// Phases of a run, in order.
 const (
 	PhaseWarmup  = "warm-up"
 	PhaseLoad    = "load"
@@ -45,21 +50,21 @@ const (
 	PhaseAudit   = "audit"
 )
 
-// Outcome is what came of a run, as it is known when its parts report.
+// Outcome is what is known about a run when its parts report.
 type Outcome struct {
 	Account       ledger.Account
-	Exceptions    iter.Seq[ledger.Exception] // in the order of their sequences; it can be read more than once
-	History       *ledger.History            // when each message of a user's service ended; nil where the events have told it in time
+	Exceptions    iter.Seq[ledger.Exception] // in sequence order; can be iterated repeatedly
+	History       *ledger.History            // completion times for a user's service; nil if events report them promptly
 	Commits       int64                      // transactions with an effect
-	OfferedUntil  time.Duration              // when the offering ended, an offset on the run's clock
-	MeasuredUntil time.Duration              // when the measured load ended, the same; 0 when the run did not get that far
-	Drained       bool                       // nothing was left when the drain ended
+	OfferedUntil  time.Duration              // end of the offered load, on the run's clock
+	MeasuredUntil time.Duration              // end of the measured load; 0 if the run stopped earlier
+	Drained       bool                       // the drain left no backlog
 	Interrupted   bool
-	OutOfTime     bool // the time that was given ended before the schedule did
-	ClosedLoad    bool // without a schedule: it is meant to fill the processors
+	OutOfTime     bool // --max-time expired before the end of the schedule
+	ClosedLoad    bool // no schedule: the load is meant to saturate the CPUs
 }
 
-// None does nothing. Embedded, it leaves a part the methods that it has a use for.
+// None is a Part that does nothing. Embed it to implement only some of the methods.
 type None struct{}
 
 // Start implements Part.
@@ -80,7 +85,7 @@ func (None) Report(*Outcome, *result.Result, *verdict.Findings) {}
 // Close implements Part.
 func (None) Close() {}
 
-// RelaySummary is what a result says of relays.
+// RelaySummary converts a relay's counters to their form in the result.
 func RelaySummary(c outbox.Counts, kills int64, skipped int64) *result.Relay {
 	return &result.Relay{
 		Batches: c.Claims, Published: c.Published, Duplicates: c.Duplicates, LostClaims: c.LostClaims, Kills: kills,
@@ -88,9 +93,10 @@ func RelaySummary(c outbox.Counts, kills int64, skipped int64) *result.Relay {
 	}
 }
 
-// SkippedRows finds a relay guilty of rows that it left behind; nil is none.
+// ReportSkippedRows records a violated guarantee if the relay skipped outbox rows. relay may be
+// nil.
 func SkippedRows(relay *result.Relay, f *verdict.Findings) {
 	if relay != nil && relay.Skipped > 0 {
-		f.Broken("rows-skipped", "the relay left %d outbox rows behind that were written before rows it published", relay.Skipped)
+		f.Broken("rows-skipped", "the relay skipped %d outbox rows: it published later rows but never these", relay.Skipped)
 	}
 }

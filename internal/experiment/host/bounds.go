@@ -7,40 +7,44 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// Bounds of self-distrust on what this process took and waited for, beside those of the generator's lag. They mark
-// a measurement that cannot be trusted, not a busy machine: on two processors shared with broker, database and other work (load
-// average 1 to 7), runs stayed at the figures in brackets.
+// Validity limits for this process's CPU use and scheduling delays. They mark an unreliable
+// measurement, not merely a busy machine. The figures in parentheses are from runs on two CPUs
+// shared with the broker, the database and other work (load average 1 to 7).
 const (
-	// maxOwnCPU is of the processors of the machine, and of those that Go may use. Two servers that are busy 80 % of the time
-	// let work wait 1.8 times as long as it takes (M/M/2: ρ²/(1-ρ²)), so latencies are those of this process from there on.
-	// (0.03 to 0.27)
+	// maxOwnCPU is a share of the machine's CPUs, and also of GOMAXPROCS. With two CPUs at 80 %
+	// utilization, work waits 1.8 times as long as it runs (M/M/2: ρ²/(1-ρ²)), so this process
+	// dominates the latencies. (0.03 to 0.27)
 	maxOwnCPU = 0.80
-	// maxPauseP99 and maxPause are of stop-the-world pauses for garbage collection, in which nothing is sent, read or timed:
-	// every latency under way is longer by the pause. Two bounds, since of few pauses the p99 is the longest: it is held to its
-	// bound from minPauses on. (0.2 to 17 ms; up to 84 ms, of some ten pauses, at a load average of 15)
+	// maxPauseP99 and maxPause limit stop-the-world GC pauses, which add to every latency in
+	// progress. With few pauses the p99 equals the maximum, so its limit applies only from
+	// minPauses pauses. (0.2 to 17 ms; up to 84 ms in about ten pauses at a load average of 15)
 	maxPauseP99 = 100 * time.Millisecond
 	minPauses   = 100
 	maxPause    = 500 * time.Millisecond
-	// maxGoroutineWait is at p99, of goroutines that could run: a confirm or a delivery passes through several, and what each
-	// waits is measured as the broker's. (0.1 to 0.9 ms; 25 ms in a run that the database could not follow)
+	// maxGoroutineWait limits the p99 of Go's scheduling latency. A confirm or a delivery passes
+	// through several goroutines, and each wait is attributed to the broker. (0.1 to 0.9 ms; 25 ms
+	// in a run that overloaded the database)
 	maxGoroutineWait = 100 * time.Millisecond
-	// maxThreadWait is the mean over all times that a thread of this process had something to do. It is more than the time slice
-	// that the kernel gives (3 ms), so each of the half dozen wake-ups of a message waited behind others' whole slices. It is
-	// not the share of time spent waiting that is judged: threads that run for some microseconds at a time wait for longer
-	// than they run on any shared machine. (18 to 71 µs; 174 µs in the same run)
+	// maxThreadWait limits the mean time that a runnable thread waits for a CPU. It exceeds the
+	// kernel's time slice (3 ms), so each of a message's half-dozen wake-ups waited behind full
+	// slices of other threads. The share of time spent waiting is not used: on any shared machine,
+	// threads that run for microseconds at a time wait longer than they run. (18 to 71 µs; 174 µs
+	// in the same run)
 	maxThreadWait = 5 * time.Millisecond
-	// maxThrottled is of the periods of a CPU limit, of 100 ms as a rule. Who uses up the share of one is stopped for its rest: when that happens in more
-	// than a hundredth of them, such a stop is the p99. (0, since nothing limits these runs)
+	// maxThrottled limits the share of cgroup CPU periods, typically 100 ms, in which the process
+	// was throttled. A process that exhausts its quota stops for the rest of the period, so above 1
+	// % that stop is the p99. (0: these runs had no CPU limit)
 	maxThrottled = 0.01
-	// maxSteal is of the machine's processor time. A tenth is more than the differences that runs are compared for. (below 0.001)
+	// maxSteal limits steal time as a share of the machine's CPU time. A tenth exceeds the
+	// differences that comparisons of runs look for. (below 0.001)
 	maxSteal = 0.10
 )
 
-// reason is why a measurement is not to be trusted: the code and the text of a finding.
+// violation is the code and message of a finding for an exceeded limit.
 type reason struct{ code, message string }
 
-// reasons holds the pressure against the bounds. A closed load is meant to fill the processors, so what it took and how long it
-// waited for them says nothing against it; being stopped does.
+// violations checks the pressure against the limits. A closed-loop load is meant to saturate the
+// CPUs, so only GC pauses and steal time count against it.
 func (s *pressure) reasons(closed bool) []reason {
 	var found []reason
 	add := func(over bool, code, format string, args ...any) {
@@ -52,10 +56,10 @@ func (s *pressure) reasons(closed bool) []reason {
 		s.addStarvation(add)
 	}
 	often := s.pauses >= minPauses && s.pauseP99 > maxPauseP99
-	add(often || s.pauseMax > maxPause, "gc-pauses", "garbage collection stopped the whole process for %v at p99 "+
-		"(bound %v), %v at most (bound %v): every latency under way was longer by that", s.pauseP99, maxPauseP99, s.pauseMax, maxPause)
+	add(often || s.pauseMax > maxPause, "gc-pauses", "garbage collection paused spillway for %v at p99 "+
+		"(limit %v) and for %v at most (limit %v); each pause added to every latency in progress", s.pauseP99, maxPauseP99, s.pauseMax, maxPause)
 	if verdict.Above(s.steal, maxSteal) {
-		add(true, "stolen-cpu", "the hypervisor took %s of the machine's processor time (bound %s): its neighbours were measured too",
+		add(true, "stolen-cpu", "the hypervisor took %s of the machine's CPU time (steal time, limit %s), so other virtual machines affected the measurement",
 			verdict.Percent(*s.steal), verdict.Percent(maxSteal))
 	}
 	return found
@@ -63,18 +67,18 @@ func (s *pressure) reasons(closed bool) []reason {
 
 func (s *pressure) addStarvation(add func(over bool, code, format string, args ...any)) {
 	machine, procs := s.ofMachine(), s.ofRuntime()
-	add(max(machine, procs) > maxOwnCPU, "own-cpu", "this process took %s of the machine's %d processors and %s of the %d that it runs Go "+
-		"code on (bound %s of either): its own work was the bottleneck; give it more processors or a lower rate",
+	add(max(machine, procs) > maxOwnCPU, "own-cpu", "spillway used %s of the machine's %d CPUs and %s of its GOMAXPROCS of %d "+
+		"(limit %s of either), so it was the bottleneck itself; give it more CPUs or lower the rate",
 		verdict.Percent(machine), s.cpus, verdict.Percent(procs), s.procs, verdict.Percent(maxOwnCPU))
-	add(s.waitP99 > maxGoroutineWait, "goroutines-waited", "goroutines that could run waited %v for a processor at p99 (bound %v): latencies "+
-		"hold this process's own queue", s.waitP99, maxGoroutineWait)
-	add(s.threads != nil && s.threads.mean > maxThreadWait, "threads-waited", "this process's threads waited %v for a processor each time "+
-		"that they had something to do, on average (bound %v): the machine was measured, and not the servers", s.waitMean(), maxThreadWait)
-	add(verdict.Above(s.throttled, maxThrottled), "throttled-cpu", "the CPU limit of its container stopped this process in %s of the kernel's periods "+
-		"(bound %s), for tens of milliseconds each time: give it a higher limit, or none", verdict.Percent(s.stopped()), verdict.Percent(maxThrottled))
+	add(s.waitP99 > maxGoroutineWait, "goroutines-waited", "spillway's runnable goroutines waited %v for a CPU at p99 (limit %v), so the latencies "+
+		"include its own scheduling delay; give it more CPUs or lower the rate", s.waitP99, maxGoroutineWait)
+	add(s.threads != nil && s.threads.mean > maxThreadWait, "threads-waited", "spillway's runnable threads waited %v for a CPU on average "+
+		"(limit %v), so the latencies reflect an overloaded machine rather than the servers", s.waitMean(), maxThreadWait)
+	add(verdict.Above(s.throttled, maxThrottled), "throttled-cpu", "the container's CPU limit throttled spillway in %s of the scheduler periods "+
+		"(limit %s), for tens of milliseconds each time; raise or remove the CPU limit", verdict.Percent(s.stopped()), verdict.Percent(maxThrottled))
 }
 
-// stopped is 0 without a limit.
+// throttledShare returns 0 if there is no CPU limit.
 func (s *pressure) stopped() float64 {
 	if s.throttled == nil {
 		return 0

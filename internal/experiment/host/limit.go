@@ -9,15 +9,16 @@ import (
 	"spillway/internal/result"
 )
 
-// limit is how often a CPU limit has stopped this process, with all others of its control group: a container as a rule. The kernel gives the group its
-// share anew in each period, and stops it when that is used up (Documentation/scheduler/sched-bwc.rst).
+// throttling counts the CPU periods of this process's cgroup, typically a container, and those in
+// which it was throttled. The kernel grants the group a quota for each period, and stops it when
+// the quota is exhausted (Documentation/scheduler/sched-bwc.rst).
 type limit struct{ periods, stopped uint64 }
 
-// readLimit returns zeros where there is no limit. The root is / but in tests.
+// readThrottling returns zeros if there is no CPU limit. root is "/" except in tests.
 func readLimit(root string) limit {
 	groups, err := os.ReadFile(filepath.Join(root, "proc/self/cgroup"))
 	if err != nil {
-		return limit{} // no Linux
+		return limit{} // not Linux
 	}
 	for line := range strings.Lines(string(groups)) {
 		for _, dir := range groupDirs(strings.TrimSpace(line)) {
@@ -31,8 +32,9 @@ func readLimit(root string) limit {
 	return limit{}
 }
 
-// groupDirs returns where the files of a control group may be that limits CPU time: ID:CONTROLLERS:PATH, without controllers in version 2
-// (cgroups(7)). A container sees its own group at the top, and may be told of a path outside.
+// cgroupDirs returns the candidate directories of the CPU cgroup in a line of /proc/self/cgroup.
+// The format is ID:CONTROLLERS:PATH, with no controllers in version 2 (cgroups(7)). A container
+// sees its own group at the root, although PATH may be that on the host.
 func groupDirs(line string) []string {
 	_, rest, _ := strings.Cut(line, ":")
 	controllers, path, _ := strings.Cut(rest, ":")
@@ -61,7 +63,8 @@ func parseLimit(stat string) (l limit) {
 	return l
 }
 
-// since returns the share of periods in which the process was stopped between two readings; nil without a limit.
+// since returns the share of throttled periods between two readings, or nil if there is no CPU
+// limit.
 func (l limit) since(before limit) *float64 {
 	if l.periods <= before.periods || l.stopped < before.stopped {
 		return nil

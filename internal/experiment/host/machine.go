@@ -13,7 +13,7 @@ import (
 	"spillway/internal/result"
 )
 
-// Host says what the run ran on, at once. What cannot be found out is left unknown.
+// Host describes the machine without blocking. Values that cannot be read stay unset.
 func (u *Usage) Host() result.Host {
 	return result.Host{
 		OS: runtime.GOOS + "/" + runtime.GOARCH, Kernel: firstLine("/proc/sys/kernel/osrelease"), CPUs: runtime.NumCPU(),
@@ -30,7 +30,7 @@ func firstLine(path string) string {
 	return line
 }
 
-// MemoryBytes returns the machine's memory from /proc/meminfo, 0 where there is none.
+// MemoryBytes returns the machine's total memory from /proc/meminfo, or 0 if it is unknown.
 func MemoryBytes() int64 {
 	data, err := os.ReadFile("/proc/meminfo")
 	if err != nil {
@@ -47,14 +47,14 @@ func MemoryBytes() int64 {
 	return 0
 }
 
-// cpuTimes is the first line of /proc/stat: time of all processors in ticks, the part in which programs ran, and the one that the
-// hypervisor took.
+// cpuTimes holds the first line of /proc/stat: the total, busy and steal time of all CPUs, in
+// ticks.
 type cpuTimes struct {
 	total, busy, steal uint64
 	known              bool
 }
 
-// Positions among the numbers of that line (proc(5)).
+// Indexes of the numbers in that line (proc(5)).
 const idleField, diskWaitField, stealField = 3, 4, 7
 
 func readCPU() cpuTimes {
@@ -80,7 +80,7 @@ func readCPU() cpuTimes {
 	return t
 }
 
-// stolenSince returns the share of processor time that the hypervisor took between two readings; nil when unknown.
+// stolenSince returns the share of steal time between two readings, or nil if it is unknown.
 func (t cpuTimes) stolenSince(before cpuTimes) *float64 {
 	if !t.known || !before.known || t.total <= before.total {
 		return nil
@@ -89,11 +89,12 @@ func (t cpuTimes) stolenSince(before cpuTimes) *float64 {
 }
 
 const (
-	fsyncTries = 9    // odd, so that the median is one of them
+	fsyncTries = 9    // odd, so that the median is a sample
 	fsyncBytes = 4096 // one page
 )
 
-// FsyncSeconds returns the median time of a small write and fsync in a folder; nil when it cannot be taken. On a busy disk it takes seconds.
+// FsyncSeconds returns the median time of a small write and fsync in dir, or nil on error. It can
+// take seconds on a busy disk.
 func FsyncSeconds(dir string) *float64 {
 	file, err := os.CreateTemp(dir, ".fsync-")
 	if err != nil {

@@ -9,20 +9,20 @@ import (
 	"spillway/internal/result"
 )
 
-// process is one process as the kernel shows it to everybody (proc_pid_stat(5)).
+// process holds the fields of /proc/PID/stat that are used here (proc_pid_stat(5)).
 type process struct {
 	parent int
-	ticks  uint64 // processor time, with that of its children that have ended
+	ticks  uint64 // CPU time, including that of exited children
 }
 
-// readProcesses returns all processes of this machine by their numbers; none where the system does not show them.
+// readProcesses returns all visible processes by PID. The map is empty without /proc.
 func readProcesses() map[int]process {
-	names, _ := filepath.Glob("/proc/[0-9]*") // the pattern is sound
+	names, _ := filepath.Glob("/proc/[0-9]*") // the pattern is valid
 	all := make(map[int]process, len(names))
 	for _, name := range names {
 		text, err := os.ReadFile(name + "/stat")
 		if err != nil {
-			continue // it has ended meanwhile
+			continue // the process has exited
 		}
 		if one, ok := parseProcess(string(text)); ok {
 			number, _ := strconv.Atoi(filepath.Base(name))
@@ -32,8 +32,9 @@ func readProcesses() map[int]process {
 	return all
 }
 
-// parseProcess reads the line of one process. Its name can hold anything, so what counts begins after the last bracket: state, parent, and
-// from the twelfth on four times: in user and kernel mode, its own and those of children.
+// parseProcess parses /proc/PID/stat. The command name can contain any character, so fields are
+// counted from the last parenthesis: state, ppid and, from the twelfth, utime, stime, cutime and
+// cstime.
 func parseProcess(line string) (p process, ok bool) {
 	const parent, firstTime, lastTime = 1, 11, 14
 	fields := strings.Fields(line[strings.LastIndexByte(line, ')')+1:])
@@ -51,7 +52,7 @@ func parseProcess(line string) (p process, ok bool) {
 	return p, true
 }
 
-// ticksBelow returns the processor time of some processes with all that they have started.
+// treeTicks returns the CPU time of the given processes and all their descendants.
 func ticksBelow(all map[int]process, heads []int) (sum uint64) {
 	ours := map[int]bool{0: false}
 	for _, head := range heads {
@@ -62,7 +63,7 @@ func ticksBelow(all map[int]process, heads []int) (sum uint64) {
 		if known, ok := ours[number]; ok {
 			return known
 		}
-		ours[number] = false // should there ever be a ring
+		ours[number] = false // guards against a cycle
 		ours[number] = belongs(all[number].parent)
 		return ours[number]
 	}
@@ -74,8 +75,8 @@ func ticksBelow(all map[int]process, heads []int) (sum uint64) {
 	return sum
 }
 
-// othersSince returns the share of the machine's processor time that went to programs other than the run's between two readings; nil when
-// it is not known which those are.
+// othersSince returns the share of the machine's CPU time that processes outside the run used
+// between two readings. It returns nil if the run's processes are unknown.
 func (t *totals) othersSince(before *totals) *float64 {
 	all := t.machine.total - before.machine.total
 	if !t.machine.known || !before.machine.known || all == 0 || t.ours == 0 || before.ours == 0 {

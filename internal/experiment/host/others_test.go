@@ -25,7 +25,8 @@ func TestAProcessIsReadWhateverItsName(t *testing.T) {
 
 func TestOnlyWhatTheRunHasNotStartedIsOthers(t *testing.T) {
 	t.Parallel()
-	//                         spillway       its server     that one's     a supervisor   its server     somebody else's
+	// 10 is spillway with its descendants 11 and 12, 20 is a supervisor with its server 21, and 30
+	// is unrelated.
 	all := map[int]process{1: {0, 1}, 10: {1, 20}, 11: {10, 300}, 12: {11, 4000}, 20: {1, 50000}, 21: {20, 600000}, 30: {1, 7000000}}
 	if got := ticksBelow(all, []int{10, 20}); got != 654320 {
 		t.Errorf("the run's processes took %d, want 654320", got)
@@ -44,7 +45,7 @@ func TestOnlyWhatTheRunHasNotStartedIsOthers(t *testing.T) {
 func TestTheKernelShowsWhoStartedWhom(t *testing.T) {
 	t.Parallel()
 	child := exec.CommandContext(t.Context(), "cat")
-	input, err := child.StdinPipe() // it waits for its end
+	input, err := child.StdinPipe() // cat runs until this is closed
 	must.Do(t, err)
 	must.Do(t, child.Start())
 	all := readProcesses()

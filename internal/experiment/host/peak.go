@@ -8,22 +8,23 @@ import (
 	"strings"
 )
 
-// forgetPeak gives free memory back and lets the peak of this process be counted anew, so that a run does not have that of the run
-// before it. Linux does so on a 5 in this file (proc_pid_clear_refs(5)); elsewhere the peak is that since the process began.
+// resetPeakRSS releases free memory and resets the peak RSS, so that a run does not inherit the
+// peak of the previous one. Only Linux supports the reset (proc_pid_clear_refs(5)); elsewhere the
+// peak covers the life of the process.
 func forgetPeak() {
 	debug.FreeOSMemory()
 	_ = os.WriteFile("/proc/self/clear_refs", []byte("5"), 0)
 }
 
-// maxRSS returns the peak in bytes. Linux is asked for VmHWM (proc_pid_status(5)): its getrusage(2) keeps figures across execve, and so tells
-// the peak of whoever started this process where that is higher.
+// maxRSS returns the peak RSS in bytes. On Linux it reads VmHWM (proc_pid_status(5)), because
+// getrusage(2) keeps its value across execve and may report the parent's peak.
 func maxRSS() (peak int64) {
-	status, _ := os.ReadFile("/proc/self/status") // other systems have none
+	status, _ := os.ReadFile("/proc/self/status") // Linux only
 	_, line, _ := strings.Cut(string(status), "\nVmHWM:")
 	if _, err := fmt.Sscan(line, &peak); err == nil {
 		return peak * 1024
 	}
-	peak = resources().Maxrss // Darwin counts bytes, others kibibytes
+	peak = resources().Maxrss // bytes on Darwin, KiB elsewhere
 	if runtime.GOOS == "darwin" {
 		return peak
 	}

@@ -11,14 +11,14 @@ import (
 	"spillway/internal/result"
 )
 
-// Names of the runtime's histograms, which count since the process started (runtime/metrics, Go 1.26).
+// Names in runtime/metrics (Go 1.26). All are cumulative since the process started.
 const (
-	pauses   = "/sched/pauses/total/gc:seconds" // stop-the-world pauses for garbage collection
-	waitings = "/sched/latencies:seconds"       // of goroutines that could run, until they did
-	objects  = "/gc/heap/allocs:objects"        // on the heap, freed ones included
+	pauses   = "/sched/pauses/total/gc:seconds" // stop-the-world GC pauses
+	waitings = "/sched/latencies:seconds"       // time that goroutines spent runnable
+	objects  = "/gc/heap/allocs:objects"        // heap allocations, including freed ones
 )
 
-// totals is one look at what this process took from the machine and how long it waited for it, since it began.
+// totals is a snapshot of this process's cumulative resource use and scheduling delays.
 type totals struct {
 	cpu         time.Duration // user and system time
 	pauses      metrics.Float64Histogram
@@ -27,11 +27,11 @@ type totals struct {
 	threads     waited
 	limit       limit
 	machine     cpuTimes
-	ours        uint64 // ticks of all processes of the run; 0 when not known
+	ours        uint64 // ticks of all processes of the run; 0 if unknown
 }
 
-// waited is how long the threads of this process could run and did not, because others had the processors, and how often
-// they ran.
+// schedStats is the time that this process's threads spent waiting for a CPU, and the number of
+// times that they ran.
 type waited struct {
 	time  time.Duration
 	runs  int64
@@ -47,19 +47,19 @@ func readTotals() totals {
 	}
 }
 
-// resources returns what the system has counted of this process; zeros when it does not say.
+// rusage returns the resource usage of this process, or zeros on error.
 func resources() (u syscall.Rusage) {
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u)
 	return u
 }
 
-// cpuTime returns this process's processor time so far.
+// cpuTime returns this process's CPU time so far.
 func cpuTime() time.Duration {
 	u := resources()
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// histogramOf copies a histogram out of a sample; it is empty where the runtime has none of the name.
+// histogramOf copies the histogram of a sample. It is empty if the runtime lacks the metric.
 func histogramOf(s metrics.Sample) metrics.Float64Histogram {
 	if s.Value.Kind() != metrics.KindFloat64Histogram {
 		return metrics.Float64Histogram{}
@@ -68,20 +68,19 @@ func histogramOf(s metrics.Sample) metrics.Float64Histogram {
 	return metrics.Float64Histogram{Counts: slices.Clone(h.Counts), Buckets: slices.Clone(h.Buckets)}
 }
 
-// pressure is how this process fared over the measured load: what it took, and what it waited for. It is what self-distrust
-// looks at beside the generator's lag.
+// pressure is this process's resource use and scheduling delays over the measured load.
 type pressure struct {
 	span        time.Duration
-	cpus, procs int           // of the machine; that run Go code at once
-	cpu         time.Duration // of this process, all threads
-	pauses      uint64        // stop-the-world pauses for garbage collection
+	cpus, procs int           // NumCPU and GOMAXPROCS
+	cpu         time.Duration // all threads of this process
+	pauses      uint64        // number of stop-the-world GC pauses
 	pauseP99    time.Duration
 	pauseMax    time.Duration
-	waitP99     time.Duration // of goroutines for a processor of the runtime's
-	threads     *threadWait   // nil when unknown
-	throttled   *float64      // of the periods of a CPU limit: in which this process was stopped; nil without one
-	steal       *float64      // of the machine's processor time: that the hypervisor took; nil when unknown
-	others      *float64      // of the same: that programs took which are not the run's; nil when unknown
+	waitP99     time.Duration // goroutine scheduling latency
+	threads     *threadWait   // nil if unknown
+	throttled   *float64      // share of throttled periods; nil without a CPU limit
+	steal       *float64      // steal time as a share of all CPU time; nil if unknown
+	others      *float64      // share used by processes outside the run; nil if unknown
 }
 
 // since returns the pressure between two readings.
@@ -95,13 +94,14 @@ func (t *totals) since(before *totals, span time.Duration) pressure {
 	}
 }
 
-// threadWait is how long the threads of this process waited for a processor, between two readings.
+// threadWait is how long this process's threads waited for a CPU between two readings.
 type threadWait struct {
-	total time.Duration // over all threads
-	mean  time.Duration // before each time that one ran
+	total time.Duration // sum over all threads
+	mean  time.Duration // per wake-up
 }
 
-// since returns nil where a reading is unknown or no thread ran. A thread that ended takes what it waited out of the sums.
+// since returns nil if a reading is unknown or no thread ran. The total can be negative, and is
+// then discarded, because an exited thread drops out of the sums.
 func (w waited) since(before waited) *threadWait {
 	total, runs := w.time-before.time, w.runs-before.runs
 	if !w.known || !before.known || total < 0 || runs <= 0 {
@@ -110,7 +110,7 @@ func (w waited) since(before waited) *threadWait {
 	return &threadWait{total: total, mean: total / time.Duration(runs)}
 }
 
-// ofMachine and ofRuntime are the process's share of the machine's processors and of those that it may run Go code on.
+// ofMachine and ofRuntime return the process's CPU use as a share of all CPUs and of GOMAXPROCS.
 func (s *pressure) ofMachine() float64 { return s.cpu.Seconds() / (s.span.Seconds() * float64(s.cpus)) }
 func (s *pressure) ofRuntime() float64 {
 	return s.cpu.Seconds() / (s.span.Seconds() * float64(s.procs))
@@ -127,7 +127,7 @@ func (s *pressure) report(p *result.Process) {
 	}
 }
 
-// difference returns what a histogram counted between two readings of it.
+// difference returns the counts that a histogram gained between two readings.
 func difference(now, before *metrics.Float64Histogram) metrics.Float64Histogram {
 	out := metrics.Float64Histogram{Buckets: now.Buckets, Counts: slices.Clone(now.Counts)}
 	for i := range min(len(out.Counts), len(before.Counts)) {
@@ -136,8 +136,9 @@ func difference(now, before *metrics.Float64Histogram) metrics.Float64Histogram 
 	return out
 }
 
-// quantile returns the upper edge of the bucket that holds the q-th value by nearest rank, so at most a quarter above it; 0 of
-// an empty histogram. The last bucket has no upper edge, and stands for twice its lower one.
+// quantile returns the upper edge of the bucket that holds the q-quantile by nearest rank, which
+// overestimates by at most 25 %. It returns 0 for an empty histogram. For the unbounded last
+// bucket, it uses twice the lower edge.
 func quantile(h *metrics.Float64Histogram, q float64) time.Duration {
 	all := samples(h)
 	rank, seen := max(1, uint64(math.Ceil(float64(all)*q))), uint64(0)
@@ -149,7 +150,7 @@ func quantile(h *metrics.Float64Histogram, q float64) time.Duration {
 	return 0
 }
 
-// samples returns how many values a histogram holds.
+// samples returns the number of values in a histogram.
 func samples(h *metrics.Float64Histogram) (all uint64) {
 	for _, n := range h.Counts {
 		all += n

@@ -13,7 +13,7 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// atTheBounds is the pressure on two processors, of a process that could run Go code on both, with every figure at its bound.
+// atLimits returns a pressure on two CPUs with every figure at its limit.
 func atTheBounds() pressure {
 	steal := maxSteal
 	return pressure{
@@ -55,10 +55,10 @@ func TestStrainIsJudgedAgainstEachBound(t *testing.T) {
 			s := atTheBounds()
 			row.change(&s)
 			if got := codes(s.reasons(false)); !slices.Equal(got, row.open) {
-				t.Errorf("an open load is distrusted for %v, want %v", got, row.open)
+				t.Errorf("open-loop load: got %v, want %v", got, row.open)
 			}
 			if got := codes(s.reasons(true)); !slices.Equal(got, row.closed) {
-				t.Errorf("a closed load is distrusted for %v, want %v", got, row.closed)
+				t.Errorf("closed-loop load: got %v, want %v", got, row.closed)
 			}
 		})
 	}
@@ -78,14 +78,14 @@ func TestAReasonNamesFigureAndBound(t *testing.T) {
 	t.Parallel()
 	s := atTheBounds()
 	s.cpu = 19 * time.Second
-	want := "this process took 95 % of the machine's 2 processors and 95 % of the 2 that it runs Go code on (bound 80 % of either): " +
-		"its own work was the bottleneck; give it more processors or a lower rate"
+	want := "spillway used 95 % of the machine's 2 CPUs and 95 % of its GOMAXPROCS of 2 (limit 80 % of either), " +
+		"so it was the bottleneck itself; give it more CPUs or lower the rate"
 	if got := s.reasons(false); len(got) != 1 || got[0].message != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
-// histogram of four buckets: below 1 s, to 2 s, to 4 s, and beyond.
+// histogram returns four buckets with the upper edges 1 s, 2 s, 4 s and infinity.
 func histogram(counts ...uint64) *metrics.Float64Histogram {
 	return &metrics.Float64Histogram{Counts: counts, Buckets: []float64{math.Inf(-1), 1, 2, 4, math.Inf(1)}}
 }
@@ -139,11 +139,11 @@ func TestTheWaitOfThreadsIsTheMeanBeforeARun(t *testing.T) {
 	}
 }
 
-// TestTheStrainOfThisVeryProcessIsRead burns processor time in a known amount and looks for it in the readings.
+// The test burns a known amount of CPU time and expects it in the readings.
 func TestTheStrainOfThisVeryProcessIsRead(t *testing.T) {
 	t.Parallel()
-	const burnt = 200 * time.Millisecond // the kernel accounts for it to within some milliseconds
-	began := time.Now()                  // before any of what is counted
+	const burnt = 200 * time.Millisecond // the kernel's accounting is accurate to a few milliseconds
+	began := time.Now()                  // before the first reading
 	before := readTotals()
 	x := 0
 	for cpuTime() < before.cpu+burnt {
@@ -159,7 +159,7 @@ func TestTheStrainOfThisVeryProcessIsRead(t *testing.T) {
 	}
 }
 
-// TestStarvationIsAnOwnLimit holds the codes that package result knows as spillway's own limit to those that are found.
+// Package result must know every starvation code as a limit of spillway itself.
 func TestStarvationIsAnOwnLimit(t *testing.T) {
 	t.Parallel()
 	found := 0
@@ -198,7 +198,7 @@ func TestWhatThisProcessTookStandsInTheResult(t *testing.T) {
 func TestAProcessThatTookEverythingIsNamed(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
-		took   time.Duration // in a second
+		took   time.Duration // CPU time within one second
 		closed bool
 		want   bool
 	}{

@@ -8,19 +8,20 @@ import (
 	"time"
 )
 
-// threadsWaited sums over all threads what /proc/self/task/*/schedstat says: time on a processor, time waiting for one, both
-// in nanoseconds, and how often the thread ran (Documentation/scheduler/sched-stats.rst). The file of the process itself is
-// that of its first thread alone. A thread that ended takes its numbers along; Go ends hardly any.
+// readSchedStats sums /proc/self/task/*/schedstat over all threads. Each file holds the run time
+// and the wait time in nanoseconds, and the number of time slices
+// (Documentation/scheduler/sched-stats.rst). /proc/self/schedstat would cover only the main thread.
+// Exited threads drop out of the sums, but Go's threads rarely exit.
 func threadsWaited() waited {
 	files, err := filepath.Glob("/proc/self/task/*/schedstat")
-	if err != nil || len(files) == 0 { // a kernel without scheduler statistics has no such file
+	if err != nil || len(files) == 0 { // the kernel has no scheduler statistics
 		return waited{}
 	}
 	sum := waited{known: true}
 	for _, file := range files {
 		data, err := os.ReadFile(file)
 		if err != nil {
-			continue // the thread ended meanwhile
+			continue // the thread has exited
 		}
 		one := parseSchedstat(string(data))
 		if !one.known {
@@ -32,7 +33,7 @@ func threadsWaited() waited {
 	return sum
 }
 
-// parseSchedstat reads the file of one thread.
+// parseSchedstat parses the schedstat file of one thread.
 func parseSchedstat(line string) waited {
 	fields := strings.Fields(line)
 	if len(fields) != 3 {

@@ -2,5 +2,5 @@
 
 package host
 
-// threadsWaited is unknown here: only Linux tells how long a thread waited for a processor.
+// readSchedStats returns an unknown value: only Linux reports how long threads wait for a CPU.
 func threadsWaited() waited { return waited{} }

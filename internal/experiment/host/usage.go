@@ -1,9 +1,9 @@
-// Package host tells what this process took from the machine over a run, and how long it waited for it: a measurement is
-// worth nothing when it was this process that was the bottleneck.
+// Package host measures this process's resource use and scheduling delays during a run. A
+// measurement is invalid if spillway itself was the bottleneck.
 //
-// A busy machine alone is no reason for distrust: load, workers and servers often share one, and keep its processors full. So
-// the limits (bounds.go) are several times above what busy runs showed. The price: below them, latencies may still hold
-// some waiting of this process's own.
+// A busy machine alone does not invalidate a run, because the load, the workers and the servers
+// often share and saturate one. The limits in bounds.go are therefore several times what busy runs
+// showed. Below them, latencies may still include some of this process's own scheduling delay.
 package host
 
 import (
@@ -16,15 +16,16 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// Usage is the part of a run that tells so.
+// Usage is the part that reports the process's resource use.
 type Usage struct {
 	part.None
 
-	// Children returns the processor time of the processes that work for the run; nil without any.
+	// Children returns the CPU time of other processes that work for the run. It is nil if there
+	// are none.
 	Children func() time.Duration
 
-	// Heads are the processes that, with all that they start, are the run's: this one, and those that hold its servers. They are nil
-	// when somebody else holds these, who cannot be told from strangers.
+	// RootPIDs are the roots of the run's process trees: this process and the supervisor of its
+	// servers. It is nil with external servers, whose processes cannot be identified.
 	Heads []int
 
 	began totals
@@ -33,13 +34,13 @@ type Usage struct {
 	load []reading
 }
 
-// reading is one look at an end of the measured load.
+// reading is a snapshot at the start or the end of the measured load.
 type reading struct {
 	at time.Duration
 	totals
 }
 
-// Begin is called before anything else of a run.
+// NewUsage starts measuring. Call it before anything else in a run.
 func Begin() *Usage {
 	forgetPeak()
 	return &Usage{began: readTotals()}
@@ -56,7 +57,7 @@ func (u *Usage) Measure(_ context.Context, at time.Duration) {
 	u.load = append(u.load, now)
 }
 
-// overLoad returns how this process fared over the measured load; false when the run did not get to its end.
+// overLoad returns the pressure over the measured load. ok is false if the run did not complete it.
 func (u *Usage) overLoad() (p pressure, ok bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -66,7 +67,7 @@ func (u *Usage) overLoad() (p pressure, ok bool) {
 	return u.load[1].since(&u.load[0].totals, u.load[1].at-u.load[0].at), true
 }
 
-// CPU returns the processor time of this process since Begin.
+// CPU returns the CPU time of this process since NewUsage.
 func (u *Usage) CPU() time.Duration { return cpuTime() - u.began.cpu }
 
 // Report implements part.Part.

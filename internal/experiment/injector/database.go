@@ -9,7 +9,7 @@ import (
 	"spillway/internal/profile"
 )
 
-// poolSqueeze holds connections that the handlers would use.
+// poolSqueeze takes pool connections away from the handlers.
 func (r *Runner) poolSqueeze(f profile.Fault) fault.Fault {
 	return &fault.HeldFault{
 		Name: f.Kind, Ping: r.Database.Ping,
@@ -26,7 +26,8 @@ func (r *Runner) poolSqueeze(f profile.Fault) fault.Fault {
 	}
 }
 
-// heldSnapshot keeps dead row versions. What it kept is known when it is released.
+// heldSnapshot keeps a snapshot open so that dead tuples cannot be vacuumed. Its evidence is read
+// on release.
 func (r *Runner) heldSnapshot(f profile.Fault) fault.Fault {
 	var held atomic.Pointer[postgres.Horizon]
 	held.Store(&postgres.Horizon{})
@@ -52,10 +53,10 @@ func (r *Runner) heldSnapshot(f profile.Fault) fault.Fault {
 	}
 }
 
-// hotSKU is the one that the load draws most often, whatever the distribution.
+// hotSKU is the SKU that the load picks most often, in every distribution.
 const hotSKU = 0
 
-// rowLock locks the hot SKU's stock.
+// rowLock locks the stock row of the hot SKU.
 func (r *Runner) rowLock(f profile.Fault) fault.Fault {
 	var waiting atomic.Int64
 	return &fault.HeldFault{

@@ -11,14 +11,15 @@ import (
 	"spillway/internal/profile"
 )
 
-// evidence counts what shows that a fault had an effect, and that nobody else counts. It hears a run only if that has faults: each event
-// would cost every message. It implements event.WorkObserver and is safe for concurrent use.
+// evidence counts effects of faults that no other part counts. It observes only runs with faults,
+// because it adds a cost to every message. It implements event.WorkObserver and is safe for
+// concurrent use.
 type evidence struct {
 	event.NopWork
-	transient     atomic.Int64 // attempts that failed with a transient error of the database's own
-	copiesRefused atomic.Int64 // publishes of the workers that were returned or nacked
-	confirms      answerGaps   // of the broker towards the producer
-	effects       answerGaps   // of the database towards the handlers
+	transient     atomic.Int64 // attempts with a real, transient database error
+	copiesRefused atomic.Int64 // workers' publishes that were returned or nacked
+	confirms      answerGaps   // from the broker to the publishers
+	effects       answerGaps   // from the database to the handlers
 }
 
 // Handled implements event.WorkObserver.
@@ -38,10 +39,10 @@ func (s *evidence) Republished(outcome broker.Outcome, _ time.Duration) {
 
 const evidenceTransient = "transient_failures"
 
-// ofDatabase reports whether a mark is one that handlers leave when the database does not answer.
+// fromHandlers reports whether e is evidence that only handlers can provide.
 func ofDatabase(e fault.Evidence) bool { return e.Name == evidenceTransient }
 
-// databaseEvidence are what a database that does not answer leaves behind.
+// databaseEvidence returns the evidence of an unresponsive database.
 func (r *Runner) databaseEvidence() []fault.Evidence {
 	return []fault.Evidence{
 		{Name: evidenceTransient, Value: float64(r.evidence.transient.Load())},
@@ -49,13 +50,14 @@ func (r *Runner) databaseEvidence() []fault.Evidence {
 	}
 }
 
-// answerGapEvidence are what a broker that does not answer leaves behind.
+// brokerEvidence returns the evidence of an unresponsive broker.
 func (r *Runner) answerGapEvidence() []fault.Evidence {
 	silent := fault.Evidence{Name: "silent_seconds", Value: r.confirmSilence(r.Base.Now()).Seconds()}
 	return append([]fault.Evidence{silent}, r.reconnectEvidence()...)
 }
 
-// confirmSilence returns the time without an answer to a publish. It ends with the last confirm of the load, even if a node is still restarting.
+// confirmSilence returns the total time in which the broker responded to no publish. It stops
+// counting at the last confirm of the load, even if a node is still restarting.
 func (r *Runner) confirmSilence(now time.Duration) time.Duration {
 	l, c := &r.Profile.Load, r.Messages.Counts()
 	if now > part.LeadTime+l.Warmup+l.Duration && c.Offered > 0 && c.Confirmed-c.Repeated+c.Shed >= c.Offered {
@@ -64,7 +66,7 @@ func (r *Runner) confirmSilence(now time.Duration) time.Duration {
 	return r.evidence.confirms.total(now)
 }
 
-// blockedEvidence are what a broker leaves behind that does not want to hear of more.
+// blockedEvidence returns the evidence of a broker that blocks its publishers.
 func (r *Runner) blockedEvidence() []fault.Evidence {
 	return []fault.Evidence{{Name: "blocked_seconds", Value: r.Links.BlockedFor(r.Base.Now()).Seconds()}}
 }
@@ -73,30 +75,32 @@ func (r *Runner) reconnectEvidence() []fault.Evidence {
 	return []fault.Evidence{{Name: "reconnects", Value: float64(r.Links.Reconnects())}}
 }
 
-// redelivered is the mark of deliveries that the broker had made before.
+// redelivered returns the number of redeliveries as evidence.
 func (r *Runner) redelivered() fault.Evidence {
 	return fault.Evidence{Name: "redelivered", Value: float64(r.Messages.Counts().Redelivered), Informative: redeliversAnyway(r.Profile)}
 }
 
-// redeliversAnyway reports whether messages go back to the broker without any fault, so that their coming again proves none: a strategy
-// that returns what failed, or handlers that die.
+// redeliversAnyway reports whether the profile causes redeliveries even without a fault, so that
+// they prove nothing. That holds for a strategy that requeues failed messages, and for handlers
+// that crash.
 func redeliversAnyway(p *profile.Profile) bool {
 	return !p.Topology.Copies() || p.Workers.Fail.Dies > 0
 }
 
-// minSilence is how long nothing must be heard for it to be a silence: several times what passes between two answers at a
-// low rate, less than any fault lasts.
+// minSilence is the shortest gap between responses that counts as silence. It is several times the
+// gap at a low rate, and shorter than any fault.
 const minSilence = 250 * time.Millisecond
 
-// answerGaps adds up the time in which nothing was heard. It is the evidence of a fault during which nobody can reconnect, so
-// that no reconnect is counted. The zero value has heard nothing yet, and counts from the first time it does. It is safe for
-// concurrent use; answers that overtake each other make it short by as much.
+// responseGaps sums the gaps between responses that last at least minSilence. It is the evidence
+// for faults during which no reconnect succeeds. The zero value starts counting at the first
+// response. It is safe for concurrent use; responses observed out of order make the sum slightly
+// inaccurate.
 type answerGaps struct {
-	last atomic.Int64 // when something was heard last, in nanoseconds; 0 never
+	last atomic.Int64 // time of the last response in nanoseconds; 0 if none
 	sum  atomic.Int64
 }
 
-// heard notes that something was heard.
+// observe records a response.
 func (s *answerGaps) heard(at time.Duration) {
 	last := s.last.Swap(int64(at))
 	if gap := int64(at) - last; last != 0 && gap >= int64(minSilence) {
@@ -104,7 +108,7 @@ func (s *answerGaps) heard(at time.Duration) {
 	}
 }
 
-// total returns the sum so far, with the silence of now.
+// total returns the sum so far, including a gap that is still open.
 func (s *answerGaps) total(now time.Duration) time.Duration {
 	sum, last := s.sum.Load(), s.last.Load()
 	if gap := int64(now) - last; last != 0 && gap >= int64(minSilence) {
@@ -113,20 +117,20 @@ func (s *answerGaps) total(now time.Duration) time.Duration {
 	return time.Duration(sum)
 }
 
-// confirmsHeard lets evidence hear the load side: of all its events only that an answer has come.
+// confirmObserver passes the times of the broker's responses to responseGaps.
 type confirmsHeard struct {
 	event.NopLoad
 	*answerGaps
 }
 
-// Settled implements event.LoadObserver. That an outcome is unknown is no answer.
+// Settled implements event.LoadObserver. An unknown outcome is not a response.
 func (c confirmsHeard) Settled(e event.Settled) {
 	if e.Outcome != broker.Unknown {
 		c.heard(e.At)
 	}
 }
 
-// slow counts what took longer than a bound. It is safe for concurrent use.
+// slowCounter counts durations above a bound. It is safe for concurrent use.
 type slow struct {
 	bound time.Duration
 	n     atomic.Int64
@@ -138,12 +142,12 @@ func (s *slow) took(d time.Duration) {
 	}
 }
 
-// slowAnswers counts slow confirms and slow handler calls, by the bounds that the faults of the run ask for before anything runs. It
-// hears a run only if there is such a fault.
+// slowResponses counts slow confirms and slow handler calls, with bounds that the network faults
+// register before the run starts. It observes only runs that use the fault proxy.
 type slowAnswers struct {
 	event.NopLoad
 	event.NopWork
-	confirms, handlers []*slow // not written to once the run goes on
+	confirms, handlers []*slow // read-only once the run starts
 }
 
 // Settled implements event.LoadObserver.

@@ -1,5 +1,5 @@
-// Package injector is the part of a run that breaks what its profile asks for, and tells what it did to the messages: each fault with its
-// window, the evidence that it had an effect, and the storm of retries that followed.
+// Package injector is the part of a run that injects the profile's faults. For each fault, it
+// reports the window, the evidence that it had an effect, and the retry storm that followed.
 package injector
 
 import (
@@ -21,57 +21,57 @@ import (
 	"spillway/workers/service"
 )
 
-// Runner carries out the faults of one run. Call New, then Prepare, then Run.
+// Runner injects the faults of one run. Call New, then Prepare, then Run.
 type Runner struct {
 	part.None
 	Config
 
 	workers  Workers
 	timeline *fault.Timeline
-	storm    *storm.Recorder // hears nothing in a run without faults
+	storm    *storm.Recorder // unused in a run without faults
 	meter    *storm.Meter    // nil if returns from retries cannot be observed
-	debtMax  int             // messages in tiers, at most
+	debtMax  int             // peak number of messages in retry tiers
 	evidence evidence
-	slow     *slowAnswers // nil when no fault asks for it
+	slow     *slowAnswers // nil unless a fault needs it
 
 	watchers []wiretap.Observer // faults that take their evidence from the wire; appended to in Prepare only
 }
 
-// Config is what a Runner needs.
+// Config configures a Runner.
 type Config struct {
 	Profile  *profile.Profile
 	Plan     *topology.Plan
 	Base     *event.Clock
 	Messages Messages
 	Links    Links
-	Gaps     func() ledger.Gaps                               // what cannot be measured, as far as is known by now; nil for nothing
-	Changed  func(kind string, active bool, at time.Duration) // hears when a fault begins and when it is healed
+	Gaps     func() ledger.Gaps                               // what is currently known to be unmeasurable; may be nil
+	Changed  func(kind string, active bool, at time.Duration) // called when a fault starts or is healed
 
-	// What can be broken.
-	Control                  func(service string) stack.Control                             // nil for a server that is not ours
-	Login                    func(ctx context.Context) (product, version string, err error) // at the broker
+	// Targets of faults.
+	Control                  func(service string) stack.Control                             // returns nil for an external server
+	Login                    func(ctx context.Context) (product, version string, err error) // logs in to the broker
 	Depths                   func(ctx context.Context) (ready map[string]int, err error)    // by queue
 	Broker                   admin.Breakable
-	DeclaredAt               time.Time // when its queues were
+	DeclaredAt               time.Time // when the queues were declared
 	Database                 Database
-	Service                  Service        // the user's own; of no use in a run without
+	Service                  Service        // the user's service; unused without one
 	Tap                      *wiretap.Proxy // nil unless that service is observed on the wire
-	BrokerLink, DatabaseLink *fault.Link    // nil when no fault asks for one
+	BrokerLink, DatabaseLink *fault.Link    // nil unless a fault or delay needs one
 }
 
-// Messages is what the ledger knows of them.
+// Messages is the part of the ledger that the Runner reads.
 type Messages interface {
 	Counts() ledger.Counts
 	View(now time.Duration) ledger.View
 }
 
-// Links is what is known of the connections.
+// Links reports on the run's broker connections.
 type Links interface {
 	Reconnects() int64
 	BlockedFor(now time.Duration) time.Duration
 }
 
-// Workers are those of the run, as far as they can be broken.
+// Workers is the fault interface of the built-in workers.
 type Workers interface {
 	Fail(window service.Shares)
 	Heal()
@@ -80,21 +80,22 @@ type Workers interface {
 	Freeze(ctx context.Context) (silent func() time.Duration, release func() error, err error)
 }
 
-// Service is the user's own, as far as it can be broken.
+// Service is the fault interface of the user's service.
 type Service interface {
-	// Ready returns nil when the service works.
+	// Ready returns nil if the service is ready.
 	Ready(ctx context.Context) error
-	// Kill ends one process by SIGKILL, and reports whether there was any. It is started again.
+	// Kill sends SIGKILL to one process, and reports whether there was one. The process is
+	// restarted.
 	Kill() bool
-	// Freeze stops one process until release.
+	// Freeze suspends one process until release is called.
 	Freeze() (release func(), err error)
-	// Halt lets the service end, and keeps it from being started again until release.
+	// Halt stops the service and prevents its restart until release is called.
 	Halt() (release func())
-	// Broken returns how many processes have ended by Kill or Halt, and how many were frozen.
+	// Broken returns how many processes Kill and Halt have ended, and how many were frozen.
 	Broken() (ended, frozen int64)
 }
 
-// Database is that of the run, as far as it can be broken.
+// Database is the fault interface of the run's database.
 type Database interface {
 	Ping(ctx context.Context) error
 	PoolStats() postgres.PoolStats
@@ -103,13 +104,13 @@ type Database interface {
 	LockRow(ctx context.Context, sku string) (*postgres.RowLock, error)
 }
 
-// New returns a runner that can be told of messages.
+// New returns a Runner that is ready to observe events.
 func New(c Config) *Runner {
 	if c.Gaps == nil {
 		c.Gaps = func() ledger.Gaps { return 0 }
 	}
 	width := storm.BinWidth(c.Plan.ShortestTier())
-	if c.Tap != nil { // returns are counted as in the service's log, whichever of its delays are known
+	if c.Tap != nil { // match the service's log, whichever delays are known
 		width = time.Second
 	}
 	r := &Runner{Config: c, storm: storm.NewRecorder(width)}
@@ -122,7 +123,8 @@ func New(c Config) *Runner {
 	return r
 }
 
-// Prepare places the profile's faults on the run's clock. The error says which of them this machine cannot have.
+// Prepare schedules the profile's faults on the run's clock. It returns an error if one of them
+// cannot be injected here.
 func (r *Runner) Prepare(w Workers) error {
 	r.workers = w
 	l := &r.Profile.Load
@@ -130,10 +132,10 @@ func (r *Runner) Prepare(w Workers) error {
 	return r.timeline.Available()
 }
 
-// Run carries the faults out, and returns when all are healed. When ctx ends no further one begins.
+// Run injects the faults and returns when all are healed. No further fault starts once ctx is done.
 func (r *Runner) Run(ctx context.Context) { r.timeline.Run(ctx) }
 
-// LoadObservers returns who hears of the load.
+// LoadObservers returns the Runner's observers of load events.
 func (r *Runner) LoadObservers() event.Load {
 	var all event.Load
 	if len(r.Profile.Faults) > 0 {
@@ -145,7 +147,7 @@ func (r *Runner) LoadObservers() event.Load {
 	return all
 }
 
-// WorkObservers returns who hears of the work.
+// WorkObservers returns the Runner's observers of worker events.
 func (r *Runner) WorkObservers() event.Work {
 	var all event.Work
 	if r.meter != nil {
@@ -160,7 +162,8 @@ func (r *Runner) WorkObservers() event.Work {
 	return all
 }
 
-// returnsTo adapts a counter of returns to the wire, where only a delivery shows one.
+// returnsTo adapts a counter of returns from retry tiers to the wire, where a return is visible
+// only as a delivery.
 func (r *Runner) returnsTo(counter event.WorkObserver) event.WorkObserver {
 	if r.Tap != nil {
 		return storm.OnDelivery{WorkObserver: counter}
@@ -175,10 +178,11 @@ func (r *Runner) Observe(e *wiretap.Event) {
 	}
 }
 
-// Meter returns the source of the retry storm size, or nil if it cannot be measured. The result has the peak of what was polled from it.
+// Meter returns the source of the retry storm size, or nil if it cannot be measured. The result
+// reports the peak of the polled values.
 func (r *Runner) Meter() *storm.Meter { return r.meter }
 
-// Viewed hears of the oldest message and of the retries under way.
+// Viewed records a sample of the oldest message's age and the number of pending retries.
 func (r *Runner) Viewed(v ledger.View) {
 	r.debtMax = max(r.debtMax, v.RetryDebt)
 	if len(r.Profile.Faults) > 0 {

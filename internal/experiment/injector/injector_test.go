@@ -26,7 +26,7 @@ import (
 	"spillway/workers/service"
 )
 
-// of returns the faults of a profile whose timeline has some entries.
+// newRunner returns a Runner whose timeline has the given entries.
 func of(p *profile.Profile, entries ...fault.Entry) *Runner {
 	r := New(Config{Profile: p, Plan: &topology.Plan{}, Messages: ledger.New(nil, 0, 0)})
 	r.timeline = fault.NewTimeline(event.NewClock(), 0, entries, nil)
@@ -57,7 +57,7 @@ func TestAFaultThatCameTooLateIsNamedWithTheReason(t *testing.T) {
 	r.Run(t.Context())
 	f := &verdict.Findings{}
 	r.Report(&part.Outcome{}, &result.Result{}, f)
-	if found := f.All(); len(found) != 1 || found[0].Code != "fault-missing" || !strings.Contains(found[0].Message, "broker.memory-alarm was left out: the load was over") {
+	if found := f.All(); len(found) != 1 || found[0].Code != "fault-missing" || !strings.Contains(found[0].Message, "broker.memory-alarm was skipped: the load ended") {
 		t.Errorf("findings %+v, want one that names the fault and says why", found)
 	}
 }
@@ -74,7 +74,7 @@ func TestAFaultWithoutEffectIsNamedWithWhatToLookAt(t *testing.T) {
 		r.Run(t.Context())
 		f := &verdict.Findings{}
 		r.Report(&part.Outcome{}, &result.Result{}, f)
-		if found := f.All(); len(found) != 1 || found[0].Code != "fault-without-mark" || !strings.HasSuffix(found[0].Message, "; check that there is load on what it breaks (errors 0)") {
+		if found := f.All(); len(found) != 1 || found[0].Code != "fault-without-mark" || !strings.HasSuffix(found[0].Message, "; check that its target is under load (errors 0)") {
 			t.Errorf("findings %+v, want one that says what to look at", found)
 		}
 	})
@@ -148,7 +148,7 @@ func TestOnlyWhatTookLongerThanTheBoundIsSlow(t *testing.T) {
 	s := &slowAnswers{confirms: []*slow{confirms}, handlers: []*slow{handlers}}
 	for _, took := range []time.Duration{time.Second - 1, time.Second, time.Second + 1, time.Minute} {
 		s.Settled(event.Settled{Sent: time.Hour, At: time.Hour + took, Outcome: broker.Confirmed})
-		s.Settled(event.Settled{Sent: time.Hour, At: time.Hour + took, Outcome: broker.Unknown}) // no answer is not a slow one
+		s.Settled(event.Settled{Sent: time.Hour, At: time.Hour + took, Outcome: broker.Unknown}) // not a response, so not a slow one
 		s.Handled(event.Handled{Started: time.Hour, Finished: time.Hour + took})
 	}
 	if c, h := confirms.n.Load(), handlers.n.Load(); c != 2 || h != 2 {
@@ -156,7 +156,8 @@ func TestOnlyWhatTookLongerThanTheBoundIsSlow(t *testing.T) {
 	}
 }
 
-// TestOnlyAnAnswerEndsASilence has publishes without one that are given up again and again, each time before the silence counts as one.
+// Publishes time out repeatedly, each sooner than minSilence. Those timeouts must not end the
+// silence.
 func TestOnlyAnAnswerEndsASilence(t *testing.T) {
 	t.Parallel()
 	for outcome, want := range map[broker.Outcome]time.Duration{broker.Unknown: 2 * time.Second, broker.Confirmed: 0, broker.Returned: 0, broker.Nacked: 0} {
@@ -173,7 +174,7 @@ func TestOnlyAnAnswerEndsASilence(t *testing.T) {
 	}
 }
 
-// TestTheRelaysOfEventsAreOnTheWorkersSide: else a fault that closes one side's connections would always spare them.
+// Otherwise a fault that closes one side's connections would never affect the event relays.
 func TestTheRelaysOfEventsAreOnTheWorkersSide(t *testing.T) {
 	t.Parallel()
 	for side, want := range map[string]bool{profile.SideProducer: false, profile.SideWorkers: true} {
@@ -222,7 +223,7 @@ func TestRedeliveriesProveNothingWhereMessagesGoBackAnyway(t *testing.T) {
 	}
 }
 
-// control is a stack whose services are held in trouble on paper; the real ones are tested with the stack.
+// control is a fake stack that records disruptions. Package stack tests the real ones.
 type control struct {
 	stack.Control
 	calls []string
@@ -233,12 +234,12 @@ func (c *control) Hold(_ context.Context, service string, d stack.Disruption) (s
 	return func(context.Context) error { c.calls = append(c.calls, "released"); return nil }, nil
 }
 
-// well is a database that answers.
+// healthyDatabase responds to every ping.
 type well struct{ Database }
 
 func (well) Ping(context.Context) error { return nil }
 
-// TestAFaultOfAServerIsATroubleOfItsStack waits before it kills a broker, so as to keep a defect of the broker's out of runs that are about something else.
+// Killing the broker must also wait for minQueueAge.
 func TestAFaultOfAServerIsATroubleOfItsStack(t *testing.T) {
 	t.Parallel()
 	for kind, want := range map[string]string{
@@ -264,21 +265,22 @@ func TestAFaultOfAServerIsATroubleOfItsStack(t *testing.T) {
 			}
 			r.Control = func(string) stack.Control { return nil } // given by address
 			if err := makers[kind](r, profile.Fault{Kind: kind}).Available(); !errors.Is(err, fault.ErrUnavailable) {
-				t.Errorf("%s of another's server: %v", kind, err)
+				t.Errorf("%s on an external server: %v", kind, err)
 			}
 		})
 	}
 	for _, kind := range profile.FaultKinds() {
 		if makers[kind.Name] == nil {
-			t.Errorf("a profile may have %s, which nobody makes", kind.Name)
+			t.Errorf("fault %s has no builder", kind.Name)
 		}
 	}
 }
 
-// unbound is a broker that takes a second to bind queues again, and does not say what is bound, as without the management API.
+// unbound is a broker that takes a second to restore bindings and cannot list them, as without the
+// management API.
 type unbound struct {
 	admin.Breakable
-	now, most atomic.Int64 // faults that have removed the bindings
+	now, most atomic.Int64 // concurrent faults that have removed the bindings
 }
 
 func (b *unbound) Unbind(admin.Target) admin.Disruption {
@@ -313,7 +315,7 @@ func TestWhatMendsAFaultLeavesTheNextOfItsKindAlone(t *testing.T) {
 	})
 }
 
-// handlers fail for as long as they are told to.
+// handlers records the share of simulated failures.
 type handlers struct {
 	Workers
 	failing float64
@@ -334,6 +336,6 @@ func TestFailingWorkersAreHealed(t *testing.T) {
 		t.Errorf("%v of them fail, %v after Heal", h.failing, err)
 	}
 	if got := f.Evidence(); !slices.Equal(got, []fault.Evidence{{Name: "simulated_failures", Value: 3}}) {
-		t.Errorf("marks %v", got)
+		t.Errorf("evidence %v", got)
 	}
 }

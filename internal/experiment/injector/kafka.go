@@ -46,11 +46,11 @@ func noteKafka(p *profile.Profile, f *verdict.Findings) {
 		return
 	}
 	if p.Kafka.Membership == profile.MembershipAuto && p.StaticMembers() {
-		f.Info("static-members", "the workers were static members (group.instance.id), so each replacement took over at once; "+
+		f.Info("static-members", "the workers were static members (group.instance.id), so each replacement took over immediately; "+
 			"with kafka.membership dynamic, each kill stalls the partitions for the session timeout of %v", profile.LeaseOf(p.Workers.Heartbeat))
 	}
 	if slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return f.Kind == profile.FaultCloseConnections }) {
-		f.Info("members-removed", "Kafka closes no connections on request, so %s removed the workers from their group: "+
-			"they lost their partitions without a last commit, and reconnected", profile.FaultCloseConnections)
+		f.Info("members-removed", "Kafka cannot close connections on request, so %s removed the workers from their group: "+
+			"they lost their partitions without a final commit, and reconnected", profile.FaultCloseConnections)
 	}
 }

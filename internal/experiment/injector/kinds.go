@@ -10,7 +10,7 @@ import (
 	"spillway/internal/stack"
 )
 
-// makers make a fault of the profile, by its kind.
+// builders maps each kind of fault to its constructor.
 var makers = map[string]func(*Runner, profile.Fault) fault.Fault{
 	profile.FaultPostgresStop:   databaseIn(stack.Stopped),
 	profile.FaultPostgresFreeze: databaseIn(stack.Frozen),
@@ -48,8 +48,9 @@ var makers = map[string]func(*Runner, profile.Fault) fault.Fault{
 	profile.FaultWorkersFreeze: (*Runner).workersFreeze,
 }
 
-// entries places the profile's faults on the run's time base: their times count from the start of the measured load. Two of a kind come one after the
-// other, as those of a server do: what mends the first would mend the second, too.
+// entries schedules the profile's faults relative to the start of the measured load. Faults of the
+// same kind and target, or on the same server, run one after the other, because healing the first
+// would also heal the second.
 func (r *Runner) entries() []fault.Entry {
 	var entries []fault.Entry
 	for _, f := range r.Profile.Faults {
@@ -57,7 +58,7 @@ func (r *Runner) entries() []fault.Entry {
 		if held, holds := e.Fault.(*fault.HeldFault); holds && held.Server != "" {
 			e.Server = held.Server
 		}
-		if f.Kind == profile.FaultServiceLostAck { // it waits for acks, which a service that is killed meanwhile does not send
+		if f.Kind == profile.FaultServiceLostAck { // it needs acks, which a killed service does not send
 			e.Server = profile.FaultServiceKill + " " + f.Target
 		}
 		entries = append(entries, e)
@@ -65,8 +66,9 @@ func (r *Runner) entries() []fault.Entry {
 	return entries
 }
 
-// Unsupported says which setting of the profile keeps it from having a fault; "" when none does. A killed run leaves the topology
-// as it is, which harms nobody where nobody else uses it: so what is not the run's own is not taken apart.
+// Unsupported returns the reason why the profile's settings rule out a fault, or "" if they do not.
+// Topology faults require queues that the run owns, because a killed run cannot restore what it
+// changed.
 func Unsupported(p *profile.Profile, f profile.Fault) string {
 	family, _, _ := strings.Cut(f.Kind, ".")
 	t := &p.Topology

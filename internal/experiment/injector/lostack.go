@@ -39,7 +39,8 @@ func (l *lostAcks) counts() []fault.Evidence {
 	return []fault.Evidence{{Name: "acks_dropped", Value: float64(l.dropped.Load())}}
 }
 
-// Heal implements fault.Fault. If no ack came at all, a longer window is rarely the remedy, so the error names the likely cause first.
+// Heal implements fault.Fault. If no ack was seen at all, a longer window rarely helps, so the
+// error names the likely cause first.
 func (l *lostAcks) Heal(ctx context.Context) error {
 	err := l.Repeated.Heal(ctx)
 	switch {

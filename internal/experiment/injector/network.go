@@ -8,7 +8,8 @@ import (
 	"spillway/internal/profile"
 )
 
-// NewLink returns a way to a server that is longer by what the profile says, and that a fault can make worse; nil when it asks for neither.
+// NewLink returns a proxy to the target server that adds the profile's network delay, and that
+// faults can degrade. It returns nil if the profile needs neither.
 func NewLink(ctx context.Context, p *profile.Profile, target string) (*fault.Link, error) {
 	if !p.Disturbs(target) {
 		return nil, nil //nolint:nilnil // no link is the usual case, and no error
@@ -22,8 +23,8 @@ func NewLink(ctx context.Context, p *profile.Profile, target string) (*fault.Lin
 	return link, nil
 }
 
-// slowAnswer is from when on an answer is slow where the fault has no delay of its own: several times what one takes
-// otherwise.
+// slowResponse is the bound for a slow response under a fault that has no delay of its own. It is
+// several times a normal response time.
 const slowAnswer = 100 * time.Millisecond
 
 func (r *Runner) networkFault(f profile.Fault) fault.Fault {
@@ -46,7 +47,7 @@ func (r *Runner) networkFault(f profile.Fault) fault.Fault {
 			h.Counts = r.databaseEvidence
 		}
 	}
-	if _, invited := link.Others(); invited { // the fault is for them, whatever we felt of it
+	if _, invited := link.Others(); invited { // the fault targets the service's traffic
 		h.Counts = func() []fault.Evidence {
 			packets, _ := link.Others()
 			return []fault.Evidence{{Name: "service_packets", Value: float64(packets)}}
@@ -56,7 +57,8 @@ func (r *Runner) networkFault(f profile.Fault) fault.Fault {
 	return h
 }
 
-// slowEvidence counts the answers of a target that take longer than a bound.
+// slowEvidence counts the target's responses that take longer than bound, plus the configured
+// network delay.
 func (r *Runner) slowEvidence(target string, bound time.Duration) func() []fault.Evidence {
 	count := &slow{bound: bound + r.Profile.Network.Delay(target)}
 	if target == profile.TargetDatabase {

@@ -21,11 +21,11 @@ func (r *Runner) Report(o *part.Outcome, res *result.Result, f *verdict.Findings
 	r.distrust(o, f)
 	noteKafka(r.Profile, f)
 	if res.RetryStorm.Outcome == string(storm.Metastable) {
-		f.Warn("metastable", "after the fault the goodput did not come back while load was offered")
+		f.Warn("metastable", "goodput did not recover after the fault for as long as the load lasted")
 	}
 }
 
-// distrust names the faults that tested nothing.
+// findIneffective records the faults that failed, were skipped or had no effect.
 func (r *Runner) distrust(o *part.Outcome, f *verdict.Findings) {
 	windows := r.timeline.Windows()
 	for _, w := range windows {
@@ -33,19 +33,19 @@ func (r *Runner) distrust(o *part.Outcome, f *verdict.Findings) {
 		case w.Err != nil:
 			f.Invalid("fault-failed", "fault %s: %v", w.Kind, w.Err)
 		case !w.HadEffect() && r.Profile.Service.Unchecked() && slices.ContainsFunc(w.Evidence, ofDatabase):
-			f.Warn("fault-unseen", "whether the service felt the fault %s is not known: set service.done.sql or service.done.event", w.Kind)
-		case !w.HadEffect() && !w.Cut: // a fault that was cut short may have had no time for an effect
-			f.Invalid("fault-without-mark", "fault %s had no effect, so it tested nothing; check that there is load on what it breaks%s",
+			f.Warn("fault-unseen", "it is unknown whether fault %s affected the service; set service.done.sql or service.done.event", w.Kind)
+		case !w.HadEffect() && !w.Cut: // a truncated fault may have had no time to take effect
+			f.Invalid("fault-without-mark", "fault %s had no effect, so it tested nothing; check that its target is under load%s",
 				w.Kind, evidenceText(w.Evidence))
 		}
 	}
 	tooLate := r.timeline.TooLate()
 	for _, kind := range tooLate {
-		f.Invalid("fault-missing", "fault %s was left out: the load was over when those before it were healed; leave more time after them, "+
-			"or offer for longer", kind)
+		f.Invalid("fault-missing", "fault %s was skipped: the load ended before the preceding faults were healed; leave more time after them, "+
+			"or raise load.duration", kind)
 	}
 	if planned, known := len(r.Profile.Faults), len(windows)+len(tooLate); known < planned && !o.Interrupted && !o.OutOfTime {
-		f.Invalid("fault-missing", "%d of %d faults were carried out", len(windows), planned)
+		f.Invalid("fault-missing", "only %d of %d faults were injected", len(windows), planned)
 	}
 }
 
@@ -61,8 +61,9 @@ func evidenceText(evidence []fault.Evidence) string {
 	return " (" + strings.Join(pairs, ", ") + ")"
 }
 
-// storms measures each fault window, and returns the worst for the run: the one with the largest area, then the longest
-// recovery. Amplification and size are those of the whole run, with or without a fault.
+// storms analyses each fault window. It also returns the worst storm: that with the largest area,
+// then the longest recovery. The worst storm's amplification and size cover the whole run, even
+// without faults.
 func (r *Runner) storms(o *part.Outcome, res *result.Result) ([]result.Fault, result.Storm) {
 	amplification, gaps := r.amplification(), r.Gaps()
 	worst := result.Storm{Amplification: amplification}
@@ -94,7 +95,8 @@ func (r *Runner) storms(o *part.Outcome, res *result.Result) ([]result.Fault, re
 	return faults, worst
 }
 
-// analyse measures the windows. Of a user's service it takes the ages from the history, in which they also fall when messages are lost: that is no recovery.
+// analyse measures the storm of each window. For a user's service it takes ages from the history.
+// Those also fall when messages are lost, so a run with losses never counts as recovered.
 func (r *Runner) analyse(o *part.Outcome, windows []storm.Window) []storm.Storm {
 	series := r.storm.Series()
 	if o.History == nil {
@@ -112,7 +114,7 @@ func (r *Runner) analyse(o *part.Outcome, windows []storm.Window) []storm.Storm 
 	return all
 }
 
-// never stands for a recovery that did not come, when recoveries are compared.
+// never is the recovery time used in comparisons when there was no recovery.
 const never = 1e18
 
 func orInfinite(x *float64) float64 {
@@ -137,7 +139,7 @@ func stormOf(s storm.Storm, gaps ledger.Gaps) result.Storm {
 	return out
 }
 
-// drainEnd is the last instant at which the path was watched.
+// drainEnd returns when the drain ended, or when the load did if there was no drain.
 func drainEnd(o *part.Outcome, res *result.Result) time.Duration {
 	for _, p := range res.Phases {
 		if p.Name == part.PhaseDrain {
@@ -147,7 +149,8 @@ func drainEnd(o *part.Outcome, res *result.Result) time.Duration {
 	return o.OfferedUntil
 }
 
-// amplification is deliveries per distinct message delivered; nil when none was, or when deliveries are unknown.
+// amplification returns the deliveries per distinct delivered message, or nil if there were none or
+// they are unknown.
 func (r *Runner) amplification() *float64 {
 	c := r.Messages.Counts()
 	if c.Distinct == 0 || r.Gaps().Has(ledger.NoDeliveries) {

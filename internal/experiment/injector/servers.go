@@ -14,23 +14,24 @@ import (
 	"spillway/internal/stack"
 )
 
-// declareSettles is how long after the declaration of a queue the broker may be killed. RabbitMQ 4.3.6 writes the registration
-// of a new quorum queue late: killed 0.5 s after the declaration it came back with the queue empty, confirmed messages or
-// not, each time; after 1 s half of the times; after 2 s and more never (ran, 20 kills). What makes it safe is time
-// alone: no confirm tells of it. It is a defect of a queue's first seconds, and a run is about what comes later.
+// minQueueAge is the minimum time between declaring a queue and killing the broker. RabbitMQ 4.3.6
+// persists the registration of a new quorum queue late. In 20 kills, the queue came back empty
+// despite confirms: always after 0.5 s, half of the time after 1 s, and never after 2 s or more. No
+// confirm signals that it is safe, so waiting is the only option. The defect affects only a queue's
+// first seconds, which a run does not aim to test.
 const declareSettles = 5 * time.Second
 
-// GivenByAddress says why a server that is not ours is not broken.
+// ExternalServerReason explains why faults cannot be injected into an external server.
 func GivenByAddress(service string) string {
 	flag := "--uri"
 	if service == stack.PostgreSQL {
 		flag = "--postgres"
 	}
-	return fmt.Sprintf("%s was given by address, and spillway breaks only servers that it started; "+
-		"leave %s out, in the environment too, or start a stack with `spillway stack up`", service, flag)
+	return fmt.Sprintf("%s was given by address, and spillway injects faults only into servers that it started; "+
+		"omit %s and its environment variable, or start a stack with `spillway stack up`", service, flag)
 }
 
-// inTrouble is a fault of a server, which the stack that it belongs to holds in trouble.
+// serverFault returns a fault in which the stack disrupts one of its servers.
 func (r *Runner) inTrouble(f profile.Fault, service string, d stack.Disruption) *fault.HeldFault {
 	h, control := &fault.HeldFault{Name: f.Kind, Server: service}, r.Control(service)
 	if control == nil {
@@ -63,16 +64,17 @@ func brokerIn(d stack.Disruption) func(*Runner, profile.Fault) fault.Fault {
 	}
 }
 
-// broker returns what a stack calls the run's broker.
+// broker returns the stack's name for the run's broker.
 func (r *Runner) broker() string { return cmp.Or(r.Profile.Broker, stack.RabbitMQ) }
 
-// pingBroker logs in.
+// pingBroker checks the broker by logging in.
 func (r *Runner) pingBroker(ctx context.Context) error {
 	_, _, err := r.Login(ctx)
 	return err
 }
 
-// clusterFault breaks one node of several. Which one is decided when it is to break: the leader moves.
+// clusterFault disrupts one node of a cluster. The node is chosen when the fault starts, because
+// the leader can move.
 func (r *Runner) clusterFault(f profile.Fault) fault.Fault {
 	w, d, leads := &clusterWatch{Runner: r}, stack.Killed, f.Kind == profile.FaultLeaderLoss
 	if f.Kind == profile.FaultPartition {
@@ -90,17 +92,17 @@ func (r *Runner) clusterFault(f profile.Fault) fault.Fault {
 	return h
 }
 
-var errNoLeader = errors.New("no node of the stack leads the work queue")
+var errNoLeader = errors.New("no node of the stack is the leader of the work queue")
 
-// clusterWatch is what is seen of a cluster while one of its nodes is broken.
+// clusterWatch collects evidence while a node of a cluster is down.
 type clusterWatch struct {
 	*Runner
-	before  string       // the leader's name
+	before  string       // the leader before the fault
 	missing atomic.Int64 // nodes
 	changes atomic.Int64 // 0 or 1
 }
 
-// choose returns the node that leads the work queue, or the first that does not.
+// choose returns the leader of the work queue if leads is set, and otherwise the first other node.
 func (w *clusterWatch) choose(ctx context.Context, leads bool) (string, error) {
 	leader, err := w.Broker.Leader(ctx)
 	if err != nil {
@@ -112,7 +114,7 @@ func (w *clusterWatch) choose(ctx context.Context, leads bool) (string, error) {
 			return n.Service, nil
 		}
 	}
-	return "", fmt.Errorf("%w: it is %q", errNoLeader, leader)
+	return "", fmt.Errorf("%w: the leader is %q", errNoLeader, leader)
 }
 
 func (w *clusterWatch) look(ctx context.Context) {
@@ -128,11 +130,12 @@ func (w *clusterWatch) marks() []fault.Evidence {
 		fault.Evidence{Name: "leader_changes", Value: float64(w.changes.Load()), Informative: true})
 }
 
-// NoWayToClose is why connections cannot be closed by a broker that is not ours, without the management API.
-const NoWayToClose = "closing connections takes a broker of our own, or the management API: set topology.management to full and give --management"
+// CannotCloseConnections explains why an external broker without the management API cannot close
+// connections.
+const NoWayToClose = "closing connections requires a broker that spillway started, or the management API: set topology.management to full and pass --management"
 
-// closeConnections lets the broker close connections of the run. The other side has done nothing wrong: what was in flight has no answer, and
-// what was delivered and not acked comes again.
+// closeConnections makes the broker close the run's connections. In-flight publishes get no
+// confirm, and unacked deliveries are redelivered.
 func (r *Runner) closeConnections(f profile.Fault) fault.Fault {
 	if f.Side == profile.SideWorkers && r.Profile.Service.Given() {
 		return r.closeServiceConnections(f)
@@ -148,7 +151,7 @@ func (r *Runner) closeConnections(f profile.Fault) fault.Fault {
 	return c
 }
 
-// connectionsOf returns what the names of a side's connections begin with; nothing for all of them.
+// connectionsOf returns the name prefixes of a side's connections, or nil for all connections.
 func connectionsOf(side string) []string {
 	switch side {
 	case profile.SideProducer:

@@ -8,7 +8,7 @@ import (
 	"spillway/internal/profile"
 )
 
-// serviceKill ends processes of the user's service one after the other.
+// serviceKill kills processes of the user's service, one at a time.
 func (r *Runner) serviceKill(f profile.Fault) fault.Fault {
 	return &fault.Repeated{
 		Name: f.Kind, Times: f.Times, For: f.For, Ping: r.Service.Ready,
@@ -17,7 +17,8 @@ func (r *Runner) serviceKill(f profile.Fault) fault.Fault {
 	}
 }
 
-// serviceFreeze stops one process. What it holds stays with it until it goes on, or the broker gives its connection up.
+// serviceFreeze suspends one process. It keeps its unacked messages until it resumes or the broker
+// drops its connection.
 func (r *Runner) serviceFreeze(f profile.Fault) fault.Fault {
 	return &fault.HeldFault{
 		Name: f.Kind, Ping: r.Service.Ready,
@@ -35,7 +36,7 @@ func (r *Runner) serviceFreeze(f profile.Fault) fault.Fault {
 	}
 }
 
-// serviceStop is what a deployment does, with time between the end and the start.
+// serviceStop stops the service and restarts it after a pause, as a deployment does.
 func (r *Runner) serviceStop(f profile.Fault) fault.Fault {
 	return &fault.HeldFault{
 		Name: f.Kind, Ping: r.Service.Ready, Counts: r.processesEnded,
@@ -46,7 +47,8 @@ func (r *Runner) serviceStop(f profile.Fault) fault.Fault {
 	}
 }
 
-// closeServiceConnections lets the broker close every connection of the service, whatever names they have.
+// closeServiceConnections makes the broker close all of the service's connections, regardless of
+// their names.
 func (r *Runner) closeServiceConnections(f profile.Fault) fault.Fault {
 	var closed atomic.Int64
 	return &fault.Repeated{

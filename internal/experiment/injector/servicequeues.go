@@ -27,7 +27,7 @@ func (r *Runner) blockQueues(f profile.Fault, target admin.Target) fault.Fault {
 	case !canBlock:
 		h.Unavailable = "this broker cannot block the queues of a service"
 	case r.Tap == nil:
-		h.Unavailable = "only the wire shows whether the service meets the fault; see service.observe"
+		h.Unavailable = "the fault's effect on the service is visible only on the wire; see service.observe"
 	case target == admin.Parking && r.Plan.Parking == "":
 		h.Unavailable = "no parking queue is known; set service.parking"
 	case len(w.queues) == 0:
@@ -39,17 +39,18 @@ func (r *Runner) blockQueues(f profile.Fault, target admin.Target) fault.Fault {
 	return h
 }
 
-// blockWatch counts the messages that a service sends to blocked queues in vain. It is safe for concurrent use.
+// blockWatch counts the messages that a service fails to send to blocked queues. It is safe for
+// concurrent use.
 type blockWatch struct {
 	queues        []string
 	countsRejects bool // a reject without requeue sends a message to the queues
 	depths        func(ctx context.Context) (map[string]int, error)
 
-	routes      atomic.Pointer[[]topology.Binding] // to the queues; nil outside the fault
-	blocked     atomic.Bool                        // all queues are; blocking many takes a while
+	routes      atomic.Pointer[[]topology.Binding] // bindings to the queues; nil outside the fault
+	blocked     atomic.Bool                        // all queues are blocked, which can take a while
 	refused     atomic.Int64                       // nacked or returned
-	unconfirmed atomic.Int64                       // sent in a way that has no response
-	missing     atomic.Int64                       // of the unconfirmed, those that did not arrive
+	unconfirmed atomic.Int64                       // sent without a confirm
+	missing     atomic.Int64                       // unconfirmed messages that did not arrive
 }
 
 // Observe implements wiretap.Observer.
@@ -98,7 +99,7 @@ func (w *blockWatch) hold(blocker admin.Blocker) holdFunc {
 		return func(ctx context.Context) error {
 			w.routes.Store(nil)
 			broker.Wait(ctx, arrivalGrace)
-			if end, err := w.depth(ctx); errors.Join(startErr, err) == nil { // else nothing is proved
+			if end, err := w.depth(ctx); errors.Join(startErr, err) == nil { // without both depths there is no evidence
 				w.missing.Store(max(0, w.unconfirmed.Load()-max(0, end-start)))
 			}
 			return unblock(ctx)
@@ -106,7 +107,8 @@ func (w *blockWatch) hold(blocker admin.Blocker) holdFunc {
 	}
 }
 
-// arrivalGrace lets the last counted message arrive. One can: a quorum queue overshoots its limit, and ignores it for at-most-once dead letters.
+// arrivalGrace is the time for the last counted message to arrive. Some do arrive: a quorum queue
+// overshoots its length limit, and ignores it for at-most-once dead letters.
 const arrivalGrace = 200 * time.Millisecond
 
 // depth returns the number of ready messages in the queues.

@@ -50,7 +50,7 @@ func TestBlockedQueueEvidence(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var r *Runner
-			depth, b := 3, blockable{whileBlocking: func() { r.watchers[0].Observe(&row.event) }} // only a nack proves anything then
+			depth, b := 3, blockable{whileBlocking: func() { r.watchers[0].Observe(&row.event) }} // only a nack counts while blocking is in progress
 			r = New(Config{
 				Profile: &profile.Profile{Service: profile.UserService{Queue: "q"}}, Plan: &topology.Plan{Parking: "parking"}, Broker: b, Tap: &wiretap.Proxy{},
 				Depths: func(context.Context) (map[string]int, error) { return map[string]int{"parking": depth}, nil },

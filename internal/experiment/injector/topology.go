@@ -39,8 +39,8 @@ func (r *Runner) bindingRemoved(f profile.Fault) fault.Fault {
 	}
 }
 
-// awaitConfirms waits until the broker has answered as many publishes as were made by now: what it returns comes late on a busy machine, and
-// belongs to the fault that is about to end.
+// awaitConfirms waits until the broker has responded to as many publishes as have been sent so far.
+// On a busy machine returns arrive late, but they belong to the fault that is about to end.
 func (r *Runner) awaitConfirms(ctx context.Context) error {
 	made := r.Messages.Counts().Publishes
 	for {
@@ -56,7 +56,8 @@ func (r *Runner) awaitConfirms(ctx context.Context) error {
 
 const answerPoll = 5 * time.Millisecond
 
-// parkingUnavailable keeps messages from the parking lot. With park_via reject the broker holds them, and says how many.
+// parkingUnavailable prevents messages from reaching the parking queue. With park_via reject, the
+// broker holds them and reports their number.
 func (r *Runner) parkingUnavailable(f profile.Fault) fault.Fault {
 	if r.Profile.Service.Given() {
 		return r.blockQueues(f, admin.Parking)
@@ -78,10 +79,10 @@ func (r *Runner) parkingUnavailable(f profile.Fault) fault.Fault {
 	}
 }
 
-// holdFunc is what fault.HeldFault.Hold is.
+// holdFunc is the type of fault.HeldFault.Hold.
 type holdFunc = func(ctx context.Context) (func(context.Context) error, error)
 
-// before lets look be called ahead of the release.
+// beforeRelease wraps hold so that sample is called just before the release.
 func before(hold holdFunc, look func(context.Context)) holdFunc {
 	return func(ctx context.Context) (func(context.Context) error, error) {
 		release, err := hold(ctx)
@@ -95,7 +96,8 @@ func before(hold holdFunc, look func(context.Context)) holdFunc {
 	}
 }
 
-// policyRemoved takes the delays from the tiers. What lies there has no time to live any more, and gets it back with them.
+// policyRemoved removes the policies that set the tiers' delays. Messages in the tiers have no TTL
+// until the policies are restored.
 func (r *Runner) policyRemoved(f profile.Fault) fault.Fault {
 	var overdue atomic.Int64
 	forgotten := r.Broker.ForgetDelays()
@@ -108,8 +110,8 @@ func (r *Runner) policyRemoved(f profile.Fault) fault.Fault {
 	}
 }
 
-// overdueRetries returns how many more messages lie in the tiers than are still due to: the ledger goes by their delays, and the
-// broker says what is there. 0 when it does not.
+// overdueRetries returns how many more messages the broker reports in the retry tiers than the
+// ledger expects from their delays. It returns 0 if the broker does not respond.
 func (r *Runner) overdueRetries(ctx context.Context) int64 {
 	ready, err := r.Depths(ctx)
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"spillway/workers"
 )
 
-// workersFail lets handlers fail by themselves for a while.
+// workersFail makes handlers simulate failures during the fault.
 func (r *Runner) workersFail(f profile.Fault) fault.Fault {
 	window := settings.Shares(f.Fail)
 	return &fault.HeldFault{
@@ -25,7 +25,8 @@ func (r *Runner) workersFail(f profile.Fault) fault.Fault {
 	}
 }
 
-// workersKill ends worker processes by SIGKILL when a delivery has come to a point.
+// workersKill sends SIGKILL to a worker process when one of its deliveries reaches the configured
+// point.
 func (r *Runner) workersKill(f profile.Fault) fault.Fault {
 	return &fault.Repeated{
 		Name: f.Kind, Times: f.Times, For: f.For,
@@ -34,8 +35,8 @@ func (r *Runner) workersKill(f profile.Fault) fault.Fault {
 	}
 }
 
-// workersFreeze stops one process of workers. What it holds, and what the broker goes on to send it, is trapped until its
-// connection is given up.
+// workersFreeze suspends one worker process. Its unacked messages, and any that the broker still
+// sends it, are stuck until it resumes or its connection is dropped.
 func (r *Runner) workersFreeze(f profile.Fault) fault.Fault {
 	silent := func() time.Duration { return 0 }
 	return &fault.HeldFault{
@@ -47,7 +48,7 @@ func (r *Runner) workersFreeze(f profile.Fault) fault.Fault {
 			}
 			silent = since
 			return func(context.Context) error {
-				until := since() // and not what it is after it has told again
+				until := since() // the silence resets once the process resumes
 				silent = func() time.Duration { return until }
 				return release()
 			}, nil

@@ -1,4 +1,5 @@
-// Package traceexport is the part of a run that sends traces of its messages, and says in the result where to find those that matter.
+// Package traceexport is the part of a run that exports message traces and lists the notable ones
+// in the result.
 package traceexport
 
 import (
@@ -11,7 +12,7 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// Traces is an observer of the run's messages.
+// Traces observes the run's messages and exports their traces.
 type Traces struct {
 	part.None
 	*trace.Recorder
@@ -20,7 +21,7 @@ type Traces struct {
 	truth *ledger.Truth // what the audit found
 }
 
-// New returns a part that is ready to hear of messages.
+// New returns a part that is ready to observe events.
 func New(cfg trace.Config) *Traces { return &Traces{Recorder: trace.New(cfg), cfg: cfg} }
 
 // Close implements part.Part.
@@ -32,7 +33,7 @@ func (t *Traces) Audit(_ context.Context, truth *ledger.Truth) error {
 	return nil
 }
 
-// Report implements part.Part: it makes the traces that had to wait for the end of the run.
+// Report implements part.Part. It exports the traces that depend on the audit.
 func (t *Traces) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
 	sum := t.End(func(seq int64, told bool) string {
 		switch found := t.truth.Found(seq); {
@@ -54,6 +55,6 @@ func (t *Traces) Report(o *part.Outcome, res *result.Result, f *verdict.Findings
 		}
 	}
 	if sum.Unsent > 0 {
-		f.Warn("traces-unsent", "%v did not take %d of %d spans: %v", t.cfg.Endpoint, sum.Unsent, sum.Sent+sum.Unsent, sum.Why)
+		f.Warn("traces-unsent", "%v did not accept %d of %d spans: %v", t.cfg.Endpoint, sum.Unsent, sum.Sent+sum.Unsent, sum.Why)
 	}
 }

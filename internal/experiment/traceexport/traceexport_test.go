@@ -19,7 +19,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestWhatTheServersHoldSaysWhichMessagesAreParkedOrLost has messages of which workers have told something else, or nothing.
+// The audit overrides what the workers reported, or did not report, about a message.
 func TestWhatTheServersHoldSaysWhichMessagesAreParkedOrLost(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
@@ -43,7 +43,7 @@ func TestWhatTheServersHoldSaysWhichMessagesAreParkedOrLost(t *testing.T) {
 			}
 			truth := ledger.NewTruth(6)
 			truth.Stored(0, ledger.InWork)
-			truth.Stored(1, ledger.InWork) // by a redrive
+			truth.Stored(1, ledger.InWork) // redriven
 			truth.Stored(2, ledger.InParking)
 			truth.Stored(3, ledger.InParking)
 			must.Do(t, traces.Audit(t.Context(), truth))

@@ -15,18 +15,19 @@ import (
 
 // databaseSamples sums the samples of pg_stat_activity.
 type databaseSamples struct {
-	n          int // that have succeeded
+	n          int // successful samples
 	sessions   map[postgres.Wait]int
-	err        error // of the first that has failed
-	hidden     bool  // sessions were hidden in one, so the others prove nothing
+	err        error // first error
+	hidden     bool  // a sample had hidden sessions, so all are unreliable
 	trips      int
-	roundTrips []time.Duration // a uniform sample of the trips
+	roundTrips []time.Duration // reservoir sample
 }
 
 // maxRoundTrips bounds the memory of a long run.
 const maxRoundTrips = 1024
 
-// errorPause follows a failed sample, so that a server that refuses it does not log ten errors a second.
+// errorPause is the pause after a failed sample, so that a server that rejects the query does not
+// log ten errors a second.
 const errorPause = time.Second
 
 func (m *Meter) watchDatabase(ctx context.Context) {

@@ -8,8 +8,9 @@ import (
 	"spillway/internal/profile"
 )
 
-// WorkerPrefetch returns Config.Prefetch for the built-in workers; nil if they ack on delivery, so that no prefetch limits them. Deliveries that
-// are finished, but whose ack waits for its batch, count as unacked. held returns those that are not finished.
+// WorkerPrefetch returns Config.Prefetch for the built-in workers, or nil if they ack on delivery
+// and so have no prefetch limit. Finished deliveries whose ack is waiting for its batch count as
+// unacked. held returns the number of unfinished deliveries.
 func WorkerPrefetch(p *profile.Profile, counts func() ledger.Counts, held func() int, reconnects func() int64) func(workers int) (float64, bool) {
 	if p.Workers.Ack == profile.AckOnDelivery || p.Workers.Ack == profile.AckAuto {
 		return nil
@@ -18,7 +19,7 @@ func WorkerPrefetch(p *profile.Profile, counts func() ledger.Counts, held func()
 	return func(workers int) (float64, bool) {
 		c := counts()
 		unacked := c.Delivered - c.Acked - c.Released - rejected(&p.Topology, &c)
-		if now := reconnects() + c.Released; now != losses { // a channel has ended, and its pending acks never come
+		if now := reconnects() + c.Released; now != losses { // a channel closed, so its pending acks are lost
 			lostAcks, losses = unacked-int64(held()), now
 		}
 		return float64(max(0, unacked-lostAcks)) / float64(workers*p.Workers.Prefetch), true
@@ -55,7 +56,8 @@ type channelID struct {
 
 type channelLimit struct{ consumers, prefetch int }
 
-// NewWirePrefetch returns one that must observe the proxy. unacked is wiretap.Proxy.Unacked.
+// NewWirePrefetch returns a WirePrefetch, which the caller must attach to the proxy. unacked is
+// wiretap.Proxy.Unacked.
 func NewWirePrefetch(queue string, unacked func() map[string]int) *WirePrefetch {
 	return &WirePrefetch{queue: queue, unacked: unacked, channels: map[channelID]channelLimit{}}
 }
@@ -82,7 +84,8 @@ func (w *WirePrefetch) Observe(e *wiretap.Event) {
 	}
 }
 
-// Share is Config.Prefetch. It reports false without consumers, and if one of them has no limit.
+// Share implements Config.Prefetch. It returns false if there are no consumers, or if one of them
+// has no limit.
 func (w *WirePrefetch) Share(int) (float64, bool) {
 	unacked := w.unacked()[w.queue]
 	w.mu.Lock()

@@ -1,6 +1,7 @@
-// Package utilization is the part of a run that reports where the time went: the stages of its messages, and how busy each resource was during the
-// measured load. What has events is summed exactly by package stages; the rest is sampled here. A source that fails leaves its measure null, and never
-// fails the run.
+// Package utilization is the part of a run that reports where the time went: the stages of its
+// messages, and how busy each resource was during the measured load. Package stages sums exactly
+// whatever has events; the rest is sampled here. A source that fails leaves its measure null and
+// never fails the run.
 package utilization
 
 import (
@@ -17,31 +18,31 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// Config is what a Meter measures. A limit of 0 or a nil source leaves its measure null.
+// Config configures a Meter. A limit of 0 or a nil source leaves its measure null.
 type Config struct {
 	Tracker *stages.Tracker
-	Hidden  func() []stages.Stage // the stages that cannot be seen, as far as is known by now
+	Hidden  func() []stages.Stage // stages currently known to be unobservable
 	Redact  func(string) string   // masks secrets in the text of an error
 
 	Workers     int // at the start
-	Concurrency int // handlers of each worker
+	Concurrency int // handlers per worker
 	PoolSize    int // connections of all handlers
 	Window      int // unconfirmed publishes of all publishers
 
-	Blocked  func(now time.Duration) time.Duration // the total so far
-	Prefetch func(workers int) (float64, bool)     // unacked deliveries / their limit; false if there is none now
-	Acquired func() int                            // connections in use, where handlers share them; nil if each holds its own
-	Relay    func() float64                        // share of lanes at work
+	Blocked  func(now time.Duration) time.Duration // total time the publishers were blocked
+	Prefetch func(workers int) (float64, bool)     // unacked deliveries / their limit; false without a limit
+	Acquired func() int                            // shared connections in use; nil if each handler has its own
+	Relay    func() float64                        // share of busy relay lanes
 	Flow     func(ctx context.Context) (flow, known bool, err error)
 	Database *postgres.Sampler
 }
 
-// Meter implements part.Part.
+// Meter is the part that samples utilization.
 type Meter struct {
 	part.None
 	cfg      Config
 	sampling part.Background
-	database databaseSamples // its goroutine owns it until Finish
+	database databaseSamples // owned by the sampling goroutine until Finish
 
 	mu          sync.Mutex // guards all below
 	measures    int        // calls of Measure: 1 during the measured load
@@ -57,10 +58,11 @@ type Meter struct {
 	flowErr     error
 }
 
-// New returns a meter that samples from Start on.
+// New returns a Meter. Start starts its sampling.
 func New(c Config) *Meter { return &Meter{cfg: c, workers: c.Workers} }
 
-// Mean intervals of sampling. A request to the management API costs the broker milliseconds, and its answer changes only every 5 s.
+// Mean sampling intervals. A request to the management API costs the broker milliseconds, and its
+// response changes only every 5 s.
 const (
 	levelInterval    = 50 * time.Millisecond
 	databaseInterval = 100 * time.Millisecond
@@ -86,7 +88,8 @@ func (m *Meter) Start(hard context.Context) error {
 	return nil
 }
 
-// every samples during the measured load. The intervals are random, so that they cannot fall into step with a constant rate.
+// every calls sample during the measured load. The intervals are random to avoid aliasing with a
+// constant message rate.
 func (m *Meter) every(ctx context.Context, interval time.Duration, sample func(context.Context)) {
 	for broker.Wait(ctx, interval/2+rand.N(interval)) {
 		m.mu.Lock()
@@ -136,7 +139,7 @@ func (m *Meter) sampleFlow(ctx context.Context) {
 	}
 }
 
-// Polled takes a poll of the work queue's depth, and the number of workers from now on.
+// Polled records a poll of the work queue's depth, and the current number of workers.
 func (m *Meter) Polled(ready, workers int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -208,7 +211,7 @@ func (m *Meter) reportBusy(u *result.Utilization) {
 	}
 }
 
-// share returns a ratio from 0 to 1; nil of no time.
+// share returns d / ofSeconds clamped to [0, 1], or nil if ofSeconds is not positive.
 func share(d time.Duration, ofSeconds float64) *float64 {
 	if ofSeconds <= 0 {
 		return nil
@@ -216,7 +219,7 @@ func share(d time.Duration, ofSeconds float64) *float64 {
 	return new(min(1, max(0, d.Seconds()/ofSeconds)))
 }
 
-// mean is that of samples.
+// mean accumulates the mean of samples.
 type mean struct {
 	sum float64
 	n   int
@@ -224,7 +227,7 @@ type mean struct {
 
 func (m *mean) add(x float64) { m.sum, m.n = m.sum+x, m.n+1 }
 
-// value is nil without samples.
+// value returns the mean, or nil without samples.
 func (m *mean) value() *float64 {
 	if m.n == 0 {
 		return nil

@@ -1,8 +1,10 @@
-// Package cleanup removes what a run has made on servers that outlive it, when the run is killed before it could do so itself.
+// Package cleanup removes a run's resources from persistent servers if the run is killed before it
+// can do so itself.
 //
-// A watchdog is a process of this binary that reads from a pipe what it is to care for. A word through the pipe dismisses it; the
-// pipe's end without that word, which the kernel brings about however its maker died, sends it to work. Cleaning up at the next start was
-// rejected, because it could remove what another run uses.
+// The watchdog is a child process of the same binary that reads the resources to track from a pipe.
+// A stop message makes it exit. EOF without that message, which the kernel guarantees however the
+// parent dies, makes it remove the resources. Cleaning up at the next start instead could remove
+// resources that another run is using.
 package cleanup
 
 import (
@@ -24,27 +26,27 @@ import (
 	"spillway/internal/sys/child"
 )
 
-// Access says how the servers are reached. One that is not given has nothing to remove.
+// Access holds the addresses of the servers. Both are optional.
 type Access struct {
-	Broker   open.Address // without URIs there is none
-	Postgres string       // URI; "" is none
+	Broker   open.Address // no broker if it has no URIs
+	Postgres string       // URI; "" for none
 }
 
-// Resource is one thing to remove: one of its fields is set.
+// Resource is one resource to remove. Exactly one field is set.
 type Resource struct {
 	AtBroker admin.Resource
 	Schema   string
-	Database string // a whole one that was made for the run
-	Group    int    // a process group, by its number
+	Database string // a database created for the run
+	Group    int    // process group id
 }
 
-// word is what goes through the pipe after the Access.
+// message is what the parent sends through the pipe after the Access.
 type word struct {
 	Resource Resource
 	Stopped  bool
 }
 
-// Watchdog is the maker's side of the process. It is for one goroutine.
+// Watchdog is the parent's handle to the watchdog process. It is not safe for concurrent use.
 type Watchdog struct {
 	cmd   *exec.Cmd
 	in    io.WriteCloser
@@ -53,13 +55,13 @@ type Watchdog struct {
 
 const role child.Role = "watchdog"
 
-// Start starts the process. What it is to remove follows by Entrust.
+// Start starts a watchdog process. Use Track to register resources.
 func Start(a Access) (*Watchdog, error) {
-	cmd, err := role.Command() // it ends by itself
+	cmd, err := role.Command() // it exits on its own
 	if err != nil {
 		return nil, fmt.Errorf("watchdog: %w", err)
 	}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // a Ctrl-C is for its maker
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // so that Ctrl-C reaches only the parent
 	// The pipe is close-on-exec: a copy in another child would keep it open after this process died.
 	in, err := cmd.StdinPipe()
 	if err != nil {
@@ -75,7 +77,7 @@ func Start(a Access) (*Watchdog, error) {
 	return c, nil
 }
 
-// Track names things that are to go if the maker dies. They need not be there yet.
+// Track registers resources to remove if the parent dies. They need not exist yet.
 func (c *Watchdog) Track(resources ...Resource) error {
 	for _, t := range resources {
 		if err := c.words.Encode(word{Resource: t}); err != nil {
@@ -85,7 +87,7 @@ func (c *Watchdog) Track(resources ...Resource) error {
 	return nil
 }
 
-// Stop ends the process with nothing removed.
+// Stop makes the watchdog exit without removing anything.
 func (c *Watchdog) Stop() error {
 	err := c.words.Encode(word{Stopped: true})
 	if err := errors.Join(err, c.in.Close(), c.cmd.Wait()); err != nil {
@@ -97,8 +99,8 @@ func (c *Watchdog) Stop() error {
 // IsChild reports whether this process was started as a watchdog.
 func IsChild() bool { return role.IsOurs() }
 
-// RunChild is the life of a watchdog. It returns its exit code. Nobody is left to read what went wrong:
-// `spillway doctor` finds what it could not remove.
+// RunChild is the main function of the watchdog process, and returns its exit code. It prints no
+// errors, because the parent is gone; `spillway doctor` finds what it could not remove.
 func RunChild() int {
 	if err := serve(os.Stdin); err != nil {
 		return 1
@@ -106,20 +108,21 @@ func RunChild() int {
 	return 0
 }
 
-// patience is how long the servers may be away: a fault that ended with the run may still be mended by their supervisor.
+// removeTimeout bounds the retries while a server is unreachable. Its supervisor may still be
+// healing a fault of the killed run.
 const patience = time.Minute
 
-// serve reads to the end of in, and works if nobody dismissed it.
+// serve reads messages until EOF, and then removes the resources unless it was told to stop.
 func serve(in io.Reader) error {
 	words := json.NewDecoder(in)
 	var access Access
 	if err := words.Decode(&access); err != nil {
-		return fmt.Errorf("read where to work: %w", err)
+		return fmt.Errorf("read server addresses: %w", err)
 	}
 	var resources []Resource
 	for {
 		var w word
-		if words.Decode(&w) != nil { // the maker is gone, perhaps in the middle of a word
+		if words.Decode(&w) != nil { // the parent died, possibly mid-message
 			break
 		}
 		if w.Stopped {
@@ -136,7 +139,7 @@ func serve(in io.Reader) error {
 	return errors.Join(problems...)
 }
 
-// insist does it again until it is done or ctx ends.
+// retry calls do with backoff until it succeeds or ctx is done.
 func insist(ctx context.Context, do func(context.Context) error) error {
 	for tries := 0; ; tries++ {
 		if err := do(ctx); err == nil || !broker.Wait(ctx, broker.Reconnect.Delay(tries, rand.Float64())) {
@@ -148,7 +151,7 @@ func insist(ctx context.Context, do func(context.Context) error) error {
 func (a *Access) remove(ctx context.Context, t Resource) error {
 	switch {
 	case t.Group != 0:
-		_ = syscall.Kill(-t.Group, syscall.SIGKILL) // it may be gone already
+		_ = syscall.Kill(-t.Group, syscall.SIGKILL) // it may have exited already
 		return nil
 	case t.Schema != "":
 		return a.inDatabase(ctx, func(db *postgres.DB) error { return db.DropLeftover(ctx, t.Schema) })

@@ -20,7 +20,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// estate is what a run might leave: a virtual host with a topology in it, and a schema.
+// leftovers is what a run might leave behind: a virtual host with a topology, and a schema.
 type estate struct {
 	broker *rabbittest.Broker
 	schema string
@@ -50,7 +50,7 @@ func (e *estate) vhostThere(t *testing.T) bool {
 	return len(found) > 0
 }
 
-// queueThere reports whether the topology's work queue exists.
+// queueExists reports whether the topology's work queue exists.
 func (e *estate) queueThere(t *testing.T) bool {
 	t.Helper()
 	found := must.Get(e.broker.Management.Named(rabbittest.Context(t), rabbit.KindQueues, e.broker.Driver.Vhost(), e.broker.Plan.Work))(t)
@@ -66,12 +66,12 @@ func (e *estate) schemaThere(t *testing.T) bool {
 	return there
 }
 
-// TestAWatchdogRemovesWhatItWasGivenAndNothingElse has one estate, of which less and less is left.
+// The subtests share one set of leftovers, and each removes more of it.
 func TestAWatchdogRemovesWhatItWasGivenAndNothingElse(t *testing.T) {
 	t.Parallel()
 	e := newEstate(t)
 	vhost, schema := atBroker(admin.Resource{Scope: e.broker.Driver.Vhost()}), cleanup.Resource{Schema: e.schema}
-	t.Run("nothing when it is dismissed", func(t *testing.T) {
+	t.Run("nothing after Stop", func(t *testing.T) {
 		if err := start(t, e.access(t), vhost, schema).Stop(); err != nil {
 			t.Errorf("it ended with %v", err)
 		}
@@ -79,7 +79,7 @@ func TestAWatchdogRemovesWhatItWasGivenAndNothingElse(t *testing.T) {
 			t.Error("something is gone")
 		}
 	})
-	t.Run("its own alone from a shared virtual host", func(t *testing.T) {
+	t.Run("only its queue from a shared virtual host", func(t *testing.T) {
 		queue := atBroker(admin.Resource{Scope: vhost.AtBroker.Scope, Kind: rabbit.KindQueues, Name: e.broker.Plan.Work})
 		if err := start(t, e.access(t), queue).Abandon(); err != nil {
 			t.Errorf("its work ended with %v", err)
@@ -88,9 +88,9 @@ func TestAWatchdogRemovesWhatItWasGivenAndNothingElse(t *testing.T) {
 			t.Error("want the queue gone, and all else there")
 		}
 	})
-	t.Run("all of it when its maker dies", func(t *testing.T) {
+	t.Run("everything when the parent dies", func(t *testing.T) {
 		c := start(t, e.access(t),
-			atBroker(admin.Resource{Scope: "spillway-test-that-never-was"}), // what was not made yet hinders nothing
+			atBroker(admin.Resource{Scope: "spillway-test-that-never-was"}), // missing resources are not an error
 			cleanup.Resource{Schema: "spillway_test_that_never_was"},
 			vhost, schema,
 		)

@@ -2,5 +2,5 @@ package cleanup
 
 import "errors"
 
-// Abandon is the death of the maker, as the watchdog sees it, and waits until its work is done.
+// Abandon simulates the death of the parent, and waits for the watchdog to exit.
 func (c *Watchdog) Abandon() error { return errors.Join(c.in.Close(), c.cmd.Wait()) }

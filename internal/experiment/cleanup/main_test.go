@@ -7,7 +7,7 @@ import (
 	"spillway/internal/experiment/cleanup"
 )
 
-// TestMain lets this binary be the watchdog too, as spillway's own does.
+// TestMain lets the test binary act as the watchdog, as spillway's binary does.
 func TestMain(m *testing.M) {
 	if cleanup.IsChild() {
 		os.Exit(cleanup.RunChild())

@@ -18,13 +18,13 @@ import (
 	"spillway/workers"
 )
 
-// role is that of a child.
+// role identifies a worker process.
 const role child.Role = "worker"
 
-// IsChild reports whether this process was started as a child.
+// IsChild reports whether this process was started as a worker process.
 func IsChild() bool { return role.IsOurs() }
 
-// RunChild is the life of a child. It returns its exit code.
+// RunChild is the main function of a worker process, and returns its exit code.
 func RunChild() int {
 	if err := serve(os.Stdin, os.Stdout); err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -33,13 +33,13 @@ func RunChild() int {
 	return 0
 }
 
-// statusEvery is how often a child tells what no event does.
+// statusEvery is the interval of a child's status reports.
 const statusEvery = 500 * time.Millisecond
 
-// closeTimeout bounds the letting go of a connection.
+// closeTimeout bounds closing a connection.
 const closeTimeout = 5 * time.Second
 
-// taskRunner is one process of workers, as it sees itself.
+// taskRunner is the child's side of a worker process.
 type taskRunner struct {
 	*reporter
 	base    *event.Clock
@@ -47,7 +47,7 @@ type taskRunner struct {
 	armed   atomic.Pointer[workers.Point]
 }
 
-// serve works by the task and the commands from in, until it is told to stop or in ends.
+// serve runs the task and the commands read from in, until a stop command or EOF.
 func serve(in io.Reader, out io.Writer) error {
 	commands := gob.NewDecoder(in)
 	var task Task
@@ -60,7 +60,7 @@ func serve(in io.Reader, out io.Writer) error {
 	if err := c.prepare(ctx, &task); err != nil {
 		return err
 	}
-	go c.handleCommands(commands, cancel) // it ends with the process: there is no way to end the reading of a pipe that nobody closes
+	go c.handleCommands(commands, cancel) // lives until the process exits: a pipe read cannot be cancelled
 	var serving errgroup.Group
 	serving.Go(func() error { return c.service.Run(ctx) })
 
@@ -81,11 +81,12 @@ func (c *taskRunner) prepare(ctx context.Context, t *Task) error {
 	}
 	c.base = t.ClockOrigin.join()
 	in := Deps{Base: c.base, Driver: driver, Observer: c, Links: c, Breakers: c, Reached: c.reached}
-	c.service, err = Connect(ctx, &t.WorkerConfig, in, t.Postgres, func() { _ = c.flush(report{}) }) // without a parent the process is about to end
+	c.service, err = Connect(ctx, &t.WorkerConfig, in, t.Postgres, func() { _ = c.flush(report{}) }) // fails only if the parent is gone
 	return err
 }
 
-// handleCommands carries out commands. The end of them is the end of the parent, and a child alone has no business.
+// handleCommands executes the parent's commands. EOF means that the parent is gone, so it calls
+// cancel.
 func (c *taskRunner) handleCommands(commands *gob.Decoder, end context.CancelFunc) {
 	for {
 		var o command
@@ -109,7 +110,8 @@ func (c *taskRunner) handleCommands(commands *gob.Decoder, end context.CancelFun
 	}
 }
 
-// reached reports the first delivery that comes to the armed point, and keeps it there: the parent's answer is SIGKILL.
+// reached reports the first delivery to reach the armed point, and blocks it there until the parent
+// sends SIGKILL.
 func (c *taskRunner) reached(p workers.Point, seq int64) {
 	armed := c.armed.Load()
 	if armed == nil || *armed != p || !c.armed.CompareAndSwap(armed, nil) {
@@ -119,7 +121,7 @@ func (c *taskRunner) reached(p workers.Point, seq int64) {
 	select {}
 }
 
-// tell sends the status until done is closed.
+// reportStatus sends the status periodically until done is closed.
 func (c *taskRunner) tell(done <-chan struct{}) {
 	ticker := time.Tick(statusEvery)
 	for {

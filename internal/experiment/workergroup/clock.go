@@ -7,13 +7,14 @@ import (
 	"spillway/internal/event"
 )
 
-// ClockOrigin is a time base as another process of the same machine can join it.
+// ClockOrigin is the start of a run's clock, in a form that other processes on the same machine can
+// use.
 type ClockOrigin struct {
 	Wall  time.Time
-	Clock time.Duration // the machine's monotonic clock at the base's start; 0 where it cannot be read
+	Clock time.Duration // the machine's monotonic clock at the start; 0 if unavailable
 }
 
-// clockOriginOf returns what another process needs to join.
+// clockOriginOf returns the origin of a clock.
 func clockOriginOf(b *event.Clock) ClockOrigin {
 	a := ClockOrigin{Wall: b.Start().Round(0)}
 	if now, clock, ok := bothClocks(); ok {
@@ -22,10 +23,11 @@ func clockOriginOf(b *event.Clock) ClockOrigin {
 	return a
 }
 
-// join returns the base of an anchor.
+// join returns a clock with this origin.
 func (a ClockOrigin) join() *event.Clock { return event.JoinClock(a.here(), a.Wall) }
 
-// here returns the start by the clocks of this process. Without a common monotonic clock it goes by the wall clock as it is now.
+// localStart returns the origin as a time of this process. Without a shared monotonic clock, it
+// relies on the wall clock.
 func (a ClockOrigin) here() time.Time {
 	if now, clock, ok := bothClocks(); ok && a.Clock != 0 {
 		return now.Add(a.Clock - clock)
@@ -34,11 +36,12 @@ func (a ClockOrigin) here() time.Time {
 	return now.Add(-now.Sub(a.Wall))
 }
 
-// clockReadings is how often the clocks are read for one pair. A process that loses its processor between the readings of a pair takes
-// them milliseconds apart; that does not happen to all of them.
+// clockReadings is the number of attempts to read both clocks together. A process that is preempted
+// between the two reads gets values milliseconds apart, but that is unlikely in every attempt.
 const clockReadings = 5
 
-// bothClocks returns one moment by Go's clock and by the machine's monotonic clock, equal to a microsecond or so.
+// bothClocks reads Go's clock and the machine's monotonic clock at the same instant, to within
+// about a microsecond.
 func bothClocks() (now time.Time, clock time.Duration, ok bool) {
 	closest := time.Duration(math.MaxInt64)
 	for range clockReadings {

@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// monotonic reads the clock that Go's runtime takes its monotonic readings from.
+// monotonic reads the clock that the Go runtime uses for monotonic time.
 func monotonic() (time.Duration, bool) {
 	var t unix.Timespec
 	if err := unix.ClockGettime(unix.CLOCK_MONOTONIC, &t); err != nil {

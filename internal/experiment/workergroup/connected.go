@@ -9,13 +9,14 @@ import (
 	"spillway/workers"
 )
 
-// Connected is the workers of a process that has nothing else to do, with a database pool of their own.
+// Connected is the workers of a dedicated process, with their own database pool.
 type Connected struct {
 	*Service
 	db *postgres.DB // nil without a database
 }
 
-// Connect waits for the database, of which an empty URI is none, and makes the workers. Why it waits is told of each worker, and then flush is called.
+// Connect waits for the database, unless its URI is empty, and creates the workers. After each
+// failed attempt, it emits a link event with the error for every worker and calls flush.
 func Connect(ctx context.Context, c *WorkerConfig, in Deps, database postgres.Config, flush func()) (*Connected, error) {
 	w := &Connected{}
 	var err error
@@ -36,7 +37,7 @@ func Connect(ctx context.Context, c *WorkerConfig, in Deps, database postgres.Co
 	return w, err
 }
 
-// Run runs the workers as Service does, and closes the pool after that.
+// Run runs the workers like Service.Run, and then closes the pool.
 func (w *Connected) Run(ctx context.Context) error {
 	if w.db != nil {
 		defer w.db.Close()
@@ -44,7 +45,7 @@ func (w *Connected) Run(ctx context.Context) error {
 	return w.Service.Run(ctx)
 }
 
-// Pool returns the state of the pool; the zero value without a database.
+// Pool returns the pool's statistics, or the zero value without a database.
 func (w *Connected) Pool() postgres.PoolStats {
 	if w.db == nil {
 		return postgres.PoolStats{}

@@ -16,21 +16,21 @@ import (
 	"spillway/workers/service"
 )
 
-// Group is the workers of a run as a part of it, in this process or in others.
+// Group is the part that runs the workers, in this process or in others.
 type Group struct {
 	part.None
 
 	runner    runner
 	workers   *profile.Workers
-	poolStats func() postgres.PoolStats // of the pool in this process
+	poolStats func() postgres.PoolStats // for the pool in this process
 
-	elsewhere Elsewhere  // the runner; nil when the workers are in this process
-	processes *Processes // the same, where they are children of this process
-	service   *Service   // the runner; nil when the workers are not in this process
-	scaler    *scaler    // nil in a run whose workers stay as many as they are
+	elsewhere Elsewhere  // same as runner; nil for in-process workers
+	processes *Processes // same as runner; nil unless they are child processes
+	service   *Service   // same as runner; nil unless they are in-process
+	scaler    *scaler    // nil without autoscaling
 }
 
-// runner is Service or Processes. Close ends what Open began, and nothing else.
+// runner runs workers. Open starts a window of simulated failures, and Close only ends that window.
 type runner interface {
 	Run(ctx context.Context) error
 	Stop()
@@ -39,35 +39,37 @@ type runner interface {
 	Simulated() int64
 }
 
-// Elsewhere is workers in other processes.
+// Remote runs workers in other processes.
 type Elsewhere interface {
 	runner
-	// Synchronise returns when they go by the run's clock as it was set, or ctx ends.
+	// Synchronise waits until the processes have adopted the run's clock, or ctx is done.
 	Synchronise(ctx context.Context)
-	// Pool and CPU return the state of all pools together, and the processor time of the processes, as far as they have told.
+	// Pool and CPU return the combined pool statistics and CPU time, as last reported by the
+	// processes.
 	Pool() postgres.PoolStats
 	CPU() time.Duration
-	// Deaths returns how each process ended that ended unasked.
+	// Deaths returns an error for each process that exited unexpectedly.
 	Deaths() []error
 }
 
-// GroupConfig is what a Group needs.
+// GroupConfig configures a Group.
 type GroupConfig struct {
 	Workers WorkerConfig
-	Deps    Deps // of workers in this process; Base and observers serve those in others, too
+	Deps    Deps // for in-process workers; clock and observers also serve remote ones
 
-	// Elsewhere makes workers in processes that others have started, a share for each; nil is children of this process.
+	// NewRemote creates workers in other instances, one share each. If it is nil, worker processes
+	// are children of this one.
 	Elsewhere func(shares []WorkerConfig) Elsewhere
 
-	// Of children, which connect themselves.
+	// For child processes, which open their own connections.
 	Broker   open.Address
-	Scope    string          // of the run on it
-	Postgres postgres.Config // an empty URI is no database
+	Scope    string          // the run's namespace on the broker
+	Postgres postgres.Config // an empty URI means no database
 
-	PoolStats func() postgres.PoolStats // of the pool in this process; nil without a database
+	PoolStats func() postgres.PoolStats // for the pool in this process; nil without a database
 }
 
-// NewGroup makes the workers; Run starts them.
+// NewGroup creates the workers. Run starts them.
 func NewGroup(c GroupConfig) (*Group, error) {
 	g := &Group{workers: &c.Workers.Workers, poolStats: c.PoolStats}
 	if n := c.Workers.Workers.Processes; n > 0 {
@@ -86,27 +88,29 @@ func NewGroup(c GroupConfig) (*Group, error) {
 	return g, err
 }
 
-// Others are workers that others wrote: they can be started and stopped, and no more.
+// External is a user's service, which can only be run and stopped.
 type Others interface {
 	Run(ctx context.Context) error
 	Stop()
 }
 
-// others is what Others are to a Group. None of their calls fails because a profile says so.
+// external adapts an External to runner. It cannot simulate failures.
 type others struct{ Others }
 
 func (others) Open(service.Shares) {}
 func (others) Close()              {}
 func (others) Simulated() int64    { return 0 }
 
-// GroupOf makes workers of those that others wrote.
+// GroupOf returns a Group that runs a user's service.
 func GroupOf(w Others) *Group { return &Group{runner: others{w}, workers: &profile.Workers{}} }
 
-// Run runs the workers until Stop and everything held is settled, or until ctx, the hard stop, ends.
+// Run runs the workers until Stop is called and their deliveries are settled. Cancelling ctx aborts
+// them.
 func (g *Group) Run(ctx context.Context) error { return g.runner.Run(ctx) }
 
-// Connections returns how many the workers open at their beginning: one each, and one for each process to publish by. Of workers that others wrote
-// nothing is heard.
+// Connections returns how many broker connections the workers open at startup: one per worker, plus
+// one per process for publishing. It returns 0 for a user's service, whose connections are not
+// observed.
 func (g *Group) Connections() int {
 	if g.elsewhere == nil && g.service == nil {
 		return 0
@@ -114,39 +118,41 @@ func (g *Group) Connections() int {
 	return g.workers.Count + max(1, g.workers.Processes)
 }
 
-// Synchronise returns when workers in other processes go by the run's clock as it was set, or ctx ends.
+// Synchronise waits until workers in other processes have adopted the run's clock, or ctx is done.
 func (g *Group) Synchronise(ctx context.Context) {
 	if g.elsewhere != nil {
 		g.elsewhere.Synchronise(ctx)
 	}
 }
 
-// Stop lets the workers take nothing new, finish what they hold, and end.
+// Stop makes the workers stop consuming, finish their deliveries and exit.
 func (g *Group) Stop() { g.runner.Stop() }
 
-// Fail puts failure shares in place of the usual ones, until Heal.
+// Fail overrides the configured failure shares until Heal is called.
 func (g *Group) Fail(window service.Shares) { g.runner.Open(window) }
 
-// Heal ends what Fail began.
+// Heal restores the configured failure shares.
 func (g *Group) Heal() { g.runner.Close() }
 
-// Simulated returns how many attempts the failure model let fail.
+// Simulated returns the number of simulated failures.
 func (g *Group) Simulated() int64 { return g.runner.Simulated() }
 
-// KillAt kills a process of workers as its next delivery comes to a point.
+// KillAt kills a worker process when its next delivery reaches the given point.
 func (g *Group) KillAt(ctx context.Context, at workers.Point) (bool, error) {
 	return g.processes.KillAt(ctx, at)
 }
 
-// Freeze stops a process of workers until release; silent tells for how long nothing was heard of it.
+// Freeze suspends a worker process until release is called. silent returns how long it has not
+// reported.
 func (g *Group) Freeze(ctx context.Context) (silent func() time.Duration, release func() error, err error) {
 	return g.processes.Freeze(ctx)
 }
 
-// Waiting hears how many messages lie ready for the workers. The monitor calls it.
+// ObserveDepth passes the number of ready messages to the autoscaler. The monitor calls it.
 func (g *Group) Waiting(at time.Duration, ready int) { g.scaler.measured(at, ready) }
 
-// Count returns how many workers there are now. It is for the goroutine that calls Waiting.
+// Count returns the current number of workers. Call it only from the goroutine that calls
+// ObserveDepth.
 func (g *Group) Count() int {
 	if g.scaler != nil {
 		return g.scaler.now
@@ -154,7 +160,7 @@ func (g *Group) Count() int {
 	return g.workers.Count
 }
 
-// Command returns the command that deliveries are given to; nil without one in this process.
+// Command returns the effect command of the in-process workers, or nil if there is none.
 func (g *Group) Command() *effect.Command {
 	if g.service == nil {
 		return nil
@@ -162,7 +168,8 @@ func (g *Group) Command() *effect.Command {
 	return g.service.Command()
 }
 
-// ChildrenCPU returns the function that tells the processor time of the workers' processes; nil when they are in this one.
+// ChildrenCPU returns a function that reports the CPU time of the worker processes, or nil for
+// in-process workers.
 func (g *Group) ChildrenCPU() func() time.Duration {
 	if g.elsewhere == nil {
 		return nil
@@ -170,7 +177,7 @@ func (g *Group) ChildrenCPU() func() time.Duration {
 	return g.elsewhere.CPU
 }
 
-// Pool returns the state of the pools that the handlers use; the zero value without a database.
+// Pool returns the statistics of the handlers' pools, or the zero value without a database.
 func (g *Group) Pool() postgres.PoolStats {
 	switch {
 	case g.poolStats == nil:
@@ -186,7 +193,7 @@ func (g *Group) Pool() postgres.PoolStats {
 func (g *Group) Report(_ *part.Outcome, res *result.Result, f *verdict.Findings) {
 	s := &res.Signals
 	s.WorkersMax = g.scaler.report()
-	if g.poolStats != nil { // else it is unknown, not 0
+	if g.poolStats != nil { // otherwise unknown, not 0
 		s.PoolWaitSeconds = result.Seconds(g.Pool().Wait)
 	}
 	if g.workers.Adaptive.Enabled {
@@ -200,13 +207,13 @@ func (g *Group) Report(_ *part.Outcome, res *result.Result, f *verdict.Findings)
 	}
 }
 
-// scaler has as many workers as the depth of the work queue is worth. The monitor's goroutine owns it while the run goes on; nil does
-// nothing.
+// scaler adjusts the number of workers to the depth of the work queue. The monitor's goroutine owns
+// it during the run. A nil scaler does nothing.
 type scaler struct {
 	decision *scale.Scale
 	service  *Service
-	now      int // workers
-	most     int // of them so far
+	now      int // number of workers
+	most     int // highest number so far
 }
 
 func newScaler(w *profile.Workers, s *Service) *scaler {
@@ -217,7 +224,7 @@ func newScaler(w *profile.Workers, s *Service) *scaler {
 	return &scaler{decision: decision, service: s, now: w.Count, most: w.Count}
 }
 
-// measured hears how many messages lie ready.
+// observe scales the workers for the given number of ready messages.
 func (s *scaler) measured(at time.Duration, ready int) {
 	if s == nil {
 		return
@@ -229,7 +236,7 @@ func (s *scaler) measured(at time.Duration, ready int) {
 	s.now, s.most = want, max(s.most, want)
 }
 
-// report returns the most workers at once; nil where their number did not follow anything.
+// report returns the peak number of workers, or nil without autoscaling.
 func (s *scaler) report() *int64 {
 	if s == nil {
 		return nil

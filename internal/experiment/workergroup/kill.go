@@ -12,8 +12,8 @@ import (
 	"spillway/workers/service"
 )
 
-// KillAt ends the process of the next slot by SIGKILL, as soon as one of its deliveries has come to the point. It reports false
-// when there is no process to end. With an error, or when ctx ends first, nothing was killed.
+// KillAt sends SIGKILL to the process of the next slot as soon as one of its deliveries reaches the
+// given point. It returns false if there is no process to kill, and an error if ctx is done first.
 func (p *Processes) KillAt(ctx context.Context, at workers.Point) (bool, error) {
 	s := p.turn()
 	c := s.process()
@@ -32,7 +32,7 @@ func (p *Processes) KillAt(ctx context.Context, at workers.Point) (bool, error) 
 	}
 }
 
-// turn returns one slot after the other.
+// nextSlot returns the slots in round-robin order.
 func (p *Processes) turn() *slot {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -41,10 +41,11 @@ func (p *Processes) turn() *slot {
 	return s
 }
 
-// ErrNobody is returned when there is no process to do it to.
+// ErrNoProcess is returned by Freeze when no worker process is running.
 var ErrNobody = errors.New("no worker process is running")
 
-// Freeze stops the process of the next slot (SIGSTOP), once it works. silent tells for how long it has told nothing, see silence; release lets it go on.
+// Freeze sends SIGSTOP to the process of the next slot, once it is consuming. silent returns how
+// long it has not reported (see silence), and release resumes it.
 func (p *Processes) Freeze(ctx context.Context) (silent func() time.Duration, release func() error, err error) {
 	c := p.turn().working(ctx)
 	if c == nil {
@@ -68,14 +69,14 @@ func (p *Processes) Freeze(ctx context.Context) (silent func() time.Duration, re
 	return silent, release, nil
 }
 
-// beginsWithin bounds the wait for a process that was started: on a busy machine it takes seconds.
+// startTimeout bounds the wait for a new process to consume, which takes seconds on a busy machine.
 const (
 	beginsWithin = 30 * time.Second
 	beginsPoll   = 20 * time.Millisecond
 )
 
-// working returns the process of the slot as soon as there is one that takes deliveries; nil when none does in time. One that is stopped before would hold
-// none.
+// awaitConsuming returns the slot's process once it is consuming, or nil after a timeout. A process
+// frozen earlier would hold no deliveries.
 func (s *slot) working(ctx context.Context) *process {
 	ctx, cancel := context.WithTimeout(ctx, beginsWithin)
 	defer cancel()
@@ -89,10 +90,11 @@ func (s *slot) working(ctx context.Context) *process {
 	}
 }
 
-// defaultSilence is what a process that is well may keep: it tells its status twice a second, and one may be late.
+// normalSilence is the longest gap between the reports of a healthy process, allowing for one late
+// status.
 const defaultSilence = 2 * statusEvery
 
-// silence returns the time since a process told something, and 0 while that is usual.
+// silence returns the time since a process last reported, or 0 if that is within normalSilence.
 func silence(told, now time.Duration) time.Duration {
 	if now-told <= defaultSilence {
 		return 0
@@ -100,14 +102,15 @@ func silence(told, now time.Duration) time.Duration {
 	return now - told
 }
 
-// Open puts failure shares in place of the usual ones, also for processes that are started later, until Close.
+// Open overrides the configured failure shares until Close is called, even in processes started
+// later.
 func (p *Processes) Open(window service.Shares) {
 	for _, s := range p.slots {
 		s.fail(&window)
 	}
 }
 
-// Close ends that.
+// Close restores the configured failure shares.
 func (p *Processes) Close() {
 	for _, s := range p.slots {
 		s.fail(nil)

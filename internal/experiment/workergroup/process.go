@@ -14,30 +14,30 @@ import (
 	"spillway/workers/service"
 )
 
-// process is one child.
+// process is the parent's handle to one worker process.
 type process struct {
 	cmd      *exec.Cmd
 	in       io.Closer
-	commands *gob.Encoder // of the slot, which guards it
+	commands *gob.Encoder // guarded by the slot's mutex
 	out      io.ReadCloser
-	words    child.Tail // of its standard error
-	last     status     // what it told last; guarded by the slot
+	words    child.Tail
+	last     status // latest status; guarded by the slot's mutex
 
-	arrived chan reached  // room for one: no more is armed than one
-	over    chan struct{} // closed when it has ended
-	ended   chan error    // how
-	killed  atomic.Bool   // on purpose
-	told    atomic.Int64  // when it told something last, or was started, an offset on the base
-	works   atomic.Bool   // one of its workers takes deliveries, or has
-	inTime  chan struct{} // closed when it goes by the clock as it was set
+	arrived chan reached  // capacity 1: only one point is armed at a time
+	over    chan struct{} // closed when the process has exited
+	ended   chan error    // receives the exit error
+	killed  atomic.Bool   // killed deliberately
+	told    atomic.Int64  // time of the last report or the start, on the run's clock
+	works   atomic.Bool   // one of its workers has started consuming
+	inTime  chan struct{} // closed when it has adopted the run's clock
 
-	freezing sync.Mutex // held to stop it, or to let it go on
-	freezes  int        // faults that keep it from going on; guarded by freezing
+	freezing sync.Mutex // held while suspending or resuming it
+	freezes  int        // faults that keep it suspended; guarded by freezing
 }
 
-// start starts a child.
+// start starts a worker process.
 func start() (*process, error) {
-	cmd, err := role.Command() // it is killed by those who know whether that is on purpose
+	cmd, err := role.Command() // callers kill it, and record whether that was deliberate
 	if err != nil {
 		return nil, err
 	}
@@ -47,7 +47,7 @@ func start() (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	read, write, err := os.Pipe() // not StdoutPipe: Wait would close it before all was read
+	read, write, err := os.Pipe() // not StdoutPipe, which Wait closes before all is read
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +57,7 @@ func start() (*process, error) {
 	if err == nil {
 		go func() { c.ended <- <-ended; close(c.over) }()
 	}
-	_ = write.Close() // the child has its own
+	_ = write.Close() // the child has its own copy
 	if err != nil {
 		_ = read.Close()
 		return nil, err
@@ -65,7 +65,7 @@ func start() (*process, error) {
 	return c, nil
 }
 
-// wait returns how the child ended: nil when it was told to, or was killed on purpose.
+// wait waits for the process to exit. It returns nil after a clean exit or a deliberate kill.
 func (c *process) wait() error {
 	err := <-c.ended
 	_ = c.out.Close()
@@ -76,24 +76,24 @@ func (c *process) wait() error {
 	return fmt.Errorf("%w: %w: %s", ErrDied, err, c.words.String())
 }
 
-func (c *process) kill() { _ = c.cmd.Process.Kill() } // it may be gone already
+func (c *process) kill() { _ = c.cmd.Process.Kill() } // it may have exited already
 
 func (c *process) killOnPurpose() {
 	c.killed.Store(true)
 	c.kill()
 }
 
-// reach kills the child, one of whose deliveries has come to the armed point: it does nothing any more, so that also holds when whoever armed it
-// has given up waiting.
+// reach kills a process that has reached the armed point. The process is blocked for good, so it is
+// killed even if the caller that armed it has stopped waiting.
 func (c *process) reach(r reached) {
 	c.killOnPurpose()
 	select {
 	case c.arrived <- r:
-	default: // one is there already
+	default: // already signalled
 	}
 }
 
-// processLinks hears of the connections of a child.
+// processLinks observes the connections of a worker process.
 type processLinks struct {
 	event.NopLinks
 	of *process
@@ -106,14 +106,14 @@ func (l processLinks) Linked(e event.Link) {
 	}
 }
 
-// slot is the place of one process and, after its death, of the next one.
+// slot holds one worker process at a time, and its replacement after it exits.
 type slot struct {
 	task Task
 
 	mu     sync.Mutex
-	now    *process        // nil while there is none; guarded by mu
-	window *service.Shares // failure shares in place of the usual ones; guarded by mu
-	gone   status          // of processes that are gone, added up; guarded by mu
+	now    *process        // nil between processes; guarded by mu
+	window *service.Shares // overrides the failure shares; guarded by mu
+	gone   status          // sum over exited processes; guarded by mu
 }
 
 func (s *slot) take(c *process) error {
@@ -121,7 +121,7 @@ func (s *slot) take(c *process) error {
 	defer s.mu.Unlock()
 	s.now = c
 	if err := c.commands.Encode(s.task); err != nil {
-		return fmt.Errorf("give a worker process its task: %w", err)
+		return fmt.Errorf("send the task to a worker process: %w", err)
 	}
 	if s.window != nil {
 		return c.commands.Encode(command{Fail: s.window})
@@ -129,12 +129,12 @@ func (s *slot) take(c *process) error {
 	return nil
 }
 
-// leave empties the slot. What its process has told stays.
+// vacate empties the slot, and keeps the counters of its process.
 func (s *slot) leave() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.gone.add(&s.now.last)
-	s.gone.Pool.Acquired, s.gone.Pool.Idle, s.gone.Pool.Max = 0, 0, 0 // closed with it
+	s.gone.Pool.Acquired, s.gone.Pool.Idle, s.gone.Pool.Max = 0, 0, 0 // its connections are closed
 	s.now = nil
 }
 
@@ -144,18 +144,19 @@ func (s *slot) process() *process {
 	return s.now
 }
 
-// set gives the clock's origin to the process, and to those after it. It returns the process; nil while there is none.
+// setClock sends the clock's origin to the current process and stores it for later ones. It returns
+// the current process, which may be nil.
 func (s *slot) set(origin ClockOrigin) *process {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.task.ClockOrigin = origin
 	if s.now != nil {
-		_ = s.now.commands.Encode(command{Clock: &origin}) // one that cannot be written is for a process that is gone
+		_ = s.now.commands.Encode(command{Clock: &origin}) // fails only if the process has exited
 	}
 	return s.now
 }
 
-// tell gives a command. One that cannot be written is for a process that is gone.
+// send sends a command. Errors are ignored, because they mean that the process has exited.
 func (s *slot) tell(o command) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -17,23 +17,23 @@ import (
 	"spillway/internal/postgres"
 )
 
-// ErrDied is returned for a worker process that ended although nobody had told it to.
+// ErrDied is returned for a worker process that exited unexpectedly.
 var ErrDied = errors.New("a worker process died")
 
-// Processes are the workers of a run in processes of their own. A process that was killed on purpose is replaced at once.
+// Processes runs workers in child processes. A deliberately killed process is replaced immediately.
 type Processes struct {
-	deps     Deps // of them, the clock and the observers
+	deps     Deps // only the clock and the observers are used
 	slots    []*slot
 	stopOnce sync.Once
 	stopping chan struct{}
 
 	mu   sync.Mutex
 	next int           // slot of the next kill or freeze; guarded by mu
-	died []error       // of processes that ended unasked; guarded by mu
-	cpu  time.Duration // that ended processes have used; guarded by mu
+	died []error       // unexpected exits; guarded by mu
+	cpu  time.Duration // CPU time of exited processes; guarded by mu
 }
 
-// newProcesses deals the workers out; Run starts their processes.
+// newProcesses distributes the workers over processes. Run starts them.
 func newProcesses(c *GroupConfig) *Processes {
 	p := &Processes{deps: c.Deps, stopping: make(chan struct{})}
 	origin := clockOriginOf(c.Deps.Base)
@@ -44,8 +44,8 @@ func newProcesses(c *GroupConfig) *Processes {
 	return p
 }
 
-// Run keeps every slot taken until Stop was called and what the workers held is settled, or until ctx, the hard stop, ends: then
-// the processes are killed.
+// Run keeps a process in every slot until Stop is called and the workers' deliveries are settled.
+// Cancelling ctx kills the processes.
 func (p *Processes) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	for _, s := range p.slots {
@@ -54,7 +54,8 @@ func (p *Processes) Run(ctx context.Context) error {
 	return group.Wait()
 }
 
-// Stop lets the workers take nothing new, finish what they hold, and end. It may be called at any time, more than once.
+// Stop makes the workers stop consuming, finish their deliveries and exit. It may be called at any
+// time and more than once.
 func (p *Processes) Stop() {
 	p.stopOnce.Do(func() {
 		close(p.stopping)
@@ -64,7 +65,7 @@ func (p *Processes) Stop() {
 	})
 }
 
-// Synchronise implements Elsewhere.
+// Synchronise implements Remote.
 func (p *Processes) Synchronise(ctx context.Context) {
 	origin := clockOriginOf(p.deps.Base)
 	var told []*process
@@ -91,10 +92,10 @@ func (p *Processes) isStopping() bool {
 	}
 }
 
-// maxDeaths is after how many deaths in a row without a command a slot is given up.
+// maxDeaths is the number of consecutive unexpected exits after which a slot is abandoned.
 const maxDeaths = 5
 
-// keep starts one process after the other.
+// supervise restarts the slot's process whenever it exits.
 func (p *Processes) keep(ctx context.Context, s *slot) error {
 	deaths := 0
 	for first := true; ctx.Err() == nil && !p.isStopping(); first = false {
@@ -113,7 +114,7 @@ func (p *Processes) keep(ctx context.Context, s *slot) error {
 	return nil
 }
 
-// once is the life of one process. killed says that it ended on purpose.
+// runOnce runs one process until it exits. killed reports a deliberate kill.
 func (p *Processes) once(ctx context.Context, s *slot, first bool) (killed bool, err error) {
 	c, err := start()
 	if err != nil {
@@ -127,7 +128,7 @@ func (p *Processes) once(ctx context.Context, s *slot, first bool) (killed bool,
 		s.leave()
 		return false, err
 	}
-	if p.isStopping() { // the order may have come before there was anybody to hear it
+	if p.isStopping() { // Stop may have been called while the slot was empty
 		s.tell(command{Stop: true})
 	}
 	if !first {
@@ -141,17 +142,18 @@ func (p *Processes) once(ctx context.Context, s *slot, first bool) (killed bool,
 	return c.killed.Load(), err
 }
 
-// listen hands the reports of a process to the observers until it ends, which it makes sure of.
+// readReports passes a process's reports to the observers until it exits. It kills a process that
+// sends invalid events.
 func (p *Processes) listen(s *slot, c *process, held *event.Held) error {
 	events := codec.NewReader(codec.Observers{
 		Work: event.Work{held, p.deps.Observer}, Links: event.Links{processLinks{of: c}, p.deps.Links}, Breakers: event.Breakers{p.deps.Breakers},
 	})
 	reports := gob.NewDecoder(c.out)
 	var r report
-	for reports.Decode(&r) == nil { // until its end, orderly or not: how it ended says wait
+	for reports.Decode(&r) == nil { // until EOF or an error; wait reports the cause
 		if err := events.Read(r.Events); err != nil {
 			c.kill()
-			return fmt.Errorf("events of a worker process: %w", err)
+			return fmt.Errorf("read the events of a worker process: %w", err)
 		}
 		c.told.Store(int64(p.deps.Base.Now()))
 		p.hear(s, c, &r)
@@ -160,7 +162,7 @@ func (p *Processes) listen(s *slot, c *process, held *event.Held) error {
 	return nil
 }
 
-// hear takes what a process says of itself.
+// handleReport handles the fields of a report other than its events.
 func (p *Processes) hear(s *slot, c *process, r *report) {
 	if r.Status != nil {
 		s.setStatus(c, *r.Status)
@@ -173,14 +175,14 @@ func (p *Processes) hear(s *slot, c *process, r *report) {
 	}
 }
 
-// Deaths returns how each process ended that ended unasked.
+// Deaths returns an error for each process that exited unexpectedly.
 func (p *Processes) Deaths() []error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return append([]error(nil), p.died...)
 }
 
-// CPU returns the processor time of the processes that have ended.
+// CPU returns the CPU time of the processes that have exited.
 func (p *Processes) CPU() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -199,10 +201,10 @@ func (p *Processes) charge(c *process) {
 	p.cpu += c.cmd.ProcessState.UserTime() + c.cmd.ProcessState.SystemTime()
 }
 
-// Simulated returns how many attempts the failure model has let fail, as far as the processes have told.
+// Simulated returns the number of simulated failures, as last reported by the processes.
 func (p *Processes) Simulated() int64 { return p.status().Simulated }
 
-// Pool returns the state of all pools together, as far as the processes have told.
+// Pool returns the combined pool statistics, as last reported by the processes.
 func (p *Processes) Pool() postgres.PoolStats { return p.status().Pool }
 
 func (p *Processes) status() (sum status) {

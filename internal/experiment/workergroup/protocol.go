@@ -12,54 +12,55 @@ import (
 	"spillway/workers/service"
 )
 
-// Between parent and child go two streams of gob values: one Task and then commands to the child, reports from it.
+// Parent and child exchange two gob streams: the parent sends one Task followed by commands, and
+// the child sends reports.
 
-// Task is all that a child needs to work.
+// Task is the configuration of a worker process.
 type Task struct {
 	WorkerConfig WorkerConfig
 	ClockOrigin  ClockOrigin
 	Broker       open.Address
-	Scope        string          // of the run
-	Postgres     postgres.Config // its Dial does not travel; an empty URI is no database
+	Scope        string          // the run's namespace on the broker
+	Postgres     postgres.Config // Dial is not sent; an empty URI means no database
 }
 
-// command is one word of the parent.
+// command is a message from the parent.
 type command struct {
-	Stop bool            // finish what is held, and end
-	Arm  workers.Point   // the next delivery that comes to the point is kept there and reported; "" is none
-	Fail *service.Shares // in place of the usual shares
-	Heal bool            // back to them
+	Stop bool            // finish the deliveries and exit
+	Arm  workers.Point   // block and report the next delivery at this point; "" disarms
+	Fail *service.Shares // overrides the failure shares
+	Heal bool            // restores the failure shares
 
-	Clock *ClockOrigin // the run's clock was set; nil otherwise
+	Clock *ClockOrigin // the new origin of the run's clock
 }
 
-// report is what came of a moment: events first, then what only the child's parent is to know.
+// report is a message from the child. Its events are handled before its other fields.
 type report struct {
 	Events  []byte // see codec.Writer
 	Status  *status
 	Reached *reached
-	InTime  bool // the child goes by the run's clock as it was set
+	InTime  bool // the child has adopted the run's clock
 }
 
-// status is what the child's parent cannot know otherwise.
+// status holds the child's counters that no event carries.
 type status struct {
 	Pool      postgres.PoolStats
-	Simulated int64 // attempts that the failure model let fail
+	Simulated int64 // number of simulated failures
 }
 
-// reached is a delivery that has come to the armed point.
+// reached identifies the delivery that reached the armed point.
 type reached struct {
 	Point workers.Point
 	Seq   int64
 }
 
-// reporter writes a child's events, and is safe for concurrent use. When the parent reads no more, writing fails and the child ends by the end
-// of its input.
+// reporter sends a child's events to the parent, and is safe for concurrent use. If the parent is
+// gone, writes fail and the child exits on EOF of its input.
 type reporter struct {
 	*codec.Writer
 
 	mu      sync.Mutex   // guards the next two
-	encoder *gob.Encoder // of reports
+	encoder *gob.Encoder // encodes reports
 	scratch []byte
 }
 
@@ -67,14 +68,15 @@ func newReporter(w io.Writer) *reporter {
 	return &reporter{Writer: codec.NewWriter(), encoder: gob.NewEncoder(w)}
 }
 
-// last writes what there is with the delivery that was reached, and then keeps whoever has something to tell, for ever: the process is about to be
-// killed, and a message must not be settled with the broker when nobody has heard what came of it.
+// sendLast sends the pending events along with the reached point, and blocks every later event
+// forever. The process is about to be killed, and must not settle a message with the broker without
+// the parent knowing the result.
 func (r *reporter) last(at reached) {
 	r.Hold()
-	_ = r.flush(report{Reached: &at}) // without a parent the process is about to end
+	_ = r.flush(report{Reached: &at}) // fails only if the parent is gone
 }
 
-// flush writes a report with the events that there are. They keep their order, whoever writes them.
+// flush sends a report with the pending events. Events stay in order even with concurrent callers.
 func (r *reporter) flush(with report) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -86,7 +88,7 @@ func (r *reporter) flush(with report) error {
 	return r.encoder.Encode(with)
 }
 
-// run writes events as they come, until done is closed.
+// run sends events as they occur, until done is closed.
 func (r *reporter) run(done <-chan struct{}) {
-	r.Pass(done, func() { _ = r.flush(report{}) }) // as in last
+	r.Pass(done, func() { _ = r.flush(report{}) }) // as in sendLast
 }

@@ -1,10 +1,11 @@
-// Package workergroup is the workers of a run: what they need to know (Spec), in this process (NewService) or in processes of their own,
-// which are children of this one (Processes).
+// Package workergroup runs the workers of a run, as configured by WorkerConfig, either in this
+// process (Service) or in child processes (Processes).
 //
-// A child is the same program. It reads what it is to do from its standard input, so that no address or password shows in its
-// arguments or its environment, and writes every event of its workers to its standard output; the parent hands them to the
-// run's observers, so a run sees the same whichever process its workers live in. Children end with the parent: the kernel ends
-// them where it can (Linux), and the end of their input does everywhere.
+// A child is the same binary. It reads its task from standard input, so that no address or password
+// appears in its arguments or environment, and writes its workers' events to standard output. The
+// parent passes them to the run's observers, so a run sees the same events wherever its workers
+// are. Children exit with the parent: on Linux the kernel kills them, and on every system they exit
+// on EOF of their input.
 package workergroup
 
 import (
@@ -28,14 +29,14 @@ import (
 	"spillway/workers/scale"
 )
 
-// WorkerConfig says how the workers of a run work.
+// WorkerConfig configures the workers of a run.
 type WorkerConfig struct {
 	RunID       string
-	Version     string // of this build
+	Version     string // spillway's version
 	Seed        uint64
 	MeasureFrom time.Duration // messages due before it are warm-up
 	Queue       string
-	Shards      []string // in place of Queue; see workers.Config
+	Shards      []string // replaces Queue; see workers.Config
 	Routes      workers.Routes
 	Budget      retry.Budget
 	Tokens      retry.TokenSettings
@@ -43,13 +44,14 @@ type WorkerConfig struct {
 	Topology    profile.Topology
 	Workers     profile.Workers
 	Inbox       profile.Inbox
-	Order       profile.Order  // the zero value does not look at versions
-	Effect      profile.Effect // of the handlers; its URL is set
-	Traced      bool           // calls of another service say to which trace they belong
-	First       int            // number of the first worker; Workers.Count of them follow
+	Order       profile.Order  // the zero value ignores versions
+	Effect      profile.Effect // with its URL resolved
+	Traced      bool           // HTTP calls carry the trace context
+	First       int            // index of the first of Workers.Count workers
 }
 
-// ConfigOf returns how the workers of a profile work on a topology. Run, build, seed and effect are the caller's to add.
+// ConfigOf returns the worker configuration for a profile and a plan. The caller sets RunID,
+// Version, Seed and Effect.
 func ConfigOf(p *profile.Profile, plan *topology.Plan) WorkerConfig {
 	c := WorkerConfig{
 		MeasureFrom: part.LeadTime + p.Load.Warmup, Queue: plan.Work, Shards: plan.Shards,
@@ -66,7 +68,7 @@ func ConfigOf(p *profile.Profile, plan *topology.Plan) WorkerConfig {
 	return c
 }
 
-// Deps are what a service works with in its own process.
+// Deps are the dependencies of the workers within one process.
 type Deps struct {
 	Base     *event.Clock
 	Driver   broker.Driver
@@ -74,10 +76,10 @@ type Deps struct {
 	Observer event.WorkObserver
 	Links    event.LinkObserver
 	Breakers event.BreakerObserver
-	Reached  func(workers.Point, int64) // nil is nobody
+	Reached  func(workers.Point, int64) // may be nil
 }
 
-// Service is the workers of one process, and what a fault may change of them.
+// Service is the workers of one process, with their failure model.
 type Service struct {
 	*workers.Service
 	*workers.Failing
@@ -85,7 +87,7 @@ type Service struct {
 	effect effect.Effect // nil for none
 }
 
-// Run runs the workers as workers.Service does, and lets go of the inbox after that.
+// Run runs the workers like workers.Service.Run, and then closes the effect and the inbox.
 func (s *Service) Run(ctx context.Context) error {
 	err := s.Service.Run(ctx)
 	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
@@ -96,13 +98,13 @@ func (s *Service) Run(ctx context.Context) error {
 	return errors.Join(err, inbox.Close(closing, s.inbox))
 }
 
-// Command returns the command that deliveries are given to; nil without one.
+// Command returns the effect command, or nil if there is none.
 func (s *Service) Command() *effect.Command {
 	command, _ := s.effect.(*effect.Command)
 	return command
 }
 
-// NewService makes the workers of one process.
+// NewService creates the workers of one process.
 func NewService(s *WorkerConfig, in Deps) (*Service, error) {
 	w := &s.Workers
 	times, err := settings.Service(w.Service, s.Seed)
@@ -129,8 +131,8 @@ func NewService(s *WorkerConfig, in Deps) (*Service, error) {
 	return out, nil
 }
 
-// deliveryLimit returns that of the work queue, where it leads to the parking lot; 0 for none. That of a queue which others have declared is not
-// known.
+// deliveryLimit returns the work queue's delivery limit if exceeding it parks a message, and 0
+// otherwise. The limit of a predeclared queue is unknown.
 func deliveryLimit(t *profile.Topology) int {
 	if t.DeliveryLimitTo == "retry" || t.Declare == "none" {
 		return 0
@@ -138,8 +140,8 @@ func deliveryLimit(t *profile.Topology) int {
 	return max(t.DeliveryLimit, 0)
 }
 
-// inboxOrder returns what the inbox makes of versions under a policy. In a shard nothing is overtaken but by a fault of the order in which it
-// was filled, and then the state still does not go back.
+// inboxOrder returns how the inbox treats versions under an order policy. Within a shard, events
+// are reordered only if they were published out of order, and even then the state must not regress.
 func inboxOrder(policy string) inbox.Order {
 	switch policy {
 	case profile.OrderNone:
@@ -153,7 +155,7 @@ func inboxOrder(policy string) inbox.Order {
 	}
 }
 
-// effectOf returns what handlers do outside the database; nil for nothing.
+// effectOf returns the handlers' effect outside the database, or nil if there is none.
 func effectOf(e *profile.Effect, traced bool) effect.Effect {
 	switch e.Kind {
 	case profile.EffectHTTP:
@@ -175,7 +177,7 @@ func effectOf(e *profile.Effect, traced bool) effect.Effect {
 	}
 }
 
-// ackOf returns the point of the ack by its name in profiles.
+// ackOf converts the profile's name of an ack mode.
 func ackOf(name string) workers.Ack {
 	switch name {
 	case profile.AckBeforeCommit:
@@ -189,7 +191,7 @@ func ackOf(name string) workers.Ack {
 	}
 }
 
-// againBy returns how a message comes back under the profile's strategy.
+// retryByOf returns how a message is retried under the profile's strategy.
 func againBy(t *profile.Topology) workers.RetryBy {
 	switch {
 	case t.Copies():
@@ -201,7 +203,8 @@ func againBy(t *profile.Topology) workers.RetryBy {
 	}
 }
 
-// limitOf returns the adaptive limit's settings; its most is as many handlers as there can be.
+// limitOf returns the settings of the adaptive concurrency limit, or nil if it is disabled. Its
+// maximum is the maximum number of handlers.
 func limitOf(w *profile.Workers) *scale.LimitSettings {
 	if !w.Adaptive.Enabled {
 		return nil
@@ -209,7 +212,7 @@ func limitOf(w *profile.Workers) *scale.LimitSettings {
 	return &scale.LimitSettings{Target: w.Adaptive.Target, Min: w.Adaptive.Min, Max: max(w.Count, w.Scale.Max) * w.Concurrency}
 }
 
-// split deals the workers of a spec out to n processes, as evenly as it goes.
+// split distributes the workers over n processes as evenly as possible.
 func (s *WorkerConfig) split(n int) []WorkerConfig {
 	out := make([]WorkerConfig, n)
 	first := s.First

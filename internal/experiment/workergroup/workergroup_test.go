@@ -60,7 +60,7 @@ func TestProcessesGoByTheClockAsItWasSet(t *testing.T) {
 	go func() {
 		var o command
 		if err := gob.NewDecoder(in).Decode(&o); err != nil || o.Clock == nil {
-			t.Errorf("told %+v (%v), want a clock", o, err)
+			t.Errorf("command %+v (%v), want a clock", o, err)
 			close(there.over)
 			return
 		}
@@ -75,8 +75,8 @@ func TestProcessesGoByTheClockAsItWasSet(t *testing.T) {
 	}
 }
 
-// TestADueInstantIsTheSameInEveryProcess holds what decides whether a message belongs to the warm-up: the first one after it is due at
-// the very instant at which the warm-up ends.
+// The due time decides whether a message belongs to the warm-up, and the first measured message is
+// due exactly when the warm-up ends.
 func TestADueInstantIsTheSameInEveryProcess(t *testing.T) {
 	t.Parallel()
 	const due = 1500 * time.Millisecond
@@ -97,7 +97,7 @@ func TestADeliveryLimitIsKnownWhereItIsOurOwnAndParks(t *testing.T) {
 		if got := deliveryLimit(&of); got != want {
 			t.Errorf("%+v: %d, want %d", of, got, want)
 		}
-		of.Declare = "none" // others have made the queue, with a limit of their own
+		of.Declare = "none" // a predeclared queue has its own limit
 		if got := deliveryLimit(&of); got != 0 {
 			t.Errorf("%+v: %d, want none", of, got)
 		}
@@ -114,7 +114,7 @@ func TestAProcessThatTellsInTimeIsNotSilent(t *testing.T) {
 		0: 0, statusEvery: 0, 2 * statusEvery: 0, 8 * time.Second: 8 * time.Second,
 	} {
 		if got := silence(told, told+since); got != want {
-			t.Errorf("%v after it has told something: silent for %v, want %v", since, got, want)
+			t.Errorf("%v after the last report: silent for %v, want %v", since, got, want)
 		}
 	}
 }
@@ -153,7 +153,7 @@ func TestAProcessStandsStillUntilTheLastFaultLetsGo(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		_ = cmd.Process.Kill() // it has nothing to lose
+		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
 	})
 	working := &process{cmd: cmd}
@@ -181,7 +181,7 @@ func TestAProcessStandsStillUntilTheLastFaultLetsGo(t *testing.T) {
 	}
 	for i, want := range []bool{true, false} {
 		if err := releases[i](); err != nil || standsStill() != want {
-			t.Errorf("after %d of 2 releases it stands still: %v, want %v; %v", i+1, !want, want, err)
+			t.Errorf("after %d of 2 releases, suspended: %v, want %v; %v", i+1, !want, want, err)
 		}
 	}
 }

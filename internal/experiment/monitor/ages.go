@@ -8,14 +8,15 @@ import (
 	"spillway/internal/result"
 )
 
-// ages keeps the samples of the oldest-message age in each place. It belongs to the probe's goroutine until Run has returned.
+// ages holds the samples of the oldest message's age in each place. The probe's goroutine owns it
+// until Run returns.
 type ages struct {
 	work, retry, parking, unsettled samples
-	times                           samples // of the samples of work
+	times                           samples // when the samples of work were taken
 	tiers                           map[string]*samples
 
-	last time.Duration // of the last sample
-	gap  time.Duration // the longest between two: nothing is known of ages inside it
+	last time.Duration // time of the last sample
+	gap  time.Duration // longest interval between two samples
 }
 
 func (a *ages) add(v ledger.View) {
@@ -24,7 +25,7 @@ func (a *ages) add(v ledger.View) {
 	}
 	a.last = v.At
 	a.times.add(max(0, v.At))
-	a.work.add(max(v.Work, v.WorkBound)) // which the history lowers
+	a.work.add(max(v.Work, v.WorkBound)) // an upper bound that the history corrects
 	a.retry.add(v.Retry)
 	a.parking.add(v.Parking)
 	a.unsettled.add(v.Unsettled)
@@ -48,19 +49,19 @@ func (a *ages) summary() result.OldestAges {
 	return out
 }
 
-// maxSamples is how many samples of an age are kept: those of an hour. Of a longer run there is one for each two, four and so on, so that it takes no more
-// memory; the longest of all is known anyway.
+// maxSamples is the number of samples kept per age, enough for an hour. Longer runs are downsampled
+// by powers of two to bound memory. The maximum is tracked separately and stays exact.
 const maxSamples = 36_000
 
-// samples are those of one age. The zero value has none.
+// samples is a series of one age. The zero value is empty.
 type samples struct {
-	kept          []time.Duration // evenly over the run
-	n             int             // of all
-	halved        int             // how often every second one was dropped
+	kept          []time.Duration // evenly spaced over the run
+	n             int             // total, including dropped samples
+	halved        int             // number of times kept was halved
 	longest, last time.Duration
 }
 
-// add takes the next sample, unless nobody can tell the age.
+// add appends a sample, unless the age is unknown.
 func (s *samples) add(age time.Duration) {
 	if age == ledger.Unknown {
 		return
@@ -68,7 +69,7 @@ func (s *samples) add(age time.Duration) {
 	s.longest, s.last = max(s.longest, age), age
 	if s.n%(1<<s.halved) == 0 {
 		if len(s.kept) == maxSamples {
-			s.halve() // after which this one's turn is the next
+			s.halve() // this sample falls on the new stride
 		}
 		s.kept = append(s.kept, age)
 	}
@@ -83,7 +84,7 @@ func (s *samples) halve() {
 	s.halved++
 }
 
-// summary takes quantiles by the nearest rank; nil without samples.
+// summary returns nearest-rank quantiles, or nil without samples.
 func (s *samples) summary() *result.Age {
 	if s.n == 0 {
 		return nil

@@ -42,12 +42,13 @@ func TestQuantilesOfAgesAreExact(t *testing.T) {
 	}
 }
 
-// TestALongRunKeepsNoMoreSamples than an hour has, evenly over all of it, and still knows the longest and the last age.
+// A long run keeps at most an hour's worth of evenly spaced samples, and still has the exact
+// maximum and last age.
 func TestALongRunKeepsNoMoreSamples(t *testing.T) {
 	t.Parallel()
 	for _, hours := range []int{1, 2, 3, 24} {
 		all := falling(hours * maxSamples)
-		all[1], all[len(all)-1] = 1000*all[0], 7*sec // one that is among the dropped, and the last
+		all[1], all[len(all)-1] = 1000*all[0], 7*sec // a sample that gets dropped, and the last
 		s := of(all)
 		got, most := s.summary(), float64(len(all))
 		near := func(x, share float64) bool { return x > (share-0.001)*most && x < (share+0.001)*most }
@@ -55,7 +56,7 @@ func TestALongRunKeepsNoMoreSamples(t *testing.T) {
 			t.Errorf("after %d h: %+v, want the quantiles of 1 to %v", hours, *got, most)
 		}
 		if cap(s.kept) > maxSamples*5/4 || len(s.kept) < maxSamples/2 {
-			t.Errorf("after %d h there is room for %d samples, and %d are kept", hours, cap(s.kept), len(s.kept))
+			t.Errorf("after %d h the capacity is %d samples, and %d are kept", hours, cap(s.kept), len(s.kept))
 		}
 	}
 }

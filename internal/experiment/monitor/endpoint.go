@@ -20,8 +20,9 @@ const resultRetention = 2 * time.Minute
 // closeTimeout bounds the shutdown of the server.
 const closeTimeout = 5 * time.Second
 
-// Endpoint exports the runs of one command, one after the other, on one address. It serves all metrics of the latest run and the results
-// of recent ones. It listens from the first run until Close. A nil Endpoint exports nothing.
+// Endpoint exports the consecutive runs of one command on one address. It serves all metrics of the
+// latest run and the results of recent ones. It listens from the first run until Close. A nil
+// Endpoint exports nothing.
 type Endpoint struct {
 	Addr string                                  // host:port; "" is metrics.DefaultAddr
 	Push func(prometheus.Gatherer) (stop func()) // called for each run; may be nil
@@ -44,7 +45,8 @@ type finished struct {
 	at      time.Time
 }
 
-// begin exports a run until the returned function is called with its result, or with nil if it has none.
+// export exports a run until the returned function is called with its result, or with nil if it has
+// none.
 func (e *Endpoint) begin(c *Config, run prometheus.Gatherer) (end func(*result.Result), err error) {
 	if e == nil {
 		return func(*result.Result) {}, nil
@@ -70,7 +72,7 @@ func (e *Endpoint) begin(c *Config, run prometheus.Gatherer) (end func(*result.R
 	}, nil
 }
 
-// replace makes run the latest. Of the run before it, only the result remains.
+// replace makes run the latest run. Only the result of the previous run stays exported.
 func (e *Endpoint) replace(run prometheus.Gatherer, now time.Time) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -111,12 +113,12 @@ func (e *Endpoint) Close() {
 	if e == nil || e.server == nil {
 		return
 	}
-	if (e.result != nil || len(e.earlier) > 0) && (e.persistent || e.watchedByOthers()) { // otherwise nobody will query them
+	if (e.result != nil || len(e.earlier) > 0) && (e.persistent || e.watchedByOthers()) { // otherwise the values would never be queried
 		e.handOver()
 	}
 	e.withdraw()
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
-	_ = e.server.Close(ctx) // closes connections by force after the timeout
+	_ = e.server.Close(ctx) // force-closes connections after the timeout
 	e.server = nil
 }

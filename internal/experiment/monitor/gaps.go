@@ -2,7 +2,7 @@ package monitor
 
 import "spillway/internal/measure/ledger"
 
-// columnGaps has the gaps that leave columns of the series empty.
+// columnGaps lists the series columns that each gap leaves empty.
 var columnGaps = []struct {
 	gaps    ledger.Gaps
 	columns []string
@@ -41,7 +41,7 @@ func (m *Monitor) unless(gaps ledger.Gaps, x *float64) *float64 {
 	return x
 }
 
-// breakerOr returns the state of the circuit breaker, or a text for one that cannot be seen.
+// breakerOr returns the state of the circuit breaker, or unknown if it cannot be observed.
 func (m *Monitor) breakerOr(unknown string) string {
 	if m.gaps().Has(ledger.NoInternals) {
 		return unknown

@@ -13,7 +13,7 @@ import (
 	"spillway/loadgen/arrival"
 )
 
-// begin tells the live page what run it shows.
+// startPage announces the run to the live page.
 func (m *Monitor) begin() {
 	l := &m.cfg.Profile.Load
 	m.cfg.Page.Begin(live.Run{
@@ -25,7 +25,8 @@ func (m *Monitor) begin() {
 // stepLength is the time between two steps of the live page.
 const stepLength = time.Second / live.StepsPerSecond
 
-// step gives the live page its next step when it is due. What that costs is marked in CPU profiles.
+// step sends the live page its next step when that is due. A pprof label marks the cost in CPU
+// profiles.
 func (w *seriesWriter) step(v ledger.View) {
 	if w.cfg.Page == nil || v.At/stepLength <= w.lastStep {
 		return
@@ -58,7 +59,8 @@ func (w *seriesWriter) stepAt(v ledger.View) live.Step {
 	}
 }
 
-// expectedBy returns the arrivals that a shape asks for until an offset from its start; nil without a shape.
+// expectedBy returns the number of arrivals that shape schedules within elapsed, or nil without a
+// shape.
 func expectedBy(shape arrival.Shape, elapsed time.Duration) *float64 {
 	if shape == nil {
 		return nil

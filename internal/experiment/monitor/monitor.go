@@ -1,5 +1,6 @@
-// Package monitor is the part of a run that watches it. Ten times a second it samples the ages of messages, once a second the depths of the
-// queues; what it sees becomes series.csv, the metrics, the panel, the live page, and the latencies, ages and signals of the result.
+// Package monitor is the part that watches a run. It samples message ages ten times a second and
+// queue depths once a second. The samples feed series.csv, the metrics, the terminal panel and the
+// live page. It also reports the latencies, ages and signals of the result.
 package monitor
 
 import (
@@ -25,7 +26,7 @@ import (
 // Monitor watches one run. Call New, then Open, then Run.
 type Monitor struct {
 	part.None
-	*signals // hears of links and of the breaker
+	*signals // observes connections and the circuit breaker
 
 	Latencies *latency.Set
 	Metrics   *metrics.Metrics
@@ -37,20 +38,20 @@ type Monitor struct {
 	series    *seriesWriter
 }
 
-// Config is what a Monitor needs.
+// Config configures a Monitor.
 type Config struct {
-	Run        result.Run // its identity
+	Run        result.Run // the run's identity
 	Profile    *profile.Profile
 	Plan       *topology.Plan
 	Base       *event.Clock
 	Messages   Messages
-	Gaps       func() ledger.Gaps // what cannot be measured, as far as is known by now; nil for nothing
-	Revised    bool               // the series is written again after the audit
+	Gaps       func() ledger.Gaps // what is currently known to be unmeasurable; may be nil
+	Revised    bool               // rewrite the series after the audit
 	Endpoint   *Endpoint          // exports the metrics; nil for none
-	TargetsDir string             // where Prometheus looks for what to scrape; "" is nowhere
+	TargetsDir string             // Prometheus file discovery directory, or ""
 	Persistent bool               // the servers outlive the run
 
-	Instances func() []metrics.Instance // others that share the run; nil for a run of one
+	Instances func() []metrics.Instance // nil in a single-instance run
 	Stages    func() map[string]float64 // seconds by stage; nil for a run without observers
 
 	Page     *live.Page     // nil for none
@@ -58,23 +59,23 @@ type Config struct {
 	Say      func(format string, args ...any)
 }
 
-// Messages is what the ledger knows of them.
+// Messages is the part of the ledger that the Monitor uses.
 type Messages interface {
 	Counts() ledger.Counts
 	View(now time.Duration) ledger.View
 	Emptied(at time.Duration)
 }
 
-// Sources are other parts of the run that the monitor looks at.
+// Sources connects the Monitor to other parts of the run.
 type Sources struct {
-	Shape   arrival.Shape                                     // of the load; nil without a schedule
-	Pool    func() postgres.PoolStats                         // of the handlers' connections
+	Shape   arrival.Shape                                     // nil without a schedule
+	Pool    func() postgres.PoolStats                         // the handlers' connection pool
 	Depths  func(ctx context.Context) (map[string]int, error) // ready messages by queue
-	Viewed  func(ledger.View)                                 // hears each sample of the ages
-	Waiting func(at time.Duration, ready int)                 // hears how many messages lie ready for the workers
+	Viewed  func(ledger.View)                                 // called with each sample of the ages
+	Waiting func(at time.Duration, ready int)                 // called with each poll of the work queue's depth
 }
 
-// New begins to export the metrics of the run.
+// New returns a Monitor and starts exporting the run's metrics.
 func New(c Config) (*Monitor, error) {
 	m := &Monitor{cfg: c, signals: newSignals(), Latencies: latency.NewSet()}
 	registry := prometheus.NewRegistry()
@@ -97,13 +98,13 @@ func New(c Config) (*Monitor, error) {
 	return m, nil
 }
 
-// Links returns who hears of connections.
+// Links returns the observers of connection events.
 func (m *Monitor) Links() event.Links { return event.Links{m.signals, m.Metrics} }
 
-// Breakers returns who hears of the circuit breaker.
+// Breakers returns the observers of circuit breaker events.
 func (m *Monitor) Breakers() event.Breakers { return event.Breakers{m.signals, m.Metrics} }
 
-// Open makes the files of the series and of the latencies in a folder, and shows the live page what run it is.
+// Open creates the series file and the latency logs in dir, and announces the run to the live page.
 func (m *Monitor) Open(dir string, s Sources) (err error) {
 	if m.series, err = openSeries(m, dir, s); err != nil {
 		return err
@@ -113,37 +114,37 @@ func (m *Monitor) Open(dir string, s Sources) (err error) {
 	return nil
 }
 
-// Run watches until ctx ends.
+// Run samples until ctx is done.
 func (m *Monitor) Run(ctx context.Context) { m.probe.Run(ctx) }
 
-// Enter says that the run is in a phase from now on.
+// Enter records that the run has entered a phase.
 func (m *Monitor) Enter(phase string) {
 	m.Metrics.SetPhase(phase)
 	m.cfg.Page.Enter(phase)
 	m.series.enter(phase)
 }
 
-// Fault notes that a fault has begun or is healed.
+// Fault records that a fault has started or was healed.
 func (m *Monitor) Fault(kind string, active bool, at time.Duration) {
 	m.Metrics.SetFault(kind, m.series.fault(kind, active))
 	m.cfg.Page.Fault(kind, active, at.Seconds())
 	if active {
-		m.cfg.Say("fault: %s begins at %.1fs", kind, at.Seconds())
+		m.cfg.Say("fault: %s started at %.1fs", kind, at.Seconds())
 		return
 	}
 	m.cfg.Say("fault: %s healed at %.1fs", kind, at.Seconds())
 }
 
-// Flush writes what is known until now, for a run that may be killed soon.
+// Flush writes buffered latencies to disk, for a run that may be killed soon.
 func (m *Monitor) Flush() { m.series.flush(m.cfg.Base.Now()) }
 
-// CloseFiles ends the series and the latencies. Run must have returned.
+// CloseFiles closes the series and the latency logs. Run must have returned.
 func (m *Monitor) CloseFiles() { m.series.close(m.cfg.Base.Now()) }
 
-// FilesErr returns what kept the series or the latencies from being whole.
+// FilesErr returns the first error in writing the series or the latency logs.
 func (m *Monitor) FilesErr() error { return m.series.err }
 
-// ShowVerdict puts verdict, account and measures into the metrics.
+// ShowVerdict exports the verdict, the account and the measures as metrics.
 func (m *Monitor) ShowVerdict(res *result.Result) {
 	m.result = res
 	m.Metrics.SetResult(res)

@@ -8,7 +8,8 @@ import (
 	"spillway/loadgen/arrival"
 )
 
-// offeredRate is what the shape of the load asks for at an instant of a phase, in messages a second.
+// offeredRate returns the scheduled rate in msg/s. It is 0 outside the warm-up and load phases, and
+// NaN without a schedule.
 func offeredRate(shape arrival.Shape, at time.Duration, phase string) float64 {
 	switch {
 	case shape == nil:

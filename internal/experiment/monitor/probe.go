@@ -10,44 +10,46 @@ import (
 	"spillway/internal/measure/ledger"
 )
 
-// Intervals of sampling. Ages are promised within 100 ms; depths cost the broker a passive declare for each queue.
+// Sampling intervals. Ages are documented to be accurate within 100 ms. Depths are polled less
+// often, because each queue costs the broker a request.
 const (
 	viewInterval  = 100 * time.Millisecond
 	depthInterval = time.Second
 )
 
-// depthTimeout bounds one round of depths: a broker that is away must not hold up the next rounds.
+// depthTimeout bounds one poll of the depths, so that an unreachable broker does not delay later
+// polls.
 const depthTimeout = 2 * time.Second
 
-// depths is what the broker says lies ready in each queue.
+// depths is one poll of the ready messages in each queue.
 type depths struct {
 	At    time.Duration
 	Ready map[string]int // by queue name
 }
 
-// listener hears what the probe sees. Calls of one method come one after the other.
+// listener receives the probe's samples. Each method is called by one goroutine.
 type listener interface {
 	Viewed(ledger.View)
 	Measured(depths)
 }
 
-// probeConfig is what a probe needs.
+// probeConfig configures a probe.
 type probeConfig struct {
 	Base   *event.Clock
 	View   func(now time.Duration) ledger.View
-	Depths func(ctx context.Context) (map[string]int, error) // ready messages by queue; nil when nobody can say
+	Depths func(ctx context.Context) (map[string]int, error) // ready messages by queue; may be nil
 	Listen listener
-	Wall   func() time.Time // the wall clock, whose drift is watched; nil is the machine's
+	Wall   func() time.Time // wall clock to check for drift; nil is time.Now
 }
 
 // probe samples one run.
 type probe struct {
 	cfg   probeConfig
 	ages  *ages
-	drift time.Duration // the furthest that the wall clock was ahead of the monotonic one, or behind it, which is negative. It belongs to the ages' goroutine
+	drift time.Duration // largest signed drift of the wall clock; owned by the sampling goroutine
 }
 
-// newProbe returns a probe that begins when Run does.
+// newProbe returns a probe. Run starts it.
 func newProbe(cfg probeConfig) *probe {
 	if cfg.Wall == nil {
 		cfg.Wall = time.Now
@@ -55,7 +57,7 @@ func newProbe(cfg probeConfig) *probe {
 	return &probe{cfg: cfg, ages: &ages{tiers: map[string]*samples{}}}
 }
 
-// Run samples until ctx ends.
+// Run samples until ctx is done.
 func (p *probe) Run(ctx context.Context) {
 	var group sync.WaitGroup
 	group.Go(func() { part.Every(ctx, viewInterval, p.view) })
@@ -74,7 +76,8 @@ func (p *probe) view() {
 	p.cfg.Listen.Viewed(v)
 }
 
-// measure asks for the depths. A broker that cannot answer leaves a gap; the links tell of its absence.
+// pollDepths polls the queue depths. An error leaves a gap; link events report an unreachable
+// broker.
 func (p *probe) measure(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, depthTimeout)
 	defer cancel()

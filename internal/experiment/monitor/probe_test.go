@@ -23,7 +23,7 @@ const (
 	sec = time.Second
 )
 
-// ear remembers what the probe told.
+// recordingListener records the probe's samples.
 type ear struct {
 	mu     sync.Mutex
 	views  []time.Duration
@@ -44,7 +44,7 @@ func (e *ear) Measured(d depths) {
 
 func view(now time.Duration) ledger.View { return ledger.View{At: now} }
 
-// run samples for a while on the bubble's clock.
+// run samples for the given time on the synctest clock.
 func run(t *testing.T, span time.Duration, cfg probeConfig) (*ear, *ages) {
 	t.Helper()
 	heard := &ear{}
@@ -138,8 +138,8 @@ func TestADepthThatHangsIsBoundedAndHoldsUpNoView(t *testing.T) {
 		if len(heard.views) != 60 {
 			t.Errorf("%d views in 6 s beside a depth that hangs, want 60", len(heard.views))
 		}
-		// The first is asked at 1 s and given up at 3 s; the tick that came meanwhile is served at once.
-		// So is that of 3 s, if it comes right after.
+		// The first poll starts at 1 s and times out at 3 s. The pending tick is served
+		// immediately, and so is the tick at 3 s if it fires just after.
 		if len(heard.depths) == 0 || heard.depths[0].At != 3*time.Second || asked != 5 && asked != 6 {
 			t.Errorf("asked %d times, depths %v; want the rounds to go on at 3 s", asked, heard.depths)
 		}

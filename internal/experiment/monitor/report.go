@@ -10,11 +10,11 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// Validity limits: beyond them it is not known what was measured.
+// Validity limits. A run that violates one is invalid.
 const (
-	maxProbeGap   = 2 * time.Second        // between two samples of the ages, which are due ten times a second
-	maxClockDrift = 100 * time.Millisecond // wall clock, by which the servers' TTLs and logs go, against monotonic clock
-	minSamples    = 100                    // of confirm latency: below, a p99 is one message
+	maxProbeGap   = 2 * time.Second        // between two age samples, normally 100 ms apart
+	maxClockDrift = 100 * time.Millisecond // of the wall clock, which TTLs and server logs use
+	minSamples    = 100                    // confirm latencies; with fewer, the p99 is the maximum
 )
 
 // Report implements part.Part.
@@ -44,32 +44,32 @@ func (m *Monitor) Report(o *part.Outcome, res *result.Result, f *verdict.Finding
 	}
 }
 
-// distrustMachine names what says that this process had too little of the machine, or a clock that was set. Latencies and rates are
-// spoilt by that, and the account is not.
+// checkMachine records stalls of this process and steps of the wall clock. Both distort latencies
+// and rates, but not the message counts.
 func (m *Monitor) distrustMachine(f *verdict.Findings) {
 	if drift := m.probe.drift; drift.Abs() > maxClockDrift {
-		f.Machine("clock-stepped", "the wall clock moved by up to %v against the monotonic clock during the run (bound %v)", drift, maxClockDrift)
+		f.Machine("clock-stepped", "the wall clock drifted by up to %v from the monotonic clock during the run (limit %v)", drift, maxClockDrift)
 	}
 	if gap := m.probe.ages.gap; gap > maxProbeGap {
-		f.Machine("probe-gap", "ages were not sampled for %v (bound %v): what was oldest meanwhile is not known", gap.Round(time.Millisecond), maxProbeGap)
+		f.Machine("probe-gap", "message ages were not sampled for %v (limit %v), so the oldest age in that interval is unknown", gap.Round(time.Millisecond), maxProbeGap)
 	}
 }
 
 func (m *Monitor) distrustLatencies(f *verdict.Findings) {
 	for _, rec := range m.Latencies.All() {
 		if n := rec.Overflows(); n > 0 {
-			f.Invalid("recorder-overflow", "%d values of %s were above the recorder's range", n, rec.Name())
+			f.Invalid("recorder-overflow", "%d samples of %s exceeded the histogram's range", n, rec.Name())
 		}
 		if n := rec.Negatives(); n > 0 {
-			f.Warn("negative-durations", "%d values of %s were negative and not recorded", n, rec.Name())
+			f.Warn("negative-durations", "%d samples of %s were negative and were not recorded", n, rec.Name())
 		}
 	}
 	if s, _ := m.Latencies.Confirm.Summary(); s.Count < minSamples {
-		f.Invalid("too-few-samples", "%d confirm latencies were recorded, and %d are needed; offer more, or for longer", s.Count, minSamples)
+		f.Invalid("too-few-samples", "only %d confirm latencies were recorded, and %d are needed; raise load.rate or load.duration", s.Count, minSamples)
 	}
 }
 
-// LatencySummaries may be called while the run goes on.
+// LatencySummaries returns the latencies so far. It is safe to call while the run is in progress.
 func (m *Monitor) LatencySummaries() result.Latencies {
 	s := m.Latencies
 	return result.Latencies{

@@ -16,7 +16,7 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// trusted is a monitor that saw nothing to distrust.
+// validMonitor returns a monitor without findings.
 func trusted() *Monitor {
 	m := &Monitor{
 		signals: newSignals(), Latencies: latency.NewSet(), probe: newProbe(probeConfig{}),
@@ -34,7 +34,7 @@ func TestWhatMakesAMeasurementUntrustworthyIsNamed(t *testing.T) {
 		spoil func(*Monitor)
 		code  string
 	}{
-		"nothing does":                    {func(*Monitor) {}, ""},
+		"a valid run":                     {func(*Monitor) {}, ""},
 		"a value above the range":         {func(m *Monitor) { m.Latencies.Sojourn.Record(2 * latency.Max) }, "recorder-overflow"},
 		"too few samples":                 {func(m *Monitor) { m.Latencies = latency.NewSet() }, "too-few-samples"},
 		"a wall clock that was set":       {func(m *Monitor) { setClock(m, -time.Hour) }, "clock-stepped"},
@@ -61,7 +61,7 @@ func TestABusyMachineOnlyWarnsWhereTheProfileExpectsIt(t *testing.T) {
 	for _, found := range res.Findings {
 		codes[found.Code] = found.Severity
 		if !found.OfMachine() {
-			t.Errorf("%s is lifted for a busy machine, yet a result does not take it for one", found.Code)
+			t.Errorf("busy_machine downgrades %s, but OfMachine does not know it", found.Code)
 		}
 	}
 	if want := (map[string]result.Severity{"clock-stepped": result.Warning}); !maps.Equal(codes, want) {
@@ -70,27 +70,27 @@ func TestABusyMachineOnlyWarnsWhereTheProfileExpectsIt(t *testing.T) {
 	m.Latencies = latency.NewSet()
 	m.Report(&part.Outcome{}, res, f)
 	if f.Decide(res, false); res.Verdict != result.Invalid {
-		t.Error("what else spoils a run does not make this one invalid")
+		t.Error("busy_machine also hides findings that are not about the machine")
 	}
 }
 
-// setClock lets the probe take one sample while the wall clock is off by some time.
+// setClock makes the probe take one sample with the wall clock off by the given time.
 func setClock(m *Monitor, by time.Duration) {
 	ctx, stop := context.WithCancel(context.Background())
 	m.probe = newProbe(probeConfig{
 		Base: m.cfg.Base, View: func(now time.Duration) ledger.View { return ledger.View{At: now} }, Listen: until(stop),
-		Wall: func() time.Time { return m.cfg.Base.Wall(m.cfg.Base.Now() + by) }, // whatever happens to the machine's own
+		Wall: func() time.Time { return m.cfg.Base.Wall(m.cfg.Base.Now() + by) }, // independent of the real wall clock
 	})
 	m.probe.Run(ctx)
 }
 
-// until is a listener that ends the probe at its first sample.
+// until is a listener that stops the probe at its first sample.
 type until func()
 
 func (stop until) Viewed(ledger.View) { stop() }
 func (until) Measured(depths)         {}
 
-// TestTheAccountInTheMetricsIsThatOfTheResult: an entry that result.json does not know would stay at 0 for ever.
+// An entry that result.json does not have would stay at 0 forever.
 func TestTheAccountInTheMetricsIsThatOfTheResult(t *testing.T) {
 	t.Parallel()
 	for _, entry := range metrics.Entries() {

@@ -9,7 +9,8 @@ import (
 	"spillway/internal/result"
 )
 
-// revised returns the ages by the times at which messages really ended. With a nil history, the samples are right as they are.
+// revised returns the ages corrected by the messages' actual completion times. With a nil history,
+// the samples need no correction.
 func (a *ages) revised(h *ledger.History) result.OldestAges {
 	out := a.summary()
 	switch {
@@ -35,7 +36,8 @@ func (a *ages) revised(h *ledger.History) result.OldestAges {
 	return out
 }
 
-// revise writes the series again, with the ages and effects of the history, which may be nil, and without what turned out to be unknown.
+// revise rewrites the series with the ages and effects from h, which may be nil. It empties the
+// columns that turned out to be unmeasurable.
 func (w *seriesWriter) revise(h *ledger.History, gaps ledger.Gaps) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -60,7 +62,8 @@ func reviseRows(rows []result.Row, h *ledger.History) {
 	}
 }
 
-// replaceSeries writes a series beside its file and renames it, so that a failure leaves the old one.
+// replaceSeries writes a series to a temporary file and renames it, so that a failure leaves the
+// old file intact.
 func replaceSeries(path string, rows []result.Row, empty []string) error {
 	file, err := os.Create(path + ".new")
 	if err != nil {

@@ -12,10 +12,11 @@ import (
 	"spillway/internal/measure/metrics/lastscrape"
 )
 
-// scrapeTimeout bounds the wait for Prometheus to take the last values: its interval is 1 s.
+// scrapeTimeout bounds the wait for Prometheus, whose interval is 1 s, to scrape the final values.
 const scrapeTimeout = 5 * time.Second
 
-// announce tells the stack's Prometheus, by file discovery, where the metrics are served. Runs on the same stack share one file.
+// announce registers the endpoint with the stack's Prometheus through file discovery. Runs on the
+// same stack share one file.
 func (e *Endpoint) announce(dir, runID string) error {
 	if dir == "" {
 		e.withdraw()
@@ -33,9 +34,9 @@ func (e *Endpoint) announce(dir, runID string) error {
 	if err != nil {
 		return fmt.Errorf("metrics target: %w", err)
 	}
-	// Written beside and renamed, since Prometheus may read at any moment.
+	// Write a temporary file and rename it, because Prometheus may read at any time.
 	e.target = filepath.Join(dir, "spillway-"+runID+".json")
-	// It may run as another user, whatever the umask is.
+	// Prometheus may run as another user, so override the umask.
 	if err := errors.Join(os.WriteFile(e.target+".new", data, 0o644), os.Chmod(e.target+".new", 0o644)); err != nil {
 		return fmt.Errorf("metrics target: %w", err)
 	}
@@ -45,12 +46,13 @@ func (e *Endpoint) announce(dir, runID string) error {
 // withdraw removes the target from the stack's Prometheus.
 func (e *Endpoint) withdraw() {
 	if e.target != "" {
-		_ = os.Remove(e.target) // gone with the stack otherwise
+		_ = os.Remove(e.target) // best effort: it is removed with the stack anyway
 		e.target = ""
 	}
 }
 
-// regularScrapes is the number of scrapes from which a client counts as a scraper: a single request is a person's.
+// regularScrapes is the minimum number of requests that indicates a scraper rather than a manual
+// request.
 const regularScrapes = 2
 
 // watchedByOthers reports whether a Prometheus other than the stack's has scraped the endpoint.
@@ -62,13 +64,15 @@ func (e *Endpoint) watchedByOthers() bool {
 	return len(e.server.Prometheuses()) > own
 }
 
-// mustWait reports whether the process pid has to wait for the last scrape itself. Otherwise a child process stays for the stack's
-// Prometheus. That child would end with the first process of a container, while another Prometheus may be outside.
+// mustWait reports whether process pid must wait for the final scrape itself, instead of leaving a
+// child process for the stack's Prometheus. Such a child would die with a container's PID 1, while
+// another Prometheus may be scraping from outside.
 func (e *Endpoint) mustWait(pid int) bool {
 	return e.target == "" || pid == 1 && e.watchedByOthers()
 }
 
-// handOver lets Prometheus take the final values: the stack's from a child process that stays for it, any other while this process waits.
+// handOver lets Prometheus scrape the final values. The stack's Prometheus gets them from a child
+// process that stays behind; for any other, this process waits.
 func (e *Endpoint) handOver() {
 	if e.target == "" && e.server.Scrapes() < regularScrapes {
 		return

@@ -18,8 +18,8 @@ func TestOnlyAPrometheusThatStaysIsWaitedFor(t *testing.T) {
 	defer func() { _ = server.Close(context.WithoutCancel(t.Context())) }()
 	ofStack, ofOthers := &Endpoint{target: "target.json", server: server}, &Endpoint{server: server}
 	for _, step := range []struct {
-		who          string // comes
-		first, later bool   // what the first process of a container does, and what others do
+		who          string // the next scraper
+		first, later bool   // whether PID 1 waits, and whether other processes do
 	}{{"the stack's", false, false}, {"another", true, false}} {
 		scrapeAs(t, server.Addr(), step.who)
 		if first, later := ofStack.mustWait(1), ofStack.mustWait(2); first != step.first || later != step.later {
@@ -27,11 +27,11 @@ func TestOnlyAPrometheusThatStaysIsWaitedFor(t *testing.T) {
 		}
 	}
 	if !ofOthers.mustWait(1) || !ofOthers.mustWait(2) {
-		t.Error("nothing stays for the Prometheus of others")
+		t.Error("an endpoint without the stack's Prometheus does not wait")
 	}
 }
 
-// scrapeAs asks as a Prometheus of that name.
+// scrapeAs scrapes the endpoint as a Prometheus with the given user agent.
 func scrapeAs(t *testing.T, address, name string) {
 	t.Helper()
 	request := must.Get(http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+address+"/metrics", http.NoBody))(t)
@@ -40,7 +40,7 @@ func scrapeAs(t *testing.T, address, name string) {
 	response, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Do(request)
 	must.Do(t, err)
 	defer response.Body.Close()
-	if _, err := io.Copy(io.Discard, response.Body); err != nil { // its end comes after the scrape was counted
+	if _, err := io.Copy(io.Discard, response.Body); err != nil { // the body ends after the scrape is counted
 		t.Fatal(err)
 	}
 }

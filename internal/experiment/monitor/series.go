@@ -17,12 +17,12 @@ import (
 	"spillway/internal/result"
 )
 
-// logInterval is the length of an interval in the latency logs. To encode a histogram takes half a millisecond, and half a dozen
-// of them every second would be a thirtieth of what a busy generator does.
+// logInterval is the length of an interval in the latency logs. Encoding a histogram takes 0.5 ms,
+// so encoding half a dozen every second would add a thirtieth to the CPU time of a busy generator.
 const logInterval = 5 * time.Second
 
-// seriesWriter hears the probe: ten times a second it feeds gauges and whoever wants the sample, once a second it writes a row of the
-// series and tells the panel, and now and then it rotates the latency logs. It implements listener.
+// seriesWriter implements listener. It updates the gauges with each sample, writes a row of the
+// series and updates the panel once a second, and rotates the latency logs every logInterval.
 type seriesWriter struct {
 	*Monitor
 	from Sources
@@ -30,24 +30,24 @@ type seriesWriter struct {
 	rows *result.SeriesWriter
 	logs *latency.Logs
 
-	confirms *latency.Window // the probe's goroutine owns it and the next two
+	confirms *latency.Window // this and the next two are owned by the probe's goroutine
 	storm    stormRates
 	lastView ledger.View
 
-	lastSecond time.Duration // in whole seconds; the probe's goroutine owns it and the next two
-	lastStep   time.Duration // of the live page, in steps
-	rotated    time.Duration // when the latency logs got their last interval
+	lastSecond time.Duration // in whole seconds; this and the next two likewise
+	lastStep   time.Duration // index of the live page's last step
+	rotated    time.Duration // when the latency logs were last rotated
 
 	mu     sync.Mutex // guards all below
 	phase  string
 	faults []string
 	last   second
-	ready  map[string]int // by queue, as of the last round
-	kept   []result.Row   // all so far, if the series is revised
-	err    error          // the first error of writing
+	ready  map[string]int // by queue, from the last poll
+	kept   []result.Row   // all rows, if the series will be revised
+	err    error          // first write error
 }
 
-// second is what the last row was made from.
+// snapshot holds the cumulative values at the end of a row.
 type second struct {
 	at      time.Duration
 	counts  ledger.Counts
@@ -83,7 +83,7 @@ func (w *seriesWriter) Viewed(v ledger.View) {
 	}
 }
 
-// show tells the panel, without the lock: a reader of our output that stalls must not hold up a fault.
+// show updates the panel. It runs without the lock, so that blocked output cannot delay a fault.
 func (w *seriesWriter) show(p Progress) {
 	if w.cfg.Progress != nil {
 		w.cfg.Progress(p)
@@ -112,7 +112,7 @@ func (w *seriesWriter) Measured(d depths) {
 	w.ready = d.Ready
 }
 
-// readyIn sums the ready messages of some queues.
+// readyIn sums the ready messages of the given queues.
 func readyIn(ready map[string]int, queues []string) (n int) {
 	for _, q := range queues {
 		n += ready[q]
@@ -134,7 +134,7 @@ func (w *seriesWriter) gauges(v ledger.View) {
 	m.SetRetryDebt(v.RetryDebt)
 }
 
-// tick ends one second and returns what the panel shows of it.
+// tick writes the row for one second and returns its progress.
 func (w *seriesWriter) tick(v ledger.View) Progress {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -152,7 +152,7 @@ func (w *seriesWriter) tick(v ledger.View) Progress {
 	gaps := w.gaps()
 	w.keep(w.rows.Write(row, emptyColumns(gaps)...))
 	if w.cfg.Revised {
-		row.OldestWork = result.Seconds(max(v.Work, v.WorkBound)) // which the history lowers
+		row.OldestWork = result.Seconds(max(v.Work, v.WorkBound)) // an upper bound that the history corrects
 		w.kept = append(w.kept, row)
 	}
 	if w.rotated+logInterval <= v.At {
@@ -192,12 +192,12 @@ func (w *seriesWriter) row(v ledger.View, now second) result.Row {
 	return row
 }
 
-// effects returns a number of effects; nil where nobody tells of them.
+// effects returns n, or nil if effects are not observed.
 func (w *seriesWriter) effects(n int64) *float64 {
 	return w.unless(ledger.NoEffects, result.Number(float64(n)))
 }
 
-// secondsOf returns an age in seconds, nil for one that nobody can tell.
+// secondsOf returns an age in seconds, or nil if it is unknown.
 func secondsOf(age time.Duration) *float64 {
 	if age == ledger.Unknown {
 		return nil
@@ -211,14 +211,15 @@ func (w *seriesWriter) keep(err error) {
 	}
 }
 
-// enter says that the run is in a phase from now on.
+// enter sets the current phase.
 func (w *seriesWriter) enter(phase string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.phase = phase
 }
 
-// fault notes that one has begun or is healed, and reports whether one of its kind acts now: there may be two, on different targets.
+// fault records that a fault has started or was healed, and reports whether any fault of that kind
+// is active. There may be two, on different targets.
 func (w *seriesWriter) fault(kind string, active bool) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -230,7 +231,7 @@ func (w *seriesWriter) fault(kind string, active bool) bool {
 	return slices.Contains(w.faults, kind)
 }
 
-// flush writes what is known until now, for a run that may be killed soon.
+// flush writes buffered latencies to disk, for a run that may be killed soon.
 func (w *seriesWriter) flush(now time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -238,10 +239,10 @@ func (w *seriesWriter) flush(now time.Duration) {
 	w.rotated = now
 }
 
-// close ends series and logs. The probe must have stopped.
+// close closes the series and the latency logs. The probe must have stopped.
 func (w *seriesWriter) close(now time.Duration) {
 	end := w.lastView
-	end.At = min(now, end.At+viewInterval) // when the probe stopped, at the latest
+	end.At = min(now, end.At+viewInterval) // the latest time at which the probe can have stopped
 	w.flushStorm(end)
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -249,18 +250,18 @@ func (w *seriesWriter) close(now time.Duration) {
 	w.keep(w.file.Close())
 }
 
-// Progress is what a panel shows, once a second.
+// Progress is the per-second snapshot for the terminal panel.
 type Progress struct {
 	Phase    string
 	Elapsed  time.Duration // since the first arrival was due
-	Planned  time.Duration // warm-up and load
+	Planned  time.Duration // duration of warm-up and load
 	Counts   ledger.Counts
-	Since    ledger.Counts // the counts a second ago
+	Since    ledger.Counts // the counts of the previous snapshot
 	View     ledger.View
-	Breaker  string   // "" if it is not known
-	Faults   []string // under way
+	Breaker  string   // "" if unknown
+	Faults   []string // active faults
 	Interval time.Duration
 
-	Unchecked bool // nobody tells of effects, so none is counted
+	Unchecked bool // effects are not observed, so none are counted
 	Gaps      ledger.Gaps
 }

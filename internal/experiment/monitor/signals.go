@@ -15,8 +15,9 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// signals counts what an operator would watch and no other part keeps: links, the breaker, and blocked time. It implements
-// event.LinkObserver and event.BreakerObserver, and is safe for concurrent use.
+// signals tracks operational signals that no other part does: connections, the circuit breaker and
+// blocked time. It implements event.LinkObserver and event.BreakerObserver, and is safe for
+// concurrent use.
 type signals struct {
 	*troubles
 	reconnects   atomic.Int64
@@ -24,9 +25,9 @@ type signals struct {
 	breakerOpens atomic.Int64
 
 	mu           sync.Mutex     // guards all below
-	blocked      stopwatch      // any link blocked
-	blockedLinks map[string]int // by role, how many are blocked
-	breaker      stopwatch      // open or half-open
+	blocked      stopwatch      // runs while any connection is blocked
+	blockedLinks map[string]int // number of blocked connections, by role
+	breaker      stopwatch      // runs while open or half-open
 	breakerState string
 }
 
@@ -34,7 +35,7 @@ func newSignals() *signals {
 	return &signals{troubles: newTroubles(), blockedLinks: map[string]int{}, breakerState: "closed"}
 }
 
-// stopwatch sums the time during which something holds.
+// stopwatch sums the time during which a condition holds.
 type stopwatch struct {
 	running bool
 	since   time.Duration
@@ -64,7 +65,7 @@ func (s *signals) Reconnected(string, time.Duration) { s.reconnects.Add(1) }
 // ConsumerCancelled implements event.LinkObserver.
 func (s *signals) ConsumerCancelled(time.Duration) { s.cancels.Add(1) }
 
-// Blocked implements event.LinkObserver: the time counts once, however many links are blocked.
+// Blocked implements event.LinkObserver. Time counts once even if several connections are blocked.
 func (s *signals) Blocked(role string, blocked bool, at time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -87,7 +88,7 @@ func (s *signals) BreakerChanged(state string, at time.Duration) {
 	s.breaker.set(state != "closed", at)
 }
 
-// Reconnects returns how often a connection was had again.
+// Reconnects returns the number of reconnects.
 func (s *signals) Reconnects() int64 { return s.reconnects.Load() }
 
 func (s *signals) breakerNow() string {
@@ -96,40 +97,41 @@ func (s *signals) breakerNow() string {
 	return s.breakerState
 }
 
-// BlockedFor returns for how long a producing link was blocked so far.
+// BlockedFor returns the total time for which any publishing connection was blocked.
 func (s *signals) BlockedFor(now time.Duration) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.blocked.sum(now)
 }
 
-// breakerOpenFor returns for how long the breaker was not closed so far.
+// breakerOpenFor returns the total time for which the breaker was open or half-open.
 func (s *signals) breakerOpenFor(now time.Duration) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.breaker.sum(now)
 }
 
-// troubles is why connections could not be had and publishes were not confirmed. The loops that try again know it and go on; here it
-// is kept for the result. It implements that part of event.LinkObserver and is safe for concurrent use.
+// linkErrors records why connections failed and publishes were not confirmed. The retry loops carry
+// on after such errors, so they are kept here for the findings. It implements part of
+// event.LinkObserver and is safe for concurrent use.
 type troubles struct {
-	came chan struct{} // one token: somebody is new among the links
+	came chan struct{} // capacity 1; signals a new entry in links
 
 	mu          sync.Mutex // guards all below
 	links       map[string]*linkState
-	unconfirmed map[broker.Outcome]string // why the first of each outcome was, as far as somebody said
+	unconfirmed map[broker.Outcome]string // first known reason for each outcome
 }
 
-// linkState is one who connects.
+// linkState is the state of one client's connection.
 type linkState struct {
 	role   string
 	opened bool          // at least once
-	why    string        // it is not open now; "" is no trouble
-	since  time.Duration // when it was first without a connection after the last one
-	last   time.Duration // when it last failed to get one
+	why    string        // current error; "" while connected
+	since  time.Duration // start of the current outage
+	last   time.Duration // time of the latest attempt
 
-	drops      int    // open connections that ended with an error
-	dropReason string // of the first
+	drops      int    // open connections that closed with an error
+	dropReason string // error of the first drop
 }
 
 func newTroubles() *troubles {
@@ -146,7 +148,7 @@ func (t *troubles) Linked(e event.Link) {
 		t.links[e.Name] = l
 		select {
 		case t.came <- struct{}{}:
-		default: // a token is there already
+		default: // already signalled
 		}
 	}
 	if l.why == "" {
@@ -158,7 +160,8 @@ func (t *troubles) Linked(e event.Link) {
 	l.opened, l.why, l.last = l.opened || e.Why == "", e.Why, e.At
 }
 
-// Gather returns when n connections are open or were refused, or ctx ends; it says how many they are then. One goroutine may call it.
+// AwaitConnections waits until n clients have connected or failed to, or ctx is done. It returns
+// how many have. Only one goroutine may call it.
 func (t *troubles) Gather(ctx context.Context, n int) (known int) {
 	for {
 		t.mu.Lock()
@@ -184,23 +187,24 @@ func (t *troubles) Unconfirmed(role string, outcome broker.Outcome, why string) 
 	}
 }
 
-// linkRoles are those who connect, in the order of the report, with what they are there for.
+// linkRoles lists the client roles in reporting order, with the words that findings use for them.
 var linkRoles = [...]struct{ role, are, did string }{
 	{"producer", "publishers", "published"},
 	{"relay", "relays", "published"},
 	{"worker", "workers", "consumed"},
-	{"republisher", "publishers of retries and parkings", "connected"},
+	{"republisher", "retry and parking publishers", "connected"},
 	{"subscriber", "subscribers", "consumed"},
 }
 
-// longAway is how long somebody must have failed to connect for a finding: after a fault the last ones come back within seconds, and may find
-// nothing left to do.
+// minOutage is how long a client must have failed to reconnect to cause a finding. After a fault,
+// the last clients reconnect within seconds, possibly after the work is done.
 const longAway = 5 * time.Second
 
-// lost is what is said of those who did not come back.
-const lost = "%d of %d %s lost their connection and did not get it back: %s"
+// notReconnected is the message of the finding not-reconnected.
+const lost = "%d of %d %s lost their connection and did not reconnect: %s"
 
-// distrust names who did not work, or not to the end of the load: the run had fewer of them than its profile says.
+// findDisconnected records clients that never connected, or that were disconnected for the rest of
+// the load. The run then had fewer clients than its profile specifies.
 func (t *troubles) distrust(loadEnd time.Duration, found func(code, format string, args ...any)) {
 	t.each(func(l *linkState) bool { return !l.opened }, func(n, of int, are, did, why string) {
 		found("never-connected", "%d of %d %s never %s: %s", n, of, are, did, why)
@@ -210,10 +214,11 @@ func (t *troubles) distrust(loadEnd time.Duration, found func(code, format strin
 	})
 }
 
-// gone reports whether somebody who had a connection has failed to get one again until the end.
+// gone reports whether a client lost its connection and failed to reconnect until the end.
 func (l *linkState) gone() bool { return l.opened && l.why != "" && l.last-l.since >= longAway }
 
-// warn names who was away when the run ended, and not long before the end of the load, and why publishes failed whose messages are missing.
+// warn records clients that lost their connection only near or after the end of the load, and the
+// reasons for unconfirmed messages.
 func (t *troubles) warn(f *verdict.Findings, loadEnd time.Duration, m *result.Messages) {
 	t.each(func(l *linkState) bool { return l.gone() && l.since+longAway > loadEnd }, func(n, of int, are, _, why string) {
 		f.Warn("not-reconnected", lost, n, of, are, why)
@@ -225,13 +230,13 @@ func (t *troubles) warn(f *verdict.Findings, loadEnd time.Duration, m *result.Me
 		messages int64
 	}{{broker.Returned, m.Returned}, {broker.Nacked, m.Nacked}, {broker.Unknown, m.Unknown}} {
 		if why := t.unconfirmed[o.outcome]; why != "" && o.messages > 0 {
-			f.Warn("publishes-failed", "%d messages ended %s; of the first publish that did, this is known: %s",
+			f.Warn("publishes-failed", "%d messages ended as %s; first error: %s",
 				o.messages, o.outcome, why)
 		}
 	}
 }
 
-// warnDrops says why open connections ended, for a run in which no fault explains that.
+// warnDrops reports why open connections closed, for a run without faults.
 func (t *troubles) warnDrops(f *verdict.Findings) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -243,13 +248,14 @@ func (t *troubles) warnDrops(f *verdict.Findings) {
 			}
 		}
 		if drops > 0 {
-			f.Warn(result.CodeDisconnected, "%d connection(s) of %s ended, although the profile has no fault: %s; this can explain duplicates, delays and a backlog",
+			f.Warn(result.CodeDisconnected, "%d connection(s) of %s closed, although the profile has no fault: %s; this can explain duplicates, delays and a backlog",
 				drops, r.are, reason)
 		}
 	}
 }
 
-// each calls f for every role of which some are as chosen, with their number, that of all, and what one of them was told last.
+// each calls f for every role with clients that match. It passes their number, the role's total,
+// and the current error of one of them.
 func (t *troubles) each(chosen func(*linkState) bool, f func(n, of int, are, did, why string)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -49,7 +49,7 @@ func TestConnectionsAreWaitedForUntilEachHasHadAnOutcome(t *testing.T) {
 		go func() {
 			time.Sleep(time.Second)
 			troubles.Linked(event.LinkOf("worker", "w0", 0, nil))
-			troubles.Linked(event.LinkOf("worker", "w0", 0, errors.New("closed"))) // known already
+			troubles.Linked(event.LinkOf("worker", "w0", 0, errors.New("closed"))) // not a new client
 			time.Sleep(time.Second)
 			troubles.Linked(event.LinkOf("worker", "w1", 0, errors.New("refused")))
 		}()
@@ -76,7 +76,7 @@ func TestWhoNeverGotToWorkIsNamedWithTheBrokersWords(t *testing.T) {
 	tell("worker", "w1", 0, limit)
 	tell("worker", "w1", time.Second, limit)
 	tell("worker", "w2", 0, limit)
-	tell("worker", "w2", time.Second, nil) // late, but it came
+	tell("worker", "w2", time.Second, nil) // late, but connected
 	tell("worker", "w3", time.Second, nil)
 	tell("worker", "w3", 2*time.Second, errors.New("closed"))
 	tell("worker", "w3", 9*time.Second, limit)
@@ -84,7 +84,7 @@ func TestWhoNeverGotToWorkIsNamedWithTheBrokersWords(t *testing.T) {
 	tell("worker", "w5", 16*time.Second, errors.New("closed"))
 	tell("worker", "w5", 30*time.Second, limit) // in the drain
 	tell("worker", "w4", 9*time.Second, nil)
-	tell("worker", "w4", 10*time.Second, errors.New("closed")) // it would have been back soon
+	tell("worker", "w4", 10*time.Second, errors.New("closed")) // too short an outage to report
 	troubles.Unconfirmed("producer", broker.Returned, "NO_ROUTE")
 	troubles.Unconfirmed("producer", broker.Nacked, "full")
 
@@ -98,9 +98,9 @@ func TestWhoNeverGotToWorkIsNamedWithTheBrokersWords(t *testing.T) {
 	}
 	want := []string{
 		"error never-connected: 1 of 6 workers never consumed: connection limit (5) is reached",
-		"error not-reconnected: 1 of 6 workers lost their connection and did not get it back: connection limit (5) is reached",
-		"warning not-reconnected: 1 of 6 workers lost their connection and did not get it back: connection limit (5) is reached",
-		"warning publishes-failed: 7 messages ended returned; of the first publish that did, this is known: NO_ROUTE",
+		"error not-reconnected: 1 of 6 workers lost their connection and did not reconnect: connection limit (5) is reached",
+		"warning not-reconnected: 1 of 6 workers lost their connection and did not reconnect: connection limit (5) is reached",
+		"warning publishes-failed: 7 messages ended as returned; first error: NO_ROUTE",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("found\n%q\nwant\n%q", got, want)
@@ -117,7 +117,7 @@ func TestWarnDrops(t *testing.T) {
 	troubles.Linked(event.LinkOf("producer", "p", 0, nil))
 	f := &verdict.Findings{}
 	troubles.warnDrops(f)
-	want := []result.Finding{{Severity: result.Warning, Code: "disconnected", Message: "2 connection(s) of workers ended, although the profile has no fault: " +
+	want := []result.Finding{{Severity: result.Warning, Code: "disconnected", Message: "2 connection(s) of workers closed, although the profile has no fault: " +
 		"409 Exceeded MaxRequestBatch of 100; this can explain duplicates, delays and a backlog"}}
 	if got := f.All(); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)

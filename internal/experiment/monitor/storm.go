@@ -15,11 +15,11 @@ type StormMeter interface {
 // WatchStorm sets the source of the retry storm size, which is unknown without one. Call it between Open and Run.
 func (m *Monitor) WatchStorm(meter StormMeter) { m.series.storm.meter = meter }
 
-// stormRates holds the highest return rate for each consumer. It belongs to the probe's goroutine.
+// stormRates holds the peak rate of returns for each output. The probe's goroutine owns it.
 type stormRates struct {
 	meter     StormMeter // nil if returns are not measured
 	row, step float64    // since the last row of the series, and the last step of the live page
-	peak      float64    // of the run
+	peak      float64    // over the whole run
 }
 
 func (s *stormRates) poll(now time.Duration) {

@@ -1,8 +1,11 @@
-// Package verdict turns what the parts of a run found into its verdict.
+// Package verdict collects the findings of a run and derives its verdict and exit code.
 //
-// It decides by weight alone: a broken guarantee before a measurement that cannot be trusted before a missed threshold. In
-// another order a slow generator could hide a lost message. A good run that was interrupted passes, with an exit code of its
-// own, so that a script does not take it for a whole one. The package reads no server and no part of a run.
+// The most severe kind of finding decides: a violated guarantee outranks an invalid measurement,
+// which outranks a missed threshold. In any other order, a slow load generator could hide a lost
+// message. An interrupted run without errors passes, but has its own exit code so that a script
+// does not mistake it for a complete run.
+//
+// docs/findings.md lists every finding code.
 package verdict
 
 import (
@@ -13,7 +16,7 @@ import (
 	"spillway/internal/result"
 )
 
-// weight is what a finding does to the verdict. The findings of a result stand in this order.
+// weight is the effect of a finding on the verdict. A result lists its findings in this order.
 type weight int
 
 const (
@@ -25,9 +28,10 @@ const (
 	weights
 )
 
-// Findings gathers what there is to say of a run. The zero value is ready; it is for one goroutine.
+// Findings collects the findings of a run. The zero value is ready to use. It is not safe for
+// concurrent use.
 type Findings struct {
-	// BusyMachine makes what the machine did to a measurement a warning, as expect.busy_machine asks for.
+	// BusyMachine downgrades the findings of Machine to warnings (expect.busy_machine).
 	BusyMachine bool
 
 	byWeight [weights][]result.Finding
@@ -37,17 +41,18 @@ func (f *Findings) add(w weight, severity result.Severity, code, format string, 
 	f.byWeight[w] = append(f.byWeight[w], result.Finding{Severity: severity, Code: code, Message: fmt.Sprintf(format, args...)})
 }
 
-// Broken is for a guarantee that does not hold.
+// Broken records a violated guarantee. The run fails.
 func (f *Findings) Broken(code, format string, args ...any) {
 	f.add(broken, result.Error, code, format, args)
 }
 
-// Invalid is for what makes a measurement say nothing.
+// Invalid records a problem that invalidates the measurement.
 func (f *Findings) Invalid(code, format string, args ...any) {
 	f.add(invalid, result.Error, code, format, args)
 }
 
-// Machine is for what the machine did to a measurement: latencies and rates are spoilt by it, and the account is not.
+// Machine records interference by the machine, which distorts latencies and rates but not the
+// message counts. It invalidates the run unless BusyMachine is set.
 func (f *Findings) Machine(code, format string, args ...any) {
 	if f.BusyMachine {
 		f.Warn(code, format, args...)
@@ -56,27 +61,28 @@ func (f *Findings) Machine(code, format string, args ...any) {
 	f.Invalid(code, format, args...)
 }
 
-// Missed is for a threshold or an expectation that does not hold.
+// Missed records a missed threshold or expectation. The run fails.
 func (f *Findings) Missed(code, format string, args ...any) {
 	f.add(missed, result.Error, code, format, args)
 }
 
-// Cause is for the diagnosis of a broken guarantee or a missed expectation. It is an error, and decides nothing.
+// Cause records the diagnosis of a violated guarantee or a missed expectation. It has error
+// severity but does not affect the verdict.
 func (f *Findings) Cause(code, format string, args ...any) {
 	f.add(cause, result.Error, code, format, args)
 }
 
-// Warn is for what a reader should know, and Info for what explains another finding. Neither decides anything.
+// Warn records a warning. It does not affect the verdict.
 func (f *Findings) Warn(code, format string, args ...any) {
 	f.add(remark, result.Warning, code, format, args)
 }
 
-// Info is weaker than Warn.
+// Info records context for the result or for another finding. It does not affect the verdict.
 func (f *Findings) Info(code, format string, args ...any) {
 	f.add(remark, result.Info, code, format, args)
 }
 
-// Append adds text to the end of the findings with a code.
+// Append appends text to the message of every finding with the given code.
 func (f *Findings) Append(code, text string) {
 	for _, findings := range f.byWeight {
 		for i := range findings {
@@ -87,7 +93,8 @@ func (f *Findings) Append(code, text string) {
 	}
 }
 
-// All returns the findings, the heaviest first and otherwise in the order in which they came; none are an empty list.
+// All returns the findings, most severe first and otherwise in insertion order. It never returns
+// nil.
 func (f *Findings) All() []result.Finding {
 	all := []result.Finding{}
 	for _, some := range f.byWeight {
@@ -96,7 +103,8 @@ func (f *Findings) All() []result.Finding {
 	return all
 }
 
-// Decide writes the findings and the verdict into a result. A run that was interrupted and is good for all that has an exit code of its own.
+// Decide sets the findings, verdict and exit code of res. An interrupted run that otherwise passes
+// gets result.ExitInterrupted.
 func (f *Findings) Decide(res *result.Result, interrupted bool) {
 	res.Findings = f.All()
 	switch {
@@ -113,7 +121,7 @@ func (f *Findings) Decide(res *result.Result, interrupted bool) {
 	}
 }
 
-// Hold holds a result to its profile's thresholds and to what that expects of the account.
+// CheckExpectations checks res against the profile's thresholds and its expect section.
 func (f *Findings) Hold(res *result.Result, p *profile.Profile) {
 	res.Thresholds = result.Evaluate(p.ParsedThresholds(), res)
 	for _, t := range res.Thresholds {
@@ -128,10 +136,10 @@ func (f *Findings) Hold(res *result.Result, p *profile.Profile) {
 	}
 }
 
-// expectation is one line of the profile's expect.
+// expectation is one key of the profile's expect section.
 type expectation struct {
 	name  string
-	limit *int64 // nil is not checked
+	limit *int64 // nil disables the check
 	found int64
 	exact bool
 	where string // the queues that hold the messages; "" if unknown
@@ -173,8 +181,8 @@ func (e expectation) String() string {
 	return text
 }
 
-// Above reports whether a figure is known, and above its bound.
+// Above reports whether x is non-nil and greater than bound.
 func Above(x *float64, bound float64) bool { return x != nil && *x > bound }
 
-// Percent writes a share, rounded to a tenth of a per cent.
+// Percent formats a ratio as a percentage with at most one decimal.
 func Percent(x float64) string { return fmt.Sprintf("%v %%", math.Round(x*1000)/10) }

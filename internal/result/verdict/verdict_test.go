@@ -15,18 +15,18 @@ func TestTheHeaviestFindingDecides(t *testing.T) {
 		interrupted bool
 		verdict     result.Verdict
 		code        int
-		codes       []string // in their order
+		codes       []string // in order
 	}{
 		"nothing was found": {func(*Findings) {}, false, result.Pass, result.ExitPass, nil},
 		"a warning decides nothing": {func(f *Findings) {
 			f.Warn("a", "")
 			f.Info("b", "")
 		}, false, result.Pass, result.ExitPass, []string{"a", "b"}},
-		"a good run was interrupted":       {func(f *Findings) { f.Warn("a", "") }, true, result.Pass, result.ExitInterrupted, []string{"a"}},
-		"a threshold is missed":            {func(f *Findings) { f.Missed("a", "") }, true, result.Fail, result.ExitMissed, []string{"a"}},
-		"it is not known whether one is":   {func(f *Findings) { f.Missed("a", ""); f.Invalid("b", "") }, false, result.Invalid, result.ExitInvalid, []string{"b", "a"}},
-		"a message is lost, whatever else": {func(f *Findings) { f.Warn("a", ""); f.Invalid("b", ""); f.Broken("c", "") }, true, result.Fail, result.ExitBroken, []string{"c", "b", "a"}},
-		"the machine was busy":             {func(f *Findings) { f.Machine("a", "") }, false, result.Invalid, result.ExitInvalid, []string{"a"}},
+		"a good run was interrupted":          {func(f *Findings) { f.Warn("a", "") }, true, result.Pass, result.ExitInterrupted, []string{"a"}},
+		"a threshold is missed":               {func(f *Findings) { f.Missed("a", "") }, true, result.Fail, result.ExitMissed, []string{"a"}},
+		"invalid outranks a missed threshold": {func(f *Findings) { f.Missed("a", ""); f.Invalid("b", "") }, false, result.Invalid, result.ExitInvalid, []string{"b", "a"}},
+		"a lost message outranks everything":  {func(f *Findings) { f.Warn("a", ""); f.Invalid("b", ""); f.Broken("c", "") }, true, result.Fail, result.ExitBroken, []string{"c", "b", "a"}},
+		"the machine was busy":                {func(f *Findings) { f.Machine("a", "") }, false, result.Invalid, result.ExitInvalid, []string{"a"}},
 		"the machine may be busy": {func(f *Findings) {
 			f.BusyMachine = true
 			f.Machine("a", "")

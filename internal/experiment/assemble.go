@@ -28,24 +28,25 @@ import (
 	"spillway/internal/postgres"
 )
 
-// assembly is what takes part in a run.
+// assembly holds the parts of a run.
 type assembly struct {
-	parts   []part.Part // in the order in which they report; those below are among them
+	parts   []part.Part // in reporting order; includes the parts below
 	usage   *host.Usage
 	load    *load.Load
 	workers *workergroup.Group
 	monitor *monitor.Monitor
 	faults  *injector.Runner
-	calls   *inventory.ExternalCalls // nil in a run without effects beyond the database
-	lead    *instances.Lead          // nil in a run of one instance
-	tracker *stages.Tracker          // nil in a run without observers, like the next
+	calls   *inventory.ExternalCalls // nil without external effects
+	lead    *instances.Lead          // nil in a single-instance run
+	tracker *stages.Tracker          // nil without observers, as is meter
 	meter   *utilization.Meter
 
-	watcher    atomic.Pointer[service.Watcher] // of a user's service; scrapes read it while the run is assembled
-	unattended atomic.Bool                     // all workers have ended, so that what is queued stays there
+	watcher    atomic.Pointer[service.Watcher] // user's service only; scrapes read it during assembly
+	unattended atomic.Bool                     // all workers have exited, so the queues cannot drain
 }
 
-// assemble makes and joins the parts of the run. Nothing is connected yet. The run's clock shows already what begin will set it to.
+// assemble creates the parts of the run and wires them together, without connecting to a server. It
+// presets the run's clock to the reading that startClock will give it.
 func (r *run) assemble() error {
 	start := time.Now().Add(-part.LeadTime)
 	r.base.Restart(start, start)
@@ -56,7 +57,7 @@ func (r *run) assemble() error {
 		}
 	}
 	r.addMeter()
-	r.parts = append(r.parts, r.usage) // that the machine was busy explains less than what others have to say
+	r.parts = append(r.parts, r.usage) // last: other findings explain more than a busy machine
 	slices.SortStableFunc(r.parts, func(a, b part.Part) int { return order(a) - order(b) })
 	if err := r.faults.Prepare(r.workers); err != nil {
 		return environment("%w", err)
@@ -83,8 +84,9 @@ func (r *run) polledReady(at time.Duration, ready int) {
 	}
 }
 
-// order is 1 for a part that reports after all others: traces and timelines that are made when the run is over are no cost of its messages, and whether the clocks of
-// other instances spoil latencies shows when these are known.
+// reportOrder returns 1 for parts that must report after all others, and 0 otherwise. Traces and
+// timelines are built after the run and must not count towards its CPU cost per message. The leader
+// needs the latencies to judge the clock skew between instances.
 func order(p part.Part) int {
 	switch p.(type) {
 	case *traceexport.Traces, *journalPart, *instances.Lead:
@@ -129,7 +131,7 @@ func (r *run) addFaults() error {
 	return nil
 }
 
-// addErrors makes the table of the handlers' errors.
+// addErrors adds the part that counts handler errors.
 func (r *run) addErrors() error {
 	if !r.o.Unobserved {
 		r.parts = append(r.parts, monitor.NewErrors(r.secrets.Redact))
@@ -137,7 +139,7 @@ func (r *run) addErrors() error {
 	return nil
 }
 
-// addLoad makes the load side.
+// addLoad adds the load generator and its publishers.
 func (r *run) addLoad() (err error) {
 	c := load.Config{
 		Profile: r.o.Profile, Run: r.o.RunID, Seed: r.id.Seed, Files: r.o.Files, Base: r.base, Driver: r.site.Driver(0), Plan: r.plan,
@@ -159,7 +161,7 @@ func (r *run) addLoad() (err error) {
 	return nil
 }
 
-// newMessageLog returns the ledger, or what takes the place of all observers.
+// newMessageLog returns the ledger, or plain counters in a run without observers.
 func (r *run) newMessageLog() messageLog {
 	if r.o.Unobserved {
 		return &countsOnly{}
@@ -167,7 +169,7 @@ func (r *run) newMessageLog() messageLog {
 	return ledger.New(r.plan.TierNames(), r.o.Profile.Topology.ParkingRetention, r.system().unseenFor(r)).WithLateCounts(admin.CountAge(r.site))
 }
 
-// loadObserver returns who hears of the load; more are those of the load itself.
+// loadObserver returns all observers of load events. extra are the load's own observers.
 func (r *run) loadObserver(more ...event.LoadObserver) event.LoadObserver {
 	if r.o.Unobserved {
 		return r.ledger
@@ -185,7 +187,7 @@ func (r *run) loadObserver(more ...event.LoadObserver) event.LoadObserver {
 	return all
 }
 
-// workObserver returns who hears of the work.
+// workObserver returns all observers of worker events.
 func (r *run) workObserver() event.WorkObserver {
 	if r.o.Unobserved {
 		return r.ledger
@@ -199,7 +201,7 @@ func (r *run) workObserver() event.WorkObserver {
 	return all
 }
 
-// addWorkers makes the workers.
+// addWorkers adds the built-in workers.
 func (r *run) addWorkers() (err error) {
 	config := r.workerConfig()
 	c := workergroup.GroupConfig{
@@ -230,7 +232,7 @@ func (r *run) workerConfig() workergroup.WorkerConfig {
 	return c
 }
 
-// addTraces makes what sends traces of messages, where they are asked for.
+// addTraces adds the trace exporter if tracing is enabled.
 func (r *run) addTraces() error {
 	t := r.o.Traces
 	if t == nil {
@@ -243,8 +245,8 @@ func (r *run) addTraces() error {
 	r.parts = append(r.parts, traceexport.New(trace.Config{
 		Endpoint: t.To, Every: t.Every, Run: r.o.RunID, Profile: r.o.Profile.Name, Version: r.o.Version, Base: r.base, System: r.o.Servers.Broker.System(), Server: server,
 		Plan: r.plan, Copies: r.o.Profile.Topology.Copies(), Rejects: r.o.Profile.Topology.ParkVia == "reject",
-		Message: func(seq int64, due time.Duration) broker.Message { return r.load.Message(seq, due) }, // the load is made after its observers
+		Message: func(seq int64, due time.Duration) broker.Message { return r.load.Message(seq, due) }, // the load is created after its observers
 	}))
-	r.say("traces: one message in %d, the slowest, the parked and the lost, to %v", t.Every, t.To)
+	r.say("traces: exporting 1 in %d messages, plus the slowest, parked and lost ones, to %v", t.Every, t.To)
 	return nil
 }

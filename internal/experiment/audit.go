@@ -15,15 +15,16 @@ import (
 	"spillway/internal/result"
 )
 
-// auditTimeout bounds the reading of the truth of so many messages. The database gives ten million rows a minute, and this is five times that, beside
-// what a busy server takes to answer at all.
+// auditTimeout returns the timeout for auditing the given number of messages. The database returns
+// ten million rows a minute; this allows five times as long, plus a fixed time for a busy server to
+// respond.
 func auditTimeout(messages int64) time.Duration {
 	const atLeast, each = 5 * time.Minute, 30 * time.Microsecond
 	return atLeast + time.Duration(messages)*each
 }
 
-// audit reads what the servers really hold and makes the account of it. It runs after every worker has stopped and before
-// anything is removed, also after an interruption.
+// audit reads what the servers hold and assigns each message its final state. It runs after all
+// workers have stopped and before anything is removed, even in an interrupted run.
 func (r *run) audit() {
 	r.monitor.Enter(part.PhaseAudit)
 	start := r.base.Now()
@@ -39,7 +40,7 @@ func (r *run) audit() {
 	for _, what := range r.site.NotAudited() {
 		truth.Unaudited(what)
 	}
-	r.on = r.environment() // the last messages may still be on their way from one queue to the next
+	r.on = r.environment() // meanwhile, messages moving between queues can arrive
 	r.system().readQueues(ctx, r, truth)
 	r.Account = r.ledger.Account(truth)
 	r.parts = append(r.parts, &brokerReport{broker: r.broker, profile: r.o.Profile})
@@ -47,8 +48,9 @@ func (r *run) audit() {
 	r.phases = append(r.phases, phase(part.PhaseAudit, start, r.base.Now()))
 }
 
-// noteStillness tells the broker's driver that nothing goes from one queue to another any more, where that is so: the workers have stopped, and
-// no delay is under way. The database is read in the time that the last messages may need.
+// markQuiescent tells the broker driver that no more messages will move between queues, provided
+// that the drain completed and the retry tiers are empty. Messages still in transit can arrive
+// while the database is read.
 func (r *run) noteStillness(ctx context.Context) {
 	site, moves := r.site.(admin.Mover)
 	if !moves || !r.Drained {
@@ -63,11 +65,11 @@ func (r *run) noteStillness(ctx context.Context) {
 	site.Still(time.Now())
 }
 
-// effectReader is a part that reads the effects with the audit.
+// effectReader is a part that needs the effect rows read by the audit.
 type effectReader interface{ Effect(e postgres.EffectRow) }
 
-// readInbox reads claims, then effects: an effect that commits between the two shows as one whose claim was not seen,
-// never as a claim without its effect.
+// readInbox reads claims before effects. A transaction that commits in between then appears as an
+// effect without a claim, and never as a claim without an effect.
 func (r *run) readInbox(ctx context.Context, truth *ledger.Truth) {
 	var readers []effectReader
 	for _, p := range r.parts {
@@ -103,7 +105,7 @@ func (r *run) readInbox(ctx context.Context, truth *ledger.Truth) {
 	}
 }
 
-// databaseTimeout bounds the wait for a database that was just healed, or is being healed by others.
+// databaseTimeout bounds the wait for a database that is recovering from a fault.
 const databaseTimeout = 30 * time.Second
 
 func (r *run) awaitDatabase(ctx context.Context) error {
@@ -117,14 +119,15 @@ func (r *run) awaitDatabase(ctx context.Context) error {
 	}
 }
 
-// readBroker reads the ids lying in every queue. Queues are read together, since an expiring retry moves meanwhile.
+// readBroker reads the message ids in every queue. It reads all queues together, because a retry
+// whose delay expires moves between them.
 func (r *run) readBroker(ctx context.Context, truth *ledger.Truth) {
 	reading := &queueReading{run: r, truth: truth, noted: map[string]int{}}
 	contents, err := r.site.Read(ctx, r.plan.QueueNames(), reading.missing)
 	if errors.Is(err, admin.ErrIncomplete) {
 		truth.Silent(err.Error())
 	} else if err != nil {
-		truth.Unaudited(fmt.Sprintf("the queues: %v", err))
+		truth.Unaudited(fmt.Sprintf("read the queues: %v", err))
 		return
 	}
 	reading.note(contents.Found)
@@ -137,7 +140,7 @@ func (r *run) readBroker(ctx context.Context, truth *ledger.Truth) {
 	}
 }
 
-// eventReader is the part that knows which events of the service under test must lie in their queue.
+// eventReader is the part that knows which output events the events queue must contain.
 type eventReader interface {
 	Stored(run, messageID string, truth *ledger.Truth)
 	QueueRead()
@@ -161,14 +164,14 @@ func (r *run) placeOf(queue string) ledger.Place {
 	}
 }
 
-// queueReading is the audit's look at the queues.
+// queueAudit records the contents of the queues in the audit.
 type queueReading struct {
 	run   *run
 	truth *ledger.Truth
-	noted map[string]int // by queue, of how many messages the truth knows
+	noted map[string]int // number of messages already recorded, by queue
 }
 
-// note tells the truth of what is new.
+// record adds the messages found since the previous call.
 func (r *queueReading) note(found map[string][]admin.Stored) {
 	for queue, messages := range found {
 		if queue == r.run.plan.EventsQueue {
@@ -183,7 +186,7 @@ func (r *queueReading) note(found map[string][]admin.Stored) {
 	r.run.ledger.Expired(r.run.base.Now(), r.truth.Expirable)
 }
 
-// missing reports whether messages are wanted still.
+// missing records found and reports whether any messages are still unaccounted for.
 func (r *queueReading) missing(found map[string][]admin.Stored) bool {
 	r.note(found)
 	account := r.run.ledger.Account(r.truth)
@@ -194,7 +197,7 @@ func (r *queueReading) missing(found map[string][]admin.Stored) bool {
 func (r *run) queuesAtEnd() []result.QueueAtEnd {
 	a := &r.Account
 	counts := a.Queues
-	if r.plan.InUse && a.Queued == 0 && a.Parked > 0 { // of a running service, only the parking queue is known
+	if r.plan.InUse && a.Queued == 0 && a.Parked > 0 { // for a running service, only the parking queue is known
 		counts = []ledger.QueueCount{{Name: r.plan.Parking, Role: ledger.InParking, Messages: a.Parked}}
 	}
 	if counts == nil || r.o.Unobserved {
@@ -208,7 +211,7 @@ func (r *run) queuesAtEnd() []result.QueueAtEnd {
 	return queues
 }
 
-// left tells where the run's messages are.
+// leftovers returns where the run's messages and effects are stored.
 func (r *run) left() Left {
 	l := Left{Vhost: r.site.Scope(), Parking: r.plan.Parking, Schema: r.db.Schema()}
 	for _, name := range r.plan.QueueNames() {

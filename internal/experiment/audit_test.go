@@ -9,7 +9,7 @@ import (
 	"spillway/internal/experiment/traceexport"
 )
 
-// TestTheAuditHasTimeForEveryMessage goes by ten million rows a minute, which PostgreSQL gives.
+// The bounds assume that PostgreSQL returns ten million rows a minute.
 func TestTheAuditHasTimeForEveryMessage(t *testing.T) {
 	t.Parallel()
 	for _, messages := range []int64{0, 1_000, 10_000_000, 100_000_000, 10_000_000_000} {

@@ -15,32 +15,35 @@ import (
 const (
 	// backlogPoll is the resolution of a backlog's drain time.
 	backlogPoll = 20 * time.Millisecond
-	// caughtUpWithin is how much of the load on top may be in the work queue when it counts as caught up: a queue in use is never empty for long.
+	// caughtUpWithin is how much of the concurrent load may be in the work queue when the backlog
+	// counts as drained. A queue under load is never empty for long.
 	caughtUpWithin = 100 * time.Millisecond
-	// ageSampleWait lets the monitor sample the ages once more after the drain. Its last sample would else be the age of the backlog.
+	// ageSampleWait lets the monitor sample message ages once more after the drain. Otherwise its
+	// last sample would be the age of the backlog.
 	ageSampleWait = 250 * time.Millisecond
 )
 
-// backlog is the part of a run with load.backlog. It holds the consumers back while the backlog is published, and then watches it drain.
-// awaitRelease and stopWatching do nothing on nil.
+// backlog is the part for load.backlog. It holds back the consumers while the backlog is published,
+// and then times the drain. awaitRelease and stopWatching accept a nil receiver.
 type backlog struct {
 	part.None
 
 	run      *run
 	released chan struct{} // closed when spillway's workers may start
-	resume   func()        // starts a user's service again; nil without one
-	start    atomic.Int64  // of the consumers and the measured load, on the run's clock
+	resume   func()        // restarts the user's service; nil without one
+	start    atomic.Int64  // when consumers and measured load started, on the run's clock
 
-	filled             time.Duration // when publishing ended, the same
-	offered, confirmed int64         // by then
+	filled             time.Duration // when the backlog was published, on the run's clock
+	offered, confirmed int64         // counts at that time
 
-	watching part.Background // owns the fields below until it has ended
+	watching part.Background // owns the fields below until it stops
 	resolved int64           // all sequences below it are handled or parked
-	drained  time.Duration   // on the run's clock; 0 is not yet
-	onTop    int64           // messages of the schedule that were confirmed by then
+	drained  time.Duration   // on the run's clock; 0 until drained
+	onTop    int64           // scheduled messages confirmed by that time
 }
 
-// prepareBacklog stops a user's service, which has declared its queues and tables by now.
+// prepareBacklog adds the backlog part. It stops a user's service, which has declared its queues
+// and tables by this point.
 func (r *run) prepareBacklog(ctx context.Context) error {
 	if r.o.Profile.Load.Backlog == 0 {
 		return nil
@@ -54,12 +57,13 @@ func (r *run) prepareBacklog(ctx context.Context) error {
 	r.say("backlog: stopping the service")
 	r.backlog.resume = r.service.Pause(ctx)
 	if _, err := r.site.Depth(ctx, r.plan.Work); err != nil && ctx.Err() == nil {
-		return environment("load.backlog: queue %q is gone while the service is stopped: %w; declare it durable and without auto-delete", r.plan.Work, err)
+		return environment("load.backlog: queue %q disappeared when the service stopped: %w; declare it durable and without auto-delete", r.plan.Work, err)
 	}
 	return nil
 }
 
-// fillBacklog publishes the backlog, starts the consumers, and moves schedule and faults to that moment.
+// fillBacklog publishes the backlog, starts the consumers, and postpones the schedule and the
+// faults to that time.
 func (r *run) fillBacklog(gentle, sending context.Context) {
 	b := r.backlog
 	if b == nil {
@@ -69,12 +73,12 @@ func (r *run) fillBacklog(gentle, sending context.Context) {
 	r.monitor.Enter(part.PhaseWarmup)
 	b.offered, b.confirmed = r.load.Fill(gentle, sending)
 	b.filled = r.base.Now()
-	r.say("backlog: %d confirmed, starting the consumers", b.confirmed)
+	r.say("backlog: %d messages confirmed, starting the consumers", b.confirmed)
 	close(b.released)
 	if b.resume != nil {
 		b.resume()
 		if err := r.service.AwaitResumed(gentle); err != nil && gentle.Err() == nil {
-			r.say("backlog: the service is not ready again: %v", err)
+			r.say("backlog: the service did not become ready after its restart: %v", err)
 		}
 	}
 	start := max(part.LeadTime, r.base.Now())
@@ -90,7 +94,8 @@ func (b *backlog) awaitRelease() {
 	}
 }
 
-// watch polls until the backlog has drained. That ends a load which has nothing else to do.
+// watch polls until the backlog has drained, and then stops the load unless a schedule or faults
+// remain.
 func (b *backlog) watch(ctx context.Context) {
 	for b.drained == 0 {
 		if !broker.Wait(ctx, backlogPoll) {
@@ -103,7 +108,8 @@ func (b *backlog) watch(ctx context.Context) {
 	}
 }
 
-// poll notes the time if the backlog has drained. Where effects are not checked, only the queue's depth tells.
+// poll records the time if the backlog has drained. If effects are not checked, it relies on the
+// queue depth alone.
 func (b *backlog) poll(ctx context.Context) {
 	r := b.run
 	for b.resolved < b.offered && !r.ledger.Unresolved(b.resolved) {
@@ -115,7 +121,7 @@ func (b *backlog) poll(ctx context.Context) {
 	ready := 0
 	for _, queue := range r.plan.WorkQueues() {
 		depth, err := r.site.Depth(ctx, queue)
-		if err != nil { // the next poll asks again
+		if err != nil { // retry at the next poll
 			return
 		}
 		ready += depth.Ready
@@ -126,7 +132,7 @@ func (b *backlog) poll(ctx context.Context) {
 	}
 }
 
-// stopWatching polls a last time, when the run's drain is over.
+// stopWatching stops polling, with a final poll if the run has drained.
 func (b *backlog) stopWatching(ctx context.Context) {
 	if b == nil {
 		return

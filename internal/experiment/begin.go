@@ -8,15 +8,18 @@ import (
 )
 
 const (
-	// gatherTimeout bounds the wait for connections. By then every first try has had an outcome; who was refused is not waited for, and is named in the
-	// finding never-connected.
+	// connectTimeout bounds the wait for the initial connections. Every first attempt has an
+	// outcome within it. Failed connections are not waited for; the finding never-connected reports
+	// them.
 	gatherTimeout = 15 * time.Second
-	// notice is how long before the first message the clock is set. Workers in other processes hear of it within 3 ms.
+	// clockNotice is how long before the first message the clock is set. Worker processes receive
+	// the new time within 3 ms.
 	notice = 10 * time.Millisecond
 )
 
-// begin sets the run's clock as soon as everybody has a connection: the latencies of the first messages are then those of any other, and
-// the first message is due at the same reading in every run, and for every process of it.
+// startClock sets the run's clock once all clients have connected. The first messages then include
+// no connection setup in their latency, and the schedule starts at the same offset in every run and
+// every process.
 func (r *run) begin(ctx context.Context) {
 	gathering, cancel := context.WithTimeout(ctx, gatherTimeout)
 	defer cancel()
@@ -25,11 +28,11 @@ func (r *run) begin(ctx context.Context) {
 		want -= r.workers.Connections()
 	}
 	if have := r.monitor.Gather(gathering, want); have < want && ctx.Err() == nil {
-		r.say("the load begins with %d of %d connections: the others are not there after %v", have, want, gatherTimeout)
+		r.say("starting the load with %d of %d connections: the rest did not connect within %v", have, want, gatherTimeout)
 	}
 	ahead := notice
 	if r.lead != nil {
-		ahead = part.LeadTime // other machines hear of it later, and the clock of none shows less than nothing
+		ahead = part.LeadTime // other machines need longer, and no clock may be negative
 	}
 	start := r.alignClock(ctx, part.LeadTime-ahead)
 	r.base.Restart(start, start)

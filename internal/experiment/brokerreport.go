@@ -11,7 +11,8 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// brokerReport is the part that reports what the broker has changed about a run: an adapted profile, messages that were only counted, retried requests.
+// brokerReport is the part that reports broker-specific caveats: an adapted profile, messages that
+// could only be counted, and retried requests.
 type brokerReport struct {
 	part.None
 
@@ -40,10 +41,10 @@ func (p *brokerReport) Report(o *part.Outcome, res *result.Result, f *verdict.Fi
 	}
 	uncounted := ""
 	if p.profile.Workers.Processes > 0 {
-		uncounted = " (without those of worker processes)"
+		uncounted = " (excluding worker processes)"
 	}
 	if len(throttled) > 0 {
-		f.Warn("broker-throttled", "the broker throttled requests, so rates and times show its quota; retries%s: %s", uncounted, strings.Join(throttled, ", "))
+		f.Warn("broker-throttled", "the broker throttled requests, so rates and latencies reflect its quota; retries%s: %s", uncounted, strings.Join(throttled, ", "))
 	}
 	if len(failed) > 0 {
 		f.Info("broker-retries", "requests to the broker failed; retries%s: %s", uncounted, strings.Join(failed, ", "))

@@ -12,18 +12,19 @@ import (
 	"spillway/internal/result"
 )
 
-// phase is a part of the run's time, as offsets on its clock.
+// phase builds a result.Phase from offsets on the run's clock.
 func phase(name string, start, end time.Duration) result.Phase {
 	return result.Phase{Name: name, StartSeconds: start.Seconds(), EndSeconds: end.Seconds()}
 }
 
-// stopTimeout bounds the orderly stop of the workers after the drain: what they hold is finished, then acks are flushed.
+// stopTimeout bounds the graceful shutdown of the workers, in which they finish their deliveries
+// and flush their acks.
 const stopTimeout = 10 * time.Second
 
-var errOutOfTime = errors.New("--max-time is over")
+var errOutOfTime = errors.New("--max-time expired")
 
-// carryOut runs workers, load and faults to the end of the drain. Ending ctx stops the offering only; the hard stop comes
-// by the bounds.
+// execute runs the workers, the load and the faults until the drain ends. Cancelling ctx only stops
+// the offered load; the later steps are bounded by their own timeouts.
 func (r *run) carryOut(ctx context.Context) error {
 	hard, hardStop := context.WithCancel(context.WithoutCancel(ctx))
 	defer hardStop()
@@ -57,12 +58,12 @@ func (r *run) carryOut(ctx context.Context) error {
 	})
 
 	r.offer(gentle, sending, giveUp, &loading)
-	if !r.serverExits.any() && r.drain(hard) { // what a dead server holds does not drain
+	if !r.serverExits.any() && r.drain(hard) { // a dead server cannot drain
 		r.redriveParked(alive, hard)
 	}
 	r.backlog.stopWatching(hard)
 	r.awaitAcks(hard)
-	r.Interrupted = ctx.Err() != nil // in the drain, too, which goes on: it is bounded anyway
+	r.Interrupted = ctx.Err() != nil // checked late: an interrupt does not stop the drain
 	r.stopWorkers(hardStop, &serving)
 	finishParts()
 	stopWatching()
@@ -72,7 +73,7 @@ func (r *run) carryOut(ctx context.Context) error {
 	return err
 }
 
-// startParts starts what goes on beside the load. finish is called when the workers have stopped.
+// startParts starts the parts' background work. Call finish after the workers have stopped.
 func (r *run) startParts(ctx context.Context) (finish func(), err error) {
 	hard, abort := context.WithCancel(context.WithoutCancel(ctx))
 	for _, p := range r.parts {
@@ -89,7 +90,8 @@ func (r *run) startParts(ctx context.Context) (finish func(), err error) {
 	}, nil
 }
 
-// gentle returns a context that ends when the offering has to: at an interruption, or when the time is up.
+// offerContext returns a context that is cancelled when the load must stop: on an interrupt, or
+// when --max-time expires.
 func (r *run) gentle(ctx context.Context) (context.Context, context.CancelFunc) {
 	if r.o.MaxTime == 0 {
 		return context.WithCancel(ctx)
@@ -97,8 +99,9 @@ func (r *run) gentle(ctx context.Context) (context.Context, context.CancelFunc) 
 	return context.WithTimeoutCause(ctx, r.o.MaxTime, errOutOfTime)
 }
 
-// offer goes along with the load, which has begun, and carries out the faults beside it. It returns when every message has its last outcome and every
-// fault is healed. The end of sending gives messages up that have none.
+// offer runs the faults concurrently with the load, which has already started. It returns when
+// every publish has a final outcome and every fault is healed. Cancelling sending abandons the
+// unconfirmed messages.
 func (r *run) offer(gentle, sending context.Context, giveUp context.CancelFunc, loading *errgroup.Group) {
 	stop := context.AfterFunc(gentle, r.load.Stop)
 	defer stop()
@@ -119,10 +122,11 @@ func (r *run) offer(gentle, sending context.Context, giveUp context.CancelFunc, 
 	r.phases = append(r.phases, r.loadPhases(loadStart, r.OfferedUntil)...)
 }
 
-// boundConfirms gives the producer the drain's time, after the schedule's end or a stop, to bring its messages to their
-// last outcome: a broker that is away must not hold the run for ever. A time that is up after the schedule has cut nothing short.
+// boundConfirms gives the publishers drain.timeout, from the end of the load, to get a final
+// outcome for every message. An unreachable broker thus cannot block the run forever. --max-time
+// counts as exceeded only if it expired before the schedule ended.
 func (r *run) boundConfirms(gentle, sending context.Context, giveUp context.CancelFunc) {
-	<-r.load.Walked() // however the load ends
+	<-r.load.Walked() // also closed when the load is stopped early
 	r.OutOfTime = errors.Is(context.Cause(gentle), errOutOfTime)
 	r.OfferedUntil = r.base.Now()
 	r.monitor.Enter(part.PhaseDrain)
@@ -139,7 +143,8 @@ func (r *run) loadStart() time.Duration {
 	return part.LeadTime + r.o.Profile.Load.Warmup
 }
 
-// loadPhases splits the offering into warm-up and load. Publishing a backlog counts as warm-up.
+// loadPhases splits the offered load into the warm-up and load phases. Publishing a backlog counts
+// as warm-up.
 func (r *run) loadPhases(loadStart, end time.Duration) []result.Phase {
 	switch {
 	case end <= loadStart:
@@ -151,7 +156,7 @@ func (r *run) loadPhases(loadStart, end time.Duration) []result.Phase {
 	}
 }
 
-// stopWorkers ends the workers: in order within the bound, then by force.
+// stopWorkers stops the workers gracefully, and aborts them after stopTimeout.
 func (r *run) stopWorkers(hardStop context.CancelFunc, serving *errgroup.Group) {
 	r.workers.Stop()
 	timer := time.AfterFunc(stopTimeout, hardStop)

@@ -10,7 +10,8 @@ import (
 	"spillway/internal/measure/ledger"
 )
 
-// messageLog is what a run knows of its messages: the ledger, or a tally in a run without observers.
+// messageLog tracks the messages of a run. It is the ledger, or countsOnly in a run without
+// observers.
 type messageLog interface {
 	event.LoadObserver
 	event.WorkObserver
@@ -27,22 +28,23 @@ type messageLog interface {
 	Keep(n int, now time.Duration)
 }
 
-// countsOnly stands in for every observer in a run that shows what observing costs: it knows no message, only how many were
-// settled and acked, without which there would be no drain and no cost per message. These are two atomic additions a
-// message; everything else that it hears it leaves alone. Each event adds to one number, and every sum is of such numbers, so
-// that none falls between two looks. It is safe for concurrent use.
+// countsOnly replaces all observers in a run that measures their overhead. It tracks no individual
+// messages, only the numbers of settled and acked ones, which the drain and the cost per message
+// need. That costs two atomic additions per message. Each event increments one counter and all
+// totals are sums of counters, so no total ever decreases between two reads. It is safe for
+// concurrent use.
 type countsOnly struct {
 	event.NopLoad
 	event.NopWork
 	shed  atomic.Int64
-	last  outcomes // of each message
-	early outcomes // after which it was published again
-	saved outcomes // of last, those of messages that had been confirmed before
-	_     [64]byte // the workers' counter lies in a cache line of its own
+	last  outcomes // final outcome of each message
+	early outcomes // outcomes that were followed by a republish
+	saved outcomes // subset of final: failed replays of confirmed messages
+	_     [64]byte // keeps the workers' counter on its own cache line
 	acked atomic.Int64
 }
 
-// outcomes counts publishes by what came of them.
+// outcomes counts publishes by outcome.
 type outcomes [broker.Unknown + 1]atomic.Int64
 
 func (o *outcomes) sum() (n int64) {
@@ -67,60 +69,60 @@ func (t *countsOnly) Settled(e event.Settled) {
 	}
 }
 
-// Redriven does nothing: no message is known.
+// Redriven does nothing, because individual messages are not tracked.
 func (t *countsOnly) Redriven(int64, time.Duration) {}
 
-// Emptied does nothing, for the same reason.
+// Emptied does nothing.
 func (t *countsOnly) Emptied(time.Duration) {}
 
-// Lies does nothing, for the same reason.
+// SetDepths does nothing.
 func (t *countsOnly) Lies(time.Duration, ledger.Lying) {}
 
-// Keep does nothing, for the same reason.
+// Keep does nothing.
 func (t *countsOnly) Keep(int, time.Duration) {}
 
-// Expired calls nobody, for the same reason.
+// Expired does nothing.
 func (t *countsOnly) Expired(time.Duration, func(int64)) {}
 
-// Exceptions returns none, for the same reason.
+// Exceptions returns an empty sequence.
 func (t *countsOnly) Exceptions(*ledger.Truth, ledger.Account) iter.Seq[ledger.Exception] {
 	return func(func(ledger.Exception) bool) {}
 }
 
-// Unresolved returns false, for the same reason.
+// Unresolved returns false.
 func (t *countsOnly) Unresolved(int64) bool { return false }
 
 // Acked implements event.WorkObserver.
 func (t *countsOnly) Acked(n int, _ time.Duration) { t.acked.Add(int64(n)) }
 
-// Counts returns what is known: settled messages stand for those offered and published.
+// Counts returns the totals. The offered and published counts are derived from settled publishes.
 func (t *countsOnly) Counts() ledger.Counts {
 	both := func(o broker.Outcome) int64 { return t.last[o].Load() + t.early[o].Load() }
 	first, again, shed, acked := t.last.sum(), t.early.sum(), t.shed.Load(), t.acked.Load()
 	return ledger.Counts{
 		Offered: first + shed, Shed: shed, Publishes: first + again, Republished: again,
 		Confirmed: both(broker.Confirmed), Returned: both(broker.Returned), Nacked: both(broker.Nacked), Unknown: both(broker.Unknown),
-		Acked: acked, Delivered: acked, Applied: acked, // without observers nobody knows better, and the run is never a pass
+		Acked: acked, Delivered: acked, Applied: acked, // an approximation; such a run never passes
 	}
 }
 
-// View returns the backlog by number, and no age.
+// View returns the size of the backlog, without ages.
 func (t *countsOnly) View(now time.Duration) ledger.View {
 	c := t.Counts()
 	return ledger.View{At: now, Patience: ledger.MinPatience, Backlog: int(max(0, c.Confirmed-c.Acked))}
 }
 
-// Span returns 0: no sequence is known, so the audit has nothing to hold what it reads against.
+// Span returns 0, because there are no sequence numbers for the audit to check.
 func (t *countsOnly) Span() int64 { return 0 }
 
-// Account returns the numbers with a verdict on none of them. A message that was still to be published again when the producer
-// was stopped is in none of them.
+// Account returns the totals with every message marked as not audited. A message that was waiting
+// to be republished when the producer stopped is not counted.
 func (t *countsOnly) Account(*ledger.Truth) ledger.Account {
 	c := t.Counts()
 	by := func(o broker.Outcome) int64 { return t.last[o].Load() - t.saved[o].Load() }
 	return ledger.Account{
 		Offered: c.Offered, Shed: c.Shed, Publishes: c.Publishes, Republished: c.Republished,
 		Confirmed: by(broker.Confirmed) + t.saved.sum(), Returned: by(broker.Returned), Nacked: by(broker.Nacked), Unknown: by(broker.Unknown),
-		NotAudited: c.Offered, Unaudited: []string{"every message: this run had no observers"},
+		NotAudited: c.Offered, Unaudited: []string{"all messages, because the run had no observers"},
 	}
 }

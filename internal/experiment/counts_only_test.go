@@ -40,11 +40,11 @@ func TestTheTallyKnowsNumbersAndProvesNothing(t *testing.T) {
 		t.Error(err)
 	}
 	if a.Sound() == nil {
-		t.Error("an account without observers is taken for sound")
+		t.Error("an account without observers is valid, want an error")
 	}
 }
 
-// TestNoSumOfTheTallyEverFalls looks while others count: Prometheus takes a counter that falls for one that began anew.
+// Prometheus interprets a counter that decreases as a reset.
 func TestNoSumOfTheTallyEverFalls(t *testing.T) {
 	t.Parallel()
 	var c countsOnly

@@ -10,8 +10,8 @@ import (
 	"spillway/internal/postgres"
 )
 
-// database is the side on which effects happen: PostgreSQL, or nothing in a run that looks for the ceiling of broker and
-// client. It is safe for concurrent use.
+// database stores the effects of messages. It is PostgreSQL, or noDatabase in a run that measures
+// only the broker and the client. It is safe for concurrent use.
 type database interface {
 	injector.Database
 
@@ -33,7 +33,7 @@ type database interface {
 	Stats(ctx context.Context) (postgres.Statistics, error)
 }
 
-// openDatabase connects to the run's database, where it has one.
+// openDatabase connects to the run's database, if the profile needs one.
 func (r *servers) openDatabase(ctx context.Context) (database, error) {
 	if !r.o.Profile.NeedsDatabase() {
 		return noDatabase{}, nil
@@ -41,7 +41,7 @@ func (r *servers) openDatabase(ctx context.Context) (database, error) {
 	return r.system().openDatabase(ctx, r)
 }
 
-// databaseConfig returns how to reach the database.
+// databaseConfig returns the connection settings for the run's database.
 func (r *servers) databaseConfig(schema string, conns int, name string) postgres.Config {
 	c := postgres.Config{URI: r.o.Servers.Postgres, Schema: schema, MaxConns: conns, ApplicationName: name}
 	if r.databaseLink != nil {
@@ -50,10 +50,11 @@ func (r *servers) databaseConfig(schema string, conns int, name string) postgres
 	return c
 }
 
-// errNoDatabase is what absent says to every question: the audit reports it, and no statistics are known.
+// errNoDatabase is returned by the queries of noDatabase.
 var errNoDatabase = errors.New("this run has no database")
 
-// noDatabase is the database of a run without one. There is nothing to make or to remove, and nothing can be read from it.
+// noDatabase is the database of a run that needs none. Setup and teardown do nothing, and reads
+// fail with errNoDatabase.
 type noDatabase struct{}
 
 func (noDatabase) Provision(context.Context, postgres.Settings) error { return nil }

@@ -10,7 +10,7 @@ import (
 	"spillway/internal/postgres"
 )
 
-// databaseInUse is that of a service which runs already. The run makes nothing there and removes nothing: it only reads.
+// databaseInUse is the database of a service that is already running. The run only reads from it.
 type databaseInUse struct{ *serviceDatabase }
 
 func (r *servers) openDatabaseInUse(ctx context.Context) (database, error) {
@@ -26,16 +26,16 @@ func (r *servers) openDatabaseInUse(ctx context.Context) (database, error) {
 	return databaseInUse{d}, nil
 }
 
-// Provision holds the profile's queries to the tables.
+// Provision only checks the profile's queries against the tables.
 func (d databaseInUse) Provision(ctx context.Context, _ postgres.Settings) error {
 	err := d.queries().Check(ctx)
 	if refused, ok := errors.AsType[*pgconn.PgError](err); ok && refused.Code == "42501" {
-		return fmt.Errorf("%w; grant SELECT there to the user in the address of the database", err)
+		return fmt.Errorf("%w; grant SELECT on it to the user in the database address", err)
 	}
 	return err
 }
 
-// Drop removes nothing.
+// Drop closes the connections and removes nothing.
 func (d databaseInUse) Drop(context.Context) error {
 	d.Close()
 	return nil

@@ -14,7 +14,8 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// diagnoser is the part that names the defects of a user's service. Its recorder observes the wire and the load.
+// diagnoser is the part that diagnoses defects of a user's service. Its recorder observes the wire
+// and the load.
 type diagnoser struct {
 	part.None
 	*diagnosis.Recorder
@@ -30,7 +31,7 @@ type diagnoser struct {
 func (r *run) addDiagnosis() error {
 	r.parts = append(r.parts, &diagnoser{
 		Recorder: diagnosis.NewRecorder(r.tap != nil), profile: r.o.Profile, incomplete: r.wireIncomplete, vhost: r.vhost, base: r.base,
-		bad:   func(seq int64) bool { return r.load.Bad(seq) }, // the load is made after its observers
+		bad:   func(seq int64) bool { return r.load.Bad(seq) }, // the load is created after its observers
 		exits: func() int { return len(r.service.Ends()) },
 	})
 	return nil
@@ -63,7 +64,7 @@ func (d *diagnoser) Report(o *part.Outcome, res *result.Result, f *verdict.Findi
 	}
 }
 
-// healed returns when the last fault ended. The faults have reported before.
+// healed returns when the last fault ended. The injector reports earlier, so faults is complete.
 func (d *diagnoser) healed(faults []result.Fault) time.Time {
 	seconds := 0.0
 	for _, f := range faults {
@@ -72,7 +73,7 @@ func (d *diagnoser) healed(faults []result.Fault) time.Time {
 	return d.base.Start().Add(time.Duration(seconds * float64(time.Second)))
 }
 
-// failing returns the problems of which the account has more than the profile allows.
+// failing returns the problems whose counts exceed what the profile allows.
 func failing(e *profile.Expect, a *ledger.Account) (problems ledger.Problem) {
 	for problem, exceeded := range map[ledger.Problem]bool{
 		ledger.Lost:          a.Lost > e.Lost,
@@ -87,7 +88,7 @@ func failing(e *profile.Expect, a *ledger.Account) (problems ledger.Problem) {
 	return problems
 }
 
-// disruptions returns how often the faults may close a service's connections to the broker.
+// disruptions returns how many times the faults may close a service's connections to the broker.
 func disruptions(faults []profile.Fault) (n int) {
 	for _, f := range faults {
 		if !strings.HasPrefix(f.Kind, "postgres.") && f.Target != profile.TargetDatabase {

@@ -16,8 +16,8 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// The backlog is looked at again after a tenth of the time that the drain has taken so far, within these bounds: a short one is not prolonged, and a
-// long one is not slowed down.
+// The drain polls at a tenth of its elapsed time, within these bounds. Polling thus neither
+// prolongs a short drain nor slows down a long one.
 const (
 	drainPollShort = 5 * time.Millisecond
 	drainPollLong  = 100 * time.Millisecond
@@ -28,25 +28,25 @@ func drainPoll(taken time.Duration) time.Duration {
 	return min(max(drainPollShort, taken/drainPolls), drainPollLong)
 }
 
-// drain waits until everything offered is settled, for as long as the profile allows, and reports false when it was left out, since it is of no use to who
-// asked for the run.
+// drain waits up to drain.timeout for all offered messages to settle. It returns false if
+// Options.SkipDrain skipped it.
 func (r *run) drain(ctx context.Context) bool {
 	start := r.OfferedUntil
 	defer func() { r.phases = append(r.phases, phase(part.PhaseDrain, start, r.base.Now())) }()
 	if r.o.Hopeless != nil && r.o.Hopeless(r.dir) {
-		r.say("drain: left out, as the load alone gave the answer")
+		r.say("drain: skipped, because the load phase already decided the result")
 		return false
 	}
 	r.Drained = r.settle(ctx, "drain")
-	if vhost := r.vhost(); vhost != nil { // the last count of the queues that go away with the service
+	if vhost := r.vhost(); vhost != nil { // final count of the queues that disappear with the service
 		polling, cancel := context.WithTimeout(ctx, closeTimeout)
 		defer cancel()
-		_, _ = vhost.Poll(polling, 0) // the audit reports a broker that does not respond
+		_, _ = vhost.Poll(polling, 0) // the audit reports an unresponsive broker
 	}
 	return true
 }
 
-// settle waits until nothing is left on the path, for as long as the profile allows a drain.
+// settle waits up to drain.timeout for the queues to empty, and reports whether they did.
 func (r *run) settle(ctx context.Context, what string) bool {
 	ctx, cancel := context.WithTimeout(ctx, r.o.Profile.Drain.Timeout)
 	defer cancel()
@@ -54,34 +54,35 @@ func (r *run) settle(ctx context.Context, what string) bool {
 	switch ending {
 	case ledger.Settled:
 	case ledger.Silent:
-		r.say("%s: the queues are empty, but of %d messages nobody has told the end", what, v.Backlog+v.Pending+v.Unreported)
+		r.say("%s: the queues are empty, but no result was reported for %d messages", what, v.Backlog+v.Pending+v.Unreported)
 	default:
-		why := fmt.Sprintf("not done after %v", r.o.Profile.Drain.Timeout)
+		why := fmt.Sprintf("timed out after %v", r.o.Profile.Drain.Timeout)
 		if ctx.Err() == nil {
-			why = "no worker is left"
+			why = "all workers have exited"
 		}
-		r.say("%s: %s: %d in the work queue, %d held, %d in tiers, %d unconfirmed", what, why, v.Backlog, v.Held, v.RetryDebt, v.Pending)
+		r.say("%s: %s: %d messages in the work queue, %d unacked, %d in retry tiers, %d unconfirmed", what, why, v.Backlog, v.Held, v.RetryDebt, v.Pending)
 	}
 	return ending != ledger.Going
 }
 
-// path is what a drain looks at.
+// drainer polls the queues and the ledger until a drain is complete.
 type path struct {
 	now        func() time.Duration
 	messageLog messageLog
-	ready      func(ctx context.Context) (int, error) // in the work queues and tiers
+	ready      func(ctx context.Context) (int, error) // ready messages in work queues and retry tiers
 
-	// parked returns the number of unresolved messages in parking queues of which no event tells; nil where there are no such queues.
+	// parked returns the number of unresolved messages in parking queues for which no events are
+	// emitted. It is nil if there are no such queues.
 	parked func(ctx context.Context) int
 
-	shared     bool         // others use the queues, too: what lies there need not be the run's
-	unattended *atomic.Bool // whether all workers have ended
+	shared     bool         // the queues may also hold messages of other producers
+	unattended *atomic.Bool // whether all workers have exited
 
-	since time.Duration // since when nothing has moved
-	moved int64         // events of movement by then
+	since time.Duration // time of the last progress
+	moved int64         // number of progress events at that time
 }
 
-// plannedPath returns the path through the plan's queues.
+// planDrainer returns a drainer for the plan's queues.
 func (r *run) plannedPath() *path {
 	return &path{now: r.base.Now, messageLog: r.ledger, since: r.base.Now(), unattended: &r.unattended, ready: r.readyInPlan}
 }
@@ -97,7 +98,8 @@ func (r *run) readyInPlan(ctx context.Context) (total int, err error) {
 	return total, err
 }
 
-// pendingIn returns the messages to wait for in a virtual host. Those that may be foreign or output events count only while the run has unresolved ones.
+// pendingIn returns the number of messages to wait for in a virtual host. Messages that may be
+// foreign or output events count only while the run has unresolved messages.
 func (r *run) pendingIn(ctx context.Context, vhost *service.Vhost) (int, error) {
 	onPath, others, err := vhost.Pending(ctx)
 	v := r.ledger.View(r.base.Now())
@@ -118,7 +120,8 @@ func unresolved(v *ledger.View) int {
 	return v.Backlog + v.Pending + v.Unreported + v.Held + v.RetryDebt
 }
 
-// settle looks until the path has come to its end, or ctx has, or there is work left and nobody to do it.
+// settle polls until the drain is complete, ctx is done, or work remains but all workers have
+// exited.
 func (p *path) settle(ctx context.Context) (ledger.Ending, ledger.View) {
 	atTimeout := ledger.Going
 	for began := p.now(); ; {
@@ -130,7 +133,7 @@ func (p *path) settle(ctx context.Context) (ledger.Ending, ledger.View) {
 		if p.restIsParked(ctx, &signs) {
 			return ledger.Settled, signs.View
 		}
-		if ctx.Err() == nil { // else the broker was not asked
+		if ctx.Err() == nil { // otherwise the broker was not polled
 			atTimeout = endingAtTimeout(&signs)
 		}
 		if unattended && signs.Work() || !broker.Wait(ctx, drainPoll(p.now()-began)) {
@@ -139,10 +142,12 @@ func (p *path) settle(ctx context.Context) (ledger.Ending, ledger.View) {
 	}
 }
 
-// idleFor is how long no result must have come for a service to count as idle when the drain times out.
+// idleFor is how long a service must have reported no result to count as idle when the drain times
+// out.
 const idleFor = time.Second
 
-// endingAtTimeout is Silent if an idle service has settled all that is left: discarded messages are no backlog.
+// endingAtTimeout returns Silent if an idle service has settled all remaining messages. Messages
+// that it discarded are not a backlog.
 func endingAtTimeout(s *ledger.Signs) ledger.Ending {
 	if v := &s.View; s.Ready == 0 && !s.Work() && v.Backlog+v.Pending == 0 && s.Still >= idleFor {
 		return ledger.Silent
@@ -150,7 +155,8 @@ func endingAtTimeout(s *ledger.Signs) ledger.Ending {
 	return ledger.Going
 }
 
-// peekAfter is how long nothing must have moved before parking queues are peeked into. Most drains end before that.
+// peekAfter is how long the drain must make no progress before it peeks into parking queues. Most
+// drains finish sooner.
 const peekAfter = 500 * time.Millisecond
 
 // restIsParked reports whether all work and retry queues are empty, and every unresolved message is in a parking queue.
@@ -158,7 +164,8 @@ func (p *path) restIsParked(ctx context.Context, s *ledger.Signs) bool {
 	return p.parked != nil && s.Ready == 0 && !s.Work() && s.Still >= peekAfter && p.parked(ctx) >= unresolved(&s.View)
 }
 
-// look takes the signs. The broker is not asked while the events tell that there is work.
+// poll samples the state of the drain. It does not query the broker while the events show
+// outstanding work.
 func (p *path) look(ctx context.Context) ledger.Signs {
 	c := p.messageLog.Counts()
 	moved := c.Delivered + c.Acked + c.Released + c.Confirmed + c.Retried + c.Applied
@@ -179,15 +186,16 @@ func (p *path) look(ctx context.Context) ledger.Signs {
 	return s
 }
 
-// redriveParked moves what lies in parking back to the work queue, and waits until it is processed. It is left out when the load was cut short;
-// ctx is the caller's.
+// redriveParked moves parked messages back to the work queue and waits until they are processed. It
+// is skipped if the load stopped early. Cancelling ctx stops the redrive, and cancelling hard stops
+// the wait.
 func (r *run) redriveParked(ctx, hard context.Context) {
 	cfg := &r.o.Profile.Redrive
 	if cfg.Rate == 0 {
 		return
 	}
 	if ctx.Err() != nil || r.OutOfTime {
-		r.say("redrive: left out, since the run was cut short; parked messages stay parked")
+		r.say("redrive: skipped, because the run stopped early; parked messages stay parked")
 		return
 	}
 	r.monitor.Enter(part.PhaseRedrive)
@@ -205,18 +213,18 @@ func (r *run) redriveParked(ctx, hard context.Context) {
 	r.say("redrive: %d of %d parked messages moved back", sum.Moved, sum.Parked)
 }
 
-// redriven is the part that tells what the redrive did.
+// redriveReport is the part that reports the result of the redrive.
 type redriven struct {
 	part.None
 
 	moved result.Redrive
-	err   error // why it ended early
+	err   error // why it stopped early
 }
 
 // Report implements part.Part.
 func (p *redriven) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
 	res.Redrive = &p.moved
-	if p.err != nil && !o.Interrupted { // else it ended for that
+	if p.err != nil && !o.Interrupted { // an interrupt explains the error
 		f.Invalid("redrive-ended", "%v", p.err)
 	}
 }

@@ -12,7 +12,8 @@ import (
 	"spillway/internal/measure/ledger"
 )
 
-// A message that has just left a tier is in no queue and has moved nothing that the ledger sees. It must not be taken for lost.
+// A message that has just left a retry tier is in no queue and has caused no event. It must not
+// count as lost.
 func TestStillnessBeginsAnewWithEveryMoveAndEveryFullQueue(t *testing.T) {
 	t.Parallel()
 	var (
@@ -21,7 +22,7 @@ func TestStillnessBeginsAnewWithEveryMoveAndEveryFullQueue(t *testing.T) {
 	)
 	messageLog := ledger.New(nil, 0, 0)
 	messageLog.Arrived(event.Arrival{})
-	messageLog.Settled(event.Settled{Outcome: broker.Confirmed, Final: true}) // and nobody will ever deliver it
+	messageLog.Settled(event.Settled{Outcome: broker.Confirmed, Final: true}) // never delivered
 	p := path{now: func() time.Duration { return now }, messageLog: messageLog, ready: func(context.Context) (int, error) { return ready, nil }}
 	for _, step := range []struct {
 		what string
@@ -31,19 +32,19 @@ func TestStillnessBeginsAnewWithEveryMoveAndEveryFullQueue(t *testing.T) {
 	}{
 		{"nothing moves, a tier is full", 5 * time.Second, func() { ready = 3 }, 0},
 		{"the tier is still full", 9 * time.Second, func() {}, 0},
-		{"the tier has let go", 10 * time.Second, func() { ready = 0 }, time.Second},
-		{"a delivery of another's message", 11 * time.Second, func() { messageLog.Delivered(event.Delivered{Seq: -1}) }, 0},
+		{"the tier is empty", 10 * time.Second, func() { ready = 0 }, time.Second},
+		{"a delivery of a foreign message", 11 * time.Second, func() { messageLog.Delivered(event.Delivered{Seq: -1}) }, 0},
 		{"an ack", 12 * time.Second, func() { messageLog.Acked(1, 0) }, 0},
-		{"nothing any more", 15 * time.Second, func() {}, 3 * time.Second},
+		{"no more progress", 15 * time.Second, func() {}, 3 * time.Second},
 	} {
 		now = step.at
 		step.do()
 		if got := p.look(t.Context()); got.Still != step.want {
-			t.Errorf("%s: still for %v, want %v", step.what, got.Still, step.want)
+			t.Errorf("%s: idle for %v, want %v", step.what, got.Still, step.want)
 		}
 	}
 	if signs := p.look(t.Context()); signs.Ending() != ledger.Silent {
-		t.Errorf("%+v: not taken for the end, though nobody will ever tell of that message", signs)
+		t.Errorf("%+v: the drain continues, although the message will never be reported", signs)
 	}
 }
 
@@ -66,7 +67,7 @@ func TestADrainEndsSoonAfterItsLastMessage(t *testing.T) {
 	}
 }
 
-// TestWithoutWorkersADrainEndsWhenWorkIsLeft has a message that a worker had when it died: for a moment no queue shows it.
+// The message was held by a worker that died, so for a moment it is in no queue.
 func TestWithoutWorkersADrainEndsWhenWorkIsLeft(t *testing.T) {
 	t.Parallel()
 	for ready, want := range map[int]ledger.Ending{1: ledger.Going, 0: ledger.Silent} {

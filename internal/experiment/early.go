@@ -10,18 +10,19 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// saveWhenInterrupted saves what is known as soon as ctx ends: drain and audit take longer than `docker stop` (10 s) or Kubernetes (30 s)
-// wait before they kill. The whole result takes its place. Call the function that it returns when the run has come to its end.
+// saveWhenInterrupted saves a partial result as soon as ctx is done, because drain and audit can
+// take longer than the grace period of `docker stop` (10 s) or Kubernetes (30 s). The complete
+// result later replaces it. Call finish when the run ends.
 func (r *run) saveWhenInterrupted(ctx context.Context) (finish func()) {
 	saved := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
 		defer close(saved)
-		if r.nothingOffered() { // a result of nothing must not take the place of an earlier one
+		if r.nothingOffered() { // an empty result must not replace an earlier one
 			return
 		}
 		r.monitor.Flush()
 		if err := r.saveResult(r.soFar()); err != nil {
-			r.say("what is known so far could not be saved: %v", err) // the end tries again
+			r.say("cannot save the partial result: %v", err) // the final save tries again
 		}
 	})
 	return func() {
@@ -33,12 +34,12 @@ func (r *run) saveWhenInterrupted(ctx context.Context) (finish func()) {
 
 func (r *run) nothingOffered() bool { return r.ledger.Counts().Offered == 0 }
 
-// soFar is a result from events alone, without what only the servers and the end of the run can tell. Everything that it reads may be read
-// while the run goes on.
+// partialResult builds a result from events alone, without the audit. It is safe to call while the
+// run is in progress.
 func (r *run) soFar() *result.Result {
 	now, c := r.base.Now(), r.ledger.Counts()
 	ignored := c.Handled[event.Ignored]
-	effective, _ := json.Marshal(r.o.Profile) // it can be: the run has begun
+	effective, _ := json.Marshal(r.o.Profile) // cannot fail for a profile that is running
 	id := r.identity()
 	id.Instances = r.instances(c.Offered)
 	res := &result.Result{
@@ -56,9 +57,9 @@ func (r *run) soFar() *result.Result {
 	res.Phases = r.loadPhases(r.loadStart(), now)
 	r.omitUnmeasured(res)
 	f := &verdict.Findings{}
-	f.Invalid(result.CodeInterrupted, "the run was interrupted, and killed before it had drained its queues and read what became of each message; "+
-		"these are the figures of the moment of the interruption")
+	f.Invalid(result.CodeInterrupted, "the run was interrupted, and then killed before its drain and audit finished; "+
+		"these figures are from the time of the interrupt")
 	f.Decide(res, true)
-	res.Run.ExitCode = result.ExitInterrupted // whatever is known of it
+	res.Run.ExitCode = result.ExitInterrupted // overrides the code for an invalid run
 	return res
 }

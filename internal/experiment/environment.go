@@ -12,12 +12,13 @@ import (
 	"spillway/internal/result"
 )
 
-// environment says what the run ran on. What cannot be found out is left unknown; it decides nothing.
+// environment describes the machine and servers of the run. Values that cannot be read stay unset,
+// which does not affect the verdict.
 func (r *run) environment() result.Environment {
 	ctx, cancel := context.WithTimeout(context.Background(), statisticsTimeout)
 	defer cancel()
-	version, _ := r.db.Version(ctx)   // unknown while the database is away
-	settings, _ := r.db.Settings(ctx) // the same
+	version, _ := r.db.Version(ctx)   // unknown if the database is down
+	settings, _ := r.db.Settings(ctx) // likewise
 	machine := r.usage.Host()
 	machine.FsyncSeconds = host.FsyncSeconds(r.o.Dir)
 	return result.Environment{
@@ -29,7 +30,7 @@ func (r *run) environment() result.Environment {
 	}
 }
 
-// nodes returns the size of the cluster; nil when nobody can say.
+// nodes returns the size of the cluster, or nil if it is unknown.
 func (r *servers) nodes(ctx context.Context) *int64 {
 	nodes, err := r.broker.Nodes(ctx)
 	if err != nil {
@@ -39,7 +40,8 @@ func (r *servers) nodes(ctx context.Context) *int64 {
 	return &n
 }
 
-// synced reports whether a message was on disk when it was confirmed; nil when nobody can say.
+// synced reports whether the broker syncs a message to disk before it confirms. It returns nil if
+// that is unknown.
 func (r *servers) synced() *bool {
 	name := r.o.Profile.Broker
 	if known := r.o.Profile.Synced(); known != nil {
@@ -51,7 +53,8 @@ func (r *servers) synced() *bool {
 	return nil
 }
 
-// colocated reports whether the run is on one machine, as far as its addresses tell.
+// colocated reports whether spillway and the broker are on one machine, judging by the broker's
+// addresses.
 func (r *run) colocated() bool {
 	if r.lead != nil {
 		return false
@@ -60,7 +63,7 @@ func (r *run) colocated() bool {
 	return !slices.ContainsFunc(messages, func(host string) bool { return !address.IsLoopback(host) })
 }
 
-// files returns the files of the run's folder, sorted, relative to it.
+// files returns the sorted relative paths of the files in the results directory.
 func (r *run) files() []string {
 	var names []string
 	_ = filepath.WalkDir(r.o.Dir, func(path string, entry os.DirEntry, err error) error {

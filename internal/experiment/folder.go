@@ -22,29 +22,31 @@ import (
 	"spillway/internal/stack"
 )
 
-// unfinishedPrefix starts the name of the folder that holds a run's files beside an earlier result, until they take its place.
+// unfinishedPrefix is the name prefix of the staging directory, which holds a run's files until
+// they replace an earlier result.
 const unfinishedPrefix = ".unfinished-"
 
-// folder is where the files of a run go.
+// outputDir is where a run writes its files.
 type folder struct {
-	madeDir bool   // this run made it
-	dir     string // the folder, or one in it beside an earlier result until there is a new one
+	madeDir bool   // this run created the directory
+	dir     string // the results directory, or the staging directory inside it
 }
 
-// makeDir makes the run's folder and proves that it can be written, before any load. What an earlier run has left there stays until this one
-// has a result (see takePlace), and what no run has left stays for ever: the run is refused if it would need the name.
+// makeDir creates the results directory and checks that it is writable. An earlier run's files stay
+// until this run has a result (see replaceEarlier). Files that no run wrote are never overwritten:
+// makeDir fails if the run would need one of their names.
 func (r *run) makeDir() error {
 	if _, err := os.Stat(r.o.Dir); err != nil {
 		r.madeDir = true
 	}
 	if err := os.MkdirAll(r.o.Dir, 0o755); err != nil {
-		return environment("results folder %s cannot be made: %w; %s", r.o.Dir, err, remedy(r.o.Dir, err))
+		return environment("cannot create results directory %s: %w; %s", r.o.Dir, err, remedy(r.o.Dir, err))
 	}
 	if err := tryToWrite(r.o.Dir); err != nil {
-		return environment("results folder %s cannot be written: %w; %s", r.o.Dir, err, remedy(r.o.Dir, err))
+		return environment("cannot write to results directory %s: %w; %s", r.o.Dir, err, remedy(r.o.Dir, err))
 	}
 	if name := foreign(r.o.Dir, profile.Marshal(r.o.Profile)); name != "" {
-		return environment("results folder %s: its %s is not from a run, or was changed since; it is left alone, so give another folder with -o", r.o.Dir, name)
+		return environment("results directory %s: %s was not written by a run, or was edited since, and will not be overwritten; choose another directory with -o", r.o.Dir, name)
 	}
 	r.dir = r.o.Dir
 	if isResult(filepath.Join(r.o.Dir, result.FileResult)) {
@@ -53,16 +55,16 @@ func (r *run) makeDir() error {
 	return nil
 }
 
-// CheckFolder says whether a run could write its files to a folder, before servers are started for it. It leaves nothing behind. The error
-// wraps ErrEnvironment.
+// CheckDir checks that a run could write its files to dir, so that a caller can fail before it
+// starts servers. It creates nothing. The error wraps ErrEnvironment.
 func CheckFolder(dir string) error {
 	if err := tryToWrite(existing(dir)); err != nil {
-		return environment("results folder %s cannot be written: %w; %s", dir, err, remedy(dir, err))
+		return environment("cannot write to results directory %s: %w; %s", dir, err, remedy(dir, err))
 	}
 	return nil
 }
 
-// existing returns the folder, or the nearest one above it that is there.
+// existingAncestor returns dir or its nearest ancestor that exists.
 func existing(dir string) string {
 	dir = filepath.Clean(dir)
 	for _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) && dir != filepath.Dir(dir); _, err = os.Stat(dir) {
@@ -71,21 +73,23 @@ func existing(dir string) string {
 	return dir
 }
 
-// remedy says what helps where a results folder cannot be made or written. In the container of docker-compose.yml, which says who its user is,
-// no other folder can be; its user has to be the owner of this one.
+// remedy suggests a fix for a results directory that cannot be created or written. The container of
+// docker-compose.yml, which sets SPILLWAY_USER, has no other directory to choose, so its user must
+// own this one.
 func remedy(dir string, err error) string {
 	if os.Getenv("SPILLWAY_USER") == "" || !errors.Is(err, fs.ErrPermission) {
-		return "give another with -o"
+		return "choose another directory with -o"
 	}
 	info, err := os.Stat(existing(dir))
 	if err != nil {
-		return "set SPILLWAY_USER to the owner of the folder, as user:group"
+		return "set SPILLWAY_USER to the owner of the directory, as user:group"
 	}
 	owner := info.Sys().(*syscall.Stat_t)
-	return fmt.Sprintf("set SPILLWAY_USER=%d:%d, the owner of the folder, and start the container again", owner.Uid, owner.Gid)
+	return fmt.Sprintf("set SPILLWAY_USER=%d:%d, the owner of the directory, and restart the container", owner.Uid, owner.Gid)
 }
 
-// tryToWrite writes a page: an empty file can be made on a full disk, too.
+// checkWritable writes a page to a temporary file, because an empty file can be created even on a
+// full disk.
 func tryToWrite(dir string) error {
 	file, err := os.CreateTemp(dir, ".write-test-")
 	if err != nil {
@@ -95,12 +99,12 @@ func tryToWrite(dir string) error {
 	return errors.Join(err, file.Close(), os.Remove(file.Name()))
 }
 
-// foreign returns the first name in a folder that a run might write to and that no run has written; "" for none. text is the profile
-// of the run, whose very copy may lie there.
+// foreignFile returns the first file in dir that a run might overwrite but that no run wrote, or ""
+// if there is none. text is the run's profile; an identical copy of it may be overwritten.
 func foreign(dir string, text []byte) string {
 	names := []string{result.FileResult, result.FileProfile, result.FileSeries, result.FileReport, journal.FileMessages, journal.FileTimelines}
 	for _, pattern := range []string{filepath.Join(result.DirLatency, "*.hlog"), filepath.Join(result.DirStackLogs, "*.log")} {
-		paths, _ := fs.Glob(os.DirFS(dir), filepath.ToSlash(pattern)) // the patterns are sound
+		paths, _ := fs.Glob(os.DirFS(dir), filepath.ToSlash(pattern)) // the patterns are valid
 		names = append(names, paths...)
 	}
 	earlier := isResult(filepath.Join(dir, result.FileResult))
@@ -112,13 +116,13 @@ func foreign(dir string, text []byte) string {
 		}
 		var ours bool
 		switch {
-		case err == nil && info.Mode().IsRegular() && info.Size() == 0 && filepath.Ext(name) == ".hlog": // a killed run has not flushed it
+		case err == nil && info.Mode().IsRegular() && info.Size() == 0 && filepath.Ext(name) == ".hlog": // left unflushed by a killed run
 			ours = true
 		case name == result.FileProfile:
 			ours = isProfileOf(path, text, dir)
 		case name == journal.FileMessages:
 			ours = begins(path, messagesMark)
-		case filepath.Ext(name) == ".log": // it says nothing of who has copied it
+		case filepath.Ext(name) == ".log": // a copied log has no marker
 			ours = earlier || !isServerLog(name)
 		default:
 			ours = begins(path, marks[filepath.Ext(name)])
@@ -130,7 +134,7 @@ func foreign(dir string, text []byte) string {
 	return ""
 }
 
-// marks are what the files of runs have near their beginning, by the end of their names.
+// markers maps a file extension to the text that a run writes near the start of such a file.
 var marks = map[string]string{
 	".json":  `"schema": "spillway.result/`,
 	".csv":   "elapsed_seconds,phase,",
@@ -139,30 +143,31 @@ var marks = map[string]string{
 	".jsonl": `"spillway.timelines/`,
 }
 
-// messagesMark starts the header of messages.csv.
+// messagesMarker is the start of the header of messages.csv.
 const messagesMark = "id,problem,seq,"
 
-// headBytes is how far marks are looked for.
+// headBytes is how much of a file is searched for a marker.
 const headBytes = 4096
 
-// begins reports whether a file has a mark near its beginning.
+// hasMarker reports whether a file contains marker near its start.
 func begins(path, mark string) bool {
 	file, err := os.Open(path)
 	if err != nil {
 		return false
 	}
-	defer func() { _ = file.Close() }() // read only: nothing to lose
+	defer func() { _ = file.Close() }() // read-only
 	head, err := io.ReadAll(io.LimitReader(file, headBytes))
 	return err == nil && bytes.Contains(head, []byte(mark))
 }
 
-// isResult reports whether a file is the result of a run, of any version.
+// isResult reports whether a file is the result of a run, in any schema version.
 func isResult(path string) bool { return begins(path, marks[".json"]) }
 
-// maxKeptProfile is more than any profile that a run writes.
+// maxKeptProfile is a size in bytes that exceeds any profile that a run saves.
 const maxKeptProfile = 16 << 20
 
-// isProfileOf reports whether a profile may be written over: it is the text itself, or what the run before has left beside its result.
+// isProfileOf reports whether the profile at path may be overwritten: it equals text, or it is the
+// profile of the earlier result in dir.
 func isProfileOf(path string, text []byte, dir string) bool {
 	there, err := textfile.ReadFile(path, maxKeptProfile)
 	if err != nil || bytes.Equal(there, text) {
@@ -187,14 +192,15 @@ func isProfileOf(path string, text []byte, dir string) bool {
 	return one != nil && reflect.DeepEqual(one, other)
 }
 
-// forgetFiles leaves out of a profile's settings what its files are called: their copies beside a result may have other names.
+// stripFileNames removes file names from a profile's settings, because the copies saved with a
+// result may be named differently.
 func forgetFiles(settings map[string]any) {
 	message, _ := settings["message"].(map[string]any)
 	delete(message, "body")
 	setup, _ := settings["setup"].(map[string]any)
 	delete(setup, "definitions")
 	scripts, _ := setup["sql"].([]any)
-	clear(scripts) // their number still counts
+	clear(scripts) // their number is still compared
 	load, _ := settings["load"].(map[string]any)
 	shape, _ := load["shape"].([]any)
 	for _, part := range shape {
@@ -204,55 +210,58 @@ func forgetFiles(settings map[string]any) {
 	}
 }
 
-// isServerLog reports whether a run may have copied a log of that name: of a service, or of a node of it.
+// isServerLog reports whether name is that of a log which a run copies from a server or one of its
+// nodes.
 func isServerLog(name string) bool {
 	service, _, _ := strings.Cut(strings.TrimSuffix(filepath.Base(name), ".log"), "-")
 	return slices.Contains(stack.AllServices(), service)
 }
 
-// takePlace puts the files of this run, which has a result now, where those of an earlier one were. Without an earlier one they are there.
+// replaceEarlier moves this run's files from the staging directory over those of the earlier
+// result. It does nothing if there was no earlier result.
 func (r *run) takePlace() error {
 	if r.dir == r.o.Dir {
 		return nil
 	}
-	logs, _ := fs.Glob(os.DirFS(r.o.Dir), result.DirStackLogs+"/*.log") // the pattern is sound
-	old, _ := fs.Glob(os.DirFS(r.o.Dir), service.Logs)                  // the same
-	// This run's report is made last, and it may have no journal.
+	logs, _ := fs.Glob(os.DirFS(r.o.Dir), result.DirStackLogs+"/*.log") // the pattern is valid
+	old, _ := fs.Glob(os.DirFS(r.o.Dir), service.Logs)                  // likewise
+	// These may not be overwritten: this run writes its report later, and may have no journal.
 	old = append(old, result.FileReport, journal.FileMessages, journal.FileTimelines)
 	for _, name := range append(old, slices.DeleteFunc(logs, func(name string) bool { return !isServerLog(name) })...) {
 		if err := os.Remove(filepath.Join(r.o.Dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
-	_ = os.Remove(filepath.Join(r.o.Dir, result.DirStackLogs)) // refused when something else is in it
+	_ = os.Remove(filepath.Join(r.o.Dir, result.DirStackLogs)) // fails unless empty
 	if err := moveFiles(r.dir, r.o.Dir); err != nil {
 		return err
 	}
 	staged := r.dir
 	r.dir = r.o.Dir
-	failed, _ := filepath.Glob(filepath.Join(r.o.Dir, unfinishedPrefix+"*")) // a folder whose name is a pattern keeps them
+	failed, _ := filepath.Glob(filepath.Join(r.o.Dir, unfinishedPrefix+"*")) // best effort: the path may contain glob characters
 	for _, dir := range failed {
-		if onlyServiceLogs(dir) { // of runs that did not get to a result
-			_ = os.RemoveAll(dir) // what stays there is in nobody's way
+		if onlyServiceLogs(dir) { // left by runs without a result
+			_ = os.RemoveAll(dir) // best effort
 		}
 	}
 	return os.RemoveAll(staged)
 }
 
-// onlyServiceLogs reports whether nothing else is in a folder.
+// onlyServiceLogs reports whether dir contains nothing but service logs.
 func onlyServiceLogs(dir string) bool {
 	entries, err := os.ReadDir(dir)
 	return err == nil && !slices.ContainsFunc(entries, func(entry os.DirEntry) bool { return !isServiceLog(entry) })
 }
 
-// isServiceLog reports whether the user's own service may have written it.
+// isServiceLog reports whether entry is a non-empty log of the user's service.
 func isServiceLog(entry os.DirEntry) bool {
-	matched, _ := filepath.Match(service.Logs, entry.Name()) // the pattern is sound
+	matched, _ := filepath.Match(service.Logs, entry.Name()) // the pattern is valid
 	info, err := entry.Info()
 	return matched && err == nil && info.Size() > 0
 }
 
-// moveFiles moves every file below one folder to the same place below another, on the same disk.
+// moveFiles moves the files under from to the same relative paths under to. Both must be on one
+// file system.
 func moveFiles(from, to string) error {
 	return filepath.WalkDir(from, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil {
@@ -270,22 +279,23 @@ func moveFiles(from, to string) error {
 	})
 }
 
-// unmakeDir removes what a run without a result has made beside that of an earlier one, and its own folder if it is empty. What the user's own
-// service has written stays until the next result: it may say why there is none.
+// discardDir removes the files of a run that produced no result, and the results directory if the
+// run created it and it is empty. Logs of the user's service stay until the next result, because
+// they may explain the failure.
 func (r *run) unmakeDir() {
 	if r.dir != "" && r.dir != r.o.Dir {
-		entries, _ := os.ReadDir(r.dir) // none where the run did not get so far
+		entries, _ := os.ReadDir(r.dir) // may not exist yet
 		for _, entry := range entries {
 			if !isServiceLog(entry) {
-				_ = os.RemoveAll(filepath.Join(r.dir, entry.Name())) // what stays there is in nobody's way
+				_ = os.RemoveAll(filepath.Join(r.dir, entry.Name())) // best effort
 			}
 		}
-		_ = os.Remove(r.dir) // refused when something is in it
+		_ = os.Remove(r.dir) // fails unless empty
 	}
 	if r.madeDir {
 		for _, begun := range []string{result.FileSeries, result.DirLatency} {
-			_ = os.RemoveAll(filepath.Join(r.o.Dir, begun)) // what stays there is in nobody's way
+			_ = os.RemoveAll(filepath.Join(r.o.Dir, begun)) // best effort
 		}
-		_ = os.Remove(r.o.Dir) // refused when something is in it
+		_ = os.Remove(r.o.Dir) // fails unless empty
 	}
 }

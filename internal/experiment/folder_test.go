@@ -18,14 +18,14 @@ import (
 	"spillway/profiles"
 )
 
-// steady returns a profile with another rate, and other settings.
+// steady returns the steady profile with the given rate and overrides.
 func steady(t *testing.T, rate string, sets ...profile.Set) *profile.Profile {
 	t.Helper()
 	source := must.Get(profiles.Get("steady"))(t)
 	return must.Get(profile.Parse(source, append(sets, profile.Set{Path: "load.rate", Value: rate})))(t)
 }
 
-// fill writes files by name.
+// fill writes files, keyed by relative path, into dir.
 func fill(t *testing.T, dir string, files map[string]string) {
 	t.Helper()
 	for name, text := range files {
@@ -34,7 +34,7 @@ func fill(t *testing.T, dir string, files map[string]string) {
 	}
 }
 
-// filesOf returns what lies in a folder.
+// filesOf returns the contents of the files in dir, by relative path.
 func filesOf(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	files := map[string]string{}
@@ -51,7 +51,7 @@ func filesOf(t *testing.T, dir string) map[string]string {
 	return files
 }
 
-// resultOf is the result.json of a run of a profile.
+// resultOf returns the result.json of a run of the profile.
 func resultOf(t *testing.T, p *profile.Profile) string {
 	t.Helper()
 	text := must.Get(json.Marshal(p))(t)
@@ -68,7 +68,7 @@ func TestARunIsRefusedWhereItWouldWriteOverWhatNoRunHasLeft(t *testing.T) {
 	kept := steady(t, "100", profile.Set{Path: "load.shape", Value: "[{kind: replay, file: day-1a2b.csv}]"})
 	for name, row := range map[string]struct {
 		files   map[string]string
-		foreign string // the file that the refusal names; "" for none
+		foreign string // the file that the error names; "" for no error
 	}{
 		"nothing there":                     {nil, ""},
 		"names that a run has no use for":   {map[string]string{"notes.txt": "x", "stack-logs/notes.log": "x", "latency/notes.txt": "x"}, ""},
@@ -93,7 +93,7 @@ func TestARunIsRefusedWhereItWouldWriteOverWhatNoRunHasLeft(t *testing.T) {
 			fill(t, dir, row.files)
 			r := &run{servers: servers{o: &Options{Profile: now, Dir: dir, RunID: "id"}}}
 			err := r.makeDir()
-			if refused := errors.Is(err, ErrEnvironment); refused != (row.foreign != "") || refused && !strings.Contains(err.Error(), " its "+row.foreign+" ") {
+			if refused := errors.Is(err, ErrEnvironment); refused != (row.foreign != "") || refused && !strings.Contains(err.Error(), ": "+row.foreign+" ") {
 				t.Errorf("refused with %v, want it to name %q", err, row.foreign)
 			}
 			if there := filesOf(t, dir); len(there) != len(row.files) {
@@ -148,7 +148,7 @@ func TestARunWithoutAResultLeavesNoFolderOfItsOwn(t *testing.T) {
 	fill(t, r.dir, map[string]string{"series.csv": "new", "latency/confirm.hlog": "new"})
 	r.unmakeDir()
 	if _, err := os.Stat(r.o.Dir); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("its folder is there: %v", err)
+		t.Errorf("the directory still exists: %v", err)
 	}
 }
 
@@ -166,7 +166,7 @@ func TestTheLogOfAServiceThatNeverWorkedStaysUntilTheNextResult(t *testing.T) {
 	failed.unmakeDir()
 	log := filepath.Join(".unfinished-1", "service-1.log")
 	if there := filesOf(t, dir); there[log] != "no route to host" || len(there) != 3 {
-		t.Errorf("left %v, want the log that says something beside the earlier result", there)
+		t.Errorf("left %v, want the non-empty log and the earlier result", there)
 	}
 	next := begin("2")
 	fill(t, next.dir, map[string]string{"service-1.log": "ready"})
@@ -181,23 +181,23 @@ func TestAResultThatCannotBeWrittenIsNamedAndNotLost(t *testing.T) {
 	missing := filepath.Join(t.TempDir(), "gone")
 	r := &run{servers: servers{o: &Options{Profile: steady(t, "100"), Dir: missing}}, folder: folder{dir: missing}}
 	if err := r.save(&result.Result{}); !errors.Is(err, ErrUnsaved) || !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), missing) {
-		t.Errorf("got %v, want %v with its cause and the folder", err, ErrUnsaved)
+		t.Errorf("got %v, want %v with its cause and the directory", err, ErrUnsaved)
 	}
 }
 
-// TestTheContainerIsToldWhoOwnsItsResults asks for a folder that is not there yet, below one that is.
+// The directory does not exist yet, but an ancestor does.
 func TestTheContainerIsToldWhoOwnsItsResults(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "results", "run")
 	denied := &fs.PathError{Op: "mkdir", Path: dir, Err: syscall.EACCES}
-	if got := remedy(dir, denied); got != "give another with -o" {
+	if got := remedy(dir, denied); got != "choose another directory with -o" {
 		t.Errorf("outside the container: %q", got)
 	}
 	t.Setenv("SPILLWAY_USER", "1000:1000")
-	want := fmt.Sprintf("set SPILLWAY_USER=%d:%d, the owner of the folder, and start the container again", os.Getuid(), os.Getgid())
+	want := fmt.Sprintf("set SPILLWAY_USER=%d:%d, the owner of the directory, and restart the container", os.Getuid(), os.Getgid())
 	if got := remedy(dir, denied); got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
-	if got := remedy(dir, syscall.ENOSPC); got != "give another with -o" {
+	if got := remedy(dir, syscall.ENOSPC); got != "choose another directory with -o" {
 		t.Errorf("on a full disk: %q", got)
 	}
 }
@@ -208,7 +208,7 @@ func TestAFolderIsTriedBeforeServersAreStartedForIt(t *testing.T) {
 	if err := CheckFolder(filepath.Join(dir, "results", "run")); err != nil || len(filesOf(t, dir)) != 0 {
 		t.Errorf("%v, and %v was left, want neither", err, filesOf(t, dir))
 	}
-	if err := CheckFolder("/proc/run"); !errors.Is(err, ErrEnvironment) || !strings.Contains(err.Error(), "/proc/run cannot be written") {
-		t.Errorf("a folder in which nobody can write gives %v", err)
+	if err := CheckFolder("/proc/run"); !errors.Is(err, ErrEnvironment) || !strings.Contains(err.Error(), "cannot write to results directory /proc/run:") {
+		t.Errorf("an unwritable directory gives %v", err)
 	}
 }

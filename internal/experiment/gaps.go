@@ -10,7 +10,8 @@ import (
 	"spillway/internal/result"
 )
 
-// gaps returns what the run cannot measure, as far as is known by now. It is safe for concurrent use.
+// gaps returns what the run is currently known to be unable to measure. It is safe for concurrent
+// use.
 func (r *run) gaps() ledger.Gaps {
 	gaps := r.system().gaps(r)
 	if r.o.Unobserved {
@@ -50,10 +51,11 @@ func (r *run) omitUnmeasured(res *result.Result) {
 	}
 }
 
-// databaseTemplate matches the templates of service.env that lead to the run's PostgreSQL.
+// databaseTemplate matches the templates in service.env that refer to the run's PostgreSQL.
 var databaseTemplate = regexp.MustCompile(`\{\{[^}]*\b(postgres|jdbc)`)
 
-// usesDatabase reports whether the statistics of the run's PostgreSQL are those of the system under test.
+// usesDatabase reports whether the system under test uses the run's PostgreSQL, so that its
+// statistics are meaningful.
 func usesDatabase(p *profile.Profile) bool {
 	s := &p.Service
 	return !s.Given() || s.Done.SQL != "" || slices.ContainsFunc(slices.Collect(maps.Values(s.Env)), databaseTemplate.MatchString)

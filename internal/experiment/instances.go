@@ -9,7 +9,7 @@ import (
 	"spillway/internal/postgres"
 )
 
-// meet waits for the other instances of a run that has some.
+// awaitInstances waits for the other instances of a distributed run to join.
 func (r *run) meet(ctx context.Context) error {
 	c := r.o.Instances
 	if c.Load+c.Work == 0 {
@@ -18,7 +18,7 @@ func (r *run) meet(ctx context.Context) error {
 	c.Clock, c.Say = r.base, r.say
 	profile, files, err := instances.Pack(r.o.Profile, r.o.Files)
 	if err != nil {
-		return environment("the profile for other instances: %w", err)
+		return environment("pack the profile for other instances: %w", err)
 	}
 	if r.lead, err = instances.Listen(ctx, c); err != nil {
 		return environment("%w", err)
@@ -33,7 +33,8 @@ func (r *run) meet(ctx context.Context) error {
 	return nil
 }
 
-// verifyInstances returns when the other instances have found the run's queues and tables on their own servers.
+// verifyInstances waits until the other instances have found the run's queues and tables at their
+// own server addresses.
 func (r *run) verifyInstances(ctx context.Context) error {
 	if r.lead == nil {
 		return nil
@@ -44,7 +45,8 @@ func (r *run) verifyInstances(ctx context.Context) error {
 	return nil
 }
 
-// followInstances calls died when an instance is lost: it would have published what is missing then, or worked it off.
+// watchInstances calls died when an instance is lost, because its share of the load or the work
+// would be missing.
 func (r *run) followInstances(ctx context.Context, died func()) {
 	if r.lead == nil {
 		return
@@ -56,7 +58,8 @@ func (r *run) followInstances(ctx context.Context, died func()) {
 	}
 }
 
-// publishElsewhere returns the load of a run whose publishers are in other instances.
+// remotePublishers returns the publishers that run in other instances, and adds their CPU time to
+// the run's.
 func (r *run) publishElsewhere() *instances.Publishers {
 	publishers := r.lead.Publishers(r.plan, r.site.Scope(), r.monitor.Links())
 	here := r.usage.Children
@@ -67,7 +70,8 @@ func (r *run) publishElsewhere() *instances.Publishers {
 	return publishers
 }
 
-// workElsewhere returns what makes the workers of a run that has them in other instances. Each reaches the database by an address of its own.
+// remoteWorkers returns a constructor for workers that run in other instances. Each instance uses
+// its own database address.
 func (r *run) workElsewhere(c *workergroup.GroupConfig) func([]workergroup.WorkerConfig) workergroup.Elsewhere {
 	return func(shares []workergroup.WorkerConfig) workergroup.Elsewhere {
 		return r.lead.Workers(instances.WorkersConfig{

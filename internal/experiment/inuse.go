@@ -17,12 +17,13 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// before is what the queues of a service held when the run began. It is empty where the queues are the run's own.
+// baseline holds the queue depths of a running service at the start of the run. It is empty if the
+// run owns the queues.
 type before struct {
 	ready map[string]int
 }
 
-// planInUse finds the queues of a service that runs already, and refuses those that cannot be measured.
+// planInUse finds the queues of a running service, and rejects queues that cannot be measured.
 func (r *run) planInUse(ctx context.Context, path topology.Path) (*topology.Plan, error) {
 	site := r.broker.Attach("")
 	defer site.Close()
@@ -31,7 +32,7 @@ func (r *run) planInUse(ctx context.Context, path topology.Path) (*topology.Plan
 		return nil, err
 	}
 	if work.Consumers == 0 {
-		return nil, environment("service.queue: nobody consumes queue %q; start the service first, or let the run start it with service.command", path.Work)
+		return nil, environment("service.queue: queue %q has no consumer; start the service first, or set service.command so that the run starts it", path.Work)
 	}
 	for _, name := range path.Retry {
 		if _, err := lookUp(ctx, site, "service.retry", name); err != nil {
@@ -58,14 +59,14 @@ func (r *run) planInUse(ctx context.Context, path topology.Path) (*topology.Plan
 	return plan, nil
 }
 
-// lookUp returns what lies in a queue that a key of the profile names.
+// lookUp returns the depth of the queue named by a profile key.
 func lookUp(ctx context.Context, site admin.Site, key, queue string) (admin.Depth, error) {
 	depth, err := site.Depth(ctx, queue)
 	switch {
 	case errors.Is(err, admin.ErrNotFound):
-		return depth, environment("%s: there is no queue %q in virtual host %q; correct the name, or the virtual host at the end of the broker's address", key, queue, site.Scope())
+		return depth, environment("%s: there is no queue %q in virtual host %q; correct the name, or the virtual host at the end of the broker address", key, queue, site.Scope())
 	case errors.Is(err, admin.ErrExclusive):
-		return depth, environment("%s: queue %q is exclusive, so only the connection that made it may look at it; let the service declare it without that", key, queue)
+		return depth, environment("%s: queue %q is exclusive, so only the connection that declared it can read it; make the service declare it as non-exclusive", key, queue)
 	case err != nil:
 		return depth, environment("broker: %w", err)
 	default:
@@ -73,7 +74,8 @@ func lookUp(ctx context.Context, site admin.Site, key, queue string) (admin.Dept
 	}
 }
 
-// existing asks the broker how the queues hang together. A user who may not export that has to name them.
+// existing builds the plan from the broker's definitions. If they cannot be exported, it uses the
+// queue names in the profile.
 func (r *run) existing(ctx context.Context, path topology.Path) (*topology.Plan, error) {
 	from, can := r.broker.(admin.Exporter)
 	if !can {
@@ -82,7 +84,7 @@ func (r *run) existing(ctx context.Context, path topology.Path) (*topology.Plan,
 	text, err := from.Definitions(ctx)
 	switch {
 	case errors.Is(err, errors.ErrUnsupported), errors.Is(err, broker.ErrRightMissing), errors.Is(err, broker.ErrLoginRefused):
-		r.say("which queues messages wait and are parked in is as service.retry and service.parking say, since the broker does not tell: %v", err)
+		r.say("using service.retry and service.parking as given, because the broker's definitions cannot be read: %v", err)
 		return topology.Named(path), nil
 	case err != nil:
 		return nil, environment("broker: %w", err)
@@ -97,10 +99,12 @@ func (r *run) existing(ctx context.Context, path topology.Path) (*topology.Plan,
 	return plan, nil
 }
 
-// manyParked is how many messages of others may lie in parking for a look inside to be short.
+// maxPeekDepth is the maximum initial depth of the parking queue at which peeking into it is still
+// fast.
 const manyParked = 10_000
 
-// peek returns what looks into the parking queue; nil where that is not to be done.
+// peek returns a function that peeks into the parking queue, or nil if that is unsupported or too
+// slow.
 func (r *run) peek() func(ctx context.Context, queue string) ([]admin.Stored, error) {
 	if site, can := r.site.(admin.Peeker); can && r.before.ready[r.plan.Parking] <= manyParked {
 		return site.Peek
@@ -108,17 +112,19 @@ func (r *run) peek() func(ctx context.Context, queue string) ([]admin.Stored, er
 	return nil
 }
 
-// readInUse learns what is left of the run in queues that others use. Only parking is looked into; elsewhere depths are compared.
+// readInUse audits the queues of a running service. It peeks only into the parking queue, and
+// compares depths for the others.
 func (r *run) readInUse(ctx context.Context, truth *ledger.Truth) {
 	parked, err := r.readParking(ctx, truth)
 	if err != nil {
-		truth.Unaudited(fmt.Sprintf("the parking queue: %v", err))
+		truth.Unaudited(fmt.Sprintf("read the parking queue: %v", err))
 		return
 	}
 	truth.Unread(parked, r.underWay(ctx))
 }
 
-// readParking notes the run's messages in parking, and returns how many may lie there beside them.
+// readParking records the run's messages in the parking queue, and returns how many more may be
+// there unread.
 func (r *run) readParking(ctx context.Context, truth *ledger.Truth) (unread int64, err error) {
 	queue := r.plan.Parking
 	if queue == "" {
@@ -149,11 +155,12 @@ func (r *run) readParking(ctx context.Context, truth *ledger.Truth) (unread int6
 	return int64(max(0, more)), err
 }
 
-// underWay returns how many messages may still be on their way through the service, which goes on. When the drain has seen all end, there are none.
+// inProgress returns how many messages the service, which keeps running, may still be processing.
+// It returns 0 if the drain saw all of them complete.
 func (r *run) underWay(ctx context.Context) (n int64) {
 	t := &r.o.Profile.Topology
 	if r.o.Profile.Service.Done.Given() {
-		if r.Drained && t.Management != topology.ManagementNone { // without statistics, nobody has seen what the service holds
+		if r.Drained && t.Management != topology.ManagementNone { // without statistics, unacked messages are unknown
 			return 0
 		}
 		return math.MaxInt64
@@ -167,25 +174,26 @@ func (r *run) underWay(ctx context.Context) (n int64) {
 	return n + int64(work.Unacked)
 }
 
-// warnInUse says what the run has left in queues of others, and what nobody has read there.
+// warnInUse warns of messages that the run left, or could not read, in the queues of a running
+// service.
 func (r *run) warnInUse(f *verdict.Findings) {
 	a := &r.Account
 	if a.UnreadParked > 0 {
-		f.Warn("not-read", "%d messages count as parked since queue %q holds so many more than before the run; which they are was not read, as that counts as a failed delivery "+
-			"before RabbitMQ 4.3, or takes long where more than %d lie", a.UnreadParked, r.plan.Parking, manyParked)
+		f.Warn("not-read", "%d messages count as parked because queue %q grew by that many during the run; their ids were not read, because peeking counts as a failed delivery "+
+			"before RabbitMQ 4.3, and is slow with more than %d messages in the queue", a.UnreadParked, r.plan.Parking, manyParked)
 	}
 	if a.UnreadQueued > 0 {
-		f.Warn("not-read", "%d messages count as queued, since the service still had work when the drain ended; whether one of them is lost is not known", a.UnreadQueued)
+		f.Warn("not-read", "%d messages count as queued because the service was still busy when the drain ended; it is unknown whether any of them was lost", a.UnreadQueued)
 	}
 	if a.Parked > 0 {
-		f.Warn("left-behind", "%d messages of this run lie in queue %q, which is not the run's to empty; to remove them: %s", a.Parked, r.plan.Parking, r.removal())
+		f.Warn("left-behind", "%d messages of this run remain in queue %q, which the run does not own; to remove them: %s", a.Parked, r.plan.Parking, r.removal())
 	}
 }
 
-// removal is the command that removes the run's messages from parking.
+// removeCommand returns the command line that removes the run's messages from the parking queue.
 func (r *run) removal() string {
 	words := []string{"spillway", "redrive", "--remove", "--run", r.o.RunID, "--from", r.plan.Parking}
-	if at := r.o.Profile.Message.ID; at != "message_id" { // where it looks by itself
+	if at := r.o.Profile.Message.ID; at != "message_id" { // the default
 		words = append(words, "--id-at", at)
 	}
 	if site, can := r.site.(admin.Addressed); can {

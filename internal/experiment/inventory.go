@@ -17,7 +17,7 @@ import (
 	"spillway/workers/inbox"
 )
 
-// partitionOf returns the width of the inbox's partitions, 0 for an inbox in one piece.
+// partitionOf returns the time span of an inbox partition, or 0 if the inbox is not partitioned.
 func partitionOf(r *profile.Retention) time.Duration {
 	if r.Policy == inbox.RetainPartitions {
 		return r.Every
@@ -25,7 +25,7 @@ func partitionOf(r *profile.Retention) time.Duration {
 	return 0
 }
 
-// addInventory adds the parts that belong to the service under test, as the profile asks for them.
+// addInventory adds the parts of the built-in inventory service that the profile enables.
 func (r *run) addInventory() error {
 	p := r.o.Profile
 	if !p.Topology.Copies() {
@@ -52,7 +52,7 @@ func (r *run) addInventory() error {
 	return r.addDatabaseStats()
 }
 
-// connectToSchema opens connections of a part's own.
+// connectToSchema opens a separate connection pool for a part.
 func (r *run) connectToSchema(conns int, name string) (*postgres.DB, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
@@ -63,10 +63,10 @@ func (r *run) connectToSchema(conns int, name string) (*postgres.DB, error) {
 	return db, nil
 }
 
-// eventsKillSalt keeps the deaths of these relays apart from those of the orders'.
+// eventsKillSalt makes the kills of the event relays independent of those of the order relays.
 const eventsKillSalt = 0x65766b6c
 
-// addEventRelay adds what publishes the events of refusals, where the profile has it relay them.
+// addEventRelay adds the relay that publishes refusal events, if the profile enables it.
 func (r *run) addEventRelay() error {
 	p := r.o.Profile
 	if !p.RelaysEvents() {
@@ -76,7 +76,7 @@ func (r *run) addEventRelay() error {
 	if err != nil {
 		return err
 	}
-	var step atomic.Uint64 // of all relays together
+	var step atomic.Uint64 // shared by all relays
 	relay := inventory.NewEventRelay(inventory.EventsConfig{
 		Profile: p, Run: r.o.RunID, DB: db, Driver: r.site.Driver(0), Exchange: r.plan.Events, Base: r.base,
 		MeasureFrom: part.LeadTime + p.Load.Warmup, Links: r.monitor.Links(),
@@ -84,19 +84,19 @@ func (r *run) addEventRelay() error {
 			return random.Chance(r.id.Seed^eventsKillSalt, step.Add(1)) < p.Inbox.Events.KillShare
 		},
 		Dead:      r.serverExits.any,
-		Undrained: func() { r.say("drain: not every event of a refusal was published within %v", p.Drain.Timeout) },
+		Undrained: func() { r.say("drain: some refusal events were not published within %v", p.Drain.Timeout) },
 	})
 	r.parts = append(r.parts, relay)
 	return nil
 }
 
-// checkEffect finds what would keep every handler from its effect.
+// checkEffect checks that the effect's command exists, or that its host is allowed.
 func (r *servers) checkEffect() error {
 	e := &r.o.Profile.Effect
 	switch {
 	case e.Kind == profile.EffectCommand:
 		if _, err := exec.LookPath(e.Command[0]); err != nil {
-			return environment("effect.command: %w; give a program that this user may run", err)
+			return environment("effect.command: %w; specify a program that this user can execute", err)
 		}
 	case e.URL != "":
 		u, err := url.Parse(e.URL)
@@ -108,7 +108,7 @@ func (r *servers) checkEffect() error {
 	return nil
 }
 
-// addExternalCalls adds the effects beyond the database, where the profile has any.
+// addExternalCalls adds the part for effects outside the database, if the profile has any.
 func (r *run) addExternalCalls() error {
 	if r.o.Profile.Effect.Kind == profile.EffectNone {
 		return nil
@@ -119,11 +119,11 @@ func (r *run) addExternalCalls() error {
 		Run:      r.o.RunID,
 		Profile:  r.o.Profile,
 		Postgres: func(conns int) postgres.Config { return r.databaseConfig(r.db.Schema(), conns, "spillway-intents") },
-		Command:  func() *effect.Command { return r.workers.Command() }, // they are made after this
+		Command:  func() *effect.Command { return r.workers.Command() }, // the workers are created later
 		Dead:     r.serverExits.any,
 		Undrained: func() {
 			r.Drained = false
-			r.say("drain: not every effect was had within %v", r.o.Profile.Drain.Timeout)
+			r.say("drain: some external effects did not complete within %v", r.o.Profile.Drain.Timeout)
 		},
 	})
 	if err != nil {
@@ -133,7 +133,8 @@ func (r *run) addExternalCalls() error {
 	return nil
 }
 
-// addDatabaseStats adds what asks the database for its figures, in a run that has one, and observers.
+// addDatabaseStats adds the part that exports database statistics, in a run with a database and
+// observers.
 func (r *run) addDatabaseStats() error {
 	if !r.o.Profile.NeedsDatabase() || r.o.Unobserved {
 		return nil
@@ -145,14 +146,14 @@ func (r *run) addDatabaseStats() error {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
 	stats, err := inventory.NewDatabaseStats(ctx, db, r.monitor.Metrics)
-	r.parts = append(r.parts, stats) // which closes the connection also after an error
+	r.parts = append(r.parts, stats) // also on error, so that the pool is closed
 	if err != nil {
 		return environment("database: %w", err)
 	}
 	return nil
 }
 
-// addRetention adds what purges the inbox, unless that forgets nothing.
+// addRetention adds the part that purges the inbox, unless the policy retains everything.
 func (r *run) addRetention() error {
 	cfg := &r.o.Profile.Inbox.Retention
 	if cfg.Policy == inbox.RetainAll {

@@ -10,10 +10,11 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// maxNamedIDs is the number of message ids in a finding.
+// maxNamedIDs is the maximum number of message ids in a finding.
 const maxNamedIDs = 3
 
-// problemsByCode maps the finding of a broken guarantee to the problem of its messages.
+// problemsByCode maps the finding code of a violated guarantee to the journal's name for the
+// problem.
 var problemsByCode = map[string]string{"lost": journal.Lost, "duplicate-effects": journal.Duplicated, "missing-effects": journal.WithoutEffect}
 
 // journalPart records the timelines of messages, and saves those of the messages with a problem. It reports after the faults.
@@ -24,7 +25,7 @@ type journalPart struct {
 	folder *folder // its directory changes if an interrupted run replaces an earlier result
 }
 
-// addJournal makes the part that keeps the timeline of each message.
+// addJournal adds the part that records the timeline of each message.
 func (r *run) addJournal() error {
 	if !r.o.Unobserved {
 		r.parts = append(r.parts, &journalPart{folder: &r.folder, Recorder: recorder.New(recorder.Config{
@@ -46,7 +47,7 @@ func (j *journalPart) Report(o *part.Outcome, res *result.Result, f *verdict.Fin
 	}
 	details := "; run `" + journal.Command(res.Dir) + "`"
 	if err := journal.Write(j.folder.dir, summary, messages); err != nil {
-		f.Warn("timelines-unsaved", "the timelines of the messages with a problem were not saved: %v", err)
+		f.Warn("timelines-unsaved", "the timelines of the affected messages were not saved: %v", err)
 		details = ""
 	}
 	for _, p := range summary.Problems {

@@ -14,7 +14,7 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// judge gives the verdict on what was measured.
+// judge collects all findings and sets the verdict of res.
 func (r *run) judge(res *result.Result) {
 	f := &verdict.Findings{BusyMachine: r.o.Profile.Expect.BusyMachine}
 	res.Messages.Queues = r.queuesAtEnd()
@@ -33,7 +33,7 @@ func (r *run) judge(res *result.Result) {
 	res.Run.Kept = r.keeps(res.Verdict == result.Pass)
 }
 
-// findBroken names the guarantees that do not hold.
+// findBroken records the violated guarantees.
 func (r *run) findBroken(f *verdict.Findings) {
 	for _, err := range r.Account.Broken(r.allowance()) {
 		f.Broken(guaranteeCode(err), "%v", err)
@@ -51,66 +51,68 @@ func guaranteeCode(err error) string {
 	}
 }
 
-// findInvalid names everything that makes the measurement untrustworthy.
+// findInvalid records the run-level problems that invalidate the measurement.
 func (r *run) findInvalid(f *verdict.Findings) {
 	if err := r.Account.Sound(); err != nil {
 		f.Invalid("account", "%v", err)
 	}
 	if r.OutOfTime {
-		f.Invalid("out-of-time", "--max-time %v ended the run before its schedule did", r.o.MaxTime)
+		f.Invalid("out-of-time", "--max-time %v expired before the end of the schedule; raise it, or shorten load.duration", r.o.MaxTime)
 	}
 	for _, d := range r.serverExits.seen() {
-		f.Invalid("server-died", "%s ended by itself: %v", d.Service, d.Err)
+		f.Invalid("server-died", "%s exited unexpectedly: %v", d.Service, d.Err)
 	}
 }
 
-// warnings are findings that decide nothing.
+// warnings records the run-level findings that do not affect the verdict.
 func (r *run) warnings(res *result.Result, f *verdict.Findings) {
 	if r.Interrupted {
-		f.Warn(result.CodeInterrupted, "the run was interrupted; what had been offered was drained and audited")
+		f.Warn(result.CodeInterrupted, "the run was interrupted; the messages offered until then were drained and audited")
 	}
 	if r.o.Profile.Load.Closed() {
-		f.Warn("closed-load", "the load had no schedule: it offered what the broker took, so acceptance and sojourn "+
-			"count from the sending and leave out the wait of messages that a slow broker kept from being sent; read the rates")
+		f.Warn("closed-load", "the load was closed-loop, with no schedule: acceptance and sojourn latencies start when a message is sent, "+
+			"so they omit the time for which a slow broker delayed the sending (coordinated omission); rely on the rates")
 	}
 	r.warnMaskedSecrets(f)
 	r.warnBehind(res, f)
 	r.warnStandIn(f)
 	if !r.Drained {
-		f.Warn("not-drained", "a backlog was left when the drain ended, which takes %v at most", r.o.Profile.Drain.Timeout)
+		f.Warn("not-drained", "a backlog remained when the drain ended (drain.timeout is %v)", r.o.Profile.Drain.Timeout)
 	}
 	if !r.o.Profile.RelaysEvents() && r.Account.Refused > 0 {
-		f.Warn("events-not-relayed", "the events of %d refusals were left in the database: no relay runs with "+
+		f.Warn("events-not-relayed", "%d refusal events remain in the database, because no relay runs with "+
 			"inbox.events.relay %s", r.Account.Refused, r.o.Profile.Inbox.Events.Relay)
 	}
 	if r.Account.Kept > 0 {
-		f.Warn("held-by-broker", "the broker holds %d messages until a delay of its own is over or a dead-letter target takes them; "+
-			"their ids cannot be read, so they are counted as queued by number alone", r.Account.Kept)
+		f.Warn("held-by-broker", "the broker holds %d messages until a delay expires or a dead-letter target accepts them; "+
+			"their ids cannot be read, so they count as queued by number only", r.Account.Kept)
 	}
 	r.system().warn(r, f)
 	if r.Account.Foreign > 0 {
-		f.Warn("foreign", "%d things were found that this run did not send", r.Account.Foreign)
+		f.Warn("foreign", "the audit found %d messages or rows that this run did not send", r.Account.Foreign)
 	}
 }
 
 const (
-	// keptUp is the share of the offered load that has to be processed while it lasts.
+	// keptUp is the share of the offered load that must be processed during the load phase.
 	keptUp = 0.9
-	// keptUpWithin is the load that may be under way at any time: what came last in a short run has had no time yet.
+	// keptUpWithin is how much of the load may be in progress at any time. In a short run, the
+	// latest messages have had no time to complete.
 	keptUpWithin = time.Second
 )
 
-// warnBehind says when the messages were processed more slowly than they came. All of them may be applied by the end of the drain, and every
-// threshold met, since the load ended: one that goes on is never caught up with. What waits in retry tiers is not behind: these fill up and then give back
-// as many as they get. Nor is what slow handlers or a long way to the broker hold at any time.
+// warnBehind warns if messages were processed more slowly than they arrived. Such a run can still
+// apply every message and meet every threshold, but only because the load ended. Messages in retry
+// tiers do not count as behind, because the tiers reach a steady state. Neither do those in
+// progress because of slow handlers or network latency.
 func (r *run) warnBehind(res *result.Result, f *verdict.Findings) {
 	start, end, ok := r.measured.span()
-	if !ok || r.History == nil && r.gaps().Has(ledger.NoEffects) { // only the depths of its queues are known
+	if !ok || r.History == nil && r.gaps().Has(ledger.NoEffects) { // only queue depths are known
 		return
 	}
 	over := end.at - start.at
 	offered, done := end.counts.Offered-start.counts.Offered, workedOffBy(&end.counts)-workedOffBy(&start.counts)
-	if r.History != nil { // it also has discarded messages, which are no backlog
+	if r.History != nil { // includes discarded messages, which are not a backlog
 		done, _ = r.History.Count(start.at, end.at)
 	}
 	inProgress := int64(bottleneck.InProgress(res, r.o.Profile, float64(offered)/over.Seconds()))
@@ -118,12 +120,12 @@ func (r *run) warnBehind(res *result.Result, f *verdict.Findings) {
 		return
 	}
 	perSecond := func(n int64) string { return result.NumberText(float64(n) / over.Seconds()) }
-	f.Warn(result.CodeFellBehind, "of %s messages offered a second, %s were processed while the load lasted, and %s were left for after it: "+
-		"ages and sojourn times grow for as long as such a load lasts; %s",
+	f.Warn(result.CodeFellBehind, "%s msg/s were offered, but only %s msg/s were processed during the load, which left a backlog of %s messages: "+
+		"message ages and sojourn times grow for as long as this load lasts; %s",
 		perSecond(offered), perSecond(done), result.NumberText(float64(offered-done)), bottleneck.Waits(res))
 }
 
-// workedOffBy counts the messages that had come to an end.
+// completed returns the number of messages that reached a final state.
 func workedOffBy(c *ledger.Counts) int64 {
 	return c.Applied + c.Refused + c.Handled[event.Ignored] + c.Parked
 }
@@ -133,15 +135,15 @@ func behind(offered, done int64, over time.Duration) bool {
 	return float64(done) < keptUp*float64(offered) && float64(offered-done) > underWay
 }
 
-// warnStandIn says of whose speed the run tells nothing.
+// warnStandIn warns if the broker is an emulator of a hosted service.
 func (r *run) warnStandIn(f *verdict.Findings) {
 	if b, can := r.broker.(admin.StandIn); can && b.StandsInFor(r.product) != "" {
-		f.Warn("stand-in", "%[1]s stood in for %[2]s: all rates and times are those of %[1]s, and it has none of that service's late counts, "+
+		f.Warn("stand-in", "%[1]s stood in for %[2]s: all rates and latencies are those of %[1]s, which has none of the real service's delayed counts, "+
 			"duplicates and quotas", r.product, b.StandsInFor(r.product))
 	}
 }
 
-// warnIsolation joins retries with the database's setting that causes them.
+// warnIsolation reports serialisation failures along with the isolation level that causes them.
 func (r *run) warnIsolation(f *verdict.Findings) {
 	n := r.ledger.Counts().Conflicts
 	if n == 0 {
@@ -158,7 +160,7 @@ func (r *run) warnIsolation(f *verdict.Findings) {
 
 func warnConflicts(f *verdict.Findings, n int64, level string) {
 	//nolint:misspell // the word of PostgreSQL and of the SQL standard
-	f.Warn("serialization-failures", "the database undid %d attempts since others changed the same rows meanwhile (SQLSTATE 40001), and they were "+
-		"tried again: its default_transaction_isolation is %s; handlers need no more than %s, and more load.skus make it rarer",
+	f.Warn("serialization-failures", "the database rolled back %d attempts because of concurrent updates (SQLSTATE 40001), and they were "+
+		"retried: its default_transaction_isolation is %s; the handlers need only %s, and a higher load.skus makes conflicts rarer",
 		n, level, postgres.ReadCommitted)
 }

@@ -22,11 +22,11 @@ func TestWhatMakesARunUntrustworthyIsNamed(t *testing.T) {
 		spoil func(*run)
 		code  string
 	}{
-		"nothing does":                 {func(*run) {}, ""},
-		"a run cut short":              {func(r *run) { r.OutOfTime = true }, "out-of-time"},
-		"a server that died":           {func(r *run) { r.serverExits.list = []stack.Exit{{Service: "postgres", Err: errors.New("killed")}} }, "server-died"},
-		"an account that does not add": {func(r *run) { r.Account.Applied = 1 }, "account"},
-		"a place that was not read":    {func(r *run) { r.Account.Unaudited = []string{"the queues"} }, "account"},
+		"a valid run":               {func(*run) {}, ""},
+		"a run cut short":           {func(r *run) { r.OutOfTime = true }, "out-of-time"},
+		"a server that died":        {func(r *run) { r.serverExits.list = []stack.Exit{{Service: "postgres", Err: errors.New("killed")}} }, "server-died"},
+		"an unbalanced account":     {func(r *run) { r.Account.Applied = 1 }, "account"},
+		"a place that was not read": {func(r *run) { r.Account.Unaudited = []string{"the queues"} }, "account"},
 	} {
 		r, f := &run{
 			servers: servers{o: &Options{Profile: &profile.Profile{}}},
@@ -40,17 +40,17 @@ func TestWhatMakesARunUntrustworthyIsNamed(t *testing.T) {
 	}
 }
 
-// small is a broker that may stand in for another.
+// small is a broker that may emulate another.
 type small struct{ admin.Broker }
 
-// StandsInFor implements admin.StandIn.
+// Emulates implements admin.Emulator.
 func (small) StandsInFor(product string) string {
 	return map[string]string{"small": "large"}[product]
 }
 
 func TestTheSpeedOfAStandInIsSaidToBeItsOwn(t *testing.T) {
 	t.Parallel()
-	for product, want := range map[string]string{"small": "small stood in for large: all rates and times are those of small", "large": ""} {
+	for product, want := range map[string]string{"small": "small stood in for large: all rates and latencies are those of small", "large": ""} {
 		r, f := &run{servers: servers{broker: small{}, product: product}}, &verdict.Findings{}
 		r.warnStandIn(f)
 		said := ""
@@ -58,7 +58,7 @@ func TestTheSpeedOfAStandInIsSaidToBeItsOwn(t *testing.T) {
 			said += found.Message
 		}
 		if !strings.HasPrefix(said, want) || (said == "") != (want == "") {
-			t.Errorf("of %s is said %q, want %q", product, said, want)
+			t.Errorf("%s: got %q, want %q", product, said, want)
 		}
 	}
 }
@@ -71,7 +71,7 @@ func TestALoadThatWasNotWorkedOffWhileItLastedIsRemarked(t *testing.T) {
 		over                     time.Duration
 		want                     string
 	}{
-		"half of it was left for later":                    {1800, 965, 5, 0, 10 * time.Second, "of 180 messages offered a second, 97 were processed while the load lasted, and 830 were left"},
+		"half of it was left for later":                    {1800, 965, 5, 0, 10 * time.Second, "180 msg/s were offered, but only 97 msg/s were processed during the load, which left a backlog of 830 messages"},
 		"what was parked is done with":                     {1800, 900, 890, 0, 10 * time.Second, ""},
 		"what waits in a retry tier is not behind":         {1800, 900, 0, 890, 10 * time.Second, ""},
 		"the last messages of a short load are under way":  {250, 200, 0, 0, time.Second, ""},
@@ -92,12 +92,12 @@ func TestALoadThatWasNotWorkedOffWhileItLastedIsRemarked(t *testing.T) {
 				said += found.Message
 			}
 			if !strings.HasPrefix(said, tt.want) || (said == "") != (tt.want == "") {
-				t.Errorf("said %q, want %q", said, tt.want)
+				t.Errorf("got %q, want %q", said, tt.want)
 			}
-			p.Service.Queue = "of a service that tells nothing"
+			p.Service.Queue = "unchecked"
 			before := len(f.All())
 			if r.warnBehind(&result.Result{}, f); len(f.All()) > before {
-				t.Error("it is said of a service of which nobody knows")
+				t.Error("got a warning for a service whose effects are not checked")
 			}
 		})
 	}
@@ -147,7 +147,7 @@ func TestRetriesOfAnIsolationLevelAreToldWithTheirCause(t *testing.T) {
 	l.Handled(event.Handled{Seq: 1, Result: event.Transient, Conflict: true})
 	f := &verdict.Findings{}
 	warnConflicts(f, l.Counts().Conflicts, "serializable")
-	if found := f.All(); len(found) != 1 || !strings.Contains(found[0].Message, "undid 1 attempts") || !strings.Contains(found[0].Message, "default_transaction_isolation is serializable") {
+	if found := f.All(); len(found) != 1 || !strings.Contains(found[0].Message, "rolled back 1 attempts") || !strings.Contains(found[0].Message, "default_transaction_isolation is serializable") {
 		t.Errorf("found %+v", found)
 	}
 }

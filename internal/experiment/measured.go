@@ -9,24 +9,25 @@ import (
 	"spillway/internal/postgres"
 )
 
-// measured is what is taken at both ends of the measured load, so that rates are over exactly it.
+// measured holds the readings at the start and the end of the measured load, from which rates are
+// calculated.
 type measured struct {
-	mu         sync.Mutex // guards all; follow writes, the result reads after it returned
+	mu         sync.Mutex // guards start and end
 	start, end reading
 }
 
-// reading is one look at everything that only has totals.
+// reading is a snapshot of the cumulative counters.
 type reading struct {
 	taken    bool
 	at       time.Duration
 	counts   ledger.Counts
 	waiting  int // messages in retry tiers
 	database postgres.Statistics
-	known    bool // of database
+	known    bool // whether database is valid
 }
 
-// follow takes the readings when their time comes: after the warm-up, and when the schedule is walked. A load that ends before it began to be
-// measured has none.
+// follow takes one reading after the warm-up and one when the schedule ends. It takes none if the
+// load stops during the warm-up.
 func (m *measured) follow(ctx context.Context, warmup time.Duration, walked <-chan struct{}, read func(context.Context) reading) {
 	select {
 	case <-time.After(warmup):
@@ -38,7 +39,7 @@ func (m *measured) follow(ctx context.Context, warmup time.Duration, walked <-ch
 	}
 	select {
 	case <-walked:
-		m.set(&m.end, read(context.WithoutCancel(ctx))) // a short drain may be over before the database has answered
+		m.set(&m.end, read(context.WithoutCancel(ctx))) // a short drain may end before the database responds
 	case <-ctx.Done():
 	}
 }
@@ -49,20 +50,21 @@ func (m *measured) set(which *reading, to reading) {
 	*which = to
 }
 
-// span returns both readings; false when the load did not get that far.
+// span returns both readings. ok is false if the load did not get that far.
 func (m *measured) span() (start, end reading, ok bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.start, m.end, m.start.taken && m.end.taken && m.end.at > m.start.at
 }
 
-// over returns when the measured load ended, 0 when the run did not get that far.
+// endedAt returns when the measured load ended, or 0 if the run did not get that far.
 func (m *measured) over() time.Duration {
 	_, end, _ := m.span()
 	return end.at
 }
 
-// statisticsTimeout bounds one look at the database's statistics: during a fault it may be away.
+// statisticsTimeout bounds one query for database statistics, because a fault may have made the
+// database unreachable.
 const statisticsTimeout = 2 * time.Second
 
 func (r *run) read(ctx context.Context) reading {

@@ -13,7 +13,7 @@ func TestARunThatEndsAtOnceLeavesTheLastReadingItsTime(t *testing.T) {
 		if !m.start.taken {
 			close(walked)
 		} else {
-			over() // while the database is asked
+			over() // during the database query
 		}
 		return reading{taken: true, known: ctx.Err() == nil}
 	})

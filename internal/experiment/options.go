@@ -1,9 +1,10 @@
-// Package experiment is one run as a protocol: preflight -> provision -> warm-up -> load with faults -> drain -> audit ->
-// save. It joins the parts and decides nothing about messages; the verdict is the ledger's and the thresholds'.
+// Package experiment executes one run: preflight, provision, warm-up, load with faults, drain,
+// audit and save. It wires the parts together and makes no decisions about messages; the verdict
+// follows from the ledger and the thresholds.
 //
-// Phases of stopping: when the caller's context ends, offering stops at once, the backlog may drain for as long as the
-// profile allows, then the audit reads the servers and everything is saved. Nothing of a run is left behind on the
-// servers after a run that passed, nor after one that never got to its load.
+// When the caller's context is cancelled, the load stops immediately, the backlog drains for up to
+// drain.timeout, and the run is audited and saved as usual. By default, a run that passes or that
+// fails before its load leaves nothing on the servers.
 package experiment
 
 import (
@@ -24,69 +25,71 @@ import (
 	"spillway/internal/ui/live"
 )
 
-// ErrEnvironment marks what keeps a run from starting and is not the profile's fault: a server that is unreachable, refuses
-// the login, lacks a right or is too old; a results folder that cannot be written; a fault that this machine cannot have.
+// ErrEnvironment marks errors that prevent a run from starting although the profile is valid: a
+// server that is unreachable or too old, a failed login or missing permission, an unwritable
+// results directory, or a fault that this machine cannot inject.
 var ErrEnvironment = errors.New("environment")
 
-// ErrUnsaved marks what could not be written of a result that a run has all the same: a disk may be full at the end.
+// ErrUnsaved marks a failure to write some files of a completed run, for example on a full disk.
 var ErrUnsaved = errors.New("not saved")
 
-// Servers says where a run finds its servers.
+// Servers holds the addresses of a run's servers.
 type Servers struct {
 	Broker     open.Address
 	Postgres   string        // URI
-	Control    stack.Control // the stack that they belong to; nil when given by address
-	TargetsDir string        // where the stack's Prometheus looks for what to scrape; "" is nowhere
-	Persistent bool          // they outlive the run
+	Control    stack.Control // their stack; nil for external servers
+	TargetsDir string        // file discovery directory of the stack's Prometheus, or ""
+	Persistent bool          // the servers outlive the run
 }
 
-// Keep says after which runs the vhost and the schema stay on servers that outlive the run, for a look.
+// Keep selects the runs whose queues and schema stay on persistent servers for inspection.
 type Keep int
 
 // Values of Keep.
 const (
-	KeepFailed Keep = iota // after one that did not pass, and after one that was killed
+	KeepFailed Keep = iota // runs that did not pass or were killed
 	KeepAll
-	KeepNone // nor after one that was killed
+	KeepNone // not even killed runs
 )
 
-// Options is everything a run needs.
+// Options configures a run.
 type Options struct {
 	Profile    *profile.Profile
 	Servers    Servers
 	RunID      string
-	Dir        string // the run's own folder; made by Run
+	Dir        string // results directory; Run creates it
 	Labels     map[string]string
 	Version    string
 	Revision   string
 	Keep       Keep
-	Files      load.Files       // that the profile names; see its Reader
-	Unobserved bool             // no ledger, recorders or metrics hear of messages: shows what these cost, and proves nothing
-	AllowHosts []string         // hosts that are not loopback and may be loaded
+	Files      load.Files       // files that the profile refers to
+	Unobserved bool             // disables ledger, recorders and metrics to measure their overhead
+	AllowHosts []string         // non-loopback hosts that may receive load
 	Metrics    *Endpoint        // exports the metrics; nil for none
 	Traces     *Traces          // nil for none
-	Instances  instances.Config // others that publish or work for this run; without any it is alone
-	MaxTime    time.Duration    // the offering ends after this time, and what was offered is drained; 0 is none
-	Log        io.Writer        // progress in words, one line a step
+	Instances  instances.Config // other instances that publish or consume for this run
+	MaxTime    time.Duration    // stops the load and starts the drain; 0 is no limit
+	Log        io.Writer        // receives one line per step
 	Progress   func(Progress)
-	// Hopeless is asked when the load is over and the series in dir has it whole: whether nobody needs to know what comes of the backlog. It stays in
-	// the queues then, and is counted there. Nil always drains.
+	// SkipDrain, if not nil, is called when the load has ended and the series in dir covers it. If
+	// it returns true, the backlog stays in the queues and is counted there.
 	Hopeless func(dir string) bool
-	Page     *live.Page // shows the run in browsers while it goes on; nil for none
+	Page     *live.Page // live view in the browser; nil for none
 
-	// For somebody who makes an account of his own. Publishes hears of them beside the run's observers. Judged is called once the result is
-	// judged, and before it is saved or anything is removed: it may add to the findings and change the verdict. Both may be nil.
+	// Hooks for an independent audit; both may be nil. Publishes is an additional observer of the
+	// load. Judged is called after the verdict, before the result is saved or anything is removed.
+	// It may add findings and change the verdict.
 	Publishes event.LoadObserver
 	Judged    func(ctx context.Context, res *result.Result, left Left)
 }
 
-// Traces says where traces of messages go, and that one message in so many has one whatever becomes of it.
+// Traces configures trace export. One in Every messages is traced regardless of its outcome.
 type Traces struct {
 	To    trace.Endpoint
 	Every int64
 }
 
-// every returns how many messages there are for each that has a trace; 0 without traces.
+// every returns the sampling interval in messages, or 0 if tracing is disabled.
 func (t *Traces) every() int64 {
 	if t == nil {
 		return 0
@@ -94,16 +97,16 @@ func (t *Traces) every() int64 {
 	return t.Every
 }
 
-// Left is where a run's messages are when it is over.
+// Leftovers locates the messages and effects of a finished run.
 type Left struct {
 	Vhost   string
-	Queues  []string // in which messages may lie, without that of the workers' own events
-	Parking string   // one of them
+	Queues  []string // may hold messages; excludes the workers' events queue
+	Parking string   // one of Queues
 	Schema  string
-	Record  func(each func(messageID string, effects int64)) // of the service that handlers called; nil where it is not our own
+	Record  func(each func(messageID string, effects int64)) // effects at the HTTP service; nil unless it is built in
 }
 
-// Progress is what a panel shows, once a second.
+// Progress is the per-second snapshot for the terminal panel.
 type Progress = monitor.Progress
 
 // Endpoint exports the metrics of all runs of a command on one address.

@@ -24,18 +24,18 @@ import (
 	"spillway/internal/result"
 )
 
-// Parking is the parking lot of a run that was kept, or of anybody's topology.
+// Parking describes a parking queue to redrive, either of a kept run or of any other topology.
 type Parking struct {
 	Servers Servers
-	Vhost   string // "" is that of the run, or of the address
-	From    string // the parking lot
+	Vhost   string // "" selects that of the run or of the address
+	From    string // the parking queue
 	To      string // the work queue
 
 	RoutingKey string            // replaces the original key of every message; "" keeps it
 	DropUserID bool              // removes the property user_id
-	Warn       func(text string) // called for what could not be checked; nil discards it
+	Warn       func(text string) // receives warnings; nil discards them
 
-	// Of a kept run; Profile is nil otherwise.
+	// Set only for a kept run.
 	Profile *profile.Profile
 	RunID   string
 	Seed    uint64
@@ -43,13 +43,13 @@ type Parking struct {
 	plan    *topology.Plan
 }
 
-// ErrSharded is returned for a run to whose queues nothing can be redriven.
+// ErrNotRedrivable is returned for a run that cannot be redriven from its results directory.
 var ErrSharded = errors.New("the run cannot be redriven")
 
-// ParkingOf returns the parking lot of a run that was kept. Broker is the version of the run's broker.
+// ParkingOf returns the parking queue of a kept run.
 func ParkingOf(p *profile.Profile, runID, brokerVersion string, seed uint64, s Servers) (Parking, error) {
 	if p.Service.Given() {
-		return Parking{}, fmt.Errorf("%w by its folder, since its queues are those of your own service; give --vhost %s --from %s --to %s instead",
+		return Parking{}, fmt.Errorf("%w from its results directory, because its queues belong to your service; use --vhost %s --from %s --to %s instead",
 			ErrSharded, admin.ScopeOf(runID), profile.Printable(cmp.Or(p.Service.Parking, "PARKING-QUEUE")), profile.Printable(p.Service.Queue))
 	}
 	r := &servers{o: &Options{Profile: p, RunID: runID, Servers: s}}
@@ -63,19 +63,20 @@ func ParkingOf(p *profile.Profile, runID, brokerVersion string, seed uint64, s S
 		return Parking{}, fmt.Errorf("topology: %w", err)
 	}
 	if len(plan.Shards) > 0 {
-		return Parking{}, fmt.Errorf("%w: the work queue of run %s is split by order, and a redrive would put every message into its first part", ErrSharded, runID)
+		return Parking{}, fmt.Errorf("%w: the work queue of run %s is sharded by order, and a redrive would put every message into the first shard", ErrSharded, runID)
 	}
 	return Parking{Servers: s, From: plan.Parking, To: plan.Work, Profile: p, RunID: runID, Seed: seed, plan: plan}, nil
 }
 
-// site returns what lies on the broker. The second is to be closed after it.
+// attach connects to the broker and returns the namespace of the queues. Close the namespace before
+// the broker.
 func (p *Parking) site(ctx context.Context) (admin.Site, admin.Broker, error) {
 	effective := p.Profile
 	if effective == nil {
 		effective = &profile.Profile{}
 	}
 	r := &servers{o: &Options{Profile: effective, RunID: p.RunID, Servers: p.Servers}}
-	switch { // the user may have no right to that of the address
+	switch { // the user may lack access to the address's virtual host
 	case p.Vhost != "":
 		r.o.Servers.Broker.Scope = p.Vhost
 	case effective.Topology.Isolation == topology.IsolationVhost:
@@ -92,11 +93,12 @@ func (p *Parking) site(ctx context.Context) (admin.Site, admin.Broker, error) {
 	return b.Attach(""), b, nil
 }
 
-// Processed is what came of messages that were processed after a redrive.
+// Processed counts the results of the messages processed after a redrive.
 type Processed struct{ Applied, Refused, Duplicates, Retried, Parked int64 }
 
-// Redrive moves messages back, see redrive.Run. With work, the workers of the run's profile work them off beside it, until the work
-// queue and the tiers are empty and nothing is held.
+// Redrive moves parked messages back; see redrive.Run. If work is set, the workers of the run's
+// profile process them concurrently, until the work queue and the retry tiers are empty and nothing
+// is unacked.
 func (p *Parking) Redrive(ctx context.Context, o redrive.Options, work bool) (sum redrive.Summary, done Processed, err error) {
 	if work {
 		if err := p.checkEffect(); err != nil {
@@ -118,13 +120,13 @@ func (p *Parking) Redrive(ctx context.Context, o redrive.Options, work bool) (su
 	defer func() {
 		sum.Others = lot.Consumers
 		if err == nil && o.Count != nil && int64(lot.Ready) > sum.Parked && p.Warn != nil {
-			p.Warn(fmt.Sprintf("%d parked messages could be received, and the broker estimates %d: its count is late, or another consumer holds the rest; "+
+			p.Warn(fmt.Sprintf("only %d parked messages could be received, but the broker estimates %d: its count is stale, or another consumer holds the rest; "+
 				"try again in a minute", sum.Parked, lot.Ready))
 		}
 	}()
 	if o.DryRun && !o.Remove {
 		if _, err := site.Depth(ctx, p.To); errors.Is(err, admin.ErrNotFound) {
-			return redrive.Summary{}, Processed{}, environment("broker: nothing could be moved: %w", err)
+			return redrive.Summary{}, Processed{}, environment("broker: a redrive would move nothing: %w", err)
 		}
 	}
 	closeRoute, err := p.route(ctx, &o, site)
@@ -139,7 +141,8 @@ func (p *Parking) Redrive(ctx context.Context, o redrive.Options, work bool) (su
 	return p.redriveAndWork(ctx, o, site)
 }
 
-// countIn returns what counts the messages of a queue by receiving them, where the broker's own count is approximate; nil elsewhere.
+// countIn returns a function that counts a queue's messages by receiving them. It returns nil if
+// the broker's own count is exact.
 func countIn(site admin.Site, queue string) func(context.Context) (int, error) {
 	if _, approximate := site.(admin.Approximate); !approximate {
 		return nil
@@ -150,34 +153,35 @@ func countIn(site admin.Site, queue string) func(context.Context) (int, error) {
 	}
 }
 
-// checkEffect refuses an effect whose secret was masked: its calls would fail, and park the messages again.
+// checkEffect rejects an effect whose secret was masked, because its calls would fail and park the
+// messages again.
 func (p *Parking) checkEffect() error {
 	for _, key := range p.Profile.MaskedKeys() {
 		if strings.HasPrefix(key, "effect.") {
-			return environment("--work: %s has %s in place of a secret, so nothing was moved; write the value into the run's %s, or leave out --work",
+			return environment("--work: %s has %s in place of a secret, so nothing was moved; write the value into the run's %s, or omit --work",
 				key, secret.Placeholder, result.FileProfile)
 		}
 	}
 	return nil
 }
 
-// routeCloseTimeout bounds the removal of what a route has declared, also after an interrupt.
+// routeCloseTimeout bounds the removal of what a route has declared, even after an interrupt.
 const routeCloseTimeout = 10 * time.Second
 
 // route sets o.Prepare where the broker needs it, and returns the function that cleans up after the redrive.
 func (p *Parking) route(ctx context.Context, o *redrive.Options, site admin.Site) (closeRoute func() error, err error) {
 	redriver, ok := site.(admin.Redriver)
 	if !ok && (p.RoutingKey != "" || p.DropUserID) {
-		return nil, environment("--routing-key and --drop-user-id are for RabbitMQ; leave them out")
+		return nil, environment("--routing-key and --drop-user-id are only supported for RabbitMQ; omit them")
 	}
 	if !ok || o.Remove {
 		return func() error { return nil }, nil
 	}
 	key := p.RoutingKey
-	if p.plan != nil && p.To == p.plan.Work { // it has a dead-letter-routing-key
+	if p.plan != nil && p.To == p.plan.Work { // the plan sets a dead-letter-routing-key
 		key = cmp.Or(key, p.To)
 	}
-	parked, _ := o.Ready(ctx) // the redrive asks again, and reports an error
+	parked, _ := o.Ready(ctx) // the redrive repeats this and reports any error
 	if o.Limit > 0 {
 		parked = min(parked, int(o.Limit))
 	}
@@ -228,7 +232,7 @@ func (p *Parking) redriveAndWork(ctx context.Context, o redrive.Options, site ad
 	return sum, processedOf(messageLog.Counts()), err
 }
 
-// takeUp has a new ledger know a message of an earlier run, which is on its way from the parking lot to the work queue.
+// adopt registers a redriven message of an earlier run in a new ledger.
 func takeUp(messageLog *ledger.Ledger, seq int64, at time.Duration) {
 	messageLog.Arrived(event.Arrival{Seq: seq, Scheduled: at})
 	messageLog.Settled(event.Settled{Seq: seq, Sent: at, At: at, Outcome: broker.Confirmed, Final: true})

@@ -15,7 +15,7 @@ import (
 	"spillway/internal/profile"
 )
 
-// TestARedriveLogsInWhereTheMessagesAre: whoever may use one virtual host of a shared broker has often no right to "/".
+// A user with access to one virtual host of a shared broker often has none to "/".
 func TestARedriveLogsInWhereTheMessagesAre(t *testing.T) {
 	t.Parallel()
 	for vhost, want := range map[string]string{"orders": "orders", "": "/"} {
@@ -45,7 +45,8 @@ func TestARunOfAUsersServiceSaysHowItsMessagesAreRedriven(t *testing.T) {
 	}
 }
 
-// refuse is a broker that hangs up as soon as it knows which virtual host is wanted, and tells it; "" is a client that did not get so far.
+// rejectLogin is a fake broker that sends the requested virtual host to logins and closes the
+// connection. It sends "" if the client did not get that far.
 func refuse(conn net.Conn, logins chan<- string) {
 	defer func() { _ = conn.Close() }()
 	wanted := ""
@@ -54,7 +55,7 @@ func refuse(conn net.Conn, logins chan<- string) {
 		return
 	}
 	const start, tune = "\x00\x0a\x00\x0a\x00\x09\x00\x00\x00\x00\x00\x00\x00\x05PLAIN\x00\x00\x00\x05en_US", "\x00\x0a\x00\x1e\x07\xff\x00\x02\x00\x00\x00\x00"
-	for _, method := range []string{start, tune, ""} { // each is answered, the second twice
+	for _, method := range []string{start, tune, ""} { // the client replies to start once, and to tune twice
 		if method != "" {
 			head := binary.BigEndian.AppendUint32([]byte{1, 0, 0}, uint32(len(method)))
 			if _, err := conn.Write(append(append(head, method...), 0xce)); err != nil {
@@ -69,7 +70,7 @@ func refuse(conn net.Conn, logins chan<- string) {
 		if _, err := io.ReadFull(conn, answer); err != nil {
 			return
 		}
-		if method == "" { // connection.open: class, method, and a short text
+		if method == "" { // connection.open: class, method and a short string
 			wanted = string(answer[5 : 5+answer[4]])
 		}
 	}

@@ -8,8 +8,9 @@ import (
 	"spillway/internal/postgres"
 )
 
-// twoPools is the database of a run with workers.pool_size. The handlers have a pool of exactly that size. Statistics, pings and the audit
-// use the embedded one, so neither side waits for the other.
+// twoPools is the database of a run with workers.pool_size. The handlers have a pool of exactly
+// that size. Statistics, pings and the audit use the embedded pool, so neither side waits for the
+// other.
 type twoPools struct {
 	*postgres.DB
 	handlers *postgres.DB

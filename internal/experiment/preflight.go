@@ -18,22 +18,24 @@ import (
 	"spillway/workers/inbox"
 )
 
-// schemaPrefix starts the name of every schema of a run, so that leftovers are found.
+// schemaPrefix is the name prefix of every run's schema, by which leftovers are found.
 const schemaPrefix = "spillway_"
 
-// connsBesideHandlers are the pool's connections beyond one for each handler: statistics, audit and the fault's ping.
+// overheadConnections are the pool's connections beyond one per handler: for statistics, the audit
+// and fault pings.
 const connsBesideHandlers = 3
 
-// DatabaseConnections returns how many connections to the database a run of the profile opens at most.
+// DatabaseConnections returns the maximum number of database connections that a run of the profile
+// opens.
 func DatabaseConnections(p *profile.Profile) int {
 	if !p.NeedsDatabase() {
 		return 0
 	}
-	const sampler = 1 // of wait events, outside any pool
+	const sampler = 1 // samples wait events, outside any pool
 	return pooledConnections(p) + sampler
 }
 
-// pooledConnections returns how many of them are in pools.
+// pooledConnections returns the total size of the run's connection pools.
 func pooledConnections(p *profile.Profile) int {
 	if n := p.Workers.Processes; n > 0 {
 		return n*handlersConnections(p) + connsBesideHandlers
@@ -41,19 +43,20 @@ func pooledConnections(p *profile.Profile) int {
 	return handlersConnections(p) + connsBesideHandlers
 }
 
-// handlersConnections returns how many connections the handlers of one process use at most.
+// handlerConnections returns the maximum number of connections that the handlers of one process
+// use.
 func handlersConnections(p *profile.Profile) int {
 	if p.Workers.PoolSize > 0 {
 		return p.Workers.PoolSize
 	}
-	if p.Inbox.Strategy == inbox.StrategyBatch { // handlers wait for a lane, and only lanes work on the database
+	if p.Inbox.Strategy == inbox.StrategyBatch { // only the lanes use the database
 		return p.Inbox.Batch.Lanes
 	}
 	n := max(1, p.Workers.Processes)
 	return (max(p.Workers.Count, p.Workers.Scale.Max) + n - 1) / n * p.Workers.Concurrency
 }
 
-// preflight finds everything that would keep the run from its load, before anything is made on a server.
+// preflight checks everything that could prevent the run, before anything is created on a server.
 func (r *run) preflight(ctx context.Context) error {
 	if r.o.Profile.Load.Backlog > 0 && r.o.Instances.Load+r.o.Instances.Work > 0 {
 		return environment("load.backlog is not supported with load or work instances; run it in one instance")
@@ -61,16 +64,17 @@ func (r *run) preflight(ctx context.Context) error {
 	if err := r.makeDir(); err != nil {
 		return err
 	}
-	if err := r.connect(ctx); err != nil { // after the folder: it is the cheaper question
+	if err := r.connect(ctx); err != nil { // after makeDir, which is the cheaper check
 		return err
 	}
 	return r.makePlan(ctx)
 }
 
-// makePlan makes the plan of the queues, as this broker can have them.
+// makePlan plans the queues for this broker.
 func (r *run) makePlan(ctx context.Context) error { return r.system().makePlan(ctx, r) }
 
-// connect connects to the servers, so that what is wrong with them is said in one sentence before anything is made.
+// connect connects to the servers and checks them, so that a problem is reported clearly before
+// anything is created.
 func (r *servers) connect(ctx context.Context) error {
 	if err := r.checkEffect(); err != nil {
 		return err
@@ -99,21 +103,23 @@ func (r *servers) connect(ctx context.Context) error {
 	return err
 }
 
-// manyOthers is from how many other runs with queues on a run says so: twenty idle ones took 5 % of a processor (RabbitMQ 4.3.6).
+// manyOtherRuns is the number of other runs on the broker that triggers a warning. Twenty idle runs
+// used 5 % of a CPU (RabbitMQ 4.3.6).
 const manyOthers = 20
 
-// warnOtherRuns says what else the broker has to look after, since runs that fail leave theirs to be looked at.
+// warnOtherRuns warns if the broker holds the queues of many other runs. They accumulate because
+// failed runs are kept for inspection.
 func (r *servers) warnOtherRuns(ctx context.Context) {
 	if !r.o.Servers.Persistent {
 		return
 	}
 	others, err := r.broker.Runs(ctx)
-	if err == nil && others >= manyOthers { // an error will show where it matters
-		r.say("the broker has the queues of %d other runs, which take processor time from this one; `spillway doctor --clean` removes those that nobody uses", others)
+	if err == nil && others >= manyOthers { // later steps report an error that matters
+		r.say("the broker has the queues of %d other runs, which cost it CPU time; `spillway doctor --clean` removes the unused ones", others)
 	}
 }
 
-// checkNodes refuses a cluster that is smaller than the profile needs.
+// checkNodes rejects a cluster that is smaller than the profile needs.
 func (r *servers) checkNodes(ctx context.Context) error {
 	need := r.o.Profile.Topology.Nodes
 	if need <= 1 {
@@ -121,10 +127,10 @@ func (r *servers) checkNodes(ctx context.Context) error {
 	}
 	nodes, err := r.broker.Nodes(ctx)
 	if err != nil {
-		return environment("how many nodes the broker has is not known: %w", err)
+		return environment("count the broker's nodes: %w", err)
 	}
 	if nodes < need {
-		return environment("%w: the broker has %d of the %d nodes that topology.nodes asks for; leave its address out, or start a cluster with `%s`",
+		return environment("%w: the broker has %d of the %d nodes that topology.nodes requires; omit its address, or start a cluster with `%s`",
 			fault.ErrUnavailable, nodes, need, stack.StartCluster(cmp.Or(r.o.Profile.Broker, stack.RabbitMQ), need))
 	}
 	return nil
@@ -138,7 +144,7 @@ func (r *servers) openBroker() (admin.Broker, error) {
 	return b, nil
 }
 
-// brokerAddress returns how the run reaches its broker, through the link that faults of the network need.
+// brokerAddress returns the broker's address, dialling through the fault proxy if there is one.
 func (r *servers) brokerAddress() open.Address {
 	a := r.o.Servers.Broker.For(r.o.Profile, r.o.RunID, r.prefix())
 	if r.brokerLink != nil {
@@ -147,7 +153,7 @@ func (r *servers) brokerAddress() open.Address {
 	return a
 }
 
-// checkHosts refuses to load a machine that was not named on purpose.
+// checkHosts rejects remote servers that were not explicitly allowed.
 func (r *servers) checkHosts() error {
 	messages, others := r.broker.Hosts()
 	hosts := slices.Concat(messages, others)
@@ -157,19 +163,20 @@ func (r *servers) checkHosts() error {
 			return environment("database: %w", err)
 		}
 		if len(database) == 0 && r.databaseLink != nil {
-			return environment("delays and faults of the network at the database: %w: its address names a Unix socket, and no network is in between; name a host", fault.ErrUnavailable)
+			return environment("network delays and faults at the database: %w: its address is a Unix socket; specify a TCP host", fault.ErrUnavailable)
 		}
 		hosts = append(hosts, database...)
 	}
 	return CheckHosts(hosts, r.o.AllowHosts)
 }
 
-// CheckHosts refuses the first host that is not this machine and was not named on purpose; the error wraps ErrEnvironment.
+// CheckHosts returns an error for the first host that is neither loopback nor in allowed. The error
+// wraps ErrEnvironment.
 func CheckHosts(hosts, allowed []string) error {
 	for _, host := range hosts {
 		if !address.IsLoopback(host) && !slices.Contains(allowed, host) {
-			return environment("host %q is not on this machine; a load test can stop a server that others use: "+
-				"give --allow-host %s if you mean it", host, host)
+			return environment("host %q is not on this machine, and a load test can take down a shared server; "+
+				"pass --allow-host %s to confirm", host, host)
 		}
 	}
 	return nil
@@ -181,7 +188,8 @@ func (r *servers) topologySettings() topology.Settings {
 	return s
 }
 
-// prefix returns what the names start with: with isolation by prefix and none given, the run's own.
+// prefix returns the prefix of queue and exchange names. With isolation by prefix, it defaults to
+// one derived from the run id.
 func (r *servers) prefix() string {
 	t := &r.o.Profile.Topology
 	if t.Isolation == "prefix" && t.Prefix == "" {

@@ -11,7 +11,7 @@ import (
 	"spillway/internal/profile"
 )
 
-// oldBroker has nothing of what is asked for.
+// oldBroker supports none of the requested settings.
 type oldBroker struct{ admin.Broker }
 
 func (oldBroker) Plan(version string, _ topology.Settings) (*topology.Plan, error) {

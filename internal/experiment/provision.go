@@ -12,10 +12,10 @@ import (
 	"spillway/internal/profile"
 )
 
-// provision makes the run's vhost, topology and schema. After an error nothing of it is left.
+// provision creates the run's namespace, topology and schema. On error, it removes what it created.
 func (r *servers) provision(ctx context.Context) error {
 	if r.o.Keep == KeepAll && !r.o.Servers.Persistent {
-		r.say("--keep: the servers of this run end with it; to look at what it leaves, run on `spillway stack up --detach`")
+		r.say("--keep has no effect on servers that stop with the run; to inspect the queues and tables, run `spillway stack up --detach` first")
 	}
 	r.say("provision: %s and %s", r.brokerWords(), r.schemaWords())
 	if err := r.guard(); err != nil {
@@ -28,7 +28,7 @@ func (r *servers) provision(ctx context.Context) error {
 	making.Wait()
 	undoing, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanTimeout)
 	defer cancel()
-	switch { // of what failed itself, nothing is left
+	switch { // the step that failed has cleaned up after itself
 	case queues != nil && database == nil:
 		return errors.Join(queues, r.db.Drop(undoing))
 	case queues == nil && database != nil:
@@ -37,14 +37,14 @@ func (r *servers) provision(ctx context.Context) error {
 		return queues
 	}
 	if err := r.followPolicies(ctx); err != nil {
-		undoing, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanTimeout) // the broker may have taken long
+		undoing, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanTimeout) // a fresh timeout: the broker may have been slow
 		defer cancel()
 		return errors.Join(err, r.site.Remove(undoing), r.db.Drop(undoing))
 	}
 	return nil
 }
 
-// makeQueues makes what the run has on the broker.
+// createQueues creates the run's resources on the broker.
 func (r *servers) makeQueues(ctx context.Context) (err error) {
 	if r.site, err = r.broker.Provision(ctx, r.o.RunID, r.plan); err != nil {
 		return environment("broker: %w", err)
@@ -58,7 +58,7 @@ func (r *servers) makeQueues(ctx context.Context) (err error) {
 	return nil
 }
 
-// makeSchema makes what the run has in the database.
+// createSchema creates the run's resources in the database.
 func (r *servers) makeSchema(ctx context.Context) error {
 	inbox := &r.o.Profile.Inbox
 	err := r.db.Provision(ctx, postgres.Settings{
@@ -68,22 +68,22 @@ func (r *servers) makeSchema(ctx context.Context) error {
 	if err != nil {
 		return environment("database: %w", err)
 	}
-	if r.o.Profile.Workers.Processes == 0 { // else each has a pool of its own
+	if r.o.Profile.Workers.Processes == 0 { // worker processes open their own pools
 		r.db.OpenAll(ctx)
 	}
 	return nil
 }
 
-// brokerWords says where the run will have its queues.
+// describeQueues describes where the run will create its queues.
 func (r *servers) brokerWords() string {
-	scope := "" // that of the address
+	scope := "" // the address's default
 	if own := r.broker.Planned(r.o.RunID); len(own) > 0 {
 		scope = own[0].Scope
 	}
 	return r.broker.Attach(scope).Where()
 }
 
-// readyIn returns what asks for the ready messages of one queue.
+// readyIn returns a function that polls the number of ready messages in a queue.
 func readyIn(site admin.Site, queue string) func(context.Context) (int, error) {
 	return func(ctx context.Context) (int, error) {
 		depth, err := site.Depth(ctx, queue)
@@ -91,8 +91,8 @@ func readyIn(site admin.Site, queue string) func(context.Context) (int, error) {
 	}
 }
 
-// readyDepths asks the broker for the ready messages of every queue. Passive declares are exact at once, where the
-// management API's statistics are seconds old.
+// readyDepths polls the number of ready messages in every queue. On RabbitMQ it uses passive
+// declares, which are exact, whereas the management API's statistics are seconds old.
 func (r *servers) readyDepths(ctx context.Context) (map[string]int, error) {
 	ready := make(map[string]int, len(r.plan.Queues))
 	for _, name := range r.plan.QueueNames() {
@@ -105,8 +105,9 @@ func (r *servers) readyDepths(ctx context.Context) (map[string]int, error) {
 	return ready, nil
 }
 
-// guard has a watchdog stand by, for a run that leaves nothing even when it is killed, on servers that outlive it. It comes
-// before all that is made. Among the queues of others nothing may stay.
+// startWatchdog starts the watchdog if the run must leave nothing on persistent servers even when
+// it is killed. That applies with KeepNone, and to queues added to the virtual host of a running
+// service. Call it before creating anything.
 func (r *servers) guard() error {
 	amongOthers := r.plan.InUse && r.plan.Beside != nil
 	if r.o.Keep != KeepNone && !amongOthers || !r.o.Servers.Persistent {
@@ -124,7 +125,8 @@ func (r *servers) guard() error {
 	return r.watchdog.Track(things...)
 }
 
-// entrustMade names what the run has made among things that are not its own.
+// trackCreated registers with the watchdog the resources that the run created in a shared
+// namespace.
 func (r *servers) entrustMade() error {
 	if r.watchdog == nil {
 		return nil
@@ -139,7 +141,7 @@ func atBroker(all []admin.Resource) (things []cleanup.Resource) {
 	return things
 }
 
-// dismiss ends the watchdog, which has nothing to do after a run that came to its end.
+// stopWatchdog stops the watchdog without letting it remove anything.
 func (r *servers) dismiss() {
 	if r.watchdog == nil {
 		return

@@ -8,20 +8,21 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// quotaSite is a Site whose broker throttles clients by quotas, and blocks publishers for no other reason.
+// quotaNamespace is a namespace whose broker throttles clients by quotas, and blocks publishers for
+// no other reason.
 type quotaSite interface {
 	// FetchThrottled returns the total delay that quotas have imposed on the consumers of this process.
 	FetchThrottled() time.Duration
 }
 
-// quotas is the part that names a quota as the cause of delays.
+// quotas is the part that reports delays caused by a quota.
 type quotas struct {
 	part.None
 	site    quotaSite
-	blocked func() time.Duration // of the publishers
+	blocked func() time.Duration // total time the publishers were blocked
 }
 
-// watchQuotas adds that part, where the broker has quotas.
+// watchQuotas adds the quotas part if the broker has quotas.
 func (r *run) watchQuotas() {
 	if site, has := r.site.(quotaSite); has {
 		r.parts = append(r.parts, &quotas{site: site, blocked: func() time.Duration { return r.monitor.BlockedFor(r.base.Now()) }})
@@ -30,7 +31,7 @@ func (r *run) watchQuotas() {
 
 // Report implements part.Part.
 func (q *quotas) Report(_ *part.Outcome, _ *result.Result, f *verdict.Findings) {
-	const remedy = "latencies and rates show the quota, not the broker's capacity; raise %s or request_percentage for this user or client id"
+	const remedy = "latencies and rates reflect the quota, not the broker's capacity; raise %s or request_percentage for this user or client id"
 	if d := q.blocked().Round(time.Millisecond); d > 0 {
 		f.Warn("quota", "a client quota throttled the publishers for %v: "+remedy, d, "producer_byte_rate")
 	}

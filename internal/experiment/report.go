@@ -19,7 +19,7 @@ import (
 	"spillway/workers/retry"
 )
 
-// result puts together what was measured, and the verdict on it.
+// result builds the run's result, including its verdict.
 func (r *run) result() (*result.Result, error) {
 	effective, err := json.Marshal(r.o.Profile)
 	if err != nil {
@@ -34,11 +34,11 @@ func (r *run) result() (*result.Result, error) {
 	return res, nil
 }
 
-// identityOf says what run it is, as far as that is known before it begins.
+// identityOf returns the fields of result.Run that are known before the run starts.
 func identityOf(o *Options) result.Run {
 	labels := map[string]string{}
 	maps.Copy(labels, o.Profile.Labels)
-	maps.Copy(labels, o.Labels) // those given with the run count
+	maps.Copy(labels, o.Labels) // these override the profile's labels
 	for name, value := range labels {
 		labels[name] = secret.Mask(name, value)
 	}
@@ -53,14 +53,14 @@ func identityOf(o *Options) result.Run {
 	}
 }
 
-// identity is that of a run which ends now.
+// identity returns the run's identity with the current time as its finish time.
 func (r *run) identity() result.Run {
 	id := r.id
 	id.FinishedAt, id.Instances, id.Replays = time.Now().UTC(), r.instances(r.Account.Offered), r.o.Files.Of(r.o.Profile)
 	return id
 }
 
-// instances returns who has offered so many messages.
+// instances returns the instances of the run. offered is the count to report for a single instance.
 func (r *run) instances(offered int64) []result.Instance {
 	if r.lead != nil {
 		return r.lead.Instances()
@@ -68,7 +68,7 @@ func (r *run) instances(offered int64) []result.Instance {
 	return []result.Instance{{ID: 0, Offered: offered}}
 }
 
-// messages writes the account, and beside it what only events can tell.
+// messages combines the audited account with the counts that only events provide.
 func (r *run) messages() result.Messages {
 	a, c := &r.Account, r.ledger.Counts()
 	return result.Messages{
@@ -81,7 +81,7 @@ func (r *run) messages() result.Messages {
 	}
 }
 
-// byNumber writes the numbers of retries as keys of JSON.
+// byRetryCount converts retry counts to JSON object keys.
 func byNumber(messages map[int]int64) map[string]int64 {
 	out := map[string]int64{}
 	for retries, n := range messages {
@@ -90,7 +90,8 @@ func byNumber(messages map[int]int64) map[string]int64 {
 	return out
 }
 
-// byEveryReason adds the reasons for which nothing was parked, so that none reads as none, not as unknown.
+// byEveryReason adds a zero for each unused parking reason, so that it reads as 0 rather than
+// unknown.
 func byEveryReason(parked map[string]int64) map[string]int64 {
 	all := map[string]int64{}
 	for _, reason := range retry.Reasons() {
@@ -100,7 +101,7 @@ func byEveryReason(parked map[string]int64) map[string]int64 {
 	return all
 }
 
-// rates are over the measured load.
+// rates returns the rates over the measured load.
 func (r *run) rates() result.Rates {
 	start, end, ok := r.measured.span()
 	if !ok {
@@ -161,32 +162,33 @@ func (r *run) inbox() result.Inbox {
 	return out
 }
 
-// save writes the run's files. Latency logs and series are there already. The result comes first, since it is what a full disk must not
-// cost. The error wraps ErrUnsaved.
+// save writes the run's remaining files; the latency logs and the series already exist. It writes
+// the result first, because that matters most if the disk fills up. The error wraps ErrUnsaved.
 func (r *run) save(res *result.Result) error {
 	if err := r.saveResult(res); err != nil {
-		return fmt.Errorf("the result is %w in %s: %w", ErrUnsaved, r.o.Dir, err)
+		return fmt.Errorf("the result was %w in %s: %w", ErrUnsaved, r.o.Dir, err)
 	}
 	if res.Verdict != result.Pass && r.o.Servers.Control != nil {
 		r.copyServerLogs()
 	}
 	var err error
 	if pageErr := report.Save(r.dir); pageErr != nil {
-		_ = os.Remove(filepath.Join(r.dir, result.FileReport)) // half a page shows nothing
-		err = fmt.Errorf("%s is %w in %s (`spillway report` makes it again): %w", result.FileReport, ErrUnsaved, r.o.Dir, pageErr)
+		_ = os.Remove(filepath.Join(r.dir, result.FileReport)) // a partial page is useless
+		err = fmt.Errorf("%s was %w in %s (`spillway report` regenerates it): %w", result.FileReport, ErrUnsaved, r.o.Dir, pageErr)
 	}
 	if filesErr := r.monitor.FilesErr(); filesErr != nil {
-		err = errors.Join(err, fmt.Errorf("series and latency logs are %w as a whole in %s: %w", ErrUnsaved, r.o.Dir, filesErr))
+		err = errors.Join(err, fmt.Errorf("the series and latency logs were %w completely in %s: %w", ErrUnsaved, r.o.Dir, filesErr))
 	}
 	res.Files = r.files()
 	return err
 }
 
-// saveResult writes what other verbs need of a run, and then lets it take the place of an earlier one.
+// saveResult writes the profile and the result, which other subcommands read, and then replaces any
+// earlier result.
 func (r *run) saveResult(res *result.Result) error {
 	kept, err := r.o.Files.Keep(r.o.Dir, r.o.Profile)
 	if err != nil {
-		r.say("%v; %s runs again only where that file is", err, result.FileProfile) // the result is what counts
+		r.say("%v; the saved %s can only be rerun where that file exists", err, result.FileProfile) // the result matters more
 	}
 	if err := os.WriteFile(filepath.Join(r.dir, result.FileProfile), profile.Marshal(kept), 0o644); err != nil {
 		return err
@@ -199,7 +201,7 @@ func (r *run) saveResult(res *result.Result) error {
 	return r.takePlace()
 }
 
-// allowance is the loss that the profile declares.
+// allowance returns the violations that the profile tolerates.
 func (r *run) allowance() ledger.Allowance {
 	e := &r.o.Profile.Expect
 	return ledger.Allowance{Lost: e.Lost, DuplicateEffects: e.DuplicateEffects, MissingEffects: e.MissingEffects}

@@ -10,7 +10,8 @@ import (
 	"spillway/workers/retry"
 )
 
-// TestAnIgnoredMessageIsAClaimLikeOthers: it costs a row and a part of a commit, so a figure without it would be too high.
+// An ignored message costs a row and part of a commit, so omitting it would inflate the cost per
+// message.
 func TestAnIgnoredMessageIsAClaimLikeOthers(t *testing.T) {
 	t.Parallel()
 	r := &run{ledger: ledger.New(nil, 0, 0), Outcome: part.Outcome{Account: ledger.Account{Applied: 50, Refused: 10, Ignored: 40}, Commits: 100}}

@@ -16,12 +16,12 @@ import (
 	"spillway/internal/stack"
 )
 
-// run is one experiment under way. Its fields are filled from top to bottom as the protocol goes on, by one goroutine;
-// the parts below them synchronise themselves.
+// run is one experiment in progress. A single goroutine fills in its fields from top to bottom as
+// the steps proceed. The parts do their own synchronisation.
 type run struct {
-	servers      // connections, and what was made there
-	folder       // where its files go
-	part.Outcome // what came of it, as far as it is known
+	servers      // connections and created resources
+	folder       // where its files are written
+	part.Outcome // filled in as the run proceeds
 
 	secrets  *secret.Set
 	id       result.Run
@@ -31,13 +31,15 @@ type run struct {
 	phases   []result.Phase
 	measured measured
 	backlog  *backlog           // nil without load.backlog
-	on       result.Environment // what it ran on, from the audit on
+	on       result.Environment // set by the audit
 
 	assembly
 }
 
-// Run carries out one experiment and returns its result, which is also written to the run's folder. An error with a result wraps
-// ErrUnsaved: not all of it could be written. Without one it wraps ErrEnvironment when nothing could be started, and is internal otherwise.
+// Run executes one experiment, writes its files to o.Dir and returns its result.
+//
+// If it returns both a result and an error, the error wraps ErrUnsaved. An error without a result
+// wraps ErrEnvironment if the run could not start, and is an internal error otherwise.
 func Run(ctx context.Context, o Options) (*result.Result, error) {
 	usage := host.Begin()
 	if holder := stack.Holder(o.Servers.Control); holder != 0 {
@@ -59,13 +61,13 @@ func Run(ctx context.Context, o Options) (*result.Result, error) {
 	res, err := r.measure(ctx)
 	if err != nil {
 		r.unmakeDir()
-		_ = r.clean(r.nothingOffered()) // the error that matters is why there is no result
+		_ = r.clean(r.nothingOffered()) // the original error matters more
 		return nil, err
 	}
 	return res, r.finish(res)
 }
 
-// prepare is the protocol up to the first connection of a worker. After an error nothing is left on the servers.
+// prepare runs the steps before the workers connect. On error, it leaves nothing on the servers.
 func (r *run) prepare(ctx context.Context) error {
 	if err := r.preflight(ctx); err != nil {
 		return err
@@ -76,7 +78,7 @@ func (r *run) prepare(ctx context.Context) error {
 	if err := r.provision(ctx); err != nil {
 		return err
 	}
-	if err := r.system().start(ctx, r); err != nil { // first, since it may declare the queue that instances look for
+	if err := r.system().start(ctx, r); err != nil { // first: it may declare the queue that instances verify
 		return errors.Join(err, r.remove())
 	}
 	if err := r.verifyInstances(ctx); err != nil {
@@ -91,7 +93,7 @@ func (r *run) prepare(ctx context.Context) error {
 	return nil
 }
 
-// measure is the protocol from the first connection of a worker to the verdict.
+// measure runs the steps from connecting the workers to the verdict.
 func (r *run) measure(ctx context.Context) (*result.Result, error) {
 	if err := r.carryOut(ctx); err != nil {
 		return nil, err
@@ -108,7 +110,7 @@ func (r *run) measure(ctx context.Context) (*result.Result, error) {
 	return res, err
 }
 
-// finish saves the result. Meanwhile what the run made on the servers is removed.
+// finish saves the result while it cleans up the servers.
 func (r *run) finish(res *result.Result) error {
 	r.monitor.ShowVerdict(res)
 	passed := res.Verdict == result.Pass
@@ -123,7 +125,8 @@ func (r *run) finish(res *result.Result) error {
 	return err
 }
 
-// environmentError marks an error as ErrEnvironment without a word more: its text is one sentence for a person.
+// environmentError matches ErrEnvironment without adding to the message, which is written for the
+// user.
 type environmentError struct{ error }
 
 func (e environmentError) Unwrap() []error { return []error{ErrEnvironment, e.error} }
@@ -132,7 +135,7 @@ func environment(format string, args ...any) error {
 	return environmentError{fmt.Errorf(format, args...)}
 }
 
-// close lets go of what the run holds in this process. It is safe at any point of the protocol.
+// close releases the run's resources in this process. It is safe to call at any step.
 func (r *run) close() {
 	for _, p := range r.parts {
 		p.Close()
@@ -140,5 +143,5 @@ func (r *run) close() {
 	r.servers.close()
 }
 
-// closeTimeout bounds each step of letting go.
+// closeTimeout bounds short setup and shutdown steps.
 const closeTimeout = 5 * time.Second

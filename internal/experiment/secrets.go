@@ -15,14 +15,14 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// collectSecrets adds all that the run is given to the secrets of the command, and redacts what the run prints.
+// collectSecrets adds the secrets in o to the command's set, and redacts the run's labels and log.
 func collectSecrets(ctx context.Context, o *Options) (context.Context, *secret.Set) {
 	secrets, broker := secret.From(ctx), &o.Servers.Broker
 	secrets.Add(broker.Password)
 	for _, address := range slices.Concat(broker.URIs, broker.Management, []string{o.Servers.Postgres}) {
 		secrets.Scan("", address)
 	}
-	if resolved, err := postgres.AddressOf(o.Servers.Postgres, ""); o.Servers.Postgres != "" && err == nil { // also from a password file
+	if resolved, err := postgres.AddressOf(o.Servers.Postgres, ""); o.Servers.Postgres != "" && err == nil { // includes a password file
 		secrets.Scan("", resolved.String())
 	}
 	o.Profile.AddSecrets(secrets)
@@ -35,20 +35,21 @@ func collectSecrets(ctx context.Context, o *Options) (context.Context, *secret.S
 	return secret.NewContext(ctx, secrets), secrets
 }
 
-// redactFindings masks the secrets that errors of servers and programs have brought into a result.
+// redactFindings masks secrets in the findings, which may quote errors of servers and programs.
 func (r *run) redactFindings(res *result.Result) {
 	for i := range res.Findings {
 		res.Findings[i].Message = r.secrets.Redact(res.Findings[i].Message)
 	}
 }
 
-// copyServerLogs saves the logs of spillway's own servers. PostgreSQL logs a failed statement whole.
+// copyServerLogs saves the logs of the stack's servers and redacts them, because PostgreSQL logs
+// failed statements in full.
 func (r *run) copyServerLogs() {
 	dir := filepath.Join(r.dir, result.DirStackLogs)
 	if err := r.o.Servers.Control.CopyLogs(dir, r.logEnds); err != nil {
 		r.say("stack logs: %v", err)
 	}
-	logs, _ := os.ReadDir(dir) // none were copied
+	logs, _ := os.ReadDir(dir) // missing if none were copied
 	for _, log := range logs {
 		if err := r.secrets.RedactFile(filepath.Join(dir, log.Name())); err != nil {
 			r.say("stack logs: %v", err)
@@ -56,14 +57,15 @@ func (r *run) copyServerLogs() {
 	}
 }
 
-// maskedSecrets explains why a profile that a run has saved may not log in; "" if nothing in it is masked.
+// maskedSecrets returns a warning if the profile was saved by a run with its secrets masked, and ""
+// otherwise.
 func (r *run) maskedSecrets() string {
 	keys := r.o.Profile.MaskedKeys()
 	if len(keys) == 0 {
 		return ""
 	}
 	return result.Plain(strings.Join(keys, ", ")) + ": a secret was replaced by " + secret.Placeholder + " when this profile was saved; " +
-		`give the value with --set, or write {{env "NAME"}} in service.env`
+		`supply the value with --set, or write {{env "NAME"}} in service.env`
 }
 
 func (r *run) warnMaskedSecrets(f *verdict.Findings) {

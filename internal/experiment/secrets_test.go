@@ -21,7 +21,7 @@ func TestRedriveRefusesWorkWithAMaskedEffect(t *testing.T) {
 	}
 }
 
-// leakyStack is a stack whose log has a password.
+// leakyStack is a stack whose log contains a password.
 type leakyStack struct{ stack.Control }
 
 func (leakyStack) CopyLogs(dir string, _ map[string]string) error {

@@ -16,34 +16,35 @@ import (
 	"spillway/internal/stack"
 )
 
-// servers owns all connections of a run to broker and database, and what it has made there.
+// servers owns a run's connections to the broker and the database, and the resources that it
+// created there.
 type servers struct {
 	o *Options
 
 	broker   admin.Broker
 	product  string
-	brokerAt string // version
+	brokerAt string
 	plan     *topology.Plan
 
-	brokerLink, databaseLink *fault.Link // nil when no fault asks for one
+	brokerLink, databaseLink *fault.Link // nil unless a fault or delay needs one
 
-	site       admin.Site // what the run has on the broker
-	declaredAt time.Time  // when the queues were
+	site       admin.Site // the run's resources on the broker
+	declaredAt time.Time  // when the queues were declared
 	db         database
-	inDatabase cleanup.Resource // what the run has there; the zero value without a database
+	inDatabase cleanup.Resource // the run's schema or database; zero without one
 
-	service     *service.Service  // the user's own, which works on them; nil in a run of our workers
-	tap         *wiretap.Proxy    // between the service and the broker; nil unless it is observed on the wire
-	watchdog    *cleanup.Watchdog // nil in a run whose leftovers may stay
+	service     *service.Service  // the user's service; nil with built-in workers
+	tap         *wiretap.Proxy    // proxy in front of the broker; nil unless observing the wire
+	watchdog    *cleanup.Watchdog // nil if a killed run may leave its resources
 	serverExits serverExits
-	logEnds     map[string]string // of the servers' logs, when the run began
+	logEnds     map[string]string // end positions of the server logs at the start of the run
 }
 
 func (r *servers) say(format string, args ...any) {
 	fmt.Fprintf(r.o.Log, format+"\n", args...)
 }
 
-// close lets go of the connections. It is safe at any point of the protocol.
+// close closes the connections. It is safe to call at any step.
 func (r *servers) close() {
 	if r.service != nil {
 		r.service.Close()
@@ -68,7 +69,7 @@ func (r *servers) close() {
 	}
 }
 
-// controlOf returns the stack if the service belongs to it; nil when that was given by address.
+// controlOf returns the stack that runs the named server, or nil for an external server.
 func (r *servers) controlOf(service string) stack.Control {
 	if c := r.o.Servers.Control; c != nil && c.Versions()[service] != "" {
 		return c
@@ -76,20 +77,21 @@ func (r *servers) controlOf(service string) stack.Control {
 	return nil
 }
 
-// cleanTimeout bounds the removal of a run's vhost and schema.
+// cleanTimeout bounds the removal of a run's namespace and schema.
 const cleanTimeout = 30 * time.Second
 
-// keeps reports whether what the run made stays on the servers. On those that end with the run there is nothing to keep.
+// keeps reports whether the run's resources stay on the servers. That requires servers that outlive
+// the run.
 func (r *servers) keeps(passed bool) bool {
 	return !r.plan.InUse && r.o.Servers.Persistent && (r.o.Keep == KeepAll || (r.o.Keep == KeepFailed && !passed))
 }
 
-// clean removes what the run made on the servers, unless it stays; the caller is told where then. Servers of several drills are the
-// next one's too, also where they end with the last.
+// clean removes the run's resources, or logs where they are kept. Temporary servers need no cleanup
+// unless KeepNone is set, as it is for drills that share them.
 func (r *servers) clean(passed bool) error {
 	switch {
 	case r.keeps(passed):
-		r.say("kept: %s, %s (spillway doctor --clean removes what runs have left)", r.site.Where(), r.schemaWords())
+		r.say("kept: %s, %s (`spillway doctor --clean` removes leftovers of runs)", r.site.Where(), r.schemaWords())
 		return nil
 	case r.o.Servers.Persistent || r.o.Keep == KeepNone:
 		return r.remove()
@@ -98,7 +100,7 @@ func (r *servers) clean(passed bool) error {
 	}
 }
 
-// schemaWords says what the run has in the database.
+// describeSchema describes the run's schema or database.
 func (r *servers) schemaWords() string {
 	switch made := r.inDatabase; {
 	case made.Schema != "":
@@ -122,20 +124,21 @@ func (r *servers) remove() error {
 	return errors.Join(queues, database)
 }
 
-// serverExits keeps the servers of ours that ended by themselves during the run. What such a run measured is their end.
+// serverExits records the stack's servers that exited unexpectedly. Such an exit invalidates the
+// run.
 type serverExits struct {
 	mu   sync.Mutex // guards list
 	list []stack.Exit
 }
 
-// follow listens until ctx ends, and calls died when a server that messages go through is gone: offering more would
-// measure nothing. A server that was given by address is not ours, and Prometheus has no message in it.
+// follow watches the stack until ctx is done. It calls died when a server that the run depends on
+// exits, because further load would measure nothing. Prometheus and external servers do not count.
 func (d *serverExits) follow(ctx context.Context, r *servers, died func()) {
 	if r.o.Servers.Control == nil {
 		return
 	}
 	for death := range r.o.Servers.Control.Exits(ctx) {
-		r.say("%s ended by itself: %v", death.Service, death.Err)
+		r.say("%s exited unexpectedly: %v", death.Service, death.Err)
 		if death.Service == stack.Prometheus || r.controlOf(death.Service) == nil {
 			continue
 		}
@@ -152,5 +155,5 @@ func (d *serverExits) seen() []stack.Exit {
 	return d.list
 }
 
-// any reports whether a server has ended by itself.
+// any reports whether a server has exited unexpectedly.
 func (d *serverExits) any() bool { return len(d.seen()) > 0 }

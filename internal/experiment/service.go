@@ -14,7 +14,7 @@ import (
 	"spillway/internal/profile"
 )
 
-// serviceConfig returns the settings that every user's service has.
+// serviceConfig returns the settings common to started and running services.
 func (r *run) serviceConfig() (service.Config, error) {
 	ready, err := r.readiness()
 	return service.Config{Command: r.o.Profile.Service.Command, Dir: r.dir, Ready: ready, Say: r.say}, err
@@ -31,12 +31,12 @@ func (r *run) runSetupCommand(ctx context.Context, env []string) error {
 		return environment("%w", err)
 	}
 	if pool := r.db.Pool(); pool != nil {
-		pool.Reset() // new sessions have the settings that it gave the database
+		pool.Reset() // reconnect to pick up changed database settings
 	}
 	return nil
 }
 
-// ownProcesses says how many there are, and what they find in their environment.
+// configureProcesses sets the number and the environment of the service's processes.
 func (r *run) ownProcesses(c *service.Config) error {
 	p := &r.o.Profile.Service
 	servers, err := r.serversOfService()
@@ -51,15 +51,15 @@ func (r *run) ownProcesses(c *service.Config) error {
 }
 
 var (
-	errNoConsumer = errors.New("nobody consumes the queue")
-	errNotHealthy = errors.New("it is not healthy")
+	errNoConsumer = errors.New("no consumer on queue")
+	errNotHealthy = errors.New("health check failed")
 )
 
-// readiness returns what tells whether the load may begin.
+// readiness returns the readiness check of the service.
 func (r *run) readiness() (func(ctx context.Context) error, error) {
 	p := &r.o.Profile.Service
 	if p.Ready == profile.ReadyConsumers && r.o.Profile.Broker == profile.BrokerSQS {
-		r.say("service: SQS does not show consumers, so the load begins at once; set service.ready to an HTTP address to wait for the service")
+		r.say("service: SQS does not report consumers, so the load starts immediately; set service.ready to an HTTP URL to wait for the service")
 		return func(context.Context) error { return nil }, nil
 	}
 	if p.Ready == profile.ReadyConsumers {
@@ -81,7 +81,8 @@ func (r *run) readiness() (func(ctx context.Context) error, error) {
 	return func(ctx context.Context) error { return healthy(ctx, p.Ready) }, nil
 }
 
-// health asks for one page alone: a page to log in at says nothing of the service, and another host may be one that must not be asked.
+// healthClient does not follow redirects: a login page says nothing about the service, and the
+// target host may not be allowed.
 var health = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 
 func healthy(ctx context.Context, address string) error {
@@ -93,14 +94,15 @@ func healthy(ctx context.Context, address string) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = answer.Body.Close() }() // only its status counts
+	defer func() { _ = answer.Body.Close() }() // only the status matters
 	if answer.StatusCode/100 != 2 {
-		return fmt.Errorf("%w: %s answers %s", errNotHealthy, address, answer.Status)
+		return fmt.Errorf("%w: %s returned %s", errNotHealthy, address, answer.Status)
 	}
 	return nil
 }
 
-// addService adds the user's own service in place of workers, and what watches it.
+// addService adds the user's service in place of the built-in workers, with the parts that watch
+// it.
 func (r *run) addService(vhost *service.Vhost) error {
 	c := service.WatcherConfig{Service: r.service, Done: r.done(), Base: r.base, Observer: r.workObserver(), Plan: r.plan, Lies: r.ledger.Lies}
 	records, observed := r.ledger.(*ledger.Ledger)
@@ -117,6 +119,6 @@ func (r *run) addService(vhost *service.Vhost) error {
 		Peek: r.peek(), Parked: r.before.ready[r.plan.Parking],
 	})
 	r.workers = workergroup.GroupOf(r.service)
-	r.parts = append(r.parts, queues, watcher, r.workers) // what is parked in the end, the watcher needs to know
+	r.parts = append(r.parts, queues, watcher, r.workers) // queues first: the watcher needs the final parked messages
 	return nil
 }

@@ -14,22 +14,23 @@ import (
 	"spillway/internal/profile"
 )
 
-// serviceDatabase is the database of a run with a service of the user's own. It is a whole one, in which the service makes its tables as it
-// always does. What the service has done is read by the profile's queries.
+// serviceDatabase is the database of a run with a user's service. It is a separate database rather
+// than a schema, so that the service can create its tables as usual. The profile's queries read the
+// service's effects from it.
 type serviceDatabase struct {
-	*postgres.DB // leads to the server until Provision, and then to the run's own database
+	*postgres.DB // connected to the configured database until Provision, then to the run's
 
 	run    *servers
 	name   string
 	config postgres.Config
 }
 
-// serviceConnections are those of the run beside the service's own: the watcher's, and one for statistics and faults.
+// serviceConnections is the size of the run's own pool, for the watcher, statistics and faults.
 const serviceConnections = 3
 
 func (r *servers) openServiceDatabase(ctx context.Context, name string) (database, error) {
 	d := &serviceDatabase{run: r, name: name, config: r.databaseConfig("", serviceConnections, "spillway")}
-	d.config.Dial = nil // faults of the network are for the service, and not for who watches it
+	d.config.Dial = nil // network faults apply to the service, not to its watcher
 	var err error
 	if d.DB, err = postgres.Open(ctx, d.config); err != nil {
 		return nil, environment("database: %w", err)
@@ -37,17 +38,18 @@ func (r *servers) openServiceDatabase(ctx context.Context, name string) (databas
 	return d, nil
 }
 
-// queries returns what reads the messages that the service has handled.
+// queries returns the queries that find the messages that the service has handled.
 func (d *serviceDatabase) queries() *service.Queries {
 	told := &d.run.o.Profile.Service.Done
-	key, _ := envelope.ParseKey(told.Key) // the profile has a rule for it
+	key, _ := envelope.ParseKey(told.Key) // validated with the profile
 	return &service.Queries{
 		Run: d.run.o.RunID, SQL: told.SQL, Effects: told.Effects, Versions: told.Versions, Key: key,
 		Pool: d.Pool(), Settled: d.AwaitTransactions, Shared: d.run.plan.InUse,
 	}
 }
 
-// Provision makes the database, runs the profile's SQL in it, and holds the profile's queries to the tables.
+// Provision creates the database, runs setup.sql in it, and checks the profile's queries against
+// the tables.
 func (d *serviceDatabase) Provision(ctx context.Context, _ postgres.Settings) error {
 	if err := d.CreateDatabase(ctx, d.name); err != nil {
 		return err
@@ -68,7 +70,7 @@ func (d *serviceDatabase) fill(ctx context.Context) error {
 	if own.SearchPath, err = d.applyScripts(ctx, own); err != nil {
 		return err
 	}
-	db, err := postgres.Open(ctx, own) // only now, so that its sessions have the settings that the scripts gave the database
+	db, err := postgres.Open(ctx, own) // after the scripts, which may change database settings
 	if err != nil {
 		return err
 	}
@@ -79,13 +81,13 @@ func (d *serviceDatabase) fill(ctx context.Context) error {
 	}
 	err = d.queries().Check(ctx)
 	if isUndefinedTable(err) {
-		return nil // the service may make its tables itself: they are looked at again when it is ready
+		return nil // the service may create them; checked again when it is ready
 	}
 	return err
 }
 
 func isUndefinedTable(err error) bool {
-	const undefinedTable = "42P01" // PostgreSQL's code for it
+	const undefinedTable = "42P01" // SQLSTATE
 	refused, ok := errors.AsType[*pgconn.PgError](err)
 	return ok && refused.Code == undefinedTable
 }
@@ -109,7 +111,7 @@ func (d *serviceDatabase) applyScripts(ctx context.Context, own postgres.Config)
 	return session.SearchPath(ctx)
 }
 
-// Drop removes the database, from another one of the same server.
+// Drop drops the database, connecting through another database on the same server.
 func (d *serviceDatabase) Drop(ctx context.Context) error {
 	d.DB.Close()
 	server, err := postgres.Open(ctx, d.config)
@@ -120,19 +122,19 @@ func (d *serviceDatabase) Drop(ctx context.Context) error {
 	return server.DropDatabase(ctx, d.name)
 }
 
-// OpenAll does nothing: the service has connections of its own.
+// OpenAll does nothing, because the service opens its own connections.
 func (d *serviceDatabase) OpenAll(context.Context) {}
 
-// Claims gives none: of what the service has done, service.Done tells.
+// Claims yields nothing; service.Done reports what the service has handled.
 func (d *serviceDatabase) Claims(context.Context, func(seq int64) error) error { return nil }
 
-// Effects gives none, for the same reason.
+// Effects yields nothing; see Claims.
 func (d *serviceDatabase) Effects(context.Context, func(postgres.EffectRow) error) error { return nil }
 
-// OrderBreaches gives none: what the service does about order is its own.
+// OrderBreaches yields nothing, because the service does not use spillway's inbox.
 func (d *serviceDatabase) OrderBreaches(context.Context, func(postgres.OrderBreach) error) error {
 	return nil
 }
 
-// Commits are not known.
+// Commits returns 0, because the number is unknown.
 func (d *serviceDatabase) Commits(context.Context) (int64, error) { return 0, nil }

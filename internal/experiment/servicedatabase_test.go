@@ -15,7 +15,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// Frameworks make the tables when the service starts, so a query may name one that is not there yet. What is wrong with it otherwise is said before.
+// Frameworks create tables when the service starts, so a query may name one that does not exist
+// yet. Other errors in the query are still reported early.
 func TestAServiceMayMakeItsTablesItself(t *testing.T) {
 	t.Parallel()
 	for query, want := range map[string]string{"select id, at from made_later": "", "select 1, 2": "wants other columns"} {
@@ -35,7 +36,8 @@ func TestAServiceMayMakeItsTablesItself(t *testing.T) {
 	}
 }
 
-// The queries of the profile find tables by a search_path that setup.sql has left set, unless it is the empty one of a dump.
+// The profile's queries use the search_path that setup.sql left set, unless it is the empty one
+// from pg_dump.
 func TestServiceDatabase_searchPath(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{

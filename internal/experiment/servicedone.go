@@ -4,7 +4,7 @@ import (
 	"spillway/internal/experiment/service"
 )
 
-// done returns where the run learns what the user's own service has done.
+// done returns the source that reports which messages the user's service has handled.
 func (r *run) done() service.Done {
 	told := &r.o.Profile.Service.Done
 	switch {
@@ -21,7 +21,8 @@ func (r *run) done() service.Done {
 	return q
 }
 
-// addVersions makes the part that checks the order of a service's events, if the profile can show it.
+// addVersions adds the part that checks the order in which a service applied events, if the profile
+// has a query for it.
 func (r *run) addVersions() error {
 	if p := r.o.Profile; p.Service.Done.Versions != "" && p.WatchesOrder() {
 		r.parts = append(r.parts, &service.Versions{Queries: r.queries(), Event: r.load.Event, Bad: r.load.Bad, Allowed: p.Expect.OrderViolations})

@@ -33,7 +33,7 @@ func (r *servers) planDefined(ctx context.Context) (err error) {
 		switch target, err := importer.Target(ctx); {
 		case err == nil:
 			path.Target = &target
-		case !errors.Is(err, errors.ErrUnsupported): // of that, the import says what is missing
+		case !errors.Is(err, errors.ErrUnsupported): // the import reports what is unsupported
 			return environment("broker: %w", err)
 		}
 	}
@@ -64,7 +64,7 @@ func (r *servers) followPolicies(ctx context.Context) (err error) {
 		return err
 	}
 	plan.Definitions, plan.Omitted = r.plan.Definitions, r.plan.Omitted
-	*r.plan = *plan // in place, since the site has it, too
+	*r.plan = *plan // in place, because the namespace shares the pointer
 	return nil
 }
 
@@ -73,7 +73,7 @@ func (r *servers) effectivePolicies(ctx context.Context, scope string) (topology
 	policies, err := admin.EffectivePolicies(ctx, r.broker, scope)
 	switch {
 	case errors.Is(err, errors.ErrUnsupported):
-		r.say("%v; set service.retry and service.parking to be sure of these queues", err)
+		r.say("%v; set service.retry and service.parking to name these queues explicitly", err)
 		return nil, nil
 	case err != nil:
 		return nil, environment("broker: %w", err)

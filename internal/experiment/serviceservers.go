@@ -14,7 +14,8 @@ import (
 	"spillway/internal/postgres"
 )
 
-// serversOfService returns the addresses of what was made for the run, as the user's own service is to reach it.
+// serviceAddresses returns the addresses at which the user's service reaches the run's namespace
+// and database.
 func (r *run) serversOfService() (*service.Servers, error) {
 	site, can := r.site.(admin.Addressed)
 	if !can {
@@ -41,29 +42,31 @@ func (r *run) serversOfService() (*service.Servers, error) {
 		return nil, err
 	}
 	if moved, err = lead(r.databaseLink, &s.Postgres.Host); err == nil && moved && postgres.ChecksName(database) {
-		err = environment("delays and faults of the network at the database: %w: the service finds a proxy at %s, whose name is not that in the certificate of %s; "+
-			"set sslmode to verify-ca in the address of the database", fault.ErrUnavailable, s.Postgres.Host, database.Hostname())
+		err = environment("network delays and faults at the database: %w: the service connects to a proxy at %s, which does not match the certificate of %s; "+
+			"set sslmode to verify-ca in the database address", fault.ErrUnavailable, s.Postgres.Host, database.Hostname())
 	}
 	return s, err
 }
 
-// driverBeside opens connections that no link delays or breaks: what disturbs the network is for the service, and not for who watches it.
+// directDriver returns a driver that bypasses the fault proxy. Network faults apply to the service,
+// not to its watcher.
 func (r *run) driverBeside() broker.Driver {
 	if r.brokerLink == nil {
 		return r.site.Driver(0)
 	}
 	driver, err := open.Driver(r.o.Servers.Broker, r.site.Scope(), 0)
-	if err != nil { // it was read before
+	if err != nil { // not expected: the address was parsed before
 		return r.site.Driver(0)
 	}
 	return driver
 }
 
-// proxyHost is where a service finds a server of another machine through the run's proxy.
+// proxyHost is the host at which the run's proxies listen for a service.
 const proxyHost = "127.0.0.1"
 
-// lead puts the proxy of a link, if there is one, in place of a server. Its host stays if that is this machine, since a certificate may be for
-// it; else the server has moved for those who compare names.
+// redirect points server at the proxy of link, if link is not nil. A loopback host is kept, because
+// a certificate may name it. moved reports that the host changed, which breaks host name
+// verification.
 func lead(link *fault.Link, server *string) (moved bool, err error) {
 	if link == nil {
 		return false, nil

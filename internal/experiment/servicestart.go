@@ -12,8 +12,8 @@ import (
 	"spillway/internal/experiment/service"
 )
 
-// startAndCheck starts the service, and returns when it is ready, the plan has its queues, and the queries fit its tables. After an error
-// nothing of it runs.
+// startAndCheck starts the service and waits until it is ready, the plan has its queues, and the
+// queries match its tables. On error, the service is stopped.
 func (r *servers) startAndCheck(ctx context.Context, c service.Config) (*service.Service, error) {
 	start := service.Start
 	if r.plan.SelfDeclared {
@@ -38,7 +38,7 @@ func (r *servers) checkQueries(ctx context.Context) error {
 	}
 	err := db.queries().Check(ctx)
 	if isUndefinedTable(err) {
-		return fmt.Errorf("%w; want the tables made by setup.sql or setup.command, or by the service before it is ready", err)
+		return fmt.Errorf("%w; create the tables with setup.sql or setup.command, or in the service before it is ready", err)
 	}
 	if err != nil {
 		return err
@@ -46,7 +46,7 @@ func (r *servers) checkQueries(ctx context.Context) error {
 	return db.queries().CheckUnused(ctx)
 }
 
-// declaredSite is a site in which a service declares its own queues.
+// declaredNamespace is a namespace in which a service declares its own queues.
 type declaredSite interface {
 	Depth(ctx context.Context, queue string) (admin.Depth, error)
 	Export(ctx context.Context) ([]byte, error)
@@ -70,7 +70,7 @@ func (r *servers) startDeclaring(ctx context.Context, c service.Config) (*servic
 		}
 		return nil, fmt.Errorf("%w%s", err, d.explain())
 	}
-	*r.plan = *d.plan // in place, since the site has it, too
+	*r.plan = *d.plan // in place, because the namespace shares the pointer
 	if err := site.AddBeside(ctx); err != nil {
 		s.Close()
 		return nil, fmt.Errorf("broker: %w", err)
@@ -92,26 +92,27 @@ const (
 	maxProbed = 100
 )
 
-// declarations follows what a starting service declares. One goroutine uses it until plan is set; after that it is only read.
+// declarations tracks what a starting service declares. One goroutine uses it until plan is set;
+// after that it is read-only.
 type declarations struct {
 	site  declaredSite
 	path  topology.Path
 	keys  []string                        // routing keys of the run's messages
 	ready func(ctx context.Context) error // the check of service.ready
-	abort context.CancelCauseFunc         // ends the start before its timeout
+	abort context.CancelCauseFunc         // aborts the start before its timeout
 	now   func() time.Time
 
 	polled            time.Time
-	pending           error // of the last poll
+	pending           error // result of the last poll
 	queues, exchanges []string
 	changed           time.Time      // when they last changed
 	readySince        time.Time      // zero until the service is ready
-	plan              *topology.Plan // nil until all is declared
+	plan              *topology.Plan // nil until everything is declared
 }
 
-// poll returns nil when the load may begin, and else what is missing.
+// poll returns nil when the load may start, and otherwise an error that says what is missing.
 func (d *declarations) poll(ctx context.Context) error {
-	if d.plan != nil { // the start is over, and a fault asks whether the service is back
+	if d.plan != nil { // after the start, a fault is checking for recovery
 		return d.ready(ctx)
 	}
 	if d.now().Sub(d.polled) >= exportEvery {
@@ -166,7 +167,7 @@ func (d *declarations) missingQueue(ctx context.Context) error {
 		return missing
 	}
 	d.changed = d.now()                                                               // the probes below are repeated only after another timeout
-	if _, err := d.site.Depth(ctx, d.path.Work); errors.Is(err, admin.ErrExclusive) { // no export has these
+	if _, err := d.site.Depth(ctx, d.path.Work); errors.Is(err, admin.ErrExclusive) { // exports omit exclusive queues
 		missing = fmt.Errorf("service.queue: queue %q is exclusive, so the run cannot read it", d.path.Work)
 		d.abort(missing)
 		return missing
@@ -182,13 +183,14 @@ func (d *declarations) missingQueue(ctx context.Context) error {
 	return missing
 }
 
-// explain returns the end of the error of a failed start: what the service declared, and what to set if its work queue is missing.
+// explain returns a suffix for the error of a failed start: what the service declared, and what to
+// set if its work queue is missing.
 func (d *declarations) explain() string {
 	switch {
 	case d.changed.IsZero(): // the broker never responded
 		return ""
 	case len(d.queues) == 0:
-		return "; it declared no queue: check that service.env gives it {{amqp}}, and if it expects its queues to exist, set setup.definitions (`spillway init --uri` writes them)"
+		return "; it declared no queue: check that service.env passes it {{amqp}}, and if it expects its queues to exist, set setup.definitions (`spillway init --uri` writes them)"
 	case !slices.Contains(d.queues, d.path.Work):
 		return "; it declared " + d.summary() + ": set service.queue to the one that it consumes, which must not be exclusive"
 	default:

@@ -10,7 +10,7 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-// fixedSite has one queue, "orders".
+// fixedNamespace has one queue, "orders".
 type fixedSite struct {
 	declaredSite
 	consumers int

@@ -24,7 +24,7 @@ func (r *run) newTracker() *stages.Tracker {
 	return stages.New(stages.Config{Sleep: p.Topology.Strategy == profile.StrategySleep})
 }
 
-// hiddenStages returns the stages that the run cannot see, as far as is known by now.
+// hiddenStages returns the stages that the run is currently known to be unable to observe.
 func (r *run) hiddenStages() (hidden []stages.Stage) {
 	gaps := r.gaps()
 	if gaps.Has(ledger.NoDeliveries) {
@@ -36,18 +36,19 @@ func (r *run) hiddenStages() (hidden []stages.Stage) {
 	return hidden
 }
 
-// flowReporter is a site whose broker has flow control; see rabbit's.
+// flowReporter is a namespace whose broker has flow control, such as RabbitMQ.
 type flowReporter interface {
 	InFlow(ctx context.Context, prefixes ...string) (flow, known bool, err error)
 }
 
-// wiredMeter is the meter of a service behind the proxy.
+// wiredMeter is the meter of a service that is observed on the wire.
 type wiredMeter struct {
 	*utilization.Meter
 	wiretap.Observer
 }
 
-// addMeter adds the part that reports stages and utilization. Workers and load must have been made.
+// addMeter adds the part that reports stages and utilization. Call it after the workers and the
+// load are added.
 func (r *run) addMeter() {
 	if r.tracker == nil {
 		return
@@ -100,19 +101,19 @@ func (r *run) meterWorkers(c *utilization.Config) {
 	c.PoolSize = perProcess * max(1, p.Workers.Processes)
 }
 
-// serviceSampler returns the sampler of a started service's own database; nil without one. In the database of a running service, its sessions
-// cannot be told from those of others.
+// serviceSampler returns the sampler of a started service's database, or nil. A running service has
+// none, because its sessions cannot be distinguished from those of other clients.
 func (r *run) serviceSampler() *postgres.Sampler {
 	db, own := r.db.(*serviceDatabase)
 	if !own || !usesDatabase(r.o.Profile) {
 		return nil
 	}
 	c := r.databaseConfig("", 1, "spillway-sampler")
-	c.URI, _ = postgres.InDatabase(c.URI, db.name) // Provision has done the same
+	c.URI, _ = postgres.InDatabase(c.URI, db.name) // already succeeded in Provision
 	return postgres.NewServiceSampler(c)
 }
 
-// confirmWindows returns how many publishes of the load may be unconfirmed at once.
+// confirmWindows returns the maximum number of unconfirmed publishes across all publishers.
 func confirmWindows(p *profile.Profile) int {
 	switch p.Publish.Mode {
 	case "direct":

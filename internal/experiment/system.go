@@ -8,35 +8,36 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// system is the system under test: spillway's own workers, a service that the run starts, or one that already runs. Its methods are the steps of a
-// run that differ between them, in their order. It has no state: that belongs to the run.
+// system is the system under test: the built-in workers, a service that the run starts, or one that
+// is already running. Its methods are the steps that differ between them, in calling order. It is
+// stateless.
 type system interface {
 	// openDatabase connects to the database of a profile that needs one.
 	openDatabase(ctx context.Context, r *servers) (database, error)
 	// makePlan sets the plan of the queues.
 	makePlan(ctx context.Context, r *run) error
-	// start returns when the system is ready for its parts to be made.
+	// start starts the system and waits until its parts can be created.
 	start(ctx context.Context, r *run) error
-	// parts returns the functions that add the parts of the run, in their order.
+	// parts returns the functions that add the parts of the run, in order.
 	parts(r *run) []func() error
-	// unseenFor returns for how long a message may be where no count shows it.
+	// unseenFor returns how long a message may be missing from all queue counts.
 	unseenFor(r *run) time.Duration
-	// gaps returns what cannot be measured of it, as far as is known by now.
+	// gaps returns what is currently known to be unmeasurable.
 	gaps(r *run) ledger.Gaps
-	// polled reports whether its results are learned later than they happen, so that they need a history.
+	// polled reports whether results are observed after a delay, so that they need a history.
 	polled() bool
-	// connections returns how many connections to the broker the load waits for, beside its own.
+	// connections returns how many broker connections the load waits for, in addition to its own.
 	connections(r *run) int
-	// serve returns when the consumers that the run controls have ended.
+	// serve runs the consumers that the run controls until they exit.
 	serve(hard context.Context, r *run) error
-	// path returns what the drain polls.
+	// drainer returns the drainer for the system's queues.
 	path(r *run) *path
-	// readDatabase and readQueues are the audit of the servers.
+	// readDatabase and readQueues audit the servers.
 	readDatabase(ctx context.Context, r *run, truth *ledger.Truth)
 	readQueues(ctx context.Context, r *run, truth *ledger.Truth)
-	// history returns when each message ended; nil if the events have told it in time.
+	// history returns when each message completed, or nil if events report that promptly.
 	history(r *run) *ledger.History
-	// warn adds the warnings that only this kind of system has.
+	// warn adds the warnings specific to this kind of system.
 	warn(r *run, f *verdict.Findings)
 }
 

@@ -13,16 +13,17 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// userService has the steps that a started and a running service share.
+// userService implements the steps common to a started and a running service.
 type userService struct{}
 
-// partsWith returns the parts of a run whose queues are watched by the result of vhost, which may be nil.
+// partsWith returns the parts of a run with a user's service. vhost returns the watcher of all
+// queues, or nil to watch only the planned ones.
 func (userService) partsWith(r *run, vhost func() *service.Vhost) []func() error {
 	addService := func() error { return r.addService(vhost()) }
 	return []func() error{r.addMonitor, r.addFaults, r.addTraces, r.addJournal, r.addDiagnosis, addService, r.addLoad, r.addVersions}
 }
 
-// unseenFor is the delay of the broker's count of unacked messages.
+// unseenFor returns the lag of the broker's count of unacked messages.
 func (userService) unseenFor(*run) time.Duration { return service.StatisticsWithin }
 
 func (userService) gaps(r *run) ledger.Gaps {
@@ -38,13 +39,14 @@ func (userService) gaps(r *run) ledger.Gaps {
 
 func (userService) polled() bool { return true }
 
-// connections is 0: the service was ready before the parts were made.
+// connections returns 0, because the service is ready before the parts are created.
 func (userService) connections(*run) int { return 0 }
 
-// serve never leaves the queues unattended, since processes that are not the run's may go on.
+// serve never marks the queues as unattended, because consumers outside the run's control may
+// remain.
 func (userService) serve(hard context.Context, r *run) error { return r.workers.Run(hard) }
 
-// readDatabase only waits for it: the watcher's audit runs the profile's queries.
+// readDatabase only waits for the database. The watcher's audit runs the profile's queries.
 func (userService) readDatabase(ctx context.Context, r *run, truth *ledger.Truth) {
 	if err := r.awaitDatabase(ctx); err != nil && !errors.Is(err, errNoDatabase) {
 		truth.UnreadDatabase(err.Error())
@@ -58,7 +60,7 @@ func (userService) history(r *run) *ledger.History {
 	return r.watcher.Load().History(&r.Outcome)
 }
 
-// startedService is a user's service whose processes, virtual host and database are the run's.
+// startedService is a user's service whose processes, namespace and database belong to the run.
 type startedService struct{ userService }
 
 func (startedService) openDatabase(ctx context.Context, r *servers) (database, error) {
@@ -80,7 +82,7 @@ func (startedService) start(ctx context.Context, r *run) error {
 	if err := r.runSetupCommand(ctx, c.Env); err != nil {
 		return err
 	}
-	r.say("service: %d of %s", c.Count, filepath.Base(c.Command[0]))
+	r.say("service: starting %d of %s", c.Count, filepath.Base(c.Command[0]))
 	r.service, err = r.startAndCheck(ctx, c)
 	return err
 }
@@ -106,7 +108,8 @@ func (startedService) readQueues(ctx context.Context, r *run, truth *ledger.Trut
 
 func (startedService) warn(*run, *verdict.Findings) {}
 
-// runningService is a user's service that already runs, with queues and a database that others use. The run changes nothing there.
+// runningService is a user's service that is already running. Its queues and database are shared,
+// so the run does not modify them.
 type runningService struct{ userService }
 
 func (runningService) openDatabase(ctx context.Context, r *servers) (database, error) {
@@ -123,12 +126,12 @@ func (runningService) start(ctx context.Context, r *run) error {
 	if err != nil {
 		return err
 	}
-	r.say("service: whoever consumes %s", profile.Printable(r.o.Profile.Service.Queue))
+	r.say("service: already running, consuming %s", profile.Printable(r.o.Profile.Service.Queue))
 	r.service, err = r.startAndCheck(ctx, c)
 	return err
 }
 
-// parts watches only the plan's queues, since the virtual host has those of others.
+// parts watches only the plan's queues, because the virtual host is shared.
 func (s runningService) parts(r *run) []func() error {
 	return s.partsWith(r, func() *service.Vhost { return nil })
 }

@@ -14,7 +14,8 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// builtInWorkers are spillway's own, on queues and a schema that the run makes. They report every step themselves.
+// builtInWorkers are spillway's own workers, on queues and a schema that the run creates. They emit
+// an event for every step.
 type builtInWorkers struct{}
 
 func (builtInWorkers) openDatabase(ctx context.Context, r *servers) (database, error) {
@@ -42,15 +43,15 @@ func (builtInWorkers) makePlan(_ context.Context, r *run) (err error) {
 	}
 }
 
-// start does nothing: the workers are a part, and connect with the load.
+// start does nothing, because the workers are a part and connect with the load.
 func (builtInWorkers) start(context.Context, *run) error { return nil }
 
 func (builtInWorkers) parts(r *run) []func() error {
 	return []func() error{
 		r.addMonitor,
-		r.addInventory, // some of it hears what workers do
+		r.addInventory, // some of its parts observe the workers
 		r.addFaults,
-		r.addTraces, // they hear of load and workers
+		r.addTraces, // observes the load and the workers
 		r.addJournal,
 		r.addErrors,
 		r.addWorkers,

@@ -32,7 +32,7 @@ func (r *run) startTap(address *url.URL) error {
 func observesWire(mode, scheme string) (bool, error) {
 	plain := scheme == "amqp"
 	if mode == profile.ObserveWire && !plain {
-		return false, environment("service.observe: wire cannot read frames inside TLS; give the broker's amqp:// address, or set service.observe to outside")
+		return false, environment("service.observe: wire cannot read frames inside TLS; use the broker's amqp:// address, or set service.observe to outside")
 	}
 	return plain && mode != profile.ObserveOutside, nil
 }
@@ -54,7 +54,8 @@ func (r *run) attachTap() {
 	}
 }
 
-// wireIncomplete says why the proxy has not seen all of the service's traffic; "" if it has, or if there is none.
+// wireIncomplete returns the reason why the proxy missed some of the service's traffic, or "" if it
+// saw everything or there is no proxy.
 func (r *run) wireIncomplete() string {
 	if r.tap == nil {
 		return ""
@@ -65,8 +66,10 @@ func (r *run) wireIncomplete() string {
 	return r.tap.Incomplete()
 }
 
-// alignClock waits until the run's clock can start at a whole second of the wall clock, if the service is observed on the wire. The rows of the series and
-// the bins of a storm are then the seconds of the service's own log. lead is how far the start lies in the past when the clock is set.
+// alignClock returns the start time for the run's clock, which lies lead in the past. If the
+// service is observed on the wire, it first waits until that start falls on a whole second of the
+// wall clock. The rows of the series and the bins of a retry storm then match the seconds in the
+// service's own log.
 func (r *run) alignClock(ctx context.Context, lead time.Duration) time.Time {
 	start := time.Now().Add(-lead)
 	if r.tap == nil {
@@ -76,7 +79,7 @@ func (r *run) alignClock(ctx context.Context, lead time.Duration) time.Time {
 	if !broker.Wait(ctx, wait) {
 		return time.Now().Add(-lead)
 	}
-	if aligned := start.Add(wait); time.Since(aligned) < lead+notice { // else the first messages would be late
+	if aligned := start.Add(wait); time.Since(aligned) < lead+notice { // otherwise the first messages would be late
 		return aligned
 	}
 	return time.Now().Add(-lead)

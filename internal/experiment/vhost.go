@@ -16,7 +16,8 @@ import (
 	"spillway/internal/measure/ledger"
 )
 
-// newVhost returns what watches every queue of a service that the run starts; nil if the broker cannot list them.
+// newVhost returns the watcher of all queues of a started service, or nil if the broker cannot list
+// queues.
 func (r *run) newVhost() *service.Vhost {
 	site, lists := r.site.(service.VhostSite)
 	if !lists {
@@ -29,7 +30,7 @@ func (r *run) newVhost() *service.Vhost {
 	return service.NewVhost(c)
 }
 
-// vhost returns what newVhost has made; nil with built-in workers, too.
+// vhost returns the watcher created by newVhost, or nil if there is none.
 func (r *run) vhost() *service.Vhost {
 	for _, p := range r.parts {
 		if queues, is := p.(*service.Queues); is {
@@ -39,7 +40,8 @@ func (r *run) vhost() *service.Vhost {
 	return nil
 }
 
-// namedQueues returns the roles that the profile gives. Those that the plan has inferred yield to the evidence of the run.
+// namedQueues returns the queue roles that the profile specifies. It omits roles that the plan
+// inferred, so that evidence from the run can override them.
 func (r *run) namedQueues() map[string]ledger.Place {
 	p := &r.o.Profile.Service
 	named := map[string]ledger.Place{r.plan.Work + service.DramatiqDelay: ledger.InTier} // although the service consumes it
@@ -53,7 +55,7 @@ func (r *run) namedQueues() map[string]ledger.Place {
 	return named
 }
 
-// routeSample is the number of messages whose routes stand for those of the load.
+// routeSample is the number of messages sampled to find the routes of the load.
 const routeSample = 500
 
 func (r *run) loadRoutes() (routes []service.Route) {
@@ -66,7 +68,8 @@ func (r *run) loadRoutes() (routes []service.Route) {
 	return routes
 }
 
-// exactUnacked returns the unacked messages by queue as the wire shows them; nil if it does not.
+// exactUnacked returns the unacked messages by queue as observed on the wire, or nil if they are
+// unknown.
 func (r *run) exactUnacked() map[string]int {
 	if r.tap == nil || r.wireIncomplete() != "" {
 		return nil
@@ -78,7 +81,7 @@ func (r *run) exactUnacked() map[string]int {
 func (r *run) readVhost(ctx context.Context, vhost *service.Vhost, truth *ledger.Truth) {
 	census, err := pollForAudit(ctx, vhost)
 	if err != nil {
-		truth.Unaudited(fmt.Sprintf("the queues: %v", err))
+		truth.Unaudited(fmt.Sprintf("read the queues: %v", err))
 		return
 	}
 	reading := &vhostReading{run: r, truth: truth, queues: map[string]service.Queue{}, noted: map[string]int{}, output: map[string]bool{}}
@@ -90,7 +93,7 @@ func (r *run) readVhost(ctx context.Context, vhost *service.Vhost, truth *ledger
 	}
 	contents, err := r.site.Read(ctx, names, reading.missing)
 	if err != nil {
-		truth.Unaudited(fmt.Sprintf("the queues: %v", err))
+		truth.Unaudited(fmt.Sprintf("read the queues: %v", err))
 		return
 	}
 	reading.note(contents.Found)
@@ -98,15 +101,16 @@ func (r *run) readVhost(ctx context.Context, vhost *service.Vhost, truth *ledger
 	truth.QueuesRead()
 	places := vhost.Unreadable()
 	if slices.ContainsFunc(census, func(q service.Count) bool { return q.Stream }) && r.ledger.Account(truth).Lost > 0 {
-		_, _ = vhost.Poll(ctx, 0) // the depth of a stream is seconds old; after an error the last poll holds
+		_, _ = vhost.Poll(ctx, 0) // a stream's depth lags; on error, keep the last poll
 		places = vhost.Unreadable()
 	}
 	if len(places) > 0 {
-		truth.Silent("messages that were found nowhere may be in " + strings.Join(places[:min(len(places), maxPlacesNamed)], ", or in "))
+		truth.Silent("messages that were not found may be in " + strings.Join(places[:min(len(places), maxPlacesNamed)], ", or in "))
 	}
 }
 
-// pollForAudit tries again after a timeout: the management API of a busy broker, or of one that was just restarted, responds late.
+// pollForAudit retries after a timeout, because the management API of a busy or restarted broker
+// responds slowly.
 func pollForAudit(ctx context.Context, vhost *service.Vhost) (service.Census, error) {
 	const attempts, pause = 4, time.Second
 	for attempt := 1; ; attempt++ {
@@ -117,16 +121,17 @@ func pollForAudit(ctx context.Context, vhost *service.Vhost) (service.Census, er
 	}
 }
 
-// maxPlacesNamed bounds the unreadable places in a finding.
+// maxPlacesNamed is the maximum number of unreadable queues listed in a finding.
 const maxPlacesNamed = 5
 
-// vhostReading tells the truth of the ids in queues. Off the path, the id of a handled message is that of an output event.
+// vhostAudit records the contents of a virtual host's queues in the audit. In a queue off the
+// message path, the id of a handled message belongs to an output event.
 type vhostReading struct {
 	run    *run
 	truth  *ledger.Truth
 	queues map[string]service.Queue
-	noted  map[string]int  // by queue, the number of messages that the truth knows of
-	output map[string]bool // parking queues that hold output events, or may
+	noted  map[string]int  // number of messages already recorded, by queue
+	output map[string]bool // parking queues that may hold output events
 }
 
 func (r *vhostReading) note(found map[string][]admin.Stored) {
@@ -148,7 +153,7 @@ func (r *vhostReading) classify(queue string, o service.Overlap) {
 	content := o.Content()
 	r.output[queue] = content != service.Copies
 	if content == service.Ambiguous && o.Unhandled > 0 {
-		r.truth.Silent(fmt.Sprintf("queue %q has the ids of %d handled and %d unhandled messages, so the latter are parked there, or lost after an output event; "+
+		r.truth.Silent(fmt.Sprintf("queue %q has the ids of %d handled and %d unhandled messages, so the unhandled ones are either parked there or were lost after an output event; "+
 			"if it is a parking queue, name it in service.parking", queue, o.Handled, o.Unhandled))
 	}
 }
@@ -164,7 +169,7 @@ func (r *vhostReading) overlap(messages []admin.Stored) service.Overlap {
 	o := service.Overlap{AllHandled: r.truth.AllHandled(), Repeats: c.Republished + c.Redelivered}
 	if unchecked {
 		o.AllHandled = c.Confirmed - c.Repeated
-		o.Repeats = o.AllHandled // only a queue with nearly all of them is known to be an output
+		o.Repeats = o.AllHandled // only a queue with nearly all ids is certainly an output
 	}
 	seen := map[int64]bool{envelope.NoSeq: true}
 	for _, m := range messages {
@@ -181,7 +186,7 @@ func (r *vhostReading) overlap(messages []admin.Stored) service.Overlap {
 	return o
 }
 
-// missing reports whether some messages are not found yet.
+// missing records found and reports whether any messages are still unaccounted for.
 func (r *vhostReading) missing(found map[string][]admin.Stored) bool {
 	r.note(found)
 	return r.run.ledger.Account(r.truth).Absent > 0

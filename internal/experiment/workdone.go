@@ -16,7 +16,8 @@ import (
 	"spillway/workers/retry"
 )
 
-// findUndone fails a run whose account is complete, but whose work was not done.
+// findUndone fails a run in which all messages are accounted for, but valid ones were parked or
+// applied ones were never acked.
 func (r *run) findUndone(res *result.Result, f *verdict.Findings) {
 	p, m := r.o.Profile, &res.Messages
 	invalid := r.load.InvalidParked(m.Offered)
@@ -26,18 +27,18 @@ func (r *run) findUndone(res *result.Result, f *verdict.Findings) {
 		f.Missed(result.CodeExpectation, "%s valid messages were parked without a fault or failure setting%s; %s, or allow it with the threshold messages.parked<=%d",
 			result.NumberText(float64(n)), parkingReasons(m), parkedRemedy(p), m.Parked)
 	}
-	if !r.stopsService() || p.Service.Unchecked() || len(r.Account.Unaudited) > 0 { // then the number is unknown, not 0
+	if !r.stopsService() || p.Service.Unchecked() || len(r.Account.Unaudited) > 0 { // the number is then unknown, not 0
 		return
 	}
 	m.Unacked = &r.Account.Unacked
 	if n := neverAcked(p, m, r.Drained, r.heldWithoutAck()); n > 0 {
-		f.Missed(result.CodeExpectation, "%s applied messages were never acked; they were back in the work queue when the service had stopped, "+
-			"so make it ack within %v of its commit, or on SIGTERM", result.NumberText(float64(n)), ackGrace)
+		f.Missed(result.CodeExpectation, "%s applied messages were never acked and returned to the work queue when the service stopped; "+
+			"make the service ack within %v of its commit, or on SIGTERM", result.NumberText(float64(n)), ackGrace)
 	}
 }
 
-// unexplainedParked returns how many messages were parked although the profile gives no reason for it. invalid is the number of parked
-// messages that were invalid on purpose.
+// unexplainedParked returns how many messages were parked although the profile gives no reason for
+// it. invalid is the number of parked messages that were deliberately invalid.
 func unexplainedParked(p *profile.Profile, m *result.Messages, invalid int64) int64 {
 	if expectsParking(p) {
 		return 0
@@ -50,12 +51,12 @@ func validParked(p *profile.Profile, m *result.Messages, invalid int64) int64 {
 	return max(0, m.Parked-doomed(p, m, invalid))
 }
 
-// doomed returns how many parked messages no consumer could have handled.
+// unprocessable returns how many parked messages no consumer could have handled.
 func doomed(p *profile.Profile, m *result.Messages, invalid int64) int64 {
 	if p.Load.Schemas.V3 > 0 {
 		invalid += m.ParkedByReason[string(retry.UnknownSchema)]
 	}
-	if invalid > 0 || m.Confirmed < m.Offered { // later events of the same order wait for these in vain
+	if invalid > 0 || m.Confirmed < m.Offered { // later events of the same order wait for these and time out
 		invalid += m.ParkedByReason[string(retry.VersionMissing)]
 	}
 	return invalid
@@ -71,12 +72,12 @@ func expectsParking(p *profile.Profile) bool {
 	return len(p.Faults) > 0 || failures > 0 || p.Expect.Parked != nil || bounded
 }
 
-// parkingReasons lists the known reasons in brackets; "" if there is none.
+// parkingReasons lists the known reasons in parentheses, or returns "" if there are none.
 func parkingReasons(m *result.Messages) string {
 	var reasons []string
 	for _, reason := range slices.Sorted(maps.Keys(m.ParkedByReason)) {
 		if n := m.ParkedByReason[reason]; n > 0 && reason != event.ReasonUnseen {
-			if reason == string(retry.ForbiddenTransition) { // without a failure setting, it stands for any permanent failure of the effect
+			if reason == string(retry.ForbiddenTransition) { // without a failure setting, this means a permanent effect failure
 				reason = "rejected by the effect"
 			}
 			reasons = append(reasons, fmt.Sprintf("%s %d", reason, n))
@@ -93,15 +94,18 @@ func parkedRemedy(p *profile.Profile) string {
 	case p.Service.Given():
 		return "check message.body against the service's log"
 	case p.Effect.Kind != profile.EffectNone:
-		return "check the responses to the effect"
+		return "check the responses of the effect's service or command"
 	default:
 		return "check workers.handler_timeout and the servers' logs"
 	}
 }
 
-// neverAcked returns the number of applied messages that were never acked, if it is more than expect.queued allows, else 0. After a drain that timed
-// out, a fault or a replay, some of those in the work queue may be duplicates that the service had not reached yet. Then only those count that the wire
-// showed it to hold while it was idle; without the wire, only all of them prove it.
+// neverAcked returns the number of applied messages that were never acked, or 0 if expect.queued
+// allows that many.
+//
+// After a drain timeout, a fault or a replay, the work queue may also hold duplicates that the
+// service had not reached yet. Unless every applied message is back in the queue, it then counts
+// only held: those that the wire showed the idle service holding.
 func neverAcked(p *profile.Profile, m *result.Messages, drained bool, held int64) int64 {
 	n := *m.Unacked
 	if duplicates := !drained || len(p.Faults) > 0 || p.Publish.Replay.Share > 0; duplicates && n < m.Applied {
@@ -113,7 +117,8 @@ func neverAcked(p *profile.Profile, m *result.Messages, drained bool, held int64
 	return n
 }
 
-// heldWithoutAck returns the number of applied messages that an idle service held to the end; 0 if the wire does not tell.
+// heldWithoutAck returns the number of applied messages that an idle service held until the end, or
+// 0 if the wire was not observed.
 func (r *run) heldWithoutAck() int64 {
 	if recorder := r.recorder(); recorder != nil {
 		return recorder.NeverAcked(r.Exceptions)
@@ -124,13 +129,15 @@ func (r *run) heldWithoutAck() int64 {
 // stopsService reports whether the run stops a user's service before the audit, so that the broker requeues what it has not acked.
 func (r *run) stopsService() bool { return r.service != nil && !r.plan.InUse }
 
-// ackGrace is how long a user's service has to ack after its last commit was seen, before it gets SIGTERM. Many exit at once on that signal.
+// ackGrace is how long a user's service has to ack, from its last observed commit until SIGTERM.
+// Many services exit immediately on that signal.
 const ackGrace = time.Second
 
 // ackPoll is how often the run checks whether a service has settled what it holds.
 const ackPoll = 20 * time.Millisecond
 
-// awaitAcks gives a drained service the time to ack, and then records the state of its consumers for the diagnosis.
+// awaitAcks gives a drained service time to ack, and then records the state of its consumers for
+// the diagnosis.
 func (r *run) awaitAcks(ctx context.Context) {
 	if !r.stopsService() {
 		return

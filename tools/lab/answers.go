@@ -39,11 +39,11 @@ func answers(context.Context, options) (table string, complete bool, err error) 
 		}
 		scores[len(scores)-1].add(&q, t)
 	}
-	rows := [][]string{{"command", "questions", "right", "wrong", "runs for an answer", "wanted"}}
+	rows := [][]string{{"command", "questions", "right", "wrong", "runs per answer", evidence.TargetColumn}}
 	for _, s := range scores {
 		rows = append(rows, s.row())
 	}
-	return evidence.Table("Simulated, so every machine gives the same figures. *Right* and *wrong* are those of the hardest question.", rows), true, nil
+	return evidence.Table("Simulated, so every machine gives the same figures. *Right* and *wrong* are the shares for the hardest question.", rows), true, nil
 }
 
 // ask asks a question so many times.

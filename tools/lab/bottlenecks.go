@@ -102,7 +102,7 @@ func runBottleneck(ctx context.Context, dir string, seed int, changes []string) 
 
 // bottleneckTable writes what the runs named, and holds it to the targets. There is at least one run.
 func bottleneckTable(planted []plantRuns, calm []*result.Result) string {
-	rows := [][]string{{"planted", "answers", "advice", "sojourn p95 before", "after", "at most half"}}
+	rows := [][]string{{"planted", "named", "advice", "sojourn p95 before", "after", evidence.TargetColumn}}
 	all, named, wrong := slices.Clone(calm), 0, 0
 	for _, p := range planted {
 		var answers []string
@@ -131,6 +131,8 @@ func bottleneckTable(planted []plantRuns, calm []*result.Result) string {
 	}
 	e, total := all[0].Environment, len(all)-len(calm)
 	return evidence.Table(measuredOn(all[0].Run.StartedAt, e.Host.CPUs, e.Broker.Version, e.Postgres.Version)+".", rows) + fmt.Sprintf(
-		"\nNamed: %d of %d (at least %g %%: %s). Named wrongly: %d (none: %s). Named in a calm run: %d of %d (none: %s).\n",
-		named, total, 100*wantNamed, verdict(float64(named) >= wantNamed*float64(total)), wrong, verdict(wrong == 0), alarms, len(calm), verdict(alarms == 0))
+		"\nNamed correctly: %d of %d. Named wrongly: %d. Named in a run without a bottleneck: %d of %d.\n"+
+			evidence.TargetLine+"at least %g %% correct: %s; none wrong: %s; no false alarm: %s.\n",
+		named, total, wrong, alarms, len(calm),
+		100*wantNamed, verdict(float64(named) >= wantNamed*float64(total)), verdict(wrong == 0), verdict(alarms == 0))
 }

@@ -36,9 +36,9 @@ func TestBottleneckTable(t *testing.T) {
 		misses       int
 	}{
 		"all is right":           {"pool", "none", 1, "| pool | pool, pool | `a=1` | 2.00 s | 1.00 s | met |", 0},
-		"one is unclear":         {"unclear", "unclear", 1, "Named: 1 of 2 (at least 90 %: " + missed, 1},
-		"one is wrong":           {"prefetch", "none", 1, "Named wrongly: 1 (none: " + missed, 2},
-		"a calm run has one":     {"pool", "pool", 1, "calm run: 1 of 1 (none: " + missed, 1},
+		"one is unclear":         {"unclear", "unclear", 1, "1 of 2. Named wrongly: 0. Named in a run without a bottleneck: 0 of 1.\nTargets: at least 90 % correct: " + missed, 1},
+		"one is wrong":           {"prefetch", "none", 1, "none wrong: " + missed, 2},
+		"a calm run has one":     {"pool", "pool", 1, "no false alarm: " + missed, 1},
 		"the advice is too weak": {"pool", "none", 1.1, "1.10 s | " + missed, 1},
 	} {
 		planted := plantRuns{name: "pool", runs: []*result.Result{run("pool", 2), run(tt.second, 2)}, advice: []string{"a=1"}, advised: run("none", tt.after)}

@@ -38,7 +38,7 @@ type gateCase struct {
 var gateCases = []gateCase{
 	{"", "no change", "handler 10 % slower", []string{"load.duration=6s", "expect.busy_machine=true"}, "workers.service.mean=44ms", 60, 40}, // instead of 40 ms
 	{
-		"retries", "with retries, no change", "with retries, tier of 1.5 s for 300 ms", []string{
+		"retries", "with retries, no change", "with retries, tier of 1.5 s instead of 300 ms", []string{
 			"load.rate=100", "load.warmup=0s", "load.duration=3s", "expect.busy_machine=true", "thresholds=[]", "topology.tiers=[300ms]", "topology.jitter=false",
 			"faults=[{kind: workers.fail, from: 500ms, for: 250ms, fail: {transient: 1}}]",
 		}, "topology.tiers=[1500ms]", 36, 18,
@@ -103,7 +103,7 @@ func mixed(unchanged, slowed int) []bool {
 
 // gateTable lets gates decide over the runs, and writes what they said.
 func gateTable(samples []gateSample, gates int) (string, error) {
-	rows := [][]string{{"", "gates", "pairs on average", "failed", "undecided", "passed", "wanted"}}
+	rows := [][]string{{"", "gates", "mean pairs", "failed", "undecided", "passed", evidence.TargetColumn}}
 	var caption string
 	for i, s := range samples {
 		same, err := decide(gates, func(source *rand.Rand) (was, is []*result.Result) {
@@ -127,7 +127,7 @@ func gateTable(samples []gateSample, gates int) (string, error) {
 			continue
 		}
 		e := s.was[0].Environment
-		caption = fmt.Sprintf("%s: %d runs as they are and %d with the slower handler. The noise of a gate was %s in goodput and %s in handler time (median).",
+		caption = fmt.Sprintf("%s: %d unchanged runs and %d with the slower handler. A gate's noise was %s in goodput and %s in handler time (median).",
 			measuredOn(s.was[0].Run.StartedAt, e.Host.CPUs, e.Broker.Version, e.Postgres.Version), len(s.was), len(s.is),
 			compare.Share(noise(same, "rates.applied_per_second")), compare.Share(noise(same, "latency_seconds.service.p50")))
 	}

@@ -42,7 +42,7 @@ func TestGatesOverQuietRunsAreRight(t *testing.T) {
 	}
 	samples := []gateSample{{gateCases[0], resulttest.Runs(60, 40, 1), resulttest.Runs(40, 44, 2)}, {gateCases[1], resulttest.Runs(36, 40, 3), longer}}
 	table := must.Get(gateTable(samples, 10))(t)
-	for _, want := range []string{"for 300 ms | 10 | 4.0 | 100.00 % |", "With retries: 36 and 18 runs", "| no change | 10 | ", "at most 2.5 % failed: met", "at least 90 % failed: met", "60 runs as they are and 40"} {
+	for _, want := range []string{"instead of 300 ms | 10 | 4.0 | 100.00 % |", "With retries: 36 and 18 runs", "| no change | 10 | ", "at most 2.5 % failed: met", "at least 90 % failed: met", "60 runs as they are and 40"} {
 		if !strings.Contains(table, want) {
 			t.Errorf("no %q in\n%s", want, table)
 		}

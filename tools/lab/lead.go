@@ -9,7 +9,7 @@ func leadSpeed() benchmark {
 	return benchmark{
 		name:  "lead",
 		sides: []side{leadOf("5000000x")},
-		rows:  []row{{measure: "CPU of a lead per message, at 500,000/s", ours: "lead us/msg", wanted: atMost, bound: 2, digits: 2}},
+		rows:  []row{{measure: "CPU of a lead instance per message, at 500,000/s", ours: "lead us/msg", wanted: atMost, bound: 2, digits: 2}},
 	}
 }
 
@@ -17,6 +17,6 @@ func leadMemory() benchmark {
 	return benchmark{
 		name:  "lead-memory",
 		sides: []side{leadOf("100000000x")},
-		rows:  []row{{measure: "most memory of a lead, 100 million messages", ours: "lead MB", wanted: atMost, bound: 1000, exact: true, turns: 1}},
+		rows:  []row{{measure: "peak memory of a lead instance, 100 million messages", ours: "lead MB", wanted: atMost, bound: 1000, exact: true, turns: 1}},
 	}
 }

@@ -26,7 +26,7 @@ func memory(ctx context.Context, o options) (table string, complete bool, err er
 		{
 			name: "memory", sides: []side{{"run", measureMemory}},
 			rows: []row{
-				{measure: "most memory, 10 million messages", ours: "run MB", wanted: atMost, bound: 400, exact: true, turns: 1},
+				{measure: "peak memory, 10 million messages", ours: "run MB", wanted: atMost, bound: 400, exact: true, turns: 1},
 				{
 					measure: "memory after 10 million messages against 1 million", ours: "run million 10 MB", against: "run million 2 MB",
 					wanted: atMost, bound: 1.1, digits: 2, exact: true, turns: 1,

@@ -170,7 +170,7 @@ func detailsOf(all []setting) string {
 
 // summaryOf writes how far off each figure is over all settings.
 func summaryOf(caption string, all []setting) string {
-	lines := [][]string{{"measure", "settings", "two ends predicted", "median error", "allowed", "largest error"}}
+	lines := [][]string{{"measure", "settings", "predicted as a range", "median error", evidence.TargetColumn, "largest error"}}
 	for _, f := range planFigures {
 		lines = append(lines, f.summaryOf(all))
 	}

@@ -95,14 +95,14 @@ func compareDrawn(s *setting, r *result.Result) (cells []string, outcome int) {
 }
 
 func drawnTable(caption string, all []setting, results []*result.Result) string {
-	words := [...]string{drawnWithin: "within 15 %", drawnUnsure: "said it cannot know", drawnMissed: missed}
+	words := [...]string{drawnWithin: "within 15 %", drawnUnsure: "flagged as uncertain", drawnMissed: missed}
 	var counts [len(words)]int
-	lines := [][]string{{"profile", "goodput/s", "sojourn p50", "sojourn p95", "outcome"}}
+	lines := [][]string{{"profile", "goodput/s", "sojourn p50", "sojourn p95", evidence.TargetColumn}}
 	for i := range all {
 		cells, outcome := compareDrawn(&all[i], results[i])
 		counts[outcome]++
 		lines = append(lines, slices.Concat([]string{all[i].what}, cells, []string{words[outcome]}))
 	}
-	return evidence.Table(fmt.Sprintf("%s Cells are predicted / measured.\nWithin 15 %%: %d. Said beforehand that it cannot know a figure: %d. Neither: %d.",
+	return evidence.Table(fmt.Sprintf("%s Cells are predicted / measured.\nWithin 15 %%: %d. Flagged as uncertain: %d. Neither: %d.",
 		caption, counts[drawnWithin], counts[drawnUnsure], counts[drawnMissed]), lines)
 }

@@ -37,7 +37,7 @@ func TestDrawnTable_countsEachOutcome(t *testing.T) {
 	}
 	unsure := plan.Measure{Value: 9, Unsure: "chance"}
 	all := []setting{predicting(1.14, plan.Measure{Value: 2}), predicting(1, unsure), predicting(1.16, unsure), {}}
-	const want = "Within 15 %: 1. Said beforehand that it cannot know a figure: 1. Neither: 2."
+	const want = "Within 15 %: 1. Flagged as uncertain: 1. Neither: 2."
 	if table := drawnTable("", all, []*result.Result{r, r, r, r}); !strings.Contains(table, want) || !strings.Contains(table, missed) {
 		t.Errorf("no %q in\n%s", want, table)
 	}

@@ -119,7 +119,7 @@ func (s *searched) apart() (worst float64) {
 }
 
 func searchTable(all []*searched) string {
-	rows := [][]string{{"setting", "searches", "runs", "every 5 % around them", "furthest apart", "at most 10 %"}}
+	rows := [][]string{{"setting", "limit found by three searches", "runs", "limit in a 5 % grid", "largest error", evidence.TargetColumn}}
 	for _, s := range all {
 		rows = append(rows, s.row())
 	}

@@ -36,7 +36,7 @@ func services() []benchmark {
 				dueToDone("own workers", "tools/lab/profiles/service.yaml"),
 			},
 			rows: []row{
-				{measure: "due to done (p50), a service against own workers", ours: "service ms", against: "own workers ms", digits: 3},
+				{measure: "sojourn p50, a service against built-in workers", ours: "service ms", against: "own workers ms", digits: 3},
 			},
 		},
 		{
@@ -46,7 +46,7 @@ func services() []benchmark {
 				ofRun("alone", exampleService, with(overload, outside, "service.done=null"), handled),
 			},
 			rows: []row{
-				{measure: "throughput of a service, watched against alone", ours: "watched msg/s", against: "alone msg/s", wanted: atLeast, bound: 0.95, digits: 3, exact: true, turns: 5},
+				{measure: "throughput of a service, observed against unobserved", ours: "watched msg/s", against: "alone msg/s", wanted: atLeast, bound: 0.95, digits: 3, exact: true, turns: 5},
 			},
 		},
 		{
@@ -56,7 +56,7 @@ func services() []benchmark {
 				dueToDone("outside", exampleService, with(steady, outside)...),
 			},
 			rows: []row{
-				{measure: "due to done (p50) of a service, added by the proxy", ours: "wire ms", against: "outside ms", minus: true, wanted: atMost, bound: 0.3, digits: 2, exact: true, turns: 5},
+				{measure: "sojourn p50 of a service, added by the proxy", ours: "wire ms", against: "outside ms", minus: true, wanted: atMost, bound: 0.3, digits: 2, exact: true, turns: 5},
 			},
 		},
 		{

@@ -37,8 +37,8 @@ func benchmarks() []benchmark {
 			sides: []side{spillway("spillway", "schedule")},
 			rows: []row{
 				{measure: "schedule lag at 5,000/s, p99", ours: "spillway ms", wanted: atMost, bound: 2, digits: 2, exact: true, turns: 5},
-				{measure: "seconds of 30 within 0.5 % of 5,000/s", ours: "spillway s", summary: smallest},
-				{measure: "messages more or less than planned", ours: "spillway messages", summary: largest, wanted: atMost, bound: 0, exact: true, turns: 5},
+				{measure: "seconds out of 30 within 0.5 % of 5,000/s", ours: "spillway s", summary: smallest},
+				{measure: "messages offered above or below the plan", ours: "spillway messages", summary: largest, wanted: atMost, bound: 0, exact: true, turns: 5},
 			},
 		},
 		{
@@ -79,6 +79,11 @@ func benchmarks() []benchmark {
 			sides: []side{goBenchmark("relay", "./loadgen/outbox", "Relay", "50000x"), goBenchmark("direct", "./loadgen/outbox", "Direct", "50000x")},
 			rows:  []row{{measure: "outbox relay against direct publishing", ours: "relay rows/s", against: "direct rows/s", wanted: atLeast, bound: 0.5, digits: 3}},
 		},
+		{
+			name:  "raw-sockets",
+			sides: []side{rawSockets("raw"), rawSockets("net")},
+			rows:  []row{{measure: "CPU per round trip at 1,000/s, raw system calls against package net", ours: "raw us/msg", against: "net us/msg", digits: 2}},
+		},
 		leadSpeed(),
 	}, services(), peerBenchmarks())
 }
@@ -86,6 +91,10 @@ func benchmarks() []benchmark {
 func inbox(strategy string, skus int) side {
 	messages := map[string]string{"batch": "100000x", "transaction": "5000x"}[strategy] // some seconds
 	return goBenchmark(strategy, "./workers/inbox", fmt.Sprintf("Apply/skus=%d/callers=1024/%s", skus, strategy), messages)
+}
+
+func rawSockets(kind string) side {
+	return goBenchmark(kind, "./internal/sys/rawio", "Schedule/"+kind, "3000x")
 }
 
 func retention(policy string) side {
@@ -132,7 +141,7 @@ func writeSpeed(measured records, all bool) error {
 		maps.Copy(*kept, measured)
 		measured = *kept
 	}
-	table, err := tableOf(benchmarks(), measured)
+	table, err := tableOf(slices.DeleteFunc(benchmarks(), func(b benchmark) bool { return measured[b.name] == nil }), measured)
 	if err == nil {
 		err = evidence.WritePart(evidence.Page, "speed", table)
 	}

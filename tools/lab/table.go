@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -32,21 +33,23 @@ func measureAll(ctx context.Context, o options, all []benchmark, pairs int) (rec
 	return measured, nil
 }
 
-// tableOf returns the rows of benchmarks. Its caption is that of most of them, and the others have a footnote.
+// tableOf returns the rows of the benchmarks. The caption names the dates and the machine; rows
+// from another machine or other server versions get a footnote.
 func tableOf(all []benchmark, measured records) (string, error) {
-	caption, notes, servers := measured.caption(), "", []string(nil)
-	named := map[string]string{caption: ""} // footnotes by their texts. Each has the name of its first benchmark, which no other table on the page has
-	lines := [][]string{{"measure", "result (95 % interval)", "target", "the two sides", "pairs", "name"}}
+	setup, notes, servers := measured.commonSetup(), "", []string(nil)
+	marks := map[string]string{setup: ""} // by setup; a footnote is named after its first benchmark
+	lines := [][]string{{"measure", "result (95 % interval)", evidence.TargetColumn, "medians of both sides", "pairs", "name"}}
 	for _, b := range all {
 		r := measured[b.name]
 		if r == nil {
 			lines = append(lines, b.leftOut(cmp.Or(b.missing(), "it was not measured"))...)
 			continue
 		}
-		mark, known := named[r.Measured]
+		_, own := r.dateAndSetup()
+		mark, known := marks[own]
 		if !known {
 			mark = "[^" + b.name + "]"
-			named[r.Measured] = mark
+			marks[own] = mark
 			notes += "\n" + mark + ": " + r.Measured + "\n"
 		}
 		for _, row := range b.rows {
@@ -61,25 +64,46 @@ func tableOf(all []benchmark, measured records) (string, error) {
 			servers = append(servers, r.Server)
 		}
 	}
+	caption := measured.caption(setup)
 	if servers != nil {
 		caption += " Other brokers: " + enumerate(servers) + "."
 	}
 	return evidence.Table(caption, lines) + notes, nil
 }
 
-// caption returns when most of the records were measured, and on what.
-func (m records) caption() string {
+// dateAndSetup splits r.Measured into the date, and the machine with its servers.
+func (r *record) dateAndSetup() (date, setup string) {
+	text, _, _ := strings.Cut(strings.TrimPrefix(r.Measured, "Measured on "), ": ")
+	date, setup, _ = strings.Cut(text, " with ")
+	return date, setup
+}
+
+// commonSetup returns the setup of most records.
+func (m records) commonSetup() (common string) {
 	count := map[string]int{}
+	for _, name := range slices.Sorted(maps.Keys(m)) {
+		_, setup := m[name].dateAndSetup()
+		if count[setup]++; count[setup] > count[common] {
+			common = setup
+		}
+	}
+	return common
+}
+
+// caption says when the records with a setup were measured.
+func (m records) caption(setup string) string {
+	var dates []string
 	for _, r := range m {
-		count[r.Measured]++
+		if date, own := r.dateAndSetup(); own == setup {
+			dates = append(dates, date)
+		}
 	}
-	var all []string
-	for text := range count {
-		all = append(all, text)
-	}
-	slices.SortFunc(all, func(a, b string) int { return cmp.Or(count[b]-count[a], strings.Compare(a, b)) })
-	if len(all) == 0 {
+	if len(dates) == 0 {
 		return ""
 	}
-	return all[0]
+	first, last := slices.Min(dates), slices.Max(dates)
+	if first == last {
+		return fmt.Sprintf("Measured on %s with %s.", first, setup)
+	}
+	return fmt.Sprintf("Measured from %s to %s with %s.", first, last, setup)
 }

@@ -13,11 +13,11 @@ func waiting() benchmark {
 	return benchmark{
 		name: "waiting", sides: []side{{"run", measureWaiting}},
 		rows: []row{
-			{measure: "`run steady -z 5s`, time beside the load", ours: "run beside s", wanted: atMost, bound: 1, digits: 2},
-			{measure: "of this: checks, queues, schema, connections", ours: "run before s", digits: 2},
-			{measure: "of this: drain", ours: "run drain s", digits: 2},
-			{measure: "of this: audit", ours: "run audit s", digits: 2},
-			{measure: "of this: report, cleaning up", ours: "run after s", digits: 2},
+			{measure: "`run steady -z 5s`, overhead", ours: "run beside s", wanted: atMost, bound: 1, digits: 2},
+			{measure: "of which checks, queues, schema, connections", ours: "run before s", digits: 2},
+			{measure: "of which drain", ours: "run drain s", digits: 2},
+			{measure: "of which audit", ours: "run audit s", digits: 2},
+			{measure: "of which report and cleanup", ours: "run after s", digits: 2},
 		},
 	}
 }

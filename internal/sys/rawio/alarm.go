@@ -2,9 +2,9 @@ package rawio
 
 import "time"
 
-// Alarm ends short sleeps on time. One goroutine sleeps by it, and any may close it.
+// Alarm is a precise timer for short sleeps. One goroutine sleeps on it; any may close it.
 type Alarm interface {
-	// Sleep reports false when it could not sleep for so long, as after Close.
+	// Sleep reports false if it could not sleep for all of d, as after Close.
 	Sleep(d time.Duration) bool
 	Close()
 }

@@ -8,18 +8,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// kernelAlarm is a clock of the kernel's that ends a sleep on time, within 40 µs at p50 where the runtime's own timer takes
-// 560 (timerfd_create(2); sleeps of 0.5 ms in a process that is otherwise idle, Go 1.26, 2 cores).
+// kernelAlarm sleeps on a timerfd_create(2) timer. It wakes within 40 µs at p50, where the
+// runtime's timer takes 560 µs (sleeps of 0.5 ms in an idle process, Go 1.26, 2 cores).
 type kernelAlarm struct {
-	file *os.File
-	raw  syscall.RawConn       // of file
-	look func(fd uintptr) bool // a.over, kept since each method value is an allocation
+	file  *os.File
+	raw   syscall.RawConn       // of file
+	ready func(fd uintptr) bool // a.expired, cached because each method value allocates
 
-	end time.Time // of the present sleep
-	err error     // why the clock could not be set for it
+	end time.Time // of the current sleep
+	err error     // from setting the timer
 }
 
-// NewAlarm returns an alarm, or nil where the kernel has none to give.
+// NewAlarm returns an alarm, or nil if the kernel has no timerfd.
 func NewAlarm() Alarm {
 	fd, err := unix.TimerfdCreate(unix.CLOCK_MONOTONIC, unix.TFD_NONBLOCK|unix.TFD_CLOEXEC)
 	if err != nil {
@@ -30,18 +30,19 @@ func NewAlarm() Alarm {
 		a.Close()
 		return nil
 	}
-	a.look = a.over
+	a.ready = a.expired
 	return a
 }
 
 // Sleep implements Alarm.
 func (a *kernelAlarm) Sleep(d time.Duration) bool {
 	a.end, a.err = time.Now().Add(d), nil
-	return a.raw.Read(a.look) == nil && a.err == nil // parks the goroutine, like a read of a socket
+	return a.raw.Read(a.ready) == nil && a.err == nil // parks the goroutine, like a socket read
 }
 
-// over reports whether the sleep has ended. If not, it sets the timer for the rest. That clears its expirations, so the file is never read.
-func (a *kernelAlarm) over(fd uintptr) bool {
+// expired reports whether the sleep has ended. If not, it sets the timer for the remainder, which
+// also clears its expirations, so the file is never read.
+func (a *kernelAlarm) expired(fd uintptr) bool {
 	left := time.Until(a.end)
 	if left <= 0 {
 		return true

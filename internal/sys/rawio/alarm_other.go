@@ -2,5 +2,5 @@
 
 package rawio
 
-// NewAlarm returns nil: the runtime's timer does the whole of a sleep.
+// NewAlarm returns nil: callers fall back to the runtime's timer.
 func NewAlarm() Alarm { return nil }

@@ -1,6 +1,8 @@
-// Package rawio reads and writes sockets, and sleeps, by raw system calls. They do not block, so the runtime need not know of them. It watches those of package net:
-// each that follows a pause wakes its monitor, which then looks around every 20 µs for a while (Go 1.26, sysmon). Without that, a run of 300 to 1,000
-// messages/s takes 15 to 29 % less CPU time, which the broker beside it can use.
+// Package rawio does socket I/O and short sleeps with raw system calls.
+//
+// The calls do not block, so the Go runtime need not know about them. Each call of package net that
+// follows a pause wakes the runtime's sysmon thread, which then polls every 20 µs for a while (Go
+// 1.26). On a schedule nearly every call follows a pause. BenchmarkSchedule measures the cost.
 package rawio
 
 import (
@@ -9,13 +11,13 @@ import (
 	"syscall"
 )
 
-// Conn is a connection of package net. On Linux it reads and writes by raw system calls, where there is a descriptor for them.
+// Conn wraps a net.Conn. On Linux it uses raw system calls if the connection has a file descriptor.
 type Conn struct {
 	net.Conn
 	raw syscall.RawConn // nil without a descriptor
 }
 
-// New wraps a connection, unless that was done before.
+// New wraps c, unless it is already wrapped.
 func New(c net.Conn) *Conn {
 	if known, ok := c.(*Conn); ok {
 		return known
@@ -29,12 +31,12 @@ func New(c net.Conn) *Conn {
 	return conn
 }
 
-// Dial is that of a net.Dialer.
+// Dial is net.Dialer.DialContext with a wrapped connection.
 func Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	return Through(new(net.Dialer).DialContext)(ctx, network, address)
 }
 
-// Through wraps the connections that a function makes.
+// Through wraps the connections that dial returns.
 func Through(dial func(ctx context.Context, network, address string) (net.Conn, error)) func(ctx context.Context, network, address string) (net.Conn, error) {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		c, err := dial(ctx, network, address)

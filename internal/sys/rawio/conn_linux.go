@@ -24,7 +24,7 @@ func (c *Conn) write(p []byte) (written int, err error) {
 	return written, nil
 }
 
-// WriteNow writes as much as the socket takes without a wait. What went wrong shows with the next Write.
+// WriteNow writes as much as the socket accepts without blocking. The next Write reports any error.
 func (c *Conn) WriteNow(p []byte) (n int) {
 	if c.raw == nil {
 		return 0
@@ -47,7 +47,7 @@ func (c *Conn) read(p []byte) (int, error) {
 	return n, nil
 }
 
-// failure makes the error that the connection's own methods would return.
+// failure builds the error that package net would return.
 func (c *Conn) failure(operation string, failed error, errno syscall.Errno) error {
 	var known *net.OpError
 	switch {
@@ -63,7 +63,8 @@ func (c *Conn) failure(operation string, failed error, errno syscall.Errno) erro
 	return nil
 }
 
-// call is a read or a write, and what came of it. It comes from a pool, since a closure in its place would be allocated each time.
+// call is one read or write and its result. Calls are pooled, because a closure would allocate each
+// time.
 type call struct {
 	system func(fd uintptr, p []byte) (int, syscall.Errno)
 	p      []byte
@@ -82,7 +83,8 @@ var calls = sync.Pool{New: func() any {
 	return c
 }}
 
-// transfer makes a system call through Read or Write of a syscall.RawConn. With wait, it does so until the socket is ready.
+// transfer makes a system call through Read or Write of a syscall.RawConn. With wait, it blocks
+// until the socket is ready.
 func transfer(through func(func(uintptr) bool) error, system func(uintptr, []byte) (int, syscall.Errno), p []byte, wait bool) (int, syscall.Errno, error) {
 	c := calls.Get().(*call)
 	defer calls.Put(c)
@@ -92,7 +94,7 @@ func transfer(through func(func(uintptr) bool) error, system func(uintptr, []byt
 	return c.n, c.errno, err
 }
 
-// retried makes a system call until no signal interrupts it, and returns no negative count.
+// retried repeats a system call on EINTR. It never returns a negative count.
 func retried(call func(fd uintptr, p []byte) (int, syscall.Errno), fd uintptr, p []byte) (int, syscall.Errno) {
 	for {
 		switch n, errno := call(fd, p); errno {

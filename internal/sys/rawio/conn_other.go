@@ -2,7 +2,7 @@
 
 package rawio
 
-// WriteNow writes nothing: whoever writes waits for it.
+// WriteNow writes nothing: the caller falls back to a blocking Write.
 func (c *Conn) WriteNow([]byte) int { return 0 }
 
 func (c *Conn) write(p []byte) (int, error) { return c.Conn.Write(p) }

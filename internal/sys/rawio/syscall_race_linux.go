@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// The usual system calls tell the race detector that what is written to a socket comes before what is read from one.
+// Package syscall tells the race detector that a write to a socket happens before the read from it.
 
 func sysRead(fd uintptr, p []byte) (int, syscall.Errno) { return plain(syscall.Read(int(fd), p)) }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 )
 
@@ -13,7 +14,16 @@ const Page = "docs/evidence.md"
 
 var errMarks = errors.New("lacks the marks")
 
-// WritePart replaces what stands between the lines <!-- name --> and <!-- /name --> of a page.
+// Targets are regression checks for the developer who runs a measurement, so the page omits them.
+const (
+	// TargetColumn is the header of the column that grades a row.
+	TargetColumn = "target"
+	// TargetLine is the prefix of a line that grades a whole table.
+	TargetLine = "Targets: "
+)
+
+// WritePart replaces the text between the lines <!-- name --> and <!-- /name --> of a page. It
+// omits targets.
 func WritePart(path, name, text string) error {
 	data, err := os.ReadFile(path)
 	if err != nil {
@@ -25,7 +35,28 @@ func WritePart(path, name, text string) error {
 	if !found || !closed {
 		return fmt.Errorf("%s %w %s and %s", path, errMarks, strings.TrimSpace(begins), ends)
 	}
-	return os.WriteFile(path, []byte(before+begins+text+ends+after), 0o644)
+	return os.WriteFile(path, []byte(before+begins+withoutTargets(text)+ends+after), 0o644)
+}
+
+func withoutTargets(text string) string {
+	var b strings.Builder
+	column := -1
+	for line := range strings.Lines(text) {
+		cells := strings.Split(line, "|")
+		switch {
+		case strings.HasPrefix(line, TargetLine):
+			continue
+		case !strings.HasPrefix(line, "|"):
+			column = -1
+		case column < 0:
+			column = slices.Index(cells, " "+TargetColumn+" ")
+		}
+		if column >= 0 {
+			cells = slices.Delete(cells, column, column+1)
+		}
+		b.WriteString(strings.Join(cells, "|"))
+	}
+	return b.String()
 }
 
 // Table returns rows of cells in Markdown, below a caption. The first row is the head.

@@ -22,3 +22,13 @@ func TestOnlyThePartBetweenTheMarksIsWritten(t *testing.T) {
 		t.Errorf("a part without marks: %v, want errMarks", err)
 	}
 }
+
+func TestWithoutTargets(t *testing.T) {
+	t.Parallel()
+	plain := Table("Other.", [][]string{{"a", "b", "c"}, {"1", "2", "3"}})
+	text := Table("Caption.", [][]string{{"measure", TargetColumn, "pairs"}, {"speed", "met", "10"}}) + TargetLine + "met.\n\n" + plain
+	want := Table("Caption.", [][]string{{"measure", "pairs"}, {"speed", "10"}}) + "\n" + plain
+	if got := withoutTargets(text); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}

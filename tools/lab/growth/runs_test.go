@@ -15,10 +15,10 @@ import (
 // ofRuns are inputs of a run while it goes on.
 func ofRuns() []input {
 	return []input{
-		{name: "messages, of which one never comes to an end", usual: 100_000, keeps: 1, begin: run(0)},
-		{name: "messages, of which one in a hundred is parked", usual: 100_000, keeps: 4, begin: run(100)},
-		{name: "retries under way, looked at ten times a second", usual: 500_000, keeps: 40, begin: retries},
-		{name: "seconds of a run with faults, by their samples", usual: 36_000, keeps: 300, begin: samples},
+		{name: "messages, one of them never settled", usual: 100_000, keeps: 1, begin: run(0)},
+		{name: "messages, 1 % of them parked", usual: 100_000, keeps: 4, begin: run(100)},
+		{name: "pending retries, sampled ten times a second", usual: 500_000, keeps: 40, begin: retries},
+		{name: "seconds of samples in a run with faults", usual: 36_000, keeps: 300, begin: samples},
 		{name: "seconds of a run on the live page", usual: 36_000, keeps: 1, begin: livePage},
 	}
 }

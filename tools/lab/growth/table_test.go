@@ -29,6 +29,6 @@ func (in *input) cells(usual, more cost, ratios []float64, excess string) []stri
 func writeTable(t *testing.T, rows [][]string) {
 	t.Helper()
 	caption := fmt.Sprintf("Measured on %s with %d CPUs and %s.", time.Now().UTC().Format(time.DateOnly), runtime.NumCPU(), runtime.Version())
-	head := []string{"input", "usual size", "CPU time for ten times that (95 % interval)", "pairs", "MB kept at both sizes", "targets"}
+	head := []string{"input", "typical size", "CPU time at ten times the size (95 % interval)", "pairs", "MB retained at both sizes", evidence.TargetColumn}
 	check(t, evidence.WritePart(filepath.Join("../../..", evidence.Page), "growth", evidence.Table(caption, append([][]string{head}, rows...))))
 }

@@ -19,10 +19,10 @@ const (
 	megabyte       = 1e6
 )
 
-// memory measures the memory of a run of ten million messages. It is flat if the level of the last million is near that of the second. Of a lead it
-// measures that of a hundred million, one in a thousand of which is parked.
-func memory(ctx context.Context, o options) (table string, complete bool, err error) {
-	all := []benchmark{
+// memoryBenchmarks measure a run of ten million messages, whose memory is flat if the last million
+// needs about as much as the second, and a lead instance with a hundred million.
+func memoryBenchmarks() []benchmark {
+	return []benchmark{
 		{
 			name: "memory", sides: []side{{"run", measureMemory}},
 			rows: []row{
@@ -35,6 +35,10 @@ func memory(ctx context.Context, o options) (table string, complete bool, err er
 		},
 		leadMemory(),
 	}
+}
+
+func memory(ctx context.Context, o options) (table string, complete bool, err error) {
+	all := memoryBenchmarks()
 	measured, err := measureAll(ctx, o, all, 1)
 	if err != nil {
 		return "", false, err

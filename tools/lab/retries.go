@@ -124,7 +124,7 @@ func retryTable(sides []side, measured *record) string {
 			lines[i+1] = append(lines[i+1], retryCell(f.format, values[i], values[0], len(measured.Turns)))
 		}
 	}
-	return evidence.Table(fmt.Sprintf("%s Median, minimum and maximum of %d runs. **Bold** differs significantly from the first row.",
+	return evidence.Table(fmt.Sprintf("%s Median, minimum and maximum of %d runs. **Bold**: no overlap with the first row.",
 		measured.Measured, len(measured.Turns)), lines)
 }
 

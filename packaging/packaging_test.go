@@ -1,4 +1,5 @@
-// Package packaging has the scripts that install and pack spillway. Its tests run them on the binary that `make build` made.
+// Package packaging holds the scripts that install and package spillway. Its tests run them on the
+// binary from `make build`.
 package packaging
 
 import (
@@ -19,7 +20,7 @@ import (
 
 const binary = "../bin/spillway"
 
-// run runs a command with additional variables and returns what it says.
+// run runs a command with additional environment variables and returns its output.
 func run(t *testing.T, environment []string, name string, args ...string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), name, args...)
@@ -31,7 +32,7 @@ func run(t *testing.T, environment []string, name string, args ...string) string
 	return string(out)
 }
 
-// files returns the files of a folder by name.
+// files returns the contents of a directory's files by name.
 func files(t *testing.T, dir string) map[string][]byte {
 	t.Helper()
 	found := must.Get(os.ReadDir(dir))(t)
@@ -42,10 +43,10 @@ func files(t *testing.T, dir string) map[string][]byte {
 	return all
 }
 
-// maxBytes is what a package may have.
+// maxBytes is the maximum size of a package.
 const maxBytes = 25e6
 
-func TestPackagesHoldEverythingAndAreTheSameAgain(t *testing.T) {
+func TestPackages_completeAndReproducible(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("make test-all: long scenarios")
@@ -82,7 +83,7 @@ func TestPackagesHoldEverythingAndAreTheSameAgain(t *testing.T) {
 	}
 }
 
-func TestWhatIsInstalledCanBeTakenAway(t *testing.T) {
+func TestUninstall_removesInstalledFiles(t *testing.T) {
 	t.Parallel()
 	to := t.TempDir()
 	place := []string{"DESTDIR=" + to, "PREFIX=/opt/x"}
@@ -123,7 +124,7 @@ func checkManual(t *testing.T, prefix string) {
 	}
 }
 
-// checkLicences holds the text that comes with the binary to the modules inside.
+// checkLicences checks that the shipped licence texts cover the modules in the binary.
 func checkLicences(t *testing.T, texts string) {
 	t.Helper()
 	info := must.Get(buildinfo.ReadFile(binary))(t)
@@ -139,18 +140,19 @@ func checkLicences(t *testing.T, texts string) {
 	}
 }
 
-// TestWithoutDpkgThereIsTheArchive unpacks it, too, and takes everything away again. The licence of every module inside has to be there.
-func TestWithoutDpkgThereIsTheArchive(t *testing.T) {
+// The test also unpacks and uninstalls the archive, which must hold the licence of every linked
+// module.
+func TestPackage_buildsArchiveWithoutDpkg(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("make test-all: long scenarios")
 	}
 	programs, made, to := t.TempDir(), t.TempDir(), t.TempDir()
 	for _, dir := range filepath.SplitList(os.Getenv("PATH")) {
-		found, _ := os.ReadDir(dir) // a folder of PATH need not exist
+		found, _ := os.ReadDir(dir) // a directory in PATH need not exist
 		for _, program := range found {
 			if !strings.HasPrefix(program.Name(), "dpkg") {
-				_ = os.Symlink(filepath.Join(dir, program.Name()), filepath.Join(programs, program.Name())) // the first of a name counts
+				_ = os.Symlink(filepath.Join(dir, program.Name()), filepath.Join(programs, program.Name())) // the first program of a name wins
 			}
 		}
 	}
@@ -168,12 +170,12 @@ func TestWithoutDpkgThereIsTheArchive(t *testing.T) {
 	}
 }
 
-// TestAMachineThatLacksSomethingIsToldWhat runs tools/needs.sh where only some programs are.
-func TestAMachineThatLacksSomethingIsToldWhat(t *testing.T) {
+// The test runs tools/needs.sh with only some programs in PATH.
+func TestNeeds_namesMissingPrograms(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
-		programs map[string]string // made up, by name
-		want     string            // "" where nothing is lacking
+		programs map[string]string // fake programs, by name
+		want     string            // "" if nothing is missing
 	}{
 		"no Go":                {nil, "https://go.dev/dl/"},
 		"a Go that is too old": {map[string]string{"go": "echo go version go1.19.8 linux/amd64"}, "too old: go1.19.8"},
@@ -192,7 +194,7 @@ func TestAMachineThatLacksSomethingIsToldWhat(t *testing.T) {
 			}
 			maps.Copy(made, row.programs)
 			for program, text := range made {
-				_ = os.Remove(filepath.Join(path, program)) // the real one, if it is there
+				_ = os.Remove(filepath.Join(path, program)) // the real one, if installed
 				writeProgram(t, filepath.Join(path, program), "#!"+filepath.Join(path, "bash")+"\n"+text+"\n")
 			}
 			cmd := exec.CommandContext(t.Context(), "../tools/needs.sh")
@@ -205,8 +207,9 @@ func TestAMachineThatLacksSomethingIsToldWhat(t *testing.T) {
 	}
 }
 
-// writeProgram writes a script. Nothing is started meanwhile: a child would have the file open for writing until it has become its own program, and
-// for as long the kernel refuses to start the script (ETXTBSY).
+// writeProgram writes a script while no process is being started. A forked child would hold the
+// file open for writing until its exec, and until then the kernel refuses to run the script
+// (ETXTBSY).
 func writeProgram(t *testing.T, path, text string) {
 	t.Helper()
 	syscall.ForkLock.RLock()

@@ -15,9 +15,10 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestOtherSystemsHaveEveryName looks at the files that Linux does not compile: they must use nothing that only Linux has, and give each type
-// the methods that it has there. A build for another system shows more, and takes a minute: `GOOS=darwin go build ./cmd/spillway`.
-func TestOtherSystemsHaveEveryName(t *testing.T) {
+// TestOtherSystems_declareEveryName parses the files that Linux does not compile. They must use no
+// Linux-only names, and give each type the methods that it has on Linux. A cross build finds more,
+// but takes a minute: `GOOS=darwin go build ./cmd/spillway`.
+func TestOtherSystems_declareEveryName(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("../../internal/*/*_other.go")
 	deeper, deeperErr := filepath.Glob("../../internal/*/*/*_other.go")
@@ -43,11 +44,11 @@ func TestOtherSystemsHaveEveryName(t *testing.T) {
 	}
 }
 
-// names are those of one package on one system.
+// names holds the identifiers of one package on one operating system.
 type names struct {
 	declared map[string]bool     // "Type.Method" for methods
-	embedded map[string][]string // types of the package in each type, which takes their methods over
-	used     map[string]string   // that their own file does not declare, with its path
+	embedded map[string][]string // the package's types embedded in each type, whose methods are promoted
+	used     map[string]string   // not declared in the file that uses them, with that file's path
 }
 
 func (n *names) has(ofType, method string) bool {

@@ -90,7 +90,7 @@ func fileExists(path string) bool {
 
 // reportAnswer renders the saved answer of search, plan, compare or gate.
 func (a *app) reportAnswer(dir string, f *reportFlags) error {
-	answer, err := reading(a, func() (*report.Answer, error) { return report.ReadAnswer(dir) })
+	answer, err := interruptible(a, func() (*report.Answer, error) { return report.ReadAnswer(dir) })
 	if err == nil {
 		err = a.writeAnswer(answer, dir, f)
 	}

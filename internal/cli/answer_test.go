@@ -18,7 +18,7 @@ func passedGate() *gate.Answer {
 	return &gate.Answer{Command: "gate", Status: gate.Pass, Headline: "PASS  mine: no regression"}
 }
 
-func TestSaveAnswerMasksSecrets(t *testing.T) {
+func TestSaveAnswer_masksSecrets(t *testing.T) {
 	t.Parallel()
 	const password = `hunter2<&>"hunter2`
 	secrets, answer, dir := &secret.Set{}, passedGate(), filepath.Join(t.TempDir(), "new")
@@ -32,7 +32,7 @@ func TestSaveAnswerMasksSecrets(t *testing.T) {
 	}
 }
 
-func TestSaveAnswerReplacesOnlyItsOwnFiles(t *testing.T) {
+func TestSaveAnswer_replacesOnlyItsOwnFiles(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{report.FileAnswer, result.FileReport} {
 		dir := t.TempDir()
@@ -47,7 +47,7 @@ func TestSaveAnswerReplacesOnlyItsOwnFiles(t *testing.T) {
 	}
 }
 
-func TestReportRendersAnAnswer(t *testing.T) {
+func TestReport_rendersAnswer(t *testing.T) {
 	t.Parallel()
 	dir, elsewhere := t.TempDir(), filepath.Join(t.TempDir(), "page.html")
 	page := must.Get(saveAnswer(t.Context(), dir, passedGate()))(t)
@@ -71,7 +71,7 @@ func TestReportRendersAnAnswer(t *testing.T) {
 	}
 }
 
-func TestReportSaysWhatToDoWithADirectoryWithoutAPage(t *testing.T) {
+func TestReport_advisesOnDirectoryWithoutPage(t *testing.T) {
 	t.Parallel()
 	directory := func(files ...string) string {
 		dir := t.TempDir()

@@ -14,7 +14,7 @@ import (
 )
 
 // uriBroker returns the broker that the --uri schemes indicate, or "".
-func (f *serverFlags) named() string {
+func (f *serverFlags) uriBroker() string {
 	if f == nil {
 		return ""
 	}
@@ -22,20 +22,20 @@ func (f *serverFlags) named() string {
 }
 
 // broker is like uriBroker, but defaults to RabbitMQ.
-func (f *serverFlags) broker() string { return cmp.Or(f.named(), profile.BrokerRabbitMQ) }
+func (f *serverFlags) broker() string { return cmp.Or(f.uriBroker(), profile.BrokerRabbitMQ) }
 
 // resolveBroker returns the value of --broker, or "" if --set chooses the broker, or else the
 // broker of --uri. The command line overrides $SPILLWAY_BROKER.
-func (f *serverFlags) brokerOr(named string, sets []string) string {
+func (f *serverFlags) resolveBroker(named string, sets []string) string {
 	switch {
 	case named != "" && f.variable("broker") == "":
 		return named
 	case slices.ContainsFunc(sets, func(set string) bool { return strings.HasPrefix(set, "broker=") }):
 		return ""
-	case named != "" && !f.typed("uri"):
+	case named != "" && !f.explicit("uri"):
 		return named
 	default:
-		return f.named()
+		return f.uriBroker()
 	}
 }
 
@@ -43,16 +43,16 @@ func (f *serverFlags) brokerOr(named string, sets []string) string {
 // environment has addresses of several brokers: $SPILLWAY_URI, and per-broker variables such as
 // $SPILLWAY_JETSTREAM. An address of another broker is ignored there, but is an error in --uri.
 func (a *app) forBroker(f serverFlags, name string) (serverFlags, error) {
-	is := f.named()
+	is := f.uriBroker()
 	if is == name || is == "" && len(f.uris) > 0 { // the driver rejects an unknown scheme later
 		return f, nil
 	}
-	if f.typed("uri") {
+	if f.explicit("uri") {
 		return f, usageError(fmt.Errorf("%w: --uri is an address of %s, but the broker is %s; change one of them", errFlag, is, name))
 	}
 	f.uris = nil
 	if variable := variablePrefix + strings.ToUpper(name); a.getenv(variable) != "" {
-		f.uris, f.own = splitList(a.getenv(variable)), variable
+		f.uris, f.uriVariable = splitList(a.getenv(variable)), variable
 	}
 	return f, nil
 }
@@ -65,15 +65,15 @@ func (a *app) login(f *serverFlags) (username, password, credentials string, err
 	}
 	username, credentials = f.username, f.credentials
 	own := userIn(f.uris)
-	_, whole := own.Password()
-	counts, other := own != nil && (f.own != "" || f.typed("uri")), f.typed("username") || f.typed("password-file")
-	if counts && !f.typed("username") {
+	_, hasPassword := own.Password()
+	counts, other := own != nil && (f.uriVariable != "" || f.explicit("uri")), f.explicit("username") || f.explicit("password-file")
+	if counts && !f.explicit("username") {
 		username = ""
 	}
-	if counts && !other && (whole || f.own != "") {
+	if counts && !other && (hasPassword || f.uriVariable != "") {
 		password = ""
 	}
-	if (counts || other) && !f.typed("credentials") {
+	if (counts || other) && !f.explicit("credentials") {
 		credentials = ""
 	}
 	return username, password, credentials, nil
@@ -84,7 +84,7 @@ func (a *app) login(f *serverFlags) (username, password, credentials string, err
 func (a *app) managementOf(f *serverFlags) []string {
 	there := hostsOf(splitList(a.getenv(variablePrefix + "URI")))
 	same := func(host string) bool { return slices.Contains(there, host) }
-	if f.variable("management") != "" && f.typed("uri") && len(there) > 0 && !slices.ContainsFunc(hostsOf(f.uris), same) {
+	if f.variable("management") != "" && f.explicit("uri") && len(there) > 0 && !slices.ContainsFunc(hostsOf(f.uris), same) {
 		return nil
 	}
 	return f.management
@@ -114,29 +114,29 @@ func userIn(uris []string) *url.Userinfo {
 }
 
 // openBroker returns the broker at an address. Errors name the flag or variable at fault.
-func (f *serverFlags) openGiven(a open.Address) (admin.Broker, error) {
+func (f *serverFlags) openBroker(a open.Address) (admin.Broker, error) {
 	b, err := open.Broker(a)
 	if err == nil {
 		return b, nil
 	}
-	place := f.place("uri")
+	place := f.origin("uri")
 	switch {
 	case errors.Is(err, open.ErrManagement):
-		place = f.place("management")
+		place = f.origin("management")
 	case errors.Is(err, open.ErrCredentials):
-		place = f.place("credentials")
+		place = f.origin("credentials")
 	case errors.Is(err, admin.ErrBadTLS):
-		place = cmp.Or(f.tlsPlaces(), place)
+		place = cmp.Or(f.tlsOrigins(), place)
 	}
 	return nil, usageError(fmt.Errorf("%s: %w", place, err))
 }
 
 // tlsOrigins names the flags and variables that hold TLS settings, or returns "" if there are none.
-func (f *serverFlags) tlsPlaces() string {
+func (f *serverFlags) tlsOrigins() string {
 	var places []string
 	for _, one := range [][2]string{{"tls-ca", f.tls.CAFile}, {"tls-cert", f.tls.CertFile}, {"tls-key", f.tls.KeyFile}, {"tls-server-name", f.tls.ServerName}} {
 		if one[1] != "" {
-			places = append(places, f.place(one[0]))
+			places = append(places, f.origin(one[0]))
 		}
 	}
 	return strings.Join(places, ", ")

@@ -17,38 +17,38 @@ import (
 	"spillway/profiles"
 )
 
-func TestALoginForOneBrokerIsNotToldToAnother(t *testing.T) {
+func TestLogin_isNotSentToAnotherBroker(t *testing.T) {
 	t.Parallel()
 	variables := map[string]string{"SPILLWAY_JETSTREAM": "nats://own:secret@127.0.0.1:4222", "SPILLWAY_PASSWORD": "of-rabbitmq"}
 	a := &app{getenv: func(name string) string { return variables[name] }}
 	f := must.Get(a.forBroker(serverFlags{username: "of-rabbitmq"}, profile.BrokerJetStream))(t)
-	given, err := a.given(f, &profile.Profile{Broker: profile.BrokerJetStream})
-	if at := given.Broker; err != nil || len(at.URIs) != 1 || at.Username != "" || at.Password != "" {
+	external, err := a.externalServers(f, &profile.Profile{Broker: profile.BrokerJetStream})
+	if at := external.Broker; err != nil || len(at.URIs) != 1 || at.Username != "" || at.Password != "" {
 		t.Errorf("%v: a user %q with a password of %d bytes is told to NATS", err, at.Username, len(at.Password))
 	}
 }
 
-func TestDoctorReportsAnAddressThatIsNone(t *testing.T) {
+func TestDoctor_reportsInvalidAddress(t *testing.T) {
 	t.Parallel()
-	code, out, _ := runCommand(t, "", "doctor", "--uri", "amqp://"+closed(t), "--management", "localhost:15672", "--postgres", "postgres://"+closed(t)+"/d")
+	code, out, _ := runCommand(t, "", "doctor", "--uri", "amqp://"+closedAddress(t), "--management", "localhost:15672", "--postgres", "postgres://"+closedAddress(t)+"/d")
 	if code != result.ExitEnvironment || !strings.Contains(out, "--management") {
 		t.Errorf("exit %d, want %d and a line about --management in\n%s", code, result.ExitEnvironment, out)
 	}
 }
 
-func TestTheBrokerIsTheOneThatIsNamedOrElseThatOfTheAddress(t *testing.T) {
+func TestBroker_defaultsToURIScheme(t *testing.T) {
 	t.Parallel()
 	source := must.Get(profiles.Get("steady"))(t)
 	named := filepath.Join(t.TempDir(), "named.yaml")
 	must.Do(t, os.WriteFile(named, append(source.Data, "\nbroker: rabbitmq\n"...), 0o644))
-	rabbit, nats := "amqp://guest@"+closed(t), "nats://"+closed(t)
+	rabbit, nats := "amqp://guest@"+closedAddress(t), "nats://"+closedAddress(t)
 	const other = "SPILLWAY_JETSTREAM"
 	for name, row := range map[string]struct {
 		profile, uri string
 		variables    map[string]string
 		sets         []string
 		code         int
-		want         string // in what is said: where nobody answered, or why nobody was asked
+		want         string // in the output: the unreachable address, or why no connection was tried
 	}{
 		"that of --uri":              {"steady", nats, nil, nil, result.ExitEnvironment, nats},
 		"the same with TLS":          {"steady", "tls" + nats[4:], nil, nil, result.ExitEnvironment, "tls" + nats[4:]},
@@ -60,8 +60,8 @@ func TestTheBrokerIsTheOneThatIsNamedOrElseThatOfTheAddress(t *testing.T) {
 		"another than that of a set": {"steady", nats, nil, []string{"--set", "broker=rabbitmq"}, result.ExitUsage, "and broker is rabbitmq"},
 		"typed, beside a variable":   {"steady", rabbit, map[string]string{other: nats}, []string{"--broker", "jetstream"}, result.ExitUsage, "and broker is jetstream"},
 		"typed, beside a broker":     {"steady", nats, map[string]string{"SPILLWAY_BROKER": "rabbitmq"}, nil, result.ExitEnvironment, nats},
-		"typed, of another scheme":   {"steady", "sqs+http://" + closed(t), nil, []string{"--broker", "kafka"}, result.ExitUsage, "--uri is an address of sqs, and broker is kafka"},
-		"typed, and of none":         {"steady", "http://" + closed(t), nil, []string{"--broker", "sqs"}, result.ExitUsage, "not the address of an SQS service"},
+		"typed, of another scheme":   {"steady", "sqs+http://" + closedAddress(t), nil, []string{"--broker", "kafka"}, result.ExitUsage, "--uri is an address of sqs, and broker is kafka"},
+		"typed, and of none":         {"steady", "http://" + closedAddress(t), nil, []string{"--broker", "sqs"}, result.ExitUsage, "not the address of an SQS service"},
 	} {
 		args := append([]string{row.profile}, row.sets...)
 		if row.uri != "" {
@@ -73,25 +73,27 @@ func TestTheBrokerIsTheOneThatIsNamedOrElseThatOfTheAddress(t *testing.T) {
 	}
 }
 
-// runIn calls "run" in an environment that names a database, too. It has to end before the run does.
+// runIn calls "run" in an environment that also names a database. The command must fail before the
+// run starts.
 func runIn(t *testing.T, variables map[string]string, args ...string) error {
 	t.Helper()
-	all := map[string]string{"SPILLWAY_POSTGRES": "postgres://" + closed(t) + "/d"}
+	all := map[string]string{"SPILLWAY_POSTGRES": "postgres://" + closedAddress(t) + "/d"}
 	maps.Copy(all, variables)
 	return callIn(t, all, append([]string{"run", "-o", filepath.Join(t.TempDir(), "run")}, args...)...)
 }
 
 func callIn(t *testing.T, variables map[string]string, args ...string) error {
 	t.Helper()
-	var said strings.Builder
-	a := &app{stdout: &said, stderr: &said, getenv: func(name string) string { return variables[name] }, files: load.Files{}}
+	var output strings.Builder
+	a := &app{stdout: &output, stderr: &output, getenv: func(name string) string { return variables[name] }, files: load.Files{}}
 	root := a.newRoot()
 	root.SetArgs(args)
 	return root.ExecuteContext(t.Context())
 }
 
-// TestASettingThatIsTypedWinsOverTheVariableOfAFlag has variables that would be refused, and something else to refuse after them.
-func TestASettingThatIsTypedWinsOverTheVariableOfAFlag(t *testing.T) {
+// Each variable is invalid. The expected error comes from a later check, which shows that the
+// variable was ignored.
+func TestSetFlag_overridesFlagVariable(t *testing.T) {
 	t.Parallel()
 	for variable, row := range map[string]struct {
 		value, want string
@@ -109,20 +111,20 @@ func TestASettingThatIsTypedWinsOverTheVariableOfAFlag(t *testing.T) {
 	}
 }
 
-func TestALabelThatIsTypedAsASettingWinsOverTheEnvironment(t *testing.T) {
+func TestSetFlag_overridesLabelVariable(t *testing.T) {
 	t.Parallel()
 	p := &profile.Profile{Labels: map[string]string{"a": "typed"}}
 	for set, want := range map[string]string{"labels.a=typed": "b=2", "labels={a: typed}": "b=2", "load.rate=5": "a=1,b=2"} {
-		_, f := read(t, map[string]string{"SPILLWAY_LABEL": "a=1,b=2"}, "--set", set)
+		_, f := parseServerFlags(t, map[string]string{"SPILLWAY_LABEL": "a=1,b=2"}, "--set", set)
 		run := runFlags{servers: *f, sets: []string{set}, export: exportFlags{labels: map[string]string{"a": "1", "b": "2"}}}
-		if got := labelFlag(run.givenLabels(p)); got.String() != want {
+		if got := labelFlag(run.labelOverrides(p)); got.String() != want {
 			t.Errorf("--set %s: labels %s, want %s", set, got.String(), want)
 		}
 	}
 }
 
-// read returns the flags of a command line in an environment.
-func read(t *testing.T, variables map[string]string, args ...string) (*app, *serverFlags) {
+// parseServerFlags parses a command line in an environment.
+func parseServerFlags(t *testing.T, variables map[string]string, args ...string) (*app, *serverFlags) {
 	t.Helper()
 	a, f := &app{getenv: func(name string) string { return variables[name] }}, &serverFlags{}
 	cmd := &cobra.Command{Use: "run", RunE: func(cmd *cobra.Command, _ []string) error { return a.applyEnvironment(cmd) }}
@@ -135,7 +137,7 @@ func read(t *testing.T, variables map[string]string, args ...string) (*app, *ser
 	return a, f
 }
 
-func TestABrokerThatIsTypedWinsOverTheEnvironment(t *testing.T) {
+func TestBroker_commandLineOverridesEnvironment(t *testing.T) {
 	t.Parallel()
 	variables := map[string]string{"SPILLWAY_BROKER": "jetstream", "SPILLWAY_URI": "nats://h"}
 	for name, row := range map[string]struct {
@@ -147,14 +149,14 @@ func TestABrokerThatIsTypedWinsOverTheEnvironment(t *testing.T) {
 		"--set":         {nil, []string{"broker=rabbitmq"}, ""},
 		"--uri":         {[]string{"--uri", "amqp://h"}, nil, "rabbitmq"},
 	} {
-		_, f := read(t, variables, row.args...)
-		if got := f.brokerOr(f.flags.Lookup("broker").Value.String(), row.sets); got != row.want {
+		_, f := parseServerFlags(t, variables, row.args...)
+		if got := f.resolveBroker(f.flags.Lookup("broker").Value.String(), row.sets); got != row.want {
 			t.Errorf("%s: %q, want %q", name, got, row.want)
 		}
 	}
 }
 
-func TestALoginThatIsTypedWinsOverTheEnvironment(t *testing.T) {
+func TestLogin_commandLineOverridesEnvironment(t *testing.T) {
 	t.Parallel()
 	const there = "amqp://u:p@h"
 	file := filepath.Join(t.TempDir(), "password")
@@ -167,7 +169,7 @@ func TestALoginThatIsTypedWinsOverTheEnvironment(t *testing.T) {
 		"--uri amqp://v:q@h --username w": {"w", "word", ""},
 		"--credentials other":             {"name", "word", "other"},
 	} {
-		a, f := read(t, map[string]string{
+		a, f := parseServerFlags(t, map[string]string{
 			"SPILLWAY_URI": there, "SPILLWAY_USERNAME": "name", "SPILLWAY_PASSWORD": "word", "SPILLWAY_CREDENTIALS": "file",
 		}, strings.Fields(args)...)
 		username, password, credentials, err := a.login(f)
@@ -177,7 +179,7 @@ func TestALoginThatIsTypedWinsOverTheEnvironment(t *testing.T) {
 	}
 }
 
-func TestAManagementAPIInTheEnvironmentIsForTheBrokerThere(t *testing.T) {
+func TestManagementVariable_appliesOnlyToItsBroker(t *testing.T) {
 	t.Parallel()
 	const there, api = "amqp://h", "http://h:1"
 	for _, row := range []struct{ uri, args, want string }{
@@ -187,33 +189,33 @@ func TestAManagementAPIInTheEnvironmentIsForTheBrokerThere(t *testing.T) {
 		{there, "--uri amqp://h:1", "http://h:15672"},
 		{there, "--uri amqp://other", "http://other:15672"},
 		{there, "--uri amqp://other --management http://other:2", "http://other:2"},
-		{"", "--uri amqp://other", api}, // it was said for this one
+		{"", "--uri amqp://other", api}, // set without $SPILLWAY_URI, so it is meant for this broker
 	} {
-		a, f := read(t, map[string]string{"SPILLWAY_URI": row.uri, "SPILLWAY_MANAGEMENT": api}, strings.Fields(row.args)...)
-		s, err := a.given(*f, &profile.Profile{Broker: profile.BrokerRabbitMQ})
+		a, f := parseServerFlags(t, map[string]string{"SPILLWAY_URI": row.uri, "SPILLWAY_MANAGEMENT": api}, strings.Fields(row.args)...)
+		s, err := a.externalServers(*f, &profile.Profile{Broker: profile.BrokerRabbitMQ})
 		if got := strings.Join(s.Broker.Management, " "); err != nil || got != row.want {
 			t.Errorf("$SPILLWAY_URI %q, %q: %q, %v; want %q", row.uri, row.args, got, err, row.want)
 		}
 	}
 }
 
-func TestAnAddressOfAnotherBrokerInTheEnvironmentIsForOtherRuns(t *testing.T) {
+func TestForBroker_ignoresURIVariableOfAnotherBroker(t *testing.T) {
 	t.Parallel()
 	const rabbit = "amqp://h"
-	a, f := read(t, map[string]string{"SPILLWAY_URI": rabbit})
+	a, f := parseServerFlags(t, map[string]string{"SPILLWAY_URI": rabbit})
 	if got, err := a.forBroker(*f, profile.BrokerJetStream); err != nil || len(got.uris) > 0 {
 		t.Errorf("%v, %v; want no address, so that the run starts a server", got.uris, err)
 	}
-	a, f = read(t, nil, "--uri", rabbit)
+	a, f = parseServerFlags(t, nil, "--uri", rabbit)
 	if _, err := a.forBroker(*f, profile.BrokerJetStream); exitCode(err) != result.ExitUsage {
 		t.Errorf("the same typed: %v", err)
 	}
 }
 
-func TestAnErrorNamesThePlaceThatTheValueCameFrom(t *testing.T) {
+func TestServerFlags_errorNamesOriginOfValue(t *testing.T) {
 	t.Parallel()
 	none, bad := "/none/at/all", "no-address"
-	rabbit, nats := "amqp://"+closed(t), "nats://"+closed(t)
+	rabbit, nats := "amqp://"+closedAddress(t), "nats://"+closedAddress(t)
 	for variable, row := range map[string]struct {
 		value string
 		args  []string
@@ -240,13 +242,13 @@ func TestAnErrorNamesThePlaceThatTheValueCameFrom(t *testing.T) {
 	}
 }
 
-func TestADrillIsForTheBrokerOfTheAddressUnlessAnotherIsNamed(t *testing.T) {
+func TestDrill_brokerDefaultsToURIScheme(t *testing.T) {
 	t.Parallel()
-	nats := "nats://" + closed(t)
+	nats := "nats://" + closedAddress(t)
 	for set, want := range map[string]string{"load.rate=10": "skipped", "broker=rabbitmq": "and broker is rabbitmq"} {
-		_, out, said := runCommand(t, "", "drill", "consumer-timeout", "--uri", nats, "--postgres", "postgres://"+closed(t)+"/d", "--set", set, "-o", t.TempDir())
-		if !strings.Contains(out+said, want) {
-			t.Errorf("--set %s: %q is not in\n%s\n%s", set, want, out, said)
+		_, out, errs := runCommand(t, "", "drill", "consumer-timeout", "--uri", nats, "--postgres", "postgres://"+closedAddress(t)+"/d", "--set", set, "-o", t.TempDir())
+		if !strings.Contains(out+errs, want) {
+			t.Errorf("--set %s: %q is not in\n%s\n%s", set, want, out, errs)
 		}
 	}
 }

@@ -42,7 +42,7 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	root := a.newRoot()
 	root.SetArgs(args)
 	err := out.finish(root.ExecuteContext(ctx))
-	if errors.Is(err, errCutShort) {
+	if errors.Is(err, errAborted) {
 		return result.ExitInterrupted
 	}
 	if e, is := errors.AsType[*exitError](err); err != nil && (!is || e.err != nil) {
@@ -94,33 +94,33 @@ Exit codes:
 	addCommandGroup(root, "Inspect and export results", a.newReport(), a.newExplain(), a.newPush(), a.newDashboards())
 	addCommandGroup(root, "Set up and operate", a.newProfile(), a.newStack(), a.newDoctor(), a.newRedrive())
 	root.AddCommand(a.newVersion(), a.newMan())
-	a.finish(root)
+	a.configure(root)
 	return root
 }
 
 // errUnknownCommand is returned for an unknown subcommand.
-var errUnknownVerb = errors.New("unknown command")
+var errUnknownCommand = errors.New("unknown command")
 
 // configure applies the shared behaviour to all commands: command-line mistakes are usage errors
 // with a suggestion, flags can be set in the environment, and a parent command without arguments
 // prints its help.
-func (a *app) finish(root *cobra.Command) {
+func (a *app) configure(root *cobra.Command) {
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
 	root.SetFlagErrorFunc(flagError)
 	root.SetUsageFunc(printUsage)
-	a.finishVerb(root)
+	a.configureCommand(root)
 }
 
-func (a *app) finishVerb(cmd *cobra.Command) {
+func (a *app) configureCommand(cmd *cobra.Command) {
 	for _, child := range cmd.Commands() {
-		a.finishVerb(child)
+		a.configureCommand(child)
 	}
 	if cmd.HasSubCommands() {
 		if !cmd.Runnable() {
 			cmd.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
 		}
-		cmd.Args = knownVerb
+		cmd.Args = rejectUnknownCommand
 		return
 	}
 	if cmd.Args != nil {
@@ -150,7 +150,7 @@ func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 
 // rejectUnknownCommand is the Args check of parent commands, where any argument is an unknown
 // subcommand.
-func knownVerb(cmd *cobra.Command, args []string) error {
+func rejectUnknownCommand(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
@@ -164,7 +164,7 @@ func knownVerb(cmd *cobra.Command, args []string) error {
 	if near := profile.Suggest(args[0], names); near != "" {
 		advice = fmt.Sprintf("did you mean %q?", near)
 	}
-	return usageError(fmt.Errorf("%w %q for %q; %s", errUnknownVerb, args[0], cmd.CommandPath(), advice))
+	return usageError(fmt.Errorf("%w %q for %q; %s", errUnknownCommand, args[0], cmd.CommandPath(), advice))
 }
 
 // flagError marks a flag error as a usage error, with a suggestion for an unknown flag.

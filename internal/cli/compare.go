@@ -68,19 +68,19 @@ func (a *app) compare(cmd *cobra.Command, args []string, f *compareFlags) error 
 			return usageError(fmt.Errorf("--metric: %w", err))
 		}
 	}
-	folders := args
+	dirs := args
 	if f.run {
 		var err error
-		if folders, err = a.comparePairs(cmd, args, f, o.Metrics); err != nil {
+		if dirs, err = a.comparePairs(cmd, args, f, o.Metrics); err != nil {
 			return err
 		}
 	}
 	var all []*compare.Comparison
-	verdict := onlyReading(a, func() (err error) {
-		all, err = compareFolders(folders, f.metrics, o)
+	verdict := interruptibleErr(a, func() (err error) {
+		all, err = compareDirs(dirs, f.metrics, o)
 		return err
 	})
-	if errors.Is(verdict, errCutShort) || len(all) == 0 {
+	if errors.Is(verdict, errAborted) || len(all) == 0 {
 		return verdict
 	}
 	next := inspect(all[len(all)-1])
@@ -92,14 +92,14 @@ func (a *app) compare(cmd *cobra.Command, args []string, f *compareFlags) error 
 
 // compareDirs compares the runs in each directory with those in the first. On error it still
 // returns the comparisons made so far.
-func compareFolders(folders, metrics []string, o compare.Options) (all []*compare.Comparison, err error) {
-	first, err := loadSide(folders[0])
+func compareDirs(dirs, metrics []string, o compare.Options) (all []*compare.Comparison, err error) {
+	first, err := loadSide(dirs[0])
 	if err != nil {
 		return nil, err
 	}
 	broke := false
 	var tooFew error
-	for _, path := range folders[1:] {
+	for _, path := range dirs[1:] {
 		other, err := loadSide(path)
 		if err != nil {
 			return all, err
@@ -109,14 +109,14 @@ func compareFolders(folders, metrics []string, o compare.Options) (all []*compar
 		if err == nil || len(c.Broken) > 0 { // report broken guarantees even if nothing is comparable
 			all = append(all, c)
 		}
-		if err := cmp.Or(err, noData(c, metrics)); err != nil {
-			return all, comparedError(err, broke)
+		if err := cmp.Or(err, checkMetricData(c, metrics)); err != nil {
+			return all, compareExit(err, broke)
 		}
-		if words := c.TooFew(); words != "" {
-			tooFew = fmt.Errorf("%w: %s", errUndecided, words)
+		if reason := c.TooFew(); reason != "" {
+			tooFew = fmt.Errorf("%w: %s", errUndecided, reason)
 		}
 	}
-	return all, comparedError(tooFew, broke)
+	return all, compareExit(tooFew, broke)
 }
 
 func (a *app) printComparisons(ctx context.Context, all []*compare.Comparison, next followUp, f *pairFlags) (err error) {
@@ -127,12 +127,12 @@ func (a *app) printComparisons(ctx context.Context, all []*compare.Comparison, n
 			err = errors.Join(err, c.Text(a.stdout))
 		}
 	}
-	return errors.Join(err, a.endAnswer(ctx, f.out, answer, next, f.json))
+	return errors.Join(err, a.finishAnswer(ctx, f.out, answer, next, f.json))
 }
 
 // compareExit attaches the exit code to the error of a comparison. A broken guarantee takes
 // precedence.
-func comparedError(err error, broke bool) error {
+func compareExit(err error, broke bool) error {
 	switch {
 	case broke:
 		return &exitError{result.ExitBroken, err}
@@ -144,7 +144,7 @@ func comparedError(err error, broke bool) error {
 }
 
 // comparePairs runs two profiles in pairs and returns the directories of both sides.
-func (a *app) comparePairs(cmd *cobra.Command, args []string, f *compareFlags, metrics []compare.Metric) (folders []string, err error) {
+func (a *app) comparePairs(cmd *cobra.Command, args []string, f *compareFlags, metrics []compare.Metric) (dirs []string, err error) {
 	if len(args) != 2 {
 		return nil, usageError(fmt.Errorf("%w: --run takes two profiles, not %d", errFlag, len(args)))
 	}
@@ -160,10 +160,10 @@ func (a *app) comparePairs(cmd *cobra.Command, args []string, f *compareFlags, m
 	}
 	settings := map[string]string{compare.A: "a: " + args[0], compare.B: "b: " + args[1]}
 	err = a.runPairs(cmd.Context(), &f.pairs, "compare", profiles, settings, func(s *compare.Series) error {
-		folders = []string{s.Folder(compare.A), s.Folder(compare.B)}
+		dirs = []string{s.Folder(compare.A), s.Folder(compare.B)}
 		return s.Go(cmd.Context())
 	})
-	return folders, err
+	return dirs, err
 }
 
 // loadSide loads the runs in a directory. A missing or empty directory is a usage error; unreadable
@@ -186,7 +186,7 @@ var (
 )
 
 // checkMetricData returns an error if a run lacks an explicitly requested metric.
-func noData(c *compare.Comparison, asked []string) error {
+func checkMetricData(c *compare.Comparison, asked []string) error {
 	for _, row := range c.Rows {
 		if len(asked) > 0 && row.NoData != "" {
 			return fmt.Errorf("%s %w: %s", row.Metric.Path, errNoData, row.NoData)

@@ -21,7 +21,7 @@ func runDashboards(dir string) (string, error) {
 	return out.String(), err
 }
 
-func TestDashboardsWritesAndReplacesFiles(t *testing.T) {
+func TestDashboards_writesAndReplacesFiles(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "new", "grafana")
 	must.Get(runDashboards(dir))(t)
@@ -39,7 +39,7 @@ func TestDashboardsWritesAndReplacesFiles(t *testing.T) {
 	}
 }
 
-func TestDashboardsRejectsInvalidDirectory(t *testing.T) {
+func TestDashboards_rejectsInvalidDirectory(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "file")
 	must.Do(t, os.WriteFile(file, nil, 0o644))

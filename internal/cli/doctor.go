@@ -30,7 +30,7 @@ type check struct {
 }
 
 // required returns a check of something that a run needs.
-func found(area, name string, ok bool, detail, fix string) check {
+func required(area, name string, ok bool, detail, fix string) check {
 	if ok {
 		return check{area, name, checkOK, detail, ""}
 	}
@@ -38,7 +38,7 @@ func found(area, name string, ok bool, detail, fix string) check {
 }
 
 // requiredIf downgrades a failed check to a note unless needed is true.
-func (c check) optional(needed bool) check {
+func (c check) requiredIf(needed bool) check {
 	if c.Condition == checkMissing && !needed {
 		c.Condition = checkNote
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // runSchemaPrefix starts the name of every schema and database of a run.
-const schemasOfRuns = "spillway_"
+const runSchemaPrefix = "spillway_"
 
 // runName matches the run id (see newRunID) after the prefix of a virtual host or schema. Other
 // names with the same prefix are not leftovers.
@@ -20,7 +20,7 @@ var runName = regexp.MustCompile(`^(\d{8}t\d{6})-[0-9a-f]{4}$`)
 
 // minLeftoverAge is the age from which a run without connections counts as finished. The broker
 // lists a connection at most 5 s after it opens, and a run connects well within the remainder.
-const youngest = time.Minute
+const minLeftoverAge = time.Minute
 
 // leftovers are the resources that finished runs left on the servers.
 type leftovers struct {
@@ -34,16 +34,16 @@ func (d *diagnosis) leftovers(ctx context.Context, certain bool) (leftovers, err
 	var gone leftovers
 	var err error
 	if d.broker != nil && !d.isMissing("broker") {
-		old := func(id string) bool { return oldRun(id, time.Now()) }
+		old := func(id string) bool { return isOldRun(id, time.Now()) }
 		if gone.atBroker, err = d.broker.Leftovers(ctx, old, certain); err != nil {
 			return gone, err
 		}
 	}
 	if d.db != nil {
-		if gone.schemas, err = ofOldRuns(d.db.Leftovers(ctx, schemasOfRuns)); err != nil {
+		if gone.schemas, err = filterOldRuns(d.db.Leftovers(ctx, runSchemaPrefix)); err != nil {
 			return gone, err
 		}
-		gone.databases, err = ofOldRuns(d.db.LeftoverDatabases(ctx, schemasOfRuns))
+		gone.databases, err = filterOldRuns(d.db.LeftoverDatabases(ctx, runSchemaPrefix))
 	}
 	return gone, err
 }
@@ -54,18 +54,18 @@ func (d *diagnosis) isMissing(area string) bool {
 }
 
 // filterOldRuns keeps the schema or database names of runs that are at least minLeftoverAge old.
-func ofOldRuns(all []string, err error) ([]string, error) {
-	return slices.DeleteFunc(all, func(name string) bool { return !oldRun(strings.TrimPrefix(name, schemasOfRuns), time.Now()) }), err
+func filterOldRuns(all []string, err error) ([]string, error) {
+	return slices.DeleteFunc(all, func(name string) bool { return !isOldRun(strings.TrimPrefix(name, runSchemaPrefix), time.Now()) }), err
 }
 
 // isOldRun reports whether name is the id of a run that started at least minLeftoverAge ago.
-func oldRun(name string, now time.Time) bool {
+func isOldRun(name string, now time.Time) bool {
 	parts := runName.FindStringSubmatch(name)
 	if parts == nil {
 		return false
 	}
 	began, err := time.Parse("20060102t150405", parts[1])
-	return err == nil && now.Sub(began) >= youngest
+	return err == nil && now.Sub(began) >= minLeftoverAge
 }
 
 // remove deletes the leftovers, continuing after errors.

@@ -26,11 +26,11 @@ const (
 
 func (d *diagnosis) host(ctx context.Context) {
 	cpus := runtime.NumCPU()
-	d.add(found("machine", "processors", cpus >= wantedCPUs, fmt.Sprint(cpus), "use 2 CPUs or more; on one, latencies mostly measure the scheduler").optional(false))
+	d.add(required("machine", "processors", cpus >= wantedCPUs, fmt.Sprint(cpus), "use 2 CPUs or more; on one, latencies mostly measure the scheduler").requiredIf(false))
 	d.add(hostMemory())
 	d.add(freeDisk("results", "."))
 	if cache, err := stack.WorkDir(); err == nil && len(d.flags.missing(d.profile)) > 0 {
-		d.add(freeDisk("servers' data", existing(cache)))
+		d.add(freeDisk("servers' data", nearestExistingDir(cache)))
 	}
 	d.add(d.openFiles(), metricsPort(ctx))
 }
@@ -40,14 +40,14 @@ func hostMemory() check {
 	if bytes == 0 {
 		return check{"machine", "memory", checkNote, "unknown on this system", ""}
 	}
-	c := found("machine", "memory", bytes >= wantedMemory, gibibytes(uint64(bytes)), "provide 2 GiB or more for the servers and the load")
-	return c.optional(false)
+	c := required("machine", "memory", bytes >= wantedMemory, gibibytes(uint64(bytes)), "provide 2 GiB or more for the servers and the load")
+	return c.requiredIf(false)
 }
 
 func gibibytes(bytes uint64) string { return fmt.Sprintf("%.1f GiB", float64(bytes)/(1<<30)) }
 
 // nearestExistingDir returns dir, or its nearest ancestor that exists.
-func existing(dir string) string {
+func nearestExistingDir(dir string) string {
 	for {
 		if _, err := os.Stat(dir); err == nil || dir == filepath.Dir(dir) {
 			return dir
@@ -63,7 +63,7 @@ func freeDisk(name, dir string) check {
 		return check{"machine", name, checkNote, err.Error(), ""}
 	}
 	free := fs.Bavail * uint64(fs.Bsize)
-	return found("machine", name, free >= wantedDisk, gibibytes(free)+" free", "free 1 GiB or more")
+	return required("machine", name, free >= wantedDisk, gibibytes(free)+" free", "free 1 GiB or more")
 }
 
 // openFiles compares the limit with what the profile opens: a connection for each publisher, worker and database session.
@@ -73,7 +73,7 @@ func (d *diagnosis) openFiles() check {
 		return check{"machine", "open files", checkNote, err.Error(), ""}
 	}
 	need := uint64(descriptorBase + d.profile.Load.Publishers + d.profile.Workers.Count + experiment.DatabaseConnections(d.profile))
-	return found("machine", "open files", limit.Cur >= need, fmt.Sprintf("limit %d, needed about %d", limit.Cur, need), "raise it with ulimit -n")
+	return required("machine", "open files", limit.Cur >= need, fmt.Sprintf("limit %d, needed about %d", limit.Cur, need), "raise it with ulimit -n")
 }
 
 // metricsPort checks the default address of /metrics. A port in use is fine, since a run takes the
@@ -85,7 +85,7 @@ func metricsPort(ctx context.Context) check {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return check{"machine", "metrics port", checkOK, metrics.DefaultAddr + " is in use; a run takes the next free port", ""}
 	case err != nil:
-		return found("machine", "metrics port", false, err.Error(), "choose another address with --metrics-addr")
+		return required("machine", "metrics port", false, err.Error(), "choose another address with --metrics-addr")
 	}
 	_ = l.Close() // only a probe
 	return check{"machine", "metrics port", checkOK, metrics.DefaultAddr + " is free", ""}

@@ -49,22 +49,22 @@ func (d *diagnosis) close() {
 func (d *diagnosis) examine(ctx context.Context) error {
 	needed := d.flags.missing(d.profile)
 	d.sources(ctx, needed)
-	given, err := d.app.given(d.flags, d.profile)
+	external, err := d.app.externalServers(d.flags, d.profile)
 	if err != nil {
 		return err
 	}
-	d.servers = given
-	if err := d.ownServers(ctx, needed); err != nil {
+	d.servers = external
+	if err := d.localServers(ctx, needed); err != nil {
 		return err
 	}
 	if len(d.servers.Broker.URIs) > 0 {
-		if d.broker, err = d.flags.openGiven(d.servers.Broker.For(d.profile, "", "")); err != nil {
-			d.add(found("broker", "address", false, err.Error(), ""))
+		if d.broker, err = d.flags.openBroker(d.servers.Broker.For(d.profile, "", "")); err != nil {
+			d.add(required("broker", "address", false, err.Error(), ""))
 		}
 	}
-	if err == nil && d.allowed() {
-		d.askBroker(ctx)
-		d.askDatabase(ctx)
+	if err == nil && d.hostsAllowed() {
+		d.checkBroker(ctx)
+		d.checkDatabase(ctx)
 	} else {
 		d.broker = nil // do not contact it later either
 	}
@@ -74,7 +74,7 @@ func (d *diagnosis) examine(ctx context.Context) error {
 }
 
 // hostsAllowed applies the --allow-host rule of a run. Nothing is sent to a host that it rejects.
-func (d *diagnosis) allowed() bool {
+func (d *diagnosis) hostsAllowed() bool {
 	var hosts []string
 	if d.broker != nil {
 		messages, others := d.broker.Hosts()
@@ -83,28 +83,28 @@ func (d *diagnosis) allowed() bool {
 	if d.servers.Postgres != "" {
 		database, err := postgres.Hosts(d.servers.Postgres)
 		if err != nil {
-			d.add(found("database", "address", false, err.Error(), "correct "+d.flags.place("postgres")))
+			d.add(required("database", "address", false, err.Error(), "correct "+d.flags.origin("postgres")))
 			return false
 		}
 		hosts = append(hosts, database...)
 	}
 	err := experiment.CheckHosts(hosts, d.flags.allowHosts)
 	if err != nil {
-		d.add(found("servers", "hosts", false, err.Error(), ""))
+		d.add(required("servers", "hosts", false, err.Error(), ""))
 	}
 	return err == nil
 }
 
-func (d *diagnosis) askBroker(ctx context.Context) {
+func (d *diagnosis) checkBroker(ctx context.Context) {
 	if d.broker == nil {
 		return
 	}
 	for _, c := range d.broker.Check(ctx) {
-		d.add(found("broker", c.Name, c.OK, c.Detail, c.Fix).optional(!c.Optional))
+		d.add(required("broker", c.Name, c.OK, c.Detail, c.Fix).requiredIf(!c.Optional))
 	}
 }
 
-func (d *diagnosis) askDatabase(ctx context.Context) {
+func (d *diagnosis) checkDatabase(ctx context.Context) {
 	if d.servers.Postgres == "" || !d.profile.NeedsDatabase() {
 		return
 	}
@@ -113,11 +113,11 @@ func (d *diagnosis) askDatabase(ctx context.Context) {
 		URI: d.servers.Postgres, MaxConns: experiment.DatabaseConnections(d.profile), ApplicationName: "spillway doctor",
 	})
 	if err != nil {
-		d.add(found("database", "answers", false, err.Error(), ""))
+		d.add(required("database", "answers", false, err.Error(), ""))
 		return
 	}
 	for _, c := range d.db.Doctor(ctx) {
-		d.add(found("database", c.Name, c.OK, c.Detail, c.Fix))
+		d.add(required("database", c.Name, c.OK, c.Detail, c.Fix))
 	}
 }
 
@@ -127,11 +127,11 @@ func (d *diagnosis) faults() {
 		planned := slices.ContainsFunc(d.profile.Faults, func(f profile.Fault) bool { return f.Kind == kind.Name })
 		switch err := d.faultAvailable(kind); {
 		case err != nil:
-			d.add(found("faults", kind.Name, false, err.Error(), "").optional(planned))
+			d.add(required("faults", kind.Name, false, err.Error(), "").requiredIf(planned))
 		case kind.Service != "" && d.servers.Control == nil:
 			d.add(check{"faults", kind.Name, checkNote, "not checked, since no server was started", ""})
 		default:
-			d.add(found("faults", kind.Name, true, kind.Doc, ""))
+			d.add(required("faults", kind.Name, true, kind.Doc, ""))
 		}
 	}
 }
@@ -143,7 +143,7 @@ var (
 )
 
 func (d *diagnosis) faultAvailable(kind profile.FaultKind) error {
-	given := map[string]bool{"": false, stack.PostgreSQL: d.flags.postgres != "", stack.RabbitMQ: len(d.flags.uris) > 0}[kind.Service]
+	external := map[string]bool{"": false, stack.PostgreSQL: d.flags.postgres != "", stack.RabbitMQ: len(d.flags.uris) > 0}[kind.Service]
 	obstacle := injector.Unsupported(d.profile, profile.Fault{Kind: kind.Name})
 	switch {
 	case obstacle != "":
@@ -152,7 +152,7 @@ func (d *diagnosis) faultAvailable(kind profile.FaultKind) error {
 		return fault.Unavailable(injector.NoWayToClose)
 	case kind.Service == "":
 		return nil
-	case given:
+	case external:
 		return fault.Unavailable(injector.GivenByAddress(d.serviceOf(kind)))
 	case d.servers.Control == nil && d.source == nil: // a run would start its own
 		return errNoServersOfOurOwn

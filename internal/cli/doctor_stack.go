@@ -33,7 +33,7 @@ func (d *diagnosis) sources(ctx context.Context, needed []string) {
 
 // localServers gets the servers without an address as a run would: from the running stack, or else
 // from the first usable source.
-func (d *diagnosis) ownServers(ctx context.Context, needed []string) error {
+func (d *diagnosis) localServers(ctx context.Context, needed []string) error {
 	if len(needed) == 0 {
 		return nil
 	}
@@ -43,9 +43,9 @@ func (d *diagnosis) ownServers(ctx context.Context, needed []string) error {
 		return environmentError(err)
 	case up && o.Source == stack.SourceAuto:
 		d.add(check{"servers", "stack", checkOK, "running: " + listVersions(remote), ""})
-		complete(&d.servers, &stack.Selection{Control: remote, Attached: true}, d.flags)
+		addLocalServers(&d.servers, &stack.Selection{Control: remote, Attached: true}, d.flags)
 	case d.source == nil:
-		d.add(found("servers", "any source", false, "no source is usable on this machine, and no stack is running", stack.Remedy))
+		d.add(required("servers", "any source", false, "no source is usable on this machine, and no stack is running", stack.Remedy))
 	case d.source.Source == stack.SourceCompose:
 		d.add(check{"servers", "stack", checkOK, "no stack is running; `run` starts containers and removes them afterwards", ""})
 	case d.source.Pending:
@@ -78,7 +78,7 @@ func (d *diagnosis) tryServers(ctx context.Context, o stack.Options) {
 	for _, warning := range stack.Warnings(d.started.Versions()) {
 		d.add(check{"servers", "warning", checkNote, warning, ""})
 	}
-	complete(&d.servers, d.started, d.flags)
+	addLocalServers(&d.servers, d.started, d.flags)
 	for _, service := range o.Services {
 		for _, disruption := range []stack.Disruption{stack.Frozen, stack.MemoryAlarm, stack.Killed} {
 			if d.noFaults == nil && service != stack.Prometheus && slices.Contains(stack.Disruptions(service), disruption) {

@@ -11,7 +11,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// withoutStack hides the stack that may be up, and returns the flags for the servers that are installed.
+// withoutStack hides any running stack, and returns the flags that select the installed servers.
 func withoutStack(t *testing.T) []string {
 	t.Helper()
 	picked := must.Get(stack.Pick(t.Context(), stack.Options{Root: os.Getenv("SPILLWAY_STACK_ROOT")}))(t)
@@ -22,19 +22,19 @@ func withoutStack(t *testing.T) []string {
 	return []string{"--source", string(picked.Source), "--root", picked.Root}
 }
 
-func TestDoctorStartsTheServersThatItReports(t *testing.T) { //nolint:paralleltest // withoutStack sets a variable
+func TestDoctor_startsReportedServers(t *testing.T) { //nolint:paralleltest // withoutStack sets a variable
 	code, out, _ := runCommand(t, "", append([]string{"doctor"}, withoutStack(t)...)...)
-	said := strings.Join(strings.Fields(out), " ")
+	output := strings.Join(strings.Fields(out), " ")
 	for _, want := range []string{"ok servers: stack started for this check", "ok broker: alarms", "ok database: version", "ok faults: broker.kill"} {
-		if code != result.ExitPass || !strings.Contains(said, want) {
+		if code != result.ExitPass || !strings.Contains(output, want) {
 			t.Errorf("exit %d, and %q is not in\n%s", code, want, out)
 		}
 	}
 }
 
-func TestDoctorFailsWhereServersAreFoundButDoNotStart(t *testing.T) {
+func TestDoctor_failsIfServersDoNotStart(t *testing.T) {
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
-	path := must.Get(os.MkdirTemp("", "path"))(t) // the servers of root must be able to enter it
+	path := must.Get(os.MkdirTemp("", "path"))(t) // servers that root starts must be able to enter it
 	t.Cleanup(func() { os.RemoveAll(path) })
 	for _, name := range []string{"rabbitmq-server", "erl", "epmd", "postgres", "initdb", "prometheus"} {
 		must.Do(t, os.WriteFile(filepath.Join(path, name), []byte("#!/bin/sh\necho libssl is missing; exit 127\n"), 0o755))
@@ -43,9 +43,9 @@ func TestDoctorFailsWhereServersAreFoundButDoNotStart(t *testing.T) {
 	must.Do(t, os.Chmod(path, 0o755))
 	t.Setenv("PATH", path)
 	code, out, _ := runCommand(t, "", "doctor", "--source", "host")
-	said := strings.Join(strings.Fields(out), " ")
+	output := strings.Join(strings.Fields(out), " ")
 	for _, want := range []string{"missing servers: stack", "libssl is missing", "note faults: broker.kill spillway cannot start servers"} {
-		if code != result.ExitEnvironment || !strings.Contains(said, want) {
+		if code != result.ExitEnvironment || !strings.Contains(output, want) {
 			t.Errorf("exit %d, and %q is not in\n%s", code, want, out)
 		}
 	}

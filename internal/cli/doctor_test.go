@@ -15,35 +15,35 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestOnlyOldRunsAreLeftovers(t *testing.T) {
+func TestLeftovers_onlyOldRuns(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 3, 4, 5, 6, 7, 0, time.UTC)
 	for name, want := range map[string]bool{
 		"20260304t050506-ab12":  true,
 		"20260304t050507-ab12":  true,
-		"20260304t050508-ab12":  false, // a minute is not over
+		"20260304t050508-ab12":  false, // less than a minute old
 		"20260304t050600-ab12":  false,
 		"20260399t050506-ab12":  false, // no date
 		"production":            false,
 		"20260304t050506-ab12x": false,
 		"":                      false,
 	} {
-		if got := oldRun(name, now); got != want {
+		if got := isOldRun(name, now); got != want {
 			t.Errorf("%q: %v, want %v", name, got, want)
 		}
 	}
-	if id := newRunID(now); !oldRun(id, now.Add(time.Hour)) {
+	if id := newRunID(now); !isOldRun(id, now.Add(time.Hour)) {
 		t.Errorf("%q, as runs are named, is not known for one", id)
 	}
 }
 
-func TestDoctorRefusesAForeignHostWithoutAskingIt(t *testing.T) {
+func TestDoctor_rejectsRemoteHostWithoutConnecting(t *testing.T) {
 	t.Parallel()
 	server := must.Get(net.Listen("tcp", "127.0.0.1:0"))(t)
 	defer server.Close()
 	_, port, err := net.SplitHostPort(server.Addr().String())
 	must.Do(t, err)
-	at := "u:secret@0.0.0.0:" + port + "/" // answered by this machine, and foreign by the rule
+	at := "u:secret@0.0.0.0:" + port + "/" // reaches this machine, but the host rule treats it as remote
 	code, out, _ := runCommand(t, "", "doctor", "--json", "--uri", "amqp://"+at, "--management", "http://"+at, "--postgres", "postgres://"+at+"d")
 	if code != result.ExitEnvironment || strings.Contains(out, "secret") {
 		t.Errorf("exit %d with %s", code, out)
@@ -71,8 +71,8 @@ func TestDoctorRefusesAForeignHostWithoutAskingIt(t *testing.T) {
 	}
 }
 
-// closed returns an address at which nobody answers: its port is taken, and nobody listens there.
-func closed(t *testing.T) string {
+// closedAddress returns an address that refuses connections: its port is bound, but not listening.
+func closedAddress(t *testing.T) string {
 	t.Helper()
 	socket := must.Get(syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0))(t)
 	syscall.CloseOnExec(socket)
@@ -82,9 +82,9 @@ func closed(t *testing.T) string {
 	return fmt.Sprintf("127.0.0.1:%d", at.(*syscall.SockaddrInet4).Port)
 }
 
-func TestDoctorSaysWhichFaultsCannotBeHad(t *testing.T) {
+func TestDoctor_reportsUnavailableFaults(t *testing.T) {
 	t.Parallel()
-	at := closed(t)
+	at := closedAddress(t)
 	doctor := []string{"doctor", "--uri", "amqp://" + at + "/", "--management", "http://" + at, "--postgres", "postgres://" + at + "/d"}
 	_, out, _ := runCommand(t, "", append(doctor, "--profile", "outage")...)
 	for _, want := range []string{"missing  faults: postgres.stop", "ok       faults: workers.fail", "missing  broker: broker", "missing  database: answers"} {
@@ -98,39 +98,39 @@ func TestDoctorSaysWhichFaultsCannotBeHad(t *testing.T) {
 	}
 }
 
-func TestDoctorAsksTheBrokerWhoseAddressItGets(t *testing.T) {
+func TestDoctor_checksBrokerOfURI(t *testing.T) {
 	t.Parallel()
-	at := closed(t)
-	code, out, _ := runCommand(t, "", "doctor", "--uri", "nats://"+at, "--postgres", "postgres://"+closed(t)+"/d")
+	at := closedAddress(t)
+	code, out, _ := runCommand(t, "", "doctor", "--uri", "nats://"+at, "--postgres", "postgres://"+closedAddress(t)+"/d")
 	if want := "missing  broker: answers"; code != result.ExitEnvironment || !strings.Contains(out, want) || !strings.Contains(out, "nats://"+at) {
 		t.Errorf("exit %d, want %d with %q\n%s", code, result.ExitEnvironment, want, out)
 	}
 }
 
-func TestDoctorSaysThatContainersHaveNoCluster(t *testing.T) {
+func TestDoctor_reportsNoClusterWithContainers(t *testing.T) {
 	path := t.TempDir()
 	t.Setenv("PATH", path)
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
-	must.Do(t, os.WriteFile(filepath.Join(path, "docker"), []byte("#!/bin/sh\n"), 0o755)) // an engine that answers
+	must.Do(t, os.WriteFile(filepath.Join(path, "docker"), []byte("#!/bin/sh\n"), 0o755)) // a working container engine
 	code, out, _ := runCommand(t, "", "doctor", "--source", "compose")
-	said := strings.Join(strings.Fields(out), " ")
+	output := strings.Join(strings.Fields(out), " ")
 	for _, want := range []string{
 		"note faults: broker.kill not tried", "note faults: broker.node-kill it takes a cluster",
 		"note faults: broker.leader-loss it takes a cluster", "note faults: broker.partition it takes a cluster",
 	} {
-		if code != result.ExitPass || !strings.Contains(said, want) {
+		if code != result.ExitPass || !strings.Contains(output, want) {
 			t.Errorf("exit %d, and %q is not in\n%s", code, want, out)
 		}
 	}
 }
 
-func TestTheDiskOfAFolderThatIsNotMadeYetIsThatAboveIt(t *testing.T) {
+func TestDoctor_checksDiskOfNearestExistingDir(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	if got := existing(filepath.Join(dir, "a", "b")); got != dir {
+	if got := nearestExistingDir(filepath.Join(dir, "a", "b")); got != dir {
 		t.Errorf("got %q, want %q", got, dir)
 	}
-	if got := existing("not/there"); got != "." {
+	if got := nearestExistingDir("not/there"); got != "." {
 		t.Errorf("got %q, want the current folder", got)
 	}
 }

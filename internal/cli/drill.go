@@ -108,19 +108,19 @@ func (a *app) drill(cmd *cobra.Command, names []string, f *drillFlags) error {
 	if slices.ContainsFunc(names, isProfileFile) {
 		return a.drillService(cmd, names, f)
 	}
-	if len(f.only) > 0 && f.servers.typed("only") {
+	if len(f.only) > 0 && f.servers.explicit("only") {
 		return usageError(fmt.Errorf("%w: --only needs a profile with a service; give built-in drills by their names", errFlag))
 	}
 	if f.list {
 		return a.listProfiles(profiles.Drills(), profiles.Drill)
 	}
-	a.warnOfInstances()
-	f.broker = f.servers.brokerOr(f.broker, f.sets)
+	a.warnIgnoredInstances()
+	f.broker = f.servers.resolveBroker(f.broker, f.sets)
 	drills, err := a.chosenDrills(names, f)
 	if err != nil {
 		return err
 	}
-	if err := canWrite(f.files()...); err != nil {
+	if err := checkWritable(f.files()...); err != nil {
 		return err
 	}
 	export, err := a.newExporter(cmd.Context(), &f.export, "drill")
@@ -138,7 +138,7 @@ func (a *app) drill(cmd *cobra.Command, names []string, f *drillFlags) error {
 		fmt.Fprintln(a.stdout)
 		err = errors.Join(err, series.Coverage.Table(a.stdout))
 	}
-	return withWriteError(exitOf(cmd.Context(), series.Outcomes), err)
+	return withWriteError(drillExit(cmd.Context(), series.Outcomes), err)
 }
 
 // chosenDrills parses the selected drills and sorts them by cluster size. All of them use a
@@ -152,21 +152,21 @@ func (a *app) chosenDrills(names []string, f *drillFlags) (all []drill.Job, err 
 	}
 	for i := range f.random {
 		seed := f.seed + uint64(i)
-		if all, err = a.add(all, drill.RandomName(seed), drill.Random(seed, f.drawnFor()), f); err != nil {
+		if all, err = a.appendDrill(all, drill.RandomName(seed), drill.Random(seed, f.targetBroker()), f); err != nil {
 			return nil, err
 		}
 	}
-	for _, name := range drillsOf(names) {
+	for _, name := range expandDrillNames(names) {
 		source, err := profiles.Drill(name)
 		if err != nil {
 			return nil, usageError(err)
 		}
-		if all, err = a.add(all, name, source, f); err != nil {
+		if all, err = a.appendDrill(all, name, source, f); err != nil {
 			return nil, err
 		}
 	}
 	for i, d := range all { // drills share their servers
-		if len(all) > 1 && d.Unsupported == nil && d.Profile.Broker != f.drawnFor() {
+		if len(all) > 1 && d.Unsupported == nil && d.Profile.Broker != f.targetBroker() {
 			all[i].Unsupported = fmt.Errorf("%w: it needs --broker %s", fault.ErrUnavailable, d.Profile.Broker)
 		}
 	}
@@ -196,7 +196,7 @@ func (f *drillFlags) checkChoice(names []string) error {
 
 // targetBroker returns the broker that the drills run on. An unknown name is rejected when the
 // profiles are parsed.
-func (f *drillFlags) drawnFor() string {
+func (f *drillFlags) targetBroker() string {
 	name := f.broker
 	for _, set := range f.sets {
 		if value, is := strings.CutPrefix(set, "broker="); is && f.broker == "" {
@@ -207,7 +207,7 @@ func (f *drillFlags) drawnFor() string {
 }
 
 // expandDrillNames replaces each family name with its drills, without duplicates.
-func drillsOf(names []string) (all []string) {
+func expandDrillNames(names []string) (all []string) {
 	for _, name := range names {
 		for _, drill := range profiles.DrillsOf(name) {
 			if !slices.Contains(all, drill) {
@@ -220,7 +220,7 @@ func drillsOf(names []string) (all []string) {
 
 // appendDrill parses a drill for the chosen broker and appends it. A drill that the broker cannot
 // run is marked unsupported; an invalid --set is an error.
-func (a *app) add(all []drill.Job, name string, source profile.Source, f *drillFlags) ([]drill.Job, error) {
+func (a *app) appendDrill(all []drill.Job, name string, source profile.Source, f *drillFlags) ([]drill.Job, error) {
 	var broker []profile.Set
 	if f.broker != "" {
 		broker = []profile.Set{{Path: "broker", Value: f.broker}}
@@ -259,7 +259,7 @@ func (f *drillFlags) files() []string {
 
 // drillExit returns the exit code of the worst outcome. From worst to best: the auditor disagrees,
 // a guarantee broke, inconclusive, a condition was missed.
-func exitOf(ctx context.Context, all []drill.Outcome) error {
+func drillExit(ctx context.Context, all []drill.Outcome) error {
 	skipped, codes := 0, map[int]bool{}
 	for _, o := range all {
 		switch {

@@ -7,7 +7,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestDrillOfAnotherBrokerRunsOnlyAlone(t *testing.T) {
+func TestChosenDrills_drillOfAnotherBrokerRunsOnlyAlone(t *testing.T) {
 	t.Parallel()
 	a := &app{stdout: t.Output(), stderr: t.Output(), getenv: func(string) string { return "" }}
 	for _, row := range []struct {

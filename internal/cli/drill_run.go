@@ -37,7 +37,7 @@ func (a *app) newDrillRunner(f *drillFlags, export *exporter) *drillRunner {
 // close stops the servers and clears the progress display.
 func (r *drillRunner) close() error {
 	r.export.stopServing()
-	err := r.servers.leave()
+	err := r.servers.release()
 	r.panel.close()
 	r.export.close()
 	r.export.printLink(r.app.stderr, r.export.runIDs, time.Now())
@@ -51,7 +51,7 @@ func (f *drillFlags) dir() string {
 
 func (r *drillRunner) series(dir string) *drill.Series {
 	f := r.flags
-	s := &drill.Series{Runner: r, Dir: dir, Again: f.again, Keep: f.keep, ReplayFlags: f.replayFlags(), Progress: r.panel.progress, Log: r.panel.say}
+	s := &drill.Series{Runner: r, Dir: dir, Again: f.again, Keep: f.keep, ReplayFlags: f.replayFlags(), Progress: r.panel.progress, Log: r.panel.logf}
 	if f.out != "" {
 		s.Resume = &drill.Build{Version: version, Revision: revision()}
 	}
@@ -71,7 +71,7 @@ func (f *drillFlags) replayFlags() string {
 }
 
 func (r *drillRunner) Prepare(ctx context.Context, p *profile.Profile) (persistent bool, err error) {
-	servers, err := r.servers.of(ctx, p)
+	servers, err := r.servers.acquire(ctx, p)
 	if err != nil && !errors.Is(err, fault.ErrUnavailable) {
 		err = runError(ctx, err)
 	}
@@ -84,7 +84,7 @@ func (r *drillRunner) Run(ctx context.Context, job drill.Job, dir string) drill.
 	began := time.Now()
 	options := experiment.Options{
 		Profile: job.Profile, Servers: r.servers.servers, RunID: newRunID(began), Dir: dir, Version: version, Revision: revision(),
-		Keep: keepOf(r.flags.keep, experiment.KeepNone), AllowHosts: r.flags.servers.allowHosts, Files: r.app.files, Log: r.panel, Progress: r.panel.show,
+		Keep: keepPolicy(r.flags.keep, experiment.KeepNone), AllowHosts: r.flags.servers.allowHosts, Files: r.app.files, Log: r.panel, Progress: r.panel.show,
 	}
 	r.export.add(&options, job.Name)
 	if drill.IsRandom(job.Name) {
@@ -122,29 +122,29 @@ type drillServers struct {
 
 // acquire returns servers for a profile. The error wraps fault.ErrUnavailable if this machine
 // cannot run the required cluster.
-func (g *drillServers) of(ctx context.Context, p *profile.Profile) (experiment.Servers, error) {
-	if p.Topology.Nodes <= g.nodes {
-		return g.servers, nil
+func (s *drillServers) acquire(ctx context.Context, p *profile.Profile) (experiment.Servers, error) {
+	if p.Topology.Nodes <= s.nodes {
+		return s.servers, nil
 	}
-	if err := g.leave(); err != nil {
+	if err := s.release(); err != nil {
 		return experiment.Servers{}, err
 	}
-	servers, stop, err := g.app.servers(ctx, g.flags, p, g.panel)
+	servers, stop, err := s.app.servers(ctx, s.flags, p, s.panel)
 	if errors.Is(err, stack.ErrNoCluster) {
 		return servers, fmt.Errorf("%w: %w", fault.ErrUnavailable, err)
 	}
 	if err != nil {
 		return servers, err
 	}
-	g.nodes, g.servers, g.stop = p.Topology.Nodes, servers, stop
+	s.nodes, s.servers, s.stop = p.Topology.Nodes, servers, stop
 	return servers, nil
 }
 
-func (g *drillServers) leave() error {
-	if g.stop == nil {
+func (s *drillServers) release() error {
+	if s.stop == nil {
 		return nil
 	}
-	stop := g.stop
-	g.nodes, g.stop = 0, nil
+	stop := s.stop
+	s.nodes, s.stop = 0, nil
 	return stop()
 }

@@ -49,7 +49,7 @@ func (a *app) drillService(cmd *cobra.Command, args []string, f *drillFlags) err
 	if f.list {
 		return listServiceDrills(a.stdout, drills)
 	}
-	a.warnOfInstances()
+	a.warnIgnoredInstances()
 	r, dir := &suiteRun{app: a, flags: f}, f.dir()
 	if err := r.readProfile(args[0], cmd.InOrStdin()); err != nil {
 		return err
@@ -58,7 +58,7 @@ func (a *app) drillService(cmd *cobra.Command, args []string, f *drillFlags) err
 	if err := experiment.CheckFolder(dir); err != nil {
 		return environmentError(err)
 	}
-	if err := canWrite(f.files()...); err != nil {
+	if err := checkWritable(f.files()...); err != nil {
 		return err
 	}
 	export, err := a.newExporter(ctx, &f.export, "drill")
@@ -72,11 +72,11 @@ func (a *app) drillService(cmd *cobra.Command, args []string, f *drillFlags) err
 		return err
 	}
 	report := &drill.Report{Name: r.suite.Profile.Name, Drills: outcomes}
-	pageErr := cmp.Or(canWrite(page), writeFile(page, report.HTML))
+	pageErr := cmp.Or(checkWritable(page), writeFile(page, report.HTML))
 	if pageErr == nil {
 		report.Page = page
 	}
-	return withWriteError(exitOf(ctx, outcomes), errors.Join(err, pageErr, a.printDrills(outcomes, f, report.Text)))
+	return withWriteError(drillExit(ctx, outcomes), errors.Join(err, pageErr, a.printDrills(outcomes, f, report.Text)))
 }
 
 // chosenServiceDrills returns the drills of --only, or all, in the order of the suite.
@@ -151,7 +151,7 @@ func (r *suiteRun) parse(sets ...[]profile.Set) (*profile.Profile, error) {
 func (r *suiteRun) runAll(ctx context.Context, runner *drillRunner, dir string, drills []drill.ServiceDrill) (_ []drill.Outcome, err error) {
 	var servers experiment.Servers
 	if r.suite.Obstacle() == "" {
-		if servers, err = runner.servers.of(ctx, r.suite.Profile); err != nil {
+		if servers, err = runner.servers.acquire(ctx, r.suite.Profile); err != nil {
 			return nil, runError(ctx, err)
 		}
 	}

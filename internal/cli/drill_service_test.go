@@ -12,7 +12,7 @@ import (
 
 const exampleProfile = "../../examples/inventory/spillway.yaml"
 
-func TestDrillProfileUsage(t *testing.T) {
+func TestDrill_serviceUsageErrors(t *testing.T) {
 	t.Parallel()
 	for want, args := range map[string][]string{
 		"want one of steady-load,":     {exampleProfile, "--only", "steady"},
@@ -22,21 +22,21 @@ func TestDrillProfileUsage(t *testing.T) {
 		"--only needs a profile":       {"poison", "--only", "steady-load"},
 		"is neither a file":            {"missing.yaml"},
 	} {
-		if code, _, said := runCommand(t, "", append([]string{"drill"}, args...)...); code != result.ExitUsage || !strings.Contains(said, want) {
-			t.Errorf("%v: exit %d, want %d and %q in\n%s", args, code, result.ExitUsage, want, said)
+		if code, _, errs := runCommand(t, "", append([]string{"drill"}, args...)...); code != result.ExitUsage || !strings.Contains(errs, want) {
+			t.Errorf("%v: exit %d, want %d and %q in\n%s", args, code, result.ExitUsage, want, errs)
 		}
 	}
 }
 
-func TestASuiteThatIsSkippedDoesNotPass(t *testing.T) {
+func TestDrill_skippedSuiteDoesNotPass(t *testing.T) {
 	t.Parallel()
-	code, out, said := runCommand(t, "", "drill", exampleProfile, "--set", "service.done={}", "-o", t.TempDir())
+	code, out, errs := runCommand(t, "", "drill", exampleProfile, "--set", "service.done={}", "-o", t.TempDir())
 	if code != result.ExitInvalid || !strings.HasPrefix(out, "INVALID  inventory: 11 of 11 drills skipped") {
-		t.Errorf("exit %d\n%s%s", code, out, said)
+		t.Errorf("exit %d\n%s%s", code, out, errs)
 	}
 }
 
-func TestBuiltInDrillNamesWinOverFiles(t *testing.T) {
+func TestDrill_builtInNamesOverrideFiles(t *testing.T) {
 	dir := t.TempDir()
 	for _, name := range []string{"poison", "reorder", "mine"} {
 		must.Do(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))

@@ -18,38 +18,38 @@ import (
 	"spillway/profiles"
 )
 
-func TestADrillOfAClusterIsSkippedWhereThereAreOnlyContainers(t *testing.T) {
+func TestDrill_skipsClusterDrillWithContainers(t *testing.T) {
 	path := t.TempDir()
 	t.Setenv("PATH", path)
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
-	must.Do(t, os.WriteFile(filepath.Join(path, "docker"), []byte("#!/bin/sh\n"), 0o755)) // an engine that answers
-	code, out, said := runCommand(t, "", "drill", "leader-loss", "partition", "--source", "compose", "-o", t.TempDir())
+	must.Do(t, os.WriteFile(filepath.Join(path, "docker"), []byte("#!/bin/sh\n"), 0o755)) // a working container engine
+	code, out, errs := runCommand(t, "", "drill", "leader-loss", "partition", "--source", "compose", "-o", t.TempDir())
 	if code != result.ExitInvalid || strings.Count(out, "skipped") != 2 || !strings.Contains(out, "containers are of a single node") {
-		t.Errorf("exit %d, want %d and both skipped\n%s\n%s", code, result.ExitInvalid, out, said)
+		t.Errorf("exit %d, want %d and both skipped\n%s\n%s", code, result.ExitInvalid, out, errs)
 	}
 }
 
-func TestADrillThatItsBrokerCannotHaveIsSkippedWithTheReason(t *testing.T) {
+func TestDrill_skipsUnsupportedDrillWithReason(t *testing.T) {
 	t.Parallel()
-	code, out, said := runCommand(t, "", "drill", "consumer-timeout", "--broker", "jetstream", "-o", t.TempDir())
+	code, out, errs := runCommand(t, "", "drill", "consumer-timeout", "--broker", "jetstream", "-o", t.TempDir())
 	if code != result.ExitInvalid || !strings.Contains(out, "skipped") || !strings.Contains(out, "topology.consumer_timeout") {
-		t.Errorf("exit %d, want %d and the reason\n%s\n%s", code, result.ExitInvalid, out, said)
+		t.Errorf("exit %d, want %d and the reason\n%s\n%s", code, result.ExitInvalid, out, errs)
 	}
 	for _, flags := range []string{"consumer-timeout --broker pigeon", "--random 1 --broker pigeon", "--random 1 --set broker=pigeon"} {
-		if code, _, said := runCommand(t, "", append([]string{"drill"}, strings.Fields(flags)...)...); code != result.ExitUsage || !strings.Contains(said, "jetstream") {
-			t.Errorf("drill %s: exit %d, want %d and the brokers that there are in\n%s", flags, code, result.ExitUsage, said)
+		if code, _, errs := runCommand(t, "", append([]string{"drill"}, strings.Fields(flags)...)...); code != result.ExitUsage || !strings.Contains(errs, "jetstream") {
+			t.Errorf("drill %s: exit %d, want %d and the brokers that there are in\n%s", flags, code, result.ExitUsage, errs)
 		}
 	}
 }
 
-func TestWhatIsOverIsToldWhateverBecomesOfTheNextDrill(t *testing.T) {
-	t.Setenv("PATH", t.TempDir()) // no engine either
+func TestDrill_keepsOutcomesIfServersFailToStart(t *testing.T) {
+	t.Setenv("PATH", t.TempDir()) // no container engine either
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	a := &app{stdout: t.Output(), stderr: t.Output(), getenv: func(string) string { return "" }}
 	f := &drillFlags{quiet: true, servers: serverFlags{source: string(stack.SourceCompose)}}
 	runner := a.newDrillRunner(f, &exporter{})
 	t.Cleanup(runner.panel.close)
-	at := closed(t)
+	at := closedAddress(t)
 	servers := experiment.Servers{Broker: open.Address{URIs: []string{"amqp://" + at + "/"}}, Postgres: "postgres://" + at + "/d"}
 	runner.servers.nodes, runner.servers.servers = 1, servers
 	run := runner.series(t.TempDir())
@@ -61,7 +61,7 @@ func TestWhatIsOverIsToldWhateverBecomesOfTheNextDrill(t *testing.T) {
 	if o.Status != drill.Inconclusive || o.ExitCode != result.ExitEnvironment || o.Attempts != 0 || !strings.Contains(strings.Join(o.Reasons, "\n"), "1 drill after it") {
 		t.Errorf("the one without servers: %+v", o)
 	}
-	if code := exitCode(exitOf(t.Context(), run.Outcomes)); code != result.ExitEnvironment {
+	if code := exitCode(drillExit(t.Context(), run.Outcomes)); code != result.ExitEnvironment {
 		t.Errorf("exit %d, want %d", code, result.ExitEnvironment)
 	}
 	var covered strings.Builder
@@ -77,7 +77,7 @@ func drillNamed(t *testing.T, name string) drill.Job {
 	return drill.Job{Name: name, Profile: p}
 }
 
-func TestARandomDrillIsReplayedWithItsSettings(t *testing.T) {
+func TestDrill_replaysRandomDrillWithSettings(t *testing.T) {
 	t.Parallel()
 	const want = ` --broker jetstream --set load.rate=100 --set 'labels={a: '\''b'\''}'`
 	if got := (&drillFlags{broker: "jetstream", sets: []string{"load.rate=100", "labels={a: 'b'}"}}).replayFlags(); got != want {
@@ -85,7 +85,7 @@ func TestARandomDrillIsReplayedWithItsSettings(t *testing.T) {
 	}
 }
 
-func TestTheNewestKeptRunWithSomethingInParkingIsTheOneToRedrive(t *testing.T) {
+func TestNewestKept_picksRunWithParkedMessages(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	if _, err := newestKept(dir); exitCode(err) != result.ExitUsage || !strings.Contains(err.Error(), "name the parking queue") {
@@ -97,8 +97,8 @@ func TestTheNewestKeptRunWithSomethingInParkingIsTheOneToRedrive(t *testing.T) {
 		kept   bool
 		parked int64
 	}{{"old", true, 5}, {"drill-1/db-outage-long", true, 5}, {"removed", false, 5}, {"empty", true, 0}} {
-		folder := filepath.Join(dir, r.folder)
-		if err := errors.Join(os.MkdirAll(folder, 0o755), result.Write(folder, &result.Result{
+		dir := filepath.Join(dir, r.folder)
+		if err := errors.Join(os.MkdirAll(dir, 0o755), result.Write(dir, &result.Result{
 			Schema: result.Schema, Run: result.Run{StartedAt: began.Add(time.Duration(i) * time.Hour), Kept: r.kept}, Messages: result.Messages{Parked: r.parked},
 		})); err != nil {
 			t.Fatal(err)
@@ -109,13 +109,13 @@ func TestTheNewestKeptRunWithSomethingInParkingIsTheOneToRedrive(t *testing.T) {
 	}
 }
 
-func TestDisagreeingAccountsOutweighABrokenGuarantee(t *testing.T) {
+func TestDrillExit_accountMismatchOutranksBrokenGuarantee(t *testing.T) {
 	t.Parallel()
 	outcomes := []drill.Outcome{{Status: drill.Fail, ExitCode: result.ExitBroken}, {Status: drill.Inconclusive, ExitCode: result.ExitInvalid}}
-	if code := exitCode(exitOf(t.Context(), outcomes)); code != result.ExitBroken {
+	if code := exitCode(drillExit(t.Context(), outcomes)); code != result.ExitBroken {
 		t.Errorf("exit %d, want %d", code, result.ExitBroken)
 	}
-	if code := exitCode(exitOf(t.Context(), append(outcomes, drill.Outcome{Status: drill.Fail, ExitCode: result.ExitInternal}))); code != result.ExitInternal {
+	if code := exitCode(drillExit(t.Context(), append(outcomes, drill.Outcome{Status: drill.Fail, ExitCode: result.ExitInternal}))); code != result.ExitInternal {
 		t.Errorf("exit %d, want %d", code, result.ExitInternal)
 	}
 }

@@ -22,7 +22,7 @@ type serviceTrial struct {
 }
 
 // maxIdleGap is how long a service may go without applying a message and still count as working.
-const workingWithin = 5 * time.Second
+const maxIdleGap = 5 * time.Second
 
 // attach adds the callbacks of the trial to a run.
 func (t *serviceTrial) attach(o *experiment.Options) {
@@ -37,7 +37,7 @@ func (t *serviceTrial) attach(o *experiment.Options) {
 		show(p)
 	}
 	o.Judged = func(_ context.Context, res *result.Result, _ experiment.Left) {
-		t.Result, t.Working = res, time.Duration(now.Load()-appliedAt.Load()) < workingWithin
+		t.Result, t.Working = res, time.Duration(now.Load()-appliedAt.Load()) < maxIdleGap
 		t.Judge().Align(res)
 	}
 }
@@ -49,7 +49,7 @@ func (t *serviceTrial) finish(o *drill.Outcome, secrets *secret.Set) {
 	}
 	if t.Result != nil && (o.Status == drill.Fail || o.Status == drill.Inconclusive) {
 		o.Details = explainCommand(t.Result)
-		o.Reproduce = secrets.Redact("spillway run " + profile.ShellWord(filepath.Join(o.Folder, result.FileProfile)) + t.servers.typedFlags())
+		o.Reproduce = secrets.Redact("spillway run " + profile.ShellWord(filepath.Join(o.Folder, result.FileProfile)) + t.servers.explicitFlags())
 	}
 	for _, texts := range [][]string{o.Reasons, o.Notes} {
 		for i := range texts {
@@ -67,8 +67,8 @@ func explainCommand(res *result.Result) string {
 	return journal.Command(res.Dir) + " " + profile.ShellWord(summary.Problems[0].FirstIDs[0])
 }
 
-// typedFlags returns the server flags of the command line, each after a space.
-func (f *serverFlags) typedFlags() string {
+// explicitFlags returns the server flags of the command line, each after a space.
+func (f *serverFlags) explicitFlags() string {
 	var b strings.Builder
 	for _, flag := range []struct {
 		name   string
@@ -80,7 +80,7 @@ func (f *serverFlags) typedFlags() string {
 		{"source", []string{f.source}}, {"root", []string{f.root}},
 	} {
 		for _, value := range flag.values {
-			if f.typed(flag.name) {
+			if f.explicit(flag.name) {
 				b.WriteString(" --" + flag.name + " " + profile.ShellWord(value))
 			}
 		}

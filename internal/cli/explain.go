@@ -38,7 +38,7 @@ Exit codes:
 		Args:              cobra.RangeArgs(1, 2),
 		ValidArgsFunction: completeExplain,
 		RunE: func(_ *cobra.Command, args []string) error {
-			return onlyReading(a, func() error { return a.explain(args, asJSON) })
+			return interruptibleErr(a, func() error { return a.explain(args, asJSON) })
 		},
 	}
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print the explanation as JSON")
@@ -82,9 +82,9 @@ func explanationOf(res *result.Result, ids []string) (document any, text string,
 }
 
 // completeExplain completes the directory of a run, and then the first ids of each problem.
-func completeExplain(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+func completeExplain(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
 	if len(args) == 0 {
-		return completeRuns(cmd, args, typed)
+		return completeRuns(cmd, args, prefix)
 	}
 	res, err := result.Read(args[0])
 	if err != nil || len(args) > 1 {
@@ -97,7 +97,7 @@ func completeExplain(cmd *cobra.Command, args []string, typed string) ([]string,
 	var ids []string
 	for _, p := range s.Problems {
 		for _, id := range p.FirstIDs {
-			if strings.HasPrefix(id, typed) {
+			if strings.HasPrefix(id, prefix) {
 				ids = append(ids, cobra.CompletionWithDesc(result.Plain(id), result.Plain(p.Name)))
 			}
 		}

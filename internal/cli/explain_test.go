@@ -60,7 +60,7 @@ func wantExplained(t *testing.T, args []string, wantCode int, wants ...string) s
 	return out
 }
 
-func TestExplainSummarisesARun(t *testing.T) {
+func TestExplain_summarisesRun(t *testing.T) {
 	t.Parallel()
 	dir := explainedRun(t, 0)
 	wantExplained(t, []string{dir}, 0, "2 of 10 messages had a problem", "2 of 2 lost messages were due during postgres.stop; all were due from 3.00 s to 4.00 s.",
@@ -71,7 +71,7 @@ func TestExplainSummarisesARun(t *testing.T) {
 	}
 }
 
-func TestMessagesCSVIsSafeForSpreadsheets(t *testing.T) {
+func TestMessagesCSV_isSafeForSpreadsheets(t *testing.T) {
 	t.Parallel()
 	lines := strings.Split(string(must.Get(os.ReadFile(filepath.Join(explainedRun(t, 0), journal.FileMessages)))(t)), "\n")
 	want := explainedID(3) + `,lost,3,2026-12-01T10:15:03.000Z,3.000000,3.125000,3.250000,acked from \x1b[2Jorders,"'=cmd,=1",postgres.stop,false,`
@@ -80,7 +80,7 @@ func TestMessagesCSVIsSafeForSpreadsheets(t *testing.T) {
 	}
 }
 
-func TestExplainPrintsTimelineFaultAndLog(t *testing.T) {
+func TestExplain_printsTimelineFaultAndLog(t *testing.T) {
 	t.Parallel()
 	dir, id := explainedRun(t, 0), explainedID(3)
 	log := "start\r\ndropped \x1b]0;title\a" + id + "\r\n" + explainedID(4) + "\r\n" +
@@ -109,7 +109,7 @@ func TestExplainPrintsTimelineFaultAndLog(t *testing.T) {
 	}
 }
 
-func TestExplainOfAMessageWithoutATimeline(t *testing.T) {
+func TestExplain_messageWithoutTimeline(t *testing.T) {
 	t.Parallel()
 	dir := explainedRun(t, 0)
 	wantExplained(t, []string{dir, explainedID(5)}, 0, "Message 5 of run run-1 was not found lost")
@@ -123,7 +123,7 @@ func TestExplainOfAMessageWithoutATimeline(t *testing.T) {
 	wantExplained(t, []string{t.TempDir()}, result.ExitUsage, "there is no result.json")
 }
 
-func TestExplainOfARunWithoutTimelines(t *testing.T) {
+func TestExplain_runWithoutTimelines(t *testing.T) {
 	t.Parallel()
 	dir := explainedRun(t, 0)
 	must.Do(t, os.Remove(filepath.Join(dir, journal.FileTimelines)))
@@ -134,7 +134,7 @@ func TestExplainOfARunWithoutTimelines(t *testing.T) {
 	wantExplained(t, []string{dir, "3"}, 0, "Message 3 of run run-1 was not found lost")
 }
 
-func TestExplainReadsResavedTimelinesAndRefusesDamagedOnes(t *testing.T) {
+func TestExplain_readsResavedAndRejectsCorruptTimelines(t *testing.T) {
 	t.Parallel()
 	dir := explainedRun(t, 0)
 	path := filepath.Join(dir, journal.FileTimelines)

@@ -40,7 +40,7 @@ type exporter struct {
 	command  string
 	labels   map[string]string
 	grafana  *url.URL // nil without --grafana
-	began    time.Time
+	started  time.Time
 	runIDs   []string // of the runs that were added
 }
 
@@ -60,7 +60,7 @@ func (a *app) newExporter(ctx context.Context, f *exportFlags, command string) (
 	}
 	return &exporter{
 		endpoint: &experiment.Endpoint{Addr: f.addr, Push: remote.Watch}, remote: remote, warn: a.warn,
-		command: command, labels: f.labels, grafana: grafana, began: time.Now(),
+		command: command, labels: f.labels, grafana: grafana, started: time.Now(),
 	}, nil
 }
 
@@ -120,7 +120,7 @@ func (e *exporter) printLink(w io.Writer, runIDs []string, now time.Time) {
 	default:
 		query["var-runs"] = runIDs
 	}
-	query.Set("from", strconv.FormatInt(e.began.UnixMilli(), 10))
+	query.Set("from", strconv.FormatInt(e.started.UnixMilli(), 10))
 	query.Set("to", strconv.FormatInt(now.Add(linkMargin).UnixMilli(), 10))
 	link := e.grafana.JoinPath("d", dashboard)
 	link.RawQuery = query.Encode()

@@ -31,7 +31,7 @@ func TestGrafanaLink(t *testing.T) {
 		"no run":    {"http://h.test", "sweep", nil, ""},
 		"no flag":   {"", "run", []string{"a"}, ""},
 	} {
-		e := exporter{command: row.command, grafana: must.Get(parseGrafanaURL(row.url))(t), began: time.Unix(1000, 0)}
+		e := exporter{command: row.command, grafana: must.Get(parseGrafanaURL(row.url))(t), started: time.Unix(1000, 0)}
 		var out strings.Builder
 		e.printLink(&out, row.runs, time.Unix(1060, 0))
 		if got := strings.TrimSpace(strings.TrimPrefix(out.String(), "Grafana:")); got != row.want {
@@ -40,7 +40,7 @@ func TestGrafanaLink(t *testing.T) {
 	}
 }
 
-func TestInvalidExportFlagsAreRefusedBeforeAnyRun(t *testing.T) {
+func TestExportFlags_validatedBeforeAnyRun(t *testing.T) {
 	t.Parallel()
 	for _, command := range [][]string{{"run", "steady"}, {"search", "steady"}, {"sweep", "steady", "--vary", "workers.prefetch=64,128"}, {"drill", "--all"}} {
 		for flag, value := range map[string]string{"--grafana": "http://user:hunter2@h.test", "--metrics-addr": "9464", "--remote-write": "h.test"} {
@@ -53,7 +53,7 @@ func TestInvalidExportFlagsAreRefusedBeforeAnyRun(t *testing.T) {
 	}
 }
 
-func TestRunsAreLabelledWithTheirSettingsUnlessTheUserSetsThatLabel(t *testing.T) {
+func TestExporter_labelsRunsWithSettings(t *testing.T) {
 	t.Parallel()
 	e := exporter{command: "sweep", labels: map[string]string{"commit": "abc"}}
 	o := experiment.Options{Profile: &profile.Profile{Labels: map[string]string{"command": "mine"}}}

@@ -28,16 +28,16 @@ const ownVariableAnnotation = "spillway_own_variable"
 // ownVariable gives a flag a command-specific variable. For example, SPILLWAY_OUT is a directory
 // for "run", so "report" must not write a file there. The shared variable remains a fallback; see
 // sharedValueFits.
-func ownVariable(flags *pflag.FlagSet, verb, name string) {
-	_ = flags.SetAnnotation(name, ownVariableAnnotation, []string{verb}) // fails only for an unknown flag
+func ownVariable(flags *pflag.FlagSet, command, name string) {
+	_ = flags.SetAnnotation(name, ownVariableAnnotation, []string{command}) // fails only for an unknown flag
 	f := flags.Lookup(name)
 	f.Usage += " ($" + variableOf(f) + ")"
 }
 
 // variableOf returns the variable of a flag: "max-time" is SPILLWAY_MAX_TIME.
 func variableOf(f *pflag.Flag) string {
-	if verb := f.Annotations[ownVariableAnnotation]; len(verb) > 0 {
-		return variableNamed(verb[0] + "-" + f.Name)
+	if command := f.Annotations[ownVariableAnnotation]; len(command) > 0 {
+		return variableNamed(command[0] + "-" + f.Name)
 	}
 	return variableNamed(f.Name)
 }
@@ -67,7 +67,7 @@ func (a *app) applyEnvironment(cmd *cobra.Command) error {
 		if text == "" {
 			return
 		}
-		if err := setFrom(flags, f, variable, text); err != nil {
+		if err := setFromVariable(flags, f, variable, text); err != nil {
 			problems = append(problems, fmt.Errorf("%s: %w", variable, err))
 		}
 	})
@@ -81,20 +81,20 @@ var errBadVariable = errors.New("invalid value")
 
 // setFromVariable sets a flag from the environment. The error cannot leak a secret, because string
 // flags accept any value.
-func setFrom(flags *pflag.FlagSet, f *pflag.Flag, variable, text string) error {
+func setFromVariable(flags *pflag.FlagSet, f *pflag.Flag, variable, text string) error {
 	values := []string{text}
 	if repeatable(f) {
 		values = splitList(text)
 	}
 	for _, value := range values {
 		if err := flags.Set(f.Name, value); err != nil {
-			return fmt.Errorf("%w %q; want %s", errBadVariable, value, kindWords(f.Value.Type()))
+			return fmt.Errorf("%w %q; want %s", errBadVariable, value, describeType(f.Value.Type()))
 		}
 	}
 	return flags.SetAnnotation(f.Name, variableAnnotation, []string{variable})
 }
 
-func kindWords(kind string) string {
+func describeType(kind string) string {
 	switch kind {
 	case "bool":
 		return "true or false"
@@ -114,13 +114,13 @@ func repeatable(f *pflag.Flag) bool {
 const separators = ", \t\n"
 
 // uriStart matches the start of the next URI in a list.
-var anAddress = regexp.MustCompile(`(?:^|[, \t\n])[a-z][a-z0-9+.-]*://`)
+var uriStart = regexp.MustCompile(`(?:^|[, \t\n])[a-z][a-z0-9+.-]*://`)
 
 // splitList splits at spaces and commas, except inside brackets: "topology.tiers=[1s,2s],
 // load.rate=5" has two items. A list of URIs is split only where the next URI starts, since a
 // password may contain a comma.
 func splitList(text string) []string {
-	if starts := anAddress.FindAllStringIndex(text, -1); len(starts) > 0 && starts[0][0] == 0 {
+	if starts := uriStart.FindAllStringIndex(text, -1); len(starts) > 0 && starts[0][0] == 0 {
 		var all []string
 		for i, start := range starts {
 			end := len(text)
@@ -186,7 +186,7 @@ func (o overrides) parse() ([]profile.Set, error) {
 		return nil, err
 	}
 	environment := o.environment
-	if o.servers.typed("uri") {
+	if o.servers.explicit("uri") {
 		environment = slices.DeleteFunc(slices.Clone(environment), func(s profile.Set) bool { return s.Path == "broker" })
 	}
 	return slices.Concat(environment, sets, o.flags), nil

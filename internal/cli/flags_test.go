@@ -14,16 +14,17 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// envVerb executes one command line with an environment, and with run in place of the verb's own work.
-func envVerb(t *testing.T, environment map[string]string, run func(*cobra.Command), args ...string) (code int, said string) {
+// executeWithEnv executes one command line in an environment, calling run instead of the command's
+// RunE.
+func executeWithEnv(t *testing.T, environment map[string]string, run func(*cobra.Command), args ...string) (code int, output string) {
 	t.Helper()
 	var out strings.Builder
 	a := &app{stdout: &out, stderr: &out, getenv: func(name string) string { return environment[name] }}
 	root := &cobra.Command{Use: "spillway", SilenceErrors: true, SilenceUsage: true}
-	verb := a.newRun()
-	verb.RunE = func(cmd *cobra.Command, _ []string) error { run(cmd); return nil }
-	root.AddCommand(verb)
-	a.finish(root)
+	command := a.newRun()
+	command.RunE = func(cmd *cobra.Command, _ []string) error { run(cmd); return nil }
+	root.AddCommand(command)
+	a.configure(root)
 	root.SetArgs(args)
 	root.SetOut(&out)
 	root.SetErr(&out)
@@ -34,7 +35,7 @@ func envVerb(t *testing.T, environment map[string]string, run func(*cobra.Comman
 	return exitCode(err), out.String()
 }
 
-func TestEveryFlagOfRunIsAVariable(t *testing.T) {
+func TestEnvironment_setsEveryRunFlag(t *testing.T) {
 	t.Parallel()
 	environment := map[string]string{
 		"SPILLWAY_RATE": "5", "SPILLWAY_URI": "amqp://u:x,y@a/, amqp://b/ amqp://c/", "SPILLWAY_MAX_TIME": "90s", "SPILLWAY_KEEP": "true",
@@ -42,11 +43,11 @@ func TestEveryFlagOfRunIsAVariable(t *testing.T) {
 		"SPILLWAY_POSTGRES": "postgres://here/", "SPILLWAY_HELP": "true",
 	}
 	got := map[string]string{}
-	code, said := envVerb(t, environment, func(cmd *cobra.Command) {
+	code, output := executeWithEnv(t, environment, func(cmd *cobra.Command) {
 		cmd.Flags().Visit(func(f *pflag.Flag) { got[f.Name] = f.Value.String() })
 	}, "run", "steady", "--out", "here")
 	if code != result.ExitPass {
-		t.Fatalf("exit %d with %s", code, said)
+		t.Fatalf("exit %d with %s", code, output)
 	}
 	for name, want := range map[string]string{
 		"rate": "5", "uri": "[\"amqp://u:x,y@a/\",amqp://b/,amqp://c/]", "max-time": "1m30s", "keep": "true",
@@ -61,21 +62,21 @@ func TestEveryFlagOfRunIsAVariable(t *testing.T) {
 	}
 }
 
-func TestABadVariableIsAUsageErrorThatNamesIt(t *testing.T) {
+func TestEnvironment_invalidVariableIsUsageError(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]string{
 		"SPILLWAY_KEEP":     `SPILLWAY_KEEP: bad value "oops"; want true or false`,
 		"SPILLWAY_MAX_TIME": `SPILLWAY_MAX_TIME: bad value "oops"; want a duration such as 90s`,
 		"SPILLWAY_LABEL":    `SPILLWAY_LABEL: bad value "oops"; want key=value`,
 	} {
-		code, said := envVerb(t, map[string]string{name: "oops"}, func(*cobra.Command) { t.Error("the verb ran") }, "run", "steady")
-		if code != result.ExitUsage || said != want {
-			t.Errorf("%s: exit %d with %q, want %q", name, code, said, want)
+		code, output := executeWithEnv(t, map[string]string{name: "oops"}, func(*cobra.Command) { t.Error("the verb ran") }, "run", "steady")
+		if code != result.ExitUsage || output != want {
+			t.Errorf("%s: exit %d with %q, want %q", name, code, output, want)
 		}
 	}
 }
 
-func TestTheCommandLineWinsOverTheEnvironment(t *testing.T) {
+func TestEnvironment_commandLineTakesPrecedence(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		environment map[string]string
@@ -91,7 +92,7 @@ func TestTheCommandLineWinsOverTheEnvironment(t *testing.T) {
 		"the variable of another is no use": {map[string]string{"SPILLWAY_RATES": "5"}, nil, ""},
 	} {
 		var words []string
-		code, said := envVerb(t, row.environment, func(cmd *cobra.Command) {
+		code, output := executeWithEnv(t, row.environment, func(cmd *cobra.Command) {
 			sets, err := cmd.Flags().GetStringArray("set")
 			if err != nil {
 				t.Error(err)
@@ -108,16 +109,17 @@ func TestTheCommandLineWinsOverTheEnvironment(t *testing.T) {
 			}
 		}, append([]string{"run", "steady"}, row.args...)...)
 		if got := strings.Join(words, " "); code != result.ExitPass || got != row.want {
-			t.Errorf("%s: exit %d %s with %q, want %q", name, code, said, got, row.want)
+			t.Errorf("%s: exit %d %s with %q, want %q", name, code, output, got, row.want)
 		}
 	}
 }
 
-// A supervisor inherits its parent's environment: SPILLWAY_DETACH there would make it start another, for ever.
-func TestInternalFlagsHaveNoVariableAndShutTheEnvironmentOut(t *testing.T) {
+// A supervisor inherits its parent's environment, where SPILLWAY_DETACH would make it start
+// supervisors endlessly.
+func TestEnvironment_ignoredWithInternalFlags(t *testing.T) {
 	t.Parallel()
 	set := map[string]bool{}
-	verb := func(args ...string) {
+	command := func(args ...string) {
 		a := &app{getenv: func(string) string { return "true" }}
 		cmd := &cobra.Command{Use: "up", RunE: func(cmd *cobra.Command, _ []string) error { return a.applyEnvironment(cmd) }}
 		cmd.Flags().Bool("detach", false, "")
@@ -128,15 +130,15 @@ func TestInternalFlagsHaveNoVariableAndShutTheEnvironmentOut(t *testing.T) {
 		clear(set)
 		cmd.Flags().Visit(func(f *pflag.Flag) { set[f.Name] = true })
 	}
-	if verb(); !set["detach"] || set["supervisor"] {
+	if command(); !set["detach"] || set["supervisor"] {
 		t.Errorf("set %v, want --detach alone", set)
 	}
-	if verb("--supervisor"); set["detach"] {
+	if command("--supervisor"); set["detach"] {
 		t.Errorf("set %v, want --supervisor alone", set)
 	}
 }
 
-func TestABadProfileValueFromTheEnvironmentIsNamed(t *testing.T) {
+func TestEnvironment_invalidProfileValueNamesVariable(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]string{
 		"SPILLWAY_RATE": "SPILLWAY_RATE=x: load.rate: ",
@@ -149,7 +151,7 @@ func TestABadProfileValueFromTheEnvironmentIsNamed(t *testing.T) {
 	}
 }
 
-func TestMistakesOnTheCommandLineExitTwoWithAdvice(t *testing.T) {
+func TestCommandLine_usageErrorsExitTwoWithAdvice(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		args []string
@@ -173,7 +175,7 @@ func TestMistakesOnTheCommandLineExitTwoWithAdvice(t *testing.T) {
 		"work without a run":           {[]string{"redrive", "--from", "a", "--to", "b", "--work"}, "needs the folder of a run"},
 		"a removal of everything":      {[]string{"redrive", "--from", "a", "--remove"}, "--remove is for good: choose the messages"},
 		"a removal to another queue":   {[]string{"redrive", "--from", "a", "--to", "b", "--remove", "--id", "x"}, "--remove moves nothing"},
-		"a queue on another broker":    {[]string{"init", "--queue", "a", "--uri", "nats://" + closed(t)}, "can be measured on RabbitMQ only"},
+		"a queue on another broker":    {[]string{"init", "--queue", "a", "--uri", "nats://" + closedAddress(t)}, "can be measured on RabbitMQ only"},
 		"a redrive of no run":          {[]string{"redrive", "/none"}, "no such file"},
 		"a redrive of no ids":          {[]string{"redrive", "--from", "a", "--to", "b", "--ids", "/dev/null"}, "would choose every message"},
 		"no profile to check":          {[]string{"profile", "validate"}, "requires at least 1 arg(s)"},
@@ -193,7 +195,7 @@ func TestMistakesOnTheCommandLineExitTwoWithAdvice(t *testing.T) {
 	}
 }
 
-func TestAGroupOfVerbsAlonePrintsItsHelp(t *testing.T) {
+func TestHelp_printedByBareParentCommand(t *testing.T) {
 	t.Parallel()
 	for _, group := range [][]string{{}, {"stack"}, {"profile"}} {
 		if code, out, _ := runCommand(t, "", group...); code != result.ExitPass || !strings.Contains(out, "Available Commands:") {
@@ -202,7 +204,7 @@ func TestAGroupOfVerbsAlonePrintsItsHelp(t *testing.T) {
 	}
 }
 
-func TestHelpTellsOfTheEnvironmentAndHidesInternalFlags(t *testing.T) {
+func TestHelp_mentionsEnvironmentAndHidesInternalFlags(t *testing.T) {
 	t.Parallel()
 	code, out, _ := runCommand(t, "", "stack", "up", "--help")
 	if code != result.ExitPass || !strings.Contains(out, "every flag is also SPILLWAY_<NAME>") || strings.Contains(out, "--supervisor") {
@@ -223,13 +225,13 @@ func TestCompletion(t *testing.T) {
 	}
 }
 
-func TestAVariableMeansOneThing(t *testing.T) {
+func TestEnvironment_perCommandVariables(t *testing.T) {
 	t.Parallel()
 	environment := map[string]string{"SPILLWAY_OUT": "a-folder", "SPILLWAY_JSON": "true", "SPILLWAY_FROM": "a-queue", "SPILLWAY_REPORT_OUT": "a-file"}
 	a := &app{stdout: t.Output(), stderr: t.Output(), getenv: func(name string) string { return environment[name] }}
 	for flag, want := range map[string]string{"report out": "a-file", "run out": "a-folder", "drill json": "", "search json": "true", "plan from": "[]", "redrive from": "a-queue"} {
-		verb, name, _ := strings.Cut(flag, " ")
-		cmd, _, err := a.newRoot().Find([]string{verb})
+		command, name, _ := strings.Cut(flag, " ")
+		cmd, _, err := a.newRoot().Find([]string{command})
 		must.Do(t, err)
 		if err := a.applyEnvironment(cmd); err != nil {
 			t.Errorf("%s: %v", flag, err)
@@ -240,7 +242,7 @@ func TestAVariableMeansOneThing(t *testing.T) {
 	}
 }
 
-func TestFlagsTakeWhatIsTyped(t *testing.T) {
+func TestFlags_parseDurationAndLabel(t *testing.T) {
 	t.Parallel()
 	var wait time.Duration
 	var labels map[string]string

@@ -104,12 +104,12 @@ Exit codes:
 	flags.StringVar(&f.against, "against", "", "use the runs in this `directory` as the baseline; they must have alternated with those of --results, pair by pair")
 	addSetFlag(cmd, &f.sets)
 	flags.StringArrayVar(&f.metrics, "metric", nil, "judge this `path` in result.json; repeatable (default: goodput, service time, cost per message and the four tail metrics)")
-	flags.Var((*share)(&f.policy.MinEffect), "min-effect", "tolerated regression of a time or a rate")
-	flags.Var((*share)(&f.policy.MinCountedEffect), "min-counted-effect", "tolerated regression of a per-message count: WAL bytes, commits, deliveries and, with --own-cost, CPU time and allocations")
-	flags.Var((*share)(&f.policy.MinTailEffect), "min-tail-effect", "tolerated regression of the tail metrics, on top of their fixed margins")
+	flags.Var((*ratioFlag)(&f.policy.MinEffect), "min-effect", "tolerated regression of a time or a rate")
+	flags.Var((*ratioFlag)(&f.policy.MinCountedEffect), "min-counted-effect", "tolerated regression of a per-message count: WAL bytes, commits, deliveries and, with --own-cost, CPU time and allocations")
+	flags.Var((*ratioFlag)(&f.policy.MinTailEffect), "min-tail-effect", "tolerated regression of the tail metrics, on top of their fixed margins")
 	flags.BoolVar(&f.policy.OwnCost, "own-cost", false, "also judge spillway's own CPU time and allocations, to compare two builds of it")
 	durationVar(flags, &f.policy.MinWaitEffect, "min-wait-effect", f.policy.MinWaitEffect, "tolerated absolute increase of the sojourn time, whatever the percentage")
-	flags.Var((*share)(&f.policy.MaxNoise), "max-noise", "run-to-run noise above which a metric is undecided")
+	flags.Var((*ratioFlag)(&f.policy.MaxNoise), "max-noise", "run-to-run noise above which a metric is undecided")
 	flags.StringVar(&f.undecided, "undecided", undecidedFails, "`outcome` of an undecided gate: fail (exit code 5) or pass")
 	flags.BoolVar(&f.stopEarly, "stop-early", true, "stop when more pairs are unlikely to change the result")
 	flags.BoolVar(&f.more, "more-to-come", false, "exit with code 5 while more pairs could change the result; for scripts that produce the runs of --against and --results")
@@ -136,12 +136,12 @@ func (f *gateFlags) check() error {
 	case f.validDays < 1:
 		return usageError(fmt.Errorf("%w: --valid-days %d: want 1 or more", errFlag, f.validDays))
 	default:
-		return errors.Join(f.checkFolders(), f.pairs.check())
+		return errors.Join(f.checkDirs(), f.pairs.check())
 	}
 }
 
 // checkDirs checks that the flags select exactly one baseline.
-func (f *gateFlags) checkFolders() error {
+func (f *gateFlags) checkDirs() error {
 	switch {
 	case f.against != "" && (f.baseline != "" || f.results == ""):
 		return usageError(fmt.Errorf("%w: --against requires --results and cannot be combined with --baseline", errFlag))
@@ -159,7 +159,7 @@ func (a *app) gate(cmd *cobra.Command, args []string, f *gateFlags) error {
 	if err := f.check(); err != nil {
 		return err
 	}
-	outside, err := reading(a, func() (bool, error) { return f.ofUserService(), nil })
+	outside, err := interruptible(a, func() (bool, error) { return f.hasUserService(), nil })
 	if err != nil {
 		return err
 	}
@@ -181,7 +181,7 @@ func (a *app) gate(cmd *cobra.Command, args []string, f *gateFlags) error {
 	if f.results == "" {
 		report, err = a.gatePairs(cmd, args, f, g)
 	} else {
-		report, err = reading(a, func() (*gate.Report, error) { return gateRecorded(args, f, g) })
+		report, err = interruptible(a, func() (*gate.Report, error) { return gateRecorded(args, f, g) })
 	}
 	if err != nil {
 		return err
@@ -220,12 +220,12 @@ func (f *gateFlags) checkFiles(metrics []compare.Metric) error {
 			return usageError(fmt.Errorf("--csv: %w", err))
 		}
 	}
-	return canWrite(f.markdown, f.junit, f.runner, f.csv)
+	return checkWritable(f.markdown, f.junit, f.runner, f.csv)
 }
 
 // hasUserService reports whether the baseline measures a user's service, which determines the
 // columns of --csv. It returns false without --csv.
-func (f *gateFlags) ofUserService() bool {
+func (f *gateFlags) hasUserService() bool {
 	if f.csv == "" || f.baseline == "" {
 		return false
 	}
@@ -260,7 +260,7 @@ func (a *app) printGate(ctx context.Context, r *gate.Report, next followUp, f *g
 	}
 	answer := r.Answer(f.pairs.out)
 	answer.Next, answer.NextWhy = next.command, next.why
-	err = errors.Join(err, a.endAnswer(ctx, f.pairs.out, answer, next, f.pairs.json), writeFile(f.markdown, r.Markdown), writeFile(f.junit, r.JUnit), writeFile(f.runner, r.Benchmarks))
+	err = errors.Join(err, a.finishAnswer(ctx, f.pairs.out, answer, next, f.pairs.json), writeFile(f.markdown, r.Markdown), writeFile(f.junit, r.JUnit), writeFile(f.runner, r.Benchmarks))
 	if f.csv != "" {
 		if csvErr := r.AppendHistory(f.csv, revision()); csvErr != nil {
 			err = errors.Join(err, usageError(fmt.Errorf("--csv: %w", csvErr)))
@@ -285,22 +285,22 @@ func gateExit(s gate.Status, undecided string) error {
 }
 
 // ratioFlag is a flag value such as 5% or 0.05.
-type share float64
+type ratioFlag float64
 
-func (s *share) String() string { return strconv.FormatFloat(100*float64(*s), 'f', -1, 64) + "%" }
-func (s *share) Type() string   { return "ratio" }
+func (s *ratioFlag) String() string { return strconv.FormatFloat(100*float64(*s), 'f', -1, 64) + "%" }
+func (s *ratioFlag) Type() string   { return "ratio" }
 
-var errShare = errors.New("want a percentage or ratio such as 5% or 0.05")
+var errRatio = errors.New("want a percentage or ratio such as 5% or 0.05")
 
-func (s *share) Set(text string) error {
+func (s *ratioFlag) Set(text string) error {
 	number, percent := strings.CutSuffix(strings.TrimSpace(text), "%")
 	x, err := strconv.ParseFloat(number, 64)
 	if percent {
 		x /= 100
 	}
 	if err != nil || !(x >= 0 && x <= 1) {
-		return errShare
+		return errRatio
 	}
-	*s = share(x)
+	*s = ratioFlag(x)
 	return nil
 }

@@ -21,7 +21,7 @@ import (
 
 // gateRecorded judges existing runs.
 func gateRecorded(args []string, f *gateFlags, g gate.Gate) (*gate.Report, error) {
-	both, err := recorded(args, f)
+	both, err := loadRecorded(args, f)
 	if err != nil {
 		return nil, err
 	}
@@ -37,7 +37,7 @@ func gateRecorded(args []string, f *gateFlags, g gate.Gate) (*gate.Report, error
 }
 
 // loadRecorded reads the runs of the baseline and of the candidate, in that order.
-func recorded(args []string, f *gateFlags) (both [2]compare.Side, err error) {
+func loadRecorded(args []string, f *gateFlags) (both [2]compare.Side, err error) {
 	if len(args)+len(f.sets) > 0 {
 		return both, usageError(fmt.Errorf("%w: --results names finished runs, so it cannot be combined with a profile or --set", errFlag))
 	}
@@ -88,7 +88,7 @@ func (a *app) gateProfiles(cmd *cobra.Command, args []string, f *gateFlags) (map
 	}
 	both[compare.A] = both[compare.A].WithSecretsOf(both[compare.B])
 	a.matchEarlierBuiltIn(both)
-	if d := a.otherLoad(both); d != nil {
+	if d := a.loadDifference(both); d != nil {
 		return nil, invalidError(fmt.Errorf("%w, %s; accept a new one with --accept REASON", errOtherSettings, d))
 	}
 	if len(f.metrics) == 0 && (both[compare.A].Service.Unchecked() || both[compare.B].Service.Unchecked()) {
@@ -100,7 +100,7 @@ func (a *app) gateProfiles(cmd *cobra.Command, args []string, f *gateFlags) (map
 var errOtherSettings = errors.New("the baseline has different load settings")
 
 // loadDifference returns a difference in load that would make the profiles incomparable, or nil.
-func (a *app) otherLoad(both map[string]*profile.Profile) *compare.Difference {
+func (a *app) loadDifference(both map[string]*profile.Profile) *compare.Difference {
 	return gate.OtherLoad(a.differences(both[compare.A], both[compare.B]))
 }
 
@@ -160,7 +160,7 @@ func (a *app) acceptBaseline(cmd *cobra.Command, args []string, f *gateFlags) er
 	var side compare.Side
 	var err error
 	if f.results != "" {
-		if side, err = reading(a, func() (compare.Side, error) { return loadSide(f.results) }); err != nil {
+		if side, err = interruptible(a, func() (compare.Side, error) { return loadSide(f.results) }); err != nil {
 			return err
 		}
 		args = []string{filepath.Join(side.Runs[0].Dir, result.FileProfile)}
@@ -182,7 +182,7 @@ func (a *app) acceptBaseline(cmd *cobra.Command, args []string, f *gateFlags) er
 	case err != nil:
 		return environmentError(err)
 	}
-	if err := a.keepFiles(f.baseline, p, unlisted); err != nil {
+	if err := a.copyFiles(f.baseline, p, unlisted); err != nil {
 		return environmentError(err)
 	}
 	fmt.Fprintf(a.stdout, "%s is the baseline until %s: %s, with %d recorded runs\n", f.baseline, as.Until.Format(time.DateOnly), p.Name, len(side.Runs))
@@ -205,7 +205,7 @@ func unlistedCopies(dir string) []string {
 
 // copyFiles copies the files that a profile refers to into its baseline, which needs them to run,
 // and removes obsolete copies.
-func (a *app) keepFiles(dir string, p *profile.Profile, copies []string) error {
+func (a *app) copyFiles(dir string, p *profile.Profile, copies []string) error {
 	there := slices.DeleteFunc(load.Names(p), func(name string) bool { return !fileExists(filepath.Join(dir, name)) }) // may be the user's own
 	kept, err := a.files.Keep(dir, p)
 	if err != nil {

@@ -14,39 +14,40 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// grounds are folders of a baseline with recorded runs, of the same again, and of a slowed copy.
-type grounds struct{ baseline, same, slowed string }
+// gateFixture holds the directories of a baseline with recorded runs, of equivalent runs, and of
+// slower runs.
+type gateFixture struct{ baseline, same, slowed string }
 
-func newGrounds(t *testing.T) grounds {
+func newGateFixture(t *testing.T) gateFixture {
 	t.Helper()
 	dir := t.TempDir()
-	g := grounds{filepath.Join(dir, "baseline"), filepath.Join(dir, "same"), filepath.Join(dir, "slowed")}
+	g := gateFixture{filepath.Join(dir, "baseline"), filepath.Join(dir, "same"), filepath.Join(dir, "slowed")}
 	resulttest.Write(t, g.same, resulttest.Runs(10, 40, 2))
 	resulttest.Write(t, g.slowed, resulttest.Runs(10, 44, 3))
 	g.accept(t, time.Now(), resulttest.Runs(10, 40, 1))
 	return g
 }
 
-func (g grounds) accept(t *testing.T, at time.Time, runs []*result.Result) {
+func (g gateFixture) accept(t *testing.T, at time.Time, runs []*result.Result) {
 	t.Helper()
 	err := gate.Accept(g.baseline, []byte("name: busy\nload: {rate: 900, duration: 6s}\n"), runs, gate.Acceptance{At: at, Until: at.AddDate(0, 0, 90), Reason: "first"})
 	must.Do(t, err)
 }
 
-// withoutARun takes one of ten runs away.
-func withoutARun(t *testing.T, g grounds) {
+// removeOneRun removes one of ten runs.
+func removeOneRun(t *testing.T, g gateFixture) {
 	t.Helper()
 	must.Do(t, os.RemoveAll(filepath.Join(g.same, "01")))
 }
 
-func writeFor(t *testing.T, path, text string) {
+func writeTestFile(t *testing.T, path, text string) {
 	t.Helper()
 	must.Do(t, os.WriteFile(path, []byte(text), 0o600))
 }
 
-func TestTheGatePassesTheSameAndFailsASlowedCopy(t *testing.T) {
+func TestGate_passesEqualAndFailsSlowerRuns(t *testing.T) {
 	t.Parallel()
-	g := newGrounds(t)
+	g := newGateFixture(t)
 	if code, out, errs := runCommand(t, "", "gate", "--baseline", g.baseline, "--results", g.same); code != result.ExitPass || !strings.HasPrefix(out, "PASS  busy") {
 		t.Errorf("the same: exit %d\n%s%s", code, out, errs)
 	}
@@ -66,14 +67,14 @@ func TestTheGatePassesTheSameAndFailsASlowedCopy(t *testing.T) {
 	}
 }
 
-// TestABaselineHasTheArrivalsOfItsProfile holds the profile, and a copy of it elsewhere, against a baseline without the first folder. Another
-// length is found before any run, and so is what cannot be read.
-func TestABaselineHasTheArrivalsOfItsProfile(t *testing.T) {
+// The baseline must work after the profile's directory is gone, also against a moved copy of the
+// profile. A different duration and an unreadable file are detected before any run.
+func TestAccept_copiesReplayFileIntoBaseline(t *testing.T) {
 	t.Parallel()
 	home, moved, baseline := t.TempDir(), t.TempDir(), filepath.Join(t.TempDir(), "ci")
 	for _, dir := range []string{home, moved} {
-		writeFor(t, filepath.Join(dir, "p.yaml"), "name: day\nload: {duration: 3s, shape: [{kind: replay, file: day.csv}]}\n")
-		writeFor(t, filepath.Join(dir, "day.csv"), "1\n2\n")
+		writeTestFile(t, filepath.Join(dir, "p.yaml"), "name: day\nload: {duration: 3s, shape: [{kind: replay, file: day.csv}]}\n")
+		writeTestFile(t, filepath.Join(dir, "day.csv"), "1\n2\n")
 	}
 	if code, out, errs := runCommand(t, "", "gate", "--baseline", baseline, "--accept", "first", filepath.Join(home, "p.yaml")); code != result.ExitPass {
 		t.Fatalf("exit %d\n%s%s", code, out, errs)
@@ -88,11 +89,11 @@ func TestABaselineHasTheArrivalsOfItsProfile(t *testing.T) {
 	}
 }
 
-func TestAGateThatWouldHaveNothingToJudgeRunsNothing(t *testing.T) {
+func TestGate_runsNothingWithoutMetrics(t *testing.T) {
 	t.Parallel()
 	home, baseline := t.TempDir(), filepath.Join(t.TempDir(), "ci")
-	writeFor(t, filepath.Join(home, "p.yaml"), "name: mine\nload: {rate: 10, duration: 3s}\nmessage: {routing_key: q, body: m.json}\nservice: {queue: q}\ntopology: {isolation: predeclared}\n")
-	writeFor(t, filepath.Join(home, "m.json"), "{}")
+	writeTestFile(t, filepath.Join(home, "p.yaml"), "name: mine\nload: {rate: 10, duration: 3s}\nmessage: {routing_key: q, body: m.json}\nservice: {queue: q}\ntopology: {isolation: predeclared}\n")
+	writeTestFile(t, filepath.Join(home, "m.json"), "{}")
 	if code, out, errs := runCommand(t, "", "gate", "--baseline", baseline, "--accept", "first", filepath.Join(home, "p.yaml")); code != result.ExitPass {
 		t.Fatalf("exit %d\n%s%s", code, out, errs)
 	}
@@ -102,17 +103,17 @@ func TestAGateThatWouldHaveNothingToJudgeRunsNothing(t *testing.T) {
 	}
 }
 
-// TestNothingToDecideByIsNeverAPass has every way in which a comparison or a gate can lack what it needs.
-func TestNothingToDecideByIsNeverAPass(t *testing.T) {
+// The table covers every way in which a comparison or a gate can lack data.
+func TestGate_neverPassesWithoutData(t *testing.T) {
 	t.Parallel()
-	sound := newGrounds(t) // where nothing is spoilt, every call only reads
+	sound := newGateFixture(t) // shared by the rows that corrupt nothing, since they only read
 	for name, row := range map[string]struct {
-		spoil func(t *testing.T, g grounds)
-		call  string // in which words in capitals are folders
+		spoil func(t *testing.T, g gateFixture)
+		call  string // upper-case words stand for directories
 		code  int
 		says  string
 	}{
-		"too few runs": {func(t *testing.T, g grounds) {
+		"too few runs": {func(t *testing.T, g gateFixture) {
 			for _, run := range []string{"03", "04", "05", "06", "07", "08", "09", "10"} {
 				must.Do(t, os.RemoveAll(filepath.Join(g.same, run)))
 			}
@@ -121,17 +122,17 @@ func TestNothingToDecideByIsNeverAPass(t *testing.T) {
 			result.ExitInvalid, "latency_seconds.relay_lag.p99: no samples in 10 of 10 runs of the baseline"},
 		"a metric that no result has": {nil, "gate --baseline BASELINE --results SAME --metric latency_seconds.sojurn.p99",
 			result.ExitUsage, `did you mean "latency_seconds.sojourn.p99"?`},
-		"results of another schema version": {func(t *testing.T, g grounds) {
+		"results of another schema version": {func(t *testing.T, g gateFixture) {
 			must.Do(t, os.WriteFile(filepath.Join(g.same, "04", result.FileResult), []byte(`{"schema":"spillway.result/9"}`), 0o600))
 		}, "", result.ExitInvalid, `its schema is "spillway.result/9", want "spillway.result/1"`},
-		"a threshold without samples": {func(t *testing.T, g grounds) {
+		"a threshold without samples": {func(t *testing.T, g gateFixture) {
 			runs := resulttest.Runs(10, 40, 2)
 			for _, r := range runs {
 				r.Thresholds = []result.ThresholdOutcome{{Expression: "latency_seconds.relay_lag.p99<1s"}}
 			}
 			resulttest.Write(t, g.same, runs)
 		}, "", result.ExitInvalid, "latency_seconds.relay_lag.p99<1s: no samples in 10 of 10 runs"},
-		"a baseline from other settings": {func(t *testing.T, g grounds) {
+		"a baseline from other settings": {func(t *testing.T, g gateFixture) {
 			runs := resulttest.Runs(10, 40, 1)
 			for _, r := range runs {
 				r.Profile = []byte(`{"load":{"rate":400}}`)
@@ -140,50 +141,50 @@ func TestNothingToDecideByIsNeverAPass(t *testing.T) {
 		}, "", result.ExitInvalid, "the baseline is from other settings, load.rate: 400 against 900"},
 		"another load, before anything is run": {nil, "gate --baseline BASELINE --set load.rate=400",
 			result.ExitInvalid, "the baseline is from other settings, load.rate: 900 against 400"},
-		"a history of other metrics, before anything is run": {func(t *testing.T, g grounds) {
-			writeFor(t, g.same+".csv", "time,revision,status,latency_seconds.sojourn.p99,latency_seconds.sojourn.p99.ratio\n")
+		"a history of other metrics, before anything is run": {func(t *testing.T, g gateFixture) {
+			writeTestFile(t, g.same+".csv", "time,revision,status,latency_seconds.sojourn.p99,latency_seconds.sojourn.p99.ratio\n")
 		}, "gate --baseline BASELINE --csv SAME.csv", result.ExitUsage, "has other columns"},
 		"a report that cannot be written, before anything is run": {nil, "gate --baseline BASELINE --junit SAME", result.ExitEnvironment, "is a directory"},
-		"a baseline that has expired": {func(t *testing.T, g grounds) {
+		"a baseline that has expired": {func(t *testing.T, g gateFixture) {
 			g.accept(t, time.Now().AddDate(-1, 0, 0), resulttest.Runs(10, 40, 1))
 		}, "", result.ExitInvalid, "has expired; accept a new one"},
-		"a baseline without runs":              {func(t *testing.T, g grounds) { g.accept(t, time.Now(), nil) }, "", result.ExitInvalid, "holds no result of a run, only a profile"},
+		"a baseline without runs":              {func(t *testing.T, g gateFixture) { g.accept(t, time.Now(), nil) }, "", result.ExitInvalid, "holds no result of a run, only a profile"},
 		"a wait that may be shorter than none": {nil, "gate --baseline BASELINE --results SAME --min-wait-effect -1ms", result.ExitUsage, "--min-wait-effect"},
 		"no baseline":                          {nil, "gate --baseline SAME --results SAME", result.ExitUsage, "holds no baseline; make one with --accept REASON"},
 		"a metric that is neither better nor worse": {nil, "gate --baseline BASELINE --results SAME --metric messages.offered",
 			result.ExitUsage, "whether more of it is worse is not known"},
 		"accepting into no folder":   {nil, "gate --against SAME --results SLOWED --accept slower", result.ExitUsage, "name it with --baseline"},
 		"accepting without a reason": {nil, "gate --baseline BASELINE --results SAME --accept=", result.ExitUsage, "a baseline is accepted with a reason"},
-		"accepting over what is no baseline": {func(t *testing.T, g grounds) {
+		"accepting over what is no baseline": {func(t *testing.T, g gateFixture) {
 			resulttest.Write(t, filepath.Join(filepath.Dir(g.same), "runs"), resulttest.Runs(1, 40, 1))
 		}, "gate --baseline ALL gate --accept first", result.ExitUsage, "belongs to no baseline"},
-		"accepting a run that broke a guarantee": {func(t *testing.T, g grounds) {
+		"accepting a run that broke a guarantee": {func(t *testing.T, g gateFixture) {
 			runs := resulttest.Runs(10, 40, 2)
 			runs[3].Verdict, runs[3].Run.ExitCode = result.Fail, result.ExitBroken
 			resulttest.Write(t, g.same, runs)
-			writeFor(t, filepath.Join(g.same, "01", result.FileProfile), "name: busy\nload: {rate: 900, duration: 6s}\n")
+			writeTestFile(t, filepath.Join(g.same, "01", result.FileProfile), "name: busy\nload: {rate: 900, duration: 6s}\n")
 		}, "gate --baseline BASELINE --results SAME --accept first", result.ExitUsage, "run run-2-4 is no measure for others: it broke a guarantee"},
-		"accepting a run twice": {func(t *testing.T, g grounds) {
+		"accepting a run twice": {func(t *testing.T, g gateFixture) {
 			runs := resulttest.Runs(10, 40, 2)
 			runs[7].Run.ID = runs[3].Run.ID
 			resulttest.Write(t, g.same, runs)
-			writeFor(t, filepath.Join(g.same, "01", result.FileProfile), "name: busy\nload: {rate: 900, duration: 6s}\n")
+			writeTestFile(t, filepath.Join(g.same, "01", result.FileProfile), "name: busy\nload: {rate: 900, duration: 6s}\n")
 		}, "gate --baseline BASELINE --results SAME --accept first", result.ExitUsage, "run run-2-4 is no measure for others: it is there twice"},
 		"a folder without runs": {nil, "gate --baseline BASELINE --results ALL",
 			result.ExitUsage, "holds no result of a run; want the folder of a run, or of several"},
-		"accepting over a baseline of another version": {func(t *testing.T, g grounds) {
-			writeFor(t, filepath.Join(g.baseline, "baseline.json"), `{"schema":"spillway.baseline/7"}`)
+		"accepting over a baseline of another version": {func(t *testing.T, g gateFixture) {
+			writeTestFile(t, filepath.Join(g.baseline, "baseline.json"), `{"schema":"spillway.baseline/7"}`)
 		}, "gate --baseline BASELINE gate --accept first", result.ExitInvalid, "remove that folder"},
 		"comparing with a folder that has no runs": {nil, "compare SAME ALL", result.ExitUsage, "holds no result of a run"},
 		"comparing by what no run has": {nil, "compare SAME SLOWED --metric oldest_age_seconds.parking.p99",
 			result.ExitInvalid, "oldest_age_seconds.parking.p99 cannot be compared: no samples in 10 of 10 runs"},
-		"comparing with runs that broke a guarantee": {func(t *testing.T, g grounds) {
+		"comparing with runs that broke a guarantee": {func(t *testing.T, g gateFixture) {
 			runs := resulttest.Runs(10, 40, 2)
 			runs[3].Verdict, runs[3].Run.ExitCode = result.Fail, result.ExitBroken
 			resulttest.Write(t, g.same, runs)
 		}, "compare SLOWED SAME", result.ExitBroken, "broke a guarantee"},
-		"pairs that are none": {withoutARun, "compare --paired SAME SLOWED", result.ExitInvalid, "are no pairs"},
-		"pairs of two builds that are none": {withoutARun, "gate --against SAME --results SLOWED",
+		"pairs that are none": {removeOneRun, "compare --paired SAME SLOWED", result.ExitInvalid, "are no pairs"},
+		"pairs of two builds that are none": {removeOneRun, "gate --against SAME --results SLOWED",
 			result.ExitInvalid, "9 runs of the baseline and 10 of the candidate are no pairs"},
 		"runs of one build":                     {nil, "gate --against SAME", result.ExitUsage, "goes with --results"},
 		"runs of another build, and a baseline": {nil, "gate --against SAME --baseline BASELINE --results SLOWED", result.ExitUsage, "takes the place of --baseline"},
@@ -192,11 +193,11 @@ func TestNothingToDecideByIsNeverAPass(t *testing.T) {
 			t.Parallel()
 			g := sound
 			if row.spoil != nil {
-				g = newGrounds(t)
+				g = newGateFixture(t)
 				row.spoil(t, g)
 			}
-			folders := strings.NewReplacer("BASELINE", g.baseline, "SAME", g.same, "SLOWED", g.slowed, "ALL", filepath.Dir(g.same))
-			code, out, errs := runCommand(t, "", strings.Fields(folders.Replace(cmp.Or(row.call, "gate --baseline BASELINE --results SAME --undecided pass")))...)
+			dirs := strings.NewReplacer("BASELINE", g.baseline, "SAME", g.same, "SLOWED", g.slowed, "ALL", filepath.Dir(g.same))
+			code, out, errs := runCommand(t, "", strings.Fields(dirs.Replace(cmp.Or(row.call, "gate --baseline BASELINE --results SAME --undecided pass")))...)
 			if code != row.code || !strings.Contains(out+errs, row.says) {
 				t.Errorf("exit %d, want %d and %q in\n%s%s", code, row.code, row.says, out, errs)
 			}
@@ -204,9 +205,9 @@ func TestNothingToDecideByIsNeverAPass(t *testing.T) {
 	}
 }
 
-func TestAnUndecidedGateIsAPassOnlyWhereThatIsAskedFor(t *testing.T) {
+func TestGate_undecidedPassesOnlyOnRequest(t *testing.T) {
 	t.Parallel()
-	g := newGrounds(t)
+	g := newGateFixture(t)
 	args := []string{"gate", "--baseline", g.baseline, "--results", g.same, "--max-noise", "0.1%"}
 	if code, out, _ := runCommand(t, "", args...); code != result.ExitInvalid || !strings.HasPrefix(out, "UNDECIDED") {
 		t.Errorf("exit %d, want %d\n%s", code, result.ExitInvalid, out)
@@ -216,9 +217,9 @@ func TestAnUndecidedGateIsAPassOnlyWhereThatIsAskedFor(t *testing.T) {
 	}
 }
 
-func TestAFileThatCannotBeWrittenHidesNoFailure(t *testing.T) {
+func TestGate_writeErrorDoesNotHideFailure(t *testing.T) {
 	t.Parallel()
-	g := newGrounds(t)
+	g := newGateFixture(t)
 	args := []string{"gate", "--baseline", g.baseline, "--junit", "/dev/full", "--results"}
 	if code, _, errs := runCommand(t, "", append(args, g.slowed)...); code != result.ExitMissed || !strings.Contains(errs, "/dev/full") {
 		t.Errorf("a failed gate: exit %d, %s", code, errs)
@@ -228,9 +229,9 @@ func TestAFileThatCannotBeWrittenHidesNoFailure(t *testing.T) {
 	}
 }
 
-func TestABrokenGuaranteeIsToldWhenNoRunCanBeCompared(t *testing.T) {
+func TestGate_reportsBrokenGuaranteeWithoutComparableRuns(t *testing.T) {
 	t.Parallel()
-	g := newGrounds(t)
+	g := newGateFixture(t)
 	was, now := resulttest.Runs(10, 40, 2), resulttest.Runs(10, 40, 3)
 	for i := range was {
 		was[i].Verdict, was[i].Run.ExitCode = result.Invalid, result.ExitInvalid
@@ -255,9 +256,9 @@ func TestABrokenGuaranteeIsToldWhenNoRunCanBeCompared(t *testing.T) {
 	}
 }
 
-func TestAcceptTakesRunsWithTheirProfile(t *testing.T) {
+func TestAccept_storesRunsWithTheirProfile(t *testing.T) {
 	t.Parallel()
-	g := newGrounds(t)
+	g := newGateFixture(t)
 	must.Do(t, os.WriteFile(filepath.Join(g.slowed, "01", result.FileProfile), []byte("name: busy\nload: {rate: 900, duration: 6s}\n"), 0o600))
 	if code, out, errs := runCommand(t, "", "gate", "--baseline", g.baseline, "--results", g.slowed, "--accept", "safer, and slower"); code != result.ExitPass || !strings.Contains(out, "with 10 recorded runs") {
 		t.Fatalf("exit %d\n%s%s", code, out, errs)
@@ -271,9 +272,9 @@ func TestAcceptTakesRunsWithTheirProfile(t *testing.T) {
 	}
 }
 
-func TestCompareTellsOneFolderFromTheOthers(t *testing.T) {
+func TestCompare_comparesFirstDirectoryWithEachOther(t *testing.T) {
 	t.Parallel()
-	g := newGrounds(t)
+	g := newGateFixture(t)
 	code, out, errs := runCommand(t, "", "compare", g.same, g.slowed, filepath.Join(g.slowed, "03"))
 	if code != result.ExitInvalid || strings.Count(out, "\nB  ") != 2 || !strings.Contains(out, "  worse\n") || !strings.Contains(out, "10 and 1 runs are too few") {
 		t.Errorf("exit %d\n%s%s", code, out, errs)

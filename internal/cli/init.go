@@ -20,11 +20,11 @@ type initFlags struct {
 	queue     string
 	running   bool
 	framework string
-	uriGiven  bool // --uri was set; with --framework, the broker is queried only then
+	uriSet    bool // --uri was set; with --framework, the broker is queried only then
 }
 
 // brokerFlagNames are the server flags that init uses.
-var ofBroker = []string{"uri", "management", "username", "password-file", "prefer-env-login", "tls-ca", "tls-cert", "tls-key", "tls-server-name", "allow-host"}
+var brokerFlagNames = []string{"uri", "management", "username", "password-file", "prefer-env-login", "tls-ca", "tls-cert", "tls-key", "tls-server-name", "allow-host"}
 
 func (a *app) newInit() *cobra.Command {
 	var f initFlags
@@ -48,7 +48,7 @@ Exit codes:
   spillway init --uri amqp://user@localhost --queue inventory.orders --running load`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			f.uriGiven = cmd.Flags().Changed("uri")
+			f.uriSet = cmd.Flags().Changed("uri")
 			return a.init(cmd.Context(), cmp.Or(strings.Join(args, ""), "."), &f)
 		},
 	}
@@ -57,14 +57,14 @@ Exit codes:
 	cmd.Flags().BoolVar(&f.running, "running", false, "measure a service that is already running, instead of starting one")
 	all := pflag.NewFlagSet("", pflag.ContinueOnError)
 	f.servers.register(all, a.getenv)
-	for _, name := range ofBroker {
+	for _, name := range brokerFlagNames {
 		cmd.Flags().AddFlag(all.Lookup(name))
 	}
 	cmd.Flags().Lookup("uri").Usage = "`URI` of the broker that has the queue, including its virtual host; repeat for the nodes of a cluster"
 	return cmd
 }
 
-func (a *app) init(ctx context.Context, folder string, f *initFlags) error {
+func (a *app) init(ctx context.Context, dir string, f *initFlags) error {
 	fw, err := frameworkOf(f.framework)
 	if err != nil {
 		return usageError(err)
@@ -77,7 +77,7 @@ func (a *app) init(ctx context.Context, folder string, f *initFlags) error {
 		return usageError(fmt.Errorf("%w: %s has no default queue; give --queue with %s", errFlag, f.framework, fw.queueHint))
 	}
 	d := newDraft(fw, queue, f.running)
-	if f.framework == "" || f.uriGiven {
+	if f.framework == "" || f.uriSet {
 		plan, err := a.exportPlan(ctx, queue, f)
 		if err != nil {
 			return err
@@ -86,25 +86,25 @@ func (a *app) init(ctx context.Context, folder string, f *initFlags) error {
 			return err
 		}
 	}
-	return a.writeDraft(folder, d)
+	return a.writeDraft(dir, d)
 }
 
 // exportPlan reads a queue's topology from the broker.
 func (a *app) exportPlan(ctx context.Context, queue string, f *initFlags) (*topology.Plan, error) {
-	servers, err := a.given(f.servers, &profile.Profile{Broker: f.servers.broker()})
+	servers, err := a.externalServers(f.servers, &profile.Profile{Broker: f.servers.broker()})
 	if err != nil {
 		return nil, err
 	}
-	broker, err := f.servers.openGiven(servers.Broker)
+	broker, err := f.servers.openBroker(servers.Broker)
 	if err != nil {
 		return nil, err
 	}
 	defer broker.Close()
 	from, can := broker.(admin.Exporter)
 	if !can {
-		return nil, usageError(fmt.Errorf("%s: %w", f.servers.place("uri"), errNotRabbitMQ))
+		return nil, usageError(fmt.Errorf("%s: %w", f.servers.origin("uri"), errNotRabbitMQ))
 	}
-	if err := checkGiven(servers, f.servers); err != nil {
+	if err := checkExternal(servers, f.servers); err != nil {
 		return nil, err
 	}
 	text, err := from.Definitions(ctx)
@@ -117,7 +117,7 @@ func (a *app) exportPlan(ctx context.Context, queue string, f *initFlags) (*topo
 	}
 	plan, err := topology.Defined(text, path)
 	if err != nil {
-		return nil, usageError(fmt.Errorf("--queue: %w; correct the name, or the virtual host at the end of %s, which is %q", err, f.servers.place("uri"), broker.Attach("").Scope()))
+		return nil, usageError(fmt.Errorf("--queue: %w; correct the name, or the virtual host at the end of %s, which is %q", err, f.servers.origin("uri"), broker.Attach("").Scope()))
 	}
 	return plan, nil
 }

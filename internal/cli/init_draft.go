@@ -75,7 +75,7 @@ func (d *draft) KeyIsPattern() bool {
 }
 
 // Unassigned lists the queues of the virtual host that have no role in the profile, or returns "".
-func (d *draft) Unplaced() string {
+func (d *draft) Unassigned() string {
 	const maxListed = 40 // Celery has 28 delay queues
 	return topology.List(slices.DeleteFunc(slices.Clone(d.others), func(name string) bool {
 		return name == d.Queue || name == d.Parking || slices.Contains(d.Retry, name)
@@ -134,7 +134,7 @@ service:
   env: {{.Framework.Env}}
 {{- end}}
   queue: {{json .Queue}}
-{{- with .Unplaced}}
+{{- with .Unassigned}}
   # Queues without a role: {{.}}.
   # If the service uses any of them for retries or dead letters, list it under retry or parking.
 {{- end}}
@@ -162,31 +162,31 @@ setup:
 {{end}}`))
 
 // writeDraft writes the files, unless any of them exists.
-func (a *app) writeDraft(folder string, d *draft) error {
+func (a *app) writeDraft(dir string, d *draft) error {
 	files, err := d.files()
 	if err != nil {
 		return err
 	}
 	for _, f := range files {
-		if _, err := os.Lstat(filepath.Join(folder, f.name)); !errors.Is(err, fs.ErrNotExist) {
-			return usageError(fmt.Errorf("%w: %s already exists; name another directory", errFlag, filepath.Join(folder, f.name)))
+		if _, err := os.Lstat(filepath.Join(dir, f.name)); !errors.Is(err, fs.ErrNotExist) {
+			return usageError(fmt.Errorf("%w: %s already exists; name another directory", errFlag, filepath.Join(dir, f.name)))
 		}
 	}
-	if err := os.MkdirAll(folder, 0o755); err != nil {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return environmentError(err)
 	}
 	for _, f := range files {
-		if err := os.WriteFile(filepath.Join(folder, f.name), f.text, 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, f.name), f.text, 0o644); err != nil {
 			return environmentError(err)
 		}
 	}
-	path, others := filepath.Join(folder, draftProfile), []string{}
+	path, others := filepath.Join(dir, draftProfile), []string{}
 	for _, f := range files[1:] {
 		others = append(others, f.name)
 	}
 	fmt.Fprintf(a.stdout, "Wrote %s, with %s\n", path, strings.Join(others, " and "))
-	if unplaced := d.Unplaced(); unplaced != "" {
-		fmt.Fprintf(a.stdout, "Queues without a role: %s. List the service's retry and error queues in service.retry and service.parking\n", unplaced)
+	if unassigned := d.Unassigned(); unassigned != "" {
+		fmt.Fprintf(a.stdout, "Queues without a role: %s. List the service's retry and error queues in service.retry and service.parking\n", unassigned)
 	}
 	fmt.Fprintf(a.stdout, "Put a sample of your producer's messages into message.json and fill in the empty values; `spillway profile validate %s` lists what is missing\n", path)
 	return nil

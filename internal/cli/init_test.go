@@ -12,7 +12,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestValidateNamesWhatAFrameworkDraftLacks(t *testing.T) {
+func TestInit_validateNamesMissingKeysOfDraft(t *testing.T) {
 	t.Parallel()
 	fill := regexp.MustCompile(`\{\{fill "(\\.|[^"\\])*"\}\}`)
 	for name, row := range map[string]struct{ flags, lacks, has []string }{
@@ -58,7 +58,7 @@ func wantAll(t *testing.T, text string, parts ...string) {
 	}
 }
 
-func TestInitRefusesIncompleteFlags(t *testing.T) {
+func TestInit_rejectsIncompleteFlags(t *testing.T) {
 	t.Parallel()
 	for flags, want := range map[string]string{
 		"--queue=a":          "give --framework, or --queue and the broker",
@@ -73,7 +73,7 @@ func TestInitRefusesIncompleteFlags(t *testing.T) {
 	}
 }
 
-func TestADraftListsTheQueuesThatItCouldNotPlace(t *testing.T) {
+func TestDraft_listsUnassignedQueues(t *testing.T) {
 	t.Parallel()
 	const export = `{"queues": [{"name": "default", "arguments": {"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "default.XQ"}},
 		{"name": "default.DQ"}, {"name": "default.XQ"}, {"name": "line\nbreak"}]}`

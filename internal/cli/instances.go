@@ -29,14 +29,14 @@ const joinTimeout = 5 * time.Minute
 type instanceFlags struct {
 	load, work int
 	listen     string
-	patience   time.Duration
+	timeout    time.Duration
 }
 
 func (f *instanceFlags) register(flags *pflag.FlagSet) {
 	flags.IntVar(&f.load, "load-instances", 0, "number of other instances that publish (see \"spillway join\"); 0 publishes from this one")
 	flags.IntVar(&f.work, "work-instances", 0, "number of other instances that run workers; 0 runs them in this one")
 	flags.StringVar(&f.listen, "listen", "127.0.0.1:"+joinPort, "`address` on which to wait for other instances, which authenticate with $"+tokenVariable)
-	durationVar(flags, &f.patience, "join-timeout", joinTimeout, "how long to wait for all instances to join")
+	durationVar(flags, &f.timeout, "join-timeout", joinTimeout, "how long to wait for all instances to join")
 }
 
 func (f *instanceFlags) any() bool { return f.load > 0 || f.work > 0 }
@@ -47,8 +47,8 @@ func (f *instanceFlags) check(getenv func(string) string) error {
 		return usageError(fmt.Errorf("%w: --load-instances %d and --work-instances %d: want 0 or more", errFlag, f.load, f.work))
 	case !f.any():
 		return nil
-	case f.patience <= 0:
-		return usageError(fmt.Errorf("%w: --join-timeout %v: want more than 0", errFlag, f.patience))
+	case f.timeout <= 0:
+		return usageError(fmt.Errorf("%w: --join-timeout %v: want more than 0", errFlag, f.timeout))
 	}
 	if _, port, err := net.SplitHostPort(f.listen); err != nil || port == "" {
 		return usageError(fmt.Errorf("%w: --listen %q: want host:port, or :%s for all interfaces", errFlag, f.listen, joinPort))
@@ -68,12 +68,12 @@ func (f *instanceFlags) config(getenv func(string) string) instances.Config {
 	if !f.any() {
 		return instances.Config{}
 	}
-	return instances.Config{Load: f.load, Work: f.work, Listen: f.listen, Patience: f.patience, Token: getenv(tokenVariable), Build: build()}
+	return instances.Config{Load: f.load, Work: f.work, Listen: f.listen, Patience: f.timeout, Token: getenv(tokenVariable), Build: buildID()}
 }
 
 // buildID must match across instances. It includes the architecture, because computed arrival times
 // differ between CPU architectures.
-func build() string { return version + " " + revision() + " for " + runtime.GOARCH }
+func buildID() string { return version + " " + revision() + " for " + runtime.GOARCH }
 
 // sets returns the settings that distribute a profile's publishers and workers over the instances.
 func (f *instanceFlags) sets(p *profile.Profile) (sets []profile.Set) {
@@ -92,10 +92,10 @@ func (f *instanceFlags) sets(p *profile.Profile) (sets []profile.Set) {
 
 // shareRuns makes all runs of a runner use the same instances, and releases them when the runner is
 // closed.
-func (b *runner) shareRuns(c instances.Config) {
+func (rn *runner) shareRuns(c instances.Config) {
 	c.Series = &instances.Series{}
-	b.instances = c
-	b.release = append(b.release, func() error {
+	rn.instances = c
+	rn.release = append(rn.release, func() error {
 		c.Series.Close()
 		return nil
 	})

@@ -7,7 +7,7 @@ import (
 	"spillway/internal/result"
 )
 
-func TestMistakesWithInstancesEndInOneSentence(t *testing.T) {
+func TestInstanceFlags_usageErrors(t *testing.T) {
 	t.Parallel()
 	good := strings.Repeat("secret", 6)
 	lead := []string{"run", "steady", "--load-instances", "2"}
@@ -34,7 +34,7 @@ func TestMistakesWithInstancesEndInOneSentence(t *testing.T) {
 		"a sweep of the work instances": {good, []string{"sweep", "steady", "--work-instances", "2", "--vary", "workers.processes=1,2"}, result.ExitUsage, "workers.processes cannot vary"},
 		"no role":                       {good, []string{"join", "a"}, result.ExitUsage, `--role "": want load or work`},
 		"a name that is none":           {good, []string{"join", "a", "--role", "work", "--name", "a b"}, result.ExitUsage, "want a name of letters"},
-		"a lead that is not there":      {good, []string{"join", closed(t), "--role", "load", "--join-timeout", "10ms"}, result.ExitEnvironment, "there is no lead at 127.0.0.1:"},
+		"a lead that is not there":      {good, []string{"join", closedAddress(t), "--role", "load", "--join-timeout", "10ms"}, result.ExitEnvironment, "there is no lead at 127.0.0.1:"},
 	} {
 		err := callIn(t, map[string]string{tokenVariable: row.token}, row.args...)
 		if exitCode(err) != row.code || !strings.Contains(err.Error(), row.want) {

@@ -17,7 +17,7 @@ import (
 
 type joinFlags struct {
 	role, name string
-	patience   time.Duration
+	timeout    time.Duration
 	servers    serverFlags
 }
 
@@ -49,8 +49,8 @@ Exit codes:
 	flags := cmd.Flags()
 	flags.StringVar(&f.role, "role", "", "`role` of this instance: load (publish) or work (consume); required")
 	flags.StringVar(&f.name, "name", "", "unique `name` of this instance in the result (default: the host name)")
-	durationVar(flags, &f.patience, "join-timeout", joinTimeout, "how long to keep trying to connect to the lead")
-	f.servers.registerGiven(flags)
+	durationVar(flags, &f.timeout, "join-timeout", joinTimeout, "how long to keep trying to connect to the lead")
+	f.servers.registerExternal(flags)
 	return cmd
 }
 
@@ -58,8 +58,8 @@ func (a *app) join(ctx context.Context, lead string, f *joinFlags) error {
 	if f.role != instances.RoleLoad && f.role != instances.RoleWork {
 		return usageError(fmt.Errorf("%w: --role %q: want %s or %s", errFlag, f.role, instances.RoleLoad, instances.RoleWork))
 	}
-	if f.patience <= 0 {
-		return usageError(fmt.Errorf("%w: --join-timeout %v: want more than 0", errFlag, f.patience))
+	if f.timeout <= 0 {
+		return usageError(fmt.Errorf("%w: --join-timeout %v: want more than 0", errFlag, f.timeout))
 	}
 	if err := checkToken(a.getenv); err != nil {
 		return err
@@ -74,8 +74,8 @@ func (a *app) join(ctx context.Context, lead string, f *joinFlags) error {
 		return usageError(fmt.Errorf("--name (default: the host name): %w", err))
 	}
 	err := instances.Join(ctx, instances.Options{
-		Lead: lead, Role: f.role, Name: f.name, Token: a.getenv(tokenVariable), Build: build(), Patience: f.patience, AllowHosts: f.servers.allowHosts,
-		Reach: func(p *profile.Profile) (instances.Servers, error) { return a.reach(f.servers, p) },
+		Lead: lead, Role: f.role, Name: f.name, Token: a.getenv(tokenVariable), Build: buildID(), Patience: f.timeout, AllowHosts: f.servers.allowHosts,
+		Reach: func(p *profile.Profile) (instances.Servers, error) { return a.instanceServers(f.servers, p) },
 		Say:   func(format string, args ...any) { fmt.Fprintf(a.stderr, format+"\n", args...) },
 	})
 	switch {
@@ -89,14 +89,14 @@ func (a *app) join(ctx context.Context, lead string, f *joinFlags) error {
 }
 
 // instanceServers returns this instance's own addresses of the servers.
-func (a *app) reach(f serverFlags, p *profile.Profile) (instances.Servers, error) {
+func (a *app) instanceServers(f serverFlags, p *profile.Profile) (instances.Servers, error) {
 	f, err := a.forBroker(f, p.Broker)
 	if err != nil {
 		return instances.Servers{}, err
 	}
-	given, err := a.given(f, p)
+	external, err := a.externalServers(f, p)
 	if err == nil {
-		err = checkGiven(given, f)
+		err = checkExternal(external, f)
 	}
-	return instances.Servers{Broker: given.Broker, Postgres: given.Postgres}, err
+	return instances.Servers{Broker: external.Broker, Postgres: external.Postgres}, err
 }

@@ -4,14 +4,14 @@ package cli
 // explicit --uri overrides the environment, unless --prefer-env-login restores the precedence of
 // release fa378d8.
 func (a *app) brokerLogin(f *serverFlags) (username, password, credentials string, err error) {
-	if f.preferEnvLogin && f.own == "" {
+	if f.preferEnvLogin && f.uriVariable == "" {
 		password, err = a.password(f)
 		return f.username, password, f.credentials, err
 	}
 	if username, password, credentials, err = a.login(f); err != nil {
 		return "", "", "", err
 	}
-	if f.typed("uri") && a.loginIgnored(f, username, password) {
+	if f.explicit("uri") && a.loginIgnored(f, username, password) {
 		a.warn("the login in --uri is used, not the one in the environment; " +
 			"to use that, pass --prefer-env-login or set SPILLWAY_PREFER_ENV_LOGIN=true")
 	}

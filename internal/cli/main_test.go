@@ -8,7 +8,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	if stack.IsChild() { // the keeper of a server that doctor starts
+	if stack.IsChild() { // the watchdog of a server that doctor starts
 		os.Exit(stack.RunChild())
 	}
 	os.Exit(m.Run())

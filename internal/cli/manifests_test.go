@@ -15,15 +15,15 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestTheManifestsSayWhatSpillwayTakes holds commands and variables of deploy/kubernetes to the flags that there are.
-func TestTheManifestsSayWhatSpillwayTakes(t *testing.T) {
+// The commands and variables in deploy/kubernetes must match existing flags.
+func TestManifests_useExistingFlags(t *testing.T) {
 	t.Parallel()
-	const folder = "../../deploy/kubernetes"
+	const dir = "../../deploy/kubernetes"
 	root := (&app{getenv: func(string) string { return "" }}).newRoot()
-	known := []string{tokenVariable, "SPILLWAY_PROFILE"} // the latter stands in the arguments of the lead
-	for _, verb := range root.Commands() {
-		if slices.Contains([]string{"run", "join"}, verb.Name()) {
-			verb.Flags().VisitAll(func(f *pflag.Flag) { known = append(known, variableOf(f)) })
+	known := []string{tokenVariable, "SPILLWAY_PROFILE"} // the latter appears in the lead's arguments
+	for _, command := range root.Commands() {
+		if slices.Contains([]string{"run", "join"}, command.Name()) {
+			command.Flags().VisitAll(func(f *pflag.Flag) { known = append(known, variableOf(f)) })
 		}
 	}
 	for name, want := range map[string]string{"lead.yaml": "run", "load.yaml": "join", "work.yaml": "join"} {
@@ -36,31 +36,31 @@ func TestTheManifestsSayWhatSpillwayTakes(t *testing.T) {
 				}
 			}
 		}
-		text, err := os.ReadFile(filepath.Join(folder, name))
+		text, err := os.ReadFile(filepath.Join(dir, name))
 		if err == nil {
 			err = yaml.Unmarshal(text, &job)
 		}
 		if err != nil || len(job.Spec.Template.Spec.Containers) != 1 {
 			t.Fatalf("%s: %v in %+v", name, err, job)
 		}
-		verb, args, err := root.Find(job.Spec.Template.Spec.Containers[0].Args)
+		command, args, err := root.Find(job.Spec.Template.Spec.Containers[0].Args)
 		if err == nil {
-			err = verb.ParseFlags(args)
+			err = command.ParseFlags(args)
 		}
 		if err == nil {
-			err = verb.ValidateArgs(verb.Flags().Args())
+			err = command.ValidateArgs(command.Flags().Args())
 		}
-		if err != nil || verb.Name() != want {
-			t.Errorf("%s calls %q with %q: %v", name, verb.Name(), args, err)
+		if err != nil || command.Name() != want {
+			t.Errorf("%s calls %q with %q: %v", name, command.Name(), args, err)
 		}
 	}
-	example, err := os.ReadFile(filepath.Join(folder, "access.env.example"))
+	example, err := os.ReadFile(filepath.Join(dir, "access.env.example"))
 	token := regexp.MustCompile(tokenVariable + `=(.*)`).FindStringSubmatch(string(example))
 	if err != nil || len(token) != 2 || instances.CheckToken(token[1]) == nil {
 		t.Errorf("%v: the example's token %q has to be refused, since everybody knows it", err, token)
 	}
 	for _, name := range []string{"kustomization.yaml", "access.env.example"} {
-		text, err := os.ReadFile(filepath.Join(folder, name))
+		text, err := os.ReadFile(filepath.Join(dir, name))
 		found := regexp.MustCompile(`SPILLWAY_[A-Z_]+`).FindAllString(string(text), -1)
 		if err != nil || len(found) < 3 {
 			t.Fatalf("%s: %v, and the variables %v", name, err, found)
@@ -73,8 +73,9 @@ func TestTheManifestsSayWhatSpillwayTakes(t *testing.T) {
 	}
 }
 
-// TestTheManifestsOpenThePortsOfTheLead holds Service and NetworkPolicy to where the lead waits for instances, and for Prometheus.
-func TestTheManifestsOpenThePortsOfTheLead(t *testing.T) {
+// The Service and the NetworkPolicy must open the ports on which the lead listens for instances and
+// for Prometheus.
+func TestManifests_openLeadPorts(t *testing.T) {
 	t.Parallel()
 	ports := func(file, pattern string) (found []string) {
 		text := must.Get(os.ReadFile(filepath.Join("../../deploy/kubernetes", file)))(t)

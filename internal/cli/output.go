@@ -80,7 +80,7 @@ func fileOf(w io.Writer) (*os.File, bool) {
 
 // checkWritable verifies that the files can be written, and creates their directories. It does not
 // change the files, and skips "".
-func canWrite(paths ...string) error {
+func checkWritable(paths ...string) error {
 	for _, path := range paths {
 		info, err := os.Stat(path)
 		if path == "" || err == nil && !info.IsDir() && !info.Mode().IsRegular() { // opening a pipe twice would send EOF to its reader

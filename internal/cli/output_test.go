@@ -15,28 +15,28 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// refusing takes some bytes and then refuses all further ones.
-type refusing struct {
+// failingWriter accepts some bytes and then fails every write.
+type failingWriter struct {
 	room int
 	err  error
 }
 
-func (r *refusing) Write(p []byte) (int, error) {
-	if r.room < len(p) {
-		return 0, &fs.PathError{Op: "write", Path: "/dev/stdout", Err: r.err}
+func (w *failingWriter) Write(p []byte) (int, error) {
+	if w.room < len(p) {
+		return 0, &fs.PathError{Op: "write", Path: "/dev/stdout", Err: w.err}
 	}
-	r.room -= len(p)
+	w.room -= len(p)
 	return len(p), nil
 }
 
-func TestOutputThatCannotBeWrittenIsAnErrorOfEveryVerb(t *testing.T) {
+func TestOutput_writeErrorFailsEveryCommand(t *testing.T) {
 	t.Parallel()
 	for _, args := range []string{
 		"version", "profile show steady", "profile schema", "profile validate steady", "help", "run --help", "stack", "completion bash",
 	} {
 		for cause, want := range map[error]int{syscall.ENOSPC: result.ExitEnvironment, syscall.EPIPE: result.ExitPass} {
 			var errs strings.Builder
-			code := Run(t.Context(), strings.Fields(args), &refusing{err: cause}, &errs)
+			code := Run(t.Context(), strings.Fields(args), &failingWriter{err: cause}, &errs)
 			if told := strings.Contains(errs.String(), cause.Error()); code != want || told != (want != result.ExitPass) {
 				t.Errorf("%s after %v: exit %d, want %d; told %q", args, cause, code, want, errs.String())
 			}
@@ -44,7 +44,7 @@ func TestOutputThatCannotBeWrittenIsAnErrorOfEveryVerb(t *testing.T) {
 	}
 }
 
-func TestLostOutputLeavesTheVerdict(t *testing.T) {
+func TestOutput_writeErrorKeepsVerdict(t *testing.T) {
 	t.Parallel()
 	lost := errors.New("no space left")
 	for name, row := range map[string]struct {
@@ -58,22 +58,22 @@ func TestLostOutputLeavesTheVerdict(t *testing.T) {
 		"of one that failed and says both": {&exitError{result.ExitBroken, lost}, result.ExitBroken, "no space left"},
 		"of one with an error of its own":  {usageError(errFlag), result.ExitUsage, "bad flag\nno space left"},
 	} {
-		o := &output{to: &refusing{err: lost}}
+		o := &output{to: &failingWriter{err: lost}}
 		_, _ = o.Write([]byte("text"))
-		o.err = lost // without the path around it
+		o.err = lost // unwrapped from the path error
 		if err := o.finish(row.verdict); exitCode(err) != row.code || err.Error() != row.text {
 			t.Errorf("%s: exit %d with %q, want %d with %q", name, exitCode(err), err, row.code, row.text)
 		}
 	}
 }
 
-func TestAnInterruptedReaderOfFilesEndsAtOnce(t *testing.T) {
+func TestInterrupt_endsBlockedFileRead(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	for _, name := range []string{"result.json", "profile.yaml", "baseline.json"} { // pipes that nobody writes to: reading never ends
+	for _, name := range []string{"result.json", "profile.yaml", "baseline.json"} { // pipes without a writer: reads block forever
 		pipe := filepath.Join(dir, name)
 		must.Do(t, syscall.Mkfifo(pipe, 0o600))
-		t.Cleanup(func() { // those who wait go on
+		t.Cleanup(func() { // unblock the readers
 			if file, err := os.OpenFile(pipe, os.O_RDWR, 0); err == nil {
 				_ = file.Close()
 			}
@@ -94,14 +94,14 @@ func TestAnInterruptedReaderOfFilesEndsAtOnce(t *testing.T) {
 	}
 }
 
-func TestAClosedTerminalInterruptsAndNeverAborts(t *testing.T) {
+func TestSignals_hangupInterruptsButNeverAborts(t *testing.T) {
 	t.Parallel()
 	if signal.Ignored(syscall.SIGHUP) {
 		t.Skip("under nohup the signal does nothing")
 	}
 	ctx, stop := Signals(t.Context())
 	defer stop()
-	for range 2 { // of shell and kernel
+	for range 2 { // one from the shell, one from the kernel
 		must.Do(t, syscall.Kill(os.Getpid(), syscall.SIGHUP))
 		<-ctx.Done()
 	}

@@ -40,7 +40,7 @@ type runner struct {
 // the runner.
 func (a *app) newRunner(ctx context.Context, f serverFlags, export *exporter, quiet bool, profiles ...*profile.Profile) (*runner, error) {
 	if f.flags == nil || f.flags.Lookup("load-instances") == nil {
-		a.warnOfInstances()
+		a.warnIgnoredInstances()
 	}
 	for _, p := range profiles {
 		if err := f.checkInUse(p); err != nil { // per profile, since the servers are chosen for their union
@@ -58,7 +58,7 @@ func (a *app) newRunner(ctx context.Context, f serverFlags, export *exporter, qu
 		export.printLink(a.stderr, export.runIDs, time.Now())
 		return nil
 	})
-	lock, err := stack.LockMachine(ctx, func() { b.panel.say("waiting: another comparison is running on this machine") })
+	lock, err := stack.LockMachine(ctx, func() { b.panel.logf("waiting: another comparison is running on this machine") })
 	if err != nil {
 		return nil, errors.Join(runError(ctx, environmentError(err)), b.close())
 	}
@@ -68,7 +68,7 @@ func (a *app) newRunner(ctx context.Context, f serverFlags, export *exporter, qu
 		if p.Broker != neediest.Broker {
 			return nil, errors.Join(usageError(errTwoBrokers), b.close())
 		}
-		neediest = needsMore(neediest, p)
+		neediest = mergeRequirements(neediest, p)
 	}
 	servers, stop, err := a.servers(ctx, f, neediest, b.panel)
 	if err != nil {
@@ -82,7 +82,7 @@ var errTwoBrokers = errors.New("the profiles use different brokers, but all runs
 
 // mergeRequirements returns a profile that needs the servers of both: a database if one does, the
 // larger cluster, and the management API if one uses it. Use it only to choose servers.
-func needsMore(a, b *profile.Profile) *profile.Profile {
+func mergeRequirements(a, b *profile.Profile) *profile.Profile {
 	union := *a
 	if b.NeedsDatabase() && !a.NeedsDatabase() {
 		union = *b
@@ -97,24 +97,24 @@ func needsMore(a, b *profile.Profile) *profile.Profile {
 }
 
 // close releases all resources in reverse order. It is idempotent.
-func (b *runner) close() (err error) {
-	for _, release := range slices.Backward(b.release) {
+func (rn *runner) close() (err error) {
+	for _, release := range slices.Backward(rn.release) {
 		err = errors.Join(err, release())
 	}
-	b.release = nil
+	rn.release = nil
 	return err
 }
 
 // run executes one run and leaves nothing on the servers. An interrupted run returns both a result
 // and an error. If hopeless is not nil and returns true after the load, the drain is skipped.
 // settings is the label that distinguishes the run from the others.
-func (b *runner) run(ctx context.Context, p *profile.Profile, settings, dir string, hopeless func(dir string) bool) (*result.Result, error) {
+func (rn *runner) run(ctx context.Context, p *profile.Profile, settings, dir string, hopeless func(dir string) bool) (*result.Result, error) {
 	options := experiment.Options{
-		Profile: p, Servers: b.servers, RunID: newRunID(time.Now()), Dir: dir, Version: version, Revision: revision(),
-		Keep: experiment.KeepNone, AllowHosts: b.allowHosts, Files: b.files, Log: b.panel, Progress: b.panel.show, Hopeless: hopeless,
-		Instances: b.instances,
+		Profile: p, Servers: rn.servers, RunID: newRunID(time.Now()), Dir: dir, Version: version, Revision: revision(),
+		Keep: experiment.KeepNone, AllowHosts: rn.allowHosts, Files: rn.files, Log: rn.panel, Progress: rn.panel.show, Hopeless: hopeless,
+		Instances: rn.instances,
 	}
-	b.export.add(&options, settings)
+	rn.export.add(&options, settings)
 	res, err := experiment.Run(ctx, options)
 	if err == nil && context.Cause(ctx) != nil {
 		err = context.Cause(ctx)
@@ -122,47 +122,47 @@ func (b *runner) run(ctx context.Context, p *profile.Profile, settings, dir stri
 	return res, err
 }
 
-var errElsewhere = errors.New("did not run on the same machine; choose another directory with -o")
+var errOtherMachine = errors.New("did not run on the same machine; choose another directory with -o")
 
 // checkSameMachine rejects a run from a different machine than the first, as in a directory that
 // was copied. Such runs are not comparable.
-func (b *runner) sameMachine(r *result.Result) error {
-	if b.first == nil {
-		b.first = r
+func (rn *runner) checkSameMachine(r *result.Result) error {
+	if rn.first == nil {
+		rn.first = r
 	}
-	if d := compare.Elsewhere(b.first, r); d != nil {
-		return usageError(fmt.Errorf("%s and %s %w: %s", b.first.Dir, r.Dir, errElsewhere, d))
+	if d := compare.Elsewhere(rn.first, r); d != nil {
+		return usageError(fmt.Errorf("%s and %s %w: %s", rn.first.Dir, r.Dir, errOtherMachine, d))
 	}
 	return nil
 }
 
 // series returns a series that runs two profiles in n pairs below dir.
-func (b *runner) series(dir string, n int, profiles map[string]*profile.Profile, settings map[string]string) *compare.Series {
+func (rn *runner) series(dir string, n int, profiles map[string]*profile.Profile, settings map[string]string) *compare.Series {
 	s := &compare.Series{Dir: dir, Pairs: n, Profiles: map[string][]byte{}}
 	for side, p := range profiles {
-		profiles[side] = b.resumed(s.Folder(side), p)
-		s.Profiles[side] = b.text(s.Folder(side), profiles[side])
+		profiles[side] = rn.resumed(s.Folder(side), p)
+		s.Profiles[side] = rn.storedProfile(s.Folder(side), profiles[side])
 		s.Expected = max(s.Expected, p.Load.Warmup+p.Load.Duration+time.Second)
 	}
 	s.Run = func(ctx context.Context, step compare.Step, dir string) (*result.Result, error) {
-		return b.run(ctx, profiles[step.Side], settings[step.Side], dir, nil)
+		return rn.run(ctx, profiles[step.Side], settings[step.Side], dir, nil)
 	}
 	s.Progress = func(step compare.Step, done int, left time.Duration) {
 		of := "of"
 		if s.Settled != nil {
 			of = "of at most"
 		}
-		b.panel.progress(fmt.Sprintf("pair %d %s %d: %s", step.Pair, of, n, cmp.Or(settings[step.Side], step.Side)), done, 2*n, left)
+		rn.panel.progress(fmt.Sprintf("pair %d %s %d: %s", step.Pair, of, n, cmp.Or(settings[step.Side], step.Side)), done, 2*n, left)
 	}
 	return s
 }
 
 // storedProfile copies the files that a profile refers to into dir, and returns the profile as it
 // is stored there.
-func (b *runner) text(dir string, p *profile.Profile) []byte {
-	kept, err := b.files.Keep(dir, p)
+func (rn *runner) storedProfile(dir string, p *profile.Profile) []byte {
+	kept, err := rn.files.Keep(dir, p)
 	if err != nil {
-		b.panel.say("%v", err) // the runs do not need the copies
+		rn.panel.logf("%v", err) // the runs do not need the copies
 	}
 	return profile.Marshal(kept)
 }
@@ -193,8 +193,8 @@ type pairFlags struct {
 	json    bool
 }
 
-func (f *pairFlags) register(flags *pflag.FlagSet, getenv func(string) string, usual int, what string) {
-	flags.IntVar(&f.pairs, "pairs", usual, what)
+func (f *pairFlags) register(flags *pflag.FlagSet, getenv func(string) string, defaultPairs int, what string) {
+	flags.IntVar(&f.pairs, "pairs", defaultPairs, what)
 	flags.StringVarP(&f.out, "out", "o", "", "`directory` for the runs, answer.json and report.html; finished runs in it are reused (default results/<command>-<id>)")
 	durationVar(flags, &f.maxTime, "max-time", 0, "time limit; a pair that would exceed it is not started")
 	flags.BoolVar(&f.quiet, "quiet", false, "print only the result, without progress")

@@ -58,7 +58,7 @@ func inspect(c *compare.Comparison) followUp {
 
 // finishAnswer saves an answer in dir, unless that is "". It then prints the answer as JSON, or the
 // report path and the follow-up command.
-func (a *app) endAnswer(ctx context.Context, dir string, answer any, next followUp, asJSON bool) (err error) {
+func (a *app) finishAnswer(ctx context.Context, dir string, answer any, next followUp, asJSON bool) (err error) {
 	page := ""
 	if dir != "" {
 		page, err = saveAnswer(ctx, dir, answer)

@@ -15,11 +15,11 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestNeedsMore_takesTheUnion(t *testing.T) {
+func TestMergeRequirements_returnsUnion(t *testing.T) {
 	t.Parallel()
 	cluster := &profile.Profile{Inbox: profile.Inbox{Strategy: profile.InboxNone}, Topology: profile.Topology{Nodes: 3, Management: "full"}}
 	database := &profile.Profile{Inbox: profile.Inbox{Strategy: "batch"}, Topology: profile.Topology{Nodes: 1, Management: "none"}}
-	for _, union := range []*profile.Profile{needsMore(cluster, database), needsMore(database, cluster)} {
+	for _, union := range []*profile.Profile{mergeRequirements(cluster, database), mergeRequirements(database, cluster)} {
 		if union.Topology.Nodes != 3 || !union.NeedsDatabase() || union.Topology.Management != "full" {
 			t.Errorf("%d nodes, database %v, management %s", union.Topology.Nodes, union.NeedsDatabase(), union.Topology.Management)
 		}
@@ -31,7 +31,7 @@ func TestNeedsMore_takesTheUnion(t *testing.T) {
 
 func TestGate_savesWhatJSONPrints(t *testing.T) {
 	t.Parallel()
-	g := newGrounds(t)
+	g := newGateFixture(t)
 	out := filepath.Join(filepath.Dir(g.same), "out")
 	args := []string{"gate", "--baseline", g.baseline, "--results", g.slowed, "-o", out}
 	code, printed, errs := runCommand(t, "", append(args, "--json")...)
@@ -52,7 +52,7 @@ func TestGate_savesWhatJSONPrints(t *testing.T) {
 
 func TestCompare_json(t *testing.T) {
 	t.Parallel()
-	g := newGrounds(t)
+	g := newGateFixture(t)
 	code, printed, errs := runCommand(t, "", "compare", g.same, g.slowed, "--json")
 	var answer compare.Answer
 	if err := json.Unmarshal([]byte(printed), &answer); err != nil || code != result.ExitPass {
@@ -68,9 +68,9 @@ func TestAccept_removesOnlyItsOwnOldCopies(t *testing.T) {
 	home, baseline := t.TempDir(), t.TempDir()
 	accept := func(dir, file, arrivals string) (files []string) {
 		t.Helper()
-		writeFor(t, filepath.Join(dir, "p.yaml"), "name: day\nload: {duration: 3s, shape: [{kind: replay, file: "+file+"}]}\n")
+		writeTestFile(t, filepath.Join(dir, "p.yaml"), "name: day\nload: {duration: 3s, shape: [{kind: replay, file: "+file+"}]}\n")
 		must.Do(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, file)), 0o755))
-		writeFor(t, filepath.Join(dir, file), arrivals)
+		writeTestFile(t, filepath.Join(dir, file), arrivals)
 		if code, out, errs := runCommand(t, "", "gate", "--baseline", baseline, "--accept", "why", filepath.Join(dir, "p.yaml")); code != result.ExitPass {
 			t.Fatalf("exit %d\n%s%s", code, out, errs)
 		}
@@ -87,7 +87,7 @@ func TestAccept_removesOnlyItsOwnOldCopies(t *testing.T) {
 		t.Errorf("after a change of the file: %v", second)
 	}
 	list := filepath.Join(baseline, "baseline.json") // as an earlier release wrote it
-	writeFor(t, list, strings.Replace(string(must.Get(os.ReadFile(list))(t)), `"copies"`, `"other"`, 1))
+	writeTestFile(t, list, strings.Replace(string(must.Get(os.ReadFile(list))(t)), `"copies"`, `"other"`, 1))
 	if got := accept(baseline, "mine.csv", "1\n"); !slices.Equal(got, []string{"mine.csv", "p.yaml"}) {
 		t.Errorf("with a profile in the baseline's directory: %v", got)
 	}
@@ -100,10 +100,10 @@ func TestGate_namesBothFilesOfOneName(t *testing.T) {
 	t.Parallel()
 	home, baseline := t.TempDir(), t.TempDir()
 	file, arrivals := filepath.Join(home, "p.yaml"), filepath.Join(home, "day.csv")
-	writeFor(t, file, "name: day\nload: {duration: 3s, shape: [{kind: replay, file: day.csv}]}\n")
-	writeFor(t, arrivals, "1\n2\n")
+	writeTestFile(t, file, "name: day\nload: {duration: 3s, shape: [{kind: replay, file: day.csv}]}\n")
+	writeTestFile(t, arrivals, "1\n2\n")
 	runCommand(t, "", "gate", "--baseline", baseline, "--accept", "first", file)
-	writeFor(t, arrivals, "1\n1.5\n")
+	writeTestFile(t, arrivals, "1\n1.5\n")
 	code, _, errs := runCommand(t, "", "gate", "--baseline", baseline, file)
 	if want := filepath.Join(baseline, "day.csv") + " and " + arrivals; code != result.ExitUsage || !strings.Contains(errs, want) || !strings.Contains(errs, "--accept REASON") {
 		t.Errorf("exit %d, want %q in\n%s", code, want, errs)

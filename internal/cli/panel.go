@@ -29,7 +29,7 @@ type panel struct {
 	terminal bool
 	quiet    bool
 
-	words    chan string              // capacity logBuffer
+	logs     chan string              // capacity logBuffer
 	states   chan experiment.Progress // capacity 1: the latest state
 	dropped  atomic.Int64
 	stopOnce sync.Once
@@ -52,11 +52,11 @@ type panel struct {
 }
 
 // logBuffer holds the log of a run with a fault, plus a minute of progress lines in a pipe.
-const wordsBuffer = 256
+const logBuffer = 256
 
 func (a *app) newPanel(quiet bool) *panel {
 	p := &panel{
-		out: a.stdout, terminal: canRedraw(a.stdout, a.getenv), quiet: quiet, words: make(chan string, wordsBuffer),
+		out: a.stdout, terminal: canRedraw(a.stdout, a.getenv), quiet: quiet, logs: make(chan string, logBuffer),
 		states: make(chan experiment.Progress, 1), stop: make(chan struct{}), done: make(chan struct{}),
 		stepped: make(chan struct{}, 1), interrupted: a.interrupted,
 	}
@@ -80,7 +80,7 @@ func (p *panel) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-func (p *panel) say(format string, args ...any) { p.enqueue(fmt.Sprintf(format+"\n", args...)) }
+func (p *panel) logf(format string, args ...any) { p.enqueue(fmt.Sprintf(format+"\n", args...)) }
 
 func (p *panel) enqueue(line string) {
 	_, _ = p.page.Write([]byte(line)) // it never fails
@@ -88,7 +88,7 @@ func (p *panel) enqueue(line string) {
 		return
 	}
 	select {
-	case p.words <- line:
+	case p.logs <- line:
 	default:
 		p.dropped.Add(1)
 	}
@@ -121,8 +121,8 @@ func (p *panel) run() {
 	defer ticker.Stop()
 	for {
 		select {
-		case words := <-p.words:
-			p.write(words)
+		case text := <-p.logs:
+			p.write(text)
 		case s := <-p.states:
 			p.state(s)
 		case <-p.stepped:
@@ -164,17 +164,17 @@ func (p *panel) finish() {
 	}
 	p.erase()
 	p.last = nil
-	for len(p.words) > 0 {
-		p.write(<-p.words)
+	for len(p.logs) > 0 {
+		p.write(<-p.logs)
 	}
 	if n := p.dropped.Load(); n > 0 {
 		p.write(fmt.Sprintf("%d log lines were dropped because the output was blocked\n", n))
 	}
 }
 
-func (p *panel) write(words string) {
+func (p *panel) write(text string) {
 	p.erase()
-	_, _ = io.WriteString(p.status.above(p.out), words) // progress output is best effort
+	_, _ = io.WriteString(p.status.above(p.out), text) // progress output is best effort
 	p.draw()
 }
 
@@ -183,11 +183,11 @@ func (p *panel) state(s experiment.Progress) {
 		return
 	}
 	if !p.terminal {
-		p.write(line(s) + "\n")
+		p.write(pipeLine(s) + "\n")
 		return
 	}
 	p.erase()
-	p.last = lines(s)
+	p.last = panelLines(s)
 	if p.address != "" {
 		p.last = append(p.last, "  live page "+p.address)
 	}
@@ -209,7 +209,7 @@ func (p *panel) draw() {
 	var b bytes.Buffer
 	width := widthOf(p.out)
 	for _, l := range p.last {
-		b.WriteString(cut(l, width) + "\n")
+		b.WriteString(truncate(l, width) + "\n")
 	}
 	_, _ = p.out.Write(b.Bytes()) // progress output is best effort
 	p.drawn = len(p.last)
@@ -229,11 +229,11 @@ func widthOf(out io.Writer) int {
 const defaultWidth = 80
 
 // pipeLine formats the state of a run for a pipe.
-func line(s experiment.Progress) string {
+func pipeLine(s experiment.Progress) string {
 	per := rates(s)
 	text := fmt.Sprintf("%6.1fs %-7s offered %s/s confirmed %s/s applied %s/s | oldest %s backlog %d retry %d | parked %d",
 		s.Elapsed.Seconds(), s.Phase, per.offered, per.confirmed, per.applied,
-		short(s.View.Unsettled), s.View.Backlog, s.View.RetryDebt, s.Counts.Parked)
+		shortDuration(s.View.Unsettled), s.View.Backlog, s.View.RetryDebt, s.Counts.Parked)
 	if s.Breaker != "closed" && s.Breaker != "" {
 		text += " | breaker " + s.Breaker
 	}
@@ -244,12 +244,12 @@ func line(s experiment.Progress) string {
 }
 
 // panelLines formats the state of a run for a terminal.
-func lines(s experiment.Progress) []string {
+func panelLines(s experiment.Progress) []string {
 	per := rates(s)
 	return []string{
-		bar(s),
+		loadBar(s),
 		fmt.Sprintf("  offered %6s/s  confirmed %6s/s  delivered %6s/s  applied %6s/s", per.offered, per.confirmed, per.delivered, per.applied),
-		fmt.Sprintf("  oldest: unsettled %8s  in queue %8s  in tiers %8s", short(s.View.Unsettled), short(s.View.Work), short(s.View.Retry)),
+		fmt.Sprintf("  oldest: unsettled %8s  in queue %8s  in tiers %8s", shortDuration(s.View.Unsettled), shortDuration(s.View.Work), shortDuration(s.View.Retry)),
 		fmt.Sprintf("  backlog %8d  unacked   %8d  retrying  %8d  parked  %8d", s.View.Backlog, s.View.Held, s.View.RetryDebt, s.Counts.Parked),
 		fmt.Sprintf("  breaker %8s  fault     %s", cmp.Or(s.Breaker, "-"), orNone(strings.Join(s.Faults, "+"))),
 	}
@@ -259,15 +259,15 @@ func lines(s experiment.Progress) []string {
 const barWidth = 30
 
 // loadBar formats the progress of the load and the time left. The drain has no estimate.
-func bar(s experiment.Progress) string {
+func loadBar(s experiment.Progress) string {
 	left := "draining"
 	filled := barWidth
 	if s.Elapsed < s.Planned && s.Planned > 0 {
 		filled = int(barWidth * s.Elapsed / s.Planned)
-		left = short(s.Planned-s.Elapsed) + " left"
+		left = shortDuration(s.Planned-s.Elapsed) + " left"
 	}
 	return fmt.Sprintf("  %-9s [%s%s] %s of %s, %s", s.Phase, strings.Repeat("=", filled), strings.Repeat(" ", barWidth-filled),
-		short(s.Elapsed), short(s.Planned), left)
+		shortDuration(s.Elapsed), shortDuration(s.Planned), left)
 }
 
 // perSecond holds formatted rates.
@@ -294,7 +294,7 @@ func rates(s experiment.Progress) perSecond {
 }
 
 // shortDuration rounds a duration for display.
-func short(d time.Duration) string {
+func shortDuration(d time.Duration) string {
 	switch {
 	case d < 0: // unknown
 		return "-"

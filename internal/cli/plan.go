@@ -81,11 +81,11 @@ Exit codes:
   spillway plan --from results/steady --predict outage --json`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f.from = append(f.from, args...)
-			if err := f.alone(cmd.Flags()); err != nil {
+			if err := f.check(cmd.Flags()); err != nil {
 				return usageError(err)
 			}
 			if f.predict != "" {
-				return onlyReading(a, func() error { return a.predict(&f) })
+				return interruptibleErr(a, func() error { return a.predict(&f) })
 			}
 			return a.plan(cmd.Context(), &f)
 		},
@@ -123,7 +123,7 @@ func (f *planFlags) register(cmd *cobra.Command, getenv func(string) string) {
 
 // check requires --from, and rejects flags that --predict would ignore. Values from the environment
 // are tolerated, since they may be meant for other commands.
-func (f *planFlags) alone(flags *pflag.FlagSet) error {
+func (f *planFlags) check(flags *pflag.FlagSet) error {
 	for _, name := range []string{"rate", "size", "outage", "slo", "brokers", "queues", "disk", "memory", "day", "backlog", "within", "verify", "verify-for", "out"} {
 		if f.predict != "" && flags.Changed(name) && variableFrom(flags.Lookup(name)) == "" {
 			return fmt.Errorf("%w: --%s cannot be combined with --predict, which simulates the profile as it is; change the profile with --set", errFlag, name)
@@ -146,7 +146,7 @@ type planning struct {
 }
 
 func (a *app) plan(ctx context.Context, f *planFlags) error {
-	made, err := reading(a, f.plan)
+	made, err := interruptible(a, f.plan)
 	if err != nil {
 		return err
 	}
@@ -173,7 +173,7 @@ func (a *app) plan(ctx context.Context, f *planFlags) error {
 
 // plan reads the runs and computes the plan.
 func (f *planFlags) plan() (*planning, error) {
-	ask, err := f.ask()
+	ask, err := f.request()
 	if err != nil {
 		return nil, usageError(err)
 	}
@@ -235,7 +235,7 @@ func planError(err error) error {
 	return usageError(err)
 }
 
-func (f *planFlags) ask() (*plan.Ask, error) {
+func (f *planFlags) request() (*plan.Ask, error) {
 	ask := &plan.Ask{Rate: f.rate, Outage: f.outage, Stacks: f.brokers, Queues: f.queues, Day: f.day, Backlog: f.backlog, Within: f.within}
 	switch {
 	case !(f.rate > 0) && (f.backlog == 0 || f.rate != 0):
@@ -253,19 +253,19 @@ func (f *planFlags) ask() (*plan.Ask, error) {
 			return nil, fmt.Errorf("%w: --day %g: want a fraction of the rate, 0 or more", errFlag, level)
 		}
 	}
-	size, err := bytesOf("--size", f.size)
+	size, err := parseBytesFlag("--size", f.size)
 	ask.Size = int(size)
 	if err == nil {
-		ask.Disk, err = bytesOf("--disk", f.disk)
+		ask.Disk, err = parseBytesFlag("--disk", f.disk)
 	}
 	if err == nil {
-		ask.Memory, err = bytesOf("--memory", f.memory)
+		ask.Memory, err = parseBytesFlag("--memory", f.memory)
 	}
 	return ask, err
 }
 
 // parseBytesFlag parses a size with an optional unit. It returns 0 for "".
-func bytesOf(flag, text string) (float64, error) {
+func parseBytesFlag(flag, text string) (float64, error) {
 	if text == "" {
 		return 0, nil
 	}

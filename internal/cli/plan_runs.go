@@ -21,16 +21,16 @@ import (
 // runs reads the results with their profiles.
 func (f *planFlags) runs() (runs []plan.Run, err error) {
 	for _, from := range f.from {
-		folders, err := runsBelow(from)
+		dirs, err := runsBelow(from)
 		if err != nil {
 			return nil, usageError(fmt.Errorf("--from %w", err))
 		}
-		for _, folder := range folders {
-			r, err := result.Read(folder)
+		for _, dir := range dirs {
+			r, err := result.Read(dir)
 			if err != nil {
 				return nil, invalidError(err)
 			}
-			measured, err := readProfile(filepath.Join(folder, result.FileProfile), nil)
+			measured, err := readProfile(filepath.Join(dir, result.FileProfile), nil)
 			if err != nil {
 				return nil, err
 			}
@@ -94,28 +94,28 @@ var errNoResult = errors.New("no result.json found; want the directory of a run,
 
 // runsBelow returns the run directories at or below path, sorted by name. Those of a sweep's
 // recommended setting come first.
-func runsBelow(path string) (folders []string, err error) {
+func runsBelow(path string) (dirs []string, err error) {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target // WalkDir does not follow a symlink at its root
 	}
 	err = filepath.WalkDir(path, func(file string, entry fs.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() && entry.Name() == result.FileResult {
-			folders = append(folders, filepath.Dir(file))
+			dirs = append(dirs, filepath.Dir(file))
 		}
 		return err
 	})
-	if errors.Is(err, fs.ErrNotExist) || err == nil && len(folders) == 0 {
+	if errors.Is(err, fs.ErrNotExist) || err == nil && len(dirs) == 0 {
 		return nil, fmt.Errorf("%s: %w", path, errNoResult)
 	}
-	if best := recommended(path); best != "" {
-		slices.SortStableFunc(folders, func(a, b string) int { return inside(b, best) - inside(a, best) })
+	if best := recommendedDir(path); best != "" {
+		slices.SortStableFunc(dirs, func(a, b string) int { return inside(b, best) - inside(a, best) })
 	}
-	return folders, err
+	return dirs, err
 }
 
 // inside returns 1 if path is below dir and 0 otherwise, for sorting.
-func inside(path, folder string) int {
-	if strings.HasPrefix(path, folder+string(filepath.Separator)) {
+func inside(path, dir string) int {
+	if strings.HasPrefix(path, dir+string(filepath.Separator)) {
 		return 1
 	}
 	return 0
@@ -123,7 +123,7 @@ func inside(path, folder string) int {
 
 // recommendedDir returns the directory of the cell that a sweep recommends, or of its best cell if
 // the final was undecided. It returns "" if dir is not a sweep or has no choice.
-func recommended(dir string) string {
+func recommendedDir(dir string) string {
 	data, err := os.ReadFile(filepath.Join(dir, fileSweep))
 	if err != nil {
 		return ""
@@ -136,7 +136,7 @@ func recommended(dir string) string {
 		return ""
 	}
 	if report.Outcome != sweep.Recommended {
-		return cellFolder(dir, report.Choice.Best)
+		return cellDir(dir, report.Choice.Best)
 	}
-	return cellFolder(dir, report.Choice.Taken())
+	return cellDir(dir, report.Choice.Taken())
 }

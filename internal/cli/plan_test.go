@@ -13,22 +13,22 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// keep writes the folder of a run of steady, with service times of 5 ms.
-func keep(t *testing.T, change func(*result.Result)) string {
+// writeSteadyRun writes the directory of a run of steady, with service times of 5 ms.
+func writeSteadyRun(t *testing.T, change func(*result.Result)) string {
 	t.Helper()
 	dir := t.TempDir()
-	keepIn(t, dir, change)
+	writeSteadyRunIn(t, dir, change)
 	return dir
 }
 
-func keepIn(t *testing.T, dir string, change func(*result.Result), sets ...string) {
+func writeSteadyRunIn(t *testing.T, dir string, change func(*result.Result), sets ...string) {
 	t.Helper()
-	keepRun(t, dir, "steady", change, sets...)
+	writeRun(t, dir, "steady", change, sets...)
 }
 
 const exampleService = "../../examples/inventory/spillway.yaml"
 
-func keepRun(t *testing.T, dir, ran string, change func(*result.Result), sets ...string) {
+func writeRun(t *testing.T, dir, ran string, change func(*result.Result), sets ...string) {
 	t.Helper()
 	must.Do(t, os.MkdirAll(dir, 0o755))
 	p := must.Get(readProfile(ran, sets))(t)
@@ -42,22 +42,22 @@ func keepRun(t *testing.T, dir, ran string, change func(*result.Result), sets ..
 	must.Do(t, result.Write(dir, r))
 }
 
-// A sweep's folder has the profile of each cell beside the folders of its runs, and its report.
-func TestPlanFromASweepBeginsWithWhatThatRecommends(t *testing.T) {
+// A sweep's directory holds its report, and each cell's profile next to that cell's runs.
+func TestPlan_startsFromSweepRecommendation(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	for cell, concurrency := range []string{"1", "8"} {
 		for _, round := range []string{"01", "02"} {
-			keepIn(t, filepath.Join(cellFolder(dir, cell), round), func(r *result.Result) { r.Run.ID = "run-" + concurrency + "-" + round }, "workers.concurrency="+concurrency)
+			writeSteadyRunIn(t, filepath.Join(cellDir(dir, cell), round), func(r *result.Result) { r.Run.ID = "run-" + concurrency + "-" + round }, "workers.concurrency="+concurrency)
 		}
 	}
 	must.Do(t, os.WriteFile(filepath.Join(dir, fileSweep), []byte(`{"schema":"spillway.sweep/1","choice":{"best":0,"runner_up":1,"by":0,"final":{"verdict":"better"}},"outcome":"recommended"}`), 0o644))
 	link := filepath.Join(t.TempDir(), "latest")
-	must.Do(t, os.Symlink(cellFolder(dir, 0), link))
+	must.Do(t, os.Symlink(cellDir(dir, 0), link))
 	for from, says := range map[string][]string{
-		link:               {"workers.concurrency=1 ", "runs run-1-01, run-1-02"},
-		dir:                {"workers.concurrency=8 ", "runs run-8-01, run-8-02, run-1-01, run-1-02"},
-		cellFolder(dir, 0): {"workers.concurrency=1 ", "runs run-1-01, run-1-02"},
+		link:            {"workers.concurrency=1 ", "runs run-1-01, run-1-02"},
+		dir:             {"workers.concurrency=8 ", "runs run-8-01, run-8-02, run-1-01, run-1-02"},
+		cellDir(dir, 0): {"workers.concurrency=1 ", "runs run-1-01, run-1-02"},
 	} {
 		var stdout, stderr bytes.Buffer
 		if code := Run(t.Context(), []string{"plan", "--from", from, "--rate", "50", "-o", t.TempDir()}, &stdout, &stderr); code != result.ExitPass {
@@ -71,18 +71,18 @@ func TestPlanFromASweepBeginsWithWhatThatRecommends(t *testing.T) {
 	}
 }
 
-func TestPlanAnswersWithAnExitCode(t *testing.T) {
+func TestPlan_exitCodes(t *testing.T) {
 	t.Parallel()
-	good := keep(t, func(*result.Result) {})
-	slow := keep(t, func(r *result.Result) { r.Rates.Applied = result.Number(120) })
-	old := keep(t, func(*result.Result) {})
+	good := writeSteadyRun(t, func(*result.Result) {})
+	slow := writeSteadyRun(t, func(r *result.Result) { r.Rates.Applied = result.Number(120) })
+	old := writeSteadyRun(t, func(*result.Result) {})
 	data := must.Get(os.ReadFile(filepath.Join(old, result.FileResult)))(t)
 	data = bytes.Replace(data, []byte(result.Schema), []byte("spillway.result/0"), 1)
 	must.Do(t, os.WriteFile(filepath.Join(old, result.FileResult), data, 0o644))
-	empty := keep(t, func(r *result.Result) { r.Latency.Service = nil })
-	invalid := keep(t, func(r *result.Result) { r.Verdict = result.Invalid })
+	empty := writeSteadyRun(t, func(r *result.Result) { r.Latency.Service = nil })
+	invalid := writeSteadyRun(t, func(r *result.Result) { r.Verdict = result.Invalid })
 	service := t.TempDir()
-	keepRun(t, service, exampleService, func(r *result.Result) { r.Latency.Service = nil })
+	writeRun(t, service, exampleService, func(r *result.Result) { r.Latency.Service = nil })
 	for name, row := range map[string]struct {
 		args []string
 		code int
@@ -135,7 +135,7 @@ func TestPlanAnswersWithAnExitCode(t *testing.T) {
 func TestPlan_keepsSetPrefetchAndSavesAnswer(t *testing.T) {
 	t.Parallel()
 	var stdout, stderr bytes.Buffer
-	from, out := keep(t, func(*result.Result) {}), t.TempDir()
+	from, out := writeSteadyRun(t, func(*result.Result) {}), t.TempDir()
 	if code := Run(t.Context(), []string{"plan", "--from", from, "--rate", "20", "--set", "workers.prefetch=1", "-o", out}, &stdout, &stderr); code != result.ExitPass {
 		t.Fatalf("exit %d: %s", code, &stderr)
 	}
@@ -154,7 +154,7 @@ func TestPlan_namesTheRunThatAServiceLacks(t *testing.T) {
 	t.Parallel()
 	var stdout, stderr bytes.Buffer
 	from, out := t.TempDir(), t.TempDir()
-	keepRun(t, from, exampleService, func(*result.Result) {})
+	writeRun(t, from, exampleService, func(*result.Result) {})
 	Run(t.Context(), []string{"plan", "--from", from, "--rate", "20", "-o", out}, &stdout, &stderr)
 	for _, want := range []string{"profile.yaml --set service.count=2 --set load.rate=3600", "--from " + from + " " + filepath.Join(out, "run") + " --rate 20"} {
 		if !strings.Contains(stdout.String(), want) {
@@ -163,10 +163,10 @@ func TestPlan_namesTheRunThatAServiceLacks(t *testing.T) {
 	}
 }
 
-func TestPlanPredictsARun(t *testing.T) {
+func TestPlan_predictsRun(t *testing.T) {
 	t.Parallel()
 	var stdout, stderr bytes.Buffer
-	good := keep(t, func(*result.Result) {})
+	good := writeSteadyRun(t, func(*result.Result) {})
 	if code := Run(t.Context(), []string{"plan", "--from", good, "--predict", "outage", "--json"}, &stdout, &stderr); code != result.ExitPass {
 		t.Fatalf("exit %d: %s", code, &stderr)
 	}

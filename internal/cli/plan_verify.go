@@ -24,7 +24,7 @@ const verifyOverhead = 5 * time.Second
 
 // verify runs the plan's settings and judges the plan by that run. On error the plan is unchanged.
 func (a *app) verify(ctx context.Context, f *planFlags, made *planning) error {
-	check, err := reading(a, func() (*plan.Check, error) {
+	check, err := interruptible(a, func() (*plan.Check, error) {
 		return plan.NewCheck(made.Plan, made.ask, made.base.profile, made.calibration, f.verifyFor)
 	})
 	if err != nil {
@@ -79,7 +79,7 @@ func freeVerifyName(dir string) string {
 
 // next returns the commands to run after a plan.
 func (f *planFlags) next(made *planning) []plan.Next {
-	servers, slos := f.servers.typedFlags(), flagWords("slo", f.slos...)
+	servers, slos := f.servers.explicitFlags(), formatFlags("slo", f.slos...)
 	switch v := made.Verification; {
 	case v != nil && v.Met && f.backlog == 0:
 		ran := profile.ShellWord(filepath.Join(made.dir, v.Directory, result.FileProfile))
@@ -88,7 +88,7 @@ func (f *planFlags) next(made *planning) []plan.Next {
 		return []plan.Next{{Why: "See where the time went in that run", Command: "spillway report " + profile.ShellWord(filepath.Join(made.dir, v.Directory))}}
 	case len(made.Measure) > 0:
 		out := filepath.Join(made.dir, "run")
-		run := "spillway run " + profile.ShellWord(made.base.file) + flagWords("set", made.Measure...) + flagWords("out", out) + servers
+		run := "spillway run " + profile.ShellWord(made.base.file) + formatFlags("set", made.Measure...) + formatFlags("out", out) + servers
 		return []plan.Next{{Why: "Measure with a different number of instances", Command: run}, {Why: "Plan again", Command: f.command(out)}}
 	case made.Verifiable():
 		return []plan.Next{{Why: "Run these settings and compare", Command: f.command() + " --verify" + servers}}
@@ -97,7 +97,7 @@ func (f *planFlags) next(made *planning) []plan.Next {
 		if f.rate > 0 {
 			sets = append(sets, "load.rate="+strconv.FormatFloat(f.rate/float64(made.Asked.Stacks*made.Asked.Queues), 'f', -1, 64))
 		}
-		search := "spillway search " + profile.ShellWord(made.base.file) + flagWords("set", sets...)
+		search := "spillway search " + profile.ShellWord(made.base.file) + formatFlags("set", sets...)
 		if f.outage > 0 {
 			search += " --for outage --longest " + f.outage.String()
 		}
@@ -113,17 +113,17 @@ func (f *planFlags) command(more ...string) string {
 	}
 	for _, name := range []string{"rate", "size", "backlog", "within", "outage", "brokers", "queues", "disk", "memory", "verify-for"} {
 		if flag := f.servers.flags.Lookup(name); flag.Changed {
-			text += flagWords(name, flag.Value.String())
+			text += formatFlags(name, flag.Value.String())
 		}
 	}
 	for _, level := range f.day {
-		text += flagWords("day", strconv.FormatFloat(level, 'f', -1, 64))
+		text += formatFlags("day", strconv.FormatFloat(level, 'f', -1, 64))
 	}
-	return text + flagWords("slo", f.slos...) + flagWords("set", f.sets...)
+	return text + formatFlags("slo", f.slos...) + formatFlags("set", f.sets...)
 }
 
-// flagWords formats a flag once per value, quoted for a shell.
-func flagWords(name string, values ...string) (text string) {
+// formatFlags formats a flag once per value, quoted for a shell.
+func formatFlags(name string, values ...string) (text string) {
 	for _, value := range values {
 		text += " --" + name + " " + profile.ShellWord(value)
 	}

@@ -134,8 +134,8 @@ Exit codes:
 		RunE: func(cmd *cobra.Command, args []string) error {
 			unsound := false
 			for _, arg := range args {
-				err := onlyReading(a, func() error { return a.validateOne(arg, sets, cmd.InOrStdin()) })
-				if errors.Is(err, errCutShort) {
+				err := interruptibleErr(a, func() error { return a.validateOne(arg, sets, cmd.InOrStdin()) })
+				if errors.Is(err, errAborted) {
 					return err
 				}
 				if err != nil {
@@ -164,7 +164,7 @@ func (a *app) validateOne(arg string, sets []string, stdin io.Reader) error {
 		return err
 	}
 	files := load.Files{}
-	p, err := profiles.Parse(source, settings, result.CheckThresholds, files.Reader(folderOf(source)), service.CheckEnvironment)
+	p, err := profiles.Parse(source, settings, result.CheckThresholds, files.Reader(profileDir(source)), service.CheckEnvironment)
 	if err != nil {
 		return err
 	}
@@ -195,7 +195,7 @@ func addSetFlag(cmd *cobra.Command, sets *[]string) {
 // profileSource reads the profile that an argument names; "-" is standard input. An interrupt
 // aborts it, since the input may be a terminal.
 func (a *app) profileSource(arg string, stdin io.Reader) (profile.Source, error) {
-	return reading(a, func() (profile.Source, error) { return resolveProfile(arg, stdin) })
+	return interruptible(a, func() (profile.Source, error) { return resolveProfile(arg, stdin) })
 }
 
 func resolveProfile(arg string, stdin io.Reader) (profile.Source, error) {
@@ -214,7 +214,7 @@ func resolveProfile(arg string, stdin io.Reader) (profile.Source, error) {
 
 // profileDir returns the directory that a profile's relative paths start from: its own, or the
 // working directory for standard input.
-func folderOf(source profile.Source) string { return filepath.Dir(source.Name) }
+func profileDir(source profile.Source) string { return filepath.Dir(source.Name) }
 
 // parseProfile applies overrides and validates the profile. The usage error lists one problem per
 // line, so that an editor can jump to the positions.
@@ -223,8 +223,8 @@ func parseProfile(source profile.Source, o overrides, more ...profile.Check) (*p
 	if err != nil {
 		return nil, usageError(err)
 	}
-	if of := o.servers.named(); of != "" && !slices.Contains(profile.Written(source), "broker") {
-		settings = append([]profile.Set{{Path: "broker", Value: of, Words: o.servers.place("uri")}}, settings...) // lowest precedence
+	if of := o.servers.uriBroker(); of != "" && !slices.Contains(profile.Written(source), "broker") {
+		settings = append([]profile.Set{{Path: "broker", Value: of, Words: o.servers.origin("uri")}}, settings...) // lowest precedence
 	}
 	p, err := profiles.Parse(source, settings, append(more, result.CheckThresholds)...)
 	if problems, are := errors.AsType[profile.Problems](err); are {
@@ -246,8 +246,8 @@ func readProfile(arg string, sets []string) (*profile.Profile, error) {
 // profileToRun is like parseProfile, but also reads the files that the profile refers to and
 // reports each of them once.
 func (a *app) profileToRun(source profile.Source, o overrides, more ...profile.Check) (*profile.Profile, error) {
-	p, err := reading(a, func() (*profile.Profile, error) {
-		return parseProfile(source, o, append(more, a.files.Reader(folderOf(source)), service.CheckEnvironment)...)
+	p, err := interruptible(a, func() (*profile.Profile, error) {
+		return parseProfile(source, o, append(more, a.files.Reader(profileDir(source)), service.CheckEnvironment)...)
 	})
 	if err != nil {
 		return nil, err

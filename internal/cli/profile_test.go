@@ -29,7 +29,7 @@ func runCommand(t *testing.T, stdin string, args ...string) (code int, stdout, s
 	return exitCode(err), out.String(), errs.String()
 }
 
-func TestProfileListNamesEachWithASentence(t *testing.T) {
+func TestProfileList_describesEachProfile(t *testing.T) {
 	t.Parallel()
 	code, out, _ := runCommand(t, "", "profile", "list")
 	lines := strings.Split(strings.TrimSpace(out), "\n")
@@ -42,7 +42,7 @@ func TestProfileListNamesEachWithASentence(t *testing.T) {
 	}
 }
 
-func TestProfileShowPrintsTheFileOrTheEffectiveProfile(t *testing.T) {
+func TestProfileShow_printsFileOrEffectiveProfile(t *testing.T) {
 	t.Parallel()
 	code, out, _ := runCommand(t, "", "profile", "show", "steady")
 	if code != result.ExitPass || !strings.HasPrefix(out, "# The everyday case") {
@@ -58,7 +58,7 @@ func TestProfileShowPrintsTheFileOrTheEffectiveProfile(t *testing.T) {
 	}
 }
 
-func TestProfileValidateReportsAllProblemsOfAllFiles(t *testing.T) {
+func TestProfileValidate_reportsAllProblemsOfAllFiles(t *testing.T) {
 	t.Parallel()
 	bad := filepath.Join(t.TempDir(), "bad.yaml")
 	must.Do(t, os.WriteFile(bad, []byte("name: bad\nload: {rate: 0, duration: 1s, sise: 5}\nthresholds: [mesages.lost==0]\n"), 0o600))
@@ -79,14 +79,14 @@ func TestProfileValidateReportsAllProblemsOfAllFiles(t *testing.T) {
 	}
 }
 
-func TestProfileSchemaPrintsTheSchema(t *testing.T) {
+func TestProfileSchema_printsSchema(t *testing.T) {
 	t.Parallel()
 	if code, out, _ := runCommand(t, "", "profile", "schema"); code != result.ExitPass || out != string(profile.Schema()) {
 		t.Errorf("exit %d with %q", code, out)
 	}
 }
 
-func TestProfileKeysExplainsThemThoseOfTheShippedProfilesFirst(t *testing.T) {
+func TestProfileKeys_listsKeysOfBuiltInProfilesFirst(t *testing.T) {
 	t.Parallel()
 	code, out, _ := runCommand(t, "", "profile", "keys")
 	if n := strings.Count(out, "\n    "); code != result.ExitPass || n < len(profile.Fields()) {
@@ -104,7 +104,7 @@ func TestProfileKeysExplainsThemThoseOfTheShippedProfilesFirst(t *testing.T) {
 	}
 }
 
-func TestProfileShowMasksSecrets(t *testing.T) {
+func TestProfileShow_masksSecrets(t *testing.T) {
 	t.Parallel()
 	const text = "name: a\nload: {rate: 1, duration: 1s}\neffect: {kind: command, command: [./handler, --token, hunter2]}\n"
 	code, out, errs := runCommand(t, text, "profile", "show", "-")

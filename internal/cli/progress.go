@@ -18,17 +18,17 @@ type progressStep struct {
 	text        string
 	done, total int
 	left        time.Duration // at start; negative if unknown
-	began       time.Time
+	started     time.Time
 }
 
 // progress reports the step that begins now, such as "run 2 of 9: 400 msg/s", after done of total steps; left is negative if unknown. A
 // terminal gets one progress bar, a pipe one line for each step. From the first call on, the state and the routine log lines of single runs are
 // not shown. It never blocks.
 func (p *panel) progress(step string, done, total int, left time.Duration) {
-	s := &progressStep{text: result.Plain(step), done: done, total: total, left: left, began: time.Now()}
+	s := &progressStep{text: result.Plain(step), done: done, total: total, left: left, started: time.Now()}
 	p.step.Store(s)
 	if p.status == nil {
-		p.say("%s", s.line())
+		p.logf("%s", s.line())
 		return
 	}
 	select {
@@ -72,8 +72,8 @@ const (
 // bar formats the step for a terminal. The text comes last, since the line is truncated to the
 // terminal's width.
 func (s *progressStep) bar(now time.Time, columns int) string {
-	elapsed := now.Sub(s.began)
-	share := s.share(elapsed)
+	elapsed := now.Sub(s.started)
+	share := s.fraction(elapsed)
 	text := fmt.Sprintf("%2d%%", int(100*share))
 	if size := min(maxStepBar, columns/5); size >= minStepBar {
 		filled := int(float64(size) * share)
@@ -87,7 +87,7 @@ func (s *progressStep) bar(now time.Time, columns int) string {
 
 // fraction returns the part of the work that is done, from 0 to 0.99. It grows with time during a
 // step, but not beyond the step's end.
-func (s *progressStep) share(elapsed time.Duration) float64 {
+func (s *progressStep) fraction(elapsed time.Duration) float64 {
 	if s.total <= 0 {
 		return 0
 	}
@@ -137,7 +137,7 @@ func (l *statusLine) set(text string) {
 
 // draw leaves space for the "^C" that the terminal echoes, because a wrapped line cannot be erased.
 func (l *statusLine) draw(text string) {
-	_, _ = io.WriteString(l.terminal, eraseLine+cut(text, widthOf(l.terminal)-len("^C")-1)) // a closed terminal ends the command
+	_, _ = io.WriteString(l.terminal, eraseLine+truncate(text, widthOf(l.terminal)-len("^C")-1)) // a closed terminal ends the command
 }
 
 // above returns a writer to w that keeps the status line below what it writes.
@@ -171,7 +171,7 @@ func (w aboveStatus) Write(p []byte) (int, error) {
 }
 
 // truncate shortens a line to a number of terminal columns.
-func cut(line string, columns int) string {
+func truncate(line string, columns int) string {
 	for i, r := range line {
 		columns--
 		if kind := width.LookupRune(r).Kind(); kind == width.EastAsianWide || kind == width.EastAsianFullwidth {

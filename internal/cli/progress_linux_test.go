@@ -101,7 +101,7 @@ func (p *pty) app(env map[string]string, secrets *secret.Set) *app {
 	return &app{stdout: secrets.Documents(&output{to: p.slave}), stderr: status.above(p.slave), getenv: getenv, status: status}
 }
 
-func TestProgressBarStaysBelowWarningsAndIsErasedAtTheEnd(t *testing.T) {
+func TestProgressBar_staysBelowWarningsAndIsErased(t *testing.T) {
 	t.Parallel()
 	terminal := openPTY(t, 80)
 	a := terminal.app(map[string]string{"NO_COLOR": "1"}, &secret.Set{})
@@ -126,7 +126,7 @@ func TestProgressBarStaysBelowWarningsAndIsErasedAtTheEnd(t *testing.T) {
 	}
 }
 
-func TestProgressBarIsErasedAtTheFirstInterrupt(t *testing.T) {
+func TestProgressBar_erasedAtFirstInterrupt(t *testing.T) {
 	t.Parallel()
 	terminal, interrupted := openPTY(t, 30), make(chan struct{})
 	a := terminal.app(nil, &secret.Set{})
@@ -146,7 +146,7 @@ func TestProgressBarIsErasedAtTheFirstInterrupt(t *testing.T) {
 	}
 }
 
-func TestProgressBarMasksASecretBeforeCuttingIt(t *testing.T) {
+func TestProgressBar_masksSecretBeforeTruncating(t *testing.T) {
 	t.Parallel()
 	terminal, secrets := openPTY(t, 30), &secret.Set{}
 	secrets.ScanEnvironment([]string{"SPILLWAY_PASSWORD=correct-horse-battery-staple"})
@@ -156,7 +156,7 @@ func TestProgressBarMasksASecretBeforeCuttingIt(t *testing.T) {
 	terminal.await(t, ` 0%  x [^c].*`)
 }
 
-func TestDumbTerminalGetsOneLineForEachStep(t *testing.T) {
+func TestProgress_oneLinePerStepOnDumbTerminal(t *testing.T) {
 	t.Parallel()
 	terminal := openPTY(t, 80)
 	p := terminal.app(map[string]string{"TERM": "dumb"}, &secret.Set{}).newPanel(false)
@@ -166,7 +166,7 @@ func TestDumbTerminalGetsOneLineForEachStep(t *testing.T) {
 	terminal.await(t, `run 1 of 2 \(1m0s left\)`, "run 2 of 2", "")
 }
 
-func TestQuietTerminalGetsNoProgress(t *testing.T) {
+func TestProgress_silentIfQuiet(t *testing.T) {
 	t.Parallel()
 	terminal := openPTY(t, 80)
 	a := terminal.app(nil, &secret.Set{})

@@ -9,7 +9,7 @@ import (
 	"spillway/internal/experiment"
 )
 
-func TestProgressInAPipeIsOneLineForEachStep(t *testing.T) {
+func TestProgress_oneLinePerStepInPipe(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
 	p := (&app{stdout: &out}).newPanel(false)
@@ -30,7 +30,7 @@ func TestProgressInAPipeIsOneLineForEachStep(t *testing.T) {
 	}
 }
 
-func TestDrillsShowTheirFaults(t *testing.T) {
+func TestProgress_showsDrillFaults(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
 	p := (&app{stdout: &out}).newDrillRunner(&drillFlags{}, &exporter{}).panel
@@ -58,11 +58,11 @@ func TestProgressBar(t *testing.T) {
 		{0, 0, time.Second, 0, 20, " 0%  1s left  step"},
 	} {
 		s := progressStep{text: "step", done: c.done, total: c.total, left: c.left}
-		if got := s.bar(s.began.Add(c.elapsed), c.columns); got != c.want {
+		if got := s.bar(s.started.Add(c.elapsed), c.columns); got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}
 	}
-	if got := cut("注文a", 3); got != "注" {
+	if got := truncate("注文a", 3); got != "注" {
 		t.Errorf("wide characters are cut to %q", got)
 	}
 }

@@ -54,7 +54,7 @@ func (a *app) push(ctx context.Context, args []string, receiver *remoteWriteFlag
 		return usageError(errors.New("no receiver: give --remote-write URL, or set $SPILLWAY_REMOTE_WRITE"))
 	}
 	defer client.Close() // its error concerns live runs only
-	results, err := reading(a, func() ([]*result.Result, error) { return findResults(args) })
+	results, err := interruptible(a, func() ([]*result.Result, error) { return findResults(args) })
 	if err != nil {
 		return err
 	}
@@ -66,7 +66,7 @@ func (a *app) push(ctx context.Context, args []string, receiver *remoteWriteFlag
 			pushed++
 			continue
 		}
-		if errors.Is(err, errCutShort) {
+		if errors.Is(err, errAborted) {
 			return err
 		}
 		if !errors.Is(err, remotewrite.ErrTooOld) && !errors.Is(err, remotewrite.ErrOutOfOrder) {
@@ -92,7 +92,7 @@ func (a *app) pushRun(ctx context.Context, client *remotewrite.Client, res *resu
 	sent, err := client.Push(ctx, run)
 	if err != nil {
 		if ctx.Err() != nil {
-			return errCutShort
+			return errAborted
 		}
 		fmt.Fprintf(a.stdout, "%s: failed after %d samples\n", id, sent)
 		return err
@@ -104,8 +104,8 @@ func (a *app) pushRun(ctx context.Context, client *remotewrite.Client, res *resu
 
 // loadSamples reads the samples of a run, and warns of missing files.
 func (a *app) loadSamples(res *result.Result) (*remotewrite.Run, error) {
-	run, err := reading(a, func() (*remotewrite.Run, error) { return remotewrite.Load(res) })
-	if errors.Is(err, errCutShort) {
+	run, err := interruptible(a, func() (*remotewrite.Run, error) { return remotewrite.Load(res) })
+	if errors.Is(err, errAborted) {
 		return nil, err
 	}
 	if err != nil {

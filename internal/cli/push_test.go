@@ -40,7 +40,7 @@ func runsToPush(t *testing.T) string {
 	return dir
 }
 
-func TestPushGoesOldestFirstAndPastARunThatIsTooOld(t *testing.T) {
+func TestPush_sendsOldestFirstAndContinuesPastTooOldRun(t *testing.T) {
 	t.Parallel()
 	var requests atomic.Int32
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -59,7 +59,7 @@ func TestPushGoesOldestFirstAndPastARunThatIsTooOld(t *testing.T) {
 	}
 }
 
-func TestPushSendsCredentialsAndMasksThem(t *testing.T) {
+func TestPush_sendsAndMasksCredentials(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "token")
 	must.Do(t, os.WriteFile(file, []byte("\uFEFFt0ken-in-file\r\n"), 0o600))
@@ -83,7 +83,7 @@ func TestPushSendsCredentialsAndMasksThem(t *testing.T) {
 	}
 }
 
-func TestPushUsageErrors(t *testing.T) {
+func TestPush_usageErrors(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("a request was sent") }))
 	defer server.Close()

@@ -104,12 +104,12 @@ Exit codes:
 
 func (a *app) redrive(cmd *cobra.Command, args []string, f *redriveFlags) error {
 	if len(args) == 0 && f.from == "" && f.to == "" {
-		folder, err := newestKept("results")
+		dir, err := newestKept("results")
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(a.stderr, "using the newest kept run: %s\n", folder)
-		args = []string{folder}
+		fmt.Fprintf(a.stderr, "using the newest kept run: %s\n", dir)
+		args = []string{dir}
 	}
 	if err := f.check(args); err != nil {
 		return err
@@ -256,12 +256,12 @@ func (a *app) parking(ctx context.Context, args []string, f *redriveFlags) (p ex
 }
 
 // keptRun reads the result and profile in a run directory.
-func keptRun(folder string) (*result.Result, *profile.Profile, error) {
-	kept, err := result.Read(folder)
+func keptRun(dir string) (*result.Result, *profile.Profile, error) {
+	kept, err := result.Read(dir)
 	if err != nil {
 		return nil, nil, usageError(err)
 	}
-	p, err := readProfile(filepath.Join(folder, result.FileProfile), nil)
+	p, err := readProfile(filepath.Join(dir, result.FileProfile), nil)
 	return kept, p, err
 }
 
@@ -279,7 +279,7 @@ func (a *app) showParked(d *broker.Delivery, id string, failedAt time.Time, body
 }
 
 func (a *app) printRedrive(s redrive.Summary, w experiment.Processed, f *redriveFlags) {
-	a.printUnseen(s, f)
+	a.printUnmatched(s, f)
 	done := "moved"
 	if f.remove {
 		done = "removed"
@@ -304,7 +304,7 @@ func (a *app) printRedrive(s redrive.Summary, w experiment.Processed, f *redrive
 
 // printUnmatched reports the ids and classes that matched no message, and other consumers that may
 // hold messages.
-func (a *app) printUnseen(s redrive.Summary, f *redriveFlags) {
+func (a *app) printUnmatched(s redrive.Summary, f *redriveFlags) {
 	const few = 5
 	if n := len(s.Absent); n > 0 {
 		fmt.Fprintf(a.stderr, "%d of the %d ids match no parked message: %.200q", n, len(f.filter.IDs), s.Absent[:min(n, few)])

@@ -21,7 +21,7 @@ func (f *redriveFlags) readIDs() (err error) {
 	}
 	all := f.ids
 	if f.idsFile != "" {
-		more, err := idsOf(f.idsFile)
+		more, err := readIDFile(f.idsFile)
 		if err != nil {
 			return usageError(fmt.Errorf("--ids %s: %w", f.idsFile, err))
 		}
@@ -39,7 +39,7 @@ func (f *redriveFlags) readIDs() (err error) {
 	return nil
 }
 
-func idsOf(path string) ([]string, error) {
+func readIDFile(path string) ([]string, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, err
@@ -48,7 +48,7 @@ func idsOf(path string) ([]string, error) {
 	if info, err := file.Stat(); err == nil && info.Size() > maxIDsBytes {
 		return nil, errIDsSize
 	}
-	return idsIn(file)
+	return parseIDs(file)
 }
 
 // Limits of an id file. The output of a dry run has about 200 bytes per message.
@@ -70,7 +70,7 @@ var (
 // parseIDs reads one id per line, which may contain spaces, or the id column of a table. It also
 // accepts the output of a dry run. Lines above a header are a title, and lines that start with "# "
 // are comments.
-func idsIn(from io.Reader) ([]string, error) {
+func parseIDs(from io.Reader) ([]string, error) {
 	var all strings.Builder
 	n, err := io.Copy(&all, io.LimitReader(textfile.Text(from), maxIDsBytes+1))
 	switch {
@@ -79,7 +79,7 @@ func idsIn(from io.Reader) ([]string, error) {
 	case n > maxIDsBytes:
 		return nil, errIDsSize
 	}
-	text, err := withoutNotes(all.String())
+	text, err := blankComments(all.String())
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +90,7 @@ func idsIn(from io.Reader) ([]string, error) {
 }
 
 // blankComments blanks out title and comment lines, preserving line numbers.
-func withoutNotes(text string) (string, error) {
+func blankComments(text string) (string, error) {
 	var kept strings.Builder
 	kept.Grow(len(text))
 	header, number, filled := headerLine(text), 0, 0

@@ -14,7 +14,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestIDsAreTheSameHoweverTheirFileWasMade(t *testing.T) {
+func TestReadIDs_acceptsEveryFileFormat(t *testing.T) {
 	t.Parallel()
 	want := []string{"order 1", "b-2"}
 	for name, file := range map[string]string{
@@ -34,21 +34,21 @@ func TestIDsAreTheSameHoweverTheirFileWasMade(t *testing.T) {
 		"a dry run with its last line":    "\"order 1\" type \"a\"\n\"b-2\" type \"a\"\ndry run: 2 of 9 parked messages would be moved; nothing was\n",
 		"a dry run that ended early":      "\"order 1\" type \"a\"\n\"b-2\" type \"a\"\ndry run, ended after 2 of 9 parked messages: 2 of these would be moved; nothing was\n",
 	} {
-		if got, err := idsIn(strings.NewReader(file)); err != nil || !slices.Equal(got, want) {
+		if got, err := parseIDs(strings.NewReader(file)); err != nil || !slices.Equal(got, want) {
 			t.Errorf("%s: %q, error %v, want %q", name, got, err, want)
 		}
 	}
-	got, err := idsIn(strings.NewReader("\"a,b\"\n"))
+	got, err := parseIDs(strings.NewReader("\"a,b\"\n"))
 	if err != nil || !slices.Equal(got, []string{"a,b"}) {
 		t.Errorf("an id with a comma: %q, error %v", got, err)
 	}
 	place := new(textfile.PlaceError)
-	if _, err = idsIn(strings.NewReader("a,b\n")); !errors.Is(err, errIDColumn) || !errors.As(err, &place) || place.Line != 1 || place.Column != 3 {
+	if _, err = parseIDs(strings.NewReader("a,b\n")); !errors.Is(err, errIDColumn) || !errors.As(err, &place) || place.Line != 1 || place.Column != 3 {
 		t.Errorf("two ids on one line: %v", err)
 	}
 }
 
-func TestIDsRefusesInvalidFiles(t *testing.T) {
+func TestReadIDs_rejectsInvalidFiles(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		file io.Reader
@@ -58,18 +58,18 @@ func TestIDsRefusesInvalidFiles(t *testing.T) {
 		"too many ids":                  {strings.NewReader(strings.Repeat("a\n", maxIDs+2)), errIDsSize},
 		"an endless line":               {strings.NewReader(strings.Repeat("a", maxIDLine+1)), errIDLine},
 	} {
-		if _, err := idsIn(row.file); !errors.Is(err, row.want) {
+		if _, err := parseIDs(row.file); !errors.Is(err, row.want) {
 			t.Errorf("%s: error %v, want %v", name, err, row.want)
 		}
 	}
 	path := filepath.Join(t.TempDir(), "ids")
 	must.Do(t, errors.Join(os.WriteFile(path, nil, 0o600), os.Truncate(path, maxIDsBytes+1)))
-	if _, err := idsOf(path); !errors.Is(err, errIDsSize) {
+	if _, err := readIDFile(path); !errors.Is(err, errIDsSize) {
 		t.Errorf("a large file: error %v", err)
 	}
 }
 
-func TestNoClassMatchedNamesTheCause(t *testing.T) {
+func TestNoClassMatched_namesCause(t *testing.T) {
 	t.Parallel()
 	for want, s := range map[string]redrive.Summary{
 		"30 of 30 parked messages have no header x-error-class": {Seen: 30, Unclassified: 30},

@@ -33,12 +33,12 @@ import (
 
 var update = flag.Bool("update", false, "add new names to testdata/released.txt, and write docs/commands.md")
 
-// TestWhatIsReleasedStays compares the names that users write into scripts, profiles, queries and thresholds with
-// testdata/released.txt. A line of that file is a promise: lines are added, never changed or removed.
-func TestWhatIsReleasedStays(t *testing.T) {
+// TestReleasedNames compares the names that users write into scripts, profiles, queries and
+// thresholds with testdata/released.txt. Lines of that file are added, never changed or removed.
+func TestReleasedNames(t *testing.T) {
 	t.Parallel()
 	offered := slices.Concat(
-		verbLines(t), profileLines(), resultLines(), metricLines(t), findingLines(t), exitLines(),
+		commandLines(t), profileLines(), resultLines(), metricLines(t), findingLines(t), exitLines(),
 	)
 	const file = "testdata/released.txt"
 	data := must.Get(os.ReadFile(file))(t)
@@ -74,8 +74,8 @@ func missingFrom(lines, others []string) []string {
 	return slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return known[line] })
 }
 
-// verbLines lists every command with its flags, and which of them take a value.
-func verbLines(t *testing.T) (lines []string) {
+// commandLines lists every command with its flags, and which of them take a value.
+func commandLines(t *testing.T) (lines []string) {
 	t.Helper()
 	a := &app{stdout: t.Output(), stderr: t.Output(), getenv: func(string) string { return "" }}
 	var walk func(c *cobra.Command)
@@ -91,7 +91,7 @@ func verbLines(t *testing.T) (lines []string) {
 			if f.Hidden {
 				return
 			}
-			if kind, _ := pflag.UnquoteUsage(f); strings.Contains(kind, " ") { // what stands between backquotes
+			if kind, _ := pflag.UnquoteUsage(f); strings.Contains(kind, " ") { // the word in backquotes
 				t.Errorf("the help of %s --%s calls its value %q", path, f.Name, kind)
 			}
 			value := ""
@@ -111,8 +111,8 @@ func verbLines(t *testing.T) (lines []string) {
 	return lines
 }
 
-// profileLines lists the keys of profiles, which are the paths of --set, the words that they take, the faults, and the
-// profiles and drills that are run by name.
+// profileLines lists the profile keys (the paths of --set), their enum values, the faults, and the
+// built-in profiles and drills.
 func profileLines() (lines []string) {
 	for _, f := range profile.Fields() {
 		lines = append(lines, "key "+f.Path)
@@ -138,8 +138,8 @@ func profileLines() (lines []string) {
 	return lines
 }
 
-// resultLines lists the files of a run, the keys of every JSON document that spillway writes, the columns of series.csv, and
-// words that stand in them: reasons for parking, outcomes of a storm.
+// resultLines lists the files of a run, the keys of every JSON document that spillway writes, the
+// columns of series.csv, and their enum values: parking reasons and storm outcomes.
 func resultLines() (lines []string) {
 	for _, name := range []string{result.FileResult, result.FileProfile, result.FileSeries, result.FileReport, result.DirLatency + "/",
 		journal.FileMessages, journal.FileTimelines} {
@@ -189,8 +189,8 @@ func metricLines(t *testing.T) (lines []string) {
 	return lines
 }
 
-// findingLines collects the codes of findings from the code that judges a run: the first constant text that is given to
-// one of the functions below, and what guaranteeCode returns.
+// findingLines collects finding codes from the source that evaluates a run: the first string
+// literal passed to one of the functions below, and those that guaranteeCode returns.
 func findingLines(t *testing.T) (lines []string) {
 	t.Helper()
 	files, err := filepath.Glob("../experiment/*.go")
@@ -226,7 +226,7 @@ func findingLines(t *testing.T) (lines []string) {
 	return slices.Compact(lines)
 }
 
-// calledName returns the name of a function or method that is called, without what it belongs to; "" for one without a name.
+// calledName returns the unqualified name of the called function or method, or "" if it has none.
 func calledName(call *ast.CallExpr) string {
 	switch f := call.Fun.(type) {
 	case *ast.Ident:
@@ -240,7 +240,7 @@ func calledName(call *ast.CallExpr) string {
 
 var findingCode = regexp.MustCompile(`^"([a-z]+(-[a-z]+)*)"$`)
 
-// firstCode returns the line of the first argument that is a constant text, if that is a code.
+// firstCode returns the line for the first string literal in args, if that is a finding code.
 func firstCode(args []ast.Expr) []string {
 	for _, arg := range args {
 		if text, isText := arg.(*ast.BasicLit); isText && text.Kind == token.STRING {
@@ -253,7 +253,7 @@ func firstCode(args []ast.Expr) []string {
 	return nil
 }
 
-// exitLines lists the exit codes of every command, with what they stand for.
+// exitLines lists the exit codes with their meanings.
 func exitLines() (lines []string) {
 	for name, code := range map[string]int{
 		"pass": result.ExitPass, "internal": result.ExitInternal, "usage": result.ExitUsage, "threshold": result.ExitMissed, "guarantee": result.ExitBroken,

@@ -40,7 +40,7 @@ var reportFormats = map[string]reportFormat{
 	"csv":      {write: func(w io.Writer, _ *reportFlags, runs []*report.Run) error { return report.CSV(w, runs...) }, read: report.Read},
 	"markdown": {write: func(w io.Writer, _ *reportFlags, runs []*report.Run) error { return report.Markdown(w, runs...) }, read: report.Read},
 	"html":     {func(w io.Writer, _ *reportFlags, runs []*report.Run) error { return report.HTML(w, runs...) }, report.Open, report.FitsPage},
-	"hdr":      {writeDistribution, report.Read, oneRun},
+	"hdr":      {writeDistribution, report.Read, requireOneRun},
 }
 
 func formatNames() []string {
@@ -105,7 +105,7 @@ func (a *app) report(args []string, f *reportFlags) error {
 	if dir, ok := answerDir(args[0]); ok && len(args) == 1 {
 		return a.reportAnswer(dir, f)
 	}
-	text, err := reading(a, func() ([]byte, error) { return reportOf(args, f, format) })
+	text, err := interruptible(a, func() ([]byte, error) { return renderRuns(args, f, format) })
 	if err != nil { // no partial output
 		return err
 	}
@@ -126,7 +126,7 @@ func (a *app) writeReport(text []byte, out string) error {
 
 // reportOpenMetrics streams its output, which is too large for memory after a long run.
 func (a *app) reportOpenMetrics(args []string, path string) error {
-	results, err := reading(a, func() ([]*result.Result, error) { return findResults(args) })
+	results, err := interruptible(a, func() ([]*result.Result, error) { return findResults(args) })
 	if err != nil {
 		return err
 	}
@@ -139,7 +139,7 @@ func (a *app) reportOpenMetrics(args []string, path string) error {
 	if path == "" {
 		return remotewrite.WriteOpenMetrics(a.stdout, runs...)
 	}
-	return onlyReading(a, func() error {
+	return interruptibleErr(a, func() error {
 		file, err := os.Create(path)
 		if err == nil {
 			err = errors.Join(remotewrite.WriteOpenMetrics(file, runs...), file.Close())
@@ -152,7 +152,7 @@ func (a *app) reportOpenMetrics(args []string, path string) error {
 }
 
 // renderRuns reads the runs and formats them.
-func reportOf(args []string, f *reportFlags, format reportFormat) ([]byte, error) {
+func renderRuns(args []string, f *reportFlags, format reportFormat) ([]byte, error) {
 	if format.fits != nil {
 		if err := format.fits(len(args)); err != nil {
 			return nil, reportError(err)
@@ -222,7 +222,7 @@ func writeJSON(w io.Writer, _ *reportFlags, runs []*report.Run) error {
 }
 
 // requireOneRun rejects several runs, which the hdr format cannot hold.
-func oneRun(runs int) error {
+func requireOneRun(runs int) error {
 	if runs != 1 {
 		return usageError(fmt.Errorf("%w: --format hdr writes one run, not %d", errFlag, runs))
 	}

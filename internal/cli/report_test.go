@@ -12,13 +12,13 @@ import (
 	"spillway/internal/ui/report"
 )
 
-// TestOnlyChartsNeedTheLatencyLogs has a log that cannot be read: whoever tries notes it.
-func TestOnlyChartsNeedTheLatencyLogs(t *testing.T) {
+// The latency log is unreadable, so any format that reads it fails.
+func TestReport_readsLatencyLogsOnlyForCharts(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	resulttest.Write(t, dir, resulttest.Runs(1, 40, 1))
 	run := filepath.Join(dir, "01")
-	must.Do(t, os.MkdirAll(filepath.Join(run, result.DirLatency, "sojourn.hlog"), 0o755)) // a folder is no log
+	must.Do(t, os.MkdirAll(filepath.Join(run, result.DirLatency, "sojourn.hlog"), 0o755)) // a directory cannot be read as a log
 	for format, f := range reportFormats {
 		read, err := f.read(run)
 		if err != nil || (len(read.Notes) > 0) != (format == "html") {
@@ -27,8 +27,8 @@ func TestOnlyChartsNeedTheLatencyLogs(t *testing.T) {
 	}
 }
 
-// TestTooManyRunsForAFormatAreRefusedUnread names folders that are not there.
-func TestTooManyRunsForAFormatAreRefusedUnread(t *testing.T) {
+// The directories do not exist, so reading them would give a different error.
+func TestReport_rejectsTooManyRunsBeforeReading(t *testing.T) {
 	t.Parallel()
 	for format, row := range map[string]struct {
 		runs int

@@ -15,17 +15,17 @@ import (
 // resumed returns the profile for further runs in dir. That is the first of forms, unless an
 // earlier release created the directory for another of them: all runs in a directory must use the
 // same profile.
-func (b *runner) resumed(dir string, forms ...*profile.Profile) *profile.Profile {
+func (rn *runner) resumed(dir string, forms ...*profile.Profile) *profile.Profile {
 	stored, err := os.ReadFile(filepath.Join(dir, result.FileProfile))
 	if err != nil {
 		return forms[0] // compare.Claim creates it, or reports the error
 	}
 	for _, form := range forms {
 		for _, p := range []*profile.Profile{form, earlierBuiltIn(form)} {
-			if p != nil && profile.Same(stored, b.text(dir, p)) {
-				if p != forms[0] && !b.resuming {
-					b.resuming = true
-					b.panel.say("%s is from an earlier release: its runs and their profile are reused", dir)
+			if p != nil && profile.Same(stored, rn.storedProfile(dir, p)) {
+				if p != forms[0] && !rn.resuming {
+					rn.resuming = true
+					rn.panel.logf("%s is from an earlier release: its runs and their profile are reused", dir)
 				}
 				return p
 			}

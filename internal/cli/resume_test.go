@@ -46,10 +46,10 @@ func claim(a *app, dir string, forms ...*profile.Profile) (*profile.Profile, err
 	b := &runner{files: a.files, panel: a.newPanel(true)}
 	defer b.panel.close()
 	p := b.resumed(dir, forms...)
-	return p, compare.Claim(dir, b.text(dir, p))
+	return p, compare.Claim(dir, b.storedProfile(dir, p))
 }
 
-func TestSearchResumesReleasedDirectory(t *testing.T) {
+func TestSearch_resumesReleasedDirectory(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, a *app, dir string, duration time.Duration) {
 		t.Helper()
@@ -68,7 +68,7 @@ func TestSearchResumesReleasedDirectory(t *testing.T) {
 	})
 }
 
-func TestSweepResumesReleasedDirectory(t *testing.T) {
+func TestSweep_resumesReleasedDirectory(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, a *app, dir string, duration time.Duration) {
 		t.Helper()
@@ -83,7 +83,7 @@ func TestSweepResumesReleasedDirectory(t *testing.T) {
 	})
 }
 
-func TestGateAcceptsReleasedBaseline(t *testing.T) {
+func TestGate_acceptsReleasedBaseline(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, a *app, dir string, _ time.Duration) {
 		t.Helper()
@@ -98,8 +98,8 @@ func TestGateAcceptsReleasedBaseline(t *testing.T) {
 	})
 }
 
-// TestAddedKeysAreNoDifference compares the profile in a stored result with the same one as this build records it.
-func TestAddedKeysAreNoDifference(t *testing.T) {
+// The profile in a stored result is compared with the same profile as this build records it.
+func TestResume_ignoresAddedProfileKeys(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, a *app, dir string, duration time.Duration) {
 		t.Helper()
@@ -111,12 +111,12 @@ func TestAddedKeysAreNoDifference(t *testing.T) {
 	})
 }
 
-// TestResumeWithUnmaskedSecret uses a directory as both releases wrote it: with the password in the profile.
-func TestResumeWithUnmaskedSecret(t *testing.T) {
+// Both releases stored the password in the directory's profile.
+func TestResume_acceptsUnmaskedSecret(t *testing.T) {
 	t.Parallel()
 	a := &app{stdout: t.Output(), stderr: t.Output(), getenv: func(string) string { return "" }, files: load.Files{}}
 	p, dir := metastable(t, a, "effect={kind: command, command: [./handler, 'mysql://app:correct-horse@db/orders']}"), t.TempDir()
-	writeFor(t, filepath.Join(dir, result.FileProfile), string(profile.MarshalWithSecrets(p)))
+	writeTestFile(t, filepath.Join(dir, result.FileProfile), string(profile.MarshalWithSecrets(p)))
 	if _, err := claim(a, dir, p); err != nil {
 		t.Error(err)
 	}

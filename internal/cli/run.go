@@ -131,17 +131,17 @@ func (f *runFlags) traces(getenv func(string) string) (*experiment.Traces, error
 
 // labelOverrides returns the labels that override the profile's. An explicit --set overrides a
 // label from the environment.
-func (f *runFlags) givenLabels(p *profile.Profile) map[string]string {
+func (f *runFlags) labelOverrides(p *profile.Profile) map[string]string {
 	labels := maps.Clone(f.export.labels)
 	maps.DeleteFunc(labels, func(name, _ string) bool {
 		_, there := p.Labels[name]
-		return f.servers.overruled("label", f.sets, "labels."+name+"=") || there && f.servers.overruled("label", f.sets, "labels=")
+		return f.servers.overridden("label", f.sets, "labels."+name+"=") || there && f.servers.overridden("label", f.sets, "labels=")
 	})
 	return labels
 }
 
 // keepPolicy returns which runs keep their resources on the servers: all of them with --keep.
-func keepOf(all bool, otherwise experiment.Keep) experiment.Keep {
+func keepPolicy(all bool, otherwise experiment.Keep) experiment.Keep {
 	if all {
 		return experiment.KeepAll
 	}
@@ -169,12 +169,12 @@ func (f *runFlags) check() error {
 }
 
 // outputDir returns the directory for a run's files, after checking that it is usable.
-func (f *runFlags) folder(id string, p *profile.Profile) (string, error) {
+func (f *runFlags) outputDir(id string, p *profile.Profile) (string, error) {
 	out := cmp.Or(f.out, filepath.Join("results", id))
 	if err := experiment.CheckFolder(out); err != nil {
 		return "", environmentError(err)
 	}
-	return out, f.upload.fits(out, p, f.maxTime)
+	return out, f.upload.preflight(out, p, f.maxTime)
 }
 
 func (a *app) run(cmd *cobra.Command, arg string, f *runFlags) error {
@@ -204,13 +204,13 @@ func (a *app) run(cmd *cobra.Command, arg string, f *runFlags) error {
 		return err
 	}
 	id := newRunID(time.Now())
-	out, err := f.folder(id, p)
+	out, err := f.outputDir(id, p)
 	if err != nil {
 		return err
 	}
 	panel := a.newPanel(f.quiet)
 	defer panel.close()
-	panel.say("run %s: %s", id, p.Name)
+	panel.logf("run %s: %s", id, p.Name)
 	ui, err := a.openUI(cmd.Context(), f.ui, out, panel)
 	if err != nil {
 		return err
@@ -225,10 +225,10 @@ func (a *app) run(cmd *cobra.Command, arg string, f *runFlags) error {
 	}
 	defer stopProfile()
 	res, err := experiment.Run(cmd.Context(), experiment.Options{
-		Profile: p, Servers: servers, RunID: id, Dir: out, Labels: f.givenLabels(p), Version: version, Revision: revision(),
-		Keep: keepOf(f.keep, experiment.KeepFailed), AllowHosts: f.servers.allowHosts, Unobserved: f.observe == observersOff, Metrics: export.endpoint, Traces: traces, MaxTime: f.maxTime,
+		Profile: p, Servers: servers, RunID: id, Dir: out, Labels: f.labelOverrides(p), Version: version, Revision: revision(),
+		Keep: keepPolicy(f.keep, experiment.KeepFailed), AllowHosts: f.servers.allowHosts, Unobserved: f.observe == observersOff, Metrics: export.endpoint, Traces: traces, MaxTime: f.maxTime,
 		Instances: f.instances.config(a.getenv),
-		Files:     a.files, Log: panel, Progress: panel.show, Page: ui.shown(),
+		Files:     a.files, Log: panel, Progress: panel.show, Page: ui.livePage(),
 	})
 	export.stopServing()
 	panel.close()
@@ -239,12 +239,12 @@ func (a *app) run(cmd *cobra.Command, arg string, f *runFlags) error {
 	}
 	err = errors.Join(err, result.Summary(a.stdout, res))
 	export.printLink(a.stdout, []string{id}, time.Now())
-	return endOf(res, errors.Join(err, f.upload.send(cmd.Context(), res, a.stdout)))
+	return runExit(res, errors.Join(err, f.upload.send(cmd.Context(), res, a.stdout)))
 }
 
 // runExit returns the exit status of a run that has a result. An output error changes the exit code
 // only if the run passed.
-func endOf(res *result.Result, err error) error {
+func runExit(res *result.Result, err error) error {
 	if res.Run.ExitCode == result.ExitPass {
 		return err
 	}

@@ -22,7 +22,7 @@ import (
 type searchFlags struct {
 	servers serverFlags
 	export  exportFlags
-	asked   string
+	goal    string
 	fault   string
 	longest time.Duration
 	rates   []float64
@@ -82,7 +82,7 @@ Exit codes:
 		RunE:              func(cmd *cobra.Command, args []string) error { return a.search(cmd, args[0], &f) },
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.asked, "for", forRate, "`quantity` to search for: rate or outage")
+	flags.StringVar(&f.goal, "for", forRate, "`quantity` to search for: rate or outage")
 	flags.StringVar(&f.fault, "fault", "", "fault `kind` of the outage (default: the profile's first fault, or "+profile.FaultPostgresStop+")")
 	durationVar(flags, &f.longest, "longest", 30*time.Second, "longest outage to test")
 	flags.Float64SliceVar(&f.rates, "rates", nil, "comma-separated `rates` at which to search for the outage, in messages per second")
@@ -99,7 +99,7 @@ Exit codes:
 
 // check rejects invalid flag combinations.
 func (f *searchFlags) check(flags *pflag.FlagSet) error {
-	switch f.asked {
+	switch f.goal {
 	case forRate:
 		for _, name := range []string{"fault", "longest", "rates"} {
 			if flags.Changed(name) {
@@ -111,7 +111,7 @@ func (f *searchFlags) check(flags *pflag.FlagSet) error {
 			return usageError(fmt.Errorf("%w: --longest %v: want %v or more", errFlag, f.longest, search.ShortestOutage))
 		}
 	default:
-		return usageError(fmt.Errorf("%w: --for %q: want %s or %s", errFlag, f.asked, forRate, forOutage))
+		return usageError(fmt.Errorf("%w: --for %q: want %s or %s", errFlag, f.goal, forRate, forOutage))
 	}
 	return nil
 }
@@ -128,10 +128,10 @@ func (a *app) search(cmd *cobra.Command, arg string, f *searchFlags) error {
 	if err != nil {
 		return err
 	}
-	if f.servers.overruled("rates", f.sets, "load.rate=") {
+	if f.servers.overridden("rates", f.sets, "load.rate=") {
 		f.rates = nil
 	}
-	if f.servers.overruled("fault", f.sets, "faults") {
+	if f.servers.overridden("fault", f.sets, "faults") {
 		f.fault = ""
 	}
 	searches, err := a.searches(f, source)
@@ -149,7 +149,7 @@ func (a *app) search(cmd *cobra.Command, arg string, f *searchFlags) error {
 		return err
 	}
 	b.shareRuns(f.instances.config(a.getenv))
-	s.Run, s.Progress, s.Say = b.runProbe, b.panel.progress, b.panel.say
+	s.Run, s.Progress, s.Say = b.runProbe, b.panel.progress, b.panel.logf
 	verdict := seriesError(cmd.Context(), searchError(s.Go(cmd.Context())), s.Dir)
 	next := afterSearch(s, newRerun(arg, cmd.Flags(), first), f, verdict == nil)
 	if verdict == nil && !s.Found() {
@@ -170,8 +170,8 @@ func fixedLengths(sets []string) (fixed search.Fixed) {
 
 // searches returns the requested searches: one, or one per value of --rates.
 func (a *app) searches(f *searchFlags, source profile.Source) ([]*search.Search, error) {
-	if f.asked == forRate {
-		p, err := a.searched(f, source)
+	if f.goal == forRate {
+		p, err := a.searchProfile(f, source)
 		if err != nil {
 			return nil, err
 		}
@@ -192,7 +192,7 @@ func (a *app) searches(f *searchFlags, source profile.Source) ([]*search.Search,
 	}
 	var all []*search.Search
 	for _, load := range loads {
-		p, err := a.searched(f, source, load...)
+		p, err := a.searchProfile(f, source, load...)
 		if err != nil {
 			return nil, err
 		}
@@ -207,7 +207,7 @@ func (a *app) searches(f *searchFlags, source profile.Source) ([]*search.Search,
 
 // searchProfile returns the profile to search with. Its thresholds are dropped, since --slo
 // replaces them.
-func (a *app) searched(f *searchFlags, source profile.Source, sets ...profile.Set) (*profile.Profile, error) {
+func (a *app) searchProfile(f *searchFlags, source profile.Source, sets ...profile.Set) (*profile.Profile, error) {
 	p, err := a.profileForSeries(source, overrides{servers: &f.servers, sets: f.sets, flags: sets}, &f.instances)
 	if err != nil {
 		return nil, err
@@ -232,7 +232,7 @@ func (a *app) outageFault(f *searchFlags, p *profile.Profile, source profile.Sou
 		fails = ", fail: {transient: 1}" // a full outage; a partial one needs a profile
 	}
 	value := "[{kind: " + strconv.Quote(kind) + ", from: 0s, for: 1ms" + fails + "}]" // any length that fits into the load
-	with, err := a.searched(f, source, profile.Set{Path: "faults", Value: value, Words: "--fault " + kind})
+	with, err := a.searchProfile(f, source, profile.Set{Path: "faults", Value: value, Words: "--fault " + kind})
 	if err != nil {
 		return profile.Fault{}, err
 	}

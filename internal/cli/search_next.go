@@ -152,7 +152,7 @@ func afterSearch(s *search.Series, r rerun, f *searchFlags, complete bool) []sea
 	}
 	next := higherLimit(one, r, f)
 	p := one.Try(one.First)
-	if low, _ := one.Answer(); low > 0 && f.asked == forRate && p.Broker == profile.BrokerRabbitMQ && !p.Service.Given() {
+	if low, _ := one.Answer(); low > 0 && f.goal == forRate && p.Broker == profile.BrokerRabbitMQ && !p.Service.Given() {
 		args := []string{"plan", "--from", s.Dir, "--rate", plainNumber(one.Within(2 * low))}
 		for _, slo := range f.slos {
 			args = append(args, "--slo", slo)
@@ -175,12 +175,12 @@ func higherLimit(one *search.Search, r rerun, f *searchFlags) []search.Next {
 	switch unbounded := result.Number(high) == nil; {
 	case one.LongerRuns() > 0:
 		why, r = "Test lower rates with longer runs", r.set("load.duration="+one.LongerRuns().String())
-	case unbounded && f.asked == forOutage:
+	case unbounded && f.goal == forOutage:
 		why, r = "Test longer outages", r.with("longest", (2*f.longest).String())
 	case unbounded:
 		why, r = "Test higher rates", r.set("load.rate="+plainNumber(one.Within(2*low)))
 	case b != nil && len(b.Set) > 0:
-		if why, r = "Search again with the advised setting", r.set(b.Set...); f.asked == forRate {
+		if why, r = "Search again with the advised setting", r.set(b.Set...); f.goal == forRate {
 			r = r.set("load.rate=" + plainNumber(high))
 		}
 	default:

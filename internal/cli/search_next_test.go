@@ -14,7 +14,7 @@ import (
 	"spillway/profiles"
 )
 
-func TestRerunQuotesAndMasks(t *testing.T) {
+func TestRerun_quotesAndMasks(t *testing.T) {
 	t.Parallel()
 	a := &app{getenv: func(name string) string { return map[string]string{"SPILLWAY_FAULT": "broker.kill"}[name] }}
 	cmd := a.newSearch()
@@ -59,7 +59,7 @@ func TestAfterSearch(t *testing.T) {
 		one := search.ForRate(p, search.Fixed{Duration: true})
 		one.Probes = tt.probes
 		var got strings.Builder
-		for _, n := range afterSearch(&search.Series{Searches: []*search.Search{one}, Dir: "out"}, rerun{profile: "mine.yaml"}, &searchFlags{asked: forRate}, tt.complete) {
+		for _, n := range afterSearch(&search.Series{Searches: []*search.Search{one}, Dir: "out"}, rerun{profile: "mine.yaml"}, &searchFlags{goal: forRate}, tt.complete) {
 			got.WriteString(n.Command + "\n")
 		}
 		if got.String() != tt.want {
@@ -91,11 +91,11 @@ func TestAfterSweep(t *testing.T) {
 	}
 }
 
-func TestSearchKeepsGivenDuration(t *testing.T) {
+func TestSearch_keepsExplicitDuration(t *testing.T) {
 	t.Parallel()
 	source := must.Get(profiles.Resolve("tune-prefetch"))(t)
 	for set, want := range map[string]time.Duration{"workers.count=4": 10 * time.Second, "load.duration=8s": 8 * time.Second} {
-		all := must.Get((&app{files: load.Files{}}).searches(&searchFlags{asked: forRate, sets: []string{set}}, source))(t)
+		all := must.Get((&app{files: load.Files{}}).searches(&searchFlags{goal: forRate, sets: []string{set}}, source))(t)
 		if got := all[0].Try(280).Load.Duration; got != want {
 			t.Errorf("--set %s: load.duration = %v, want %v", set, got, want)
 		}

@@ -14,34 +14,34 @@ import (
 
 // runOnce returns the run stored in dir, executing it first if there is none. forms are the
 // profile, followed by the variants that earlier releases used for the same run.
-func (b *runner) runOnce(ctx context.Context, dir, settings string, hopeless func(dir string) bool, forms ...*profile.Profile) (*result.Result, error) {
-	p, err := b.claim(filepath.Dir(dir), forms...)
+func (rn *runner) runOnce(ctx context.Context, dir, settings string, hopeless func(dir string) bool, forms ...*profile.Profile) (*result.Result, error) {
+	p, err := rn.claim(filepath.Dir(dir), forms...)
 	if err != nil {
 		return nil, err
 	}
 	res, err := compare.Once(ctx, dir, func(ctx context.Context, dir string) (*result.Result, error) {
-		return b.run(ctx, p, settings, dir, hopeless)
+		return rn.run(ctx, p, settings, dir, hopeless)
 	})
 	if err != nil {
 		return nil, err
 	}
-	return res, b.sameMachine(res)
+	return res, rn.checkSameMachine(res)
 }
 
 // claim reserves a directory for the runs of one profile, and returns that profile.
-func (b *runner) claim(dir string, forms ...*profile.Profile) (*profile.Profile, error) {
-	p := b.resumed(dir, forms...)
-	return p, compare.Claim(dir, b.text(dir, p))
+func (rn *runner) claim(dir string, forms ...*profile.Profile) (*profile.Profile, error) {
+	p := rn.resumed(dir, forms...)
+	return p, compare.Claim(dir, rn.storedProfile(dir, p))
 }
 
 // runProbe implements search.Series.Run.
-func (b *runner) runProbe(ctx context.Context, job search.Job) (*result.Result, *result.Series, error) {
+func (rn *runner) runProbe(ctx context.Context, job search.Job) (*result.Result, *result.Series, error) {
 	hopeless := func(dir string) bool {
 		series, err := result.ReadSeries(dir)
 		return err == nil && job.Search.Hopeless(series, job.At)
 	}
 	forms := job.Search.Forms(job.At)
-	res, err := b.runOnce(ctx, job.Dir, probeSettings(job.Search, forms[0], job.At), hopeless, forms...)
+	res, err := rn.runOnce(ctx, job.Dir, probeSettings(job.Search, forms[0], job.At), hopeless, forms...)
 	if err != nil || res.BrokeGuarantee() {
 		return res, nil, err
 	}

@@ -14,7 +14,7 @@ import (
 	"spillway/profiles"
 )
 
-func TestWhatASearchCannotMeanIsRefusedBeforeARun(t *testing.T) {
+func TestSearch_rejectsInvalidFlagsBeforeAnyRun(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		args []string
@@ -36,7 +36,7 @@ func TestWhatASearchCannotMeanIsRefusedBeforeARun(t *testing.T) {
 	}
 }
 
-func TestAnOutageIsTheProfilesOwnOrTheOneThatIsNamed(t *testing.T) {
+func TestSearch_outageFaultFromProfileOrFlag(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		profile, fault string
@@ -50,7 +50,7 @@ func TestAnOutageIsTheProfilesOwnOrTheOneThatIsNamed(t *testing.T) {
 		"all handlers fail":                   {"steady", profile.FaultWorkersFail, profile.FaultWorkersFail, 1, 5},
 	} {
 		source := must.Get(profiles.Resolve(row.profile))(t)
-		f := searchFlags{asked: forOutage, fault: row.fault, longest: 30 * time.Second, rates: []float64{20, 40}}
+		f := searchFlags{goal: forOutage, fault: row.fault, longest: 30 * time.Second, rates: []float64{20, 40}}
 		all, err := (&app{files: load.Files{}}).searches(&f, source)
 		if err != nil || len(all) != 2 {
 			t.Fatalf("%s: %d searches, %v", name, len(all), err)
@@ -62,11 +62,11 @@ func TestAnOutageIsTheProfilesOwnOrTheOneThatIsNamed(t *testing.T) {
 	}
 }
 
-// TestAnOutageOfAServiceIsJudgedWhenItsRetriesAreBack reads the delays of the retry queues from the example's definitions.
-func TestAnOutageOfAServiceIsJudgedWhenItsRetriesAreBack(t *testing.T) {
+// The delays of the retry queues come from the example's definitions.
+func TestSearch_outageWaitsForServiceRetries(t *testing.T) {
 	t.Parallel()
 	source := must.Get(profiles.Resolve(exampleService))(t)
-	f := searchFlags{asked: forOutage, longest: 30 * time.Second}
+	f := searchFlags{goal: forOutage, longest: 30 * time.Second}
 	all := must.Get((&app{files: load.Files{}, stderr: io.Discard}).searches(&f, source))(t)
 	// A message that failed for 10 s waits for 2 s and 10 s, and then for a minute, up to a fifth longer.
 	if got, want := all[0].Try(10).Load.Duration, (5+10+2+72+5)*time.Second; got != want {

@@ -9,9 +9,9 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestStandardOutputMasksSecrets(t *testing.T) {
+func TestOutput_masksSecrets(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "a.yaml")
-	writeFor(t, path, "name: a\nload: {rate: 1, duration: 1s} # hunter2\n")
+	writeTestFile(t, path, "name: a\nload: {rate: 1, duration: 1s} # hunter2\n")
 	t.Setenv("SPILLWAY_PASSWORD", "hunter2")
 	var out, errs strings.Builder
 	if code := Run(t.Context(), []string{"profile", "show", path}, &out, &errs); code != 0 || !strings.HasSuffix(out.String(), "# xxxxx\n") {
@@ -19,7 +19,7 @@ func TestStandardOutputMasksSecrets(t *testing.T) {
 	}
 }
 
-func TestASeriesWarnsOfAMaskedSecretEvenIfQuiet(t *testing.T) {
+func TestRunner_warnsOfMaskedSecretEvenIfQuiet(t *testing.T) {
 	t.Parallel()
 	const text = "name: a\nload: {rate: 1, duration: 1s}\neffect: {kind: http, url: 'http://localhost/?token=xxxxx'}\n"
 	p := must.Get(profile.Parse(profile.Source{Data: []byte(text)}, nil))(t)

@@ -38,19 +38,19 @@ type serverFlags struct {
 	source         string
 	root           string
 
-	flags *pflag.FlagSet // records where each value came from; nil in tests
-	own   string         // the per-broker variable that uris came from, or ""
+	flags       *pflag.FlagSet // records where each value came from; nil in tests
+	uriVariable string         // the per-broker variable that uris came from, or ""
 }
 
 func (f *serverFlags) register(flags *pflag.FlagSet, getenv func(string) string) {
-	f.registerGiven(flags)
+	f.registerExternal(flags)
 	flags.StringArrayVar(&f.management, "management", nil, "`URL` of RabbitMQ's management API; repeat for the nodes of a cluster (default: port 15672 on the broker's hosts)")
 	flags.StringVar(&f.source, "source", "", sourceUsage)
 	flags.StringVar(&f.root, "root", getenv("SPILLWAY_STACK_ROOT"), rootUsage)
 }
 
 // registerExternal registers the flags for existing servers only.
-func (f *serverFlags) registerGiven(flags *pflag.FlagSet) {
+func (f *serverFlags) registerExternal(flags *pflag.FlagSet) {
 	f.flags = flags
 	flags.StringArrayVar(&f.uris, "uri", nil, "broker `URI`: RabbitMQ (amqp://, amqps://), NATS (nats://, tls://), Kafka (kafka://, kafka+tls://) or Amazon SQS (sqs+https://, sqs+http://); repeat for the nodes of a cluster (default: a local broker)")
 	flags.StringVar(&f.postgres, "postgres", "", "PostgreSQL `URI`; the password may come from $PGPASSWORD or a password file (default: a local server)")
@@ -70,25 +70,25 @@ func (f *serverFlags) variable(flag string) string {
 	if f == nil || f.flags == nil || f.flags.Lookup(flag) == nil {
 		return ""
 	}
-	if flag == "uri" && f.own != "" {
-		return f.own
+	if flag == "uri" && f.uriVariable != "" {
+		return f.uriVariable
 	}
 	return variableFrom(f.flags.Lookup(flag))
 }
 
 // explicit reports whether a flag is on the command line.
-func (f *serverFlags) typed(flag string) bool {
+func (f *serverFlags) explicit(flag string) bool {
 	return f != nil && f.flags != nil && f.flags.Changed(flag) && f.variable(flag) == ""
 }
 
 // overridden reports whether a flag comes from the environment and an explicit --set covers the
 // same path.
-func (f *serverFlags) overruled(flag string, sets []string, path string) bool {
-	return f.variable(flag) != "" && f.typed("set") && slices.ContainsFunc(sets, func(set string) bool { return strings.HasPrefix(set, path) })
+func (f *serverFlags) overridden(flag string, sets []string, path string) bool {
+	return f.variable(flag) != "" && f.explicit("set") && slices.ContainsFunc(sets, func(set string) bool { return strings.HasPrefix(set, path) })
 }
 
 // origin names the flag or variable that a value came from, for error messages.
-func (f *serverFlags) place(flag string) string {
+func (f *serverFlags) origin(flag string) string {
 	if variable := f.variable(flag); variable != "" {
 		return "$" + variable
 	}
@@ -103,30 +103,30 @@ func (a *app) servers(ctx context.Context, f serverFlags, p *profile.Profile, lo
 	if err != nil {
 		return experiment.Servers{}, nothing, err
 	}
-	given, err := a.given(f, p)
+	external, err := a.externalServers(f, p)
 	if err != nil {
-		return given, nothing, err
+		return external, nothing, err
 	}
-	if err := checkGiven(given, f); err != nil {
-		return given, nothing, err
+	if err := checkExternal(external, f); err != nil {
+		return external, nothing, err
 	}
 	if err := f.checkInUse(p); err != nil {
-		return given, nothing, err
+		return external, nothing, err
 	}
 	needed := f.missing(p)
 	if len(needed) == 0 {
-		given.Persistent = true
-		return given, nothing, nil
+		external.Persistent = true
+		return external, nothing, nil
 	}
 	chosen, err := stack.Choose(ctx, stack.Options{
 		Services: needed, Nodes: p.Topology.Nodes, Source: stack.Source(f.source), Root: f.root, Progress: log,
 	})
 	if err != nil {
-		return given, nothing, environmentError(err)
+		return external, nothing, environmentError(err)
 	}
-	describe(log, chosen)
-	complete(&given, chosen, f)
-	return given, func() error { return closeStack(chosen) }, nil
+	printSelection(log, chosen)
+	addLocalServers(&external, chosen, f)
+	return external, func() error { return closeStack(chosen) }, nil
 }
 
 // checkInUse requires the server addresses if the profile measures a service that is already
@@ -145,13 +145,13 @@ func (f *serverFlags) checkInUse(p *profile.Profile) error {
 }
 
 // checkExternal validates the addresses before anything is started or dialled.
-func checkGiven(given experiment.Servers, f serverFlags) error {
+func checkExternal(external experiment.Servers, f serverFlags) error {
 	if err := checkSource(f.source); err != nil {
 		return usageError(err)
 	}
 	var hosts []string
-	if len(given.Broker.URIs) > 0 {
-		broker, err := f.openGiven(given.Broker)
+	if len(external.Broker.URIs) > 0 {
+		broker, err := f.openBroker(external.Broker)
 		if err != nil {
 			return err
 		}
@@ -159,10 +159,10 @@ func checkGiven(given experiment.Servers, f serverFlags) error {
 		messages, others := broker.Hosts()
 		hosts = slices.Concat(messages, others)
 	}
-	if given.Postgres != "" {
-		database, err := postgres.Hosts(given.Postgres)
+	if external.Postgres != "" {
+		database, err := postgres.Hosts(external.Postgres)
 		if err != nil {
-			return usageError(fmt.Errorf("%s: %w", f.place("postgres"), err))
+			return usageError(fmt.Errorf("%s: %w", f.origin("postgres"), err))
 		}
 		hosts = append(hosts, database...)
 	}
@@ -190,14 +190,14 @@ func (f *serverFlags) missing(p *profile.Profile) []string {
 
 // externalServers converts the flags to addresses. Local servers are filled in later, with their
 // own logins.
-func (a *app) given(f serverFlags, p *profile.Profile) (experiment.Servers, error) {
+func (a *app) externalServers(f serverFlags, p *profile.Profile) (experiment.Servers, error) {
 	username, password, credentials, err := a.brokerLogin(&f)
 	if err != nil {
 		return experiment.Servers{}, err
 	}
 	s := experiment.Servers{Broker: open.Address{Broker: p.Broker}, Postgres: f.postgres}
-	if len(f.uris) == 0 && slices.ContainsFunc([]string{"tls-ca", "tls-cert", "tls-key", "tls-server-name"}, f.typed) {
-		return s, usageError(fmt.Errorf("%w: %s: local servers have no TLS; give your broker's address with --uri", errFlag, f.tlsPlaces()))
+	if len(f.uris) == 0 && slices.ContainsFunc([]string{"tls-ca", "tls-cert", "tls-key", "tls-server-name"}, f.explicit) {
+		return s, usageError(fmt.Errorf("%w: %s: local servers have no TLS; give your broker's address with --uri", errFlag, f.tlsOrigins()))
 	}
 	if len(f.uris) == 0 { // the login is for a broker that is not used
 		return s, nil
@@ -211,23 +211,23 @@ func (a *app) given(f serverFlags, p *profile.Profile) (experiment.Servers, erro
 }
 
 // addLocalServers fills in the addresses that the stack provides.
-func complete(s *experiment.Servers, chosen *stack.Selection, f serverFlags) {
+func addLocalServers(s *experiment.Servers, chosen *stack.Selection, f serverFlags) {
 	at := chosen.Addresses()
-	s.Control, s.TargetsDir = hideGivenServers(chosen.Control, f), at.TargetsDir
+	s.Control, s.TargetsDir = hideUnusedServers(chosen.Control, f), at.TargetsDir
 	s.Persistent = chosen.Attached || len(f.uris) > 0 || f.postgres != ""
 	if len(f.uris) == 0 {
 		s.Broker.URIs, s.Broker.Management = at.Of(s.Broker.Broker)
 	}
 	if f.postgres == "" {
 		s.Postgres = at.Postgres
-		forgetVariables()
+		unsetPostgresVariables()
 	}
 }
 
 // unsetPostgresVariables removes the PG* variables from this process and its children. They are
 // meant for another server, but the driver would apply them to the local one, where PGSERVICE,
 // PGSSLROOTCERT and others make the connection fail.
-func forgetVariables() {
+func unsetPostgresVariables() {
 	for _, line := range os.Environ() {
 		if name, _, _ := strings.Cut(line, "="); strings.HasPrefix(name, "PG") {
 			_ = os.Unsetenv(name) // fails only for invalid names
@@ -237,7 +237,7 @@ func forgetVariables() {
 
 // hideUnusedServers hides the stack's servers that external addresses replace, so that a fault
 // cannot stop a server that the run does not use.
-func hideGivenServers(control stack.Control, f serverFlags) stack.Control {
+func hideUnusedServers(control stack.Control, f serverFlags) stack.Control {
 	if len(f.uris) > 0 {
 		for _, broker := range stack.Brokers() {
 			control = hiddenService{control, broker}
@@ -261,7 +261,7 @@ func (w hiddenService) Versions() map[string]string {
 	return known
 }
 
-func describe(log io.Writer, chosen *stack.Selection) {
+func printSelection(log io.Writer, chosen *stack.Selection) {
 	versions := chosen.Versions()
 	for _, service := range slices.Sorted(maps.Keys(versions)) {
 		fmt.Fprintf(log, "%s %s\n", service, versions[service])
@@ -292,11 +292,11 @@ func (a *app) password(f *serverFlags) (string, error) {
 		err = fmt.Errorf("%s %w; want only the password", file, err)
 	}
 	if err != nil {
-		return "", usageError(fmt.Errorf("%s: %w", f.place("password-file"), err))
+		return "", usageError(fmt.Errorf("%s: %w", f.origin("password-file"), err))
 	}
-	password, err := passwordIn(data)
+	password, err := parsePassword(data)
 	if err != nil {
-		return "", usageError(fmt.Errorf("%s: %s %w", f.place("password-file"), file, err))
+		return "", usageError(fmt.Errorf("%s: %s %w", f.origin("password-file"), file, err))
 	}
 	return password, nil
 }
@@ -309,7 +309,7 @@ var (
 // parsePassword returns the password in a file, ignoring trailing blank lines. It rejects
 // surrounding whitespace, which is rarely intended and which a broker would report only as a failed
 // login.
-func passwordIn(data []byte) (string, error) {
+func parsePassword(data []byte) (string, error) {
 	text, err := textfile.Bytes(data)
 	if err != nil {
 		return "", err

@@ -15,19 +15,19 @@ import (
 	"spillway/internal/testutil/porttest"
 )
 
-// up is a stack with all services.
-type up struct{ stack.Control }
+// fullStack is a stack with all services.
+type fullStack struct{ stack.Control }
 
-func (up) Versions() map[string]string {
+func (fullStack) Versions() map[string]string {
 	return map[string]string{stack.RabbitMQ: "4.3.6", stack.PostgreSQL: "18.6", stack.Prometheus: "3.5.3"}
 }
 
-func (up) Addresses() stack.Addresses {
+func (fullStack) Addresses() stack.Addresses {
 	return stack.Addresses{AMQP: "amqp://ours:theirs@h", Management: "http://ours:theirs@h"}
 }
 
-// What a run does not use is not its to break.
-func TestAServerOfAStackIsHiddenWhereAnotherWasGiven(t *testing.T) {
+// A run must not inject faults into a server that it does not use.
+func TestHideUnusedServers(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		flags serverFlags
@@ -37,25 +37,25 @@ func TestAServerOfAStackIsHiddenWhereAnotherWasGiven(t *testing.T) {
 		"a broker given":   {serverFlags{uris: []string{"amqp://h"}}, []string{stack.PostgreSQL, stack.Prometheus}},
 		"a database given": {serverFlags{postgres: "postgres://h"}, []string{stack.Prometheus, stack.RabbitMQ}},
 	} {
-		if got := slices.Sorted(maps.Keys(hideGivenServers(up{}, row.flags).Versions())); !slices.Equal(got, row.want) {
+		if got := slices.Sorted(maps.Keys(hideUnusedServers(fullStack{}, row.flags).Versions())); !slices.Equal(got, row.want) {
 			t.Errorf("%s: %v, want %v", name, got, row.want)
 		}
 	}
 }
 
-// TestServersOfOurOwnAreReachedByTheirOwnLogin has a password in the environment, as it stands there for another broker.
-func TestServersOfOurOwnAreReachedByTheirOwnLogin(t *testing.T) {
+// The environment holds a password that is meant for another broker.
+func TestLocalServers_useTheirOwnLogin(t *testing.T) {
 	t.Parallel()
 	const postgres = "postgres://h/d"
 	a, f := &app{getenv: func(string) string { return "p" }}, serverFlags{username: "u", credentials: "c", postgres: postgres}
-	s := must.Get(a.given(f, &profile.Profile{Broker: profile.BrokerRabbitMQ}))(t)
-	complete(&s, &stack.Selection{Control: up{}}, f)
+	s := must.Get(a.externalServers(f, &profile.Profile{Broker: profile.BrokerRabbitMQ}))(t)
+	addLocalServers(&s, &stack.Selection{Control: fullStack{}}, f)
 	if b := &s.Broker; b.Username+b.Password+b.Credentials != "" || !slices.Equal(b.URIs, []string{"amqp://ours:theirs@h"}) {
 		t.Errorf("it is reached by %+v", b)
 	}
 }
 
-func TestAnAddressWithAReservedCharacterIsExplainedAndNotShown(t *testing.T) {
+func TestAddress_reservedCharacterIsExplainedButNotPrinted(t *testing.T) {
 	t.Parallel()
 	at := porttest.Closed(t)
 	for _, c := range []string{"/", "?", "#", "%"} {
@@ -66,24 +66,24 @@ func TestAnAddressWithAReservedCharacterIsExplainedAndNotShown(t *testing.T) {
 					args = append(args, "--uri", "amqp://"+at)
 				}
 				code, out, errs := runCommand(t, "", args...)
-				if said := out + errs; code != result.ExitUsage || strings.Contains(said, "cret") || strings.Contains(said, start+c) || !strings.Contains(said, "%2F") {
-					t.Errorf("%v: exit %d with %q; want %d and how to encode it", args, code, said, result.ExitUsage)
+				if output := out + errs; code != result.ExitUsage || strings.Contains(output, "cret") || strings.Contains(output, start+c) || !strings.Contains(output, "%2F") {
+					t.Errorf("%v: exit %d with %q; want %d and how to encode it", args, code, output, result.ExitUsage)
 				}
 			}
 		}
 	}
 }
 
-// TestVariablesOfOtherProjectsAreNotForServersOfOurOwn is not parallel, since it sets them.
-func TestVariablesOfOtherProjectsAreNotForServersOfOurOwn(t *testing.T) {
+// Not parallel, because it sets environment variables.
+func TestLocalServers_ignorePostgresVariables(t *testing.T) {
 	t.Setenv("PGSERVICE", "theirs")
-	forgetVariables()
+	unsetPostgresVariables()
 	if value, there := os.LookupEnv("PGSERVICE"); there {
 		t.Errorf("PGSERVICE is still %q", value)
 	}
 }
 
-func TestAPasswordIsTheSameHoweverItsFileWasSaved(t *testing.T) {
+func TestPasswordFile_acceptsEveryEncoding(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		file, want string
@@ -100,7 +100,7 @@ func TestAPasswordIsTheSameHoweverItsFileWasSaved(t *testing.T) {
 		"an empty line above it":    {"\na b\n", "", errPasswordLines},
 		"nothing, as it always was": {"", "", nil},
 	} {
-		if got, err := passwordIn([]byte(row.file)); got != row.want || !errors.Is(err, row.err) {
+		if got, err := parsePassword([]byte(row.file)); got != row.want || !errors.Is(err, row.err) {
 			t.Errorf("%s: %q, error %v, want %q, error %v", name, got, err, row.want, row.err)
 		}
 	}

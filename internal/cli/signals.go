@@ -52,12 +52,12 @@ func Signals(parent context.Context) (ctx context.Context, stop func()) {
 
 // errAborted is returned by interruptible after an interrupt. Run maps it to exit code 130, however
 // it is wrapped.
-var errCutShort = errors.New("interrupted")
+var errAborted = errors.New("interrupted")
 
 // interruptible returns the result of f, or errAborted as soon as the command is interrupted. f
 // then keeps running until the process exits, so it may only read and print. Work that needs
 // cleanup must watch its context instead.
-func reading[T any](a *app, f func() (T, error)) (T, error) {
+func interruptible[T any](a *app, f func() (T, error)) (T, error) {
 	type answer struct {
 		value T
 		err   error
@@ -72,13 +72,13 @@ func reading[T any](a *app, f func() (T, error)) (T, error) {
 		return got.value, got.err
 	case <-a.interrupted:
 		var none T
-		return none, errCutShort
+		return none, errAborted
 	}
 }
 
 // interruptibleErr is interruptible for a function that returns only an error.
-func onlyReading(a *app, f func() error) error {
-	_, err := reading(a, func() (struct{}, error) { return struct{}{}, f() })
+func interruptibleErr(a *app, f func() error) error {
+	_, err := interruptible(a, func() (struct{}, error) { return struct{}{}, f() })
 	return err
 }
 

@@ -160,7 +160,7 @@ func (a *app) stackUp(ctx context.Context, f stackFlags) error {
 	if f.detach {
 		return a.stackDetach(ctx, f)
 	}
-	return a.stackHold(ctx, f)
+	return a.stackSupervise(ctx, f)
 }
 
 var errFlag = errors.New("invalid flag")
@@ -227,7 +227,7 @@ func (a *app) stackDetach(ctx context.Context, f stackFlags) error {
 }
 
 // stackSupervise runs the supervisor, in the foreground or as the child of --detach.
-func (a *app) stackHold(ctx context.Context, f stackFlags) error {
+func (a *app) stackSupervise(ctx context.Context, f stackFlags) error {
 	o := stack.SuperviseOptions{Stack: f.stack, TTL: f.ttl, Socket: f.socket}
 	if f.lifeline {
 		o.Lifeline = os.Stdin
@@ -317,7 +317,7 @@ Exit codes:
   6    no stack is running, or it is unreachable`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			remote, err := attached(cmd.Context())
+			remote, err := attachStack(cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -332,7 +332,7 @@ Exit codes:
 var errNoStack = errors.New("no stack is running; start one with: spillway stack up --detach")
 
 // attachStack returns the running stack, or an environment error if there is none.
-func attached(ctx context.Context) (*stack.Remote, error) {
+func attachStack(ctx context.Context) (*stack.Remote, error) {
 	remote, up, err := stack.Attach(ctx)
 	if err != nil {
 		return nil, environmentError(err)

@@ -86,7 +86,7 @@ Exit codes:
 		ValidArgs: stack.AllServices(),
 		Args:      cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			remote, err := attached(cmd.Context())
+			remote, err := attachStack(cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -137,7 +137,7 @@ Exit codes:
 		Example: `  eval "$(spillway stack env)"`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			remote, err := attached(cmd.Context())
+			remote, err := attachStack(cmd.Context())
 			if err != nil {
 				return err
 			}

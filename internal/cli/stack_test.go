@@ -9,7 +9,7 @@ import (
 	"spillway/internal/stack"
 )
 
-func TestANamedRootThatIsNoneIsRefused(t *testing.T) {
+func TestStack_rejectsInvalidRoot(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	for name, args := range map[string][]string{
@@ -27,7 +27,7 @@ func TestANamedRootThatIsNoneIsRefused(t *testing.T) {
 	}
 }
 
-func TestStackStateForPeople(t *testing.T) {
+func TestStackStatus_text(t *testing.T) {
 	t.Parallel()
 	start := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	var text strings.Builder
@@ -49,7 +49,7 @@ ends in     58m30s
 	}
 }
 
-// normalise makes runs of blanks one, since widths follow the longest cell.
+// normalise collapses runs of spaces, since column widths follow the longest cell.
 func normalise(text string) string {
 	var out []string
 	for line := range strings.Lines(text) {
@@ -58,7 +58,7 @@ func normalise(text string) string {
 	return strings.Join(out, "\n")
 }
 
-func TestAServiceStateIsAWord(t *testing.T) {
+func TestServiceState(t *testing.T) {
 	t.Parallel()
 	for want, row := range map[string]stack.State{
 		"stopped": {Services: []stack.Status{{}}},
@@ -72,7 +72,7 @@ func TestAServiceStateIsAWord(t *testing.T) {
 	}
 }
 
-func TestStackEnvIsForAShell(t *testing.T) {
+func TestStackEnv_printsShellSyntax(t *testing.T) {
 	t.Parallel()
 	var text strings.Builder
 	printEnv(&text, "SPILLWAY_TEST_", stack.Addresses{AMQP: "amqp://u:p@h:1/", Postgres: "postgres://u:p@h:2/d?sslmode=disable"})

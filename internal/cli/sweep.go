@@ -40,11 +40,11 @@ type sweepFlags struct {
 	instances instanceFlags
 }
 
-// finalSpare is the number of pairs that a final gets beyond the minimum that can decide. Without
+// extraFinalPairs is the number of pairs that a final gets beyond the minimum that can decide. Without
 // them, one pair disturbed by a noisy neighbour would leave it undecided.
-const finalSpare = 2
+const extraFinalPairs = 2
 
-func defaultFinalPairs() int { return stats.MinPairs(1) + finalSpare }
+func defaultFinalPairs() int { return stats.MinPairs(1) + extraFinalPairs }
 
 func (a *app) newSweep() *cobra.Command {
 	var f sweepFlags
@@ -136,10 +136,10 @@ func (a *app) planSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*sweep.S
 	if err != nil {
 		return nil, err
 	}
-	if f.servers.overruled("vary", f.sets, "sweep.vary") {
+	if f.servers.overridden("vary", f.sets, "sweep.vary") {
 		f.vary = nil
 	}
-	if f.servers.overruled("repeat", f.sets, "sweep.repeat=") {
+	if f.servers.overridden("repeat", f.sets, "sweep.repeat=") {
 		f.repeat = 0
 	}
 	axes, err := f.settings()
@@ -154,7 +154,7 @@ func (a *app) planSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*sweep.S
 		Name: base.Name, Axes: base.Sweep.Vary, Repeat: base.Sweep.Repeat, Pairs: f.pairs, Seed: f.seed, Budget: f.budget, StopEarly: f.early,
 		Dir: cmp.Or(f.out, filepath.Join("results", "sweep-"+newRunID(time.Now()))),
 	}
-	if err := notOurs(s.Dir); err != nil {
+	if err := checkSweepDir(s.Dir); err != nil {
 		return nil, err
 	}
 	if len(s.Axes) == 0 {
@@ -222,7 +222,7 @@ const (
 
 // checkSweepDir rejects a directory in which the reports would overwrite foreign files. A sweep's
 // own directory has a cells subdirectory.
-func notOurs(dir string) error {
+func checkSweepDir(dir string) error {
 	if _, err := os.Stat(filepath.Join(dir, "cells")); err == nil {
 		return nil
 	}

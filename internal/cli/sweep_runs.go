@@ -12,22 +12,22 @@ import (
 
 // runSweep executes a sweep. It first claims the directories of all cells, to detect a conflicting
 // profile before any run.
-func (b *runner) runSweep(ctx context.Context, s *sweep.Series) (*sweep.Report, error) {
+func (rn *runner) runSweep(ctx context.Context, s *sweep.Series) (*sweep.Report, error) {
 	for i, p := range s.Profiles {
 		var err error
-		if s.Profiles[i], err = b.claim(cellFolder(s.Dir, i), p); err != nil {
+		if s.Profiles[i], err = rn.claim(cellDir(s.Dir, i), p); err != nil {
 			return nil, err
 		}
 	}
-	s.Progress, s.Say = b.panel.progress, b.panel.say
+	s.Progress, s.Say = rn.panel.progress, rn.panel.logf
 	s.Run = func(ctx context.Context, job sweep.Job) (*result.Result, error) {
-		return b.runOnce(ctx, job.Dir, s.Cells[job.Cell].Name(s.Axes), nil, job.Profile)
+		return rn.runOnce(ctx, job.Dir, s.Cells[job.Cell].Name(s.Axes), nil, job.Profile)
 	}
 	return s.Go(ctx)
 }
 
 // cellDir returns the directory of a cell's runs.
-func cellFolder(dir string, cell int) string { return filepath.Join(dir, sweep.CellDir(cell)) }
+func cellDir(dir string, cell int) string { return filepath.Join(dir, sweep.CellDir(cell)) }
 
 // afterSweep returns the command that follows a sweep.
 func afterSweep(s *sweep.Series, report *sweep.Report, r rerun) []sweep.Next {
@@ -42,13 +42,13 @@ func afterSweep(s *sweep.Series, report *sweep.Report, r rerun) []sweep.Next {
 		return []sweep.Next{{Why: "Continue the final with more pairs", Command: again.with("pairs", strconv.Itoa(max(2*s.Pairs, defaultFinalPairs()))).command("sweep")}}
 	}
 	cell = max(0, slices.IndexFunc(report.Rows, func(row sweep.Row) bool { return row.Broken || !report.Broken() && !row.Eligible }))
-	return []sweep.Next{{Why: "Inspect a run of cell " + strconv.Itoa(cell+1), Command: shellCommand("report", filepath.Join(cellFolder(s.Dir, cell), "01"))}}
+	return []sweep.Next{{Why: "Inspect a run of cell " + strconv.Itoa(cell+1), Command: shellCommand("report", filepath.Join(cellDir(s.Dir, cell), "01"))}}
 }
 
 // withRecommended returns the command that finds the limit of the recommended setting.
 func withRecommended(s *sweep.Series, report *sweep.Report, cell int, r rerun) sweep.Next {
 	if r.profile == stdinArg { // the runs have a copy
-		r.profile = filepath.Join(cellFolder(s.Dir, cell), result.FileProfile)
+		r.profile = filepath.Join(cellDir(s.Dir, cell), result.FileProfile)
 	}
 	r = r.without("vary", "repeat", "sample", "pairs", "seed", "stop-early", "budget").set(report.Settings(cell)...)
 	switch p := s.Profiles[cell]; {

@@ -12,8 +12,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestASweepIsRefusedBeforeItsFirstRun has every mistake that would show only after minutes.
-func TestASweepIsRefusedBeforeItsFirstRun(t *testing.T) {
+// The table covers the mistakes that would otherwise show only after minutes.
+func TestSweep_rejectsInvalidInputBeforeAnyRun(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct{ args, says string }{
 		"nothing to vary":           {"steady", "nothing to vary: give --vary KEY=VALUE,VALUE"},
@@ -41,7 +41,7 @@ func TestASweepIsRefusedBeforeItsFirstRun(t *testing.T) {
 	}
 }
 
-// numbers returns so many values from 1, separated by commas.
+// numbers returns the values 1 to n, separated by commas.
 func numbers(n int) string {
 	var out []string
 	for i := range n {
@@ -50,18 +50,18 @@ func numbers(n int) string {
 	return strings.Join(out, ",")
 }
 
-// TestRunsFromElsewhereAreNotForOneAnswer has a folder that was moved to a larger machine.
-func TestRunsFromElsewhereAreNotForOneAnswer(t *testing.T) {
+// The directory was moved to a larger machine.
+func TestCheckSameMachine_rejectsRunsOfAnotherHost(t *testing.T) {
 	t.Parallel()
 	runs, b := resulttest.Runs(3, 40, 1), &runner{}
 	runs[2].Environment.Host.CPUs = 8
-	must.Do(t, errors.Join(b.sameMachine(runs[0]), b.sameMachine(runs[1])))
-	if err := b.sameMachine(runs[2]); exitCode(err) != result.ExitUsage || !strings.Contains(err.Error(), "give another folder with -o: host.cpus: 2 against 8") {
+	must.Do(t, errors.Join(b.checkSameMachine(runs[0]), b.checkSameMachine(runs[1])))
+	if err := b.checkSameMachine(runs[2]); exitCode(err) != result.ExitUsage || !strings.Contains(err.Error(), "give another folder with -o: host.cpus: 2 against 8") {
 		t.Errorf("%v", err)
 	}
 }
 
-func TestASweepLeavesFilesThatAreNotItsOwn(t *testing.T) {
+func TestSweep_keepsForeignFiles(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	must.Do(t, os.WriteFile(filepath.Join(dir, "report.html"), []byte("mine"), 0o600))
@@ -70,7 +70,7 @@ func TestASweepLeavesFilesThatAreNotItsOwn(t *testing.T) {
 		t.Errorf("exit %d with %q", code, errs)
 	}
 	must.Do(t, os.Mkdir(filepath.Join(dir, "cells"), 0o700))
-	if err := notOurs(dir); err != nil {
+	if err := checkSweepDir(dir); err != nil {
 		t.Errorf("an earlier sweep's folder: %v", err)
 	}
 }

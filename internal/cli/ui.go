@@ -19,29 +19,29 @@ const uiCloseTimeout = 3 * time.Second
 
 // ui is the live page of a run and its server. A nil ui is a run without one.
 type ui struct {
-	page    *live.Page
-	server  *live.Server
-	secrets *secret.Set
-	folder  string
-	forget  func() bool // unregisters the interrupt callback
+	page       *live.Page
+	server     *live.Server
+	secrets    *secret.Set
+	dir        string
+	unregister func() bool // unregisters the interrupt callback
 }
 
 // openUI serves the live page and prints its URL. It returns nil if the page is disabled.
-func (a *app) openUI(ctx context.Context, addr, folder string, p *panel) (*ui, error) {
+func (a *app) openUI(ctx context.Context, addr, dir string, p *panel) (*ui, error) {
 	if addr == "" {
 		return nil, nil
 	}
 	if inCI(a.getenv("CI")) {
-		p.say("live page: off, since $CI is set")
+		p.logf("live page: off, since $CI is set")
 		return nil, nil
 	}
-	u := &ui{page: live.NewPage(), folder: folder, secrets: secret.From(ctx)}
+	u := &ui{page: live.NewPage(), dir: dir, secrets: secret.From(ctx)}
 	var err error
 	u.server, err = live.Serve(ctx, live.Config{Page: u.page, Addr: addr, Look: web.Live(), Stop: func() { interrupt(ctx) }})
 	if err != nil {
 		return nil, environmentError(fmt.Errorf("--ui %s: %w", addr, err))
 	}
-	u.forget = context.AfterFunc(ctx, u.page.Stopping)
+	u.unregister = context.AfterFunc(ctx, u.page.Stopping)
 	a.announce(u.server, p)
 	p.page, p.address = u.page, u.server.URL() // after announce, to keep the URL out of the page's own log
 	return u, nil
@@ -55,7 +55,7 @@ func inCI(value string) bool {
 
 // announce prints the page's URL, even with --quiet, since the page is unreachable without it.
 func (a *app) announce(s *live.Server, p *panel) {
-	say := p.say
+	say := p.logf
 	if p.quiet {
 		say = func(format string, args ...any) { fmt.Fprintf(a.stderr, format+"\n", args...) }
 	}
@@ -66,7 +66,7 @@ func (a *app) announce(s *live.Server, p *panel) {
 }
 
 // livePage returns the page that the run reports to, or nil.
-func (u *ui) shown() *live.Page {
+func (u *ui) livePage() *live.Page {
 	if u == nil {
 		return nil
 	}
@@ -78,9 +78,9 @@ func (u *ui) finish(res *result.Result, err error) error {
 	if u == nil {
 		return err
 	}
-	u.forget()
-	end := live.End{Result: res, Folder: u.folder}
-	if absolute, absErr := filepath.Abs(u.folder); absErr == nil {
+	u.unregister()
+	end := live.End{Result: res, Folder: u.dir}
+	if absolute, absErr := filepath.Abs(u.dir); absErr == nil {
 		end.Folder = absolute
 	}
 	if report := filepath.Join(end.Folder, result.FileReport); isFile(report) {

@@ -15,7 +15,7 @@ import (
 	"spillway/internal/ui/web"
 )
 
-func TestTheAddressOfTheLivePageIsToldAlsoToWhoWantsNoProgress(t *testing.T) {
+func TestUI_printsAddressEvenIfQuiet(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		addr          string
@@ -35,18 +35,18 @@ func TestTheAddressOfTheLivePageIsToldAlsoToWhoWantsNoProgress(t *testing.T) {
 			p := a.newPanel(row.quiet)
 			a.announce(server, p)
 			p.close()
-			said, other := out.String(), errs.String()
+			output, other := out.String(), errs.String()
 			if row.quiet {
-				said, other = other, said
+				output, other = other, output
 			}
-			if !strings.HasPrefix(said, "live page: "+server.URL()+"\n") || other != "" || strings.Contains(said, "warning") != row.warned {
-				t.Errorf("told %q, and %q elsewhere", said, other)
+			if !strings.HasPrefix(output, "live page: "+server.URL()+"\n") || other != "" || strings.Contains(output, "warning") != row.warned {
+				t.Errorf("told %q, and %q elsewhere", output, other)
 			}
 		})
 	}
 }
 
-func TestThePanelShowsTheAddressOfTheLivePage(t *testing.T) {
+func TestPanel_showsUIAddress(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
 	p := &panel{out: &out, terminal: true, address: "http://127.0.0.1:1/token/"}
@@ -56,7 +56,7 @@ func TestThePanelShowsTheAddressOfTheLivePage(t *testing.T) {
 	}
 }
 
-func TestOnlyAMachineThatSaysSoIsCI(t *testing.T) {
+func TestInCI(t *testing.T) {
 	t.Parallel()
 	for value, want := range map[string]bool{"": false, "false": false, "0": false, "true": true, "1": true, "woodpecker": true} {
 		if got := inCI(value); got != want {
@@ -65,7 +65,7 @@ func TestOnlyAMachineThatSaysSoIsCI(t *testing.T) {
 	}
 }
 
-func TestTheButtonInterruptsAsCtrlCDoes(t *testing.T) { //nolint:paralleltest // a signal handler is the process's
+func TestUI_buttonInterruptsLikeCtrlC(t *testing.T) { //nolint:paralleltest // a signal handler is the process's
 	ctx, stop := Signals(t.Context())
 	defer stop()
 	below, cancel := context.WithCancel(ctx)
@@ -76,10 +76,10 @@ func TestTheButtonInterruptsAsCtrlCDoes(t *testing.T) { //nolint:paralleltest //
 	if cause := context.Cause(ctx); !errors.Is(cause, errInterrupted) {
 		t.Errorf("the cause is %v, want %v", cause, errInterrupted)
 	}
-	interrupt(t.Context()) // of no signals: nothing happens
+	interrupt(t.Context()) // without a signal handler, nothing happens
 }
 
-func TestTheLivePageMasksTheFinalError(t *testing.T) {
+func TestUI_masksFinalError(t *testing.T) {
 	t.Parallel()
 	a := &app{stdout: io.Discard, stderr: io.Discard, getenv: func(string) string { return "" }}
 	p := a.newPanel(true)

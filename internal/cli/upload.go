@@ -43,7 +43,7 @@ func (u *uploadFlag) check(allowed []string) (err error) {
 
 // preflight rejects what would fail after the run: a directory that already has other files, and a
 // URL that expires before the load ends.
-func (u *uploadFlag) fits(dir string, p *profile.Profile, maxTime time.Duration) error {
+func (u *uploadFlag) preflight(dir string, p *profile.Profile, maxTime time.Duration) error {
 	if u.to == nil {
 		return nil
 	}

@@ -14,7 +14,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestAnUploadThatWouldFailIsRefusedBeforeTheRun(t *testing.T) {
+func TestUpload_validatedBeforeRun(t *testing.T) {
 	t.Parallel()
 	used := t.TempDir()
 	must.Do(t, os.WriteFile(filepath.Join(used, "letter.txt"), nil, 0o600))
@@ -39,7 +39,7 @@ func TestAnUploadThatWouldFailIsRefusedBeforeTheRun(t *testing.T) {
 	}
 }
 
-func TestAFailedUploadChangesTheExitCodeOfAPassAlone(t *testing.T) {
+func TestUpload_failureChangesExitCodeOnlyOfPass(t *testing.T) {
 	t.Parallel()
 	storage := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }))
 	defer storage.Close()
@@ -55,7 +55,7 @@ func TestAFailedUploadChangesTheExitCodeOfAPassAlone(t *testing.T) {
 		u := uploadFlag{address: storage.URL + "/secret"}
 		must.Do(t, u.check(nil))
 		res := &result.Result{Dir: t.TempDir(), Run: result.Run{ID: "run-1", ExitCode: row.of}}
-		err := endOf(res, u.send(interrupted, res, t.Output()))
+		err := runExit(res, u.send(interrupted, res, t.Output()))
 		if exitCode(err) != row.code || !strings.Contains(err.Error(), row.want) || strings.Contains(err.Error(), "secret") {
 			t.Errorf("after exit code %d: %d with %v, want %d with %q", row.of, exitCode(err), err, row.code, row.want)
 		}

@@ -60,7 +60,7 @@ func (a *app) isReportFile(path string) bool {
 
 // warnIgnoredInstances warns of instance variables in commands that cannot share their runs with
 // other instances.
-func (a *app) warnOfInstances() {
+func (a *app) warnIgnoredInstances() {
 	for _, name := range []string{"SPILLWAY_LOAD_INSTANCES", "SPILLWAY_WORK_INSTANCES"} {
 		if value := a.getenv(name); value != "" && value != "0" {
 			a.warn(`$%s is ignored: only run, search and sweep use other instances, so these runs use only this machine`, name)

@@ -15,11 +15,11 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestSharedVariableIsFallback(t *testing.T) {
+func TestEnvironment_sharedVariableIsFallback(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	existing, report, later := filepath.Join(dir, "step_summary"), filepath.Join(dir, "rep.md"), filepath.Join(dir, "next-run")
-	writeFor(t, existing, "")
+	writeTestFile(t, existing, "")
 	for name, tt := range map[string]struct {
 		env           map[string]string
 		flag          string
@@ -38,8 +38,8 @@ func TestSharedVariableIsFallback(t *testing.T) {
 	} {
 		var stderr strings.Builder
 		a := &app{stderr: &stderr, getenv: func(name string) string { return tt.env[name] }}
-		verb, flag, _ := strings.Cut(tt.flag, " ")
-		cmd, _, err := a.newRoot().Find([]string{verb})
+		command, flag, _ := strings.Cut(tt.flag, " ")
+		cmd, _, err := a.newRoot().Find([]string{command})
 		must.Do(t, err)
 		must.Do(t, a.applyEnvironment(cmd))
 		if got := cmd.Flags().Lookup(flag).Value.String(); got != tt.want {
@@ -71,7 +71,7 @@ func TestLabelFlag(t *testing.T) {
 	}
 }
 
-func TestInstanceVariablesWarn(t *testing.T) {
+func TestEnvironment_warnsOfIgnoredInstanceVariables(t *testing.T) {
 	t.Parallel()
 	baseline := filepath.Join("testdata", "releases", "9b83f011", "baseline")
 	for _, args := range [][]string{
@@ -107,10 +107,10 @@ func TestBrokerLogin(t *testing.T) {
 		"--uri has no login":     {both, "--uri amqp://h", "name:word", false},
 		"the environment wins":   {both, "--uri amqp://v:q@h --prefer-env-login", "name:word", false},
 	} {
-		a, f := read(t, tt.env, strings.Fields(tt.args)...)
+		a, f := parseServerFlags(t, tt.env, strings.Fields(tt.args)...)
 		var stderr strings.Builder
 		a.stderr = &stderr
-		s := must.Get(a.given(*f, &profile.Profile{Broker: profile.BrokerRabbitMQ}))(t)
+		s := must.Get(a.externalServers(*f, &profile.Profile{Broker: profile.BrokerRabbitMQ}))(t)
 		got, warned := s.Broker.Username+":"+s.Broker.Password, strings.Contains(stderr.String(), "--prefer-env-login")
 		if got != tt.want || warned != tt.warns {
 			t.Errorf("%s: login %q, warning %q, want %q, %t", name, got, &stderr, tt.want, tt.warns)
@@ -118,10 +118,10 @@ func TestBrokerLogin(t *testing.T) {
 	}
 }
 
-func TestPasswordFileSizeLimit(t *testing.T) {
+func TestPasswordFile_sizeLimit(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "password")
-	writeFor(t, path, "word")
+	writeTestFile(t, path, "word")
 	must.Do(t, os.Truncate(path, 3<<30))
 	if _, err := new(app).password(&serverFlags{passwordFile: path}); !errors.Is(err, textfile.ErrTooLarge) {
 		t.Errorf("error = %v, want %v", err, textfile.ErrTooLarge)

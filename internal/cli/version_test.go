@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestVersionAndRevisionAreThoseOfTheBuild(t *testing.T) {
+func TestVersion_comesFromBuildInfo(t *testing.T) {
 	t.Parallel()
 	checkout := func(modified string) []debug.BuildSetting {
 		return []debug.BuildSetting{{Key: "vcs.revision", Value: "ba5d13d00c0ffee00c0ffee00c0ffee00c0ffee0"}, {Key: "vcs.modified", Value: modified}}

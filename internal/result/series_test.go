@@ -62,7 +62,7 @@ func TestASeriesReadsBackAsItWasWritten(t *testing.T) {
 	}
 }
 
-// TestWordsAfterNumbersMakeAColumnOfWords as a fault does that begins late, or a column of a later build.
+// Text follows numbers if a fault starts late, or in a column of a later build.
 func TestWordsAfterNumbersMakeAColumnOfWords(t *testing.T) {
 	t.Parallel()
 	s, err := decodeSeries(strings.NewReader("elapsed_seconds,state\n1,\n2,7.5\n3,on\n4,on\n5,1\n"))

@@ -1,5 +1,5 @@
 # golangci-lint, version 2.15.0 (pinned in the Makefile). Every linter is listed by name, so that a new release of the
-# tool cannot change what is asked of the code. A reason stands beside everything that is not the tool's default.
+# tool cannot change the rules. Every deviation from the defaults has a reason.
 version: "2"
 
 run:
@@ -54,19 +54,19 @@ linters:
     - whitespace
     # Tests.
     - paralleltest
-    - testifylint # in case somebody brings testify in: it would be the first assertion library here
+    - testifylint # in case testify is ever added
     - thelper
     - usetesting
 
-  # Looked at and left out:
-  #   contextcheck    what cleans up outlives its caller's context on purpose, and has a bound of its own
+  # Considered and rejected:
+  #   contextcheck    cleanup outlives its caller's context on purpose, and has its own timeout
   #   err113          every error would need a sentinel, also those that no caller tells apart
   #   exhaustive      a default branch says what happens to the rest; the zero value is invalid by design
   #   exhaustruct     the zero value of an options field means its default, and says so
   #   gochecknoglobals  tables, and bounds that Go has no constants for, look mutable to it; reassign watches writes
   #   gosec           its findings here are file modes of public results and conversions that tests hold in range
   #   ireturn         the broker port returns interfaces on purpose
-  #   lll             gofmt and the eye; comments are wrapped at 120, a signature may be longer
+  #   lll             comments wrap at 100 columns; code and messages may be longer
   #   mnd             a number with a name is asked for where it is a bound (see CONTRIBUTING.md), not everywhere
   #   nonamedreturns  names document results of one type
   #   recvcheck       heap.Interface wants both kinds of receiver
@@ -293,10 +293,10 @@ linters:
       - { linters: [forbidigo], path: main_test\.go$, text: os\.Exit }
       # Tests wait on conditions in small sleeps, bounded by a deadline; outside tests nothing sleeps.
       - { linters: [forbidigo, noctx], path: '(_test\.go$|(postgres|rabbit)test/)', text: 'time\.|net\.' }
-      # What was only read, or is being given up, may close as it likes; what was written is closed with a check.
+      # Only a Close after a write needs its error checked.
       - { linters: [errcheck], source: "^\\s*defer .*\\.Close\\(" }
       - { linters: [errcheck], source: "^\\s*defer os\\.Remove" }
-      # A line for people that cannot be printed must not stop the work.
+      # A failed print must not stop the work.
       - { linters: [errcheck], text: "fmt\\.Fprint" }
       # Tests are lists of cases: long, flat, and with values in line.
       - { linters: [funlen, cyclop, gocognit, errcheck, noctx, unparam], path: _test\.go$ }

@@ -1,10 +1,10 @@
-# Targets for people and for CI; `make` alone lists them. What takes more than a line or two lies in tools/.
+# `make` lists the targets. Longer recipes are scripts in tools/.
 
 BIN := bin/spillway
-# Go writes the commit and its tag, such as v1.2.3, into the binary, and `spillway version` reads them there. Where Git gives no answer,
-# as in somebody else's checkout, the build would fail.
+# Go writes the commit and its tag, such as v1.2.3, into the binary, and `spillway version` reads them there. If Git fails,
+# as in another user's checkout, so would the build.
 VCS := $(if $(shell git rev-parse HEAD 2>/dev/null),true,false)
-# What pages are bundled and tested with. Nothing else needs Node.js.
+# Tools that bundle and test the web pages. Nothing else needs Node.js.
 WEB := internal/ui/web/node_modules/.package-lock.json
 
 LINT := go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./...
@@ -25,22 +25,22 @@ build: ## build bin/spillway
 needs: # before the build, which takes longer
 	@tools/needs.sh
 
-setup: needs build ## make what the servers run in, once; a second call finds it there
+setup: needs build ## download the servers, once
 	@bin/spillway stack setup
 
 install: ## install bin/spillway with manual pages and completion (PREFIX=/usr/local DESTDIR=)
 	@PREFIX='$(PREFIX)' DESTDIR='$(DESTDIR)' packaging/install.sh
 
-uninstall: ## take away what `make install` brought (PREFIX=/usr/local DESTDIR=)
+uninstall: ## remove what `make install` installed (PREFIX=/usr/local DESTDIR=)
 	@PREFIX='$(PREFIX)' DESTDIR='$(DESTDIR)' packaging/install.sh remove
 
 # Without the paths of this checkout, so that two builds of a commit are the same.
 package: export GOFLAGS += -trimpath
 package: build ## write a .deb and a .tar.gz into dist/
-	@rm -f dist/spillway[-_]* # of earlier commits: what is installed from there is meant to be this one
+	@rm -f dist/spillway[-_]* # so that a glob does not install an older package
 	@packaging/package.sh
 
-clean: ## remove what was built; results and the stack root stay
+clean: ## remove build output; results and downloaded servers stay
 	rm -rf bin dist internal/ui/web/node_modules
 
 ##@ Try it
@@ -48,14 +48,14 @@ clean: ## remove what was built; results and the stack root stay
 bench: setup ## run the profiles steady and outage on real servers and print both summaries
 	@tools/bench.sh
 
-smoke: setup ## 1,800 messages through real servers, each of them accounted for
+smoke: setup ## send 1,800 messages through real servers and account for each
 	bin/spillway run steady -r 300 -z 5s --quiet --set load.warmup=1s --set expect.busy_machine=true \
 		--set 'thresholds=[messages.applied==1800, messages.publishes==1800, messages.retries_scheduled==0]'
 
-drills: setup ## every drill on real servers, with its table
+drills: setup ## run every drill on real servers
 	bin/spillway drill --all
 
-drills-random: setup ## five random drills (N=5 SEED=1), each with two accounts of every message
+drills-random: setup ## run five random drills, each checked by a second auditor (N=5 SEED=1)
 	bin/spillway drill --random $(or $(N),5) --seed $(or $(SEED),1) --quiet --again 2
 
 ##@ Test
@@ -69,18 +69,18 @@ test-needs: # before the build and the downloads, which take longer
 test-all: test-needs setup $(WEB) ## run every test: also race detector, browser, Spring, Python, other brokers, long scenarios (TESTFLAGS=-v)
 	@failed=0; tools/test.sh all $(TESTFLAGS) || failed=1; tools/test-host.sh || failed=1; exit $$failed
 
-test-java: setup ## only the tests of Kafka and SQS, whose servers run on Java: 0.3 GB more
+test-java: setup ## run only the Kafka and SQS tests, whose servers need Java: 0.3 GB more
 	@tools/test-java.sh
 
 test-again: $(if $(SHORT),setup,test-needs setup $(WEB)) ## run every test ten times in a row, half of them on a busy machine, until one fails (N=10 BUSY=5; SHORT=1 for those of make test)
 	@N=$(N) BUSY=$(BUSY) SHORT=$(SHORT) tools/test-again.sh
 
-gate-builds: setup ## hold this tree against another revision, in turn on the same servers: 2 to 6 minutes (FROM=revision PAIRS=15)
+gate-builds: setup ## gate this tree against another revision, in pairs on the same servers: 2 to 6 minutes (FROM=revision PAIRS=15)
 	@FROM='$(FROM)' PAIRS='$(PAIRS)' tools/gate-builds.sh
 
 # The image has no libraries.
 kube: export CGO_ENABLED = 0
-kube: setup ## lint tools/kube, and apply deploy/kubernetes to a small Kubernetes on this machine: a minute (KUBERNETES=folder of its programs)
+kube: setup ## lint tools/kube, and apply deploy/kubernetes to a small local cluster: a minute (KUBERNETES=directory of its programs)
 	cd tools/kube && env -u CGO_ENABLED $(LINT)
 	go test -C tools/kube -c -o ../../bin/kube.test
 	@bin/kube.test -test.timeout 10m
@@ -111,24 +111,24 @@ tidy-check: ## fail when go.mod or go.sum is not tidy
 api: ## fail when the public Go packages break a release: apidiff, and a program of another module
 	go test -C tools/api -count=1 .
 
-verify: $(WEB) ## fail when a file that is made from the code is out of date, and say how it is made again; make test-all does so, too
+verify: $(WEB) ## fail when a generated file is out of date, and name the command that updates it
 	go test -count=1 -run 'IsTheCommittedOne$$|^TestThePageOfMetrics|^TestTheDashboardsAre|^TestWhatIsReleased' ./grafana ./internal/cli ./internal/measure/metrics ./internal/profile ./internal/ui/web
 
 ##@ Regenerate files
 
-schema: ## write the profile schema and the table of faults from the code
+schema: ## regenerate the profile schema, docs/profile.md and the table of faults
 	go test ./internal/profile -count=1 -update
 
-released: ## add new names (flags, keys, metrics, codes) to the list of those that stay
+released: ## add new names (flags, keys, metrics, codes) to the list of released names
 	go test ./internal/cli -count=1 -run TestWhatIsReleasedStays -update
 
-api-data: ## write the export data and program output of each release in tools/api/testdata; needs the Git history
+api-data: ## regenerate the API data of each release in tools/api/testdata; needs the Git history
 	go test -C tools/api -count=1 . -update
 
-metrics: ## write the table of METRICS.md from the code
+metrics: ## regenerate the table in METRICS.md
 	go test ./internal/measure/metrics -count=1 -run TestThePageOfMetrics -update
 
-dashboards: ## write grafana/dashboards from the code
+dashboards: ## regenerate grafana/dashboards
 	go test ./grafana -count=1 -update
 
 $(WEB): internal/ui/web/package-lock.json
@@ -136,67 +136,66 @@ $(WEB): internal/ui/web/package-lock.json
 	cd internal/ui/web && npm ci --silent --prefer-offline
 	@touch $@
 
-web: $(WEB) ## write internal/ui/web/dist, the scripts of the pages, from internal/ui/web/src; it needs Node.js
+web: $(WEB) ## bundle internal/ui/web/src into dist; needs Node.js
 	cd internal/ui/web && rm -rf dist && node build.mjs
 
 ##@ Measure spillway itself
 
-# These measure spillway itself, and how far its answers can be trusted. They write tables to docs/evidence.md. An interrupted one goes on where
-# it was; AGAIN=1 begins anew. ONLY= takes names with commas, or expressions. Only bench-self writes the rows of some: the others keep theirs, with
-# a note of when they were measured.
+# These write the tables of docs/evidence.md. An interrupted target resumes; AGAIN=1 restarts it. ONLY= takes comma-separated names or
+# regular expressions. With ONLY=, bench-self updates just those rows, and the other targets leave the page unchanged.
 
 calibrate: setup ## compare the four measures with a wire tap and the database's own timestamps: a minute (ONLY=closed)
 	@tools/lab.sh calibrate $(if $(ONLY),-only '$(ONLY)')
 
-bench-self: setup ## compare the speed of spillway with something plain: 40 minutes, 35 more after make peers (ONLY=plain-loop PAIRS=10 AGAIN=1)
+bench-self: setup ## measure spillway's speed against simple baselines: 40 minutes, 35 more after make peers (ONLY=plain-loop PAIRS=10 AGAIN=1)
 	@tools/lab.sh speed $(if $(PAIRS),-pairs $(PAIRS)) $(if $(ONLY),-only '$(ONLY)') $(if $(AGAIN),-again)
 
-peers: ## install tools that bench-self then compares spillway with, too: PerfTest, nats bench, kafka-producer-perf-test
+peers: ## install the tools that bench-self compares with: PerfTest, nats bench, kafka-producer-perf-test
 	@tools/peers.sh
 
 bench-memory: setup ## measure the memory of a run of ten million messages, and of a lead of a hundred million: 20 minutes (AGAIN=1)
 	@tools/lab.sh memory $(if $(AGAIN),-again)
 
-growth: ## what ten times the usual input costs in CPU time and memory: some minutes, without servers; a whole run writes the table (ONLY=messages)
+growth: ## measure CPU time and memory at ten times the typical input: a few minutes, no servers (ONLY=messages)
 	@go test -count=1 -v -run '/($(ONLY))' ./tools/lab/growth -full
 
-answers: build ## how often gate, sweep, search and plan are right in simulations: a minute, without servers
+answers: build ## measure how often gate, sweep, search and plan are right in simulations: a minute, no servers
 	@go run ./tools/lab answers
 
-gate-power: setup ## how often a gate is wrong, from 154 runs: 20 minutes
+gate-power: setup ## measure the gate's false alarms and power from 154 runs: 20 minutes
 	@tools/lab.sh gate
 
 check-bottlenecks: setup ## plant ten bottlenecks, count how often they are named, and follow the advice: 46 runs; raises broker alarms (ONLY=pool,calm)
 	@tools/lab.sh bottlenecks $(if $(ONLY),-only '$(ONLY)')
 
-check-search: setup ## compare searches with runs at every value around their answers: 200 runs (ONLY=outage)
+check-search: setup ## compare searches with a grid of runs around their results: 200 runs (ONLY=outage)
 	@tools/lab.sh search $(if $(ONLY),-only '$(ONLY)')
 
 validate-plan: setup ## compare plans with runs: 40 minutes (ONLY=random,stopped SEED=1)
 	@tools/lab.sh plan $(if $(ONLY),-only '$(ONLY)')
 	@$(if $(ONLY),true,tools/lab.sh plan-drawn $(if $(SEED),-seed $(SEED)))
 
-validate-plan-drawn: setup ## only its ten profiles that are drawn from a seed: 5 minutes (SEED=1)
+validate-plan-drawn: setup ## compare plans with runs of ten random profiles: 5 minutes (SEED=1)
 	@tools/lab.sh plan-drawn $(if $(SEED),-seed $(SEED))
 
 study: setup ## compare retry strategies: 100 runs (ONLY=strategies AGAIN=1)
 	@tools/lab.sh retries $(if $(ONLY),-only '$(ONLY)') $(if $(AGAIN),-again)
 
-study-brokers: setup ## compare the brokers whose servers are installed, or go on where that was stopped: 20 minutes for three (ONLY=order PAIRS=1 OUT=folder)
+study-brokers: setup ## compare the installed brokers, or resume an interrupted study (ONLY=order PAIRS=1 OUT=directory)
 	@tools/lab.sh brokers $(if $(PAIRS),-pairs $(PAIRS)) $(if $(ONLY),-only '$(ONLY)') $(if $(OUT),-o '$(OUT)')
 
 ##@ Nightly
 
-drills-nightly: setup ## a hundred random drills with fixed seeds: half an hour
+drills-nightly: setup ## run a hundred random drills with fixed seeds: half an hour
 	bin/spillway drill --random 100 --seed 1 --quiet --again 1 --junit results/drills-nightly.xml
 
-drills-jetstream: setup ## steady, outage and fifty random drills on NATS JetStream, none of which may lose or repeat anything (N=50 SEED=1): half an hour
+drills-jetstream: setup ## run steady, outage and fifty random drills on NATS JetStream (N=50 SEED=1): half an hour
 	bin/spillway run steady --broker jetstream --quiet
 	bin/spillway run outage --broker jetstream --quiet
 	bin/spillway drill --random $(or $(N),50) --seed $(or $(SEED),1) --broker jetstream --quiet --again 1 --junit results/drills-jetstream.xml \
 		--set workers.ack=after-commit --set 'thresholds=[messages.lost==0, messages.duplicate_effects==0]'
 
-frameworks-nightly: setup ## six set-ups of five frameworks in four scenarios, each compared with the service's own log; the whole drill suite
+frameworks-nightly: setup ## run the framework examples in four scenarios and compare with their own logs; drill each
 	@tools/test-frameworks.sh
 
 compose-nightly: setup ## bring the compose file up ten times, each time with a run, on Docker or Podman: ten minutes
@@ -205,5 +204,5 @@ compose-nightly: setup ## bring the compose file up ten times, each time with a 
 workflows-nightly: setup ## run the example workflows as GitHub and GitLab do: ten minutes
 	NIGHTLY=1 go test ./docs -count=1 -timeout 1h -run TestAWorkflow -v
 
-machines-nightly: setup ## a run on machines whose clocks are days apart, as root: a minute
+machines-nightly: setup ## test a run on machines whose clocks are days apart, as root: a minute
 	@tools/test-machines.sh

@@ -38,3 +38,16 @@ func TestKafkaCloseConnectionsRemovesMembers(t *testing.T) {
 	r := drillOnKafka(t, "reorder-none", "faults.0.times=1", "faults.0.for=1s", "thresholds=[signals.reconnects>=1]")
 	r.finding(t, "members-removed")
 }
+
+// An early ack must be committed before the work ends. A periodic commit would come too late, and
+// the drill would lose nothing.
+func TestKafkaEarlyAckLosesMessages(t *testing.T) {
+	t.Parallel()
+	env := append(sharedServers(t).env(), "SPILLWAY_KAFKA="+brokertest.Server(t, "SPILLWAY_TEST_KAFKA"))
+	file := filepath.Join(suite.repository, "profiles", "drills", "ack-before-commit.yaml")
+	sets := set("load.rate=20", "load.warmup=0s", "load.duration=3s", "workers.concurrency=1", "faults.0.times=2", "faults.0.for=2s", "thresholds=[]")
+	r := runProfile(t, call{args: slices.Concat([]string{"run", file, "--broker", "kafka"}, fewQueues, sets), env: env}, 0)
+	if rounds := r.evidence(t, "workers.kill", "rounds"); rounds == 0 || float64(r.Messages.Lost) < rounds {
+		t.Errorf("%v kills lost %d messages, want at least one each", rounds, r.Messages.Lost)
+	}
+}

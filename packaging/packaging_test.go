@@ -105,7 +105,8 @@ func TestUninstall_removesInstalledFiles(t *testing.T) {
 // sourceOnly matches the files that are of use only in a checkout.
 var sourceOnly = regexp.MustCompile(`^(internal/|docker-compose.yml$)`)
 
-// checkManual validates the installed examples outside the checkout, and follows the links between the installed pages.
+// checkManual validates the installed examples outside the checkout, and follows the links between
+// the installed pages.
 func checkManual(t *testing.T, prefix string) {
 	t.Helper()
 	docs := filepath.Join(prefix, "share/doc/spillway")

@@ -17,8 +17,8 @@ import (
 	"spillway/internal/ui/report"
 )
 
-// saveAnswer writes answer.json with its secrets masked, and report.html from that file. It returns the path of the page, or "" if none was
-// written.
+// saveAnswer writes answer.json with its secrets masked, and report.html from that file. It returns
+// the path of the page, or "" if none was written.
 func saveAnswer(ctx context.Context, dir string, answer any) (page string, err error) {
 	var text bytes.Buffer
 	if err := printJSON(secret.From(ctx).Documents(&text), answer); err != nil {
@@ -47,7 +47,8 @@ func saveAnswer(ctx context.Context, dir string, answer any) (page string, err e
 	return page, nil
 }
 
-// savePage writes the page of an answer and returns its headline. Unless overwrite is set, it replaces only the page of an answer.
+// savePage writes the page of an answer and returns its headline. Unless overwrite is set, it
+// replaces only the page of an answer.
 func savePage(answer *report.Answer, path string, overwrite bool) (headline string, err error) {
 	var html bytes.Buffer
 	if headline, err = answer.HTML(&html, filepath.Dir(path)); err != nil {

@@ -51,7 +51,8 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	return exitCode(err)
 }
 
-// secretsOf returns the secrets in the arguments and the environment. A run adds those of its profile and its servers.
+// secretsOf returns the secrets in the arguments and the environment. A run adds those of its
+// profile and its servers.
 func secretsOf(args []string) *secret.Set {
 	secrets := &secret.Set{}
 	secrets.ScanEnvironment(os.Environ())

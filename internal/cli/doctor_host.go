@@ -66,7 +66,8 @@ func freeDisk(name, dir string) check {
 	return required("machine", name, free >= wantedDisk, gibibytes(free)+" free", "free 1 GiB or more")
 }
 
-// openFiles compares the limit with what the profile opens: a connection for each publisher, worker and database session.
+// openFiles compares the limit with what the profile opens: a connection for each publisher, worker
+// and database session.
 func (d *diagnosis) openFiles() check {
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {

@@ -58,7 +58,7 @@ func TestDrill_keepsOutcomesIfServersFailToStart(t *testing.T) {
 		t.Fatalf("outcomes %+v", run.Outcomes)
 	}
 	o := run.Outcomes[1]
-	if o.Status != drill.Inconclusive || o.ExitCode != result.ExitEnvironment || o.Attempts != 0 || !strings.Contains(strings.Join(o.Reasons, "\n"), "1 drill after it") {
+	if o.Status != drill.Inconclusive || o.ExitCode != result.ExitEnvironment || o.Attempts != 0 || !strings.Contains(strings.Join(o.Reasons, "\n"), "1 later drill was not run") {
 		t.Errorf("the one without servers: %+v", o)
 	}
 	if code := exitCode(drillExit(t.Context(), run.Outcomes)); code != result.ExitEnvironment {

@@ -58,7 +58,8 @@ func (t *serviceTrial) finish(o *drill.Outcome, secrets *secret.Set) {
 	}
 }
 
-// explainCommand returns the command that shows a message with the run's worst problem; "" if no message has one.
+// explainCommand returns the command that shows a message with the run's worst problem; "" if no
+// message has one.
 func explainCommand(res *result.Result) string {
 	summary, err := journal.ReadSummary(res)
 	if err != nil || len(summary.Problems) == 0 || len(summary.Problems[0].FirstIDs) == 0 {

@@ -63,7 +63,8 @@ func (a *app) explain(args []string, asJSON bool) error {
 	return err
 }
 
-// explanationOf returns the summary of a run, or the explanation of the message in ids, as a document and as text.
+// explanationOf returns the summary of a run, or the explanation of the message in ids, as a
+// document and as text.
 func explanationOf(res *result.Result, ids []string) (document any, text string, err error) {
 	if len(ids) == 0 {
 		s, err := journal.Summarise(res)

@@ -84,7 +84,7 @@ func TestExplain_printsTimelineFaultAndLog(t *testing.T) {
 	t.Parallel()
 	dir, id := explainedRun(t, 0), explainedID(3)
 	log := "start\r\ndropped \x1b]0;title\a" + id + "\r\n" + explainedID(4) + "\r\n" +
-		strings.Repeat("x", 1<<20) + strings.ToUpper(id) + "\n" + strings.Repeat(strings.ReplaceAll(id, "-", "")+"\n", 50) + "\n(7 more bytes were left out)\n"
+		strings.Repeat("x", 1<<20) + strings.ToUpper(id) + "\n" + strings.Repeat(strings.ReplaceAll(id, "-", "")+"\n", 50) + "\n(7 more bytes were omitted)\n"
 	must.Do(t, os.WriteFile(filepath.Join(dir, "service-1.log"), []byte(log), 0o600))
 	must.Do(t, os.Mkdir(filepath.Join(dir, "service-2.log"), 0o700))
 	out := wantExplained(t, []string{dir, id}, 0, "lost: confirmed by the broker", "active fault: postgres.stop, from 2.500 s to 5.000 s", `

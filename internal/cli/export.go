@@ -75,7 +75,8 @@ func (e *exporter) add(o *experiment.Options, settings string) {
 
 func (e *exporter) stopServing() { e.endpoint.Close() }
 
-// close sends the remaining samples. A receiver that fails causes a warning, and never changes the exit code. A second call does nothing.
+// close sends the remaining samples. A receiver that fails causes a warning, and never changes the
+// exit code. A second call does nothing.
 func (e *exporter) close() {
 	e.stopServing()
 	if err := e.remote.Close(); err != nil {

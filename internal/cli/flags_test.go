@@ -180,7 +180,7 @@ func TestCommandLine_usageErrorsExitTwoWithAdvice(t *testing.T) {
 		"a redrive of no ids":          {[]string{"redrive", "--from", "a", "--to", "b", "--ids", "/dev/null"}, "would choose every message"},
 		"no profile to check":          {[]string{"profile", "validate"}, "requires at least 1 arg(s)"},
 		"two profiles to show":         {[]string{"profile", "show", "steady", "outage"}, "accepts 1 arg(s), received 2"},
-		"no such profile":              {[]string{"profile", "show", "none"}, `"none" is neither a file nor a profile`},
+		"no such profile":              {[]string{"profile", "show", "none"}, `"none" is neither a file nor a built-in profile`},
 		"a setting of no path":         {[]string{"profile", "show", "steady", "--set", "5"}, `--set "5": want path=value`},
 		"a setting in vain":            {[]string{"profile", "show", "steady", "--set", "load.rat=5"}, `did you mean "rate"?`},
 		"a source that does not exist": {[]string{"stack", "up", "--source", "moon"}, `--source "moon": want root, host or compose`},

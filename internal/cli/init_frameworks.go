@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// framework is what a consumer framework expects of a message, and how its services are usually started. Texts are YAML, except body.
+// framework is what a consumer framework expects of a message, and how its services are usually
+// started. Texts are YAML, except body.
 type framework struct {
 	queue      string // its default queue; "" if it has none
 	queueHint  string // where a service names its queue
@@ -37,7 +38,8 @@ var noFramework = framework{
 }
 
 var frameworks = map[string]framework{
-	// Spring AMQP's Jackson converter takes the type from the listener's parameter, so __TypeId__ is needed only with @RabbitHandler.
+	// Spring AMQP's Jackson converter takes the type from the listener's parameter, so __TypeId__
+	// is needed only with @RabbitHandler.
 	"spring": {
 		queueHint: "the queue of its @RabbitListener", Properties: jsonProperties,
 		Headers: "{} # with @RabbitHandler, name the class: {__TypeId__: com.example.OrderCreated}",
@@ -67,7 +69,8 @@ var frameworks = map[string]framework{
   "message_timestamp": {{now_ms}}
 }`,
 	},
-	// An event for ServerRMQ. A field "id" beside these two would make it a request that expects a reply. Version 11 has no default queue.
+	// An event for ServerRMQ. A field "id" beside these two would make it a request that expects a
+	// reply. Version 11 has no default queue.
 	"nestjs": {
 		queueHint: "options.queue of its microservice", Properties: jsonProperties,
 		Command: "[node, dist/main.js]", Env: genericEnv, DoneHint: "context.getMessage().properties.messageId",

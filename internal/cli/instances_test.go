@@ -18,9 +18,9 @@ func TestInstanceFlags_usageErrors(t *testing.T) {
 		code  int
 		want  string
 	}{
-		"a lead without a token":                           {"", lead, result.ExitUsage, "$SPILLWAY_TOKEN, which all instances of a run have to know: want 32 characters or more"},
+		"a lead without a token":                           {"", lead, result.ExitUsage, "$SPILLWAY_TOKEN, which all instances of a run have to know: want at least 32 characters"},
 		"an instance without one":                          {"", []string{"join", "a", "--role", "load"}, result.ExitUsage, "$SPILLWAY_TOKEN, which all instances"},
-		"a token that is easily guessed":                   {"secret", []string{"join", "a", "--role", "load"}, result.ExitUsage, "want 32 characters or more"},
+		"a token that is easily guessed":                   {"secret", []string{"join", "a", "--role", "load"}, result.ExitUsage, "want at least 32 characters"},
 		"fewer instances than none":                        {good, []string{"run", "steady", "--work-instances", "-1"}, result.ExitUsage, "--work-instances -1: want 0 or more"},
 		"no time to wait":                                  {good, append(lead, "--join-timeout", "0"), result.ExitUsage, "--join-timeout 0s: want more than 0"},
 		"no port to wait at":                               {good, append(lead, "--listen", "lead.test"), result.ExitUsage, `--listen "lead.test": want host:port`},
@@ -34,7 +34,7 @@ func TestInstanceFlags_usageErrors(t *testing.T) {
 		"a sweep of the work instances": {good, []string{"sweep", "steady", "--work-instances", "2", "--vary", "workers.processes=1,2"}, result.ExitUsage, "workers.processes cannot vary"},
 		"no role":                       {good, []string{"join", "a"}, result.ExitUsage, `--role "": want load or work`},
 		"a name that is none":           {good, []string{"join", "a", "--role", "work", "--name", "a b"}, result.ExitUsage, "want a name of letters"},
-		"a lead that is not there":      {good, []string{"join", closedAddress(t), "--role", "load", "--join-timeout", "10ms"}, result.ExitEnvironment, "there is no lead at 127.0.0.1:"},
+		"a lead that is not there":      {good, []string{"join", closedAddress(t), "--role", "load", "--join-timeout", "10ms"}, result.ExitEnvironment, "no lead found at 127.0.0.1:"},
 	} {
 		err := callIn(t, map[string]string{tokenVariable: row.token}, row.args...)
 		if exitCode(err) != row.code || !strings.Contains(err.Error(), row.want) {

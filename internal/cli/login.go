@@ -18,7 +18,8 @@ func (a *app) brokerLogin(f *serverFlags) (username, password, credentials strin
 	return username, password, credentials, nil
 }
 
-// loginIgnored reports whether the environment has a login that was dropped, and differs from the address's.
+// loginIgnored reports whether the environment has a login that was dropped, and differs from the
+// address's.
 func (a *app) loginIgnored(f *serverFlags, username, password string) bool {
 	inURI := userIn(f.uris)
 	if inURI == nil {

@@ -148,7 +148,8 @@ func (p *panel) drawBar() {
 	p.status.set(s.bar(time.Now(), widthOf(p.out)))
 }
 
-// interrupt erases the progress bar at the first Ctrl-C, since the second one ends the process without cleanup.
+// interrupt erases the progress bar at the first Ctrl-C, since the second one ends the process
+// without cleanup.
 func (p *panel) interrupt() {
 	p.interrupted, p.stopping = nil, true
 	if p.status != nil && p.step.Load() != nil {

@@ -205,7 +205,8 @@ func holdsOtherAnswer(dir string) bool {
 	return err == nil && answer.Command != "plan"
 }
 
-// printPlan saves and prints the answer. Without -o, a directory that cannot be written is only a warning.
+// printPlan saves and prints the answer. Without -o, a directory that cannot be written is only a
+// warning.
 func (a *app) printPlan(ctx context.Context, f *planFlags, made *planning) error {
 	page, saveErr := saveAnswer(ctx, made.dir, made.Plan)
 	if saveErr != nil && f.out == "" {

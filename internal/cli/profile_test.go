@@ -71,7 +71,7 @@ func TestProfileValidate_reportsAllProblemsOfAllFiles(t *testing.T) {
 		bad + `:2:31: load.sise: unknown key; did you mean "size"?`,
 		bad + `:3:14: thresholds.0: "mesages.lost" is not a path into result.json; did you mean "messages.lost"?`,
 		"stdin:1:1: load.rate: is required",
-		`"stedy" is neither a file nor a profile that comes with spillway; did you mean "steady"?`,
+		`"stedy" is neither a file nor a built-in profile; did you mean "steady"?`,
 	} {
 		if !strings.Contains(errs, want) {
 			t.Errorf("%q is not in\n%s", want, errs)

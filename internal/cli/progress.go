@@ -21,9 +21,10 @@ type progressStep struct {
 	started     time.Time
 }
 
-// progress reports the step that begins now, such as "run 2 of 9: 400 msg/s", after done of total steps; left is negative if unknown. A
-// terminal gets one progress bar, a pipe one line for each step. From the first call on, the state and the routine log lines of single runs are
-// not shown. It never blocks.
+// progress reports the step that begins now, such as "run 2 of 9: 400 msg/s", after done of total
+// steps; left is negative if unknown. A terminal gets one progress bar, a pipe one line for each
+// step. From the first call on, the state and the routine log lines of single runs are not shown.
+// It never blocks.
 func (p *panel) progress(step string, done, total int, left time.Duration) {
 	s := &progressStep{text: result.Plain(step), done: done, total: total, left: left, started: time.Now()}
 	p.step.Store(s)
@@ -40,7 +41,8 @@ func (p *panel) progress(step string, done, total int, left time.Duration) {
 // routine matches the log lines that healthy runs have.
 var routine = regexp.MustCompile(`^(provision: |service: |setup\.command: |traces: |drain: left out|backlog: (stopping|publishing|\d))`)
 
-// isNoise reports whether a log line of one run among several is routine, or was shown for an earlier run.
+// isNoise reports whether a log line of one run among several is routine, or was shown for an
+// earlier run.
 func (p *panel) isNoise(line string) bool {
 	if p.step.Load() == nil {
 		return false
@@ -98,8 +100,9 @@ func (s *progressStep) fraction(elapsed time.Duration) float64 {
 	return max(0, min(0.99, done/float64(s.total)))
 }
 
-// statusLine is the last line of a terminal, redrawn in place. Other output goes through above, and scrolls over it. A nil statusLine stands for
-// output that cannot be redrawn. It is safe for concurrent use.
+// statusLine is the last line of a terminal, redrawn in place. Other output goes through above, and
+// scrolls over it. A nil statusLine stands for output that cannot be redrawn. It is safe for
+// concurrent use.
 type statusLine struct {
 	terminal io.Writer
 	redact   func(string) string

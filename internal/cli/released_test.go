@@ -199,6 +199,9 @@ func findingLines(t *testing.T) (lines []string) {
 		t.Fatalf("no code to read: %v", errors.Join(err, partsErr))
 	}
 	for _, file := range files {
+		if strings.HasSuffix(file, "_test.go") { // a code that only a test names is not offered
+			continue
+		}
 		tree := must.Get(parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution))(t)
 		ast.Inspect(tree, func(n ast.Node) bool {
 			switch n := n.(type) {

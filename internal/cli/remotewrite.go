@@ -32,7 +32,8 @@ func (r *remoteWriteFlag) register(flags *pflag.FlagSet) {
 		"credentials come from $"+remoteWritePrefix+"USERNAME and _PASSWORD, or _TOKEN")
 }
 
-// open returns a client, or nil without the flag. It does not contact the receiver. Errors carry their exit code.
+// open returns a client, or nil without the flag. It does not contact the receiver. Errors carry
+// their exit code.
 func (r *remoteWriteFlag) open(ctx context.Context, getenv func(string) string) (*remotewrite.Client, error) {
 	if r.url == "" {
 		return nil, nil

@@ -34,8 +34,8 @@ func (rn *runner) resumed(dir string, forms ...*profile.Profile) *profile.Profil
 	return forms[0]
 }
 
-// matchEarlierBuiltIn gives the candidate of a gate the load of its baseline, if that was accepted when the
-// built-in profile had another load.
+// matchEarlierBuiltIn gives the candidate of a gate the load of its baseline, if that was accepted
+// when the built-in profile had another load.
 func (a *app) matchEarlierBuiltIn(both map[string]*profile.Profile) {
 	earlier := earlierBuiltIn(both[compare.B])
 	if earlier != nil && gate.OtherLoad(a.differences(both[compare.A], earlier)) == nil {

@@ -296,7 +296,8 @@ func newRunID(now time.Time) string {
 	return strings.ToLower(now.UTC().Format("20060102t150405")) + "-" + hex.EncodeToString(chance[:])
 }
 
-// profileCPU writes a CPU profile to a file until the returned function is called; without a file it does nothing.
+// profileCPU writes a CPU profile to a file until the returned function is called; without a file
+// it does nothing.
 func profileCPU(path string) (stop func(), err error) {
 	if path == "" {
 		return func() {}, nil

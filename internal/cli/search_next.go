@@ -16,8 +16,8 @@ import (
 	"spillway/internal/result"
 )
 
-// rerun is a command line that can be varied and printed. Flags from the environment are not part of it, since
-// they still apply to the next command.
+// rerun is a command line that can be varied and printed. Flags from the environment are not part
+// of it, since they still apply to the next command.
 type rerun struct {
 	profile string
 	flags   [][2]string // name and value, with secrets masked
@@ -123,7 +123,8 @@ func shellCommand(args ...string) string {
 	return line
 }
 
-// printResults prints where the runs and the page are, and the heading of the next commands. page may be "".
+// printResults prints where the runs and the page are, and the heading of the next commands. page
+// may be "".
 func printResults(w io.Writer, dir, page string) {
 	fmt.Fprintf(w, "\nResults: %s\n", result.Plain(dir))
 	if page != "" {

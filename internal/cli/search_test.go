@@ -68,7 +68,8 @@ func TestSearch_outageWaitsForServiceRetries(t *testing.T) {
 	source := must.Get(profiles.Resolve(exampleService))(t)
 	f := searchFlags{goal: forOutage, longest: 30 * time.Second}
 	all := must.Get((&app{files: load.Files{}, stderr: io.Discard}).searches(&f, source))(t)
-	// A message that failed for 10 s waits for 2 s and 10 s, and then for a minute, up to a fifth longer.
+	// A message that failed for 10 s waits for 2 s and 10 s, and then for a minute, up to a fifth
+	// longer.
 	if got, want := all[0].Try(10).Load.Duration, (5+10+2+72+5)*time.Second; got != want {
 		t.Errorf("load for %v, want %v", got, want)
 	}

@@ -24,18 +24,21 @@ type Bottleneck struct {
 	Name     string `json:"name"`
 	Evidence string `json:"evidence"` // full sentences with the measured numbers
 	Advice   string `json:"advice"`   // a sentence; "" if there is none
-	// Set is the advice as arguments of --set, such as workers.prefetch=20; empty if no profile key helps.
+	// Set is the advice as arguments of --set, such as workers.prefetch=20; empty if no profile key
+	// helps.
 	Set []string `json:"set"`
 	// Candidates are the names that fit the evidence, if the bottleneck is unclear.
 	Candidates []string `json:"candidates"`
 }
 
-// Named reports whether there is a bottleneck and it is known. It is false for nil, as in a result of an earlier release.
+// Named reports whether there is a bottleneck and it is known. It is false for nil, as in a result
+// of an earlier release.
 func (b *Bottleneck) Named() bool {
 	return b != nil && b.Name != BottleneckNone && b.Name != BottleneckUnclear
 }
 
-// Server reports whether the broker or the database server was saturated. Only such a run shows a server's limit.
+// Server reports whether the broker or the database server was saturated. Only such a run shows a
+// server's limit.
 func (b *Bottleneck) Server() bool {
 	return b != nil && (b.Name == BottleneckBroker || b.Name == BottleneckDatabase)
 }

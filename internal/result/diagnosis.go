@@ -5,8 +5,9 @@ import (
 	"strings"
 )
 
-// Codes of diagnoses: findings that name a defect of a user's service. A diagnosis is an error if the harm that it explains fails the run, else a
-// warning. It never decides the verdict. Its message has the form "what happened: cause; remedy".
+// Codes of diagnoses: findings that name a defect of a user's service. A diagnosis is an error if
+// the harm that it explains fails the run, else a warning. It never decides the verdict. Its
+// message has the form "what happened: cause; remedy".
 const (
 	CodeAutoAck                   = "auto-ack"
 	CodeAckedWithoutEffect        = "acked-without-effect"

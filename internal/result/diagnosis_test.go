@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestSentenceNamesTheDiagnosis(t *testing.T) {
+func TestSentence_namesDiagnosis(t *testing.T) {
 	t.Parallel()
 	const accounted = "every one of 16,000 messages is accounted for"
 	queued := Finding{Error, CodeExpectation, "queued_at_end is 3, expected at most 0"}
@@ -34,7 +34,7 @@ func TestSentenceNamesTheDiagnosis(t *testing.T) {
 	}
 }
 
-func TestSentenceCountsValidMessagesParkedAfterAFault(t *testing.T) {
+func TestSentence_countsValidMessagesParkedAfterFault(t *testing.T) {
 	t.Parallel()
 	r, valid := sample(), int64(1)
 	r.Messages.ParkedValid = &valid

@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 )
 
-func TestMeasuresHaveValidPaths(t *testing.T) {
+func TestMeasures_haveValidPaths(t *testing.T) {
 	t.Parallel()
 	for _, m := range Measures() {
 		if err := CheckPath(m.Path); err != nil {
@@ -18,7 +18,7 @@ func TestMeasuresHaveValidPaths(t *testing.T) {
 	}
 }
 
-func TestSummaryFooterFitsTerminal(t *testing.T) {
+func TestFooter_fitsTerminal(t *testing.T) {
 	t.Parallel()
 	r := &Result{
 		Verdict: Fail, Dir: "results/run", Files: []string{FileReport},
@@ -55,7 +55,7 @@ Report: results/run/report.html
 	}
 }
 
-func TestStormSizeOfAStoredResult(t *testing.T) {
+func TestMeasures_stormSizeOfStoredResult(t *testing.T) {
 	t.Parallel()
 	for storm, want := range map[string]string{
 		`{"peak_returns_per_second": 813}`:                         "813 returns/s", // of an earlier release

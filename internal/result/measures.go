@@ -78,7 +78,8 @@ type Rates struct {
 	Settled   *float64 `json:"settled_per_second"` // only for a service whose effects are not checked
 }
 
-// Latencies are the distributions of a run, in seconds, without the warm-up. One without samples is null.
+// Latencies are the distributions of a run, in seconds, without the warm-up. One without samples is
+// null.
 type Latencies struct {
 	Confirm               *Latency `json:"confirm"`                // confirm seen - sent
 	Acceptance            *Latency `json:"acceptance"`             // confirm seen - scheduled

@@ -9,7 +9,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestCountsThatWereNotMeasuredAreNull(t *testing.T) {
+func TestResult_unmeasuredCountsAreNull(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	must.Do(t, Write(dir, &Result{Messages: Messages{Offered: 7}, NotMeasured: []string{"messages.delivered"}}))

@@ -9,10 +9,12 @@ import (
 // maxQueuesNamed limits the number of queues named in one sentence.
 const maxQueuesNamed = 3
 
-// WhereParked names the queues of the parked messages: "8 in orders.error". It is "" if they are not known.
+// WhereParked names the queues of the parked messages: "8 in orders.error". It is "" if they are
+// not known.
 func (m *Messages) WhereParked() string { return m.where(true) }
 
-// WhereQueued names the work and retry queues that hold messages: "544 in delayed (retry), 57 in orders (work)". It is "" if they are not known.
+// WhereQueued names the work and retry queues that hold messages: "544 in delayed (retry), 57 in
+// orders (work)". It is "" if they are not known.
 func (m *Messages) WhereQueued() string { return m.where(false) }
 
 func (m *Messages) where(parked bool) string {

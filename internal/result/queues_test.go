@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestSummaryNamesTheQueues(t *testing.T) {
+func TestSummary_namesQueues(t *testing.T) {
 	t.Parallel()
 	r := sample()
 	r.Messages.Queues = []QueueAtEnd{

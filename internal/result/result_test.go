@@ -17,7 +17,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestAResultIsWrittenAsCommitted(t *testing.T) {
+func TestWrite_matchesGolden(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	must.Do(t, Write(dir, sample()))
@@ -28,7 +28,7 @@ func TestAResultIsWrittenAsCommitted(t *testing.T) {
 	}
 }
 
-func TestAResultReadsBackEqual(t *testing.T) {
+func TestRead_roundTrip(t *testing.T) {
 	t.Parallel()
 	dir, want := t.TempDir(), sample()
 	must.Do(t, Write(dir, want))
@@ -47,7 +47,7 @@ func compact(t *testing.T, data json.RawMessage) json.RawMessage {
 	return b.Bytes()
 }
 
-func TestAnEmptyResultHasListsAndMapsAndNullMeasures(t *testing.T) {
+func TestWrite_emptyResult(t *testing.T) {
 	t.Parallel()
 	var text bytes.Buffer
 	must.Do(t, encode(&text, &Result{}))
@@ -59,7 +59,7 @@ func TestAnEmptyResultHasListsAndMapsAndNullMeasures(t *testing.T) {
 	}
 }
 
-func TestWhatIsNotFiniteIsNeverWritten(t *testing.T) {
+func TestWrite_rejectsNonFiniteNumbers(t *testing.T) {
 	t.Parallel()
 	nan, inf := math.NaN(), math.Inf(1)
 	r := &Result{Rates: Rates{Applied: &nan}, RetryStorm: Storm{DebtMax: &inf}}
@@ -77,7 +77,7 @@ func TestWhatIsNotFiniteIsNeverWritten(t *testing.T) {
 	}
 }
 
-func TestAnotherVersionIsRefused(t *testing.T) {
+func TestRead_rejectsOtherSchema(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ text, want string }{
 		"a later version":         {`{"schema":"spillway.result/2","run":7}`, `its schema is "spillway.result/2", want "spillway.result/1"`},
@@ -99,7 +99,7 @@ func TestAnotherVersionIsRefused(t *testing.T) {
 	}
 }
 
-func TestKeysOfALaterBuildAreIgnored(t *testing.T) {
+func TestRead_ignoresUnknownKeys(t *testing.T) {
 	t.Parallel()
 	r, err := decode(strings.NewReader(`{"schema":"spillway.result/1","new":1,"messages":{"offered":5,"newer":2}}`))
 	if err != nil || r.Messages.Offered != 5 {
@@ -107,14 +107,14 @@ func TestKeysOfALaterBuildAreIgnored(t *testing.T) {
 	}
 }
 
-func TestWriteFailsWhereItCannotWrite(t *testing.T) {
+func TestWrite_returnsWriteError(t *testing.T) {
 	t.Parallel()
 	if err := Write(filepath.Join(t.TempDir(), "none"), sample()); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("got %v, want a missing folder", err)
 	}
 }
 
-func TestLookupFindsNumbersByPath(t *testing.T) {
+func TestLookup_findsNumbersByPath(t *testing.T) {
 	t.Parallel()
 	r := sample()
 	for path, want := range map[string]float64{
@@ -143,7 +143,7 @@ func TestLookupFindsNumbersByPath(t *testing.T) {
 	}
 }
 
-func TestLookupTellsNoSamplesFromNoPath(t *testing.T) {
+func TestLookup_distinguishesNoSamplesFromInvalidPath(t *testing.T) {
 	t.Parallel()
 	r := sample()
 	for _, path := range []string{"latency_seconds.relay_lag.p99", "oldest_age_seconds.parking.max", "oldest_age_seconds.tiers.9s.max",
@@ -167,7 +167,7 @@ func TestLookupTellsNoSamplesFromNoPath(t *testing.T) {
 	}
 }
 
-func TestEvaluateNeverPassesWithoutSamples(t *testing.T) {
+func TestEvaluate_failsWithoutSamples(t *testing.T) {
 	t.Parallel()
 	var thresholds []profile.Threshold
 	for _, text := range []string{"latency_seconds.confirm.p99<50ms", "messages.parked==3", "latency_seconds.relay_lag.p99<1h", "messages.lots>=0", "messages.parked_by_reason.bad-json==0",
@@ -190,7 +190,7 @@ func TestEvaluateNeverPassesWithoutSamples(t *testing.T) {
 	}
 }
 
-func TestAThresholdOnNoPathIsAProblemOfTheProfile(t *testing.T) {
+func TestCheckThresholds_reportsInvalidPath(t *testing.T) {
 	t.Parallel()
 	text := "name: a\nload: {rate: 1, duration: 1s}\nthresholds:\n  - messages.lost==0\n  - mesages.lost==0\n  - verdict==1\n  - verdict==pass\n  - retry_storm.outcome==cured\n  - retry_storm.outcome==stable\n"
 	_, err := profile.Parse(profile.Source{Name: "p.yaml", Data: []byte(text)}, nil, CheckThresholds)
@@ -245,7 +245,7 @@ func sampleStorm() *Storm {
 		DebtMax: Number(5210), RecoverySeconds: Number(6.25), Outcome: StormRecovered}
 }
 
-func TestAResultKeepsNothingOfTheTextThatTheNextIsReadInto(t *testing.T) {
+func TestRead_doesNotAliasBuffer(t *testing.T) {
 	t.Parallel()
 	read := func(name string) *Result {
 		return must.Get(decode(strings.NewReader(`{"schema":"spillway.result/1","run":{"name":"` + name + `"},"profile":{"name":"` + name + `"}}`)))(t)

@@ -27,7 +27,7 @@ func seriesOf(t *testing.T, rows ...Row) string {
 	})
 }
 
-func TestTheSeriesHasAFixedHeaderAndEmptyCellsForTheUnknown(t *testing.T) {
+func TestSeriesWriter_fixedHeaderAndEmptyUnknowns(t *testing.T) {
 	t.Parallel()
 	golden.Equal(t, "series.csv", seriesOf(t,
 		Row{Elapsed: 1, Phase: "warm-up", Offered: 400, Sent: 401, Confirmed: 399, Applied: Number(0), BreakerState: "closed", Ready: Number(0), OldestWork: Number(0.0123456)},
@@ -41,14 +41,14 @@ var errFull = errors.New("full")
 
 func (fullDisk) Write([]byte) (int, error) { return 0, errFull }
 
-func TestASeriesThatCannotBeWrittenSaysSo(t *testing.T) {
+func TestSeriesWriter_returnsWriteError(t *testing.T) {
 	t.Parallel()
 	if _, err := NewSeriesWriter(fullDisk{}); !errors.Is(err, errFull) {
 		t.Errorf("got %v, want the writer's error", err)
 	}
 }
 
-func TestASeriesReadsBackAsItWasWritten(t *testing.T) {
+func TestReadSeries_roundTrip(t *testing.T) {
 	t.Parallel()
 	text := seriesOf(t, Row{Elapsed: 1, Phase: "warm-up", Offered: 400, Ready: Number(7)}, Row{Elapsed: 2.1, Phase: "load", Offered: 399, Fault: "postgres.stop"})
 	s, err := decodeSeries(strings.NewReader(text + "3,lo")) // a run that died in the middle of a line
@@ -63,7 +63,7 @@ func TestASeriesReadsBackAsItWasWritten(t *testing.T) {
 }
 
 // Text follows numbers if a fault starts late, or in a column of a later build.
-func TestWordsAfterNumbersMakeAColumnOfWords(t *testing.T) {
+func TestReadSeries_textAfterNumbersMakesTextColumn(t *testing.T) {
 	t.Parallel()
 	s, err := decodeSeries(strings.NewReader("elapsed_seconds,state\n1,\n2,7.5\n3,on\n4,on\n5,1\n"))
 	if err != nil || s.Numbers["state"] != nil || !slices.Equal(s.Words["state"], []string{"", "7.5", "on", "on", "1"}) {
@@ -71,7 +71,7 @@ func TestWordsAfterNumbersMakeAColumnOfWords(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoSeriesIsRefused(t *testing.T) {
+func TestReadSeries_rejectsInvalidFile(t *testing.T) {
 	t.Parallel()
 	for name, text := range map[string]string{
 		"an empty file":                 "",
@@ -102,7 +102,7 @@ func FuzzSeries(f *testing.F) {
 	})
 }
 
-func TestSeriesInOtherEncodings(t *testing.T) {
+func TestReadSeries_otherEncodings(t *testing.T) {
 	t.Parallel()
 	const text = "elapsed_seconds,applied\r\n1,5\r\n"
 	for name, saved := range map[string]string{
@@ -116,7 +116,7 @@ func TestSeriesInOtherEncodings(t *testing.T) {
 	}
 }
 
-func TestASeriesSavedByASpreadsheetIsRefusedWithTheCause(t *testing.T) {
+func TestReadSeries_explainsSpreadsheetDamage(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
 		"elapsed_seconds;applied\n1,5;7\n":       "separated by ';'",
@@ -128,7 +128,7 @@ func TestASeriesSavedByASpreadsheetIsRefusedWithTheCause(t *testing.T) {
 	}
 }
 
-func TestSeriesLimits(t *testing.T) {
+func TestReadSeries_limits(t *testing.T) {
 	t.Parallel()
 	table := textfile.NewTable(strings.NewReader(strings.Repeat("1\n", 11)))
 	if _, err := seriesColumns(table, []string{ElapsedColumn}, 10); !errors.Is(err, errSeriesSize) {

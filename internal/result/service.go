@@ -29,7 +29,8 @@ type ServiceConsumer struct {
 	Released   int64  `json:"released"` // unacked when their channel closed
 }
 
-// ServicePublishes counts what a service published to one route with the id of one of the run's messages: retries, parked copies and events.
+// ServicePublishes counts what a service published to one route with the id of one of the run's
+// messages: retries, parked copies and events.
 type ServicePublishes struct {
 	Exchange   string `json:"exchange"`
 	RoutingKey string `json:"routing_key"`

@@ -1,7 +1,8 @@
 package result
 
-// Stages splits the time from due to done. Each stage is a mean in seconds over the same messages: those of the measured load that took effect.
-// The stages that are not null add up to Total. A stage that cannot be seen is null, and its time is part of Unseen.
+// Stages splits the time from due to done. Each stage is a mean in seconds over the same messages:
+// those of the measured load that took effect. The stages that are not null add up to Total. A
+// stage that cannot be seen is null, and its time is part of Unseen.
 type Stages struct {
 	Messages int64    `json:"messages"`
 	Total    *float64 `json:"total"`
@@ -72,7 +73,8 @@ type Utilization struct {
 	ReadyMean *float64 `json:"ready_mean"` // messages in the work queue that no consumer held
 
 	DatabaseRoundTripSeconds *float64 `json:"database_round_trip_seconds"` // median of a statement that does no work
-	// DatabaseWaits are the sampled states of the handlers' sessions in pg_stat_activity, largest first; null if they could not be read.
+	// DatabaseWaits are the sampled states of the handlers' sessions in pg_stat_activity, largest
+	// first; null if they could not be read.
 	DatabaseWaits []DatabaseWait `json:"database_waits" result:"nullable"`
 	// Unknown gives the reasons for unexpected nulls, such as a missing privilege.
 	Unknown []string `json:"unknown"`

@@ -37,7 +37,8 @@ func (s *summary) footer() {
 	}
 }
 
-// bottleneckLines wraps a bottleneck into at most maxLines, 3 or more. If it is too long, the evidence is cut before the advice.
+// bottleneckLines wraps a bottleneck into at most maxLines, 3 or more. If it is too long, the
+// evidence is cut before the advice.
 func bottleneckLines(b *Bottleneck, maxLines int) []string {
 	lines := Wrap(Plain(b.String()), footerWidth, maxLines+1)
 	if len(lines) <= maxLines {

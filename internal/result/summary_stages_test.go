@@ -15,7 +15,7 @@ func summaryText(t *testing.T, r *Result) string {
 	return out.String()
 }
 
-func TestSummaryShowsStagesAndUtilization(t *testing.T) {
+func TestSummary_showsStagesAndUtilization(t *testing.T) {
 	t.Parallel()
 	got := summaryText(t, &Result{
 		Stages: &Stages{Total: new(2.0), BeforePublish: new(0.001), Ready: new(1.5), Unseen: new(0.499)},
@@ -40,7 +40,7 @@ Utilization under load
 	}
 }
 
-func TestFooterKeepsVerdictBottleneckAndAdviceOnScreen(t *testing.T) {
+func TestFooter_keepsVerdictBottleneckAndAdviceOnScreen(t *testing.T) {
 	t.Parallel()
 	for _, words := range []int{1, 500} {
 		long := strings.Repeat("is long ", words)

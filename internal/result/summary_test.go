@@ -17,14 +17,14 @@ func summaryOf(t *testing.T, r *Result) string {
 	return golden.Written(t, func(w io.Writer) error { return Summary(w, r) })
 }
 
-func TestTheSummaryOfAPassedOutage(t *testing.T) {
+func TestSummary_passedOutage(t *testing.T) {
 	t.Parallel()
 	r := sample()
 	r.Dir, r.Files = "results/20260301-120000-outage", []string{FileResult, FileProfile, FileSeries}
 	golden.Equal(t, "summary-pass.txt", summaryOf(t, r))
 }
 
-func TestTheSummaryOfABrokenGuarantee(t *testing.T) {
+func TestSummary_brokenGuarantee(t *testing.T) {
 	t.Parallel()
 	r := sample()
 	r.Verdict, r.Messages.Lost, r.Messages.DuplicateEffects, r.Faults, r.RetryStorm = Fail, 3, 1200, nil, Storm{}
@@ -33,7 +33,7 @@ func TestTheSummaryOfABrokenGuarantee(t *testing.T) {
 	golden.Equal(t, "summary-fail.txt", summaryOf(t, r))
 }
 
-func TestOthersAreNamedWhenTheyKeptTheMachineBusy(t *testing.T) {
+func TestSummary_namesOtherProcessesOnBusyHost(t *testing.T) {
 	t.Parallel()
 	r := sample()
 	r.Verdict, r.Findings = Invalid, []Finding{{Error, "publisher-slow", "messages were late"}}
@@ -45,7 +45,7 @@ func TestOthersAreNamedWhenTheyKeptTheMachineBusy(t *testing.T) {
 	}
 }
 
-func TestAStarvedRunSaysWhatHoldsBeforeWhatDoesNot(t *testing.T) {
+func TestSummary_starvedRunStatesValidFactsFirst(t *testing.T) {
 	t.Parallel()
 	starved := Finding{Error, "threads-waited", "this process's threads waited"}
 	for name, tt := range map[string]struct {
@@ -70,7 +70,7 @@ func TestAStarvedRunSaysWhatHoldsBeforeWhatDoesNot(t *testing.T) {
 	}
 }
 
-func TestTheSummarySaysHowManyInstancesTookPart(t *testing.T) {
+func TestSummary_countsInstances(t *testing.T) {
 	t.Parallel()
 	load, work := Instance{Role: "load"}, Instance{Role: "work"}
 	for want, instances := range map[string][]Instance{
@@ -87,12 +87,12 @@ func TestTheSummarySaysHowManyInstancesTookPart(t *testing.T) {
 	}
 }
 
-func TestTheSummaryOfARunThatMeasuredNothing(t *testing.T) {
+func TestSummary_emptyRun(t *testing.T) {
 	t.Parallel()
 	golden.Equal(t, "summary-empty.txt", summaryOf(t, &Result{Verdict: Invalid}))
 }
 
-func TestTheSummaryOfAMissedThresholdInTwoFaults(t *testing.T) {
+func TestSummary_missedThresholdWithTwoFaults(t *testing.T) {
 	t.Parallel()
 	r := sample()
 	r.Verdict, r.Thresholds[0] = Fail, ThresholdOutcome{"latency_seconds.confirm.p99<5ms", Number(0.0123), false, ""}
@@ -101,7 +101,7 @@ func TestTheSummaryOfAMissedThresholdInTwoFaults(t *testing.T) {
 	golden.Equal(t, "summary-missed.txt", summaryOf(t, r))
 }
 
-func TestWhatNobodyHasCheckedIsNotSaidToBeAccountedFor(t *testing.T) {
+func TestSummary_uncheckedMessagesAreNotAccountedFor(t *testing.T) {
 	t.Parallel()
 	r := sample()
 	r.Messages = Messages{Offered: 16000, Confirmed: 16000, Settled: 15900, Parked: 100}
@@ -124,7 +124,7 @@ func TestWhatNobodyHasCheckedIsNotSaidToBeAccountedFor(t *testing.T) {
 	}
 }
 
-func TestParkingsAndParkedMessagesAreToldApart(t *testing.T) {
+func TestSummary_distinguishesParkingsFromParkedMessages(t *testing.T) {
 	t.Parallel()
 	r := sample()
 	r.Messages.Parked, r.Messages.ParkedByReason = 96, map[string]int64{"attempts-exhausted": 100, "permanent": 2}
@@ -133,14 +133,14 @@ func TestParkingsAndParkedMessagesAreToldApart(t *testing.T) {
 	}
 }
 
-func TestAForgottenVerdictIsNoPass(t *testing.T) {
+func TestSummary_missingVerdictIsNoPass(t *testing.T) {
 	t.Parallel()
 	if got := summaryOf(t, &Result{}); !strings.HasPrefix(got, "NO VERDICT") {
 		t.Errorf("got %q", got[:20])
 	}
 }
 
-func TestTextFromOutsideCannotDrawOnTheTerminal(t *testing.T) {
+func TestSummary_escapesUntrustedText(t *testing.T) {
 	t.Parallel()
 	const evil = "a\x1b[2J\u202eb\nPASS\x9b"
 	r := sample()
@@ -166,7 +166,7 @@ func TestTextFromOutsideCannotDrawOnTheTerminal(t *testing.T) {
 	}
 }
 
-func TestSummaryNamesOneTraceOfEachKind(t *testing.T) {
+func TestSummary_namesOneTraceOfEachKind(t *testing.T) {
 	t.Parallel()
 	text := summaryOf(t, &Result{Traces: &Traces{Messages: []TracedMessage{
 		{Why: "lost", Seq: 3, TraceID: "aa"}, {Why: "slowest", Seq: 4, TraceID: "bb", Seconds: Number(6.6)}, {Why: "slowest", Seq: 5, TraceID: "cc", Seconds: Number(6.5)},
@@ -177,14 +177,14 @@ func TestSummaryNamesOneTraceOfEachKind(t *testing.T) {
 	}
 }
 
-func TestSummaryReturnsTheWritersError(t *testing.T) {
+func TestSummary_returnsWriteError(t *testing.T) {
 	t.Parallel()
 	if err := Summary(fullDisk{}, sample()); !errors.Is(err, errFull) {
 		t.Errorf("got %v, want the writer's error", err)
 	}
 }
 
-func TestNumbersAreWrittenForPeople(t *testing.T) {
+func TestNumberFormats(t *testing.T) {
 	t.Parallel()
 	for n, want := range map[int64]string{0: "0", 999: "999", 1000: "1,000", 1234567: "1,234,567", -1000: "-1,000", math.MinInt64: "-9,223,372,036,854,775,808"} {
 		if got := countText(n); got != want {
@@ -204,7 +204,7 @@ func TestNumbersAreWrittenForPeople(t *testing.T) {
 	}
 }
 
-func TestSentenceGivesTheReasonAndTheNumberParked(t *testing.T) {
+func TestSentence_givesReasonAndParkedCount(t *testing.T) {
 	t.Parallel()
 	const accounted = "every one of 16,000 messages is accounted for; 2 parked"
 	for want, change := range map[string]func(r *Result){
@@ -229,7 +229,7 @@ func TestSentenceGivesTheReasonAndTheNumberParked(t *testing.T) {
 	}
 }
 
-func TestReadMasksSecretsThatAnEarlierVersionStored(t *testing.T) {
+func TestRead_masksStoredSecrets(t *testing.T) {
 	t.Parallel()
 	r, dir := sample(), t.TempDir()
 	const address = "mysql://app:hunter2@db"

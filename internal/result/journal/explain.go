@@ -58,7 +58,8 @@ func Command(dir string) string {
 	return "spillway explain " + profile.ShellWord(dir)
 }
 
-// Summarise returns the summary of a run. It is empty for a run without problems, which has no timelines.
+// Summarise returns the summary of a run. It is empty for a run without problems, which has no
+// timelines.
 func Summarise(res *result.Result) (*Summary, error) {
 	s, err := ReadSummary(res)
 	if !errors.Is(err, fs.ErrNotExist) {
@@ -105,7 +106,8 @@ func problemsOf(m *result.Messages) string {
 	return strings.Join(problems, ", ")
 }
 
-// Explain explains the message that text names: a business key, an id, a sequence number, or a unique prefix of the id of a listed message.
+// Explain explains the message that text names: a business key, an id, a sequence number, or a
+// unique prefix of the id of a listed message.
 func Explain(res *result.Result, text string) (*Explanation, error) {
 	keys := keyTemplateOf(res)
 	q, err := parseQuery(res.Run.ID, keys, text)
@@ -139,12 +141,14 @@ func Explain(res *result.Result, text string) (*Explanation, error) {
 	return e, nil
 }
 
-// hasGaps reports whether sequence numbers can exceed the number of messages: instances without a schedule each take their own blocks.
+// hasGaps reports whether sequence numbers can exceed the number of messages: instances without a
+// schedule each take their own blocks.
 func hasGaps(res *result.Result) bool {
 	return res.Run.LoadMode == "closed" && len(res.Run.Instances) > 1
 }
 
-// IDSuffix returns the second half of a message's id, which does not depend on its due time and is unique in the run.
+// IDSuffix returns the second half of a message's id, which does not depend on its due time and is
+// unique in the run.
 func IDSuffix(run string, seq int64) string {
 	const length = len("8000-000000000000")
 	id := envelope.Identity{Run: run, Seq: seq}.UUID(time.Time{}).String()
@@ -163,7 +167,8 @@ var (
 	idWithoutTime  = regexp.MustCompile(`^\*[0-9a-f]{16}$`)
 )
 
-// parseQuery accepts ids as logs and databases print them: in upper case, without dashes, in quotes or braces.
+// parseQuery accepts ids as logs and databases print them: in upper case, without dashes, in quotes
+// or braces.
 func parseQuery(run string, keys KeyTemplate, text string) (query, error) {
 	if seq := keys.sequence(run, text); seq != envelope.NoSeq {
 		return query{seq: seq}, nil

@@ -1,8 +1,9 @@
-// Package journal reads and writes the files that list a run's lost, duplicated, stuck and parked messages, and explains them. Package recorder
-// produces their content.
+// Package journal reads and writes the files that list a run's lost, duplicated, stuck and parked
+// messages, and explains them. Package recorder produces their content.
 //
-// timelines.jsonl holds a Summary on its first line, then one Message per line. messages.csv lists the same messages for spreadsheets and scripts;
-// it is never read back. Times are seconds on the run's clock, as in result.json. All text in the files is untrusted.
+// timelines.jsonl holds a Summary on its first line, then one Message per line. messages.csv lists
+// the same messages for spreadsheets and scripts; it is never read back. Times are seconds on the
+// run's clock, as in result.json. All text in the files is untrusted.
 package journal
 
 import (
@@ -91,7 +92,8 @@ type Message struct {
 	Events           []Event  `json:"events"`
 }
 
-// UnknownTime replaces the first half of an id, which encodes the due time. The second half is unique in a run.
+// UnknownTime replaces the first half of an id, which encodes the due time. The second half is
+// unique in a run.
 const UnknownTime = "*"
 
 // Event is one entry of a timeline.
@@ -107,7 +109,8 @@ const Omitted = "omitted"
 // String returns the event without its time.
 func (e Event) String() string { return strings.TrimSpace(e.Name + " " + e.Detail) }
 
-// ActiveFaults returns the kinds of the faults that were active at any time from start to end, each once.
+// ActiveFaults returns the kinds of the faults that were active at any time from start to end, each
+// once.
 func ActiveFaults(faults []result.Fault, start, end float64) []string {
 	kinds := []string{}
 	for _, f := range faults {
@@ -118,7 +121,8 @@ func ActiveFaults(faults []result.Fault, start, end float64) []string {
 	return kinds
 }
 
-// Sentence says when the messages were due, without a full stop: "585 of 585 lost messages were due during postgres.stop, from 8.46 s to 14.3 s".
+// Sentence says when the messages were due, without a full stop: "585 of 585 lost messages were due
+// during postgres.stop, from 8.46 s to 14.3 s".
 func (p *Problem) Sentence() string {
 	sentence, bound := p.dueSentence(), ""
 	if p.Listed < p.Count {

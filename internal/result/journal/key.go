@@ -58,7 +58,8 @@ func (t KeyTemplate) withoutID(run string, seq int64) string {
 	return t.Format(run, seq, "")
 }
 
-// indexWord returns the offset of a word in a line, or -1. A part of a time, date, address or decimal number is not a word.
+// indexWord returns the offset of a word in a line, or -1. A part of a time, date, address or
+// decimal number is not a word.
 func indexWord(line, word []byte) int {
 	for from := 0; len(word) > 0; {
 		i := bytes.Index(line[from:], word)

@@ -7,7 +7,7 @@ import (
 	"spillway/internal/envelope"
 )
 
-func TestAFormattedKeyIsThatOfTheDoneQuery(t *testing.T) {
+func TestKeyTemplate_matchesDoneQuery(t *testing.T) {
 	t.Parallel()
 	id := envelope.Identity{Run: "run", Seq: 42}.MessageID(time.Now())
 	for _, template := range []KeyTemplate{"{{seq}}", "order-{{ order }}", "{{run}}{{seq}}", "{{run}}/{{id}}"} {

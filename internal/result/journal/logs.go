@@ -47,7 +47,8 @@ func ServiceLogs(dir string) []string {
 	return names
 }
 
-// searchLogs searches for a part of an id, in lower and upper case, with and without dashes, and for a key as a whole word. It returns nil if there are no logs.
+// searchLogs searches for a part of an id, in lower and upper case, with and without dashes, and
+// for a key as a whole word. It returns nil if there are no logs.
 func searchLogs(dir, id, key string) *Log {
 	names := ServiceLogs(dir)
 	if len(names) == 0 {

@@ -20,7 +20,8 @@ const (
 
 var errRecordSize = fmt.Errorf("larger than %d MiB", maxRecordSize>>20)
 
-// reader decodes the records of timelines.jsonl, also after a tool has changed its encoding or indented it.
+// reader decodes the records of timelines.jsonl, also after a tool has changed its encoding or
+// indented it.
 type reader struct {
 	path    string
 	file    *os.File

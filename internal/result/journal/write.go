@@ -22,7 +22,8 @@ const MessagesHeader = "id,problem,seq,due,due_seconds,confirmed_seconds,last_se
 // timeLayout is RFC 3339 with milliseconds.
 const timeLayout = "2006-01-02T15:04:05.000Z07:00"
 
-// resultReserve is the disk space, in bytes, that Write leaves for the result and the report, which are written later.
+// resultReserve is the disk space, in bytes, that Write leaves for the result and the report, which
+// are written later.
 const resultReserve = 4 << 20
 
 // Write writes both files to dir. It iterates over messages twice. A partially written file is
@@ -104,8 +105,8 @@ func secondsCell(seconds *float64) string {
 	return strconv.FormatFloat(*seconds, 'f', 6, 64)
 }
 
-// textCell keeps a spreadsheet from evaluating untrusted text as a formula (OWASP, CSV Injection). Semicolons are replaced, because a spreadsheet
-// that splits at them would start a new cell there.
+// textCell keeps a spreadsheet from evaluating untrusted text as a formula (OWASP, CSV Injection).
+// Semicolons are replaced, because a spreadsheet that splits at them would start a new cell there.
 func textCell(text string) string {
 	text = strings.ReplaceAll(result.Plain(text), ";", ",")
 	if trimmed := strings.TrimSpace(text); trimmed != "" && strings.ContainsRune("=+-@", rune(trimmed[0])) {

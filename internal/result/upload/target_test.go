@@ -9,7 +9,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestAddressesThatTakeNothingAreRefused(t *testing.T) {
+func TestParse_rejectsInvalidURLs(t *testing.T) {
 	t.Parallel()
 	const s3 = "https://b.s3.test/o?X-Amz-Algorithm=AWS4-HMAC-SHA256"
 	for text, want := range map[string]error{
@@ -29,7 +29,7 @@ func TestAddressesThatTakeNothingAreRefused(t *testing.T) {
 	}
 }
 
-func TestAnAddressSaysUntilWhenItCanBeUsed(t *testing.T) {
+func TestParse_readsExpiry(t *testing.T) {
 	t.Parallel()
 	end := time.Date(2030, 1, 1, 1, 0, 0, 0, time.UTC)
 	for text, want := range map[string]time.Time{

@@ -24,7 +24,8 @@ import (
 
 func TestMain(m *testing.M) { leaktest.Main(m) }
 
-// signed is a query as S3 has it. The object's name is beside it, with a character that must stay as it is written.
+// signed is a query as S3 has it. The object's name is beside it, with a character that must stay
+// as it is written.
 const signed = "/runs%2F1.tar.gz?X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Credential=ID%2F20300101&X-Amz-Date=20300101T000000Z&X-Amz-Expires=60" +
 	"&X-Amz-SignedHeaders=host&X-Amz-Signature=secret"
 
@@ -93,7 +94,7 @@ func unpack(t *testing.T, archive []byte) map[string]string {
 	}
 }
 
-func TestTheStorageHasTheFolderAsOneArchive(t *testing.T) {
+func TestSend_uploadsDirectoryAsArchive(t *testing.T) {
 	t.Parallel()
 	var s *storage
 	s = newStorage(t, func(w http.ResponseWriter, r *http.Request, try int64) { s.take(w, r, try) })
@@ -111,7 +112,7 @@ func TestTheStorageHasTheFolderAsOneArchive(t *testing.T) {
 	}
 }
 
-func TestABusyStorageIsAskedAgain(t *testing.T) {
+func TestSend_retriesBusyStorage(t *testing.T) {
 	t.Parallel()
 	var s *storage
 	s = newStorage(t, func(w http.ResponseWriter, r *http.Request, try int64) {
@@ -131,7 +132,7 @@ func TestABusyStorageIsAskedAgain(t *testing.T) {
 	}
 }
 
-func TestARefusalSaysWhyAndNothingOfTheAddress(t *testing.T) {
+func TestSend_errorHasReasonButNoURL(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		status int
@@ -161,7 +162,7 @@ func TestARefusalSaysWhyAndNothingOfTheAddress(t *testing.T) {
 	}
 }
 
-func TestAStorageThatIsNotThereIsNamedByItsHostAlone(t *testing.T) {
+func TestSend_unreachableErrorNamesOnlyHost(t *testing.T) {
 	t.Parallel()
 	s := newStorage(t, nil)
 	to := s.target(t)
@@ -171,7 +172,7 @@ func TestAStorageThatIsNotThereIsNamedByItsHostAlone(t *testing.T) {
 	}
 }
 
-func TestACallThatEndsEndsTheUpload(t *testing.T) {
+func TestSend_stopsOnCancel(t *testing.T) {
 	t.Parallel()
 	ctx, end := context.WithCancelCause(t.Context())
 	stopped := errors.New("stopped")

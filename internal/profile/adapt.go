@@ -8,10 +8,12 @@ import (
 	"time"
 )
 
-// ParseAdapted is Parse for a built-in profile, which is written for RabbitMQ. On another broker it first changes the delays, windows and faults that
-// the broker cannot have, and lists each change in Profile.Adapted. It never changes a key that one of sets names, so Parse may still refuse that.
+// ParseAdapted is like Parse, but for a built-in profile, which is written for RabbitMQ. On another
+// broker it first changes the delays, windows and faults that the broker does not support, and
+// lists each change in Profile.Adapted. It never changes a key that sets overrides, so validation
+// may still reject that key.
 func ParseAdapted(source Source, sets []Set, checks ...Check) (*Profile, error) {
-	a := &adapter{source: source, user: sets}
+	a := &adapter{source: source, userSets: sets}
 	if a.decode() {
 		for _, step := range adaptations[a.Broker] {
 			step(a)
@@ -20,30 +22,30 @@ func ParseAdapted(source Source, sets []Set, checks ...Check) (*Profile, error) 
 	return Parse(source, slices.Concat(sets, a.sets), checks...)
 }
 
-// adaptations lists the steps for each broker. A step sees the changes of the steps before it.
+// adaptations lists the steps for each broker. Each step sees the changes of the earlier ones.
 var adaptations = map[string][]func(*adapter){
-	BrokerJetStream: {killForClose, shortenLease},
+	BrokerJetStream: {replaceCloseWithKill, shortenLease},
 	BrokerKafka:     {spaceKills, fitKafkaEvidence},
-	BrokerSQS:       {killForClose, shortenLease, fitHandlerTimeout, wholeSecondDelays, wholeSecondSweeps},
+	BrokerSQS:       {replaceCloseWithKill, shortenLease, fitHandlerTimeout, wholeSecondDelays, wholeSecondSweeps},
 }
 
 // adapter holds a profile while it is adapted. The profile is decoded, but not yet validated.
 type adapter struct {
 	*Profile
 
-	source Source
-	user   []Set // from the command line
-	sets   []Set // of the steps so far
+	source   Source
+	userSets []Set // overrides from the command line
+	sets     []Set // overrides added by the steps so far
 }
 
-// decode refreshes the profile, and reports whether it decodes without problems.
+// decode rebuilds the profile from the source and all overrides, and reports whether it succeeded.
 func (a *adapter) decode() bool {
 	root, problems := read(a.source)
 	if len(problems) > 0 {
 		return false
 	}
 	d := newDecoder(root)
-	for _, s := range slices.Concat(a.user, a.sets) {
+	for _, s := range slices.Concat(a.userSets, a.sets) {
 		d.apply(root, s)
 	}
 	a.Profile = new(Profile)
@@ -52,16 +54,18 @@ func (a *adapter) decode() bool {
 	return len(d.problems) == 0
 }
 
-// given reports whether the user has set a key, one above it, or one below it. A section such as workers={count: 4} counts as a whole.
-func (a *adapter) given(path string) bool {
-	return slices.ContainsFunc(a.user, func(s Set) bool {
+// setByUser reports whether the user has overridden path, one of its parents, or one of its
+// children. An override of a section, such as workers={count: 4}, covers all of its keys.
+func (a *adapter) setByUser(path string) bool {
+	return slices.ContainsFunc(a.userSets, func(s Set) bool {
 		return s.Path == path || strings.HasPrefix(path, s.Path+".") || strings.HasPrefix(s.Path, path+".")
 	})
 }
 
-// change applies all of sets and records why. If the user has given one of their keys, it applies none and returns false.
+// change applies all of sets and records the reason. If the user has overridden one of their keys,
+// it applies none and returns false.
 func (a *adapter) change(why string, sets ...Set) bool {
-	if len(sets) == 0 || slices.ContainsFunc(sets, func(s Set) bool { return a.given(s.Path) }) {
+	if len(sets) == 0 || slices.ContainsFunc(sets, func(s Set) bool { return a.setByUser(s.Path) }) {
 		return false
 	}
 	texts := make([]string, len(sets))
@@ -75,7 +79,8 @@ func (a *adapter) change(why string, sets ...Set) bool {
 	return true
 }
 
-// setTo returns the setting of a key. The value is a duration, a list of durations, or anything that prints as YAML.
+// setTo returns an override for path. The value is a duration, a list of durations, or anything
+// that prints as YAML.
 func setTo(path string, value any) Set {
 	switch value := value.(type) {
 	case time.Duration:
@@ -91,7 +96,7 @@ func setTo(path string, value any) Set {
 	}
 }
 
-// title returns the name of the broker for people.
+// title returns the broker's display name.
 func (a *adapter) title() string { return otherBrokers[a.Broker].title }
 
 // hasFault reports whether the profile has a fault of one of the kinds.
@@ -99,9 +104,10 @@ func (a *adapter) hasFault(kinds ...string) bool {
 	return slices.ContainsFunc(a.Faults, func(f Fault) bool { return slices.Contains(kinds, f.Kind) })
 }
 
-// killForClose replaces the closing of the workers' connections, which the broker cannot do, by as many kills of a worker process. A network reset
-// would not do: it also hits the publishers, whose repeated publishes change the order of messages.
-func killForClose(a *adapter) {
+// replaceCloseWithKill replaces a fault that closes the workers' connections, which the broker
+// cannot do, with the same number of worker process kills. A network reset is no substitute: it
+// also affects the publishers, whose republished messages would be out of order.
+func replaceCloseWithKill(a *adapter) {
 	for i, f := range a.Faults {
 		if f.Kind != FaultCloseConnections || f.Side != SideWorkers {
 			continue
@@ -111,18 +117,18 @@ func killForClose(a *adapter) {
 		if a.Workers.Processes == 0 {
 			sets = append(sets, setTo("workers.processes", 2))
 		}
-		a.change(a.title()+" has no "+FaultCloseConnections, sets...)
+		a.change(a.title()+" does not support "+FaultCloseConnections, sets...)
 	}
 }
 
 // shortHeartbeat is the minimum of workers.heartbeat.
 const shortHeartbeat = 2 * time.Second
 
-// shortenLease makes the deliveries of a lost worker come back while the load lasts.
+// shortenLease ensures that a dead worker's messages are redelivered before the load ends.
 func shortenLease(a *adapter) {
 	lease := LeaseOf(shortHeartbeat)
-	timeoutFits := a.Workers.HandlerTimeout <= lease || !a.given("workers.handler_timeout")
+	timeoutFits := a.Workers.HandlerTimeout <= lease || !a.setByUser("workers.handler_timeout")
 	if a.hasFault(FaultWorkersKill) && a.Workers.Heartbeat > shortHeartbeat && timeoutFits {
-		a.change(fmt.Sprintf("%s redelivers a lost worker's messages after three heartbeats", a.title()), setTo("workers.heartbeat", shortHeartbeat))
+		a.change(fmt.Sprintf("%s redelivers a dead worker's messages after three heartbeats", a.title()), setTo("workers.heartbeat", shortHeartbeat))
 	}
 }

@@ -6,10 +6,11 @@ import (
 	"time"
 )
 
-// rejoinTime is the time for each kill on Kafka: the replacement logs in, joins its group and fetches its offsets before it gets a record.
+// rejoinTime is the time allowed per kill on Kafka: the replacement worker must authenticate, join
+// its group and fetch its offsets before it receives a record.
 const rejoinTime = time.Second
 
-// spaceKills lengthens the window of repeated kills, and the load with it.
+// spaceKills extends the window of repeated kills, and the load by the same amount.
 func spaceKills(a *adapter) {
 	for i, f := range a.Faults {
 		window := time.Duration(f.Times) * rejoinTime
@@ -18,20 +19,21 @@ func spaceKills(a *adapter) {
 		}
 		duration := a.Load.Duration + window - f.For
 		sets := []Set{setTo(fmt.Sprintf("faults.%d.for", i), window), setTo("load.duration", duration)}
-		if a.Expect.Lost > 0 { // the drills of early acks may lose all that is offered
+		if a.Expect.Lost > 0 { // the early-ack drills may lose every offered message
 			sets = append(sets, setTo("expect.lost", int64(a.Load.Rate*(a.Load.Warmup+duration).Seconds())))
 		}
 		a.change("a restarted worker has to rejoin its Kafka group", sets...)
 	}
 }
 
-// fitKafkaEvidence replaces thresholds that show a fault by what only RabbitMQ's consumers do.
+// fitKafkaEvidence replaces thresholds that rely on the behaviour of RabbitMQ's consumers to prove
+// a fault.
 func fitKafkaEvidence(a *adapter) {
 	const reconnected = "signals.reconnects>=1"
 	if i := slices.Index(a.Thresholds, "signals.reconnects>=3"); i >= 0 && a.hasFault(FaultBrokerKill, FaultBrokerRestart) {
-		a.change("Kafka's consumers stay in their group through a restart, so only the publisher reconnects", setTo(fmt.Sprintf("thresholds.%d", i), reconnected))
+		a.change("Kafka's consumers may stay in their group during a restart, so only the publisher is certain to reconnect", setTo(fmt.Sprintf("thresholds.%d", i), reconnected))
 	}
 	if i := slices.Index(a.Thresholds, "faults.0.evidence.redelivered>=10"); i >= 0 && a.hasFault(FaultWorkersFreeze) {
-		a.change("Kafka does not mark what a frozen worker has fetched as redelivered, but removes the worker from its group", setTo(fmt.Sprintf("thresholds.%d", i), reconnected))
+		a.change("Kafka removes a frozen worker from its group, but does not mark the records that it had fetched as redelivered", setTo(fmt.Sprintf("thresholds.%d", i), reconnected))
 	}
 }

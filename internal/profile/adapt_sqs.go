@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// fitHandlerTimeout ends a handler within the visibility timeout.
+// fitHandlerTimeout lowers the handler timeout to the visibility timeout.
 func fitHandlerTimeout(a *adapter) {
 	if lease := LeaseOf(a.Workers.Heartbeat); a.Workers.HandlerTimeout > lease && !a.SQS.FixedVisibility {
-		a.change("a handler must end within the visibility timeout, three heartbeats", setTo("workers.handler_timeout", lease))
+		a.change("a handler must finish within the visibility timeout, which is three heartbeats", setTo("workers.handler_timeout", lease))
 	}
 }
 
@@ -20,14 +20,14 @@ const wholeSeconds = "Amazon SQS delays a retry by whole seconds"
 // wholeSecondDelays rounds retry delays up to whole seconds, and extends outages by as much as the retry budget has grown.
 func wholeSecondDelays(a *adapter) {
 	budget := a.retryBudget()
-	wrong := func() bool {
+	fractional := func() bool {
 		key, _ := a.Topology.notInSeconds()
 		return key != ""
 	}
-	if wrong() && a.Topology.Jitter {
+	if fractional() && a.Topology.Jitter {
 		a.change(wholeSeconds, setTo("topology.jitter", false))
 	}
-	if !wrong() {
+	if !fractional() {
 		return
 	}
 	t := a.Topology
@@ -38,7 +38,7 @@ func wholeSecondDelays(a *adapter) {
 	if t.TimeScale != 1 {
 		sets = append(sets, setTo("topology.time_scale", 1))
 	}
-	if a.given("topology.time_scale") { // other tiers would change what it means
+	if a.setByUser("topology.time_scale") { // changing the tiers would change the meaning of the user's scale
 		return
 	}
 	if scale := nearestScale(t.Tiers, t.TimeScale); !a.change(wholeSeconds, sets...) && scale != 0 && scale != t.TimeScale {
@@ -47,7 +47,7 @@ func wholeSecondDelays(a *adapter) {
 	a.extendOutages(budget)
 }
 
-// wholeSecondSweeps rounds the tiers that a sweep tries, and drops those that become equal.
+// wholeSecondSweeps rounds the tiers that a sweep tries, and drops the resulting duplicates.
 func wholeSecondSweeps(a *adapter) {
 	for i, axis := range a.Sweep.Vary {
 		if axis.Key != "topology.tiers" {
@@ -55,7 +55,7 @@ func wholeSecondSweeps(a *adapter) {
 		}
 		var values []string
 		for _, value := range axis.Values {
-			cell := adapter{source: a.source, user: []Set{{Path: axis.Key, Value: value}}}
+			cell := adapter{source: a.source, userSets: []Set{{Path: axis.Key, Value: value}}}
 			if !cell.decode() {
 				return
 			}
@@ -67,7 +67,7 @@ func wholeSecondSweeps(a *adapter) {
 	}
 }
 
-// roundedTiers returns the scaled delays, rounded up to whole seconds that still rise.
+// roundedTiers returns the scaled delays, rounded up to strictly increasing whole seconds.
 func (t *Topology) roundedTiers() []time.Duration {
 	tiers, previous := make([]time.Duration, len(t.Tiers)), time.Duration(0)
 	for i, tier := range t.Tiers {
@@ -89,7 +89,8 @@ func (a *adapter) retryBudget() (total time.Duration) {
 	return total
 }
 
-// extendOutages keeps a database outage that parks messages for a redrive as much longer than the new retry budget as it was than the old one.
+// extendOutages extends each database outage that is meant to park messages for a redrive by the
+// growth of the retry budget, so that it outlasts the budget by the same margin.
 func (a *adapter) extendOutages(oldBudget time.Duration) {
 	more := ceilSecond(a.retryBudget() - oldBudget)
 	for i, f := range a.Faults {

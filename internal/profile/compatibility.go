@@ -1,7 +1,7 @@
 package profile
 
-// Values of the keys that select the behaviour of one release where two differ. The default is that
-// of the newer release.
+// Values of the keys that select between the behaviours of two releases. The default is the newer
+// behaviour.
 const (
 	KeyQuoted = "quoted"
 	KeyBare   = "bare"
@@ -10,10 +10,10 @@ const (
 	FaultOrderEnd     = "end"
 )
 
-// keyFormatNeedsKey rejects a format for a key that is not sent.
-func keyFormatNeedsKey(j *ruleContext) {
-	e := &j.Effect
-	j.refuse(doNothing, []refusal{
+// checkKeyFormat rejects a key format when no idempotency key is sent.
+func checkKeyFormat(v *validator) {
+	e := &v.Effect
+	v.reject(noEffect, []rejection{
 		{"effect.key_format", e.KeyFormat != KeyQuoted && (e.Kind != EffectHTTP || !e.Key), "no idempotency key is sent"},
 	})
 }

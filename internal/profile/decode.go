@@ -6,23 +6,23 @@ import (
 	"strings"
 )
 
-// decoder walks tree and struct together. It fills defaults in as it goes, remembers where each key stands, and
-// gathers problems instead of stopping at the first.
+// decoder decodes a YAML tree into a struct. It applies defaults, records the position of each key,
+// and collects all problems instead of stopping at the first.
 type decoder struct {
-	root     place
-	tree     *node // what is decoded, with the settings in it
-	problems Problems
-	given    map[string]place // concrete paths that were written, with the position of the value
-	broken   map[string]bool  // paths that have a problem already: rules leave them alone
+	root      position
+	tree      *node // includes the command-line overrides
+	problems  Problems
+	positions map[string]position // position of each explicitly set value, by concrete path
+	invalid   map[string]bool     // paths that already have a problem; rules skip them
 }
 
 func newDecoder(tree *node) *decoder {
-	return &decoder{root: tree.at, tree: tree, given: map[string]place{}, broken: map[string]bool{}}
+	return &decoder{root: tree.at, tree: tree, positions: map[string]position{}, invalid: map[string]bool{}}
 }
 
-// fail reports a problem with a value and marks its path as broken.
-func (d *decoder) fail(at place, path, format string, args ...any) {
-	d.broken[path] = true
+// fail reports a problem with a value and marks its path as invalid.
+func (d *decoder) fail(at position, path, format string, args ...any) {
+	d.invalid[path] = true
 	d.problems = append(d.problems, Problem{File: at.file, Line: at.line, Column: at.column, Path: path,
 		Message: fmt.Sprintf(format, args...)})
 }
@@ -35,42 +35,43 @@ func (d *decoder) value(n *node, v reflect.Value, path string) {
 	case v.Kind() == reflect.Slice:
 		d.list(n, v, path)
 	case v.Kind() == reflect.Map:
-		d.texts(n, v, path)
+		d.stringMap(n, v, path)
 	default:
 		d.scalar(n, v, path)
 	}
 }
 
-// section decodes a mapping into a struct. Nothing at all is an empty mapping: its keys take their defaults.
+// section decodes a mapping into a struct. A null node counts as an empty mapping, so all keys get
+// their defaults.
 func (d *decoder) section(n *node, v reflect.Value, path string) {
-	if n.kind != mapping && n.kind != nothing {
-		d.fail(n.at, path, "is %s; want keys with values: %s", n.kind, strings.Join(keys(v.Type()), ", "))
+	if n.kind != mapping && n.kind != null {
+		d.fail(n.at, path, "is %s; want a mapping with the keys %s", n.kind, strings.Join(keys(v.Type()), ", "))
 		return
 	}
 	values := d.members(n, v.Type(), path)
 	for i := range v.NumField() {
 		name := key(v.Type().Field(i))
 		if value, ok := values[name]; ok {
-			d.given[join(path, name)] = value.at
+			d.positions[join(path, name)] = value.at
 			d.value(value, v.Field(i), join(path, name))
 			continue
 		}
-		d.absent(n.at, v.Field(i), join(path, name))
+		d.applyDefault(n.at, v.Field(i), join(path, name))
 	}
 }
 
-// members returns the values of a mapping by key, and reports keys that are unknown or there twice.
+// members returns the values of a mapping by key, and reports unknown and duplicate keys.
 func (d *decoder) members(n *node, t reflect.Type, path string) map[string]*node {
-	n.withoutAliases(path)
+	n.resolveAliases(path)
 	values := make(map[string]*node, len(n.entries))
 	for _, e := range n.entries {
 		at := join(path, e.key)
-		if _, known := member(t, e.key); !known {
+		if _, known := fieldIndex(t, e.key); !known {
 			d.fail(e.at, at, "%s", suggestKey(path, e.key, keys(t)))
 			continue
 		}
-		if _, twice := values[e.key]; twice {
-			d.fail(e.at, at, "is there twice; the first is at line %d", n.find(e.key).at.line)
+		if _, duplicate := values[e.key]; duplicate {
+			d.fail(e.at, at, "duplicate key; the first is at line %d", n.find(e.key).at.line)
 			continue
 		}
 		values[e.key] = e.value
@@ -78,8 +79,8 @@ func (d *decoder) members(n *node, t reflect.Type, path string) map[string]*node
 	return values
 }
 
-// absent gives a key that was not written its default, or reports that it is required.
-func (d *decoder) absent(parent place, v reflect.Value, path string) {
+// applyDefault sets an omitted key to its default, or reports that it is required.
+func (d *decoder) applyDefault(parent position, v reflect.Value, path string) {
 	f := field(path)
 	switch {
 	case v.Kind() == reflect.Struct:
@@ -87,7 +88,7 @@ func (d *decoder) absent(parent place, v reflect.Value, path string) {
 	case f.Need:
 		d.fail(parent, path, "is required: %s", f.Doc)
 	case v.Kind() == reflect.Slice:
-		d.list(f.items(d.root), v, path)
+		d.list(f.defaultList(d.root), v, path)
 	case f.Default != "":
 		d.scalar(&node{kind: scalar, at: parent, text: f.Default}, v, path)
 	}
@@ -95,7 +96,7 @@ func (d *decoder) absent(parent place, v reflect.Value, path string) {
 
 // list decodes a sequence into a slice.
 func (d *decoder) list(n *node, v reflect.Value, path string) {
-	if n.kind == nothing {
+	if n.kind == null {
 		n.kind = sequence
 	}
 	if n.kind != sequence {
@@ -109,7 +110,7 @@ func (d *decoder) list(n *node, v reflect.Value, path string) {
 	out := reflect.MakeSlice(v.Type(), len(n.items), len(n.items))
 	for i, item := range n.items {
 		at := fmt.Sprintf("%s.%d", path, i)
-		d.given[at] = item.at
+		d.positions[at] = item.at
 		d.value(item, out.Index(i), at)
 	}
 	if out.Len() > 0 {
@@ -117,30 +118,30 @@ func (d *decoder) list(n *node, v reflect.Value, path string) {
 	}
 }
 
-// texts decodes a mapping of free keys to texts.
-func (d *decoder) texts(n *node, v reflect.Value, path string) {
-	if n.kind == nothing {
+// stringMap decodes a mapping with arbitrary keys and string values.
+func (d *decoder) stringMap(n *node, v reflect.Value, path string) {
+	if n.kind == null {
 		return
 	}
 	if n.kind != mapping {
-		d.fail(n.at, path, "is %s; want names with texts", n.kind)
+		d.fail(n.at, path, "is %s; want a mapping of names to strings", n.kind)
 		return
 	}
 	if len(n.entries) > maxItems {
-		d.fail(n.at, path, "has %d names; at most %d are allowed", len(n.entries), maxItems)
+		d.fail(n.at, path, "has %d entries; at most %d are allowed", len(n.entries), maxItems)
 		return
 	}
 	out := make(map[string]string, len(n.entries))
 	for _, e := range n.entries {
 		at := join(path, e.key)
-		d.given[at] = e.value.at
-		switch _, twice := out[e.key]; {
-		case twice:
-			d.fail(e.at, at, "is there twice; the first is at line %d", n.find(e.key).at.line)
+		d.positions[at] = e.value.at
+		switch _, duplicate := out[e.key]; {
+		case duplicate:
+			d.fail(e.at, at, "duplicate key; the first is at line %d", n.find(e.key).at.line)
 		case e.key == "" || len(e.key) > maxText:
-			d.fail(e.at, at, "is no name")
+			d.fail(e.at, at, "is not a valid name: it is empty or too long")
 		case e.value.kind != scalar || len(e.value.text) > maxText:
-			d.fail(e.value.at, at, "is %s; want a text of at most %d bytes", e.value.kind, maxText)
+			d.fail(e.value.at, at, "is %s; want a string of at most %d bytes", e.value.kind, maxText)
 		}
 		out[e.key] = e.value.text
 	}

@@ -6,41 +6,42 @@ import (
 	"time"
 )
 
-// Field describes one key of a profile. The table in fields.go has one row per key, and everything that is true of a
-// key by itself comes from its row: whether it is known, its default, its range, its choices, and its text in the JSON
-// Schema. Rules over several keys are in rules.go.
+// Field describes one profile key. The table in fields.go has one Field per key and is the only
+// source of a key's existence, default, range, choices and documentation. Rules that involve
+// several keys are in rules.go.
 type Field struct {
-	Path    string   // dotted; "[]" marks the items of a list: "faults[].from"
-	Alias   string   // a better name for the last part of Path, which can be written in its place; "" is none
-	Doc     string   // meaning and special values, in sentences
-	Unit    string   // "messages/s"; "" has none, or is a duration
-	Default string   // as in YAML; "" means that there is none: the key is required, or stays empty
-	Need    bool     // required
-	Range   Range    // of numbers and durations (in seconds)
-	Choices []string // of texts from a closed set
-	Pattern string   // of other texts, a regular expression over the whole of it
-	AtMost  string   // the path of a key that this one may not be above; an absent key's default is lowered to it
-	AtLeast string   // the path of a key that this one may not be below; an absent key's default is raised to it
+	Path    string // dotted; "[]" marks the items of a list: "faults[].from"
+	Alias   string // alternative name for the last element of Path; "" for none
+	Doc     string // meaning and special values, shown to users
+	Unit    string // such as "messages/s"; "" for durations and unitless values
+	Default string // in YAML syntax; "" if the key is required or stays empty
+	Need    bool
+	Range   Range    // for numbers, and for durations in seconds
+	Choices []string // allowed values of an enumeration
+	Pattern string   // regular expression that the entire string must match
+	AtMost  string   // path of a key that is the upper bound; the default is lowered to it
+	AtLeast string   // path of a key that is the lower bound; the default is raised to it
 }
 
-// Range is the allowed range of a number, ends included unless Above.
+// Range is the allowed range of a number. Both ends are inclusive unless Above is set.
 type Range struct {
 	Low, High float64
-	Above     bool // Low itself is not allowed
+	Above     bool // Low is exclusive
 }
 
 // Bounds that several fields share.
 const (
-	// maxSeconds bounds every duration at 30 days, so that no sum of durations in a profile can overflow, and a tier's
-	// TTL stays below the broker's own bound of 2^32-1 ms.
+	// maxSeconds limits every duration to 30 days, so that no sum of durations in a profile
+	// overflows and a tier's TTL stays below the broker's limit of 2^32-1 ms.
 	maxSeconds = 30 * 24 * 3600
-	// maxCount bounds the expectations; 2^40 is the number of messages that an instance can number.
+	// maxCount limits the counts under expect; an instance has 2^40 sequence numbers.
 	maxCount = 1 << 40
-	maxItems = 100 // of any list or map: nobody writes more by hand, and a mistake shows
+	maxItems = 100 // per list or map; more in a hand-written file is a mistake
 	maxText  = 4096
 )
 
-// maxItemsAt returns the maximum length of a list. That of service.retry is written by `spillway init`, and may be longer.
+// maxItemsAt returns the maximum length of the list at path. service.retry may be longer than other
+// lists because `spillway init` generates it.
 func maxItemsAt(path string) int {
 	if path == "service.retry" {
 		return 1000
@@ -51,20 +52,20 @@ func maxItemsAt(path string) int {
 func from(low, high float64) Range  { return Range{Low: low, High: high} }
 func above(low, high float64) Range { return Range{Low: low, High: high, Above: true} }
 
-// holds reports whether a number is in the range. NaN never is.
-func (r Range) holds(x float64) bool {
+// contains reports whether x is in the range. It is false for NaN.
+func (r Range) contains(x float64) bool {
 	if r.Above && x <= r.Low {
 		return false
 	}
 	return x >= r.Low && x <= r.High
 }
 
-// Fields returns a copy of the table, in the order of the struct.
+// Fields returns a copy of the key table, in the field order of Profile.
 func Fields() []Field { return append([]Field(nil), table...) }
 
 // field returns the row of a concrete path such as "faults.0.from", or nil.
 func field(path string) *Field {
-	want := generic(path)
+	want := tablePath(path)
 	for i := range table {
 		if table[i].Path == want {
 			return &table[i]
@@ -73,18 +74,18 @@ func field(path string) *Field {
 	return nil
 }
 
-// items returns the default of a list as if it was written at a place.
-func (f *Field) items(at place) *node {
+// defaultList returns the default of a list key as a tree located at the given position.
+func (f *Field) defaultList(at position) *node {
 	list := &node{}
 	if f.Default != "" {
-		list, _ = parseTree("", []byte(f.Default)) // a test parses them all
+		list, _ = parseTree("", []byte(f.Default)) // a test parses every default
 	}
-	list.move(at)
+	list.setPosition(at)
 	return list
 }
 
-// generic turns a concrete path into the path of its row: "tiers.0" becomes "tiers[]".
-func generic(path string) string {
+// tablePath converts a concrete path to the path of its row: "tiers.0" becomes "tiers[]".
+func tablePath(path string) string {
 	parts := strings.Split(path, ".")
 	out := parts[0]
 	for _, part := range parts[1:] {
@@ -127,8 +128,8 @@ func keys(t reflect.Type) []string {
 	return out
 }
 
-// member returns the index of the struct field with a YAML key.
-func member(t reflect.Type, name string) (int, bool) {
+// fieldIndex returns the index of the struct field with the given YAML key.
+func fieldIndex(t reflect.Type, name string) (int, bool) {
 	for i := range t.NumField() {
 		if key(t.Field(i)) == name {
 			return i, true
@@ -137,31 +138,32 @@ func member(t reflect.Type, name string) (int, bool) {
 	return 0, false
 }
 
-// keyOf returns the key of a section that a name stands for: the one that has it as its alias, or itself.
-func keyOf(section, name string) string {
+// canonicalKey returns the key in section that has name as its alias, or else name itself.
+func canonicalKey(section, name string) string {
 	for i := range table {
 		f := &table[i]
-		if f.Alias == "" || f.Alias != name { // of nearly all, and the rest takes time
+		if f.Alias == "" || f.Alias != name { // cheap test first: it excludes nearly all rows
 			continue
 		}
-		if key, below := strings.CutPrefix(f.Path, generic(section)+"."); below && !strings.Contains(key, ".") {
+		if key, below := strings.CutPrefix(f.Path, tablePath(section)+"."); below && !strings.Contains(key, ".") {
 			return key
 		}
 	}
 	return name
 }
 
-// withoutAliases gives each key of a section its first name, so that all that follows knows only one.
-func (n *node) withoutAliases(path string) {
+// resolveAliases replaces the aliases in a section by their canonical keys, so that later steps see
+// only those.
+func (n *node) resolveAliases(path string) {
 	for i := range n.entries {
-		n.entries[i].key = keyOf(path, n.entries[i].key)
+		n.entries[i].key = canonicalKey(path, n.entries[i].key)
 	}
 }
 
-func firstName(path string) string {
+func canonicalPath(path string) string {
 	out := ""
 	for part := range strings.SplitSeq(path, ".") {
-		out = join(out, keyOf(out, part))
+		out = join(out, canonicalKey(out, part))
 	}
 	return out
 }

@@ -16,7 +16,7 @@ import (
 // Marshal returns a profile as YAML with every key written out. Parse reads it back to an equal profile, except that secrets are masked.
 func Marshal(p *Profile) []byte { return MarshalWithSecrets(p.Redacted()) }
 
-// MarshalWithSecrets is Marshal for a text that is neither stored nor printed.
+// MarshalWithSecrets is Marshal without masking. The result must not be stored or printed.
 func MarshalWithSecrets(p *Profile) []byte {
 	w := &yamlWriter{}
 	w.section(reflect.ValueOf(p).Elem(), 0)
@@ -38,7 +38,7 @@ func (w *yamlWriter) section(v reflect.Value, indent int) {
 	}
 }
 
-// value writes what follows a key's colon, and the line's end.
+// value writes everything after a key's colon, including the final newline.
 func (w *yamlWriter) value(v reflect.Value, indent int) {
 	switch {
 	case v.Kind() == reflect.Struct:
@@ -47,8 +47,8 @@ func (w *yamlWriter) value(v reflect.Value, indent int) {
 	case v.Kind() == reflect.Slice:
 		w.list(v, indent)
 	case v.Kind() == reflect.Map:
-		w.texts(v, indent)
-	case v.Kind() == reflect.String && folds(v.String()):
+		w.stringMap(v, indent)
+	case v.Kind() == reflect.String && canFold(v.String()):
 		w.folded(v.String(), indent)
 	default:
 		w.WriteString(" " + scalarText(v) + "\n")
@@ -71,7 +71,7 @@ func (w *yamlWriter) list(v reflect.Value, indent int) {
 	}
 }
 
-func (w *yamlWriter) texts(v reflect.Value, indent int) {
+func (w *yamlWriter) stringMap(v reflect.Value, indent int) {
 	if v.Len() == 0 {
 		w.WriteString(" {}\n")
 		return
@@ -83,7 +83,7 @@ func (w *yamlWriter) texts(v reflect.Value, indent int) {
 	}
 }
 
-// scalarText returns a single value as Parse reads it.
+// scalarText formats a scalar in the syntax that Parse accepts.
 func scalarText(v reflect.Value) string {
 	switch {
 	case v.Type() == durationType:
@@ -101,7 +101,7 @@ func scalarText(v reflect.Value) string {
 	}
 }
 
-// textValue leaves a plain word bare, and quotes everything else.
+// textValue returns s unquoted if it is a plain word, and quoted otherwise.
 func textValue(s string) string {
 	bare := s != "" && unicode.IsLetter(rune(s[0])) && !slices.Contains([]string{"true", "false", "null", "yes", "no", "on", "off"}, strings.ToLower(s))
 	for _, r := range s {
@@ -113,7 +113,7 @@ func textValue(s string) string {
 	return quote(s)
 }
 
-// quote writes a double-quoted scalar. JSON's escapes are YAML's.
+// quote returns s as a double-quoted scalar. JSON escapes are valid in YAML.
 func quote(s string) string {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
@@ -122,11 +122,12 @@ func quote(s string) string {
 	return strings.TrimSuffix(b.String(), "\n")
 }
 
-// foldAt is the width of a folded paragraph, and the length from which a text is one.
+// foldAt is the line width of a folded block, and the minimum length of a string that is folded.
 const foldAt = 90
 
-// folds reports whether a text is a paragraph that a folded block gives back unchanged: single blanks between words.
-func folds(s string) bool {
+// canFold reports whether s is long enough to fold and survives folding unchanged, which requires
+// single spaces between words.
+func canFold(s string) bool {
 	if len(s) < foldAt || s != strings.Join(strings.Fields(s), " ") {
 		return false
 	}
@@ -155,13 +156,13 @@ func (w *yamlWriter) folded(s string, indent int) {
 	w.WriteString(line + "\n")
 }
 
-// MarshalJSON returns the profile with its YAML keys and order, and durations as seconds. JSON being YAML, Parse reads
-// it back. Secrets are masked.
+// MarshalJSON encodes the profile with its YAML keys in order, durations in seconds, and secrets
+// masked. Parse accepts the result, since JSON is valid YAML.
 func (p *Profile) MarshalJSON() ([]byte, error) {
 	return json.Marshal(jsonValue(reflect.ValueOf(p.Redacted()).Elem()))
 }
 
-// jsonValue turns a field into what encoding/json writes as wanted.
+// jsonValue converts a field to the value that encoding/json should encode.
 func jsonValue(v reflect.Value) any {
 	switch {
 	case v.Kind() == reflect.Struct:

@@ -1,26 +1,28 @@
-// Package profile is the description of one experiment: what to offer, who works on it, through which topology, what
-// breaks meanwhile, and what must hold at the end.
+// Package profile parses and validates the description of an experiment: the load, the consumers,
+// the topology, the faults and the expected outcome.
 //
-// A profile goes YAML -> strict decode -> settings from the command line -> defaults once -> rules, all in Parse, which
-// returns every problem with its position. After Parse a profile is never changed. The structs here are the shape: their
-// yaml tags are the keys, and the table in fields.go says the rest of each key: default, range, choices, documentation.
-// Decoding, validation, defaults and the JSON Schema all work from that one table. The decoder is written here, since
-// every problem is reported at once and with its position. The package knows no server and no results.
+// Parse decodes YAML strictly, applies command-line overrides and defaults, and runs the validation
+// rules. It returns all problems with their positions, which is why the package has its own
+// decoder. A parsed profile is read-only.
+//
+// The yaml tags of the structs define the keys. The table in fields.go holds each key's default,
+// range, choices and documentation, and drives decoding, validation, the JSON Schema and
+// docs/profile.md. The package does not depend on servers or results.
 package profile
 
 import "time"
 
-// Profile is one experiment. See the fields for units, ranges and defaults.
+// Profile describes one experiment. docs/profile.md lists the units, ranges and defaults.
 type Profile struct {
 	Name        string            `yaml:"name"`        // letters, digits, dashes; required
 	Description string            `yaml:"description"` // what the profile shows, in a paragraph
 	Labels      map[string]string `yaml:"labels"`      // free text, copied to the result
-	Seed        uint64            `yaml:"seed"`        // seeds every draw; 0 (default) takes one from the clock and records it
+	Seed        uint64            `yaml:"seed"`        // of all random choices; 0 (default) derives one from the clock
 	Broker      string            `yaml:"broker"`      // BrokerRabbitMQ (default), BrokerJetStream, BrokerKafka or BrokerSQS
 	Adapted     []string          `yaml:"adapted"`     // what ParseAdapted has changed for the broker, and why
 	Load        Load              `yaml:"load"`
 	Publish     Publish           `yaml:"publish"`
-	Message     Message           `yaml:"message"` // of a service of the user's own; the next two also
+	Message     Message           `yaml:"message"` // this and the next two are for the user's service
 	Service     UserService       `yaml:"service"`
 	Setup       Setup             `yaml:"setup"`
 	Workers     Workers           `yaml:"workers"`
@@ -36,10 +38,10 @@ type Profile struct {
 	Drain       Drain             `yaml:"drain"`
 	Redrive     Redrive           `yaml:"redrive"`
 	Faults      []Fault           `yaml:"faults"`
-	FaultOrder  string            `yaml:"fault_order"` // of the faults in the result: FaultOrderProfile (default) or FaultOrderEnd
-	Thresholds  []string          `yaml:"thresholds"`  // "latency_seconds.confirm.p99<50ms": a path into result.json, one of < <= > >= ==, a number or duration
+	FaultOrder  string            `yaml:"fault_order"` // numbering in the result: FaultOrderProfile (default) or FaultOrderEnd
+	Thresholds  []string          `yaml:"thresholds"`  // such as "latency_seconds.confirm.p99<50ms"; see ParseThreshold
 	Expect      Expect            `yaml:"expect"`
-	Sweep       Sweep             `yaml:"sweep"` // of the verb sweep; a run ignores it
+	Sweep       Sweep             `yaml:"sweep"` // for the sweep subcommand; a run ignores it
 }
 
 // NeedsDatabase reports whether a run of the profile has a database.
@@ -50,8 +52,8 @@ func (p *Profile) NeedsDatabase() bool {
 	return p.Inbox.Strategy != InboxNone
 }
 
-// InUse reports whether the profile is for a service that runs already, with queues and a database that others use, too. The run makes and changes nothing
-// there.
+// ServiceAlreadyRunning reports whether the profile targets a service that is already running,
+// whose queues and database are shared with others. The run creates and changes nothing there.
 func (p *Profile) InUse() bool {
 	return p.Service.Given() && len(p.Service.Command) == 0 && p.Topology.Isolation == "predeclared"
 }
@@ -59,15 +61,16 @@ func (p *Profile) InUse() bool {
 // InboxNone is the strategy of runs without a database.
 const InboxNone = "none"
 
-// UserService is the service of the user's own that works in place of spillway's workers. The zero value is none.
+// UserService is the user's service, which consumes instead of spillway's workers. The zero value
+// means that there is none.
 type UserService struct {
-	Command []string          `yaml:"command"` // the program and its arguments; none for a service that runs already
+	Command []string          `yaml:"command"` // program and arguments; empty for an already running service
 	Count   int               `yaml:"count"`   // processes; default 1
 	Env     map[string]string `yaml:"env"`     // templates of variables, see internal/experiment/service
-	Ready   string            `yaml:"ready"`   // "consumers" (default): the work queue has one; or an address that answers 2xx
+	Ready   string            `yaml:"ready"`   // "consumers" (default), or a URL that must respond with 2xx
 	Queue   string            `yaml:"queue"`   // the work queue; required
-	Retry   []string          `yaml:"retry"`   // queues in which messages wait for their next attempt; default: found by dead-lettering
-	Parking string            `yaml:"parking"` // the queue of messages that were given up; default: found by dead-lettering
+	Retry   []string          `yaml:"retry"`   // retry queues; default: discovered from dead-letter settings
+	Parking string            `yaml:"parking"` // parking queue; default: discovered from dead-letter settings
 	Observe string            `yaml:"observe"` // "auto" (default), "wire" or "outside"
 	Done    Done              `yaml:"done"`
 }
@@ -79,52 +82,55 @@ const (
 	ObserveOutside = "outside"
 )
 
-// Given reports whether there is such a service.
+// Configured reports whether the profile has a user's service.
 func (s *UserService) Given() bool { return s.Queue != "" }
 
-// Unchecked reports whether there is a service of which nobody tells what it has done.
+// Unchecked reports whether there is a user's service without service.done, so that its effects
+// cannot be checked.
 func (s *UserService) Unchecked() bool { return s.Given() && !s.Done.Given() }
 
-// Done says how a run learns what the service has done: by a query, by events, or not at all.
+// Done specifies how a run finds out which messages the service has handled: by a query, by events,
+// or not at all.
 type Done struct {
-	SQL      string    `yaml:"sql"`      // gives the id, and optionally the time, of each message that is done since $1
-	Effects  string    `yaml:"effects"`  // gives id and number of effects; default: the rows of sql
-	Key      string    `yaml:"key"`      // template of a business key that they give in place of the id, see envelope.Key
-	Versions string    `yaml:"versions"` // gives each order and the version that the service has kept
+	SQL      string    `yaml:"sql"`      // returns the id, and optionally the time, of each message handled since $1
+	Effects  string    `yaml:"effects"`  // returns id and number of effects; default: the rows of sql
+	Key      string    `yaml:"key"`      // template of a business key returned instead of the id, see envelope.Key
+	Versions string    `yaml:"versions"` // returns each order and its stored version
 	Event    DoneEvent `yaml:"event"`
 }
 
-// Given reports whether anybody tells what the service has done.
+// Configured reports whether a query or an event source is set.
 func (d *Done) Given() bool { return d.SQL != "" || d.Event.Exchange != "" }
 
-// DoneEvent says which events of a service tell that a message was handled. Without an exchange there are none.
+// DoneEvent selects the events that a service publishes for handled messages. An empty Exchange
+// means that there are none.
 type DoneEvent struct {
 	Exchange   string `yaml:"exchange"`
-	RoutingKey string `yaml:"routing_key"` // of the binding; default "#", all of a topic exchange
-	ID         string `yaml:"id"`          // where the id of that message stands, see envelope.IDPlace; default "correlation_id"
+	RoutingKey string `yaml:"routing_key"` // binding key; default "#", which matches all
+	ID         string `yaml:"id"`          // location of the handled message's id; default "correlation_id"
 }
 
 // Setup is what the service needs before it starts.
 type Setup struct {
-	Definitions string   `yaml:"definitions"` // a file in the broker's own format; without it the service declares its queues
+	Definitions string   `yaml:"definitions"` // RabbitMQ definitions file; if empty, the service declares its queues
 	SQL         []string `yaml:"sql"`         // files and directories, in the order in which they are run
 	Command     []string `yaml:"command"`     // a migration tool and its arguments; runs after SQL
 }
 
-// Workers is the service side.
+// Workers configures spillway's built-in consumers.
 type Workers struct {
-	Count               int           `yaml:"count"`                 // workers, each with a connection of its own; default 2
-	Processes           int           `yaml:"processes"`             // of their own, at most count; 0 (default) is none
+	Count               int           `yaml:"count"`                 // each with its own connection; default 2
+	Processes           int           `yaml:"processes"`             // child processes, at most count; 0 (default) runs them in-process
 	Ack                 string        `yaml:"ack"`                   // "after-commit" (default), "before-commit", "on-delivery" or "auto"
 	Prefetch            int           `yaml:"prefetch"`              // unacked deliveries per worker, 1 to 65535; default 50
-	Concurrency         int           `yaml:"concurrency"`           // handlers at once per worker, at most prefetch; default 8, or prefetch when lower
-	PoolSize            int           `yaml:"pool_size"`             // database connections for the handlers of each worker process; 0 (default) is one for each handler
-	AckBatch            int           `yaml:"ack_batch"`             // acks gathered before a flush, at most prefetch; default 16, or prefetch when lower
+	Concurrency         int           `yaml:"concurrency"`           // concurrent handlers per worker; default 8, at most prefetch
+	PoolSize            int           `yaml:"pool_size"`             // database connections per process; 0 (default) is one per handler
+	AckBatch            int           `yaml:"ack_batch"`             // acks per flush; default 16, at most prefetch
 	AckInterval         time.Duration `yaml:"ack_interval"`          // a partial batch is flushed after this; default 5ms
 	HandlerTimeout      time.Duration `yaml:"handler_timeout"`       // default 10s
 	RetryPublishTimeout time.Duration `yaml:"retry_publish_timeout"` // for one publish to a tier or parking; default 5s
 	Heartbeat           time.Duration `yaml:"heartbeat"`             // of the workers' connections, whole seconds; default 10s
-	RateLimit           float64       `yaml:"rate_limit"`            // handler starts per second towards the database, all workers; 0 (default) is none
+	RateLimit           float64       `yaml:"rate_limit"`            // handler calls per second, all workers; 0 (default) is no limit
 	Service             Service       `yaml:"service"`
 	Fail                Fail          `yaml:"fail"`
 	Breaker             Breaker       `yaml:"breaker"`
@@ -132,229 +138,231 @@ type Workers struct {
 	Scale               Scale         `yaml:"scale"`
 }
 
-// Adaptive lets fewer handlers work at once when they get slow.
+// Adaptive configures a concurrency limit that shrinks when handlers get slow.
 type Adaptive struct {
 	Enabled bool          `yaml:"enabled"` // default false
 	Target  time.Duration `yaml:"target"`  // a call that takes longer is too slow; default 100ms
-	Min     int           `yaml:"least"`   // handlers that may always work; default 1
+	Min     int           `yaml:"least"`   // minimum limit; default 1
 }
 
-// Scale adds workers while the queue is deep, and knows nothing of what they call.
+// Scale configures autoscaling by queue depth alone, without regard to the workers' dependencies.
 type Scale struct {
-	Max   int           `yaml:"most"`  // workers; 0 (default) is workers.count, always
-	Depth int           `yaml:"depth"` // ready messages that are worth a worker; default 100
-	Hold  time.Duration `yaml:"hold"`  // one goes when fewer have been enough for this long; default 30s
+	Max   int           `yaml:"most"`  // maximum workers; 0 (default) disables autoscaling
+	Depth int           `yaml:"depth"` // ready messages per worker; default 100
+	Hold  time.Duration `yaml:"hold"`  // scale-down delay; default 30s
 }
 
-// Service is simulated work before the transaction.
+// ServiceTime configures the simulated work that a handler does before its transaction.
 type Service struct {
 	Distribution string        `yaml:"distribution"` // "fixed" (default), "uniform", "exponential" or "lognormal"
-	Mean         time.Duration `yaml:"mean"`         // of fixed, exponential and lognormal; default 0
-	Min          time.Duration `yaml:"min"`          // of uniform
-	Max          time.Duration `yaml:"max"`          // of uniform
-	Sigma        float64       `yaml:"sigma"`        // of lognormal: standard deviation of the logarithm; default 0.5
-	Slots        int           `yaml:"slots"`        // calls worked on at once, for all workers; 0 (default) has no bound
+	Mean         time.Duration `yaml:"mean"`         // for fixed, exponential and lognormal; default 0
+	Min          time.Duration `yaml:"min"`          // for uniform
+	Max          time.Duration `yaml:"max"`          // for uniform
+	Sigma        float64       `yaml:"sigma"`        // for lognormal: standard deviation of the logarithm; default 0.5
+	Slots        int           `yaml:"slots"`        // concurrent calls across all workers; 0 (default) is no limit
 }
 
-// Fail says how often handlers fail by themselves; the shares add up to at most 1. Permanent, refused and dies are properties
-// of a message, the same on every attempt; transient and unknown are drawn for each attempt at the others.
+// Fail holds the fractions of simulated handler failures, which add up to at most 1. Permanent,
+// Refused and Dies are properties of a message and repeat on every attempt. Transient and Unknown
+// are sampled per attempt for the remaining messages.
 type Fail struct {
 	Transient float64 `yaml:"transient"`
 	Permanent float64 `yaml:"permanent"`
-	Refused   float64 `yaml:"refused"` // a business refusal, which is a result
-	Dies      float64 `yaml:"dies"`    // the handler ends without a result, each time: the broker's delivery limit is what ends it
-	Unknown   float64 `yaml:"unknown"` // an error of no known class
+	Refused   float64 `yaml:"refused"` // a business refusal, which is a valid outcome
+	Dies      float64 `yaml:"dies"`    // the handler crashes every time, until the delivery limit
+	Unknown   float64 `yaml:"unknown"` // an unclassified error
 }
 
-// Breaker is the circuit breaker in front of the handlers, one for all workers. While it is open no message is taken:
-// attempts are not burnt.
+// Breaker configures the circuit breaker that all workers share. While it is open, no message is
+// handled, so no attempts are used up.
 type Breaker struct {
 	Enabled        bool          `yaml:"enabled"`          // default false
 	FailureRatio   float64       `yaml:"failure_ratio"`    // opens at this share of transient failures, above 0 to 1; default 0.5
-	Window         time.Duration `yaml:"window"`           // over this long; default 5s
-	MinSamples     int           `yaml:"min_samples"`      // and at least so many; default 20
+	Window         time.Duration `yaml:"window"`           // sliding window; default 5s
+	MinSamples     int           `yaml:"min_samples"`      // minimum calls in the window; default 20
 	OpenFor        time.Duration `yaml:"open_for"`         // then half-open; default 1s
-	HalfOpenProbes int           `yaml:"half_open_probes"` // handlers let through while half-open; all must succeed to close; default 3
+	HalfOpenProbes int           `yaml:"half_open_probes"` // probe calls while half-open; all must succeed; default 3
 }
 
-// Effect is what handlers do outside the database, before they commit there.
+// Effect is the side effect that a handler has outside the database before it commits.
 type Effect struct {
 	Kind      string   `yaml:"kind"`       // "none" (default), "http" or "command"
-	Command   []string `yaml:"command"`    // of command: the program and its arguments
-	URL       string   `yaml:"url"`        // of http: where to post; "" (default) is a service of our own
-	Key       bool     `yaml:"key"`        // of http: whether calls carry an idempotency key; default true
-	KeyFormat string   `yaml:"key_format"` // of http with a key: KeyQuoted (default) or KeyBare
-	Conflict  string   `yaml:"conflict"`   // of http with a key: what the answer 409 says; "busy" (default) or "refused"
-	Via       string   `yaml:"via"`        // of http: "handler" (default), or "intent": noted with the claim, and called by a relay
-	Service   Remote   `yaml:"service"`    // of http without a url: how bad our own is
+	Command   []string `yaml:"command"`    // for command: the program and its arguments
+	URL       string   `yaml:"url"`        // for http; "" (default) is the built-in endpoint
+	Key       bool     `yaml:"key"`        // for http: send an idempotency key; default true
+	KeyFormat string   `yaml:"key_format"` // for http with a key: KeyQuoted (default) or KeyBare
+	Conflict  string   `yaml:"conflict"`   // for http with a key: meaning of 409, "busy" (default) or "refused"
+	Via       string   `yaml:"via"`        // for http: "handler" (default), or "intent": sent by a relay
+	Service   Remote   `yaml:"service"`    // for http without a URL: the built-in endpoint
 }
 
-// Remote is a service of our own on the other side of a call. The shares are of the calls.
+// Remote configures the built-in HTTP endpoint. The fractions apply to requests.
 type Remote struct {
-	Time    time.Duration `yaml:"time"`    // of each call; default 5ms
-	Busy    float64       `yaml:"busy"`    // answered 429, nothing done; default 0
-	Down    float64       `yaml:"down"`    // answered 503, nothing done; default 0
-	Unclear float64       `yaml:"unclear"` // done, and answered 500; default 0
+	Time    time.Duration `yaml:"time"`    // processing time; default 5ms
+	Busy    float64       `yaml:"busy"`    // 429 without an effect; default 0
+	Down    float64       `yaml:"down"`    // 503 without an effect; default 0
+	Unclear float64       `yaml:"unclear"` // 500 after the effect; default 0
 }
 
 // Inbox is the idempotent inbox.
 type Inbox struct {
 	Strategy     string    `yaml:"strategy"`      // "transaction" (default), "statement", "batch" or "none"
-	Batch        Batch     `yaml:"batch"`         // of batch
+	Batch        Batch     `yaml:"batch"`         // for the batch strategy
 	InitialStock int64     `yaml:"initial_stock"` // units of each SKU at the start; default 1000000000
 	Events       Events    `yaml:"events"`        // of refusals
 	Retention    Retention `yaml:"retention"`     // of claims
 }
 
-// Retention says how long the inbox knows a message. What it has forgotten is applied again when it comes again.
+// Retention sets how long the inbox keeps message ids. A duplicate that arrives later is applied
+// again.
 type Retention struct {
-	Policy        string        `yaml:"policy"`         // "none" (default: kept for ever), "delete" or "partitions"
-	Keep          time.Duration `yaml:"keep"`           // from the instant a message was due; default 168h
-	Every         time.Duration `yaml:"every"`          // between purges, and the width of a partition; default 1m
-	ReplayHorizon time.Duration `yaml:"replay_horizon"` // how long after it was due somebody may publish a message again; default 24h
+	Policy        string        `yaml:"policy"`         // "none" (default: kept forever), "delete" or "partitions"
+	Keep          time.Duration `yaml:"keep"`           // from a message's scheduled time; default 168h
+	Every         time.Duration `yaml:"every"`          // purge interval and partition width; default 1m
+	ReplayHorizon time.Duration `yaml:"replay_horizon"` // how long a message may still be republished; default 24h
 }
 
-// Events says how the outgoing events of refusals, which the inbox writes to its outbox, reach the broker.
+// Events configures the relays that publish refusal events from the inbox's outbox table.
 type Events struct {
-	Relay     string  `yaml:"relay"`      // "auto" (default: where the profile can refuse), "on" or "off"
+	Relay     string  `yaml:"relay"`      // "auto" (default: if refusals are possible), "on" or "off"
 	Relays    int     `yaml:"relays"`     // each with a connection to the broker; default 1
-	Batch     int     `yaml:"batch"`      // most rows of a claim; default 512
-	KillShare float64 `yaml:"kill_share"` // share of a relay's steps at which it dies; default 0
+	Batch     int     `yaml:"batch"`      // maximum rows per claim; default 512
+	KillShare float64 `yaml:"kill_share"` // probability of a crash per relay step; default 0
 }
 
-// Batch says how the inbox gathers deliveries into one commit. Handlers wait for their batch, so it is only as large as the
-// number of handlers (workers.count x workers.concurrency) lets it be.
+// Batch configures how the inbox groups deliveries into one commit. Each handler waits for its
+// batch, so the number of handlers (workers.count x workers.concurrency) limits the batch size.
 type Batch struct {
-	Size   int           `yaml:"size"`   // messages in one commit, at most; default 256
+	Size   int           `yaml:"size"`   // maximum messages per commit; default 256
 	Linger time.Duration `yaml:"linger"` // a batch waits this long to fill; default 5ms
-	Lanes  int           `yaml:"lanes"`  // batches under way at once, each on a connection of its own; default 2
+	Lanes  int           `yaml:"lanes"`  // concurrent batches, each on its own connection; default 2
 }
 
-// Retry is the budget of a message.
+// Retry is the retry budget of each message.
 type Retry struct {
 	Attempts        int           `yaml:"attempts"`         // attempts of a transient failure before parking, 1 to 1000; default 10
 	UnknownAttempts int           `yaml:"unknown_attempts"` // attempts of an unknown error, at most attempts; default 3, or attempts when lower
 	MaxAge          time.Duration `yaml:"max_age"`          // from occurred_at (or a redrive); default 1h
-	Tokens          Tokens        `yaml:"tokens"`           // budget of all messages together
+	Tokens          Tokens        `yaml:"tokens"`           // budget shared by all messages
 }
 
-// Tokens bounds what retries add to the load, over all messages and the last ten seconds.
+// Tokens limits the load that retries add, across all messages and over the last ten seconds.
 type Tokens struct {
-	Ratio float64 `yaml:"ratio"` // retries for each first attempt, 0 to 10; 0 (default) is no such budget
-	Floor float64 `yaml:"floor"` // retries per second beside them; default 10
-	Over  string  `yaml:"over"`  // what becomes of a retry beyond: "park" (default) or "defer", to the last tier
+	Ratio float64 `yaml:"ratio"` // retries per first attempt, 0 to 10; 0 (default) disables the budget
+	Floor float64 `yaml:"floor"` // additional retries per second; default 10
+	Over  string  `yaml:"over"`  // for excess retries: "park" (default), or "defer" to the last tier
 }
 
-// Order is what becomes of events about one order that come to workers in another order than they happened in.
+// Order configures the handling of an order's events that arrive out of sequence.
 type Order struct {
 	Policy  string        `yaml:"policy"`  // "none" (default), "ignore-stale", "wait-for-gap" or "sharded"
-	Wait    time.Duration `yaml:"wait"`    // of wait-for-gap: the longest wait for a missing version; default 1m
-	Waiters int           `yaml:"waiters"` // of wait-for-gap: how far an event may be ahead of its order; default 100
-	Shards  int           `yaml:"shards"`  // of sharded: work queues; default 2
+	Wait    time.Duration `yaml:"wait"`    // for wait-for-gap: maximum wait for a missing version; default 1m
+	Waiters int           `yaml:"waiters"` // for wait-for-gap: maximum number of missing versions; default 100
+	Shards  int           `yaml:"shards"`  // for sharded: number of work queues; default 2
 }
 
 // Topology is the exchanges and queues under test.
 type Topology struct {
-	Nodes              int             `yaml:"nodes"`                // that the broker's cluster has at least, 1 (default) to 5; servers of our own have so many
+	Nodes              int             `yaml:"nodes"`                // minimum cluster size, 1 (default) to 5
 	Isolation          string          `yaml:"isolation"`            // "vhost" (default), "prefix" or "predeclared"
 	Declare            string          `yaml:"declare"`              // "policy" (default), "arguments" or "none"
 	Management         string          `yaml:"management"`           // "full" (default), "read" or "none"
-	Prefix             string          `yaml:"prefix"`               // names start with it; default "" (or the run id with isolation prefix)
+	Prefix             string          `yaml:"prefix"`               // name prefix; default "", or the run id with isolation prefix
 	QueueType          string          `yaml:"queue_type"`           // "quorum" (default) or "classic"
-	Subscriber         bool            `yaml:"subscriber"`           // whether another service has a queue at the orders exchange; default false
+	Subscriber         bool            `yaml:"subscriber"`           // add a second queue at the orders exchange; default false
 	Strategy           string          `yaml:"strategy"`             // "ttl-tiers" (default), "delayed-retry", "requeue", "sleep" or "message-ttl"
-	ReturnBy           string          `yaml:"return_by"`            // of delayed-retry, requeue and sleep: "reject" (default) or "nack"
-	DelayedRetryType   string          `yaml:"delayed_retry_type"`   // of delayed-retry: "all" (default), "failed" or "returned"
-	Shards             int             `yaml:"shards"`               // of ttl-tiers: queues of the same delay, 1 (default) to 16
+	ReturnBy           string          `yaml:"return_by"`            // for delayed-retry, requeue and sleep: "reject" (default) or "nack"
+	DelayedRetryType   string          `yaml:"delayed_retry_type"`   // for delayed-retry: "all" (default), "failed" or "returned"
+	Shards             int             `yaml:"shards"`               // for ttl-tiers: queues per delay, 1 (default) to 16
 	DeadLetterStrategy string          `yaml:"dead_letter_strategy"` // "at-least-once" (default) or "at-most-once"
 	DeliveryLimit      int             `yaml:"delivery_limit"`       // of the work queue, 1 to 1000, or -1 for none; default 8
-	DeliveryLimitTo    string          `yaml:"delivery_limit_to"`    // "parking" (default) or "retry", a cycle that loses messages: refused unless expect.lost allows it
-	ConsumerTimeout    time.Duration   `yaml:"consumer_timeout"`     // after which an unacked delivery costs its consumer; 0 (default) is the broker's own
+	DeliveryLimitTo    string          `yaml:"delivery_limit_to"`    // "parking" (default), or "retry", which loses messages
+	ConsumerTimeout    time.Duration   `yaml:"consumer_timeout"`     // maximum time unacked; 0 (default) uses the broker's setting
 	MaxLength          int             `yaml:"max_length"`           // of the work queue; 0 (default) is none
 	ReturnVia          string          `yaml:"return_via"`           // "queue" (default) or "exchange"
 	ParkVia            string          `yaml:"park_via"`             // "publish" (default) or "reject"
-	ParkingRetention   time.Duration   `yaml:"parking_retention"`    // message TTL of parking; 0 (default) keeps for ever
-	Tiers              []time.Duration `yaml:"tiers"`                // nominal delays, rising; default 5s, 30s, 5m
+	ParkingRetention   time.Duration   `yaml:"parking_retention"`    // message TTL of the parking queue; 0 (default) keeps forever
+	Tiers              []time.Duration `yaml:"tiers"`                // nominal delays, increasing; default 5s, 30s, 5m
 	Jitter             bool            `yaml:"jitter"`               // split each tier into sub-tiers at 0.8, 1.0 and 1.2 of its delay; default true
 	TimeScale          float64         `yaml:"time_scale"`           // every tier delay is multiplied by it, above 0 to 1; default 1
 }
 
-// Kafka is how the topics are made, where the broker is that.
+// Kafka configures topics and consumers when the broker is Kafka.
 type Kafka struct {
-	Group       string        `yaml:"group"`        // that the workers are: GroupConsumer (default) or GroupShare
-	Partitions  int           `yaml:"partitions"`   // of the work queue and of each retry tier; 0 (default) is as many as workers
-	Replicas    int           `yaml:"replicas"`     // brokers that have each message; 0 (default) is the cluster's default
-	MinReplicas int           `yaml:"min_replicas"` // of these, that must have it before it is confirmed; 0 (default) is the cluster's default
-	Retention   time.Duration `yaml:"retention"`    // after which messages are removed, read or not; 0 (default) is never
+	Group       string        `yaml:"group"`        // GroupConsumer (default) or GroupShare
+	Partitions  int           `yaml:"partitions"`   // of the work queue and each retry tier; 0 (default) is one per worker
+	Replicas    int           `yaml:"replicas"`     // replication factor; 0 (default) is the cluster's default
+	MinReplicas int           `yaml:"min_replicas"` // min.insync.replicas; 0 (default) is the cluster's default
+	Retention   time.Duration `yaml:"retention"`    // 0 (default) keeps messages forever
 	Commit      string        `yaml:"commit"`       // CommitNotes (default) or CommitPlain
 	Membership  string        `yaml:"membership"`   // MembershipAuto (default), MembershipDynamic or MembershipStatic
 }
 
-// JetStream is how streams and consumers are made, where the broker is that.
+// JetStream configures streams and consumers when the broker is NATS JetStream.
 type JetStream struct {
 	MaxBytes      int64 `yaml:"max_bytes"`       // of each stream; 0 (default) is no limit, unless the account requires one
 	MaxAckPending int   `yaml:"max_ack_pending"` // of the work queue; 0 (default) is no limit
 	MaxDeliver    bool  `yaml:"max_deliver"`     // the server enforces topology.delivery_limit; default false
 }
 
-// Network is how far away the servers are, over the whole run.
+// Network is the latency that is added for the entire run.
 type Network struct {
 	BrokerDelay   time.Duration `yaml:"broker_delay"`   // added to each round trip; 0 (default) adds none
-	DatabaseDelay time.Duration `yaml:"database_delay"` // the same
+	DatabaseDelay time.Duration `yaml:"database_delay"` // likewise
 }
 
-// Drain is the end of the load: how long the backlog may take.
+// Drain configures the phase after the load, in which the backlog is worked off.
 type Drain struct {
 	Timeout time.Duration `yaml:"timeout"` // default 60s
 }
 
-// Redrive is a phase after the drain: what lies in parking goes back to the work queue.
+// Redrive configures the phase after the drain, in which parked messages return to the work queue.
 type Redrive struct {
-	Rate      float64 `yaml:"rate"`       // messages per second; 0 (default) is no such phase
-	StopShare float64 `yaml:"stop_share"` // ends it when more of what was moved is parked again; default 0.5, 0 never
+	Rate      float64 `yaml:"rate"`       // messages per second; 0 (default) disables the redrive
+	StopShare float64 `yaml:"stop_share"` // stop when a larger fraction is parked again; default 0.5, 0 never stops
 }
 
-// Fault is one failure on purpose. From is counted from the start of the measured load.
+// Fault is one injected failure. From is relative to the start of the measured load.
 type Fault struct {
 	Kind  string        `yaml:"kind"` // see FaultKinds
 	From  time.Duration `yaml:"from"`
 	For   time.Duration `yaml:"for"`
-	Fail  Fail          `yaml:"fail"`  // of workers.fail: the shares inside the window
-	Times int           `yaml:"times"` // of broker.close-connections, workers.kill and service.kill: how often, evenly over the window; default 1
-	Side  string        `yaml:"side"`  // of broker.close-connections: "producer", "workers" or "both" (default)
-	Point string        `yaml:"point"` // of workers.kill: "before-commit", "after-commit" (default) or "after-retry"
+	Fail  Fail          `yaml:"fail"`  // for workers.fail: the fractions during the fault
+	Times int           `yaml:"times"` // repetitions, spread evenly over the window; default 1
+	Side  string        `yaml:"side"`  // for broker.close-connections: "producer", "workers" or "both" (default)
+	Point string        `yaml:"point"` // for workers.kill and service.lost-ack; default "after-commit"
 
-	Leave     int           `yaml:"leave"`     // of postgres.pool-squeeze: connections that are left; default 1
-	Binding   string        `yaml:"binding"`   // of topology.binding-removed: "orders" (default) or "retry"
-	By        string        `yaml:"by"`        // of topology.parking-unavailable: "binding" (default) or "length"
-	Minority  string        `yaml:"minority"`  // of broker.partition: the node that is cut off, "leader" (default) or "follower"
-	Target    string        `yaml:"target"`    // of network.*: "broker" (default) or "database"
-	Delay     time.Duration `yaml:"delay"`     // of network.delay and network.jitter; default 100ms
-	Bandwidth int64         `yaml:"bandwidth"` // of network.bandwidth: bytes per second of each connection; default 65536
+	Leave     int           `yaml:"leave"`     // for postgres.pool-squeeze: remaining connections; default 1
+	Binding   string        `yaml:"binding"`   // for topology.binding-removed: "orders" (default) or "retry"
+	By        string        `yaml:"by"`        // for topology.parking-unavailable: "binding" (default) or "length"
+	Minority  string        `yaml:"minority"`  // for broker.partition: "leader" (default) or "follower"
+	Target    string        `yaml:"target"`    // for network.*: "broker" (default) or "database"
+	Delay     time.Duration `yaml:"delay"`     // for network.delay and network.jitter; default 100ms
+	Bandwidth int64         `yaml:"bandwidth"` // for network.bandwidth: bytes/s per connection; default 65536
 }
 
-// Expect is what the profile declares about the account. The guarantees fail a run beyond these; the rest are
-// expectations whose breach is a failed threshold. A nil pointer is "do not check".
+// Expect is the expected outcome of the audit. Exceeding Lost, DuplicateEffects or MissingEffects
+// breaks a guarantee; the other counts are checked as thresholds. A nil pointer stands for "any".
 type Expect struct {
 	Lost              int64  `yaml:"lost"`               // default 0
 	DuplicateEffects  int64  `yaml:"duplicate_effects"`  // default 0
 	MissingEffects    int64  `yaml:"missing_effects"`    // default 0
-	Shed              *int64 `yaml:"shed"`               // at most; default 0; "any" lifts it
-	Queued            *int64 `yaml:"queued"`             // at most, at the end; default 0; "any" lifts it
-	Parked            *int64 `yaml:"parked"`             // exactly; default: not checked
-	WithoutEffect     *int64 `yaml:"without_effect"`     // at most; default: not checked
-	ConfirmedShortage *int64 `yaml:"confirmed_shortage"` // offered - confirmed at most; default 0; "any" lifts it
-	OrderViolations   *int64 `yaml:"order_violations"`   // at most; default: none where the order policy promises so, else not checked
-	BusyMachine       bool   `yaml:"busy_machine"`       // whether findings on a machine that gave no time only warn; default false
+	Shed              *int64 `yaml:"shed"`               // maximum; default 0
+	Queued            *int64 `yaml:"queued"`             // maximum at the end; default 0
+	Parked            *int64 `yaml:"parked"`             // exact; default any
+	WithoutEffect     *int64 `yaml:"without_effect"`     // maximum; default any
+	ConfirmedShortage *int64 `yaml:"confirmed_shortage"` // maximum of offered - confirmed; default 0
+	OrderViolations   *int64 `yaml:"order_violations"`   // maximum; default any, which allows none if the policy guarantees order
+	BusyMachine       bool   `yaml:"busy_machine"`       // findings about a busy machine are only warnings; default false
 }
 
-// Sweep says which settings are tried against each other.
+// Sweep is the parameter grid of the sweep subcommand.
 type Sweep struct {
 	Vary   []Axis `yaml:"vary"`
 	Repeat int    `yaml:"repeat"` // runs of each combination; default 2
 }
 
-// Axis is one key of a profile and the values that it takes in turn.
+// Axis is one profile key and the values that a sweep tries for it.
 type Axis struct {
 	Key    string   `yaml:"key" json:"key"`       // dotted, as for --set
 	Values []string `yaml:"values" json:"values"` // two or more, as for --set

@@ -1,13 +1,12 @@
 package profile
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
 )
 
-// Brokers, under the names that a stack has for their servers.
+// Values of the broker key. They are also the names of the servers in a stack.
 const (
 	BrokerRabbitMQ  = "rabbitmq"
 	BrokerJetStream = "jetstream"
@@ -15,61 +14,75 @@ const (
 	BrokerSQS       = "sqs"
 )
 
-// LeaseOf returns how long a broker that knows of no connection waits for workers with a heartbeat: such as miss three of them are taken for gone.
+// LeaseOf returns how long a broker that does not track connections waits before it considers a
+// worker dead: three heartbeats.
 func LeaseOf(heartbeat time.Duration) time.Duration { return 3 * heartbeat }
 
-// rabbitMQFaults are the faults that only RabbitMQ can have, with the nearest that others can.
+// noSubstitute marks an unsupported fault for which the broker has nothing comparable.
+const noSubstitute = ""
+
+// rabbitMQFaults maps each fault that only RabbitMQ supports to the closest alternative.
 var rabbitMQFaults = map[string]string{
 	FaultMemoryAlarm:      FaultBrokerFreeze,
 	FaultDiskAlarm:        FaultBrokerFreeze,
 	FaultCloseConnections: FaultReset,
-	FaultPartition:        FaultBrokerFreeze, // servers of NATS are kept apart only by proxies between them
+	FaultPartition:        FaultBrokerFreeze, // partitioning NATS servers would need proxies between them
 	FaultPolicyRemoved:    FaultBindingRemoved,
 }
 
-// otherBroker is what a broker cannot have that RabbitMQ can, beside rabbitMQFaults and the keys that are RabbitMQ's alone.
+// otherBroker describes the limitations of a broker other than RabbitMQ, in addition to
+// rabbitMQFaults and the RabbitMQ-only keys.
 type otherBroker struct {
-	title    string            // as people know it
-	clusters bool              // it can have several nodes, on which topology.nodes has a meaning
-	lacks    map[string]string // more faults, with the nearest that it can have
-	refuses  func(*ruleContext) []refusal
-	names    []string // the templates by which a user's service finds its queues
+	title             string            // display name
+	clusters          bool              // supports topology.nodes above 1
+	unsupportedFaults map[string]string // further unsupported faults, each with its closest alternative or noSubstitute
+	rejections        func(*validator) []rejection
+	names             []string // placeholders by which a user's service finds its queues
 }
 
-// refusal is a key that cannot be as it is given, and what to do.
-type refusal struct {
-	key   string
-	given bool
-	want  string
+// rejection is a problem that is reported at key if applies is true.
+type rejection struct {
+	key     string
+	applies bool
+	message string
 }
 
 var otherBrokers = map[string]otherBroker{
-	BrokerJetStream: {title: "NATS JetStream", clusters: true, refuses: jetStreamRefuses, names: jetStreamNames},
-	BrokerKafka: {title: "Kafka", clusters: true, refuses: kafkaRefuses, names: kafkaNames, lacks: map[string]string{
-		FaultBindingRemoved: FaultBrokerFreeze, FaultPolicyRemoved: FaultParkingUnavailable,
+	BrokerJetStream: {title: "NATS JetStream", clusters: true, rejections: jetStreamRejections, names: jetStreamNames},
+	BrokerKafka: {title: "Kafka", clusters: true, rejections: kafkaRejections, names: kafkaNames, unsupportedFaults: map[string]string{
+		FaultBindingRemoved: noSubstitute, FaultPolicyRemoved: FaultParkingUnavailable,
 	}},
-	BrokerSQS: {title: "Amazon SQS", refuses: sqsRefuses, names: sqsNames, lacks: sqsLacks},
+	BrokerSQS: {title: "Amazon SQS", rejections: sqsRejections, names: sqsNames, unsupportedFaults: sqsUnsupportedFaults},
 }
 
-// Lacks returns why the profile's broker cannot have a fault; "" when it can.
+// FaultKindUnsupported returns why the profile's broker does not support a kind of fault, or "" if
+// it does.
 func (p *Profile) Lacks(kind string) string { return p.LacksFault(Fault{Kind: kind}) }
 
-// LacksFault is Lacks for a fault with its keys, on which the answer may depend.
+// FaultUnsupported is like FaultKindUnsupported, but also considers the fault's settings.
 func (p *Profile) LacksFault(f Fault) string {
 	if why, decided := p.groupFault(f); decided {
 		return why
 	}
 	kind := f.Kind
 	b, other := otherBrokers[p.Broker]
-	nearest := cmp.Or(b.lacks[kind], rabbitMQFaults[kind])
-	if !other || nearest == "" {
-		return ""
+	substitute, unsupported := b.unsupportedFaults[kind]
+	if !unsupported {
+		substitute, unsupported = rabbitMQFaults[kind]
 	}
-	return fmt.Sprintf("%s has no %s; use %s", b.title, kind, nearest)
+	switch {
+	case !other || !unsupported:
+		return ""
+	case substitute == noSubstitute:
+		return fmt.Sprintf("%s does not support %s; remove the fault, or run it on RabbitMQ", b.title, kind)
+	default:
+		return fmt.Sprintf("%s does not support %s; use %s", b.title, kind, substitute)
+	}
 }
 
-// Synced returns whether the profile's broker has a message on disk when it confirms it; nil where that is up to the settings of the server, or of
-// queues that are there already. RabbitMQ's classic queues write it before, and leave the rest to the system (4.3).
+// Synced reports whether the broker has synced a message to disk when it confirms it. It returns
+// nil if that depends on the server's configuration or on predeclared queues. RabbitMQ's classic
+// queues write before the confirm but do not fsync (4.3).
 func (p *Profile) Synced() *bool {
 	if _, other := otherBrokers[p.Broker]; other || p.Topology.Isolation == "predeclared" {
 		return nil
@@ -77,49 +90,51 @@ func (p *Profile) Synced() *bool {
 	return new(p.Topology.QueueType == QueueQuorum)
 }
 
-// brokerCan refuses what the profile's broker does not have, and names the nearest setting that works.
-func brokerCan(j *ruleContext) {
-	b, other := otherBrokers[j.Broker]
+// checkBrokerSupport rejects settings that the profile's broker does not support, and suggests the
+// closest alternative.
+func checkBrokerSupport(v *validator) {
+	b, other := otherBrokers[v.Broker]
 	if !other {
 		return
 	}
-	t := &j.Topology
-	rabbits := "it is for RabbitMQ, and broker is " + j.Broker
-	j.refuse(doNothing, []refusal{
-		{"topology.nodes", t.Nodes != 1 && !b.clusters, "it is for RabbitMQ, NATS JetStream and Kafka, and broker is " + j.Broker},
-		{"topology.isolation", t.Isolation != "vhost", rabbits + ", where each run has queues of its own"},
-		{"topology.declare", t.Declare != "policy" && t.Isolation != "predeclared", rabbits},
-		{"topology.management", t.Management != "full", rabbits},
-		{"topology.prefix", t.Prefix != "", rabbits},
-		{"topology.queue_type", t.QueueType != QueueQuorum, rabbits},
-		{"topology.return_by", t.ReturnBy != ReturnByReject, rabbits},
-		{"topology.delayed_retry_type", t.DelayedRetryType != "all", rabbits},
-		{"topology.dead_letter_strategy", t.DeadLetterStrategy != "at-least-once", rabbits},
-		{"topology.consumer_timeout", t.ConsumerTimeout != 0, rabbits},
+	t := &v.Topology
+	rabbitOnly := "it applies only to RabbitMQ, and broker is " + v.Broker
+	v.reject(noEffect, []rejection{
+		{"topology.nodes", t.Nodes != 1 && !b.clusters, "it applies only to RabbitMQ, NATS JetStream and Kafka, and broker is " + v.Broker},
+		{"topology.isolation", t.Isolation != "vhost", rabbitOnly + ", where each run has its own queues"},
+		{"topology.declare", t.Declare != "policy" && t.Isolation != "predeclared", rabbitOnly},
+		{"topology.management", t.Management != "full", rabbitOnly},
+		{"topology.prefix", t.Prefix != "", rabbitOnly},
+		{"topology.queue_type", t.QueueType != QueueQuorum, rabbitOnly},
+		{"topology.return_by", t.ReturnBy != ReturnByReject, rabbitOnly},
+		{"topology.delayed_retry_type", t.DelayedRetryType != "all", rabbitOnly},
+		{"topology.dead_letter_strategy", t.DeadLetterStrategy != "at-least-once", rabbitOnly},
+		{"topology.consumer_timeout", t.ConsumerTimeout != 0, rabbitOnly},
 	})
-	all := append(b.refuses(j), hostedServiceRefuses(j, b)...)
-	for i, f := range j.Faults {
-		why := j.LacksFault(f)
-		all = append(all, refusal{fmt.Sprintf("faults.%d.kind", i), why != "", why})
+	all := append(b.rejections(v), hostedServiceRejections(v, b)...)
+	for i, f := range v.Faults {
+		why := v.LacksFault(f)
+		all = append(all, rejection{fmt.Sprintf("faults.%d.kind", i), why != "", why})
 	}
-	j.refuse("", all)
+	v.reject("", all)
 }
 
-// parksUnheard reports whether a fault of the parking lot would leave no mark.
-func (p *Profile) parksUnheard() bool {
+// parkingFaultUnobservable reports whether topology.parking-unavailable would leave no evidence.
+func (p *Profile) parkingFaultUnobservable() bool {
 	return p.Topology.ParkVia == "reject" && p.Workers.Processes > 0 &&
 		slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == FaultParkingUnavailable })
 }
 
-// exchangesRefuse refuses what only a broker has that leads messages from queue to queue by itself.
-func exchangesRefuse(j *ruleContext, title string) []refusal {
-	t := &j.Topology
-	return []refusal{
-		{"topology.subscriber", t.Subscriber, "a work queue of " + title + " has no copies; leave it out"},
-		{"topology.strategy", t.Strategy == StrategyMessageTTL, title + " has no queue in which one delay holds up another; want " + StrategyTTLTiers},
-		{"topology.return_via", t.ReturnVia != "queue", "a retry of " + title + " returns to its queue alone; want queue"},
-		{"topology.delivery_limit_to", t.DeliveryLimitTo != "parking", title + " leads nothing from the work queue to a tier; want parking"},
-		{"topology.park_via", j.parksUnheard(), "workers on " + title + " park what they reject themselves, and from processes of their own nobody hears what " +
-			FaultParkingUnavailable + " has kept them from; want publish, or workers.processes 0"},
+// routingRejections rejects the settings that need a broker that routes messages between queues
+// itself.
+func routingRejections(v *validator, title string) []rejection {
+	t := &v.Topology
+	return []rejection{
+		{"topology.subscriber", t.Subscriber, "a work queue on " + title + " cannot have a second subscriber; remove this key"},
+		{"topology.strategy", t.Strategy == StrategyMessageTTL, title + " does not support per-message TTLs in a shared queue; want " + StrategyTTLTiers},
+		{"topology.return_via", t.ReturnVia != "queue", "on " + title + ", a retry can return only to its own queue; want queue"},
+		{"topology.delivery_limit_to", t.DeliveryLimitTo != "parking", title + " cannot dead-letter from the work queue to a retry tier; want parking"},
+		{"topology.park_via", v.parkingFaultUnobservable(), "workers on " + title + " park rejected messages themselves, and worker processes do not report the failures that " +
+			FaultParkingUnavailable + " causes; want publish, or workers.processes 0"},
 	}
 }

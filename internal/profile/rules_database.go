@@ -7,62 +7,63 @@ import (
 	"time"
 )
 
-// databaseFaults starts the names of the faults that break the database.
+// databaseFaults is the name prefix of database faults.
 const databaseFaults = "postgres."
 
-// databaseIsNeeded refuses ways of publishing that write orders, and faults of the database, in a run without one.
-func databaseIsNeeded(j *ruleContext) {
-	if j.NeedsDatabase() {
+// checkDatabaseRequired rejects publish modes and faults that need a database in a run without one.
+func checkDatabaseRequired(v *validator) {
+	if v.NeedsDatabase() {
 		return
 	}
-	if j.Publish.Mode != "direct" && j.sound("publish.mode") {
-		j.report("publish.mode", "%s writes orders, but with inbox.strategy none the run has no database; want direct", j.Publish.Mode)
+	if v.Publish.Mode != "direct" && v.valid("publish.mode") {
+		v.report("publish.mode", "%s writes orders, but with inbox.strategy none the run has no database; want direct", v.Publish.Mode)
 	}
-	for i, f := range j.Faults {
+	for i, f := range v.Faults {
 		if strings.HasPrefix(f.Kind, databaseFaults) {
-			j.report(fmt.Sprintf("faults.%d.kind", i), "%s breaks the database, but with inbox.strategy none the run has none", f.Kind)
+			v.report(fmt.Sprintf("faults.%d.kind", i), "%s needs a database, but with inbox.strategy none the run has none", f.Kind)
 		}
 		if f.Target == TargetDatabase {
-			j.report(fmt.Sprintf("faults.%d.target", i), "is the database, but with inbox.strategy none the run has none")
+			v.report(fmt.Sprintf("faults.%d.target", i), "is the database, but with inbox.strategy none the run has none")
 		}
 	}
 }
 
-// RetainAll is the policy of an inbox that forgets nothing.
+// RetainAll is the retention policy that never purges the inbox.
 const RetainAll = "none"
 
-// retentionSuffices refuses an inbox that forgets a message which may still come again: for as long as it may be retried, then
-// lie in parking until somebody redrives it, be retried anew from there, or be replayed. A retry may begin at the end of its age budget, and
-// comes back a delay later.
-func retentionSuffices(j *ruleContext) {
-	r := j.Inbox.Retention
+// checkRetention rejects a retention period that ends while a duplicate can still arrive. A message
+// can be retried, stay parked until it is redriven, be retried again, or be replayed. A retry can
+// start at the end of the age budget and arrive one delay later.
+func checkRetention(v *validator) {
+	r := v.Inbox.Retention
 	if r.Policy == RetainAll {
 		return
 	}
-	if j.Topology.ParkingRetention == 0 {
-		j.report("inbox.retention.policy", "%s forgets messages that parking keeps for ever, and a redrive would apply them again; set topology.parking_retention", r.Policy)
+	if v.Topology.ParkingRetention == 0 {
+		v.report("inbox.retention.policy", "%s purges the ids of messages that stay parked forever, so a redrive would apply them again; set topology.parking_retention", r.Policy)
 		return
 	}
-	delay := j.Topology.LongestDelay()
-	if least := 2*(j.Retry.MaxAge+delay) + j.Topology.ParkingRetention + r.ReplayHorizon; r.Keep <= least {
-		j.report("inbox.retention.keep", "%s is not above %s, for which a message may come again: "+
-			"twice retry.max_age %s and the longest delay %s, since a redrive begins anew, + topology.parking_retention %s + replay_horizon %s",
-			durationText(r.Keep), durationText(least), durationText(j.Retry.MaxAge), durationText(delay), durationText(j.Topology.ParkingRetention), durationText(r.ReplayHorizon))
+	delay := v.Topology.LongestDelay()
+	if minKeep := 2*(v.Retry.MaxAge+delay) + v.Topology.ParkingRetention + r.ReplayHorizon; r.Keep <= minKeep {
+		v.report("inbox.retention.keep", "%s must exceed %s, the time during which a duplicate can arrive: "+
+			"2 x (retry.max_age %s + longest retry delay %s), because a redrive restarts the budget, + topology.parking_retention %s + replay_horizon %s",
+			durationText(r.Keep), durationText(minKeep), durationText(v.Retry.MaxAge), durationText(delay), durationText(v.Topology.ParkingRetention), durationText(r.ReplayHorizon))
 	}
 }
 
-// maxPartitions bounds an inbox's partitions: every claim is planned against all of them.
+// maxPartitions limits the inbox's partitions, because the planner considers all of them for every
+// claim.
 const maxPartitions = 1000
 
-func partitionsStayFew(j *ruleContext) {
-	r := j.Inbox.Retention
+func checkPartitionCount(v *validator) {
+	r := v.Inbox.Retention
 	if r.Policy == "partitions" && r.Every > 0 && r.Keep/r.Every > maxPartitions {
-		j.report("inbox.retention.every", "%s makes %d partitions of the %s that are kept; at most %d are sensible, so %s or more",
+		v.report("inbox.retention.every", "%s creates %d partitions for a retention of %s; at most %d are allowed, so set %s or more",
 			durationText(r.Every), r.Keep/r.Every, durationText(r.Keep), maxPartitions, durationText((r.Keep/maxPartitions).Round(time.Second)+time.Second))
 	}
 }
 
-// Values of inbox.events.relay that the rules look at.
+// Values of inbox.events.relay other than auto.
 const (
 	eventsOn  = "on"
 	eventsOff = "off"
@@ -80,8 +81,9 @@ func (p *Profile) RelaysEvents() bool {
 	}
 }
 
-// CanRefuse reports whether messages can end in a business refusal: because a share of them is to, because somebody else decides, or because the load may
-// ask for more of one SKU than there is of it. It errs on the side of yes.
+// CanRefuse reports whether a message can end in a business refusal: because a refused fraction is
+// set, an external command or endpoint decides, or the load may exhaust the stock of a SKU. In
+// doubt it returns true.
 func (p *Profile) CanRefuse() bool {
 	if p.Workers.Fail.Refused > 0 || p.Effect.Kind == EffectCommand || p.Effect.URL != "" {
 		return true
@@ -91,18 +93,18 @@ func (p *Profile) CanRefuse() bool {
 			return true
 		}
 	}
-	return float64(p.Inbox.InitialStock) < p.Load.offeredAtMost()*float64(p.Load.CountMax)
+	return float64(p.Inbox.InitialStock) < p.Load.offeredUpperBound()*float64(p.Load.CountMax)
 }
 
-// closedRateAtMost is more messages a second than any one process has ever brought to a broker. It bounds what a closed load,
-// which has no rate, can ask for.
-const closedRateAtMost = 1_000_000
+// maxClosedRate exceeds the highest publish rate measured for one process, in messages per second.
+// It bounds the size of a closed load, which has no configured rate.
+const maxClosedRate = 1_000_000
 
-// offeredAtMost returns a number of messages that the load does not exceed.
-func (l *Load) offeredAtMost() float64 {
+// offeredUpperBound returns an upper bound on the number of offered messages.
+func (l *Load) offeredUpperBound() float64 {
 	span := (l.Warmup + l.Duration).Seconds()
 	if l.Closed() {
-		return min(closedRateAtMost*span, maxOffered)
+		return min(maxClosedRate*span, maxOffered)
 	}
 	peak := 1.0
 	for i := range l.Shape {
@@ -120,10 +122,10 @@ func (p *ShapePart) peak() float64 {
 	return highest
 }
 
-// refusing says why the profile refuses or not, as part of a sentence.
-func (p *Profile) refusing() string {
+// describeRefusals returns a clause for error messages that states whether refusals are possible.
+func (p *Profile) describeRefusals() string {
 	if p.CanRefuse() {
-		return "the profile can refuse"
+		return "the profile can cause refusals"
 	}
-	return "nothing in the profile can be refused"
+	return "the profile cannot cause refusals"
 }

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// Hosted reports whether the profile has a user's service on another broker than RabbitMQ. The run then creates its queues, from their names alone.
+// Hosted reports whether the profile has a user's service on a broker other than RabbitMQ. The run
+// then creates the service's queues from their names alone.
 func (p *Profile) Hosted() bool {
 	_, other := otherBrokers[p.Broker]
 	return other && p.Service.Given()
@@ -20,49 +21,50 @@ var (
 	sqsNames       = []string{"queue", "parking", "region", "access_key_id", "secret_access_key", "session_token"}
 )
 
-// ServiceNames returns the templates of service.env by which a service finds its queues on a broker; nil for RabbitMQ.
+// ServiceNames returns the service.env placeholders by which a service finds its queues on a
+// broker. It returns nil for RabbitMQ.
 func ServiceNames(broker string) []string { return otherBrokers[broker].names }
 
-// hostedName is what all of these brokers allow in the name of a queue, beside the run's prefix.
+// hostedName matches the queue names that all of these brokers accept after the run's prefix.
 var hostedName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,44}$`)
 
-// hostedServiceRefuses refuses what a user's service can have only on RabbitMQ.
-func hostedServiceRefuses(j *ruleContext, b otherBroker) []refusal {
-	s := &j.Service
+// hostedServiceRejections rejects the settings of a user's service that only RabbitMQ supports.
+func hostedServiceRejections(v *validator, b otherBroker) []rejection {
+	s := &v.Service
 	if !s.Given() {
 		return nil
 	}
-	const ownWorkers = "it is for spillway's own workers; set this in your service"
-	rabbits := "it is for RabbitMQ, and broker is " + j.Broker
-	all := []refusal{
-		{"setup.definitions", j.Setup.Definitions != "", rabbits + "; the run creates the queues that service.queue and service.parking name"},
-		{"message.exchange", j.Message.Exchange != "", rabbits + "; messages go to service.queue"},
-		{"service.done.event.exchange", s.Done.Event.Exchange != "", rabbits + "; use service.done.sql"},
-		{"service.observe", s.Observe == ObserveWire, rabbits + "; want " + ObserveOutside},
-		{"service.retry", len(s.Retry) > 0 && j.Broker != BrokerKafka, b.title + " redelivers a message from its own queue; leave it out"},
-		{"service.parking", s.Parking == s.Queue || slices.Contains(s.Retry, s.Parking), "want another queue than those of service.queue and service.retry"},
-		{"kafka.group", j.Kafka.Group == GroupShare, "a service of your own must be a consumer group; want " + GroupConsumer},
-		{"kafka.commit", j.Kafka.Commit != CommitNotes, ownWorkers},
-		{"kafka.membership", j.Kafka.Membership != MembershipAuto, ownWorkers},
-		{"sqs.redrive_policy", j.SQS.RedrivePolicy, ownWorkers},
-		{"sqs.fixed_visibility", j.SQS.FixedVisibility, ownWorkers},
-		{"service.queue", j.Broker == BrokerKafka && j.Disturbs(TargetBroker), "Kafka's clients connect to the addresses that its brokers advertise, " +
-			"so a network fault or delay at the broker would not reach your service; leave it out"},
-		{"message.headers", j.Broker == BrokerSQS && j.Message.attributes() > sqsMaxAttributes, fmt.Sprintf(
-			"Amazon SQS takes %d attributes, and these are %d with the properties and the id", sqsMaxAttributes, j.Message.attributes())},
+	const ownWorkers = "it applies only to spillway's own workers; configure this in your service"
+	rabbitOnly := "it applies only to RabbitMQ, and broker is " + v.Broker
+	all := []rejection{
+		{"setup.definitions", v.Setup.Definitions != "", rabbitOnly + "; the run creates the queues that service.queue and service.parking name"},
+		{"message.exchange", v.Message.Exchange != "", rabbitOnly + "; messages go to service.queue"},
+		{"service.done.event.exchange", s.Done.Event.Exchange != "", rabbitOnly + "; use service.done.sql"},
+		{"service.observe", s.Observe == ObserveWire, rabbitOnly + "; want " + ObserveOutside},
+		{"service.retry", len(s.Retry) > 0 && v.Broker != BrokerKafka, b.title + " redelivers a message from the same queue; remove this key"},
+		{"service.parking", s.Parking == s.Queue || slices.Contains(s.Retry, s.Parking), "must differ from service.queue and service.retry"},
+		{"kafka.group", v.Kafka.Group == GroupShare, "your own service must use a consumer group; want " + GroupConsumer},
+		{"kafka.commit", v.Kafka.Commit != CommitNotes, ownWorkers},
+		{"kafka.membership", v.Kafka.Membership != MembershipAuto, ownWorkers},
+		{"sqs.redrive_policy", v.SQS.RedrivePolicy, ownWorkers},
+		{"sqs.fixed_visibility", v.SQS.FixedVisibility, ownWorkers},
+		{"service.queue", v.Broker == BrokerKafka && v.Disturbs(TargetBroker), "Kafka's clients connect to the addresses that its brokers advertise, " +
+			"so a network fault or delay at the broker would not affect your service; remove the fault or delay"},
+		{"message.headers", v.Broker == BrokerSQS && v.Message.attributes() > sqsMaxAttributes, fmt.Sprintf(
+			"Amazon SQS allows %d message attributes, but the headers, properties and id need %d", sqsMaxAttributes, v.Message.attributes())},
 	}
-	invalid := func(key, name string) refusal {
-		return refusal{key, name != "" && !hostedName.MatchString(name), "want up to 45 letters, digits, dots, hyphens and underscores"}
+	invalid := func(key, name string) rejection {
+		return rejection{key, name != "" && !hostedName.MatchString(name), "want up to 45 letters, digits, dots, hyphens and underscores"}
 	}
 	all = append(all, invalid("service.queue", s.Queue), invalid("service.parking", s.Parking))
 	for i, name := range s.Retry {
 		key := fmt.Sprintf("service.retry.%d", i)
-		all = append(all, invalid(key, name), refusal{key, name == s.Queue || slices.Index(s.Retry, name) < i, "this queue is named twice"})
+		all = append(all, invalid(key, name), rejection{key, name == s.Queue || slices.Index(s.Retry, name) < i, "this queue is named twice"})
 	}
-	for i, f := range j.Faults {
+	for i, f := range v.Faults {
 		unavailable := f.Kind == FaultServiceLostAck || f.Kind == FaultCloseConnections && f.Side != SideProducer || f.Kind == FaultBindingRemoved ||
 			f.Kind == FaultOffsetRewind
-		all = append(all, refusal{fmt.Sprintf("faults.%d.kind", i), unavailable, "a service of your own on " + b.title + " cannot have " + f.Kind + "; use " + FaultServiceKill})
+		all = append(all, rejection{fmt.Sprintf("faults.%d.kind", i), unavailable, "your own service on " + b.title + " does not support the fault " + f.Kind + "; use " + FaultServiceKill})
 	}
 	return all
 }
@@ -78,7 +80,7 @@ func (m *Message) attributes() int {
 	return n
 }
 
-// messageKeyIsUsed refuses a key where the broker has no partitions.
-func messageKeyIsUsed(j *ruleContext) {
-	j.refuse(doNothing, []refusal{{"message.key", j.Message.Key != "" && j.Broker != BrokerKafka, "it is for Kafka, and broker is " + j.Broker}})
+// checkMessageKey rejects message.key on brokers without partitions.
+func checkMessageKey(v *validator) {
+	v.reject(noEffect, []rejection{{"message.key", v.Message.Key != "" && v.Broker != BrokerKafka, "it applies only to Kafka, and broker is " + v.Broker}})
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// What the workers on Kafka are.
+// Values of kafka.group.
 const (
 	GroupConsumer = "consumer"
 	GroupShare    = "share"
@@ -44,7 +44,8 @@ func (p *Profile) keepUnusedKafkaDefaults() {
 	}
 }
 
-// groupFault decides on the faults that act on a Kafka consumer group. why is "" if the profile can have the fault.
+// groupFault checks the faults that act on a Kafka consumer group; for other faults, decided is
+// false. why is "" if the fault is supported.
 func (p *Profile) groupFault(f Fault) (why string, decided bool) {
 	onKafka := p.Broker == BrokerKafka
 	switch {
@@ -53,48 +54,48 @@ func (p *Profile) groupFault(f Fault) (why string, decided bool) {
 	case f.Kind != FaultOffsetRewind && (f.Kind != FaultCloseConnections || !onKafka):
 		return "", false
 	case p.Kafka.Group == GroupShare:
-		return fmt.Sprintf("a share group of Kafka has no %s; use kafka.group %s", f.Kind, GroupConsumer), true
+		return fmt.Sprintf("a Kafka share group does not support %s; use kafka.group %s", f.Kind, GroupConsumer), true
 	case f.Kind == FaultCloseConnections && f.Side != SideWorkers:
-		return fmt.Sprintf("Kafka closes no connections on request, and can only remove workers from their group; set side to %s, or use %s", SideWorkers, FaultReset), true
+		return fmt.Sprintf("Kafka cannot close connections on request, only remove workers from their group; set side to %s, or use %s", SideWorkers, FaultReset), true
 	default:
 		return "", true
 	}
 }
 
-func kafkaRefuses(j *ruleContext) []refusal {
-	t, k := &j.Topology, &j.Kafka
-	all := append(exchangesRefuse(j, "Kafka"), refusal{"topology.strategy", t.Strategy == StrategyDelayedRetry, "Kafka holds nothing back; want " + StrategyTTLTiers})
+func kafkaRejections(v *validator) []rejection {
+	t, k := &v.Topology, &v.Kafka
+	all := append(routingRejections(v, "Kafka"), rejection{"topology.strategy", t.Strategy == StrategyDelayedRetry, "Kafka cannot delay a redelivery; want " + StrategyTTLTiers})
 	if k.Group == GroupShare {
-		all = slices.DeleteFunc(all, func(r refusal) bool { return r.key == "topology.strategy" }) // which would name one that a share group lacks, too
-		all = append(all, shareGroupRefuses(j)...)
+		all = slices.DeleteFunc(all, func(r rejection) bool { return r.key == "topology.strategy" }) // it would suggest a strategy that share groups lack
+		all = append(all, shareGroupRejections(v)...)
 	}
-	return append(all, []refusal{
-		{"topology.max_length", t.MaxLength > 0, "a topic of Kafka that is full removes its oldest messages, and refuses none; want 0"},
-		{"kafka.min_replicas", k.Replicas > 0 && k.MinReplicas > k.Replicas, fmt.Sprintf("Kafka would confirm no message that %d brokers must have, of %d that get it; want at most %d, or more kafka.replicas",
+	return append(all, []rejection{
+		{"topology.max_length", t.MaxLength > 0, "a full Kafka topic deletes its oldest messages instead of rejecting new ones; want 0"},
+		{"kafka.min_replicas", k.Replicas > 0 && k.MinReplicas > k.Replicas, fmt.Sprintf("%d exceeds the %d replicas of a topic, so Kafka would confirm no message; want at most %d, or more kafka.replicas",
 			k.MinReplicas, k.Replicas, k.Replicas)},
 		{"kafka.retention", k.Retention > 0 && t.Copies() && k.Retention <= t.LongestDelay(), fmt.Sprintf(
-			"Kafka would remove a retry that waits for up to %s before it is due; want more than that, or 0 for ever", durationText(t.LongestDelay().Round(time.Millisecond)))},
+			"Kafka would delete a retry before its delay of up to %s ends; want more than that, or 0 for unlimited", durationText(t.LongestDelay().Round(time.Millisecond)))},
 	}...)
 }
 
-func shareGroupRefuses(j *ruleContext) []refusal {
-	way := j.Topology.Strategy
-	return []refusal{
-		{"topology.strategy", way != StrategySleep && way != StrategyRequeue, "a share group of Kafka gives out at once whatever there is, so no retry can wait in it; want " +
+func shareGroupRejections(v *validator) []rejection {
+	strategy := v.Topology.Strategy
+	return []rejection{
+		{"topology.strategy", strategy != StrategySleep && strategy != StrategyRequeue, "a Kafka share group delivers every record immediately, so a retry cannot wait in a topic; want " +
 			StrategySleep + " or " + StrategyRequeue + ", or kafka.group " + GroupConsumer},
-		{"order.policy", j.Order.Policy == OrderSharded, "several workers at a time have each partition of a share group of Kafka; want kafka.group " + GroupConsumer},
-		{"kafka.commit", j.Kafka.Commit != CommitNotes, "a share group of Kafka commits no offsets; want kafka.group " + GroupConsumer},
-		{"kafka.membership", j.Kafka.Membership == MembershipStatic, "a share group of Kafka has no static members; want kafka.group " + GroupConsumer},
+		{"order.policy", v.Order.Policy == OrderSharded, "in a Kafka share group, several workers consume each partition concurrently; want kafka.group " + GroupConsumer},
+		{"kafka.commit", v.Kafka.Commit != CommitNotes, "a Kafka share group commits no offsets; want kafka.group " + GroupConsumer},
+		{"kafka.membership", v.Kafka.Membership == MembershipStatic, "a Kafka share group has no static members; want kafka.group " + GroupConsumer},
 	}
 }
 
-// kafkaIsUsed refuses keys of Kafka's topics elsewhere.
-func kafkaIsUsed(j *ruleContext) {
-	if j.Broker == BrokerKafka {
+// checkKafkaKeys rejects Kafka settings with another broker.
+func checkKafkaKeys(v *validator) {
+	if v.Broker == BrokerKafka {
 		return
 	}
-	k, why := &j.Kafka, "it is for Kafka, and broker is "+j.Broker
-	j.refuse(doNothing, []refusal{
+	k, why := &v.Kafka, "it applies only to Kafka, and broker is "+v.Broker
+	v.reject(noEffect, []rejection{
 		{"kafka.group", k.Group != GroupConsumer, why},
 		{"kafka.partitions", k.Partitions != 0, why},
 		{"kafka.replicas", k.Replicas != 1, why},
@@ -103,9 +104,9 @@ func kafkaIsUsed(j *ruleContext) {
 		{"kafka.commit", k.Commit != CommitNotes, why},
 		{"kafka.membership", k.Membership != MembershipAuto, why},
 	})
-	for i, f := range j.Faults {
-		if f.Kind == FaultOffsetRewind && j.Broker == BrokerRabbitMQ { // brokerCan refuses it for the others
-			j.report(fmt.Sprintf("faults.%d.kind", i), "%s", j.LacksFault(f))
+	for i, f := range v.Faults {
+		if f.Kind == FaultOffsetRewind && v.Broker == BrokerRabbitMQ { // checkBrokerSupport covers the other brokers
+			v.report(fmt.Sprintf("faults.%d.kind", i), "%s", v.LacksFault(f))
 		}
 	}
 }

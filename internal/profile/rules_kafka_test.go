@@ -49,7 +49,7 @@ func TestGroupFaults(t *testing.T) {
 		share + "kafka: {group: share, commit: plain}\n":                          "commits no offsets",
 		share + "kafka: {group: share, membership: static}\n":                     "no static members",
 		kafka + "faults: [{kind: broker.close-connections, from: 1s, for: 1s}]\n": "set side to workers",
-		"kafka: {commit: plain}\n":                                                "it is for Kafka",
+		"kafka: {commit: plain}\n":                                                "it applies only to Kafka",
 	} {
 		if got := problemsOf(t, sound+text).Error(); !strings.Contains(got, want) {
 			t.Errorf("%q: %s, want %q", text, got, want)

@@ -2,49 +2,49 @@ package profile
 
 import "fmt"
 
-// shapeFits checks each part of the load's shape, and that the whole offers something.
-func shapeFits(j *ruleContext) {
-	offers := len(j.Load.Shape) == 0
-	for i, part := range j.Load.Shape {
+// checkShape checks each part of the load's shape, and that at least one part offers messages.
+func checkShape(v *validator) {
+	offers := len(v.Load.Shape) == 0
+	for i, part := range v.Load.Shape {
 		at := func(key string) string { return fmt.Sprintf("load.shape.%d.%s", i, key) }
 		switch part.Kind {
 		case "steps":
 			if len(part.Levels) == 0 {
-				j.report(at("levels"), "is required for steps")
+				v.report(at("levels"), "is required for steps")
 			}
 		case "spike":
 			if part.At+part.Width > 1 {
-				j.report(at("width"), "the spike begins at %v and is %v long: it ends after its part", part.At, part.Width)
+				v.report(at("width"), "the spike starts at %v and has width %v, so it ends after its part; want at + width of at most 1", part.At, part.Width)
 			}
 		case "sine":
 			if part.Amplitude > part.Level {
-				j.report(at("amplitude"), "%v is above the level, which is %v: the rate would be negative", part.Amplitude, part.Level)
+				v.report(at("amplitude"), "%v is above the level, which is %v: the rate would be negative", part.Amplitude, part.Level)
 			}
 		case PartReplay:
-			j.replayFits(&part, at)
+			v.checkReplay(&part, at)
 		}
-		var usual ShapePart
-		defaults(&usual, "load.shape.0")
-		j.keysFit(&part, &usual, append(partTakes[part.Kind], "kind", "share"), fmt.Sprintf("load.shape.%d", i), "has no meaning for "+part.Kind)
+		var def ShapePart
+		setDefaults(&def, "load.shape.0")
+		v.rejectOtherKeys(&part, &def, append(partKeys[part.Kind], "kind", "share"), fmt.Sprintf("load.shape.%d", i), "does not apply to "+part.Kind)
 		offers = offers || part.offers()
 	}
 	if !offers {
-		j.report("load.shape", "every part has the level 0: no message is offered")
+		v.report("load.shape", "every part has level 0, so no message is offered")
 	}
 }
 
-// partTakes has the keys of each kind of part, beside its length.
-var partTakes = map[string][]string{
+// partKeys lists the keys that each kind of part accepts in addition to kind and share.
+var partKeys = map[string][]string{
 	"flat": {"level"}, "ramp": {"from", "to"}, "steps": {"levels"}, "spike": {"level", "peak", "at", "width"},
 	"sine": {"level", "amplitude", "cycles"}, PartReplay: {"file"},
 }
 
-func (j *ruleContext) replayFits(p *ShapePart, at func(key string) string) {
+func (v *validator) checkReplay(p *ShapePart, at func(key string) string) {
 	if p.File == "" {
-		j.report(at("file"), "is required for replay: a table (CSV) of arrival times")
+		v.report(at("file"), "is required for replay: a CSV file of arrival times")
 	}
-	if j.Load.Arrivals != "constant" {
-		j.report("load.arrivals", "%s has no meaning with a replay, whose file says when each message is due", j.Load.Arrivals)
+	if v.Load.Arrivals != "constant" {
+		v.report("load.arrivals", "%s does not apply to a replay, whose file sets the arrival times", v.Load.Arrivals)
 	}
 }
 
@@ -62,61 +62,62 @@ func (p *ShapePart) offers() bool {
 		return false
 	case "spike":
 		return p.Level > 0 || p.Peak > 0 && p.Width > 0
-	case PartReplay: // the file tells
+	case PartReplay: // depends on the file
 		return true
 	default:
 		return p.Level > 0
 	}
 }
 
-// sizesFit checks that a list of sizes is there exactly when it is asked for.
-func sizesFit(j *ruleContext) {
-	s := j.Load.Sizes
+// checkSizes checks that a list of sizes is set exactly when the distribution is list.
+func checkSizes(v *validator) {
+	s := v.Load.Sizes
 	if s.Distribution == "list" && len(s.List) == 0 {
-		j.report("load.sizes.list", "is required for the distribution list")
+		v.report("load.sizes.list", "is required for the distribution list")
 	}
 	if s.Distribution != "list" && len(s.List) > 0 {
-		j.report("load.sizes.list", "has no meaning with the distribution %s", s.Distribution)
+		v.report("load.sizes.list", "does not apply to the distribution %s", s.Distribution)
 	}
 }
 
-// keysHaveMeaning refuses values that do nothing with the rest: who sets one expects something of it. A default says
-// nothing, since the effective profile writes every key out.
-func keysHaveMeaning(j *ruleContext) {
-	l, mode := &j.Load, j.Publish.Mode
-	j.refuse(doNothing, []refusal{
-		{"load.size", l.Size != 512 && l.Sizes.Distribution != "fixed", "load.sizes.distribution is " + l.Sizes.Distribution + ", and only fixed takes it"},
-		{"load.publishers", l.Publishers != 1 && mode != "direct", "publish.mode is " + mode + ", and only direct has publishers of its own"},
-		{"load.sku_draw.exponent", l.SKUDraw.Exponent != 1 && l.SKUDraw.Distribution != "zipf", "the distribution is " + l.SKUDraw.Distribution + ", and only zipf has one"},
-		{"inbox.events.relay", j.Inbox.Events.Relay == eventsOn && !j.NeedsDatabase(), "inbox.strategy is none, so nothing is refused"},
-		{"inbox.events.kill_share", j.Inbox.Events.KillShare > 0 && !j.RelaysEvents(), "no relay runs: inbox.events.relay is " + j.Inbox.Events.Relay + ", and " + j.refusing()},
-		{"inbox.retention.policy", j.Inbox.Retention.Policy != RetainAll && !j.NeedsDatabase(), "inbox.strategy is none, so there is no inbox"},
-		{"network.database_delay", j.Network.DatabaseDelay > 0 && !j.NeedsDatabase(), "inbox.strategy is none, so there is no database"},
-		{"publish.replay.share", j.Publish.Replay.Share > 0 && mode != "direct", "publish.mode is " + mode + ", and only direct replays"},
-		{"publish.kill_share", j.Publish.KillShare > 0 && mode == "direct", "publish.mode is direct, which has no two steps to die between"},
+// checkIneffectiveKeys rejects values that have no effect given the other settings, since the user
+// expects one. Default values are accepted, because a saved profile lists every key.
+func checkIneffectiveKeys(v *validator) {
+	l, mode := &v.Load, v.Publish.Mode
+	v.reject(noEffect, []rejection{
+		{"load.size", l.Size != 512 && l.Sizes.Distribution != "fixed", "load.sizes.distribution is " + l.Sizes.Distribution + ", and only fixed uses this key"},
+		{"load.publishers", l.Publishers != 1 && mode != "direct", "publish.mode is " + mode + ", and only direct uses this key"},
+		{"load.sku_draw.exponent", l.SKUDraw.Exponent != 1 && l.SKUDraw.Distribution != "zipf", "the distribution is " + l.SKUDraw.Distribution + ", and only zipf has an exponent"},
+		{"inbox.events.relay", v.Inbox.Events.Relay == eventsOn && !v.NeedsDatabase(), "inbox.strategy is none, so there are no refusals"},
+		{"inbox.events.kill_share", v.Inbox.Events.KillShare > 0 && !v.RelaysEvents(), "no relay runs: inbox.events.relay is " + v.Inbox.Events.Relay + ", and " + v.describeRefusals()},
+		{"inbox.retention.policy", v.Inbox.Retention.Policy != RetainAll && !v.NeedsDatabase(), "inbox.strategy is none, so there is no inbox"},
+		{"network.database_delay", v.Network.DatabaseDelay > 0 && !v.NeedsDatabase(), "inbox.strategy is none, so there is no database"},
+		{"publish.replay.share", v.Publish.Replay.Share > 0 && mode != "direct", "publish.mode is " + mode + ", and only direct supports replays"},
+		{"publish.kill_share", v.Publish.KillShare > 0 && mode == "direct", "publish.mode is direct, which has only one step"},
 	})
 }
 
-// doNothing begins the problem of a key that changes nothing.
-const doNothing = "does nothing here: "
+// noEffect is the message prefix for a key that has no effect.
+const noEffect = "has no effect: "
 
-// refuse reports each key that is given and cannot be, beginning with the same words.
-func (j *ruleContext) refuse(words string, rows []refusal) {
+// reject reports each rejection that applies, with prefix before its message.
+func (v *validator) reject(prefix string, rows []rejection) {
 	for _, r := range rows {
-		if r.given && j.sound(r.key) {
-			j.report(r.key, "%s%s", words, r.want)
+		if r.applies && v.valid(r.key) {
+			v.report(r.key, "%s%s", prefix, r.message)
 		}
 	}
 }
 
-// closedHasNoSchedule refuses what would shape a schedule, and ways of publishing that do not keep a window of their own.
-func closedHasNoSchedule(j *ruleContext) {
-	if !j.Load.Closed() {
+// checkClosedMode rejects schedule settings in closed mode, and publish modes that have no confirm
+// window of their own.
+func checkClosedMode(v *validator) {
+	if !v.Load.Closed() {
 		return
 	}
-	j.refuse("", []refusal{
-		{"load.shape", len(j.Load.Shape) > 0, "has no meaning with load.mode closed, which has no schedule"},
-		{"load.arrivals", j.Load.Arrivals != "constant", j.Load.Arrivals + " has no meaning with load.mode closed, which has no schedule"},
-		{"publish.mode", j.Publish.Mode != "direct", j.Publish.Mode + " has no window to keep full; with load.mode closed want direct"},
+	v.reject("", []rejection{
+		{"load.shape", len(v.Load.Shape) > 0, "does not apply to load.mode closed, which has no schedule"},
+		{"load.arrivals", v.Load.Arrivals != "constant", v.Load.Arrivals + " does not apply to load.mode closed, which has no schedule"},
+		{"publish.mode", v.Publish.Mode != "direct", v.Publish.Mode + " has no confirm window to keep full; load.mode closed needs direct"},
 	})
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Policies for events that come in another order than they happened in.
+// Values of order.policy.
 const (
 	OrderNone        = "none"
 	OrderIgnoreStale = "ignore-stale"
@@ -13,7 +13,7 @@ const (
 	OrderSharded     = "sharded"
 )
 
-// Types of messages whose schema workers cannot read.
+// Values of load.schemas.v3_type.
 const (
 	SchemaTypeSame = "same"
 	SchemaTypeOwn  = "own"
@@ -22,77 +22,79 @@ const (
 // InboxBatch is the inbox strategy that works in batches.
 const InboxBatch = "batch"
 
-// WatchesOrder reports whether a run of the profile has events that can overtake each other.
+// ChecksOrder reports whether orders have several events, whose sequence the run then checks.
 func (p *Profile) WatchesOrder() bool { return p.Load.Aggregates.Versions > 1 }
 
-// Sharded reports whether there are several work queues, one for each part of the orders.
+// Sharded reports whether the orders are partitioned over several work queues.
 func (p *Profile) Sharded() bool { return p.Order.Policy == OrderSharded }
 
-// ordersAreWatched refuses inboxes that do not look at versions.
-func ordersAreWatched(j *ruleContext) {
-	if s := j.Inbox.Strategy; j.WatchesOrder() && s != strategyWithCommit && s != InboxBatch {
-		j.report("inbox.strategy", "%s does not watch the order of events, which load.aggregates.versions %d asks for; want %s or %s",
-			s, j.Load.Aggregates.Versions, strategyWithCommit, InboxBatch)
+// checkOrderSupport rejects inbox and retry strategies that cannot track or wait for versions.
+func checkOrderSupport(v *validator) {
+	if s := v.Inbox.Strategy; v.WatchesOrder() && s != strategyWithCommit && s != InboxBatch {
+		v.report("inbox.strategy", "%s does not track event versions, which load.aggregates.versions %d requires; want %s or %s",
+			s, v.Load.Aggregates.Versions, strategyWithCommit, InboxBatch)
 	}
-	if j.Order.Policy == OrderWaitForGap && !j.Topology.Copies() {
-		j.report("order.policy", "wait-for-gap lets what is early wait in the retry tiers, and strategy %s has none; set topology.strategy to %s",
-			j.Topology.Strategy, StrategyTTLTiers)
+	if v.Order.Policy == OrderWaitForGap && !v.Topology.Copies() {
+		v.report("order.policy", "wait-for-gap holds early events in the retry tiers, and strategy %s has none; set topology.strategy to %s",
+			v.Topology.Strategy, StrategyTTLTiers)
 	}
 }
 
-// shardsKeepTheirOrder refuses what would let a message leave its place in a shard, or come to it out of order.
-func shardsKeepTheirOrder(j *ruleContext) {
-	if !j.Sharded() {
+// checkSharded rejects settings with which messages could be reordered within a shard or on their
+// way to it.
+func checkSharded(v *validator) {
+	if !v.Sharded() {
 		return
 	}
-	const contradicts = "contradicts order.policy sharded: "
-	j.refuse(contradicts, []refusal{
-		{"topology.strategy", j.Topology.Strategy != StrategySleep, fmt.Sprintf("%s lets a message leave its place for a retry, and be overtaken; want %s, which here tries it again without returning it", j.Topology.Strategy, StrategySleep)},
-		{"workers.concurrency", j.Workers.Concurrency != 1, fmt.Sprintf("%d handlers of one shard overtake each other; want 1", j.Workers.Concurrency)},
-		{"workers.count", j.Workers.Count < j.Order.Shards, fmt.Sprintf("%d cannot serve the %d shards of order.shards, each of which needs a worker", j.Workers.Count, j.Order.Shards)},
-		{"workers.fail.dies", j.Workers.Fail.Dies > 0, diesInShard},
-		{"load.publishers", j.Load.Publishers != 1, fmt.Sprintf("%d connections do not keep the order of what is sent; want 1", j.Load.Publishers)},
-		{"publish.mode", j.Publish.Mode != "direct", fmt.Sprintf("%s publishes from several transactions at once, which do not keep the order; want direct", j.Publish.Mode)},
-		{"topology.isolation", j.Topology.Isolation == "predeclared", "predeclared has no shards, which are made with a single active consumer; want vhost or prefix"},
-		{"redrive.rate", j.Redrive.Rate > 0, "a redrive goes to one queue, and not to each message's shard; want 0"},
+	const contradicts = "conflicts with order.policy sharded: "
+	v.reject(contradicts, []rejection{
+		{"topology.strategy", v.Topology.Strategy != StrategySleep, fmt.Sprintf("with %s, later messages overtake one that is retried; want %s, which retries in place", v.Topology.Strategy, StrategySleep)},
+		{"workers.concurrency", v.Workers.Concurrency != 1, fmt.Sprintf("%d concurrent handlers would reorder a shard's messages; want 1", v.Workers.Concurrency)},
+		{"workers.count", v.Workers.Count < v.Order.Shards, fmt.Sprintf("%d is fewer than the %d shards of order.shards, each of which needs a worker", v.Workers.Count, v.Order.Shards)},
+		{"workers.fail.dies", v.Workers.Fail.Dies > 0, crashInShard},
+		{"load.publishers", v.Load.Publishers != 1, fmt.Sprintf("%d connections do not preserve the publish order; want 1", v.Load.Publishers)},
+		{"publish.mode", v.Publish.Mode != "direct", fmt.Sprintf("%s publishes from concurrent transactions, which do not preserve the order; want direct", v.Publish.Mode)},
+		{"topology.isolation", v.Topology.Isolation == "predeclared", "predeclared queues have no shards, which the run must declare with a single active consumer; want vhost or prefix"},
+		{"redrive.rate", v.Redrive.Rate > 0, "a redrive publishes to one queue, not to each message's shard; want 0"},
 	})
-	for i, f := range j.Faults {
+	for i, f := range v.Faults {
 		if f.Fail.Dies > 0 {
-			j.report(fmt.Sprintf("faults.%d.fail.dies", i), contradicts+diesInShard)
+			v.report(fmt.Sprintf("faults.%d.fail.dies", i), contradicts+crashInShard)
 		}
 	}
 }
 
-const diesInShard = "what a dying handler returns is overtaken; want 0"
+const crashInShard = "later messages overtake one that a crashed handler returns; want 0"
 
-// orderKeysHaveMeaning is keysHaveMeaning for the order of events.
-func orderKeysHaveMeaning(j *ruleContext) {
-	o := &j.Order
+// checkIneffectiveOrderKeys is checkIneffectiveKeys for the event ordering keys.
+func checkIneffectiveOrderKeys(v *validator) {
+	o := &v.Order
 	policy := "order.policy is " + o.Policy
-	j.refuse(doNothing, []refusal{
-		{"order.policy", o.Policy != OrderNone && !j.WatchesOrder(), "load.aggregates.versions is 1, so no event can overtake another; want 2 or more"},
+	v.reject(noEffect, []rejection{
+		{"order.policy", o.Policy != OrderNone && !v.WatchesOrder(), "load.aggregates.versions is 1, so no event can overtake another; want 2 or more"},
 		{"order.wait", o.Wait != defaultOrderWait && o.Policy != OrderWaitForGap, policy},
 		{"order.waiters", o.Waiters != 100 && o.Policy != OrderWaitForGap, policy},
 		{"order.shards", o.Shards != 2 && o.Policy != OrderSharded, policy},
-		{"load.aggregates.open", j.Load.Aggregates.Open != 100 && !j.WatchesOrder(), "load.aggregates.versions is 1, so every order has one event"},
-		{"load.aggregates.reorder", j.Load.Aggregates.Reorder && (!j.WatchesOrder() || !j.Service.Given()), "it needs a service of your own, and load.aggregates.versions of 2 or more"},
-		{"load.schemas.v3_type", j.Load.Schemas.V3Type != SchemaTypeSame && j.Load.Schemas.V3 == 0, "load.schemas.v3 is 0"},
-		{"expect.order_violations", j.Expect.OrderViolations != nil && !j.WatchesOrder(), "load.aggregates.versions is 1, so no event can overtake another"},
+		{"load.aggregates.open", v.Load.Aggregates.Open != 100 && !v.WatchesOrder(), "load.aggregates.versions is 1, so every order has one event"},
+		{"load.aggregates.reorder", v.Load.Aggregates.Reorder && (!v.WatchesOrder() || !v.Service.Given()), "it needs a service of your own, and load.aggregates.versions of 2 or more"},
+		{"load.schemas.v3_type", v.Load.Schemas.V3Type != SchemaTypeSame && v.Load.Schemas.V3 == 0, "load.schemas.v3 is 0"},
+		{"expect.order_violations", v.Expect.OrderViolations != nil && !v.WatchesOrder(), "load.aggregates.versions is 1, so no event can overtake another"},
 	})
 }
 
-// schemasFit checks the shares of the schemas. A third schema under a type of its own repeats an event in the second.
-func schemasFit(j *ruleContext) {
-	s := &j.Load.Schemas
-	j.sharesFit("load.schemas", s.V2+s.V3)
+// checkSchemas checks the schema shares. With v3_type own, each version 3 message accompanies a
+// version 2 message.
+func checkSchemas(v *validator) {
+	s := &v.Load.Schemas
+	v.checkShareSum("load.schemas", s.V2+s.V3)
 	if s.V3Type != SchemaTypeOwn {
 		return
 	}
 	if s.V2 < s.V3 {
-		j.report("load.schemas.v2", "%v is below load.schemas.v3, %v, each of which comes beside one of the second schema", s.V2, s.V3)
+		v.report("load.schemas.v2", "%v is below load.schemas.v3, which is %v; with v3_type own, each v3 message needs a v2 message", s.V2, s.V3)
 	}
-	if j.WatchesOrder() {
-		j.report("load.schemas.v3_type", "own repeats events, and with them their versions; set load.aggregates.versions to 1")
+	if v.WatchesOrder() {
+		v.report("load.schemas.v3_type", "own repeats events, and with them their versions; set load.aggregates.versions to 1")
 	}
 }
 

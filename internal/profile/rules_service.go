@@ -15,92 +15,94 @@ import (
 // ReadyConsumers is the value of service.ready that waits for a consumer of the work queue.
 const ReadyConsumers = "consumers"
 
-// MessageProperties are the properties that a profile can give to messages.
+// MessageProperties lists the keys that message.properties accepts.
 var MessageProperties = []string{"content_type", "content_encoding", "correlation_id", "reply_to", "type", "app_id"}
 
-// nothingOfAService finds keys and faults that want a service of the user's own, where there is none.
-func nothingOfAService(j *ruleContext) {
-	if j.hasServiceKeys() {
-		j.report("service.queue", "is required for a service of your own: the name of the queue that it consumes")
+// checkWithoutService rejects keys and faults that need a user's service in a profile without one.
+func checkWithoutService(v *validator) {
+	if v.hasServiceKeys() {
+		v.report("service.queue", "is required for a service of your own: the name of the queue that it consumes")
 	}
-	for i, f := range j.Faults {
+	for i, f := range v.Faults {
 		if strings.HasPrefix(f.Kind, serviceFaults) {
-			j.report(fmt.Sprintf("faults.%d.kind", i), "%s breaks a service of your own, but service.queue names none", f.Kind)
+			v.report(fmt.Sprintf("faults.%d.kind", i), "%s needs a service of your own, but service.queue is not set", f.Kind)
 		}
 	}
 }
 
-// userServiceIsWhole names what a service of the user's own lacks.
-func userServiceIsWhole(j *ruleContext) {
-	s := &j.Service
+// checkService reports the missing and invalid settings of a user's service.
+func checkService(v *validator) {
+	s := &v.Service
 	if !s.Given() {
-		nothingOfAService(j)
+		checkWithoutService(v)
 		return
 	}
-	j.refuse("is required for a service of your own: ", []refusal{
-		{"service.command", len(s.Command) == 0 && !j.InUse(), "the program and its arguments, such as [java, -jar, inventory.jar]; for one that runs already, set topology.isolation to predeclared"},
-		{"message.body", j.Message.Body == "", "a file with the text of a message"},
-		{"message.routing_key", j.Message.RoutingKey == "" && j.Message.Exchange == "" && !j.Hosted(), "the name of a queue, since message.exchange is empty"},
+	v.reject("is required for a service of your own: ", []rejection{
+		{"service.command", len(s.Command) == 0 && !v.InUse(), "the program and its arguments, such as [java, -jar, inventory.jar]; for an already running service, set topology.isolation to predeclared"},
+		{"message.body", v.Message.Body == "", "a file with the message body"},
+		{"message.routing_key", v.Message.RoutingKey == "" && v.Message.Exchange == "" && !v.Hosted(), "the name of a queue, since message.exchange is empty"},
 	})
-	for _, name := range slices.Sorted(maps.Keys(j.Message.Properties)) {
+	for _, name := range slices.Sorted(maps.Keys(v.Message.Properties)) {
 		if !slices.Contains(MessageProperties, name) {
-			j.report(join("message.properties", name), "%s", choiceMessage(name, MessageProperties))
+			v.report(join("message.properties", name), "%s", choiceMessage(name, MessageProperties))
 		}
 	}
-	j.idHasItsPlace()
-	j.setupCommandIsLiteral()
+	v.checkMessageID()
+	v.checkSetupCommand()
 	if u, err := url.Parse(s.Ready); s.Ready != ReadyConsumers && (err != nil || u.Host == "" || u.Scheme != "http" || u.User != nil) {
-		j.report("service.ready", "want %s, or an address such as http://127.0.0.1:8080/health", ReadyConsumers)
+		v.report("service.ready", "want %s, or a URL such as http://127.0.0.1:8080/health", ReadyConsumers)
 	}
 }
 
 // envTemplate matches the templates of service.env.
 var envTemplate = regexp.MustCompile(`\{\{\s*(postgres|jdbc|amqp|broker|secret_access_key|session_token|env\b)`)
 
-// setupCommandIsLiteral refuses templates in arguments: filled in, they would show a password in the process list.
-func (j *ruleContext) setupCommandIsLiteral() {
-	for i, argument := range j.Setup.Command {
+// checkSetupCommand rejects placeholders in arguments, because their values would expose a password
+// in the process list.
+func (v *validator) checkSetupCommand() {
+	for i, argument := range v.Setup.Command {
 		if envTemplate.MatchString(argument) {
-			j.report(fmt.Sprintf("setup.command.%d", i), "takes no template, since other users can read arguments; put it into the variable of service.env that the tool reads")
+			v.report(fmt.Sprintf("setup.command.%d", i), "must not contain a placeholder, because other users can read process arguments; set the variable that the tool reads in service.env instead")
 		}
 	}
 }
 
-// idHasItsPlace sees that the message id travels somewhere, and that nothing else is written there.
-func (j *ruleContext) idHasItsPlace() {
-	place, err := envelope.ParseIDPlace(j.Message.ID)
+// checkMessageID checks that message.id is a valid location and that no other key writes to it.
+func (v *validator) checkMessageID() {
+	place, err := envelope.ParseIDPlace(v.Message.ID)
 	if err != nil {
-		j.report("message.id", "%s names no place: %v", shown(j.Message.ID), err)
+		v.report("message.id", "%s is not a valid id location: %v", quoteShort(v.Message.ID), err)
 		return
 	}
-	const taken = "leave it out: message.id writes the message id there"
-	if _, given := j.Message.Headers[place.Header]; given {
-		j.report(join("message.headers", place.Header), taken)
+	const taken = "conflicts with message.id, which writes the message id there; remove this key"
+	if _, given := v.Message.Headers[place.Header]; given {
+		v.report(join("message.headers", place.Header), taken)
 	}
-	if _, given := j.Message.Properties["correlation_id"]; given && place.Correlation {
-		j.report("message.properties.correlation_id", taken)
+	if _, given := v.Message.Properties["correlation_id"]; given && place.Correlation {
+		v.report("message.properties.correlation_id", taken)
 	}
 }
 
-// hasServiceKeys reports whether anything is set that only a service of the user's own takes.
+// hasServiceKeys reports whether any key is set that applies only to a user's service.
 func (p *Profile) hasServiceKeys() bool {
-	message, usual := Message{}, UserService{}
-	defaults(&message, "message")
-	defaults(&usual, "service")
-	return !reflect.DeepEqual(p.Message, message) || !reflect.DeepEqual(p.Service, usual) || !reflect.DeepEqual(p.Setup, Setup{})
+	message, def := Message{}, UserService{}
+	setDefaults(&message, "message")
+	setDefaults(&def, "service")
+	return !reflect.DeepEqual(p.Message, message) || !reflect.DeepEqual(p.Service, def) || !reflect.DeepEqual(p.Setup, Setup{})
 }
 
-// userServiceIsAlone refuses what is spillway's own where the user's service works: that has workers, queues, retries and an inbox itself.
-func userServiceIsAlone(j *ruleContext) {
-	if !j.Service.Given() {
+// checkBuiltinOnlyKeys rejects the settings of spillway's workers, queues, retries and inbox in a
+// run of a user's service, which has its own.
+func checkBuiltinOnlyKeys(v *validator) {
+	if !v.Service.Given() {
 		return
 	}
 	const (
-		ofWorkers  = "is for spillway's own workers; settings of your service go into service.env"
-		ofMessages = "is for the messages that spillway makes up; those of your service are what message says"
+		ofWorkers  = "applies only to spillway's own workers; configure your service through service.env"
+		ofMessages = "applies only to spillway's built-in messages; define those for your service under message"
 	)
-	usual, taken := &Profile{}, []string{"nodes", "management"}
-	if j.InUse() {
+	def, taken := &Profile{}, []string{"nodes", "management"}
+	if v.InUse() {
 		taken = append(taken, "isolation", "declare")
 	}
 	for _, s := range []struct {
@@ -110,76 +112,78 @@ func userServiceIsAlone(j *ruleContext) {
 	}{
 		{"workers", nil, ofWorkers}, {"inbox", nil, ofWorkers}, {"retry", nil, ofWorkers}, {"order", nil, ofWorkers}, {"effect", nil, ofWorkers},
 		{"redrive", nil, "is not possible in a run of your own service; run with --keep, and use `spillway redrive` after it"},
-		{"topology", taken, "is for the queues that spillway makes up; your service declares its own, or they come from setup.definitions"},
-		{"publish", []string{"replay"}, "is for orders in spillway's own tables; messages for your service are published directly"},
+		{"topology", taken, "applies only to spillway's built-in queues; your service declares its own, or they come from setup.definitions"},
+		{"publish", []string{"replay"}, "applies only to orders in spillway's own tables; messages for your service are published directly"},
 		{"load", []string{"mode", "rate", "duration", "warmup", "backlog", "arrivals", "shape", "catch_up", "publishers", "confirm_window", "shed_after", "skus", "sku_draw", "aggregates", "bad"}, ofMessages},
 	} {
-		if !j.sound(s.path) {
+		if !v.valid(s.path) {
 			continue
 		}
-		without := at(usual, s.path).Addr().Interface()
-		defaults(without, s.path)
-		j.keysFit(at(j.Profile, s.path).Addr().Interface(), without, s.takes, s.path, s.why)
+		without := fieldAt(def, s.path).Addr().Interface()
+		setDefaults(without, s.path)
+		v.rejectOtherKeys(fieldAt(v.Profile, s.path).Addr().Interface(), without, s.takes, s.path, s.why)
 	}
-	for i, f := range j.Faults {
-		if why := notForAUserService(f); why != "" {
-			j.report(fmt.Sprintf("faults.%d.kind", i), "%s %s", f.Kind, why)
+	for i, f := range v.Faults {
+		if why := unsupportedWithService(f); why != "" {
+			v.report(fmt.Sprintf("faults.%d.kind", i), "%s %s", f.Kind, why)
 		}
 	}
 }
 
-// oneTellsWhatIsDone sees that one source decides what the service has done, or none.
-func oneTellsWhatIsDone(j *ruleContext) {
-	d, usual := &j.Service.Done, DoneEvent{}
-	defaults(&usual, "service.done.event")
+// checkServiceDone checks that service.done has at most one source, and that its keys fit that
+// source.
+func checkServiceDone(v *validator) {
+	d, def := &v.Service.Done, DoneEvent{}
+	setDefaults(&def, "service.done.event")
 	switch {
-	case d.Event != usual && d.SQL != "":
-		j.report("service.done.event", "leave out this or service.done.sql: one of them decides the account")
-	case d.Event != usual && d.Event.Exchange == "":
-		j.report("service.done.event.exchange", "is required: the exchange to which the service publishes what it has done")
+	case d.Event != def && d.SQL != "":
+		v.report("service.done.event", "cannot be combined with service.done.sql; remove one of them")
+	case d.Event != def && d.Event.Exchange == "":
+		v.report("service.done.event.exchange", "is required: the exchange to which the service publishes an event for each handled message")
 	case d.Effects != "" && d.SQL == "":
-		j.report("service.done.effects", "has no meaning without service.done.sql")
+		v.report("service.done.effects", "requires service.done.sql")
 	case d.Versions != "" && d.SQL == "":
-		j.report("service.done.versions", "has no meaning without service.done.sql")
+		v.report("service.done.versions", "requires service.done.sql")
 	case d.Key != "" && d.SQL == "":
-		j.report("service.done.key", "has no meaning without service.done.sql")
+		v.report("service.done.key", "requires service.done.sql")
 	}
 	if _, err := envelope.ParseIDPlace(d.Event.ID); err != nil {
-		j.report("service.done.event.id", "%s names no place: %v", shown(d.Event.ID), err)
+		v.report("service.done.event.id", "%s is not a valid id location: %v", quoteShort(d.Event.ID), err)
 	}
 }
 
-// businessKeyIsUnique refuses a key that two messages may share, in one run or in two.
-func businessKeyIsUnique(j *ruleContext) {
+// checkBusinessKey rejects a key that two messages could share, within a run or across runs.
+func checkBusinessKey(v *validator) {
 	const path = "service.done.key"
-	switch key, err := envelope.ParseKey(j.Service.Done.Key); {
+	switch key, err := envelope.ParseKey(v.Service.Done.Key); {
 	case err != nil:
-		j.report(path, "%v", err)
-	case key.Value == envelope.KeyOrder && j.Load.Aggregates.Versions > 1:
-		j.report(path, "{{order}} is the same for %d messages (load.aggregates.versions); use a key with {{seq}}", j.Load.Aggregates.Versions)
-	case j.InUse() && !key.UniqueToRun():
-		j.report(path, "is the same in every run, so a service that runs already may have rows with it; start it with {{run}}, here and in the message, as in {{run}}{{seq}}")
+		v.report(path, "%v", err)
+	case key.Value == envelope.KeyOrder && v.Load.Aggregates.Versions > 1:
+		v.report(path, "{{order}} is the same for %d messages (load.aggregates.versions); use a key with {{seq}}", v.Load.Aggregates.Versions)
+	case v.InUse() && !key.UniqueToRun():
+		v.report(path, "is the same in every run, so an already running service may have rows with it; start it with {{run}}, here and in the message, as in {{run}}{{seq}}")
 	}
 }
 
-// serviceInUseIsLeftAlone refuses what would start, change or break anything of a service that runs already.
-func serviceInUseIsLeftAlone(j *ruleContext) {
-	if !j.InUse() {
+// checkRunningService rejects settings that would start, change or disrupt an already running
+// service.
+func checkRunningService(v *validator) {
+	if !v.InUse() {
 		return
 	}
-	const running = "has no meaning for a service that runs already; set service.command for one that the run starts"
-	usual := UserService{}
-	defaults(&usual, "service")
-	j.keysFit(&j.Service, &usual, []string{"ready", "queue", "retry", "parking", "observe", "done"}, "service", running)
-	j.keysFit(&j.Setup, &Setup{}, nil, "setup", running)
-	if j.Service.Done.Versions != "" {
-		j.report("service.done.versions", "needs a database of the run's own, since {{order}} is the same in every run; set service.command")
+	const running = "does not apply to an already running service; set service.command to let the run start the service"
+	def := UserService{}
+	setDefaults(&def, "service")
+	v.rejectOtherKeys(&v.Service, &def, []string{"ready", "queue", "retry", "parking", "observe", "done"}, "service", running)
+	v.rejectOtherKeys(&v.Setup, &Setup{}, nil, "setup", running)
+	if v.Service.Done.Versions != "" {
+		v.report("service.done.versions", "needs a database of the run's own, since {{order}} is the same in every run; set service.command")
 	}
-	j.keysFit(&j.Network, &Network{}, nil, "network", "does not reach a service that runs already, by addresses of its own; set service.command for one that the run starts")
-	for i, f := range j.Faults {
+	v.rejectOtherKeys(&v.Network, &Network{}, nil, "network", "does not affect an already running service, which uses its own addresses; set service.command to let the run start the service")
+	for i, f := range v.Faults {
 		if f.Kind != FaultCloseConnections || f.Side != SideProducer {
-			j.report(fmt.Sprintf("faults.%d.kind", i), "%s would break what the run has not started, and others may use; "+
-				"set service.command for a service of the run's own, or choose %s with side: %s", f.Kind, FaultCloseConnections, SideProducer)
+			v.report(fmt.Sprintf("faults.%d.kind", i), "%s would disrupt a system that the run did not start and that others may use; "+
+				"set service.command to let the run start the service, or use %s with side: %s", f.Kind, FaultCloseConnections, SideProducer)
 		}
 	}
 }

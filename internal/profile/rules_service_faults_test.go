@@ -9,8 +9,8 @@ func TestFaultsOfAService(t *testing.T) {
 		parseText(t, service+fault+"}]\n")
 	}
 	refused(t, service, map[string]string{
-		"service.lost-ack, point: before-commit}]\n": "has no point before-commit",
+		"service.lost-ack, point: before-commit}]\n": "does not support point before-commit",
 		"topology.binding-removed}]\n":               "needs binding: retry",
-		"topology.policy-removed}]\n":                "leave the policy out of setup.definitions",
+		"topology.policy-removed}]\n":                "without a policy, remove it from setup.definitions",
 	})
 }

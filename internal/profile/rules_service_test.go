@@ -13,10 +13,10 @@ func TestOneSourceTellsWhatIsDone(t *testing.T) {
 		parseText(t, service+done)
 	}
 	refused(t, service, map[string]string{
-		"{sql: s, event: {exchange: e}}}\n":              "service.done.event: leave out this or service.done.sql: one of them decides the account",
+		"{sql: s, event: {exchange: e}}}\n":              "service.done.event: cannot be combined with service.done.sql; remove one of them",
 		"{event: {routing_key: a}}}\n":                   "service.done.event.exchange: is required",
-		"{event: {exchange: e}, effects: s}}\n":          "service.done.effects: has no meaning without service.done.sql",
-		"{event: {exchange: e, id: 'property:of'}}}\n":   `service.done.event.id: "property:of" names no place: want message_id, correlation_id, header:NAME or body:/path/to/field`,
+		"{event: {exchange: e}, effects: s}}\n":          "service.done.effects: requires service.done.sql",
+		"{event: {exchange: e, id: 'property:of'}}}\n":   `service.done.event.id: "property:of" is not a valid id location: want message_id, correlation_id, header:NAME or body:/path/to/field`,
 		"{event: {exchange: e, routing_keys: 'a.#'}}}\n": `did you mean "routing_key"?`,
 	})
 }
@@ -32,13 +32,13 @@ func TestAServiceThatRunsAlreadyIsNeitherStartedNorBroken(t *testing.T) {
 		t.Error("it has no query, and needs a database")
 	}
 	refused(t, running, map[string]string{
-		", count: 2}\n":                                                      "service.count: has no meaning for a service that runs already",
-		"}\nsetup: {definitions: d.json}\n":                                  "setup.definitions: has no meaning for a service that runs already",
-		"}\nnetwork: {broker_delay: 5ms}\n":                                  "network.broker_delay: does not reach a service that runs already",
-		"}\nfaults: [{kind: service.kill, from: 0s, for: 1s}]\n":             "faults.0.kind: service.kill would break what the run has not started",
-		"}\nfaults: [{kind: postgres.held-snapshot, from: 0s, for: 1s}]\n":   "faults.0.kind: postgres.held-snapshot would break",
+		", count: 2}\n":                                                      "service.count: does not apply to an already running service",
+		"}\nsetup: {definitions: d.json}\n":                                  "setup.definitions: does not apply to an already running service",
+		"}\nnetwork: {broker_delay: 5ms}\n":                                  "network.broker_delay: does not affect an already running service",
+		"}\nfaults: [{kind: service.kill, from: 0s, for: 1s}]\n":             "faults.0.kind: service.kill would disrupt a system that the run did not start",
+		"}\nfaults: [{kind: postgres.held-snapshot, from: 0s, for: 1s}]\n":   "faults.0.kind: postgres.held-snapshot would disrupt",
 		"}\nfaults: [{kind: broker.close-connections, from: 0s, for: 1s}]\n": "side: producer",
-		", command: [x]}\nsetup: {definitions: d.json}\n":                    "topology.isolation: is for the queues that spillway makes up",
+		", command: [x]}\nsetup: {definitions: d.json}\n":                    "topology.isolation: applies only to spillway's built-in queues",
 	})
 }
 
@@ -49,7 +49,7 @@ func TestABusinessKeyIsUniqueForEachMessage(t *testing.T) {
 	parseText(t, service+load+started+"{sql: s, key: 'order-{{order}}'}}\n")
 	parseText(t, service+load+running+"{sql: s, key: '{{run}}{{seq}}'}}\n")
 	refused(t, service, map[string]string{
-		load + started + "{key: '{{seq}}'}}\n":                                                                   "service.done.key: has no meaning without service.done.sql",
+		load + started + "{key: '{{seq}}'}}\n":                                                                   "service.done.key: requires service.done.sql",
 		load + started + "{sql: s, key: order_id}}\n":                                                            "service.done.key: is the same for every message",
 		load + started + "{sql: s, key: '{{sku}}'}}\n":                                                           `service.done.key: "{{sku}}" does not identify a message`,
 		load + running + "{sql: s, key: '{{seq}}'}}\n":                                                           "service.done.key: is the same in every run",
@@ -72,8 +72,8 @@ func TestVersionsNeedAStartedServiceWithSQL(t *testing.T) {
 	t.Parallel()
 	const load = "load: {rate: 1, duration: 1s}\n"
 	refused(t, "name: a\nmessage: {exchange: e, body: b.json}\n", map[string]string{
-		load + "service: {queue: q, command: [x], done: {versions: v}}\n":                                 "service.done.versions: has no meaning without service.done.sql",
+		load + "service: {queue: q, command: [x], done: {versions: v}}\n":                                 "service.done.versions: requires service.done.sql",
 		load + "topology: {isolation: predeclared}\nservice: {queue: q, done: {sql: s, versions: v}}\n":   "service.done.versions: needs a database of the run's own",
-		"load: {rate: 1, duration: 1s, aggregates: {reorder: true}}\nservice: {queue: q, command: [x]}\n": "load.aggregates.reorder: does nothing here",
+		"load: {rate: 1, duration: 1s, aggregates: {reorder: true}}\nservice: {queue: q, command: [x]}\n": "load.aggregates.reorder: has no effect",
 	})
 }

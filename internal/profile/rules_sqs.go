@@ -6,65 +6,66 @@ import (
 	"time"
 )
 
-// SQS chooses between the service's own mechanisms and spillway's, where the broker is that.
+// SQS selects between native SQS mechanisms and spillway's own when the broker is Amazon SQS.
 type SQS struct {
-	RedrivePolicy   bool `yaml:"redrive_policy"`   // the service parks at the delivery limit, and not the workers
+	RedrivePolicy   bool `yaml:"redrive_policy"`   // SQS, not the workers, parks at the delivery limit
 	FixedVisibility bool `yaml:"fixed_visibility"` // workers never extend the visibility timeout
 }
 
-// sqsIsUsed refuses keys of SQS elsewhere.
-func sqsIsUsed(j *ruleContext) {
-	other, why := j.Broker != BrokerSQS, "it is for Amazon SQS, and broker is "+j.Broker
-	j.refuse(doNothing, []refusal{
-		{"sqs.redrive_policy", other && j.SQS.RedrivePolicy, why},
-		{"sqs.fixed_visibility", other && j.SQS.FixedVisibility, why},
+// checkSQSKeys rejects SQS settings with another broker.
+func checkSQSKeys(v *validator) {
+	other, why := v.Broker != BrokerSQS, "it applies only to Amazon SQS, and broker is "+v.Broker
+	v.reject(noEffect, []rejection{
+		{"sqs.redrive_policy", other && v.SQS.RedrivePolicy, why},
+		{"sqs.fixed_visibility", other && v.SQS.FixedVisibility, why},
 	})
 }
 
-// sqsLacks are the faults that Amazon SQS cannot have beside those that are RabbitMQ's alone. Nothing comes between a message and its queue there, and
-// the server that stands in for it keeps its queues in memory.
-var sqsLacks = map[string]string{
+// sqsUnsupportedFaults lists the faults that Amazon SQS does not support, in addition to
+// rabbitMQFaults. SQS has no routing between a publisher and its queue, and the local emulator
+// keeps its queues in memory.
+var sqsUnsupportedFaults = map[string]string{
 	FaultBrokerKill:         FaultBrokerFreeze,
 	FaultBrokerRestart:      FaultBrokerFreeze,
 	FaultNodeKill:           FaultBrokerFreeze,
 	FaultLeaderLoss:         FaultBrokerFreeze,
-	FaultBindingRemoved:     FaultBrokerFreeze,
-	FaultPolicyRemoved:      FaultBrokerFreeze,
-	FaultParkingUnavailable: FaultBrokerFreeze,
+	FaultBindingRemoved:     noSubstitute,
+	FaultPolicyRemoved:      noSubstitute,
+	FaultParkingUnavailable: noSubstitute,
 }
 
 const (
-	// sqsLongestDelay is the longest delay of a message, sqsLongestHold that of a visibility time-out.
-	sqsLongestDelay, sqsLongestHold = 15 * time.Minute, 12 * time.Hour
-	// sqsLargestBody leaves room for headers in a message of 1 MiB.
-	sqsLargestBody = 1_000_000
+	// The maximum message delay and visibility timeout of SQS.
+	sqsMaxDelay, sqsMaxVisibility = 15 * time.Minute, 12 * time.Hour
+	// sqsMaxBody leaves space for headers in a message of 1 MiB.
+	sqsMaxBody = 1_000_000
 	// sqsMaxReceiveCount is the maximum of a redrive policy.
 	sqsMaxReceiveCount = 1000
 )
 
-func sqsRefuses(j *ruleContext) []refusal {
-	t := &j.Topology
+func sqsRejections(v *validator) []rejection {
+	t := &v.Topology
 	wrong, delays := "", ""
-	if j.sound("topology.tiers") && j.sound("topology.time_scale") {
+	if v.valid("topology.tiers") && v.valid("topology.time_scale") {
 		wrong, delays = t.notInSeconds()
 	}
-	sizes, largest := j.Load.largestBody()
-	lease := LeaseOf(j.Workers.Heartbeat)
-	return append(exchangesRefuse(j, "Amazon SQS"), []refusal{
-		{sizes, largest > sqsLargestBody, fmt.Sprintf("a message of Amazon SQS has 1 MiB with its headers; want %d at most", sqsLargestBody)},
-		{"topology.max_length", t.MaxLength > 0, "a queue of Amazon SQS has no limit; want 0"},
+	sizes, largest := v.Load.largestBody()
+	lease := LeaseOf(v.Workers.Heartbeat)
+	return append(routingRejections(v, "Amazon SQS"), []rejection{
+		{sizes, largest > sqsMaxBody, fmt.Sprintf("an Amazon SQS message is limited to 1 MiB including headers; want at most %d bytes", sqsMaxBody)},
+		{"topology.max_length", t.MaxLength > 0, "an Amazon SQS queue has no length limit; want 0"},
 		{"topology.parking_retention", t.ParkingRetention > 0, "Amazon SQS counts the age of a message from when it was first sent, not parked; want 0"},
-		{"workers.handler_timeout", j.Workers.HandlerTimeout > lease && !j.SQS.FixedVisibility, fmt.Sprintf("a queue of Amazon SQS gives a message to another worker after its visibility "+
-			"time-out, three times workers.heartbeat; want at most %s here, a longer heartbeat, or sqs.fixed_visibility to see it happen", durationText(lease))},
-		{"topology.delivery_limit", j.SQS.RedrivePolicy && (t.DeliveryLimit < 0 || t.DeliveryLimit >= sqsMaxReceiveCount),
-			fmt.Sprintf("with sqs.redrive_policy, maxReceiveCount is one above it, and at most %d; want 0 to %d", sqsMaxReceiveCount, sqsMaxReceiveCount-1)},
-		{"sqs.redrive_policy", j.SQS.RedrivePolicy && j.Order.Policy == OrderSharded,
-			"a shard is a FIFO queue, whose redrive policy cannot lead to the standard parking queue; want false, or another order.policy"},
+		{"workers.handler_timeout", v.Workers.HandlerTimeout > lease && !v.SQS.FixedVisibility, fmt.Sprintf("Amazon SQS redelivers a message to another worker after its visibility "+
+			"timeout, three times workers.heartbeat; want at most %s here, a longer heartbeat, or sqs.fixed_visibility to allow such redeliveries", durationText(lease))},
+		{"topology.delivery_limit", v.SQS.RedrivePolicy && (t.DeliveryLimit < 0 || t.DeliveryLimit >= sqsMaxReceiveCount),
+			fmt.Sprintf("with sqs.redrive_policy, maxReceiveCount is this limit plus 1, and at most %d; want 0 to %d", sqsMaxReceiveCount, sqsMaxReceiveCount-1)},
+		{"sqs.redrive_policy", v.SQS.RedrivePolicy && v.Order.Policy == OrderSharded,
+			"a shard is a FIFO queue, whose redrive policy cannot target the standard parking queue; want false, or another order.policy"},
 		{wrong, delays != "", delays},
 	}...)
 }
 
-// largestBody returns how many bytes a body has at most, and the key that says so.
+// largestBody returns the maximum body size in bytes, and the key that sets it.
 func (l *Load) largestBody() (key string, bytes int) {
 	switch l.Sizes.Distribution {
 	case "fixed":
@@ -79,33 +80,35 @@ func (l *Load) largestBody() (key string, bytes int) {
 	}
 }
 
-// notInSeconds returns why Amazon SQS cannot wait as long as retries are to, with the nearest setting that works, and the key to change; "" when it can.
+// notInSeconds checks that Amazon SQS supports the retry delays. If not, it returns the key to
+// change and a message with the closest valid setting; otherwise both are "".
 func (t *Topology) notInSeconds() (key, why string) {
-	longest, used := sqsLongestDelay, t.Tiers
+	longest, used := sqsMaxDelay, t.Tiers
 	switch {
-	case len(t.Tiers) == 0: // another rule refuses that
+	case len(t.Tiers) == 0: // checkTiers rejects this
 		return "", ""
 	case t.Strategy == StrategyDelayedRetry:
-		longest, used = sqsLongestHold, []time.Duration{t.Tiers[0], t.Tiers[len(t.Tiers)-1]}
-	case t.Strategy != StrategyTTLTiers: // then nothing waits there
+		longest, used = sqsMaxVisibility, []time.Duration{t.Tiers[0], t.Tiers[len(t.Tiers)-1]}
+	case t.Strategy != StrategyTTLTiers: // SQS does not apply the delays
 		return "", ""
 	}
 	plain := *t
 	plain.Tiers, plain.Jitter = used, t.Jitter && t.Strategy == StrategyTTLTiers
-	wrong := plain.notDelayed(longest)
+	wrong := plain.unsupportedDelay(longest)
 	if wrong == 0 {
 		return "", ""
 	}
 	why = fmt.Sprintf("Amazon SQS delays a message by whole seconds, up to %s, and a retry would wait %s; want ", durationText(longest), durationText(wrong))
 	plain.Jitter, plain.TimeScale = false, nearestScale(used, t.TimeScale)
-	if plain.TimeScale == 0 || plain.notDelayed(longest) != 0 {
+	if plain.TimeScale == 0 || plain.unsupportedDelay(longest) != 0 {
 		return "topology.tiers", why + "topology.tiers of whole seconds up to that, with topology.time_scale 1 and topology.jitter false"
 	}
 	return "topology.time_scale", why + fmt.Sprintf("topology.time_scale %v and topology.jitter false", plain.TimeScale)
 }
 
-// notDelayed returns a delay of a retry that is no whole number of seconds, or above the longest; 0 for none.
-func (t *Topology) notDelayed(longest time.Duration) time.Duration {
+// unsupportedDelay returns a retry delay that is not a whole number of seconds or exceeds longest,
+// or 0 if there is none.
+func (t *Topology) unsupportedDelay(longest time.Duration) time.Duration {
 	for i := range t.Tiers {
 		for _, delay := range t.Delays(i) {
 			if delay = delay.Round(time.Millisecond); delay%time.Second != 0 || delay > longest {
@@ -116,9 +119,10 @@ func (t *Topology) notDelayed(longest time.Duration) time.Duration {
 	return 0
 }
 
-// nearestScale returns the next higher time scale by which all tiers are whole seconds; 0 when there is none.
+// nearestScale returns the smallest time scale, from scale up to 1, at which all tiers are whole
+// seconds, or 0 if there is none.
 func nearestScale(tiers []time.Duration, scale float64) float64 {
-	common := time.Duration(0) // the longest time of which all are multiples
+	common := time.Duration(0) // greatest common divisor
 	for _, tier := range tiers {
 		for tier != 0 {
 			common, tier = tier, common%tier

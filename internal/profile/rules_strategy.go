@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Strategies: how a message that failed comes back to the work queue.
+// Values of topology.strategy: how a failed message returns to the work queue.
 const (
 	StrategyTTLTiers     = "ttl-tiers"
 	StrategyDelayedRetry = "delayed-retry"
@@ -14,126 +14,130 @@ const (
 	StrategySleep        = "sleep"
 	StrategyMessageTTL   = "message-ttl"
 	StrategyBackoff      = "backoff"
-	// StrategyDelayedExchange is known by name and refused.
+	// StrategyDelayedExchange is recognised only so that it can be rejected with an explanation.
 	StrategyDelayedExchange = "delayed-exchange"
 )
 
-// Types of queues.
+// Values of topology.queue_type.
 const (
 	QueueQuorum  = "quorum"
 	QueueClassic = "classic"
 )
 
-// What becomes of a retry without a token.
+// Values of retry.tokens.over.
 const (
 	OverPark  = "park"
 	OverDefer = "defer"
 )
 
-// Ways to return a message to its queue.
+// Values of topology.return_by.
 const (
 	ReturnByReject = "reject"
 	ReturnByNack   = "nack"
 )
 
-// Copies reports whether the strategy publishes a copy of what is to be retried. The others return the message itself.
+// Copies reports whether the strategy retries by publishing a copy. The other strategies return the
+// original message.
 func (t *Topology) Copies() bool {
 	return t.Strategy == StrategyTTLTiers || t.Strategy == StrategyMessageTTL
 }
 
-// noDelayedExchange refuses the community's plugin whether a broker has it or not: it keeps delayed messages in a table of one node
-// that no client can read, takes no mandatory publishes, and ended with RabbitMQ 4.2, since 4.3 has no Mnesia (its README).
-func noDelayedExchange(j *ruleContext) {
-	if j.Topology.Strategy == StrategyDelayedExchange {
-		j.report("topology.strategy", "%s needs the plugin rabbitmq_delayed_message_exchange, which RabbitMQ 4.3 no longer runs and whose "+
-			"messages no client can read, so no run could account for them; want %s or %s", StrategyDelayedExchange, StrategyDelayedRetry, StrategyTTLTiers)
+// checkDelayedExchange rejects the community plugin even if the broker has it. The plugin keeps
+// delayed messages in a table on one node that clients cannot read, does not support mandatory
+// publishes, and was discontinued with RabbitMQ 4.2 because 4.3 has no Mnesia (see its README).
+func checkDelayedExchange(v *validator) {
+	if v.Topology.Strategy == StrategyDelayedExchange {
+		v.report("topology.strategy", "%s needs the plugin rabbitmq_delayed_message_exchange, which RabbitMQ 4.3 no longer runs and whose "+
+			"messages no client can read, so a run could not audit them; want %s or %s", StrategyDelayedExchange, StrategyDelayedRetry, StrategyTTLTiers)
 	}
 }
 
-// classicQueuesCan refuses what only quorum queues do, all of it at once.
-func classicQueuesCan(j *ruleContext) {
-	t := &j.Topology
+// checkClassicQueues reports every setting that needs quorum queues.
+func checkClassicQueues(v *validator) {
+	t := &v.Topology
 	if t.QueueType != QueueClassic {
 		return
 	}
 	if t.DeadLetterStrategy != "at-most-once" {
-		j.report("topology.dead_letter_strategy", "classic queues know no %s; set at-most-once, or queue_type to %s", t.DeadLetterStrategy, QueueQuorum)
+		v.report("topology.dead_letter_strategy", "classic queues do not support %s; set at-most-once, or queue_type to %s", t.DeadLetterStrategy, QueueQuorum)
 	}
 	if t.DeliveryLimit != -1 {
-		j.report("topology.delivery_limit", "classic queues have none; set -1, or queue_type to %s", QueueQuorum)
+		v.report("topology.delivery_limit", "classic queues have no delivery limit; set -1, or queue_type to %s", QueueQuorum)
 	}
 	if !t.Copies() {
-		j.report("topology.strategy", "%s counts attempts by the deliveries that the broker has counted, and classic queues count none, so nothing would end it; "+
+		v.report("topology.strategy", "%s counts attempts by the broker's delivery count, which classic queues lack, so retries would never end; "+
 			"set %s, or queue_type to %s", t.Strategy, StrategyTTLTiers, QueueQuorum)
 	}
 	if t.Nodes > 1 {
-		j.report("topology.nodes", "a classic queue is on one node and away with it; set 1, or queue_type to %s", QueueQuorum)
+		v.report("topology.nodes", "a classic queue is not replicated, and is unavailable when its node is down; set 1, or queue_type to %s", QueueQuorum)
 	}
 }
 
-// returnsNeedADelivery refuses early acks with strategies that return the message: what is acked cannot be returned.
-func returnsNeedADelivery(j *ruleContext) {
-	if ack := j.Workers.Ack; !j.Topology.Copies() && ack != AckAfterCommit {
-		j.report("topology.strategy", "%s returns a message that failed, but with workers.ack %s it is acked by then; set workers.ack to %s, or the strategy to %s",
-			j.Topology.Strategy, ack, AckAfterCommit, StrategyTTLTiers)
+// checkEarlyAck rejects early acks with strategies that return the message, since an acked message
+// cannot be returned.
+func checkEarlyAck(v *validator) {
+	if ack := v.Workers.Ack; !v.Topology.Copies() && ack != AckAfterCommit {
+		v.report("topology.strategy", "%s returns a failed message to its queue, but with workers.ack %s it is already acked; set workers.ack to %s, or the strategy to %s",
+			v.Topology.Strategy, ack, AckAfterCommit, StrategyTTLTiers)
 	}
 }
 
-// faultsNeedTiers refuses faults of queues that the strategy does not have.
-func faultsNeedTiers(j *ruleContext) {
-	for i, f := range j.Faults {
+// checkRetryQueueFaults rejects faults that act on retry queues that the strategy does not have.
+func checkRetryQueueFaults(v *validator) {
+	for i, f := range v.Faults {
 		path := fmt.Sprintf("faults.%d.kind", i)
 		switch {
-		case f.Kind == FaultPolicyRemoved && j.Topology.Strategy != StrategyTTLTiers:
-			j.report(path, "%s is done to retry tiers, and strategy %s has none", f.Kind, j.Topology.Strategy)
-		case f.Kind == FaultBindingRemoved && f.Binding == BindingRetry && !j.Topology.Copies():
-			j.report(path, "%s of retry is done to retry queues, and strategy %s has none", f.Kind, j.Topology.Strategy)
-		case f.Kind == FaultWorkersKill && f.Point == PointAfterRetry && !j.Topology.Copies():
-			j.report(path, "%s waits for a copy in a retry queue, and strategy %s makes none", f.Kind, j.Topology.Strategy)
+		case f.Kind == FaultPolicyRemoved && v.Topology.Strategy != StrategyTTLTiers:
+			v.report(path, "%s acts on retry tiers, and strategy %s has none", f.Kind, v.Topology.Strategy)
+		case f.Kind == FaultBindingRemoved && f.Binding == BindingRetry && !v.Topology.Copies():
+			v.report(path, "%s with binding retry acts on retry queues, and strategy %s has none", f.Kind, v.Topology.Strategy)
+		case f.Kind == FaultWorkersKill && f.Point == PointAfterRetry && !v.Topology.Copies():
+			v.report(path, "%s waits for a copy in a retry queue, and strategy %s publishes none", f.Kind, v.Topology.Strategy)
 		}
 	}
 }
 
-// retryKeysHaveMeaning is keysHaveMeaning for the way in which messages come back.
-func retryKeysHaveMeaning(j *ruleContext) {
-	t, strategy := &j.Topology, "strategy "+j.Topology.Strategy
-	j.refuse(doNothing, []refusal{
-		{"retry.tokens.floor", j.Retry.Tokens.Floor != 10 && j.Retry.Tokens.Ratio == 0, "retry.tokens.ratio is 0, so there is no such budget"},
-		{"retry.tokens.over", j.Retry.Tokens.Over == OverDefer && !t.Copies(), strategy + " has no tier to wait in"},
-		{"topology.return_by", t.ReturnBy != ReturnByReject && t.Copies(), strategy + " returns nothing, it publishes a copy"},
+// checkIneffectiveRetryKeys is checkIneffectiveKeys for the retry keys.
+func checkIneffectiveRetryKeys(v *validator) {
+	t, strategy := &v.Topology, "strategy "+v.Topology.Strategy
+	v.reject(noEffect, []rejection{
+		{"retry.tokens.floor", v.Retry.Tokens.Floor != 10 && v.Retry.Tokens.Ratio == 0, "retry.tokens.ratio is 0, which disables the shared budget"},
+		{"retry.tokens.over", v.Retry.Tokens.Over == OverDefer && !t.Copies(), strategy + " has no tier to wait in"},
+		{"topology.return_by", t.ReturnBy != ReturnByReject && t.Copies(), strategy + " publishes a copy instead of returning the message"},
 		{"topology.delayed_retry_type", t.DelayedRetryType != "all" && t.Strategy != StrategyDelayedRetry, "the strategy is " + t.Strategy},
 		{"topology.shards", t.Shards != 1 && t.Strategy != StrategyTTLTiers, strategy + " has no tiers to split"},
 	})
 }
 
-// defaultConsumerTimeout is RabbitMQ's own, where nobody sets another.
+// defaultConsumerTimeout is RabbitMQ's default consumer timeout.
 const defaultConsumerTimeout = 30 * time.Minute
 
-// sleepEndsInTime refuses to hold a message for longer than the broker lets a delivery stay unacked: it would take the worker's consumer
-// away, and give the message out again while its handler still sleeps.
-func sleepEndsInTime(j *ruleContext) {
-	t := &j.Topology
+// checkSleepTimeout rejects a sleep that exceeds the consumer timeout. The broker would cancel the
+// consumer and redeliver the message while its handler is still sleeping.
+func checkSleepTimeout(v *validator) {
+	t := &v.Topology
 	if t.Strategy != StrategySleep || len(t.Tiers) == 0 {
 		return
 	}
 	limit, held := t.ConsumerTimeout, t.LongestDelay()
 	if limit == 0 {
 		limit = defaultConsumerTimeout
-	} else if j.Order.Policy == OrderSharded { // a message stays with its handler through all its attempts
+	} else if v.Order.Policy == OrderSharded { // a message stays with its handler through all its attempts
 		held = 0
-		for i := range j.Retry.Attempts - 1 {
+		for i := range v.Retry.Attempts - 1 {
 			held += slices.Max(t.Delays(i))
 		}
 	}
 	if held >= limit {
-		j.report("topology.consumer_timeout", "with strategy %s a handler holds a message for up to %s, and after %s the broker takes its consumer away; "+
-			"set more than that, or shorter topology.tiers", StrategySleep, durationText(held.Round(time.Millisecond)), durationText(limit))
+		v.report("topology.consumer_timeout", "with strategy %s a handler holds a message for up to %s, but the broker cancels its consumer after %s; "+
+			"set a longer timeout, or shorter topology.tiers", StrategySleep, durationText(held.Round(time.Millisecond)), durationText(limit))
 	}
 }
 
-// Delays returns how long a message may wait for its retry after so many others: after time scale, in each sub-tier, the shortest first.
+// Delays returns the possible delays of a retry that follows the given number of earlier retries:
+// one per sub-tier, scaled by TimeScale, in increasing order.
 func (t *Topology) Delays(retries int) []time.Duration {
-	if len(t.Tiers) == 0 { // another rule refuses that
+	if len(t.Tiers) == 0 { // checkTiers rejects this
 		return []time.Duration{0}
 	}
 	nominal := float64(t.Tiers[min(retries, len(t.Tiers)-1)]) * t.TimeScale

@@ -9,70 +9,72 @@ import (
 	"spillway/internal/input/secret"
 )
 
-// sweepFits tries every value of every axis, by itself, as --set would put it into this profile. Whether values of several axes go
-// together is known when a cell is parsed.
-func sweepFits(j *ruleContext) {
+// checkSweep decodes each value of each axis separately, as --set would apply it. Combinations of
+// values are validated later, when a cell is parsed.
+func checkSweep(v *validator) {
 	first := map[string]int{}
-	for i, axis := range j.Sweep.Vary {
+	for i, axis := range v.Sweep.Vary {
 		path := fmt.Sprintf("sweep.vary.%d", i)
-		if !j.sound(path) {
+		if !v.valid(path) {
 			continue
 		}
-		key := firstName(axis.Key)
-		if before, twice := first[key]; twice {
-			j.report(path+".key", "%q is there already, as item %d", axis.Key, before)
+		key := canonicalPath(axis.Key)
+		if before, duplicate := first[key]; duplicate {
+			v.report(path+".key", "%q duplicates item %d", axis.Key, before)
 			continue
 		}
 		first[key] = i
 		if section, _, _ := strings.Cut(axis.Key, "."); section == "sweep" {
-			j.report(path+".key", "%q is no setting of a run", axis.Key)
+			v.report(path+".key", "%q cannot be varied: it configures the sweep itself", axis.Key)
 			continue
 		}
-		j.valuesFit(axis, path)
+		v.checkAxisValues(axis, path)
 	}
 }
 
-func (j *ruleContext) valuesFit(axis Axis, path string) {
+func (v *validator) checkAxisValues(axis Axis, path string) {
 	if len(axis.Values) < 2 {
-		j.report(path+".values", "%d for %s; want two or more, to hold against each other", len(axis.Values), axis.Key)
+		v.report(path+".values", "has %d for %s; want two or more values to compare", len(axis.Values), axis.Key)
 		return
 	}
 	known := map[string]bool{}
 	for k, value := range axis.Values {
 		at := fmt.Sprintf("%s.values.%d", path, k)
-		if known[value] && !strings.Contains(value, secret.Placeholder) { // a saved profile has lost the difference
-			j.report(at, "%s is there twice", shown(value))
+		if known[value] && !strings.Contains(value, secret.Placeholder) { // masked secrets may have differed
+			v.report(at, "%s is listed twice", quoteShort(value))
 		}
 		known[value] = true
-		problem := j.d.try(Set{Path: axis.Key, Value: value, Words: tried})
+		problem := v.d.try(Set{Path: axis.Key, Value: value, Words: trialSource})
 		switch {
 		case problem == nil:
-		case field(firstName(axis.Key)) == nil: // the key's own, which every value would repeat
-			j.report(path+".key", "%s: %s", axis.Key, problem.Message)
+		case field(canonicalPath(axis.Key)) == nil: // the key is unknown, so report it only once
+			v.report(path+".key", "%s: %s", axis.Key, problem.Message)
 			return
 		default:
-			j.report(at, "%s: %s", problem.Path, problem.Message)
+			v.report(at, "%s: %s", problem.Path, problem.Message)
 		}
 	}
 }
 
-// tried stands where a problem has the file, and tells those of a setting that is only tried from all others.
-const tried = "tried"
+// trialSource is the file name in problems caused by a trial override. It distinguishes them from
+// the profile's other problems.
+const trialSource = "tried"
 
-// try returns what is wrong with a setting over the profile as it is decoded; nil for nothing.
+// try applies an override to a copy of the tree and returns the first problem that it causes, or
+// nil.
 func (d *decoder) try(s Set) *Problem {
 	trial := newDecoder(d.tree.clone())
 	trial.apply(trial.tree, s)
 	trial.value(trial.tree, reflect.ValueOf(new(Profile)).Elem(), "")
 	for _, p := range trial.problems {
-		if p.File == tried {
+		if p.File == trialSource {
 			return &p
 		}
 	}
 	return nil
 }
 
-// clone returns a copy that can be changed.
+// clone returns a deep copy.
 func (n *node) clone() *node {
 	out := *n
 	out.entries, out.items = nil, nil
@@ -86,20 +88,20 @@ func (n *node) clone() *node {
 	return &out
 }
 
-// minDelay is the unit of the proxy that delays.
+// minDelay is the resolution of the proxy's delay.
 const minDelay = time.Millisecond
 
-// delaysCanBe refuses delays that would not be, or not for everybody.
-func delaysCanBe(j *ruleContext) {
+// checkNetworkDelays rejects delays that the proxy cannot apply, or that would miss some workers.
+func checkNetworkDelays(v *validator) {
 	for _, d := range []struct {
 		path  string
 		delay time.Duration
-	}{{"network.broker_delay", j.Network.BrokerDelay}, {"network.database_delay", j.Network.DatabaseDelay}} {
+	}{{"network.broker_delay", v.Network.BrokerDelay}, {"network.database_delay", v.Network.DatabaseDelay}} {
 		if d.delay%minDelay != 0 {
-			j.report(d.path, "%s is not in whole milliseconds, and the network's proxy counts in them", durationText(d.delay))
+			v.report(d.path, "%s is not a whole number of milliseconds, which the network proxy requires", durationText(d.delay))
 		}
-		if d.delay > 0 && j.Workers.Processes > 0 {
-			j.report(d.path, "does not reach workers in processes of their own; set workers.processes to 0")
+		if d.delay > 0 && v.Workers.Processes > 0 {
+			v.report(d.path, "is not supported with worker processes; set workers.processes to 0")
 		}
 	}
 }

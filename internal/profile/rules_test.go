@@ -24,11 +24,11 @@ sweep:
 `)
 	want := []string{
 		`p.yaml:6:19: sweep.vary.0.values.1: workers.prefetch: 0 is out of range; want 1 to 65535 messages`,
-		`p.yaml:6:22: sweep.vary.0.values.2: "8" is there twice`,
-		`p.yaml:6:25: sweep.vary.0.values.3: workers.prefetch: "x" is not a whole number`,
+		`p.yaml:6:22: sweep.vary.0.values.2: "8" is listed twice`,
+		`p.yaml:6:25: sweep.vary.0.values.3: workers.prefetch: "x" is not an integer`,
 		`p.yaml:7:12: sweep.vary.1.key: workers.prefetsch: unknown key; did you mean "prefetch"?`,
 		`p.yaml:9:51: sweep.vary.2.values.1: topology.tiers: is a single value; want a list`,
-		`p.yaml:10:32: sweep.vary.3.values: 1 for load.rate; want two or more, to hold against each other`,
+		`p.yaml:10:32: sweep.vary.3.values: has 1 for load.rate; want two or more values to compare`,
 		`p.yaml:11:56: sweep.vary.4.values.2: network.broker_delay: 1m is out of range; want 0s to 10s`,
 		`p.yaml:12:11: sweep.repeat: 0 is out of range; want 1 to 100 runs`,
 	}
@@ -48,9 +48,9 @@ func TestASweepChangesNothingOfTheRun(t *testing.T) {
 func TestADistanceIsRefusedWhereItWouldNotBe(t *testing.T) {
 	t.Parallel()
 	refused(t, sound, map[string]string{
-		"network: {broker_delay: 500us}":                          "is not in whole milliseconds",
-		"network: {broker_delay: 2ms}\nworkers: {processes: 1}":   "does not reach workers in processes of their own",
-		"network: {database_delay: 2ms}\ninbox: {strategy: none}": "does nothing here: inbox.strategy is none",
+		"network: {broker_delay: 500us}":                          "is not a whole number of milliseconds",
+		"network: {broker_delay: 2ms}\nworkers: {processes: 1}":   "is not supported with worker processes",
+		"network: {database_delay: 2ms}\ninbox: {strategy: none}": "has no effect: inbox.strategy is none",
 		"network: {broker_delay: 1m}":                             "is out of range",
 	})
 	if p := parseText(t, sound+"\nnetwork: {broker_delay: 2ms}\n"); p.Network.BrokerDelay != 2*time.Millisecond {
@@ -95,25 +95,25 @@ func TestWhatKafkaLacksIsRefusedWithTheNearestThatWorks(t *testing.T) {
 	const onKafka = sound + "broker: kafka\n"
 	refused(t, onKafka, map[string]string{
 		"topology: {strategy: message-ttl}":                             "want ttl-tiers",
-		"topology: {strategy: delayed-retry}":                           "topology.strategy: Kafka holds nothing back; want ttl-tiers",
+		"topology: {strategy: delayed-retry}":                           "topology.strategy: Kafka cannot delay a redelivery; want ttl-tiers",
 		"topology: {max_length: 5}":                                     "want 0",
-		"topology: {subscriber: true}":                                  "leave it out",
+		"topology: {subscriber: true}":                                  "cannot have a second subscriber; remove this key",
 		"kafka: {replicas: 1, min_replicas: 2}":                         "want at most 1, or more kafka.replicas",
-		"kafka: {retention: 5m}":                                        "a retry that waits for up to 6m before it is due; want more than that, or 0",
-		"faults: [{kind: topology.binding-removed, from: 1s, for: 1s}]": "faults.0.kind: Kafka has no topology.binding-removed; use broker.freeze",
+		"kafka: {retention: 5m}":                                        "would delete a retry before its delay of up to 6m ends; want more than that, or 0",
+		"faults: [{kind: topology.binding-removed, from: 1s, for: 1s}]": "faults.0.kind: Kafka does not support topology.binding-removed; remove the fault, or run it on RabbitMQ",
 		"faults: [{kind: topology.policy-removed, from: 1s, for: 1s}]":  "use topology.parking-unavailable",
 		"workers: {processes: 1}\ntopology: {park_via: reject}\nfaults: [{kind: topology.parking-unavailable, from: 1s, for: 1s}]": "workers on Kafka park",
 	})
 	parseText(t, onKafka+"topology: {strategy: sleep}\nkafka: {replicas: 3, min_replicas: 2, retention: 1m}\nfaults: [{kind: broker.kill, from: 1s, for: 1s}]\n")
 	const instead = "; want sleep or requeue, or kafka.group consumer"
 	refused(t, onKafka+"kafka: {group: share}\n", map[string]string{
-		"topology: {strategy: ttl-tiers}":                       "topology.strategy: a share group of Kafka gives out at once whatever there is, so no retry can wait in it" + instead,
+		"topology: {strategy: ttl-tiers}":                       "topology.strategy: a Kafka share group delivers every record immediately, so a retry cannot wait in a topic" + instead,
 		"topology: {strategy: delayed-retry}":                   instead,
 		"topology: {strategy: message-ttl}":                     instead,
-		"topology: {strategy: sleep}\norder: {policy: sharded}": "order.policy: several workers at a time have each partition of a share group of Kafka; want kafka.group consumer",
+		"topology: {strategy: sleep}\norder: {policy: sharded}": "order.policy: in a Kafka share group, several workers consume each partition concurrently; want kafka.group consumer",
 	})
 	parseText(t, onKafka+"topology: {strategy: requeue}\nkafka: {group: share}\n")
-	if problems := problemsOf(t, sound+"kafka: {replicas: 3}\n"); !strings.Contains(problems.Error(), "kafka.replicas: does nothing here: it is for Kafka") {
+	if problems := problemsOf(t, sound+"kafka: {replicas: 3}\n"); !strings.Contains(problems.Error(), "kafka.replicas: has no effect: it applies only to Kafka") {
 		t.Error(problems)
 	}
 }
@@ -133,23 +133,24 @@ func TestWhatSQSLacksIsRefusedWithTheNearestThatWorks(t *testing.T) {
 	t.Parallel()
 	const onSQS = sound + "broker: sqs\n"
 	refused(t, onSQS, map[string]string{
-		"topology: {isolation: prefix}":                                 "where each run has queues of its own",
+		"topology: {isolation: prefix}":                                 "where each run has its own queues",
 		"topology: {strategy: message-ttl}":                             "want ttl-tiers",
-		"topology: {max_length: 5}":                                     "topology.max_length: a queue of Amazon SQS has no limit; want 0",
+		"topology: {max_length: 5}":                                     "topology.max_length: an Amazon SQS queue has no length limit; want 0",
 		"topology: {parking_retention: 1h}":                             "not parked; want 0",
-		"topology: {subscriber: true}":                                  "leave it out",
+		"topology: {subscriber: true}":                                  "cannot have a second subscriber; remove this key",
 		"topology: {time_scale: 0.02}":                                  "topology.time_scale: Amazon SQS delays a message by whole seconds, up to 15m, and a retry would wait 80ms; want topology.time_scale 0.2 and topology.jitter false",
 		"topology: {tiers: [7s]}":                                       "a retry would wait 5.6s; want topology.time_scale 1 and topology.jitter false",
 		"topology: {tiers: [500ms, 2s], jitter: false}":                 "would wait 500ms; want topology.tiers of whole seconds",
 		"topology: {tiers: [20m], jitter: false}":                       "topology.tiers: Amazon SQS delays a message by whole seconds, up to 15m, and a retry would wait 20m; want topology.tiers of whole seconds up to that",
 		"topology: {strategy: delayed-retry, tiers: [5s, 6s, 13h]}":     "up to 12h, and a retry would wait 13h",
-		"workers: {heartbeat: 3s}":                                      "workers.handler_timeout: a queue of Amazon SQS gives a message to another worker after its visibility time-out, three times workers.heartbeat; want at most 9s here",
-		"faults: [{kind: broker.kill, from: 1s, for: 1s}]":              "faults.0.kind: Amazon SQS has no broker.kill; use broker.freeze",
-		"faults: [{kind: topology.binding-removed, from: 1s, for: 1s}]": "use broker.freeze",
+		"workers: {heartbeat: 3s}":                                      "workers.handler_timeout: Amazon SQS redelivers a message to another worker after its visibility timeout, three times workers.heartbeat; want at most 9s here",
+		"faults: [{kind: topology.policy-removed, from: 1s, for: 1s}]":  "Amazon SQS does not support topology.policy-removed; remove the fault, or run it on RabbitMQ",
+		"faults: [{kind: broker.kill, from: 1s, for: 1s}]":              "faults.0.kind: Amazon SQS does not support broker.kill; use broker.freeze",
+		"faults: [{kind: topology.binding-removed, from: 1s, for: 1s}]": "Amazon SQS does not support topology.binding-removed; remove the fault, or run it on RabbitMQ",
 		"faults: [{kind: broker.close-connections, from: 1s, for: 1s}]": "use network.reset",
 	})
 	const large = "name: a\nbroker: sqs\nload: {rate: 100, duration: 20s, size: 1048576}\n"
-	if problems := problemsOf(t, large); !strings.Contains(problems.Error(), "load.size: a message of Amazon SQS has 1 MiB with its headers; want 1000000 at most") {
+	if problems := problemsOf(t, large); !strings.Contains(problems.Error(), "load.size: an Amazon SQS message is limited to 1 MiB including headers; want at most 1000000 bytes") {
 		t.Errorf("a body of 1 MiB: %v", problems)
 	}
 	for _, text := range []string{
@@ -163,13 +164,13 @@ func TestWhatJetStreamLacksIsRefusedWithTheNearestThatWorks(t *testing.T) {
 	t.Parallel()
 	const onJetStream = sound + "broker: jetstream\n"
 	refused(t, onJetStream, map[string]string{
-		"topology: {queue_type: classic, dead_letter_strategy: at-most-once, delivery_limit: -1}": "topology.queue_type: does nothing here: it is for RabbitMQ, and broker is jetstream",
-		"topology: {isolation: prefix}":     "where each run has queues of its own",
+		"topology: {queue_type: classic, dead_letter_strategy: at-most-once, delivery_limit: -1}": "topology.queue_type: has no effect: it applies only to RabbitMQ, and broker is jetstream",
+		"topology: {isolation: prefix}":     "where each run has its own queues",
 		"topology: {strategy: message-ttl}": "want ttl-tiers",
 		"topology: {max_length: 5}":         "set topology.strategy to delayed-retry",
-		"topology: {subscriber: true}":      "leave it out",
+		"topology: {subscriber: true}":      "cannot have a second subscriber; remove this key",
 		"workers: {processes: 1}\ntopology: {park_via: reject}\nfaults: [{kind: topology.parking-unavailable, from: 1s, for: 1s}]": "want publish, or workers.processes 0",
-		"faults: [{kind: broker.memory-alarm, from: 1s, for: 1s}]":                                                                 "faults.0.kind: NATS JetStream has no broker.memory-alarm; use broker.freeze",
+		"faults: [{kind: broker.memory-alarm, from: 1s, for: 1s}]":                                                                 "faults.0.kind: NATS JetStream does not support broker.memory-alarm; use broker.freeze",
 		"faults: [{kind: broker.node-kill, from: 1s, for: 1s}]":                                                                    "set topology.nodes to 3",
 		"topology: {nodes: 3}\nfaults: [{kind: broker.partition, from: 1s, for: 1s}]":                                              "use broker.freeze",
 	})

@@ -7,130 +7,136 @@ import (
 	"time"
 )
 
-func tiersRise(j *ruleContext) {
-	if n := len(j.Topology.Tiers); n > maxTiers {
-		j.report("topology.tiers", "%d tiers; at most %d are possible", n, maxTiers)
+func checkTiers(v *validator) {
+	if n := len(v.Topology.Tiers); n > maxTiers {
+		v.report("topology.tiers", "has %d tiers; at most %d are allowed", n, maxTiers)
 	}
-	tiers := j.Topology.Tiers
+	tiers := v.Topology.Tiers
 	if len(tiers) == 0 {
-		j.report("topology.tiers", "is empty; a retry needs a tier to wait in")
+		v.report("topology.tiers", "is empty; a retry needs a tier to wait in")
 	}
 	for i := 1; i < len(tiers); i++ {
 		if tiers[i] <= tiers[i-1] {
-			j.report(fmt.Sprintf("topology.tiers.%d", i), "%s does not rise above the tier before it, %s",
+			v.report(fmt.Sprintf("topology.tiers.%d", i), "%s must be longer than the previous tier, %s",
 				durationText(tiers[i]), durationText(tiers[i-1]))
 		}
 	}
 }
 
-// tiersLastAMillisecond holds because the broker counts TTLs in whole milliseconds, and one of 0 expires a message
-// before any consumer can take it.
-func tiersLastAMillisecond(j *ruleContext) {
-	for i, tier := range j.Topology.Tiers {
-		if d := j.Topology.Delays(i)[0]; d < time.Millisecond {
-			j.report(fmt.Sprintf("topology.tiers.%d", i), "%s becomes %s after time_scale %v and jitter; the broker's least is 1ms",
-				durationText(tier), d, j.Topology.TimeScale)
+// checkMinTierDelay rejects delays below 1 ms. The broker's TTLs are whole milliseconds, and a TTL
+// of 0 expires a message before a consumer can receive it.
+func checkMinTierDelay(v *validator) {
+	for i, tier := range v.Topology.Tiers {
+		if d := v.Topology.Delays(i)[0]; d < time.Millisecond {
+			v.report(fmt.Sprintf("topology.tiers.%d", i), "%s becomes %s after time_scale %v and jitter; the broker's minimum is 1ms",
+				durationText(tier), d, v.Topology.TimeScale)
 		}
 	}
 }
 
-func deliveryLimitActs(j *ruleContext) {
-	if j.Topology.DeliveryLimit == 0 {
-		j.report("topology.delivery_limit", "0 would take a message away at its first return; want 1 or more, or -1 for no limit")
+func checkDeliveryLimit(v *validator) {
+	if v.Topology.DeliveryLimit == 0 {
+		v.report("topology.delivery_limit", "0 would dead-letter a message at its first return; want 1 or more, or -1 for no limit")
 	}
 }
 
-// noLosingCycle refuses work queue -> (delivery limit) -> tier -> (TTL) -> work queue: no step of it is a rejection, and
-// the broker drops a message from such a cycle at once with at-most-once, and holds it for ever with at-least-once
-// (run on RabbitMQ 3.10.8 and 4.3.6). Who declares a loss may see it.
-func noLosingCycle(j *ruleContext) {
-	if j.Topology.DeliveryLimitTo == "retry" && j.Expect.Lost == 0 {
-		j.report("topology.delivery_limit_to", "retry makes a cycle that loses messages: the delivery limit and the tier's TTL "+
-			"dead-letter back to the work queue without a rejection, and the broker drops what goes round; want parking, or declare the loss by expect.lost to see it")
+// checkDeadLetterCycle rejects the cycle work queue -> (delivery limit) -> tier -> (TTL) -> work
+// queue. It contains no rejection, so the broker drops the message immediately with at-most-once,
+// and holds it forever with at-least-once (observed on RabbitMQ 3.10.8 and 4.3.6). The cycle is
+// allowed if expect.lost is set.
+func checkDeadLetterCycle(v *validator) {
+	if v.Topology.DeliveryLimitTo == "retry" && v.Expect.Lost == 0 {
+		v.report("topology.delivery_limit_to", "retry creates a cycle that loses messages: the delivery limit and the tier's TTL "+
+			"dead-letter back to the work queue without a rejection, and the broker drops such messages; want parking, or set expect.lost to measure the loss")
 	}
 }
 
-// somethingIsDeclared holds declare none and isolation predeclared together: a fresh virtual host or prefix is empty.
-func somethingIsDeclared(j *ruleContext) {
-	none, predeclared := j.Topology.Declare == "none", j.Topology.Isolation == "predeclared"
+// checkDeclare requires declare none exactly when isolation is predeclared, since a new virtual
+// host or prefix has no queues.
+func checkDeclare(v *validator) {
+	none, predeclared := v.Topology.Declare == "none", v.Topology.Isolation == "predeclared"
 	if none && !predeclared {
-		j.report("topology.declare", "none leaves isolation %s without queues; set isolation to predeclared, or declare to policy or arguments", j.Topology.Isolation)
+		v.report("topology.declare", "none leaves isolation %s without queues; set isolation to predeclared, or declare to policy or arguments", v.Topology.Isolation)
 	}
 	if predeclared && !none {
-		j.report("topology.declare", "%s would change what isolation predeclared takes as it is; set declare to none", j.Topology.Declare)
+		v.report("topology.declare", "%s would change the existing queues that isolation predeclared uses; set declare to none", v.Topology.Declare)
 	}
 }
 
-// managementSuffices refuses what only the management API can do, without it.
-func managementSuffices(j *ruleContext) {
-	t := &j.Topology
+// checkManagement rejects settings that need more access to the management API than the profile
+// allows.
+func checkManagement(v *validator) {
+	t := &v.Topology
 	is := ", but management is " + t.Management + "; "
-	j.refuse("", []refusal{
+	v.reject("", []rejection{
 		{"topology.declare", t.Declare == "policy" && t.Management != "full",
 			"policy needs the management API to set policies" + is + "set management to full, or declare to arguments"},
 		{"topology.isolation", t.Isolation == "vhost" && t.Management != "full",
-			"vhost needs the management API to make a virtual host" + is + "set management to full, or isolation to prefix"},
+			"vhost needs the management API to create a virtual host" + is + "set management to full, or isolation to prefix"},
 		{"topology.nodes", t.Nodes > 1 && t.Management == "none",
-			"only the management API says how many nodes there are" + is + "set management to read or full"},
+			"the run needs the management API to count the nodes" + is + "set management to read or full"},
 	})
 }
 
-// faultsFit checks each fault by itself: inside the measured load, with shares exactly when its kind takes them.
-func faultsFit(j *ruleContext) {
-	for i := range j.Faults {
-		if path := fmt.Sprintf("faults.%d", i); j.sound(path) {
-			j.faultFits(&j.Faults[i], path)
+// checkFaults checks each fault separately: it must end within the measured load and set only the
+// keys of its kind.
+func checkFaults(v *validator) {
+	for i := range v.Faults {
+		if path := fmt.Sprintf("faults.%d", i); v.valid(path) {
+			v.checkFault(&v.Faults[i], path)
 		}
 	}
 }
 
-func (j *ruleContext) faultFits(f *Fault, path string) {
-	if end := f.From + f.For; j.sound("load.duration") && end > j.Load.Duration {
-		j.report(path+".for", "the fault ends %s into the load, after the load's end at %s", durationText(end), durationText(j.Load.Duration))
+func (v *validator) checkFault(f *Fault, path string) {
+	if end := f.From + f.For; v.valid("load.duration") && end > v.Load.Duration {
+		v.report(path+".for", "the fault ends %s into the load, after the load's end at %s", durationText(end), durationText(v.Load.Duration))
 	}
 	kind, _ := faultKind(f.Kind)
-	var usual Fault
-	defaults(&usual, "faults.0")
-	j.keysFit(f, &usual, append([]string{"kind", "from", "for"}, kind.Takes...), path, "has no meaning for "+f.Kind)
-	if kind.Nodes > j.Topology.Nodes && j.sound("topology.nodes") {
-		j.report(path+".kind", "%s needs a cluster; set topology.nodes to %d or more", f.Kind, kind.Nodes)
+	var def Fault
+	setDefaults(&def, "faults.0")
+	v.rejectOtherKeys(f, &def, append([]string{"kind", "from", "for"}, kind.Takes...), path, "does not apply to "+f.Kind)
+	if kind.Nodes > v.Topology.Nodes && v.valid("topology.nodes") {
+		v.report(path+".kind", "%s needs a cluster; set topology.nodes to %d or more", f.Kind, kind.Nodes)
 	}
 	if kind.NeedsFail && f.Fail.sum() == 0 {
-		j.report(path+".fail", "%s needs shares of calls that fail, such as fail: {transient: 0.5}", f.Kind)
+		v.report(path+".fail", "%s needs the fractions of calls that fail, such as fail: {transient: 0.5}", f.Kind)
 	}
-	j.sharesFit(path+".fail", f.Fail.sum())
+	v.checkShareSum(path+".fail", f.Fail.sum())
 }
 
-// keysFit refuses keys of an item that it does not take, and says why. A default says nothing, since the effective profile writes every key out. Item and
-// usual are pointers to structs of one type.
-func (j *ruleContext) keysFit(item, usual any, takes []string, path, why string) {
-	given, without := reflect.ValueOf(item).Elem(), reflect.ValueOf(usual).Elem()
+// rejectOtherKeys reports why for each key of item that is not in allowed and differs from its
+// default. Default values are accepted, because a saved profile lists every key. item and def are
+// pointers to structs of the same type.
+func (v *validator) rejectOtherKeys(item, def any, allowed []string, path, why string) {
+	given, without := reflect.ValueOf(item).Elem(), reflect.ValueOf(def).Elem()
 	for i := range given.NumField() {
 		name := key(given.Type().Field(i))
-		if !slices.Contains(takes, name) && !reflect.DeepEqual(given.Field(i).Interface(), without.Field(i).Interface()) {
-			j.report(path+"."+name, "%s", why)
+		if !slices.Contains(allowed, name) && !reflect.DeepEqual(given.Field(i).Interface(), without.Field(i).Interface()) {
+			v.report(path+"."+name, "%s", why)
 		}
 	}
 }
 
-// defaults gives every key of an item its default, as the table of keys says. Item is a pointer to a struct.
-func defaults(item any, path string) {
+// setDefaults sets every key of item, a pointer to a struct, to its default from the key table.
+func setDefaults(item any, path string) {
 	newDecoder(&node{}).section(&node{}, reflect.ValueOf(item).Elem(), path)
 }
 
-// faultsDoNotOverlap refuses two faults of one kind at the same time: neither could be proved by its own mark.
-func faultsDoNotOverlap(j *ruleContext) {
-	for i, a := range j.Faults {
-		for k, b := range j.Faults[:i] {
-			if !j.sound(fmt.Sprintf("faults.%d", i)) || !j.sound(fmt.Sprintf("faults.%d", k)) {
+// checkFaultOverlap rejects overlapping faults of the same kind, whose evidence could not be told
+// apart.
+func checkFaultOverlap(v *validator) {
+	for i, a := range v.Faults {
+		for k, b := range v.Faults[:i] {
+			if !v.valid(fmt.Sprintf("faults.%d", i)) || !v.valid(fmt.Sprintf("faults.%d", k)) {
 				continue
 			}
 			if a.Kind == b.Kind && a.Target == b.Target && a.From < b.From+b.For && b.From < a.From+a.For {
-				j.report(fmt.Sprintf("faults.%d.from", i), "overlaps with item %d, which is also a %s", k, a.Kind)
+				v.report(fmt.Sprintf("faults.%d.from", i), "overlaps with item %d, which is also a %s", k, a.Kind)
 			}
 		}
 	}
 }
 
-// maxTiers bounds topology.tiers; three are usual.
+// maxTiers limits topology.tiers; three are typical.
 const maxTiers = 16

@@ -11,13 +11,13 @@ import (
 	"time"
 )
 
-// anyCount is the text that lifts a check on a count.
+// anyCount is the value that disables the check of a count.
 const anyCount = "any"
 
 // scalar decodes a single value by the type of the struct field, and checks it against its row of the table.
 func (d *decoder) scalar(n *node, v reflect.Value, path string) {
 	if n.kind != scalar {
-		d.fail(n.at, path, "is %s; want %s", n.kind, wanted(v.Type()))
+		d.fail(n.at, path, "is %s; want %s", n.kind, describeType(v.Type()))
 		return
 	}
 	f := field(path)
@@ -37,47 +37,48 @@ func (d *decoder) scalar(n *node, v reflect.Value, path string) {
 	}
 }
 
-// wanted says in words what a key takes.
-func wanted(t reflect.Type) string {
+// describeType describes the values of a type, for error messages.
+func describeType(t reflect.Type) string {
 	switch {
 	case t == durationType:
 		return "a duration such as 30s, 1m30s, or 30 for seconds"
 	case t.Kind() == reflect.String:
-		return "a text"
+		return "a string"
 	case t.Kind() == reflect.Bool:
 		return "true or false"
 	case t.Kind() == reflect.Float64:
 		return "a number"
 	case t.Kind() == reflect.Pointer:
-		return `a whole number or "any"`
+		return `an integer or "any"`
 	default:
-		return "a whole number"
+		return "an integer"
 	}
 }
 
 func (d *decoder) duration(n *node, v reflect.Value, f *Field, path string) {
 	value, ok := ParseDuration(n.text)
 	if !ok {
-		d.fail(n.at, path, "%s is not a duration; want %s", shown(n.text), "30s, 1m30s, or 30 for seconds")
+		d.fail(n.at, path, "%s is not a duration; want %s", quoteShort(n.text), "30s, 1m30s, or 30 for seconds")
 		return
 	}
-	if !f.Range.holds(value.Seconds()) {
+	if !f.Range.contains(value.Seconds()) {
 		d.fail(n.at, path, "%s is out of range; want %s", n.text, durationRange(f.Range))
 		return
 	}
 	v.SetInt(int64(value))
 }
 
-// besideUnits are blanks between a number and its unit, or between a unit and the next number.
-var besideUnits = regexp.MustCompile(`([0-9]) +([a-zµ])|([a-z]) +([0-9])`)
+// unitSpaces matches spaces between a number and its unit, or between a unit and the next number.
+var unitSpaces = regexp.MustCompile(`([0-9]) +([a-zµ])|([a-z]) +([0-9])`)
 
-// ParseDuration reads "30" and 0.5 as seconds, and otherwise Go's notation, also with blanks as in "1m 30 s". It refuses what does not fit.
+// ParseDuration parses a plain number as seconds, and anything else in Go's notation, with optional
+// spaces as in "1m 30 s". It returns false if the text is invalid or overflows.
 func ParseDuration(text string) (time.Duration, bool) {
 	text = strings.TrimSpace(text)
 	if d, err := time.ParseDuration(text); err == nil {
 		return d, true
 	}
-	if closed := besideUnits.ReplaceAllString(text, "$1$3$2$4"); closed != text {
+	if closed := unitSpaces.ReplaceAllString(text, "$1$3$2$4"); closed != text {
 		return ParseDuration(closed)
 	}
 	seconds, ok := parseNumber(text)
@@ -87,8 +88,8 @@ func ParseDuration(text string) (time.Duration, bool) {
 	return time.Duration(math.Round(seconds * 1e9)), true
 }
 
-// parseNumber reads a finite decimal number. Hexadecimal and underscores are refused: they read differently in other
-// YAML tools.
+// parseNumber parses a finite decimal number. It rejects hexadecimal and underscores, which other
+// YAML tools interpret differently.
 func parseNumber(text string) (float64, bool) {
 	if strings.ContainsAny(text, "xXpP_") {
 		return 0, false
@@ -97,16 +98,16 @@ func parseNumber(text string) (float64, bool) {
 	return x, err == nil && !math.IsInf(x, 0) && !math.IsNaN(x)
 }
 
-// inBytes are the units of sizes, in lower case.
-var inBytes = []struct {
+// byteUnits lists the size suffixes, in lower case.
+var byteUnits = []struct {
 	unit  string
 	bytes float64
 }{{"kib", 1 << 10}, {"mib", 1 << 20}, {"gib", 1 << 30}, {"tib", 1 << 40}, {"kb", 1e3}, {"mb", 1e6}, {"gb", 1e9}, {"tb", 1e12}, {"b", 1}}
 
-// ParseBytes reads a number of bytes, with a unit such as kB (a thousand) or KiB (1,024), or without.
+// ParseBytes parses a number of bytes with an optional unit, such as kB (1,000) or KiB (1,024).
 func ParseBytes(text string) (float64, bool) {
 	number, factor := strings.ToLower(strings.TrimSpace(text)), 1.0
-	for _, u := range inBytes {
+	for _, u := range byteUnits {
 		if rest, has := strings.CutSuffix(number, u.unit); has {
 			number, factor = strings.TrimSpace(rest), u.bytes
 			break
@@ -116,8 +117,9 @@ func ParseBytes(text string) (float64, bool) {
 	return x * factor, ok
 }
 
-// counted returns the text of a number without the unit that sizes may have.
-func counted(text string, f *Field) string {
+// expandByteUnit converts a size with a unit to a plain number if f is measured in bytes. It
+// returns any other text unchanged.
+func expandByteUnit(text string, f *Field) string {
 	if f.Unit != "bytes" {
 		return text
 	}
@@ -132,11 +134,11 @@ func counted(text string, f *Field) string {
 }
 
 func (d *decoder) float(n *node, v reflect.Value, f *Field, path string) {
-	x, ok := parseNumber(counted(n.text, f))
+	x, ok := parseNumber(expandByteUnit(n.text, f))
 	switch {
 	case !ok:
-		d.fail(n.at, path, "%s is not a finite number", shown(n.text))
-	case !f.Range.holds(x):
+		d.fail(n.at, path, "%s is not a finite number", quoteShort(n.text))
+	case !f.Range.contains(x):
 		d.fail(n.at, path, "%s is out of range; want %s", n.text, numberRange(f))
 	default:
 		v.SetFloat(x)
@@ -148,11 +150,11 @@ func (d *decoder) integer(n *node, v reflect.Value, f *Field, path string) {
 		d.unsigned(n, v, path)
 		return
 	}
-	x, err := strconv.ParseInt(counted(n.text, f), 10, 64)
+	x, err := strconv.ParseInt(expandByteUnit(n.text, f), 10, 64)
 	switch {
 	case errors.Is(err, strconv.ErrSyntax):
-		d.fail(n.at, path, "%s is not a whole number", shown(n.text))
-	case err != nil || !f.Range.holds(float64(x)):
+		d.fail(n.at, path, "%s is not an integer", quoteShort(n.text))
+	case err != nil || !f.Range.contains(float64(x)):
 		d.fail(n.at, path, "%s is out of range; want %s", n.text, numberRange(f))
 	default:
 		v.SetInt(x)
@@ -162,20 +164,20 @@ func (d *decoder) integer(n *node, v reflect.Value, f *Field, path string) {
 func (d *decoder) unsigned(n *node, v reflect.Value, path string) {
 	x, err := strconv.ParseUint(n.text, 10, 64)
 	if err != nil {
-		d.fail(n.at, path, "%s is not a whole number from 0 to 2^64-1", shown(n.text))
+		d.fail(n.at, path, "%s is not an integer from 0 to 2^64-1", quoteShort(n.text))
 		return
 	}
 	v.SetUint(x)
 }
 
-// optionalCount decodes a count that "any" lifts.
+// optionalCount decodes a count, or "any" as nil.
 func (d *decoder) optionalCount(n *node, v reflect.Value, f *Field, path string) {
 	if n.text == anyCount {
 		v.SetZero()
 		return
 	}
 	if _, err := strconv.ParseInt(n.text, 10, 64); errors.Is(err, strconv.ErrSyntax) {
-		d.fail(n.at, path, "%s is neither a whole number nor %q", shown(n.text), anyCount)
+		d.fail(n.at, path, "%s is neither an integer nor %q", quoteShort(n.text), anyCount)
 		return
 	}
 	count := reflect.New(v.Type().Elem())
@@ -190,7 +192,7 @@ func (d *decoder) boolean(n *node, v reflect.Value, path string) {
 	case "false", "False", "FALSE":
 		v.SetBool(false)
 	default:
-		d.fail(n.at, path, "%s is not true or false", shown(n.text))
+		d.fail(n.at, path, "%s is not true or false", quoteShort(n.text))
 	}
 }
 
@@ -199,7 +201,7 @@ func (d *decoder) text(n *node, v reflect.Value, f *Field, path string) {
 	case len(f.Choices) > 0 && !slices.Contains(f.Choices, n.text):
 		d.fail(n.at, path, "%s", choiceMessage(n.text, f.Choices))
 	case f.Pattern != "" && !regexp.MustCompile("^(?:"+f.Pattern+")$").MatchString(n.text):
-		d.fail(n.at, path, "%s does not fit: %s", shown(n.text), f.Doc)
+		d.fail(n.at, path, "%s is invalid: %s", quoteShort(n.text), f.Doc)
 	case len(n.text) > maxText:
 		d.fail(n.at, path, "has %d bytes; at most %d are allowed", len(n.text), maxText)
 	default:

@@ -11,14 +11,14 @@ import (
 // SchemaURI is the dialect of the schema.
 const SchemaURI = "https://json-schema.org/draft/2020-12/schema"
 
-// durationPattern is Go's notation of a duration that is not negative, or a number of seconds.
+// durationPattern matches a non-negative duration in Go's notation, or a number of seconds.
 const durationPattern = `^([0-9]+(\.[0-9]+)?|([0-9]+(\.[0-9]+)? *(ns|us|µs|ms|s|m|h) *)+)$`
 
-// bytesPattern is a size with a unit.
+// bytesPattern matches a size with a unit.
 const bytesPattern = `^[0-9]+(\.[0-9]+)? *[kKmMgGtT]?[iI]?[bB]$`
 
-// Schema returns the JSON Schema (draft 2020-12) of a profile, for editors. It is made from the same table as
-// validation and defaults; rules over several keys have no place in it.
+// Schema returns the JSON Schema (draft 2020-12) of a profile, for editors. It is generated from
+// the key table, so it omits the rules that involve several keys.
 func Schema() []byte {
 	root := append(orderedObject{{"$schema", SchemaURI}, {"title", "spillway profile"}},
 		schemaOf(reflect.TypeFor[Profile](), "")...)
@@ -26,7 +26,7 @@ func Schema() []byte {
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)
 	e.SetIndent("", "  ")
-	_ = e.Encode(root) // texts, numbers and bools only
+	_ = e.Encode(root) // only strings, numbers and bools, which always encode
 	return b.Bytes()
 }
 
@@ -74,7 +74,7 @@ func description(f *Field, t reflect.Type) string {
 }
 
 func sectionSchema(t reflect.Type, path string) orderedObject {
-	properties, required := orderedObject{}, []string{}
+	properties, names := orderedObject{}, []string{}
 	for i := range t.NumField() {
 		name := key(t.Field(i))
 		child := join(path, name)
@@ -83,25 +83,25 @@ func sectionSchema(t reflect.Type, path string) orderedObject {
 		if alias := field(child).Alias; alias != "" {
 			properties = append(properties, property{alias, schema})
 		}
-		if needed(t.Field(i).Type, child) {
-			required = append(required, name)
+		if required(t.Field(i).Type, child) {
+			names = append(names, name)
 		}
 	}
 	out := orderedObject{{"type", "object"}, {"additionalProperties", false}, {"properties", properties}}
-	if len(required) > 0 {
-		return append(out, property{"required", required})
+	if len(names) > 0 {
+		return append(out, property{"required", names})
 	}
 	out[0].value = []string{"object", "null"} // a section without required keys may be left empty
 	return out
 }
 
-// needed reports whether a key is required, or is a section with a required key.
-func needed(t reflect.Type, path string) bool {
+// required reports whether a key is required, or is a section with a required key.
+func required(t reflect.Type, path string) bool {
 	if t.Kind() != reflect.Struct {
 		return field(path).Need
 	}
 	for i := range t.NumField() {
-		if needed(t.Field(i).Type, join(path, key(t.Field(i)))) {
+		if required(t.Field(i).Type, join(path, key(t.Field(i)))) {
 			return true
 		}
 	}
@@ -123,7 +123,7 @@ func numberSchema(kind string, f *Field) orderedObject {
 	return orderedObject{{"type", kind}, {low, f.Range.Low}, {"maximum", f.Range.High}}
 }
 
-// plainSchema is the schema of texts, bools and numbers.
+// plainSchema returns the schema of a string, bool or number.
 func plainSchema(t reflect.Type, f *Field) orderedObject {
 	switch {
 	case t.Kind() == reflect.Bool:
@@ -139,7 +139,7 @@ func plainSchema(t reflect.Type, f *Field) orderedObject {
 	case f.Pattern != "":
 		return orderedObject{{"type", "string"}, {"pattern", "^(" + f.Pattern + ")$"}}
 	default:
-		return orderedObject{{"type", []string{"string", "number", "boolean"}}, {"maxLength", maxText}} // a number is a text where one is wanted
+		return orderedObject{{"type", []string{"string", "number", "boolean"}}, {"maxLength", maxText}} // numbers and bools are accepted as strings
 	}
 }
 

@@ -29,7 +29,8 @@ func (p *Profile) AddSecrets(to *secret.Set) {
 	})
 }
 
-// MaskedKeys returns the keys whose secret was masked when the profile was saved, and that have an effect on a run.
+// MaskedKeys returns the keys that affect a run and whose secrets were masked when the profile was
+// saved.
 func (p *Profile) MaskedKeys() (paths []string) {
 	effective := *p
 	effective.Description, effective.Labels = "", nil
@@ -42,7 +43,8 @@ func (p *Profile) MaskedKeys() (paths []string) {
 	return paths
 }
 
-// WithSecretsOf returns a copy of a saved profile that has its secrets back, for each key where the other profile differs in them alone.
+// WithSecretsOf returns a copy of a saved profile with its secrets restored from other, for each
+// key whose values differ only by masking.
 func (p *Profile) WithSecretsOf(other *Profile) *Profile {
 	texts := map[string]string{}
 	other.mapTexts(func(path, _, text string) string {
@@ -50,14 +52,15 @@ func (p *Profile) WithSecretsOf(other *Profile) *Profile {
 		return text
 	})
 	return p.mapTexts(func(path, name, text string) string {
-		if whole, found := texts[path]; found && secret.Mask(name, whole) == text {
-			return whole
+		if unmasked, found := texts[path]; found && secret.Mask(name, unmasked) == text {
+			return unmasked
 		}
 		return text
 	})
 }
 
-// RedactRecorded masks the secrets in a profile as a result holds it. Earlier versions recorded them. All else stays as it is.
+// RedactRecorded masks the secrets in the JSON profile of a result, since results from earlier
+// releases contain them. The rest of the document is unchanged.
 func RedactRecorded(document []byte) []byte {
 	var written map[string]any
 	if json.Unmarshal(document, &written) != nil {
@@ -67,7 +70,7 @@ func RedactRecorded(document []byte) []byte {
 	newDecoder(&node{}).value(treeOf(written), reflect.ValueOf(p).Elem(), "") // as in Recorded
 	p.mapTexts(func(_, name, text string) string {
 		if masked := secret.Mask(name, text); masked != text {
-			if secret.Mask("", text) == masked { // else only the name makes it a secret, and the same text may stand elsewhere
+			if secret.Mask("", text) == masked { // otherwise it is secret only under this name
 				name = ""
 			}
 			document = replaceValue(document, name, text, masked)
@@ -77,7 +80,7 @@ func RedactRecorded(document []byte) []byte {
 	return document
 }
 
-// replaceValue replaces a string in JSON, where it follows a name, or everywhere for "".
+// replaceValue replaces a JSON string wherever it follows name, or everywhere if name is "".
 func replaceValue(document []byte, name, from, to string) []byte {
 	encode := func(text string) string {
 		encoded, _ := json.Marshal(text) // a string always encodes
@@ -92,18 +95,19 @@ func replaceValue(document []byte, name, from, to string) []byte {
 	})
 }
 
-// textMapper returns the new value of a text in a profile. name says what the text is the value of: a variable, a header or a flag; "" if that
-// is not known.
+// textMapper returns the replacement for a string in a profile. name is the variable, header or
+// flag that the string is the value of, or "" if unknown.
 type textMapper func(path, name, text string) string
 
-// mapTexts returns a copy of the profile with every text replaced.
+// mapTexts returns a copy of the profile with f applied to every string.
 func (p *Profile) mapTexts(f textMapper) *Profile {
 	mapped := *p
 	f.apply(reflect.ValueOf(&mapped).Elem(), "", "")
 	return &mapped
 }
 
-// apply changes v, and copies the lists and maps in it first.
+// apply updates v in place. It copies slices and maps first, since the original profile shares
+// them.
 func (f textMapper) apply(v reflect.Value, path, name string) {
 	switch v.Kind() {
 	case reflect.String:
@@ -127,7 +131,8 @@ func (f textMapper) apply(v reflect.Value, path, name string) {
 	}
 }
 
-// applyToList takes an item that follows a flag, as in [migrate, --password, hunter2], for the flag's value.
+// applyToList treats an item that follows a flag, as in [migrate, --password, hunter2], as the
+// flag's value.
 func (f textMapper) applyToList(v reflect.Value, path, name string) {
 	if v.Len() == 0 {
 		return

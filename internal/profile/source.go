@@ -15,13 +15,13 @@ type Source struct {
 	Data []byte
 }
 
-// Check is a further rule from a package that this one does not know, such as whether the thresholds name paths that
-// results have. It reports each problem under the path of the key that it stands at.
+// Check is an additional validation rule supplied by another package, such as whether threshold
+// paths exist in results. It reports each problem with the path of its key.
 type Check func(p *Profile, report func(path, message string))
 
-// Parse turns a source and settings from the command line into a profile: strict decode, settings, defaults, rules. The
-// error is of type Problems and holds everything that is wrong, as far as one problem does not hide another. The
-// profile is to be read only.
+// Parse decodes source, applies the overrides and defaults, and validates the profile, which the
+// caller must not modify. The error has type Problems and lists every problem that is not hidden by
+// another.
 func Parse(source Source, sets []Set, checks ...Check) (*Profile, error) {
 	root, problems := read(source)
 	if len(problems) > 0 {
@@ -43,15 +43,15 @@ func Parse(source Source, sets []Set, checks ...Check) (*Profile, error) {
 	return p, nil
 }
 
-// read parses a source after the checks on the text as a whole.
+// read checks the size and encoding of a source and parses it.
 func read(source Source) (*node, Problems) {
 	at := Problem{File: source.Name, Line: 1, Column: 1}
 	if len(source.Data) > maxBytes {
-		at.Message = fmt.Sprintf("is longer than %d bytes, which is more than a profile can have", maxBytes)
+		at.Message = fmt.Sprintf("is longer than the limit of %d bytes for a profile", maxBytes)
 		return nil, Problems{at}
 	}
 	if !utf8.Valid(source.Data) {
-		bad := 0 // the first byte that is not
+		bad := 0 // offset of the first invalid byte
 		for r, size := utf8.DecodeRune(source.Data); r != utf8.RuneError || size > 1; r, size = utf8.DecodeRune(source.Data[bad:]) {
 			bad += size
 		}
@@ -63,7 +63,7 @@ func read(source Source) (*node, Problems) {
 	return parseTree(source.Name, source.Data)
 }
 
-// Written returns the paths of the keys that a file writes, as the table of keys has them.
+// Written returns the table paths of the keys that source sets explicitly.
 func Written(source Source) (paths []string) {
 	root, _ := read(source)
 	if root == nil {
@@ -71,15 +71,16 @@ func Written(source Source) (paths []string) {
 	}
 	d := newDecoder(root)
 	d.value(root, reflect.ValueOf(new(Profile)).Elem(), "")
-	for path := range d.given {
-		paths = append(paths, generic(path))
+	for path := range d.positions {
+		paths = append(paths, tablePath(path))
 	}
 	return paths
 }
 
-// Recorded returns the settings of a profile as a result holds it, whichever version wrote it: as its JSON has them, with the default of
-// each key that the version did not have, so that two are held against each other by what they mean. Keys that this build does not know
-// are apart, by path, since nobody can say here what it means to be without one. A text that is no profile has no settings.
+// Recorded returns the settings of the JSON profile in a result from any release. Keys that the
+// release lacked get their defaults, so that two results can be compared by meaning. Keys that this
+// build does not know are returned separately by path, since their defaults are unknown. Both maps
+// are nil if document is not a JSON object.
 func Recorded(document []byte) (settings, unknown map[string]any) {
 	var written map[string]any
 	if json.Unmarshal(document, &written) != nil {
@@ -87,18 +88,18 @@ func Recorded(document []byte) (settings, unknown map[string]any) {
 	}
 	d := newDecoder(&node{})
 	p := new(Profile)
-	d.value(treeOf(written), reflect.ValueOf(p).Elem(), "") // its problems are those of a profile that has been run: other bounds, further keys
+	d.value(treeOf(written), reflect.ValueOf(p).Elem(), "") // ignore problems: another release may have other limits and keys
 	d.clampDefaults(p)
-	var whole map[string]any
-	if text, err := json.Marshal(p); err != nil || json.Unmarshal(text, &whole) != nil {
+	var complete map[string]any
+	if text, err := json.Marshal(p); err != nil || json.Unmarshal(text, &complete) != nil {
 		return nil, nil
 	}
 	unknown = map[string]any{}
-	settings, _ = overlay(whole, written, "", unknown).(map[string]any)
+	settings, _ = overlay(complete, written, "", unknown).(map[string]any)
 	return settings, unknown
 }
 
-// treeOf turns decoded JSON into what the decoder reads.
+// treeOf converts decoded JSON to a node tree.
 func treeOf(value any) *node {
 	switch value := value.(type) {
 	case nil:
@@ -124,16 +125,17 @@ func treeOf(value any) *node {
 	}
 }
 
-// overlay puts what was written over the whole profile, and what has no place there into unknown.
-func overlay(whole, written any, path string, unknown map[string]any) any {
+// overlay merges the recorded values into the complete profile, and adds keys that it lacks to
+// unknown.
+func overlay(complete, written any, path string, unknown map[string]any) any {
 	if written == nil {
-		return whole
+		return complete
 	}
-	switch below := whole.(type) {
+	switch below := complete.(type) {
 	case map[string]any:
 		given, ok := written.(map[string]any)
 		if !ok {
-			return whole
+			return complete
 		}
 		for key, value := range given {
 			if _, known := below[key]; known {
@@ -157,7 +159,8 @@ func overlay(whole, written any, path string, unknown map[string]any) any {
 	}
 }
 
-// Same reports whether two texts are one profile: another version, or an editor, may have written one of them.
+// Same reports whether two documents describe the same profile, ignoring formatting and explicit
+// defaults.
 func Same(a, b []byte) bool {
 	if bytes.Equal(a, b) {
 		return true

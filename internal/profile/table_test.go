@@ -13,7 +13,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-var update = flag.Bool("update", false, "write the golden files anew")
+var update = flag.Bool("update", false, "rewrite the golden files")
 
 // structPaths lists the paths of a type in the order of its fields, as the table does.
 func structPaths(t reflect.Type, path string) []string {
@@ -51,7 +51,7 @@ func typeAt(path string) reflect.Type {
 			t = t.Elem()
 			continue
 		}
-		i, _ := member(t, part)
+		i, _ := fieldIndex(t, part)
 		t = t.Field(i).Type
 	}
 	return t

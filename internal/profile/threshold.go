@@ -8,34 +8,34 @@ import (
 )
 
 // ErrThreshold is wrapped by every error of ParseThreshold.
-var ErrThreshold = errors.New("is not a threshold; want a path into result.json, one of < <= > >= ==, and a number or a duration, such as latency_seconds.confirm.p99<50ms, or == and the outcome of a storm, such as retry_storm.outcome==recovered")
+var ErrThreshold = errors.New("is not a threshold; want a path in result.json, an operator (< <= > >= ==) and a number or duration, such as latency_seconds.confirm.p99<50ms, or == and a word, such as retry_storm.outcome==recovered")
 
-// Threshold is a condition on one number of a result, or on one word.
+// Threshold is a condition on one number or string in a result.
 type Threshold struct {
-	Path  string  // into result.json, dotted
+	Path  string  // dotted path in result.json
 	Op    string  // "<", "<=", ">", ">=" or "=="
-	Value float64 // a duration counts in seconds
-	Word  string  // what the path has to say, with "=="; "" for a number
+	Value float64 // durations are in seconds
+	Word  string  // expected string, with "=="; "" for a numeric threshold
 	Text  string  // as written
 }
 
 var (
 	thresholdShape = regexp.MustCompile(`^([^<>=]*)(<=|>=|==|<|>)([^<>=]*)$`)
 	pathShape      = regexp.MustCompile(`^[A-Za-z0-9_-]+(\.[A-Za-z0-9_-]+)*$`)
-	// wordShape has no word that a number or a duration could be meant by.
+	// wordShape excludes words that could be numbers, such as inf and nan.
 	wordShape = regexp.MustCompile(`^[a-z]{4,32}$`)
 )
 
-// ParseThreshold reads a threshold such as "rates.applied_per_second>=1000". Blanks around the parts are ignored. Its
-// errors wrap ErrThreshold.
+// ParseThreshold parses a threshold such as "rates.applied_per_second>=1000". Spaces around the
+// operator are ignored. Its errors wrap ErrThreshold.
 func ParseThreshold(text string) (Threshold, error) {
 	parts := thresholdShape.FindStringSubmatch(text)
 	if parts == nil {
-		return Threshold{}, fmt.Errorf("%s %w", shown(text), ErrThreshold)
+		return Threshold{}, fmt.Errorf("%s %w", quoteShort(text), ErrThreshold)
 	}
 	t := Threshold{Path: strings.TrimSpace(parts[1]), Op: parts[2], Text: text}
 	if !pathShape.MatchString(t.Path) {
-		return Threshold{}, fmt.Errorf("%s %w", shown(text), ErrThreshold)
+		return Threshold{}, fmt.Errorf("%s %w", quoteShort(text), ErrThreshold)
 	}
 	value := strings.TrimSpace(parts[3])
 	if t.Op == "==" && wordShape.MatchString(value) {
@@ -46,7 +46,7 @@ func ParseThreshold(text string) (Threshold, error) {
 	if !ok {
 		d, isDuration := ParseDuration(value)
 		if !isDuration {
-			return Threshold{}, fmt.Errorf("%s %w", shown(text), ErrThreshold)
+			return Threshold{}, fmt.Errorf("%s %w", quoteShort(text), ErrThreshold)
 		}
 		number = d.Seconds()
 	}

@@ -12,11 +12,11 @@ import (
 	"github.com/goccy/go-yaml/token"
 )
 
-// A node is one YAML value with its position. The tree is ours, and not the parser's, because values from the command
-// line and from the table of defaults are put into it as well.
+// A node is one YAML value with its position. The package has its own tree type because
+// command-line overrides and defaults are inserted into it.
 type node struct {
 	kind    nodeKind
-	at      place
+	at      position
 	text    string // of scalars, as written, without quotes
 	entries []entry
 	items   []*node
@@ -25,7 +25,7 @@ type node struct {
 type nodeKind uint8
 
 const (
-	nothing nodeKind = iota // null, or no value at all
+	null nodeKind = iota // null, or no value at all
 	scalar
 	mapping
 	sequence
@@ -33,11 +33,11 @@ const (
 
 // String names the kind in messages.
 func (k nodeKind) String() string {
-	return [...]string{"empty", "a single value", "keys with values", "a list"}[k]
+	return [...]string{"empty", "a single value", "a mapping", "a list"}[k]
 }
 
-// place is where a value was written.
-type place struct {
+// position is the source location of a value.
+type position struct {
 	file         string
 	line, column int // 0 for values from the command line
 }
@@ -45,7 +45,7 @@ type place struct {
 // entry is one key of a mapping. Keys may repeat; decoding reports that.
 type entry struct {
 	key   string
-	at    place
+	at    position
 	value *node
 }
 
@@ -59,28 +59,28 @@ func (n *node) find(key string) *entry {
 	return nil
 }
 
-// parseTree turns YAML into a tree. It takes the plain part of YAML only: one document, no anchors, aliases, tags or
-// directives, and bounded nesting, so that no text of bounded size can make it slow or deep.
+// parseTree parses a subset of YAML: one document with limited nesting, and no anchors, aliases,
+// tags or directives. These limits bound the parser's time and recursion depth.
 func parseTree(file string, data []byte) (*node, Problems) {
 	tokens := lexer.Tokenize(string(data))
-	if problems := screen(file, tokens); len(problems) > 0 {
+	if problems := checkTokens(file, tokens); len(problems) > 0 {
 		return nil, problems
 	}
 	parsed, problem := parseTokens(file, data)
 	if problem != nil {
 		return nil, Problems{*problem}
 	}
-	t := &treeMaker{file: file}
-	root := &node{at: place{file, 1, 1}}
+	t := &treeBuilder{file: file}
+	root := &node{at: position{file, 1, 1}}
 	for _, doc := range parsed.Docs {
-		if made := t.node(doc.Body, root.at); made.kind != nothing {
-			root = made
+		if built := t.node(doc.Body, root.at); built.kind != null {
+			root = built
 		}
 	}
 	return root, t.problems
 }
 
-// parseTokens runs the parser. A panic of it, on text that nobody has met yet, is a problem of the text like any other.
+// parseTokens runs the YAML parser, and converts a panic in it to a Problem.
 func parseTokens(file string, data []byte) (parsed *ast.File, problem *Problem) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -94,7 +94,7 @@ func parseTokens(file string, data []byte) (parsed *ast.File, problem *Problem) 
 	return parsed, nil
 }
 
-// syntaxProblem takes position and words out of a parser's error, without its drawing of the source.
+// syntaxProblem extracts the position and message from a parser error, without its source excerpt.
 func syntaxProblem(file string, err error) *Problem {
 	p := &Problem{File: file, Line: 1, Column: 1, Message: "is not valid YAML"}
 	var syntax yaml.Error
@@ -111,18 +111,18 @@ func syntaxProblem(file string, err error) *Problem {
 	return p
 }
 
-// treeMaker turns the parser's nodes into ours.
-type treeMaker struct {
+// treeBuilder converts the parser's AST to nodes.
+type treeBuilder struct {
 	file     string
 	problems Problems
 }
 
 // node converts one value. A value without a token of its own takes the position of its parent.
-func (t *treeMaker) node(n ast.Node, parent place) *node {
+func (t *treeBuilder) node(n ast.Node, parent position) *node {
 	if n == nil {
 		return &node{at: parent}
 	}
-	at := t.place(n, parent)
+	at := t.position(n, parent)
 	switch n := n.(type) {
 	case *ast.NullNode, *ast.CommentGroupNode:
 		return &node{at: at}
@@ -144,15 +144,15 @@ func (t *treeMaker) node(n ast.Node, parent place) *node {
 		return &node{kind: scalar, at: at, text: strings.TrimSpace(n.GetToken().Value)}
 	default:
 		t.problems = append(t.problems, Problem{File: at.file, Line: at.line, Column: at.column,
-			Message: "uses a part of YAML that a profile has no need of: " + n.Type().String()})
+			Message: "uses a YAML feature that profiles do not support: " + n.Type().String()})
 		return &node{at: at}
 	}
 }
 
-func (t *treeMaker) mapping(values []*ast.MappingValueNode, at place) *node {
+func (t *treeBuilder) mapping(values []*ast.MappingValueNode, at position) *node {
 	out := &node{kind: mapping, at: at}
 	for _, v := range values {
-		keyAt := t.place(v.Key, at)
+		keyAt := t.position(v.Key, at)
 		out.entries = append(out.entries, entry{key: keyText(v.Key), at: keyAt, value: t.node(v.Value, keyAt)})
 	}
 	if len(out.entries) > 0 {
@@ -172,38 +172,39 @@ func keyText(k ast.MapKeyNode) string {
 	return ""
 }
 
-func (t *treeMaker) place(n ast.Node, parent place) place {
+func (t *treeBuilder) position(n ast.Node, parent position) position {
 	if tk := n.GetToken(); tk != nil && tk.Position != nil {
-		return place{t.file, tk.Position.Line, tk.Position.Column}
+		return position{t.file, tk.Position.Line, tk.Position.Column}
 	}
 	return parent
 }
 
 const (
-	// maxBytes bounds a profile. The largest sensible one has a few kilobytes.
+	// maxBytes limits the size of a profile. Real ones have a few kilobytes.
 	maxBytes = 1 << 20
-	// maxNesting bounds the depth of a profile, whose structs are five deep. The parser recurses, and its time and
-	// memory grow with the square of the depth: 100,000 open brackets took it over a minute.
+	// maxNesting limits the depth of a profile, whose structs are five levels deep. The parser's
+	// time and memory are quadratic in the depth: 100,000 open brackets take over a minute.
 	maxNesting = 32
 	// maxIndent bounds the indentation, and by it the depth of block mappings.
 	maxIndent = 256
-	// maxKeys and maxTokens bound the size beyond bytes: 190,000 short keys, which fit into maxBytes, took the parser two
-	// and a half minutes. The largest profile that its own bounds allow has about 1,500 keys.
+	// maxKeys and maxTokens are needed in addition to maxBytes: 190,000 short keys fit into
+	// maxBytes and take the parser two and a half minutes. The largest valid profile has about
+	// 1,500 keys.
 	maxKeys   = 4000
 	maxTokens = 40_000
 )
 
-// screen looks over the tokens before the parser, which recurses, gets them, and refuses what a profile has no need of.
-// The lexer's time is linear.
-func screen(file string, tokens token.Tokens) Problems {
-	s := depthLimit{}
+// checkTokens rejects unsupported YAML features and excessive size or nesting before the recursive
+// parser runs. The lexer takes linear time.
+func checkTokens(file string, tokens token.Tokens) Problems {
+	s := tokenChecker{}
 	for i, tk := range tokens {
 		if tk.Position == nil {
 			continue
 		}
-		message := s.refuses(tk)
+		message := s.check(tk)
 		if i >= maxTokens || s.keys > maxKeys {
-			message = "has more to it than any profile can have"
+			message = "has too many keys or values for a profile"
 		}
 		if message != "" {
 			return Problems{{File: file, Line: tk.Position.Line, Column: tk.Position.Column, Message: message}}
@@ -212,20 +213,20 @@ func screen(file string, tokens token.Tokens) Problems {
 	return nil
 }
 
-// depthLimit keeps the nesting so far.
-type depthLimit struct {
-	line   int // of the last token
-	onLine int // block markers on that line: "- - - a" nests three deep
-	open   int // flow brackets
-	keys   int // colons
-	begun  bool
+// tokenChecker tracks the nesting of a token stream.
+type tokenChecker struct {
+	line    int // of the last token
+	onLine  int // block markers on that line: "- - - a" nests three deep
+	open    int // flow brackets
+	keys    int // colons
+	started bool
 }
 
-// refuses returns why a token is refused, or "".
-func (s *depthLimit) refuses(tk *token.Token) string {
-	if tk.Position.Line != s.line {
-		s.line, s.onLine = tk.Position.Line, 0
-		if tk.Position.Column > maxIndent && s.open == 0 {
+// check returns why a token is rejected, or "".
+func (c *tokenChecker) check(tk *token.Token) string {
+	if tk.Position.Line != c.line {
+		c.line, c.onLine = tk.Position.Line, 0
+		if tk.Position.Column > maxIndent && c.open == 0 {
 			return "is indented too far"
 		}
 	}
@@ -237,36 +238,36 @@ func (s *depthLimit) refuses(tk *token.Token) string {
 	case token.DirectiveType:
 		return "directives are not supported in a profile"
 	case token.MappingKeyType:
-		return "keys with a question mark are not supported in a profile"
+		return "explicit keys (?) are not supported in a profile"
 	case token.DocumentHeaderType:
-		if s.begun {
-			return "a profile is one document; a second one begins here"
+		if c.started {
+			return "a profile must be a single YAML document; a second one starts here"
 		}
 		return ""
 	case token.CommentType:
 		return ""
 	}
-	s.begun = true
-	return s.nests(tk)
+	c.started = true
+	return c.checkNesting(tk)
 }
 
-// nests counts a token's nesting, and returns why it is too deep, or "".
-func (s *depthLimit) nests(tk *token.Token) string {
+// checkNesting updates the nesting depth, and returns a message if it exceeds the limit.
+func (c *tokenChecker) checkNesting(tk *token.Token) string {
 	if tk.Type == token.MappingValueType {
-		s.keys++
+		c.keys++
 	}
 	switch tk.Type {
 	case token.SequenceStartType, token.MappingStartType:
-		s.open++
+		c.open++
 	case token.SequenceEndType, token.MappingEndType:
-		s.open = max(0, s.open-1)
+		c.open = max(0, c.open-1)
 	case token.SequenceEntryType, token.MappingValueType:
-		if s.open == 0 {
-			s.onLine++
+		if c.open == 0 {
+			c.onLine++
 		}
 	}
-	if s.open > maxNesting || s.onLine > maxNesting {
-		return "is nested too deep for a profile"
+	if c.open > maxNesting || c.onLine > maxNesting {
+		return "is nested too deeply for a profile"
 	}
 	return ""
 }

@@ -10,32 +10,32 @@ import (
 	"time"
 )
 
-// choiceMessage says that a text is not one of the choices, and which was perhaps meant.
+// choiceMessage reports that text is not one of the choices, and suggests the closest one.
 func choiceMessage(text string, choices []string) string {
-	message := shown(text) + " is not one of " + strings.Join(choices, ", ")
+	message := quoteShort(text) + " is not one of " + strings.Join(choices, ", ")
 	if near := Suggest(text, choices); near != "" {
 		message += fmt.Sprintf("; did you mean %q?", near)
 	}
 	return message
 }
 
-// numberRange puts the range of a number into words.
+// numberRange formats the range of a number with its unit.
 func numberRange(f *Field) string {
 	unit := ""
 	if f.Unit != "" {
 		unit = " " + f.Unit
 	}
-	return rangeWords(f.Range, plainNumber) + unit
+	return formatRange(f.Range, plainNumber) + unit
 }
 
-// durationRange puts the range of a duration, kept in seconds, into words.
+// durationRange formats a range in seconds as durations.
 func durationRange(r Range) string {
-	return rangeWords(r, func(seconds float64) string {
+	return formatRange(r, func(seconds float64) string {
 		return durationText(time.Duration(seconds * float64(time.Second)))
 	})
 }
 
-func rangeWords(r Range, text func(float64) string) string {
+func formatRange(r Range, text func(float64) string) string {
 	if r.Above {
 		return fmt.Sprintf("above %s, at most %s", text(r.Low), text(r.High))
 	}
@@ -44,7 +44,7 @@ func rangeWords(r Range, text func(float64) string) string {
 
 func plainNumber(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) }
 
-// durationText is Go's notation without the zero parts at its end: 1h instead of 1h0m0s.
+// durationText formats d without trailing zero units: 1h instead of 1h0m0s.
 func durationText(d time.Duration) string {
 	s := d.String()
 	if strings.HasSuffix(s, "m0s") {
@@ -56,10 +56,10 @@ func durationText(d time.Duration) string {
 	return s
 }
 
-// Suggest returns the candidate nearest to a word, or "" when none is near: at most a third of its letters may differ,
-// and two in any case.
+// Suggest returns the candidate closest to word, or "" if none is close. The edit distance may be
+// up to a third of the word's length, or 2 if that is more.
 func Suggest(word string, candidates []string) string {
-	const maxWord = 64 // longer words are no slips of the pen, and the distance is quadratic
+	const maxWord = 64 // longer input is not a typo, and distance is quadratic
 	if len(word) > maxWord {
 		return ""
 	}
@@ -72,7 +72,8 @@ func Suggest(word string, candidates []string) string {
 	return best
 }
 
-// suggestKey returns advice for an unknown key below a path: a near key there, or the place where such a key lives.
+// suggestKey returns the message for an unknown key below path. It suggests a similar key in that
+// section, or the same key in another section.
 func suggestKey(path, name string, known []string) string {
 	if near := Suggest(name, known); near != "" {
 		return `unknown key; did you mean "` + near + `"?`
@@ -92,7 +93,7 @@ func section(path string) string {
 	return path
 }
 
-// distance is the Levenshtein distance in bytes, with two rows of its table.
+// distance returns the Levenshtein distance in bytes, keeping only two rows of the matrix.
 func distance(a, b string) int {
 	previous := make([]int, len(b)+1)
 	for j := range previous {
@@ -113,17 +114,17 @@ func distance(a, b string) int {
 	return previous[len(b)]
 }
 
-// Problem is one thing that is wrong with a profile.
+// Problem is one validation error in a profile.
 type Problem struct {
-	File    string // the file's name, or the words of the command line: "--set load.rate=abc"
+	File    string // file name, or the override: "--set load.rate=abc"
 	Line    int    // from 1; 0 for the command line
 	Column  int    // from 1, in characters; 0 for the command line
 	Path    string // the key, dotted; "" for the file as a whole
 	Message string // the value, and what is wrong with it
 }
 
-// String returns `file:line:col: path: message` without the parts that are not known. Control characters are escaped:
-// a profile is somebody else's text, and this goes to a terminal.
+// String returns `file:line:col: path: message`, omitting unknown parts. It escapes control
+// characters, because a profile is untrusted input and the result goes to a terminal.
 func (p Problem) String() string {
 	var b strings.Builder
 	b.WriteString(p.File)
@@ -138,14 +139,14 @@ func (p Problem) String() string {
 	return Printable(b.String())
 }
 
-// Problems is everything that is wrong with a profile, sorted by position, as one error. It is never empty when it is
+// Problems lists all validation errors of a profile, sorted by position. It is never empty when
 // returned as an error.
 type Problems []Problem
 
-// maxLines bounds the text of Problems. Nobody mends more before looking again.
+// maxLines limits the number of problems that Error prints.
 const maxLines = 100
 
-// Error returns one line per problem, and at the end how many are left out.
+// Error returns one line per problem, followed by the number of omitted problems.
 func (p Problems) Error() string {
 	lines := make([]string, 0, min(len(p), maxLines)+1)
 	for _, problem := range p[:min(len(p), maxLines)] {
@@ -165,35 +166,35 @@ func (p Problems) sort() {
 	})
 }
 
-// maxShown bounds a value quoted in a message.
-const maxShown = 60
+// maxQuoted limits the length of a value in a message, in runes.
+const maxQuoted = 60
 
-// shown quotes a value for a message, cut when it is long.
-func shown(text string) string {
+// quoteShort quotes a value for a message, and truncates it if it is long.
+func quoteShort(text string) string {
 	runes := []rune(text)
-	if len(runes) > maxShown {
-		return fmt.Sprintf("%q...", string(runes[:maxShown]))
+	if len(runes) > maxQuoted {
+		return fmt.Sprintf("%q...", string(runes[:maxQuoted]))
 	}
 	return fmt.Sprintf("%q", text)
 }
 
-// Printable replaces what could move a terminal's cursor, hide text or turn its order around by its Go escape, line breaks among it. What
-// writing needs stays: joiners, without which Persian words and many emoji fall apart, blanks of every width, and marks of direction,
-// which do no more than a letter would.
+// Printable escapes the characters that could move a terminal's cursor, hide text or reorder it,
+// including line breaks. It keeps those that ordinary text needs: joiners (for Persian and many
+// emoji), spaces of any width, and direction marks, which have no more effect than a letter.
 func Printable(s string) string {
 	quoted := strconv.QuoteToGraphic(s)
 	return unescaped.Replace(quoted[1 : len(quoted)-1])
 }
 
-// unescaped puts back what is not to be escaped.
+// unescaped restores the characters that Printable keeps.
 var unescaped = strings.NewReplacer(`\\`, `\`, `\"`, `"`,
 	`\u200b`, "\u200b", `\u200c`, "\u200c", `\u200d`, "\u200d", `\u200e`, "\u200e", `\u200f`, "\u200f", `\u061c`, "\u061c",
 )
 
-// plainWord is what a shell takes as it stands.
+// plainWord matches strings that need no quoting in a shell.
 var plainWord = regexp.MustCompile(`^[A-Za-z0-9_./:=,@%+-]+$`)
 
-// ShellWord writes a text as one word of a POSIX shell, in which nothing means anything.
+// ShellWord quotes text, if necessary, as one literal word for a POSIX shell.
 func ShellWord(text string) string {
 	if plainWord.MatchString(text) {
 		return text

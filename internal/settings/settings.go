@@ -1,6 +1,6 @@
-// Package settings says what a profile means to the pure packages: the shape of its load, the budget of its retries, its
-// breaker, its queues. A run is built from it, and so is a simulation of that run; neither reads a profile in a way of its own.
-// It is pure.
+// Package settings converts a profile to the settings of other packages: load shape, retry budget,
+// circuit breaker and topology. Runs and simulations both use it, so they interpret a profile in
+// the same way. It does no I/O.
 package settings
 
 import (
@@ -14,10 +14,11 @@ import (
 	"spillway/workers/service"
 )
 
-// Replay returns the arrivals that a file holds, as the part of a load that lasts for span.
+// Replay loads the arrivals in a file as a shape of length span.
 type Replay func(file string, span time.Duration) (arrival.Shape, error)
 
-// Shape joins the warm-up, at the level with which the shape begins, and the parts of the shape.
+// Shape returns the load's rate curve: the warm-up, at the initial rate of the first part, followed
+// by the parts of load.shape.
 func Shape(l *profile.Load, replay Replay) (arrival.Shape, error) {
 	if len(l.Shape) == 0 {
 		return arrival.NewFlat(l.Rate, l.Warmup+l.Duration)
@@ -47,16 +48,16 @@ func Spans(l *profile.Load) []time.Duration {
 		total += part.Share
 	}
 	spans := make([]time.Duration, len(l.Shape))
-	share, begins := 0.0, time.Duration(0)
+	share, start := 0.0, time.Duration(0)
 	for i, part := range l.Shape {
 		share += part.Share
-		ends := time.Duration(float64(l.Duration) * (share / total)) // of all so far, so that the last one ends with the load
-		spans[i], begins = ends-begins, ends
+		end := time.Duration(float64(l.Duration) * (share / total)) // cumulative, so that the last part ends with the load
+		spans[i], start = end-start, end
 	}
 	return spans
 }
 
-// shapeOf turns one part, whose levels are relative to the rate, into a shape.
+// shapeOf converts one part, whose levels are relative to rate, to a shape.
 func shapeOf(p profile.ShapePart, rate float64, span time.Duration, replay Replay) (arrival.Shape, error) {
 	of := func(share float64) time.Duration { return time.Duration(float64(span) * share) }
 	switch p.Kind {
@@ -74,21 +75,21 @@ func shapeOf(p profile.ShapePart, rate float64, span time.Duration, replay Repla
 		return arrival.NewSine(p.Level*rate, p.Amplitude*rate, time.Duration(float64(span)/p.Cycles), span)
 	case profile.PartReplay:
 		return replay(p.File, span)
-	default: // the profile knows no other kind
+	default: // flat; validation rejects other kinds
 		return arrival.NewFlat(p.Level*rate, span)
 	}
 }
 
-// Path returns the queues of a service of the user's own.
+// Path returns the exchanges and queues of the user's service.
 func Path(p *profile.Profile) topology.Path {
-	told := &p.Service.Done.Event
+	event := &p.Service.Done.Event
 	return topology.Path{
 		Exchange: p.Message.Exchange, Work: p.Service.Queue, Retry: p.Service.Retry, Parking: p.Service.Parking,
-		Events: topology.Binding{Exchange: told.Exchange, Key: told.RoutingKey},
+		Events: topology.Binding{Exchange: event.Exchange, Key: event.RoutingKey},
 	}
 }
 
-// Topology returns the settings of the queues. Prefix and the broker's version are the caller's to add.
+// Topology returns the queue settings. The caller adds the prefix and the broker's version.
 func Topology(p *profile.Profile) topology.Settings {
 	t, shards := &p.Topology, 0
 	if p.Sharded() {
@@ -103,7 +104,7 @@ func Topology(p *profile.Profile) topology.Settings {
 	}
 }
 
-// Budget returns the retries of a message over the tiers of a plan.
+// Budget returns the per-message retry budget for the given tiers.
 func Budget(r *profile.Retry, tiers []topology.Tier) retry.Budget {
 	b := retry.Budget{Attempts: r.Attempts, UnknownAttempts: r.UnknownAttempts, MaxAge: r.MaxAge}
 	for _, t := range tiers {
@@ -116,7 +117,7 @@ func Budget(r *profile.Retry, tiers []topology.Tier) retry.Budget {
 	return b
 }
 
-// Tokens returns the retries of all messages together.
+// Tokens returns the settings of the retry budget that all messages share.
 func Tokens(t profile.Tokens) retry.TokenSettings {
 	return retry.TokenSettings{Ratio: t.Ratio, Floor: t.Floor, Defer: t.Over == profile.OverDefer}
 }
@@ -131,12 +132,12 @@ func Breaker(b profile.Breaker) *breaker.Settings {
 	}
 }
 
-// Shares returns how often handlers fail by themselves.
+// Shares returns the fractions of simulated handler failures.
 func Shares(f profile.Fail) service.Shares {
 	return service.Shares{Transient: f.Transient, Permanent: f.Permanent, Refused: f.Refused, Dies: f.Dies, Unknown: f.Unknown}
 }
 
-// Service returns the simulated work of a handler before its transaction.
+// ServiceTime returns the distribution of a handler's simulated service time.
 func Service(s profile.Service, seed uint64) (service.Time, error) {
 	return service.NewTime(s.Distribution, s.Mean, s.Min, s.Max, s.Sigma, seed)
 }

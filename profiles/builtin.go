@@ -8,17 +8,19 @@ import (
 	"spillway/internal/profile"
 )
 
-// IsBuiltIn reports whether a source is a built-in profile or drill, or an unchanged copy of one, as in a checkout.
+// IsBuiltIn reports whether source is a built-in profile or drill, or an unchanged copy of one,
+// such as the file in a checkout.
 func IsBuiltIn(source profile.Source) bool {
 	top, _ := fs.Glob(FS, "*"+extension) // the patterns are valid
-	drills, _ := fs.Glob(FS, folderOfDrills+"*"+extension)
+	drills, _ := fs.Glob(FS, drillsDir+"*"+extension)
 	return slices.ContainsFunc(slices.Concat(top, drills), func(path string) bool {
 		data, err := FS.ReadFile(path)
 		return err == nil && bytes.Equal(data, source.Data)
 	})
 }
 
-// Parse is profile.Parse, and adapts a built-in profile to its broker; see profile.ParseAdapted.
+// Parse is like profile.Parse, but adapts a built-in profile to its broker; see
+// profile.ParseAdapted.
 func Parse(source profile.Source, sets []profile.Set, checks ...profile.Check) (*profile.Profile, error) {
 	if IsBuiltIn(source) {
 		return profile.ParseAdapted(source, sets, checks...)

@@ -1,5 +1,6 @@
-// Package profiles holds the profiles that come with spillway, built into the binary, so that `spillway run steady` works
-// in any folder. They are ordinary profiles: `spillway profile show` prints one as a start for one's own.
+// Package profiles embeds spillway's built-in profiles and drills, so that `spillway run steady`
+// works in any directory. They are ordinary profiles: `spillway profile show` prints one as a
+// starting point for your own.
 package profiles
 
 import (
@@ -15,32 +16,33 @@ import (
 	"spillway/internal/profile"
 )
 
-// FS holds the profiles' files, as NAME.yaml.
+// FS holds the built-in profiles as NAME.yaml, and the drills as drills/NAME.yaml.
 //
 //go:embed *.yaml drills/*.yaml
 var FS embed.FS
 
-// folderOfDrills holds the profiles of the drills: what `spillway drill` runs.
-const folderOfDrills = "drills/"
+// drillsDir holds the profiles that `spillway drill` runs.
+const drillsDir = "drills/"
 
-// ErrNotFound is returned for a name that is neither a file nor a profile that comes with spillway.
-var ErrNotFound = errors.New("is neither a file nor a profile that comes with spillway")
+// ErrNotFound is returned for a name that is neither a file nor a built-in profile.
+var ErrNotFound = errors.New("is neither a file nor a built-in profile")
 
 const extension = ".yaml"
 
-// maxBytes bounds what is read of a file; a longer one is refused by profile.Parse, which sees one byte too many.
+// maxBytes limits how much of a file is read. It is one byte more than profile.Parse accepts, so
+// that Parse rejects a longer file.
 const maxBytes = 1<<20 + 1
 
-// List returns the names of the profiles that come with spillway, sorted.
+// List returns the names of the built-in profiles, sorted.
 func List() []string {
 	return namesIn(".")
 }
 
 // Drills returns the names of the drills, sorted.
-func Drills() []string { return namesIn(strings.TrimSuffix(folderOfDrills, "/")) }
+func Drills() []string { return namesIn(strings.TrimSuffix(drillsDir, "/")) }
 
-func namesIn(folder string) []string {
-	entries, _ := FS.ReadDir(folder) // an embedded folder is always readable
+func namesIn(dir string) []string {
+	entries, _ := FS.ReadDir(dir) // an embedded directory is always readable
 	names := make([]string, 0, len(entries))
 	for _, e := range entries {
 		if !e.IsDir() {
@@ -51,8 +53,9 @@ func namesIn(folder string) []string {
 	return names
 }
 
-// DrillsOf returns the drills that a name stands for: the one that has it, or else all whose names begin with it and a dash, as
-// "reorder" does for those of each order policy. Without any it returns the name itself, which Drill refuses.
+// DrillsOf returns the drills that name selects: the drill with that exact name, or else all drills
+// with the prefix name + "-". For example, "reorder" selects one drill per order policy. If nothing
+// matches, it returns name itself, for which Drill returns an error.
 func DrillsOf(name string) []string {
 	var family []string
 	for _, drill := range Drills() {
@@ -69,45 +72,46 @@ func DrillsOf(name string) []string {
 	return family
 }
 
-// ErrNoDrill is returned for a name that is no drill's.
-var ErrNoDrill = errors.New("is no drill")
+// ErrNoDrill is returned for an unknown drill name.
+var ErrNoDrill = errors.New("is not a known drill")
 
-// Drill returns the profile of a drill in Drills. Its error wraps ErrNoDrill.
+// Drill returns the profile of a drill listed by Drills. Its error wraps ErrNoDrill.
 func Drill(name string) (profile.Source, error) {
-	path := folderOfDrills + name + extension
+	path := drillsDir + name + extension
 	data, err := FS.ReadFile(path)
 	if err == nil {
 		return profile.Source{Name: "profiles/" + path, Data: data}, nil
 	}
-	return profile.Source{}, unknown(name, ErrNoDrill, Drills())
+	return profile.Source{}, unknownName(name, ErrNoDrill, Drills())
 }
 
-// unknown names the profile that was perhaps meant, or all.
-func unknown(name string, err error, known []string) error {
+// unknownName wraps err with the closest known name, or with all of them if none is close.
+func unknownName(name string, err error, known []string) error {
 	if near := profile.Suggest(name, known); near != "" {
 		return fmt.Errorf("%q %w; did you mean %q?", name, err, near)
 	}
 	return fmt.Errorf("%q %w (%s)", name, err, strings.Join(known, ", "))
 }
 
-// Get returns the profile of a name in List. Its error wraps ErrNotFound.
+// Get returns a built-in profile listed by List. Its error wraps ErrNotFound.
 func Get(name string) (profile.Source, error) {
 	data, err := FS.ReadFile(name + extension)
 	if err != nil {
-		return profile.Source{}, unknown(name, ErrNotFound, List())
+		return profile.Source{}, unknownName(name, ErrNotFound, List())
 	}
 	return profile.Source{Name: "profiles/" + name + extension, Data: data}, nil
 }
 
-// Resolve returns the profile that an argument means: an existing file, or else a name in List, with or without the
-// folder profiles/ and the extension. Its error wraps ErrNotFound, or comes from reading the file.
+// Resolve returns the profile that a command-line argument refers to: an existing file, or else a
+// built-in profile, with or without the profiles/ prefix and the extension. Its error wraps
+// ErrNotFound or the error from reading the file.
 func Resolve(arg string) (profile.Source, error) {
 	if info, err := os.Stat(arg); err == nil && !info.IsDir() {
 		return readFile(arg)
 	}
 	source, err := Get(strings.TrimSuffix(strings.TrimPrefix(arg, "profiles/"), extension))
 	if err != nil {
-		return profile.Source{}, unknown(arg, ErrNotFound, List())
+		return profile.Source{}, unknownName(arg, ErrNotFound, List())
 	}
 	return source, nil
 }
@@ -121,7 +125,8 @@ func readFile(path string) (profile.Source, error) {
 	return Read(path, f)
 }
 
-// Read returns the profile that a reader holds, however its text was saved, under the name that problems are to show.
+// Read reads a profile from a reader and converts its text encoding if necessary. Validation errors
+// refer to the profile by name.
 func Read(name string, from io.Reader) (profile.Source, error) {
 	data, err := io.ReadAll(io.LimitReader(textfile.Text(from), maxBytes))
 	if err != nil {

@@ -1,18 +1,19 @@
-# More is offered than the database can do, since every order wants the same row. Try what helps:
-#   --set workers.scale.most=8            more workers, as an autoscaler would add them
-#   --set workers.adaptive.enabled=true   fewer handlers at once, as long as they are slow
-#   --set topology.max_length=100         a queue that refuses what it has no room for
+# The offered load exceeds the database's capacity, because every order updates the same row. Try:
+#   --set workers.scale.most=8            more workers, as an autoscaler would add
+#   --set workers.adaptive.enabled=true   fewer concurrent handlers while they are slow
+#   --set topology.max_length=100         a bounded queue that rejects publishes when full
 name: full-database
 description: >-
-  Every order takes from one SKU, whose row only one transaction can have at a time, and the way to the database takes 20 ms: it can do
-  about 40 orders a second, on any machine, and 70 are offered for 20 s. It shows what backpressure is good for: more workers
-  wait for the same row, and each takes longer; an adaptive limit lets only as many work as get something done; and a bounded queue
-  hands the problem back to the producer.
+  A contended row limits the database to about 40 orders/s, and 70 orders/s are offered for 20 s.
+  Every order updates the same SKU, whose row one transaction locks at a time, and the database
+  latency is 20 ms, so the limit is the same on any machine. The profile shows the value of
+  backpressure: more workers only wait longer for the same row, an adaptive limit admits only as
+  many handlers as make progress, and a bounded queue pushes back on the producer.
 
 load:
   rate: 70
   duration: 20s
-  confirm_window: 50  # what a bounded queue refuses is published again and again, and keeps its slot until it is taken
+  confirm_window: 50  # a nacked message is republished and holds its slot until it is confirmed
   shed_after: 2s
   sku_draw:
     hot_share: 1
@@ -45,7 +46,7 @@ thresholds:
   - oldest_age_seconds.unsettled.max>2s
 
 expect:
-  busy_machine: true  # what is compared is waiting, and no processor's work
+  busy_machine: true  # the comparison is about waiting time, not CPU time
   parked: 0
   shed: any
   confirmed_shortage: any

@@ -1,12 +1,12 @@
-# For regression gates: what changes shows in how much the workers get done.
+# For regression gates: a change in performance shows up as a change in goodput.
 name: gate
 description: >-
-  Workers that are busy all the time, a little more offered than they can take. What a handler takes, and what it waits for the
-  database, shows in the goodput, and hardly anything else does: the noise between two runs is small on a shared machine too.
-  Use it as the reference of a gate.
+  The offered load slightly exceeds the workers' capacity, so they are always busy. Goodput then
+  depends on handler time and database latency, and on little else, which keeps the noise between
+  runs low even on a shared machine. Use it as the reference profile of a gate.
 
 load:
-  rate: 900       # the workers take about 760/s: 32 at a time, each 40 ms and its transaction
+  rate: 900       # capacity is about 760 msg/s: 32 handlers, each 40 ms plus its transaction
   warmup: 1s
   duration: 6s
 
@@ -15,7 +15,7 @@ workers:
   concurrency: 16
   prefetch: 64
   service:
-    mean: 40ms    # long beside the transaction, so that the machine's mood weighs little
+    mean: 40ms    # much longer than the transaction, so that machine noise matters little
 
 thresholds:
   - messages.retries_scheduled==0

@@ -1,10 +1,11 @@
-# The fault of metastable.yaml, with a budget for the retries of all messages together.
+# The fault of metastable.yaml, with a retry budget that all messages share.
 name: metastable-cured
 description: >-
-  The load, the service and the fault of the profile metastable, and one thing more: retries may be a tenth of the first attempts, and
-  one a second beside them. What is over that is parked instead of being tried again, so calls never exceed what the service can
-  do, and it is back as soon as the fault is gone. The parked messages then go back to the work queue at a rate that it can bear:
-  at the end every one of them is applied.
+  A shared retry budget prevents the failure of the metastable profile, with the same load, service
+  and fault. Retries are limited to 10% of first attempts plus 1 per second. Messages over the
+  budget are parked instead of retried, so calls never exceed the service's capacity, and it
+  recovers as soon as the fault ends. The parked messages are then redriven to the work queue at a
+  sustainable rate, and all of them are applied in the end.
 
 load:
   rate: 30
@@ -46,7 +47,7 @@ drain:
   timeout: 20s
 
 redrive:
-  rate: 25            # half of what the service can do
+  rate: 25            # half of the service's capacity
 
 thresholds:
   - retry_storm.outcome==recovered
@@ -54,5 +55,5 @@ thresholds:
   - redrive.moved>100
 
 expect:
-  busy_machine: true  # the outcome is the point, and no latency
+  busy_machine: true  # only the outcome matters, not the latencies
   parked: 0

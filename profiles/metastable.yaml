@@ -1,28 +1,30 @@
-# A failure that outlasts its cause. metastable-cured.yaml is the same with a retry budget: compare the two.
+# A failure that outlasts its cause. Compare it with metastable-cured.yaml, which adds a retry budget.
 name: metastable
 description: >-
-  Every handler calls a service that can do 50 calls a second, and 30 messages a second are offered. For 8 s every call fails.
-  Each message is retried until it succeeds, so calls pile up; handlers give up after 2 s, and the service, which is not
-  told, works for nobody. When the fault is gone, retries alone are more than it can do, and goodput stays at 0 while load is
-  offered: the outcome is metastable. Nothing is lost, and what could not be done is still queued at the end.
+  A retry storm keeps a service overloaded after the fault that caused it has ended. Every handler
+  calls a service with a capacity of 50 calls/s, 30 msg/s are offered, and for 8 s every call fails.
+  Each message is retried until it succeeds, so calls queue up. Handlers time out after 2 s, but the
+  service still processes their abandoned calls. After the fault, retries alone exceed its capacity,
+  and goodput stays at 0 for as long as load is offered: the outcome is metastable. Nothing is lost;
+  the unprocessed messages are still queued at the end.
 
 load:
   rate: 30
   warmup: 2s
-  duration: 48s       # 8 s before the fault, 32 s after it: three times its length, also when a busy machine heals it late
+  duration: 48s       # 8 s before the fault and 32 s after: three times its length, even if it ends late
 
 workers:
   count: 2
   prefetch: 75
-  concurrency: 75     # 150 handlers that give up after 2 s make 75 calls/s, half as many again as the service can do
+  concurrency: 75     # 150 handlers with a 2 s timeout make 75 calls/s, 1.5 times the service's capacity
   ack_batch: 8
-  handler_timeout: 2s  # longer than the machine may stall: a stall alone must not set it off
+  handler_timeout: 2s  # longer than a machine stall, which alone must not trigger the failure
   service:
     mean: 80ms
-    slots: 4          # 4 / 80 ms = 50 calls/s, on any machine: the service sleeps
+    slots: 4          # 4 / 80 ms = 50 calls/s on any machine, because the service only sleeps
 
 inbox:
-  strategy: batch     # handlers wait for the service, and not each for a connection to the database
+  strategy: batch     # handlers wait for the service rather than for database connections
 
 retry:
   attempts: 1000
@@ -39,13 +41,13 @@ faults:
     fail: {transient: 1}
 
 drain:
-  timeout: 3s         # it would never end
+  timeout: 3s         # the backlog would never drain
 
 thresholds:
   - retry_storm.outcome==metastable
   - retry_storm.amplification>2
 
 expect:
-  busy_machine: true  # the outcome is the point, and no latency
+  busy_machine: true  # only the outcome matters, not the latencies
   queued: any
   parked: 0

@@ -1,14 +1,15 @@
-# The same fault as outage.yaml, with a breaker: compare the two.
+# The fault of outage.yaml, with a circuit breaker. Compare the two.
 name: outage-breaker
 description: >-
-  PostgreSQL is stopped for 15 s under load, with a circuit breaker in front of the handlers. It opens after the first
-  failures and stops taking messages, so the backlog waits in the work queue and not in the retry tiers, attempts are not
-  burnt, and no storm comes back. It shows the price of the breaker, a queue to work off, against that of the storm.
+  PostgreSQL is stopped for 15 s under load, with a circuit breaker in front of the handlers. The
+  breaker opens after the first failures and pauses consumption, so the backlog waits in the work
+  queue instead of the retry tiers, no attempts are wasted, and no retry storm follows. The profile
+  shows the cost of a breaker, a backlog to drain, for comparison with that of a storm.
 
 load:
   rate: 400
   warmup: 5s
-  duration: 40s   # the fault ends at 23 s, and the recovery is to be seen under load
+  duration: 40s   # the fault ends at 23 s, so that the recovery happens under load
 
 workers:
   count: 2
@@ -17,9 +18,9 @@ workers:
   breaker:
     enabled: true
     failure_ratio: 0.5
-    window: 1s          # 400 calls: enough to judge by, and short enough to open early
+    window: 1s          # 400 calls: enough samples, yet short enough to open early
     min_samples: 20
-    open_for: 500ms     # how late the return of the database may be noticed
+    open_for: 500ms     # maximum delay in noticing that the database is back
     half_open_probes: 3
 
 retry:

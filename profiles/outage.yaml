@@ -1,15 +1,15 @@
-# The same fault as outage-breaker.yaml, without a breaker: compare the two.
+# The fault of outage-breaker.yaml, without a circuit breaker. Compare the two.
 name: outage
 description: >-
-  PostgreSQL is stopped for 15 s under load, and no breaker holds the workers back. Each message that arrives meanwhile
-  fails, goes through the retry tiers, fails again, and comes back as part of a storm once the database has returned. It
-  shows what retries cost (deliveries per message), how old the oldest message becomes, and how long the recovery takes
-  after the fault is gone. No message is lost or parked.
+  PostgreSQL is stopped for 15 s under load, without a circuit breaker. Each message that arrives
+  during the outage fails, passes through the retry tiers, fails again, and returns in a retry storm
+  once the database is back. The profile shows the cost of retries (deliveries per message), the age
+  of the oldest message, and the recovery time after the fault. No message is lost or parked.
 
 load:
   rate: 400
   warmup: 5s
-  duration: 40s   # the fault ends at 23 s, and the recovery is to be seen under load
+  duration: 40s   # the fault ends at 23 s, so that the recovery happens under load
 
 workers:
   count: 2
@@ -19,12 +19,12 @@ workers:
     enabled: false
 
 retry:
-  attempts: 20    # the last tier returns every 6 s, so no message meets this in 15 s
+  attempts: 20    # the last tier's delay is 6 s, so no message reaches this limit in 15 s
   unknown_attempts: 20
 
 topology:
   tiers: [5s, 30s, 5m]
-  time_scale: 0.02  # 100 ms, 600 ms and 6 s: an outage of 15 s then stands for one of 12 minutes
+  time_scale: 0.02  # 100 ms, 600 ms and 6 s: the 15 s outage represents one of 12 minutes
 
 faults:
   - kind: postgres.stop

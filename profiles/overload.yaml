@@ -1,9 +1,9 @@
-# More than the workers can take, for a while.
+# A temporary load above the workers' capacity.
 name: overload
 description: >-
-  Twice what the workers are allowed to take is offered for 15 s, and then nothing. It shows a queue that grows by the
-  difference, the age of its oldest message rising in a straight line, a confirm latency that does not care, and the time
-  that the backlog needs once the load is over. Every message is applied in the end.
+  Twice the workers' rate limit is offered for 15 s, and then the load stops. The queue grows by the
+  difference, the age of its oldest message rises linearly, and confirm latency is unaffected. The
+  profile also shows how long the backlog takes to drain. Every message is applied in the end.
 
 load:
   rate: 2000
@@ -14,10 +14,10 @@ workers:
   count: 2
   prefetch: 50
   concurrency: 8
-  rate_limit: 1000  # handler starts a second: a capacity that is known, whatever the machine
+  rate_limit: 1000  # handler starts per second: a known capacity on any machine
 
 drain:
-  timeout: 60s      # the backlog of about 17,000 needs 17 s
+  timeout: 60s      # the backlog of about 17,000 messages drains in 17 s
 
 thresholds:
   - oldest_age_seconds.work.max>5s

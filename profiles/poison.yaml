@@ -1,15 +1,15 @@
-# Messages that no attempt can help.
+# Messages that fail on every attempt.
 name: poison
 description: >-
-  Four kinds of bad messages are mixed into good traffic: broken JSON, a missing field, an unknown schema version, and
-  an empty message id. It shows that each is parked on its first attempt with its reason, that none is retried, and that
-  the good messages around them pass as if nothing were there.
+  Four kinds of poison messages are mixed into valid traffic: malformed JSON, a missing field, an
+  unknown schema version, and an empty message id. Each is parked with its reason on the first
+  attempt, none is retried, and the valid messages around them are unaffected.
 
 load:
   rate: 800
   warmup: 2s
   duration: 20s
-  bad:            # how many there are is a draw of the seed, so the exact number is not declared here
+  bad:            # their number depends on the seed, so expect.parked is not set
     - kind: bad-json
       share: 0.02
     - kind: missing-field

@@ -1,18 +1,18 @@
-# The everyday case: run it first, and compare later runs with it.
+# The baseline: run it first, and compare later runs with it.
 name: steady
 description: >-
-  A constant load well below what two cores carry end to end, with nothing broken. It shows the path at rest: every
-  message is confirmed, applied once and gone, nothing is retried, and the latencies are those of the servers and not of
-  a queue. Use it as the base line of a machine.
+  A constant load without faults, well below the end-to-end capacity of two cores. Every message is
+  confirmed and applied once, nothing is retried, and the latencies reflect the servers rather than
+  queueing. Use it as the baseline for a machine.
 
 load:
-  # Far below the knee, so that the latencies are those of a path at rest: on two cores that also run both servers 7,000/s still
-  # held for 10 s, the oldest message at most 0.11 s old (PostgreSQL 18.6 with fsync, RabbitMQ 4.3.6). On your machine, raise -r
-  # until the oldest message's age no longer stays flat.
+  # Far below the knee, so that the latencies include no queueing. Two cores that also ran both servers
+  # sustained 7,000 msg/s for 10 s, with no message older than 0.11 s (PostgreSQL 18.6 with fsync,
+  # RabbitMQ 4.3.6). On your machine, raise -r until the age of the oldest message starts to grow.
   rate: 1200
-  duration: 30s   # without a warm-up, so that what is offered is rate x duration, to the message
+  duration: 30s   # no warm-up, so exactly rate x duration messages are offered
 
-# Many deliveries in one commit, which takes many at hand: the handlers of a worker wait together for a batch's COMMIT.
+# Batched commits need many concurrent deliveries: a worker's handlers all wait for the batch's COMMIT.
 workers:
   count: 2
   prefetch: 256

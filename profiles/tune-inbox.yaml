@@ -1,9 +1,12 @@
-# How should the inbox write? Run it with `spillway sweep tune-inbox`, best against a database like your own (--postgres).
+# Which inbox strategy is best? Run `spillway sweep tune-inbox`, ideally against a database like
+# your own (--postgres).
 name: tune-inbox
 description: >-
-  Handlers that do nothing but claim a message and change the stock. As one transaction of several statements, as a single statement, and in
-  batches of several messages for each COMMIT; with a database on the same machine and with one that is 2 ms away, where each round trip counts. The load is
-  more than one handler at a time could take, so that what is slow shows in the sojourn, and what is too slow in the goodput.
+  Compares three inbox strategies with handlers that only claim a message and update the stock. The
+  strategies are a transaction of several statements, a single statement, and batches of several
+  messages per COMMIT. Each runs against a local database and with 2 ms of added latency, where
+  every round trip counts. The load exceeds the capacity of a single handler, so a slow strategy
+  raises the sojourn time, and one that is too slow lowers the goodput.
 
 load:
   rate: 1000

@@ -1,9 +1,12 @@
-# How many messages should a worker have at hand? Run it with `spillway sweep tune-prefetch`, and put your own handler's time in.
+# Which prefetch is best? Set workers.service to your handler's service time, and run
+# `spillway sweep tune-prefetch`.
 name: tune-prefetch
 description: >-
-  Eight workers that handle one message at a time, 20 ms on average, and are busy for 70 % of it. With a prefetch that is too small a worker idles
-  while its ack and the next delivery are on their way; with a large one messages wait behind a slow one while another worker is idle. Where the
-  first ends depends on the way to the broker, so that is tried as it is and with 10 ms.
+  Compares prefetch values for eight workers that each handle one message at a time. The mean
+  service time is 20 ms, and utilisation is 70%. If the prefetch is too small, a worker idles while
+  its ack and the next delivery are in transit. If it is too large, messages wait behind a slow one
+  while another worker is idle. The minimum depends on the latency to the broker, so each value runs
+  with and without 10 ms of added latency.
 
 load:
   rate: 280
@@ -13,7 +16,7 @@ load:
 workers:
   count: 8
   concurrency: 1
-  ack_batch: 1          # each ack brings the next message: what is looked at is the prefetch alone
+  ack_batch: 1          # each ack releases the next message, which isolates the effect of the prefetch
   service:
     distribution: exponential
     mean: 20ms

@@ -1,9 +1,10 @@
-# How long should a failed message wait before it is tried again? Run it with `spillway sweep tune-retry-tiers`.
+# Which retry delays are best? Run `spillway sweep tune-retry-tiers`.
 name: tune-retry-tiers
 description: >-
-  The service behind the handlers is away for 3 s. Short tiers bring messages back soon after it is there again, and many times before; long ones
-  spare the broker and the database, and let messages wait for nothing. The delays are a tenth of what they would be in production, and so is the
-  outage: multiply both by ten, or set your own.
+  Compares retry delays during a 3 s outage of the handlers' dependency. Short delays retry soon
+  after it recovers, but also many times before. Long delays reduce the load on the broker and the
+  database, but keep messages waiting after the recovery. The delays and the outage are a tenth of
+  production values: multiply both by ten, or set your own.
 
 load:
   rate: 300
@@ -16,7 +17,7 @@ workers:
   concurrency: 16
 
 retry:
-  attempts: 100         # nothing is parked: what differs is when messages come back
+  attempts: 100         # nothing is parked, so only the timing of the retries differs
 
 topology:
   tiers: [500ms]

@@ -1,7 +1,9 @@
 name: ack-after-commit
 description: >-
-  Each delivery is acked after its COMMIT, and worker processes are killed by SIGKILL just before a COMMIT, twenty times under load. It shows that a killed worker loses nothing: what it held comes again, and has one effect. The four
-  drills of this name side by side say what each point of the ack loses and duplicates.
+  Each delivery is acked after its COMMIT, and worker processes are killed (SIGKILL) just before a
+  COMMIT, 20 times under load. It shows that a killed worker loses nothing: its unacked messages are
+  redelivered and take effect once. Together, the four ack drills show what each ack point loses and
+  duplicates.
 
 load: {rate: 600, warmup: 1s, duration: 10s}
 workers: {count: 2, processes: 2, prefetch: 50, concurrency: 8, ack_batch: 16, ack: after-commit}

@@ -1,7 +1,8 @@
 name: broker-restart
 description: >-
-  RabbitMQ is stopped and started again under load. It passes when everything that was confirmed before is there after, what
-  had no answer was published again under the same id, and each message has one effect.
+  RabbitMQ is stopped gracefully under load and restarted. The drill passes if every confirmed
+  message survives, unconfirmed messages are republished with the same id, and each message takes
+  effect once.
 
 load: {rate: 600, warmup: 1s, duration: 22s, shed_after: 60s}
 workers: {count: 2, prefetch: 50, concurrency: 8, ack_batch: 16}

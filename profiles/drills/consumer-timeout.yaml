@@ -1,8 +1,8 @@
 name: consumer-timeout
 description: >-
-  PostgreSQL is frozen for longer than a delivery may stay unacked, so that handlers hang, and the broker takes the workers'
-  consumers away. It passes when they notice and consume anew, what they held comes again and has one effect, and nobody is
-  left who takes messages that nobody reads.
+  PostgreSQL is frozen for longer than the consumer timeout, so handlers hang and the broker cancels
+  the workers' consumers. The drill passes if the workers notice and resubscribe, their unacked
+  messages are redelivered and take effect once, and no abandoned consumer keeps receiving messages.
 
 load: {rate: 200, warmup: 1s, duration: 30s}
 workers: {count: 2, prefetch: 50, concurrency: 8, ack_batch: 16, handler_timeout: 60s}

@@ -1,7 +1,8 @@
 name: contract-migration-beside
 description: >-
-  The producer brings in a third version of its schema that workers cannot read, under a type of its own and beside the same event in the
-  second, until they know it. It passes when workers let the new type be and apply the event that they can read: nothing is parked.
+  The producer introduces schema version 3, which the workers cannot read yet, under a separate
+  message type. It keeps publishing the same events in version 2. The drill passes if the workers
+  ignore the new type, apply the events that they can read, and park nothing.
 
 load: {rate: 600, warmup: 1s, duration: 6s, schemas: {v2: 0.5, v3: 0.25, v3_type: own}}
 workers: {count: 2, prefetch: 50, concurrency: 8, ack_batch: 16}

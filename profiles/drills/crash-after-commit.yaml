@@ -1,12 +1,12 @@
 name: crash-after-commit
 description: >-
-  Worker processes are killed by SIGKILL between COMMIT and ack, fifty times under load. Each delivery that was committed
-  and not acked comes again. It passes when stock has moved once for each message, and the inbox has absorbed at least as
-  many duplicates as there were kills.
+  Worker processes are killed (SIGKILL) between COMMIT and ack, 50 times under load. Each delivery
+  that was committed but not acked is redelivered. The drill passes if each message has changed the
+  stock once, and the inbox has absorbed at least one duplicate per kill.
 
 load: {rate: 600, warmup: 1s, duration: 18s}
 workers: {count: 2, processes: 2, prefetch: 50, concurrency: 8, ack_batch: 16}
-topology: {delivery_limit: -1}   # each kill returns all that a worker had prefetched, which is not the messages' fault
+topology: {delivery_limit: -1}   # a kill requeues all prefetched messages, which must not count against them
 faults:
   - {kind: workers.kill, point: after-commit, times: 50, from: 500ms, for: 17s}
 thresholds:

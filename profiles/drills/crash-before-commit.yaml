@@ -1,12 +1,13 @@
 name: crash-before-commit
 description: >-
-  Worker processes are killed by SIGKILL just before COMMIT, with claim and stock in an open transaction, fifty times under
-  load. PostgreSQL rolls back, the broker delivers again. It passes when nothing is lost and nothing is half done: each
-  message has moved the stock exactly once.
+  Worker processes are killed (SIGKILL) just before COMMIT, 50 times under load. The inbox claim and
+  the stock update are in an open transaction, so PostgreSQL rolls them back and the broker
+  redelivers. The drill passes if nothing is lost or partially applied: each message has changed the
+  stock exactly once.
 
 load: {rate: 600, warmup: 1s, duration: 18s}
 workers: {count: 2, processes: 2, prefetch: 50, concurrency: 8, ack_batch: 16}
-topology: {delivery_limit: -1}   # each kill returns all that a worker had prefetched, which is not the messages' fault
+topology: {delivery_limit: -1}   # a kill requeues all prefetched messages, which must not count against them
 faults:
   - {kind: workers.kill, point: before-commit, times: 50, from: 500ms, for: 17s}
 thresholds:

@@ -1,17 +1,18 @@
 name: db-outage-long
 description: >-
-  PostgreSQL is away for longer than the whole retry budget, without a breaker and without jitter. Each message of the outage
-  fails, walks through every tier, and is parked; none of them goes round in a hot loop. After the load they are redriven from
-  parking, at a bounded rate. It passes when all of them are applied then. With --keep they stay in parking, for a redrive by hand.
+  PostgreSQL is down for longer than the entire retry budget, without a circuit breaker or jitter.
+  Each affected message fails, passes through every retry tier and is parked; none spins in a hot
+  loop. After the load, the parked messages are redriven at a limited rate. The drill passes if all
+  of them are then applied. With --keep they stay parked, for a manual redrive.
 
 load: {rate: 200, warmup: 1s, duration: 20s}
 workers: {count: 2, prefetch: 50, concurrency: 8, ack_batch: 16}
 retry: {attempts: 4, unknown_attempts: 4}
-topology: {tiers: [5s, 30s, 5m], time_scale: 0.01, jitter: false}   # 50 ms, 300 ms, 3 s: a budget of some seconds
+topology: {tiers: [5s, 30s, 5m], time_scale: 0.01, jitter: false}   # 50 ms, 300 ms, 3 s: a budget of a few seconds
 faults:
   - {kind: postgres.stop, from: 2s, for: 14s}
 redrive: {rate: 500}
-thresholds:   # the budget is 3.4 s: what comes in the outage's first 10.6 s, 2,100 messages, is parked; 2 s of that are left to a slow machine
+thresholds:   # with a 3.4 s budget, the outage's first 10.6 s (2,100 messages) are parked; 2 s are slack for a slow machine
   - redrive.parked>=1700
   - messages.parked==0
   - retry_storm.amplification<=5

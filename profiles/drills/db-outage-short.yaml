@@ -1,7 +1,8 @@
 name: db-outage-short
 description: >-
-  PostgreSQL is away for a while under load, and back before any message has used up its budget. Messages wait in the retry
-  tiers meanwhile. It passes when all of them are applied in the end, and none is parked.
+  PostgreSQL is stopped under load and restarted before any message exhausts its retry budget.
+  Messages wait in the retry tiers during the outage. The drill passes if all of them are applied in
+  the end and none is parked.
 
 load: {rate: 400, warmup: 1s, duration: 14s}
 workers: {count: 2, prefetch: 50, concurrency: 8, ack_batch: 16}

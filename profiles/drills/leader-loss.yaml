@@ -1,8 +1,9 @@
 name: leader-loss
 description: >-
-  Three nodes, of which the one that leads the work queue is ended by SIGKILL under load, and started again. It passes when another
-  takes over, publishing stands still for less than ten seconds, nothing is lost and nothing is parked. Publishers and workers are spread
-  over all nodes, so some lose their connection with it. How long it took is silent_seconds.
+  In a three-node cluster, the work queue's leader is killed (SIGKILL) under load and restarted. The
+  drill passes if another node takes over, publishing stalls for less than 10 s, and nothing is lost
+  or parked. Publishers and workers are spread over all nodes, so some lose their connections.
+  silent_seconds reports the length of the stall.
 
 load: {rate: 500, warmup: 1s, duration: 20s, publishers: 3, shed_after: 60s}
 workers: {count: 3, prefetch: 50, concurrency: 8, ack_batch: 16, heartbeat: 2s}

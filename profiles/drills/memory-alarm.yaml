@@ -1,8 +1,8 @@
 name: memory-alarm
 description: >-
-  RabbitMQ raises its memory alarm under load and reads no more from connections that publish. It passes when the producer was
-  blocked for that time and no longer, sends what was due meanwhile, and nothing is lost; the age of the oldest message and
-  the blocked seconds are in the result.
+  RabbitMQ raises its memory alarm under load and blocks publishing connections. The drill passes if
+  the producer is blocked only during the alarm, then sends the overdue messages, and nothing is
+  lost. The result reports the age of the oldest message and the time spent blocked.
 
 load: {rate: 600, warmup: 1s, duration: 12s, shed_after: 60s}
 workers: {count: 2, prefetch: 50, concurrency: 8, ack_batch: 16}

@@ -1,7 +1,8 @@
 name: offset-rewind
 description: >-
-  The offsets of Kafka's consumer group are reset to the start of the work topic under load, as an operator does to replay it. Every
-  record up to then is delivered again. It passes when the inbox has absorbed all of them, and each message has one effect.
+  The offsets of the Kafka consumer group are reset to the start of the work topic under load, as an
+  operator would do for a replay. Every earlier record is redelivered. The drill passes if the inbox
+  absorbs all the duplicates and each message takes effect once.
 
 broker: kafka
 load: {rate: 200, warmup: 1s, duration: 8s}

@@ -1,7 +1,8 @@
 name: parking-unavailable
 description: >-
-  The parking lot's binding is taken away under load while bad messages come: nothing can be parked, and the originals stay
-  where they are. It passes when nothing is lost, and all of them lie in parking after the binding is back.
+  The parking queue's binding is removed under load while invalid messages arrive. Nothing can be
+  parked, so the originals stay unacked. The drill passes if nothing is lost and all invalid
+  messages are parked once the binding is restored.
 
 load:
   rate: 300

@@ -1,8 +1,9 @@
 name: partition
 description: >-
-  Three nodes, of which the one that leads the work queue is cut off from the others, while clients still reach all of them. It
-  passes when the larger part goes on under another leader, what was sent to the smaller part is answered once they meet again, and
-  nothing is lost, applied twice or parked.
+  In a three-node cluster, the work queue's leader is partitioned from the other nodes, while
+  clients still reach all of them. The drill passes if the majority elects a new leader and
+  continues, publishes to the minority get a response once the partition heals, and nothing is lost,
+  applied twice or parked.
 
 load: {rate: 500, warmup: 1s, duration: 20s, publishers: 3, shed_after: 60s}
 workers: {count: 3, prefetch: 50, concurrency: 8, ack_batch: 16}

@@ -1,8 +1,9 @@
 name: poison
 description: >-
-  Bad messages of every kind are mixed into good traffic: broken JSON, a missing field, an unknown schema version, an empty
-  message id, a count that the database refuses. It passes when each is parked on its first attempt, no retry is spent on
-  any, and the good ones around them are applied.
+  Poison messages of every kind are mixed into valid traffic: malformed JSON, a missing field, an
+  unknown schema version, an empty message id, and a count that the database rejects. The drill
+  passes if each is parked on its first attempt, none is retried, and the valid messages are
+  applied.
 
 load:
   rate: 600

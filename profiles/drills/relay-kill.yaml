@@ -1,8 +1,9 @@
 name: relay-kill
 description: >-
-  Orders are published through the transactional outbox, and relays die at one step in twenty: after a claim, a publish, a
-  confirm or a mark. It passes when rows that were confirmed and not marked were published again under the same ids, each
-  message has one effect, and no row was skipped.
+  Orders are published through the transactional outbox, and relays crash at 5% of their steps:
+  after a claim, a publish, a confirm or a mark. The drill passes if rows that were confirmed but
+  not marked are republished with the same ids, each message takes effect once, and no row is
+  skipped.
 
 load: {rate: 600, warmup: 1s, duration: 12s}
 publish: {mode: outbox, kill_share: 0.05, outbox: {writers: 8, relays: 2, batch: 32}}

@@ -1,8 +1,9 @@
 name: reorder-sharded
 description: >-
-  Ten events about each order, in four queues by order, each with one active consumer; two workers stand by. One attempt in twenty fails, and
-  the workers' connections are closed meanwhile, so that queues change hands with deliveries unacked. It passes when a failed event was
-  tried again in its place: every event is applied, and none was overtaken.
+  Each order has ten events, and orders are sharded over four queues with one active consumer each;
+  two more workers stand by. 5% of attempts fail, and the workers' connections are closed, so queues
+  fail over with unacked deliveries. The drill passes if failed events are retried in place: every
+  event is applied, and none is overtaken.
 
 load: {rate: 200, warmup: 1s, duration: 8s, aggregates: {versions: 10, open: 20}}
 workers: {count: 6, prefetch: 50, concurrency: 1, ack_batch: 16, fail: {transient: 0.05}}

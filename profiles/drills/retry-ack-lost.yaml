@@ -1,8 +1,8 @@
 name: retry-ack-lost
 description: >-
-  One attempt in five fails, and worker processes are killed by SIGKILL between the confirm of a retry's copy and the ack of
-  its original, fifty times under load. Then there are two copies of the message. It passes when each has had one effect,
-  and the inbox has absorbed the other copies.
+  20% of attempts fail, and worker processes are killed (SIGKILL) between the confirm of a retry
+  copy and the ack of its original, 50 times under load. That leaves two copies of the message. The
+  drill passes if each message takes effect once and the inbox absorbs the duplicates.
 
 load: {rate: 600, warmup: 1s, duration: 18s}
 workers: {count: 2, processes: 2, prefetch: 50, concurrency: 8, ack_batch: 16, fail: {transient: 0.2}}

@@ -1,10 +1,10 @@
 name: worker-freeze
 description: >-
-  One of two worker processes is frozen under load while it holds what it has prefetched. Its connection stays open until the
-  broker misses its heartbeats. It passes when the messages that were trapped have reached their effect all the same, once
-  each; their age shows for how long they were trapped.
+  One of two worker processes is frozen under load while it holds prefetched messages. Its
+  connection stays open until the broker misses its heartbeats. The drill passes if the trapped
+  messages still take effect, once each. Their age shows how long they were trapped.
 
-load: {rate: 600, warmup: 1s, duration: 12s, skus: 20000}   # the frozen process keeps its row locks: with few SKUs the other one soon waits for them
+load: {rate: 600, warmup: 1s, duration: 12s, skus: 20000}   # the frozen process keeps its row locks; with few SKUs they would block the other
 workers: {count: 2, processes: 2, prefetch: 50, concurrency: 8, ack_batch: 16, heartbeat: 2s}
 topology: {delivery_limit: -1}
 faults:

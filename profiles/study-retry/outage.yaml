@@ -1,9 +1,9 @@
-# The fault of the study: what each retry strategy makes of it is the question (make study, docs/evidence.md).
+# The study's outage: how does each retry strategy cope with it? (make study, docs/evidence.md)
 name: study-outage
 description: >-
-  PostgreSQL is stopped for 4 s under load. Handlers call a service that can do 300 calls a second, whatever the machine, so
-  that retries and first attempts compete for something that is scarce: load.rate is a share of it. Only the strategy and its settings
-  differ from run to run.
+  PostgreSQL is stopped for 4 s under load. Handlers call a service with a capacity of 300 calls/s
+  on any machine, so retries compete with first attempts for it; load.rate is a fraction of that
+  capacity. Only the retry strategy and its settings differ between runs.
 
 load:
   rate: 240
@@ -20,7 +20,7 @@ workers:
     slots: 6          # 6 / 20 ms = 300 calls/s
 
 retry:
-  attempts: 1000      # nobody gives up: the outcome is that of the strategy
+  attempts: 1000      # no message runs out of attempts, so the strategy determines the outcome
   unknown_attempts: 1000
 
 topology:
@@ -36,5 +36,5 @@ drain:
   timeout: 45s
 
 expect:
-  busy_machine: true  # capacity is the service's, and not the machine's
+  busy_machine: true  # the service limits the capacity, not the machine
   queued: any

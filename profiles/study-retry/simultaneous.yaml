@@ -1,13 +1,14 @@
-# Twenty thousand failures at once: how they come back is the question (make study, docs/evidence.md).
+# 20,000 simultaneous failures: how are their retries spread? (make study, docs/evidence.md)
 name: study-simultaneous
 description: >-
-  20,000 messages arrive within 4 s and every one fails on its first attempt, as when a database goes away under a full queue.
-  Their tier returns them 30 s later: all together, or spread over sub-tiers of 24, 30 and 36 s.
+  20,000 messages arrive within 4 s and all fail on their first attempt, as when a database goes
+  down under a full queue. Their retry tier returns them 30 s later, either all at once or spread
+  over sub-tiers of 24, 30 and 36 s.
 
 load:
   rate: 5000
   duration: 20s
-  shape:              # 4 s of load, and 16 s of quiet in which the last failures happen
+  shape:              # 4 s of load, then 16 s without load for the remaining failures
     - {kind: flat, level: 1, share: 1}
     - {kind: flat, level: 0, share: 4}
   confirm_window: 1000
@@ -30,7 +31,7 @@ topology:
 faults:
   - kind: workers.fail
     from: 0s
-    for: 20s          # until the last of them has failed, and before the first comes back
+    for: 20s          # ends after the last message has failed and before the first retry
     fail: {transient: 1}
 
 drain:

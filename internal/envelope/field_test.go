@@ -7,7 +7,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestAFieldIsFoundInItsText(t *testing.T) {
+func TestFindField(t *testing.T) {
 	t.Parallel()
 	const text = ` { "a" : 1 , "b":{"a":"two", "c" : [ {"a": 3} ] } ,"a~/b":null, "d": 5,"d" : true } `
 	for path, want := range map[string][2]string{ // the whole field, and its value

@@ -3,14 +3,16 @@ package envelope
 // HeaderRedrivenAt is the one header that a redrive adds to a foreign message.
 const HeaderRedrivenAt = headerRedrivenAt
 
-// minMicros is September 2001 in microseconds since the Unix epoch. A present time in seconds or milliseconds is below it, and one in nanoseconds
-// is above maxMicros.
+// minMicros is September 2001 in microseconds since the Unix epoch. A current time in seconds or
+// milliseconds is below it, and one in nanoseconds is above maxMicros.
 const minMicros, maxMicros = 1e15, 1e16
 
-// IsMicros reports whether a number can be a present time in the unit of Headers. Other producers use the same header names with other units.
+// IsMicros reports whether n is a plausible current time in microseconds. Other producers use the
+// same header names with other units.
 func IsMicros(n int64) bool { return n >= minMicros && n < maxMicros }
 
-// Foreign reports whether neither spillway's load generator nor its workers wrote the headers. Names alone do not show that, since many are common.
+// Foreign reports whether the headers come from neither spillway's load generator nor its workers.
+// Header names alone do not show that, since many are common.
 func (h *Headers) Foreign() bool {
 	generated := h.Run != "" && h.Seq != NoSeq && IsMicros(h.ScheduledAt)
 	return !generated && !h.Republished()
@@ -21,7 +23,8 @@ func (h *Headers) Republished() bool {
 	return h.Failure.Class != "" && IsMicros(h.Failure.FirstFailedAt) && IsMicros(h.RetriedAt)
 }
 
-// IsDeliveryCount reports whether a header counts the deliveries from one queue. The broker adds it to a delivery; it is no part of the message.
+// IsDeliveryCount reports whether a header counts the deliveries from one queue. The broker adds it
+// to a delivery; it is not part of the message.
 func IsDeliveryCount(key string) bool {
 	return key == headerDeliveryCount || key == headerAcquiredCount
 }

@@ -30,12 +30,13 @@ const (
 	headerRetriedAt          = "x-retried-at"
 	headerRetryDelay         = "x-retry-delay"
 	headerWaitingSince       = "x-waiting-since"
-	headerDeliveryCount      = "x-delivery-count" // the broker's own
-	headerAcquiredCount      = "x-acquired-count" // the same
+	headerDeliveryCount      = "x-delivery-count" // set by the broker
+	headerAcquiredCount      = "x-acquired-count" // set by the broker
 )
 
-// IsOurs reports whether a header is spillway's, or one with which the broker and a publisher talk: what became of a message, and to which other
-// queues it is to go. A copy of the message does not take these along; all others are its producer's.
+// IsReserved reports whether a header belongs to spillway or to the broker, including the routing
+// headers CC and BCC. A copy of the message does not inherit these; all other headers belong to the
+// producer.
 func IsOurs(key string) bool {
 	switch key {
 	case headerRun, headerInstance, headerSeq, headerScheduledAt, headerSentAt, headerRetryAttempt, headerTraceParent, headerErrorClass, headerLastError,
@@ -47,7 +48,7 @@ func IsOurs(key string) bool {
 	}
 }
 
-// IsBrokers reports whether a header is a note of the broker's on what became of a message.
+// IsSetByBroker reports whether the broker sets a header to record a message's history.
 func IsBrokers(key string) bool {
 	switch key {
 	case headerDeliveryCount, headerAcquiredCount, "x-death":
@@ -57,16 +58,18 @@ func IsBrokers(key string) bool {
 	}
 }
 
-// MaxErrorRunes bounds the error text carried by a message; longer texts are cut.
+// MaxErrorRunes limits the error text that a message carries. Longer text is truncated.
 const MaxErrorRunes = 512
 
-// maxRetries bounds the retries that a message can claim: a foreign header must not overflow the attempt.
+// maxRetries limits the retry count read from a header, so that a foreign value cannot overflow
+// Attempt.
 const maxRetries = 1<<31 - 2
 
-// NoSeq is the sequence of a message that carries none.
+// NoSeq is the sequence number of a message that has none.
 const NoSeq int64 = -1
 
-// Headers is the metadata of a message beside its properties. Times are microseconds since the Unix epoch, 0 is absent.
+// Headers is the metadata of a message other than its properties. Times are microseconds since the
+// Unix epoch; 0 means absent.
 type Headers struct {
 	Run         string
 	Instance    int
@@ -75,38 +78,39 @@ type Headers struct {
 	SentAt      int64 // when this copy was first written to the broker
 	Retries     int   // retries so far; absent is 0, and the attempt is Retries + 1
 	TraceParent string
-	RedrivenAt  int64 // set by a redrive, which opens a new budget
+	RedrivenAt  int64 // set by a redrive, which resets the retry budget
 	Deadline    int64 // a producer's TTL, kept as a business deadline
 	RetriedAt   int64 // when this copy was written to its retry tier
 	RetryDelay  int64 // the TTL of that tier's queue, in microseconds
-	// WaitingSince is when the message was first put off for others that must come before it; 0 when it does not wait.
+	// WaitingSince is when the message was first deferred to wait for its predecessors; 0 if it is
+	// not waiting.
 	WaitingSince int64
 	Failure      Failure // zero until the first failure
 }
 
-// Failure is what is known of a message's failures.
+// Failure is the failure history of a message.
 type Failure struct {
 	Class              string
 	LastError          string // at most MaxErrorRunes runes
 	FirstFailedAt      int64
 	OriginalExchange   string
-	OriginalRoutingKey string // retrying changes the routing key; the first one travels here
+	OriginalRoutingKey string // the key before the first retry changed it
 	SchemaVersion      int
 	Producer           string
 	WorkerVersion      string
 }
 
-// Attempt returns the 1-based attempt that a delivery with these headers is. x-death does not count: the broker does
-// not keep it up to date for messages that are published again.
+// Attempt returns the 1-based attempt number of a delivery. It ignores x-death, which the broker
+// does not update for republished messages.
 func (h *Headers) Attempt() int { return h.Retries + 1 }
 
-// HeaderWriter takes the entries of a table of headers.
+// HeaderWriter receives the entries of a header table.
 type HeaderWriter interface {
 	Text(key, value string)
 	Integer(key string, value int64)
 }
 
-// Write gives w every value that is present.
+// Write writes every header that is present to w.
 func (h *Headers) Write(w HeaderWriter) {
 	writeText(w, headerRun, h.Run)
 	if h.Seq != NoSeq {
@@ -150,20 +154,22 @@ func writeInteger(w HeaderWriter, key string, value int64) {
 	}
 }
 
-// HeaderReader makes Headers of the entries of a table, given one by one in any order. It is a HeaderWriter. Unknown keys, and values of
-// the wrong kind, count as absent: a foreign message must not stop a worker. The zero value is ready to use.
+// HeaderReader builds Headers from table entries, which it receives in any order as a HeaderWriter.
+// Unknown keys and values of the wrong type count as absent, so that a foreign message cannot stop
+// a worker. The zero value is ready to use.
 type HeaderReader struct {
 	headers Headers
-	seen    bool // of a sequence: 0 is one
-	// DeliveryCount is the broker's count of earlier returns of the message; quorum queues keep it, in a header.
+	hasSeq  bool // x-seq was present; 0 is a valid sequence number
+	// DeliveryCount is the number of earlier failed deliveries, which quorum queues report in a
+	// header.
 	DeliveryCount int
-	// AcquiredCount is how often the message was given to a consumer before (RabbitMQ 4.3 and later), whatever became of it.
+	// AcquiredCount is the number of earlier deliveries with any result (RabbitMQ 4.3 and later).
 	AcquiredCount int
 }
 
 // Headers returns what was read.
 func (r *HeaderReader) Headers() Headers {
-	if !r.seen {
+	if !r.hasSeq {
 		r.headers.Seq = NoSeq
 	}
 	return r.headers
@@ -197,7 +203,7 @@ func (r *HeaderReader) Integer(key string, value int64) {
 	h := &r.headers
 	switch key {
 	case headerSeq:
-		h.Seq, r.seen = value, true
+		h.Seq, r.hasSeq = value, true
 	case headerInstance:
 		h.Instance = int(value)
 	case headerScheduledAt:
@@ -227,14 +233,15 @@ func (r *HeaderReader) Integer(key string, value int64) {
 	}
 }
 
-// Parse takes a header whose value is a text, whatever it stands for, and reports whether it is one of those that IsOurs names.
-func (r *HeaderReader) Parse(key, value string) (ours bool) {
+// Parse reads a header whose value is encoded as a string, whatever its type, and reports whether
+// it is reserved (see IsReserved).
+func (r *HeaderReader) Parse(key, value string) (reserved bool) {
 	if !IsOurs(key) {
 		return false
 	}
 	r.Text(key, value)
 	if strings.LastIndexByte(value, '-') > 0 {
-		return true // no number, as the id of a run or of a trace, of which an error would keep a copy
+		return true // a run or trace id: skip ParseInt, whose error would copy it
 	}
 	if n, err := strconv.ParseInt(value, 10, 64); err == nil {
 		r.Integer(key, n)
@@ -242,7 +249,7 @@ func (r *HeaderReader) Parse(key, value string) (ours bool) {
 	return true
 }
 
-// ParseHeaders reads a table of a client library. Values of a type that no header has count as absent.
+// ParseHeaders reads a client library's header table. Values of unsupported types count as absent.
 func ParseHeaders(t map[string]any) Headers {
 	var r HeaderReader
 	for key, value := range t {
@@ -274,7 +281,8 @@ func integer(value any) (n int64, ok bool) {
 	}
 }
 
-// CutRunes returns s cut to at most n runes, with invalid UTF-8 replaced, since a broker may refuse it in a header.
+// CutRunes truncates s to at most n runes and replaces invalid UTF-8, which a broker may reject in
+// a header.
 func CutRunes(s string, n int) string {
 	if len(s) <= n && utf8.ValidString(s) {
 		return s

@@ -34,7 +34,7 @@ func full() envelope.Headers {
 	}
 }
 
-func TestHeadersComeBackAsTheyWere(t *testing.T) {
+func TestHeaders_roundTrip(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]envelope.Headers{
 		"all of them":         full(),
@@ -49,8 +49,8 @@ func TestHeadersComeBackAsTheyWere(t *testing.T) {
 	}
 }
 
-// TestEveryHeaderIsWritten sets every field: one that Write forgets is missed here.
-func TestEveryHeaderIsWritten(t *testing.T) {
+// TestHeaders_writesAllFields sets every field: one that Write forgets is missed here.
+func TestHeaders_writesAllFields(t *testing.T) {
 	t.Parallel()
 	h := full()
 	fields := reflect.TypeFor[envelope.Headers]().NumField() - 1 + reflect.TypeFor[envelope.Failure]().NumField()
@@ -59,7 +59,7 @@ func TestEveryHeaderIsWritten(t *testing.T) {
 	}
 }
 
-func TestAbsentHeadersAreLeftOut(t *testing.T) {
+func TestHeaders_omitsAbsentFields(t *testing.T) {
 	t.Parallel()
 	h := envelope.Headers{Seq: envelope.NoSeq}
 	if got := table(&h); len(got) != 0 {
@@ -70,7 +70,7 @@ func TestAbsentHeadersAreLeftOut(t *testing.T) {
 	}
 }
 
-func TestValuesOfAWrongTypeCountAsAbsent(t *testing.T) {
+func TestParseHeaders_ignoresWrongTypes(t *testing.T) {
 	t.Parallel()
 	wrong := map[string]any{}
 	h := full()
@@ -92,7 +92,7 @@ func TestValuesOfAWrongTypeCountAsAbsent(t *testing.T) {
 	}
 }
 
-func TestIntegersOfEveryWidthAreRead(t *testing.T) {
+func TestParseHeaders_readsAllIntegerWidths(t *testing.T) {
 	t.Parallel()
 	for _, value := range []any{int(7), int8(7), int16(7), int32(7), int64(7), uint8(7), uint16(7), uint32(7)} {
 		if got := envelope.ParseHeaders(map[string]any{"x-seq": value}); got.Seq != 7 {
@@ -107,7 +107,7 @@ func TestIntegersOfEveryWidthAreRead(t *testing.T) {
 	}
 }
 
-func TestTheAttemptIsOneMoreThanTheRetriesAndNeverBelowOne(t *testing.T) {
+func TestHeaders_attempt(t *testing.T) {
 	t.Parallel()
 	for retries, want := range map[int64]int{0: 1, 1: 2, 7: 8, -1: 1, math.MinInt64: 1, math.MaxInt64: 1<<31 - 1} {
 		h := envelope.ParseHeaders(map[string]any{"x-retry-attempt": retries})
@@ -117,7 +117,7 @@ func TestTheAttemptIsOneMoreThanTheRetriesAndNeverBelowOne(t *testing.T) {
 	}
 }
 
-func TestTheErrorTextIsCut(t *testing.T) {
+func TestHeaders_truncatesLastError(t *testing.T) {
 	t.Parallel()
 	h := full()
 	h.Failure.LastError = strings.Repeat("€", envelope.MaxErrorRunes+1)

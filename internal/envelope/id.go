@@ -11,14 +11,15 @@ import (
 	"time"
 )
 
-// Identity names one message: run + instance + sequence. Ledgers of several generators merge by it.
+// Identity identifies one message by run, instance and sequence number. It is the key on which the
+// ledgers of several generators are merged.
 type Identity struct {
 	Run      string // the run's id; its hash goes into the message id
 	Instance int    // generator instance, 0 to MaxInstance
 	Seq      int64  // from 0, dense within an instance, at most MaxSeq
 }
 
-// Bounds of an Identity, from the bits that the id has for it.
+// Limits of an Identity, set by the widths of its fields in the message id.
 const (
 	MaxInstance = 1<<12 - 1
 	MaxSeq      = 1<<40 - 1
@@ -27,17 +28,17 @@ const (
 // ErrBadID is returned for text that is not a message id.
 var ErrBadID = errors.New("not a message id")
 
-// MessageID returns the id of a message: a UUID version 7 (RFC 9562, section 5.7) whose random bits are not random but
-// the identity, so that the id is the same on every publish of the message and can be read back:
+// MessageID returns the id of a message: a UUID version 7 (RFC 9562, section 5.7) whose random bits
+// hold the identity, so that the id is the same on every publish and can be parsed back:
 //
-//	48 bits  unix milliseconds of scheduled
-//	 4 bits  version 7
-//	12 bits  instance
-//	 2 bits  variant
-//	22 bits  hash of the run id
-//	40 bits  sequence
+//	48 bits unix milliseconds of scheduled
+//	 4 bits version 7
+//	12 bits instance
+//	 2 bits variant
+//	22 bits hash of the run id
+//	40 bits sequence
 //
-// Time comes first, so an index on the id is written at its right edge.
+// The time comes first, so inserts into an index on the id go to its right edge.
 func (i Identity) MessageID(scheduled time.Time) string { return i.UUID(scheduled).String() }
 
 // UUID is MessageID in bytes.
@@ -47,8 +48,8 @@ func (i Identity) UUID(scheduled time.Time) (id UUID) {
 	return id
 }
 
-// ParseMessageID reads the sequence and instance back from an id made by MessageID. It returns ErrBadID for anything
-// that is not a version 7 UUID in canonical form.
+// ParseMessageID reads the sequence and instance back from an id made by MessageID. It returns
+// ErrBadID for anything that is not a version 7 UUID in canonical form.
 func ParseMessageID(text string) (instance int, seq int64, err error) {
 	id, ok := ParseUUID(text)
 	if !ok || id[6]>>4 != 7 || id[8]>>6 != 0b10 {
@@ -57,8 +58,8 @@ func ParseMessageID(text string) (instance int, seq int64, err error) {
 	return int(binary.BigEndian.Uint16(id[6:]) & MaxInstance), int64(binary.BigEndian.Uint64(id[8:]) & MaxSeq), nil
 }
 
-// Sequence returns the sequence that a message has in a run, NoSeq for one that is not of it. Its headers say so, or its id where
-// somebody has published it again without them.
+// Sequence returns a message's sequence number in the run, or NoSeq if it does not belong to the
+// run. It reads the headers, or the id if the message was republished without them.
 func Sequence(run string, h *Headers, id string) int64 {
 	if h.Run == run {
 		return h.Seq
@@ -67,7 +68,7 @@ func Sequence(run string, h *Headers, id string) int64 {
 	if err != nil || h.Run != "" {
 		return NoSeq
 	}
-	const half = 19 // where the second half begins, which is made of the run and the sequence alone
+	const half = 19 // offset of the second half, which depends only on run and sequence
 	if own := (Identity{Run: run, Seq: seq}).MessageID(time.Time{}); own[half:] != id[half:] {
 		return NoSeq
 	}
@@ -80,21 +81,22 @@ func runTag(run string) uint32 {
 	return h.Sum32() & (1<<22 - 1)
 }
 
-// UUID is an id as 16 bytes, for those who would otherwise write it as text to have it read again.
+// UUID is an id as 16 bytes, which saves formatting and parsing it.
 type UUID [16]byte
 
-// ParseUUID reads an id in canonical form, in small letters. It reports false for any other text.
+// ParseUUID parses an id in canonical lowercase form. It reports false for any other text.
 func ParseUUID(s string) (id UUID, ok bool) {
 	if len(s) != 36 {
 		return UUID{}, false
 	}
 	_, err := hex.Decode(id[:], []byte(s[:8]+s[9:13]+s[14:18]+s[19:23]+s[24:]))
-	text := id.text() // it takes capitals, too, and does not look at the dashes
+	text := id.text() // hex.Decode accepts uppercase, and the dashes are unchecked
 	return id, err == nil && string(text[:]) == s
 }
 
-// Derived returns the id of an event caused by the message with this one, the same on every attempt: a UUID version 8 (RFC 9562,
-// section 5.8) over the message's id and the event's type. It takes no memory.
+// Derived returns the id of an event caused by this message, which is the same on every attempt: a
+// UUID version 8 (RFC 9562, section 5.8) over the message id and the event type. It does not
+// allocate.
 func (id UUID) Derived(eventType string) (derived UUID) {
 	text, h := id.text(), fnv.New128a()
 	_, _ = h.Write(text[:])
@@ -130,23 +132,25 @@ func (id UUID) text() (out [36]byte) {
 	return out
 }
 
-// IDPlace says where the id of a message stands. The zero value is the property message_id.
+// IDPlace is the location of a message's id. The zero value is the property message_id.
 type IDPlace struct {
 	Correlation bool     // in the property correlation_id
 	Header      string   // in the header with this name
-	Body        []string // in a body of JSON: the names and array indexes that lead to the field, from the outside in
+	Body        []string // in a JSON body: the field names and array indexes of the path, outermost first
 }
 
-// ErrBadIDPlace is returned for a text that names no place.
+// ErrBadIDPlace is returned for an invalid id location.
 var ErrBadIDPlace = errors.New("want message_id, correlation_id, header:NAME or body:/path/to/field")
 
-// maxHeaderName is the longest name of a header, in bytes: AMQP 0-9-1 writes it as a short string.
+// maxHeaderName is the maximum length of a header name in bytes: AMQP 0-9-1 encodes it as a short
+// string.
 const maxHeaderName = 255
 
-// pointerNames takes the escapes of JSON Pointer (RFC 6901) out of a name.
-var pointerNames = strings.NewReplacer("~1", "/", "~0", "~")
+// pointerUnescaper decodes the escapes of JSON Pointer (RFC 6901).
+var pointerUnescaper = strings.NewReplacer("~1", "/", "~0", "~")
 
-// ParseIDPlace reads a place as profiles write it; "" is message_id. The path into a body is a JSON Pointer, through objects and arrays.
+// ParseIDPlace parses an id location in profile syntax; "" is message_id. A path into the body is a
+// JSON Pointer.
 func ParseIDPlace(text string) (IDPlace, error) {
 	form, rest, _ := strings.Cut(text, ":")
 	switch {
@@ -159,7 +163,7 @@ func ParseIDPlace(text string) (IDPlace, error) {
 	case form == "body" && len(rest) > 1 && rest[0] == '/':
 		names := strings.Split(rest[1:], "/")
 		for i, name := range names {
-			names[i] = pointerNames.Replace(name)
+			names[i] = pointerUnescaper.Replace(name)
 		}
 		return IDPlace{Body: names}, nil
 	default:
@@ -167,7 +171,8 @@ func ParseIDPlace(text string) (IDPlace, error) {
 	}
 }
 
-// Find returns the id of a message, "" where none stands in the place. header gives the text of a header, "" for none.
+// Find returns the id of a message, or "" if there is none at the location. header returns the
+// value of a header, or "" if it is absent.
 func (p *IDPlace) Find(messageID, correlationID string, header func(name string) string, body []byte) string {
 	switch {
 	case p.Correlation:
@@ -181,12 +186,12 @@ func (p *IDPlace) Find(messageID, correlationID string, header func(name string)
 	}
 }
 
-// fieldOf returns a string in a JSON document, "" where there is none.
+// fieldOf returns the string at path in a JSON document, or "" if there is none.
 func fieldOf(body []byte, path []string) (text string) {
 	for _, name := range path {
 		body = childOf(body, name)
 	}
-	_ = json.Unmarshal(body, &text) // anything but a text is no id
+	_ = json.Unmarshal(body, &text) // only a string is an id
 	return text
 }
 

@@ -13,7 +13,7 @@ import (
 // moment is any instant with a fraction of a millisecond.
 var moment = time.Date(2026, 3, 4, 5, 6, 7, 891234567, time.UTC)
 
-func TestAnIDGivesItsInstanceAndSequenceBack(t *testing.T) {
+func TestMessageID_roundTrips(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]envelope.Identity{
 		"the first of all":             {Run: "r", Instance: 0, Seq: 0},
@@ -33,8 +33,8 @@ func TestAnIDGivesItsInstanceAndSequenceBack(t *testing.T) {
 	}
 }
 
-// TestAnIDIsPinned holds the layout: ids in stored inboxes and results must stay readable.
-func TestAnIDIsPinned(t *testing.T) {
+// TestMessageID_knownValue holds the layout: ids in stored inboxes and results must stay readable.
+func TestMessageID_knownValue(t *testing.T) {
 	t.Parallel()
 	got := envelope.Identity{Run: "r", Instance: 0xabc, Seq: 0x12_3456_789a}.MessageID(time.UnixMilli(0x0123_4567_89ab))
 	if want := "01234567-89ab-7abc-8"; !strings.HasPrefix(got, want) {
@@ -45,7 +45,7 @@ func TestAnIDIsPinned(t *testing.T) {
 	}
 }
 
-func TestIDsOfOneMessageAreEqualAndOfDifferentMessagesAreNot(t *testing.T) {
+func TestMessageID_stableAndUnique(t *testing.T) {
 	t.Parallel()
 	one := envelope.Identity{Run: "a", Instance: 1, Seq: 1}
 	if first, again := one.MessageID(moment), one.MessageID(moment); first != again {
@@ -66,7 +66,7 @@ func TestIDsOfOneMessageAreEqualAndOfDifferentMessagesAreNot(t *testing.T) {
 	}
 }
 
-func TestIDsSortByTime(t *testing.T) {
+func TestMessageID_sortsByTime(t *testing.T) {
 	t.Parallel()
 	var ids []string
 	for i := range 50 { // sequence and instance fall while time rises
@@ -78,7 +78,7 @@ func TestIDsSortByTime(t *testing.T) {
 	}
 }
 
-func TestTextThatIsNoMessageIDIsRefused(t *testing.T) {
+func TestParseMessageID_rejectsInvalidText(t *testing.T) {
 	t.Parallel()
 	good := envelope.Identity{Run: "r", Seq: 7}.MessageID(moment)
 	for name, id := range map[string]string{
@@ -106,7 +106,7 @@ func derived(messageID, eventType string) string {
 	return id.Derived(eventType).String()
 }
 
-func TestADerivedIDIsStableAndDistinct(t *testing.T) {
+func TestDerived_stableAndDistinct(t *testing.T) {
 	t.Parallel()
 	const cause = "01234567-89ab-7abc-8000-00000000002a"
 	got := derived(cause, "stock.refused")
@@ -123,7 +123,7 @@ func TestADerivedIDIsStableAndDistinct(t *testing.T) {
 	}
 }
 
-func TestADerivedIDTakesNoMemory(t *testing.T) { //nolint:paralleltest // allocations of the whole process are counted
+func TestDerived_doesNotAllocate(t *testing.T) { //nolint:paralleltest // allocations of the whole process are counted
 	id, _ := envelope.ParseUUID("018f0000-0000-7000-8000-0000000000ff")
 	if n := testing.AllocsPerRun(100, func() { id.Derived("stock.refused") }); n != 0 {
 		t.Errorf("%v allocations", n)
@@ -154,7 +154,7 @@ func FuzzParseMessageID(f *testing.F) {
 	})
 }
 
-func TestAMessageWithoutHeadersIsKnownByItsID(t *testing.T) {
+func TestSequence_fallsBackToID(t *testing.T) {
 	t.Parallel()
 	id := envelope.Identity{Run: "mine", Instance: 3, Seq: 70_000}.MessageID(time.Unix(1_700_000_000, 0))
 	tests := []struct {

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestAnIDIsFoundWhereTheProfileSays(t *testing.T) {
+func TestIDPlace_find(t *testing.T) {
 	t.Parallel()
 	header := func(name string) string { return map[string]string{"x-order": "h", "a:b": "colon"}[name] }
 	const body = `{"id": "b", "data": {"order": {"id": "deep"}, "a/b~c": "escaped", "number": 7, "list": [{"id": "x"}], "nothing": null}}`
@@ -27,7 +27,7 @@ func TestAnIDIsFoundWhereTheProfileSays(t *testing.T) {
 	}
 }
 
-func TestAPlaceThatIsNoneIsRefused(t *testing.T) {
+func TestParseIDPlace_rejectsInvalidText(t *testing.T) {
 	t.Parallel()
 	for _, place := range []string{"id", "Message_id", "header", "header:", "header:" + strings.Repeat("x", 256), "body", "body:", "body:/", "body:id", " message_id"} {
 		if p, err := ParseIDPlace(place); !errors.Is(err, ErrBadIDPlace) {
@@ -36,7 +36,7 @@ func TestAPlaceThatIsNoneIsRefused(t *testing.T) {
 	}
 }
 
-func FuzzFindInABody(f *testing.F) {
+func FuzzFindInBody(f *testing.F) {
 	f.Add("/id", []byte(`{"id": "x"}`))
 	f.Add("/a/b", []byte(`{"a": {"b": ["x"]}}`))
 	f.Fuzz(func(_ *testing.T, path string, body []byte) {

@@ -10,14 +10,16 @@ import (
 	"time"
 )
 
-// RunNumber returns a number of nine digits that is the same for all message ids of a run. With seven more digits it is still exact in a float64.
+// RunNumber returns a nine-digit number that is the same for all message ids of a run. With seven
+// more digits it is still exact in a float64.
 func (id UUID) RunNumber() int64 {
 	const lowest, step = 100_000_000, 190
 	return lowest + step*int64(binary.BigEndian.Uint64(id[8:])>>40&(1<<22-1))
 }
 
-// Key is the template of a business key, such as order-{{seq}}: one value that is unique for each message, with fixed text and {{run}} around it.
-// The zero value is the message id. A key is parsed back into its sequence, so nothing is stored for each message.
+// Key is the template of a business key, such as order-{{seq}}: one value that is unique for each
+// message, with fixed text and {{run}} around it. The zero value is the message id. A key is parsed
+// back into its sequence, so nothing is stored for each message.
 type Key struct {
 	Value          string // KeySeq, KeyOrder, or "" for the message id
 	prefix, suffix string
@@ -70,7 +72,8 @@ func (k Key) HasRun() bool {
 // UniqueToRun reports whether other runs have other keys.
 func (k Key) UniqueToRun() bool { return k.Value == "" || k.HasRun() }
 
-// Matcher returns a function that gives the sequence of the message of a run that has a key, and NoSeq for any other text.
+// Matcher returns a function that maps a key to the sequence number of its message in the run, and
+// any other text to NoSeq.
 func (k Key) Matcher(run string) func(key string) int64 {
 	number := strconv.FormatInt(Identity{Run: run}.UUID(time.Time{}).RunNumber(), 10)
 	prefix, suffix := strings.ReplaceAll(k.prefix, keyRun, number), strings.ReplaceAll(k.suffix, keyRun, number)

@@ -17,7 +17,7 @@ func render(template, run string, seq int64) string {
 	return keyValue.ReplaceAllStringFunc(template, func(value string) string { return values[keyValue.FindStringSubmatch(value)[1]] })
 }
 
-func TestKeyMatchesOnlyItsOwnText(t *testing.T) {
+func TestKey_matchesOnlyItsTemplate(t *testing.T) {
 	t.Parallel()
 	for _, row := range []struct {
 		template, key string
@@ -35,7 +35,7 @@ func TestKeyMatchesOnlyItsOwnText(t *testing.T) {
 	}
 }
 
-func TestParseKeyRefusesWhatIsNotUnique(t *testing.T) {
+func TestParseKey_rejectsNonUniqueTemplates(t *testing.T) {
 	t.Parallel()
 	for _, template := range []string{"order", "{{run}}", "{{sku}}", "{{int 1 1000}}", "{{uuid}}", "{{seq}}-{{sku}}", "{{seq}}{{order}}", "{{seq}", "{{seq}}{{run"} {
 		if _, err := ParseKey(template); !errors.Is(err, ErrBadKey) {

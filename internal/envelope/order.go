@@ -1,7 +1,8 @@
-// Package envelope is what a message says about itself: its identity, the JSON body of an order event, and the headers
-// that carry measurement and failure metadata. It knows no broker; drivers turn Headers into their own tables.
+// Package envelope defines the contents of a message: its identity, the JSON body of an order
+// event, and the headers that carry measurement and failure metadata. It is independent of brokers;
+// drivers convert Headers to their own tables.
 //
-// The package is a leaf. Decoders take bytes from anyone and never panic; they are fuzzed.
+// The package is a leaf. Its decoders accept untrusted input and never panic; they are fuzzed.
 package envelope
 
 import (
@@ -14,17 +15,17 @@ import (
 
 // Versions of the body's schema. This build writes all of them, and reads the first two.
 const (
-	SchemaVersion   = 1 // the usual one
-	SchemaVersionV2 = 2 // one optional field more, data.priority, which a reader of the first may leave out
-	SchemaVersionV3 = 3 // data.lines in place of data.sku and data.count: a reader of the others finds nothing
+	SchemaVersion   = 1 // the default
+	SchemaVersionV2 = 2 // adds the optional data.priority, which version 1 readers may ignore
+	SchemaVersionV3 = 3 // breaking change: data.lines replaces data.sku and data.count
 )
 
-// Types of events. One that is not among the first three is let be by workers.
+// Event types. Workers ignore all but the first three.
 const (
 	TypeOrderCreated   = "order.created"
 	TypeOrderChanged   = "order.changed"
 	TypeOrderCancelled = "order.cancelled"
-	// TypeOrderCreatedV3 is order.created in the third schema, for those who know it.
+	// TypeOrderCreatedV3 is order.created in schema version 3, for consumers that support it.
 	TypeOrderCreatedV3 = "order.created-v3"
 )
 
@@ -33,7 +34,7 @@ func KnownType(name string) bool {
 	return name == TypeOrderCreated || name == TypeOrderChanged || name == TypeOrderCancelled
 }
 
-// Errors of Decode. Each is permanent: no attempt at the same bytes can succeed.
+// Errors of Decode. All are permanent: retrying the same bytes cannot succeed.
 var (
 	ErrBadJSON       = errors.New("the body is not valid JSON")
 	ErrMissingField  = errors.New("a required field is missing")
@@ -53,35 +54,36 @@ type Order struct {
 	Data          Data      `json:"data"`
 }
 
-// Aggregate names the thing that the event is about, and its version after the event.
+// Aggregate identifies the entity that the event is about, and its version after the event.
 type Aggregate struct {
 	Type    string `json:"type"`
 	ID      string `json:"id"`
 	Version int64  `json:"version"`
 }
 
-// Data is what an order asks for.
+// Data is the payload of an order.
 type Data struct {
 	SKU      string `json:"sku"`
 	Count    int    `json:"count"`
-	Priority int    `json:"priority,omitempty"` // since the second schema
+	Priority int    `json:"priority,omitempty"` // since schema version 2
 }
 
-// Names of fields that not all bodies have, with what stands before their values.
+// Prefixes of the optional fields, up to their values.
 const (
 	priorityName = `,"priority":`
 	padName      = `,"pad":"`
 )
 
-// padOverhead is what the pad field adds beside its content.
+// padOverhead is the size of an empty pad field.
 const padOverhead = len(padName) + 1
 
-// MinSize is the size in bytes below which a body cannot be asked for: no envelope that this build writes is longer, with
-// its longest ids, SKU and numbers.
+// MinSize is the smallest body size in bytes that can be requested. Every unpadded body that this
+// build writes fits, even with the longest ids, SKU and numbers.
 const MinSize = 480
 
-// AppendJSON appends the body to dst, padded to exactly size bytes with a "pad" field, or with blanks where that has no
-// room, and returns the extended slice. A body longer than size is left as it is. Strings are quoted by encoding/json's rules.
+// AppendJSON appends the body to dst and returns the extended slice. It pads the body to exactly
+// size bytes with a "pad" field, or with spaces if the field does not fit. A longer body is not
+// truncated. Strings are quoted as by encoding/json.
 func (o *Order) AppendJSON(dst []byte, size int) []byte {
 	start := len(dst)
 	dst = appendText(append(dst, `{"id":`...), o.ID)
@@ -89,7 +91,7 @@ func (o *Order) AppendJSON(dst []byte, size int) []byte {
 	dst = append(dst, `,"schema_version":`...)
 	dst = strconv.AppendInt(dst, int64(o.SchemaVersion), 10)
 	dst = append(dst, `,"occurred_at":"`...)
-	dst = appendInstant(dst, o.OccurredAt)
+	dst = o.OccurredAt.UTC().AppendFormat(dst, time.RFC3339Nano)
 	dst = appendText(append(dst, `","producer":`...), o.Producer)
 	dst = appendText(append(dst, `,"correlation_id":`...), o.CorrelationID)
 	dst = appendText(append(dst, `,"causation_id":`...), o.CausationID)
@@ -101,7 +103,7 @@ func (o *Order) AppendJSON(dst []byte, size int) []byte {
 	return append(appendPad(dst, size-(len(dst)-start)-1), '}')
 }
 
-// appendData appends the fields of the data, and the brace that ends it.
+// appendData appends the fields of the data object and its closing brace.
 func (o *Order) appendData(dst []byte) []byte {
 	if o.SchemaVersion == SchemaVersionV3 {
 		dst = append(dst, `"lines":[{`...)
@@ -119,7 +121,7 @@ func (o *Order) appendData(dst []byte) []byte {
 	return append(dst, '}')
 }
 
-// appendPad appends n bytes in all: a pad field, or blanks when n is too small for one.
+// appendPad appends exactly n bytes: a pad field, or spaces if n is too small for one.
 func appendPad(dst []byte, n int) []byte {
 	if n < padOverhead {
 		for range n {
@@ -136,9 +138,13 @@ func appendPad(dst []byte, n int) []byte {
 
 const padding = "xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx"
 
-// Decode reads and checks a body. Its errors wrap ErrBadJSON, ErrMissingField or ErrUnknownSchema; the schema version is
-// judged before the fields, since a later version may have others. With an error the order is what could be read, for
-// the failure's metadata; zero for ErrBadJSON. Its texts may be parts of body, which nobody may change any more: a copy took 2 % of the CPU time.
+// Decode parses and validates a body. Its errors wrap ErrBadJSON, ErrMissingField or
+// ErrUnknownSchema. The schema version is checked first, since a later version may have other
+// fields. On error the order holds what could be parsed, for the failure metadata; it is zero for
+// ErrBadJSON.
+//
+// The strings of the order may alias body, so the caller must not modify body afterwards. Copying
+// them cost 2 % of the CPU time.
 func Decode(body []byte) (o Order, err error) {
 	if !o.scan(body) {
 		if o, err = unmarshal(body); err != nil {
@@ -157,7 +163,7 @@ func Decode(body []byte) (o Order, err error) {
 	return o, nil
 }
 
-// unmarshal is by itself since its order escapes to the heap.
+// unmarshal is a separate function because its order escapes to the heap.
 func unmarshal(body []byte) (o Order, err error) {
 	err = json.Unmarshal(body, &o)
 	return o, err

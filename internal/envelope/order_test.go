@@ -21,7 +21,7 @@ func order() envelope.Order {
 	}
 }
 
-func TestABodyIsPaddedToExactlyTheSizeAndAlwaysDecodes(t *testing.T) {
+func TestAppendJSON_padsToExactSize(t *testing.T) {
 	t.Parallel()
 	o := order()
 	least := len(o.AppendJSON(nil, 0))
@@ -43,8 +43,8 @@ func TestABodyIsPaddedToExactlyTheSizeAndAlwaysDecodes(t *testing.T) {
 	}
 }
 
-// TestHostileStringsAreQuoted compares with encoding/json: both must read what this writes.
-func TestHostileStringsAreQuoted(t *testing.T) {
+// TestAppendJSON_escapesStrings compares with encoding/json: both must read what this writes.
+func TestAppendJSON_escapesStrings(t *testing.T) {
 	t.Parallel()
 	for _, hostile := range []string{
 		`"`, `\`, `\"`, "\x00", "\n\t\r", "</script>", "&", "ä€😀", "\u2028\u2029", "\xff\xfe", "\x7f", `","id":"other`, strings.Repeat(`"`, 300),
@@ -68,9 +68,9 @@ func TestHostileStringsAreQuoted(t *testing.T) {
 	}
 }
 
-// TestMinSizeHoldsTheLongestBodyOfTheProject takes the longest that a profile can ask for: ids are 36 bytes, the last
+// TestMinSize_fitsLongestBody takes the longest that a profile can ask for: ids are 36 bytes, the last
 // sequence has 13 digits, SKUs are numbered to a million and counts go to a million.
-func TestMinSizeHoldsTheLongestBodyOfTheProject(t *testing.T) {
+func TestMinSize_fitsLongestBody(t *testing.T) {
 	t.Parallel()
 	number := fmt.Sprint(envelope.MaxSeq)
 	o := envelope.Order{
@@ -88,7 +88,7 @@ func TestMinSizeHoldsTheLongestBodyOfTheProject(t *testing.T) {
 	}
 }
 
-func TestABodyInAnotherZoneKeepsItsInstant(t *testing.T) {
+func TestAppendJSON_keepsInstantAcrossZones(t *testing.T) {
 	t.Parallel()
 	o := order()
 	o.OccurredAt = moment.In(time.FixedZone("elsewhere", 5*3600+1800))
@@ -98,7 +98,7 @@ func TestABodyInAnotherZoneKeepsItsInstant(t *testing.T) {
 	}
 }
 
-func TestDecodeSaysWhatIsWrong(t *testing.T) {
+func TestDecode_errors(t *testing.T) {
 	t.Parallel()
 	spoilt := func(change func(*envelope.Order)) string {
 		o := order()
@@ -142,7 +142,7 @@ func TestDecodeSaysWhatIsWrong(t *testing.T) {
 	}
 }
 
-func TestWhatCouldBeReadComesWithTheError(t *testing.T) {
+func TestDecode_returnsPartialOrder(t *testing.T) {
 	t.Parallel()
 	o := order()
 	o.SchemaVersion = 99
@@ -184,7 +184,7 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-func TestAnSKUHasSixDigitsOrMore(t *testing.T) {
+func TestSKU_padsToSixDigits(t *testing.T) {
 	t.Parallel()
 	for _, i := range []int{0, 1, 9, 10, 11, 999, 1000, 99_999, 100_000, 999_999, 1_000_000} {
 		if got, want := envelope.SKU(i), fmt.Sprintf("SKU-%06d", i); got != want {

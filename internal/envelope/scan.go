@@ -9,16 +9,16 @@ import (
 	"unsafe"
 )
 
-// scan reads the bodies that this build writes, at a fraction of what encoding/json takes. It is a shortcut and no second
-// opinion: ok is false for whatever looks otherwise (another order of fields, an escape, a byte outside ASCII, a number with
-// a fraction, bad JSON), and then encoding/json decides. What it does read, it reads as that package would; a fuzz test
-// compares the two.
+// scan is a fast path for the bodies that this build writes. It reports false for anything else
+// (another field order, an escape, a non-ASCII byte, a fraction, invalid JSON), and the caller
+// falls back to encoding/json. When it succeeds, its result equals that of encoding/json; a fuzz
+// test compares the two.
 func (o *Order) scan(body []byte) (ok bool) {
 	s := scanner{rest: unsafe.String(unsafe.SliceData(body), len(body))}
 	o.ID = s.after(`{"id":"`).text()
 	o.Type = s.after(`,"type":"`).text()
 	o.SchemaVersion = int(s.after(`,"schema_version":`).number())
-	o.OccurredAt = s.after(`,"occurred_at":"`).instant()
+	o.OccurredAt = s.after(`,"occurred_at":"`).timestamp()
 	o.Producer = s.after(`,"producer":"`).text()
 	o.CorrelationID = s.after(`,"correlation_id":"`).text()
 	o.CausationID = s.after(`,"causation_id":"`).text()
@@ -37,12 +37,13 @@ func (o *Order) scan(body []byte) (ok bool) {
 	return strings.TrimLeft(s.rest, " ") == "}"
 }
 
-// scanner takes what it expects off a text. After anything else the rest is empty, and no value counts.
+// scanner consumes expected tokens from a string. After a mismatch rest is empty and all values are
+// invalid.
 type scanner struct{ rest string }
 
 func (s *scanner) fail() { s.rest = "" }
 
-// after passes over what has to come next. It is inlined, so a constant is compared without a call.
+// after consumes the expected text. It is inlined, so a constant is compared without a call.
 func (s *scanner) after(expected string) *scanner {
 	if len(s.rest) >= len(expected) && s.rest[:len(expected)] == expected {
 		s.rest = s.rest[len(expected):]
@@ -60,7 +61,7 @@ func (s *scanner) text() string {
 	return text
 }
 
-// pad passes over the rest of the string that only fills a body, and is its last.
+// pad consumes the rest of the padding, which is the last string in a body.
 func (s *scanner) pad() {
 	end := strings.LastIndexByte(s.rest, '"')
 	if end < 0 || strings.Count(s.rest[:end], "x") != end {
@@ -70,10 +71,10 @@ func (s *scanner) pad() {
 	s.rest = s.rest[end+1:]
 }
 
-// maxDigits is how many digits a number may have: as many as always fit into 63 bits.
+// maxDigits is the most digits that always fit into 63 bits.
 const maxDigits = 18
 
-// number reads a whole number that does not begin with a zero, unless it is one. What follows it is the business of who reads that.
+// number reads an unsigned integer without leading zeros. The caller checks what follows it.
 func (s *scanner) number() (n int64) {
 	digits := 0
 	for digits < len(s.rest) && s.rest[digits] >= '0' && s.rest[digits] <= '9' {
@@ -90,23 +91,23 @@ func (s *scanner) number() (n int64) {
 	return n
 }
 
-func (s *scanner) instant() time.Time {
-	t, ok := parseInstant(s.text())
-	if !ok {
+// timestamp reads the rest of a string that holds an RFC 3339 time in UTC.
+func (s *scanner) timestamp() (t time.Time) {
+	if text := s.text(); !strings.HasSuffix(text, "Z") || t.UnmarshalText([]byte(text)) != nil {
 		s.fail()
 	}
 	return t
 }
 
-// Field is where a field stands in a text of JSON, in bytes.
+// Field is the position of a field in a JSON document, as byte offsets.
 type Field struct {
-	Begin int // of its name or, in an array, its value; or of the comma before that
-	Value int // where its value begins
-	End   int // of both
+	Begin int // start of its name or array element, or of the preceding comma
+	Value int // start of its value
+	End   int // end of its value
 }
 
-// FindField finds the field to which names lead, as in IDPlace.Body. The text must be sound. Of fields with the same name it is the last, as for
-// IDPlace.Find, which needs no place in the text and takes less time.
+// FindField locates the field at path, as in IDPlace.Body. text must be valid JSON. Among duplicate
+// names the last wins, as in IDPlace.Find, which is faster if the position is not needed.
 func FindField(text []byte, path []string) (f Field, ok bool) {
 	f.End = len(text)
 	for _, name := range path {

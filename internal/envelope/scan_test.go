@@ -18,7 +18,7 @@ func sample() []byte {
 	return o.AppendJSON(nil, 512)
 }
 
-func TestTheShortcutReadsWhatThisBuildWrites(t *testing.T) {
+func TestScan_readsOwnBodies(t *testing.T) {
 	t.Parallel()
 	var want Order
 	must.Do(t, json.Unmarshal(sample(), &want))
@@ -28,7 +28,7 @@ func TestTheShortcutReadsWhatThisBuildWrites(t *testing.T) {
 	}
 }
 
-func TestTheShortcutLeavesToTheLibraryWhatItIsNotSureOf(t *testing.T) {
+func TestScan_fallsBackOnOtherInput(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string][2]string{ // from what it is sure of
 		"an escape":                     {`req-1`, `re\u0071-1`},
@@ -56,6 +56,26 @@ func TestTheShortcutLeavesToTheLibraryWhatItIsNotSureOf(t *testing.T) {
 		body := strings.Replace(string(sample()), change[0], change[1], 1)
 		if o, ok := scan([]byte(body)); ok || body == string(sample()) {
 			t.Errorf("%s: %s is read as %+v", name, body, o)
+		}
+	}
+}
+
+func TestScan_parsesTimestampsLikeEncodingJSON(t *testing.T) {
+	t.Parallel()
+	check := func(text string) {
+		body := []byte(strings.Replace(string(sample()), "2026-01-01T00:00:00.123456Z", text, 1))
+		var want Order
+		err := json.Unmarshal(body, &want)
+		if got, ok := scan(body); ok && (err != nil || got != want) {
+			t.Fatalf("%q: scan gives %v, encoding/json gives %v, %v", text, got.OccurredAt, want.OccurredAt, err)
+		}
+	}
+	for _, text := range []string{"2024-02-29T23:59:59.123456789Z", "2000-10-31T20:00:00Z"} {
+		for at := range len(text) {
+			check(text[:at] + text[at+1:])
+			for c := range 256 {
+				check(text[:at] + string([]byte{byte(c)}) + text[at+1:])
+			}
 		}
 	}
 }

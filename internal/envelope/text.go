@@ -2,10 +2,11 @@ package envelope
 
 import (
 	"encoding/json"
-	"math/bits"
+	"strings"
+	"unicode/utf8"
 )
 
-// appendText appends a string of JSON.
+// appendText appends value as a JSON string.
 func appendText(dst []byte, value string) []byte {
 	if plainPrefix(value) == len(value) {
 		dst = append(dst, '"')
@@ -13,41 +14,26 @@ func appendText(dst []byte, value string) []byte {
 		return append(dst, '"')
 	}
 	quoted, err := json.Marshal(value)
-	if err != nil { // a string always marshals; kept so that a change of type cannot corrupt a body in silence
+	if err != nil { // unreachable for a string; keeps the body valid if the type changes
 		return append(dst, `""`...)
 	}
 	return append(dst, quoted...)
 }
 
-// plainPrefix returns how many bytes stand before the first that encoding/json escapes, or may. It looks at eight in a step.
+// plainPrefix returns the length of the longest ASCII prefix of s that encoding/json does not escape.
 func plainPrefix(s string) int {
-	last := len(s) - 8
-	if last < 0 {
-		var short uint64 // zeros follow the text, and they are not plain
-		for i := range len(s) {
-			short |= uint64(s[i]) << (8 * i)
-		}
-		return bits.TrailingZeros64(special(short)) / 8
-	}
-	for at := 0; ; at = min(at+8, last) { // the last step overlaps the one before it
-		if found := special(word(s[at:])); found != 0 || at == last {
-			return at + bits.TrailingZeros64(found)/8
+	for i := range len(s) {
+		if !isPlain[s[i]] {
+			return i
 		}
 	}
+	return len(s)
 }
 
-// word returns the first eight bytes, the first of them lowest.
-func word(s string) uint64 {
-	_ = s[7]
-	return uint64(s[0]) | uint64(s[1])<<8 | uint64(s[2])<<16 | uint64(s[3])<<24 | uint64(s[4])<<32 | uint64(s[5])<<40 | uint64(s[6])<<48 | uint64(s[7])<<56
-}
-
-// special sets the top bit of the lowest byte that is not plain, and of none below it. A byte gets that bit when a subtraction takes it below zero.
-func special(w uint64) uint64 {
-	const each = 0x0101010101010101
-	control := w - ' '*each
-	quote := ((w | 4*each) ^ '&'*each) - each // " and & differ in one bit
-	angle := ((w | 2*each) ^ '>'*each) - each // so do < and >
-	backslash := (w ^ '\\'*each) - each
-	return (w | control | quote | angle | backslash) & (0x80 * each) // outside ASCII, w has the bit itself
-}
+// isPlain marks the ASCII bytes that encoding/json writes unescaped.
+var isPlain = func() (plain [256]bool) {
+	for c := ' '; c < utf8.RuneSelf; c++ {
+		plain[c] = !strings.ContainsRune(`"\<>&`, c)
+	}
+	return plain
+}()

@@ -9,7 +9,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestEveryByteThatNeedsAnEscapeIsFoundInEveryPlace(t *testing.T) {
+func TestPlainPrefix_findsEveryEscape(t *testing.T) {
 	t.Parallel()
 	for c := range 256 {
 		one := string([]byte{byte(c)})

@@ -5,21 +5,22 @@ import (
 	"encoding/hex"
 )
 
-// Trace is the context in which a message is created, as W3C Trace Context (level 1) has it: the trace that it belongs to, and the span that
-// all others of it follow from.
+// Trace is the W3C Trace Context (level 1) of a message: its trace id and its root span.
 type Trace struct {
 	ID   [16]byte
 	Span [8]byte
 }
 
-// Odd factors lose nothing: two messages of a run never share a trace, nor a span.
+// Multiplying by an odd factor is a bijection, so two messages of a run never share a trace or span
+// id.
 const (
 	traceFactor = 0x9e3779b97f4a7c15
 	spanFactor  = 0xbf58476d1ce4e5b9
 )
 
-// Trace returns that of the message with this id: the same for each publish, and another in the next run, also with the same seed.
-// Samplers take the last half of a trace's id for chance, so the sequence is spread over it.
+// Trace returns the trace context of the message with this id. It is the same for every publish and
+// differs between runs, even with the same seed. Samplers treat the second half of a trace id as
+// random, so the sequence number is spread over it.
 func (id UUID) Trace() (t Trace) {
 	low := binary.BigEndian.Uint64(id[8:])
 	copy(t.ID[:8], id[:8])
@@ -28,10 +29,11 @@ func (id UUID) Trace() (t Trace) {
 	return t
 }
 
-// Parent returns the header "traceparent". sampled says whether the trace is recorded, by which services that follow it go.
+// Parent returns the traceparent header. sampled tells downstream services whether the trace is
+// recorded.
 func (t Trace) Parent(sampled bool) string {
-	var room [len("00-") + 32 + len("-") + 16 + len("-01")]byte
-	return string(t.AppendParent(room[:0], sampled))
+	var buf [len("00-") + 32 + len("-") + 16 + len("-01")]byte
+	return string(t.AppendParent(buf[:0], sampled))
 }
 
 // AppendParent appends what Parent returns.

@@ -13,7 +13,7 @@ func traceOf(run string, seq int64, at time.Time) envelope.Trace {
 	return envelope.Identity{Run: run, Seq: seq}.UUID(at).Trace()
 }
 
-func TestATraceParentHasTheFormOfTheStandard(t *testing.T) {
+func TestTrace_parentIsW3CFormat(t *testing.T) {
 	t.Parallel()
 	trace := envelope.Trace{ID: [16]byte{0: 0x4b, 15: 0x36}, Span: [8]byte{0: 0x0f, 7: 0xb7}}
 	for sampled, want := range map[bool]string{
@@ -26,7 +26,7 @@ func TestATraceParentHasTheFormOfTheStandard(t *testing.T) {
 	}
 }
 
-func TestEachMessageOfEachRunHasATraceOfItsOwn(t *testing.T) {
+func TestTrace_uniquePerMessageAndRun(t *testing.T) {
 	t.Parallel()
 	traces, spans := map[[16]byte]bool{}, map[[8]byte]bool{}
 	for _, run := range []string{"20260101t000000-abcd", "20260101t000000-abce"} {
@@ -43,8 +43,9 @@ func TestEachMessageOfEachRunHasATraceOfItsOwn(t *testing.T) {
 	}
 }
 
-// TestASamplerByRatioTakesItsShare samples as TraceIDRatioBased of OpenTelemetry for Go does, by the last eight bytes.
-func TestASamplerByRatioTakesItsShare(t *testing.T) {
+// TestTrace_ratioSamplingIsUniform samples as TraceIDRatioBased of OpenTelemetry for Go does, by
+// the last eight bytes.
+func TestTrace_ratioSamplingIsUniform(t *testing.T) {
 	t.Parallel()
 	const n, ratio = 10_000, 1.0 / 16
 	taken := 0

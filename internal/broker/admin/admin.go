@@ -1,6 +1,9 @@
-// Package admin is the control port of a broker: what a run asks of it beside publishing and consuming. It makes the run's queues, looks into
-// them, takes something apart under load, and removes it all. Drivers lie beside it, in packages of their own; no other code names a
-// product. What a broker lacks is errors.ErrUnsupported.
+// Package admin defines the control plane of a broker: everything a run needs apart from publishing
+// and consuming. That is creating the run's queues, inspecting them, injecting faults under load,
+// and cleaning up.
+//
+// The drivers implement these interfaces in sibling packages, so that other code does not depend on
+// a product. An operation that a broker does not support returns errors.ErrUnsupported.
 package admin
 
 import (
@@ -17,71 +20,85 @@ import (
 	"spillway/internal/envelope"
 )
 
-// Broker is one that was given by address. Nothing of a run is on it yet.
+// Broker is a broker at a given address, independent of any run.
 type Broker interface {
-	// Hosts returns the names of the machines that messages go to, and of others that are asked.
+	// Hosts returns the hosts that receive messages, and the other hosts that are contacted, such
+	// as those of a management API.
 	Hosts() (messages, others []string)
-	// About logs in, and returns what the broker says it is.
+	// ServerInfo logs in and returns the product and version that the broker reports.
 	About(ctx context.Context) (product, version string, err error)
-	// Plan makes the topology that settings ask for, as a broker of this version can have it. It asks no broker. The error wraps
-	// broker.ErrUnavailable for a setting that this version lacks, and errors.ErrUnsupported for one that no version has.
+	// Plan builds the topology for the settings on a broker of the given version, without
+	// contacting the broker. The error wraps broker.ErrUnavailable for a setting that this version
+	// lacks, and errors.ErrUnsupported for one that no version supports.
 	Plan(version string, s topology.Settings) (*topology.Plan, error)
 	// Nodes returns the size of the cluster.
 	Nodes(ctx context.Context) (int, error)
-	// Runs returns how many runs have something of their own there.
+	// Runs returns the number of runs that have their own scope on the broker.
 	Runs(ctx context.Context) (int, error)
-	// Planned returns what Provision will make first, and what has to be removed if the run dies while it does.
+	// Planned returns the resources that Provision creates first, which must be deleted if the run
+	// dies while provisioning.
 	Planned(runID string) []Resource
-	// Delete removes something that a run has made, with all that is in it. What is gone already is no error.
+	// Delete removes a resource that a run created, with its contents. It is not an error if the
+	// resource does not exist.
 	Delete(ctx context.Context, r Resource) error
-	// Leftovers returns what runs have left with which nobody works. old tells by the id of a run whether it began long enough ago to be gone. To
-	// be certain takes seconds where the broker hears late of those who work.
+	// Leftovers returns the unused resources that earlier runs left behind. old reports whether the
+	// run with that id started long enough ago to have ended. With certain, Leftovers may take
+	// seconds, on brokers that are slow to report their clients.
 	Leftovers(ctx context.Context, old func(runID string) bool, certain bool) ([]Leftover, error)
-	// Check looks at everything that a run needs of the broker and returns all of it, good and bad.
+	// Check tests everything that a run needs from the broker and returns all results, passed and
+	// failed.
 	Check(ctx context.Context) []Check
-	// Provision makes the topology of a run, and sees that nobody else uses it. After an error nothing of it is left.
+	// Provision creates the topology of a run and verifies that no other client uses it. On error
+	// it leaves nothing behind.
 	Provision(ctx context.Context, runID string, p *topology.Plan) (Site, error)
-	// Attach returns what is there already, in a scope; "" is that of the address.
+	// Attach returns an existing namespace. An empty scope selects the one in the address.
 	Attach(scope string) Site
 	Close()
 }
 
-// Site is what one run has on a broker. It is safe for concurrent use.
+// Namespace is one run's resources on a broker: its virtual host, streams or topics. It is safe for
+// concurrent use.
 type Site interface {
 	Breakable
 
-	// Driver opens connections for messages. A heartbeat of 0 is the usual one.
+	// Driver returns the driver for publishing and consuming. A heartbeat of 0 selects the default.
 	Driver(heartbeat time.Duration) broker.Driver
-	// Scope keeps the run's names apart from others: a virtual host.
+	// Scope returns the name that isolates the run from others: a virtual host or a prefix.
 	Scope() string
-	// Where says for people what would stay on the broker.
+	// Location describes, for users, what stays on the broker if the namespace is not removed.
 	Where() string
-	// Depth returns what a queue holds at this moment. The error wraps ErrNotFound where there is none.
+	// Depth returns the current depth of a queue. The error wraps ErrNotFound if the queue does not
+	// exist.
 	Depth(ctx context.Context, queue string) (Depth, error)
-	// Traffic returns what went through a queue since it was made, as of the broker's last statistics, which are seconds old.
+	// Traffic returns a queue's counters since its creation. They come from the broker's latest
+	// statistics, which are seconds old.
 	Traffic(ctx context.Context, queue string) (Traffic, error)
-	// Read returns every message in the queues, and leaves them there. Where the broker may keep some that nobody can read, missing is asked
-	// whether any are wanted still. Consumers must have gone before.
+	// Read returns every message in the queues without removing any. If the broker may be holding
+	// messages that cannot be read, Read calls missing to learn whether any are still expected. All
+	// consumers must have stopped.
 	Read(ctx context.Context, queues []string, missing func(found map[string][]Stored) bool) (Contents, error)
-	// NotAudited says what cannot be proved with the rights at hand, a sentence each.
+	// NotAudited returns one sentence for each thing that cannot be verified with the user's
+	// permissions.
 	NotAudited() []string
-	// DiedAt returns when the broker first moved a message on because it expired or was refused; zero when it never did.
+	// DiedAt returns when the broker first dead-lettered a message because it expired or was
+	// rejected, or the zero time if it never did.
 	DiedAt(d *broker.Delivery) time.Time
-	// Header returns the text of a header that a message came with, whoever gave it; "" for none.
+	// Header returns the value of any string header of a delivery, or "" if it is absent.
 	Header(d *broker.Delivery, name string) string
-	// Made returns what the run has made among things that are not its own; nothing where Planned names it all.
+	// Created returns the resources that the run created in a shared scope. It is empty if Planned
+	// covers everything.
 	Made() []Resource
 	Remove(ctx context.Context) error
-	Close() // and leave what is there
+	Close() // leaves the resources on the broker
 }
 
-// ScopePrefix starts the scope of every run that has one of its own, so that leftovers are found.
+// ScopePrefix is the prefix of every scope that a run creates, by which leftovers are found.
 const ScopePrefix = "spillway-"
 
-// ScopeOf returns the scope of a run that has one of its own.
+// ScopeOf returns the name of the scope that a run creates.
 func ScopeOf(runID string) string { return ScopePrefix + runID }
 
-// CheckRunID refuses an id that some broker would not take as a part of a name.
+// CheckRunID rejects an id that is not valid in resource names on every broker.
 func CheckRunID(id string) error {
 	if strings.ContainsFunc(id, func(r rune) bool {
 		return r != '-' && (r > unicode.MaxASCII || !unicode.IsLetter(r) && !unicode.IsDigit(r))
@@ -91,10 +108,10 @@ func CheckRunID(id string) error {
 	return nil
 }
 
-// Resource is one thing to remove: a scope with all that is in it, or a kind and a name in a scope.
+// Resource is something to delete: an entire scope, or one object of a kind within a scope.
 type Resource struct{ Scope, Kind, Name string }
 
-// String returns its name for people.
+// String returns the name shown to users.
 func (r Resource) String() string {
 	if r.Kind == "" {
 		return r.Scope
@@ -102,75 +119,84 @@ func (r Resource) String() string {
 	return r.Kind + " " + r.Name
 }
 
-// Leftover is a Resource of a run that is gone. What it is called is a word such as "virtual host".
+// Leftover is a Resource of a run that has ended. Label is the noun shown to users, such as
+// "virtual host".
 type Leftover struct {
 	Resource
 	Called string
 }
 
-// Depth is what lies in a queue.
+// Depth is the number of ready messages and consumers of a queue.
 type Depth struct {
 	Ready     int
 	Consumers int
 }
 
-// Traffic is what went through a queue, in messages.
+// Traffic holds the message counters of a queue.
 type Traffic struct {
-	Published   int64 // by clients: what the broker itself moves there is not counted
+	Published   int64 // by clients; excludes messages that the broker moved there
 	Delivered   int64
-	Redelivered int64 // of these
-	Acked       int64 // of the delivered; those to consumers that do not ack count at once
-	Unacked     int   // at the time of the statistics
+	Redelivered int64 // subset of Delivered
+	Acked       int64 // subset of Delivered; includes auto-acked deliveries
+	Unacked     int   // when the statistics were collected
 }
 
-// Stored is one message found in a queue: what identifies it, and no more, since there may be millions.
+// Stored identifies a message found in a queue. It holds nothing else, since there may be millions.
 type Stored struct {
-	Seq       int64 // as its headers say; envelope.NoSeq when they do not
+	Seq       int64 // from its headers; envelope.NoSeq if absent
 	Run       string
 	MessageID string
 }
 
-// Sequence returns which message of a run it is; envelope.NoSeq for one of others.
+// Sequence returns the message's sequence number in the run, or envelope.NoSeq if it does not
+// belong to the run.
 func (m *Stored) Sequence(run string) int64 {
 	return envelope.Sequence(run, &envelope.Headers{Run: m.Run, Seq: m.Seq}, m.MessageID)
 }
 
-// Contents is what was found in queues.
+// Contents is the result of reading queues.
 type Contents struct {
 	Found map[string][]Stored // by queue
-	Kept  int64               // that lie there as well, and cannot be read
+	Kept  int64               // further messages that the broker holds but does not deliver
 }
 
 // ErrNotFound is wrapped when a queue, an exchange or a scope does not exist.
-var ErrNotFound = errors.New("not found at the broker")
+var ErrNotFound = errors.New("not found on the broker")
 
-// Breakable is a Site as faults see it: what can be broken in it under load. All that it breaks is the run's own.
+// Breakable is the part of a Namespace that injects faults under load. It affects only the run's
+// own resources.
 type Breakable interface {
-	// Unbind keeps messages out of the work queues, of the retry tiers, or of parking.
+	// Unbind makes the target queues unroutable.
 	Unbind(target Target) Disruption
-	// FillParking lets the parking queue refuse messages, as if it were full.
+	// FillParking makes the parking queue reject messages as if it were full.
 	FillParking() Disruption
-	// ForgetDelays takes the time to live from messages in the retry tiers.
+	// RemoveDelays removes the message TTL from the retry tiers.
 	ForgetDelays() Disruption
-	// Stuck returns how many messages the broker holds since it cannot place them; 0 when it does not say.
+	// Stuck returns the number of messages that the broker holds because it cannot forward them, or
+	// 0 if it does not report that.
 	Stuck(ctx context.Context) int64
 
-	// Closer returns what closes the connections whose names begin with one of the texts, all of the run without any, and reports whether it
-	// did; nil where that cannot be had. eval runs code inside a broker that is ours; nil for another.
+	// ConnectionCloser returns a function that closes the connections whose names have one of the
+	// prefixes, or all of the run's connections if there are no prefixes, and reports whether it
+	// closed any. It returns nil if connections cannot be closed. eval runs code inside a broker
+	// that spillway started, and is nil for any other.
 	Closer(beginnings []string, eval func(ctx context.Context, code string) error) func(context.Context) (bool, error)
 
-	// CloseGuests closes the connections of others whom the run has let into its own scope, and returns how many it closed.
+	// CloseExternalClients closes the connections of external clients in the run's own scope, such
+	// as the user's service, and returns how many it closed.
 	CloseGuests(ctx context.Context) (int, error)
 
 	// Leader returns the node that leads the work queue.
 	Leader(ctx context.Context) (string, error)
-	// Whole returns nil when every node sees every other, and the work queue has all its members.
+	// CheckHealth returns nil if every node sees all others and all replicas of the work queue are
+	// online.
 	Whole(ctx context.Context) error
-	// Missing returns how many nodes the best informed one misses.
+	// NodesDown returns the number of nodes that are down, according to the node that sees the
+	// most.
 	Missing(ctx context.Context) int
 }
 
-// Target is where messages can be kept from going.
+// Target selects the queues that a fault applies to.
 type Target uint8
 
 // Targets.
@@ -180,7 +206,7 @@ const (
 	Parking
 )
 
-// Queues returns the names of the queues that are meant.
+// Queues returns the names of the target's queues.
 func (t Target) Queues(p *topology.Plan) (names []string) {
 	switch t {
 	case WorkQueues:
@@ -195,52 +221,60 @@ func (t Target) Queues(p *topology.Plan) (names []string) {
 	}
 }
 
-// Disruption breaks something until it is released.
+// Disruption is a fault that lasts from Inject until release is called.
 type Disruption struct {
 	Hold func(ctx context.Context) (release func(context.Context) error, err error)
-	Ping func(ctx context.Context) error // nil means whole
+	Ping func(ctx context.Context) error // returns nil once the broker has recovered
 }
 
-// ErrOccupied is wrapped when there is something of the run already, or when somebody else uses its queues.
-var ErrOccupied = errors.New("in use already")
+// ErrInUse is wrapped when the run's resources already exist, or another client uses its queues.
+var ErrOccupied = errors.New("already in use")
 
-// ErrExclusive is wrapped when a queue lets nobody but the connection that made it come near.
-var ErrExclusive = errors.New("the queue belongs to one connection alone")
+// ErrExclusive is wrapped when a queue is accessible only to the connection that declared it.
+var ErrExclusive = errors.New("the queue is exclusive to another connection")
 
-// Exporter is a Broker that tells what others have made there.
+// Exporter is a Broker that can export its definitions.
 type Exporter interface {
-	// Definitions returns what there is in the scope of the address, in the format that topology.Defined reads.
+	// Definitions exports the scope of the address, in the format that topology.FromDefinitions reads.
 	Definitions(ctx context.Context) ([]byte, error)
 }
 
-// StandIn is a Broker that may be a small server in place of a large service.
+// Emulator is a Broker whose server may be a local emulator of a hosted service.
 type StandIn interface {
-	// StandsInFor returns the service in whose place a product is that About has named; "" for any other.
+	// Emulates returns the service that a product, as named by ServerInfo, emulates, or "" if it is
+	// no emulator.
 	StandsInFor(product string) string
 }
 
-// Addressed is a Site that clients of others can reach.
+// Addressable is a Namespace that external clients can connect to.
 type Addressed interface {
-	// Address returns where it is, with user and password, and how to trust that; the zero value where there is no TLS.
+	// Address returns the URL, with user and password, and the TLS settings, which are zero if TLS
+	// is not used.
 	Address() (*url.URL, TLS)
 }
 
-// Hosting is a Site that can have the queues of a user's service: a plan of topology.Hosted.
+// Hosting is a Namespace that can host the queues of a user's service, as planned by
+// topology.Hosted.
 type Hosting interface {
 	Addressed
-	// ClientNames returns what the service's client calls the queues, by the names of profile.ServiceNames.
+	// ClientNames returns the names under which the service's client finds the queues, keyed by
+	// profile.ServiceNames.
 	ClientNames() map[string]string
 }
 
-// Mover is a Site on which a message that goes from one queue to the next is in neither for a moment, and a Read has to wait for those.
+// Quiescer is a Namespace in which a message that moves between queues is briefly in neither, so
+// that Read has to wait for messages in transit.
 type Mover interface {
-	// Still says that since then no message has left a queue for another one, and none will. A Read that misses nothing need not wait then.
+	// MarkQuiescent declares that no message has left one queue for another since the given time,
+	// and that none will. Read then skips the wait if no message is missing.
 	Still(since time.Time)
 }
 
-// Peeker is a Site on which it costs a message nothing to be looked at, while others publish and consume.
+// Peeker is a Namespace whose messages can be inspected without side effects while other clients
+// publish and consume.
 type Peeker interface {
-	// Peek returns messages that lie ready in a queue, the first of them where there are many, and gives them back. The error is errors.ErrUnsupported
-	// where the broker counts that as a failed delivery; nothing was read then.
+	// Peek returns the ready messages of a queue, or the first ones if there are many, and requeues
+	// them. If the broker would count that as a failed delivery, Peek reads nothing and returns
+	// errors.ErrUnsupported.
 	Peek(ctx context.Context, queue string) ([]Stored, error)
 }

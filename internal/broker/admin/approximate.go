@@ -5,16 +5,19 @@ import (
 	"time"
 )
 
-// Approximate is a Site whose Depth, and the Kept of whose Contents, are estimates that may be a minute old. They prove nothing: only receiving does.
+// Approximate is a Namespace whose Depth and Contents.Unreadable are estimates that may be a minute
+// old. Only receiving a message proves that it is there.
 type Approximate interface {
-	// HiddenFor returns how long the deliveries of a lost consumer stay hidden, while no count need show them.
+	// HiddenFor returns how long the deliveries of a lost consumer stay invisible. The counts may
+	// omit them during that time.
 	HiddenFor() time.Duration
 }
 
-// CountsSettle is the age up to which an approximate count is taken to be late. Amazon documents at least a minute for SQS.
+// MaxCountAge is how far an approximate count is assumed to lag at most. Amazon documents at least
+// a minute for SQS.
 const CountsSettle = 70 * time.Second
 
-// CountAge returns how old the counts of a site may be.
+// CountAge returns how stale the counts of a namespace may be.
 func CountAge(s Site) time.Duration {
 	if _, approximate := s.(Approximate); approximate {
 		return CountsSettle
@@ -22,7 +25,8 @@ func CountAge(s Site) time.Duration {
 	return 0
 }
 
-// ErrIncomplete is wrapped by the error of a Read that may have missed messages. The Contents returned with it are valid.
+// ErrIncomplete is wrapped by the error of a Read that may have missed messages. The Contents
+// returned with it are valid.
 var ErrIncomplete = errors.New("some messages may not have been read")
 
 // Retrier is a Broker whose client retries requests after throttling and transient errors.

@@ -2,28 +2,29 @@ package admin
 
 import "fmt"
 
-// Check is one thing that a run needs of a broker, and how it stands there.
+// Check is the result of testing one requirement that a run has of a broker.
 type Check struct {
 	Name     string
 	OK       bool
-	Optional bool   // the run can do without
+	Optional bool   // the run works without it
 	Detail   string // what was found, one sentence
-	Fix      string // what to do about it; "" when OK
+	Fix      string // what to do; "" when OK
 }
 
-// Passed returns the check with what was found, which is good.
+// Passed returns the check as passed, with a formatted detail.
 func (c Check) Passed(format string, args ...any) Check {
 	c.OK, c.Detail = true, fmt.Sprintf(format, args...)
 	return c
 }
 
-// Missing returns the check with what was found, which is not good, and what to do about it.
+// Unmet returns the check as failed, with a fix and a formatted detail.
 func (c Check) Missing(fix, format string, args ...any) Check {
 	c.Detail, c.Fix = fmt.Sprintf(format, args...), fix
 	return c
 }
 
-// Answers checks what About has returned, for a broker of which a run needs no more than an answer.
+// ReachabilityChecks turns the results of ServerInfo into checks, for a broker that only has to
+// respond.
 func Answers(product, version string, err error) []Check {
 	c := Check{Name: "answers"}
 	if err != nil {
@@ -32,5 +33,5 @@ func Answers(product, version string, err error) []Check {
 	return []Check{c.Passed("%s %s", product, version)}
 }
 
-// Failed returns the check with the error that came of it.
+// Failed returns the check as failed, with err as its detail.
 func (c Check) Failed(err error, fix string) Check { return c.Missing(fix, "%v", err) }

@@ -2,18 +2,21 @@ package admin
 
 import "context"
 
-// Lister is a Site that lists every queue of its scope, whoever declared it.
+// Lister is a Namespace that lists every queue of its scope, including those that the run did not
+// declare.
 type Lister interface {
-	// Layout returns the queues and routes as they are now. It reads metadata only, and asks no queue.
+	// Layout returns the current queues and routes. It reads only metadata and queries no queue.
 	Layout(ctx context.Context) (Layout, error)
-	// Total returns the ready and unacked messages of a queue, also of an exclusive one. The error wraps ErrNotFound if there is no such queue.
+	// Total returns the number of ready and unacked messages in a queue, which may be exclusive.
+	// The error wraps ErrNotFound if there is no such queue.
 	Total(ctx context.Context, queue string) (int, error)
 }
 
 // Layout is the queues of a scope, and the routes to them.
 type Layout struct {
 	Queues []Queue
-	// Route returns the queues that a publish is certain to reach. Exchanges that route by anything but the key are left out.
+	// Route returns the queues that a publish is certain to reach. Exchanges that route by anything
+	// but the key are left out.
 	Route func(exchange, key string) []string
 	// Delaying names the exchanges that hold messages themselves, where they cannot be read.
 	Delaying []string
@@ -22,9 +25,9 @@ type Layout struct {
 // Queue is one queue of a Layout.
 type Queue struct {
 	Name       string
-	Stream     bool // it keeps messages after their ack
-	Exclusive  bool // only its connection can read it, and it is deleted with that
-	AutoDelete bool // it is deleted with its last consumer
+	Stream     bool // keeps messages after they are acked
+	Exclusive  bool // accessible only to its connection, and deleted with it
+	AutoDelete bool // deleted when its last consumer leaves
 
 	DeadLettersTo []string // the queues that its dead letters may reach
 	// DeadLettersByKey means that each dead letter goes to the queue that its own routing key names.

@@ -8,40 +8,41 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-// ErrNoPlan is wrapped where a text is no plan of a run.
-var ErrNoPlan = errors.New("it has no plan of a run")
+// ErrNoPlan is wrapped when the data stored on a broker is not a valid plan.
+var ErrNoPlan = errors.New("no valid topology plan")
 
-// WritePlan returns a plan as drivers leave it at a broker, for whoever knows the scope.
+// WritePlan encodes a plan. Drivers store it on the broker for processes that attach to the scope.
 func WritePlan(plan *topology.Plan) ([]byte, error) {
 	short := *plan
-	short.Policies = nil // RabbitMQ's, and long
+	short.Policies = nil // RabbitMQ only, and large
 	text, err := json.Marshal(short)
 	if err != nil {
-		return nil, fmt.Errorf("write the plan: %w", err)
+		return nil, fmt.Errorf("encode the plan: %w", err)
 	}
 	return text, nil
 }
 
-// ReadPlan reads what WritePlan has written. Anybody can have written there, so it also sees that every queue is there of which the plan speaks.
+// ReadPlan decodes the output of WritePlan. Any client may have overwritten it, so ReadPlan also
+// checks that the plan defines every queue it refers to.
 func ReadPlan(text []byte) (*topology.Plan, error) {
 	var plan topology.Plan
 	if err := json.Unmarshal(text, &plan); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNoPlan, err)
 	}
-	there := map[string]bool{}
+	defined := map[string]bool{}
 	for _, q := range plan.Queues {
-		there[q.Name] = true
+		defined[q.Name] = true
 	}
-	named := append([]string{plan.Work, plan.Parking}, plan.Shards...)
+	referenced := append([]string{plan.Work, plan.Parking}, plan.Shards...)
 	for _, tier := range plan.TierQueues() {
-		named = append(named, tier.Queue)
+		referenced = append(referenced, tier.Queue)
 	}
 	for _, b := range plan.Bindings {
-		named = append(named, b.Queue)
+		referenced = append(referenced, b.Queue)
 	}
-	for _, name := range named {
-		if !there[name] {
-			return nil, fmt.Errorf("%w: queue %q is missing in it", ErrNoPlan, name)
+	for _, name := range referenced {
+		if !defined[name] {
+			return nil, fmt.Errorf("%w: queue %q is referenced but not defined", ErrNoPlan, name)
 		}
 	}
 	return &plan, nil

@@ -12,7 +12,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestAPlanIsReadBackWholeOrNotAtAll(t *testing.T) {
+func TestReadPlan_roundTripsOrFails(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]func(*topology.Settings){
 		"with tiers and events": func(s *topology.Settings) { s.Events = true },

@@ -7,10 +7,11 @@ import (
 	"time"
 )
 
-// Scoped has the methods of a Broker on which all that a run has is in one scope. Drivers embed it.
+// Scoped implements part of Broker for drivers that keep all of a run's resources in one scope.
+// Drivers embed it.
 type Scoped struct {
-	Usual string                  // scope of the address
-	Open  func(scope string) Site // returns what is there already
+	Usual string                  // the scope in the address
+	Open  func(scope string) Site // returns an existing namespace
 }
 
 // Attach implements Broker.
@@ -22,12 +23,13 @@ func (Scoped) Planned(runID string) []Resource { return []Resource{{Scope: Scope
 // Delete implements Broker.
 func (s Scoped) Delete(ctx context.Context, r Resource) error { return s.Attach(r.Scope).Remove(ctx) }
 
-// undoBound is how long Undo may take.
-const undoBound = 15 * time.Second
+// undoTimeout limits Undo.
+const undoTimeout = 15 * time.Second
 
-// Undo removes what Provision had made of a run when it failed, also when its context is over. The error has both.
+// Undo calls remove to clean up after a failed Provision, even if ctx is cancelled. It returns
+// failure joined with the error of remove.
 func Undo(ctx context.Context, failure error, remove func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoBound)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
 	defer cancel()
 	return errors.Join(failure, remove(ctx))
 }

@@ -8,8 +8,8 @@ import (
 	"os"
 )
 
-// TLS says how to trust the broker and how to be trusted by it. The zero value trusts the system's roots, shows no
-// certificate, and expects the host name of the URI.
+// TLS configures server verification and the client certificate. The zero value trusts the system's
+// root certificates, presents no certificate, and expects the host name of the URI.
 type TLS struct {
 	CAFile     string // PEM; replaces the system's roots
 	CertFile   string // PEM; client certificate, together with KeyFile
@@ -17,19 +17,20 @@ type TLS struct {
 	ServerName string // expected name and SNI, when it differs from the host of the address
 }
 
-// ErrBadTLS is returned for files that cannot be read or hold no certificate.
-var ErrBadTLS = errors.New("the TLS settings are wrong")
+// ErrBadTLS is wrapped for invalid TLS settings, such as a file that cannot be read or has no
+// certificate.
+var ErrBadTLS = errors.New("invalid TLS settings")
 
-// Given reports whether any setting differs from the default.
+// IsSet reports whether any setting differs from the default.
 func (t TLS) Given() bool { return t != TLS{} }
 
-// Load reads the files. The result is to be cloned for each connection.
+// Load reads the files. Clone the result for each connection.
 func (t TLS) Load() (*tls.Config, error) {
 	c := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: t.ServerName}
 	if t.CAFile != "" {
 		pem, err := os.ReadFile(t.CAFile)
 		if err != nil {
-			return nil, fmt.Errorf("%w: read the CA: %w", ErrBadTLS, err)
+			return nil, fmt.Errorf("%w: read the CA file: %w", ErrBadTLS, err)
 		}
 		c.RootCAs = x509.NewCertPool()
 		if !c.RootCAs.AppendCertsFromPEM(pem) {
@@ -37,7 +38,7 @@ func (t TLS) Load() (*tls.Config, error) {
 		}
 	}
 	if (t.CertFile == "") != (t.KeyFile == "") {
-		return nil, fmt.Errorf("%w: a client certificate needs both files, certificate and key", ErrBadTLS)
+		return nil, fmt.Errorf("%w: a client certificate needs both a certificate file and a key file", ErrBadTLS)
 	}
 	if t.CertFile != "" {
 		pair, err := tls.LoadX509KeyPair(t.CertFile, t.KeyFile)

@@ -8,21 +8,23 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-// Refuse returns the error for a setting that a broker cannot have. why names the nearest that works.
+// Unsupported returns the error for a setting that a broker does not support. why should name the
+// closest alternative.
 func Refuse(product, setting, why string) error {
 	return fmt.Errorf("%s: %w by %s: %s", setting, errors.ErrUnsupported, product, why)
 }
 
-// RefuseRabbitMQs finds what a plan has that only RabbitMQ can have: queues with copies, and dead letters that the broker leads elsewhere than to parking.
+// RejectRabbitMQOnly returns an error if a plan uses a feature that only RabbitMQ has, such as a
+// subscriber queue, or dead-lettering to anywhere but the parking queue.
 func RefuseRabbitMQs(product string, plan *topology.Plan) error {
 	if plan.Definitions != nil {
-		return Refuse(product, "setup.definitions", "they are RabbitMQ's")
+		return Refuse(product, "setup.definitions", "definitions are specific to RabbitMQ")
 	}
 	if plan.Hosted {
 		return nil
 	}
 	if plan.Subscriber != "" {
-		return Refuse(product, "topology.subscriber", "a work queue has no copies; leave it out")
+		return Refuse(product, "topology.subscriber", "a work queue cannot copy messages to a subscriber; remove the setting")
 	}
 	tiers := plan.TierQueues()
 	for i := range plan.Queues {
@@ -31,7 +33,7 @@ func RefuseRabbitMQs(product string, plan *topology.Plan) error {
 		deadLetters, _, _ := q.DeadLetterTo()
 		switch {
 		case held != "" && held != topology.DelayAll:
-			return Refuse(product, "topology.delayed_retry_type", "it delays whatever is returned; use "+topology.DelayAll)
+			return Refuse(product, "topology.delayed_retry_type", "the broker delays every requeued message; use "+topology.DelayAll)
 		case q.Name == plan.Work && deadLetters == plan.Retry:
 			return Refuse(product, "topology.delivery_limit_to retry", "use "+topology.ToParking)
 		case !slices.ContainsFunc(tiers, func(t topology.TierQueue) bool { return t.Queue == q.Name }):

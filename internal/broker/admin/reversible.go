@@ -1,0 +1,42 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"spillway/internal/broker"
+)
+
+// Reversible builds a Disruption.Inject from a change and its inverse. If inject fails, restore is
+// called immediately, because the broker may have applied a change that it did not acknowledge.
+func Hold(inject, restore func(context.Context) error) func(context.Context) (func(context.Context) error, error) {
+	restore = retryUntilDone(restore)
+	return func(ctx context.Context) (func(context.Context) error, error) {
+		err := inject(ctx)
+		if err == nil {
+			return restore, nil
+		}
+		undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
+		defer cancel()
+		return nil, errors.Join(err, restore(undo))
+	}
+}
+
+// restoreRetryInterval is the delay between attempts to undo a disruption.
+const restoreRetryInterval = 200 * time.Millisecond
+
+// retryUntilDone retries restore until it succeeds or ctx is cancelled. The broker may be down
+// because of another fault, and the disruption must be undone when it is back.
+func retryUntilDone(restore func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		for {
+			if err := restore(ctx); err == nil || !broker.Wait(ctx, restoreRetryInterval) {
+				return err
+			}
+		}
+	}
+}
+
+// rollbackTimeout limits the rollback of a partially injected disruption.
+const rollbackTimeout = 30 * time.Second

@@ -5,18 +5,19 @@ import (
 	"spillway/internal/broker/jetstream"
 )
 
-// ErrCredentials is wrapped where a credentials file cannot be used.
+// ErrCredentials is wrapped when a credentials file cannot be used.
 var ErrCredentials = jetstream.ErrCredentials
 
-// mostReplicas is how many servers of a larger cluster have a stream: as many as RabbitMQ gives a quorum queue.
-const mostReplicas = 3
+// maxReplicas limits the replicas of a stream in a larger cluster. It matches RabbitMQ's default
+// for a quorum queue.
+const maxReplicas = 3
 
 func openJetStream(a *Address) (admin.Broker, error) {
 	return jetstream.Open(jetstream.Config{
 		URIs: a.URIs, Username: a.Username, Password: a.Password, Credentials: a.Credentials, TLS: a.TLS, Scope: a.Scope, DialTimeout: a.Timeout, Dial: a.Dial,
 		ID: a.Run.idPlace(),
 	}, jetstream.Options{
-		Lease: a.Run.lease(), Replicas: min(a.Run.Nodes, mostReplicas),
+		Lease: a.Run.lease(), Replicas: min(a.Run.Nodes, maxReplicas),
 		MaxBytes: a.Run.JetStream.MaxBytes, MaxAckPending: a.Run.JetStream.MaxAckPending, MaxDeliver: a.Run.JetStream.MaxDeliver,
 	})
 }

@@ -10,7 +10,7 @@ import (
 
 func openKafka(a *Address) (admin.Broker, error) {
 	if a.Credentials != "" {
-		return nil, fmt.Errorf("%w: Kafka has a user and a password", ErrCredentials)
+		return nil, fmt.Errorf("%w: Kafka logs in with a user and a password", ErrCredentials)
 	}
 	return kafka.Open(kafka.Config{
 		URIs: a.URIs, AllowHosts: a.AllowHosts, Username: a.Username, Password: a.Password, TLS: a.TLS, Scope: a.Scope, DialTimeout: a.Timeout, Dial: a.Dial, ID: a.Run.idPlace(),

@@ -1,12 +1,14 @@
-// Package open opens a broker by its address. It alone knows every driver: all others know a broker by what it can do.
+// Package open selects and opens the driver for a broker address. It is the only package that
+// imports every driver; other code uses the interfaces of packages broker and admin.
 //
-// A new broker is a package beside the others, which implements admin.Broker and broker.Driver and is tested by package brokertest. It also takes:
-//
+// To add a broker, write a sibling package that implements admin.Broker and broker.Driver, and test
+// it with package brokertest. Then add:
 //   - a row in drivers, below;
-//   - a column in columns.go of package brokertest, for what it cannot have;
+//   - a column in columns.go of package brokertest, listing what it does not support;
 //   - its server in internal/stack;
-//   - what it refuses, in internal/profile/rules_broker.go;
-//   - its messages for the second account, in internal/measure/auditor, and its address in auditedRun of internal/experiment/drill/audit;
+//   - the settings that it rejects, in internal/profile/rules_broker.go;
+//   - a message reader in internal/measure/auditor, and its address in auditedRun of
+//     internal/experiment/drill/audit;
 //   - a line in studied of tools/lab/brokers.go.
 package open
 
@@ -26,41 +28,42 @@ import (
 	"spillway/internal/profile"
 )
 
-// Address is all that it takes to reach a broker, here or in another process, to which all of it travels but Dial.
+// Address has everything needed to connect to a broker. All of it except Dial is serialised for
+// other processes.
 type Address struct {
-	Broker     string   // its name in profiles; "" is that of the URIs, or RabbitMQ
+	Broker     string   // name in profiles; "" infers it from the URIs, or else is RabbitMQ
 	URIs       []string // for messages; at least one
-	Management []string // of a cluster's management API, for a broker that has one beside the URIs; none is to do without
+	Management []string // URLs of the management API, if the broker has one; optional
 
-	Username    string // replaces the one in the URIs; "" keeps it
-	Password    string // the same
-	Credentials string // file to log in with in place of both, for a broker that has such; "" is none
+	Username    string // overrides the one in the URIs unless empty
+	Password    string // overrides the one in the URIs unless empty
+	Credentials string // credentials file that replaces both, if the broker supports one
 	TLS         admin.TLS
-	Scope       string   // whose queues are used; "" is that of the URIs
-	AllowHosts  []string // others than those of the URIs to which a cluster may lead its clients, for one that does
+	Scope       string   // whose queues are used; "" is the scope in the URIs
+	AllowHosts  []string // further hosts to which a cluster may redirect its clients
 
-	Timeout time.Duration // of a login, and of one question; 0 is the driver's own
-	// Dial makes the sockets that messages go through, for a way that leads through something; nil is the usual one.
+	Timeout time.Duration // for a login or one request; 0 is the driver's default
+	// Dial opens the sockets that carry messages, for example through a proxy. nil dials directly.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error) `json:"-"`
 
 	Run Run
 }
 
-// Run is what a run wants of the broker. The zero value is for those who only use what is there.
+// Run holds a run's settings for the broker. Callers that only use existing queues leave it zero.
 type Run struct {
-	Isolation, Declare, Management, Prefix string // keys of topology
-	Nodes                                  int    // the same
+	Isolation, Declare, Management, Prefix string // profile keys under topology
+	Nodes                                  int    // topology.nodes
 
-	ID        string // which is in the names of its connections
-	MessageID string // where messages of others have their id; "" is for spillway's own
+	ID        string // run id; part of connection names
+	MessageID string // where user-defined messages carry their id; "" for spillway's own
 
-	Heartbeat time.Duration     // of the workers; 0 is the usual one
-	Kafka     profile.Kafka     // how topics are made
-	JetStream profile.JetStream // how streams and consumers are made
-	SQS       profile.SQS       // which of its own mechanisms are used
+	Heartbeat time.Duration     // of the workers; 0 is the default
+	Kafka     profile.Kafka     // topic settings
+	JetStream profile.JetStream // stream and consumer settings
+	SQS       profile.SQS       // which SQS features to use
 }
 
-// idPlace returns where messages have their id; nil for spillway's own.
+// idPlace returns where messages carry their id, or nil for spillway's own messages.
 func (r *Run) idPlace() *envelope.IDPlace {
 	if r.MessageID == "" {
 		return nil
@@ -71,17 +74,17 @@ func (r *Run) idPlace() *envelope.IDPlace {
 
 func (r *Run) lease() time.Duration { return profile.LeaseOf(r.Heartbeat) }
 
-// For returns the address for a run of a profile. Prefix starts the names of what it has among things of others.
+// For returns the address configured for a run of a profile. prefix starts the names of the run's
+// resources in a shared scope.
 func (a Address) For(p *profile.Profile, runID, prefix string) Address {
 	t := &p.Topology
-	// A closed load looks for a ceiling, and its latencies are no answer to anything.
 	a.Run = Run{
 		Isolation: t.Isolation, Declare: t.Declare, Management: t.Management, Prefix: prefix, Nodes: t.Nodes,
 		ID: runID, Heartbeat: p.Workers.Heartbeat, JetStream: p.JetStream, SQS: p.SQS,
 	}
 	switch a.Run.Kafka = p.Kafka; {
 	case p.Kafka.Partitions > 0:
-	case p.Kafka.Group == profile.GroupShare: // of more, one may be a dead worker's alone until the group knows
+	case p.Kafka.Group == profile.GroupShare: // with more, one may stay with a dead worker until the group notices
 		a.Run.Kafka.Partitions = 1
 	case p.Service.Given():
 		a.Run.Kafka.Partitions = p.Service.Count
@@ -97,25 +100,27 @@ func (a Address) For(p *profile.Profile, runID, prefix string) Address {
 	return a
 }
 
-// driver is what there is to know of a broker before it is opened.
+// driver describes a supported broker.
 type driver struct {
 	name    string   // in profiles
 	system  string   // in traces: messaging.system of OpenTelemetry
-	schemes []string // of its URIs: without TLS, and with
+	schemes []string // URI schemes: plaintext, then TLS
 	open    func(*Address) (admin.Broker, error)
-	// management returns the usual addresses of the management API beside the URIs; nil for a broker that has none.
+	// management returns the default management API URLs for the URIs. It is nil if the broker has
+	// no such API.
 	management func(uris []string) []string
 }
 
-// drivers has every broker; the first is the usual one.
+// drivers lists every broker. The first is the default.
 var drivers = []driver{
-	{profile.BrokerRabbitMQ, "rabbitmq", []string{"amqp", "amqps"}, openRabbitMQ, usualManagement},
+	{profile.BrokerRabbitMQ, "rabbitmq", []string{"amqp", "amqps"}, openRabbitMQ, defaultManagement},
 	{profile.BrokerJetStream, "nats", []string{"nats", "tls"}, openJetStream, nil},
 	{profile.BrokerKafka, "kafka", []string{"kafka", "kafka+tls"}, openKafka, nil},
 	{profile.BrokerSQS, "aws_sqs", []string{"sqs+http", "sqs+https"}, openSQS, nil},
 }
 
-// Named returns the broker that URIs are of, by the scheme of the first; "" where no broker has it.
+// BrokerName returns the broker that the scheme of the first URI belongs to, or "" if the scheme is
+// unknown.
 func Named(uris []string) string {
 	if len(uris) == 0 {
 		return ""
@@ -138,7 +143,8 @@ func (a *Address) driver() (driver, error) {
 	return drivers[i], nil
 }
 
-// WithManagement returns the address with the usual management API, where the broker has one and none was given.
+// WithManagement fills in the default management API URLs, if the broker has such an API and none
+// were specified.
 func (a Address) WithManagement() Address {
 	if d, err := a.driver(); err == nil && d.management != nil && len(a.Management) == 0 {
 		a.Management = d.management(a.URIs)
@@ -146,13 +152,14 @@ func (a Address) WithManagement() Address {
 	return a
 }
 
-// System returns what OpenTelemetry calls the broker; "" for one that there is no driver for.
+// System returns the broker's OpenTelemetry messaging.system, or "" for an unknown broker.
 func (a Address) System() string {
 	d, _ := a.driver()
 	return d.system
 }
 
-// Broker checks the address, and reads the files that it names. It dials nothing.
+// Broker validates the address, reads the files that it names and returns the broker. It opens no
+// connection.
 func Broker(a Address) (admin.Broker, error) {
 	d, err := a.driver()
 	if err != nil {
@@ -163,12 +170,13 @@ func Broker(a Address) (admin.Broker, error) {
 	}
 	b, err := d.open(&a)
 	if err != nil {
-		return nil, err // b is no nil interface
+		return nil, err // b may hold a typed nil
 	}
 	return b, nil
 }
 
-// checkTLS refuses TLS settings that no address would use: the user expects encryption.
+// checkTLS rejects TLS settings that no address would use, because the user evidently expects
+// encryption.
 func (a *Address) checkTLS(d driver) error {
 	plain, secure := d.schemes[0], d.schemes[1]
 	usesTLS := func(uri string) bool {
@@ -178,15 +186,16 @@ func (a *Address) checkTLS(d driver) error {
 	if !a.TLS.Given() || d.name == profile.BrokerJetStream || slices.ContainsFunc(slices.Concat(a.URIs, a.Management), usesTLS) { // NATS clients upgrade nats://
 		return nil
 	}
-	return fmt.Errorf("%w: %s:// is not encrypted, so they would be ignored; use %s://, or leave them out", admin.ErrBadTLS, plain, secure)
+	return fmt.Errorf("%w: %s:// is not encrypted, so they would be ignored; use %s://, or remove them", admin.ErrBadTLS, plain, secure)
 }
 
-// Driver returns what opens connections for messages to the queues of a scope. A heartbeat of 0 is the usual one.
+// Driver returns the driver for publishing and consuming in a scope. A heartbeat of 0 selects the
+// default.
 func Driver(a Address, scope string, heartbeat time.Duration) (broker.Driver, error) {
 	b, err := Broker(a)
 	if err != nil {
 		return nil, err
 	}
-	defer b.Close() // of questions, and none was asked
+	defer b.Close() // closes only the admin client, which is unused here
 	return b.Attach(scope).Driver(heartbeat), nil
 }

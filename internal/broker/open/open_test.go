@@ -14,7 +14,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestEveryBrokerThatAProfileCanNameIsOpenedAndKnownByItsScheme(t *testing.T) {
+func TestBroker_opensEveryScheme(t *testing.T) {
 	t.Parallel()
 	var schema struct {
 		Properties struct{ Broker struct{ Enum []string } }
@@ -53,8 +53,8 @@ func TestEveryBrokerThatAProfileCanNameIsOpenedAndKnownByItsScheme(t *testing.T)
 	}
 }
 
-// TestAnAddressReachesOtherProcessesWhole goes both ways: workers get theirs by gob, a watchdog by JSON.
-func TestAnAddressReachesOtherProcessesWhole(t *testing.T) {
+// TestAddress_serializesAllFields goes both ways: workers get theirs by gob, a watchdog by JSON.
+func TestAddress_serializesAllFields(t *testing.T) {
 	t.Parallel()
 	sent := Address{
 		Broker: "b", URIs: []string{"u", "v"}, Management: []string{"m"}, Username: "n", Password: "p", Credentials: "c",
@@ -77,7 +77,7 @@ func TestAnAddressReachesOtherProcessesWhole(t *testing.T) {
 	}
 }
 
-func TestTheManagementAPIGetsTheBrokersCredentials(t *testing.T) {
+func TestManagement_usesBrokerCredentials(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		at              Address
@@ -104,7 +104,7 @@ func TestTheManagementAPIGetsTheBrokersCredentials(t *testing.T) {
 	}
 }
 
-func TestRabbitMQTakesNoCredentialsFile(t *testing.T) {
+func TestRabbitMQ_rejectsCredentialsFile(t *testing.T) {
 	t.Parallel()
 	if _, err := Broker(Address{URIs: []string{"amqp://h"}, Credentials: "user.creds"}); !errors.Is(err, ErrCredentials) {
 		t.Errorf("got %v", err)

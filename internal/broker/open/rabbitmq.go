@@ -10,12 +10,12 @@ import (
 	"spillway/internal/broker/rabbit"
 )
 
-// ErrManagement is wrapped where an address of the management API is none.
+// ErrManagement is wrapped when a management API URL is invalid.
 var ErrManagement = rabbit.ErrBadManagementURL
 
 func openRabbitMQ(a *Address) (admin.Broker, error) {
 	if a.Credentials != "" {
-		return nil, fmt.Errorf("%w: RabbitMQ has a user and a password", ErrCredentials)
+		return nil, fmt.Errorf("%w: RabbitMQ logs in with a user and a password", ErrCredentials)
 	}
 	c := a.rabbitMQ()
 	c.ID = a.Run.idPlace()
@@ -28,7 +28,8 @@ func (a *Address) rabbitMQ() rabbit.Config {
 	return rabbit.Config{URIs: a.URIs, Username: a.Username, Password: a.Password, Vhost: a.Scope, TLS: a.TLS, DialTimeout: a.Timeout, Dial: a.Dial, Run: a.Run.ID}
 }
 
-// management returns how to reach the management API. It gets the credentials of the broker where its first address has none.
+// management returns the configuration of the management API client. It uses the broker's
+// credentials if its first URL has none.
 func (a *Address) management(c rabbit.Config) rabbit.ManagementConfig {
 	if len(a.Management) == 0 {
 		return rabbit.ManagementConfig{}
@@ -37,26 +38,26 @@ func (a *Address) management(c rabbit.Config) rabbit.ManagementConfig {
 		URL: a.Management[0], Others: a.Management[1:], Username: a.Username, Password: a.Password, TLS: a.TLS, Timeout: a.Timeout,
 	}
 	if own, err := url.Parse(m.URL); err == nil && own.User == nil {
-		if driver, err := rabbit.New(c); err == nil { // else Broker says what is wrong
+		if driver, err := rabbit.New(c); err == nil { // otherwise Broker reports the error
 			m.Username, m.Password = driver.Login()
 		}
 	}
 	return m
 }
 
-// usualManagement returns the usual port of each host.
-func usualManagement(uris []string) (all []string) {
+// defaultManagement returns a URL with the default management port for each host.
+func defaultManagement(uris []string) (all []string) {
 	for _, text := range uris {
 		u, err := url.Parse(text)
 		if err != nil {
-			continue // Broker says what is wrong
+			continue // Broker reports the error
 		}
-		usual := "http://" + net.JoinHostPort(u.Hostname(), "15672")
+		base := "http://" + net.JoinHostPort(u.Hostname(), "15672")
 		if u.Scheme == "amqps" {
-			usual = "https://" + net.JoinHostPort(u.Hostname(), "15671")
+			base = "https://" + net.JoinHostPort(u.Hostname(), "15671")
 		}
-		if !slices.Contains(all, usual) {
-			all = append(all, usual)
+		if !slices.Contains(all, base) {
+			all = append(all, base)
 		}
 	}
 	return all

@@ -1,8 +1,9 @@
-// Package brokertest holds every driver to what the two ports promise, on a real broker.
+// Package brokertest is the conformance suite for drivers. It tests the interfaces of packages
+// broker and admin against a real broker.
 //
-// Promises that ask for the same topology share one: they are tested in turn, and each leaves the work queue and parking empty. Other topologies have
-// theirs tested meanwhile. What a broker cannot have stands in columns.go with the reason. It is tried all the same and has to fail, so that no
-// reason outlives its cause.
+// Cases that need the same topology form a group. They run in order, and each leaves the work and
+// parking queues empty. Groups run in parallel. columns.go lists the cases that a broker does not
+// support, with the reason. Those still run and must fail, so that an obsolete entry is noticed.
 package brokertest
 
 import (
@@ -24,100 +25,101 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// Subject is a driver under test. The test binary is also the keeper of a server that the tests break, so the TestMain of its package begins
-// as cmd/spillway does, with stack.IsChild.
+// Subject is a driver under test. The test binary also acts as the keeper of the servers that the
+// suite disrupts, so its TestMain must start with stack.IsChild, as cmd/spillway does.
 type Subject struct {
-	Broker  string // its column in the table
-	Service string // what a stack calls its server; "" skips the stages that start and break one
-	// Open checks what it is given, and dials nothing.
+	Broker  string // its name in columns.go
+	Service string // its server's name in a stack; "" skips the groups that disrupt a server
+	// Open validates the options and does not connect.
 	Open func(t testing.TB, o Options) admin.Broker
-	// Spoil lets a plan fail when most of it is made.
+	// Invalidate changes a plan so that Provision fails after creating most of it.
 	Spoil func(p *topology.Plan)
-	// Lease is how long a consumer has its deliveries after it has fallen silent, where tests wait for that and the broker is told how long; 0 where its
-	// connection decides.
+	// Lease is how long an unresponsive consumer keeps its deliveries, in the cases that wait for
+	// that. It is 0 if the broker has no such setting and relies on the connection.
 	Lease time.Duration
-	// Flush has a server write down what was declared, where a kill soon after would undo that; nil where it would not.
+	// Flush makes the server persist its declarations. It is nil if they survive an immediate kill
+	// anyway.
 	Flush func(ctx context.Context, server stack.Control) error
 }
 
-// Options say which server Open is to reach, and how.
+// Options select the server that Open connects to.
 type Options struct {
-	Server   *stack.Addresses // nil is the one that all tests share
-	Password string           // in place of the right one; "" keeps that
+	Server   *stack.Addresses // nil selects the shared server
+	Password string           // overrides the correct password unless empty
 	Lease    time.Duration    // see Subject
-	// Dial makes the sockets that messages go through; nil is the usual way.
+	// Dial opens the sockets that carry messages; nil dials directly.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 const (
-	// Patience bounds every promise: nothing takes that long unless it hangs.
+	// Timeout limits every case. Only a hang takes that long.
 	Patience = 5 * time.Minute
-	// shortPatience is for one that is not to be kept.
-	shortPatience = 20 * time.Second
+	// expectedFailureTimeout limits a case that is expected to fail.
+	expectedFailureTimeout = 20 * time.Second
 )
 
-// Run tests all promises.
+// Run runs the conformance suite.
 func Run(t *testing.T, s Subject) {
 	t.Helper()
 	c := columnOf(t, s.Broker)
-	for _, one := range stages {
-		if one.breaks && s.Service == "" {
+	for _, group := range groups {
+		if group.disrupts && s.Service == "" {
 			continue
 		}
-		t.Run(one.name, func(t *testing.T) {
+		t.Run(group.name, func(t *testing.T) {
 			t.Parallel()
-			r := s.provision(t, one, &c)
+			r := s.provision(t, group, &c)
 			if r == nil {
 				return
 			}
-			for i, p := range one.promises {
+			for i, p := range group.cases {
 				if t.Failed() {
-					t.Logf("%d more were not tried, since the queues may not be empty", len(one.promises)-i)
+					t.Logf("skipped %d more cases, since the queues may not be empty", len(group.cases)-i)
 					return
 				}
-				t.Run(p.text, func(t *testing.T) {
-					if i < len(one.promises)-1 {
-						t.Cleanup(func() { r.empty(t) }) // when its consumers have gone
+				t.Run(p.name, func(t *testing.T) {
+					if i < len(group.cases)-1 {
+						t.Cleanup(func() { r.empty(t) }) // runs after the case's consumers close
 					}
-					if why := c.cannot[p.text]; why != "" {
-						r.excuse(t, p, why)
+					if why := c.unsupported[p.name]; why != "" {
+						r.expectFailure(t, p, why)
 						return
 					}
-					p.test(t, r.within(t, Patience))
+					p.test(t, r.withTimeout(t, Patience))
 				})
 			}
 		})
 	}
 }
 
-// excuse fails when a promise is kept that has a reason not to be.
-func (r *run) excuse(t *testing.T, p promise, why string) {
-	short := r.within(t, shortPatience)
-	said := complaint(t, func(t testing.TB) { p.test(t, short) })
-	if said == "" {
-		t.Errorf("it is kept: take this reason out of columns.go: %s", why)
+// expectFailure runs a case that is listed as unsupported, and fails if it passes.
+func (r *run) expectFailure(t *testing.T, p testCase, why string) {
+	short := r.withTimeout(t, expectedFailureTimeout)
+	failures := captureFailures(t, func(t testing.TB) { p.test(t, short) })
+	if failures == "" {
+		t.Errorf("the case passes; remove this entry from columns.go: %s", why)
 	}
-	t.Logf("not kept, since %s: %s", why, said)
+	t.Logf("expected failure (%s): %s", why, failures)
 }
 
-// run is a topology that is ready for messages, and what it takes to test it.
+// run is a provisioned topology and the state needed to test it.
 type run struct {
 	admin.Site
 	subject *Subject
 	broker  admin.Broker
 	plan    *topology.Plan
 	id      string
-	server  *stack.Stack // that may be broken; nil for the one that all share
-	hosts   *dialled
-	next    *atomic.Int64 // the next message's sequence, so that each is told from all others
+	server  *stack.Stack // private server that may be disrupted; nil for the shared one
+	hosts   *recordingDialer
+	next    *atomic.Int64 // source of unique sequence numbers
 
-	// Of one test.
+	// Set per case.
 	ctx       context.Context
-	heartbeat time.Duration // of its connections; 0 is the usual one
+	heartbeat time.Duration // 0 is the default
 }
 
-// within returns the run for one test.
-func (r *run) within(t *testing.T, d time.Duration) *run {
+// withTimeout returns a copy of the run for one case.
+func (r *run) withTimeout(t *testing.T, d time.Duration) *run {
 	ctx, cancel := context.WithTimeout(t.Context(), d)
 	t.Cleanup(cancel)
 	one := *r
@@ -125,15 +127,15 @@ func (r *run) within(t *testing.T, d time.Duration) *run {
 	return &one
 }
 
-// provision makes the topology of a stage, which ends with the test. It returns nil for one that the broker refuses, where each of its promises has a
-// reason not to be kept.
-func (s *Subject) provision(t *testing.T, one stage, c *column) *run {
-	r := &run{subject: s, id: "ports-" + strings.ToLower(rand.Text()), hosts: &dialled{}, next: &atomic.Int64{}}
+// provision creates the topology of a group and removes it when the test ends. It returns nil if
+// the broker rejects the topology and all of the group's cases are listed as unsupported.
+func (s *Subject) provision(t *testing.T, group caseGroup, c *column) *run {
+	r := &run{subject: s, id: "ports-" + strings.ToLower(rand.Text()), hosts: &recordingDialer{}, next: &atomic.Int64{}}
 	o := Options{Dial: r.hosts.dial, Lease: 2 * Patience}
-	if one.silent {
+	if group.shortLease {
 		o.Lease = s.Lease
 	}
-	if one.breaks {
+	if group.disrupts {
 		r.server = s.start(t)
 		at := r.server.Addresses()
 		o.Server = &at
@@ -144,15 +146,15 @@ func (s *Subject) provision(t *testing.T, one stage, c *column) *run {
 	t.Cleanup(r.broker.Close)
 	_, version, err := r.broker.About(ctx)
 	must.Do(t, err)
-	r.plan, err = r.broker.Plan(version, one.settings(c.strategy))
-	if errors.Is(err, errors.ErrUnsupported) && one.excused(c.cannot) {
-		t.Logf("not kept, as the table says: %v", err)
+	r.plan, err = r.broker.Plan(version, group.settings(c.strategy))
+	if errors.Is(err, errors.ErrUnsupported) && group.allUnsupported(c.unsupported) {
+		t.Logf("unsupported, as listed in columns.go: %v", err)
 		return nil
 	}
 	must.Do(t, err)
 	r.Site = must.Get(r.broker.Provision(ctx, r.id, r.plan))(t)
 	t.Cleanup(func() {
-		if r.server != nil { // it goes with all that it has
+		if r.server != nil { // the server is deleted with its data
 			r.Close()
 			return
 		}
@@ -165,7 +167,7 @@ func (s *Subject) provision(t *testing.T, one stage, c *column) *run {
 	return r
 }
 
-// start returns a server that may be broken, and ends with the test.
+// start starts a private server, which is killed when the test ends.
 func (s *Subject) start(t *testing.T) *stack.Stack {
 	if testing.Short() {
 		t.Skipf("starts and restarts its own %s: run make test-all", s.Broker)
@@ -173,7 +175,7 @@ func (s *Subject) start(t *testing.T) *stack.Stack {
 	server := must.Get(stack.Start(t.Context(), stack.Options{Services: []string{s.Service}, Root: os.Getenv("SPILLWAY_STACK_ROOT")}))(t)
 	t.Cleanup(func() {
 		ctx := context.WithoutCancel(t.Context())
-		_ = server.Signal(ctx, s.Service, syscall.SIGKILL) // an orderly end takes seconds, and nobody needs one
+		_ = server.Signal(ctx, s.Service, syscall.SIGKILL) // a graceful shutdown takes seconds
 		if err := server.Close(ctx); err != nil {
 			t.Error(err)
 		}
@@ -181,7 +183,7 @@ func (s *Subject) start(t *testing.T) *stack.Stack {
 	return server
 }
 
-// empty takes out what lies in the work queues and in parking.
+// empty drains the work queues and the parking queue.
 func (r *run) empty(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), Patience)
 	defer cancel()
@@ -190,7 +192,7 @@ func (r *run) empty(t *testing.T) {
 	for _, queue := range append(r.plan.WorkQueues(), r.plan.Parking) {
 		depth, err := r.Depth(ctx, queue)
 		if err == nil && depth.Ready > 0 {
-			err = one.takeOut(queue, depth.Ready)
+			err = one.drain(queue, depth.Ready)
 		}
 		if err != nil {
 			t.Errorf("empty queue %s: %v", queue, err)
@@ -198,8 +200,9 @@ func (r *run) empty(t *testing.T) {
 	}
 }
 
-// takeOut acks n messages at once: RabbitMQ has forgotten the last of 300 single acks when their connection closed behind them (ran, 4.3.6).
-func (r *run) takeOut(queue string, n int) error {
+// drain consumes n messages with one multiple ack. RabbitMQ 4.3.6 was seen to lose the last of 300
+// single acks when the connection closed right after them.
+func (r *run) drain(queue string, n int) error {
 	c, err := r.open(queue, n)
 	if err != nil {
 		return err
@@ -213,4 +216,4 @@ func (r *run) takeOut(queue string, n int) error {
 	return errors.Join(c.Ack(last.Tag, true), c.Close(r.ctx))
 }
 
-var errMissing = errors.New("fewer messages came than were ready")
+var errMissing = errors.New("fewer messages were delivered than were ready")

@@ -11,55 +11,55 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-// column is a broker in the table.
+// column is one broker in the support matrix.
 type column struct {
-	broker   string
-	strategy string            // by which a message comes back where the promise asks for no other; "" is topology.TTLTiers
-	cannot   map[string]string // why it does not keep a promise, by the promise's text
+	broker      string
+	strategy    string            // default retry strategy; "" is topology.TTLTiers
+	unsupported map[string]string // reason, by case name
 }
 
-// columns has every broker that there is a driver for.
+// columns lists every broker that has a driver.
 var columns = []column{
 	{broker: "RabbitMQ"},
-	{broker: "JetStream", cannot: map[string]string{
-		"the broker tells what went through a queue": "a server counts no traffic",
+	{broker: "JetStream", unsupported: map[string]string{
+		"Traffic reports queue counters": "the server has no traffic counters",
 	}},
-	{broker: "JetStream, default settings", cannot: map[string]string{
-		"the broker tells what went through a queue": "a server counts no traffic",
-		"a body may have 1 MiB":                      "max_payload is 1 MiB, headers included",
+	{broker: "JetStream, default settings", unsupported: map[string]string{
+		"Traffic reports queue counters": "the server has no traffic counters",
+		"a 1 MiB body round-trips":       "max_payload is 1 MiB, headers included",
 	}},
-	{broker: "Kafka", cannot: map[string]string{
-		"while the work queue is cut off, messages are returned":                             "a publisher names the topic itself, and nothing is in between",
-		"a full queue refuses what is new, and keeps what is old":                            "a topic has no limit, or removes its oldest messages",
-		"what one consumer has no room for goes to another":                                  "a partition has one consumer at a time",
-		"what the broker is to hold back comes after its delay, and holds up no new message": "a broker holds nothing back",
-		"the broker tells what went through a queue":                                         "a server counts no traffic of topics",
+	{broker: "Kafka", unsupported: map[string]string{
+		"messages are returned while the work queue is unbound":   "producers write directly to the topic",
+		"a full queue nacks new messages and keeps old ones":      "a topic is unbounded or drops its oldest messages",
+		"messages beyond one consumer's prefetch go to another":   "a partition has one consumer at a time",
+		"requeued messages are delayed and do not block new ones": "the broker cannot delay messages",
+		"Traffic reports queue counters":                          "the server has no traffic counters for topics",
 	}},
-	{broker: "Kafka, share group", strategy: topology.Requeue, cannot: map[string]string{
-		"what waits in a retry tier is found there, too":                                     atOnce,
-		"while the work queue is cut off, messages are returned":                             "a publisher names the topic itself, and nothing is in between",
-		"a full queue refuses what is new, and keeps what is old":                            "a topic has no limit, or removes its oldest messages",
-		"a copy in a retry tier comes back after its delay":                                  atOnce,
-		"a thousand copies at one instant are a thousand messages":                           atOnce,
-		"messages that wait in a retry tier hold up no new one":                              atOnce,
-		"what the broker is to hold back comes after its delay, and holds up no new message": atOnce,
-		"the versions of an order come one at a time and in order, retries too":              "several consumers at a time have each partition",
-		"the broker tells what went through a queue":                                         "a server counts no traffic of topics",
+	{broker: "Kafka, share group", strategy: topology.Requeue, unsupported: map[string]string{
+		"Read finds messages in a retry tier":                                        noDelay,
+		"messages are returned while the work queue is unbound":                      "producers write directly to the topic",
+		"a full queue nacks new messages and keeps old ones":                         "a topic is unbounded or drops its oldest messages",
+		"a copy in a retry tier returns after its delay":                             noDelay,
+		"1,000 simultaneous copies are each delivered once":                          noDelay,
+		"messages in a retry tier do not block new ones":                             noDelay,
+		"requeued messages are delayed and do not block new ones":                    noDelay,
+		"an order's versions are delivered serially and in order, including retries": "several consumers share each partition",
+		"Traffic reports queue counters":                                             "the server has no traffic counters for topics",
 	}},
-	{broker: "Amazon SQS", cannot: map[string]string{
-		"what waits in a retry tier is found there, too":                          "nobody can read a message before its delay is over, only count it",
-		"while the work queue is cut off, messages are returned":                  "nothing comes between a message and its queue",
-		"a body may have 1 MiB":                                                   "a message has 1 MiB at most, headers included",
-		"a full queue refuses what is new, and keeps what is old":                 "a queue has no limit",
-		"the broker tells what went through a queue":                              "it tells only Amazon's CloudWatch",
-		"a wrong password is refused, and not repeated":                           "ElasticMQ, on which this is tested, lets everybody in",
-		"a kill loses nothing that was confirmed, nor what waits in a retry tier": "ElasticMQ keeps its queues in memory",
-		"what cannot be parked is counted until it is":                            "nothing keeps a message from the parking queue",
+	{broker: "Amazon SQS", unsupported: map[string]string{
+		"Read finds messages in a retry tier":                   "delayed messages can be counted but not read",
+		"messages are returned while the work queue is unbound": "producers write directly to the queue",
+		"a 1 MiB body round-trips":                              "the message limit is 1 MiB, headers included",
+		"a full queue nacks new messages and keeps old ones":    "queues are unbounded",
+		"Traffic reports queue counters":                        "traffic counters are only in CloudWatch",
+		"a wrong password is refused and not echoed":            "ElasticMQ, the test server, accepts any credentials",
+		"confirmed and delayed messages survive a kill":         "ElasticMQ keeps its queues in memory",
+		"Stuck counts messages that cannot be parked":           "the parking queue cannot reject messages",
 	}},
 }
 
-// atOnce is why no retry waits in a share group.
-const atOnce = "the group gives out at once whatever there is"
+// noDelay is why a share group cannot delay retries.
+const noDelay = "a share group delivers every record immediately"
 
 func columnOf(t testing.TB, broker string) column {
 	t.Helper()
@@ -70,42 +70,42 @@ func columnOf(t testing.TB, broker string) column {
 	return columns[i]
 }
 
-// complaint returns what a test says when it fails; "" when it passes.
-func complaint(t testing.TB, test func(testing.TB)) string {
-	e := &excused{TB: t}
+// captureFailures runs a test and returns its failure messages, or "" if it passes.
+func captureFailures(t testing.TB, test func(testing.TB)) string {
+	e := &failureRecorder{TB: t}
 	over := make(chan struct{})
-	go func() { // which the first fatal word ends
+	go func() { // Fatal ends this goroutine only
 		defer close(over)
 		test(e)
 	}()
 	<-over
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return strings.Join(e.said, "; ")
+	return strings.Join(e.failures, "; ")
 }
 
-// excused is a test whose failures are kept, and count for nothing.
-type excused struct {
+// failureRecorder is a testing.TB that records failures instead of failing the test.
+type failureRecorder struct {
 	testing.TB
-	mu   sync.Mutex // guards said
-	said []string
+	mu       sync.Mutex // guards failures
+	failures []string
 }
 
-// Error implements testing.TB, as the others do.
-func (e *excused) Error(args ...any) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.said = append(e.said, fmt.Sprint(args...))
+// Error records a failure.
+func (f *failureRecorder) Error(args ...any) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.failures = append(f.failures, fmt.Sprint(args...))
 }
 
-// Errorf keeps one failure.
-func (e *excused) Errorf(format string, args ...any) { e.Error(fmt.Sprintf(format, args...)) }
+// Errorf records a failure.
+func (f *failureRecorder) Errorf(format string, args ...any) { f.Error(fmt.Sprintf(format, args...)) }
 
-// Fatal keeps one failure and ends the test.
-func (e *excused) Fatal(args ...any) {
-	e.Error(args...)
+// Fatal records a failure and ends the goroutine.
+func (f *failureRecorder) Fatal(args ...any) {
+	f.Error(args...)
 	runtime.Goexit()
 }
 
-// Fatalf does the same.
-func (e *excused) Fatalf(format string, args ...any) { e.Fatal(fmt.Sprintf(format, args...)) }
+// Fatalf records a failure and ends the goroutine.
+func (f *failureRecorder) Fatalf(format string, args ...any) { f.Fatal(fmt.Sprintf(format, args...)) }

@@ -13,149 +13,153 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func bounded(t testing.TB, r *run) {
+func testPrefetch(t testing.TB, r *run) {
 	r.fill(t, r.orders(30)...)
 	c := r.consume(t, r.plan.Work, 10)
-	held := c.take(t, 10)
-	r.ready(t, r.plan.Work, 20)
-	c.idle(t)
+	held := c.receive(t, 10)
+	r.awaitReady(t, r.plan.Work, 20)
+	c.checkIdle(t)
 	c.ack(t, held[9], true)
-	c.ack(t, c.take(t, 10)[9], true)
-	c.ack(t, c.take(t, 10)[9], true)
+	c.ack(t, c.receive(t, 10)[9], true)
+	c.ack(t, c.receive(t, 10)[9], true)
 }
 
-// shared has two consumers, of which the first has room for a part.
-func shared(t testing.TB, r *run) {
+// testCompetingConsumers uses two consumers. The prefetch of the first covers only some of the
+// messages.
+func testCompetingConsumers(t testing.TB, r *run) {
 	r.fill(t, r.orders(30)...)
 	first := r.consume(t, r.plan.Work, 10)
-	held := first.take(t, 10)
+	held := first.receive(t, 10)
 	second := r.consume(t, r.plan.Work, 30)
-	rest := second.take(t, 20)
-	first.idle(t)
+	rest := second.receive(t, 20)
+	first.checkIdle(t)
 	first.ack(t, held[9], true)
 	second.ack(t, rest[19], true)
 }
 
-func acked(t testing.TB, r *run) {
+func testAck(t testing.TB, r *run) {
 	messages := r.orders(6)
 	r.fill(t, messages...)
 	first := r.consume(t, r.plan.Work, 6)
-	held := first.take(t, 6)
+	held := first.receive(t, 6)
 	first.ack(t, held[4], false)
 	first.ack(t, held[2], true)
-	closed(first)
+	closeConsumer(first)
 	second := r.consume(t, r.plan.Work, 6)
-	left := second.take(t, 2)
-	if want := numbers([]*broker.Delivery{held[3], held[5]}); !slices.Equal(numbers(left), want) {
-		t.Errorf("left are %v, want %v", numbers(left), want)
+	left := second.receive(t, 2)
+	if want := sequences([]*broker.Delivery{held[3], held[5]}); !slices.Equal(sequences(left), want) {
+		t.Errorf("remaining messages = %v, want %v", sequences(left), want)
 	}
-	r.ready(t, r.plan.Work, 0)
+	r.awaitReady(t, r.plan.Work, 0)
 	second.ack(t, left[1], true)
 }
 
-func counted(t testing.TB, r *run) {
+func testDeliveryCounts(t testing.TB, r *run) {
 	r.fill(t, r.order())
 	c := r.consume(t, r.plan.Work, 1)
-	for i, giveBack := range []func(tag uint64) error{
+	for i, settle := range []func(tag uint64) error{
 		func(tag uint64) error { return c.Reject(tag, true) },
 		c.Nack,
 		func(uint64) error { return c.NackAll() },
 		func(tag uint64) error { return c.Ack(tag, false) },
 	} {
-		d := c.take(t, 1)[0]
+		d := c.receive(t, 1)[0]
 		if d.Returns() != i || i == 1 && d.DeliveryCount != 1 {
-			t.Errorf("delivery %d says that %d failed and %d were made before", i+1, d.DeliveryCount, d.AcquiredCount)
+			t.Errorf("delivery %d has delivery count %d and acquired count %d", i+1, d.DeliveryCount, d.AcquiredCount)
 		}
-		must.Do(t, giveBack(d.Tag))
+		must.Do(t, settle(d.Tag))
 	}
 }
 
-// comesBack has a consumer that gives back what it has: nobody can wait for the end of its lease here.
-func comesBack(t testing.TB, r *run) {
+// testRequeueOnClose relies on Close to requeue: the lease in this group is too long to wait for.
+func testRequeueOnClose(t testing.TB, r *run) {
 	r.fill(t, r.orders(10)...)
 	first := r.consume(t, r.plan.Work, 10)
-	held := slices.Concat(first.take(t, 5), first.take(t, 5)) // taking more settles none of the others
-	closed(first)
+	held := slices.Concat(first.receive(t, 5), first.receive(t, 5)) // receiving more must not settle earlier deliveries
+	closeConsumer(first)
 	second := r.consume(t, r.plan.Work, 10)
-	again := second.take(t, 10)
-	if !slices.Equal(numbers(again), numbers(held)) {
-		t.Errorf("taken were %v, back came %v", numbers(held), numbers(again))
+	again := second.receive(t, 10)
+	if !slices.Equal(sequences(again), sequences(held)) {
+		t.Errorf("delivered %v, redelivered %v", sequences(held), sequences(again))
 	}
 	second.ack(t, again[9], true)
 }
 
-// outlived has a consumer that can give nothing back. On a busy machine the next one may fall silent, too, and get a message twice.
-func outlived(t testing.TB, r *run) {
+// testRequeueOnAbort aborts the consumer, so it cannot requeue anything itself. On a busy machine
+// the second consumer may lose its lease too, and receive a message twice.
+func testRequeueOnAbort(t testing.TB, r *run) {
 	r.fill(t, r.orders(10)...)
 	first, left := r.consume(t, r.plan.Work, 10), map[int64]bool{}
-	for _, d := range first.take(t, 10) {
+	for _, d := range first.receive(t, 10) {
 		left[d.Headers.Seq] = true
 	}
-	died(first)
+	abortConsumer(first)
 	for second := r.consume(t, r.plan.Work, 10); len(left) > 0; {
-		d := second.take(t, 1)[0]
+		d := second.receive(t, 1)[0]
 		delete(left, d.Headers.Seq)
 		second.ack(t, d, false)
 	}
 }
 
-func stale(t testing.TB, r *run) {
+func testStaleAck(t testing.TB, r *run) {
 	r.fill(t, r.orders(3)...)
 	first := r.consume(t, r.plan.Work, 3)
-	held := first.take(t, 3)
-	closed(first)
+	held := first.receive(t, 3)
+	closeConsumer(first)
 	second := r.consume(t, r.plan.Work, 3)
-	second.take(t, 3)
+	second.receive(t, 3)
 	for _, d := range held {
 		if err := first.Ack(d.Tag, false); !errors.Is(err, broker.ErrClosed) {
-			t.Errorf("an ack on a connection that has ended: %v", err)
+			t.Errorf("Ack on a closed connection = %v, want ErrClosed", err)
 		}
 	}
-	closed(second)
-	r.ready(t, r.plan.Work, 3)
+	closeConsumer(second)
+	r.awaitReady(t, r.plan.Work, 3)
 }
 
-func rejected(t testing.TB, r *run) {
+func testReject(t testing.TB, r *run) {
 	m := r.order()
 	r.fill(t, m)
 	c := r.consume(t, r.plan.Work, 1)
-	must.Do(t, c.Reject(c.take(t, 1)[0].Tag, false))
-	r.isParked(t, m)
+	must.Do(t, c.Reject(c.receive(t, 1)[0].Tag, false))
+	r.checkParked(t, m)
 }
 
-func tooOften(t testing.TB, r *run) {
+func testDeliveryLimit(t testing.TB, r *run) {
 	m := r.order()
 	r.fill(t, m)
 	c := r.consume(t, r.plan.Work, 1)
 	for i := range deliveryLimit + 1 {
-		d := c.take(t, 1)[0]
+		d := c.receive(t, 1)[0]
 		if d.DeliveryCount != i {
-			t.Errorf("delivery %d says that %d failed before", i+1, d.DeliveryCount)
+			t.Errorf("delivery %d has delivery count %d", i+1, d.DeliveryCount)
 		}
 		must.Do(t, c.Reject(d.Tag, true))
 	}
-	r.isParked(t, m)
+	r.checkParked(t, m)
 }
 
-// isParked waits for a message in parking, where it has to be whole, and to say since when.
-func (r *run) isParked(t testing.TB, m *broker.Message) {
+// checkParked waits for a message in the parking queue, and checks its contents and its dead-letter
+// time.
+func (r *run) checkParked(t testing.TB, m *broker.Message) {
 	t.Helper()
-	lot := r.consume(t, r.plan.Parking, 1)
-	d := lot.take(t, 1)[0]
+	parking := r.consume(t, r.plan.Parking, 1)
+	d := parking.receive(t, 1)[0]
 	if d.MessageID != m.MessageID || d.Headers.Seq != m.Headers.Seq || !bytes.Equal(d.Body, m.Body) {
-		t.Errorf("parked was %+v", d)
+		t.Errorf("parked message = %+v", d)
 	}
 	if ago := time.Since(r.DiedAt(d)); ago.Abs() > Patience {
 		t.Errorf("it was parked %v ago", ago)
 	}
-	r.ready(t, r.plan.Work, 0)
-	lot.ack(t, d, false)
+	r.awaitReady(t, r.plan.Work, 0)
+	parking.ack(t, d, false)
 }
 
-// comeAndGo lets three consumers come and go while messages come. At first, every other one dies and has handled nothing.
-func comeAndGo(t testing.TB, r *run) {
+// testConsumerChurn has three consumers join and leave repeatedly while messages arrive. At first,
+// every other one aborts without acking anything.
+func testConsumerChurn(t testing.TB, r *run) {
 	const members, messages = 3, 300
-	c := &crowd{run: r, left: map[int64]bool{}, over: make(chan struct{})}
+	c := &consumerPool{run: r, left: map[int64]bool{}, done: make(chan struct{})}
 	all := r.orders(messages)
 	for _, m := range all {
 		c.left[m.Headers.Seq] = true
@@ -164,9 +168,9 @@ func comeAndGo(t testing.TB, r *run) {
 	defer group.Wait()
 	for i := range members {
 		group.Go(func() {
-			for n := i; !c.isOver(); n++ {
-				if err := c.visit(n < 2*members && n%2 == 0); err != nil {
-					t.Errorf("a consumer that came: %v", err)
+			for n := i; !c.isDone(); n++ {
+				if err := c.consumeOnce(n < 2*members && n%2 == 0); err != nil {
+					t.Errorf("consumer: %v", err)
 					return
 				}
 			}
@@ -175,34 +179,35 @@ func comeAndGo(t testing.TB, r *run) {
 	r.fill(t, all...)
 }
 
-// crowd is consumers that share a queue.
-type crowd struct {
+// consumerPool is a set of consumers that share a queue.
+type consumerPool struct {
 	*run
 	mu   sync.Mutex // guards left
 	left map[int64]bool
-	over chan struct{} // closed when none is left
+	done chan struct{} // closed when left is empty
 }
 
-func (c *crowd) isOver() bool {
+func (c *consumerPool) isDone() bool {
 	select {
-	case <-c.over:
+	case <-c.done:
 		return true
 	default:
 		return false
 	}
 }
 
-// visit takes what comes first, and leaves a part of it.
-func (c *crowd) visit(dies bool) error {
+// consumeOnce opens a consumer, receives one batch and acks all but its last delivery, or at least
+// one.
+func (c *consumerPool) consumeOnce(dies bool) error {
 	visitor, err := c.open(c.plan.Work, 20)
 	if err != nil {
 		return err
 	}
-	defer died(visitor)
+	defer abortConsumer(visitor)
 	var batch []*broker.Delivery
 	select {
 	case batch = <-visitor.Deliveries():
-	case <-c.over:
+	case <-c.done:
 	case <-c.ctx.Done():
 		return context.Cause(c.ctx)
 	}
@@ -216,11 +221,11 @@ func (c *crowd) visit(dies bool) error {
 	if err := visitor.Close(c.ctx); err != nil {
 		return err
 	}
-	c.note(handled)
+	c.record(handled)
 	return nil
 }
 
-func (c *crowd) note(handled []*broker.Delivery) {
+func (c *consumerPool) record(handled []*broker.Delivery) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	before := len(c.left)
@@ -228,57 +233,57 @@ func (c *crowd) note(handled []*broker.Delivery) {
 		delete(c.left, d.Headers.Seq)
 	}
 	if before > 0 && len(c.left) == 0 {
-		close(c.over)
+		close(c.done)
 	}
 }
 
-// kept leaves a delivery alone for longer than a broker would. A busy machine may keep a consumer from saying in time that it lives, so there is more
-// than one try.
-func kept(t testing.TB, r *run) {
+// testLeaseRenewal leaves a delivery unacked for longer than the lease. It retries, because a busy
+// machine may delay the consumer's heartbeat.
+func testLeaseRenewal(t testing.TB, r *run) {
 	first := r.consume(t, r.plan.Work, 1)
-	r.until(t, "a delivery stays with its consumer", func() bool {
+	r.waitFor(t, "a delivery to stay with its consumer", func() bool {
 		r.fill(t, r.order())
-		d := first.take(t, 1)[0]
+		d := first.receive(t, 1)[0]
 		second := r.consume(t, r.plan.Work, 1)
-		defer closed(second)
+		defer closeConsumer(second)
 		broker.Wait(r.ctx, 2*r.subject.Lease)
-		if n := second.more(); n > 0 {
-			for _, other := range second.take(t, n) {
-				second.ack(t, other, false) // so that the next try finds an empty queue
+		if n := second.pending(); n > 0 {
+			for _, other := range second.receive(t, n) {
+				second.ack(t, other, false) // empties the queue for the next attempt
 			}
-			_ = first.Ack(d.Tag, false) // a broker may take it or refuse it
+			_ = first.Ack(d.Tag, false) // the broker may accept or reject it
 			return false
 		}
 		first.ack(t, d, false)
-		return r.ctx.Err() == nil // else nobody has waited
+		return r.ctx.Err() == nil // otherwise the wait was cut short
 	})
 }
 
-// silent stops what a consumer sends, and lets it go on when others have its message.
-func silent(t testing.TB, r *run) {
+// testLeaseExpiry blocks a consumer's writes until another consumer has received its message.
+func testLeaseExpiry(t testing.TB, r *run) {
 	r.fill(t, r.order())
-	others := r.apart(t)
+	others := r.ungated(t)
 	var gate sync.RWMutex
-	r.hosts.through(&gate) // also what a driver dials later
-	defer r.hosts.through(nil)
-	first, d := r.hasty().holder(t)
+	r.hosts.setGate(&gate) // also applies to connections dialled later
+	defer r.hosts.setGate(nil)
+	first, d := r.withShortHeartbeat().consumeOne(t)
 	gate.Lock()
 	open := sync.OnceFunc(gate.Unlock)
 	t.Cleanup(open)
 	second := others.consume(t, r.plan.Work, 1)
-	again := second.take(t, 1)[0]
+	again := second.receive(t, 1)[0]
 	if again.Headers.Seq != d.Headers.Seq {
-		t.Errorf("message %d came, want %d", again.Headers.Seq, d.Headers.Seq)
+		t.Errorf("got message %d, want %d", again.Headers.Seq, d.Headers.Seq)
 	}
 	open()
-	_ = first.Ack(d.Tag, false) // a broker may take it or refuse it
+	_ = first.Ack(d.Tag, false) // the broker may accept or reject it
 	second.ack(t, again, false)
-	closed(second)
-	r.ready(t, r.plan.Work, 0)
+	closeConsumer(second)
+	r.awaitReady(t, r.plan.Work, 0)
 }
 
-// apart returns the run for somebody whose connections go through no gate.
-func (r *run) apart(t testing.TB) *run {
+// ungated returns a copy of the run whose connections bypass the gate.
+func (r *run) ungated(t testing.TB) *run {
 	t.Helper()
 	b := r.subject.Open(t, Options{Lease: r.subject.Lease})
 	t.Cleanup(b.Close)
@@ -287,28 +292,29 @@ func (r *run) apart(t testing.TB) *run {
 	return &one
 }
 
-// holder returns a consumer with the one message that there is. A busy server can be silent for so long that a hasty one ends before.
-func (r *run) holder(t testing.TB) (c *consumer, d *broker.Delivery) {
+// consumeOne returns a consumer that holds the only message. It retries, because a short heartbeat
+// can time out on a busy server.
+func (r *run) consumeOne(t testing.TB) (c *consumer, d *broker.Delivery) {
 	t.Helper()
-	r.until(t, "a consumer has the message", func() bool {
+	r.waitFor(t, "a consumer to receive the message", func() bool {
 		one, err := r.open(r.plan.Work, 1)
 		if err != nil {
 			t.Log(err)
 			return false
 		}
-		t.Cleanup(func() { closed(one) })
+		t.Cleanup(func() { closeConsumer(one) })
 		c, d = one, one.next()
 		return d != nil
 	})
 	return c, d
 }
 
-// inOrder has two consumers on one shard, whichever of them the broker prefers.
-func inOrder(t testing.TB, r *run) {
+// testOrdering uses two consumers on one shard. The broker may pick either.
+func testOrdering(t testing.TB, r *run) {
 	versions := r.orders(5) // of one order
 	r.fill(t, versions...)
 	var queue string
-	r.until(t, "all versions are in one shard", func() bool {
+	r.waitFor(t, "all versions to be in one shard", func() bool {
 		for _, queue = range r.plan.Shards {
 			if depth, err := r.Depth(r.ctx, queue); err == nil && depth.Ready == len(versions) {
 				return true
@@ -318,7 +324,7 @@ func inOrder(t testing.TB, r *run) {
 	})
 	check := func(d *broker.Delivery, version int) *broker.Delivery {
 		if want := versions[version].Headers.Seq; d.Headers.Seq != want {
-			t.Fatalf("message %d came, want %d, version %d", d.Headers.Seq, want, version)
+			t.Fatalf("got message %d, want %d (version %d)", d.Headers.Seq, want, version)
 		}
 		return d
 	}
@@ -329,23 +335,23 @@ func inOrder(t testing.TB, r *run) {
 	has.ack(t, check(d, 0), false)
 	has, other, d := either(t, one, two)
 	check(d, 1)
-	other.idle(t)
-	closed(has)
+	other.checkIdle(t)
+	closeConsumer(has)
 	for version := 1; version < len(versions); version++ {
-		other.ack(t, check(other.take(t, 1)[0], version), false)
+		other.ack(t, check(other.receive(t, 1)[0], version), false)
 	}
 }
 
-// either waits for the one delivery that is out, and returns who has it.
+// either waits for the next delivery and returns the consumer that received it.
 func either(t testing.TB, one, two *consumer) (has, other *consumer, d *broker.Delivery) {
 	t.Helper()
 	select {
 	case batch := <-one.Deliveries():
-		has, other, one.came = one, two, batch
+		has, other, one.buffered = one, two, batch
 	case batch := <-two.Deliveries():
-		has, other, two.came = two, one, batch
+		has, other, two.buffered = two, one, batch
 	case <-one.ctx.Done():
-		t.Fatal("nobody gets a delivery")
+		t.Fatal("neither consumer received a delivery")
 	}
-	return has, other, has.take(t, 1)[0]
+	return has, other, has.receive(t, 1)[0]
 }

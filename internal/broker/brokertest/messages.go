@@ -14,7 +14,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// order returns the next message to the work queue; all are about one order.
+// order returns the next message for the work queue. All messages belong to one order.
 func (r *run) order() *broker.Message {
 	seq := r.next.Add(1)
 	return &broker.Message{
@@ -32,7 +32,7 @@ func (r *run) orders(n int) []*broker.Message {
 	return all
 }
 
-// retries returns copies, as workers make them for their next attempt.
+// retries returns the copies that a worker would publish for the next attempt.
 func (r *run) retries(tier topology.TierQueue, messages ...*broker.Message) []*broker.Message {
 	copies := make([]*broker.Message, len(messages))
 	for i, m := range messages {
@@ -49,7 +49,7 @@ func (r *run) short() topology.TierQueue { return r.plan.Tiers[0].Queues[0] }
 
 func (r *run) long() topology.TierQueue { return r.plan.Tiers[len(r.plan.Tiers)-1].Queues[0] }
 
-// parked returns messages on their way to parking.
+// parked returns messages addressed to the parking queue.
 func (r *run) parked(n int) []*broker.Message {
 	all := r.orders(n)
 	for _, m := range all {
@@ -58,7 +58,7 @@ func (r *run) parked(n int) []*broker.Message {
 	return all
 }
 
-// publisher opens a connection, which ends with the test.
+// publisher opens a publisher, which is aborted when the test ends.
 func (r *run) publisher(t testing.TB, window int, got *Answers) broker.Publisher {
 	t.Helper()
 	p := must.Get(r.Driver(r.heartbeat).OpenPublisher(r.ctx, "test", window, got.Settled, nil))(t)
@@ -69,7 +69,7 @@ func (r *run) publisher(t testing.TB, window int, got *Answers) broker.Publisher
 	return p
 }
 
-// publish returns what came of each message.
+// publish publishes the messages and returns their outcomes.
 func (r *run) publish(t testing.TB, window int, messages ...*broker.Message) []broker.Outcome {
 	t.Helper()
 	var got Answers
@@ -77,36 +77,36 @@ func (r *run) publish(t testing.TB, window int, messages ...*broker.Message) []b
 	for i, m := range messages {
 		must.Do(t, p.Publish(r.ctx, uint64(i), m))
 	}
-	r.until(t, "every publish is answered", func() bool { return got.Count() == len(messages) })
+	r.waitFor(t, "every publish to be settled", func() bool { return got.Count() == len(messages) })
 	got.Check(t, len(messages))
 	if err := p.Close(r.ctx); err != nil {
 		t.Error(err)
 	}
 	outcomes := make([]broker.Outcome, len(messages))
-	for token, all := range got.all { // nothing comes after Close
+	for token, all := range got.all { // no settlement arrives after Close
 		outcomes[token] = all[0].Outcome
 	}
 	return outcomes
 }
 
-// usual is the window where it is of no matter.
-const usual = 500
+// defaultWindow is used where the window size does not matter.
+const defaultWindow = 500
 
-// fill publishes messages that the broker has to take.
+// fill publishes messages and fails the test unless all are confirmed.
 func (r *run) fill(t testing.TB, messages ...*broker.Message) {
 	t.Helper()
-	for i, o := range r.publish(t, usual, messages...) {
+	for i, o := range r.publish(t, defaultWindow, messages...) {
 		if o != broker.Confirmed {
 			t.Fatalf("message %d of %d was %v", i+1, len(messages), o)
 		}
 	}
 }
 
-// consumer gives what has come one by one.
+// consumer returns deliveries one at a time.
 type consumer struct {
 	broker.Consumer
-	ctx  context.Context
-	came []*broker.Delivery // and nobody has asked for yet
+	ctx      context.Context
+	buffered []*broker.Delivery // received and not yet returned by next
 }
 
 func (r *run) open(queue string, prefetch int) (*consumer, error) {
@@ -118,52 +118,53 @@ func (r *run) open(queue string, prefetch int) (*consumer, error) {
 	return &consumer{Consumer: c, ctx: r.ctx}, nil
 }
 
-// consume opens a connection, which ends with the test, and in order: its last acks would be lost otherwise.
+// consume opens a consumer. It is closed gracefully when the test ends, so that its last acks are
+// not lost.
 func (r *run) consume(t testing.TB, queue string, prefetch int) *consumer {
 	t.Helper()
 	c := must.Get(r.open(queue, prefetch))(t)
-	t.Cleanup(func() { closed(c) })
+	t.Cleanup(func() { closeConsumer(c) })
 	return c
 }
 
-// closed ends a consumer in an orderly way.
-func closed(c *consumer) {
+// closeConsumer closes a consumer gracefully.
+func closeConsumer(c *consumer) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.ctx), Patience)
 	defer cancel()
-	_ = c.Close(ctx) // it may have ended in another way before
+	_ = c.Close(ctx) // it may already have ended
 }
 
-// died ends a consumer as the death of its process does.
-func died(c *consumer) {
+// abortConsumer ends a consumer as a process crash would.
+func abortConsumer(c *consumer) {
 	c.Abort()
 	<-c.Done()
 }
 
-// next waits for a delivery; nil when none comes any more.
+// next waits for a delivery. It returns nil if the consumer has ended or the case timed out.
 func (c *consumer) next() *broker.Delivery {
-	for len(c.came) == 0 {
+	for len(c.buffered) == 0 {
 		select {
 		case batch, open := <-c.Deliveries():
 			if !open {
 				return nil
 			}
-			c.came = batch
+			c.buffered = batch
 		case <-c.ctx.Done():
 			return nil
 		}
 	}
-	d := *c.came[0]
-	c.came[0].Recycle() // as a worker does: a driver that still needs it fails
-	c.came = c.came[1:]
+	d := *c.buffered[0]
+	c.buffered[0].Recycle() // as a worker does; exposes a driver that still uses it
+	c.buffered = c.buffered[1:]
 	return &d
 }
 
-func (c *consumer) take(t testing.TB, n int) []*broker.Delivery {
+func (c *consumer) receive(t testing.TB, n int) []*broker.Delivery {
 	t.Helper()
 	all := make([]*broker.Delivery, n)
 	for i := range all {
 		if all[i] = c.next(); all[i] == nil {
-			t.Fatalf("%d of %d deliveries came", i, n)
+			t.Fatalf("got %d of %d deliveries", i, n)
 		}
 	}
 	return all
@@ -174,26 +175,26 @@ func (c *consumer) ack(t testing.TB, d *broker.Delivery, multiple bool) {
 	must.Do(t, c.Ack(d.Tag, multiple))
 }
 
-// more returns how many deliveries there are that nobody has taken.
-func (c *consumer) more() int {
+// pending returns the number of deliveries that have arrived and not been received.
+func (c *consumer) pending() int {
 	select {
 	case batch := <-c.Deliveries():
-		c.came = append(c.came, batch...)
+		c.buffered = append(c.buffered, batch...)
 	default:
 	}
-	return len(c.came)
+	return len(c.buffered)
 }
 
-// idle fails when there are any.
-func (c *consumer) idle(t testing.TB) {
+// checkIdle fails the test if a delivery is pending.
+func (c *consumer) checkIdle(t testing.TB) {
 	t.Helper()
-	if n := c.more(); n > 0 {
-		t.Errorf("it has got %d more", n)
+	if n := c.pending(); n > 0 {
+		t.Errorf("got %d unexpected deliveries", n)
 	}
 }
 
-// numbers returns the sequences of deliveries, sorted.
-func numbers(all []*broker.Delivery) []int64 {
+// sequences returns the sorted sequence numbers of the deliveries.
+func sequences(all []*broker.Delivery) []int64 {
 	found := make([]int64, len(all))
 	for i, d := range all {
 		found[i] = d.Headers.Seq
@@ -202,32 +203,32 @@ func numbers(all []*broker.Delivery) []int64 {
 	return found
 }
 
-// Pauses between looks at the broker grow: most of what is waited for comes soon, and to ask for the rest costs something.
-const shortestPause, longestPause = 5 * time.Millisecond, 100 * time.Millisecond
+// The poll interval grows, since most conditions hold soon and polling loads the broker.
+const minPollInterval, maxPollInterval = 5 * time.Millisecond, 100 * time.Millisecond
 
-// looks goes on until the test is out of time.
-func (r *run) looks(yield func() bool) {
-	for pause := shortestPause; yield() && broker.Wait(r.ctx, pause); {
-		pause = min(pause*5/4, longestPause)
+// polls yields at growing intervals until the case times out.
+func (r *run) polls(yield func() bool) {
+	for pause := minPollInterval; yield() && broker.Wait(r.ctx, pause); {
+		pause = min(pause*5/4, maxPollInterval)
 	}
 }
 
-func (r *run) until(t testing.TB, what string, holds func() bool) {
+func (r *run) waitFor(t testing.TB, what string, holds func() bool) {
 	t.Helper()
-	for range r.looks {
+	for range r.polls {
 		if holds() {
 			return
 		}
 	}
-	t.Fatalf("waited in vain: %s", what)
+	t.Fatalf("timed out waiting for %s", what)
 }
 
-// ready waits until so many messages lie ready in a queue.
-func (r *run) ready(t testing.TB, queue string, want int) {
+// awaitReady waits until a queue has exactly want ready messages.
+func (r *run) awaitReady(t testing.TB, queue string, want int) {
 	t.Helper()
 	var depth admin.Depth
 	var err error
-	for range r.looks {
+	for range r.polls {
 		if depth, err = r.Depth(r.ctx, queue); err == nil && depth.Ready == want {
 			return
 		}

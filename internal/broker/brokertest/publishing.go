@@ -18,33 +18,34 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func found(t testing.TB, r *run) {
+func testRead(t testing.TB, r *run) {
 	work, parked := r.orders(300), r.parked(20)
 	r.fill(t, slices.Concat(work, parked)...)
 	if not := r.NotAudited(); not != nil {
-		t.Errorf("it is said that %v", not)
+		t.Errorf("NotAudited = %v, want nil", not)
 	}
 	for range 2 {
-		lying := r.read(t, len(work))
-		checkStored(t, lying[r.plan.Work], work)
-		checkStored(t, lying[r.plan.Parking], parked)
+		stored := r.read(t, len(work))
+		checkStored(t, stored[r.plan.Work], work)
+		checkStored(t, stored[r.plan.Parking], parked)
 	}
-	r.ready(t, r.plan.Work, len(work))
+	r.awaitReady(t, r.plan.Work, len(work))
 }
 
-// waiting leaves its copies in their tier, which is removed long before they are due.
-func waiting(t testing.TB, r *run) {
+// testReadTier leaves its copies in their tier, which is deleted long before they are due.
+func testReadTier(t testing.TB, r *run) {
 	copies := r.retries(r.long(), r.orders(7)...)
 	r.fill(t, copies...)
 	checkStored(t, r.read(t, 0)[r.long().Queue], copies)
 }
 
-// read returns what lies in the queues. In the work queue there are so many messages.
+// read returns the contents of the queues. work is the expected number of messages in the work
+// queue.
 func (r *run) read(t testing.TB, work int) map[string][]admin.Stored {
 	t.Helper()
 	contents := must.Get(r.Read(r.ctx, r.plan.QueueNames(), func(found map[string][]admin.Stored) bool { return len(found[r.plan.Work]) < work }))(t)
 	if contents.Kept != 0 {
-		t.Errorf("%d messages are said to be where nobody can read them", contents.Kept)
+		t.Errorf("Read reports %d unreadable messages, want 0", contents.Kept)
 	}
 	return contents.Found
 }
@@ -62,32 +63,32 @@ func checkStored(t testing.TB, found []admin.Stored, want []*broker.Message) {
 	}
 }
 
-func homeless(t testing.TB, r *run) {
+func testUnroutable(t testing.TB, r *run) {
 	unbound, unknown := r.order(), r.order()
 	unbound.RoutingKey = "nobody.listens"
 	unknown.Exchange, unknown.RoutingKey = "", "no-such-queue"
-	if got := r.publish(t, usual, unbound, r.order(), unknown); !slices.Equal(got, []broker.Outcome{broker.Returned, broker.Confirmed, broker.Returned}) {
-		t.Errorf("a message without a queue, one with and one to a queue that is not there were %v", got)
+	if got := r.publish(t, defaultWindow, unbound, r.order(), unknown); !slices.Equal(got, []broker.Outcome{broker.Returned, broker.Confirmed, broker.Returned}) {
+		t.Errorf("outcomes for an unbound key, a bound key and a missing queue = %v", got)
 	}
 }
 
-func cutOff(t testing.TB, r *run) {
-	way := r.Unbind(admin.WorkQueues)
-	restore := must.Get(way.Hold(r.ctx))(t)
-	if err := way.Ping(r.ctx); err == nil {
-		t.Error("the way is said to be whole while it is not")
+func testUnbind(t testing.TB, r *run) {
+	unbind := r.Unbind(admin.WorkQueues)
+	restore := must.Get(unbind.Hold(r.ctx))(t)
+	if err := unbind.Ping(r.ctx); err == nil {
+		t.Error("Ping succeeded while the queue was unbound")
 	}
-	if got := r.publish(t, usual, r.order()); got[0] != broker.Returned {
-		t.Errorf("without a way, a message was %v", got[0])
+	if got := r.publish(t, defaultWindow, r.order()); got[0] != broker.Returned {
+		t.Errorf("a message to an unbound queue was %v", got[0])
 	}
 	must.Do(t, restore(r.ctx))
-	if err := way.Ping(r.ctx); err != nil {
-		t.Errorf("after it was put back: %v", err)
+	if err := unbind.Ping(r.ctx); err != nil {
+		t.Errorf("Ping after release: %v", err)
 	}
 	r.fill(t, r.order())
 }
 
-func whole(t testing.TB, r *run) {
+func testRoundTrip(t testing.TB, r *run) {
 	headers := envelope.Headers{
 		Run: r.id, Instance: 3, Seq: r.next.Add(1), ScheduledAt: 1_700_000_000_000_001, SentAt: 1_700_000_000_000_002, Retries: 4,
 		TraceParent: "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01", RedrivenAt: 5, Deadline: 6, RetriedAt: 7, RetryDelay: 8, WaitingSince: 9,
@@ -96,7 +97,7 @@ func whole(t testing.TB, r *run) {
 			SchemaVersion: 2, Producer: "test", WorkerVersion: "v1",
 		},
 	}
-	allSet(t, reflect.ValueOf(headers))
+	checkAllSet(t, reflect.ValueOf(headers))
 	every := make([]byte, 256)
 	for i := range every {
 		every[i] = byte(i)
@@ -106,77 +107,78 @@ func whole(t testing.TB, r *run) {
 		m := r.order()
 		m.CorrelationID, m.Timestamp, m.Expiration, m.Headers, m.Body = "c-1", time.Unix(1_700_000_000, 0), time.Hour, headers, body
 		r.fill(t, m)
-		d := c.take(t, 1)[0]
+		d := c.receive(t, 1)[0]
 		if !bytes.Equal(d.Body, body) {
-			t.Errorf("a body of %d bytes came as one of %d, or with others", len(body), len(d.Body))
+			t.Errorf("published a body of %d bytes, received a different one of %d bytes", len(body), len(d.Body))
 		}
 		got := broker.Message{
 			Exchange: d.Exchange, RoutingKey: d.RoutingKey, MessageID: d.MessageID, CorrelationID: d.CorrelationID, Type: d.Type,
 			ContentType: d.ContentType, Timestamp: d.Timestamp.Local(), Expiration: d.Expiration, Headers: d.Headers,
 		}
 		if m.Body = nil; !reflect.DeepEqual(&got, m) {
-			t.Errorf("published was %+v, and came as %+v", m, got)
+			t.Errorf("published %+v, received %+v", m, got)
 		}
 		c.ack(t, d, false)
 	}
 }
 
-func large(t testing.TB, r *run) {
+func testLargeBody(t testing.TB, r *run) {
 	m := r.order()
 	m.Body = bytes.Repeat([]byte("0123456789abcdef"), 1<<16)
 	r.fill(t, m)
 	c := r.consume(t, r.plan.Work, 1)
-	d := c.take(t, 1)[0]
+	d := c.receive(t, 1)[0]
 	if !bytes.Equal(d.Body, m.Body) {
-		t.Errorf("a body of %d bytes came as one of %d, or with others", len(m.Body), len(d.Body))
+		t.Errorf("published a body of %d bytes, received a different one of %d bytes", len(m.Body), len(d.Body))
 	}
 	c.ack(t, d, false)
 }
 
-// allSet fails for a field that is not tried.
-func allSet(t testing.TB, headers reflect.Value) {
+// checkAllSet fails the test for each field that has its zero value and so would go untested.
+func checkAllSet(t testing.TB, headers reflect.Value) {
 	t.Helper()
 	for i := range headers.NumField() {
 		if headers.Field(i).Kind() == reflect.Struct {
-			allSet(t, headers.Field(i))
+			checkAllSet(t, headers.Field(i))
 		} else if headers.Field(i).IsZero() {
-			t.Errorf("header %s is not tried", headers.Type().Field(i).Name)
+			t.Errorf("header %s is not tested", headers.Type().Field(i).Name)
 		}
 	}
 }
 
-func twins(t testing.TB, r *run) {
+func testDuplicateID(t testing.TB, r *run) {
 	m := r.order()
 	r.fill(t, m, m)
 	c := r.consume(t, r.plan.Work, 2)
-	both := c.take(t, 2)
+	both := c.receive(t, 2)
 	if both[0].Tag == both[1].Tag || both[0].MessageID != m.MessageID || both[1].MessageID != m.MessageID {
-		t.Errorf("came %+v and %+v", both[0], both[1])
+		t.Errorf("received %+v and %+v", both[0], both[1])
 	}
 	c.ack(t, both[1], true)
 }
 
-func verbatim(t testing.TB, r *run) {
+func testVerbatim(t testing.TB, r *run) {
 	m, trace := r.order(), strings.Repeat("e", 2*envelope.MaxErrorRunes)
 	m.Own = &broker.Own{Headers: []broker.Header{{Key: "x-last-error", Value: trace}, {Key: "tenant", Value: "blue"}}}
 	r.fill(t, m)
 	c := r.consume(t, r.plan.Work, 2)
-	d := c.take(t, 1)[0]
+	d := c.receive(t, 1)[0]
 	r.fill(t, &broker.Message{RoutingKey: r.plan.Work, Verbatim: true, Baggage: d.Baggage, Native: d.Native, Body: d.Body, Headers: envelope.Headers{RedrivenAt: 7}})
-	again := c.take(t, 1)[0]
+	again := c.receive(t, 1)[0]
 	if h := again.Headers; again.MessageID != m.MessageID || h.Failure.LastError != trace || h.RedrivenAt != 7 || r.Header(again, "tenant") != "blue" || string(again.Body) != "{}" {
-		t.Errorf("the copy came as %+v", again)
+		t.Errorf("received copy = %+v", again)
 	}
 	c.ack(t, again, true)
 }
 
-// settledOnce ends connections amid their publishes. What was in flight then may reach the queue later, so no other test follows on it.
-func settledOnce(t testing.TB, r *run) {
+// testSettledOnce aborts connections while they publish. In-flight messages may reach the queue
+// later, so it must be the last case of its group.
+func testSettledOnce(t testing.TB, r *run) {
 	const connections, enough = 5, 100
 	confirmed, published := 0, 0
 	for range connections {
 		var got Answers
-		p := r.publisher(t, usual, &got)
+		p := r.publisher(t, defaultWindow, &got)
 		ending := make(chan struct{})
 		go func() {
 			defer close(ending)
@@ -194,25 +196,25 @@ func settledOnce(t testing.TB, r *run) {
 		got.Check(t, sent)
 		taken, unknown := len(got.Of(broker.Confirmed)), len(got.Of(broker.Unknown))
 		if taken+unknown != sent || taken < enough {
-			t.Errorf("of %d publishes %d were confirmed and %d unknown, want no other answer", sent, taken, unknown)
+			t.Errorf("of %d publishes %d were confirmed and %d unknown, want no other outcome", sent, taken, unknown)
 		}
 		confirmed, published = confirmed+taken, published+sent
 	}
-	lying := 0
-	r.until(t, "what was confirmed is ready", func() bool {
+	ready := 0
+	r.waitFor(t, "the confirmed messages to be ready", func() bool {
 		depth, err := r.Depth(r.ctx, r.plan.Work)
-		lying = depth.Ready
-		return err == nil && lying >= confirmed
+		ready = depth.Ready
+		return err == nil && ready >= confirmed
 	})
-	if lying > published {
-		t.Errorf("%d messages are ready, and %d were published", lying, published)
+	if ready > published {
+		t.Errorf("%d messages are ready, and %d were published", ready, published)
 	}
 }
 
-func full(t testing.TB, r *run) {
+func testFullQueue(t testing.TB, r *run) {
 	messages := r.orders(6 * maxLength)
 	var old []int64
-	for i, o := range r.publish(t, 1, messages...) { // one at a time, so that the limit is seen
+	for i, o := range r.publish(t, 1, messages...) { // one at a time, so that the limit takes effect
 		switch o {
 		case broker.Confirmed:
 			old = append(old, messages[i].Headers.Seq)
@@ -222,21 +224,21 @@ func full(t testing.TB, r *run) {
 		}
 	}
 	if len(old) < maxLength || len(old) == len(messages) {
-		t.Errorf("a queue for %d has taken %d of %d messages", maxLength, len(old), len(messages))
+		t.Errorf("a queue with max length %d accepted %d of %d messages", maxLength, len(old), len(messages))
 	}
-	if got := numbers(r.consume(t, r.plan.Work, len(messages)).take(t, len(old))); !slices.Equal(got, old) {
-		t.Errorf("it holds %v, and has taken %v", got, old)
+	if got := sequences(r.consume(t, r.plan.Work, len(messages)).receive(t, len(old))); !slices.Equal(got, old) {
+		t.Errorf("the queue holds %v, want the confirmed messages %v", got, old)
 	}
 }
 
-// dialled notes to which hosts messages go.
-type dialled struct {
+// recordingDialer records the hosts that carry messages.
+type recordingDialer struct {
 	mu    sync.Mutex // guards all below
 	hosts []string
-	gate  *sync.RWMutex // that writes go through, of connections from now on; nil for none
+	gate  *sync.RWMutex // gates the writes of new connections; may be nil
 }
 
-func (d *dialled) dial(ctx context.Context, network, address string) (net.Conn, error) {
+func (d *recordingDialer) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil, err
@@ -252,14 +254,14 @@ func (d *dialled) dial(ctx context.Context, network, address string) (net.Conn, 
 	return gated{conn, gate}, nil
 }
 
-// through sets the gate of the next connections.
-func (d *dialled) through(gate *sync.RWMutex) {
+// setGate sets the gate for new connections.
+func (d *recordingDialer) setGate(gate *sync.RWMutex) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.gate = gate
 }
 
-// gated is a connection that falls silent while its gate is locked.
+// gated is a connection whose writes block while its gate is locked.
 type gated struct {
 	net.Conn
 	gate *sync.RWMutex
@@ -272,16 +274,16 @@ func (g gated) Write(p []byte) (int, error) {
 	return g.Conn.Write(p)
 }
 
-func namedHosts(t testing.TB, r *run) {
+func testHosts(t testing.TB, r *run) {
 	named, _ := r.broker.Hosts()
 	r.hosts.mu.Lock()
 	defer r.hosts.mu.Unlock()
 	for _, host := range r.hosts.hosts {
 		if !slices.Contains(named, host) {
-			t.Errorf("%s was dialled, and only %v were named", host, named)
+			t.Errorf("dialled %s, but Hosts lists only %v", host, named)
 		}
 	}
 	if len(r.hosts.hosts) == 0 {
-		t.Error("nobody has seen a connection")
+		t.Error("no connection was dialled")
 	}
 }

@@ -14,88 +14,89 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-// scoped has what drivers promise beside the table whose broker does less than RabbitMQ: they park messages themselves, and a run is names that begin with
-// its scope.
-var scoped = []promise{
-	{"what cannot be parked is counted until it is", unparked},
-	{"a run is left over when nobody does anything with it", leftOver},
+// scoped lists the additional cases for drivers that emulate RabbitMQ features: they park messages
+// themselves, and isolate a run by a name prefix.
+var scoped = []testCase{
+	{"Stuck counts messages that cannot be parked", testStuck},
+	{"an idle run is a leftover", testLeftovers},
 }
 
-// RunScoped tests these. The broker is that of a column in the table.
+// RunScoped runs the cases for prefix-scoped drivers. column is the broker's name in columns.go.
 func RunScoped(t *testing.T, column string, open func(t testing.TB, o Options) admin.Broker) {
 	b := open(t, Options{})
 	t.Cleanup(b.Close)
 	c := columnOf(t, column)
 	for _, p := range scoped {
-		t.Run(p.text, func(t *testing.T) {
+		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()
-			site, plan := Provision(t, b, func(s *topology.Settings) { s.Strategy = c.strategy })
-			r := &run{Site: site, broker: b, plan: plan, id: strings.TrimPrefix(site.Scope(), admin.ScopePrefix), next: &atomic.Int64{}}
-			if why := c.cannot[p.text]; why != "" {
-				r.excuse(t, p, why)
+			ns, plan := Provision(t, b, func(s *topology.Settings) { s.Strategy = c.strategy })
+			r := &run{Site: ns, broker: b, plan: plan, id: strings.TrimPrefix(ns.Scope(), admin.ScopePrefix), next: &atomic.Int64{}}
+			if why := c.unsupported[p.name]; why != "" {
+				r.expectFailure(t, p, why)
 				return
 			}
-			p.test(t, r.within(t, Patience))
+			p.test(t, r.withTimeout(t, Patience))
 		})
 	}
 }
 
-// Provision makes a run with the usual settings, as change (nil for none) leaves them. It is removed when the test ends.
+// Provision creates a run with the default settings, modified by change if it is not nil. The run
+// is removed when the test ends.
 func Provision(t testing.TB, b admin.Broker, change func(*topology.Settings)) (admin.Site, *topology.Plan) {
 	t.Helper()
-	plan, err := b.Plan("", (&stage{change: change}).settings(""))
+	plan, err := b.Plan("", (&caseGroup{change: change}).settings(""))
 	if err != nil {
 		t.Fatal(err)
 	}
-	site, err := b.Provision(t.Context(), "test-"+strings.ToLower(rand.Text()), plan)
+	ns, err := b.Provision(t.Context(), "test-"+strings.ToLower(rand.Text()), plan)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if err := site.Remove(context.WithoutCancel(t.Context())); err != nil {
+		if err := ns.Remove(context.WithoutCancel(t.Context())); err != nil {
 			t.Error(err)
 		}
 	})
-	return site, plan
+	return ns, plan
 }
 
-// unparked has a message that comes again, and is counted once.
-func unparked(t testing.TB, r *run) {
+// testStuck checks that a redelivered message is counted only once.
+func testStuck(t testing.TB, r *run) {
 	r.fill(t, r.order())
 	c := r.consume(t, r.plan.Work, 1)
 	reject := func(stuck int64) {
 		t.Helper()
-		if err := c.Reject(c.take(t, 1)[0].Tag, false); err != nil {
+		if err := c.Reject(c.receive(t, 1)[0].Tag, false); err != nil {
 			t.Fatal(err)
 		}
-		r.until(t, "the parking queue has answered", func() bool {
+		r.waitFor(t, "the parking queue to accept or reject the message", func() bool {
 			depth, err := r.Depth(r.ctx, r.plan.Parking)
 			return err == nil && r.Stuck(r.ctx) == stuck && depth.Ready == int(1-stuck)
 		})
 	}
-	way := r.Unbind(admin.Parking)
-	release, err := way.Hold(r.ctx)
+	unbind := r.Unbind(admin.Parking)
+	release, err := unbind.Hold(r.ctx)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if way.Ping(r.ctx) == nil {
-		t.Error("the way to a parking queue that takes nothing is said to be whole")
+	if unbind.Ping(r.ctx) == nil {
+		t.Error("Ping succeeded while the parking queue was unbound")
 	}
 	reject(1)
 	reject(1)
-	if err := errors.Join(release(r.ctx), way.Ping(r.ctx)); err != nil {
+	if err := errors.Join(release(r.ctx), unbind.Ping(r.ctx)); err != nil {
 		t.Fatal(err)
 	}
 	reject(0)
 }
 
-// idler is a broker in its own tests, whose Leftovers are the runs with which nobody has done anything for a minute. Idle has another time in its place,
-// so that nobody has to wait.
+// idler is implemented by a driver's tests. Leftovers returns runs that have been idle for a
+// minute; Idle takes the cutoff time instead, so that tests need not wait.
 type idler interface {
 	Idle(ctx context.Context, old func(runID string) bool, since time.Time) ([]admin.Leftover, error)
 }
 
-func leftOver(t testing.TB, r *run) {
+func testLeftovers(t testing.TB, r *run) {
 	left := func(since time.Time, old bool) bool {
 		t.Helper()
 		found, err := r.broker.(idler).Idle(r.ctx, func(runID string) bool { return old && runID == r.id }, since)
@@ -106,32 +107,33 @@ func leftOver(t testing.TB, r *run) {
 	}
 	before, after := time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
 	if left(before, true) || !left(after, true) || left(after, false) {
-		t.Errorf("a new run is left over: %v; an idle one: %v; one that is no old run: %v", left(before, true), left(after, true), left(after, false))
+		t.Errorf("leftover: new run %v, idle run %v, recently started run %v; want false, true, false", left(before, true), left(after, true), left(after, false))
 	}
 	now := time.Now()
 	r.consume(t, r.plan.Work, 1)
-	r.until(t, "a run with a consumer is not left over", func() bool { return !left(now, true) })
+	r.waitFor(t, "a run with a consumer to stop being a leftover", func() bool { return !left(now, true) })
 }
 
-// Refusal is a setting that a broker cannot have, and a part of the advice that it gives.
+// Refusal is a setting that a broker does not support, and a substring of the advice in its error.
 type Refusal struct {
 	Change func(*topology.Settings)
 	Advice string
 }
 
-// Refusals has settings that a broker cannot have: those that are RabbitMQ's alone, and more. It needs no server.
+// Refusals checks that a broker rejects the RabbitMQ-only settings and those in more. It needs no
+// server.
 func Refusals(t *testing.T, b admin.Broker, product string, more map[string]Refusal) {
 	all := map[string]Refusal{
-		"another subscriber":         {func(s *topology.Settings) { s.Subscriber = true }, "leave it out"},
-		"one queue for all delays":   {func(s *topology.Settings) { s.Strategy = topology.MessageTTL }, "use ttl-tiers"},
-		"a way back by the exchange": {func(s *topology.Settings) { s.ReturnVia = topology.ViaExchange }, "use queue"},
-		"a limit that leads to retry": {func(s *topology.Settings) {
+		"subscriber":          {func(s *topology.Settings) { s.Subscriber = true }, "remove the setting"},
+		"per-message TTL":     {func(s *topology.Settings) { s.Strategy = topology.MessageTTL }, "use ttl-tiers"},
+		"return via exchange": {func(s *topology.Settings) { s.ReturnVia = topology.ViaExchange }, "use queue"},
+		"delivery limit to retry": {func(s *topology.Settings) {
 			s.DeliveryLimit, s.DeliveryLimitTo, s.LosingCycle = deliveryLimit, topology.ToRetry, true
 		}, "use parking"},
 	}
 	maps.Copy(all, more)
 	for name, row := range all {
-		s := (&stage{change: row.Change}).settings("")
+		s := (&caseGroup{change: row.Change}).settings("")
 		plan, err := topology.Build(s)
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
@@ -144,7 +146,7 @@ func Refusals(t *testing.T, b admin.Broker, product string, more map[string]Refu
 			}
 		}
 	}
-	plan, err := b.Plan("", (&stage{}).settings(""))
+	plan, err := b.Plan("", (&caseGroup{}).settings(""))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -153,7 +155,8 @@ func Refusals(t *testing.T, b admin.Broker, product string, more map[string]Refu
 	}
 }
 
-// Addresses has texts that are addresses, with the host of each, or that are refused, with "". No error shows what may be a secret.
+// Addresses checks URI parsing. hosts maps each URI to its host, or to "" if it must be rejected.
+// No error may contain the password.
 func Addresses(t *testing.T, scheme string, refusal error, open func(uri string) (admin.Broker, error), hosts map[string]string) {
 	for _, text := range []string{
 		"amqp://user:secret@localhost", scheme + "://user:sec/ret@host", scheme + "://user:secret@host/path", scheme + "://", "user:secret@host",
@@ -171,7 +174,7 @@ func Addresses(t *testing.T, scheme string, refusal error, open func(uri string)
 		if err != nil {
 			t.Errorf("%s: %v", uri, err)
 		} else if got, _ := b.Hosts(); got[0] != host {
-			t.Errorf("%s leads to %v, want %s", uri, got, host)
+			t.Errorf("%s: hosts = %v, want %s", uri, got, host)
 		}
 	}
 }

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// Server returns the address of a shared broker other than RabbitMQ, from a variable such as SPILLWAY_TEST_KAFKA. With -short it skips the test.
-// Otherwise a missing server fails it.
+// Server returns the address of a shared broker other than RabbitMQ, from a variable such as
+// SPILLWAY_TEST_KAFKA. With -short it skips the test. Otherwise a missing server fails it.
 func Server(tb testing.TB, variable string) string {
 	tb.Helper()
 	if testing.Short() {

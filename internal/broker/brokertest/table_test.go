@@ -9,24 +9,24 @@ import (
 	"spillway/internal/testutil/golden"
 )
 
-func TestTheTableIsTheCommittedOne(t *testing.T) {
+func TestSupportMatrix_matchesGolden(t *testing.T) {
 	t.Parallel()
 	golden.Equal(t, "table.md", table())
 }
 
-// table shows in Markdown which broker keeps which promise.
+// table renders the support matrix as Markdown.
 func table() string {
 	var b strings.Builder
-	b.WriteString("| promise |")
+	b.WriteString("| case |")
 	for _, c := range columns {
 		fmt.Fprintf(&b, " %s |", c.broker)
 	}
 	b.WriteString("\n|---|" + strings.Repeat("---|", len(columns)) + "\n")
-	for _, text := range texts() {
+	for _, text := range caseNames() {
 		fmt.Fprintf(&b, "| %s |", text)
 		for _, c := range columns {
 			answer := "yes"
-			if why := c.cannot[text]; why != "" {
+			if why := c.unsupported[text]; why != "" {
 				answer = "no: " + why
 			}
 			fmt.Fprintf(&b, " %s |", answer)
@@ -36,47 +36,47 @@ func table() string {
 	return b.String()
 }
 
-func texts() (all []string) {
-	for _, s := range stages {
-		for _, p := range s.promises {
-			all = append(all, p.text)
+func caseNames() (all []string) {
+	for _, s := range groups {
+		for _, p := range s.cases {
+			all = append(all, p.name)
 		}
 	}
 	return all
 }
 
-func TestEveryReasonIsForOnePromise(t *testing.T) {
+func TestColumns_nameExistingCases(t *testing.T) {
 	t.Parallel()
-	all := texts()
+	all := caseNames()
 	for _, p := range scoped {
-		all = append(all, p.text)
+		all = append(all, p.name)
 	}
 	for _, c := range columns {
-		for text, why := range c.cannot {
+		for text, why := range c.unsupported {
 			if !slices.Contains(all, text) || why == "" {
-				t.Errorf("%s: there is no promise %q, or no reason not to keep it", c.broker, text)
+				t.Errorf("%s: case %q does not exist, or its reason is empty", c.broker, text)
 			}
 		}
 	}
 	slices.Sort(all)
 	if n := len(slices.Compact(slices.Clone(all))); n != len(all) {
-		t.Errorf("%d promises have %d texts", len(all), n)
+		t.Errorf("%d cases have %d distinct names", len(all), n)
 	}
 }
 
-func TestOnlyAFailureExcuses(t *testing.T) {
+func TestCaptureFailures(t *testing.T) {
 	t.Parallel()
 	end := func(t testing.TB) { t.Fatalf("no %s", "more") }
 	for name, row := range map[string]struct {
 		test func(testing.TB)
 		want string
 	}{
-		"what passes":                      {func(testing.TB) {}, ""},
-		"what fails and goes on":           {func(t testing.TB) { t.Error("one"); t.Errorf("%d", 2) }, "one; 2"},
-		"what ends with its first failure": {func(t testing.TB) { end(t); t.Error("after it") }, "no more"},
+		"pass":        {func(testing.TB) {}, ""},
+		"errors":      {func(t testing.TB) { t.Error("one"); t.Errorf("%d", 2) }, "one; 2"},
+		"fatal error": {func(t testing.TB) { end(t); t.Error("after it") }, "no more"},
 	} {
-		if got := complaint(t, row.test); got != row.want {
-			t.Errorf("%s says %q, want %q", name, got, row.want)
+		if got := captureFailures(t, row.test); got != row.want {
+			t.Errorf("%s: got %q, want %q", name, got, row.want)
 		}
 	}
 }

@@ -12,11 +12,12 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// hold brings the server into trouble until release, or until the test ends. What a busy machine has not done in time is undone, and tried again.
-func (r *run) hold(t testing.TB, d stack.Disruption) (release func()) {
+// disrupt injects a server fault that lasts until release is called or the test ends. An injection
+// that times out on a busy machine is rolled back and retried.
+func (r *run) disrupt(t testing.TB, d stack.Disruption) (release func()) {
 	t.Helper()
 	var end stack.Release
-	r.until(t, "the server is "+string(d), func() bool {
+	r.waitFor(t, "the server is "+string(d), func() bool {
 		var err error
 		if end, err = r.server.Hold(r.ctx, r.subject.Service, d); err != nil {
 			t.Log(err)
@@ -25,45 +26,45 @@ func (r *run) hold(t testing.TB, d stack.Disruption) (release func()) {
 	})
 	release = sync.OnceFunc(func() {
 		if err := end(context.WithoutCancel(r.ctx)); err != nil {
-			t.Errorf("end of trouble: %v", err)
+			t.Errorf("release the fault: %v", err)
 		}
 	})
 	t.Cleanup(release)
 	return release
 }
 
-// hanging fills a window that no answer empties.
-func hanging(t testing.TB, r *run) {
+// testWindowFull fills the window while the server sends no confirms.
+func testWindowFull(t testing.TB, r *run) {
 	const window = 2
 	var got Answers
 	p := r.publisher(t, window, &got)
-	release := r.hold(t, stack.Frozen)
+	release := r.disrupt(t, stack.Frozen)
 	r.send(t, p, window)
 	ended := make(chan error, 1)
 	go func() { ended <- p.Publish(r.ctx, window, r.order()) }()
 	broker.Wait(r.ctx, 100*time.Millisecond)
 	select {
 	case err := <-ended:
-		t.Fatalf("with a window of %d one more was sent (%v)", window, err)
+		t.Fatalf("Publish returned although the window of %d was full (%v)", window, err)
 	default:
 	}
 	p.Abort()
-	soon, cancel := context.WithTimeout(r.ctx, time.Minute) // the silence of the server would end it later
+	soon, cancel := context.WithTimeout(r.ctx, time.Minute) // shorter than the heartbeat timeout
 	defer cancel()
 	select {
 	case err := <-ended:
 		if !errors.Is(err, broker.ErrClosed) {
-			t.Errorf("an abort has ended it with %v", err)
+			t.Errorf("Publish returned %v after Abort, want ErrClosed", err)
 		}
 	case <-soon.Done():
-		t.Fatal("an abort has not ended it")
+		t.Fatal("Abort did not unblock Publish")
 	}
 	<-p.Done()
 	got.Check(t, window)
 	release()
 }
 
-// send publishes messages that nobody answers yet; their tokens count from 0.
+// send publishes n messages without waiting for confirms. Their tokens count from 0.
 func (r *run) send(t testing.TB, p broker.Publisher, n int) {
 	t.Helper()
 	for token := range n {
@@ -71,38 +72,39 @@ func (r *run) send(t testing.TB, p broker.Publisher, n int) {
 	}
 }
 
-// shortestHeartbeat is what every driver takes.
+// shortestHeartbeat is the smallest heartbeat that every driver accepts.
 const shortestHeartbeat = 2 * time.Second
 
-// hasty returns the run for connections that end after seconds of silence, on a busy machine also by chance.
-func (r *run) hasty() *run {
+// withShortHeartbeat returns a run whose connections time out within seconds. On a busy machine
+// they may do so spuriously.
+func (r *run) withShortHeartbeat() *run {
 	one := *r
 	one.heartbeat = shortestHeartbeat
 	return &one
 }
 
-func frozen(t testing.TB, r *run) {
-	r.until(t, "a connection to a frozen server takes messages", func() bool { return r.hasty().sendToFrozen(t) > 0 })
+func testFrozenServer(t testing.TB, r *run) {
+	r.waitFor(t, "a publish to a frozen server to be sent", func() bool { return r.withShortHeartbeat().sendToFrozen(t) > 0 })
 	r.fill(t, r.order())
 }
 
 // sendToFrozen returns how many messages were sent before the connection ended, at most three.
 func (r *run) sendToFrozen(t testing.TB) (sent int) {
 	var got Answers
-	p, err := r.Driver(r.heartbeat).OpenPublisher(r.ctx, "test", usual, got.Settled, nil)
+	p, err := r.Driver(r.heartbeat).OpenPublisher(r.ctx, "test", defaultWindow, got.Settled, nil)
 	if err != nil {
 		t.Log(err)
 		return 0
 	}
 	t.Cleanup(p.Abort)
-	defer r.hold(t, stack.Frozen)()
+	defer r.disrupt(t, stack.Frozen)()
 	for sent < 3 && p.Publish(r.ctx, uint64(sent), r.order()) == nil {
 		sent++
 	}
 	select {
 	case <-p.Done():
 	case <-r.ctx.Done():
-		t.Fatal("the connection to a frozen server has not ended")
+		t.Fatal("the connection to a frozen server did not time out")
 	}
 	got.Check(t, sent)
 	if unknown := got.Of(broker.Unknown); len(unknown) != sent || !errors.Is(p.Err(), broker.ErrClosed) {
@@ -111,11 +113,11 @@ func (r *run) sendToFrozen(t testing.TB) (sent int) {
 	return sent
 }
 
-func killed(t testing.TB, r *run) {
+func testKilledServer(t testing.TB, r *run) {
 	if flush := r.subject.Flush; flush != nil {
 		must.Do(t, flush(r.ctx, r.server))
 	}
-	waits := map[int64]bool{} // of what must come back, whether it has a delay
+	delayed := map[int64]bool{} // by expected sequence number: whether the message is delayed
 	var copies []*broker.Message
 	if len(r.plan.TierQueues()) > 0 {
 		copies = r.retries(r.short(), r.orders(50)...)
@@ -123,37 +125,37 @@ func killed(t testing.TB, r *run) {
 	since := time.Now()
 	r.fill(t, copies...)
 	for _, m := range copies {
-		waits[m.Headers.Seq] = true
+		delayed[m.Headers.Seq] = true
 	}
 	for _, confirmed := range r.killUnderLoad(t) {
-		waits[int64(confirmed.Token)] = false
+		delayed[int64(confirmed.Token)] = false
 	}
 	var c *consumer
-	r.until(t, "the work queue is back", func() (back bool) {
+	r.waitFor(t, "the work queue to be available again", func() (back bool) {
 		var err error
-		c, err = r.open(r.plan.Work, usual)
+		c, err = r.open(r.plan.Work, defaultWindow)
 		return err == nil
 	})
-	defer closed(c)
-	for len(waits) > 0 {
+	defer closeConsumer(c)
+	for len(delayed) > 0 {
 		d := c.next()
 		if d == nil {
-			t.Fatalf("%d messages were confirmed and have not come: %v", len(waits), c.Err())
+			t.Fatalf("%d confirmed messages were not delivered: %v", len(delayed), c.Err())
 		}
-		if took := waited(d, since); waits[d.Headers.Seq] && took < r.short().Delay {
-			t.Errorf("message %d came after %v, want at least %v", d.Headers.Seq, took, r.short().Delay)
+		if took := waited(d, since); delayed[d.Headers.Seq] && took < r.short().Delay {
+			t.Errorf("message %d arrived after %v, want at least %v", d.Headers.Seq, took, r.short().Delay)
 		}
-		delete(waits, d.Headers.Seq)
+		delete(delayed, d.Headers.Seq)
 		c.ack(t, d, false)
 	}
 }
 
-// killUnderLoad ends the server amid publishes and brings it back. It returns the answers that confirm a message, whose token is its
-// sequence.
+// killUnderLoad kills the server while publishing and restarts it. It returns the confirmed
+// settlements, whose tokens are the sequence numbers.
 func (r *run) killUnderLoad(t testing.TB) (confirmed []broker.Settlement) {
 	const enough = 200
 	var got Answers
-	p, sent := r.publisher(t, usual, &got), make(chan int, 1)
+	p, sent := r.publisher(t, defaultWindow, &got), make(chan int, 1)
 	go func() {
 		n := 0
 		for m := r.order(); p.Publish(r.ctx, uint64(m.Headers.Seq), m) == nil; m = r.order() {
@@ -164,7 +166,7 @@ func (r *run) killUnderLoad(t testing.TB) (confirmed []broker.Settlement) {
 	for got.Count() < enough && broker.Wait(r.ctx, time.Millisecond) {
 		continue
 	}
-	restart := r.hold(t, stack.Killed)
+	restart := r.disrupt(t, stack.Killed)
 	published := <-sent
 	<-p.Done()
 	got.Check(t, published)

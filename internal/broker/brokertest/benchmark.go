@@ -10,7 +10,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// Publish measures how fast a driver publishes 512-byte messages to an exchange through a window of 256. It waits for every outcome.
+// Publish measures how fast a driver publishes 512-byte messages to an exchange through a window of
+// 256. It waits for every outcome.
 func Publish(b *testing.B, driver broker.Driver, exchange string) {
 	b.Helper()
 	slots := make(chan struct{}, 256)
@@ -42,7 +43,7 @@ func Publish(b *testing.B, driver broker.Driver, exchange string) {
 	must.Do(b, p.Close(b.Context()))
 }
 
-// ProcessorTime returns what this process has taken so far.
+// CPUTime returns the user and system CPU time of this process.
 func ProcessorTime(b *testing.B) time.Duration {
 	b.Helper()
 	var used syscall.Rusage

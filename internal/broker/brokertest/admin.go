@@ -12,38 +12,38 @@ import (
 	"spillway/internal/testutil/porttest"
 )
 
-func depths(t testing.TB, r *run) {
+func testDepth(t testing.TB, r *run) {
 	c := r.consume(t, r.plan.Work, 4)
 	var depth admin.Depth
-	r.until(t, "the queue has a consumer", func() bool {
+	r.waitFor(t, "the queue to have a consumer", func() bool {
 		depth, _ = r.Depth(r.ctx, r.plan.Work)
 		return depth == (admin.Depth{Consumers: 1})
 	})
 	r.fill(t, r.orders(10)...)
 	r.fill(t, r.parked(2)...)
-	c.ack(t, c.take(t, 4)[0], false)
-	c.take(t, 1)
-	r.ready(t, r.plan.Work, 5)
-	r.ready(t, r.plan.Parking, 2)
-	closed(c)
-	r.ready(t, r.plan.Work, 9)
+	c.ack(t, c.receive(t, 4)[0], false)
+	c.receive(t, 1)
+	r.awaitReady(t, r.plan.Work, 5)
+	r.awaitReady(t, r.plan.Parking, 2)
+	closeConsumer(c)
+	r.awaitReady(t, r.plan.Work, 9)
 }
 
-// traffic is the first on its topology: what the broker counts begins with that.
-// It keeps its publisher open: RabbitMQ may collect the counters of a closed channel as garbage before its statistics have read them
-// (rabbit_core_metrics_gc).
-func traffic(t testing.TB, r *run) {
-	p := r.publisher(t, usual, &Answers{})
+// testTraffic must be the first case of its group, since the counters start with the queue. It
+// keeps its publisher open: RabbitMQ may garbage-collect the counters of a closed channel before
+// its statistics have read them (rabbit_core_metrics_gc).
+func testTraffic(t testing.TB, r *run) {
+	p := r.publisher(t, defaultWindow, &Answers{})
 	for i, m := range r.orders(8) {
 		must.Do(t, p.Publish(r.ctx, uint64(i), m))
 	}
-	r.ready(t, r.plan.Work, 8)
+	r.awaitReady(t, r.plan.Work, 8)
 	c := r.consume(t, r.plan.Work, 4)
-	c.ack(t, c.take(t, 4)[3], true)
-	held := c.take(t, 4)
+	c.ack(t, c.receive(t, 4)[3], true)
+	held := c.receive(t, 4)
 	want := admin.Traffic{Published: 8, Delivered: 8, Acked: 4, Unacked: 4}
 	var got admin.Traffic
-	for range r.looks {
+	for range r.polls {
 		var err error
 		if got, err = r.Traffic(r.ctx, r.plan.Work); err != nil {
 			t.Fatal(err)
@@ -53,10 +53,10 @@ func traffic(t testing.TB, r *run) {
 			return
 		}
 	}
-	t.Fatalf("the broker tells of %+v, want %+v", got, want)
+	t.Fatalf("Traffic = %+v, want %+v", got, want)
 }
 
-func fit(t testing.TB, r *run) {
+func testCheck(t testing.TB, r *run) {
 	checks := r.broker.Check(r.ctx)
 	for _, c := range checks {
 		if !c.OK && !c.Optional || c.Detail == "" {
@@ -64,19 +64,19 @@ func fit(t testing.TB, r *run) {
 		}
 	}
 	if len(checks) == 0 {
-		t.Error("nothing was looked at")
+		t.Error("Check returned no checks")
 	}
 }
 
-func occupied(t testing.TB, r *run) {
+func testDuplicateRunID(t testing.TB, r *run) {
 	r.fill(t, r.order())
 	if _, err := r.broker.Provision(r.ctx, r.id, r.plan); err == nil || !strings.Contains(err.Error(), "choose another run id") {
-		t.Errorf("a second run under the same id: %v, want a refusal that says what helps", err)
+		t.Errorf("Provision with a duplicate run id: %v, want an error with a remedy", err)
 	}
-	r.ready(t, r.plan.Work, 1)
+	r.awaitReady(t, r.plan.Work, 1)
 }
 
-func absent(t testing.TB, r *run) {
+func testUnreachable(t testing.TB, r *run) {
 	at := "u:secret@" + porttest.Closed(t)
 	b := r.subject.Open(t, Options{Server: &stack.Addresses{AMQP: "amqp://" + at, JetStream: "nats://" + at, Kafka: "kafka://" + at, SQS: "sqs+http://" + at}})
 	defer b.Close()
@@ -86,7 +86,7 @@ func absent(t testing.TB, r *run) {
 	}
 }
 
-func secret(t testing.TB, r *run) {
+func testWrongPassword(t testing.TB, r *run) {
 	const wrong = "not-the-password"
 	b := r.subject.Open(t, Options{Password: wrong})
 	defer b.Close()
@@ -96,27 +96,27 @@ func secret(t testing.TB, r *run) {
 	}
 }
 
-// halfway tries the same id again, which is free when nothing is left under it.
-func halfway(t testing.TB, r *run) {
+// testFailedProvision provisions the same id again, which succeeds only if nothing was left behind.
+func testFailedProvision(t testing.TB, r *run) {
 	_, version, err := r.broker.About(r.ctx)
 	if err != nil {
 		t.Fatal(err)
 	}
-	spoilt, err := r.broker.Plan(version, (&stage{}).settings(columnOf(t, r.subject.Broker).strategy))
+	invalid, err := r.broker.Plan(version, (&caseGroup{}).settings(columnOf(t, r.subject.Broker).strategy))
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.subject.Spoil(spoilt)
+	r.subject.Spoil(invalid)
 	id := r.id + "-again"
-	if _, err := r.broker.Provision(r.ctx, id, spoilt); err == nil {
-		t.Fatal("a plan that the broker refuses in part was carried out")
+	if _, err := r.broker.Provision(r.ctx, id, invalid); err == nil {
+		t.Fatal("Provision succeeded with an invalid plan")
 	}
-	r.isFree(t, id)
+	r.checkNoLeftovers(t, id)
 }
 
-func removed(t testing.TB, r *run) {
+func testRemove(t testing.TB, r *run) {
 	if planned, want := r.broker.Planned(r.id), (admin.Resource{Scope: r.Scope()}); len(planned) != 1 || planned[0] != want {
-		t.Errorf("after a run that dies %v is to be removed, want %v", planned, want)
+		t.Errorf("Planned = %v, want %v", planned, want)
 	}
 	r.fill(t, r.order())
 	if err := r.Remove(r.ctx); err != nil {
@@ -127,20 +127,20 @@ func removed(t testing.TB, r *run) {
 	if depth, err := left.Depth(r.ctx, r.plan.Work); err == nil || r.ctx.Err() != nil {
 		t.Errorf("the work queue of a run that was removed: %+v, %v", depth, err)
 	}
-	r.isFree(t, r.id)
+	r.checkNoLeftovers(t, r.id)
 }
 
-// isFree fails when there is something of a run.
-func (r *run) isFree(t testing.TB, id string) {
+// checkNoLeftovers fails the test if any resource of the run exists.
+func (r *run) checkNoLeftovers(t testing.TB, id string) {
 	t.Helper()
-	site, err := r.broker.Provision(r.ctx, id, r.plan)
+	ns, err := r.broker.Provision(r.ctx, id, r.plan)
 	if err != nil {
-		t.Fatalf("something is left: %v", err)
+		t.Fatalf("resources were left behind: %v", err)
 	}
-	if depth, err := site.Depth(r.ctx, r.plan.Work); err != nil || depth.Ready > 0 {
+	if depth, err := ns.Depth(r.ctx, r.plan.Work); err != nil || depth.Ready > 0 {
 		t.Errorf("the work queue of a new run: %+v, %v", depth, err)
 	}
-	if err := site.Remove(r.ctx); err != nil {
+	if err := ns.Remove(r.ctx); err != nil {
 		t.Error(err)
 	}
 }

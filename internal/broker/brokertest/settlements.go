@@ -7,13 +7,13 @@ import (
 	"spillway/internal/broker"
 )
 
-// Answers are what came of publishes, by their tokens. The zero value has none.
+// Settlements records the outcomes of publishes by token. The zero value is ready to use.
 type Answers struct {
 	mu  sync.Mutex // guards all
 	all map[uint64][]broker.Settlement
 }
 
-// Settled takes answers, as broker.Driver.OpenPublisher gives them.
+// Settled is the callback for broker.Driver.OpenPublisher.
 func (a *Answers) Settled(batch []broker.Settlement) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -25,26 +25,26 @@ func (a *Answers) Settled(batch []broker.Settlement) {
 	}
 }
 
-// Of returns the first answers of the publishes that ended so, in any order.
+// Of returns the first settlement of each publish with that outcome, in any order.
 func (a *Answers) Of(o broker.Outcome) (found []broker.Settlement) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, answers := range a.all {
-		if answers[0].Outcome == o {
-			found = append(found, answers[0])
+	for _, settlements := range a.all {
+		if settlements[0].Outcome == o {
+			found = append(found, settlements[0])
 		}
 	}
 	return found
 }
 
-// Count returns how many publishes have an answer.
+// Count returns the number of settled publishes.
 func (a *Answers) Count() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return len(a.all)
 }
 
-// Check fails unless each publish has one answer.
+// Check fails the test unless each publish was settled exactly once.
 func (a *Answers) Check(t testing.TB, published int) {
 	t.Helper()
 	a.mu.Lock()
@@ -52,9 +52,9 @@ func (a *Answers) Check(t testing.TB, published int) {
 	if len(a.all) != published {
 		t.Errorf("%d of %d publishes were settled", len(a.all), published)
 	}
-	for token, answers := range a.all {
-		if len(answers) != 1 {
-			t.Errorf("publish %d was settled as %v", token, answers)
+	for token, settlements := range a.all {
+		if len(settlements) != 1 {
+			t.Errorf("publish %d was settled as %v", token, settlements)
 		}
 	}
 }

@@ -13,48 +13,49 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-// Admin declares, inspects and deletes a topology over AMQP. It keeps one connection, opened when first needed and again
-// after an error. It is safe for concurrent use; calls run one after another.
+// Admin declares, inspects and deletes a topology over AMQP. It keeps one connection, which it
+// opens on first use and reopens after an error. It is safe for concurrent use; calls are
+// serialised.
 type Admin struct {
 	driver *Driver
 
 	mu      sync.Mutex
-	conn    *connection   // nil when there is none; guarded by mu
+	conn    *connection   // nil while disconnected; guarded by mu
 	channel *amqp.Channel // guarded by mu
 }
 
-// NewAdmin makes an admin on the driver's virtual host. It dials nothing.
+// NewAdmin returns an Admin for the driver's virtual host. It opens no connection.
 func NewAdmin(d *Driver) *Admin { return &Admin{driver: d} }
 
-// Close ends the connection. The admin can be used again.
+// Close closes the connection. A later call reopens it.
 func (a *Admin) Close() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.conn != nil {
-		_ = a.conn.close(context.Background()) // bounded; nothing is in flight
+		_ = a.conn.close(context.Background()) // has a timeout; nothing is in flight
 	}
 	a.conn, a.channel = nil, nil
 }
 
-// operation is one thing asked of the broker.
+// operation is one request to the broker.
 type operation struct {
-	what string // for its error
+	what string // prefix of its error
 	do   func(*amqp.Channel) error
 }
 
-// do runs one operation on the channel, bounded by ctx. A failed operation costs the channel, so the connection too: the
-// next call starts afresh.
+// do runs one operation on the shared channel, within ctx. A failed operation closes the channel,
+// so the connection is closed too and the next call reconnects.
 func (a *Admin) do(ctx context.Context, what string, do func(*amqp.Channel) error) error {
-	return a.connected(ctx, what, func() error { return channelError(what, do(a.channel)) })
+	return a.withConnection(ctx, what, func() error { return channelError(what, do(a.channel)) })
 }
 
-// doAll runs operations that do not depend on each other side by side, each on a channel of its own.
+// doAll runs independent operations concurrently, each on its own channel.
 func (a *Admin) doAll(ctx context.Context, all []operation) error {
 	if len(all) == 0 {
 		return nil
 	}
-	return a.connected(ctx, all[0].what, func() error {
-		return together(ctx, all, func(_ int, o operation) error {
+	return a.withConnection(ctx, all[0].what, func() error {
+		return concurrently(ctx, all, func(_ int, o operation) error {
 			channel, err := a.conn.Channel()
 			if err == nil {
 				err = o.do(channel)
@@ -67,8 +68,9 @@ func (a *Admin) doAll(ctx context.Context, all []operation) error {
 	})
 }
 
-// connected works on the connection, bounded by ctx; what begins the error of one that cannot be had, or not in time.
-func (a *Admin) connected(ctx context.Context, what string, work func() error) error {
+// withConnection runs work with the connection open, and aborts the connection if ctx is cancelled.
+// what prefixes connection and cancellation errors.
+func (a *Admin) withConnection(ctx context.Context, what string, work func() error) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if err := a.open(ctx); err != nil {
@@ -80,7 +82,7 @@ func (a *Admin) connected(ctx context.Context, what string, work func() error) e
 	if err == nil && !aborted {
 		return nil
 	}
-	_ = a.conn.close(context.Background()) // bounded; the error that matters is that of the work
+	_ = a.conn.close(context.Background()) // has a timeout; the error of work matters more
 	a.conn, a.channel = nil, nil
 	if aborted {
 		return fmt.Errorf("%s: %w", what, context.Cause(ctx))
@@ -104,34 +106,35 @@ func (a *Admin) open(ctx context.Context) error {
 	channel, err := conn.Channel()
 	if err != nil || !stop() {
 		conn.abort()
-		return fmt.Errorf("%w: %s closed the connection", broker.ErrUnreachable, conn.at)
+		return fmt.Errorf("%w: %s closed the connection", broker.ErrUnreachable, conn.endpoint)
 	}
 	a.conn, a.channel = conn, channel
 	return nil
 }
 
-// Declare makes the plan's exchanges, queues and bindings. Policies are the management API's part. Declaring what exists
-// with the same arguments changes nothing; with other arguments it fails.
+// Declare declares the plan's exchanges, queues and bindings. Policies are set through the
+// management API instead. Redeclaring with the same arguments changes nothing; with different
+// arguments it fails.
 func (a *Admin) Declare(ctx context.Context, p *topology.Plan) error {
-	var ends, between []operation
+	var objects, bindings []operation
 	for _, e := range p.Exchanges {
-		ends = append(ends, operation{fmt.Sprintf("declare exchange %q", e.Name), func(ch *amqp.Channel) error {
+		objects = append(objects, operation{fmt.Sprintf("declare exchange %q", e.Name), func(ch *amqp.Channel) error {
 			return ch.ExchangeDeclare(e.Name, e.Kind, true, false, false, false, nil)
 		}})
 	}
 	for _, q := range p.Queues {
-		ends = append(ends, operation{fmt.Sprintf("declare queue %q", q.Name), func(ch *amqp.Channel) error {
+		objects = append(objects, operation{fmt.Sprintf("declare queue %q", q.Name), func(ch *amqp.Channel) error {
 			_, err := ch.QueueDeclare(q.Name, true, false, false, false, q.Arguments)
 			return err
 		}})
 	}
 	for _, b := range p.Bindings {
-		between = append(between, binding(b))
+		bindings = append(bindings, binding(b))
 	}
-	if err := a.doAll(ctx, ends); err != nil {
+	if err := a.doAll(ctx, objects); err != nil {
 		return err
 	}
-	return a.doAll(ctx, between)
+	return a.doAll(ctx, bindings)
 }
 
 func binding(b topology.Binding) operation {
@@ -140,24 +143,24 @@ func binding(b topology.Binding) operation {
 	}}
 }
 
-// Bind makes one binding. One that exists is no error.
+// Bind creates a binding. It is not an error if the binding exists.
 func (a *Admin) Bind(ctx context.Context, b topology.Binding) error {
 	one := binding(b)
 	return a.do(ctx, one.what, one.do)
 }
 
-// Unbind removes one binding. One that does not exist is no error.
+// Unbind removes a binding. It is not an error if the binding does not exist.
 func (a *Admin) Unbind(ctx context.Context, b topology.Binding) error {
 	return a.do(ctx, fmt.Sprintf("unbind queue %q from exchange %q", b.Queue, b.Exchange), func(ch *amqp.Channel) error {
 		return ch.QueueUnbind(b.Queue, b.Key, b.Exchange, nil)
 	})
 }
 
-// VerifyPassive checks that every exchange and queue of the plan exists. Bindings cannot be seen over AMQP. The first
-// missing one is returned, wrapping ErrNotFound.
+// VerifyPassive checks that every exchange and queue of the plan exists. AMQP cannot list bindings.
+// The error names the first missing one and wraps admin.ErrNotFound.
 func (a *Admin) VerifyPassive(ctx context.Context, p *topology.Plan) error {
 	for _, e := range p.Exchanges {
-		err := a.do(ctx, fmt.Sprintf("look for exchange %q", e.Name), func(ch *amqp.Channel) error {
+		err := a.do(ctx, fmt.Sprintf("check exchange %q", e.Name), func(ch *amqp.Channel) error {
 			return ch.ExchangeDeclarePassive(e.Name, e.Kind, true, false, false, false, nil)
 		})
 		if err != nil {
@@ -172,7 +175,7 @@ func (a *Admin) VerifyPassive(ctx context.Context, p *topology.Plan) error {
 	return nil
 }
 
-// Missing returns the part of the plan's exchanges and queues that does not exist.
+// Undeclared returns the plan's exchanges and queues that do not exist.
 func (a *Admin) Missing(ctx context.Context, p *topology.Plan) (topology.Plan, error) {
 	var missing topology.Plan
 	for _, e := range p.Exchanges {
@@ -194,7 +197,7 @@ func (a *Admin) Missing(ctx context.Context, p *topology.Plan) (topology.Plan, e
 	return missing, nil
 }
 
-// Delete removes the plan's queues and exchanges. What does not exist is no error.
+// Delete removes the plan's queues and exchanges, ignoring those that do not exist.
 func (a *Admin) Delete(ctx context.Context, p *topology.Plan) error {
 	var all []operation
 	for _, q := range p.Queues {
@@ -211,10 +214,11 @@ func (a *Admin) Delete(ctx context.Context, p *topology.Plan) error {
 	return a.doAll(ctx, all)
 }
 
-// Depth returns the ready messages and consumers of a queue: what a passive declare tells is exact, at once. Unacked messages are not in it.
+// Depth returns the number of ready messages and consumers of a queue. It uses a passive declare,
+// which is exact and current, but does not count unacked messages.
 func (a *Admin) Depth(ctx context.Context, queue string) (admin.Depth, error) {
 	var depth admin.Depth
-	err := a.do(ctx, fmt.Sprintf("look at queue %q", queue), func(ch *amqp.Channel) error {
+	err := a.do(ctx, fmt.Sprintf("inspect queue %q", queue), func(ch *amqp.Channel) error {
 		q, err := ch.QueueDeclarePassive(queue, true, false, false, false, nil)
 		depth = admin.Depth{Ready: q.Messages, Consumers: q.Consumers}
 		return err

@@ -15,9 +15,10 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestAnAuditFindsMessagesThatMoveMeanwhile has messages whose delays end while they are read. On its way to the next queue one is in none, on a slow
-// disk for long, so the audit is told that some are missing.
-func TestAnAuditFindsMessagesThatMoveMeanwhile(t *testing.T) {
+// TestAudit_findsMessagesInTransit has messages whose delays end while they are read. On its way to
+// the next queue one is in none, on a slow disk for long, so the audit is told that some are
+// missing.
+func TestAudit_findsMessagesInTransit(t *testing.T) {
 	t.Parallel()
 	b, got := rabbittest.New(t, func(s *topology.Settings) {
 		s.Tiers = []time.Duration{60 * time.Millisecond, 120 * time.Millisecond, 180 * time.Millisecond}
@@ -46,8 +47,9 @@ func TestAnAuditFindsMessagesThatMoveMeanwhile(t *testing.T) {
 	}
 }
 
-// TestAnAuditOfQueuesAtRestFindsWhatLiesInThem though it looks less often, as nothing moves between them any more and no message is missing.
-func TestAnAuditOfQueuesAtRestFindsWhatLiesInThem(t *testing.T) {
+// TestAudit_readsIdleQueues though it looks less often, as nothing moves between them any more and
+// no message is missing.
+func TestAudit_readsIdleQueues(t *testing.T) {
 	t.Parallel()
 	b := rabbittest.New(t, nil)
 	server := must.Get(rabbit.Open(rabbittest.Config(t), rabbittest.ManagementConfig(t), rabbit.Options{Management: topology.ManagementFull}))(t)
@@ -64,7 +66,7 @@ func TestAnAuditOfQueuesAtRestFindsWhatLiesInThem(t *testing.T) {
 	}
 }
 
-func TestAnAuditIsBoundedByItsContext(t *testing.T) {
+func TestAudit_honorsContext(t *testing.T) {
 	t.Parallel()
 	b := rabbittest.New(t, nil)
 	fill(t, b, b.Plan.Orders, "order.created", 100)
@@ -77,7 +79,7 @@ func TestAnAuditIsBoundedByItsContext(t *testing.T) {
 	}
 }
 
-func TestVerifyNamesWhatIsMissing(t *testing.T) {
+func TestVerifyPassive_namesMissingResources(t *testing.T) {
 	t.Parallel()
 	b := rabbittest.New(t, nil)
 	must.Do(t, b.Admin.VerifyPassive(rabbittest.Context(t), b.Plan))
@@ -94,7 +96,7 @@ func TestVerifyNamesWhatIsMissing(t *testing.T) {
 	}
 }
 
-func TestDeclaringTwiceWithOtherArgumentsFails(t *testing.T) {
+func TestDeclare_failsOnDifferentArguments(t *testing.T) {
 	t.Parallel()
 	b := rabbittest.New(t, nil)
 	other := b.Build(t, func(s *topology.Settings) { s.DeliveryLimit = 5 })

@@ -17,34 +17,40 @@ import (
 )
 
 const (
-	// auditPoll is how often the depths are looked at while reading.
+	// auditPoll is the interval at which queue depths are polled while reading.
 	auditPoll = 50 * time.Millisecond
-	// auditReturn bounds the wait for the messages to be ready again. They come back when the broker has seen the end of
-	// the connection; one whose TTL ended meanwhile may be gone by then, so the wait ends without complaint.
-	auditReturn = 5 * time.Second
-	// auditQuiet is how many looks in a row must find every queue empty and nothing new read. A message on its way from
-	// an expired tier to the work queue is in neither for about a round trip inside the broker.
-	auditQuiet = 4
+	// auditRequeueTimeout limits the wait for the messages to be ready again, which happens when
+	// the broker sees the connection close. A message whose TTL expired meanwhile may be gone, so
+	// the timeout is not an error.
+	auditRequeueTimeout = 5 * time.Second
+	// auditQuietPolls is the number of consecutive polls that must find every queue empty and no
+	// new message. A message that moves from a retry tier to the work queue is in neither for about
+	// one round trip inside the broker.
+	auditQuietPolls = 4
 )
 
-// ReadAll reads every message that lies in the queues, and leaves them there: each is held unsettled until all are read,
-// and then given back. Queues are read together and held together, so a message that moves from one to another meanwhile
-// (an expired retry) is found once at least; one that is found twice was delivered twice.
+// ReadAll reads every message in the queues without removing any: it holds each one unacked until
+// all are read, then requeues them. All queues are read and held at the same time, so a message
+// that moves between them (an expired retry) is found at least once. One that is found twice was
+// delivered twice. All consumers must have stopped.
 //
-// It is complete when passive declares find nothing ready, several times in a row, and nothing new came. Messages that
-// the broker itself keeps, until a delay of its own is over or until a dead-letter target takes them, cannot be read by anyone: see
-// QueueDetails. So more is asked then, with what was found so far, while all of it is still held; as long as it says true, reading goes on. nil is
-// never. Consumers must have gone before. Giving back counts as a return on brokers before 4.3, so a message at its delivery
-// limit moves on after it was read; where returned messages are delayed, it waits again.
+// Reading is complete when several consecutive passive declares find nothing ready and no new
+// message has arrived. The broker does not deliver messages that wait for a delayed retry or for a
+// dead-letter target; see QueueDetails. So ReadAll then calls more, if it is not nil, with the
+// messages found so far, and continues while it returns true.
+//
+// Before RabbitMQ 4.3 a requeue counts as a failed delivery, so a message at its delivery limit is
+// dead-lettered after it was read. In a queue with delayed retry, a requeued message is delayed
+// again.
 func (a *Admin) ReadAll(ctx context.Context, queues []string, more func(found map[string][]admin.Stored) bool) (map[string][]admin.Stored, error) {
-	return (&audit{admin: a, more: more}).all(ctx, queues)
+	return (&audit{admin: a, more: more}).readAll(ctx, queues)
 }
 
-func (r *audit) all(ctx context.Context, queues []string) (map[string][]admin.Stored, error) {
+func (r *audit) readAll(ctx context.Context, queues []string) (map[string][]admin.Stored, error) {
 	for _, name := range queues {
 		r.queues = append(r.queues, &auditQueue{name: name})
 	}
-	if r.nothing(ctx) {
+	if r.isEmpty(ctx) {
 		return r.found(), nil
 	}
 	var err error
@@ -55,34 +61,35 @@ func (r *audit) all(ctx context.Context, queues []string) (map[string][]admin.St
 	defer stop()
 	found, err := r.run(ctx)
 	if closeErr := r.conn.close(ctx); err == nil {
-		err = closeErr // the messages are back only when the connection is gone
+		err = closeErr // the messages are requeued only once the connection is closed
 	}
 	r.wait()
-	if ctx.Err() != nil { // the connection was cut by it, and says so in many ways
+	if ctx.Err() != nil { // cancellation aborted the connection, which causes various errors
 		err = context.Cause(ctx)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("audit: %w", err)
 	}
-	r.awaitReturn(ctx)
+	r.awaitRequeue(ctx)
 	return found, nil
 }
 
-// nothing reports whether there is nothing to read: no message is missing, none is on its way, and none is in any queue.
-func (r *audit) nothing(ctx context.Context) bool {
-	if !r.whole() || !broker.Wait(ctx, time.Until(r.arrived)) {
+// isEmpty reports whether there is nothing to read: no message is missing, in transit or in any
+// queue.
+func (r *audit) isEmpty(ctx context.Context) bool {
+	if !r.isComplete() || !broker.Wait(ctx, time.Until(r.arrived)) {
 		return false
 	}
 	ready, err := r.ready(ctx)
 	return err == nil && ready == 0
 }
 
-// whole reports whether it is known that no message is missing.
-func (r *audit) whole() bool { return r.complete != nil && r.complete(r.found()) }
+// isComplete reports whether it is known that no message is missing.
+func (r *audit) isComplete() bool { return r.complete != nil && r.complete(r.found()) }
 
-// awaitReturn waits until as many messages are ready as were read.
-func (r *audit) awaitReturn(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, auditReturn)
+// awaitRequeue waits until as many messages are ready as were read.
+func (r *audit) awaitRequeue(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, auditRequeueTimeout)
 	defer cancel()
 	for {
 		ready, err := r.ready(ctx)
@@ -92,47 +99,49 @@ func (r *audit) awaitReturn(ctx context.Context) {
 	}
 }
 
-// audit is one reading of several queues over one connection. Its fields are owned by the goroutine that runs it.
+// audit reads several queues over one connection. The goroutine that runs it owns its fields.
 type audit struct {
 	admin  *Admin
 	conn   *connection
 	more   func(found map[string][]admin.Stored) bool
 	queues []*auditQueue
 
-	// Of queues between which nothing moves any more.
-	complete func(found map[string][]admin.Stored) bool // whether no message is missing; nil where something may move
-	arrived  time.Time                                  // by when those that had left a queue are in the next one
+	// These are set only if messages no longer move between the queues.
+	complete func(found map[string][]admin.Stored) bool // reports that no message is missing
+	arrived  time.Time                                  // when the last message in transit has arrived
 
 	readers []*auditReader
 	read    atomic.Int64
 }
 
-// auditQueue is what was found in one queue.
+// auditQueue holds the messages found in one queue.
 type auditQueue struct {
 	name     string
 	waiting  bool         // it had ready messages at the last poll
 	consumed bool         // it has had a reader
-	current  *auditReader // the one that still has room
+	current  *auditReader // the reader that is still below its prefetch
 	mu       sync.Mutex
 	stored   []admin.Stored // guarded by mu
 }
 
-// auditReader is one channel with one consumer, which takes up to broker.MaxPrefetch messages and holds them.
+// auditReader is one channel with one consumer, which holds up to broker.MaxPrefetch messages
+// unacked.
 type auditReader struct {
-	channel *amqp.Channel
-	tag     string
-	taken   atomic.Int64
-	done    chan struct{}
+	channel  *amqp.Channel
+	tag      string
+	received atomic.Int64
+	done     chan struct{}
 }
 
-// run reads until nothing is left, stops the consumers, looks again, and gives everything back.
+// run reads until the queues are empty, stops the consumers, checks the depths again, and requeues
+// everything.
 func (r *audit) run(ctx context.Context) (map[string][]admin.Stored, error) {
 	for {
 		if err := r.readUntilQuiet(ctx); err != nil {
 			return nil, err
 		}
 		if r.more != nil && r.more(r.found()) {
-			r.complete = nil // what comes now has moved
+			r.complete = nil // a message that arrives now has moved, so the queues are not quiescent
 			continue
 		}
 		if err := r.stopReaders(); err != nil {
@@ -146,7 +155,7 @@ func (r *audit) run(ctx context.Context) (map[string][]admin.Stored, error) {
 			break
 		}
 	}
-	return r.found(), r.giveBack()
+	return r.found(), r.requeue()
 }
 
 func (r *audit) readUntilQuiet(ctx context.Context) error {
@@ -154,8 +163,8 @@ func (r *audit) readUntilQuiet(ctx context.Context) error {
 		return err
 	}
 	before, quiet := int64(-1), 0
-	for quiet < auditQuiet {
-		if err := r.makeRoom(); err != nil {
+	for quiet < auditQuietPolls {
+		if err := r.addReaders(); err != nil {
 			return err
 		}
 		if !broker.Wait(ctx, auditPoll) {
@@ -166,7 +175,7 @@ func (r *audit) readUntilQuiet(ctx context.Context) error {
 			return err
 		}
 		switch now := r.read.Load(); {
-		case ready == 0 && time.Now().After(r.arrived) && r.whole():
+		case ready == 0 && time.Now().After(r.arrived) && r.isComplete():
 			return nil
 		case ready == 0 && now == before:
 			quiet++
@@ -177,10 +186,11 @@ func (r *audit) readUntilQuiet(ctx context.Context) error {
 	return nil
 }
 
-// makeRoom gives every queue with ready messages a consumer that can take more. Empty queues get none, since a connection has only 2,047 channels.
-func (r *audit) makeRoom() error {
+// addReaders ensures that every queue with ready messages has a consumer below its prefetch. Empty
+// queues get none, since a connection has only 2,047 channels.
+func (r *audit) addReaders() error {
 	for _, q := range r.queues {
-		if !q.waiting || q.current != nil && q.current.taken.Load() < broker.MaxPrefetch {
+		if !q.waiting || q.current != nil && q.current.received.Load() < broker.MaxPrefetch {
 			continue
 		}
 		if err := r.addReader(q); err != nil {
@@ -205,13 +215,13 @@ func (r *audit) addReader(q *auditQueue) error {
 	}
 	q.current, q.consumed = reader, true
 	r.readers = append(r.readers, reader)
-	go r.take(q, reader, deliveries)
+	go r.collect(q, reader, deliveries)
 	return nil
 }
 
-func (r *audit) take(q *auditQueue, reader *auditReader, deliveries <-chan amqp.Delivery) {
+func (r *audit) collect(q *auditQueue, reader *auditReader, deliveries <-chan amqp.Delivery) {
 	defer close(reader.done)
-	run := "" // most messages are of one run: its id is kept once
+	run := "" // most messages share a run id; keep one copy of the string
 	for d := range deliveries {
 		m := storedOf(&d, r.admin.driver.config.ID)
 		if m.Run != run {
@@ -221,13 +231,14 @@ func (r *audit) take(q *auditQueue, reader *auditReader, deliveries <-chan amqp.
 		q.mu.Lock()
 		q.stored = append(q.stored, m)
 		q.mu.Unlock()
-		reader.taken.Add(1)
+		reader.received.Add(1)
 		r.read.Add(1)
 	}
 }
 
-// storedOf returns what identifies a message. In one of others, headers with the names of ours mean something else. The broker keeps the property
-// when it parks a message whose body nobody can read.
+// storedOf returns what identifies a message. In a user-defined message (place is not nil), headers
+// named like spillway's mean something else, and message_id is the fallback: it survives when the
+// broker parks a message with an unparsable body.
 func storedOf(d *amqp.Delivery, place *envelope.IDPlace) admin.Stored {
 	if place == nil {
 		h := envelope.ParseHeaders(d.Headers)
@@ -240,12 +251,12 @@ func storedOf(d *amqp.Delivery, place *envelope.IDPlace) admin.Stored {
 	return admin.Stored{Seq: envelope.NoSeq, MessageID: cmp.Or(place.Find(d.MessageId, d.CorrelationId, header, d.Body), d.MessageId)}
 }
 
-// ready returns how many messages are ready in all queues.
+// ready returns the total number of ready messages in the queues.
 func (r *audit) ready(ctx context.Context) (int, error) {
 	total := 0
 	for _, q := range r.queues {
 		depth, err := r.admin.Depth(ctx, q.name)
-		if err != nil && (!q.consumed || !errors.Is(err, admin.ErrNotFound)) { // an auto-delete queue ends with its reader
+		if err != nil && (!q.consumed || !errors.Is(err, admin.ErrNotFound)) { // an auto-delete queue is deleted with its reader
 			return 0, err
 		}
 		q.waiting = depth.Ready > 0
@@ -254,16 +265,17 @@ func (r *audit) ready(ctx context.Context) (int, error) {
 	return total, nil
 }
 
-// stopReaders cancels the consumers and waits for what was in flight to them. The channels stay open and hold.
+// stopReaders cancels the consumers and waits for deliveries in transit. The channels stay open, so
+// the messages stay unacked.
 func (r *audit) stopReaders() error {
 	for _, q := range r.queues {
 		q.current = nil
 	}
 	for _, reader := range r.readers {
 		select {
-		case <-reader.done: // in an earlier round, or lost: the channel says which
+		case <-reader.done: // stopped in an earlier round, or its channel closed
 			if reader.channel.IsClosed() {
-				return fmt.Errorf("a reading channel ended: %w", broker.ErrClosed)
+				return fmt.Errorf("read queues: %w", broker.ErrClosed)
 			}
 			continue
 		default:
@@ -286,21 +298,21 @@ func (r *audit) found() map[string][]admin.Stored {
 	return found
 }
 
-// giveBack returns what is held by basic.nack, which RabbitMQ 4.3 does not count as a failed delivery, where the loss of
-// the channel would.
-func (r *audit) giveBack() error {
+// requeue returns the held messages with basic.nack. RabbitMQ 4.3 does not count that as a failed
+// delivery, unlike closing the channel.
+func (r *audit) requeue() error {
 	for _, reader := range r.readers {
-		if reader.taken.Load() == 0 {
+		if reader.received.Load() == 0 {
 			continue
 		}
-		if err := reader.channel.Nack(0, true, true); err != nil { // tag 0 with multiple is all that the channel holds
-			return channelError("give messages back", err)
+		if err := reader.channel.Nack(0, true, true); err != nil { // tag 0 with multiple means all unacked messages
+			return channelError("requeue messages", err)
 		}
 	}
 	return nil
 }
 
-// wait returns when the readers have ended; the connection must be closed.
+// wait waits for the readers to exit. The connection must be closed first.
 func (r *audit) wait() {
 	for _, reader := range r.readers {
 		<-reader.done

@@ -10,7 +10,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestAMessageOfOthersIsToldByTheIDInItsPlaceAlone(t *testing.T) {
+func TestAudit_identifiesForeignMessagesByIDPlace(t *testing.T) {
 	t.Parallel()
 	d := amqp.Delivery{
 		MessageId: "property", CorrelationId: "correlation", Body: []byte(`{"id": "field"}`),

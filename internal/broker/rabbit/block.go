@@ -15,25 +15,26 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-var _ admin.Blocker = (*site)(nil)
+var _ admin.Blocker = (*namespace)(nil)
 
 // blockPolicyPrefix starts the name of the policy that blocks a queue.
 const blockPolicyPrefix = "spillway-blocked."
 
 var (
 	errDropsHead     = errors.New("it is declared with x-overflow drop-head, so a length limit would delete its messages")
-	errPolicyUnknown = errors.New("the broker does not report its policy")
+	errPolicyUnknown = errors.New("the broker does not report the queue's policy")
 )
 
-// Block implements admin.Blocker with a length limit of 0. Only one policy applies to a queue, so the limit is in a policy of the highest priority that
-// repeats the effective one. The user's policies are never changed, and apply again when that one is deleted.
-func (s *site) Block(queues []string) admin.Disruption {
+// Block implements admin.Blocker with a length limit of 0. Only one policy applies to a queue, so
+// the limit is in a policy of the highest priority that repeats the effective one. The user's
+// policies are never changed, and apply again when that one is deleted.
+func (s *namespace) Block(queues []string) admin.Disruption {
 	forEach := func(do func(ctx context.Context, queue string) error) func(context.Context) error {
 		return func(ctx context.Context) error {
 			if s.Management == nil {
 				return errNoManagement
 			}
-			return together(ctx, queues, func(_ int, queue string) error { return do(ctx, queue) })
+			return concurrently(ctx, queues, func(_ int, queue string) error { return do(ctx, queue) })
 		}
 	}
 	unblock := func(ctx context.Context, queue string) error {
@@ -46,8 +47,9 @@ func (s *site) Block(queues []string) admin.Disruption {
 	return admin.Disruption{Hold: admin.Hold(forEach(s.block), forEach(unblock)), Ping: forEach(exists)}
 }
 
-// block sets the overflow behaviour before the limit. A classic queue that gets both at once applies the limit first, and drops its messages.
-func (s *site) block(ctx context.Context, queue string) error {
+// block sets the overflow behaviour before the limit. A classic queue that gets both at once
+// applies the limit first, and drops its messages.
+func (s *namespace) block(ctx context.Context, queue string) error {
 	definition, err := s.policyToExtend(ctx, queue)
 	if err != nil {
 		return fmt.Errorf("block queue %q: %w", queue, err)
@@ -70,7 +72,7 @@ func (s *site) block(ctx context.Context, queue string) error {
 }
 
 // policyToExtend returns the effective policy of a queue, with the JSON types of its values.
-func (s *site) policyToExtend(ctx context.Context, queue string) (map[string]any, error) {
+func (s *namespace) policyToExtend(ctx context.Context, queue string) (map[string]any, error) {
 	q, err := s.describe(ctx, queue)
 	if err != nil {
 		return nil, err
@@ -96,8 +98,9 @@ type queueWithPolicy struct {
 	Policy    json.RawMessage `json:"effective_policy_definition"`
 }
 
-// describe finds a queue in the list of all: only that has the policy of a new classic queue (RabbitMQ 4.3). Version 3.10 needs the statistics.
-func (s *site) describe(ctx context.Context, queue string) (*queueWithPolicy, error) {
+// describe finds a queue in the list of all queues, because only the list has the policy of a new
+// classic queue (RabbitMQ 4.3). Version 3.10 reports it only with statistics.
+func (s *namespace) describe(ctx context.Context, queue string) (*queueWithPolicy, error) {
 	for _, query := range []string{"?disable_stats=true&", "?"} {
 		var all []queueWithPolicy
 		if err := s.do(ctx, http.MethodGet, path(KindQueues, s.Scope())+query+"columns=name,type,arguments,effective_policy_definition", nil, &all); err != nil {
@@ -111,7 +114,7 @@ func (s *site) describe(ctx context.Context, queue string) (*queueWithPolicy, er
 }
 
 // BindingsOf implements admin.Blocker.
-func (s *site) BindingsOf(ctx context.Context, queue string) ([]topology.Binding, error) {
+func (s *namespace) BindingsOf(ctx context.Context, queue string) ([]topology.Binding, error) {
 	if s.Management == nil {
 		return nil, errNoManagement
 	}

@@ -62,7 +62,7 @@ func TestBlock(t *testing.T) {
 	}
 }
 
-func TestBlockRefusesAQueueThatWouldDropMessages(t *testing.T) {
+func TestBlock_refusesQueueThatDropsMessages(t *testing.T) {
 	t.Parallel()
 	b, blocker := usersQueue(t, amqp.Table{"x-queue-type": "classic", "x-overflow": "drop-head"})
 	fill(t, b, "", "q", 5)

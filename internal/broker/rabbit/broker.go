@@ -9,18 +9,19 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-// Options say where a run makes its queues, and what it may ask: the profile's keys of these names.
+// Options specify where a run declares its queues and how it may use the management API. They
+// mirror the profile keys of the same names.
 type Options struct {
 	Isolation  string // topology.IsolationVhost, topology.IsolationPrefix or topology.IsolationPredeclared
 	Declare    string // topology.DeclarePolicy, DeclareArguments or DeclareNone
 	Management string // topology.ManagementFull, ManagementRead or ManagementNone
-	Prefix     string // of all names, for people; with topology.IsolationPrefix
+	Prefix     string // prefix of all names with topology.IsolationPrefix; used in messages
 }
 
-// Broker is one RabbitMQ behind the control port.
+// Broker implements admin.Broker for RabbitMQ.
 type Broker struct {
 	driver     *Driver
-	management *Management // nil without
+	management *Management // nil without the management API
 	options    Options
 }
 
@@ -29,7 +30,8 @@ var (
 	_ admin.Exporter = (*Broker)(nil)
 )
 
-// Open checks the addresses. It dials nothing. A management configuration without a URL is none.
+// Open validates the addresses. It opens no connection. If m.URL is empty, the management API is
+// not used.
 func Open(c Config, m ManagementConfig, o Options) (*Broker, error) {
 	driver, err := New(c)
 	if err != nil {
@@ -52,7 +54,7 @@ func (b *Broker) Hosts() (messages, others []string) {
 	return b.driver.Hosts(), others
 }
 
-// About implements admin.Broker.
+// ServerInfo implements admin.Broker.
 func (b *Broker) About(ctx context.Context) (product, version string, err error) {
 	return b.driver.Server(ctx)
 }
@@ -80,7 +82,7 @@ func (b *Broker) Delete(ctx context.Context, r admin.Resource) error {
 	}
 }
 
-// Runs implements admin.Broker: those with a virtual host of their own.
+// Runs implements admin.Broker. It counts the runs that have their own virtual host.
 func (b *Broker) Runs(ctx context.Context) (int, error) {
 	if b.management == nil {
 		return 0, errNoManagement
@@ -111,7 +113,7 @@ func (b *Broker) Attach(scope string) admin.Site {
 	if scope != "" {
 		driver = driver.WithVhost(scope)
 	}
-	return b.site(driver, &topology.Plan{})
+	return b.namespace(driver, &topology.Plan{})
 }
 
 // Close implements admin.Broker.

@@ -10,8 +10,9 @@ import (
 	"spillway/internal/broker"
 )
 
-// TestACancelForEachLateDeliveryHoldsUpNobody stands in for the library, which reads nothing while it hands a cancel over.
-func TestACancelForEachLateDeliveryHoldsUpNobody(t *testing.T) {
+// TestConsumer_repeatedCancelsDoNotBlock stands in for the library, which reads nothing while it
+// hands a cancel over.
+func TestConsumer_repeatedCancelsDoNotBlock(t *testing.T) {
 	t.Parallel()
 	c := &consumer{
 		epoch: epoch{closes: make(chan *amqp.Error, 1), done: make(chan struct{})},

@@ -14,27 +14,29 @@ import (
 	"spillway/internal/broker/rabbit/frame"
 )
 
-var errTooMany = errors.New("the broker delivers more than the prefetch")
+var errPrefetchExceeded = errors.New("the broker delivered more messages than the prefetch allows")
 
-// consumer is one consuming epoch. Its channel is the fast one of its wire: deliveries are read and acks are written here;
-// the library opens the channel, starts and cancels the consumer, and says when it is over.
+// consumer is one consuming epoch. Its channel uses the fastConn's fast path: this package reads
+// deliveries and writes acks. The client library opens the channel, starts and cancels the
+// consumer, and reports when it ends.
 type consumer struct {
 	epoch
 	channel *amqp.Channel
 	tag     string
 
-	incoming incoming // of the reading goroutine
-	// out has room for as many batches as there can be deliveries without a settlement, so handing over never waits.
-	mu      sync.Mutex
-	out     chan []*broker.Delivery // closed under mu
-	full    bool                    // out is closed; guarded by mu
-	scratch []byte                  // of the owner, for acks
+	incoming incoming // owned by the reading goroutine
+	// out has capacity for one batch per unsettled delivery, so a send never blocks.
+	mu        sync.Mutex
+	out       chan []*broker.Delivery // closed under mu
+	outClosed bool                    // guarded by mu
+	scratch   []byte                  // buffer for acks; used by the owning goroutine
 
-	// RabbitMQ 4.3 cancels the one consumer anew for each delivery that was unacked for too long. The library waits seconds to hand a
-	// cancel over, and reads nothing meanwhile, so run takes them until the channel is closed.
+	// RabbitMQ 4.3 repeats the cancel for each delivery that exceeds the consumer timeout. The
+	// library blocks for seconds on each undelivered cancel and reads nothing meanwhile, so run
+	// drains cancels until the channel closes.
 	cancels chan string
 
-	cancelled atomic.Bool // by us
+	cancelled atomic.Bool // Cancel was called
 }
 
 // OpenConsumer implements broker.Driver.
@@ -68,64 +70,64 @@ func newConsumer(conn *connection, o broker.ConsumerOptions) (*consumer, <-chan 
 		epoch:   epoch{conn: conn, closes: channel.NotifyClose(make(chan *amqp.Error, 1)), done: make(chan struct{})},
 		channel: channel,
 		tag:     o.Tag,
-		out:     make(chan []*broker.Delivery, room(&o)),
+		out:     make(chan []*broker.Delivery, bufferSize(&o)),
 		cancels: channel.NotifyCancel(make(chan string, 1)),
 	}
-	c.number = conn.wire.handOver(c)
+	c.number = conn.socket.setFastChannel(c)
 	in, err := channel.Consume(o.Queue, o.Tag, o.AutoAck, false, false, false, nil)
 	return c, in, err
 }
 
-// autoAckRoom is how many batches of deliveries may lie in this process when the broker does not wait for acks: what a queue
-// holds comes as fast as the socket takes it.
-const autoAckRoom = 1 << 16
+// autoAckBuffer is the number of delivery batches buffered with auto-ack, where the broker sends a
+// queue's contents as fast as the socket allows.
+const autoAckBuffer = 1 << 16
 
-func room(o *broker.ConsumerOptions) int {
+func bufferSize(o *broker.ConsumerOptions) int {
 	if o.AutoAck {
-		return autoAckRoom
+		return autoAckBuffer
 	}
 	return o.Prefetch
 }
 
-// take implements fastChannel.
-func (c *consumer) take(f *frame.Frame) (bool, error) { return c.incoming.take(f) }
+// handleFrame implements fastChannel.
+func (c *consumer) handleFrame(f *frame.Frame) (bool, error) { return c.incoming.handleFrame(f) }
 
-// read implements fastChannel: it hands over what one read of the socket gave.
-func (c *consumer) read(at time.Time) {
+// endOfRead implements fastChannel. It sends the deliveries of one socket read to out.
+func (c *consumer) endOfRead(at time.Time) {
 	batch := c.incoming.batch(at)
 	if batch == nil {
 		return
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.full {
+	if c.outClosed {
 		return
 	}
 	select {
 	case c.out <- batch:
-	default: // more than the prefetch: whatever this is, it keeps no promise
-		c.conn.wire.fail(errTooMany)
+	default: // the broker exceeded the prefetch, a protocol violation
+		c.conn.socket.fail(errPrefetchExceeded)
 	}
 }
 
-// noMore closes out. What the broker sent before its cancel-ok was read before it.
-func (c *consumer) noMore() {
+// closeDeliveries closes out. Deliveries sent before the broker's cancel-ok have been read by then.
+func (c *consumer) closeDeliveries() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.full = true
+	c.outClosed = true
 	close(c.out)
 }
 
-// run waits until no more deliveries come, and then for the end of the epoch. The library's deliveries are none: it is told
-// of no delivery, but knows when they are over.
+// run waits for the deliveries to stop and then for the epoch to end. The library's channel in
+// carries no deliveries, which take the fast path, but is closed when they stop.
 func (c *consumer) run(in <-chan amqp.Delivery) {
 	for range in {
 		continue
 	}
-	// The library closes its deliveries in three cases: the broker cancelled (it has told cancels before), the channel
-	// is gone (it is marked closed before), or our own Cancel was answered.
+	// The library closes in for three reasons: the broker cancelled the consumer (sent on cancels
+	// first), the channel closed (marked closed first), or the broker confirmed our Cancel.
 	select {
-	case _, cancelled := <-c.cancels: // a closed cancels means that the channel is gone
+	case _, cancelled := <-c.cancels: // cancels is closed when the channel closes
 		if cancelled {
 			c.end(broker.ErrConsumerCancelled)
 			c.awaitClose() //nolint:errcheck // it carries the end of a connection that was given up already; the owner closes it
@@ -139,13 +141,13 @@ func (c *consumer) run(in <-chan amqp.Delivery) {
 		c.endWith(<-c.closes)
 		return
 	}
-	c.noMore()
+	c.closeDeliveries()
 	c.err = c.endError(c.awaitClose())
 	close(c.done)
 	c.closeAfterChannel()
 }
 
-// awaitClose returns how the channel was closed, and takes the cancels that come until then.
+// awaitClose drains cancels until the channel closes, and returns the cause.
 func (c *consumer) awaitClose() *amqp.Error {
 	for range c.cancels {
 		continue
@@ -161,7 +163,7 @@ func (c *consumer) endWith(cause *amqp.Error) {
 func (c *consumer) end(err error) {
 	c.err = err
 	close(c.done)
-	c.noMore()
+	c.closeDeliveries()
 }
 
 // Deliveries implements broker.Consumer.
@@ -183,18 +185,19 @@ func (c *consumer) Nack(tag uint64) error {
 }
 
 // NackAll implements broker.Consumer.
-func (c *consumer) NackAll() error { // tag 0 with multiple is all that the channel holds
+func (c *consumer) NackAll() error { // tag 0 with multiple means all unacked messages
 	return c.settle("nack", frame.AppendNack(c.scratch[:0], c.number, 0, true))
 }
 
-// settle writes a frame that was made in scratch. It waits while the broker does not read; Abort releases it. After a cancel by the broker
-// nothing is sent: RabbitMQ 4.3 would take a late ack as a sign of life and send more to a consumer that nobody reads.
-func (c *consumer) settle(what string, made []byte) error {
-	c.scratch = made
+// settle writes a frame that was built in scratch. It blocks while the broker does not read; Abort
+// unblocks it. Nothing is sent after the broker cancelled the consumer: RabbitMQ 4.3 would treat a
+// late ack as a sign of life and resume deliveries that are no longer read.
+func (c *consumer) settle(what string, encoded []byte) error {
+	c.scratch = encoded
 	if c.ended() {
 		return fmt.Errorf("%s: %w", what, broker.ErrClosed)
 	}
-	if err := c.conn.wire.send(context.Background(), made, false); err != nil {
+	if err := c.conn.socket.send(context.Background(), encoded, false); err != nil {
 		return fmt.Errorf("%s: %w: %w", what, broker.ErrClosed, err)
 	}
 	return nil

@@ -13,7 +13,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestCancelHandsOverWhatIsInFlightAndKeepsItValid(t *testing.T) {
+func TestConsumer_cancelKeepsInFlightDeliveries(t *testing.T) {
 	t.Parallel()
 	b := rabbittest.New(t, nil)
 	fill(t, b, b.Plan.Orders, "order.created", 100)
@@ -37,7 +37,7 @@ func TestCancelHandsOverWhatIsInFlightAndKeepsItValid(t *testing.T) {
 	}
 }
 
-func TestACancelByTheBrokerIsSeenAndStopsAcks(t *testing.T) {
+func TestConsumer_brokerCancelStopsAcks(t *testing.T) {
 	t.Parallel()
 	b := rabbittest.New(t, nil)
 	fill(t, b, b.Plan.Orders, "order.created", 5)
@@ -56,7 +56,7 @@ func TestACancelByTheBrokerIsSeenAndStopsAcks(t *testing.T) {
 	must.Do(t, c.Close(rabbittest.Context(t)))
 }
 
-func TestAnAckOfAnUnknownTagEndsTheEpochWithItsCause(t *testing.T) {
+func TestConsumer_unknownTagEndsEpoch(t *testing.T) {
 	t.Parallel()
 	b := rabbittest.New(t, nil)
 	c := openConsumer(t, b, b.Plan.Work, 2)
@@ -67,7 +67,7 @@ func TestAnAckOfAnUnknownTagEndsTheEpochWithItsCause(t *testing.T) {
 	}
 }
 
-func TestConsumingAMissingQueueSaysSo(t *testing.T) {
+func TestOpenConsumer_missingQueue(t *testing.T) {
 	t.Parallel()
 	b := rabbittest.Empty(t)
 	_, err := b.Driver.OpenConsumer(rabbittest.Context(t), "x", broker.ConsumerOptions{Queue: "nothing", Tag: "c", Prefetch: 1})

@@ -17,21 +17,23 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-// deadLetterTimeout bounds the requests of a deadLetterCheck: a firewall may drop them, and a redrive works without.
+// deadLetterTimeout limits the requests of a deadLetterCheck. A firewall may drop them, and a
+// redrive works without the check.
 const deadLetterTimeout = 10 * time.Second
 
-// deadLetterCheck tells whether a message that a queue dead-letters reaches any queue. It asks the management API once.
+// deadLetterCheck determines whether a message that a queue dead-letters reaches any queue. It
+// queries the management API once and caches the result.
 type deadLetterCheck struct {
-	management   *Management // nil without
+	management   *Management // nil without the management API
 	vhost, queue string
 
 	loaded    bool
-	err       error                    // of loading
+	err       error                    // from load
 	exchange  string                   // the queue's dead-letter exchange; "" for none, or the default exchange
 	key       *string                  // its dead-letter-routing-key; nil for none
-	dropsHead bool                     // it has a length limit, beyond which it discards its oldest messages
-	maxLength int                      // that limit in messages; 0 if it has only one in bytes
-	exchanges map[string]exchangeRoute // that can be reached from it; one that does not exist is absent
+	dropsHead bool                     // it discards its oldest messages at its length limit
+	maxLength int                      // that limit in messages; 0 if it is only in bytes
+	exchanges map[string]exchangeRoute // the existing exchanges reachable from it
 }
 
 // exchangeRoute is how an exchange routes.
@@ -47,8 +49,9 @@ type sourceBinding struct {
 	Type        string `json:"destination_type"` // queue or exchange
 }
 
-// check returns an error that wraps broker.ErrUnsafeCopy if the broker would drop a dead letter with these routing keys. Any other error means that
-// this is unknown. A queue without a dead-letter exchange passes: it discards every rejected message, by its owner's choice.
+// check returns an error that wraps broker.ErrUnsafeCopy if the broker would drop a dead letter
+// with these routing keys. Any other error means that the check could not be made. A queue without
+// a dead-letter exchange passes: its owner chose to discard every rejected message.
 func (c *deadLetterCheck) check(ctx context.Context, keys []string) error {
 	if !c.loaded {
 		c.loaded, c.err = true, c.load(ctx)
@@ -97,28 +100,29 @@ func (c *deadLetterCheck) load(ctx context.Context) error {
 	return c.loadExchange(ctx, c.exchange)
 }
 
-// readQueue returns the queue's arguments and policy. RabbitMQ 4.3 tells the policy of a classic queue at once only without statistics and without
-// totals; 3.10 tells it only in statistics, which a new queue lacks.
+// readQueue returns the queue's arguments and policy. RabbitMQ 4.3 reports the policy of a classic
+// queue immediately only if statistics and totals are disabled. 3.10 reports it only in statistics,
+// which a new queue lacks.
 func (c *deadLetterCheck) readQueue(ctx context.Context) (e effective, err error) {
 	for _, query := range []string{"?disable_stats=true", ""} {
 		if err = c.management.do(ctx, http.MethodGet, path(KindQueues, c.vhost, c.queue)+query, nil, &e); err != nil || e.Policy != nil {
 			return e, err
 		}
 	}
-	return e, fmt.Errorf("%w: it does not report the queue's policy yet", ErrManagement)
+	return e, fmt.Errorf("%w: the queue's policy is not reported yet", ErrManagement)
 }
 
-// loadExchange reads an exchange and all that it routes to.
+// loadExchange reads an exchange and, recursively, the exchanges that it routes to.
 func (c *deadLetterCheck) loadExchange(ctx context.Context, name string) error {
 	if _, known := c.exchanges[name]; known || name == "" {
 		return nil
 	}
-	doing := fmt.Sprintf("read exchange %q", name)
+	op := fmt.Sprintf("read exchange %q", name)
 	e, err := read[struct {
 		Type      string   `json:"type"`
 		Arguments settings `json:"arguments"`
 		Policy    string   `json:"policy"`
-	}](ctx, c.management, doing, KindExchanges, c.vhost, name)
+	}](ctx, c.management, op, KindExchanges, c.vhost, name)
 	if errors.Is(err, admin.ErrNotFound) {
 		return nil
 	}
@@ -130,11 +134,11 @@ func (c *deadLetterCheck) loadExchange(ctx context.Context, name string) error {
 	}
 	if e.Policy != "" {
 		if err := c.management.do(ctx, http.MethodGet, path(KindPolicies, c.vhost, e.Policy), nil, &policy); err != nil {
-			return fmt.Errorf("%s: %w", doing, err)
+			return fmt.Errorf("%s: %w", op, err)
 		}
 	}
 	route := exchangeRoute{kind: e.Type, alternate: cmp.Or(e.Arguments["alternate-exchange"], policy.Definition["alternate-exchange"])}
-	if route.bindings, err = read[[]sourceBinding](ctx, c.management, doing, KindExchanges, c.vhost, name, "bindings", "source"); err != nil {
+	if route.bindings, err = read[[]sourceBinding](ctx, c.management, op, KindExchanges, c.vhost, name, "bindings", "source"); err != nil {
 		return err
 	}
 	c.exchanges[name] = route
@@ -164,7 +168,8 @@ func (c *deadLetterCheck) reachesQueue(name string, keys []string, visited map[s
 	return !matched && c.reachesQueue(e.alternate, keys, visited)
 }
 
-// matches reports whether a binding takes a key. Other types of exchange route by headers, which a copy keeps, or by rules of a plugin.
+// matches reports whether a binding matches a key. Exchange types other than direct and topic
+// always match: they route by headers, which a copy keeps, or by a plugin's rules.
 func (e *exchangeRoute) matches(binding, key string) bool {
 	switch e.kind {
 	case "direct":

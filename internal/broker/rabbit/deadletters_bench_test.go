@@ -12,7 +12,8 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-// BenchmarkDeadLetters finds how fast the broker moves expired messages from a tier to the work queue when nobody else asks anything of it.
+// BenchmarkDeadLetters finds how fast the broker moves expired messages from a tier to the work
+// queue when nobody else asks anything of it.
 func BenchmarkDeadLetters(b *testing.B) {
 	for _, strategy := range []string{topology.AtLeastOnce, topology.AtMostOnce} {
 		for _, shards := range []int{1, 4} {
@@ -42,15 +43,16 @@ func benchmarkDeadLetters(b *testing.B, broker *rabbittest.Broker) {
 		}
 	}
 	broker.Tamper(b, func(ch *amqp.Channel) error { return takeHeads(ch, broker.Plan.Tiers[0].Queues) })
-	first, began := await(0.1)
+	first, start := await(0.1)
 	last, ended := await(0.9)
 	if last == first && b.N > 1 {
 		b.Fatal("all messages came back between two looks; give -benchtime more")
 	}
-	b.ReportMetric(float64(last-first)/ended.Sub(began).Seconds(), "dead-letters/s")
+	b.ReportMetric(float64(last-first)/ended.Sub(start).Seconds(), "dead-letters/s")
 }
 
-// fillTier publishes n messages that expire at once, behind one in each queue that does not: a quorum queue lets messages expire only at its head.
+// fillTier publishes n messages that expire at once, behind one in each queue that does not: a
+// quorum queue lets messages expire only at its head.
 func fillTier(ch *amqp.Channel, queues []topology.TierQueue, n int) error {
 	message := amqp.Publishing{Body: make([]byte, 512), DeliveryMode: amqp.Persistent}
 	var waiting []*amqp.DeferredConfirmation

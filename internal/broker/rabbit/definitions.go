@@ -42,17 +42,18 @@ func (b *Broker) EffectivePolicies(ctx context.Context, scope string) (topology.
 	return b.management.EffectivePolicies(ctx, cmp.Or(scope, b.driver.Vhost()))
 }
 
-// statisticsPoll is the interval at which a list of queues is polled for their first statistics.
+// statisticsPoll is the interval at which queues are polled for their first statistics.
 const statisticsPoll = 500 * time.Millisecond
 
-// EffectivePolicies returns the policy in effect on each queue of a virtual host. RabbitMQ 4.3 reports it at once. Older versions have it only
-// in their statistics, which are waited for; without these the error wraps errors.ErrUnsupported.
+// EffectivePolicies returns the policy in effect on each queue of a virtual host. RabbitMQ 4.3
+// reports it immediately. Older versions report it only in their statistics, so EffectivePolicies
+// waits for those. If they do not arrive, the error wraps errors.ErrUnsupported.
 func (m *Management) EffectivePolicies(ctx context.Context, vhost string) (topology.Policies, error) {
-	deadline := time.Now().Add(effectiveBound)
+	deadline := time.Now().Add(policyStatsTimeout)
 	policies, err := m.listPolicies(ctx, vhost, "disable_stats=true&")
 	for policies == nil && err == nil {
 		if time.Now().After(deadline) {
-			return nil, fmt.Errorf("%w: the broker did not report the policies of its queues within %v", errors.ErrUnsupported, effectiveBound)
+			return nil, fmt.Errorf("%w: the broker did not report the policies of its queues within %v", errors.ErrUnsupported, policyStatsTimeout)
 		}
 		if policies, err = m.listPolicies(ctx, vhost, ""); policies == nil && err == nil && !broker.Wait(ctx, statisticsPoll) {
 			return nil, context.Cause(ctx)
@@ -61,8 +62,8 @@ func (m *Management) EffectivePolicies(ctx context.Context, vhost string) (topol
 	return policies, err
 }
 
-// listPolicies returns nil if the response lacks the policy of a queue. Exclusive queues do not count: no export has them, and new ones may
-// keep coming.
+// listPolicies returns nil if the response lacks the policy of a queue. Exclusive queues are
+// ignored: exports omit them, and new ones may keep appearing.
 func (m *Management) listPolicies(ctx context.Context, vhost, query string) (topology.Policies, error) {
 	var queues []struct {
 		Name      string   `json:"name"`

@@ -18,7 +18,7 @@ import (
 	"spillway/internal/testutil/porttest"
 )
 
-func TestAPublisherOnABlockedSocketIsAbortedAtOnce(t *testing.T) {
+func TestPublisher_abortsBlockedSocket(t *testing.T) {
 	t.Parallel()
 	b := rabbittest.New(t, nil)
 	for name, end := range map[string]func(broker.Publisher){
@@ -71,7 +71,7 @@ func TestAPublisherOnABlockedSocketIsAbortedAtOnce(t *testing.T) {
 	}
 }
 
-func TestAnotherAddressIsTriedWhenOneDoesNotAnswer(t *testing.T) {
+func TestDial_failsOverToNextAddress(t *testing.T) {
 	t.Parallel()
 	config := rabbittest.Config(t)
 	config.URIs = append([]string{"amqp://guest:guest@" + porttest.Closed(t)}, config.URIs...)
@@ -92,9 +92,10 @@ func silent(t *testing.T) (uri string) {
 	return "amqp://guest:secret@" + listener.Addr().String()
 }
 
-// TestAWireThatEndsAtOnceSaysWhy has one that ended before the library had asked for anything, as it is when the broker misses a client
-// certificate: TLS 1.3 tells that only after the handshake.
-func TestAWireThatEndsAtOnceSaysWhy(t *testing.T) {
+// TestDial_reportsImmediateDisconnect has one that ended before the library had asked for anything,
+// as it is when the broker misses a client certificate: TLS 1.3 tells that only after the
+// handshake.
+func TestDial_reportsImmediateDisconnect(t *testing.T) {
 	t.Parallel()
 	why := errors.New("remote error: tls: certificate required")
 	if err := rabbit.LoginError(amqp.ErrClosed, why); !errors.Is(err, broker.ErrUnreachable) || !errors.Is(err, why) {
@@ -102,7 +103,7 @@ func TestAWireThatEndsAtOnceSaysWhy(t *testing.T) {
 	}
 }
 
-func TestRefusalsAreTold(t *testing.T) {
+func TestDial_classifiesRefusals(t *testing.T) {
 	t.Parallel()
 	uri := rabbittest.Variable(t, rabbittest.URIVariable)
 	unknown := func(context.Context, string, string) (net.Conn, error) {
@@ -133,7 +134,7 @@ func TestRefusalsAreTold(t *testing.T) {
 	}
 }
 
-func TestTheContextBoundsADial(t *testing.T) {
+func TestDial_honorsContext(t *testing.T) {
 	t.Parallel()
 	d := must.Get(rabbit.New(rabbit.Config{URIs: []string{silent(t)}, DialTimeout: rabbittest.Patience}))(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)

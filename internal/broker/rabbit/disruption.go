@@ -14,7 +14,7 @@ import (
 )
 
 // Unbind implements admin.Breakable.
-func (s *site) Unbind(target admin.Target) admin.Disruption {
+func (s *namespace) Unbind(target admin.Target) admin.Disruption {
 	queues := target.Queues(s.plan)
 	bindings := slices.DeleteFunc(slices.Clone(s.plan.Bindings), func(b topology.Binding) bool { return !slices.Contains(queues, b.Queue) })
 	restore := func(ctx context.Context) (err error) {
@@ -25,14 +25,15 @@ func (s *site) Unbind(target admin.Target) admin.Disruption {
 	}
 	return admin.Disruption{
 		Hold: admin.Hold(each(bindings, s.admin.Unbind), restore),
-		Ping: func(ctx context.Context) error { return s.bound(ctx, bindings) },
+		Ping: func(ctx context.Context) error { return s.checkBindings(ctx, bindings) },
 	}
 }
 
-var errNotBound = errors.New("the binding is not there")
+var errNotBound = errors.New("the binding does not exist")
 
-// bound uses the broker, and looks for the bindings where the rights allow it.
-func (s *site) bound(ctx context.Context, bindings []topology.Binding) error {
+// checkBindings checks that the bindings exist. Without the management API it checks only that the
+// broker responds.
+func (s *namespace) checkBindings(ctx context.Context, bindings []topology.Binding) error {
 	if s.Management == nil {
 		_, _, err := s.broker.driver.Server(ctx)
 		return err
@@ -46,27 +47,27 @@ func (s *site) bound(ctx context.Context, bindings []topology.Binding) error {
 	})(ctx)
 }
 
-// FillParking implements admin.Breakable: the queue's own policy says that it is full.
-func (s *site) FillParking() admin.Disruption {
+// FillParking implements admin.Breakable by setting max-length to 0 in the queue's policy.
+func (s *namespace) FillParking() admin.Disruption {
 	policies := policiesOf(s.plan, admin.Parking)
-	return s.changed(policies, func(ctx context.Context, p topology.Policy) error {
+	return s.changePolicies(policies, func(ctx context.Context, p topology.Policy) error {
 		p.Definition = maps.Clone(p.Definition)
 		p.Definition["max-length"] = int64(0)
 		return s.PutPolicy(ctx, s.Scope(), p)
 	})
 }
 
-// ForgetDelays implements admin.Breakable: the tiers lose their policies.
-func (s *site) ForgetDelays() admin.Disruption {
-	return s.changed(policiesOf(s.plan, admin.RetryTiers), func(ctx context.Context, p topology.Policy) error {
+// RemoveDelays implements admin.Breakable by deleting the policies of the retry tiers.
+func (s *namespace) ForgetDelays() admin.Disruption {
+	return s.changePolicies(policiesOf(s.plan, admin.RetryTiers), func(ctx context.Context, p topology.Policy) error {
 		return s.DeletePolicy(ctx, s.Scope(), p.Name)
 	})
 }
 
-// policiesOf returns the policies of the queues that are meant.
+// policiesOf returns the policies of the target's queues.
 func policiesOf(p *topology.Plan, target admin.Target) (all []topology.Policy) {
 	queues := target.Queues(p)
-	for i, q := range p.Queues { // with policies, each queue has the one at its own place
+	for i, q := range p.Queues { // p.Policies is empty or parallel to p.Queues
 		if i < len(p.Policies) && slices.Contains(queues, q.Name) {
 			all = append(all, p.Policies[i])
 		}
@@ -74,8 +75,9 @@ func policiesOf(p *topology.Plan, target admin.Target) (all []topology.Policy) {
 	return all
 }
 
-// changed is a change of each policy that puts them back in the end.
-func (s *site) changed(policies []topology.Policy, change func(context.Context, topology.Policy) error) admin.Disruption {
+// changePolicies returns a disruption that applies change to each policy and restores them on
+// release.
+func (s *namespace) changePolicies(policies []topology.Policy, change func(context.Context, topology.Policy) error) admin.Disruption {
 	restore := each(policies, func(ctx context.Context, p topology.Policy) error { return s.PutPolicy(ctx, s.Scope(), p) })
 	return admin.Disruption{
 		Hold: admin.Hold(each(policies, change), restore),
@@ -83,7 +85,7 @@ func (s *site) changed(policies []topology.Policy, change func(context.Context, 
 	}
 }
 
-// each does something with one after the other, up to the first error.
+// each returns a function that calls do for each item in order, and stops at the first error.
 func each[T any](all []T, do func(context.Context, T) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		for _, one := range all {
@@ -96,7 +98,7 @@ func each[T any](all []T, do func(context.Context, T) error) func(context.Contex
 }
 
 // Stuck implements admin.Breakable.
-func (s *site) Stuck(ctx context.Context) int64 {
+func (s *namespace) Stuck(ctx context.Context) int64 {
 	if s.Management == nil {
 		return 0
 	}
@@ -107,77 +109,79 @@ func (s *site) Stuck(ctx context.Context) int64 {
 	return int64(q.DeadLetterPending)
 }
 
-var errNotWhole = errors.New("the cluster is not whole")
+var errDegraded = errors.New("the cluster is degraded")
 
-// Whole implements admin.Breakable.
-func (s *site) Whole(ctx context.Context) error {
+// CheckHealth implements admin.Breakable.
+func (s *namespace) Whole(ctx context.Context) error {
 	if _, _, err := s.broker.driver.Server(ctx); err != nil {
 		return err
 	}
-	if _, most := s.Management.Missing(ctx); most > 0 {
-		return fmt.Errorf("%w: a node misses %d others", errNotWhole, most)
+	if _, down := s.Management.Missing(ctx); down > 0 {
+		return fmt.Errorf("%w: a node sees %d nodes as down", errDegraded, down)
 	}
 	q, err := s.Queue(ctx, s.Scope(), s.plan.Work)
 	if err != nil {
 		return err
 	}
 	if len(q.Online) < len(q.Members) || q.Leader == "" {
-		return fmt.Errorf("%w: queue %q has %d of %d members, led by %q", errNotWhole, s.plan.Work, len(q.Online), len(q.Members), q.Leader)
+		return fmt.Errorf("%w: queue %q has %d of %d members online, and leader %q", errDegraded, s.plan.Work, len(q.Online), len(q.Members), q.Leader)
 	}
 	return nil
 }
 
 // Leader implements admin.Breakable.
-func (s *site) Leader(ctx context.Context) (string, error) {
+func (s *namespace) Leader(ctx context.Context) (string, error) {
 	q, err := s.Queue(ctx, s.Scope(), s.plan.Work)
 	return q.Leader, err
 }
 
-// Missing implements admin.Breakable.
-func (s *site) Missing(ctx context.Context) int {
-	least, _ := s.Management.Missing(ctx)
-	return least
+// NodesDown implements admin.Breakable.
+func (s *namespace) Missing(ctx context.Context) int {
+	down, _ := s.Management.Missing(ctx)
+	return down
 }
 
-// ownNames starts the name of every connection that spillway opens.
-const ownNames = "spillway"
+// connectionPrefix starts the name of every connection that spillway opens.
+const connectionPrefix = "spillway"
 
-var errShared = errors.New("who else is in a virtual host that the run has not made is not known")
+var errSharedVhost = errors.New("external clients cannot be identified in a virtual host that the run did not create")
 
-// CloseGuests implements admin.Breakable. They have the run's login, and none of our names.
-func (s *site) CloseGuests(ctx context.Context) (int, error) {
-	if !s.vhost {
-		return 0, errShared
+// CloseExternalClients implements admin.Breakable. External clients use the run's login, but not
+// spillway's connection names.
+func (s *namespace) CloseGuests(ctx context.Context) (int, error) {
+	if !s.ownVhost {
+		return 0, errSharedVhost
 	}
-	return s.closeWhere(ctx, s.Scope(), s.isGuest)
+	return s.closeWhere(ctx, s.Scope(), s.isExternal)
 }
 
-func (s *site) isGuest(c client) bool {
-	return c.User == s.driver.Username() && !strings.HasPrefix(c.Own, ownNames)
+func (s *namespace) isExternal(c client) bool {
+	return c.User == s.driver.Username() && !strings.HasPrefix(c.Own, connectionPrefix)
 }
 
-// names are those of connections that are to be closed.
-type names struct {
-	beginnings []string // nil for whatever name
-	end        string   // of each, beside its beginning
+// nameFilter selects connections by name.
+type nameFilter struct {
+	prefixes []string // empty matches every name
+	suffix   string   // required in addition to a prefix
 }
 
-func (n *names) have(name string) bool {
-	return len(n.beginnings) == 0 || strings.HasSuffix(name, n.end) && slices.ContainsFunc(n.beginnings, func(b string) bool { return strings.HasPrefix(name, b) })
+func (n *nameFilter) matches(name string) bool {
+	return len(n.prefixes) == 0 || strings.HasSuffix(name, n.suffix) && slices.ContainsFunc(n.prefixes, func(b string) bool { return strings.HasPrefix(name, b) })
 }
 
-// Closer implements admin.Breakable. Where others may be in the virtual host, it is the run's id in the names that tells whose they are.
-func (s *site) Closer(beginnings []string, eval func(ctx context.Context, code string) error) func(context.Context) (bool, error) {
-	if len(beginnings) == 0 && !s.vhost { // others may be there
-		beginnings = []string{ownNames}
+// ConnectionCloser implements admin.Breakable. In a shared virtual host, the run id in the
+// connection names identifies the run's connections.
+func (s *namespace) Closer(prefixes []string, eval func(ctx context.Context, code string) error) func(context.Context) (bool, error) {
+	if len(prefixes) == 0 && !s.ownVhost { // the virtual host may be shared
+		prefixes = []string{connectionPrefix}
 	}
-	wanted := names{beginnings, s.driver.named("")}
+	wanted := nameFilter{prefixes, s.driver.connectionName("")}
 	switch {
 	case eval != nil:
-		return func(ctx context.Context) (bool, error) { return true, eval(ctx, closeOrder(s.Scope(), &wanted)) }
+		return func(ctx context.Context) (bool, error) { return true, eval(ctx, closeScript(s.Scope(), &wanted)) }
 	case s.Management != nil && s.broker.options.Management == topology.ManagementFull:
 		return func(ctx context.Context) (bool, error) {
-			n, err := s.closeWhere(ctx, s.Scope(), func(c client) bool { return wanted.have(c.Own) })
+			n, err := s.closeWhere(ctx, s.Scope(), func(c client) bool { return wanted.matches(c.Own) })
 			return n > 0, err
 		}
 	default:
@@ -185,23 +189,24 @@ func (s *site) Closer(beginnings []string, eval func(ctx context.Context, code s
 	}
 }
 
-// closeOrder is what a broker of our own is told: it asks its connections themselves, where the management API would know of
-// them seconds later. Names are written as lists of bytes, so that no text can be read as code.
-func closeOrder(vhost string, wanted *names) string {
-	var beginnings []string
-	for _, b := range wanted.beginnings {
-		beginnings = append(beginnings, binary(b))
+// closeScript returns the Erlang code that closes connections inside a broker that spillway
+// started. It queries the connections directly, whereas the management API learns of them seconds
+// later. Names are written as byte lists to prevent code injection.
+func closeScript(vhost string, wanted *nameFilter) string {
+	var prefixes []string
+	for _, b := range wanted.prefixes {
+		prefixes = append(prefixes, erlangBinary(b))
 	}
 	return fmt.Sprintf(`V = %s, Bs = [%s], E = %s,
 Name = fun(I) -> case lists:keyfind(<<"connection_name">>, 1, proplists:get_value(client_properties, I, [])) of {_, _, N} -> N; _ -> <<>> end end,
 Ends = fun(N) -> binary:longest_common_suffix([N, E]) =:= byte_size(E) end,
 Ours = fun(I) -> proplists:get_value(vhost, I) =:= V andalso (Bs =:= [] orelse Ends(Name(I)) andalso lists:any(fun(B) -> string:prefix(Name(I), B) =/= nomatch end, Bs)) end,
 [rabbit_networking:close_connection(proplists:get_value(pid, I), "closed by a fault of spillway")
- || I <- rabbit_networking:connection_info_all([pid, vhost, client_properties]), Ours(I)], ok.`, binary(vhost), strings.Join(beginnings, ", "), binary(wanted.end))
+ || I <- rabbit_networking:connection_info_all([pid, vhost, client_properties]), Ours(I)], ok.`, erlangBinary(vhost), strings.Join(prefixes, ", "), erlangBinary(wanted.suffix))
 }
 
-// binary writes a text as an Erlang binary.
-func binary(text string) string {
+// erlangBinary formats a string as an Erlang binary literal.
+func erlangBinary(text string) string {
 	bytes := make([]string, len(text))
 	for i := range len(text) {
 		bytes[i] = strconv.Itoa(int(text[i]))

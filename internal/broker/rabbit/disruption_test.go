@@ -12,7 +12,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestOnlyTheTiersLoseTheirPolicies(t *testing.T) {
+func TestRemoveDelays_affectsOnlyTiers(t *testing.T) {
 	t.Parallel()
 	plan, err := topology.Build(topology.Settings{
 		DeadLetterStrategy: topology.AtLeastOnce, DeliveryLimit: 8, DeliveryLimitTo: topology.ToParking, ReturnVia: topology.ViaQueue,
@@ -36,31 +36,31 @@ func TestOnlyTheTiersLoseTheirPolicies(t *testing.T) {
 	}
 }
 
-func TestOnlyConnectionsOfTheRunAreClosed(t *testing.T) {
+func TestConnectionCloser_closesOnlyOwnConnections(t *testing.T) {
 	t.Parallel()
 	driver := must.Get(New(Config{URIs: []string{"amqp://run:p@h/v"}, Run: "1a"}))(t)
-	own, shared := &site{driver: driver, vhost: true}, &site{driver: driver}
+	own, shared := &namespace{driver: driver, ownVhost: true}, &namespace{driver: driver}
 	for c, want := range map[client]bool{
 		{User: "run"}: true, {User: "run", Own: "inventory"}: true, {User: "run", Own: "spillway admin"}: false, {User: "monitoring"}: false,
 	} {
-		if own.isGuest(c) != want {
+		if own.isExternal(c) != want {
 			t.Errorf("%+v is a guest: %v", c, !want)
 		}
 	}
-	if _, err := shared.CloseGuests(t.Context()); !errors.Is(err, errShared) {
+	if _, err := shared.CloseGuests(t.Context()); !errors.Is(err, errSharedVhost) {
 		t.Errorf("guests of others: %v", err)
 	}
-	for s, want := range map[*site]string{own: "Bs = []", shared: "Bs = [" + binary("spillway") + "], E = " + binary(" 1a") + ","} {
+	for s, want := range map[*namespace]string{own: "Bs = []", shared: "Bs = [" + erlangBinary("spillway") + "], E = " + erlangBinary(" 1a") + ","} {
 		code := ""
 		if _, err := s.Closer(nil, func(_ context.Context, c string) error { code = c; return nil })(t.Context()); err != nil || !strings.Contains(code, want) {
 			t.Errorf("%v, %s; want %s", err, code, want)
 		}
 	}
-	producers := names{[]string{"spillway-relay", "spillway-producer"}, driver.named("")}
+	producers := nameFilter{[]string{"spillway-relay", "spillway-producer"}, driver.connectionName("")}
 	for name, want := range map[string]bool{
-		driver.named("spillway-producer-0"): true, driver.named("spillway-worker-0"): false, "spillway-producer-0 2b": false, "spillway-producer-0": false,
+		driver.connectionName("spillway-producer-0"): true, driver.connectionName("spillway-worker-0"): false, "spillway-producer-0 2b": false, "spillway-producer-0": false,
 	} {
-		if producers.have(name) != want {
+		if producers.matches(name) != want {
 			t.Errorf("connection %q is a producer of the run: %v", name, !want)
 		}
 	}

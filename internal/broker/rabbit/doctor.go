@@ -20,7 +20,8 @@ const (
 	namePlugins    = "plugins"
 )
 
-// neededFlags are the feature flags that the topology needs. Newer brokers have them always, and may not list them.
+// neededFlags are the feature flags that the topology needs. Newer brokers always enable them and
+// may not list them.
 var neededFlags = map[string]string{
 	"quorum_queue": "quorum queues",
 	"stream_queue": "at-least-once dead-lettering (RabbitMQ 3.10 to 3.11)",
@@ -30,13 +31,13 @@ var neededFlags = map[string]string{
 func (b *Broker) Check(ctx context.Context) []admin.Check {
 	checks := Doctor(ctx, b.driver, b.management)
 	for i := range checks {
-		checks[i].Optional = b.canDoWithout(checks[i].Name)
+		checks[i].Optional = b.isOptional(checks[i].Name)
 	}
 	return checks
 }
 
-// canDoWithout reports whether a run with these options does not need what a check is about.
-func (b *Broker) canDoWithout(check string) bool {
+// isOptional reports whether a run with these options works even if the check fails.
+func (b *Broker) isOptional(check string) bool {
 	o := &b.options
 	switch check {
 	case nameManagement:
@@ -44,17 +45,18 @@ func (b *Broker) canDoWithout(check string) bool {
 	case nameTags:
 		return o.Isolation != topology.IsolationVhost && o.Declare != topology.DeclarePolicy
 	default:
-		return check == namePlugins // the broker's own metrics are a bonus
+		return check == namePlugins // broker metrics are optional
 	}
 }
 
-// Doctor looks at everything that a run needs of the broker and reports all of it, good and bad. management may be nil.
+// Doctor tests everything that a run needs from the broker and returns all results, passed and
+// failed. management may be nil.
 func Doctor(ctx context.Context, d *Driver, management *Management) []admin.Check {
 	checks := []admin.Check{checkServer(ctx, d)}
 	if management == nil {
 		return append(checks, admin.Check{
 			Name: nameManagement, Detail: "no address was given",
-			Fix: "give --management, or run with topology.management none, where some things cannot be audited",
+			Fix: "pass --management, or set topology.management to none, which limits the audit",
 		})
 	}
 	reach := checkManagement(ctx, management)
@@ -64,7 +66,7 @@ func Doctor(ctx context.Context, d *Driver, management *Management) []admin.Chec
 	}
 	return append(checks,
 		checkTags(ctx, management),
-		checkRights(ctx, d, management),
+		checkPermissions(ctx, d, management),
 		checkPlugins(ctx, management),
 		checkFlags(ctx, management),
 		checkAlarms(ctx, management),
@@ -75,7 +77,7 @@ func checkServer(ctx context.Context, d *Driver) admin.Check {
 	c := admin.Check{Name: "broker"}
 	product, version, err := d.Server(ctx)
 	if err != nil {
-		return c.Failed(err, "see the sentence before; a run needs RabbitMQ 3.10 or later")
+		return c.Failed(err, "a run needs a reachable RabbitMQ 3.10 or later")
 	}
 	return c.Passed("%s %s at %s", product, version, d)
 }
@@ -84,36 +86,37 @@ func checkManagement(ctx context.Context, m *Management) admin.Check {
 	c := admin.Check{Name: nameManagement}
 	o, err := m.Overview(ctx)
 	if err != nil {
-		return c.Failed(err, "enable the plugin rabbitmq_management and give the user the tag management or more")
+		return c.Failed(err, "enable the rabbitmq_management plugin and give the user at least the management tag")
 	}
 	return c.Passed("%s %s at %s", o.Product, o.Version, m)
 }
 
-// checkTags asks for what makes virtual hosts (administrator) and policies (policymaker).
+// checkTags checks for the tags needed to create virtual hosts (administrator) and policies
+// (policymaker).
 func checkTags(ctx context.Context, m *Management) admin.Check {
 	c := admin.Check{Name: nameTags}
 	tags, err := m.Tags(ctx)
 	if err != nil {
-		return c.Failed(err, "give the user the tag management or more")
+		return c.Failed(err, "give the user at least the management tag")
 	}
 	has := fmt.Sprintf("user %q has %s", m.Username(), strings.Join(tags, ", "))
 	if slices.Contains(tags, "administrator") {
 		return c.Passed("%s", has)
 	}
-	return c.Missing("give the user the tag administrator for isolation vhost, or policymaker for isolation prefix; else use declare arguments with management read",
+	return c.Missing("give the user the administrator tag for topology.isolation vhost, or policymaker for prefix; or set topology.declare to arguments and topology.management to read",
 		"%s", has)
 }
 
-func checkRights(ctx context.Context, d *Driver, m *Management) admin.Check {
+func checkPermissions(ctx context.Context, d *Driver, m *Management) admin.Check {
 	c := admin.Check{Name: "rights"}
 	r, err := m.Rights(ctx, d.Vhost(), d.Username())
 	fix := fmt.Sprintf("rabbitmqctl set_permissions -p %q %q '.*' '.*' '.*'", d.Vhost(), d.Username())
 	may := fmt.Sprintf("user %q may configure %q, write %q, read %q in virtual host %q", d.Username(), r.Configure, r.Write, r.Read, d.Vhost())
 	switch {
 	case errors.Is(err, admin.ErrNotFound):
-		return c.Missing(fix, "user %q has no rights in virtual host %q", d.Username(), d.Vhost())
+		return c.Missing(fix, "user %q has no permissions in virtual host %q", d.Username(), d.Vhost())
 	case err != nil:
-		return c.Failed(err, "give the management user the tag administrator, or check the rights by hand")
+		return c.Failed(err, "give the management user the administrator tag, or check the permissions manually")
 	case r.Configure == "" || r.Write == "" || r.Read == "":
 		return c.Missing(fix, "%s", may)
 	default:
@@ -121,7 +124,8 @@ func checkRights(ctx context.Context, d *Driver, m *Management) admin.Check {
 	}
 }
 
-// What a node says of itself is some seconds old: one that has just started may not have all its plugins yet.
+// Node statistics are several seconds old, so a node that has just started may not list all its
+// plugins yet.
 const (
 	nodeStatisticsAge  = 6 * time.Second
 	nodeStatisticsPoll = 250 * time.Millisecond
@@ -129,18 +133,18 @@ const (
 
 func checkPlugins(ctx context.Context, m *Management) admin.Check {
 	c := admin.Check{Name: namePlugins}
-	for began := time.Now(); ; {
+	for start := time.Now(); ; {
 		nodes, err := m.Nodes(ctx)
 		if err != nil {
-			return c.Failed(err, "give the user the tag monitoring")
+			return c.Failed(err, "give the user the monitoring tag")
 		}
 		without := slices.IndexFunc(nodes, func(n Node) bool { return n.Running && !slices.Contains(n.Plugins, "rabbitmq_prometheus") })
 		if without < 0 {
 			return c.Passed("rabbitmq_management and rabbitmq_prometheus are enabled on %d nodes", len(nodes))
 		}
-		if time.Since(began) > nodeStatisticsAge || !broker.Wait(ctx, nodeStatisticsPoll) {
+		if time.Since(start) > nodeStatisticsAge || !broker.Wait(ctx, nodeStatisticsPoll) {
 			return c.Missing("rabbitmq-plugins enable rabbitmq_prometheus",
-				"node %s has not the plugin rabbitmq_prometheus, which the broker's own metrics come from", nodes[without].Name)
+				"node %s lacks the rabbitmq_prometheus plugin, which provides the broker's metrics", nodes[without].Name)
 		}
 	}
 }
@@ -149,7 +153,7 @@ func checkFlags(ctx context.Context, m *Management) admin.Check {
 	c := admin.Check{Name: "feature flags"}
 	flags, err := m.FeatureFlags(ctx)
 	if err != nil {
-		return c.Failed(err, "give the user the tag administrator")
+		return c.Failed(err, "give the user the administrator tag")
 	}
 	var missing []string
 	for _, f := range flags {
@@ -160,14 +164,14 @@ func checkFlags(ctx context.Context, m *Management) admin.Check {
 	if len(missing) > 0 {
 		return c.Missing("rabbitmqctl enable_feature_flag all", "%s", strings.Join(missing, "; "))
 	}
-	return c.Passed("all that are needed are enabled")
+	return c.Passed("all required flags are enabled")
 }
 
 func checkAlarms(ctx context.Context, m *Management) admin.Check {
 	c := admin.Check{Name: "alarms"}
 	nodes, err := m.Nodes(ctx)
 	if err != nil {
-		return c.Failed(err, "give the user the tag monitoring")
+		return c.Failed(err, "give the user the monitoring tag")
 	}
 	for _, n := range nodes {
 		if n.MemoryAlarm || n.DiskAlarm {

@@ -1,16 +1,16 @@
-// Package rabbit is the RabbitMQ driver behind the broker port: publishing and consuming epochs over AMQP 0-9-1, the
-// declaration and audit of a topology (Admin), and the management API (Management).
+// Package rabbit is the RabbitMQ driver. It publishes and consumes over AMQP 0-9-1 (Driver),
+// declares and audits topologies (Admin), and calls the management API (Management).
 //
-// It owns every socket that it opens: an epoch dials a connection of its own, nothing reconnects by itself, and every
-// blocking call ends when its epoch is aborted, because the socket is closed under it. Outcomes and cancels never travel
-// through a notification channel that could fill up (the client library drops such notifications after 5 s): each such
-// channel is as large as what can be in it.
+// Each epoch has its own connection, and nothing reconnects automatically. Aborting an epoch closes
+// its socket, which unblocks every call on it. The client library drops a notification after 5 s if
+// its channel is full, so outcomes and cancels only use channels that cannot fill up.
 //
-// Queue settings come from policies by default, since changing an argument means deleting the queue. Only one policy applies
-// to a queue, and it may be somebody else's. So the settings in effect are compared with the plan before the load starts
-// (CheckEffective). The price: an extra setting stops the run, even a harmless one.
+// Queue settings come from policies by default, since changing an argument means deleting the
+// queue. Only one policy applies to a queue, and it may not be the run's. So the effective settings
+// are compared with the plan before the load starts (CheckEffective). As a result, any extra
+// setting stops the run, even a harmless one.
 //
-// Callers see the sentinels of package broker; the client library does not leak out.
+// Callers see the sentinel errors of package broker, not the types of the client library.
 package rabbit
 
 import (
@@ -31,24 +31,25 @@ import (
 )
 
 const (
-	defaultDialTimeout = 10 * time.Second // RabbitMQ answers a wrong password after up to 3 s
+	defaultDialTimeout = 10 * time.Second // RabbitMQ takes up to 3 s to reject a wrong password
 	defaultHeartbeat   = 10 * time.Second
 )
 
-// Config says where the broker is and how to log in.
+// Config specifies the broker's addresses and credentials.
 type Config struct {
-	URIs        []string      // at least one; each new connection starts with the next one and tries the others in turn
-	Username    string        // replaces the one in the URIs; "" keeps it
-	Password    string        // replaces the one in the URIs; "" keeps it
-	Vhost       string        // replaces the one in the URIs; "" keeps it
-	TLS         TLS           // for amqps URIs; what is unset is taken from a URI's own parameters
-	DialTimeout time.Duration // for connection, TLS and login together, and for an orderly close when its caller allows more; 0 is 10 s
+	URIs        []string      // at least one; connections use them round-robin, with failover
+	Username    string        // overrides the one in the URIs unless empty
+	Password    string        // overrides the one in the URIs unless empty
+	Vhost       string        // overrides the one in the URIs unless empty
+	TLS         TLS           // for amqps URIs; unset fields come from the URI's parameters
+	DialTimeout time.Duration // for TCP, TLS and login together, and for a graceful close; 0 is 10 s
 	Heartbeat   time.Duration // 0 is 10 s; whole seconds, at least 2
-	// Run ends the names of connections, by which those of several runs in one virtual host are told apart; "" is none.
+	// Run, if set, is appended to connection names, to distinguish runs that share a virtual host.
 	Run string
-	// ID is where messages of others have their id, by which Admin.ReadAll tells them apart; nil is for spillway's own, whose headers tell more.
+	// ID is where user-defined messages carry the id by which Admin.ReadAll identifies them. It is
+	// nil for spillway's own messages, which are identified by their headers.
 	ID *envelope.IDPlace
-	// Dial makes the sockets, for a way that leads through something; nil is the usual one.
+	// Dial opens the sockets, for example through a proxy. nil dials directly.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
@@ -61,7 +62,8 @@ type Driver struct {
 
 var _ broker.Driver = (*Driver)(nil)
 
-// New checks the configuration and reads the TLS files. It dials nothing. Its errors wrap ErrBadURI or ErrBadTLS.
+// New validates the configuration and reads the TLS files. It opens no connection. Its errors wrap
+// ErrBadURI or ErrBadTLS.
 func New(c Config) (*Driver, error) {
 	if len(c.URIs) == 0 {
 		return nil, fmt.Errorf("no broker address given: %w", ErrBadURI)
@@ -89,7 +91,7 @@ func (d *Driver) addEndpoint(uri string) error {
 	override(&e.Password, d.config.Password)
 	override(&e.Vhost, d.config.Vhost)
 	if e.Scheme == "amqps" {
-		e.trust = orFromURI(d.config.TLS, e)
+		e.trust = withURIDefaults(d.config.TLS, e)
 		e.trust.ServerName = cmp.Or(e.trust.ServerName, e.Host)
 		if e.secure, err = e.trust.Load(); err != nil {
 			return err
@@ -115,14 +117,14 @@ func (d *Driver) WithVhost(vhost string) *Driver {
 	return &other
 }
 
-// WithHeartbeat returns a driver whose connections have another heartbeat; 0 keeps it.
+// WithHeartbeat returns a driver with a different heartbeat interval; 0 keeps the current one.
 func (d *Driver) WithHeartbeat(every time.Duration) *Driver {
 	other := *d
 	other.config.Heartbeat = cmp.Or(every, d.config.Heartbeat)
 	return &other
 }
 
-// Hosts returns the host names of all addresses, for the check that a run may touch them.
+// Hosts returns the host names of all addresses, for the check against the allowed hosts.
 func (d *Driver) Hosts() []string {
 	hosts := make([]string, len(d.endpoints))
 	for i, e := range d.endpoints {
@@ -134,21 +136,23 @@ func (d *Driver) Hosts() []string {
 // Vhost returns the virtual host of the first address.
 func (d *Driver) Vhost() string { return d.endpoints[0].Vhost }
 
-// Login returns the user and the password of the first address, as they are used: what was left out is the client's default.
+// Login returns the effective user and password of the first address, including the client
+// library's defaults.
 func (d *Driver) Login() (username, password string) {
 	return d.endpoints[0].Username, d.endpoints[0].Password
 }
 
-// URL returns the first address, with its password, for a client that is not ours.
-func (d *Driver) URL() *url.URL { return d.endpoints[0].whole() }
+// URL returns the first address, with its password, for an external client.
+func (d *Driver) URL() *url.URL { return d.endpoints[0].fullURL() }
 
-// TLS returns how that client is to trust the first address, whose certificate has the ServerName; the zero value for a plain one. The files
-// have their whole paths, since it may work in another folder.
+// TLS returns the TLS settings of the first address for an external client, or the zero value if it
+// is plaintext. ServerName is always set, and paths are absolute, since the client may run in
+// another directory.
 func (d *Driver) TLS() TLS {
 	t := d.endpoints[0].trust
 	for _, file := range []*string{&t.CAFile, &t.CertFile, &t.KeyFile} {
-		if whole, err := filepath.Abs(*file); err == nil && *file != "" {
-			*file = whole
+		if abs, err := filepath.Abs(*file); err == nil && *file != "" {
+			*file = abs
 		}
 	}
 	return t

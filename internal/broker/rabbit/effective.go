@@ -17,20 +17,23 @@ import (
 )
 
 const (
-	// effectiveBound is how long a policy may take to show on its queues where the broker tells of it in its statistics
-	// alone (RabbitMQ 3.10): these move every 5 s, and a new queue reached them after up to 13 s.
-	effectiveBound = 25 * time.Second
-	// freshBound is the same where the broker answers from its metadata, which a policy reaches within milliseconds.
-	freshBound    = 2 * time.Second
-	effectivePoll = 100 * time.Millisecond
-	// differencesNamed bounds the sentence of ErrPolicyDiffers.
-	differencesNamed = 6
+	// policyStatsTimeout is how long a policy may take to appear on a broker that reports it only
+	// in statistics (RabbitMQ 3.10). These are updated every 5 s, and a new queue took up to 13 s
+	// to appear in them.
+	policyStatsTimeout = 25 * time.Second
+	// policyMetadataTimeout is the same for a broker that responds from its metadata, which a
+	// policy reaches within milliseconds.
+	policyMetadataTimeout = 2 * time.Second
+	effectivePoll         = 100 * time.Millisecond
+	// maxDifferences limits how many differences an ErrPolicyDiffers lists.
+	maxDifferences = 6
 )
 
 // ErrPolicyDiffers is returned when the settings in effect on a queue are not the intended ones.
 var ErrPolicyDiffers = errors.New("the effective settings differ from the intended ones")
 
-// settings is a queue's settings as text by key, since the API mixes numbers and texts.
+// settings maps a queue's setting keys to their values as strings, since the API mixes numbers and
+// strings.
 type settings map[string]string
 
 // UnmarshalJSON implements json.Unmarshaler. The API writes an empty object as an empty list.
@@ -51,34 +54,37 @@ func (s *settings) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// ignoredKeys place replicas and do not change what happens to a message. The queue type is compared on its own.
+// ignoredKeys place replicas and do not change what happens to a message. The queue type is
+// compared on its own.
 var ignoredKeys = []string{"queue-type", "quorum-initial-group-size", "quorum-target-group-size", "queue-leader-locator"}
 
-// effective is what is in force on one queue, by source.
+// effective holds the settings in effect on one queue, by source.
 type effective struct {
 	Type      string   `json:"type"`
 	Policy    settings `json:"effective_policy_definition"`
 	Arguments settings `json:"arguments"`
-	late      bool     // the policy came from statistics, or not at all
+	stale     bool     // the policy came from statistics, or is absent
 }
 
-// effective asks without statistics first, which a new queue does not have for some seconds. Newer brokers tell the
-// policy in that answer (4.3.6 does), older ones in their statistics alone (3.10.8 does).
+// effective queries without statistics first, since a new queue has none for some seconds. Newer
+// brokers (4.3.6) include the policy in that response; older ones (3.10.8) report it only in
+// statistics.
 func (m *Management) effective(ctx context.Context, vhost, queue string) (effective, error) {
 	at := path(KindQueues, vhost, queue)
 	var e effective
-	err := m.do(ctx, http.MethodGet, at+asTheQueueSays, nil, &e)
+	err := m.do(ctx, http.MethodGet, at+queueTotalsQuery, nil, &e)
 	if err == nil && e.Policy == nil {
-		e = effective{late: true}
+		e = effective{stale: true}
 		err = m.do(ctx, http.MethodGet, at, nil, &e)
 	}
 	if err != nil {
-		return effective{}, fmt.Errorf("ask for the effective settings of queue %q: %w", queue, err)
+		return effective{}, fmt.Errorf("read the effective settings of queue %q: %w", queue, err)
 	}
 	return e, nil
 }
 
-// sources returns the policy's settings and the arguments' as maps of policy keys.
+// sources returns the settings from the policy and from the arguments, both under their policy
+// keys.
 func (e *effective) sources() []settings {
 	arguments := settings{}
 	for key, value := range e.Arguments {
@@ -93,17 +99,18 @@ func (e *effective) sources() []settings {
 	return both
 }
 
-// CheckEffective compares the settings in force on every queue of the plan with the intended ones. It waits a bounded
-// time for policies to arrive, and then returns ErrPolicyDiffers with each queue, key and both values.
+// CheckEffective compares the effective settings of every queue in the plan with the intended ones.
+// It waits a limited time for policies to apply, then returns ErrPolicyDiffers with each queue, key
+// and both values.
 func (m *Management) CheckEffective(ctx context.Context, vhost string, p *topology.Plan) error {
 	started := time.Now()
 	for {
-		waited := time.Since(started) // before the look: a busy broker may take longer to answer than a policy takes to arrive
+		waited := time.Since(started) // before the request: a busy broker may respond more slowly than a policy applies
 		found, stale, err := m.differences(ctx, vhost, p)
 		if err != nil || len(found) == 0 {
 			return err
 		}
-		if waited > effectiveBound || (!stale && waited > freshBound) {
+		if waited > policyStatsTimeout || (!stale && waited > policyMetadataTimeout) {
 			return differencesError(found)
 		}
 		if !broker.Wait(ctx, effectivePoll) {
@@ -114,17 +121,18 @@ func (m *Management) CheckEffective(ctx context.Context, vhost string, p *topolo
 
 func differencesError(found []string) error {
 	more := ""
-	if n := len(found) - differencesNamed; n > 0 {
-		found, more = found[:differencesNamed], fmt.Sprintf("; and %d more", n)
+	if n := len(found) - maxDifferences; n > 0 {
+		found, more = found[:maxDifferences], fmt.Sprintf("; and %d more", n)
 	}
-	return fmt.Errorf("%w: %s%s: remove the policy or argument that interferes, or give the queues another prefix",
+	return fmt.Errorf("%w: %s%s: remove the conflicting policy or argument, or give the queues another prefix",
 		ErrPolicyDiffers, strings.Join(found, "; "), more)
 }
 
-// differences returns what differs on each queue. stale means that some answer may be behind.
+// differences returns the differences on all queues. stale reports that some response may be out of
+// date.
 func (m *Management) differences(ctx context.Context, vhost string, p *topology.Plan) (found []string, stale bool, err error) {
 	inForce := make([]effective, len(p.Queues))
-	err = together(ctx, p.Queues, func(i int, q topology.Queue) (err error) {
+	err = concurrently(ctx, p.Queues, func(i int, q topology.Queue) (err error) {
 		inForce[i], err = m.effective(ctx, vhost, q.Name)
 		return err
 	})
@@ -132,7 +140,7 @@ func (m *Management) differences(ctx context.Context, vhost string, p *topology.
 		return nil, false, err
 	}
 	for i, q := range p.Queues {
-		stale = stale || inForce[i].late
+		stale = stale || inForce[i].stale
 		for _, d := range compare(q, inForce[i]) {
 			found = append(found, fmt.Sprintf("queue %q: %s", q.Name, d))
 		}
@@ -140,8 +148,9 @@ func (m *Management) differences(ctx context.Context, vhost string, p *topology.
 	return found, stale, nil
 }
 
-// compare returns the differences between intended and effective settings of one queue, sorted by key. A key that both
-// policy and argument set must be right in both: which of them wins depends on the key.
+// compare returns the differences between the intended and effective settings of one queue, sorted
+// by key. A key set by both policy and argument must be correct in both, because precedence depends
+// on the key.
 func compare(q topology.Queue, e effective) []string {
 	var found []string
 	if e.Type != "" && e.Type != q.Type() {
@@ -171,7 +180,7 @@ func compareKey(key string, intended map[string]any, sources []settings) []strin
 		seen = true
 		switch {
 		case !wanted:
-			found = append(found, fmt.Sprintf("%s is %q, intended is none", key, have))
+			found = append(found, fmt.Sprintf("%s is %q, intended to be unset", key, have))
 		case have != fmt.Sprint(want):
 			found = append(found, fmt.Sprintf("%s is %q, intended %q", key, have, fmt.Sprint(want)))
 		}

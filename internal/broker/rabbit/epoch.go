@@ -12,23 +12,25 @@ import (
 	"spillway/internal/broker"
 )
 
-// errAborted is why an epoch ended that Abort, or a Close out of time, ended.
+// errAborted is the error of an epoch ended by Abort or by a Close that timed out.
 var errAborted = errors.New("aborted")
 
-// orderlyEnd bounds the close of a connection whose channel the broker has closed.
-const orderlyEnd = time.Second
+// closeAfterChannelTimeout limits the graceful close of a connection whose channel the broker has
+// closed.
+const closeAfterChannelTimeout = time.Second
 
-// epoch is what publishing and consuming have in common: a connection with one channel, and how it ended.
+// epoch is the state common to publisher and consumer: a connection with one channel, and how it
+// ended.
 type epoch struct {
 	conn    *connection
-	number  uint16           // of the channel, which is the fast one of its wire
-	closes  chan *amqp.Error // at most one comes
+	number  uint16           // number of the channel, which uses the fastConn's fast path
+	closes  chan *amqp.Error // receives at most one value
 	closing atomic.Bool
 	done    chan struct{}
 	err     error // written before done is closed
 }
 
-// Done implements broker.Publisher and broker.Consumer, as the others do.
+// Done implements broker.Publisher and broker.Consumer.
 func (e *epoch) Done() <-chan struct{} { return e.done }
 
 // Err returns why the epoch ended.
@@ -39,7 +41,7 @@ func (e *epoch) Err() error {
 	return e.err
 }
 
-// Close ends the epoch in an orderly way.
+// Close ends the epoch gracefully.
 func (e *epoch) Close(ctx context.Context) error {
 	e.closing.Store(true)
 	err := e.conn.close(ctx)
@@ -59,7 +61,7 @@ func (e *epoch) ended() bool {
 	}
 }
 
-// endError returns why the epoch ended; nil after an orderly Close.
+// endError returns why the epoch ended, or nil after a graceful Close.
 func (e *epoch) endError(cause *amqp.Error) error {
 	switch {
 	case e.conn.aborted.Load():
@@ -73,10 +75,10 @@ func (e *epoch) endError(cause *amqp.Error) error {
 	}
 }
 
-// closeAfterChannel closes the connection when the broker closed only the channel (an exchange that does not exist,
-// say): an epoch is both.
+// closeAfterChannel closes the connection after the broker closed only the channel, for example
+// because an exchange does not exist. An epoch ends with either.
 func (e *epoch) closeAfterChannel() {
-	ctx, cancel := context.WithTimeout(context.Background(), orderlyEnd)
+	ctx, cancel := context.WithTimeout(context.Background(), closeAfterChannelTimeout)
 	defer cancel()
-	_ = e.conn.close(ctx) // the epoch is over already; by force is as good
+	_ = e.conn.close(ctx) // the epoch has ended, so a forced close is fine
 }

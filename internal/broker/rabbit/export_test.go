@@ -16,5 +16,5 @@ func (m *Management) DeleteUser(ctx context.Context, name string) error {
 	return m.remove(ctx, "delete a user", "users", name)
 }
 
-// LoginError returns what is said when the library ends a login with err, and the wire with lost.
+// LoginError returns what is said when the library ends a login with err, and the fastConn with lost.
 func LoginError(err, lost error) error { return loginError(endpoint{}, err, lost) }

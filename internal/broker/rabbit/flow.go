@@ -6,9 +6,10 @@ import (
 	"strings"
 )
 
-// InFlow reports whether flow control throttles one of the connections whose names begin with one of the prefixes. known is false without the
-// management API, and while that has no state for any of them: it collects statistics every 5 s by default.
-func (s *site) InFlow(ctx context.Context, prefixes ...string) (flow, known bool, err error) {
+// InFlow reports whether flow control throttles any connection whose name has one of the prefixes.
+// known is false without the management API, and until it has the state of such a connection; it
+// collects statistics every 5 s by default.
+func (s *namespace) InFlow(ctx context.Context, prefixes ...string) (flow, known bool, err error) {
 	if s.Management == nil {
 		return false, false, nil
 	}

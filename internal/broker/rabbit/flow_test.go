@@ -25,7 +25,7 @@ func TestInFlow(t *testing.T) {
 			defer server.Close()
 			api := must.Get(NewManagement(ManagementConfig{URL: server.URL}))(t)
 			defer api.Close()
-			s := &site{Management: api, driver: must.Get(New(Config{URIs: []string{"amqp://" + server.Listener.Addr().String()}}))(t)}
+			s := &namespace{Management: api, driver: must.Get(New(Config{URIs: []string{"amqp://" + server.Listener.Addr().String()}}))(t)}
 			if flow, known, err := s.InFlow(t.Context(), "producer"); flow != c.flow || known != c.known || err != nil {
 				t.Errorf("flow %v, known %v, %v; want %v, %v", flow, known, err, c.flow, c.known)
 			}

@@ -9,23 +9,24 @@ import (
 	"spillway/internal/envelope"
 )
 
-// incoming makes deliveries of frames; a message that the broker returns is one, too. It belongs to the goroutine that reads the wire.
+// incoming assembles deliveries and returned messages from frames. The goroutine that reads the
+// fastConn owns it.
 type incoming struct {
-	route    frame.Route      // of the present one
-	open     *broker.Delivery // its content is still being read; nil when none is
-	left     uint64           // bytes of its body that are to come
-	begun    bool             // its header was read
-	finished []*broker.Delivery
-	headers  envelope.HeaderReader // of the present one; here, since one that is made for each escapes to the heap
-	arena    arena
+	route      frame.Route      // of the current delivery
+	current    *broker.Delivery // the delivery being assembled; nil between deliveries
+	remaining  uint64           // body bytes still to be read
+	headerRead bool             // its content header has been read
+	finished   []*broker.Delivery
+	headers    envelope.HeaderReader // of the current delivery; a field, because a local would escape to the heap
+	arena      arena
 }
 
-// take adds a frame of the channel. It reports false for one that is not part of a delivery.
-func (in *incoming) take(f *frame.Frame) (bool, error) {
+// handleFrame processes a frame of the channel, and reports whether it is part of a delivery.
+func (in *incoming) handleFrame(f *frame.Frame) (bool, error) {
 	switch kind := f.Kind(); {
 	case kind == frame.Deliver || kind == frame.Return:
 		return true, in.begin(f)
-	case in.open == nil || f.Type == frame.TypeMethod:
+	case in.current == nil || f.Type == frame.TypeMethod:
 		return false, nil
 	case f.Type == frame.TypeHeader:
 		return true, in.header(f)
@@ -40,9 +41,9 @@ func (in *incoming) begin(f *frame.Frame) error {
 	if err := route.Read(f); err != nil {
 		return err
 	}
-	in.open, in.begun = broker.NewDelivery(), false
-	in.open.Tag, in.open.Redelivered = route.Tag, route.Redelivered
-	in.open.Exchange, in.open.RoutingKey = route.Exchange, route.RoutingKey
+	in.current, in.headerRead = broker.NewDelivery(), false
+	in.current.Tag, in.current.Redelivered = route.Tag, route.Redelivered
+	in.current.Exchange, in.current.RoutingKey = route.Exchange, route.RoutingKey
 	return nil
 }
 
@@ -53,32 +54,32 @@ func (in *incoming) header(f *frame.Frame) error {
 	if err := h.Read(string(f.Payload), headers); err != nil {
 		return err
 	}
-	d := in.open
+	d := in.current
 	d.Headers = headers.Headers()
 	d.DeliveryCount, d.AcquiredCount = headers.DeliveryCount, headers.AcquiredCount
 	d.MessageID, d.CorrelationID, d.Type, d.ContentType = h.MessageID, h.CorrelationID, h.Type, h.ContentType
 	d.Timestamp, d.Expiration, d.Baggage = h.Timestamp, h.Expiration, h.Raw
 	d.Body = in.arena.body(h.Size)
-	in.left, in.begun = h.Size, true
+	in.remaining, in.headerRead = h.Size, true
 	in.finish()
 	return nil
 }
 
 func (in *incoming) body(part []byte) {
-	in.open.Body = append(in.open.Body, part...)
-	in.left -= min(in.left, uint64(len(part)))
+	in.current.Body = append(in.current.Body, part...)
+	in.remaining -= min(in.remaining, uint64(len(part)))
 	in.finish()
 }
 
-// finish puts the delivery away once it is whole.
+// finish moves the current delivery to finished once it is complete.
 func (in *incoming) finish() {
-	if in.begun && in.left == 0 {
-		in.finished = append(in.finished, in.open)
-		in.open = nil
+	if in.headerRead && in.remaining == 0 {
+		in.finished = append(in.finished, in.current)
+		in.current = nil
 	}
 }
 
-// batch returns what has become whole since the last call, nil for nothing.
+// batch returns the deliveries completed since the last call, or nil.
 func (in *incoming) batch(at time.Time) []*broker.Delivery {
 	if len(in.finished) == 0 {
 		return nil
@@ -92,27 +93,27 @@ func (in *incoming) batch(at time.Time) []*broker.Delivery {
 	return out
 }
 
-// arena hands out room for bodies, cut from larger pieces: an allocation for several of them instead of one for each. A piece
-// is freed when everything in it is done with, so one slow message holds up to a piece.
+// arena allocates bodies from larger chunks, so that several share one allocation. A chunk is freed
+// only when all its bodies are, so one slow message can pin a chunk.
 type arena struct{ bytes []byte }
 
 const (
-	bytesPiece = 32 << 10
-	// largestCut is the size from which a body gets room of its own, and the most that is taken on a header's word: room for
-	// more is made as it comes.
-	largestCut  = bytesPiece / 8
-	largestHint = 1 << 20
+	arenaChunkSize = 32 << 10
+	// A body above maxArenaBody bytes is allocated separately. At most maxPrealloc bytes are
+	// allocated on the strength of the size in a header; a larger body grows as it arrives.
+	maxArenaBody = arenaChunkSize / 8
+	maxPrealloc  = 1 << 20
 )
 
-func (s *arena) body(size uint64) []byte {
-	if size > largestCut {
-		return make([]byte, 0, min(size, largestHint))
+func (a *arena) body(size uint64) []byte {
+	if size > maxArenaBody {
+		return make([]byte, 0, min(size, maxPrealloc))
 	}
 	n := int(size)
-	if len(s.bytes) < n {
-		s.bytes = make([]byte, bytesPiece)
+	if len(a.bytes) < n {
+		a.bytes = make([]byte, arenaChunkSize)
 	}
-	room := s.bytes[:0:n] // of no more capacity, so that an append cannot reach a neighbour
-	s.bytes = s.bytes[n:]
-	return room
+	buf := a.bytes[:0:n] // capacity is capped, so that an append cannot overwrite the next body
+	a.bytes = a.bytes[n:]
+	return buf
 }

@@ -13,7 +13,7 @@ import (
 	"spillway/internal/broker/admin"
 )
 
-var _ admin.Lister = (*site)(nil)
+var _ admin.Lister = (*namespace)(nil)
 
 // listedQueue is a queue in the management API's list.
 type listedQueue struct {
@@ -28,7 +28,7 @@ type listedQueue struct {
 const delayedExchange = "x-delayed-message"
 
 // Layout implements admin.Lister.
-func (s *site) Layout(ctx context.Context) (admin.Layout, error) {
+func (s *namespace) Layout(ctx context.Context) (admin.Layout, error) {
 	if s.Management == nil {
 		return admin.Layout{}, errNoManagement
 	}
@@ -59,7 +59,7 @@ const (
 )
 
 // Total implements admin.Lister.
-func (s *site) Total(ctx context.Context, queue string) (int, error) {
+func (s *namespace) Total(ctx context.Context, queue string) (int, error) {
 	if s.Management == nil {
 		return 0, errNoManagement
 	}
@@ -68,7 +68,9 @@ func (s *site) Total(ctx context.Context, queue string) (int, error) {
 
 func (m *Management) total(ctx context.Context, vhost, queue string) (int, error) {
 	var q QueueDetails
-	get := func() error { return m.do(ctx, http.MethodGet, path(KindQueues, vhost, queue)+asTheQueueSays, nil, &q) }
+	get := func() error {
+		return m.do(ctx, http.MethodGet, path(KindQueues, vhost, queue)+queueTotalsQuery, nil, &q)
+	}
 	err := get()
 	for retries := 0; errors.Is(err, ErrManagement) && retries < totalRetries && broker.Wait(ctx, totalRetryPause); retries++ {
 		err = get()
@@ -79,7 +81,8 @@ func (m *Management) total(ctx context.Context, vhost, queue string) (int, error
 	return q.Total, nil
 }
 
-// listQueues asks without statistics, which a new queue lacks for some seconds. RabbitMQ 3.10 reports policies only in statistics.
+// listQueues queries without statistics first, since a new queue has none for some seconds.
+// RabbitMQ 3.10 reports policies only in statistics.
 func (m *Management) listQueues(ctx context.Context, vhost string) (queues []listedQueue, err error) {
 	const columns = "columns=name,type,exclusive,auto_delete,arguments,effective_policy_definition"
 	for _, query := range []string{"?disable_stats=true&" + columns, "?" + columns} {
@@ -156,8 +159,9 @@ func (t routeTable) certain(exchange, key string) []string {
 	})
 }
 
-// reached returns the queues behind the bindings that are taken, also through other exchanges.
-func (t routeTable) reached(exchange string, taken func(e *exchangeRoute, binding string) bool) (queues []string) {
+// reached returns the queues reachable through the bindings that matches accepts, following
+// exchange-to-exchange bindings and alternate exchanges.
+func (t routeTable) reached(exchange string, matches func(e *exchangeRoute, binding string) bool) (queues []string) {
 	visited := map[string]bool{"": true}
 	for next := []string{exchange}; len(next) > 0; next = next[1:] {
 		if visited[next[0]] {
@@ -166,7 +170,7 @@ func (t routeTable) reached(exchange string, taken func(e *exchangeRoute, bindin
 		visited[next[0]] = true
 		e, matched := t[next[0]], false
 		for _, b := range e.bindings {
-			if !taken(&e, b.Key) {
+			if !matches(&e, b.Key) {
 				continue
 			}
 			if matched = true; b.Type == "queue" {

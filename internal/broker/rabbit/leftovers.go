@@ -11,15 +11,16 @@ import (
 	"spillway/internal/broker/admin"
 )
 
-// policyPrefix starts the name of every policy of a run, before the name of its queue.
+// policyPrefix precedes the queue name in the name of each of a run's policies.
 const policyPrefix = "spillway."
 
-// everybodyKnown is after how long the broker's statistics have every connection: those that were opened in the last 5 s, after a restart say, may be
-// missing, and their virtual host looks as if nobody used it.
-const everybodyKnown = 6 * time.Second
+// connectionStatsDelay is how long it takes for every connection to appear in the broker's
+// statistics. Connections opened in the last 5 s, for example after a restart, may be missing, so
+// that their virtual host appears unused.
+const connectionStatsDelay = 6 * time.Second
 
-// Leftovers implements admin.Broker. It finds virtual hosts that nobody is connected to, and names in the virtual host of the address, of runs
-// by prefix.
+// Leftovers implements admin.Broker. It finds virtual hosts without connections, and the queues,
+// exchanges and policies that prefix-isolated runs left in the virtual host of the address.
 func (b *Broker) Leftovers(ctx context.Context, old func(runID string) bool, certain bool) ([]admin.Leftover, error) {
 	if b.management == nil {
 		return nil, nil
@@ -64,9 +65,10 @@ func (b *Broker) unusedVhosts(ctx context.Context, old func(runID string) bool) 
 	return gone, nil
 }
 
-// unusedNames leaves out those of runs of which a queue has a consumer.
+// unusedNames returns the resources of old prefix-isolated runs, except runs with a queue that has
+// a consumer.
 func (b *Broker) unusedNames(ctx context.Context, old func(runID string) bool) (all []admin.Leftover, err error) {
-	busy, vhost := map[string]bool{}, b.driver.Vhost() // busy by run id
+	busy, vhost := map[string]bool{}, b.driver.Vhost() // busy is keyed by run id
 	for _, kind := range [...]string{KindQueues, KindExchanges, KindPolicies} {
 		prefix := VhostPrefix
 		if kind == KindPolicies {
@@ -91,31 +93,32 @@ func (b *Broker) unusedNames(ctx context.Context, old func(runID string) bool) (
 	return slices.DeleteFunc(all, func(l admin.Leftover) bool { return busy[runOf(l.Name)] }), nil
 }
 
-// runOf returns the run id in a name that a run by prefix has given: "spillway-<id>.inventory.orders", and with policyPrefix before it for a
-// policy.
+// runOf extracts the run id from a name of a prefix-isolated run, such as
+// "spillway-<id>.inventory.orders". A policy name also has policyPrefix.
 func runOf(name string) string {
 	id, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(name, policyPrefix), VhostPrefix), ".")
 	return id
 }
 
-// awaitStatistics returns when the broker must know of everybody.
+// awaitStatistics waits until the broker's statistics include every open connection. It opens one
+// itself to verify that statistics are collected.
 func (b *Broker) awaitStatistics(ctx context.Context) error {
 	own, err := b.driver.OpenPublisher(ctx, "spillway doctor", 1, func([]broker.Settlement) {}, nil)
 	if err != nil {
 		return err
 	}
 	defer func() { own.Abort(); <-own.Done() }()
-	if !broker.Wait(ctx, everybodyKnown) {
+	if !broker.Wait(ctx, connectionStatsDelay) {
 		return context.Cause(ctx)
 	}
 	return hasConnections(ctx, b.management, b.driver.Vhost())
 }
 
-var errNoStatistics = errors.New("the broker keeps no statistics of connections, so nobody can say which runs are gone; nothing was removed. " +
-	"Delete what is left of them by hand, or switch the statistics on (management_agent.disable_metrics_collector = false)")
+var errNoStatistics = errors.New("the broker keeps no connection statistics, so finished runs cannot be identified; nothing was removed. " +
+	"Delete their resources manually, or enable statistics (management_agent.disable_metrics_collector = false)")
 
-// hasConnections fails where the management API does not know of a connection that is open, to a virtual host that has one: to it, every
-// run looks as if it were gone.
+// hasConnections returns an error if the management API reports no connection to a virtual host
+// that is known to have one. Every run would then appear finished.
 func hasConnections(ctx context.Context, m *Management, vhost string) error {
 	n, err := m.Connections(ctx, vhost)
 	if err == nil && n == 0 {

@@ -10,7 +10,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestABrokerWithoutStatisticsCannotSayWhichRunsAreGone(t *testing.T) {
+func TestLeftovers_requiresStatistics(t *testing.T) {
 	t.Parallel()
 	for answer, want := range map[string]error{`[]`: errNoStatistics, `[{"name": "127.0.0.1:1 -> 127.0.0.1:5672"}]`: nil} {
 		api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, answer) }))

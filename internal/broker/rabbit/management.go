@@ -23,42 +23,43 @@ import (
 
 const (
 	defaultManagementTimeout = 15 * time.Second
-	// maxAnswer bounds what is read of one answer; a list of 10,000 queues takes about 20 MB.
-	maxAnswer = 64 << 20
-	// idleTimeout is less than the 5 s after which RabbitMQ closes a connection that nothing was asked on (4.3.6).
+	// maxResponseBytes limits the size of a response. A list of 10,000 queues takes about 20 MB.
+	maxResponseBytes = 64 << 20
+	// idleTimeout is below the 5 s after which RabbitMQ (4.3.6) closes an idle HTTP connection.
 	idleTimeout = 3 * time.Second
 )
 
-// ErrManagement is wrapped by answers of the management API that are neither a refusal nor "not found".
+// ErrManagement is wrapped for malformed responses of the management API, and for error responses
+// other than 401, 403 and 404.
 var ErrManagement = errors.New("the management API failed")
 
-// ManagementConfig says where the management API is.
+// ManagementConfig configures a Management client.
 type ManagementConfig struct {
 	URL      string   // http or https, with or without credentials in it
-	Others   []string // the same of the cluster's other nodes, asked when the one before does not answer; the first's credentials hold for all
-	Username string   // replaces the one in the URL; "" keeps it
+	Others   []string // URLs of the other nodes, for failover; they use the credentials of URL
+	Username string   // overrides the one in the URL unless empty
 	Password string
 	TLS      TLS           // for https
-	Timeout  time.Duration // of one request; 0 is 15 s
+	Timeout  time.Duration // per request; 0 is 15 s
 }
 
 // Management is a client of the management API (RabbitMQ 3.10 to 4.3). It is safe for concurrent use.
 type Management struct {
 	nodes    []managementNode
-	current  atomic.Int64 // index of the node that answered last
+	current  atomic.Int64 // index of the node that responded last
 	username string
 	password string
 	client   *http.Client
 }
 
-// NewManagement checks the configuration. It dials nothing.
+// NewManagement validates the configuration. It opens no connection.
 func NewManagement(c ManagementConfig) (*Management, error) {
 	m := &Management{}
 	secured := false
 	for i, text := range append([]string{c.URL}, c.Others...) {
 		u, err := url.Parse(text)
 		if err != nil || u.Host == "" || address.Torn(text) || (u.Scheme != "http" && u.Scheme != "https") {
-			return nil, fmt.Errorf("management address %d: %w", i+1, ErrBadManagementURL) // the parser's error quotes its input
+			return nil, fmt.Errorf("management address %d: %w", i+1, ErrBadManagementURL) // not wrapped: the parser's error quotes its input
 		}
 		if i == 0 {
 			m.username = u.User.Username()
@@ -83,14 +84,15 @@ func NewManagement(c ManagementConfig) (*Management, error) {
 		Transport: &http.Transport{
 			TLSClientConfig:     secure,
 			DialContext:         (&net.Dialer{Timeout: timeout}).DialContext,
-			MaxIdleConnsPerHost: atOnce,
+			MaxIdleConnsPerHost: maxConcurrency,
 			IdleConnTimeout:     idleTimeout,
 		},
 	}
 	return m, nil
 }
 
-// ErrBadManagementURL is returned for a management address that is no http or https URL. It does not quote the text.
+// ErrBadManagementURL is returned for a management address that is not an http or https URL. The
+// error does not quote the address, which may contain a password.
 var ErrBadManagementURL = errors.New("not an http:// or https:// URL; " + address.Hint)
 
 // managementNode is one address.
@@ -99,7 +101,7 @@ type managementNode struct {
 	host string
 }
 
-// Hosts returns the host names of the addresses, for the check that a run may touch them.
+// Hosts returns the host names of the addresses, for the check against the allowed hosts.
 func (m *Management) Hosts() []string {
 	var hosts []string
 	for _, n := range m.nodes {
@@ -108,7 +110,7 @@ func (m *Management) Hosts() []string {
 	return hosts
 }
 
-// String returns the address that answered last, without credentials.
+// String returns the address that responded last, without credentials.
 func (m *Management) String() string { return m.nodes[m.current.Load()].base }
 
 // Username returns the user that the client logs in as.
@@ -128,49 +130,50 @@ func path(segments ...string) string {
 	return b.String()
 }
 
-// do asks the node that answered last and, while none answers, the others in turn.
+// do sends a request to the node that responded last, and fails over to the others in order if it
+// is unreachable.
 func (m *Management) do(ctx context.Context, method, path string, body, out any) error {
 	first := m.current.Load()
-	var problem error
+	var firstErr error
 	for i := range int64(len(m.nodes)) {
 		k := (first + i) % int64(len(m.nodes))
-		err := m.ask(ctx, m.nodes[k].base, method, path, body, out)
+		err := m.send(ctx, m.nodes[k].base, method, path, body, out)
 		if !errors.Is(err, broker.ErrUnreachable) {
 			m.current.Store(k)
 			return err
 		}
-		if problem == nil {
-			problem = err
+		if firstErr == nil {
+			firstErr = err
 		}
 		if ctx.Err() != nil {
 			break
 		}
 	}
-	return problem
+	return firstErr
 }
 
-func (m *Management) ask(ctx context.Context, base, method, path string, body, out any) error {
+func (m *Management) send(ctx context.Context, base, method, path string, body, out any) error {
 	request, err := m.request(ctx, method, base+path, body)
 	if err != nil {
 		return err
 	}
 	response, err := m.client.Do(request)
 	if err != nil {
-		return fmt.Errorf("%w: management API at %s (%w): check the address and that the plugin rabbitmq_management is enabled",
+		return fmt.Errorf("%w: management API at %s (%w): check the address and that the rabbitmq_management plugin is enabled",
 			broker.ErrUnreachable, base, causeOf(err))
 	}
 	defer response.Body.Close()
-	answer, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer))
+	data, err := io.ReadAll(io.LimitReader(response.Body, maxResponseBytes))
 	if err != nil {
 		return fmt.Errorf("%w: management API at %s: %w", broker.ErrUnreachable, base, err)
 	}
 	if response.StatusCode >= 300 {
-		return m.refusal(base, method, path, response.StatusCode, answer)
+		return m.statusError(base, method, path, response.StatusCode, data)
 	}
-	if out == nil || len(answer) == 0 {
+	if out == nil || len(data) == 0 {
 		return nil
 	}
-	if err := json.Unmarshal(answer, out); err != nil {
+	if err := json.Unmarshal(data, out); err != nil {
 		return fmt.Errorf("%w: %s %s: %w", ErrManagement, method, path, err)
 	}
 	return nil
@@ -198,8 +201,8 @@ func (m *Management) request(ctx context.Context, method, address string, body a
 		return nil, fmt.Errorf("%s %s: %w", method, address, err)
 	}
 	request.SetBasicAuth(m.username, m.password)
-	// Whatever is asked here can be asked twice. The key is not sent: it tells the client to ask again when a connection that it has
-	// used before turns out to be closed, also for what is no GET.
+	// All requests here are idempotent. A nil Idempotency-Key is not sent, but makes net/http retry
+	// any method when a reused connection turns out to be closed.
 	request.Header["Idempotency-Key"] = nil
 	if body != nil {
 		request.Header.Set("Content-Type", "application/json")
@@ -207,19 +210,19 @@ func (m *Management) request(ctx context.Context, method, address string, body a
 	return request, nil
 }
 
-// refusal classes an answer by its status. RabbitMQ answers 401 both to a wrong password and to a user without the tag
-// that the request needs; the reason in the body tells a person which.
-func (m *Management) refusal(base, method, path string, status int, answer []byte) error {
+// statusError maps an error response to a sentinel. RabbitMQ returns 401 both for a wrong password
+// and for a user without the required tag, so the error includes the reason from the body.
+func (m *Management) statusError(base, method, path string, status int, body []byte) error {
 	var reply struct {
 		Reason any `json:"reason"`
 	}
-	_ = json.Unmarshal(answer, &reply) // an answer of another shape just has no reason
+	_ = json.Unmarshal(body, &reply) // a body in another format has no reason
 	if reply.Reason == nil {
 		reply.Reason = "no reason given"
 	}
 	switch status {
 	case http.StatusUnauthorized:
-		return fmt.Errorf("%w: management API at %s, user %q (%v): check the password, and that the user has the tag management",
+		return fmt.Errorf("%w: management API at %s, user %q (%v): check the password, and that the user has the management tag",
 			broker.ErrLoginRefused, base, m.username, reply.Reason)
 	case http.StatusForbidden:
 		return fmt.Errorf("%w: %s %s, user %q (%v)", broker.ErrRightMissing, method, path, m.username, reply.Reason)

@@ -13,35 +13,35 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-// read asks for what lies at a path; doing begins its error.
-func read[T any](ctx context.Context, m *Management, doing string, segments ...string) (answer T, err error) {
-	if err := m.do(ctx, http.MethodGet, path(segments...), nil, &answer); err != nil {
-		return *new(T), fmt.Errorf("%s: %w", doing, err)
+// read gets and decodes the resource at a path. op prefixes the error.
+func read[T any](ctx context.Context, m *Management, op string, segments ...string) (result T, err error) {
+	if err := m.do(ctx, http.MethodGet, path(segments...), nil, &result); err != nil {
+		return *new(T), fmt.Errorf("%s: %w", op, err)
 	}
-	return answer, nil
+	return result, nil
 }
 
-// put makes or changes what lies at a path.
-func (m *Management) put(ctx context.Context, doing string, body any, segments ...string) error {
+// put creates or updates the resource at a path.
+func (m *Management) put(ctx context.Context, op string, body any, segments ...string) error {
 	if err := m.do(ctx, http.MethodPut, path(segments...), body, nil); err != nil {
-		return fmt.Errorf("%s: %w", doing, err)
+		return fmt.Errorf("%s: %w", op, err)
 	}
 	return nil
 }
 
-// remove deletes what lies at a path. That it does not exist is no error.
-func (m *Management) remove(ctx context.Context, doing string, segments ...string) error {
+// remove deletes the resource at a path, if it exists.
+func (m *Management) remove(ctx context.Context, op string, segments ...string) error {
 	if err := m.do(ctx, http.MethodDelete, path(segments...), nil, nil); err != nil && !errors.Is(err, admin.ErrNotFound) {
-		return fmt.Errorf("%s: %w", doing, err)
+		return fmt.Errorf("%s: %w", op, err)
 	}
 	return nil
 }
 
-// names lists those that start with prefix, sorted.
-func (m *Management) names(ctx context.Context, doing, prefix string, segments ...string) ([]string, error) {
+// names returns the sorted names of the resources at a path that start with prefix.
+func (m *Management) names(ctx context.Context, op, prefix string, segments ...string) ([]string, error) {
 	all, err := read[[]struct {
 		Name string `json:"name"`
-	}](ctx, m, doing, segments...)
+	}](ctx, m, op, segments...)
 	var names []string
 	for _, one := range all {
 		if strings.HasPrefix(one.Name, prefix) {
@@ -52,32 +52,31 @@ func (m *Management) names(ctx context.Context, doing, prefix string, segments .
 	return names, err
 }
 
-// CreateVhost makes a virtual host and gives the user every right in it.
+// CreateVhost creates a virtual host and grants the user all permissions in it.
 func (m *Management) CreateVhost(ctx context.Context, vhost, user string) error {
-	body := map[string]any{"description": "a run of spillway; safe to delete when no run is going on"}
+	body := map[string]any{"description": "created by a spillway run; safe to delete when no run is in progress"}
 	if err := m.put(ctx, fmt.Sprintf("create virtual host %q", vhost), body, "vhosts", vhost); err != nil {
 		return err
 	}
-	return m.put(ctx, fmt.Sprintf("give user %q rights in virtual host %q", user, vhost), Rights{".*", ".*", ".*"}, "permissions", vhost, user)
+	return m.put(ctx, fmt.Sprintf("grant user %q permissions in virtual host %q", user, vhost), Rights{".*", ".*", ".*"}, "permissions", vhost, user)
 }
 
-// DeleteVhost removes a virtual host with all that is in it, and closes its connections. One that does not exist is no
-// error.
+// DeleteVhost deletes a virtual host, if it exists, with its contents, and closes its connections.
 func (m *Management) DeleteVhost(ctx context.Context, vhost string) error {
 	return m.remove(ctx, fmt.Sprintf("delete virtual host %q", vhost), "vhosts", vhost)
 }
 
-// ListVhosts returns the virtual hosts whose names start with prefix, sorted: the leftovers of earlier runs.
+// ListVhosts returns the sorted names of the virtual hosts that start with prefix.
 func (m *Management) ListVhosts(ctx context.Context, prefix string) ([]string, error) {
 	return m.names(ctx, "list virtual hosts", prefix, "vhosts")
 }
 
-// Definitions returns what a virtual host has, in the format that Import takes.
+// Definitions exports a virtual host in the format that Import accepts.
 func (m *Management) Definitions(ctx context.Context, vhost string) ([]byte, error) {
 	return read[json.RawMessage](ctx, m, fmt.Sprintf("export the definitions of virtual host %q", vhost), "definitions", vhost)
 }
 
-// Import makes what definitions say, in a virtual host. They name none themselves.
+// Import imports definitions into a virtual host. They must not name a virtual host themselves.
 func (m *Management) Import(ctx context.Context, vhost string, definitions []byte) error {
 	if err := m.do(ctx, http.MethodPost, path("definitions", vhost), json.RawMessage(definitions), nil); err != nil {
 		if errors.Is(err, ErrManagement) {
@@ -88,21 +87,22 @@ func (m *Management) Import(ctx context.Context, vhost string, definitions []byt
 	return nil
 }
 
-// Kinds of what Named lists and DeleteNamed deletes, as the API's paths have them.
+// Kinds of resource for ListNames and DeleteNamed, as they appear in API paths.
 const (
 	KindQueues    = "queues"
 	KindExchanges = "exchanges"
 	KindPolicies  = "policies"
 )
 
-// Named returns the names of one kind in a virtual host that start with prefix, sorted: what runs by prefix have left.
+// ListNames returns the sorted names of a virtual host's resources of one kind that start with
+// prefix.
 func (m *Management) Named(ctx context.Context, kind, vhost, prefix string) ([]string, error) {
 	return m.names(ctx, fmt.Sprintf("list %s of virtual host %q", kind, vhost), prefix, kind, vhost)
 }
 
-// DeleteNamed removes one thing of a kind, with all that is in it. One that does not exist is no error.
+// DeleteNamed deletes one resource, if it exists, with its contents.
 func (m *Management) DeleteNamed(ctx context.Context, kind, vhost, name string) error {
-	return m.remove(ctx, fmt.Sprintf("delete %q of the %s in virtual host %q", name, kind, vhost), kind, vhost, name)
+	return m.remove(ctx, fmt.Sprintf("delete %q from the %s of virtual host %q", name, kind, vhost), kind, vhost, name)
 }
 
 // PutPolicy sets one policy.
@@ -111,22 +111,22 @@ func (m *Management) PutPolicy(ctx context.Context, vhost string, p topology.Pol
 	return m.put(ctx, fmt.Sprintf("set policy %q", p.Name), body, KindPolicies, vhost, p.Name)
 }
 
-// DeletePolicy removes one policy. One that does not exist is no error.
+// DeletePolicy deletes one policy, if it exists.
 func (m *Management) DeletePolicy(ctx context.Context, vhost, name string) error {
 	return m.remove(ctx, fmt.Sprintf("delete policy %q", name), KindPolicies, vhost, name)
 }
 
-// Connections returns how many connections to a virtual host the API knows of. A connection becomes known with its first
-// statistics, up to 5 s after it was opened.
+// Connections returns the number of connections to a virtual host that the API reports. A
+// connection appears with its first statistics, up to 5 s after it was opened.
 func (m *Management) Connections(ctx context.Context, vhost string) (int, error) {
 	all, err := m.clients(ctx, vhost)
 	return len(all), err
 }
 
-// client is a connection as the API knows it.
+// client is a connection as the API lists it.
 type client struct {
-	Name string `json:"name"`               // the API's own
-	Own  string `json:"user_provided_name"` // the client's
+	Name string `json:"name"`               // assigned by the broker
+	Own  string `json:"user_provided_name"` // set by the client
 	User string `json:"user"`
 }
 
@@ -156,8 +156,8 @@ func (m *Management) closeWhere(ctx context.Context, vhost string, wanted func(c
 	return closed, err
 }
 
-// QueueDetails is what the broker's statistics say of a queue. They are behind by up to quorum_tick_interval, 5 s by
-// default; a passive declare is not.
+// QueueDetails is a queue's statistics. Unlike a passive declare, they lag by up to
+// quorum_tick_interval, 5 s by default.
 type QueueDetails struct {
 	Ready             int `json:"messages_ready"`
 	Unacked           int `json:"messages_unacknowledged"`
@@ -165,19 +165,19 @@ type QueueDetails struct {
 	Total             int `json:"messages"`     // all of the above, and those that wait for a delayed retry (4.3)
 	Consumers         int `json:"consumers"`
 
-	Leader  string   `json:"leader"`  // node of a quorum queue that decides
-	Members []string `json:"members"` // nodes that hold it
-	Online  []string `json:"online"`  // those of them that are up, as the node sees it that was asked
+	Leader  string   `json:"leader"`  // leader node of a quorum queue
+	Members []string `json:"members"` // nodes with a replica
+	Online  []string `json:"online"`  // members that the responding node sees as up
 }
 
 // Queue returns the statistics of one queue.
 func (m *Management) Queue(ctx context.Context, vhost, queue string) (QueueDetails, error) {
-	return read[QueueDetails](ctx, m, fmt.Sprintf("look at queue %q", queue), KindQueues, vhost, queue)
+	return read[QueueDetails](ctx, m, fmt.Sprintf("inspect queue %q", queue), KindQueues, vhost, queue)
 }
 
-// Traffic returns what went through a queue.
+// Traffic returns the message counters of a queue.
 func (m *Management) Traffic(ctx context.Context, vhost, queue string) (admin.Traffic, error) {
-	doing := fmt.Sprintf("look at queue %q", queue)
+	op := fmt.Sprintf("inspect queue %q", queue)
 	q, err := read[struct {
 		QueueDetails
 		Stats struct {
@@ -187,11 +187,11 @@ func (m *Management) Traffic(ctx context.Context, vhost, queue string) (admin.Tr
 			Acked       int64 `json:"ack"`
 			Unasked     int64 `json:"deliver_no_ack"`
 		} `json:"message_stats"`
-	}](ctx, m, doing, KindQueues, vhost, queue)
+	}](ctx, m, op, KindQueues, vhost, queue)
 	if err == nil && q.Unacked == 0 && q.Consumers > 0 {
 		var now QueueDetails
-		if err = m.do(ctx, http.MethodGet, path(KindQueues, vhost, queue)+asTheQueueSays, nil, &now); err != nil {
-			err = fmt.Errorf("%s: %w", doing, err)
+		if err = m.do(ctx, http.MethodGet, path(KindQueues, vhost, queue)+queueTotalsQuery, nil, &now); err != nil {
+			err = fmt.Errorf("%s: %w", op, err)
 		}
 		q.Unacked = now.Unacked
 	}
@@ -199,17 +199,19 @@ func (m *Management) Traffic(ctx context.Context, vhost, queue string) (admin.Tr
 	return admin.Traffic{Published: s.Published, Delivered: s.Delivered, Redelivered: s.Redelivered, Acked: s.Acked + s.Unasked, Unacked: q.Unacked}, err
 }
 
-// asTheQueueSays ends the path of a queue for an answer without statistics. Those gather every 5 s what the queue tells every 5 s, so that what a consumer
-// has just got shows after up to 10 s; here it does after 5 s (rabbit_mgmt_metrics_collector and rabbit_quorum_queue, 4.3). Of a queue that another node
-// leads, this one says 0.
-const asTheQueueSays = "?disable_stats=true&enable_queue_totals=true"
+// queueTotalsQuery requests a queue's own totals instead of statistics. The queue emits every 5 s
+// and the statistics collect that every 5 s, so a new delivery takes up to 10 s to appear in them,
+// but only 5 s in the totals (rabbit_mgmt_metrics_collector and rabbit_quorum_queue, 4.3). The
+// totals are 0 for a queue led by another node.
+const queueTotalsQuery = "?disable_stats=true&enable_queue_totals=true"
 
-// Bound reports whether a binding exists. The API answers from the broker's metadata, so it knows at once.
+// Bound reports whether a binding exists. The API responds from the broker's metadata, so the
+// result is current.
 func (m *Management) Bound(ctx context.Context, vhost string, b topology.Binding) (bool, error) {
 	type binding struct {
 		Key string `json:"routing_key"`
 	}
-	all, err := read[[]binding](ctx, m, fmt.Sprintf("look for the binding of queue %q to exchange %q", b.Queue, b.Exchange),
+	all, err := read[[]binding](ctx, m, fmt.Sprintf("check the binding of queue %q to exchange %q", b.Queue, b.Exchange),
 		"bindings", vhost, "e", b.Exchange, "q", b.Queue)
 	return slices.Contains(all, binding{b.Key}), err
 }
@@ -223,19 +225,19 @@ type Node struct {
 	Plugins     []string `json:"enabled_plugins"`
 }
 
-// Nodes returns the cluster's nodes. It needs the tag monitoring.
+// Nodes returns the cluster's nodes. It needs the monitoring tag.
 func (m *Management) Nodes(ctx context.Context) ([]Node, error) {
 	return read[[]Node](ctx, m, "list nodes", "nodes")
 }
 
-// Missing returns how many nodes of the cluster the best and the worst informed of those nodes do not see running that this client
-// has addresses of. A node that does not answer sees none.
-func (m *Management) Missing(ctx context.Context) (least, most int) {
+// DownRange asks each configured node how many nodes of the cluster are down, and returns the
+// lowest and highest count. A node that does not respond counts all as down.
+func (m *Management) Missing(ctx context.Context) (lowest, highest int) {
 	running := make([]int, len(m.nodes))
 	all := 0
 	for i, n := range m.nodes {
 		var nodes []Node
-		if m.ask(ctx, n.base, http.MethodGet, path("nodes"), nil, &nodes) != nil {
+		if m.send(ctx, n.base, http.MethodGet, path("nodes"), nil, &nodes) != nil {
 			continue
 		}
 		all = max(all, len(nodes))
@@ -254,12 +256,13 @@ type FeatureFlag struct {
 	State string `json:"state"`
 }
 
-// FeatureFlags returns the cluster's feature flags. It needs the tag administrator on some versions.
+// FeatureFlags returns the cluster's feature flags. It needs the administrator tag on some
+// versions.
 func (m *Management) FeatureFlags(ctx context.Context) ([]FeatureFlag, error) {
 	return read[[]FeatureFlag](ctx, m, "list feature flags", "feature-flags")
 }
 
-// Overview is what the API says of the broker.
+// Overview is the broker's product and version, as the API reports them.
 type Overview struct {
 	Product string `json:"product_name"`
 	Version string `json:"rabbitmq_version"`
@@ -274,18 +277,19 @@ func (m *Management) Overview(ctx context.Context) (Overview, error) {
 func (m *Management) Tags(ctx context.Context) ([]string, error) {
 	who, err := read[struct {
 		Tags []string `json:"tags"`
-	}](ctx, m, "ask for the user's tags", "whoami")
+	}](ctx, m, "read the user's tags", "whoami")
 	return who.Tags, err
 }
 
-// Rights are the patterns of what a user may configure, write and read in a virtual host.
+// Permissions are the patterns of what a user may configure, write and read in a virtual host.
 type Rights struct {
 	Configure string `json:"configure"`
 	Write     string `json:"write"`
 	Read      string `json:"read"`
 }
 
-// Rights returns a user's rights. ErrNotFound means that the user has none. It needs the tag administrator.
+// Permissions returns a user's permissions. admin.ErrNotFound means that the user has none. It
+// needs the administrator tag.
 func (m *Management) Rights(ctx context.Context, vhost, user string) (Rights, error) {
-	return read[Rights](ctx, m, fmt.Sprintf("ask for the rights of user %q in virtual host %q", user, vhost), "permissions", vhost, user)
+	return read[Rights](ctx, m, fmt.Sprintf("read the permissions of user %q in virtual host %q", user, vhost), "permissions", vhost, user)
 }

@@ -12,9 +12,9 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestAConnectionThatWasClosedWhileIdleCostsNothing holds what no real server can be made to do on time: the connection is closed just
-// when a second request has been sent on it.
-func TestAConnectionThatWasClosedWhileIdleCostsNothing(t *testing.T) {
+// TestManagement_survivesClosedIdleConnection holds what no real server can be made to do on time:
+// the connection is closed just when a second request has been sent on it.
+func TestManagement_survivesClosedIdleConnection(t *testing.T) {
 	t.Parallel()
 	type connection struct{}
 	asked, mu := map[net.Conn]int{}, sync.Mutex{}

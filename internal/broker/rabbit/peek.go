@@ -10,27 +10,28 @@ import (
 	"spillway/internal/broker/admin"
 )
 
-var _ admin.Peeker = (*site)(nil)
+var _ admin.Peeker = (*namespace)(nil)
 
 const (
 	peekPoll = 10 * time.Millisecond
-	// peekWithin ends a look: somebody else may have taken what was counted.
-	peekWithin = 2 * time.Second
+	// peekTimeout limits a peek, since another consumer may have taken the messages that were
+	// counted.
+	peekTimeout = 2 * time.Second
 )
 
-// errCounted says why an old broker is not asked.
-var errCounted = fmt.Errorf("%w before RabbitMQ 4.3: giving a message back counts as a failed delivery", errors.ErrUnsupported)
+// errPeekUnsupported is returned by Peek on older brokers.
+var errPeekUnsupported = fmt.Errorf("%w before RabbitMQ 4.3: requeueing a message counts as a failed delivery", errors.ErrUnsupported)
 
 // Peek implements admin.Peeker.
-func (s *site) Peek(ctx context.Context, queue string) ([]admin.Stored, error) {
+func (s *namespace) Peek(ctx context.Context, queue string) ([]admin.Stored, error) {
 	found, err := s.admin.peek(ctx, queue)
 	if err != nil {
-		return nil, fmt.Errorf("look into queue %q: %w", queue, err)
+		return nil, fmt.Errorf("peek at queue %q: %w", queue, err)
 	}
 	return found, nil
 }
 
-// peek holds as many messages as lie ready, and as one consumer may have, and returns them by basic.nack.
+// peek receives the ready messages, up to the maximum prefetch, and requeues them with basic.nack.
 func (a *Admin) peek(ctx context.Context, queue string) ([]admin.Stored, error) {
 	depth, err := a.Depth(ctx, queue)
 	if err != nil || depth.Ready == 0 {
@@ -42,8 +43,8 @@ func (a *Admin) peek(ctx context.Context, queue string) ([]admin.Stored, error) 
 	}
 	defer context.AfterFunc(ctx, conn.abort)()
 	version, _ := conn.Properties["version"].(string)
-	if !returnsFreely(version) {
-		return nil, errors.Join(errCounted, conn.close(ctx))
+	if !nackIsFree(version) {
+		return nil, errors.Join(errPeekUnsupported, conn.close(ctx))
 	}
 	q := &auditQueue{name: queue, waiting: true}
 	r := &audit{admin: a, conn: conn, queues: []*auditQueue{q}}
@@ -52,24 +53,24 @@ func (a *Admin) peek(ctx context.Context, queue string) ([]admin.Stored, error) 
 		err = r.stopReaders()
 	}
 	if err == nil {
-		err = r.giveBack()
+		err = r.requeue()
 	}
 	err = errors.Join(err, conn.close(ctx))
 	r.wait()
 	if err == nil {
-		back, cancel := context.WithTimeout(ctx, peekWithin)
+		back, cancel := context.WithTimeout(ctx, peekTimeout)
 		defer cancel()
-		r.awaitReturn(back) // who asks next must not miss them
+		r.awaitRequeue(back) // so that the next depth query counts them
 	}
 	return q.stored, err
 }
 
-// hold reads until so many messages have come.
+// hold reads until want messages have arrived or peekTimeout expires.
 func (r *audit) hold(ctx context.Context, want int) error {
-	if err := r.makeRoom(); err != nil {
+	if err := r.addReaders(); err != nil {
 		return err
 	}
-	for began := time.Now(); r.read.Load() < int64(want) && time.Since(began) < peekWithin; {
+	for start := time.Now(); r.read.Load() < int64(want) && time.Since(start) < peekTimeout; {
 		if !broker.Wait(ctx, peekPoll) {
 			return context.Cause(ctx)
 		}
@@ -77,8 +78,9 @@ func (r *audit) hold(ctx context.Context, want int) error {
 	return nil
 }
 
-// returnsFreely reports whether a broker does not count a message as failed that comes back by basic.nack.
-func returnsFreely(version string) bool {
+// nackIsFree reports whether a broker version requeues a nacked message without counting a failed
+// delivery.
+func nackIsFree(version string) bool {
 	major, minor, known := MajorMinor(version)
 	return known && (major > 4 || major == 4 && minor >= 3)
 }

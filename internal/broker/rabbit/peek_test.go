@@ -11,8 +11,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestALookCostsAMessageNothing looks more often than a message may fail.
-func TestALookCostsAMessageNothing(t *testing.T) {
+// TestPeek_hasNoSideEffects looks more often than a message may fail.
+func TestPeek_hasNoSideEffects(t *testing.T) {
 	t.Parallel()
 	b := rabbittest.New(t, func(s *topology.Settings) { s.DeliveryLimit = 2 })
 	opened := must.Get(rabbit.Open(rabbittest.Config(t), rabbit.ManagementConfig{}, rabbit.Options{}))(t)

@@ -1,38 +1,39 @@
 package rabbit
 
-// pending is the publishes of one channel that have no answer yet, by delivery tag. The broker numbers the publishes of a
-// channel from 1 in the order in which they come, so a publish's tag is its place in a row. Answers come one by one or for
-// all up to a tag, mostly in order; what has been answered leaves the row as soon as everything before it has.
+// pending tracks the unconfirmed publishes of one channel by delivery tag. The broker numbers a
+// channel's publishes consecutively from 1, so a tag is an index. Confirms arrive singly or for all
+// tags up to one, mostly in order. A settled entry is removed once all earlier ones are.
 //
-// The row is a ring that doubles when it is full. It holds the window and, for as long as the oldest publish has no answer,
-// those after it that have: for a broker that answers at all, no more than it takes in meanwhile.
+// The entries are in a ring that doubles when it is full. It holds the window, plus the settled
+// entries behind the oldest unconfirmed one. That is at most what the broker accepts while it
+// delays one confirm.
 type pending struct {
 	ring []slot // its length is a power of two
-	head uint64 // tag of the oldest in the ring, from 1 on once there was one
+	head uint64 // tag of the oldest entry; 0 before the first publish
 	next uint64 // tag of the next publish
-	open int    // how many have no answer
+	open int    // number of unconfirmed publishes
 }
 
 // slot is one publish.
 type slot struct {
-	token    uint64
-	id       identity
-	answered bool
+	token   uint64
+	id      identity
+	settled bool
 }
 
-// identity is what a return says about the message it brings back. Copies of one message share it; which of them is
-// called returned does not matter then.
+// identity is what a basic.return reveals about its message. Copies of a message share it, and it
+// does not matter which of them is reported as returned.
 type identity struct {
 	exchange, key, messageID string
 	seq                      int64
 }
 
-// minRing is the first size of the ring: the usual window.
+// minRing is the initial size of the ring, which is the default window.
 const minRing = 256
 
 func (p *pending) at(tag uint64) *slot { return &p.ring[tag&uint64(len(p.ring)-1)] }
 
-// add puts a publish at the end of the row.
+// add appends a publish.
 func (p *pending) add(s slot) {
 	if p.next == 0 {
 		p.head, p.next = 1, 1
@@ -53,13 +54,13 @@ func (p *pending) grow() {
 	}
 }
 
-// dropLast takes the last publish out again, if it is the given one and has no answer.
+// dropLast removes the last publish if it has this token and is unconfirmed.
 func (p *pending) dropLast(token uint64) bool {
 	if p.next == p.head {
 		return false
 	}
 	s := p.at(p.next - 1)
-	if s.token != token || s.answered {
+	if s.token != token || s.settled {
 		return false
 	}
 	*s = slot{}
@@ -68,10 +69,10 @@ func (p *pending) dropLast(token uint64) bool {
 	return true
 }
 
-// answer tells found of each publish that the tag answers, in order, and takes it out. An answer for a tag that is not in
-// the row, or for one that has its answer, changes nothing.
-func (p *pending) answer(tag uint64, multiple bool, found func(slot)) {
-	if tag == 0 && multiple { // all so far (specification, basic.ack)
+// settle removes the publishes that a confirm covers and calls found for each, in order. Unknown
+// and already settled tags are ignored.
+func (p *pending) settle(tag uint64, multiple bool, found func(slot)) {
+	if tag == 0 && multiple { // all outstanding publishes (AMQP specification, basic.ack)
 		tag = p.next - 1
 	}
 	if tag < p.head || tag >= p.next {
@@ -82,8 +83,8 @@ func (p *pending) answer(tag uint64, multiple bool, found func(slot)) {
 		from = p.head
 	}
 	for ; from <= tag; from++ {
-		if s := p.at(from); !s.answered {
-			s.answered = true
+		if s := p.at(from); !s.settled {
+			s.settled = true
 			p.open--
 			found(*s)
 		}
@@ -91,17 +92,17 @@ func (p *pending) answer(tag uint64, multiple bool, found func(slot)) {
 	p.trim()
 }
 
-// trim moves the head over what is answered.
+// trim advances head past settled entries.
 func (p *pending) trim() {
-	for p.head < p.next && p.at(p.head).answered {
-		*p.at(p.head) = slot{} // let go of its texts
+	for p.head < p.next && p.at(p.head).settled {
+		*p.at(p.head) = slot{} // release its strings
 		p.head++
 	}
 }
 
-// rest tells found of everything that has no answer, and empties the row.
-func (p *pending) rest(found func(slot)) {
+// settleAll calls found for every unconfirmed publish and empties the ring.
+func (p *pending) settleAll(found func(slot)) {
 	if p.next > p.head {
-		p.answer(p.next-1, true, found)
+		p.settle(p.next-1, true, found)
 	}
 }

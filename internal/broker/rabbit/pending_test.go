@@ -8,11 +8,11 @@ import (
 
 // tokens collects what an answer finds.
 func tokens(p *pending, tag uint64, multiple bool) (found []uint64) {
-	p.answer(tag, multiple, func(s slot) { found = append(found, s.token) })
+	p.settle(tag, multiple, func(s slot) { found = append(found, s.token) })
 	return found
 }
 
-func TestAnswersFindTheirPublishes(t *testing.T) {
+func TestPending_matchesConfirms(t *testing.T) {
 	t.Parallel()
 	var p pending
 	for token := range uint64(6) { // tags 1 to 6
@@ -39,7 +39,7 @@ func TestAnswersFindTheirPublishes(t *testing.T) {
 	}
 }
 
-func TestTheLastPublishCanBeTakenBack(t *testing.T) {
+func TestPending_withdrawsLastPublish(t *testing.T) {
 	t.Parallel()
 	var p pending
 	if p.dropLast(1) {
@@ -56,8 +56,8 @@ func TestTheLastPublishCanBeTakenBack(t *testing.T) {
 	}
 }
 
-// TestEveryPublishIsAnsweredOnceUnderAnyOrder compares with a plain map, for random answers around a stuck head.
-func TestEveryPublishIsAnsweredOnceUnderAnyOrder(t *testing.T) {
+// TestPending_settlesOnceInAnyOrder compares with a plain map, for random answers around a stuck head.
+func TestPending_settlesOnceInAnyOrder(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 2))
 	var p pending
@@ -81,7 +81,7 @@ func TestEveryPublishIsAnsweredOnceUnderAnyOrder(t *testing.T) {
 			t.Fatalf("%d are open, want %d", p.open, len(open))
 		}
 	}
-	p.rest(func(s slot) { delete(open, s.token) })
+	p.settleAll(func(s slot) { delete(open, s.token) })
 	if len(open) != 0 || p.open != 0 {
 		t.Errorf("%d were never answered", len(open))
 	}
@@ -98,7 +98,7 @@ func BenchmarkPending(b *testing.B) {
 	for b.Loop() {
 		p.add(slot{token: p.next})
 		if p.next%50 == 0 {
-			p.answer(p.next-200, true, func(slot) { found++ })
+			p.settle(p.next-200, true, func(slot) { found++ })
 		}
 	}
 	b.ReportMetric(float64(p.open), "open")

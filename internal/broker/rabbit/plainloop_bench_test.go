@@ -13,8 +13,9 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// BenchmarkPlainLoop publishes to a quorum queue and consumes from it as common Go tools do: a connection for each side, NotifyPublish for the
-// confirms, one ack for each delivery. It measures nothing beside. `make bench-self` compares spillway with it.
+// BenchmarkPlainLoop publishes to a quorum queue and consumes from it as common Go tools do: a
+// connection for each side, NotifyPublish for the confirms, one ack for each delivery. It measures
+// nothing beside. `make bench-self` compares spillway with it.
 func BenchmarkPlainLoop(b *testing.B) {
 	const window, warmup = 200, time.Second // as many unconfirmed messages as unacked ones
 	producer, consumer := plainChannel(b), plainChannel(b)
@@ -53,7 +54,7 @@ func BenchmarkPlainLoop(b *testing.B) {
 		}
 		must.Do(b, producer.PublishWithContext(b.Context(), "", queue, true, false, plainMessage(body)))
 	}
-	for began := time.Now(); time.Since(began) < warmup; {
+	for start := time.Now(); time.Since(start) < warmup; {
 		publish()
 	}
 	before := confirmed.Load()
@@ -71,7 +72,8 @@ func plainChannel(b *testing.B) *amqp.Channel {
 	return must.Get(conn.Channel())(b)
 }
 
-// plainMessage has the properties and headers of spillway's own messages, with what can be constant left constant.
+// plainMessage has the properties and headers of spillway's own messages, with what can be constant
+// left constant.
 func plainMessage(body []byte) amqp.Publishing {
 	now := time.Now()
 	return amqp.Publishing{

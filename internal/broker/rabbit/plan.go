@@ -17,17 +17,18 @@ func (*Broker) Plan(version string, s topology.Settings) (*topology.Plan, error)
 	return topology.Build(s)
 }
 
-// requirement is a setting that not every RabbitMQ has.
+// requirement is a setting that needs a minimum RabbitMQ version.
 type requirement struct {
-	what    string
-	since   [3]int // the first version that takes it
-	wanted  func(*topology.Settings) bool
-	instead string
+	what   string
+	since  [3]int // the first version that supports it
+	wanted func(*topology.Settings) bool
+	fix    string
 }
 
-// settingsSince lists them. delayed-retry: 4.3.0 refuses its keys, and older ones ignore them (ran, 3.10.8). consumer-timeout: 3.10.8
-// refuses the key; a queue has had it since 3.12 (RabbitMQ's guide to consumers).
-var settingsSince = [...]requirement{
+// requirements lists the version-dependent settings. delayed-retry: 4.3.0 rejects its keys, and
+// older versions ignore them (tested on 3.10.8). consumer-timeout: 3.10.8 rejects the key; it is a
+// queue setting since 3.12 (RabbitMQ's consumer guide).
+var requirements = [...]requirement{
 	{
 		"topology.strategy delayed-retry", [3]int{4, 3, 1},
 		func(s *topology.Settings) bool { return s.Strategy == topology.DelayedRetry },
@@ -36,27 +37,27 @@ var settingsSince = [...]requirement{
 	{
 		"topology.consumer_timeout", [3]int{3, 12, 0},
 		func(s *topology.Settings) bool { return s.ConsumerTimeout > 0 },
-		"leave it out, and the broker's own limit counts",
+		"remove it to use the broker's own timeout",
 	},
 }
 
-// checkSettings refuses what a version does not have.
+// checkSettings rejects settings that a version does not support.
 func checkSettings(s *topology.Settings, text string) error {
 	var version [3]int
 	known, _ := fmt.Sscanf(text, "%d.%d.%d", &version[0], &version[1], &version[2])
-	for _, r := range settingsSince {
+	for _, r := range requirements {
 		if r.wanted(s) && (known < 3 || slices.Compare(version[:], r.since[:]) < 0) {
 			return fmt.Errorf("%s: %w: it needs RabbitMQ %d.%d.%d or later, and this one is %s; %s",
-				r.what, broker.ErrUnavailable, r.since[0], r.since[1], r.since[2], text, r.instead)
+				r.what, broker.ErrUnavailable, r.since[0], r.since[1], r.since[2], text, r.fix)
 		}
 	}
 	if s.ConsumerTimeout > 0 && s.QueueType == topology.Classic && known == 3 && slices.Compare(version[:], quorumTimeoutsOnly[:]) >= 0 {
-		return fmt.Errorf("topology.consumer_timeout: %w: RabbitMQ %s has it for quorum queues only, and topology.queue_type is %s; leave it out, or set the type to %s",
+		return fmt.Errorf("topology.consumer_timeout: %w: RabbitMQ %s supports it for quorum queues only, and topology.queue_type is %s; remove it, or set the type to %s",
 			broker.ErrUnavailable, text, topology.Classic, topology.Quorum)
 	}
 	return nil
 }
 
-// quorumTimeoutsOnly is the version in which the consumer timeout moved from the channel, which knew no type of queue, to the quorum
-// queue (RabbitMQ's guide to consumers).
+// quorumTimeoutsOnly is the version in which the consumer timeout moved from the channel, where it
+// applied to all queue types, to the quorum queue (RabbitMQ's consumer guide).
 var quorumTimeoutsOnly = [3]int{4, 3, 0}

@@ -10,7 +10,7 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-func TestATimeoutThatAClassicQueueDoesNotHaveIsRefused(t *testing.T) {
+func TestPlan_rejectsConsumerTimeoutOnClassicQueue(t *testing.T) {
 	t.Parallel()
 	for version, refused := range map[string]bool{"4.2.5": false, "4.3.0": true, "4.3.6": true} {
 		for queue, can := range map[string]bool{topology.Classic: !refused, topology.Quorum: true} {
@@ -22,7 +22,7 @@ func TestATimeoutThatAClassicQueueDoesNotHaveIsRefused(t *testing.T) {
 	}
 }
 
-func TestASettingThatTheBrokerLacksIsRefusedByName(t *testing.T) {
+func TestPlan_namesUnsupportedSetting(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		settings topology.Settings

@@ -39,7 +39,7 @@ func provision(t *testing.T, b *rabbittest.Broker, runID string, plan *topology.
 	return opened.Provision(rabbittest.Context(t), runID, plan)
 }
 
-func TestRemoveLeavesWhatWasThereBefore(t *testing.T) {
+func TestRemove_keepsExistingResources(t *testing.T) {
 	t.Parallel()
 	b := rabbittest.Empty(t)
 	plan := b.Build(t, policies)
@@ -59,8 +59,9 @@ func TestRemoveLeavesWhatWasThereBefore(t *testing.T) {
 	}
 }
 
-// Two runs with the same prefix: the second is refused, and must not take the first one's settings with it.
-func TestARunThatIsRefusedLeavesTheOthersPolicies(t *testing.T) {
+// Two runs with the same prefix: the second is refused, and must not take the first one's settings
+// with it.
+func TestProvision_refusalKeepsOtherRunsPolicies(t *testing.T) {
 	t.Parallel()
 	b := rabbittest.Empty(t)
 	plan := b.Build(t, policies)
@@ -75,7 +76,7 @@ func TestARunThatIsRefusedLeavesTheOthersPolicies(t *testing.T) {
 	}
 }
 
-func TestAForeignPolicyThatWinsStopsTheRunAndIsNamed(t *testing.T) {
+func TestProvision_namesOverridingPolicy(t *testing.T) {
 	t.Parallel()
 	b := rabbittest.Empty(t)
 	plan := b.Build(t, policies)
@@ -102,7 +103,7 @@ func TestAForeignPolicyThatWinsStopsTheRunAndIsNamed(t *testing.T) {
 	}
 }
 
-func TestArgumentsAreCheckedLikePolicies(t *testing.T) {
+func TestProvision_checksArguments(t *testing.T) {
 	t.Parallel()
 	b, o := rabbittest.Empty(t), shared
 	o.Declare, o.Management = topology.DeclareArguments, topology.ManagementRead
@@ -110,8 +111,8 @@ func TestArgumentsAreCheckedLikePolicies(t *testing.T) {
 	must.Do(t, site.Remove(rabbittest.Context(t)))
 }
 
-// TestWhatARunHasBesideOthersQueuesIsItsOwn has a policy of their owner that would let messages go.
-func TestWhatARunHasBesideOthersQueuesIsItsOwn(t *testing.T) {
+// TestProvision_ownsExtraQueues has a policy of their owner that would let messages go.
+func TestProvision_ownsExtraQueues(t *testing.T) {
 	t.Parallel()
 	b, ctx := rabbittest.New(t, nil), rabbittest.Context(t)
 	general := topology.Policy{Name: "general", Pattern: "^told", ApplyTo: "queues", Priority: 1, Definition: map[string]any{"message-ttl": 1}}
@@ -137,7 +138,7 @@ func TestWhatARunHasBesideOthersQueuesIsItsOwn(t *testing.T) {
 	}
 }
 
-func TestPredeclaredQueuesAreUsedAsTheyAre(t *testing.T) {
+func TestProvision_usesPredeclaredQueues(t *testing.T) {
 	t.Parallel()
 	b := rabbittest.New(t, nil)
 	plan := b.Build(t, func(s *topology.Settings) { s.Declare = topology.DeclareNone })
@@ -153,7 +154,7 @@ func TestPredeclaredQueuesAreUsedAsTheyAre(t *testing.T) {
 	}
 }
 
-func TestSettingsThatExcludeEachOtherAreRefused(t *testing.T) {
+func TestProvision_rejectsConflictingOptions(t *testing.T) {
 	t.Parallel()
 	const api = "http://localhost"
 	for name, row := range map[string]struct{ isolation, declare, management, api string }{
@@ -172,7 +173,7 @@ func TestSettingsThatExcludeEachOtherAreRefused(t *testing.T) {
 	}
 }
 
-func TestMissingRightsAreTold(t *testing.T) {
+func TestProvision_reportsMissingPermissions(t *testing.T) {
 	t.Parallel()
 	b := rabbittest.Empty(t)
 	vhost := b.Driver.Vhost()
@@ -204,7 +205,7 @@ func TestMissingRightsAreTold(t *testing.T) {
 	}
 }
 
-func TestTheDoctorPassesAGoodBroker(t *testing.T) {
+func TestDoctor_passesHealthyBroker(t *testing.T) {
 	t.Parallel()
 	b := rabbittest.Empty(t)
 	awaitPlugins(t, b)
@@ -222,7 +223,7 @@ func TestTheDoctorPassesAGoodBroker(t *testing.T) {
 	}
 }
 
-func TestAManagementAPIThatCannotBeUsedIsTold(t *testing.T) {
+func TestManagement_reportsUnusableAPI(t *testing.T) {
 	t.Parallel()
 	broken := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(http.StatusInternalServerError)
@@ -252,7 +253,8 @@ func TestAManagementAPIThatCannotBeUsedIsTold(t *testing.T) {
 	}
 }
 
-// awaitPlugins waits for what a node says of itself. One that has just started tells of its plugins some seconds late.
+// awaitPlugins waits for what a node says of itself. One that has just started tells of its plugins
+// some seconds late.
 func awaitPlugins(t *testing.T, b *rabbittest.Broker) {
 	t.Helper()
 	rabbittest.Eventually(t, "the node tells of its plugins", func() bool {
@@ -261,7 +263,7 @@ func awaitPlugins(t *testing.T, b *rabbittest.Broker) {
 	})
 }
 
-func TestQueueStatisticsAndNodesAreRead(t *testing.T) {
+func TestManagement_readsQueuesAndNodes(t *testing.T) {
 	t.Parallel()
 	b := rabbittest.New(t, nil)
 	fill(t, b, b.Plan.Orders, "order.created", 3)

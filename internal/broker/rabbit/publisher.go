@@ -14,27 +14,28 @@ import (
 	"spillway/internal/envelope"
 )
 
-// publisher is one publishing epoch. Its channel is the fast one of its wire: Publish writes the frames and notes the publish
-// as pending, the goroutine that reads the wire finds the answers (see settle.go), and the library's part is to open the
-// channel, to keep the connection alive and to say when it is over.
+// publisher is one publishing epoch. Its channel uses the fastConn's fast path: Publish writes the
+// frames and records the publish as pending, and the goroutine that reads the fastConn matches the
+// confirms (see settle.go). The client library opens the channel, keeps the connection alive and
+// reports when it ends.
 type publisher struct {
 	epoch
-	frame   int // the largest frame that was agreed on, in bytes
-	window  int
-	settled func([]broker.Settlement)
-	hold    bool // messages wait for Flush; written before the first publish
+	frameMax int // negotiated maximum frame size, in bytes
+	window   int
+	settled  func([]broker.Settlement)
+	hold     bool // messages wait for Flush; set before the first publish
 
-	// Of the publishing goroutine.
+	// Owned by the publishing goroutine.
 	scratch []byte
 	out     frame.Publish
 	headers envelope.Headers
 
-	mu      sync.Mutex
-	room    sync.Cond // signalled when there is a place in the window, or the epoch is over
-	pending pending   // guarded by mu
-	over    bool      // nothing may be added to pending any more; guarded by mu
+	mu       sync.Mutex
+	space    sync.Cond // signalled when the window has space or the epoch ends
+	pending  pending   // guarded by mu
+	finished bool      // no more additions to pending; guarded by mu
 
-	answers answers
+	confirms confirms
 }
 
 // OpenPublisher implements broker.Driver.
@@ -67,18 +68,19 @@ func newPublisher(c *connection, window int, settled func([]broker.Settlement)) 
 		return nil, err
 	}
 	p := &publisher{
-		epoch:   epoch{conn: c, closes: channel.NotifyClose(make(chan *amqp.Error, 1)), done: make(chan struct{})},
-		frame:   c.Config.FrameSize,
-		window:  window,
-		settled: settled,
+		epoch:    epoch{conn: c, closes: channel.NotifyClose(make(chan *amqp.Error, 1)), done: make(chan struct{})},
+		frameMax: c.Config.FrameSize,
+		window:   window,
+		settled:  settled,
 	}
-	p.room.L = &p.mu
+	p.space.L = &p.mu
 	p.out.Headers = func(f *frame.Fields) { p.headers.Write(f) }
-	p.number = c.wire.handOver(p)
+	p.number = c.socket.setFastChannel(p)
 	return p, nil
 }
 
-// watchFlow reports blocked and unblocked until the connection ends, and the end of a blocked connection as unblocked.
+// watchFlow reports connection.blocked and connection.unblocked until the connection ends. If it
+// ends while blocked, that is reported as unblocked.
 func watchFlow(blocks <-chan amqp.Blocking, flow broker.Flow) {
 	blocked := false
 	for b := range blocks {
@@ -92,37 +94,37 @@ func watchFlow(blocks <-chan amqp.Blocking, flow broker.Flow) {
 	}
 }
 
-// Publish implements broker.Publisher. It also waits while the window is full, which a caller that counts its own
-// in-flight messages never meets.
+// Publish implements broker.Publisher. It also blocks while the window is full, which never happens
+// to a caller that limits its own in-flight messages.
 func (p *publisher) Publish(ctx context.Context, token uint64, m *broker.Message) error {
 	p.encode(m)
-	if !p.add(ctx, token, m) { // before the write: the answer may be here before that returns
+	if !p.add(ctx, token, m) { // before the write, since the confirm may arrive before the write returns
 		return fmt.Errorf("publish: %w", broker.ErrClosed)
 	}
-	if err := p.conn.wire.send(ctx, p.scratch, p.hold); err != nil {
-		p.conn.wire.abort() // a tag is spoken for whose message did not go out: the broker's count and ours differ from now on
+	if err := p.conn.socket.send(ctx, p.scratch, p.hold); err != nil {
+		p.conn.socket.abort() // a tag was used for an unsent message, so our tags no longer match the broker's
 		if p.withdraw(token) {
 			return fmt.Errorf("publish to exchange %q: %w: %w", m.Exchange, broker.ErrClosed, err)
 		}
-		// The end of the epoch has reported it as unknown: an error would report it twice.
+		// The epoch ended and settled it as Unknown. An error would report it twice.
 	}
 	return nil
 }
 
-// Hold implements broker.Holder.
+// EnableBuffering implements broker.BufferedPublisher.
 func (p *publisher) Hold() { p.hold = true }
 
-// Flush implements broker.Holder.
-func (p *publisher) Flush() { p.conn.wire.release() }
+// Flush implements broker.BufferedPublisher.
+func (p *publisher) Flush() { p.conn.socket.release() }
 
-// encode makes the frames of a message in scratch.
+// encode writes the frames of a message to scratch.
 func (p *publisher) encode(m *broker.Message) {
 	p.headers = m.Headers
 	fill(&p.out, m)
-	p.scratch = frame.AppendPublish(p.scratch[:0], p.number, p.frame, &p.out)
+	p.scratch = frame.AppendPublish(p.scratch[:0], p.number, p.frameMax, &p.out)
 }
 
-// fill sets all of o but its Headers.
+// fill sets every field of o except Headers.
 func fill(o *frame.Publish, m *broker.Message) {
 	o.Exchange, o.RoutingKey, o.ContentType, o.CorrelationID = m.Exchange, m.RoutingKey, m.ContentType, m.CorrelationID
 	o.MessageID, o.Type, o.Timestamp, o.Expiration, o.Body = m.MessageID, m.Type, m.Timestamp, m.Expiration, m.Body
@@ -133,11 +135,11 @@ func fill(o *frame.Publish, m *broker.Message) {
 	case m.Own != nil:
 		o.Baggage = baggageOf(m.Own)
 	case m.Baggage != "":
-		o.Baggage, _ = frame.BaggageOf(m.Baggage, envelope.IsOurs) // it was read without an error when it came
+		o.Baggage, _ = frame.BaggageOf(m.Baggage, envelope.IsOurs) // parsed successfully on delivery
 	}
 }
 
-// baggageOf writes what a user's own message has beside the usual.
+// baggageOf encodes the extra properties and headers of a user-defined message.
 func baggageOf(own *broker.Own) frame.Baggage {
 	var fields frame.Fields
 	for i := range own.Headers {
@@ -150,32 +152,32 @@ func baggageOf(own *broker.Own) frame.Baggage {
 	return frame.Baggage{ContentEncoding: own.ContentEncoding, ReplyTo: own.ReplyTo, AppID: own.AppID, Priority: own.Priority, Fields: fields.String()}
 }
 
-// add notes a publish. It waits for a place in the window, and reports false when the epoch is over.
+// add records a publish, waiting for space in the window. It returns false if the epoch has ended.
 func (p *publisher) add(ctx context.Context, token uint64, m *broker.Message) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.pending.open >= p.window {
-		p.awaitRoom(ctx)
+		p.awaitWindow(ctx)
 	}
-	if p.over {
+	if p.finished {
 		return false
 	}
 	p.pending.add(slot{token: token, id: identity{m.Exchange, m.RoutingKey, m.MessageID, m.Headers.Seq}})
 	return true
 }
 
-// awaitRoom waits for a place in the window; mu is held.
-func (p *publisher) awaitRoom(ctx context.Context) {
+// awaitWindow waits for space in the window. mu must be held.
+func (p *publisher) awaitWindow(ctx context.Context) {
 	defer context.AfterFunc(ctx, p.Abort)()
-	p.Flush() // the place of a message that was never written would not come free
-	for !p.over && p.pending.open >= p.window {
-		p.room.Wait()
+	p.Flush() // a buffered message would never be confirmed
+	for !p.finished && p.pending.open >= p.window {
+		p.space.Wait()
 	}
 }
 
-// withdraw takes back the publish that was added last, unless the end of the epoch has settled it already.
+// withdraw removes the most recent publish, unless the epoch has ended and settled it.
 func (p *publisher) withdraw(token uint64) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return !p.over && p.pending.dropLast(token)
+	return !p.finished && p.pending.dropLast(token)
 }

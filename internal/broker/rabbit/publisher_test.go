@@ -12,7 +12,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestReturnedWinsOverConfirmedForEveryOneOfThousands(t *testing.T) {
+func TestPublisher_returnOverridesConfirm(t *testing.T) {
 	t.Parallel()
 	b, got := rabbittest.New(t, nil), &brokertest.Answers{}
 	p := openPublisher(t, b.Driver, 200, got.Settled)
@@ -36,7 +36,7 @@ func TestReturnedWinsOverConfirmedForEveryOneOfThousands(t *testing.T) {
 	}
 }
 
-func TestBadMessagesWithoutAnIDAreMatchedToTheirReturns(t *testing.T) {
+func TestPublisher_matchesReturnsWithoutID(t *testing.T) {
 	t.Parallel()
 	b, got := rabbittest.New(t, nil), &brokertest.Answers{}
 	publish(t, openPublisher(t, b.Driver, 50, got.Settled), got, 100, func(seq int64) *broker.Message {
@@ -51,8 +51,9 @@ func TestBadMessagesWithoutAnIDAreMatchedToTheirReturns(t *testing.T) {
 	}
 }
 
-// TestALostConnectionLeavesUnknownsAndNothingElse has the broker close it when some publishes are answered, and others can have no answer.
-func TestALostConnectionLeavesUnknownsAndNothingElse(t *testing.T) {
+// TestPublisher_lostConnectionSettlesUnknown has the broker close it when some publishes are
+// answered, and others can have no answer.
+func TestPublisher_lostConnectionSettlesUnknown(t *testing.T) {
 	t.Parallel()
 	b, got := rabbittest.New(t, nil), &brokertest.Answers{}
 	way := b.Proxy(t)
@@ -81,7 +82,7 @@ func TestALostConnectionLeavesUnknownsAndNothingElse(t *testing.T) {
 	}
 }
 
-func TestAnExchangeThatDoesNotExistEndsTheEpoch(t *testing.T) {
+func TestPublisher_missingExchangeEndsEpoch(t *testing.T) {
 	t.Parallel()
 	b, got := rabbittest.Empty(t), &brokertest.Answers{}
 	p := openPublisher(t, b.Driver, 10, got.Settled)
@@ -95,7 +96,7 @@ func TestAnExchangeThatDoesNotExistEndsTheEpoch(t *testing.T) {
 	}
 }
 
-func TestASettledCallbackThatStallsLosesNoReturn(t *testing.T) {
+func TestPublisher_slowCallbackLosesNoReturn(t *testing.T) {
 	t.Parallel()
 	b, got := rabbittest.New(t, nil), &brokertest.Answers{}
 	const n = 300
@@ -112,7 +113,7 @@ func TestASettledCallbackThatStallsLosesNoReturn(t *testing.T) {
 	}
 }
 
-func TestHeldMessagesGoOutWhenTheWindowIsFullAndWithAFlush(t *testing.T) {
+func TestPublisher_writesBufferOnFullWindowOrFlush(t *testing.T) {
 	t.Parallel()
 	b, got, ctx := rabbittest.New(t, nil), &brokertest.Answers{}, rabbittest.Context(t)
 	const window, n = 10, 25
@@ -125,7 +126,7 @@ func TestHeldMessagesGoOutWhenTheWindowIsFullAndWithAFlush(t *testing.T) {
 	rabbittest.Eventually(t, "every message is confirmed", func() bool { return len(got.Of(broker.Confirmed)) == n })
 }
 
-func TestWindowsAndPrefetchesOutOfRangeAreRefused(t *testing.T) {
+func TestDriver_rejectsInvalidWindowAndPrefetch(t *testing.T) {
 	t.Parallel()
 	d := must.Get(rabbit.New(rabbit.Config{URIs: []string{"amqp://localhost"}}))(t)
 	for _, n := range []int{0, -1, 65536} {

@@ -20,35 +20,38 @@ import (
 // RedrivePrefix starts the name of the exchange that a redrive declares for its duration.
 const RedrivePrefix = "spillway.redrive."
 
-// originalKeyHeaders are where consumers that republish a failed message note its routing key. The second is Spring AMQP's.
+// originalKeyHeaders are the headers in which consumers that republish a failed message record its
+// routing key. The second is Spring AMQP's.
 var originalKeyHeaders = []string{"x-original-routing-key", "x-original-routingKey"}
 
 // redriveRoute implements admin.Route.
 //
-// Without a dead-letter-routing-key, a queue dead-letters a message under the key that it arrived with, so a copy must keep the original key. The
-// default exchange would replace that with the queue's name, and the original exchange would deliver to every other subscriber again. So copies go
-// through a fanout exchange that is bound to the queue alone. It also ignores the header CC, which can therefore stay.
+// Without a dead-letter-routing-key, a queue dead-letters a message under the key that it arrived
+// with, so a copy must keep the original key. The default exchange would replace that with the
+// queue's name, and the original exchange would deliver to every other subscriber again. So copies
+// go through a fanout exchange that is bound to the queue alone. It also ignores the header CC,
+// which can therefore stay.
 type redriveRoute struct {
-	site     *site
+	ns       *namespace
 	o        admin.RouteOptions
 	exchange string // the fanout exchange
 	declared bool   // it may exist, and Close deletes it
 
-	frameMax    int // in bytes; 0 until the broker was asked
-	major       int // of the broker's version; 0 is unknown
+	frameMax    int // in bytes; 0 until readLimits has run
+	major       int // the broker's major version; 0 if unknown
 	deadLetters deadLetterCheck
 	checked     map[string]error // results of once, by what was checked
 }
 
-var _ admin.Redriver = (*site)(nil)
+var _ admin.Redriver = (*namespace)(nil)
 
 // RedriveRoute implements admin.Redriver.
-func (s *site) RedriveRoute(o admin.RouteOptions) admin.Route {
+func (s *namespace) RedriveRoute(o admin.RouteOptions) admin.Route {
 	if o.Warn == nil {
 		o.Warn = func(string) {}
 	}
 	return &redriveRoute{
-		site: s, o: o, exchange: RedrivePrefix + strings.ToLower(rand.Text()), checked: map[string]error{},
+		ns: s, o: o, exchange: RedrivePrefix + strings.ToLower(rand.Text()), checked: map[string]error{},
 		deadLetters: deadLetterCheck{management: s.Management, vhost: s.Scope(), queue: o.To},
 	}
 }
@@ -84,7 +87,7 @@ func (r *redriveRoute) Prepare(ctx context.Context, d *broker.Delivery, m *broke
 	return r.checkPermissions(ctx, m, &content)
 }
 
-// once returns the result of the first check under a name.
+// once runs a check the first time its name is seen, and returns the cached result.
 func (r *redriveRoute) once(name string, check func() error) error {
 	err, done := r.checked[name]
 	if !done {
@@ -95,8 +98,8 @@ func (r *redriveRoute) once(name string, check func() error) error {
 }
 
 func (r *redriveRoute) readLimits(ctx context.Context) error {
-	a := r.site.admin
-	return a.connected(ctx, "read the broker's limits", func() error {
+	a := r.ns.admin
+	return a.withConnection(ctx, "read the broker's limits", func() error {
 		version, _ := a.conn.Properties["version"].(string)
 		r.frameMax = a.conn.Config.FrameSize
 		r.major, _, _ = MajorMinor(version)
@@ -104,7 +107,8 @@ func (r *redriveRoute) readLimits(ctx context.Context) error {
 	})
 }
 
-// routingKey returns the key of a copy, and whether the queue has dead-lettered the message under that key before.
+// routingKey returns the key of a copy, and whether the queue has dead-lettered the message under
+// that key before.
 func (r *redriveRoute) routingKey(d *broker.Delivery, content *frame.Content) (key string, proven bool) {
 	switch {
 	case r.o.RoutingKey != "":
@@ -136,8 +140,9 @@ func (r *redriveRoute) routingKey(d *broker.Delivery, content *frame.Content) (k
 // maxRoutingKey is the length of an AMQP short string, in bytes.
 const maxRoutingKey = 255
 
-// edit makes the changes that the options or the broker require. Before 4.0, RabbitMQ trusts a publisher's x-death when it looks for dead-letter
-// cycles, and drops a message that expires on its way to a queue named there.
+// edit applies the changes that the options or the broker require. Before 4.0, RabbitMQ trusts a
+// publisher's x-death when it detects dead-letter cycles, and drops a message that expires on its
+// way to a queue named there.
 func (r *redriveRoute) edit(content *frame.Content) {
 	if r.o.DropUserID {
 		content.DropUserID()
@@ -158,7 +163,7 @@ const renamedDeaths = "x-redriven-death"
 func (r *redriveRoute) checkDeadLettering(ctx context.Context, keys []string, proven bool) error {
 	err := r.deadLetters.check(ctx, keys)
 	if r.deadLetters.dropsHead {
-		return r.once("overflow", func() error { return r.checkRoom(ctx) })
+		return r.once("overflow", func() error { return r.checkCapacity(ctx) })
 	}
 	if err == nil || errors.Is(err, broker.ErrUnsafeCopy) {
 		return err
@@ -167,23 +172,23 @@ func (r *redriveRoute) checkDeadLettering(ctx context.Context, keys []string, pr
 		return nil
 	}
 	return r.once("warning", func() error {
-		r.o.Warn(fmt.Sprintf("not checked whether queue %q can dead-letter routing key %q: %v", r.o.To, keys[0], err))
+		r.o.Warn(fmt.Sprintf("could not check whether queue %q can dead-letter routing key %q: %v", r.o.To, keys[0], err))
 		return nil
 	})
 }
 
-// checkRoom refuses to overfill a queue that would then discard messages. Others may fill it meanwhile, and sizes are not known, so the rest
-// is a warning.
-func (r *redriveRoute) checkRoom(ctx context.Context) error {
+// checkCapacity rejects a redrive that would overfill a queue that then discards messages.
+// Otherwise it warns, because other publishers may fill the queue and message sizes are unknown.
+func (r *redriveRoute) checkCapacity(ctx context.Context) error {
 	const risk = "queue %q has a length limit and no dead-letter exchange, so it discards its oldest messages when it is full"
-	depth, err := r.site.Depth(ctx, r.o.To)
+	depth, err := r.ns.Depth(ctx, r.o.To)
 	if err != nil {
 		return err
 	}
 	limit := r.deadLetters.maxLength
-	if room := max(0, limit-depth.Ready); limit > 0 && r.o.Messages > room {
-		return fmt.Errorf("%w: "+risk+", and it has room for %d of up to %d; set its overflow to reject-publish, or move fewer at a time with --limit",
-			broker.ErrUnsafeCopy, r.o.To, room, r.o.Messages)
+	if free := max(0, limit-depth.Ready); limit > 0 && r.o.Messages > free {
+		return fmt.Errorf("%w: "+risk+", and it has capacity for %d of up to %d messages; set its overflow to reject-publish, or move fewer at a time with --limit",
+			broker.ErrUnsafeCopy, r.o.To, free, r.o.Messages)
 	}
 	r.o.Warn(fmt.Sprintf(risk+"; set its overflow to reject-publish, or use --limit and --rate to stay below the limit", r.o.To))
 	return nil
@@ -199,15 +204,15 @@ func (r *redriveRoute) checkPermissions(ctx context.Context, m *broker.Message, 
 		}
 	}
 	user, present := content.UserID()
-	if !m.Verbatim || !present || user == r.site.driver.Username() {
+	if !m.Verbatim || !present || user == r.ns.driver.Username() {
 		return nil
 	}
 	// The permission is the same for every other name, so one probe is enough.
 	if err := r.once("user_id", func() error { return r.probe(ctx, "", cmp.Or(user, "-")) }); !isPreconditionFailed(err) {
 		return err
 	}
-	return fmt.Errorf("%w: its user_id is %q, which RabbitMQ does not accept from user %q; log in as that user or as one with the tag impersonator, "+
-		"or give --drop-user-id", broker.ErrUnsafeCopy, user, r.site.driver.Username())
+	return fmt.Errorf("%w: its user_id is %q, which RabbitMQ does not accept from user %q; log in as that user or as one with the impersonator tag, "+
+		"or give --drop-user-id", broker.ErrUnsafeCopy, user, r.ns.driver.Username())
 }
 
 func isPreconditionFailed(err error) bool {
@@ -215,9 +220,10 @@ func isPreconditionFailed(err error) bool {
 	return ok && reply.Code == amqp.PreconditionFailed
 }
 
-// declare makes the exchange and its binding. The probe comes first, while it reaches no queue.
+// declare creates the exchange and its binding. The probe is sent before the binding exists, so
+// that it reaches no queue.
 func (r *redriveRoute) declare(ctx context.Context) error {
-	a := r.site.admin
+	a := r.ns.admin
 	err := a.do(ctx, "declare an exchange", func(ch *amqp.Channel) error {
 		return ch.ExchangeDeclare(r.exchange, amqp.ExchangeFanout, false, true, false, false, nil)
 	})
@@ -235,9 +241,10 @@ func (r *redriveRoute) declare(ctx context.Context) error {
 	return err
 }
 
-// probe publishes an empty message that no queue receives, and returns the error with which the broker closes the channel.
+// probe publishes an empty message that no queue receives, and returns the error with which the
+// broker closes the channel.
 func (r *redriveRoute) probe(ctx context.Context, exchange, user string) error {
-	return r.site.admin.doAll(ctx, []operation{{"publish a probe", func(ch *amqp.Channel) error {
+	return r.ns.admin.doAll(ctx, []operation{{"publish a probe", func(ch *amqp.Channel) error {
 		closed := ch.NotifyClose(make(chan *amqp.Error, 1))
 		if err := ch.Confirm(false); err != nil {
 			return err
@@ -261,17 +268,17 @@ func (r *redriveRoute) Close(ctx context.Context) error {
 	if !r.declared {
 		return nil
 	}
-	return r.site.admin.do(ctx, fmt.Sprintf("delete exchange %q", r.exchange), func(ch *amqp.Channel) error {
+	return r.ns.admin.do(ctx, fmt.Sprintf("delete exchange %q", r.exchange), func(ch *amqp.Channel) error {
 		return ch.ExchangeDelete(r.exchange, false, false)
 	})
 }
 
-// verbatimHeader returns the content header of a verbatim copy: that of the delivery without the counts of the parking queue, and with the time of
-// the redrive unless it has a header of that name.
+// verbatimHeader returns the content header of a verbatim copy. It removes the parking queue's
+// delivery counts, and adds the time of the redrive unless that header exists.
 func verbatimHeader(m *broker.Message) string {
 	content, err := frame.SplitContent(m.Baggage)
 	if err != nil {
-		return m.Baggage // the broker has sent it, and decides
+		return m.Baggage // it came from the broker, so let the broker validate it
 	}
 	stamped := content.HasHeader(envelope.HeaderRedrivenAt)
 	content.EditHeaders(func(key string) (string, bool) { return key, !envelope.IsDeliveryCount(key) }, func(f *frame.Fields) {
@@ -282,7 +289,8 @@ func verbatimHeader(m *broker.Message) string {
 	return content.String()
 }
 
-// headerFrameSize returns the size of the frame with the properties and headers of a message, which AMQP cannot split.
+// headerFrameSize returns the size of the frame with the properties and headers of a message, which
+// AMQP cannot split.
 func headerFrameSize(m *broker.Message) int {
 	out := frame.Publish{Headers: func(f *frame.Fields) { m.Headers.Write(f) }}
 	fill(&out, m)

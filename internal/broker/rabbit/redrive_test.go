@@ -47,7 +47,7 @@ func TestRedriveRoutingKey(t *testing.T) {
 	}
 }
 
-func TestRedriveRenamesDeathsBeforeRabbitMQ4(t *testing.T) {
+func TestRedrive_renamesDeathsBeforeRabbitMQ4(t *testing.T) {
 	t.Parallel()
 	for major, renamed := range map[int]bool{3: true, 4: false} {
 		c := contentWith(t, map[string]any{"x-death": []any{deathIn("wait", "a"), deathIn("work", "a")}})
@@ -58,7 +58,7 @@ func TestRedriveRenamesDeathsBeforeRabbitMQ4(t *testing.T) {
 	}
 }
 
-func TestVerbatimHeaderDropsDeliveryCounts(t *testing.T) {
+func TestVerbatimHeader_dropsDeliveryCounts(t *testing.T) {
 	t.Parallel()
 	parked := contentWith(t, map[string]any{"x-delivery-count": int64(2), "x-acquired-count": int64(3)})
 	m, want := broker.Message{Baggage: parked.String()}, contentWith(t, map[string]any{"x-redriven-at": int64(7)})
@@ -67,7 +67,7 @@ func TestVerbatimHeaderDropsDeliveryCounts(t *testing.T) {
 	}
 }
 
-func TestDeadLetterCheckFollowsExchanges(t *testing.T) {
+func TestDeadLetterCheck_followsExchanges(t *testing.T) {
 	t.Parallel()
 	c := deadLetterCheck{exchanges: map[string]exchangeRoute{
 		"dlx":    {kind: "topic", bindings: []sourceBinding{{"order.#", "direct", "exchange"}, {"#", "dlx", "exchange"}, {"gone", "missing", "exchange"}}},

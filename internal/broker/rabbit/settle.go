@@ -11,66 +11,69 @@ import (
 	"spillway/internal/broker/rabbit/frame"
 )
 
-// answers is what the reading goroutine of a publisher knows: the answers of the present read that are not reported yet, and
-// the returns whose confirms are still to come. A return precedes its own ack on the connection (RabbitMQ 3.10 to 4.3), and
-// is matched to its publish by what it says of itself, since it carries no tag.
-type answers struct {
-	turn sync.Mutex // held by whoever reports: the reading goroutine, and at last the one that ends the epoch
-	// batch grows under the publisher's mu until the epoch is over, and is reported and emptied under turn.
+// confirms is the state of a publisher's reading goroutine: the settlements of the current read
+// that are not reported yet, and the returns whose confirms have not arrived. A return precedes its
+// ack on the connection (RabbitMQ 3.10 to 4.3). It carries no tag, so it is matched to its publish
+// by identity.
+type confirms struct {
+	reportMu sync.Mutex // held while reporting: by the reading goroutine, and finally by end
+	// batch is appended to under the publisher's mu until the epoch ends. It is reported and
+	// emptied under reportMu.
 	batch    []broker.Settlement
-	returned map[identity][]string // reasons; nil until there is one; guarded by the publisher's mu
-	returns  incoming              // of the reading goroutine
+	returned map[identity][]string // reasons; allocated lazily; guarded by the publisher's mu
+	returns  incoming              // owned by the reading goroutine
 }
 
-// take implements fastChannel.
-func (p *publisher) take(f *frame.Frame) (bool, error) {
+// handleFrame implements fastChannel.
+func (p *publisher) handleFrame(f *frame.Frame) (bool, error) {
 	switch f.Kind() {
 	case frame.Ack:
-		return true, p.answer(f, broker.Confirmed)
+		return true, p.handleConfirm(f, broker.Confirmed)
 	case frame.Nack:
-		return true, p.answer(f, broker.Nacked)
+		return true, p.handleConfirm(f, broker.Nacked)
 	}
-	taken, err := p.answers.returns.take(f)
-	for _, d := range p.answers.returns.batch(time.Time{}) {
-		p.noteReturn(d)
+	taken, err := p.confirms.returns.handleFrame(f)
+	for _, d := range p.confirms.returns.batch(time.Time{}) {
+		p.recordReturn(d)
 	}
 	return taken, err
 }
 
-// answer notes what an ack or a nack settles.
-func (p *publisher) answer(f *frame.Frame, outcome broker.Outcome) error {
+// handleConfirm settles the publishes that an ack or nack covers.
+func (p *publisher) handleConfirm(f *frame.Frame, outcome broker.Outcome) error {
 	tag, multiple, err := f.Answer()
 	if err != nil {
 		return err
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.over { // else end has settled everything as unknown
-		p.pending.answer(tag, multiple, func(s slot) { p.note(s, outcome, "") })
+	if !p.finished { // otherwise end has settled everything as Unknown
+		p.pending.settle(tag, multiple, func(s slot) { p.addSettlement(s, outcome, "") })
 	}
 	return nil
 }
 
-// note adds a settlement to the batch. Returned wins over any other answer.
-func (p *publisher) note(s slot, outcome broker.Outcome, reason string) {
-	if why, ok := p.answers.takeReturn(s.id); ok {
+// addSettlement appends a settlement to the batch. Returned takes precedence over any other
+// outcome.
+func (p *publisher) addSettlement(s slot, outcome broker.Outcome, reason string) {
+	if why, ok := p.confirms.takeReturn(s.id); ok {
 		outcome, reason = broker.Returned, why
 	}
-	p.answers.batch = append(p.answers.batch, broker.Settlement{Token: s.token, Outcome: outcome, Reason: reason})
+	p.confirms.batch = append(p.confirms.batch, broker.Settlement{Token: s.token, Outcome: outcome, Reason: reason})
 }
 
-func (p *publisher) noteReturn(d *broker.Delivery) {
+func (p *publisher) recordReturn(d *broker.Delivery) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	a, id := &p.answers, identity{d.Exchange, d.RoutingKey, d.MessageID, d.Headers.Seq}
+	a, id := &p.confirms, identity{d.Exchange, d.RoutingKey, d.MessageID, d.Headers.Seq}
 	if a.returned == nil {
 		a.returned = make(map[identity][]string)
 	}
 	a.returned[id] = append(a.returned[id], fmt.Sprintf("%d %s", a.returns.route.Code, a.returns.route.Text))
 }
 
-// takeReturn looks up the return of one publish.
-func (a *answers) takeReturn(id identity) (reason string, ok bool) {
+// takeReturn removes the recorded return of one publish, if any, and returns its reason.
+func (a *confirms) takeReturn(id identity) (reason string, ok bool) {
 	if len(a.returned) == 0 {
 		return "", false
 	}
@@ -86,48 +89,48 @@ func (a *answers) takeReturn(id identity) (reason string, ok bool) {
 	return reasons[0], true
 }
 
-// read implements fastChannel: it reports what one read of the socket answered.
-func (p *publisher) read(at time.Time) {
-	p.answers.turn.Lock()
-	defer p.answers.turn.Unlock()
+// endOfRead implements fastChannel. It reports the settlements of one socket read.
+func (p *publisher) endOfRead(at time.Time) {
+	p.confirms.reportMu.Lock()
+	defer p.confirms.reportMu.Unlock()
 	p.report(at)
 }
 
-// report wakes whoever waits for a place in the window, and then tells the caller; turn is held.
+// report wakes a Publish that waits for the window, then calls settled. reportMu must be held.
 func (p *publisher) report(at time.Time) {
-	batch := p.answers.batch
+	batch := p.confirms.batch
 	if len(batch) == 0 {
 		return
 	}
 	for i := range batch {
 		batch[i].At = at
 	}
-	p.room.Broadcast()
+	p.space.Broadcast()
 	p.settled(batch)
 	clear(batch)
-	p.answers.batch = batch[:0]
+	p.confirms.batch = batch[:0]
 }
 
-// awaitEnd settles everything that is left when the channel has gone. What was read of it has been taken by then, or finds
-// the epoch over.
+// awaitEnd settles all remaining publishes when the channel closes. A confirm that is processed
+// later finds the epoch ended and is ignored.
 func (p *publisher) awaitEnd() {
 	p.end(<-p.closes)
 	p.closeAfterChannel()
 }
 
 func (p *publisher) end(cause *amqp.Error) {
-	p.answers.turn.Lock()
-	defer p.answers.turn.Unlock()
+	p.confirms.reportMu.Lock()
+	defer p.confirms.reportMu.Unlock()
 	p.err = p.endError(cause)
 	lost := "the connection was closed"
 	if p.err != nil {
 		lost = p.err.Error()
 	}
 	p.mu.Lock()
-	p.over = true
-	p.pending.rest(func(s slot) { p.note(s, broker.Unknown, lost) })
+	p.finished = true
+	p.pending.settleAll(func(s slot) { p.addSettlement(s, broker.Unknown, lost) })
 	p.mu.Unlock()
 	p.report(time.Now())
-	p.room.Broadcast() // also when nothing was pending
+	p.space.Broadcast() // even if nothing was pending
 	close(p.done)
 }

@@ -6,15 +6,15 @@ import (
 	"spillway/internal/broker/admin"
 )
 
-// TLS is that of every driver. It is used with amqps and https addresses only.
+// TLS is the TLS configuration common to all drivers. It applies only to amqps and https addresses.
 type TLS = admin.TLS
 
-// ErrBadTLS is returned for files that cannot be read or hold no certificate.
+// ErrBadTLS is admin.ErrBadTLS.
 var ErrBadTLS = admin.ErrBadTLS
 
-// orFromURI fills what is unset from the URI's own query parameters (cacertfile, certfile, keyfile,
-// server_name_indication).
-func orFromURI(t TLS, e endpoint) TLS {
+// withURIDefaults fills unset fields from the URI's query parameters (cacertfile, certfile,
+// keyfile, server_name_indication).
+func withURIDefaults(t TLS, e endpoint) TLS {
 	t.CAFile, t.ServerName = cmp.Or(t.CAFile, e.CACertFile), cmp.Or(t.ServerName, e.ServerName)
 	if t.CertFile == "" && t.KeyFile == "" {
 		t.CertFile, t.KeyFile = e.CertFile, e.KeyFile

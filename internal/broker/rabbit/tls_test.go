@@ -13,7 +13,7 @@ import (
 	"spillway/internal/testutil/tlstest"
 )
 
-func TestTLSWithClientCertificateAndServerName(t *testing.T) {
+func TestTLS_clientCertificateAndServerName(t *testing.T) {
 	t.Parallel()
 	b := rabbittest.Empty(t)
 	trusted, other := tlstest.New(t), tlstest.New(t)
@@ -47,7 +47,7 @@ func TestTLSWithClientCertificateAndServerName(t *testing.T) {
 	}
 }
 
-func TestTLSFilesThatCannotBeUsedAreRefused(t *testing.T) {
+func TestTLS_rejectsInvalidFiles(t *testing.T) {
 	t.Parallel()
 	a := tlstest.New(t)
 	certFile, keyFile := a.Issue(t, "x")

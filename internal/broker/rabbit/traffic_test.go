@@ -10,8 +10,9 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestWhatAConsumerHasJustGotIsHeld though the statistics do not say so yet. A real server has them in time, now and then.
-func TestWhatAConsumerHasJustGotIsHeld(t *testing.T) {
+// TestTraffic_countsFreshDeliveriesAsUnacked though the statistics do not say so yet. A real server
+// has them in time, now and then.
+func TestTraffic_countsFreshDeliveriesAsUnacked(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		statistics, queue string

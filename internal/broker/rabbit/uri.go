@@ -14,18 +14,19 @@ import (
 	"spillway/internal/input/address"
 )
 
-// ErrBadURI is returned for text that is not an AMQP URI. The text itself is never part of the error: it may hold a
-// password in a place where no parser can find it.
+// ErrBadURI is returned for a string that is not an AMQP URI. The error never quotes the string,
+// because a password in a malformed URI cannot be masked reliably.
 var ErrBadURI = errors.New("not an AMQP URI: want amqp://user:password@host:port/vhost or amqps://...; " + address.Hint)
 
 // endpoint is one broker address with credentials.
 type endpoint struct {
 	amqp.URI
-	trust  TLS         // what secure was made of; the zero value for a plain one
-	secure *tls.Config // nil for a plain one
+	trust  TLS         // the settings behind secure; zero for plaintext
+	secure *tls.Config // nil for plaintext
 }
 
-// parseEndpoint reads an AMQP URI by the rules of the RabbitMQ URI specification, query parameters included.
+// parseEndpoint reads an AMQP URI by the rules of the RabbitMQ URI specification, query parameters
+// included.
 func parseEndpoint(text string) (endpoint, error) {
 	u, err := amqp.ParseURI(text)
 	if err != nil || address.Torn(text) {
@@ -42,7 +43,8 @@ func (e endpoint) mechanisms() []string {
 	return strings.Fields(strings.ToLower(strings.Join(e.AuthMechanism, " ")))
 }
 
-// sasl returns the logins of one connection: the client library erases their passwords. EXTERNAL logs in by the client certificate.
+// sasl returns new authentications for each connection, because the client library erases their
+// passwords. EXTERNAL authenticates with the client certificate.
 func (e endpoint) sasl() (all []amqp.Authentication, err error) {
 	for _, name := range e.mechanisms() {
 		switch name {
@@ -69,8 +71,9 @@ var errMechanism = errors.New("unsupported auth_mechanism: want plain, amqplain 
 
 func (e endpoint) address() string { return net.JoinHostPort(e.Host, strconv.Itoa(e.Port)) }
 
-// whole returns the address with all that a client needs but its TLS settings: few clients look for these there, and some refuse them.
-func (e endpoint) whole() *url.URL {
+// fullURL returns the address with everything that a client needs except the TLS settings, which
+// few clients read from a URL and some reject.
+func (e endpoint) fullURL() *url.URL {
 	return &url.URL{
 		Scheme: e.Scheme, User: url.UserPassword(e.Username, e.Password), Host: e.address(), Path: "/" + e.Vhost, RawPath: "/" + url.PathEscape(e.Vhost),
 		RawQuery: url.Values{"auth_mechanism": e.AuthMechanism}.Encode(),

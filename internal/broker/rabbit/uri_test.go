@@ -10,7 +10,7 @@ import (
 	"spillway/internal/testutil/tlstest"
 )
 
-func TestABadAddressIsRefusedWithoutBeingShown(t *testing.T) {
+func TestURI_errorsAreRedacted(t *testing.T) {
 	t.Parallel()
 	_, err := New(Config{URIs: []string{"amqp://user:secret#x@host", "amqp://ok", "http://user:secret@host"}})
 	if !errors.Is(err, ErrBadURI) {
@@ -44,7 +44,7 @@ func TestHostsAndOverrides(t *testing.T) {
 	}
 }
 
-func TestAnotherClientIsToldHowToTrustTheBroker(t *testing.T) {
+func TestURI_passesTLSToExternalClients(t *testing.T) {
 	t.Parallel()
 	a := tlstest.New(t)
 	clientCert, clientKey := a.Issue(t, "client")

@@ -15,8 +15,8 @@ const (
 
 const productRabbitMQ = "RabbitMQ"
 
-// Server returns what the broker says it is, from the properties of a connection. A RabbitMQ below 3.10 is returned
-// together with ErrTooOld.
+// Server connects and returns the product and version from the server properties. For RabbitMQ
+// older than 3.10 it also returns broker.ErrTooOld.
 func (d *Driver) Server(ctx context.Context) (product, version string, err error) {
 	c, err := d.dial(ctx, "spillway preflight")
 	if err != nil {
@@ -27,13 +27,13 @@ func (d *Driver) Server(ctx context.Context) (product, version string, err error
 	if err := c.close(ctx); err != nil {
 		return product, version, err
 	}
-	return product, version, checkVersion(product, version, c.at)
+	return product, version, checkVersion(product, version, c.endpoint)
 }
 
 func checkVersion(product, version string, at endpoint) error {
 	major, minor, ok := MajorMinor(version)
 	if product != productRabbitMQ || !ok {
-		return nil // nothing is known of other brokers' numbers
+		return nil // other products have their own version numbers
 	}
 	if major > oldestMajor || major == oldestMajor && minor >= oldestMinor {
 		return nil
@@ -42,7 +42,7 @@ func checkVersion(product, version string, at endpoint) error {
 		broker.ErrTooOld, at, version, oldestMajor, oldestMinor)
 }
 
-// MajorMinor reads the first two numbers of a version.
+// MajorMinor parses the first two numbers of a version.
 func MajorMinor(version string) (major, minor int, ok bool) {
 	n, _ := fmt.Sscanf(version, "%d.%d", &major, &minor)
 	return major, minor, n == 2

@@ -2,35 +2,36 @@ package frame
 
 import "strings"
 
-// Baggage is what a message has beyond what Publish names, for a copy that is to have it, too. A user id is not in it: the broker takes
-// nobody's but that of the connection.
+// Baggage holds the properties and headers that Publish has no field for, so that a copy can keep
+// them. It omits user_id, because the broker accepts only the connection's own user.
 type Baggage struct {
 	ContentEncoding string
 	ReplyTo         string
 	AppID           string
 	Priority        byte
-	Fields          string // headers, as they stand on the wire
+	Fields          string // headers in wire format
 }
 
-// BaggageOf reads it off a content header, see Header.Raw. Headers that drop names are left out.
+// BaggageOf parses the baggage from a content header (see Header.Raw), omitting the headers for
+// which drop returns true.
 func BaggageOf(raw string, drop func(key string) bool) (Baggage, error) {
 	var h Header
-	err := h.Read(raw, nobody{})
+	err := h.Read(raw, discard{})
 	if err != nil {
 		return Baggage{}, err
 	}
-	h.others.Fields, err = fieldsBut(h.others.Fields, drop)
+	h.others.Fields, err = filterFields(h.others.Fields, drop)
 	return h.others, err
 }
 
-// fieldsBut returns the entries of a table without those that drop names.
-func fieldsBut(table string, drop func(key string) bool) (string, error) {
+// filterFields returns the entries of a table, omitting those for which drop returns true.
+func filterFields(table string, drop func(key string) bool) (string, error) {
 	var kept strings.Builder
 	r := reader{rest: table}
 	for len(r.rest) > 0 && r.err == nil {
 		from := r.rest
 		key := r.short()
-		r.field(key, nobody{})
+		r.field(key, discard{})
 		if r.err == nil && !drop(key) {
 			kept.WriteString(from[:len(from)-len(r.rest)])
 		}
@@ -38,8 +39,8 @@ func fieldsBut(table string, drop func(key string) bool) (string, error) {
 	return kept.String(), r.err
 }
 
-// nobody hears of no field.
-type nobody struct{}
+// discard is a Sink that ignores all fields.
+type discard struct{}
 
-func (nobody) Text(string, string)   {}
-func (nobody) Integer(string, int64) {}
+func (discard) Text(string, string)   {}
+func (discard) Integer(string, int64) {}

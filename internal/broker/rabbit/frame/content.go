@@ -6,24 +6,25 @@ import (
 	"time"
 )
 
-// Route is what basic.deliver and basic.return say of a message.
+// Route holds the arguments of basic.deliver or basic.return.
 type Route struct {
-	Tag         uint64 // of a delivery
-	Redelivered bool   // of a delivery
-	Code        int    // why a message was returned
-	Text        string // the same in the broker's words
+	Tag         uint64 // deliveries only
+	Redelivered bool   // deliveries only
+	Code        int    // reply code of a return
+	Text        string // reply text of a return
 	Exchange    string
 	RoutingKey  string
 }
 
-// Read reads a Deliver or a Return. It keeps the texts that are the same as before, so a stream of messages holds one copy of them.
+// Read parses a Deliver or Return frame. It reuses unchanged strings, so a stream of messages
+// shares one copy of them.
 func (to *Route) Read(f *Frame) error {
-	r := reader{rest: f.View()[4:]} // the payload's own bytes: only keep may store them
+	r := reader{rest: f.View()[4:]} // aliases the payload, so store strings only with keep
 	if f.Kind() == Return {
 		to.Tag, to.Redelivered, to.Code = 0, false, int(r.uint(2))
 		keep(&to.Text, r.short())
 	} else {
-		r.short() // the consumer's tag: there is one consumer
+		r.short() // consumer tag; there is only one consumer
 		to.Tag, to.Redelivered, to.Code, to.Text = r.uint(8), r.octet()&1 != 0, 0, ""
 	}
 	keep(&to.Exchange, r.short())
@@ -31,14 +32,14 @@ func (to *Route) Read(f *Frame) error {
 	return r.err
 }
 
-// keep stores a copy of a text, unless it is there already.
+// keep stores a copy of s in last, unless they are already equal.
 func keep(last *string, s string) {
 	if *last != s {
 		*last = strings.Clone(s)
 	}
 }
 
-// Header is what a content header says. Its strings are parts of Raw.
+// Header is a parsed content header. Its strings are substrings of Raw.
 type Header struct {
 	Size          uint64 // of the body, in bytes
 	ContentType   string
@@ -47,12 +48,13 @@ type Header struct {
 	Type          string
 	Timestamp     time.Time     // zero when absent
 	Expiration    time.Duration // 0 when absent or not a number
-	Raw           string        // all of it, for BaggageOf
+	Raw           string        // the entire payload, for BaggageOf
 
 	others Baggage
 }
 
-// Read reads the payload of a content header into a zero Header, and tells sink of the headers in it.
+// Read parses the payload of a content header into a zero Header, and passes the message headers to
+// sink.
 func (h *Header) Read(raw string, sink Sink) error {
 	h.Raw = raw
 	r := reader{rest: raw}
@@ -103,7 +105,7 @@ func milliseconds(text string) time.Duration {
 	}
 	n, err := strconv.ParseUint(text, 10, 32)
 	if err != nil {
-		return 0 // not a TTL that RabbitMQ would have taken
+		return 0 // RabbitMQ would reject this TTL
 	}
 	return time.Duration(n) * time.Millisecond
 }

@@ -2,11 +2,12 @@ package frame
 
 import "time"
 
-// FirstDeath returns when the broker first dead-lettered a message, by the x-death of a content header, see Header.Raw. It is zero for one that
-// never was, and has whole seconds. The header is an array with a table for each queue that the message died in (RabbitMQ 3.10 to 4.3).
+// FirstDeath returns when the broker first dead-lettered a message, in whole seconds, or the zero
+// time if it never did. It reads x-death from a content header (see Header.Raw), which is an array
+// with one table for each queue that dead-lettered the message (RabbitMQ 3.10 to 4.3).
 func FirstDeath(raw string) time.Time {
 	var h Header
-	err := h.Read(raw, nobody{})
+	err := h.Read(raw, discard{})
 	if err != nil {
 		return time.Time{}
 	}
@@ -15,12 +16,12 @@ func FirstDeath(raw string) time.Time {
 	for len(r.rest) > 0 && r.err == nil {
 		key := r.short()
 		if key != "x-death" || len(r.rest) == 0 || r.rest[0] != 'A' {
-			r.field(key, nobody{})
+			r.field(key, discard{})
 			continue
 		}
 		r.take(1)
 		for deaths := (reader{rest: r.long()}); len(deaths.rest) > 0 && deaths.octet() == 'F'; {
-			_ = eachField(deaths.long(), &first) // what it has told counts
+			_ = eachField(deaths.long(), &first) // fields before an error still count
 		}
 	}
 	if first == 0 {
@@ -29,7 +30,7 @@ func FirstDeath(raw string) time.Time {
 	return time.UnixMicro(int64(first))
 }
 
-// deathTime is the least time that it was told, in microseconds; 0 for none.
+// deathTime is a Sink that keeps the earliest "time" field, in microseconds; 0 for none.
 type deathTime int64
 
 // Text implements Sink.

@@ -7,7 +7,7 @@ import (
 	"spillway/internal/broker/rabbit/frame"
 )
 
-func TestTheFirstDeathOfAMessageIsTheOldestOfItsQueues(t *testing.T) {
+func TestFirstDeath_returnsOldest(t *testing.T) {
 	t.Parallel()
 	table := func(entries string) string { return "F\x00\x00\x00" + string(rune(len(entries))) + entries }
 	later, first := table("\x05countl\x00\x00\x00\x00\x00\x00\x00\x02"+"\x04timeT\x00\x00\x00\x00\x00\x00\x00\x09"), table("\x04timeT\x00\x00\x00\x00\x00\x00\x00\x07")

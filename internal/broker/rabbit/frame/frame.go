@@ -1,10 +1,11 @@
-// Package frame writes and reads the few AMQP 0-9-1 frames of which a busy connection has thousands a second: basic.publish,
-// basic.deliver, basic.return, basic.ack, basic.nack and basic.reject, with the content that follows them. Everything else
-// (login, channels, declarations, heartbeats, closing) is the client library's; Method reads as much of it as an observer needs.
+// Package frame encodes and decodes the few AMQP 0-9-1 frames that a busy connection carries by the
+// thousand: basic.publish, basic.deliver, basic.return, basic.ack, basic.nack and basic.reject,
+// with their content. The client library handles everything else (login, channels, declarations,
+// heartbeats, closing); Method decodes as much of that as an observer needs.
 //
-// The package is pure: bytes in, values out. Readers take bytes from anyone and never panic; they are fuzzed. Layouts and
-// numbers are those of the AMQP 0-9-1 specification, sections 2.3.5 and 4.2, and of RabbitMQ's list of field types
-// (rabbitmq.com/amqp-0-9-1-errata, section 3).
+// The package does no I/O. Its decoders accept untrusted input, never panic, and are fuzzed.
+// Layouts and numbers follow the AMQP 0-9-1 specification, sections 2.3.5 and 4.2, and RabbitMQ's
+// list of field types (rabbitmq.com/amqp-0-9-1-errata, section 3).
 package frame
 
 import (
@@ -13,7 +14,7 @@ import (
 	"fmt"
 )
 
-// Types of a frame.
+// Frame types.
 const (
 	TypeMethod    = 1
 	TypeHeader    = 2
@@ -49,7 +50,7 @@ const (
 	methodOpen   = 10
 )
 
-// ErrMalformed is wrapped by every error of this package: the bytes are not what the specification says.
+// ErrMalformed is wrapped by every error of this package: the bytes violate the specification.
 var ErrMalformed = errors.New("malformed AMQP frame")
 
 func malformed(what string) error { return fmt.Errorf("%w: %s", ErrMalformed, what) }
@@ -59,47 +60,48 @@ type Frame struct {
 	Type    byte
 	Channel uint16
 	Payload []byte
-	Size    int // of the whole frame on the wire, head and end included
+	Size    int // total size on the wire, including head and end octet
 }
 
-// Split returns the first frame of b. whole is false when b does not hold all of it; then Size says how many bytes are
-// needed, or is 0 when not even that is known.
-func Split(b []byte) (f Frame, whole bool, err error) {
-	whole, err = f.Split(b)
-	return f, whole, err
+// Split returns the first frame of b. If b does not hold all of it, complete is false and Size is
+// the number of bytes needed, or 0 if that is not known yet.
+func Split(b []byte) (f Frame, complete bool, err error) {
+	complete, err = f.Split(b)
+	return f, complete, err
 }
 
-// Split reads the first frame of b into f. It saves the copy that the function Split makes.
-func (f *Frame) Split(b []byte) (whole bool, err error) {
+// Split parses the first frame of b into f. It avoids the copy that the function Split makes.
+func (f *Frame) Split(b []byte) (complete bool, err error) {
 	*f = Frame{}
 	if len(b) < headSize {
 		return false, nil
 	}
 	size := binary.BigEndian.Uint32(b[3:])
 	if size > maxPayload {
-		return false, malformed(fmt.Sprintf("a payload of %d bytes", size))
+		return false, malformed(fmt.Sprintf("payload of %d bytes is too large", size))
 	}
 	f.Type, f.Channel, f.Size = b[0], binary.BigEndian.Uint16(b[1:]), int(size)+Overhead
 	if len(b) < f.Size {
 		return false, nil
 	}
 	if b[f.Size-1] != endOctet {
-		return false, malformed("it does not end with the end octet")
+		return false, malformed("missing frame-end octet")
 	}
 	f.Payload = b[headSize : f.Size-1]
 	return true, nil
 }
 
-// maxPayload bounds a frame that Split waits for: far above any frame size that is agreed on (RabbitMQ's default is 128
-// KiB), far below what a stream out of step would make it wait for.
+// maxPayload is the largest payload that Split waits for. It is far above any negotiated frame size
+// (RabbitMQ's default is 128 KiB), and far below the sizes that a desynchronised stream would
+// yield.
 const maxPayload = 16 << 20
 
-// OpensChannel reports whether the frame asks for a new channel.
+// OpensChannel reports whether the frame is a channel.open.
 func (f *Frame) OpensChannel() bool {
 	return f.Type == TypeMethod && len(f.Payload) >= 4 && binary.BigEndian.Uint32(f.Payload) == classChannel<<16|methodOpen
 }
 
-// begin appends a frame's head with room for the size, and returns where the frame starts.
+// begin appends a frame head with a placeholder for the size, and returns the frame's offset.
 func begin(dst []byte, kind byte, channel uint16) (out []byte, start int) {
 	start = len(dst)
 	return append(dst, kind, byte(channel>>8), byte(channel), 0, 0, 0, 0), start
@@ -116,10 +118,10 @@ func appendMethod(dst []byte, method uint16) []byte {
 	return binary.BigEndian.AppendUint16(dst, method)
 }
 
-// maxShort is how many bytes a short string can have.
+// maxShort is the maximum length of a short string, in bytes.
 const maxShort = 255
 
-// appendShort appends a short string, cut to what fits.
+// appendShort appends a short string, truncated to maxShort bytes.
 func appendShort(dst []byte, s string) []byte {
 	if len(s) > maxShort {
 		s = s[:maxShort]

@@ -22,9 +22,9 @@ func (b bag) Integer(key string, value int64) { b[key] = value }
 func split(t *testing.T, b []byte) (all []frame.Frame) {
 	t.Helper()
 	for len(b) > 0 {
-		f, whole, err := frame.Split(b)
-		if err != nil || !whole {
-			t.Fatalf("%d bytes are left: whole %v, %v", len(b), whole, err)
+		f, complete, err := frame.Split(b)
+		if err != nil || !complete {
+			t.Fatalf("%d bytes are left: whole %v, %v", len(b), complete, err)
 		}
 		all = append(all, f)
 		b = b[f.Size:]
@@ -32,7 +32,7 @@ func split(t *testing.T, b []byte) (all []frame.Frame) {
 	return all
 }
 
-func TestAPublishReadsBackAsItsContent(t *testing.T) {
+func TestAppendPublish_roundTrips(t *testing.T) {
 	t.Parallel()
 	body := bytes.Repeat([]byte("spill"), 1000)
 	p := frame.Publish{
@@ -78,7 +78,7 @@ func named(h frame.Header) frame.Header {
 	}
 }
 
-func TestACopyHasTheBaggageOfItsOriginal(t *testing.T) {
+func TestAppendPublish_copiesBaggage(t *testing.T) {
 	t.Parallel()
 	original := frame.Publish{
 		MessageID: "m", Type: "t", Headers: func(f *frame.Fields) {
@@ -103,7 +103,7 @@ func TestACopyHasTheBaggageOfItsOriginal(t *testing.T) {
 	}
 }
 
-func TestEmptyPropertiesAreLeftOut(t *testing.T) {
+func TestAppendPublish_omitsEmptyProperties(t *testing.T) {
 	t.Parallel()
 	frames := split(t, frame.AppendPublish(nil, 1, 4096, &frame.Publish{}))
 	if len(frames) != 2 || len(frames[1].Payload) != 2+2+8+2+1 {
@@ -114,7 +114,7 @@ func TestEmptyPropertiesAreLeftOut(t *testing.T) {
 	}
 }
 
-func TestALongNameIsCutRatherThanCorruptingTheStream(t *testing.T) {
+func TestAppendPublish_truncatesLongNames(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("x", 300)
 	frames := split(t, frame.AppendPublish(nil, 1, 4096, &frame.Publish{MessageID: long}))
@@ -129,7 +129,7 @@ func raw(payload ...byte) []byte {
 	return append(append(out, payload...), 0xCE)
 }
 
-func TestAnswersAreRead(t *testing.T) {
+func TestFrame_parsesConfirms(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		method byte
@@ -155,7 +155,7 @@ func TestAnswersAreRead(t *testing.T) {
 	}
 }
 
-func TestOurSettlementsAreTheBrokersAnswersTheOtherWayRound(t *testing.T) {
+func TestAppendAckAndNack_parseAsConfirms(t *testing.T) {
 	t.Parallel()
 	f := split(t, frame.AppendAck(nil, 1, 77, true))[0]
 	if tag, many, err := f.Answer(); f.Kind() != frame.Ack || tag != 77 || !many || err != nil {
@@ -171,7 +171,7 @@ func TestOurSettlementsAreTheBrokersAnswersTheOtherWayRound(t *testing.T) {
 	}
 }
 
-func TestRoutesAreRead(t *testing.T) {
+func TestRoute_read(t *testing.T) {
 	t.Parallel()
 	var got frame.Route
 	deliver := raw(append([]byte{0, 60, 0, 60, 1, 'c', 0, 0, 0, 0, 0, 0, 0, 5, 1}, "\x06orders\x01k"...)...)
@@ -188,7 +188,7 @@ func TestRoutesAreRead(t *testing.T) {
 	}
 }
 
-func TestEveryTypeOfFieldIsReadOrPassedOver(t *testing.T) {
+func TestTable_readsOrSkipsEveryType(t *testing.T) {
 	t.Parallel()
 	table := "\x01bb\xff" + "\x01BB\xff" + "\x01ss\xff\xfe" + "\x01uu\xff\xfe" + "\x01iI\xff\xff\xff\xfd" + "\x01ji\xff\xff\xff\xfd" +
 		"\x01ll\x00\x00\x00\x00\x00\x00\x01\x00" + "\x01TT\x00\x00\x00\x00\x00\x00\x00\x02" + "\x01SS\x00\x00\x00\x02hi" + "\x01xx\x00\x00\x00\x01y" +
@@ -207,20 +207,20 @@ func TestEveryTypeOfFieldIsReadOrPassedOver(t *testing.T) {
 	}
 }
 
-func TestWhatIsNotAFrameIsSaidSo(t *testing.T) {
+func TestSplit_rejectsMalformedFrames(t *testing.T) {
 	t.Parallel()
 	for name, bytes := range map[string][]byte{
 		"no end octet": {1, 0, 1, 0, 0, 0, 0, 0},
 		"a huge size":  {1, 0, 1, 0xff, 0, 0, 0, 0},
 		"a greeting":   []byte("AMQP\x00\x00\x09\x01 and more of it"),
 	} {
-		if _, whole, err := frame.Split(bytes); whole || (name != "a greeting" && !errors.Is(err, frame.ErrMalformed)) {
-			t.Errorf("%s: whole %v, %v", name, whole, err)
+		if _, complete, err := frame.Split(bytes); complete || (name != "a greeting" && !errors.Is(err, frame.ErrMalformed)) {
+			t.Errorf("%s: whole %v, %v", name, complete, err)
 		}
 	}
 	for i := range 13 {
-		if _, whole, err := frame.Split(raw(0, 60, 0, 80, 1)[:min(i, 12)]); whole || err != nil {
-			t.Errorf("%d bytes: whole %v, %v", i, whole, err)
+		if _, complete, err := frame.Split(raw(0, 60, 0, 80, 1)[:min(i, 12)]); complete || err != nil {
+			t.Errorf("%d bytes: whole %v, %v", i, complete, err)
 		}
 	}
 }
@@ -232,8 +232,8 @@ func FuzzFrame(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var route frame.Route
 		for len(b) > 0 {
-			one, whole, err := frame.Split(b)
-			if err != nil || !whole {
+			one, complete, err := frame.Split(b)
+			if err != nil || !complete {
 				return
 			}
 			switch one.Kind() {
@@ -252,7 +252,7 @@ func FuzzFrame(f *testing.F) {
 	})
 }
 
-func TestAValueOfAnyKindStandsInATable(t *testing.T) {
+func TestFields_encodesEveryType(t *testing.T) {
 	t.Parallel()
 	var f frame.Fields
 	f.Value("a", map[string]any{"z": int64(-1), "b": true, "c": []any{"x", nil, 0.5, false}})

@@ -39,7 +39,8 @@ const (
 	TxRollback        MethodID = 90<<16 | 30
 )
 
-// Method has the arguments of a method frame that an observer needs. Its strings share the frame's memory: clone those that outlive it.
+// Method has the arguments of a method frame that an observer needs. Its strings share the frame's
+// memory: clone those that outlive it.
 type Method struct {
 	ID          MethodID
 	Queue       string
@@ -53,10 +54,12 @@ type Method struct {
 	Passive, NoWait, NoAck, Global, Multiple, Requeue, Redelivered, Mandatory bool
 }
 
-// View returns the payload without a copy. The string is valid only as long as the bytes that the frame was split from are unchanged.
+// View returns the payload without a copy. The string is valid only as long as the bytes that the
+// frame was split from are unchanged.
 func (f *Frame) View() string { return unsafe.String(unsafe.SliceData(f.Payload), len(f.Payload)) }
 
-// Read reads a method frame. For a method that is not listed above it sets only ID, so it never reads credentials.
+// Read reads a method frame. For a method that is not listed above it sets only ID, so it never
+// reads credentials.
 func (m *Method) Read(f *Frame) error {
 	r := reader{rest: f.View()}
 	*m = Method{ID: MethodID(r.uint(4))}
@@ -99,7 +102,7 @@ func (m *Method) readControl(r *reader) {
 	switch m.ID {
 	case ConnectionStart:
 		r.take(2) // protocol version
-		version := wanted{name: "version"}
+		version := textFinder{name: "version"}
 		_ = eachField(r.long(), &version) // the version is optional
 		m.Text = version.text
 	case ConnectionClose, ChannelClose:

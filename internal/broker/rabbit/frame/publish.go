@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// persistent is the delivery mode of a message that is to outlive its broker's restart.
+// persistent is the delivery mode of a message that survives a broker restart.
 const persistent = 2
 
 // mandatory is the flag of basic.publish that asks for a return when no queue is bound.
@@ -29,7 +29,8 @@ const (
 	hasAppID           = 1 << 3
 )
 
-// Publish is one message to write. It is always mandatory and, unless Raw says otherwise, persistent. Empty properties are left out.
+// Publish is one message to encode. It is always mandatory and, unless Raw specifies otherwise,
+// persistent. Empty properties are omitted.
 type Publish struct {
 	Exchange      string
 	RoutingKey    string
@@ -41,14 +42,14 @@ type Publish struct {
 	Expiration    time.Duration // whole milliseconds on the wire, at least one; 0 is left out
 	Headers       func(*Fields) // writes the headers; nil for none
 	Baggage       Baggage       // of a copy
-	Raw           string        // a whole content header, which replaces all properties and headers above; "" for none
+	Raw           string        // a complete content header that replaces the properties above; "" for none
 	Body          []byte
 
-	fields Fields // writes the headers; here, since one that is made for each escapes to the heap
+	fields Fields // header encoder; a field, because a local would escape to the heap
 }
 
-// AppendPublish appends the frames of one message: method, content header, and as many body frames as frames of at most
-// maxFrame bytes need. It does not check that names and ids fit into the 255 bytes of a short string, but cuts them.
+// AppendPublish appends the frames of one message: method, content header, and body frames of at
+// most maxFrame bytes. Names and ids longer than the 255 bytes of a short string are truncated.
 func AppendPublish(dst []byte, channel uint16, maxFrame int, p *Publish) []byte {
 	dst, start := begin(dst, TypeMethod, channel)
 	dst = appendMethod(dst, methodPublish)
@@ -66,8 +67,8 @@ func AppendPublish(dst []byte, channel uint16, maxFrame int, p *Publish) []byte 
 }
 
 func appendBody(dst []byte, channel uint16, maxFrame int, body []byte) []byte {
-	for room := maxFrame - Overhead; len(body) > 0; {
-		part := body[:min(room, len(body))]
+	for maxPart := maxFrame - Overhead; len(body) > 0; {
+		part := body[:min(maxPart, len(body))]
 		body = body[len(part):]
 		var start int
 		dst, start = begin(dst, TypeBody, channel)

@@ -1,18 +1,19 @@
 package frame
 
-var errCutShort = malformed("a value is cut short")
+var errTruncated = malformed("truncated value")
 
-// reader takes values off a payload. The texts that it returns share the payload's memory. After an error nothing is left, and every value is zero.
-// take, octet and short are kept small, so that the compiler inlines them.
+// reader decodes values from a payload. The strings that it returns share the payload's memory.
+// After an error the input is empty and every value is zero. take, octet and short are kept small
+// so that the compiler inlines them.
 type reader struct {
 	rest string
 	err  error
 }
 
-// take returns the next n bytes, or none when there are fewer.
+// take returns the next n bytes, or sets err if fewer remain.
 func (r *reader) take(n uint) (taken string) {
 	if n > uint(len(r.rest)) {
-		r.rest, r.err = "", errCutShort
+		r.rest, r.err = "", errTruncated
 		return ""
 	}
 	taken, r.rest = r.rest[:n], r.rest[n:]
@@ -49,7 +50,7 @@ func bigEndian(b string) uint32 {
 func (r *reader) short() string {
 	s := r.rest
 	if s == "" || int(s[0]) >= len(s) {
-		r.rest, r.err = "", errCutShort
+		r.rest, r.err = "", errTruncated
 		return ""
 	}
 	end := 1 + int(s[0])

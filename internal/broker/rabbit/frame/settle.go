@@ -2,7 +2,7 @@ package frame
 
 import "encoding/binary"
 
-// Flag bits of the settling methods.
+// Flag bits of ack, nack and reject.
 const (
 	flagMultiple    = 1 // of ack and nack
 	flagRequeue     = 1 // of reject
@@ -19,7 +19,7 @@ func AppendReject(dst []byte, channel uint16, tag uint64, requeue bool) []byte {
 	return appendSettle(dst, channel, methodReject, tag, flag(requeue, flagRequeue))
 }
 
-// AppendNack appends a basic.nack of deliveries that go back to their queue.
+// AppendNack appends a basic.nack with requeue set.
 func AppendNack(dst []byte, channel uint16, tag uint64, multiple bool) []byte {
 	return appendSettle(dst, channel, methodNack, tag, flagNackRequeue|flag(multiple, flagMultiple))
 }
@@ -38,10 +38,10 @@ func flag(set bool, bit byte) byte {
 	return 0
 }
 
-// Kind says what a method frame means to us.
+// Kind is the method number of a frame of the class basic.
 type Kind uint16
 
-// Kinds of a method frame, by the number of the method. All others are left to the client library.
+// Kinds that the fast path handles. The client library handles all others.
 const (
 	Ack     Kind = methodAck
 	Nack    Kind = methodNack
@@ -49,7 +49,7 @@ const (
 	Deliver Kind = methodDeliver
 )
 
-// Kind returns what the frame is; 0 for one that is no method of the class basic.
+// Kind returns the frame's method, or 0 if it is not a method of the class basic.
 func (f *Frame) Kind() Kind {
 	if f.Type != TypeMethod || len(f.Payload) < 4 || binary.BigEndian.Uint16(f.Payload) != classBasic {
 		return 0
@@ -57,10 +57,10 @@ func (f *Frame) Kind() Kind {
 	return Kind(binary.BigEndian.Uint16(f.Payload[2:]))
 }
 
-// Answer reads an Ack or a Nack.
+// Confirm parses an Ack or Nack frame.
 func (f *Frame) Answer() (tag uint64, multiple bool, err error) {
 	if len(f.Payload) < 4+8+1 {
-		return 0, false, malformed("an answer is cut short")
+		return 0, false, malformed("truncated ack or nack")
 	}
 	return binary.BigEndian.Uint64(f.Payload[4:]), f.Payload[12]&flagMultiple != 0, nil
 }

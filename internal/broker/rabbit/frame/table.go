@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// Fields writes the entries of a table. It is a writer for envelope.Headers and whoever else has entries.
+// Fields encodes the entries of a field table. It implements envelope.HeaderWriter.
 type Fields struct{ dst []byte }
 
 // Text appends a string.
@@ -21,11 +21,11 @@ func (f *Fields) Integer(key string, value int64) {
 	f.dst = binary.BigEndian.AppendUint64(append(appendShort(f.dst, key), 'l'), uint64(value))
 }
 
-// Value appends a value of any kind that AMQP and JSON share: a text, a bool, an int64, a float64, or a list or a table of these. All else is there
-// without a value.
+// Value appends a value of any type that AMQP and JSON share: a string, a bool, an int64, a
+// float64, or a list or table of these. Any other type is written as void.
 func (f *Fields) Value(key string, value any) { f.dst = appendValue(appendShort(f.dst, key), value) }
 
-// String returns the entries as they stand on the wire.
+// String returns the entries in wire format.
 func (f *Fields) String() string { return string(f.dst) }
 
 func appendText(dst []byte, text string) []byte {
@@ -69,22 +69,22 @@ func appendList(dst []byte, items []any) []byte {
 	return dst
 }
 
-// appendTable appends a table whose entries write writes.
+// appendTable appends a table with the entries that write adds.
 func (f *Fields) appendTable(dst []byte, write func(*Fields)) []byte {
 	start := len(dst)
-	f.dst = binary.BigEndian.AppendUint32(dst, 0) // room for the length
+	f.dst = binary.BigEndian.AppendUint32(dst, 0) // placeholder for the length
 	write(f)
 	binary.BigEndian.PutUint32(f.dst[start:], uint32(len(f.dst)-start-4))
 	return f.dst
 }
 
-// Sink hears the entries of a table that are text or whole numbers. Other types are passed over.
+// Sink receives the string and integer entries of a table. Other types are skipped.
 type Sink interface {
 	Text(key, value string)
 	Integer(key string, value int64)
 }
 
-// eachField tells sink of the entries of a table, given without its length.
+// eachField passes the entries of a table, without its length prefix, to sink.
 func eachField(table string, sink Sink) error {
 	r := reader{rest: table}
 	for len(r.rest) > 0 && r.err == nil {
@@ -110,11 +110,11 @@ func (r *reader) field(key string, sink Sink) {
 	}
 }
 
-// number reads a whole number; a timestamp is one of seconds, told in microseconds.
+// number reads an integer. A timestamp is converted from seconds to microseconds.
 func (r *reader) number(kind byte, key string, sink Sink) {
 	n := width(kind)
 	if n == 0 {
-		r.rest, r.err = "", cmp.Or(r.err, malformed("a field of unknown type"))
+		r.rest, r.err = "", cmp.Or(r.err, malformed("unknown field type"))
 		return
 	}
 	raw := r.uint(n)
@@ -134,7 +134,7 @@ func (r *reader) number(kind byte, key string, sink Sink) {
 	sink.Integer(key, int64(raw))
 }
 
-// width returns the bytes that a value of fixed size takes, 0 for every other kind and for none.
+// width returns the size in bytes of a fixed-size field type, or 0 for any other.
 func width(kind byte) uint {
 	switch kind {
 	case 't', 'b', 'B':
@@ -147,7 +147,7 @@ func width(kind byte) uint {
 		return 5
 	case 'l', 'L', 'T', 'd':
 		return 8
-	default: // 'V' among them, which has no value
+	default: // including 'V' (void)
 		return 0
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"spillway/internal/broker/rabbit/frame"
 )
 
-func TestAHeaderIsFoundByItsName(t *testing.T) {
+func TestTextOf_findsHeader(t *testing.T) {
 	t.Parallel()
 	fields := "\x02idS\x00\x00\x00\x03abc" + "\x01nl\x00\x00\x00\x00\x00\x00\x00\x07" + "\x05emptyS\x00\x00\x00\x00"
 	raw := "\x00\x3c\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x20\x00\x00\x00\x00" + string(rune(len(fields))) + fields

@@ -8,7 +8,8 @@ import (
 // flagsAt is the offset of the property flags in a content header, after class, weight and body size.
 const flagsAt = 2 + 2 + 8
 
-// Content is a content header split into its properties, each as it is on the wire. It is for copies that must not change what they do not name.
+// Content is a content header split into its properties, each in wire format, so that a copy can
+// edit some and keep the rest byte for byte.
 type Content struct {
 	prefix     string     // class, weight, body size
 	properties [16]string // by flag bit, from the highest; "" is absent
@@ -22,7 +23,7 @@ const (
 
 // SplitContent splits a content header, see Header.Raw.
 func SplitContent(raw string) (Content, error) {
-	if err := new(Header).Read(raw, nobody{}); err != nil {
+	if err := new(Header).Read(raw, discard{}); err != nil {
 		return Content{}, err
 	}
 	r := reader{rest: raw}
@@ -72,7 +73,7 @@ func (c *Content) eachHeader(visit func(key, value string)) {
 	for r := (reader{rest: table.long()}); len(r.rest) > 0; {
 		key := r.short()
 		from := r.rest
-		r.field(key, nobody{})
+		r.field(key, discard{})
 		visit(key, from[:len(from)-len(r.rest)])
 	}
 }
@@ -87,13 +88,14 @@ func (c *Content) header(name string) (found string) {
 	return found
 }
 
-// HasHeader reports whether a header is present, of any type.
+// HasHeader reports whether a header of any type is present.
 func (c *Content) HasHeader(name string) bool { return c.header(name) != "" }
 
 // TextsOf returns the strings in a header that is an array, such as CC.
 func (c *Content) TextsOf(name string) []string { return textsIn(c.header(name)) }
 
-// EditHeaders gives each header the name that rename returns, removes it where keep is false, and appends what add writes. Values stay as they are.
+// EditHeaders renames each header as rename specifies, removes those for which keep is false, and
+// appends what add writes. Values are unchanged.
 func (c *Content) EditHeaders(rename func(key string) (name string, keep bool), add func(*Fields)) {
 	table := new(Fields).appendTable(nil, func(f *Fields) {
 		c.eachHeader(func(key, value string) {
@@ -114,7 +116,7 @@ func textsIn(value string) (texts []string) {
 	}
 	for r := (reader{rest: array.long()}); len(r.rest) > 0; {
 		if r.rest[0] != 'S' {
-			r.field("", nobody{})
+			r.field("", discard{})
 			continue
 		}
 		r.take(1)
@@ -126,7 +128,7 @@ func textsIn(value string) (texts []string) {
 // Death is one entry of the header x-death: a queue from which the broker dead-lettered the message.
 type Death struct {
 	Queue       string
-	RoutingKeys []string // that the message had in that queue: its own first, then those of CC
+	RoutingKeys []string // the message's key in that queue, followed by its CC keys
 }
 
 // Deaths returns the entries of x-death, the most recent first.

@@ -10,7 +10,7 @@ import (
 const everyProperty = "\x00\x3c\x00\x00\x00\x00\x00\x00\x00\x00\x00\x02\xff\xfc" + "\x01a\x00" + "\x00\x00\x00\x05\x01ks\x00\x07" + "\x01\x00" +
 	"\x01c\x01r\x03500\x01m" + "\x00\x00\x01\x9c\xa9\x7c\x00\x7b" + "\x01t\x04shop\x01p\x02cl"
 
-func TestContentChangesOnlyWhatIsEdited(t *testing.T) {
+func TestContent_changesOnlyEditedFields(t *testing.T) {
 	t.Parallel()
 	c, err := SplitContent(everyProperty)
 	if user, _ := c.UserID(); err != nil || c.String() != everyProperty || user != "shop" {

@@ -12,11 +12,12 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// Proxy stands between a driver and the real broker, so that a test can break their connections at a moment of its choice.
+// Proxy sits between a driver and the real broker, so that a test can break their connections at a
+// chosen moment.
 type Proxy struct {
 	// Driver reaches the test's virtual host through the proxy.
 	Driver *rabbit.Driver
-	URI    string // of the proxy, in the server's own virtual host
+	URI    string // of the proxy, with the server's default virtual host
 
 	listener net.Listener
 	backend  string
@@ -26,21 +27,21 @@ type Proxy struct {
 	conns   []net.Conn
 	opened  int
 	stalled bool
-	moved   *sync.Cond // signals a change of stalled
+	changed *sync.Cond // signals a change of stalled
 }
 
-// Proxy starts a proxy before the broker, which ends with the test.
+// Proxy starts a proxy in front of the broker. It stops when the test ends.
 func (b *Broker) Proxy(tb testing.TB) *Proxy {
 	tb.Helper()
 	return b.SecureProxy(tb, nil)
 }
 
-// SecureProxy is one that speaks TLS with its clients, unless secure is nil.
+// SecureProxy is like Proxy, but serves TLS unless secure is nil.
 func (b *Broker) SecureProxy(tb testing.TB, secure *tls.Config) *Proxy {
 	tb.Helper()
 	at := must.Get(url.Parse(b.uri))(tb)
 	p := &Proxy{backend: at.Host}
-	p.moved = sync.NewCond(&p.mu)
+	p.changed = sync.NewCond(&p.mu)
 	p.listener = must.Get(net.Listen("tcp", "127.0.0.1:0"))(tb)
 	at.Host = p.listener.Addr().String()
 	if secure != nil {
@@ -48,7 +49,7 @@ func (b *Broker) SecureProxy(tb testing.TB, secure *tls.Config) *Proxy {
 	}
 	p.URI = at.String()
 	config := Config(tb)
-	config.URIs, config.Vhost, config.DialTimeout = []string{p.URI}, b.Driver.Vhost(), 2*Patience // an orderly close hangs for longer than a test waits
+	config.URIs, config.Vhost, config.DialTimeout = []string{p.URI}, b.Driver.Vhost(), 2*Patience // so that a hanging graceful close fails the test
 	p.Driver = must.Get(rabbit.New(config))(tb)
 	p.serving.Go(p.serve)
 	tb.Cleanup(func() {
@@ -60,7 +61,8 @@ func (b *Broker) SecureProxy(tb testing.TB, secure *tls.Config) *Proxy {
 	return p
 }
 
-// Cut closes every connection of this moment; new ones are let through. It returns how many were opened so far.
+// Cut closes all current connections; new ones are still accepted. It returns the number opened so
+// far.
 func (p *Proxy) Cut() (opened int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -71,12 +73,13 @@ func (p *Proxy) Cut() (opened int) {
 	return p.opened
 }
 
-// Stall makes the proxy read nothing more from its clients, as a broker under a memory alarm does; answers still come.
+// Stall stops or resumes reading from clients, as a broker does during a memory alarm. Traffic from
+// the broker still flows.
 func (p *Proxy) Stall(stalled bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.stalled = stalled
-	p.moved.Broadcast()
+	p.changed.Broadcast()
 }
 
 func (p *Proxy) serve() {
@@ -102,7 +105,7 @@ func (p *Proxy) serve() {
 	}
 }
 
-// forward copies from the client, but while the proxy is stalled.
+// forward copies from client to server, pausing while the proxy is stalled.
 func (p *Proxy) forward(server, client net.Conn) {
 	defer func() { _ = server.Close() }()
 	buffer := make([]byte, 32<<10)
@@ -124,6 +127,6 @@ func (p *Proxy) await() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for p.stalled {
-		p.moved.Wait()
+		p.changed.Wait()
 	}
 }

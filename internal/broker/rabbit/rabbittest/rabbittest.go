@@ -1,5 +1,6 @@
-// Package rabbittest gives a test a broker of its own: a virtual host on the server that the environment names, with a
-// topology declared in it, and removed when the test ends. Only tests import it.
+// Package rabbittest gives each test its own virtual host, with a declared topology, on the server
+// that the environment names. The virtual host is deleted when the test ends. Only tests import
+// this package.
 package rabbittest
 
 import (
@@ -26,21 +27,23 @@ const (
 	ManagementVariable = "SPILLWAY_TEST_MANAGEMENT"
 )
 
-// Patience bounds every wait of a test; nothing takes that long unless it hangs. RabbitMQ gives up a client that is silent for two or three of Config's
-// heartbeats, and that is later: it must not end what the code under test has to end.
+// Timeout limits every wait in a test; only a hang takes that long. It is shorter than the two or
+// three heartbeats (see Config) after which RabbitMQ drops a silent client, so the broker never
+// closes a connection that the code under test should have closed.
 const Patience = 100 * time.Second
 
 // Broker is one test's virtual host.
 type Broker struct {
-	Driver     *rabbit.Driver // on the virtual host
+	Driver     *rabbit.Driver // for the virtual host
 	Management *rabbit.Management
 	Admin      *rabbit.Admin
-	Plan       *topology.Plan // declared
+	Plan       *topology.Plan // already declared
 
 	uri string // of the server
 }
 
-// New makes a virtual host and declares a topology in it: that of Settings, as change (nil for none) leaves it.
+// New creates a virtual host and declares the topology of Settings in it, modified by change unless
+// that is nil.
 func New(tb testing.TB, change func(*topology.Settings)) *Broker {
 	tb.Helper()
 	b := Empty(tb)
@@ -49,7 +52,7 @@ func New(tb testing.TB, change func(*topology.Settings)) *Broker {
 	return b
 }
 
-// Empty makes a virtual host with nothing in it.
+// Empty creates an empty virtual host.
 func Empty(tb testing.TB) *Broker {
 	tb.Helper()
 	config := Config(tb)
@@ -64,7 +67,8 @@ func Empty(tb testing.TB) *Broker {
 	return b
 }
 
-// Settings are those of a topology with two tiers of 200 ms and 1 s without jitter, its settings in the arguments.
+// Settings returns a topology with two tiers of 200 ms and 1 s, without jitter, configured by queue
+// arguments.
 func Settings(version string) topology.Settings {
 	major, _, _ := rabbit.MajorMinor(version)
 	return topology.Settings{
@@ -74,7 +78,7 @@ func Settings(version string) topology.Settings {
 	}
 }
 
-// Build makes a plan of Settings, as change (nil for none) leaves them, and declares nothing.
+// Build returns the plan for Settings, modified by change unless that is nil. It declares nothing.
 func (b *Broker) Build(tb testing.TB, change func(*topology.Settings)) *topology.Plan {
 	tb.Helper()
 	overview := must.Get(b.Management.Overview(Context(tb)))(tb)
@@ -85,7 +89,8 @@ func (b *Broker) Build(tb testing.TB, change func(*topology.Settings)) *topology
 	return must.Get(topology.Build(s))(tb)
 }
 
-// Variable returns a variable of the environment. It fails the test when it is not set: an absent server is not a pass.
+// Variable returns an environment variable. It fails the test if the variable is unset, so that a
+// missing server is not a pass.
 func Variable(tb testing.TB, name string) string {
 	tb.Helper()
 	value := os.Getenv(name)
@@ -95,7 +100,7 @@ func Variable(tb testing.TB, name string) string {
 	return value
 }
 
-// Context returns a context that ends with Patience, or after the test's cleanups.
+// Context returns a context that expires after Timeout, or is cancelled in the test's cleanup.
 func Context(tb testing.TB) context.Context {
 	tb.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), Patience)
@@ -103,28 +108,28 @@ func Context(tb testing.TB) context.Context {
 	return ctx
 }
 
-// Pauses between two looks at a condition grow: most conditions hold soon, and to ask the server costs something.
-const shortestPause, longestPause = 5 * time.Millisecond, 100 * time.Millisecond
+// The poll interval grows, because most conditions hold soon and each poll loads the server.
+const minPollInterval, maxPollInterval = 5 * time.Millisecond, 100 * time.Millisecond
 
-// Eventually waits for a condition of the server, which has no signal to wait on.
+// Eventually polls until a condition on the server holds, and fails the test after Timeout.
 func Eventually(tb testing.TB, what string, condition func() bool) {
 	tb.Helper()
-	pause := shortestPause
-	for limit := time.Now().Add(Patience); !condition(); pause = min(pause*5/4, longestPause) {
+	pause := minPollInterval
+	for limit := time.Now().Add(Patience); !condition(); pause = min(pause*5/4, maxPollInterval) {
 		if time.Now().After(limit) {
-			tb.Fatalf("waited %v in vain: %s", Patience, what)
+			tb.Fatalf("timed out after %v waiting until: %s", Patience, what)
 		}
 		time.Sleep(pause)
 	}
 }
 
-// Config says how the test server is reached, by a client that bears with a busy one.
+// Config returns the configuration for the test server, with timeouts that tolerate a busy machine.
 func Config(tb testing.TB) rabbit.Config {
 	tb.Helper()
 	return rabbit.Config{URIs: []string{Variable(tb, URIVariable)}, DialTimeout: Patience, Heartbeat: time.Minute}
 }
 
-// ManagementConfig says how the test server's management API is reached.
+// ManagementConfig returns the configuration for the test server's management API.
 func ManagementConfig(tb testing.TB) rabbit.ManagementConfig {
 	tb.Helper()
 	at := must.Get(url.Parse(Variable(tb, URIVariable)))(tb)
@@ -150,14 +155,14 @@ func (b *Broker) Ready(tb testing.TB, queue string) int {
 	return depth.Ready
 }
 
-// Lying reads what lies in a queue and leaves it there. Nothing may consume the queue.
+// Messages returns the messages in a queue without removing them. The queue must have no consumers.
 func (b *Broker) Lying(tb testing.TB, queue string) []admin.Stored {
 	tb.Helper()
 	found := must.Get(b.Admin.ReadAll(Context(tb), []string{queue}, nil))(tb)
 	return found[queue]
 }
 
-// Tamper runs an operation on a channel of its own, which is in confirm mode.
+// Tamper runs an operation on a new channel in confirm mode.
 func (b *Broker) Tamper(tb testing.TB, operation func(*amqp.Channel) error) {
 	tb.Helper()
 	at := must.Get(url.Parse(b.uri))(tb)
@@ -167,14 +172,14 @@ func (b *Broker) Tamper(tb testing.TB, operation func(*amqp.Channel) error) {
 	must.Do(tb, errors.Join(channel.Confirm(false), operation(channel)))
 }
 
-// Kill closes the connections to the virtual host over the management API, which knows a connection up to 5 s after it was
-// opened, and one that is gone for as long. It returns when the one that is meant was felt to be closed.
-func (b *Broker) Kill(tb testing.TB, felt func() bool) {
+// Kill closes the virtual host's connections through the management API until closed returns true.
+// The API lists a connection up to 5 s after it was opened, and for as long after it was closed.
+func (b *Broker) Kill(tb testing.TB, closed func() bool) {
 	tb.Helper()
 	ctx := Context(tb)
-	b.Admin.Close() // its connection would be found first
-	Eventually(tb, "the connection is known and closed", func() bool {
-		_, _ = b.Management.CloseConnections(ctx, b.Driver.Vhost()) // what could not be closed is still there, and closed next time
-		return felt()
+	b.Admin.Close() // otherwise its connection would be found first
+	Eventually(tb, "the connection is listed and closed", func() bool {
+		_, _ = b.Management.CloseConnections(ctx, b.Driver.Vhost()) // retried on the next poll
+		return closed()
 	})
 }

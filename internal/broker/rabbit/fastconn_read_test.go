@@ -14,14 +14,14 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// taker makes deliveries of channel 1 as a consumer does.
-type taker struct {
+// fakeFastChannel makes deliveries of channel 1 as a consumer does.
+type fakeFastChannel struct {
 	incoming
 	got []*broker.Delivery
 }
 
-func (t *taker) take(f *frame.Frame) (bool, error) { return t.incoming.take(f) }
-func (t *taker) read(at time.Time)                 { t.got = append(t.got, t.batch(at)...) }
+func (t *fakeFastChannel) handleFrame(f *frame.Frame) (bool, error) { return t.incoming.handleFrame(f) }
+func (t *fakeFastChannel) endOfRead(at time.Time)                   { t.got = append(t.got, t.batch(at)...) }
 
 // deliver appends the frames of a delivery: those of a publish, with another method.
 func deliver(dst []byte, channel uint16, tag uint64, body []byte) []byte {
@@ -37,13 +37,13 @@ func deliver(dst []byte, channel uint16, tag uint64, body []byte) []byte {
 	return append(dst, published[first.Size:]...)
 }
 
-// TestTheFastChannelIsTakenOutOfTheStreamWhereverItIsCut sends a mixed stream in pieces of every size.
-func TestTheFastChannelIsTakenOutOfTheStreamWhereverItIsCut(t *testing.T) {
+// TestFastConn_extractsChannelAtAnySplit sends a mixed stream in pieces of every size.
+func TestFastConn_extractsChannelAtAnySplit(t *testing.T) {
 	t.Parallel()
-	w, far := wirePair(t)
+	w, far := connPair(t)
 	w.opened.Store(1)
-	fastChannel := &taker{}
-	if n := w.handOver(fastChannel); n != 1 {
+	fastChannel := &fakeFastChannel{}
+	if n := w.setFastChannel(fastChannel); n != 1 {
 		t.Fatalf("the fast channel is %d", n)
 	}
 	const n = 60
@@ -80,9 +80,9 @@ func TestTheFastChannelIsTakenOutOfTheStreamWhereverItIsCut(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoAMQPPassesThroughUntilAChannelIsFast(t *testing.T) {
+func TestFastConn_passesThroughWithoutFastChannel(t *testing.T) {
 	t.Parallel()
-	w, far := wirePair(t)
+	w, far := connPair(t)
 	const greeting = "HTTP/1.1 400 Bad Request\r\n\r\n"
 	_, _ = far.Write([]byte(greeting))
 	_ = far.Close()
@@ -91,11 +91,11 @@ func TestWhatIsNoAMQPPassesThroughUntilAChannelIsFast(t *testing.T) {
 	}
 }
 
-func TestAStreamOutOfStepEndsTheConnection(t *testing.T) {
+func TestFastConn_failsOnMalformedFrame(t *testing.T) {
 	t.Parallel()
-	w, far := wirePair(t)
+	w, far := connPair(t)
 	w.opened.Store(1)
-	w.handOver(&taker{})
+	w.setFastChannel(&fakeFastChannel{})
 	_, _ = far.Write([]byte{1, 0, 1, 0, 0, 0, 1, 'x', 'y'}) // no end octet
 	if _, err := w.Read(make([]byte, 64)); err == nil {
 		t.Error("it was taken for a frame")
@@ -105,12 +105,12 @@ func TestAStreamOutOfStepEndsTheConnection(t *testing.T) {
 	}
 }
 
-func TestTheNumberOfTheOpenedChannelIsSeen(t *testing.T) {
+func TestFastConn_detectsChannelNumber(t *testing.T) {
 	t.Parallel()
-	w, _ := wirePair(t)
+	w, _ := connPair(t)
 	_, _ = w.Write([]byte{1, 0, 7, 0, 0, 0, 5, 0, 20, 0, 10, 0, 0xCE})
 	_, _ = w.Write(heartbeat)
-	if n := w.handOver(&taker{}); n != 7 {
+	if n := w.setFastChannel(&fakeFastChannel{}); n != 7 {
 		t.Errorf("channel %d, want 7", n)
 	}
 }
@@ -118,15 +118,15 @@ func TestTheNumberOfTheOpenedChannelIsSeen(t *testing.T) {
 // source is a connection from which as many bytes come as are asked for, up to a bound.
 type source struct {
 	net.Conn
-	most int
+	limit int
 }
 
-func (s source) Read(p []byte) (int, error) { return min(len(p), s.most), nil }
+func (s source) Read(p []byte) (int, error) { return min(len(p), s.limit), nil }
 
-func TestABusyConnectionIsReadInLargerPortions(t *testing.T) {
+func TestFastConn_growsReadBuffer(t *testing.T) {
 	t.Parallel()
-	for most, want := range map[int]int{readSize - 1: readSize, 10 * largestRead: largestRead} {
-		w := &wire{Conn: source{most: most}}
+	for most, want := range map[int]int{initialReadSize - 1: initialReadSize, 10 * maxReadSize: maxReadSize} {
+		w := &fastConn{Conn: source{limit: most}}
 		for range 5 {
 			must.Do(t, w.fill())
 			w.in.unread = w.in.unread[:0]

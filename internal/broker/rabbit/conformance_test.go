@@ -13,7 +13,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestRabbitMQKeepsWhatThePortsPromise(t *testing.T) {
+func TestRabbitMQConformance(t *testing.T) {
 	t.Parallel()
 	brokertest.Run(t, brokertest.Subject{
 		Broker:  "RabbitMQ",
@@ -38,8 +38,9 @@ func openBroker(tb testing.TB, o brokertest.Options) admin.Broker {
 	return b
 }
 
-// flushRegistrations spares the test a wait: RabbitMQ 4.3 writes the registration of a new quorum queue some seconds late. Killed before that, it
-// comes back with an empty queue, confirmed messages or not (ran, 4.3.6).
+// flushRegistrations spares the test a wait: RabbitMQ 4.3 writes the registration of a new quorum
+// queue some seconds late. Killed before that, it comes back with an empty queue, confirmed
+// messages or not (ran, 4.3.6).
 func flushRegistrations(ctx context.Context, server stack.Control) error {
 	return server.Eval(ctx, stack.RabbitMQ, "[ok = dets:sync(T) || T <- dets:all()].")
 }

@@ -47,18 +47,18 @@ func eventually(t *testing.T, what string, condition func() bool) {
 	}
 }
 
-// wirePair returns a wire, which ends with the test, and its far end.
-func wirePair(t *testing.T) (w *wire, far net.Conn) {
+// connPair returns a fastConn, which ends with the test, and its far end.
+func connPair(t *testing.T) (w *fastConn, far net.Conn) {
 	t.Helper()
 	near, far := tcpPair(t)
-	w = newWire(near, near)
+	w = newFastConn(near, near)
 	t.Cleanup(w.abort)
 	return w, far
 }
 
-func TestTheWireKeepsEveryByteInOrder(t *testing.T) {
+func TestFastConn_keepsWriteOrder(t *testing.T) {
 	t.Parallel()
-	w, far := wirePair(t)
+	w, far := connPair(t)
 	const chunks = 5000
 	chunk := func(i int) []byte { return bytes.Repeat([]byte{byte(i)}, 1+i%97) }
 	var want bytes.Buffer
@@ -69,7 +69,7 @@ func TestTheWireKeepsEveryByteInOrder(t *testing.T) {
 		for i := range chunks {
 			one := chunk(i)
 			_, _ = w.Write(one) // what is lost is missing at the far end
-			clear(one)          // the wire must have taken a copy
+			clear(one)          // the fastConn must have taken a copy
 		}
 	}()
 	got := make([]byte, want.Len())
@@ -79,12 +79,13 @@ func TestTheWireKeepsEveryByteInOrder(t *testing.T) {
 	}
 }
 
-// TestHeldBytesKeepTheirOrderWhenTheSocketIsFull: who lets go of them writes what the socket takes, and the flusher the rest.
-func TestHeldBytesKeepTheirOrderWhenTheSocketIsFull(t *testing.T) {
+// TestFastConn_keepsOrderOnFullSocket: who lets go of them writes what the socket takes, and the
+// flusher the rest.
+func TestFastConn_keepsOrderOnFullSocket(t *testing.T) {
 	t.Parallel()
 	near, far := tcpPair(t)
 	socket := rawio.New(near)
-	w := newWire(socket, socket)
+	w := newFastConn(socket, socket)
 	t.Cleanup(w.abort)
 	const chunks, size = 10_000, 1 << 10 // 10 MB, more than a socket holds
 	go func() {
@@ -105,16 +106,16 @@ func TestHeldBytesKeepTheirOrderWhenTheSocketIsFull(t *testing.T) {
 			eventually(t, "the socket is full", func() bool {
 				w.mu.Lock()
 				defer w.mu.Unlock()
-				return len(w.pending) >= gatherLimit
+				return len(w.pending) >= writeBufferLimit
 			})
 		}
 	}
 }
 
-func TestACloseWritesWhatWasGathered(t *testing.T) {
+func TestFastConn_closeFlushes(t *testing.T) {
 	t.Parallel()
 	eventually(t, "the last bytes come", func() bool { // they have a short time for it, in which a busy machine may do nothing
-		w, far := wirePair(t)
+		w, far := connPair(t)
 		_, _ = w.Write([]byte("last"))
 		_ = w.Close()
 		got, _ := io.ReadAll(far)
@@ -135,11 +136,11 @@ func (c *countingConn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-func TestWritesAreGatheredWhileAFlushIsUnderWay(t *testing.T) {
+func TestFastConn_batchesDuringFlush(t *testing.T) {
 	t.Parallel()
 	near, far := tcpPair(t)
 	slow := &countingConn{Conn: near, gate: make(chan struct{})}
-	w := newWire(near, slow)
+	w := newFastConn(near, slow)
 	write := func(s string) {
 		must.Get(w.Write([]byte(s)))(t)
 	}
@@ -157,20 +158,20 @@ func TestWritesAreGatheredWhileAFlushIsUnderWay(t *testing.T) {
 	must.Do(t, w.Close())
 }
 
-func TestHeldBytesGoOutTogether(t *testing.T) {
+func TestFastConn_writesHeldBytesTogether(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
-		then func(*wire)
+		then func(*fastConn)
 		want int // bytes in one write
 	}{
-		"when they are let go":           {(*wire).release, 2},
-		"with others that do not wait":   {func(w *wire) { _, _ = w.Write([]byte("c")) }, 3},
-		"when they are many":             {func(w *wire) { _ = w.send(context.Background(), make([]byte, holdLimit), true) }, 2 + holdLimit},
-		"at the end of their connection": {func(w *wire) { _ = w.Close() }, 2},
+		"when they are let go":           {(*fastConn).release, 2},
+		"with others that do not wait":   {func(w *fastConn) { _, _ = w.Write([]byte("c")) }, 3},
+		"when they are many":             {func(w *fastConn) { _ = w.send(context.Background(), make([]byte, holdLimit), true) }, 2 + holdLimit},
+		"at the end of their connection": {func(w *fastConn) { _ = w.Close() }, 2},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			near, far := net.Pipe()
-			w, read := newWire(near, near), make(chan int, 10)
+			w, read := newFastConn(near, near), make(chan int, 10)
 			go func() {
 				defer close(read)
 				for buffer := make([]byte, 2*holdLimit); ; {
@@ -202,10 +203,11 @@ func TestHeldBytesGoOutTogether(t *testing.T) {
 	}
 }
 
-// blockedWire returns a wire whose far end does not read, and on which a Write blocks; the channel gives the error that ends that.
-func blockedWire(t *testing.T) (*wire, <-chan error) {
+// blockedConn returns a fastConn whose far end does not read, and on which a Write blocks; the
+// channel gives the error that ends that.
+func blockedConn(t *testing.T) (*fastConn, <-chan error) {
 	t.Helper()
-	w, _ := wirePair(t)
+	w, _ := connPair(t)
 	ended := make(chan error, 1)
 	var written atomic.Int64
 	go func() {
@@ -228,9 +230,9 @@ func blockedWire(t *testing.T) (*wire, <-chan error) {
 	return w, ended
 }
 
-func TestAbortReleasesABlockedWriteAtOnce(t *testing.T) {
+func TestFastConn_abortUnblocksWrite(t *testing.T) {
 	t.Parallel()
-	w, ended := blockedWire(t)
+	w, ended := blockedConn(t)
 	started := time.Now()
 	w.abort()
 	if err := <-ended; !errors.Is(err, net.ErrClosed) {
@@ -242,9 +244,9 @@ func TestAbortReleasesABlockedWriteAtOnce(t *testing.T) {
 	}
 }
 
-func TestCloseIsBoundedWhenTheSocketIsFull(t *testing.T) {
+func TestFastConn_closeTimesOutOnFullSocket(t *testing.T) {
 	t.Parallel()
-	w, ended := blockedWire(t)
+	w, ended := blockedConn(t)
 	started := time.Now()
 	_ = w.Close() // the socket is closed already by the failed flush
 	<-ended
@@ -253,10 +255,10 @@ func TestCloseIsBoundedWhenTheSocketIsFull(t *testing.T) {
 	}
 }
 
-func TestAFailedReadReleasesABlockedWrite(t *testing.T) {
+func TestFastConn_readErrorUnblocksWrite(t *testing.T) {
 	t.Parallel()
-	w, ended := blockedWire(t)
-	w.setIdle(50 * time.Millisecond)
+	w, ended := blockedConn(t)
+	w.setIdleTimeout(50 * time.Millisecond)
 	if _, err := w.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("the read ended with %v, want the idle bound", err)
 	}
@@ -268,17 +270,17 @@ func TestAFailedReadReleasesABlockedWrite(t *testing.T) {
 // heartbeat is a frame that passes through to the library.
 var heartbeat = []byte{8, 0, 0, 0, 0, 0, 0, 0xCE}
 
-func TestEveryReadMovesTheIdleBoundOn(t *testing.T) {
+func TestFastConn_readExtendsIdleDeadline(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
-		w := newWire(near, near)
+		w := newFastConn(near, near)
 		defer func() {
 			w.abort()
 			<-w.flushed
 		}()
 		const idle = 8 * time.Second
-		w.setIdle(idle)
+		w.setIdleTimeout(idle)
 		go func() {
 			for range 6 { // together longer than the bound, each one shorter
 				time.Sleep(idle / 2)
@@ -314,7 +316,7 @@ func (f *flowRecord) Blocked(blocked bool, reason string, at time.Time) {
 
 var _ broker.Flow = (*flowRecord)(nil)
 
-func TestTheEndOfABlockedConnectionIsReportedAsUnblocked(t *testing.T) {
+func TestFlow_reportsUnblockedOnDisconnect(t *testing.T) {
 	t.Parallel()
 	blocks := make(chan amqp.Blocking, 3)
 	blocks <- amqp.Blocking{Active: true, Reason: "low on memory"}

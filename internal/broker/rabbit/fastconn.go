@@ -1,0 +1,227 @@
+package rabbit
+
+import (
+	"context"
+	"net"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"spillway/internal/sys/rawio"
+)
+
+const (
+	// writeBufferLimit is the number of buffered bytes at which Write blocks. It is about a window
+	// of 128 messages of 1 KiB: enough to keep the flusher busy, yet small enough that a publish
+	// that has returned is about to be sent.
+	writeBufferLimit = 128 << 10
+	// holdLimit is the number of held bytes that are written without waiting for release, so that
+	// the broker can start on them. It is about sixty messages of 1 KiB.
+	holdLimit = writeBufferLimit / 2
+	// closeFlushTimeout limits how long Close tries to write the last bytes (usually a close-ok) to
+	// a full socket.
+	closeFlushTimeout = 250 * time.Millisecond
+)
+
+// fastConn is the net.Conn between the client library and the socket. It gives one channel a fast path:
+// this package writes its publishes and acks and reads its confirms and deliveries, bypassing the
+// library, which would spend about forty allocations on each. Everything else passes through:
+// login, channels, declarations, heartbeats, errors and closing.
+//
+// The fast path exists because a load generator that uses as much CPU as the broker measures
+// itself. The cost is over a thousand lines of protocol code, which rely on the library to write
+// complete frames and to open a channel under the number that it requests.
+//
+// Writes from both paths are buffered while a flush is in progress, so that a busy publisher makes
+// a few large system calls. Every write consists of complete frames: the library flushes after each
+// frame, and everything it sends on a connection with a fast channel fits its 4 KiB buffer.
+//
+// fastConn also does three things that the library cannot:
+//   - abort closes the socket immediately, whatever is blocked on it.
+//   - A failed Read also fails the writing side, since a writer blocked on a full socket holds
+//     locks that the library's shutdown needs.
+//   - Reading extends the read deadline. The library's heartbeat loop stops doing so while it is
+//     stuck writing to a blocked connection, so a memory alarm would end the connection after 1.5
+//     heartbeats although the broker keeps sending (observed with amqp091-go 1.16.0 and RabbitMQ
+//     3.10.8).
+type fastConn struct {
+	net.Conn          // plain or TLS
+	socket   net.Conn // the underlying TCP connection
+
+	mu      sync.Mutex
+	data    sync.Cond // signalled when the flusher has work
+	space   sync.Cond // signalled when pending was taken or the fastConn failed
+	pending []byte    // bytes that the flusher has not taken yet; guarded by mu
+	due     bool      // pending should be written now; guarded by mu
+	writing bool      // the flusher is writing a batch; guarded by mu
+	closing bool      // guarded by mu
+	err     error     // the first failure; guarded by mu
+
+	flushed chan struct{} // closed when the flusher exits
+	idle    atomic.Int64  // read timeout in nanoseconds; 0 for none
+
+	opened      atomic.Uint32 // number of the most recently opened channel
+	fastChannel atomic.Pointer[numberedChannel]
+	in          inbound
+}
+
+// newFastConn wraps a connection and starts the flusher, which ends with Close or abort.
+func newFastConn(socket, conn net.Conn) *fastConn {
+	fc := &fastConn{
+		Conn:    conn,
+		socket:  socket,
+		pending: make([]byte, 0, writeBufferLimit),
+		flushed: make(chan struct{}),
+	}
+	fc.data.L, fc.space.L = &fc.mu, &fc.mu
+	go fc.flush()
+	return fc
+}
+
+// Write buffers a copy of p. It blocks while writeBufferLimit bytes or more are buffered. A socket
+// error closes the fastConn and is returned by the next Write.
+func (fc *fastConn) Write(p []byte) (int, error) {
+	if fc.fastChannel.Load() == nil {
+		fc.recordChannelOpen(p)
+	}
+	if err := fc.send(context.Background(), p, false); err != nil {
+		return 0, err
+	}
+	return len(p), nil
+}
+
+// send is Write with a context: if ctx is cancelled while send is blocked, the fastConn is aborted.
+// With hold, the bytes may stay buffered until release or the next write without hold.
+func (fc *fastConn) send(ctx context.Context, p []byte, hold bool) error {
+	fc.mu.Lock()
+	defer fc.mu.Unlock()
+	if len(fc.pending) >= writeBufferLimit {
+		fc.awaitSpace(ctx)
+	}
+	switch {
+	case fc.err != nil:
+		return fc.err
+	case fc.closing:
+		return net.ErrClosed
+	}
+	fc.pending = append(fc.pending, p...)
+	switch {
+	case !hold:
+		fc.wakeFlusher()
+	case len(fc.pending) >= holdLimit:
+		fc.writeNow()
+	}
+	return nil
+}
+
+// release writes the held bytes.
+func (fc *fastConn) release() {
+	fc.mu.Lock()
+	defer fc.mu.Unlock()
+	fc.writeNow()
+}
+
+// writeNow writes what the socket accepts without blocking, since waking the flusher costs as much
+// as a write, and leaves the rest to the flusher. mu must be held.
+func (fc *fastConn) writeNow() {
+	if plain, ok := fc.Conn.(*rawio.Conn); ok && !fc.due && !fc.writing && !fc.closing && fc.err == nil && len(fc.pending) > 0 {
+		n := plain.WriteNow(fc.pending)
+		fc.pending = fc.pending[:copy(fc.pending, fc.pending[n:])]
+	}
+	fc.wakeFlusher()
+}
+
+// wakeFlusher marks the pending bytes as due. mu must be held.
+func (fc *fastConn) wakeFlusher() {
+	if !fc.due && len(fc.pending) > 0 {
+		fc.due = true
+		fc.data.Signal()
+	}
+}
+
+// awaitSpace waits for space in the buffer. mu must be held. Watching ctx has a cost, so only this
+// slow path does it.
+func (fc *fastConn) awaitSpace(ctx context.Context) {
+	defer context.AfterFunc(ctx, fc.abort)()
+	for fc.err == nil && !fc.closing && len(fc.pending) >= writeBufferLimit {
+		fc.space.Wait()
+	}
+}
+
+// flush writes the buffered bytes until the fastConn is closed and empty, or fails.
+func (fc *fastConn) flush() {
+	defer close(fc.flushed)
+	spare := make([]byte, 0, writeBufferLimit)
+	for {
+		batch := fc.nextBatch(spare)
+		if len(batch) == 0 {
+			return
+		}
+		if _, err := fc.Conn.Write(batch); err != nil {
+			fc.fail(err)
+			return
+		}
+		if spare = batch[:0]; cap(spare) > 4*writeBufferLimit { // do not retain a buffer grown by one huge body
+			spare = make([]byte, 0, writeBufferLimit)
+		}
+	}
+}
+
+// nextBatch waits for bytes and swaps the buffers. It returns an empty batch when the flusher
+// should exit.
+func (fc *fastConn) nextBatch(spare []byte) []byte {
+	fc.mu.Lock()
+	defer fc.mu.Unlock()
+	fc.writing = false
+	for !fc.due && !fc.closing && fc.err == nil {
+		fc.data.Wait()
+		fc.mu.Unlock()
+		runtime.Gosched() // a writer usually has more to write; yielding merges it into one system call
+		fc.mu.Lock()
+	}
+	if fc.err != nil {
+		return nil
+	}
+	batch := fc.pending
+	fc.pending, fc.due, fc.writing = spare, false, true
+	fc.space.Broadcast()
+	return batch
+}
+
+// setIdleTimeout sets how long the broker may be silent before Read fails.
+func (fc *fastConn) setIdleTimeout(d time.Duration) { fc.idle.Store(int64(d)) }
+
+// fail records the first error, wakes all waiters and closes the socket.
+func (fc *fastConn) fail(err error) {
+	fc.mu.Lock()
+	if fc.err == nil {
+		fc.err = err
+	}
+	fc.data.Broadcast()
+	fc.space.Broadcast()
+	fc.mu.Unlock()
+	_ = fc.socket.Close() // the first error is the cause
+}
+
+// failure returns the first error, or nil while the fastConn is healthy.
+func (fc *fastConn) failure() error {
+	fc.mu.Lock()
+	defer fc.mu.Unlock()
+	return fc.err
+}
+
+// abort closes the socket immediately. It does not block, and any goroutine may call it repeatedly.
+func (fc *fastConn) abort() { fc.fail(net.ErrClosed) }
+
+// Close flushes the buffer, for at most closeFlushTimeout, and closes the connection.
+func (fc *fastConn) Close() error {
+	fc.mu.Lock()
+	fc.closing = true
+	fc.data.Broadcast()
+	fc.space.Broadcast()
+	fc.mu.Unlock()
+	_ = fc.socket.SetWriteDeadline(time.Now().Add(closeFlushTimeout)) // fails only on a closed socket
+	<-fc.flushed
+	return fc.socket.Close()
+}

@@ -1,0 +1,137 @@
+package rabbit
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/broker/admin"
+	"spillway/internal/broker/rabbit/frame"
+	"spillway/internal/broker/topology"
+)
+
+// Driver implements admin.Namespace.
+func (s *namespace) Driver(heartbeat time.Duration) broker.Driver {
+	return s.driver.WithHeartbeat(heartbeat)
+}
+
+// Scope implements admin.Namespace. It returns the virtual host.
+func (s *namespace) Scope() string { return s.driver.Vhost() }
+
+// Address implements admin.Addressable.
+func (s *namespace) Address() (*url.URL, admin.TLS) { return s.driver.URL(), s.driver.TLS() }
+
+// Location implements admin.Namespace.
+func (s *namespace) Where() string {
+	switch s.broker.options.Isolation {
+	case topology.IsolationVhost:
+		return fmt.Sprintf("virtual host %q", s.Scope())
+	case topology.IsolationPrefix:
+		return fmt.Sprintf("the names that start with %q in virtual host %q", s.broker.options.Prefix+".", s.Scope())
+	default:
+		return "the predeclared queues"
+	}
+}
+
+// Depth implements admin.Namespace. It uses a passive declare, which is current, whereas the
+// management API's statistics are seconds old.
+func (s *namespace) Depth(ctx context.Context, queue string) (admin.Depth, error) {
+	return s.admin.Depth(ctx, queue)
+}
+
+// DiedAt implements admin.Namespace.
+func (s *namespace) DiedAt(d *broker.Delivery) time.Time { return frame.FirstDeath(d.Baggage) }
+
+// Header implements admin.Namespace.
+func (s *namespace) Header(d *broker.Delivery, name string) string {
+	return frame.TextOf(d.Baggage, name)
+}
+
+// Created implements admin.Namespace. Queues come first, so that they are deleted before the
+// policies that hold their messages back.
+func (s *namespace) Made() (all []admin.Resource) {
+	for _, q := range s.created.Queues {
+		all = append(all, admin.Resource{Scope: s.Scope(), Kind: KindQueues, Name: q.Name})
+	}
+	for _, e := range s.created.Exchanges {
+		all = append(all, admin.Resource{Scope: s.Scope(), Kind: KindExchanges, Name: e.Name})
+	}
+	for _, p := range s.created.Policies {
+		all = append(all, admin.Resource{Scope: s.Scope(), Kind: KindPolicies, Name: p.Name})
+	}
+	return all
+}
+
+const (
+	// statisticsAge is the maximum age of a queue's statistics, which are updated every 5 s by
+	// default.
+	statisticsAge = 6 * time.Second
+	// maxStatisticsPolls limits how often they are polled. The broker drops every silent connection
+	// within a minute.
+	maxStatisticsPolls = 12
+)
+
+// statistics samples the queues' statistics during a Read, because they also count messages that
+// cannot be read: those waiting for a delayed retry or a dead-letter target, and those held by a
+// dead worker that the broker has not detected yet.
+type statistics struct {
+	*namespace
+	queues []string
+	polls  int
+	total  int // messages in all queues; 0 before the first poll
+	held   int // of these, unacked by any consumer, including the audit
+}
+
+// MarkQuiescent implements admin.Quiescer.
+func (s *namespace) Still(since time.Time) { s.quiescentSince = since }
+
+// Read implements admin.Namespace.
+func (s *namespace) Read(ctx context.Context, queues []string, missing func(found map[string][]admin.Stored) bool) (admin.Contents, error) {
+	seen := &statistics{namespace: s, queues: queues}
+	r := &audit{admin: s.admin, more: func(found map[string][]admin.Stored) bool { return seen.keepReading(ctx, found, missing) }}
+	if !s.quiescentSince.IsZero() {
+		r.arrived = s.quiescentSince.Add(auditQuietPolls * auditPoll)
+		r.complete = func(found map[string][]admin.Stored) bool { return !missing(found) }
+	}
+	found, err := r.readAll(ctx, queues)
+	// No messages are removed meanwhile, so it does not matter when one became readable.
+	return admin.Contents{Found: found, Kept: int64(max(0, seen.total-count(found)))}, err
+}
+
+// keepReading waits for statistics newer than found if messages are missing, and reports whether to
+// continue reading. The queues are always read once more after the last poll.
+func (s *statistics) keepReading(ctx context.Context, found map[string][]admin.Stored, missing func(map[string][]admin.Stored) bool) bool {
+	heldByOthers := s.held > count(found)
+	if s.Management == nil || s.polls == maxStatisticsPolls || s.polls > 0 && !heldByOthers {
+		return false
+	}
+	if !missing(found) || !broker.Wait(ctx, statisticsAge) {
+		return false
+	}
+	s.polls++
+	s.total, s.held = 0, 0
+	for _, name := range s.queues {
+		if q, err := s.Queue(ctx, s.Scope(), name); err == nil {
+			s.total += q.Total
+			s.held += q.Unacked
+		}
+	}
+	return true
+}
+
+func count(found map[string][]admin.Stored) (n int) {
+	for _, messages := range found {
+		n += len(messages)
+	}
+	return n
+}
+
+// Traffic implements admin.Namespace.
+func (s *namespace) Traffic(ctx context.Context, queue string) (admin.Traffic, error) {
+	if s.Management == nil {
+		return admin.Traffic{}, errNoManagement
+	}
+	return s.Management.Traffic(ctx, s.Scope(), queue)
+}

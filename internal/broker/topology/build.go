@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Names without prefix, and keys.
+// Exchange and queue names before the prefix is added, and routing keys.
 const (
 	ordersExchange     = "orders"
 	retryExchange      = "inventory.orders.retry"
@@ -21,15 +21,17 @@ const (
 	subscriberQueue    = "billing.orders"
 
 	workBindingKey = "order.*"
-	// returnKey is the routing key of a retry that returns through the orders exchange. It matches workBindingKey, and
-	// so also whatever else is bound there: that is the leak which return_via exchange shows.
+	// returnKey is the routing key of a retry that returns through the orders exchange. It matches
+	// workBindingKey, so it also reaches every other queue bound with that key: the leak that
+	// "return_via: exchange" demonstrates.
 	returnKey  = "order.retry"
 	parkingKey = "inventory.orders.failed"
-	// eventsBindingKey takes every event of the inventory service: their keys are their types, "stock.refused" for one.
+	// eventsBindingKey matches every event of the inventory service. An event's routing key is its
+	// type, such as "stock.refused".
 	eventsBindingKey = "stock.*"
 )
 
-// Keys of a policy; as queue arguments they carry the prefix "x-".
+// Policy keys. As queue arguments they have the prefix "x-".
 const (
 	keyDeadLetterExchange = "dead-letter-exchange"
 	keyDeadLetterKey      = "dead-letter-routing-key"
@@ -39,17 +41,20 @@ const (
 	keyConsumerTimeout    = "consumer-timeout"
 	keyMaxLength          = "max-length"
 	keyMessageTTL         = "message-ttl"
-	// keySingleActive lets one consumer have all of a queue until it goes, and then the next. It is an argument: no policy can set it.
+	// keySingleActive delivers a queue to one consumer at a time, with failover to the next. It is
+	// an argument only: no policy can set it.
 	keySingleActive = "single-active-consumer"
 )
 
-// argumentQueueType is the one setting that no policy can have.
+// argumentQueueType cannot be set by a policy.
 const argumentQueueType = "x-queue-type"
 
-// policyPriority is high, so that a general policy of the cluster's owner does not take the queue: the highest wins.
+// policyPriority is high so that the cluster's general policies do not apply to the queue: the
+// highest priority wins.
 const policyPriority = 1000
 
-// Build makes a plan. Its error joins every problem; each wraps ErrBadSettings or ErrLosingCycle.
+// Build returns the plan for the settings. Its error joins all problems; each wraps ErrBadSettings
+// or ErrLosingCycle.
 func Build(s Settings) (*Plan, error) {
 	found := s.problems()
 	if len(found) > 0 {
@@ -91,7 +96,7 @@ func (b *builder) plan() *Plan {
 	return p
 }
 
-// addWork appends the work queue, or those that it is split into by order.
+// addWork appends the work queue, or its shards.
 func (b *builder) addWork(p *Plan) {
 	settings := b.workSettings(p)
 	if b.settings.WorkShards == 0 {
@@ -111,14 +116,14 @@ func (b *builder) addWork(p *Plan) {
 
 func shardName(i int) string { return "s" + strconv.Itoa(i+1) }
 
-// addEvents appends what the workers' outgoing events go through.
+// addEvents appends the exchange and queue for the workers' outgoing events.
 func (b *builder) addEvents(p *Plan) {
 	p.Events, p.EventsQueue = b.name(eventsExchange), b.name(eventsQueue)
 	p.Exchanges = append(p.Exchanges, Exchange{p.Events, "topic"})
 	b.add(p, p.EventsQueue, Binding{p.Events, p.EventsQueue, eventsBindingKey}, b.eventsSettings())
 }
 
-// name puts the prefix before a name, with a dot between unless the prefix ends in a separator of its own.
+// name prepends the prefix, joined by a dot unless the prefix ends in a separator.
 func (b *builder) name(plain string) string {
 	prefix := b.settings.Prefix
 	if prefix == "" || strings.ContainsAny(prefix[len(prefix)-1:], "._:-") {
@@ -127,7 +132,8 @@ func (b *builder) name(plain string) string {
 	return prefix + "." + plain
 }
 
-// TierName returns the name of a delay: like Duration.String, without the zero parts ("5m" rather than "5m0s").
+// TierName returns the name of a delay: like Duration.String, without the zero parts ("5m" rather
+// than "5m0s").
 func TierName(d time.Duration) string {
 	s := d.String()
 	if strings.HasSuffix(s, "m0s") {
@@ -139,7 +145,7 @@ func TierName(d time.Duration) string {
 	return s
 }
 
-// add appends a queue with its binding and, where the settings come from policies, its policy.
+// add appends a queue with its binding and, with DeclarePolicy, its policy.
 func (b *builder) add(p *Plan, name string, binding Binding, settings map[string]any) {
 	if b.settings.queueType() == Classic {
 		delete(settings, keyDeliveryLimit)
@@ -191,7 +197,8 @@ func (b *builder) workSettings(p *Plan) map[string]any {
 	return s
 }
 
-// tierSettings lifts the delivery limit of a tier: nobody consumes it, but an audit reads it and gives everything back.
+// tierSettings removes the delivery limit: a tier has no consumers, but an audit reads and requeues
+// all its messages.
 func (b *builder) tierSettings(p *Plan, q TierQueue) map[string]any {
 	s := map[string]any{
 		keyDeadLetterExchange: "",
@@ -210,7 +217,8 @@ func (b *builder) tierSettings(p *Plan, q TierQueue) map[string]any {
 	return s
 }
 
-// parkingSettings is never empty, so that parking has a policy of its own and no general one can reach it.
+// parkingSettings is never empty, so that the parking queue has its own policy and no general
+// policy applies to it.
 func (b *builder) parkingSettings() map[string]any {
 	s := b.eventsSettings()
 	if r := b.settings.ParkingRetention; r > 0 {
@@ -219,14 +227,16 @@ func (b *builder) parkingSettings() map[string]any {
 	return s
 }
 
-// eventsSettings keeps every event until the audit has read it, as often as it may: like parking, but without a retention.
+// eventsSettings keeps every event however often the audit reads it. It is parkingSettings without
+// the retention.
 func (b *builder) eventsSettings() map[string]any {
 	s := map[string]any{keyOverflow: "reject-publish"}
 	b.putDeliveryLimit(s, Unlimited)
 	return s
 }
 
-// putDeliveryLimit sets the limit. Brokers below 4.0 have none by default and refuse -1, so it is left out there.
+// putDeliveryLimit sets the limit. Unlimited is omitted before RabbitMQ 4.0, which has no default
+// limit and rejects -1.
 func (b *builder) putDeliveryLimit(s map[string]any, limit int) {
 	if limit == Unlimited && b.settings.BrokerMajor != 0 && b.settings.BrokerMajor < 4 {
 		return

@@ -36,7 +36,7 @@ func build(t *testing.T, change func(*Settings)) *Plan {
 	return must.Get(Build(s))(t)
 }
 
-func TestPlansMatchTheirGoldenFiles(t *testing.T) {
+func TestBuild_matchesGolden(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]func(*Settings){
 		"default": func(*Settings) {},
@@ -68,7 +68,7 @@ func TestPlansMatchTheirGoldenFiles(t *testing.T) {
 	}
 }
 
-func TestEachPolicyMatchesExactlyOneQueueAndIsComplete(t *testing.T) {
+func TestBuild_oneCompletePolicyPerQueue(t *testing.T) {
 	t.Parallel()
 	plan := build(t, func(s *Settings) { s.Prefix, s.Events = "a.b", true })
 	if len(plan.Policies) != len(plan.Queues) {
@@ -87,7 +87,7 @@ func TestEachPolicyMatchesExactlyOneQueueAndIsComplete(t *testing.T) {
 	}
 }
 
-func TestJitterSpreadsATierOverNeighbouringDelays(t *testing.T) {
+func TestBuild_jitterSplitsTiers(t *testing.T) {
 	t.Parallel()
 	plan := build(t, func(s *Settings) { s.TimeScale = 0.01 })
 	want := []TierQueue{
@@ -103,7 +103,7 @@ func TestJitterSpreadsATierOverNeighbouringDelays(t *testing.T) {
 	}
 }
 
-func TestReturnThroughTheExchangeUsesTheSharedKey(t *testing.T) {
+func TestBuild_returnViaExchange(t *testing.T) {
 	t.Parallel()
 	plan := build(t, func(s *Settings) { s.ReturnVia = ViaExchange })
 	got := plan.Queues[1].Intended
@@ -133,7 +133,7 @@ func TestTierNames(t *testing.T) {
 	}
 }
 
-func TestWrongSettingsAreReportedAllAtOnce(t *testing.T) {
+func TestBuild_reportsAllErrors(t *testing.T) {
 	t.Parallel()
 	_, err := Build(Settings{Prefix: "a b", DeliveryLimit: -2, MaxLength: -1, ParkingRetention: time.Nanosecond, TimeScale: 1})
 	if !errors.Is(err, ErrBadSettings) {
@@ -146,7 +146,7 @@ func TestWrongSettingsAreReportedAllAtOnce(t *testing.T) {
 	}
 }
 
-func TestSettingsThatCannotWorkAreRefused(t *testing.T) {
+func TestBuild_rejectsInvalidSettings(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]func(*Settings){
 		"a delay below a millisecond after scaling": func(s *Settings) {
@@ -181,7 +181,7 @@ func TestSettingsThatCannotWorkAreRefused(t *testing.T) {
 	}
 }
 
-func TestADeliveryLimitThatPointsIntoARetryTierIsRefused(t *testing.T) {
+func TestBuild_rejectsDeliveryLimitToRetry(t *testing.T) {
 	t.Parallel()
 	for _, declare := range []string{DeclarePolicy, DeclareArguments, DeclareNone} {
 		for _, via := range []string{ViaQueue, ViaExchange} {
@@ -194,7 +194,7 @@ func TestADeliveryLimitThatPointsIntoARetryTierIsRefused(t *testing.T) {
 	}
 }
 
-func TestALosingCycleIsBuiltForWhoAsksForIt(t *testing.T) {
+func TestBuild_allowsLosingCycleOnRequest(t *testing.T) {
 	t.Parallel()
 	plan := build(t, func(s *Settings) { s.DeliveryLimitTo, s.LosingCycle = ToRetry, true })
 	if got := plan.Queues[0].Intended["dead-letter-exchange"]; got != plan.Retry {
@@ -202,7 +202,7 @@ func TestALosingCycleIsBuiltForWhoAsksForIt(t *testing.T) {
 	}
 }
 
-func TestASubscribersQueueIsNotAccountedFor(t *testing.T) {
+func TestQueueNames_excludesSubscriber(t *testing.T) {
 	t.Parallel()
 	plan := build(t, func(s *Settings) { s.Subscriber = true })
 	if names := plan.QueueNames(); len(names) != len(plan.Queues)-1 || slices.Contains(names, plan.Subscriber) {
@@ -210,7 +210,7 @@ func TestASubscribersQueueIsNotAccountedFor(t *testing.T) {
 	}
 }
 
-func TestARejectionInTheCycleKeepsTheMessage(t *testing.T) {
+func TestBuild_allowsCycleWithRejection(t *testing.T) {
 	t.Parallel()
 	plan := build(t, func(s *Settings) { s.DeliveryLimitTo, s.DeliveryLimit = ToRetry, Unlimited })
 	if got := plan.Queues[0].Intended["dead-letter-routing-key"]; got != "5s.1" {
@@ -218,7 +218,7 @@ func TestARejectionInTheCycleKeepsTheMessage(t *testing.T) {
 	}
 }
 
-func TestOldBrokersGetNoNegativeDeliveryLimit(t *testing.T) {
+func TestBuild_omitsUnlimitedBeforeRabbitMQ4(t *testing.T) {
 	t.Parallel()
 	plan := build(t, func(s *Settings) { s.BrokerMajor = 3 })
 	for _, q := range plan.Queues[1:] {

@@ -7,21 +7,22 @@ import (
 	"strings"
 )
 
-// ErrLosingCycle is returned for a topology in which the broker's own dead-lettering leads a message round in a circle
-// without a rejection or a republish in it. RabbitMQ (3.10 to 4.3) detects such a circle: at-most-once drops the message
-// in the first round, at-least-once holds it for ever.
+// ErrLosingCycle is returned for a topology with a dead-letter cycle that contains no rejection or
+// republish. RabbitMQ (3.10 to 4.3) detects such a cycle: at-most-once dead-lettering drops the
+// message in the first round, and at-least-once holds it forever.
 var ErrLosingCycle = errors.New("the dead-letter cycle loses messages")
 
-// edge is one automatic move of a message: expiry or the delivery limit takes it from one queue to another. A rejection
-// by a consumer takes the same road, but it breaks the circle for the broker, so it is no edge.
+// edge is an automatic move between two queues, caused by expiry or the delivery limit. A
+// consumer's rejection follows the same route but is not an edge, because the broker does not count
+// such a loop as a cycle.
 type edge struct{ to, reason string }
 
-// checkCycles looks for a circle of automatic moves.
+// checkCycles returns an error if the automatic moves form a cycle.
 func checkCycles(p *Plan) error {
 	edges := automaticMoves(p)
 	for _, q := range p.Queues {
-		if path := circle(edges, q.Name, nil); path != nil {
-			return fmt.Errorf("%w: %s; send the delivery limit to parking instead", ErrLosingCycle, strings.Join(path, " "))
+		if path := findCycle(edges, q.Name, nil); path != nil {
+			return fmt.Errorf("%w: %s; set topology.delivery_limit_to to parking", ErrLosingCycle, strings.Join(path, " "))
 		}
 	}
 	return nil
@@ -33,7 +34,7 @@ func automaticMoves(p *Plan) map[string][]edge {
 	for _, q := range p.Queues {
 		exchange, ok := q.Intended[keyDeadLetterExchange].(string)
 		if !ok {
-			continue // without a dead-letter exchange an expired message is gone, by design of its owner
+			continue // without a dead-letter exchange, expired messages are dropped by design
 		}
 		key, _ := q.Intended[keyDeadLetterKey].(string)
 		for _, reason := range automaticReasons(q.Intended) {
@@ -70,12 +71,13 @@ func (p *Plan) Route(exchange, key string) []string {
 	return queues
 }
 
-// keyMatches holds a key to the pattern of a topic exchange. A direct key is a pattern of plain words.
+// keyMatches reports whether a key matches a topic pattern. A direct key is a pattern without
+// wildcards.
 func keyMatches(pattern, key string) bool {
 	return pattern == key || wordsMatch(strings.Split(pattern, "."), strings.Split(key, "."))
 }
 
-// wordsMatch holds words to a pattern, in which * is one word and # any number.
+// wordsMatch reports whether words match a pattern, in which * is one word and # is zero or more.
 func wordsMatch(pattern, words []string) bool {
 	switch {
 	case len(pattern) == 0:
@@ -89,15 +91,15 @@ func wordsMatch(pattern, words []string) bool {
 	}
 }
 
-// circle returns the way from the last queue of path+[queue] back to a queue already on it, as alternating names and
-// reasons; nil when there is none.
-func circle(edges map[string][]edge, queue string, path []string) []string {
+// findCycle extends path from queue until a queue repeats, and returns it as alternating names and
+// reasons, or nil if there is no cycle.
+func findCycle(edges map[string][]edge, queue string, path []string) []string {
 	if slices.Contains(path, queue) {
 		return append(path, queue)
 	}
 	for _, e := range edges[queue] {
 		next := append(slices.Clone(path), queue, "-("+e.reason+")->")
-		if found := circle(edges, e.to, next); found != nil {
+		if found := findCycle(edges, e.to, next); found != nil {
 			return found
 		}
 	}

@@ -9,28 +9,29 @@ import (
 	"strings"
 )
 
-// usePolicies takes the policies that the broker reports, or estimates them if there are none.
+// usePolicies uses the policies that the broker reports, or estimates them if reported is nil.
 func (d *definitions) usePolicies(reported Policies) {
 	if d.policies = reported; reported == nil {
 		d.estimatePolicies()
 	}
 }
 
-// maxEstimated bounds the policies whose patterns are matched against every queue.
+// maxEstimated limits the number of policies whose patterns are matched against every queue.
 const maxEstimated = 1000
 
-// estimatePolicies is for what is planned before there is a broker to ask. The broker's patterns are PCRE, and it also passes over a policy
-// with a key that the type of the queue does not support.
+// estimatePolicies matches policies to queues when there is no broker to ask yet. The result can be
+// wrong: the broker's patterns are PCRE, and it skips a policy with a key that the queue type does
+// not support.
 func (d *definitions) estimatePolicies() {
 	d.policies = Policies{}
-	if d.unsure = len(d.Policies) > maxEstimated; d.unsure {
+	if d.uncertain = len(d.Policies) > maxEstimated; d.uncertain {
 		return
 	}
 	slices.SortStableFunc(d.Policies, func(a, b definedPolicy) int { return cmp.Compare(b.Priority, a.Priority) })
 	for _, p := range d.Policies {
 		pattern, err := regexp.Compile(p.Pattern)
 		if err != nil {
-			d.unsure = true
+			d.uncertain = true
 			continue
 		}
 		for _, q := range d.Queues {
@@ -43,10 +44,11 @@ func (d *definitions) estimatePolicies() {
 
 func appliesTo(applyTo string, q definedQueue) bool {
 	kind, _ := q.Arguments[argumentQueueType].(string)
-	return slices.Contains([]string{"", "all", "queues", cmp.Or(kind, Classic) + "_queues", kind + "s"}, applyTo) // the last for streams
+	return slices.Contains([]string{"", "all", "queues", cmp.Or(kind, Classic) + "_queues", kind + "s"}, applyTo) // the last matches "streams"
 }
 
-// settings returns what holds for a queue, by the keys of policies: those of its policy, and over them its arguments.
+// settings returns a queue's effective settings under their policy keys. Arguments override the
+// policy.
 func (d *definitions) settings(name string) map[string]any {
 	q, _ := d.queue(name)
 	all := map[string]any{}
@@ -57,7 +59,7 @@ func (d *definitions) settings(name string) map[string]any {
 	return all
 }
 
-// bindingsBySource indexes the bindings to exchanges, and those to the queues that are wanted.
+// bindingsBySource indexes the bindings to exchanges and to the wanted queues.
 func (d *definitions) bindingsBySource(wanted func(queue string) bool) map[string][]definedBinding {
 	index := map[string][]definedBinding{}
 	for _, b := range d.Bindings {
@@ -68,9 +70,10 @@ func (d *definitions) bindingsBySource(wanted func(queue string) bool) map[strin
 	return index
 }
 
-// deadLetterTargets returns the queues to which a queue's dead letters may go over some bindings. Without a key of their own, messages keep
-// theirs, and any queue of the exchange may be meant.
-func (d *definitions) deadLetterTargets(name string, over map[string][]definedBinding) []string {
+// deadLetterTargets returns the queues that a queue's dead letters may reach through the bindings.
+// Without a dead-letter routing key, messages keep their own, so any queue bound to the exchange is
+// a candidate.
+func (d *definitions) deadLetterTargets(name string, bindings map[string][]definedBinding) []string {
 	s := d.settings(name)
 	exchange, has := s[keyDeadLetterExchange].(string)
 	key, keyed := s[keyDeadLetterKey].(string)
@@ -80,17 +83,18 @@ func (d *definitions) deadLetterTargets(name string, over map[string][]definedBi
 	case exchange == "" && keyed:
 		return []string{key}
 	default:
-		return reached(exchange, over, func(b definedBinding) bool { return !keyed || routes(d.kinds[b.Source], b.Key, key) })
+		return reachableQueues(exchange, bindings, func(b definedBinding) bool { return !keyed || routes(d.exchangeTypes[b.Source], b.Key, key) })
 	}
 }
 
-// reached returns the queues that an exchange routes to by the bindings that are taken, also through other exchanges.
-func reached(exchange string, over map[string][]definedBinding, taken func(definedBinding) bool) (queues []string) {
+// reachableQueues returns the queues that an exchange reaches through the matching bindings,
+// including through other exchanges.
+func reachableQueues(exchange string, bindings map[string][]definedBinding, matches func(definedBinding) bool) (queues []string) {
 	seen := map[string]bool{exchange: true}
 	for next := []string{exchange}; len(next) > 0; next = next[1:] {
-		for _, b := range over[next[0]] {
+		for _, b := range bindings[next[0]] {
 			switch {
-			case !taken(b):
+			case !matches(b):
 			case b.Kind == "queue":
 				queues = append(queues, b.Destination)
 			case !seen[b.Destination]:
@@ -102,7 +106,7 @@ func reached(exchange string, over map[string][]definedBinding, taken func(defin
 	return slices.Compact(queues)
 }
 
-// routes reports whether a binding of an exchange takes a key.
+// routes reports whether a binding on an exchange of that kind matches a key.
 func routes(kind, binding, key string) bool {
 	switch kind {
 	case "direct":
@@ -114,11 +118,11 @@ func routes(kind, binding, key string) bool {
 	}
 }
 
-// returning returns the queues that dead-letter to the work queue, the shortest delay first.
-func (d *definitions) returning(work string) (names []string) {
-	there := d.bindingsBySource(func(queue string) bool { return queue == work })
+// retryQueues returns the queues that dead-letter to the work queue, shortest delay first.
+func (d *definitions) retryQueues(work string) (names []string) {
+	toWork := d.bindingsBySource(func(queue string) bool { return queue == work })
 	for _, q := range d.Queues {
-		if q.Name != work && slices.Contains(d.deadLetterTargets(q.Name, there), work) {
+		if q.Name != work && slices.Contains(d.deadLetterTargets(q.Name, toWork), work) {
 			names = append(names, q.Name)
 		}
 	}
@@ -126,21 +130,21 @@ func (d *definitions) returning(work string) (names []string) {
 	return names
 }
 
-// parking returns the one queue that takes what the work queue rejects. Otherwise it returns why that is unknown, or nothing if the work
-// queue drops dead letters or only retries them.
+// parking returns the single queue that receives the work queue's dead letters, or the reason why
+// it is unknown. Both are "" if the work queue drops dead letters or only retries them.
 func (d *definitions) parking(work string, retry []string) (queue, unknown string) {
 	targets := d.deadLetterTargets(work, d.bindingsBySource(func(string) bool { return true }))
 	exchange, deadLetters := d.settings(work)[keyDeadLetterExchange]
 	if deadLetters && len(targets) == 0 {
-		return "", fmt.Sprintf("queue %q dead-letters to exchange %q, and the definitions bind no queue for that", work, exchange)
+		return "", fmt.Sprintf("queue %q dead-letters to exchange %q, and the definitions bind no matching queue to it", work, exchange)
 	}
 	switch targets = slices.DeleteFunc(targets, func(name string) bool { return name == work || slices.Contains(retry, name) }); {
 	case len(targets) == 1:
 		return targets[0], ""
 	case len(targets) > 1:
 		return "", fmt.Sprintf("queue %q may dead-letter to %d queues, such as %q and %q", work, len(targets), targets[0], targets[1])
-	case d.unsure:
-		return "", fmt.Sprintf("the broker does not say which policy applies to queue %q", work)
+	case d.uncertain:
+		return "", fmt.Sprintf("the broker does not report which policy applies to queue %q", work)
 	default:
 		return "", ""
 	}

@@ -8,7 +8,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestDefined_parking(t *testing.T) {
+func TestFromDefinitions_parking(t *testing.T) {
 	t.Parallel()
 	const queues = `"queues": [{"name": "work", "arguments": {"x-queue-type": "quorum"}}, {"name": "a"}, {"name": "b"},
 		{"name": "wait", "arguments": {"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "work"}}]`
@@ -28,7 +28,7 @@ func TestDefined_parking(t *testing.T) {
 		"no dead-lettering":                 {reported: Policies{}},
 		"retries only":                      {bindings: bind("dlx", "queue", "wait"), reported: toDLX},
 		"two queues":                        {bindings: bind("dlx", "queue", "a") + "," + bind("dlx", "queue", "b"), reported: toDLX, unknown: `such as "a" and "b"`},
-		"no binding":                        {reported: toDLX, unknown: "bind no queue"},
+		"no binding":                        {reported: toDLX, unknown: "bind no matching queue"},
 		"estimate by queue type":            {policies: `{"pattern": ".", "apply-to": "classic_queues", "priority": 5}, {"pattern": "k$", "apply-to": "quorum_queues", ` + toA + `}`, want: "a"},
 		"estimate with a PCRE pattern":      {policies: `{"pattern": "^(?!amq)", ` + toA + `}`, unknown: "which policy applies"},
 	} {
@@ -40,7 +40,7 @@ func TestDefined_parking(t *testing.T) {
 	}
 }
 
-func TestDefined_target(t *testing.T) {
+func TestFromDefinitions_target(t *testing.T) {
 	t.Parallel()
 	const text = `{"queues": [{"name": "work"}, {"name": "other"}], "exchanges": [{"name": "later", "type": "x-delayed-message"}],
  "bindings": [{"source": "later", "destination": "other", "destination_type": "queue"}],
@@ -61,7 +61,7 @@ func TestDefined_target(t *testing.T) {
 	}
 }
 
-func TestDefined_invalidText(t *testing.T) {
+func TestFromDefinitions_invalidText(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
 		"{\n\"queues\": [\n{},\n]}": "line 4: invalid JSON: invalid character ']'",

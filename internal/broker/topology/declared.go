@@ -9,16 +9,19 @@ import (
 	"strings"
 )
 
-// ErrNoRoute is wrapped when the messages of a run would reach none of the queues that a service has declared.
+// ErrNoRoute is wrapped when the messages of a run would reach none of the queues that a service
+// has declared.
 var ErrNoRoute = errors.New("messages would reach no queue")
 
-// Undeclared returns the plan of a service that is yet to declare its queues. Declared makes the complete one.
+// Undeclared returns the partial plan of a service that has not declared its queues yet. Declared
+// builds the complete plan.
 func Undeclared(path Path) *Plan {
 	return &Plan{Orders: path.Exchange, Work: path.Work, SelfDeclared: true}
 }
 
-// Declared makes a plan from the export of a virtual host in which a service has declared its queues. keys are routing keys of the run's
-// messages, at least one of which must reach a queue. Retry and parking queues that do not exist yet are left out of Queues.
+// Declared builds a plan from the export of a virtual host in which a service has declared its
+// queues. keys are the routing keys of the run's messages; at least one must reach a queue. Retry
+// and parking queues that do not exist yet are omitted from Queues.
 func Declared(text []byte, path Path, keys []string) (*Plan, error) {
 	d, err := readDefinitions(text, path.Work)
 	if err != nil {
@@ -27,7 +30,7 @@ func Declared(text []byte, path Path, keys []string) (*Plan, error) {
 	if err := d.checkRoute(path, keys); err != nil {
 		return nil, err
 	}
-	if _, exists := d.kinds[path.Events.Exchange]; !exists && path.Events.Exchange != "" {
+	if _, exists := d.exchangeTypes[path.Events.Exchange]; !exists && path.Events.Exchange != "" {
 		return nil, fmt.Errorf("service.done.event.exchange: exchange %q does not exist; correct the name, or define the exchange and the queues in setup.definitions",
 			path.Events.Exchange)
 	}
@@ -41,16 +44,16 @@ func (d *definitions) checkRoute(path Path, keys []string) error {
 	if len(keys) == 0 {
 		return nil
 	}
-	if _, exists := d.kinds[path.Exchange]; !exists && path.Exchange != "" {
+	if _, exists := d.exchangeTypes[path.Exchange]; !exists && path.Exchange != "" {
 		return fmt.Errorf("message.exchange: %w, since exchange %q does not exist; %s", ErrNoRoute, path.Exchange, d.routeRemedy(path.Work))
 	}
-	over := d.bindingsBySource(func(string) bool { return true })
+	bindings := d.bindingsBySource(func(string) bool { return true })
 	routed := func(key string) bool {
 		if path.Exchange == "" {
 			_, exists := d.queue(key)
 			return exists
 		}
-		return d.hasAlternateExchange() || len(reached(path.Exchange, over, func(b definedBinding) bool { return routes(d.kinds[b.Source], b.Key, key) })) > 0
+		return d.hasAlternateExchange() || len(reachableQueues(path.Exchange, bindings, func(b definedBinding) bool { return routes(d.exchangeTypes[b.Source], b.Key, key) })) > 0
 	}
 	if slices.ContainsFunc(keys, routed) {
 		return nil
@@ -58,7 +61,8 @@ func (d *definitions) checkRoute(path Path, keys []string) error {
 	return fmt.Errorf("message.routing_key: %w, since exchange %q has no route for the key %q; %s", ErrNoRoute, path.Exchange, keys[0], d.routeRemedy(path.Work))
 }
 
-// hasAlternateExchange reports whether any exchange passes on what its bindings do not route.
+// hasAlternateExchange reports whether any exchange has an alternate exchange for unroutable
+// messages.
 func (d *definitions) hasAlternateExchange() bool {
 	return slices.ContainsFunc(d.items["exchanges"], func(e map[string]any) bool {
 		arguments, _ := e["arguments"].(map[string]any)
@@ -66,7 +70,7 @@ func (d *definitions) hasAlternateExchange() bool {
 	})
 }
 
-// routeRemedy names settings that reach the work queue.
+// routeRemedy suggests settings that reach the work queue.
 func (d *definitions) routeRemedy(work string) string {
 	to := Binding{Key: work}
 	if all := d.bindingsOf(work); len(all) > 0 {

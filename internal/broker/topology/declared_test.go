@@ -13,7 +13,7 @@ const declaredExport = `{"exchanges": [{"name": "shop", "type": "topic"}, {"name
  "bindings": [{"source": "shop", "destination": "work", "destination_type": "queue", "routing_key": "order.*"},
   {"source": "outer", "destination": "shop", "destination_type": "exchange"}]}`
 
-func TestDeclaredAllowsQueuesThatComeLater(t *testing.T) {
+func TestDeclared_allowsLateQueues(t *testing.T) {
 	t.Parallel()
 	p := must.Get(Declared([]byte(declaredExport), Path{Work: "work", Retry: []string{"work.DQ", "other"}}, []string{"work"}))(t)
 	if !p.SelfDeclared || p.Parking != "work.XQ" || !slices.Equal(p.TierNames(), []string{"work.DQ", "other"}) || !slices.Equal(p.QueueNames(), []string{"work", "other"}) {
@@ -21,7 +21,7 @@ func TestDeclaredAllowsQueuesThatComeLater(t *testing.T) {
 	}
 }
 
-func TestDeclaredChecksTheRoute(t *testing.T) {
+func TestDeclared_checksRoute(t *testing.T) {
 	t.Parallel()
 	const remedy = `set message.exchange to "shop" and message.routing_key to a key that matches "order.*"`
 	alternate := strings.Replace(declaredExport, `"type": "topic"`, `"type": "topic", "arguments": {"alternate-exchange": "outer"}`, 1)
@@ -42,7 +42,7 @@ func TestDeclaredChecksTheRoute(t *testing.T) {
 	}
 }
 
-func TestListIsBoundedAndStaysOnOneLine(t *testing.T) {
+func TestList_truncatesAndQuotes(t *testing.T) {
 	t.Parallel()
 	if got, want := List([]string{"a\n", "b\u0085", "c", "d"}, 2), `"a\n", "b\u0085" and 2 more`; got != want {
 		t.Errorf("%s, want %s", got, want)

@@ -10,28 +10,30 @@ import (
 	"time"
 )
 
-// Path names the queues through which the messages of somebody else's service go.
+// Path names the queues that the messages of a user's service pass through.
 type Path struct {
-	Exchange string   // that producers publish to
+	Exchange string   // exchange that producers publish to
 	Work     string   // queue that the service consumes
-	Retry    []string // queues in which messages wait for their next attempt; empty looks for those that dead-letter to Work
-	Parking  string   // queue of those that were given up; "" looks for the one that Work dead-letters to
-	Events   Binding  // of a queue of the run's own, which gathers what the service publishes about its work; without an exchange there is none
+	Retry    []string // retry queues; empty selects those that dead-letter to Work
+	Parking  string   // parking queue; "" selects the one that Work dead-letters to
+	Events   Binding  // binds a queue of the run to the service's events; no queue if Exchange is ""
 
-	// Policies is what the broker says is in effect on each queue. With nil, it is estimated from the patterns in the definitions.
+	// Policies is the effective policy of each queue, as the broker reports it. If nil, it is
+	// estimated from the patterns in the definitions.
 	Policies Policies
-	// Target is the broker that is to import the definitions. With nil, nothing is left out of them.
+	// Target is the broker that will import the definitions. If nil, nothing is omitted from them.
 	Target *Target
 }
 
 // Policies holds the effective policy of each queue, by queue name and policy key.
 type Policies map[string]map[string]any
 
-// ErrBadDefinitions is wrapped when definitions cannot be read, or do not have the queues of a path.
-var ErrBadDefinitions = errors.New("the definitions do not fit")
+// ErrBadDefinitions is wrapped when definitions cannot be parsed or lack the queues of a path.
+var ErrBadDefinitions = errors.New("unusable definitions")
 
-// Defined makes a plan of queues that others have defined, in the format in which RabbitMQ exports them. Of these it has the queues of the path
-// alone, and the bindings of the work queue; all that the service needs beside them is in Definitions.
+// FromDefinitions builds a plan from a RabbitMQ definitions export. The plan lists only the queues
+// of the path and the bindings of the work queue; everything else that the service needs is in
+// Definitions.
 func Defined(text []byte, path Path) (*Plan, error) {
 	d, err := readDefinitions(text, path.Work)
 	if err != nil {
@@ -41,11 +43,11 @@ func Defined(text []byte, path Path) (*Plan, error) {
 	if len(missing) > 0 {
 		return nil, fmt.Errorf("%w: there is no queue %q among %s", ErrBadDefinitions, missing[0], d.names())
 	}
-	if err := d.haveExchanges(path.Exchange, path.Events.Exchange); err != nil {
+	if err := d.checkExchanges(path.Exchange, path.Events.Exchange); err != nil {
 		return nil, err
 	}
 	if path.Target != nil {
-		if p.Omitted, err = d.fit(*path.Target, p.QueueNames(), path.Exchange, path.Events.Exchange); err != nil {
+		if p.Omitted, err = d.dropUnsupported(*path.Target, p.QueueNames(), path.Exchange, path.Events.Exchange); err != nil {
 			return nil, err
 		}
 	}
@@ -56,10 +58,10 @@ func Defined(text []byte, path Path) (*Plan, error) {
 // plan finds the queues of a path. missing are those that the definitions lack.
 func (d *definitions) plan(path Path) (p *Plan, missing []string) {
 	d.usePolicies(path.Policies)
-	p = &Plan{Orders: path.Exchange, Work: path.Work, Parking: path.Parking, Bindings: d.bindingsOf(path.Work), Beside: gathering(path.Events)}
+	p = &Plan{Orders: path.Exchange, Work: path.Work, Parking: path.Parking, Bindings: d.bindingsOf(path.Work), Beside: eventQueuePlan(path.Events)}
 	retry := path.Retry
 	if len(retry) == 0 {
-		retry = d.returning(path.Work)
+		retry = d.retryQueues(path.Work)
 	}
 	if p.Parking == "" {
 		p.Parking, p.ParkingUnknown = d.parking(path.Work, retry)
@@ -91,7 +93,7 @@ func (d *definitions) bindingsOf(queue string) (all []Binding) {
 	return all
 }
 
-// Existing makes a plan of queues that others use, from what the broker exports of them.
+// Existing builds a plan for queues that are already in use, from the broker's export.
 func Existing(text []byte, path Path) (*Plan, error) {
 	p, err := Defined(text, path)
 	if err != nil {
@@ -101,9 +103,9 @@ func Existing(text []byte, path Path) (*Plan, error) {
 	return p, nil
 }
 
-// Named makes the same of nothing but their names.
+// FromNames is Existing for when only the queue names are known.
 func Named(path Path) *Plan {
-	p := &Plan{Orders: path.Exchange, Work: path.Work, Parking: path.Parking, Queues: []Queue{{Name: path.Work}}, Beside: gathering(path.Events), InUse: true}
+	p := &Plan{Orders: path.Exchange, Work: path.Work, Parking: path.Parking, Queues: []Queue{{Name: path.Work}}, Beside: eventQueuePlan(path.Events), InUse: true}
 	for _, name := range path.Retry {
 		p.Queues = append(p.Queues, Queue{Name: name})
 		p.Tiers = append(p.Tiers, Tier{Name: name, Queues: []TierQueue{{Queue: name, RoutingKey: name}}})
@@ -111,31 +113,34 @@ func Named(path Path) *Plan {
 	if path.Parking != "" {
 		p.Queues = append(p.Queues, Queue{Name: path.Parking})
 	} else {
-		p.ParkingUnknown = fmt.Sprintf("the broker does not say where queue %q dead-letters to", path.Work)
+		p.ParkingUnknown = fmt.Sprintf("the broker does not report where queue %q dead-letters to", path.Work)
 	}
 	return p
 }
 
-// abandoned is after how long without a reader the broker removes a queue whose run was killed.
-const abandoned = time.Hour
+// eventQueueExpiry is how long the event queue may be unused before the broker deletes it, which
+// cleans up after a killed run.
+const eventQueueExpiry = time.Hour
 
-// gathering is a queue that keeps every event until it is read. It has a policy of its own, so that no general one lets events go; nil for none.
-func gathering(b Binding) *Plan {
+// eventQueuePlan plans a queue that keeps every event until it is read, or returns nil if b has no
+// exchange. The queue has its own policy, so that no general policy discards events.
+func eventQueuePlan(b Binding) *Plan {
 	if b.Exchange == "" {
 		return nil
 	}
 	return &Plan{
 		Queues: []Queue{{
-			Name: b.Queue, Arguments: map[string]any{argumentQueueType: Quorum, "x-expires": abandoned.Milliseconds()},
-			Intended: map[string]any{keyOverflow: "reject-publish", "expires": abandoned.Milliseconds()},
+			Name: b.Queue, Arguments: map[string]any{argumentQueueType: Quorum, "x-expires": eventQueueExpiry.Milliseconds()},
+			Intended: map[string]any{keyOverflow: "reject-publish", "expires": eventQueueExpiry.Milliseconds()},
 		}},
 		Bindings: []Binding{b},
 		Policies: []Policy{policyOf(b.Queue, map[string]any{keyOverflow: "reject-publish"})},
 	}
 }
 
-// haveExchanges returns an error that names the first exchange that is missing; "" is always there.
-func (d *definitions) haveExchanges(names ...string) error {
+// checkExchanges returns an error that names the first missing exchange. The default exchange
+// always exists.
+func (d *definitions) checkExchanges(names ...string) error {
 	var known []string
 	for _, e := range d.Exchanges {
 		known = append(known, e.Name)
@@ -148,7 +153,7 @@ func (d *definitions) haveExchanges(names ...string) error {
 	return nil
 }
 
-// delay returns after which time a queue lets go of its messages; 0 when it is not the queue that says so.
+// delay returns a queue's message TTL, or 0 if it has none.
 func (d *definitions) delay(name string) time.Duration {
 	ms, err := strconv.ParseFloat(fmt.Sprint(d.settings(name)[keyMessageTTL]), 64)
 	if err != nil {
@@ -157,7 +162,8 @@ func (d *definitions) delay(name string) time.Duration {
 	return time.Duration(ms * float64(time.Millisecond))
 }
 
-// addTier adds a retry queue to the tier of its delay. One without a delay of its own is a tier by its name.
+// addTier adds a retry queue to the tier of its delay. A queue without a TTL is its own tier, named
+// after the queue.
 func (d *definitions) addTier(p *Plan, name string) {
 	delay := d.delay(name)
 	tier := Tier{Name: name, Nominal: delay}

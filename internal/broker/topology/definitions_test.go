@@ -17,7 +17,7 @@ func exampleDefinitions(t *testing.T) []byte {
 	return must.Get(os.ReadFile("../../../examples/inventory/definitions.json"))(t)
 }
 
-func TestThePathOfAServiceIsFoundByDeadLettering(t *testing.T) {
+func TestFromDefinitions_followsDeadLettering(t *testing.T) {
 	t.Parallel()
 	p := must.Get(Defined(exampleDefinitions(t), Path{Exchange: "orders", Work: "inventory.orders"}))(t)
 	if got, want := p.QueueNames(), []string{
@@ -38,7 +38,7 @@ func TestThePathOfAServiceIsFoundByDeadLettering(t *testing.T) {
 	}
 }
 
-func TestDeadLettersAreFollowedThroughExchanges(t *testing.T) {
+func TestFromDefinitions_followsExchangeBindings(t *testing.T) {
 	t.Parallel()
 	const text = `{"users": [{"name": "u", "password_hash": "secret"}],
  "exchanges": [{"name": "again", "vhost": "a", "type": "topic"}, {"name": "dead", "vhost": "a", "type": "direct"}],
@@ -60,7 +60,7 @@ func TestDeadLettersAreFollowedThroughExchanges(t *testing.T) {
 }
 
 // A worker of Celery has such a queue of its own, which takes commands.
-func TestBindingsOfQueuesThatAnExportLeavesOutAreDropped(t *testing.T) {
+func TestFromDefinitions_dropsDanglingBindings(t *testing.T) {
 	t.Parallel()
 	const text = `{"exchanges": [{"name": "celery", "type": "direct"}, {"name": "celery.pidbox", "type": "fanout"}], "queues": [{"name": "celery"}],
  "bindings": [{"source": "celery.pidbox", "destination": "celery@host.celery.pidbox", "destination_type": "queue", "routing_key": ""},
@@ -71,7 +71,7 @@ func TestBindingsOfQueuesThatAnExportLeavesOutAreDropped(t *testing.T) {
 	}
 }
 
-func TestExchangesThatNoExportNamesAreKnown(t *testing.T) {
+func TestFromDefinitions_knowsBuiltInExchanges(t *testing.T) {
 	t.Parallel()
 	const text = `{"queues": [{"name": "work", "arguments": {"x-dead-letter-exchange": "amq.direct", "x-dead-letter-routing-key": "given-up"}},
   {"name": "lot", "arguments": {}}, {"name": "other", "arguments": {}}],
@@ -83,7 +83,7 @@ func TestExchangesThatNoExportNamesAreKnown(t *testing.T) {
 	}
 }
 
-func TestEventsOfAServiceAreGatheredInAQueueOfOurOwn(t *testing.T) {
+func TestFromDefinitions_addsEventQueue(t *testing.T) {
 	t.Parallel()
 	events := Binding{Exchange: "inventory", Queue: "mine.1", Key: "reservation.#"}
 	p := must.Get(Defined(exampleDefinitions(t), Path{Work: "inventory.orders", Events: events}))(t)
@@ -99,7 +99,7 @@ func TestEventsOfAServiceAreGatheredInAQueueOfOurOwn(t *testing.T) {
 	}
 }
 
-func TestDefinitionsThatDoNotFitAreNamed(t *testing.T) {
+func TestFromDefinitions_errors(t *testing.T) {
 	t.Parallel()
 	for want, path := range map[string]Path{
 		`no queue "missing"`:                             {Work: "missing"},
@@ -118,7 +118,7 @@ func TestDefinitionsThatDoNotFitAreNamed(t *testing.T) {
 	}
 }
 
-func TestQueuesOfOthersAreTakenAsTheyAre(t *testing.T) {
+func TestExisting_leavesQueuesUnchanged(t *testing.T) {
 	t.Parallel()
 	path := Path{
 		Exchange: "orders", Work: "inventory.orders", Parking: "inventory.orders.parking",
@@ -136,7 +136,7 @@ func TestQueuesOfOthersAreTakenAsTheyAre(t *testing.T) {
 	}
 }
 
-func TestPoliciesOfASingleVirtualHostAreItsOwnThoughTheyNameIt(t *testing.T) {
+func TestFromDefinitions_keepsPoliciesOfSingleVhostExport(t *testing.T) {
 	t.Parallel()
 	const text = `{"queues": [{"name": "work", "arguments": {}}, {"name": "lot", "arguments": {}}],
  "policies": [{"vhost": "a", "name": "p", "pattern": "^work$", "apply-to": "queues", "priority": 0, "definition": {"dead-letter-exchange": "", "dead-letter-routing-key": "lot"}}]}`

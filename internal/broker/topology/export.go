@@ -10,19 +10,19 @@ import (
 	"strings"
 )
 
-// definitions are what RabbitMQ exports of one virtual host, as far as it says where messages go.
+// definitions is the routing-related part of RabbitMQ's export of one virtual host.
 type definitions struct {
 	Exchanges []definedExchange `json:"exchanges"`
 	Queues    []definedQueue    `json:"queues"`
 	Bindings  []definedBinding  `json:"bindings"`
 	Policies  []definedPolicy   `json:"policies"`
 
-	items map[string][]map[string]any // the same, whole, and without the name of the virtual host
+	items map[string][]map[string]any // the same with all fields, except the virtual host name
 
-	places   map[string]int    // of the queues in their list, by name
-	kinds    map[string]string // of the exchanges, by name
-	policies Policies
-	unsure   bool // policies is an estimate that may be wrong
+	queueIndex    map[string]int    // index in Queues, by name
+	exchangeTypes map[string]string // exchange types, by name
+	policies      Policies
+	uncertain     bool // policies is an estimate that may be wrong
 }
 
 type definedExchange struct {
@@ -31,7 +31,7 @@ type definedExchange struct {
 }
 
 type definedQueue struct {
-	Vhost     string         `json:"vhost"` // only so that invalidJSON finds one that is no string
+	Vhost     string         `json:"vhost"` // only so that invalidJSON locates a non-string value
 	Name      string         `json:"name"`
 	Arguments map[string]any `json:"arguments"`
 }
@@ -50,19 +50,22 @@ type definedPolicy struct {
 	Definition map[string]any `json:"definition"`
 }
 
-// builtIn are exchanges that every virtual host has. No export names them.
+// builtIn lists the exchanges that every virtual host has. Exports omit them.
 var builtIn = []definedExchange{{"amq.direct", "direct"}, {"amq.fanout", "fanout"}, {"amq.topic", "topic"}, {"amq.headers", "headers"}, {"amq.match", "headers"}}
 
-// definedKinds are what is taken over. Users, permissions and parameters, such as shovels to other brokers, are not.
+// definedKinds lists what is imported. Users, permissions and parameters, such as shovels to other
+// brokers, are not.
 var definedKinds = []string{"exchanges", "queues", "bindings", "policies"}
 
-// Limits of an export. They bound the memory of reading one, and are enough for about 50,000 queues with a binding each.
+// Size limits of an export. They bound the memory needed to parse one, and allow about 50,000
+// queues with one binding each.
 const (
 	maxObjects = 200_000
 	maxValues  = 1_000_000
 )
 
-// UsedParts returns the exchanges, queues, bindings and policies of the virtual host that has a queue, as compact JSON with sorted keys.
+// UsedParts returns the exchanges, queues, bindings and policies of the virtual host that has a
+// queue, as compact JSON with sorted keys.
 func UsedParts(text []byte, queue string) ([]byte, error) {
 	d, err := readDefinitions(text, queue)
 	if err != nil {
@@ -71,10 +74,11 @@ func UsedParts(text []byte, queue string) ([]byte, error) {
 	return json.Marshal(d.items)
 }
 
-// readDefinitions reads those of the virtual host that has the work queue: an export of a whole broker holds several.
+// readDefinitions parses the definitions of the virtual host that has the work queue. An export of
+// a whole broker has several.
 func readDefinitions(text []byte, work string) (*definitions, error) {
 	if bytes.Count(text, []byte("{")) > maxObjects || bytes.Count(text, []byte(","))+bytes.Count(text, []byte("[")) > maxValues {
-		return nil, fmt.Errorf("%w: they have more than %d objects or %d values; export only the virtual host of the service", ErrBadDefinitions, maxObjects, maxValues)
+		return nil, fmt.Errorf("%w: the export has more than %d objects or %d values; export only the virtual host of the service", ErrBadDefinitions, maxObjects, maxValues)
 	}
 	all := map[string]json.RawMessage{}
 	if err := json.Unmarshal(text, &all); err != nil {
@@ -83,13 +87,13 @@ func readDefinitions(text []byte, work string) (*definitions, error) {
 	d := &definitions{items: map[string][]map[string]any{}}
 	for _, kind := range definedKinds {
 		decoder := json.NewDecoder(bytes.NewReader(all[kind]))
-		decoder.UseNumber() // numbers go to the broker as they came
+		decoder.UseNumber() // passes numbers to the broker unchanged
 		var items []map[string]any
 		if err := decoder.Decode(&items); all[kind] != nil && err != nil {
 			return nil, invalidJSON(text, err)
 		}
 		if items == nil {
-			items = []map[string]any{} // null, for a list that is missing, is an internal error to the broker
+			items = []map[string]any{} // the broker fails with an internal error on a null list
 		}
 		d.items[kind] = items
 	}
@@ -101,7 +105,7 @@ func readDefinitions(text []byte, work string) (*definitions, error) {
 		return nil, invalidJSON(text, errors.New("unexpected value for queues.vhost"))
 	}
 	d.keepVhost(vhost)
-	d.dropLooseBindings()
+	d.dropDanglingBindings()
 	own, err := json.Marshal(d.items)
 	if err == nil {
 		err = json.Unmarshal(own, d)
@@ -118,7 +122,7 @@ func readDefinitions(text []byte, work string) (*definitions, error) {
 func (d *definitions) keepVhost(vhost any) {
 	for kind, items := range d.items {
 		items = slices.DeleteFunc(items, func(item map[string]any) bool {
-			return vhost != nil && item["vhost"] != vhost // an export of a single one names it at its policies alone (RabbitMQ 3.10)
+			return vhost != nil && item["vhost"] != vhost // a single-vhost export names it only in policies (RabbitMQ 3.10)
 		})
 		for _, item := range items {
 			delete(item, "vhost")
@@ -127,7 +131,7 @@ func (d *definitions) keepVhost(vhost any) {
 	}
 }
 
-// invalidJSON finds the position of an error by decoding the text again, as a whole.
+// invalidJSON locates an error by decoding the whole text again.
 func invalidJSON(text []byte, cause error) error {
 	const remedy = "correct it, or export the definitions again with `rabbitmqctl export_definitions`"
 	var offset int64
@@ -141,20 +145,21 @@ func invalidJSON(text []byte, cause error) error {
 	return fmt.Errorf("%w: line %d: invalid JSON: %w; %s", ErrBadDefinitions, line, cause, remedy)
 }
 
-// index prepares what is looked up for every queue.
+// index builds the lookup tables for queues and exchanges.
 func (d *definitions) index() {
-	d.places = make(map[string]int, len(d.Queues))
+	d.queueIndex = make(map[string]int, len(d.Queues))
 	for i, q := range slices.Backward(d.Queues) {
-		d.places[q.Name] = i
+		d.queueIndex[q.Name] = i
 	}
-	d.kinds = make(map[string]string, len(d.Exchanges))
+	d.exchangeTypes = make(map[string]string, len(d.Exchanges))
 	for _, e := range d.Exchanges {
-		d.kinds[e.Name] = e.Type
+		d.exchangeTypes[e.Name] = e.Type
 	}
 }
 
-// dropLooseBindings removes those of queues that are not there: an export leaves out queues that end with their connection, and has their bindings.
-func (d *definitions) dropLooseBindings() {
+// dropDanglingBindings removes the bindings of missing queues. An export omits exclusive queues but
+// includes their bindings.
+func (d *definitions) dropDanglingBindings() {
 	queues := map[string]bool{}
 	for _, q := range d.items["queues"] {
 		queues[fmt.Sprint(q["name"])] = true
@@ -164,7 +169,7 @@ func (d *definitions) dropLooseBindings() {
 	})
 }
 
-// vhostOf returns the virtual host of a queue; nil where the export is of a single one and does not name it.
+// vhostOf returns the virtual host of a queue, or nil if a single-vhost export does not name it.
 func (d *definitions) vhostOf(queue string) (vhost any, err error) {
 	var found []any
 	for _, item := range d.items["queues"] {
@@ -183,8 +188,8 @@ func (d *definitions) vhostOf(queue string) (vhost any, err error) {
 }
 
 func (d *definitions) queue(name string) (definedQueue, bool) {
-	i, there := d.places[name]
-	if !there {
+	i, ok := d.queueIndex[name]
+	if !ok {
 		return definedQueue{}, false
 	}
 	return d.Queues[i], true

@@ -2,8 +2,8 @@ package topology
 
 import "cmp"
 
-// Hosted plans the queues of a user's service on a broker without exchanges. They are plain queues: the run publishes to the work queue, and the
-// service moves messages to the others.
+// Hosted plans the queues of a user's service on a broker without exchanges. They are plain queues:
+// the run publishes to the work queue, and the service moves messages to the others.
 func Hosted(path Path) *Plan {
 	p := &Plan{Hosted: true, Orders: ordersExchange, Work: path.Work, Parking: cmp.Or(path.Parking, path.Work+"-parking"), ParkingKey: "failed"}
 	p.Bindings = []Binding{{Exchange: p.Orders, Queue: p.Work, Key: "#"}}

@@ -1,9 +1,14 @@
-// Package topology turns settings into a plan: the exchanges, queues, bindings and policies of the path under test. It is
-// pure, talks to no broker, and imports no other package of this module; a driver carries the plan out.
+// Package topology turns settings into a plan: the exchanges, queues, bindings and policies of the
+// path under test. It does no I/O and imports no other package of this module; a driver applies the
+// plan.
 //
-// Invariants: every queue is durable and of one type; every policy names exactly one queue and is complete in itself, since
-// only one policy applies to a queue; and no plan contains a dead-letter cycle that loses messages unless it was asked for (see
-// ErrLosingCycle).
+// Invariants:
+//
+//   - Every queue is durable, and all have the same type.
+//   - Every policy matches exactly one queue and is self-contained, since only one policy applies
+//     to a queue.
+//   - No plan contains a dead-letter cycle that loses messages unless that was requested (see
+//     ErrLosingCycle).
 package topology
 
 import (
@@ -15,39 +20,45 @@ import (
 // Plan is a topology to declare. It is built by Build and never changed.
 type Plan struct {
 	Exchanges  []Exchange `json:"exchanges"`
-	Queues     []Queue    `json:"queues"` // the work queue, then the tiers in rising order, then parking, then events, then the subscriber's
+	Queues     []Queue    `json:"queues"` // in order: work, tiers by delay, parking, events, subscriber
 	Bindings   []Binding  `json:"bindings"`
 	Policies   []Policy   `json:"policies"`    // empty unless settings come from policies
 	Orders     string     `json:"orders"`      // exchange that producers publish to
 	Retry      string     `json:"retry"`       // exchange that workers publish retries to, with a TierQueue's RoutingKey
-	DeadLetter string     `json:"dead_letter"` // exchange that parks, with ParkingKey
+	DeadLetter string     `json:"dead_letter"` // exchange for parking, with ParkingKey
 	Work       string     `json:"work"`        // queue that workers consume
-	Parking    string     `json:"parking"`     // queue that nobody consumes
+	Parking    string     `json:"parking"`     // queue without consumers
 	ParkingKey string     `json:"parking_key"`
 	Tiers      []Tier     `json:"tiers"`
-	// Shards are the queues that stand for the work queue where it is split by order; Work is the first of them then.
+	// Shards are the work queues if messages are partitioned by order id. Work is then the first
+	// shard.
 	Shards []string `json:"shards,omitempty"`
 
-	// Of a plan with events; "" without.
-	Events      string `json:"events,omitempty"`       // exchange that the workers' outgoing events go to, by their type as key
-	EventsQueue string `json:"events_queue,omitempty"` // queue that gathers them; nobody consumes it
+	// Both are "" in a plan without events.
+	Events      string `json:"events,omitempty"`       // exchange for the workers' events, keyed by type
+	EventsQueue string `json:"events_queue,omitempty"` // collects the events; has no consumers
 
-	Subscriber string `json:"subscriber,omitempty"` // queue of another service at the orders exchange; "" without
+	Subscriber string `json:"subscriber,omitempty"` // another service's queue on Orders; "" if none
 
-	// Hosted says that a user's service consumes the queues, on a broker without exchanges. Tiers are then plain queues without a delay.
+	// Hosted means that a user's service consumes the queues, on a broker without exchanges. Tiers
+	// are then plain queues without a delay.
 	Hosted bool `json:"hosted,omitempty"`
 
-	// Definitions are those of somebody else's service, for the broker to take as they are; nil where the plan itself is to be declared.
+	// Definitions are those of a user's service, which the broker imports unchanged. If nil, the
+	// plan itself is declared.
 	Definitions []byte `json:"-"`
-	// Omitted says what was left out of Definitions, one phrase each.
+	// Omitted lists what was removed from Definitions, one phrase each.
 	Omitted []string `json:"-"`
-	// ParkingUnknown says why the queue of dead letters is not known, where there may be one; else it is "".
+	// ParkingUnknown is the reason why the dead-letter queue is unknown, if there may be one;
+	// otherwise "".
 	ParkingUnknown string `json:"-"`
-	// SelfDeclared says that the service declares its own queues. Parking and Tiers may then name queues that do not exist yet, and are not in Queues.
+	// SelfDeclared means that the service declares its own queues. Parking and Tiers may then name
+	// queues that do not exist yet and are not in Queues.
 	SelfDeclared bool `json:"-"`
-	// InUse says that others use the queues: none is made, changed or emptied, and only parking is looked into.
+	// InUse means that other clients use the queues: none is created, changed or purged, and only
+	// the parking queue is read.
 	InUse bool `json:"-"`
-	// Beside is what a run makes of its own beside somebody else's queues; nil for nothing.
+	// Extra is what the run creates in addition to the user's queues; nil if nothing.
 	Beside *Plan `json:"-"`
 }
 
@@ -60,11 +71,13 @@ type Exchange struct {
 // Queue is one durable queue.
 type Queue struct {
 	Name string `json:"name"`
-	// Arguments are given at the declaration: the queue type, and with DeclareArguments the settings too, prefixed
-	// with "x-". They cannot change later without deleting the queue. Values are string, int64 or bool.
+	// Arguments are passed to queue.declare: the queue type and, with DeclareArguments, the
+	// settings prefixed with "x-". Changing them requires deleting the queue. Values are string,
+	// int64 or bool.
 	Arguments map[string]any `json:"arguments"`
-	// Intended is what must be in effect, by policy or by argument, under the policy's key names. Values are string or
-	// int64, or bool. The broker's effective settings are compared with it, both ways, before load starts.
+	// Intended holds the settings that must be in effect, by policy or by argument, under their
+	// policy keys. Values are string, int64 or bool. Before load starts, the broker's effective
+	// settings are checked for missing and extra keys.
 	Intended map[string]any `json:"intended"`
 }
 
@@ -78,27 +91,27 @@ type Binding struct {
 // Policy is one policy for one queue.
 type Policy struct {
 	Name       string         `json:"name"`
-	Pattern    string         `json:"pattern"` // anchored and quoted: it matches one queue name and no other
+	Pattern    string         `json:"pattern"` // anchored and quoted, so it matches exactly one queue
 	ApplyTo    string         `json:"apply_to"`
 	Priority   int            `json:"priority"`
 	Definition map[string]any `json:"definition"` // values are string or int64
 }
 
-// Tier is one retry delay. Without jitter it has one queue, with jitter three of neighbouring delays, and each of them as often as
-// there are shards.
+// Tier is one retry delay. It has one queue per shard, or with jitter three of similar delay per
+// shard.
 type Tier struct {
 	Name    string        `json:"name"` // the nominal delay: "5s", "30s", "5m"
 	Nominal time.Duration `json:"nominal"`
 	Queues  []TierQueue   `json:"queues"`
 }
 
-// TierQueue is one queue of a tier. Delay is its TTL as the broker applies it: after time scale and jitter, in whole
-// milliseconds.
+// TierQueue is one queue of a tier. Delay is its TTL as the broker applies it: after time scale and
+// jitter, in whole milliseconds.
 type TierQueue struct {
-	Queue      string        `json:"queue"` // "" where the message stays in the work queue, or in its handler's hands
+	Queue      string        `json:"queue"` // "" if the message waits in the work queue or its handler
 	RoutingKey string        `json:"routing_key"`
 	Delay      time.Duration `json:"delay"`
-	Max        time.Duration `json:"most,omitempty"` // with it, attempt n waits n times the delay, at most this long
+	Max        time.Duration `json:"most,omitempty"` // if set, attempt n waits min(n*Delay, Max)
 }
 
 // WorkQueues returns the queues that workers consume.
@@ -125,8 +138,8 @@ func (p *Plan) TierQueues() []TierQueue {
 // Type returns the queue's type, Quorum or Classic.
 func (q *Queue) Type() string { return q.Arguments[argumentQueueType].(string) }
 
-// QueueNames returns the names of the queues whose messages are accounted for: the work queue, the tiers, parking, and events
-// where the plan has them. What a subscriber has is its own.
+// QueueNames returns the names of the queues whose messages are accounted for: the work queue, the
+// tiers, parking and events. It excludes the subscriber's queue.
 func (p *Plan) QueueNames() []string {
 	names := make([]string, 0, len(p.Queues))
 	for _, q := range p.Queues {
@@ -146,8 +159,8 @@ func (p *Plan) TierNames() []string {
 	return names
 }
 
-// LongestDelayed returns the longest that the broker keeps a message in the work queue before it gives it out again, where no count of ready
-// messages shows it; 0 where it has no delay of its own.
+// LongestDelayed returns the longest time for which the broker delays a redelivery from the work
+// queue, or 0 without delayed retry. A delayed message is not counted as ready.
 func (p *Plan) LongestDelayed() (longest time.Duration) {
 	for _, t := range p.Tiers {
 		for _, q := range t.Queues {
@@ -170,12 +183,13 @@ func (p *Plan) ShortestTier() time.Duration {
 	return shortest
 }
 
-// Key returns the routing key of an event about an order: its type, and where the work queue is split the order's shard.
+// Key returns the routing key of an order event: its type, followed by the order's shard if the
+// work queue is sharded.
 func (p *Plan) Key(event, order string) string {
 	if len(p.Shards) == 0 {
 		return event
 	}
 	hash := fnv.New32a()
-	_, _ = hash.Write([]byte(order)) // it never fails
+	_, _ = hash.Write([]byte(order)) // never fails
 	return event + "." + shardName(int(hash.Sum32()%uint32(len(p.Shards))))
 }

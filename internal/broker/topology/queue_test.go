@@ -8,8 +8,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestAQueueSaysWhatItsSettingsMean reads the plan as it is made, and as it was stored.
-func TestAQueueSaysWhatItsSettingsMean(t *testing.T) {
+// TestQueue_accessors reads the plan as it is made, and as it was stored.
+func TestQueue_accessors(t *testing.T) {
 	t.Parallel()
 	made := build(t, func(s *Settings) {
 		s.Strategy, s.DelayedRetryType, s.Tiers = DelayedRetry, DelayAll, []time.Duration{time.Second, time.Minute}
@@ -23,8 +23,8 @@ func TestAQueueSaysWhatItsSettingsMean(t *testing.T) {
 		if exchange, key, has := work.DeadLetterTo(); exchange != p.DeadLetter || key != p.ParkingKey || !has {
 			t.Errorf("%s: dead letters go to %q with %q, %v", name, exchange, key, has)
 		}
-		if kind, least, most := work.DelayedRetry(); kind != DelayAll || least != time.Second || most != time.Minute {
-			t.Errorf("%s: returned messages wait by %q, from %v to %v", name, kind, least, most)
+		if kind, minDelay, maxDelay := work.DelayedRetry(); kind != DelayAll || minDelay != time.Second || maxDelay != time.Minute {
+			t.Errorf("%s: returned messages wait by %q, from %v to %v", name, kind, minDelay, maxDelay)
 		}
 		if work.DeliveryLimit() != 8 || work.MaxLength() != 5 || work.TTL() != 0 || work.SingleActive() {
 			t.Errorf("%s: the work queue has limit %d, length %d, TTL %v, single %v", name, work.DeliveryLimit(), work.MaxLength(), work.TTL(), work.SingleActive())

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// Values of the settings that are chosen from a list.
+// Values of the enumerated settings.
 const (
 	AtLeastOnce = "at-least-once"
 	AtMostOnce  = "at-most-once"
@@ -41,89 +41,96 @@ const (
 	ManagementNone = "none"
 )
 
-// Unlimited as a delivery limit lifts it.
+// Unlimited disables the delivery limit.
 const Unlimited = -1
 
-// ErrBadSettings is wrapped by every problem that Build finds but the losing cycle.
-var ErrBadSettings = errors.New("the topology settings are wrong")
+// ErrBadSettings is wrapped by every error of Build except ErrLosingCycle.
+var ErrBadSettings = errors.New("invalid topology settings")
 
-// Settings is what a plan is made from. The zero value is not valid: defaults are the profile's business.
+// Settings is the input of Build. The zero value is invalid: the profile supplies the defaults.
 type Settings struct {
-	// Prefix starts every exchange and queue name, joined by a dot; "" is none. Letters, digits, and "._:-".
+	// Prefix starts every exchange and queue name, joined by a dot; "" is none. Letters, digits,
+	// and "._:-".
 	Prefix string
-	// QueueType is Quorum or Classic; "" is Quorum. A classic queue has no delivery limit and dead-letters at most once.
+	// QueueType is Quorum or Classic; "" is Quorum. A classic queue has no delivery limit and
+	// dead-letters at most once.
 	QueueType string
 	// Subscriber adds a queue of another service to the orders exchange.
 	Subscriber bool
-	// Strategy is how a failed message comes back: TTLTiers, DelayedRetry, Requeue, Sleep, MessageTTL or Backoff; "" is TTLTiers.
+	// Strategy is how a failed message is retried: TTLTiers, DelayedRetry, Requeue, Sleep,
+	// MessageTTL or Backoff; "" is TTLTiers.
 	Strategy string
-	// DelayedRetryType is of DelayedRetry, which returns it delays: DelayAll, DelayFailed or DelayReturned.
+	// DelayedRetryType selects which requeues DelayedRetry delays: DelayAll, DelayFailed or
+	// DelayReturned.
 	DelayedRetryType string
-	// Shards splits each queue of a tier into so many of the same delay; 0 is 1. Of TTLTiers.
+	// Shards is the number of queues per delay with TTLTiers; 0 is 1.
 	Shards int
-	// WorkShards splits the work queue by order, so that the events of each order stay in one queue, with one active consumer; 0 leaves it whole.
+	// WorkShards partitions the work queue by order id, so that the events of an order stay in one
+	// queue with a single active consumer; 0 disables sharding.
 	WorkShards int
 	// DeadLetterStrategy is how the broker moves dead letters: AtLeastOnce or AtMostOnce.
 	DeadLetterStrategy string
-	// DeliveryLimit is how often a message may return to the work queue before it is dead-lettered; it is delivered
-	// once more than that. Unlimited lifts it.
+	// DeliveryLimit is how many times a message may be requeued to the work queue before it is
+	// dead-lettered; it is delivered once more than that. Unlimited disables the limit.
 	DeliveryLimit int
-	// DeliveryLimitTo is where the work queue's dead letters go: ToParking, or ToRetry, which Build refuses unless the
-	// limit is lifted, or LosingCycle is set.
+	// DeliveryLimitTo is where the work queue's dead letters go: ToParking or ToRetry. Build
+	// rejects ToRetry unless the limit is disabled or LosingCycle is set.
 	DeliveryLimitTo string
-	// LosingCycle allows a dead-letter cycle that loses messages, for who wants to see it.
+	// LosingCycle allows a dead-letter cycle that loses messages, to demonstrate the loss.
 	LosingCycle bool
-	// ConsumerTimeout is how long a delivery from the work queue may stay unacked before its consumer is cancelled; 0 leaves it to
-	// the broker.
+	// ConsumerTimeout is how long a delivery from the work queue may stay unacked before its
+	// consumer is cancelled; 0 is the broker's default.
 	ConsumerTimeout time.Duration
-	// MaxLength bounds the work queue, in messages; 0 is no bound. Beyond it publishes are nacked.
+	// MaxLength limits the work queue, in messages; 0 is unlimited. Further publishes are nacked.
 	MaxLength int
-	// ReturnVia is how an expired retry returns: ViaQueue (default exchange, to the work queue alone) or ViaExchange
-	// (through the orders exchange, to every queue that is bound to its key).
+	// ReturnVia is how an expired retry returns: ViaQueue (default exchange, to the work queue
+	// alone) or ViaExchange (through the orders exchange, to every queue that is bound to its key).
 	ReturnVia string
-	// ParkVia is how a worker parks: ViaPublish or ViaReject. Both ways end in the same queue.
+	// ParkVia is how a worker parks a message: ViaPublish or ViaReject. Both lead to the same
+	// queue.
 	ParkVia string
-	// ParkingRetention is the TTL of the parking lot; 0 keeps for ever.
+	// ParkingRetention is the message TTL of the parking queue; 0 is none.
 	ParkingRetention time.Duration
-	// Tiers are the nominal delays, strictly rising, at least one.
+	// Tiers are the nominal delays: at least one, strictly increasing.
 	Tiers []time.Duration
 	// Jitter splits each tier into three queues at 0.8, 1.0 and 1.2 of its delay.
 	Jitter bool
 	// TimeScale multiplies every tier delay; above 0, at most 1.
 	TimeScale float64
-	// Declare says where the queues' settings come from: DeclarePolicy, DeclareArguments or DeclareNone (they exist
-	// already).
+	// Declare is where the queue settings come from: DeclarePolicy, DeclareArguments or DeclareNone
+	// (the queues already exist).
 	Declare string
-	// Events adds an exchange and a queue for the workers' outgoing events. It is set only when relays publish these, so that a
-	// predeclared topology can do without.
+	// Events adds an exchange and a queue for the workers' outgoing events. It is set only when
+	// relays publish events, so that a predeclared topology can omit them.
 	Events bool
-	// BrokerMajor is the broker's major version; 0 is read as 4. Brokers below 4 have no default delivery limit and
-	// refuse a negative one, so the key is left out for them.
+	// BrokerMajor is the broker's major version; 0 means 4. Versions before 4 have no default
+	// delivery limit and reject a negative one, so the key is omitted for them.
 	BrokerMajor int
 }
 
 // jitterFactors are the sub-tiers of a jittered tier, relative to its delay.
 var jitterFactors = [...]float64{0.8, 1.0, 1.2}
 
-// longestTTL is the largest message-ttl that RabbitMQ takes (3.10 to 4.3): it must fit an Erlang timer, 2^32 - 1 ms.
-const longestTTL = (1<<32 - 1) * time.Millisecond
+// maxTTL is the largest message-ttl that RabbitMQ accepts (3.10 to 4.3): it must fit an Erlang
+// timer, 2^32 - 1 ms.
+const maxTTL = (1<<32 - 1) * time.Millisecond
 
 var prefixPattern = regexp.MustCompile(`^[A-Za-z0-9._:-]{0,64}$`)
 
-// problems gathers what is wrong with settings, each as an error of its own.
+// problems collects validation errors.
 type problems []error
 
 func (p *problems) add(format string, args ...any) {
 	*p = append(*p, fmt.Errorf("%w: "+format, append([]any{ErrBadSettings}, args...)...))
 }
 
-// problems returns everything that is wrong with the settings.
+// problems returns all validation errors of the settings.
 func (s *Settings) problems() (found problems) {
 	if !prefixPattern.MatchString(s.Prefix) {
 		found.add("prefix %q: want at most 64 letters, digits and any of \"._:-\"", s.Prefix)
 	}
 	for _, c := range s.choices() {
-		if !slices.Contains(c.from, c.value) {
+		if !slices.Contains(c.allowed, c.value) {
 			found.add("%s is %q: want %s", c.name, c.value, c.wanted())
 		}
 	}
@@ -134,10 +141,10 @@ func (s *Settings) problems() (found problems) {
 		found.add("work_shards is %d: want 0 or more, and strategy %s, in which no message leaves its queue", s.WorkShards, Sleep)
 	}
 	if s.MaxLength < 0 {
-		found.add("max_length is %d: want 0 (no bound) or more", s.MaxLength)
+		found.add("max_length is %d: want 0 (unlimited) or more", s.MaxLength)
 	}
-	if r := s.ParkingRetention; r != 0 && (r < time.Millisecond || r > longestTTL) {
-		found.add("parking_retention is %v: want 0 (for ever), or from 1ms to %v", r, longestTTL)
+	if r := s.ParkingRetention; r != 0 && (r < time.Millisecond || r > maxTTL) {
+		found.add("parking_retention is %v: want 0 (unlimited), or from 1ms to %v", r, maxTTL)
 	}
 	s.checkStrategy(&found)
 	s.checkTiers(&found)
@@ -145,7 +152,7 @@ func (s *Settings) problems() (found problems) {
 }
 
 func (s *Settings) checkTiers(found *problems) {
-	if !(s.TimeScale > 0 && s.TimeScale <= 1) { // written so that NaN is refused
+	if !(s.TimeScale > 0 && s.TimeScale <= 1) { // also rejects NaN
 		found.add("time_scale is %v: want above 0, at most 1", s.TimeScale)
 		return
 	}
@@ -158,27 +165,27 @@ func (s *Settings) checkTiers(found *problems) {
 			continue
 		}
 		if i > 0 && nominal <= s.Tiers[i-1] {
-			found.add("tiers[%d] is %v, not above tiers[%d], %v: want rising delays", i, nominal, i-1, s.Tiers[i-1])
+			found.add("tiers[%d] is %v, not above tiers[%d], %v: want increasing delays", i, nominal, i-1, s.Tiers[i-1])
 		}
-		factors := s.factors() // from the shortest to the longest
+		factors := s.factors() // ascending
 		if scaled := float64(nominal) * s.TimeScale * factors[0]; scaled < float64(time.Millisecond) {
 			found.add("tiers[%d], %v, is %v after time_scale %v and jitter: want at least 1ms", i, nominal, time.Duration(scaled), s.TimeScale)
 		}
-		if s.delay(nominal, factors[len(factors)-1]) > longestTTL {
-			found.add("tiers[%d] is %v: want at most %v after time scale and jitter", i, nominal, longestTTL)
+		if s.delay(nominal, factors[len(factors)-1]) > maxTTL {
+			found.add("tiers[%d] is %v: want at most %v after time scale and jitter", i, nominal, maxTTL)
 		}
 	}
 }
 
-// choice is a setting that is chosen from a list.
+// choice is an enumerated setting.
 type choice struct {
 	name, value string
-	from        []string
+	allowed     []string
 }
 
 func (c choice) wanted() string {
-	quoted := make([]string, len(c.from))
-	for i, one := range c.from {
+	quoted := make([]string, len(c.allowed))
+	for i, one := range c.allowed {
 		quoted[i] = strconv.Quote(one)
 	}
 	last := len(quoted) - 1

@@ -8,14 +8,14 @@ import (
 	"time"
 )
 
-// Strategies: how a message that failed, and is to be tried again, comes back to the work queue.
+// Retry strategies: how a failed message returns to the work queue.
 const (
-	TTLTiers     = "ttl-tiers"     // a copy waits in a queue whose TTL is the delay, one for each delay
-	DelayedRetry = "delayed-retry" // it is returned, and the broker holds it back (policy of RabbitMQ 4.3.1 and later)
-	Requeue      = "requeue"       // it is returned, and comes again at once
-	Sleep        = "sleep"         // the handler holds it for the delay, then returns it
-	MessageTTL   = "message-ttl"   // a copy waits in one queue for all delays, with the delay as its own TTL
-	Backoff      = "backoff"       // it is left unacked, and the broker redelivers it after the tier's delay (BackOff of NATS JetStream)
+	TTLTiers     = "ttl-tiers"     // a copy waits in a queue whose TTL is the delay; one queue per delay
+	DelayedRetry = "delayed-retry" // it is requeued, and the broker delays it (RabbitMQ 4.3.1 and later)
+	Requeue      = "requeue"       // it is requeued and redelivered immediately
+	Sleep        = "sleep"         // the handler sleeps for the delay, then requeues it
+	MessageTTL   = "message-ttl"   // a copy with a per-message TTL waits in one queue shared by all delays
+	Backoff      = "backoff"       // it stays unacked until the broker redelivers it (JetStream's BackOff)
 )
 
 // Strategies returns every strategy, in the order in which they are reported.
@@ -23,22 +23,23 @@ func Strategies() []string {
 	return []string{TTLTiers, DelayedRetry, Requeue, Sleep, MessageTTL, Backoff}
 }
 
-// Types of delayed retry: which returns wait. A return counts as failed when it raises the delivery count: a reject or a lost
-// channel does, a nack does not (RabbitMQ 4.3).
+// Delayed retry types, which select the requeues that are delayed. A requeue counts as failed if it
+// increments the delivery count: a reject or a lost channel does, a nack does not (RabbitMQ 4.3).
 const (
 	DelayAll      = "all"
 	DelayFailed   = "failed"
 	DelayReturned = "returned"
 )
 
-// Keys of the delayed retry, in milliseconds but for the type.
+// Policy keys of delayed retry. The minimum and maximum are in milliseconds.
 const (
 	keyDelayedRetryType = "delayed-retry-type"
 	keyDelayedRetryMin  = "delayed-retry-min"
 	keyDelayedRetryMax  = "delayed-retry-max"
 )
 
-// Names of what stands for a tier where there is none, and the key of the queue that all delays share.
+// Names of the placeholder tiers of strategies without tiers, and the routing key of the queue that
+// all delays share.
 const (
 	requeueTier = "requeue"
 	delayedTier = "delayed"
@@ -51,7 +52,7 @@ func (s *Settings) queueType() string { return cmp.Or(s.QueueType, Quorum) }
 
 func (s *Settings) shards() int { return max(1, s.Shards) }
 
-// tiers returns the steps of the backoff as the strategy has them.
+// tiers returns the backoff steps of the strategy.
 func (b *builder) tiers() []Tier {
 	s := &b.settings
 	switch s.strategy() {
@@ -96,7 +97,7 @@ func (b *builder) tierQueue(key string, shard int, delay time.Duration) TierQueu
 	return TierQueue{Queue: b.name(retryExchange) + "." + key, RoutingKey: key, Delay: delay}
 }
 
-// keyBackoff is the setting of a work queue with strategy Backoff: its delays, such as "1s 10s".
+// keyBackoff holds the delays of a work queue with strategy Backoff, such as "1s 10s".
 const keyBackoff = "backoff"
 
 // putBackoff gives the work queue the delay of each tier.
@@ -111,7 +112,7 @@ func (b *builder) putBackoff(s map[string]any, p *Plan) {
 	s[keyBackoff] = strings.Join(delays, " ")
 }
 
-// putDelayedRetry lets the broker hold back what is returned to the work queue.
+// putDelayedRetry makes the broker delay messages that are requeued to the work queue.
 func (b *builder) putDelayedRetry(s map[string]any, p *Plan) {
 	if b.settings.strategy() != DelayedRetry {
 		return
@@ -121,19 +122,19 @@ func (b *builder) putDelayedRetry(s map[string]any, p *Plan) {
 	s[keyDelayedRetryMin], s[keyDelayedRetryMax] = q.Delay.Milliseconds(), q.Max.Milliseconds()
 }
 
-// checkStrategy finds what does not go with the strategy, or with the type of the queues.
+// checkStrategy finds settings that conflict with the strategy or the queue type.
 func (s *Settings) checkStrategy(found *problems) {
 	if !slices.Contains(Strategies(), s.strategy()) {
 		found.add("strategy is %q: want one of %s", s.Strategy, strings.Join(Strategies(), ", "))
 	}
 	if s.DeliveryLimitTo == ToRetry && s.strategy() != TTLTiers {
-		found.add("delivery_limit_to is %q: strategy %s has no tier that would let it go again", ToRetry, s.strategy())
+		found.add("delivery_limit_to is %q: strategy %s has no retry tier that would return the message", ToRetry, s.strategy())
 	}
 	if s.shards() > 1 && s.strategy() != TTLTiers {
 		found.add("shards is %d: strategy %s has no tiers to split", s.Shards, s.strategy())
 	}
 	beyondClassic := s.strategy() == DelayedRetry || s.DeadLetterStrategy == AtLeastOnce || s.DeliveryLimit != Unlimited
 	if s.QueueType == Classic && beyondClassic {
-		found.add("queue_type is %q: such a queue has no delayed retry and no delivery limit, and dead-letters %s", Classic, AtMostOnce)
+		found.add("queue_type is %q: a classic queue has no delayed retry and no delivery limit, and dead-letters %s", Classic, AtMostOnce)
 	}
 }

@@ -7,35 +7,36 @@ import (
 	"strings"
 )
 
-// Target is what the broker supports that is to import definitions.
+// Target describes what the broker that imports the definitions supports.
 type Target struct {
 	ExchangeTypes []string
 	Mirroring     bool // of classic queues, which RabbitMQ 4.0 removed
 }
 
-// fit leaves out what the target would refuse and the run does not need, and says what that is. The run uses the queues and exchanges named.
-func (d *definitions) fit(t Target, queues []string, exchanges ...string) (omitted []string, err error) {
-	if omitted, err = d.fitExchanges(t, queues, exchanges); err != nil {
+// dropUnsupported removes what the target would reject and the run does not need, and describes
+// each omission. queues and exchanges are those that the run uses.
+func (d *definitions) dropUnsupported(t Target, queues []string, exchanges ...string) (omitted []string, err error) {
+	if omitted, err = d.dropUnsupportedExchanges(t, queues, exchanges); err != nil {
 		return nil, err
 	}
-	return append(omitted, d.fitPolicies(t)...), nil
+	return append(omitted, d.dropUnsupportedPolicies(t)...), nil
 }
 
-func (d *definitions) fitExchanges(t Target, queues, exchanges []string) (omitted []string, err error) {
+func (d *definitions) dropUnsupportedExchanges(t Target, queues, exchanges []string) (omitted []string, err error) {
 	toPath := d.bindingsBySource(func(queue string) bool { return slices.Contains(queues, queue) })
-	gone := map[string]bool{}
+	dropped := map[string]bool{}
 	for _, e := range d.Exchanges {
 		if e.Type == "" || slices.Contains(t.ExchangeTypes, e.Type) {
 			continue
 		}
-		if slices.Contains(exchanges, e.Name) || len(reached(e.Name, toPath, func(definedBinding) bool { return true })) > 0 {
-			return nil, fmt.Errorf("%w: the service's messages pass exchange %q, and the broker has no exchange type %s; "+
+		if slices.Contains(exchanges, e.Name) || len(reachableQueues(e.Name, toPath, func(definedBinding) bool { return true })) > 0 {
+			return nil, fmt.Errorf("%w: the service's messages pass through exchange %q, and the broker has no exchange type %s; "+
 				"run with --uri on a broker that has the plugin for it", ErrBadDefinitions, e.Name, e.Type)
 		}
-		gone[e.Name] = true
+		dropped[e.Name] = true
 		omitted = append(omitted, fmt.Sprintf("exchange %q, since the broker has no type %s and it leads to no queue of the service", e.Name, e.Type))
 	}
-	named := func(item map[string]any, key string) bool { return gone[fmt.Sprint(item[key])] }
+	named := func(item map[string]any, key string) bool { return dropped[fmt.Sprint(item[key])] }
 	d.items["exchanges"] = slices.DeleteFunc(d.items["exchanges"], func(e map[string]any) bool { return named(e, "name") })
 	d.items["bindings"] = slices.DeleteFunc(d.items["bindings"], func(b map[string]any) bool {
 		return named(b, "source") || b["destination_type"] == "exchange" && named(b, "destination")
@@ -43,8 +44,9 @@ func (d *definitions) fitExchanges(t Target, queues, exchanges []string) (omitte
 	return omitted, nil
 }
 
-// fitPolicies removes the keys that place or copy queues, and a policy that has no others.
-func (d *definitions) fitPolicies(t Target) (omitted []string) {
+// dropUnsupportedPolicies removes unsupported mirroring, placement and federation keys, and any
+// policy that is left empty.
+func (d *definitions) dropUnsupportedPolicies(t Target) (omitted []string) {
 	d.items["policies"] = slices.DeleteFunc(d.items["policies"], func(policy map[string]any) bool {
 		definition, _ := policy["definition"].(map[string]any)
 		keys := slices.DeleteFunc(slices.Sorted(maps.Keys(definition)), t.supports)

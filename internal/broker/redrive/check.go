@@ -9,10 +9,12 @@ import (
 	"spillway/internal/broker"
 )
 
-// ErrSkipped is returned at the end of a redrive that left chosen messages in parking. Options.Skipped has named each.
-var ErrSkipped = errors.New("chosen messages stay parked")
+// ErrSkipped is returned at the end of a redrive that left selected messages parked. Each was
+// reported to Options.Skipped.
+var ErrSkipped = errors.New("selected messages remain parked")
 
-// checkAll reads a parking queue that is too long to hold, without moving anything, and returns the first reason to refuse the redrive.
+// checkAll does a dry run over a parking queue that is too long to hold in memory, and returns the
+// first reason to refuse the redrive.
 func checkAll(ctx context.Context, o Options) error {
 	o.DryRun, o.Chosen, o.Skipped, o.Progress = true, nil, nil, nil
 	_, err := Run(ctx, o)
@@ -22,12 +24,12 @@ func checkAll(ctx context.Context, o Options) error {
 	return err
 }
 
-// checking reports whether chosen messages are held back until all have been checked.
+// checking reports whether selected messages are held back until all have been checked.
 func (r *redriver) checking() bool {
 	return r.o.Prepare != nil && !r.checked && !r.sum.Whole() && !r.limited()
 }
 
-// prepare returns the copy of a chosen message, or nil for one that stays parked.
+// prepare returns the copy of a selected message, or nil if it stays parked.
 func (r *redriver) prepare(ctx context.Context, d *broker.Delivery, id string) (*broker.Message, error) {
 	m := r.copyOf(d)
 	if r.o.Prepare == nil {
@@ -40,7 +42,7 @@ func (r *redriver) prepare(ctx context.Context, d *broker.Delivery, id string) (
 		return m, nil
 	case !unsafe && !errors.Is(err, broker.ErrTooLarge):
 		return nil, err
-	case unsafe && !r.checked: // else it has come since the check, and others have moved
+	case unsafe && !r.checked: // otherwise it arrived after the check, and others have moved
 		if r.refused++; r.refusal == nil {
 			r.refusal = fmt.Errorf("%s: %w", nameOf(id, r.sum.Seen), err)
 		}
@@ -53,7 +55,7 @@ func (r *redriver) prepare(ctx context.Context, d *broker.Delivery, id string) (
 	return nil, nil //nolint:nilnil // no copy is a result, not a failure
 }
 
-// nameOf names a message by its id, or by its position in the parking queue.
+// nameOf identifies a message by its id, or by its position in the parking queue.
 func nameOf(id string, position int64) string {
 	if id == "" {
 		return fmt.Sprintf("message number %d (no id)", position)
@@ -61,16 +63,17 @@ func nameOf(id string, position int64) string {
 	return fmt.Sprintf("message %q", id)
 }
 
-// verdict returns why nothing may be moved, once all chosen messages have been checked.
-func (r *redriver) verdict() error {
+// checkResult returns why nothing may be moved, once all selected messages have been checked.
+func (r *redriver) checkResult() error {
 	if r.refusal == nil || r.checking() {
 		return nil
 	}
-	return fmt.Errorf("nothing was moved, because of %d of the %d chosen messages; the first is %w", r.refused, r.sum.Chosen, r.refusal)
+	return fmt.Errorf("nothing was moved, because %d of the %d selected messages failed a check; the first is %w", r.refused, r.sum.Chosen, r.refusal)
 }
 
-// copyOf returns the message to publish. A foreign one is copied verbatim. One of spillway's gets a new budget: no retries so far, no deadline, and an
-// age that counts from the move. What is known of its failure stays, as its history.
+// copyOf returns the message to publish. A foreign message is copied verbatim. One of spillway's
+// gets a new retry budget: no retries, no deadline, and an age that counts from the move. It keeps
+// its failure history.
 func (r *redriver) copyOf(d *broker.Delivery) *broker.Message {
 	m := &broker.Message{
 		RoutingKey: r.o.To, MessageID: d.MessageID, CorrelationID: d.CorrelationID, Type: d.Type, ContentType: d.ContentType,

@@ -14,7 +14,8 @@ import (
 	"spillway/internal/envelope"
 )
 
-// queue is a parking queue that keeps to the prefetch, and takes back what a closed consumer has not acked.
+// queue is a parking queue that keeps to the prefetch, and takes back what a closed consumer has
+// not acked.
 type queue struct {
 	lot
 	waiting []int
@@ -107,7 +108,7 @@ func failing(id int, err error) func(string) error {
 	}
 }
 
-func TestRunChecksAllBeforeMoving(t *testing.T) {
+func TestRun_checksAllBeforeMoving(t *testing.T) {
 	t.Parallel()
 	for _, n := range []int{500, prefetch + 1} {
 		synctest.Test(t, func(t *testing.T) {
@@ -121,7 +122,7 @@ func TestRunChecksAllBeforeMoving(t *testing.T) {
 }
 
 // Checking must not hold a long queue in memory.
-func TestRunReadsLongQueueTwice(t *testing.T) {
+func TestRun_readsLongQueueTwice(t *testing.T) {
 	t.Parallel()
 	for n, want := range map[int]int{prefetch: 1, prefetch + 1: 2} {
 		synctest.Test(t, func(t *testing.T) {
@@ -139,7 +140,7 @@ func TestRunReadsLongQueueTwice(t *testing.T) {
 	}
 }
 
-func TestRunSkipsLargeMessages(t *testing.T) {
+func TestRun_skipsLargeMessages(t *testing.T) {
 	t.Parallel()
 	for _, n := range []int{3, prefetch + 1} {
 		synctest.Test(t, func(t *testing.T) {
@@ -156,7 +157,7 @@ func TestRunSkipsLargeMessages(t *testing.T) {
 }
 
 // The first consumer is full of held messages before the limit is reached.
-func TestRunWithLimitReadsPastHeldMessages(t *testing.T) {
+func TestRun_limitReadsPastHeldMessages(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		o := newQueue(prefetch + 5).options(failing(-1, nil))
@@ -167,7 +168,7 @@ func TestRunWithLimitReadsPastHeldMessages(t *testing.T) {
 	})
 }
 
-func TestFailedAtIgnoresForeignUnits(t *testing.T) {
+func TestFailedAt_ignoresForeignUnits(t *testing.T) {
 	t.Parallel()
 	died := time.Unix(1_800_000_000, 0)
 	o := Options{DiedAt: func(*broker.Delivery) time.Time { return died }}

@@ -12,30 +12,31 @@ import (
 	"spillway/internal/envelope"
 )
 
-// Reading is what a redrive knows of the parking lot when nothing has come from there for a while.
+// ReadState is the state of a redrive after the parking queue has delivered nothing for a while.
 type Reading struct {
-	Whole  bool // everything was seen that lay there at the start
-	Full   bool // the reader keeps as much as it may have
-	Ending bool // the reader was told to end
-	Ended  bool // it has, and all that the broker had sent it has come
-	Ready  int  // messages that the broker has ready for others
-	Alone  bool // there are no others while there is a reader: what it has not had came later
+	Whole  bool // every message that was parked at the start has been seen
+	Full   bool // the reader has reached its prefetch
+	Ending bool // the reader was cancelled
+	Ended  bool // the cancel is complete, and all deliveries in transit have arrived
+	Ready  int  // ready messages in the queue
+	Alone  bool // the broker allows only one reader, so anything undelivered arrived later
 }
 
 // Step is what a redrive does next.
 type Step uint8
 
-// The steps.
+// Steps.
 const (
 	Wait   Step = iota
-	End         // tell the reader to end
-	ReadOn      // with another reader
-	Over        // what is still missing has gone
+	End         // cancel the reader
+	ReadOn      // open another reader
+	Over        // the unseen messages are gone
 )
 
-// Next decides what to do. With nothing ready, the rest of what lay there is on its way here, on a thin link for long, or has gone, expired or taken by
-// others. The end of the reader tells which: everything that the broker has sent comes before it. What it was about to send is ready again after
-// that.
+// Next returns the next step. If no message is ready, the unseen ones are either in transit, which
+// can take long on a slow link, or gone: expired or taken by another consumer. Cancelling the
+// reader distinguishes the two, because everything that the broker has sent arrives before the
+// cancel completes. Messages that it was about to send become ready again.
 func (r Reading) Next() Step {
 	switch {
 	case r.Whole, r.Ending && !r.Ended:
@@ -51,23 +52,23 @@ func (r Reading) Next() Step {
 	}
 }
 
-// read opens a reader, or has the one that there is take more where the broker knows no second one.
+// read opens a reader, or raises the prefetch of the current one if the broker allows only one.
 func (r *redriver) read(ctx context.Context) error {
-	if alone := r.alone(); alone != nil {
+	if sole := r.soleReader(); sole != nil {
 		r.kept = 0
-		alone.Widen(prefetch)
+		sole.Widen(prefetch)
 		return nil
 	}
 	c, err := r.o.Driver.OpenConsumer(ctx, "spillway-redrive", broker.ConsumerOptions{Queue: r.o.From, Tag: fmt.Sprintf("redrive-%d", len(r.readers)), Prefetch: prefetch})
 	if err != nil {
 		return err
 	}
-	r.readers, r.incoming, r.kept, r.ending, r.heard = append(r.readers, c), c.Deliveries(), 0, false, time.Now()
+	r.readers, r.incoming, r.kept, r.cancelling, r.lastDelivery = append(r.readers, c), c.Deliveries(), 0, false, time.Now()
 	return nil
 }
 
-// alone returns the reader where there can be no other; nil otherwise, and before the first.
-func (r *redriver) alone() broker.Widener {
+// soleReader returns the current reader if the broker allows only one, and otherwise nil.
+func (r *redriver) soleReader() broker.Widener {
 	if len(r.readers) == 0 {
 		return nil
 	}
@@ -75,52 +76,53 @@ func (r *redriver) alone() broker.Widener {
 	return reader
 }
 
-// more is asked when nothing has come for a while.
-func (r *redriver) more(ctx context.Context) error {
+// handleIdle is called when no delivery has arrived for idleAfter.
+func (r *redriver) handleIdle(ctx context.Context) error {
 	ready, err := r.o.Ready(ctx)
 	if err != nil {
 		return err
 	}
-	now := Reading{Whole: r.sum.Whole(), Full: r.kept == prefetch, Ending: r.ending, Ended: r.ending && r.incoming == nil, Ready: ready, Alone: r.alone() != nil}
-	switch now.Next() {
+	state := Reading{Whole: r.sum.Whole(), Full: r.kept == prefetch, Ending: r.cancelling, Ended: r.cancelling && r.incoming == nil, Ready: ready, Alone: r.soleReader() != nil}
+	switch state.Next() {
 	case ReadOn:
 		return r.read(ctx)
 	case End:
-		r.ending = true
+		r.cancelling = true
 		go r.readers[len(r.readers)-1].Cancel() //nolint:errcheck // the end of the deliveries tells
 	case Over:
 		r.sum.Parked = r.sum.Seen
 	case Wait:
-		resting := r.checking() || len(r.chosen) == 0 && len(r.free) == window // else it may hold as much as it may have
-		if resting && !now.Ending && time.Since(r.heard) > patience {
-			return fmt.Errorf("%w for %v, where %d messages are ready: whoever reads it beside this redrive keeps them from it; end that, and try again", errTaken, patience, ready)
+		idle := r.checking() || len(r.selected) == 0 && len(r.free) == window // otherwise the prefetch may be full
+		if idle && !state.Ending && time.Since(r.lastDelivery) > stallTimeout {
+			return fmt.Errorf("%w for %v, although %d messages are ready: another consumer holds the queue; stop it and try again", errStalled, stallTimeout, ready)
 		}
 	}
 	return nil
 }
 
-// patience is how long a reader may get nothing while messages are ready. A dead consumer keeps a queue of Kafka for half as long.
-const patience = time.Minute
+// stallTimeout is how long a reader may receive nothing while messages are ready. On Kafka, a dead
+// consumer holds a queue for half as long.
+const stallTimeout = time.Minute
 
-var errTaken = errors.New("nothing has come from the parking queue")
+var errStalled = errors.New("the parking queue delivered nothing")
 
-// take notes what the last reader gives, and its end.
-func (r *redriver) take(ctx context.Context, batch []*broker.Delivery, open bool) error {
+// receive handles a batch from the current reader, or the close of its channel.
+func (r *redriver) receive(ctx context.Context, batch []*broker.Delivery, open bool) error {
 	reader := r.readers[len(r.readers)-1]
-	r.heard = time.Now()
+	r.lastDelivery = time.Now()
 	switch {
 	case open:
-		return r.takeAll(ctx, reader, batch)
-	case !r.ending || reader.Err() != nil:
+		return r.handleBatch(ctx, reader, batch)
+	case !r.cancelling || reader.Err() != nil:
 		return fmt.Errorf("%w: %w", errLost, reader.Err())
 	default:
-		r.incoming = nil // more looks once again
+		r.incoming = nil // handleIdle checks the queue again
 	}
 	return nil
 }
 
-// takeAll notes deliveries, and chooses among those that lay there at the start.
-func (r *redriver) takeAll(ctx context.Context, from broker.Consumer, all []*broker.Delivery) error {
+// handleBatch counts deliveries and applies the filter to those that were parked at the start.
+func (r *redriver) handleBatch(ctx context.Context, from broker.Consumer, all []*broker.Delivery) error {
 	for _, d := range all {
 		r.received++
 		if r.sum.Seen >= r.sum.Parked || r.limited() {
@@ -139,15 +141,15 @@ func (r *redriver) takeAll(ctx context.Context, from broker.Consumer, all []*bro
 			r.kept++
 			continue
 		}
-		if err := r.choose(ctx, from, d, id, failedAt); err != nil {
+		if err := r.handleMatch(ctx, from, d, id, failedAt); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// choose removes a message that the filter has chosen, or queues its copy.
-func (r *redriver) choose(ctx context.Context, from broker.Consumer, d *broker.Delivery, id string, failedAt time.Time) error {
+// handleMatch removes a message that the filter selected, or queues its copy.
+func (r *redriver) handleMatch(ctx context.Context, from broker.Consumer, d *broker.Delivery, id string, failedAt time.Time) error {
 	r.sum.Chosen++
 	if r.o.Chosen != nil {
 		r.o.Chosen(d, id, failedAt)
@@ -165,63 +167,66 @@ func (r *redriver) choose(ctx context.Context, from broker.Consumer, d *broker.D
 		r.kept++
 	}
 	if !stays {
-		r.chosen = append(r.chosen, chosen{from, d, nameOf(id, r.sum.Seen), m})
+		r.selected = append(r.selected, selection{from, d, nameOf(id, r.sum.Seen), m})
 	}
 	return err
 }
 
-// giveBack returns what was not moved. By nack that does not count as a failed delivery (RabbitMQ 4.3), where the end of a connection would:
-// whoever looks at a parking lot often must not push messages over its delivery limit. One nack for all: a queue's client in the broker
-// keeps many single ones back, and forgets them when the channel closes.
-func (r *redriver) giveBack(ctx context.Context) {
+// requeueRest requeues the messages that were not moved. It nacks them, because on RabbitMQ 4.3
+// closing the connection counts as a failed delivery and a nack does not: repeated inspection must
+// not push messages over the delivery limit. It sends one nack for all, because the broker's queue
+// client buffers many single nacks and drops them when the channel closes.
+func (r *redriver) requeueRest(ctx context.Context) {
 	for _, c := range r.readers {
 		stop := context.AfterFunc(ctx, c.Abort)
-		_ = c.Cancel()  // else they would come again at once
-		_ = c.NackAll() // a connection that is lost has given them back
+		_ = c.Cancel()  // prevents immediate redelivery
+		_ = c.NackAll() // a lost connection has already requeued them
 		stop()
 	}
 }
 
 const (
-	// returnWithin bounds the wait for what was not moved. Others may have taken it, or it has expired.
-	returnWithin = 5 * time.Second
-	returnPoll   = 50 * time.Millisecond
+	// requeueTimeout limits the wait for requeued messages, which may have expired or gone to
+	// another consumer.
+	requeueTimeout      = 5 * time.Second
+	requeuePollInterval = 50 * time.Millisecond
 )
 
-// awaitReturn waits until what was not moved is ready again, which is some time after the end of the connections: who asks next must not miss it.
-func (r *redriver) awaitReturn(ctx context.Context) {
-	if r.o.Count != nil { // no count would show it
+// awaitRequeue waits until the messages that were not moved are ready again, which happens some
+// time after the connections close. Otherwise the next command could miss them.
+func (r *redriver) awaitRequeue(ctx context.Context) {
+	if r.o.Count != nil { // an approximate count would not show it
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, returnWithin)
+	ctx, cancel := context.WithTimeout(ctx, requeueTimeout)
 	defer cancel()
 	for left := max(r.received, r.sum.Parked) - r.sum.Moved; left > 0; {
 		ready, err := r.o.Ready(ctx)
-		if err != nil || int64(ready) >= left || !broker.Wait(ctx, returnPoll) {
+		if err != nil || int64(ready) >= left || !broker.Wait(ctx, requeuePollInterval) {
 			return
 		}
 	}
 }
 
-// idOf returns the id by which a message is chosen.
+// idOf returns the id that the filter matches against.
 func (o *Options) idOf(d *broker.Delivery) string {
 	header := func(name string) string { return o.Header(d, name) }
 	return cmp.Or(o.IDAt.Find(d.MessageID, d.CorrelationID, header, d.Body), d.MessageID)
 }
 
-// Filter chooses among parked messages. What is left empty chooses all; several values of one kind choose any of them, and
-// several kinds what all of them choose.
+// Filter selects parked messages. An empty field matches everything. A message must match every
+// field, and any one of the values within a field.
 type Filter struct {
 	Types        []string            // message types
 	ErrorClasses []string            // classes of the last failure: transient, permanent, unknown
 	IDs          map[string]struct{} // message ids; there may be as many as messages
-	Run          string              // that sent the message; "" is any, and nobody
+	Run          string              // run that published the message; "" matches all
 	OlderThan    time.Duration       // first failed longer ago; 0 is any
 	YoungerThan  time.Duration       // first failed more recently; 0 is any
 }
 
-// Matches reports whether a message with an id that failed first at an instant is chosen, at a moment. One of which that is not known, with the zero
-// time, is neither old nor young.
+// Matches reports whether the filter selects a message at time now. failedAt is its first failure;
+// if that is zero (unknown), the message matches neither OlderThan nor YoungerThan.
 func (f *Filter) Matches(d *broker.Delivery, id string, failedAt, now time.Time) bool {
 	if _, wanted := f.IDs[id]; len(f.IDs) > 0 && !wanted {
 		return false
@@ -233,15 +238,16 @@ func (f *Filter) Matches(d *broker.Delivery, id string, failedAt, now time.Time)
 		return false
 	}
 	age := now.Sub(failedAt)
-	return among(f.Types, d.Type) && among(f.ErrorClasses, d.Headers.Failure.Class) &&
+	return matchesAny(f.Types, d.Type) && matchesAny(f.ErrorClasses, d.Headers.Failure.Class) &&
 		(f.OlderThan == 0 || age > f.OlderThan) && (f.YoungerThan == 0 || age < f.YoungerThan)
 }
 
-func among(wanted []string, have string) bool {
+func matchesAny(wanted []string, have string) bool {
 	return len(wanted) == 0 || slices.Contains(wanted, have)
 }
 
-// failedAt is since when a message is in trouble: its first failure, or what is known instead when the broker parked it; zero when nothing is.
+// failedAt returns when a message first failed, or the best available substitute if the broker
+// parked it. It is zero if unknown.
 func (o *Options) failedAt(d *broker.Delivery) time.Time {
 	for _, micros := range []int64{d.Headers.Failure.FirstFailedAt, d.Headers.ScheduledAt} {
 		if envelope.IsMicros(micros) {

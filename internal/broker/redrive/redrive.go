@@ -1,11 +1,14 @@
-// Package redrive moves messages from the parking lot back to the work queue: the chosen ones, at a bounded rate, under the same
-// ids, each with a new budget. A message is acked in parking only once the broker has confirmed the copy, so a redrive that dies
-// leaves two of some and none of nothing; the inbox sees to it that two have one effect.
+// Package redrive moves selected messages from the parking queue back to the work queue at a
+// limited rate. They keep their ids and get a new retry budget. A parked message is acked only
+// after the broker has confirmed its copy, so a crash can duplicate messages but not lose them; the
+// inbox deduplicates their effects.
 //
-// A foreign message is copied verbatim. With Options.Prepare, all chosen messages are checked before the first one moves.
+// A foreign message is copied verbatim. With Options.Prepare, all selected messages are checked
+// before the first one moves.
 //
-// What is not chosen is held unsettled until the end and goes back then. Brokers before 4.3 count that as a failed delivery, so there the
-// parking lot's delivery limit must be lifted, as the topology here does.
+// Messages that are not selected stay unacked until the end and are then requeued. RabbitMQ before
+// 4.3 counts that as a failed delivery, so there the parking queue must have no delivery limit, as
+// in spillway's own topology.
 package redrive
 
 import (
@@ -25,80 +28,91 @@ import (
 	"spillway/internal/envelope"
 )
 
-// Options is what a redrive needs.
+// Options configure a redrive.
 type Options struct {
 	Driver broker.Driver
-	From   string                                 // the parking lot
-	To     string                                 // the work queue; messages go straight to it, and to no other queue bound to their key
-	Ready  func(ctx context.Context) (int, error) // how many messages of From are ready
-	// Count is for a broker whose Ready is approximate; nil otherwise. It counts the messages of From by receiving them, once, and Ready is not called.
+	From   string                                 // the parking queue
+	To     string                                 // the work queue; no other queue receives the copies
+	Ready  func(ctx context.Context) (int, error) // number of ready messages in From
+	// Count is set only if the broker's Ready is approximate. It is called once, instead of Ready,
+	// and counts the messages of From by receiving them.
 	Count  func(ctx context.Context) (int, error)
 	Filter Filter
 	Rate   float64 // messages per second, above 0
-	Limit  int64   // most messages to be moved; 0 is all
+	Limit  int64   // maximum number of messages to move; 0 is all
 	DryRun bool    // nothing is moved
-	// IDAt is where the message ids of the filter stand. Where a message has none there, the property message_id counts.
+	// IDAt is the location of the ids that the filter matches. The fallback is the property
+	// message_id.
 	IDAt envelope.IDPlace
-	// Header returns the text of a header, see admin.Site; it is needed where IDAt is one.
+	// Header returns the value of a header; see admin.Namespace. It is required if IDAt is a
+	// header.
 	Header func(d *broker.Delivery, name string) string
-	Remove bool // what is chosen is removed for good, and not moved; Rate, To and StopShare mean nothing then
-	// DiedAt says when the broker first dead-lettered a message; zero is never, and nil does not know.
+	Remove bool // deletes the selected messages instead; Rate, To and StopShare are ignored
+	// DiedAt, if set, returns when the broker first dead-lettered a message, or zero if it never
+	// did.
 	DiedAt func(d *broker.Delivery) time.Time
-	// Chosen hears of every message that the filter chooses, its id, and when it failed first, zero for unknown; nil is nobody.
+	// OnSelect, if set, is called for each selected message with its id and the time of its first
+	// failure, which is zero if unknown.
 	Chosen func(d *broker.Delivery, id string, failedAt time.Time)
-	// Moving hears of every message before its copy is written: a worker may have that at once. nil is nobody.
+	// BeforeMove, if set, is called before each copy is published, since a worker may receive the
+	// copy immediately.
 	Moving func(d *broker.Delivery)
-	// Prepare addresses and checks the copy of each chosen message, see admin.Route; nil sends it to To under that name.
+	// Prepare addresses and checks the copy of each selected message; see admin.Route. If nil, To
+	// is the routing key.
 	Prepare func(ctx context.Context, d *broker.Delivery, m *broker.Message) error
-	// Skipped is called for each chosen message that stays parked, with its name and the reason; nil discards that.
+	// Skipped, if set, is called for each selected message that stays parked, with its name and the
+	// reason.
 	Skipped func(why error)
-	// StopShare ends the redrive when more than this share of what was moved has been parked again; 0 never does.
+	// StopShare stops the redrive when more than this fraction of the moved messages has been
+	// parked again; 0 disables the check.
 	StopShare float64
-	Progress  func(Summary) // once a second; nil is nobody
+	Progress  func(Summary) // if set, called once a second
 }
 
 // Summary is what a redrive saw and did.
 type Summary struct {
-	Parked       int64 // messages that lay in parking at the start
-	Seen         int64 // of these, read
-	Chosen       int64 // of these, by the filter
-	Moved        int64 // confirmed in the work queue and gone from parking, or removed
-	Skipped      int64 // chosen, and left in parking, such as for their size
-	Unclassified int64 // seen, and without an error class
-	OfClass      int64 // seen, and of an error class of the filter
-	Back         int64 // messages that came to parking meanwhile
-	Others       int   // consumers of parking beside this one; what they hold is not counted here
-	// Absent are the ids of the filter that no message has, sorted. It is nil unless all was seen.
+	Parked       int64 // messages parked at the start
+	Seen         int64 // subset of Parked that was read
+	Chosen       int64 // subset of Seen that the filter selected
+	Moved        int64 // confirmed in the work queue and acked in parking, or deleted
+	Skipped      int64 // selected but left parked, for example because of their size
+	Unclassified int64 // seen, without an error class
+	OfClass      int64 // seen, with one of the filter's error classes
+	Back         int64 // messages parked during the redrive
+	Others       int   // other consumers of the parking queue; their deliveries are not counted
+	// Absent lists the filter's ids that no message has, sorted. It is nil unless all messages were
+	// seen.
 	Absent []string
 }
 
-// Whole reports whether everything was looked at that lay there.
+// Complete reports whether every message that was parked at the start has been seen.
 func (s *Summary) Whole() bool { return s.Seen >= s.Parked }
 
 var (
-	// ErrParkedAgain is returned when the redrive was ended since its messages came back.
+	// ErrParkedAgain is returned when the redrive stopped because moved messages were parked again.
 	ErrParkedAgain = errors.New("the messages are parked again")
-	// ErrRefused is returned when the broker does not take a copy. Its original stays parked.
-	ErrRefused = errors.New("the broker does not take the message")
-	errLost    = errors.New("the connection to the parking lot was lost")
+	// ErrRefused is returned when the broker does not accept a copy. The original stays parked.
+	ErrRefused = errors.New("the broker refused the message")
+	errLost    = errors.New("the connection to the parking queue was lost")
 )
 
 const (
-	window    = 100 // copies unconfirmed at once
-	prefetch  = 10_000
-	idleAfter = 200 * time.Millisecond // without a delivery, the queue is asked for what it has
-	tellEvery = time.Second
-	// endWithin bounds how long a redrive that was told to stop waits for the answers to copies that are on their way.
-	endWithin = 10 * time.Second
-	// fewMoved is how many must have been moved for a share of them to say something.
-	fewMoved = 20
-	maxTries = 5
+	window           = 100 // maximum number of unconfirmed copies
+	prefetch         = 10_000
+	idleAfter        = 200 * time.Millisecond // time without a delivery before the queue depth is polled
+	progressInterval = time.Second
+	// drainTimeout limits how long a cancelled redrive waits for the confirms of in-flight copies.
+	drainTimeout = 10 * time.Second
+	// minSample is the number of moved messages below which StopShare is not checked.
+	minSample   = 20
+	maxAttempts = 5
 )
 
-// Run redrives until everything that lay in parking at the start was seen, or ctx ends. Then no other message is moved, but those that are on their
-// way arrive and leave parking, as far as the broker answers. The summary holds what was done, also with an error.
+// Run redrives until it has seen every message that was parked at the start, or until ctx is
+// cancelled. After cancellation it starts no new move, but completes those in flight if the broker
+// confirms them. The summary is valid even with an error.
 func Run(ctx context.Context, o Options) (Summary, error) {
-	r := &redriver{o: o, limit: rate.NewLimiter(rate.Limit(o.Rate), 1), answers: make(chan broker.Settlement, window), absent: maps.Clone(o.Filter.IDs)}
+	r := &redriver{o: o, limit: rate.NewLimiter(rate.Limit(o.Rate), 1), settlements: make(chan broker.Settlement, window), absent: maps.Clone(o.Filter.IDs)}
 	count := o.Ready
 	if o.Count != nil {
 		count, r.o.Ready = o.Count, r.notReceived
@@ -109,7 +123,7 @@ func Run(ctx context.Context, o Options) (Summary, error) {
 	}
 	r.sum.Parked = int64(ready)
 	if ready == 0 {
-		r.noteAbsent()
+		r.recordAbsent()
 		return r.sum, nil
 	}
 	if o.Prepare != nil && !o.DryRun && ready > prefetch && (o.Limit == 0 || o.Limit > prefetch) {
@@ -119,31 +133,31 @@ func Run(ctx context.Context, o Options) (Summary, error) {
 		r.checked = true
 	}
 	r.producer = broker.NewProducer(broker.ProducerConfig{
-		Driver: o.Driver, Name: "spillway-redrive", Window: window, Backoff: broker.Reconnect, Flow: deaf{},
+		Driver: o.Driver, Name: "spillway-redrive", Window: window, Backoff: broker.Reconnect, Flow: ignoreFlow{},
 		Settled: func(all []broker.Settlement) {
 			for _, s := range all {
-				r.answers <- s // there are no more than the window has room for
+				r.settlements <- s // never blocks: the buffer is as large as the window
 			}
 		},
 	})
-	writing, release := broker.Outlive(ctx, endWithin)
+	writing, release := broker.Outlive(ctx, drainTimeout)
 	defer release()
-	link, unlink := context.WithCancel(writing)
-	defer unlink()
+	producerCtx, stopProducer := context.WithCancel(writing)
+	defer stopProducer()
 	var publishing errgroup.Group
-	publishing.Go(func() error { return r.producer.Run(link) })
+	publishing.Go(func() error { return r.producer.Run(producerCtx) })
 	err = r.run(ctx, writing)
-	r.noteAbsent()
+	r.recordAbsent()
 	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 	defer cancel()
-	r.giveBack(closing)
+	r.requeueRest(closing)
 	for _, c := range r.readers {
-		_ = c.Close(closing) // by force when the bound is over; what is unsettled goes back either way
+		_ = c.Close(closing) // forced after the timeout; unacked messages are requeued anyway
 	}
-	_ = r.producer.Close(closing) // nothing is open
-	unlink()
-	_ = publishing.Wait() // its error is that end
-	r.awaitReturn(context.WithoutCancel(ctx))
+	_ = r.producer.Close(closing) // nothing is in flight
+	stopProducer()
+	_ = publishing.Wait() // the error only reports the cancellation
+	r.awaitRequeue(context.WithoutCancel(ctx))
 	if err == nil && r.sum.Skipped > 0 {
 		err = fmt.Errorf("%w: %d skipped", ErrSkipped, r.sum.Skipped)
 	}
@@ -155,72 +169,74 @@ func Run(ctx context.Context, o Options) (Summary, error) {
 
 const closeTimeout = 5 * time.Second
 
-// notReceived stands in for an approximate count: the messages that were counted at the start and have not come yet.
+// notReceived replaces an approximate count. It returns the number of messages counted at the start
+// that have not arrived yet.
 func (r *redriver) notReceived(context.Context) (int, error) {
 	return int(max(0, r.sum.Parked-r.received)), nil
 }
 
-// noteAbsent lists the ids that were asked for and are nowhere, once all was seen.
-func (r *redriver) noteAbsent() {
+// recordAbsent lists the requested ids that were not found, if all messages were seen.
+func (r *redriver) recordAbsent() {
 	if r.sum.Whole() && !r.limited() {
 		r.sum.Absent = slices.Sorted(maps.Keys(r.absent))
 	}
 }
 
-// redriver is one redrive. One goroutine owns it. It reads all the time, whatever the rate at which it moves, since what comes to
-// parking meanwhile must be seen at once; the prefetch bounds what it holds for that.
+// redriver is the state of one redrive, owned by one goroutine. It reads continuously, regardless
+// of the move rate, so that it notices newly parked messages immediately. The prefetch limits how
+// many it holds.
 type redriver struct {
-	o        Options
-	sum      Summary
-	received int64 // deliveries, those of what came meanwhile too
-	limit    *rate.Limiter
-	producer *broker.Producer
-	answers  chan broker.Settlement
-	readers  []broker.Consumer // the last one reads; those before are full of what was not chosen
-	incoming <-chan []*broker.Delivery
-	kept     int                 // by the last one
-	ending   bool                // the last one was told to end, since nothing was ready any more
-	heard    time.Time           // when it last gave something
-	absent   map[string]struct{} // ids that were asked for and not seen
-	chosen   []chosen            // and not on their way yet
-	stopping bool                // what the broker does not take stays parked at once
-	checked  bool                // checkAll has passed
-	refusal  error               // the first reason to move nothing
-	refused  int64               // messages with such a reason
-	under    [window]move
-	free     []int
+	o            Options
+	sum          Summary
+	received     int64 // deliveries, including newly parked messages
+	limit        *rate.Limiter
+	producer     *broker.Producer
+	settlements  chan broker.Settlement
+	readers      []broker.Consumer // the last is active; the others are full of unselected messages
+	incoming     <-chan []*broker.Delivery
+	kept         int                 // deliveries that the active reader keeps unacked
+	cancelling   bool                // the active reader was cancelled, because nothing was ready
+	lastDelivery time.Time           // time of the active reader's last delivery
+	absent       map[string]struct{} // requested ids not seen yet
+	selected     []selection         // selected and not yet published
+	stopping     bool                // refused copies are not retried
+	checked      bool                // checkAll has passed
+	refusal      error               // the first reason to move nothing
+	refused      int64               // messages with such a reason
+	inFlight     [window]move
+	free         []int
 }
 
-// chosen is one message that is to be moved.
-type chosen struct {
+// selection is a message that waits to be moved.
+type selection struct {
 	from broker.Consumer
 	*broker.Delivery
 	name    string
 	message *broker.Message
 }
 
-// move is one message on its way.
+// move is a message whose copy is in flight.
 type move struct {
-	from    broker.Consumer
-	tag     uint64
-	name    string
-	message *broker.Message
-	tries   int
+	from     broker.Consumer
+	tag      uint64
+	name     string
+	message  *broker.Message
+	attempts int
 }
 
-// run moves until it is through or ctx ends; writing lasts longer.
+// run moves messages until it is done or ctx is cancelled. writing outlives ctx by drainTimeout.
 func (r *redriver) run(ctx, writing context.Context) error {
-	for i := range r.under {
+	for i := range r.inFlight {
 		r.free = append(r.free, i)
 	}
 	if err := r.read(ctx); err != nil {
 		return err
 	}
-	idle, tell, next := time.NewTimer(idleAfter), time.NewTicker(tellEvery), time.NewTimer(time.Hour)
+	idle, progress, next := time.NewTimer(idleAfter), time.NewTicker(progressInterval), time.NewTimer(time.Hour)
 	defer idle.Stop()
-	defer tell.Stop()
+	defer progress.Stop()
 	defer next.Stop()
-	for waiting := false; !r.through(); {
+	for waiting := false; !r.done(); {
 		waiting = r.schedule(next, waiting)
 		var err error
 		select {
@@ -228,21 +244,21 @@ func (r *redriver) run(ctx, writing context.Context) error {
 			waiting = false
 			err = r.move(writing)
 		case batch, open := <-r.incoming:
-			err = r.take(ctx, batch, open)
+			err = r.receive(ctx, batch, open)
 			idle.Reset(idleAfter)
-		case s := <-r.answers:
+		case s := <-r.settlements:
 			err = r.settle(writing, s)
 		case <-idle.C:
-			err = r.more(ctx)
+			err = r.handleIdle(ctx)
 			idle.Reset(idleAfter)
-		case <-tell.C:
-			err = r.watch(ctx)
+		case <-progress.C:
+			err = r.checkProgress(ctx)
 		case <-ctx.Done():
 			err = context.Cause(ctx)
 		}
-		if err = cmp.Or(err, r.verdict()); err != nil {
+		if err = cmp.Or(err, r.checkResult()); err != nil {
 			r.stopping = true
-			if later := r.await(writing); !errors.Is(later, ErrRefused) { // one such message is enough to be told
+			if later := r.drain(writing); !errors.Is(later, ErrRefused) { // reporting one refused message is enough
 				err = errors.Join(err, later)
 			}
 			return err
@@ -251,51 +267,52 @@ func (r *redriver) run(ctx, writing context.Context) error {
 	if r.o.DryRun {
 		return nil
 	}
-	return r.watch(ctx)
+	return r.checkProgress(ctx)
 }
 
-// schedule sets the timer of the next move, unless it is set or there is nothing to move.
+// schedule arms the timer for the next move, unless it is armed or there is nothing to move.
 func (r *redriver) schedule(next *time.Timer, waiting bool) bool {
-	if waiting || len(r.chosen) == 0 || len(r.free) == 0 || r.checking() {
+	if waiting || len(r.selected) == 0 || len(r.free) == 0 || r.checking() {
 		return waiting
 	}
 	next.Reset(r.limit.Reserve().Delay())
 	return true
 }
 
-// through reports whether everything was seen that lay there, or as much was chosen as is wanted, and all of it was moved.
-func (r *redriver) through() bool {
-	return (r.sum.Whole() || r.limited()) && len(r.chosen) == 0 && len(r.free) == window
+// done reports whether all messages were seen or the limit was reached, and all selected messages
+// were moved.
+func (r *redriver) done() bool {
+	return (r.sum.Whole() || r.limited()) && len(r.selected) == 0 && len(r.free) == window
 }
 
 func (r *redriver) limited() bool { return r.o.Limit > 0 && r.sum.Chosen >= r.o.Limit }
 
-// move publishes the next chosen message.
+// move publishes the next selected message.
 func (r *redriver) move(ctx context.Context) error {
-	next := r.chosen[0]
-	r.chosen[0] = chosen{} // frees the body after the move
-	r.chosen = r.chosen[1:]
+	next := r.selected[0]
+	r.selected[0] = selection{} // frees the body after the move
+	r.selected = r.selected[1:]
 	i := r.free[len(r.free)-1]
 	r.free = r.free[:len(r.free)-1]
 	if r.o.Moving != nil {
 		r.o.Moving(next.Delivery)
 	}
 	next.message.Headers.RedrivenAt = time.Now().UnixMicro()
-	r.under[i] = move{from: next.from, tag: next.Tag, name: next.name, message: next.message}
+	r.inFlight[i] = move{from: next.from, tag: next.Tag, name: next.name, message: next.message}
 	return r.publish(ctx, i)
 }
 
 func (r *redriver) publish(ctx context.Context, i int) error {
-	r.under[i].tries++
-	return r.producer.Publish(ctx, uint64(i), r.under[i].message)
+	r.inFlight[i].attempts++
+	return r.producer.Publish(ctx, uint64(i), r.inFlight[i].message)
 }
 
-var tryAgain = broker.Backoff{Min: 50 * time.Millisecond, Max: 2 * time.Second}
+var retryBackoff = broker.Backoff{Min: 50 * time.Millisecond, Max: 2 * time.Second}
 
-// settle acks the original of a confirmed copy, and tries others again.
+// settle acks the original of a confirmed copy, and retries any other outcome.
 func (r *redriver) settle(ctx context.Context, s broker.Settlement) error {
 	i := int(s.Token)
-	m := &r.under[i]
+	m := &r.inFlight[i]
 	if s.Outcome == broker.Confirmed {
 		r.free = append(r.free, i)
 		if err := m.from.Ack(m.tag, false); err != nil {
@@ -304,18 +321,19 @@ func (r *redriver) settle(ctx context.Context, s broker.Settlement) error {
 		r.sum.Moved++
 		return nil
 	}
-	if r.stopping || m.tries >= maxTries || !broker.Wait(ctx, tryAgain.Delay(m.tries-1, rand.Float64())) {
-		r.free = append(r.free, i) // no answer is to come for it
-		return fmt.Errorf("%w: %s: %s %s after %d tries", ErrRefused, m.name, s.Outcome, s.Reason, m.tries)
+	if r.stopping || m.attempts >= maxAttempts || !broker.Wait(ctx, retryBackoff.Delay(m.attempts-1, rand.Float64())) {
+		r.free = append(r.free, i) // no further settlement will arrive
+		return fmt.Errorf("%w: %s: %s %s after %d attempts", ErrRefused, m.name, s.Outcome, s.Reason, m.attempts)
 	}
 	return r.publish(ctx, i)
 }
 
-// await waits for every answer that is still to come: of a copy that the broker took, the original must go.
-func (r *redriver) await(ctx context.Context) (err error) {
+// drain waits for all outstanding settlements, so that the original of every confirmed copy is
+// acked.
+func (r *redriver) drain(ctx context.Context) (err error) {
 	for len(r.free) < window {
 		select {
-		case s := <-r.answers:
+		case s := <-r.settlements:
 			if err = r.settle(ctx, s); err != nil && !errors.Is(err, ErrRefused) {
 				return err
 			}
@@ -326,8 +344,9 @@ func (r *redriver) await(ctx context.Context) (err error) {
 	return err
 }
 
-// watch tells how far it is, and ends it when the messages come back.
-func (r *redriver) watch(ctx context.Context) error {
+// checkProgress reports progress, and returns an error if too many moved messages were parked
+// again.
+func (r *redriver) checkProgress(ctx context.Context) error {
 	ready, err := r.o.Ready(ctx)
 	if err != nil {
 		return err
@@ -336,14 +355,14 @@ func (r *redriver) watch(ctx context.Context) error {
 	if r.o.Progress != nil {
 		r.o.Progress(r.sum)
 	}
-	if r.o.StopShare > 0 && !r.o.Remove && r.sum.Moved >= fewMoved && float64(r.sum.Back) > r.o.StopShare*float64(r.sum.Moved) {
-		return fmt.Errorf("%w: %d of the %d that were moved; mend what they fail of first", ErrParkedAgain, r.sum.Back, r.sum.Moved)
+	if r.o.StopShare > 0 && !r.o.Remove && r.sum.Moved >= minSample && float64(r.sum.Back) > r.o.StopShare*float64(r.sum.Moved) {
+		return fmt.Errorf("%w: %d of the %d moved messages; fix the cause of their failure first", ErrParkedAgain, r.sum.Back, r.sum.Moved)
 	}
 	return nil
 }
 
-// deaf does not listen to the broker's back pressure: a redrive that is blocked waits.
-type deaf struct{}
+// ignoreFlow ignores the broker's backpressure: a blocked redrive simply waits.
+type ignoreFlow struct{}
 
 // Blocked implements broker.Flow.
-func (deaf) Blocked(bool, string, time.Time) {}
+func (ignoreFlow) Blocked(bool, string, time.Time) {}

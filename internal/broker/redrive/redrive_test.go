@@ -15,7 +15,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// lot is a parking lot that has handed out all of its messages: none is ready, and they come when the consumer is cancelled, as on a thin link.
+// lot is a parking lot that has handed out all of its messages: none is ready, and they come when
+// the consumer is cancelled, as on a thin link.
 type lot struct {
 	messages int
 	held     int                // of them, which the broker has not sent when the first consumer ends: they are ready again then
@@ -121,7 +122,7 @@ func (l *lot) options() Options {
 	}}
 }
 
-func TestWhatIsOnItsWayFromTheBrokerIsNotGone(t *testing.T) {
+func TestRun_waitsForDeliveriesInTransit(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		l := &lot{messages: 40, held: 5, arrived: func(uint64) {}, answer: make(chan struct{})}
@@ -135,7 +136,7 @@ func TestWhatIsOnItsWayFromTheBrokerIsNotGone(t *testing.T) {
 	})
 }
 
-func TestWhatARedriveLeavesIsBackWhenItReturns(t *testing.T) {
+func TestRun_requeuesBeforeReturning(t *testing.T) {
 	t.Parallel()
 	for late, want := range map[time.Duration]int{time.Second: 10, time.Hour: 0} {
 		synctest.Test(t, func(t *testing.T) {
@@ -153,7 +154,7 @@ func TestWhatARedriveLeavesIsBackWhenItReturns(t *testing.T) {
 }
 
 // The broker has all copies when Ctrl-C comes, and says so later.
-func TestARedriveThatIsInterruptedLeavesNoMessageInBothQueues(t *testing.T) {
+func TestRun_cancelLeavesNoDuplicates(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		ctx, interrupt := context.WithCancelCause(t.Context())
@@ -173,7 +174,7 @@ func TestARedriveThatIsInterruptedLeavesNoMessageInBothQueues(t *testing.T) {
 	})
 }
 
-func TestAFilterChoosesByAllThatItSays(t *testing.T) {
+func TestFilter_matchesAllFields(t *testing.T) {
 	t.Parallel()
 	now := time.Unix(1_800_000_000, 0)
 	d := &broker.Delivery{
@@ -212,7 +213,7 @@ func ids(all ...string) map[string]struct{} {
 	return set
 }
 
-func TestAMessageWithoutAFailureIsAsOldAsWhatIsKnownOfIt(t *testing.T) {
+func TestFailedAt_fallbacks(t *testing.T) {
 	t.Parallel()
 	now := time.Unix(1_800_000_000, 0)
 	old, young := Filter{OlderThan: time.Minute}, Filter{YoungerThan: time.Minute}
@@ -235,7 +236,7 @@ func TestAMessageWithoutAFailureIsAsOldAsWhatIsKnownOfIt(t *testing.T) {
 	}
 }
 
-func TestWhatIsToBeRemovedIsNotPublishedAgain(t *testing.T) {
+func TestRun_removeDoesNotPublish(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		l := &lot{messages: 10, arrived: func(uint64) { t.Error("a copy was written") }, answer: make(chan struct{})}
@@ -248,7 +249,7 @@ func TestWhatIsToBeRemovedIsNotPublishedAgain(t *testing.T) {
 	})
 }
 
-func TestMessagesOfARunAreToldByTheirIDWhereverItStands(t *testing.T) {
+func TestFilter_matchesRunByIDPlace(t *testing.T) {
 	t.Parallel()
 	mine, theirs := envelope.Identity{Run: "mine", Seq: 7}.MessageID(time.Now()), envelope.Identity{Run: "theirs", Seq: 7}.MessageID(time.Now())
 	for name, row := range map[string]struct {

@@ -59,7 +59,7 @@ func (c *only) Abort()                                {}
 func (c *only) NackAll() error                        { return nil }
 func (c *only) Cancel() error                         { c.once.Do(func() { close(c.out) }); return nil }
 
-func TestTheOnlyReaderThatAQueueCanHaveTakesAllThatLiesThere(t *testing.T) {
+func TestRun_soleReaderReadsWholeQueue(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := &single{lot: lot{messages: 2*prefetch + 1}}
@@ -70,12 +70,12 @@ func TestTheOnlyReaderThatAQueueCanHaveTakesAllThatLiesThere(t *testing.T) {
 	})
 }
 
-func TestARedriveThatGetsNothingSaysSoAndEnds(t *testing.T) {
+func TestRun_failsWhenStalled(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s, began := &single{lot: lot{messages: 3}, room: -1}, time.Now()
 		sum, err := Run(t.Context(), s.options())
-		if !errors.Is(err, errTaken) || sum.Seen != 0 || time.Since(began) > 2*patience {
+		if !errors.Is(err, errStalled) || sum.Seen != 0 || time.Since(began) > 2*stallTimeout {
 			t.Errorf("after %v: %+v, %v", time.Since(began), sum, err)
 		}
 	})

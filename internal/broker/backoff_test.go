@@ -10,7 +10,7 @@ import (
 	"spillway/internal/broker"
 )
 
-func TestABackoffDoublesFromMinToMaxAndIsDrawnFromTheUpperHalf(t *testing.T) {
+func TestBackoff_doublesWithJitter(t *testing.T) {
 	t.Parallel()
 	b := broker.Backoff{Min: 100 * time.Millisecond, Max: time.Second}
 	for name, row := range map[string]struct {
@@ -36,7 +36,7 @@ func TestABackoffDoublesFromMinToMaxAndIsDrawnFromTheUpperHalf(t *testing.T) {
 	}
 }
 
-func TestWaitEndsWithTheTimeOrTheContext(t *testing.T) {
+func TestWait_endsOnTimeoutOrCancel(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()

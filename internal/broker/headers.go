@@ -10,7 +10,8 @@ import (
 	"spillway/internal/envelope"
 )
 
-// Names of what a message carries beside the headers of package envelope, at brokers whose messages have headers and no properties. All values are texts.
+// Names of the headers that carry message properties on brokers that have only headers. They are
+// sent in addition to the headers of package envelope. All values are strings.
 const (
 	HeaderMessageID       = "message-id"
 	headerCorrelationID   = "correlation-id"
@@ -21,14 +22,15 @@ const (
 	headerContentEncoding = "content-encoding"
 	headerReplyTo         = "reply-to"
 	headerAppID           = "app-id"
-	// HeaderDiedAt is when a driver that parks messages itself first parked this one, in microseconds since the Unix epoch.
+	// HeaderDiedAt is set by drivers that park messages themselves. It is when the message was
+	// first parked, in microseconds since the Unix epoch.
 	HeaderDiedAt = "x-died-at"
 )
 
-// WriteHeaders gives w all that a message has beside its route and its body. Its baggage is that of a HeaderReader, and comes first: what the message
-// has itself is in its place.
+// WriteHeaders writes the message's properties and headers to w. m.Baggage must come from a
+// HeaderReader. It is written first, so that the message's own values override it.
 func (m *Message) WriteHeaders(w envelope.HeaderWriter) {
-	for key, value := range unpacked(m.Baggage) {
+	for key, value := range unpackHeaders(m.Baggage) {
 		w.Text(key, value)
 	}
 	text := func(key, value string) {
@@ -57,7 +59,8 @@ func (m *Message) WriteHeaders(w envelope.HeaderWriter) {
 	}
 }
 
-// FindID returns the id of a stored message at a broker whose messages have headers and no properties. A nil place is that of spillway's own messages.
+// FindID returns the id of a stored message on a broker that has headers but no properties. A nil
+// place means spillway's own message format.
 func FindID(place *envelope.IDPlace, header func(name string) string, body []byte) string {
 	if place == nil {
 		return header(HeaderMessageID)
@@ -65,35 +68,39 @@ func FindID(place *envelope.IDPlace, header func(name string) string, body []byt
 	return place.Find(header(HeaderMessageID), header(headerCorrelationID), header, body)
 }
 
-// HeaderReader reads the headers of a delivery, one by one in any order. The zero value is ready to use.
+// HeaderReader parses the headers of a delivery one at a time, in any order. The zero value is
+// ready to use.
 type HeaderReader struct {
 	known  envelope.HeaderReader
-	others []string // packed
+	others []string // unknown headers, encoded by packHeader
 }
 
-// Read takes one header.
+// Read parses one header.
 func (r *HeaderReader) Read(d *Delivery, key, value string) {
 	if !d.readProperty(key, value) && !r.known.Parse(key, value) {
-		r.others = append(r.others, packed(key, value))
+		r.others = append(r.others, packHeader(key, value))
 	}
 }
 
-// Finish gives the delivery what was read and is no property of it.
+// Finish sets d.Headers and d.Baggage from the headers that were not properties.
 func (r *HeaderReader) Finish(d *Delivery) {
 	slices.Sort(r.others)
 	d.Headers, d.Baggage = r.known.Headers(), strings.Join(r.others, "")
 }
 
-// packed returns a header as a line of a delivery's baggage, in which both can be anything.
-func packed(key, value string) string { return strconv.Quote(key) + " " + strconv.Quote(value) + "\n" }
+// packHeader encodes a header as one line of a delivery's baggage. Key and value are quoted, so
+// they may contain any bytes.
+func packHeader(key, value string) string {
+	return strconv.Quote(key) + " " + strconv.Quote(value) + "\n"
+}
 
-// unpacked gives the headers in a text that packed has written.
-func unpacked(baggage string) iter.Seq2[string, string] {
+// unpackHeaders iterates over the headers that packHeader encoded.
+func unpackHeaders(baggage string) iter.Seq2[string, string] {
 	return func(yield func(key, value string) bool) {
 		for line := range strings.Lines(baggage) {
 			first, err := strconv.QuotedPrefix(line)
 			if err != nil {
-				return // it is not ours
+				return // not written by packHeader
 			}
 			key, _ := strconv.Unquote(first)
 			value, _ := strconv.Unquote(strings.TrimSpace(line[len(first):]))
@@ -104,9 +111,10 @@ func unpacked(baggage string) iter.Seq2[string, string] {
 	}
 }
 
-// HeaderIn returns a header from the baggage of a HeaderReader: one that is not spillway's; "" for none.
+// HeaderIn returns a header from the baggage of a HeaderReader, or "" if it is absent. The baggage
+// holds only the headers that spillway does not define.
 func HeaderIn(baggage, name string) string {
-	for key, value := range unpacked(baggage) {
+	for key, value := range unpackHeaders(baggage) {
 		if key == name {
 			return value
 		}
@@ -114,7 +122,8 @@ func HeaderIn(baggage, name string) string {
 	return ""
 }
 
-// readProperty takes a header that WriteHeaders has made of a property, and reports whether it was one.
+// readProperty sets the property that a header carries, and reports whether the header is one that
+// carries a property.
 func (d *Delivery) readProperty(key, value string) bool {
 	switch key {
 	case HeaderMessageID:

@@ -15,7 +15,7 @@ func (t table) Text(key, value string) { t[key] = value }
 
 func (t table) Integer(string, int64) { panic("no header here is a number") }
 
-func FuzzAHeaderOfOthersSurvivesInACopy(f *testing.F) {
+func FuzzForeignHeaderRoundTrip(f *testing.F) {
 	for _, text := range []string{"", "plain", " spaces ", "two\r\nlines", `"quoted"`, `"`, "é", "\xff", "\x00"} {
 		f.Add(text, text)
 	}

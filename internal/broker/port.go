@@ -1,10 +1,10 @@
-// Package broker is the port between spillway and a message broker: the words that load side and workers speak, with
-// no driver in them. The AMQP driver lives in broker/rabbit below it.
+// Package broker defines the driver-independent interfaces and types through which the producer and
+// the workers use a message broker. The drivers are in subpackages, such as rabbit.
 //
-// The unit is an epoch: one connection with one channel. An epoch that ends takes its delivery tags and its unsettled
-// publishes with it, so a stale tag cannot be used and a lost confirm becomes Unknown. Reconnecting is the business of
-// the callers (see Producer here and the worker's session loop), never of the driver: an ack that was held across a
-// reconnect would settle another message.
+// The unit of work is an epoch: the lifetime of one connection with one channel. Delivery tags and
+// unsettled publishes belong to their epoch, so a stale tag cannot be used and a lost confirm
+// becomes Unknown. Callers reconnect (see Producer and the worker's session loop); drivers never
+// do, because an ack held across a reconnect would settle a different message.
 package broker
 
 import (
@@ -15,18 +15,21 @@ import (
 	"spillway/internal/envelope"
 )
 
-// Outcome is what came of one publish. The zero value is no outcome, so that a forgotten field never reads as success.
+// Outcome is the result of one publish. The zero value is invalid, so that an unset field never
+// reads as success.
 type Outcome uint8
 
 const (
 	_ Outcome = iota
 	// Confirmed: the broker took responsibility for the message.
 	Confirmed
-	// Returned: mandatory, and no queue was bound for it. RabbitMQ confirms these too; Returned wins.
+	// Returned: the message was mandatory and no queue was bound for it. RabbitMQ also confirms
+	// such a message; Returned takes precedence.
 	Returned
-	// Nacked: the broker refused it (reject-publish, an internal fault).
+	// Nacked: the broker rejected the message (reject-publish, or an internal error).
 	Nacked
-	// Unknown: no answer came, for example because the channel went away. It may have arrived.
+	// Unknown: no confirm arrived, for example because the channel closed. The broker may have
+	// received the message.
 	Unknown
 )
 
@@ -38,12 +41,12 @@ func (o Outcome) String() string {
 	return [...]string{"none", "confirmed", "returned", "nacked", "unknown"}[o]
 }
 
-// Message is one publish. All messages are published mandatory and, unless Verbatim, persistent. The driver does not
-// keep Body after Publish returns.
+// Message is a message to publish. All messages are mandatory and, unless Verbatim is set,
+// persistent. The driver does not retain Body after Publish returns.
 type Message struct {
 	Exchange      string // "" is the default exchange, whose routing keys are queue names
 	RoutingKey    string
-	Key           string // what it is about, for brokers with partitions: they keep the order of messages with the same; "" is nothing
+	Key           string // partition key: messages with the same key keep their order; "" for none
 	MessageID     string
 	CorrelationID string
 	Type          string
@@ -51,75 +54,84 @@ type Message struct {
 	Timestamp     time.Time     // whole seconds on the wire
 	Expiration    time.Duration // per-message TTL; 0 is none
 	Headers       envelope.Headers
-	Baggage       string // of the delivery that this is a copy of, which is then whole; "" for none
-	Own           *Own   // what a user's own message has beside all this; nil for none
+	Baggage       string // of the delivery being copied, so that the copy is complete; "" for none
+	Own           *Own   // extra properties and headers of a user-defined message; nil for none
 	Body          []byte
-	// Verbatim publishes the properties and headers of a delivery as they arrived, from its Baggage and Native, in place of the fields above.
-	// Only Headers.RedrivenAt is added, unless the delivery has a header of that name.
+	// Verbatim publishes the properties and headers of a delivery as they arrived, from its Baggage
+	// and Native, in place of the fields above. Only Headers.RedrivenAt is added, unless the
+	// delivery has a header of that name.
 	Verbatim bool
 	Native   any
 }
 
-// Own is properties and headers that mean nothing to spillway.
+// Own holds properties and headers of a user-defined message that spillway does not interpret.
 type Own struct {
 	ContentEncoding, ReplyTo, AppID string
 	Priority                        uint8
 	Headers                         []Header
 }
 
-// Header is one header with a text.
+// Header is one message header.
 type Header struct {
 	Key, Value string
-	// Data is what stands there where it is no text, which Value has as JSON then: a bool, an int64, a float64, Nothing, or a list ([]any) or a table
-	// (map[string]any) of these, of texts and of nil.
+	// Data is the value of a header that is not a string; Value then holds it as JSON. It is a
+	// bool, an int64, a float64, Void, or a list ([]any) or table (map[string]any) of these,
+	// strings and nil.
 	Data any
 }
 
-// Nothing is the data of a header that is there without a value.
+// Void is the Data of a header that is present but has no value.
 type Nothing struct{}
 
 // Settlement reports the outcome of one publish.
 type Settlement struct {
-	Token   uint64 // as given to Publish
+	Token   uint64 // as passed to Publish
 	Outcome Outcome
-	At      time.Time // when the answer was read from the connection, or the loss was seen; monotonic
-	Reason  string    // the broker's words for Returned, the cause for Unknown; "" otherwise
+	At      time.Time // when the confirm was read or the connection loss detected; monotonic
+	Reason  string    // the broker's reply text for Returned, the cause for Unknown; otherwise ""
 }
 
-// Publisher is one epoch of publishing with confirms. One goroutine calls Publish; Close and Abort may be called from
-// any.
+// Publisher is one epoch of publishing with confirms. Only one goroutine may call Publish; any may
+// call Close and Abort.
 type Publisher interface {
-	// Publish writes one message. After a nil error exactly one Settlement with this token is delivered, Unknown if
-	// the epoch ends first. After an error none is, and the epoch is over or ending: the message may have reached the
-	// broker. Publish blocks while the broker does not read (a blocked connection); Abort releases it, and so does the end
-	// of ctx, which costs the epoch, since nothing can follow half a message.
+	// Publish writes one message. If it returns nil, exactly one Settlement with this token is
+	// reported, which is Unknown if the epoch ends first. If it returns an error, none is reported
+	// and the epoch has ended or is ending; the message may still have reached the broker.
+	//
+	// Publish blocks while the broker does not read (a blocked connection). Abort unblocks it. So
+	// does cancelling ctx, which ends the epoch, because nothing can follow a partially written
+	// message.
 	Publish(ctx context.Context, token uint64, m *Message) error
-	// Done is closed when the epoch is over and every settlement has been delivered.
+	// Done is closed when the epoch has ended and every settlement has been reported.
 	Done() <-chan struct{}
-	// Err says why the epoch ended; nil before Done and after an orderly Close.
+	// Err returns why the epoch ended. It is nil before Done is closed and after a graceful Close.
 	Err() error
-	// Close ends the epoch in an orderly way, bounded by ctx, then by force. Unanswered publishes settle as Unknown.
+	// Close ends the epoch gracefully, or by force when ctx expires. Unconfirmed publishes settle
+	// as Unknown.
 	Close(ctx context.Context) error
-	// Abort closes the socket at once. It never blocks.
+	// Abort closes the socket immediately. It never blocks.
 	Abort()
 }
 
-// Holder is a Publisher that can let messages wait for each other, so that one system call writes them all. It is for callers that have several at a
-// time, and know when there are no more.
+// BufferedPublisher is a Publisher that can buffer messages, so that one system call writes
+// several. It suits callers that publish in batches and know where a batch ends.
 type Holder interface {
 	Publisher
-	// Hold lets the messages of all later publishes wait for Flush. It is called before the first of them. When many wait, they are written without it.
+	// EnableBuffering makes all publishes wait for Flush, or until the buffer fills. It must be
+	// called before the first Publish.
 	Hold()
-	// Flush writes what waits. Whoever publishes calls it before waiting for anything.
+	// Flush writes the buffered messages. The publishing goroutine must call it before it blocks on
+	// anything.
 	Flush()
 }
 
-// Delivery is one message handed to a worker. Tag is valid in the consumer that delivered it, and only there.
+// Delivery is one message delivered to a worker. Tag is valid only on the consumer that delivered
+// it.
 type Delivery struct {
 	Tag           uint64
-	Redelivered   bool // a hint for people; nothing decides by it
-	DeliveryCount int  // the broker's count of earlier returns of this message (x-delivery-count); 0 when absent
-	AcquiredCount int  // of earlier deliveries, also those that a nack returned (x-acquired-count, RabbitMQ 4.3); 0 when absent
+	Redelivered   bool // informational; no decision depends on it
+	DeliveryCount int  // earlier failed deliveries (x-delivery-count); 0 when absent
+	AcquiredCount int  // earlier deliveries, nacked ones too (x-acquired-count, RabbitMQ 4.3)
 	Exchange      string
 	RoutingKey    string
 	MessageID     string
@@ -129,25 +141,26 @@ type Delivery struct {
 	Timestamp     time.Time
 	Expiration    time.Duration
 	Headers       envelope.Headers
-	Baggage       string // in the driver's words: also the headers and properties that have no field here
-	Native        any    // the client library's message, where Baggage cannot hold all of it; for Message.Verbatim
+	Baggage       string // driver-specific encoding of the headers and properties without a field here
+	Native        any    // the client library's message if Baggage is incomplete; see Message.Verbatim
 	Body          []byte
 	ReceivedAt    time.Time // monotonic
 }
 
-// Returns is how often the broker gave this message out before, however it came back. Brokers before 4.3 count a nack as a failed
-// delivery and know no acquired count; later ones count it as acquired alone.
+// Returns returns how many times the broker delivered this message before, however it was requeued.
+// RabbitMQ before 4.3 counts a nack as a failed delivery and has no acquired count; later versions
+// count a nack only as acquired.
 func (d *Delivery) Returns() int { return max(d.DeliveryCount, d.AcquiredCount) }
 
-// ConsumerOptions says what to consume and how.
+// ConsumerOptions configure a Consumer.
 type ConsumerOptions struct {
 	Queue    string
 	Tag      string // consumer tag, unique in the run
-	Prefetch int    // 1 to 65535; the broker reads 0 as "2,000" on a quorum queue, so 0 is refused
-	AutoAck  bool   // the broker settles a delivery as it writes it, and looks at no prefetch
+	Prefetch int    // 1 to 65535; 0 is rejected, because a quorum queue treats it as 2,000
+	AutoAck  bool   // the broker settles each delivery as it sends it, and ignores Prefetch
 }
 
-// Check refuses a prefetch that is out of range.
+// Check returns an error if Prefetch is out of range.
 func (o *ConsumerOptions) Check() error {
 	if o.Prefetch < 1 || o.Prefetch > MaxPrefetch {
 		return fmt.Errorf("%w: %d on queue %q, want 1 to %d", ErrBadPrefetch, o.Prefetch, o.Queue, MaxPrefetch)
@@ -155,67 +168,79 @@ func (o *ConsumerOptions) Check() error {
 	return nil
 }
 
-// Consumer is one epoch of consuming: one connection, one channel, one consumer. One goroutine owns it; Abort and Cancel may be
-// called from any.
+// Consumer is one epoch of consuming: one connection, one channel, one consumer. One goroutine owns
+// it; any may call Abort and Cancel.
 type Consumer interface {
-	// Deliveries gives what has come, in order, as many at a time as were read at once. It is closed when no more will
-	// come: after Cancel once the last in flight was handed over, after a cancel by the broker, or after the epoch ended.
-	// Err tells which. The receiver owns what it gets, and may recycle it: the driver does not look at it again.
+	// Deliveries returns the deliveries in order, in batches as they were read from the socket. The
+	// receiver owns them and may recycle them.
+	//
+	// The channel is closed when no more will arrive: after Cancel, once those in transit have been
+	// sent on it; after the broker cancels the consumer; or when the epoch ends. Err distinguishes
+	// these cases.
 	Deliveries() <-chan []*Delivery
-	// Ack settles one delivery, or with multiple every unsettled one up to the tag. Only contiguous finished tags may be
-	// acked with multiple: the broker closes the channel on an unknown tag.
+	// Ack settles one delivery or, with multiple, all unsettled deliveries up to tag. Use multiple
+	// only for a contiguous range of finished tags: the broker closes the channel on an unknown
+	// tag.
 	Ack(tag uint64, multiple bool) error
-	// Reject returns one delivery (requeue, which raises the delivery count) or dead-letters it (no requeue).
+	// Reject requeues one delivery, which increments its delivery count, or dead-letters it if
+	// requeue is false.
 	Reject(tag uint64, requeue bool) error
-	// Nack returns one delivery, and leaves the delivery count as it is (RabbitMQ 4.3; before, it counts as a reject).
+	// Nack requeues one delivery without incrementing its delivery count. Before RabbitMQ 4.3 it
+	// counts as a reject.
 	Nack(tag uint64) error
-	// NackAll returns every unsettled delivery in the same way, also those that nobody has taken from Deliveries.
+	// NackAll nacks every unsettled delivery, including those not yet received from Deliveries.
 	NackAll() error
-	// Cancel asks the broker to send nothing more. Unsettled deliveries stay valid.
+	// Cancel asks the broker to stop delivering. Unsettled deliveries stay valid.
 	Cancel() error
-	// Done is closed when the epoch is over: connection or channel gone, or consumer cancelled by the broker
-	// (ErrConsumerCancelled). Unsettled deliveries go back to the queue once the consumer is closed.
+	// Done is closed when the epoch has ended: the connection or channel closed, or the broker
+	// cancelled the consumer (ErrConsumerCancelled). Unsettled deliveries are requeued once the
+	// consumer is closed.
 	Done() <-chan struct{}
 	Err() error
-	// Close ends the epoch, bounded by ctx, then by force. Unsettled deliveries return to the queue.
+	// Close ends the epoch gracefully, or by force when ctx expires. Unsettled deliveries are
+	// requeued.
 	Close(ctx context.Context) error
 	Abort()
 }
 
-// Widener is a Consumer of a broker that gives a queue to one consumer at a time: who wants more at once cannot open another.
+// PrefetchRaiser is a Consumer on a broker that assigns a queue to one consumer at a time, so that
+// opening a second consumer does not yield more deliveries.
 type Widener interface {
-	// Widen raises the prefetch.
+	// RaisePrefetch increases the prefetch by the given number of messages.
 	Widen(by int)
 }
 
-// Flow hears of the broker's back pressure on a publishing connection. Implementations must not block.
+// Flow observes the broker's backpressure on a publishing connection. Implementations must not
+// block.
 type Flow interface {
-	// Blocked reports connection.blocked (true) and connection.unblocked or the end of a blocked connection (false).
+	// Blocked reports connection.blocked (true) and connection.unblocked or the end of a blocked
+	// connection (false).
 	Blocked(blocked bool, reason string, at time.Time)
 }
 
 const (
-	// MaxWindow bounds the unsettled publishes of one publisher.
+	// MaxWindow is the maximum number of unsettled publishes per publisher.
 	MaxWindow = 65535
 	// MaxPrefetch is the largest prefetch that AMQP can carry.
 	MaxPrefetch = 65535
 )
 
-// CheckWindow refuses a window that is out of range.
+// CheckWindow returns an error if a publish window is out of range.
 func CheckWindow(window int) error {
 	if window < 1 || window > MaxWindow {
-		return fmt.Errorf("a window of %d: want 1 to %d", window, MaxWindow)
+		return fmt.Errorf("invalid publish window %d: want 1 to %d", window, MaxWindow)
 	}
 	return nil
 }
 
 // Driver opens epochs on one broker. It is safe for concurrent use.
 type Driver interface {
-	// OpenPublisher dials a connection of its own. settled is given the answers as they come, in the order in which they
-	// were read and as many at a time as were read at once. It is never called twice at once, must not block, and does not
-	// keep the slice. window bounds the unsettled publishes, at most MaxWindow. name shows as the connection's name at the
-	// broker.
+	// OpenPublisher opens a publisher on a new connection, which the broker lists under name.
+	// window limits the unsettled publishes and is at most MaxWindow.
+	//
+	// settled receives the settlements in order, in batches as they were read from the socket. It
+	// is never called concurrently, must not block and must not retain the slice.
 	OpenPublisher(ctx context.Context, name string, window int, settled func([]Settlement), flow Flow) (Publisher, error)
-	// OpenConsumer dials a connection of its own and starts consuming.
+	// OpenConsumer opens a new connection and starts consuming.
 	OpenConsumer(ctx context.Context, name string, o ConsumerOptions) (Consumer, error)
 }

@@ -9,61 +9,66 @@ import (
 	"time"
 )
 
-// ErrProducerStopped is returned by Producer.Publish when the producer stopped before anything was written.
+// ErrProducerStopped is returned by Producer.Publish when the producer stopped before anything was
+// written.
 var ErrProducerStopped = errors.New("the producer has stopped")
 
-// ProducerConfig is what a Producer needs.
+// ProducerConfig configures a Producer.
 type ProducerConfig struct {
 	Driver  Driver
-	Name    string // the connection's name at the broker
-	Window  int    // unsettled publishes; see Driver.OpenPublisher
-	Hold    bool   // messages may wait for Flush; see Holder
+	Name    string // connection name shown by the broker
+	Window  int    // maximum unsettled publishes; see Driver.OpenPublisher
+	Hold    bool   // buffer messages until Flush; see BufferedPublisher
 	Backoff Backoff
-	// Settled hears the outcome of every publish, several at a time. It must be safe for concurrent use, must not block, and
-	// does not keep the slice.
+	// Settled receives the outcome of every publish, in batches. It must be safe for concurrent
+	// use, must not block and must not retain the slice.
 	Settled func([]Settlement)
 	Flow    Flow
-	// Linked hears what came of every try to connect, nil for an open connection, and why an open one ended. nil is nobody.
+	// OnConnState, if set, is called with the result of each connection attempt (nil on success)
+	// and with the error that ended an open connection.
 	Linked func(why error)
-	// Reconnected is called when an epoch was opened after an earlier one ended.
+	// Reconnected, if set, is called for each epoch after the first.
 	Reconnected func()
 }
 
-// Producer publishes through one epoch after the other. When an epoch ends it reconnects, with backoff, for as long as
-// Run runs. Publishes that an epoch left open are settled as Unknown; publishing them again is the caller's decision.
+// Producer publishes through successive epochs. When an epoch ends, it reconnects with backoff
+// until Run returns. Publishes that were in flight settle as Unknown; the caller decides whether to
+// republish them.
 type Producer struct {
 	cfg  ProducerConfig
-	turn chan struct{} // held by the one goroutine that writes; a channel, so that waiting for it ends with the context
+	turn chan struct{} // held by the writing goroutine; a channel, so that waiting can be cancelled
 
-	// stopped ends with Close or with Run, so that nobody waits for an epoch that will not come.
+	// stopped is cancelled by Close and when Run returns, so that Publish does not wait for an
+	// epoch that will never open.
 	stopped context.Context
 	stop    context.CancelFunc
 
 	mu      sync.Mutex // guards epoch and changed
-	epoch   Publisher  // nil while there is none
+	epoch   Publisher  // nil while disconnected
 	changed chan struct{}
 }
 
-// NewProducer returns a producer that has no connection until Run runs.
+// NewProducer returns a producer, which connects when Run is called.
 func NewProducer(cfg ProducerConfig) *Producer {
 	p := &Producer{cfg: cfg, turn: make(chan struct{}, 1), changed: make(chan struct{})}
 	p.stopped, p.stop = context.WithCancel(context.Background())
 	return p
 }
 
-// Run keeps an epoch open until ctx ends or Close is called. Ending ctx is the hard stop: the socket is closed and what
-// is open settles as Unknown before Run returns. The error is that of the last try to connect when ctx ended without an
-// epoch; nil otherwise.
+// Run keeps an epoch open until ctx is cancelled or Close is called. Cancelling ctx is the hard
+// stop: the socket is closed, and in-flight publishes settle as Unknown before Run returns. If ctx
+// is cancelled while disconnected, Run returns the error of the last connection attempt; otherwise
+// it returns nil.
 func (p *Producer) Run(ctx context.Context) error {
 	defer p.stop()
 	opening, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(p.stopped, cancel)() // a Close does not wait for a broker that is away
+	defer context.AfterFunc(p.stopped, cancel)() // Close must not wait for an unreachable broker
 	for opened := false; ; opened = true {
 		epoch, err := p.open(opening)
 		if err != nil {
 			if ctx.Err() == nil {
-				return nil // closed
+				return nil // Close was called
 			}
 			return fmt.Errorf("connect %s: %w", p.cfg.Name, err)
 		}
@@ -76,11 +81,11 @@ func (p *Producer) Run(ctx context.Context) error {
 	}
 }
 
-// open tries until an epoch is open or ctx ends.
+// open retries until an epoch is open or ctx is cancelled.
 func (p *Producer) open(ctx context.Context) (Publisher, error) {
 	for tries := 0; ; tries++ {
 		epoch, err := p.cfg.Driver.OpenPublisher(ctx, p.cfg.Name, p.cfg.Window, p.cfg.Settled, p.cfg.Flow)
-		p.linked(ctx, err)
+		p.reportConnState(ctx, err)
 		if h, ok := epoch.(Holder); ok && p.cfg.Hold {
 			h.Hold()
 		}
@@ -90,15 +95,16 @@ func (p *Producer) open(ctx context.Context) (Publisher, error) {
 	}
 }
 
-// linked tells of a connection, unless its end was our own.
-func (p *Producer) linked(ctx context.Context, why error) {
+// reportConnState calls OnConnState, except for errors caused by the producer's own shutdown.
+func (p *Producer) reportConnState(ctx context.Context, why error) {
 	if p.cfg.Linked != nil && (why == nil || ctx.Err() == nil) {
 		p.cfg.Linked(why)
 	}
 }
 
-// serve offers one epoch to publishers until it ends, and reports whether the producer is through.
-func (p *Producer) serve(ctx context.Context, epoch Publisher) (through bool) {
+// serve makes an epoch available to Publish until it ends, and reports whether the producer has
+// stopped.
+func (p *Producer) serve(ctx context.Context, epoch Publisher) (stopped bool) {
 	if !p.install(epoch) {
 		epoch.Abort()
 		<-epoch.Done()
@@ -115,18 +121,20 @@ func (p *Producer) serve(ctx context.Context, epoch Publisher) (through bool) {
 		return true
 	}
 	if err := epoch.Err(); err != nil {
-		p.linked(ctx, err)
+		p.reportConnState(ctx, err)
 	}
 	return false
 }
 
-// Publish writes one message through the present epoch, waiting for one if there is none. After nil, exactly one
-// settlement with this token is reported. After an error none is, and nothing was written: ctx ended, or the producer
-// stopped. A write that blocks until ctx ends costs the epoch, since nothing can follow half a message; its outcome is
-// Unknown. It is safe for concurrent use.
+// Publish writes one message on the current epoch, waiting for one if necessary. If it returns nil,
+// exactly one settlement with this token is reported. If it returns an error, because ctx was
+// cancelled or the producer stopped, nothing was written and no settlement is reported.
+//
+// If ctx is cancelled during a blocked write, the epoch ends, because nothing can follow a
+// partially written message, and the outcome is Unknown. Publish is safe for concurrent use.
 func (p *Producer) Publish(ctx context.Context, token uint64, m *Message) error {
 	select {
-	case p.turn <- struct{}{}: // so it mostly is, and to look at one channel costs a fraction of a look at two
+	case p.turn <- struct{}{}: // fast path: much cheaper than a select on two channels
 	default:
 		select {
 		case p.turn <- struct{}{}:
@@ -139,13 +147,14 @@ func (p *Producer) Publish(ctx context.Context, token uint64, m *Message) error 
 	if err != nil {
 		return err
 	}
-	if err := epoch.Publish(ctx, token, m); err != nil { // it may have arrived: unknown
+	if err := epoch.Publish(ctx, token, m); err != nil { // the broker may have received it
 		p.cfg.Settled([]Settlement{{Token: token, Outcome: Unknown, At: time.Now(), Reason: err.Error()}})
 	}
 	return nil
 }
 
-// Flush writes what waits, where ProducerConfig.Hold lets messages wait. What waited in an epoch that has ended is Unknown.
+// Flush writes the buffered messages; see ProducerConfig.Buffer. Messages buffered in an epoch that
+// has ended settle as Unknown.
 func (p *Producer) Flush() {
 	p.mu.Lock()
 	epoch := p.epoch
@@ -155,8 +164,8 @@ func (p *Producer) Flush() {
 	}
 }
 
-// Close ends the present epoch in an orderly way, bounded by ctx, and lets Run return. Without an epoch it returns at
-// once, and a Publish that waits for one returns ErrProducerStopped.
+// Close ends the current epoch gracefully, within ctx, and makes Run return. While disconnected it
+// returns immediately, and a waiting Publish returns ErrProducerStopped.
 func (p *Producer) Close(ctx context.Context) error {
 	p.mu.Lock()
 	p.stop()
@@ -168,7 +177,7 @@ func (p *Producer) Close(ctx context.Context) error {
 	return epoch.Close(ctx)
 }
 
-// current returns the open epoch, waiting for one.
+// current returns the open epoch, waiting for one if necessary.
 func (p *Producer) current(ctx context.Context) (Publisher, error) {
 	for {
 		p.mu.Lock()
@@ -192,7 +201,8 @@ func (p *Producer) current(ctx context.Context) (Publisher, error) {
 	}
 }
 
-// install makes an epoch the present one, nil for none. It reports false when the producer has stopped.
+// install sets the current epoch, or clears it if epoch is nil. It returns false, and does not set
+// the epoch, if the producer has stopped.
 func (p *Producer) install(epoch Publisher) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -205,7 +215,7 @@ func (p *Producer) install(epoch Publisher) bool {
 	return true
 }
 
-// Wait sleeps for d and reports true, or false as soon as ctx ends; false too when both have come.
+// Wait sleeps for d or until ctx is cancelled, and reports whether ctx is still active.
 func Wait(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):
@@ -215,30 +225,31 @@ func Wait(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// Outlive returns a context that ends some time after another.
-func Outlive(ctx context.Context, by time.Duration) (longer context.Context, release func()) {
-	longer, end := context.WithCancel(context.WithoutCancel(ctx))
-	stop := context.AfterFunc(ctx, func() { time.AfterFunc(by, end) })
-	return longer, func() {
+// WithGracePeriod returns a context that is cancelled the given time after ctx is.
+func Outlive(ctx context.Context, by time.Duration) (extended context.Context, release func()) {
+	extended, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(by, cancel) })
+	return extended, func() {
 		stop()
-		end()
+		cancel()
 	}
 }
 
-// Backoff is the wait between tries to reconnect: it doubles from Min to Max, and each wait is drawn from its upper half,
-// so that many clients which lost one broker do not come back as one. The zero value is not usable.
+// Backoff is the delay between reconnection attempts. It doubles from Min to Max, and each delay is
+// drawn from the upper half of that value, so that clients that lost the same broker do not all
+// reconnect together. The zero value is invalid.
 type Backoff struct {
 	Min, Max time.Duration
 }
 
-// Reconnect is the backoff of every connection of a run: quick enough that a broker restart costs little, bounded so that
-// its return is noticed within seconds.
+// Reconnect is the backoff of every connection of a run. It starts short, so that a broker restart
+// costs little, and is capped, so that recovery is detected within seconds.
 var Reconnect = Backoff{Min: 50 * time.Millisecond, Max: 2 * time.Second}
 
-// Delay returns the wait before the n-th try, n from 0, for a draw from [0,1).
+// Delay returns the delay before retry n, counted from 0. draw is a random number in [0, 1).
 func (b Backoff) Delay(n int, draw float64) time.Duration {
 	full := b.Max
-	if b.Min <= b.Max>>n { // otherwise the doubled Min is above Max, or has no room in a Duration
+	if b.Min <= b.Max>>n { // otherwise Min<<n exceeds Max or overflows
 		full = b.Min << n
 	}
 	return full/2 + time.Duration(draw*float64(full/2))

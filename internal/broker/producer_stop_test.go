@@ -10,7 +10,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestTheHardStopAbortsTheSocketAndReleasesABlockedPublish(t *testing.T) {
+func TestProducer_cancelUnblocksPublish(t *testing.T) {
 	t.Parallel()
 	supervise(t, nil, func(t *testing.T, p *supervised) {
 		e := <-p.script.opened
@@ -37,7 +37,7 @@ func TestTheHardStopAbortsTheSocketAndReleasesABlockedPublish(t *testing.T) {
 	})
 }
 
-func TestTheHardStopEndsTheWaitForABroker(t *testing.T) {
+func TestProducer_cancelStopsReconnecting(t *testing.T) {
 	t.Parallel()
 	supervise(t, away, func(t *testing.T, p *supervised) {
 		waiting := p.publishing(t, 1)
@@ -52,7 +52,7 @@ func TestTheHardStopEndsTheWaitForABroker(t *testing.T) {
 	})
 }
 
-func TestCloseIsOrderly(t *testing.T) {
+func TestProducer_closesGracefully(t *testing.T) {
 	t.Parallel()
 	supervise(t, nil, func(t *testing.T, p *supervised) {
 		e := <-p.script.opened
@@ -72,9 +72,9 @@ func TestCloseIsOrderly(t *testing.T) {
 	})
 }
 
-// TestCloseEndsRunAlsoWithoutABroker holds the stop of a run whose broker is away: Run must not go on until it is back,
-// nor a publish wait for it.
-func TestCloseEndsRunAlsoWithoutABroker(t *testing.T) {
+// TestProducer_closeWhileDisconnected holds the stop of a run whose broker is away: Run must not go
+// on until it is back, nor a publish wait for it.
+func TestProducer_closeWhileDisconnected(t *testing.T) {
 	t.Parallel()
 	for name, how := range map[string]func(*script){
 		"the connection is refused": away,
@@ -101,7 +101,7 @@ func TestCloseEndsRunAlsoWithoutABroker(t *testing.T) {
 	}
 }
 
-func TestCloseBeforeRunLetsRunReturn(t *testing.T) {
+func TestProducer_closeBeforeRun(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := &script{opened: make(chan *epoch, 1)}

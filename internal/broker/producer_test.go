@@ -11,7 +11,7 @@ import (
 	"spillway/internal/broker"
 )
 
-func TestAPublishIsSettledByItsEpoch(t *testing.T) {
+func TestProducer_epochSettlesPublish(t *testing.T) {
 	t.Parallel()
 	supervise(t, nil, func(t *testing.T, p *supervised) {
 		p.publish(t, 1)
@@ -31,7 +31,7 @@ func TestAPublishIsSettledByItsEpoch(t *testing.T) {
 	})
 }
 
-func TestTheProducerReconnectsAndCountsIt(t *testing.T) {
+func TestProducer_reportsReconnects(t *testing.T) {
 	t.Parallel()
 	supervise(t, nil, func(t *testing.T, p *supervised) {
 		first := <-p.script.opened
@@ -53,7 +53,7 @@ func TestTheProducerReconnectsAndCountsIt(t *testing.T) {
 	})
 }
 
-func TestAConnectionThatIsRefusedIsTriedAgainWithGrowingWaits(t *testing.T) {
+func TestProducer_retriesWithBackoff(t *testing.T) {
 	t.Parallel()
 	supervise(t, away, func(t *testing.T, p *supervised) {
 		time.Sleep(10 * time.Second)
@@ -79,7 +79,7 @@ func TestAConnectionThatIsRefusedIsTriedAgainWithGrowingWaits(t *testing.T) {
 	})
 }
 
-func TestTheBackoffBeginsAnewAfterAnEpoch(t *testing.T) {
+func TestProducer_resetsBackoffAfterEpoch(t *testing.T) {
 	t.Parallel()
 	supervise(t, away, func(t *testing.T, p *supervised) {
 		time.Sleep(5 * time.Second)
@@ -96,7 +96,7 @@ func TestTheBackoffBeginsAnewAfterAnEpoch(t *testing.T) {
 	})
 }
 
-func TestAPublishThatFailsIsUnknownExactlyOnce(t *testing.T) {
+func TestProducer_failedPublishIsUnknownOnce(t *testing.T) {
 	t.Parallel()
 	supervise(t, nil, func(t *testing.T, p *supervised) {
 		e := <-p.script.opened
@@ -106,7 +106,7 @@ func TestAPublishThatFailsIsUnknownExactlyOnce(t *testing.T) {
 	})
 }
 
-func TestAPublishWaitsForAnEpoch(t *testing.T) {
+func TestProducer_publishWaitsForEpoch(t *testing.T) {
 	t.Parallel()
 	supervise(t, away, func(t *testing.T, p *supervised) {
 		published := p.publishing(t, 1)
@@ -121,7 +121,7 @@ func TestAPublishWaitsForAnEpoch(t *testing.T) {
 	})
 }
 
-func TestAnEpochThatIsOverIsNotOffered(t *testing.T) {
+func TestProducer_skipsEndedEpoch(t *testing.T) {
 	t.Parallel()
 	supervise(t, nil, func(t *testing.T, p *supervised) {
 		e := <-p.script.opened
@@ -136,7 +136,7 @@ func TestAnEpochThatIsOverIsNotOffered(t *testing.T) {
 	})
 }
 
-func TestAWriteThatBlocksEndsWithItsContextAndCostsTheEpoch(t *testing.T) {
+func TestProducer_cancelledWriteEndsEpoch(t *testing.T) {
 	t.Parallel()
 	supervise(t, nil, func(t *testing.T, p *supervised) {
 		e := <-p.script.opened
@@ -157,7 +157,7 @@ func TestAWriteThatBlocksEndsWithItsContextAndCostsTheEpoch(t *testing.T) {
 	})
 }
 
-func TestUnderAnEndedContextNothingIsWrittenAndNoEpochIsLost(t *testing.T) {
+func TestProducer_cancelledContextKeepsEpoch(t *testing.T) {
 	t.Parallel()
 	supervise(t, nil, func(t *testing.T, p *supervised) {
 		e := <-p.script.opened
@@ -175,7 +175,7 @@ func TestUnderAnEndedContextNothingIsWrittenAndNoEpochIsLost(t *testing.T) {
 	})
 }
 
-func TestWaitingForAnEpochEndsWithTheContextAndSettlesNothing(t *testing.T) {
+func TestProducer_cancelledWaitSettlesNothing(t *testing.T) {
 	t.Parallel()
 	supervise(t, away, func(t *testing.T, p *supervised) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -196,7 +196,7 @@ func TestWaitingForAnEpochEndsWithTheContextAndSettlesNothing(t *testing.T) {
 	})
 }
 
-func TestOneWriterAtATime(t *testing.T) {
+func TestProducer_serializesWriters(t *testing.T) {
 	t.Parallel()
 	supervise(t, nil, func(t *testing.T, p *supervised) {
 		e := <-p.script.opened
@@ -215,7 +215,7 @@ func TestOneWriterAtATime(t *testing.T) {
 	})
 }
 
-func TestEveryOutcomeHasANameOfItsOwn(t *testing.T) {
+func TestOutcome_namesAreUnique(t *testing.T) {
 	t.Parallel()
 	want := []string{"confirmed", "returned", "nacked", "unknown"}
 	for i, o := range broker.Outcomes {

@@ -2,14 +2,15 @@ package broker
 
 import "sync"
 
-// recycled holds deliveries that are done with, so that a message needs no new one.
-var recycled = sync.Pool{New: func() any { return new(Delivery) }}
+// deliveryPool avoids one allocation per message.
+var deliveryPool = sync.Pool{New: func() any { return new(Delivery) }}
 
 // NewDelivery returns an empty delivery, for a driver to fill.
-func NewDelivery() *Delivery { return recycled.Get().(*Delivery) }
+func NewDelivery() *Delivery { return deliveryPool.Get().(*Delivery) }
 
-// Recycle lets NewDelivery return d again. Its owner may call it once, and uses d no more. The body and the texts that d had stay valid.
+// Recycle returns d to the pool behind NewDelivery. The owner may call it once and must not use d
+// afterwards. The body and strings that d referred to stay valid.
 func (d *Delivery) Recycle() {
 	*d = Delivery{}
-	recycled.Put(d)
+	deliveryPool.Put(d)
 }

@@ -7,7 +7,7 @@ import (
 	"spillway/internal/broker"
 )
 
-func TestARecycledDeliveryLeavesNothingToTheNext(t *testing.T) {
+func TestRecycle_clearsDelivery(t *testing.T) {
 	t.Parallel()
 	body := []byte("kept")
 	for range 100 { // a pool may drop some

@@ -16,7 +16,8 @@ import (
 
 var errRefused = errors.New("refused")
 
-// script is a driver that does what a test says; the real one has tests on a real broker. It serves the supervision alone.
+// script is a driver that does what a test says; the real one has tests on a real broker. It serves
+// the supervision alone.
 type script struct {
 	opened chan *epoch // every epoch that was opened
 
@@ -163,7 +164,8 @@ type supervised struct {
 
 var backoff = broker.Backoff{Min: 100 * time.Millisecond, Max: 800 * time.Millisecond}
 
-// supervise runs a producer in a bubble, and closes it after the test. before changes the script first; nil does not.
+// supervise runs a producer in a bubble, and closes it after the test. before changes the script
+// first; nil does not.
 func supervise(t *testing.T, before func(*script), test func(t *testing.T, p *supervised)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {

@@ -5,15 +5,16 @@ import (
 	"maps"
 )
 
-// Unsettled is the deliveries that a consumer holds, for drivers of brokers that know no tags. M is what it takes to settle one. The zero value is
-// ready to use, and guarded by its owner.
+// Unsettled assigns tags to a consumer's unsettled deliveries, for drivers of brokers without
+// delivery tags. M is what the driver needs to settle one. The zero value is ready to use. It is
+// not safe for concurrent use.
 type Unsettled[M any] struct {
 	open  map[uint64]M
-	first uint64 // no lower tag is open
-	last  uint64 // the highest tag that was given
+	first uint64 // all lower tags are settled
+	last  uint64 // the highest tag assigned
 }
 
-// Add notes a delivery, and returns its tag. The first is 1.
+// Add records a delivery and returns its tag. Tags start at 1.
 func (u *Unsettled[M]) Add(m M) (tag uint64) {
 	if u.open == nil {
 		u.open = map[uint64]M{}
@@ -23,7 +24,8 @@ func (u *Unsettled[M]) Add(m M) (tag uint64) {
 	return u.last
 }
 
-// Take removes a delivery, or with multiple all up to the tag, in their order. A tag that is not open has none.
+// Take removes and returns the delivery with this tag or, with multiple, all deliveries up to it,
+// in order. Settled and unknown tags are skipped.
 func (u *Unsettled[M]) Take(tag uint64, multiple bool) (all []M) {
 	from := tag
 	if multiple {
@@ -46,8 +48,8 @@ func (u *Unsettled[M]) has(tag uint64) bool {
 	return open
 }
 
-// Len returns how many deliveries are open.
+// Len returns the number of unsettled deliveries.
 func (u *Unsettled[M]) Len() int { return len(u.open) }
 
-// All gives those that are open, in any order.
+// All iterates over the unsettled deliveries in no particular order.
 func (u *Unsettled[M]) All() iter.Seq[M] { return maps.Values(u.open) }

@@ -7,7 +7,7 @@ import (
 	"spillway/internal/broker"
 )
 
-func TestADeliveryIsSettledOnceAloneOrWithThoseBefore(t *testing.T) {
+func TestUnsettled_singleAndMultiple(t *testing.T) {
 	t.Parallel()
 	var u broker.Unsettled[string]
 	for i, m := range []string{"a", "b", "c", "d", "e"} {

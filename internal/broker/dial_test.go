@@ -11,7 +11,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestEachConnectionBeginsWithTheNextAddress(t *testing.T) {
+func TestDialFirst_rotatesAddresses(t *testing.T) {
 	t.Parallel()
 	var turn atomic.Uint64
 	var got []string
@@ -30,7 +30,7 @@ func TestEachConnectionBeginsWithTheNextAddress(t *testing.T) {
 	}
 }
 
-func TestEveryAddressSaysWhyItFailedUntilTheContextEnds(t *testing.T) {
+func TestDialFirst_joinsErrorsUntilCancelled(t *testing.T) {
 	t.Parallel()
 	var turn atomic.Uint64
 	all := []error{errors.New("one"), errors.New("two"), errors.New("three")}

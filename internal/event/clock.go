@@ -48,7 +48,8 @@ func (c *correction) ahead(reading time.Duration) time.Duration {
 // NewClock returns a clock that starts now.
 func NewClock() *Clock { return ClockAt(time.Now()) }
 
-// ClockAt returns a clock that starts at the given moment, which must carry a monotonic reading for Now to be immune to clock steps.
+// ClockAt returns a clock that starts at the given moment, which must carry a monotonic reading for
+// Now to be immune to clock steps.
 func ClockAt(start time.Time) *Clock { return JoinClock(start, start) }
 
 // JoinClock returns a clock that shares the time base of another process. start is the start of
@@ -93,20 +94,22 @@ func (c *Clock) Now() time.Duration {
 	return reading + start.correction.ahead(reading)
 }
 
-// Offset converts an instant into an offset from the anchor. It is monotonic when t carries a monotonic reading.
+// Offset converts an instant into an offset from the anchor. It is monotonic when t carries a
+// monotonic reading.
 func (c *Clock) Offset(t time.Time) time.Duration {
 	start := c.anchor.Load()
 	reading := t.Sub(start.at)
 	return reading + start.correction.ahead(reading)
 }
 
-// Micros returns the wall time of an offset in microseconds since the Unix epoch, for headers. It rounds down.
+// Micros returns the wall time of an offset in microseconds since the Unix epoch, for headers. It
+// rounds down.
 func (c *Clock) Micros(offset time.Duration) int64 {
 	return c.anchor.Load().micros + offset.Microseconds()
 }
 
-// FromMicros is the inverse of Micros, exact to one microsecond: a header written by any process of the run comes back as an
-// offset on the same monotonic base.
+// FromMicros is the inverse of Micros, exact to one microsecond: a header written by any process of
+// the run comes back as an offset on the same monotonic base.
 func (c *Clock) FromMicros(micros int64) time.Duration {
 	return time.Duration(micros-c.anchor.Load().micros) * time.Microsecond
 }

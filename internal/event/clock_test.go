@@ -8,9 +8,10 @@ import (
 	"spillway/internal/event"
 )
 
-func TestMicrosAndFromMicrosAreInverseToTheMicrosecond(t *testing.T) {
+func TestClock_microsRoundTrip(t *testing.T) {
 	t.Parallel()
-	// Anchors with every kind of fraction: the two floors must never add up to more than one microsecond.
+	// Anchors with every kind of fraction: the two floors must never add up to more than one
+	// microsecond.
 	for _, fraction := range []time.Duration{0, 1, 499, 500, 999, 1000, 123_456_789, 999_999_999} {
 		base := event.ClockAt(time.Unix(1_700_000_000, 0).Add(fraction))
 		for _, offset := range []time.Duration{
@@ -24,7 +25,7 @@ func TestMicrosAndFromMicrosAreInverseToTheMicrosecond(t *testing.T) {
 	}
 }
 
-func TestWholeMicrosecondsComeBackExactly(t *testing.T) {
+func TestClock_microsExact(t *testing.T) {
 	t.Parallel()
 	base := event.NewClock()
 	for _, offset := range []time.Duration{0, time.Microsecond, 17 * time.Millisecond, 3 * time.Hour, -time.Second} {
@@ -34,7 +35,7 @@ func TestWholeMicrosecondsComeBackExactly(t *testing.T) {
 	}
 }
 
-func TestTheWallTimeOfAnOffsetIsTheAnchorPlusIt(t *testing.T) {
+func TestClock_Wall(t *testing.T) {
 	t.Parallel()
 	start := time.Date(2026, 1, 2, 3, 4, 5, 6000, time.UTC)
 	base := event.ClockAt(start)
@@ -49,7 +50,7 @@ func TestTheWallTimeOfAnOffsetIsTheAnchorPlusIt(t *testing.T) {
 	}
 }
 
-func TestNowAndOffsetGrowWithTheMonotonicClock(t *testing.T) {
+func TestClock_monotonic(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		base := event.NewClock()
@@ -63,7 +64,7 @@ func TestNowAndOffsetGrowWithTheMonotonicClock(t *testing.T) {
 	})
 }
 
-func TestAClockThatIsStartedAgainCountsFromThere(t *testing.T) {
+func TestClock_Restart(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		base := event.NewClock()
@@ -80,8 +81,9 @@ func TestAClockThatIsStartedAgainCountsFromThere(t *testing.T) {
 	})
 }
 
-// TestTheBaseKeepsItsMonotonicReading anchors at a time that kept it: without, a stepped wall clock would bend Now.
-func TestTheBaseKeepsItsMonotonicReading(t *testing.T) {
+// TestClock_keepsMonotonicReading anchors at a time that kept it: without, a stepped wall clock
+// would bend Now.
+func TestClock_keepsMonotonicReading(t *testing.T) {
 	t.Parallel()
 	start := event.NewClock().Start()
 	if start == start.Round(0) { // Round(0) strips the reading; == compares it
@@ -89,7 +91,7 @@ func TestTheBaseKeepsItsMonotonicReading(t *testing.T) {
 	}
 }
 
-func TestDriftIsByHowMuchTheWallClockWasSet(t *testing.T) {
+func TestDrift_wallClockStep(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		base := event.NewClock()
@@ -102,7 +104,7 @@ func TestDriftIsByHowMuchTheWallClockWasSet(t *testing.T) {
 	})
 }
 
-func TestAProcessThatIsHeldUpWhileItReadsTheClockSeesNoDrift(t *testing.T) {
+func TestDrift_ignoresStall(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		base := event.NewClock()
@@ -117,15 +119,15 @@ func TestAProcessThatIsHeldUpWhileItReadsTheClockSeesNoDrift(t *testing.T) {
 	})
 }
 
-// TestDriftIsSmallOnASteadyClock holds that the machine's own two clocks are compared alike.
-func TestDriftIsSmallOnASteadyClock(t *testing.T) {
+// TestDrift_steadyClock holds that the machine's own two clocks are compared alike.
+func TestDrift_steadyClock(t *testing.T) {
 	t.Parallel()
 	if drift := event.NewClock().Drift(time.Now); drift.Abs() > 100*time.Millisecond {
 		t.Errorf("a drift of %v within a moment", drift)
 	}
 }
 
-func TestACorrectedClockFollowsWithoutAJump(t *testing.T) {
+func TestClock_Correct(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		base := event.NewClock()
@@ -152,8 +154,8 @@ func TestACorrectedClockFollowsWithoutAJump(t *testing.T) {
 	})
 }
 
-// TestEveryProcessNamesAnInstantAlike holds what ids and headers of messages are made of.
-func TestEveryProcessNamesAnInstantAlike(t *testing.T) {
+// TestJoinClock holds what ids and headers of messages are made of.
+func TestJoinClock(t *testing.T) {
 	t.Parallel()
 	base := event.NewClock()
 	start := time.Now().Add(-24 * time.Hour) // by a clock that is a day behind

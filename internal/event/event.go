@@ -109,8 +109,8 @@ func (r Result) String() string {
 	return [...]string{"none", "applied", "refused", "duplicate", "ignored", "early", "transient", "permanent", "unknown"}[r]
 }
 
-// Handled is one finished call of the handler. Started to Finished is the service time; for a commit, Finished is when
-// COMMIT returned.
+// Handled is one finished call of the handler. Started to Finished is the service time; for a
+// commit, Finished is when COMMIT returned.
 type Handled struct {
 	Seq       int64
 	Attempt   int

@@ -61,7 +61,7 @@ func readerTo(o eventtest.Observer) *codec.Reader {
 	return codec.NewReader(codec.Observers{Load: event.Load{o}, Work: event.Work{o}, Links: event.Links{o}, Breakers: event.Breakers{o}})
 }
 
-func TestEveryEventComesBackAsItWas(t *testing.T) {
+func TestRoundTrip(t *testing.T) {
 	t.Parallel()
 	var told, heard []string
 	w, r := codec.NewWriter(), readerTo(eventtest.Tape{Calls: &heard})
@@ -80,7 +80,7 @@ func TestEveryEventComesBackAsItWas(t *testing.T) {
 	}
 }
 
-func TestWhatIsHeardIsPassedOnTogetherAndSaysSinceWhen(t *testing.T) {
+func TestWriter_batches(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w, done := codec.NewWriter(), make(chan struct{})
@@ -109,7 +109,7 @@ func TestWhatIsHeardIsPassedOnTogetherAndSaysSinceWhen(t *testing.T) {
 	})
 }
 
-func TestWhoHasMoreToTellThanIsKeptWaits(t *testing.T) {
+func TestWriter_blocksWhenFull(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const all, size = 10, 1 << 20
@@ -129,7 +129,7 @@ func TestWhoHasMoreToTellThanIsKeptWaits(t *testing.T) {
 	})
 }
 
-func TestPartsOfAnEventAreNotTold(t *testing.T) {
+func TestReader_truncatedEvent(t *testing.T) {
 	t.Parallel()
 	var told, heard []string
 	w := codec.NewWriter()
@@ -151,7 +151,7 @@ func TestPartsOfAnEventAreNotTold(t *testing.T) {
 	}
 }
 
-func TestNumbersThatAreInNoClosedSetAreRefused(t *testing.T) {
+func TestReader_invalidEnum(t *testing.T) {
 	t.Parallel()
 	for name, tell := range map[string]func(*codec.Writer){
 		"an outcome": func(w *codec.Writer) { w.Republished(broker.Unknown+1, time.Second) },

@@ -48,12 +48,12 @@ func (m *message) rows() int64 { return m.applied + m.refused + m.ignored }
 
 // missing returns the confirmed messages that were not found.
 func (b book) missing() []int64 {
-	return b.those(func(m *message) bool { return m.confirmed && m.rows() == 0 && !m.parked && !m.queued })
+	return b.filter(func(m *message) bool { return m.confirmed && m.rows() == 0 && !m.parked && !m.queued })
 }
 
-func (b book) those(are func(*message) bool) (ids []int64) {
+func (b book) filter(match func(*message) bool) (ids []int64) {
 	for seq, m := range b {
-		if are(m) {
+		if match(m) {
 			ids = append(ids, seq)
 		}
 	}
@@ -65,8 +65,8 @@ func (a *Account) add(name string, n int64, ids []int64) {
 	a.figures = append(a.figures, figure{name, n, ids})
 }
 
-func (a *Account) count(b book, name string, are func(*message) bool) {
-	ids := b.those(are)
+func (a *Account) count(b book, name string, match func(*message) bool) {
+	ids := b.filter(match)
 	a.add(name, int64(len(ids)), ids)
 }
 
@@ -75,7 +75,7 @@ func (a *Account) sum(b book, name string, of func(*message) int64) {
 	for _, m := range b {
 		n += of(m)
 	}
-	a.add(name, n, b.those(func(m *message) bool { return of(m) > 0 }))
+	a.add(name, n, b.filter(func(m *message) bool { return of(m) > 0 }))
 }
 
 // String formats the common figures as one line.
@@ -94,11 +94,11 @@ const commonFigures = 11
 // differ, or "" if none does.
 func (a *Account) Against(r *result.Result) string {
 	theirs := figuresOf(r)
-	a.settleDoubts(theirs, r.Messages.NotAudited)
+	a.resolveUnaudited(theirs, r.Messages.NotAudited)
 	var parts []string
 	for _, f := range a.figures {
 		if n, has := theirs[f.name]; has && n != f.n {
-			parts = append(parts, fmt.Sprintf("%s: %d and not %d%s", f.name, f.n, n, f.some(n)))
+			parts = append(parts, fmt.Sprintf("%s: %d and not %d%s", f.name, f.n, n, f.samples(n)))
 		}
 	}
 	return strings.Join(parts, ", ")
@@ -106,7 +106,7 @@ func (a *Account) Against(r *result.Result) string {
 
 // resolveUnaudited counts as queued the messages that the run could not audit but the auditor
 // found, because the run does not claim that they are lost.
-func (a *Account) settleDoubts(theirs map[string]int64, doubtful int64) {
+func (a *Account) resolveUnaudited(theirs map[string]int64, doubtful int64) {
 	i := slices.IndexFunc(a.figures, func(f figure) bool { return f.name == "queued" })
 	found := min(max(0, a.figures[i].n-theirs["queued"]), doubtful)
 	theirs["queued"] += found
@@ -114,14 +114,14 @@ func (a *Account) settleDoubts(theirs map[string]int64, doubtful int64) {
 }
 
 // maxSamples is the number of messages listed for a figure.
-const someIDs = 5
+const maxSamples = 5
 
 // samples lists some messages of a figure that exceeds the run's own.
-func (f *figure) some(theirs int64) string {
+func (f *figure) samples(theirs int64) string {
 	if f.n < theirs || len(f.ids) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" (x-seq %v)", f.ids[:min(someIDs, len(f.ids))])
+	return fmt.Sprintf(" (x-seq %v)", f.ids[:min(maxSamples, len(f.ids))])
 }
 
 // figuresOf returns a run's own account, keyed by the auditor's names. Unaudited messages count as

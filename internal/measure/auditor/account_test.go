@@ -16,7 +16,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestAMessageIsCountedWhereItWasFoundFirst(t *testing.T) {
+func TestAccount_precedence(t *testing.T) {
 	t.Parallel()
 	b := book{
 		0:  {offered: true, confirmed: true, claimed: true, applied: 1},
@@ -57,7 +57,7 @@ func TestAMessageIsCountedWhereItWasFoundFirst(t *testing.T) {
 	}
 }
 
-func TestEffectsAtTheServiceAreThoseOfItsRecord(t *testing.T) {
+func TestAccount_downstreamEffects(t *testing.T) {
 	t.Parallel()
 	b := book{3: {applied: 1}, 4: {applied: 1}, 5: {applied: 1, intended: true}, 0xab00000001: {applied: 1}}
 	b.readRecord(Run{Record: func(each func(string, int64)) {
@@ -74,7 +74,7 @@ func TestEffectsAtTheServiceAreThoseOfItsRecord(t *testing.T) {
 	}
 }
 
-func TestALogOfPublishesKeepsEveryAnswer(t *testing.T) {
+func TestLog_recordsEveryOutcome(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "publishes.log")
 	l := NewLog(path)
@@ -98,7 +98,7 @@ func TestALogOfPublishesKeepsEveryAnswer(t *testing.T) {
 	}
 }
 
-func TestTopicsOfKafkaAreReadAndLeft(t *testing.T) {
+func TestReadTopics(t *testing.T) {
 	t.Parallel()
 	uri := brokertest.Server(t, "SPILLWAY_TEST_KAFKA")
 	b := must.Get(kafka.Open(kafka.Config{URIs: []string{uri}}, kafka.Topics{Partitions: 2}))(t)
@@ -123,7 +123,7 @@ func TestTopicsOfKafkaAreReadAndLeft(t *testing.T) {
 	foundTwice(t, want, r, book.readTopics)
 }
 
-func TestWhatAShareGroupOfKafkaHasFinishedIsNotRead(t *testing.T) {
+func TestReadTopics_skipsFinishedShareRecords(t *testing.T) {
 	t.Parallel()
 	uri := brokertest.Server(t, "SPILLWAY_TEST_KAFKA")
 	b := must.Get(kafka.Open(kafka.Config{URIs: []string{uri}}, kafka.Topics{Share: true}))(t)

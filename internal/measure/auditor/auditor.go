@@ -80,7 +80,7 @@ type message struct {
 }
 
 // foundIn records that a message was found in a queue.
-func (b book) lies(r Run, queue string, seq int64) {
+func (b book) foundIn(r Run, queue string, seq int64) {
 	m := b.at(seq)
 	m.parked = m.parked || queue == r.Parking
 	m.queued = m.queued || queue != r.Parking

@@ -16,7 +16,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestTablesAndQueuesAreReadAndLeft(t *testing.T) {
+func TestAudit_tablesAndQueues(t *testing.T) {
 	t.Parallel()
 	b := rabbittest.New(t, nil)
 	db := postgrestest.New(t, postgres.Settings{})

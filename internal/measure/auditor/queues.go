@@ -15,17 +15,17 @@ import (
 
 const (
 	// pollInterval is the time between polls of the queues.
-	pause = 100 * time.Millisecond
-	// handOver is the maximum wait for the client library's next buffered delivery, which it passes
-	// on one at a time.
-	handOver = 10 * time.Millisecond
+	pollInterval = 100 * time.Millisecond
+	// deliveryTimeout is the maximum wait for the client library's next buffered delivery, which it
+	// passes on one at a time.
+	deliveryTimeout = 10 * time.Millisecond
 	// quietPolls is the number of consecutive polls that must find nothing new and nothing ready. A
 	// message in transit between two queues is briefly in neither.
-	looks = 5
+	quietPolls = 5
 	// statisticsLag is the maximum age of the broker's counts: a quorum queue reports every 5 s.
-	statistics = 6 * time.Second
+	statisticsLag = 6 * time.Second
 	// maxPrefetch is the largest prefetch count in AMQP. Messages beyond it can only be counted.
-	most = 65535
+	maxPrefetch = 65535
 )
 
 // readQueues records the messages in RabbitMQ's queues, and leaves them there. If confirmed
@@ -45,7 +45,7 @@ func (b book) readQueues(ctx context.Context, r Run) (held int64, err error) {
 		}
 		open = append(open, one)
 	}
-	n, err := b.take(ctx, r, open, looks)
+	n, err := b.consume(ctx, r, open, quietPolls)
 	if err == nil && len(b.missing()) > 0 {
 		held, err = b.waitForHeld(ctx, r, open, n)
 	}
@@ -57,9 +57,9 @@ func (b book) readQueues(ctx context.Context, r Run) (held int64, err error) {
 
 // reader consumes one queue without acking.
 type reader struct {
-	queue   string
-	channel *amqp.Channel
-	given   <-chan amqp.Delivery
+	queue      string
+	channel    *amqp.Channel
+	deliveries <-chan amqp.Delivery
 }
 
 func read(conn *amqp.Connection, queue string) (one reader, err error) {
@@ -67,31 +67,31 @@ func read(conn *amqp.Connection, queue string) (one reader, err error) {
 	if one.channel, err = conn.Channel(); err != nil {
 		return one, err
 	}
-	if err = one.channel.Qos(most, 0, false); err != nil {
+	if err = one.channel.Qos(maxPrefetch, 0, false); err != nil {
 		return one, err
 	}
-	one.given, err = one.channel.Consume(queue, "", false, false, false, false, nil)
+	one.deliveries, err = one.channel.Consume(queue, "", false, false, false, false, nil)
 	return one, err
 }
 
 // consume records deliveries until quiet consecutive polls find nothing, and returns their number.
-func (b book) take(ctx context.Context, r Run, open []reader, quiet int) (n int64, err error) {
-	ticker := time.Tick(pause)
-	waits := ""
-	for still := 0; still < quiet; still++ {
+func (b book) consume(ctx context.Context, r Run, open []reader, quiet int) (n int64, err error) {
+	ticker := time.Tick(pollInterval)
+	detail := ""
+	for empty := 0; empty < quiet; empty++ {
 		select {
 		case <-ticker:
 		case <-ctx.Done():
-			return n, fmt.Errorf("%w%s", ctx.Err(), waits)
+			return n, fmt.Errorf("%w%s", ctx.Err(), detail)
 		}
 		for _, one := range open {
-			came := b.drain(r, one)
+			received := b.drain(r, one)
 			state, err := one.channel.QueueDeclarePassive(one.queue, true, false, false, false, nil)
 			if err != nil {
 				return n, fmt.Errorf("queue %s: %w", one.queue, err)
 			}
-			if n += came; came > 0 || state.Messages > 0 {
-				still, waits = -1, fmt.Sprintf(": queue %s has %d undelivered messages, after %d were delivered", one.queue, state.Messages, n)
+			if n += received; received > 0 || state.Messages > 0 {
+				empty, detail = -1, fmt.Sprintf(": queue %s has %d undelivered messages, after %d were delivered", one.queue, state.Messages, n)
 			}
 		}
 	}
@@ -100,11 +100,11 @@ func (b book) take(ctx context.Context, r Run, open []reader, quiet int) (n int6
 
 // drain records the deliveries that a reader has received so far.
 func (b book) drain(r Run, one reader) (n int64) {
-	idle := time.NewTimer(handOver)
+	idle := time.NewTimer(deliveryTimeout)
 	defer idle.Stop()
-	for ; ; idle.Reset(handOver) {
+	for ; ; idle.Reset(deliveryTimeout) {
 		select {
-		case d, open := <-one.given:
+		case d, open := <-one.deliveries:
 			if !open {
 				return n
 			}
@@ -113,7 +113,7 @@ func (b book) drain(r Run, one reader) (n int64) {
 			if run, _ := d.Headers["x-run"].(string); !numbered || run != r.ID {
 				continue
 			}
-			b.lies(r, one.queue, seq)
+			b.foundIn(r, one.queue, seq)
 		case <-idle.C:
 			return n
 		}
@@ -124,7 +124,7 @@ func (b book) drain(r Run, one reader) (n int64) {
 // arrive meanwhile. It returns by how much the counts exceed the deliveries: the n earlier ones,
 // and any new ones.
 func (b book) waitForHeld(ctx context.Context, r Run, open []reader, n int64) (int64, error) {
-	more, err := b.take(ctx, r, open, int(statistics/pause))
+	more, err := b.consume(ctx, r, open, int(statisticsLag/pollInterval))
 	if err != nil {
 		return 0, err
 	}
@@ -143,19 +143,19 @@ func messages(ctx context.Context, r Run) (total int64, err error) {
 		return 0, err
 	}
 	client := http.Client{Transport: &http.Transport{TLSClientConfig: r.TLS, DisableKeepAlives: true}}
-	answer, err := client.Do(request) // authenticates with the URL's user and password
+	response, err := client.Do(request) // authenticates with the URL's user and password
 	if err != nil {
 		return 0, err
 	}
-	defer answer.Body.Close()
-	if answer.StatusCode != http.StatusOK {
-		return 0, fmt.Errorf("%w: %s", errManagement, answer.Status)
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return 0, fmt.Errorf("%w: %s", errManagement, response.Status)
 	}
 	var all []struct {
 		Name     string `json:"name"`
 		Messages int64  `json:"messages"`
 	}
-	err = json.NewDecoder(answer.Body).Decode(&all)
+	err = json.NewDecoder(response.Body).Decode(&all)
 	for _, q := range all {
 		if slices.Contains(r.Queues, q.Name) {
 			total += q.Messages

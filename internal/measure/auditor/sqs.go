@@ -24,17 +24,17 @@ import (
 var errBadAddress = errors.New("invalid SQS address")
 
 // visibilityTimeout is how long a received message stays hidden, in seconds.
-const hidden = 120
+const visibilityTimeout = 120
 
 // readSQS records the messages in SQS queues, and then makes them visible again. If confirmed
 // messages are missing, it also returns how many SQS holds without delivering them yet. That count
-// can lag by a minute, so it is trusted only after countsSettle.
+// can lag by a minute, so it is trusted only after countsLag.
 func (b book) readSQS(ctx context.Context, r Run) (held int64, err error) {
 	client, err := connectSQS(r)
 	if err != nil {
 		return 0, err
 	}
-	for settled := time.Now().Add(countsSettle); ; {
+	for settled := time.Now().Add(countsLag); ; {
 		last := time.Now().After(settled)
 		if held, err = b.readAllSQS(ctx, r, client); err != nil || held == 0 || last {
 			return held, err
@@ -43,7 +43,7 @@ func (b book) readSQS(ctx context.Context, r Run) (held int64, err error) {
 }
 
 const (
-	countsSettle = 70 * time.Second
+	countsLag = 70 * time.Second
 	// sqsAttempts is the SDK's maximum number of attempts for a throttled request.
 	sqsAttempts = 10
 )
@@ -133,7 +133,7 @@ func (b book) readQueue(ctx context.Context, r Run, client *sqs.Client, at, queu
 	var receipts []*string
 	for {
 		got, err := client.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{
-			QueueUrl: &at, MaxNumberOfMessages: 10, WaitTimeSeconds: 1, VisibilityTimeout: hidden, MessageAttributeNames: []string{"headers"},
+			QueueUrl: &at, MaxNumberOfMessages: 10, WaitTimeSeconds: 1, VisibilityTimeout: visibilityTimeout, MessageAttributeNames: []string{"headers"},
 		})
 		if err != nil {
 			return 0, err
@@ -148,7 +148,7 @@ func (b book) readQueue(ctx context.Context, r Run, client *sqs.Client, at, queu
 				continue
 			}
 			if seq, err := strconv.ParseInt(headers["x-seq"], 10, 64); err == nil && headers["x-run"] == r.ID {
-				b.lies(r, queue, seq)
+				b.foundIn(r, queue, seq)
 			}
 		}
 	}

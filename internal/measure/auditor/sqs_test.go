@@ -9,7 +9,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestQueuesOfSQSAreReadAndLeft(t *testing.T) {
+func TestReadSQS(t *testing.T) {
 	t.Parallel()
 	uri := brokertest.Server(t, "SPILLWAY_TEST_SQS")
 	b := must.Get(sqs.Open(sqs.Config{URIs: []string{uri}}, sqs.Options{}))(t)

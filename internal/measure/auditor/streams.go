@@ -97,6 +97,6 @@ func (b book) readMessage(r Run, m *jetstream.RawStreamMsg) {
 	i := slices.IndexFunc(r.Queues, func(queue string) bool { return strings.ReplaceAll(queue, ".", "-") == words[1] })
 	seq, err := strconv.ParseInt(m.Header.Get("x-seq"), 10, 64)
 	if i >= 0 && err == nil && m.Header.Get("x-run") == r.ID {
-		b.lies(r, r.Queues[i], seq)
+		b.foundIn(r, r.Queues[i], seq)
 	}
 }

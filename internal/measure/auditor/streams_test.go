@@ -19,7 +19,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestStreamsAreReadAndLeft(t *testing.T) {
+func TestReadStreams(t *testing.T) {
 	t.Parallel()
 	uri := brokertest.Server(t, "SPILLWAY_TEST_JETSTREAM")
 	b := must.Get(jetstream.Open(jetstream.Config{URIs: []string{uri}}, jetstream.Options{}))(t)

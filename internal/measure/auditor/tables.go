@@ -41,11 +41,11 @@ func (b book) readTables(ctx context.Context, r Run) error {
 	return nil
 }
 
-// each calls note for each row of a query. It skips a table that does not exist because the run
+// each calls visit for each row of a query. It skips a table that does not exist because the run
 // does not use it.
-func each(ctx context.Context, db *pgx.Conn, table, query string, into []any, note func()) error {
-	var there bool
-	if err := db.QueryRow(ctx, `select to_regclass($1) is not null`, table).Scan(&there); err != nil || !there {
+func each(ctx context.Context, db *pgx.Conn, table, query string, into []any, visit func()) error {
+	var exists bool
+	if err := db.QueryRow(ctx, `select to_regclass($1) is not null`, table).Scan(&exists); err != nil || !exists {
 		return err
 	}
 	rows, err := db.Query(ctx, query)
@@ -53,7 +53,7 @@ func each(ctx context.Context, db *pgx.Conn, table, query string, into []any, no
 		return err
 	}
 	_, err = pgx.ForEachRow(rows, into, func() error {
-		note()
+		visit()
 		return nil
 	})
 	return err

@@ -30,13 +30,13 @@ func (b book) readTopics(ctx context.Context, r Run) (held int64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	asking, err := kgo.NewClient(options...)
+	client, err := kgo.NewClient(options...)
 	if err != nil {
 		return 0, err
 	}
-	defer asking.Close()
+	defer client.Close()
 	from, to := map[string]map[int32]kgo.Offset{}, map[string]int64{}
-	admin := kadm.NewClient(asking)
+	admin := kadm.NewClient(client)
 	for _, queue := range r.Queues {
 		topic := r.Scope + "." + queue
 		ends, err := admin.ListEndOffsets(ctx, topic)
@@ -49,7 +49,7 @@ func (b book) readTopics(ctx context.Context, r Run) (held int64, err error) {
 		from[topic] = map[int32]kgo.Offset{}
 		for _, end := range ends[topic] {
 			if end.Offset > 0 {
-				from[topic][end.Partition], to[place(topic, end.Partition, 0)] = kgo.NewOffset().AtStart(), end.Offset
+				from[topic][end.Partition], to[recordKey(topic, end.Partition, 0)] = kgo.NewOffset().AtStart(), end.Offset
 			}
 		}
 	}
@@ -66,19 +66,19 @@ func finishedBy(ctx context.Context, admin *kadm.Client, r Run, ends map[string]
 	finished := map[string]bool{}
 	for _, queue := range r.Queues {
 		group := r.Scope + "." + queue
-		lent, err := answered(ctx, func() (kadm.ShareOffsets, error) {
+		shared, err := withRetry(ctx, func() (kadm.ShareOffsets, error) {
 			all, err := admin.DescribeShareGroupOffsets(ctx, group)
 			of := all[group]
 			return of.Offsets, cmp.Or(err, of.Err, of.Offsets.Error())
 		})
-		if err != nil && (len(lent) > 0 || kerr.IsRetriable(err)) {
+		if err != nil && (len(shared) > 0 || kerr.IsRetriable(err)) {
 			return nil, fmt.Errorf("share group of %s: %w", queue, err)
 		}
-		if len(lent) > 0 { // otherwise it has no share group, but may have a consumer group
-			lent.Each(func(o kadm.ShareOffset) { noteLent(finished, o, ends[place(o.Topic, o.Partition, 0)]) })
+		if len(shared) > 0 { // otherwise it has no share group, but may have a consumer group
+			shared.Each(func(o kadm.ShareOffset) { markShareFinished(finished, o, ends[recordKey(o.Topic, o.Partition, 0)]) })
 			continue
 		}
-		commits, err := answered(ctx, func() (kadm.OffsetResponses, error) {
+		commits, err := withRetry(ctx, func() (kadm.OffsetResponses, error) {
 			all, err := admin.FetchOffsets(ctx, group)
 			return all, cmp.Or(err, all.Error())
 		})
@@ -88,10 +88,10 @@ func finishedBy(ctx context.Context, admin *kadm.Client, r Run, ends map[string]
 		for topic, partitions := range commits {
 			for number, commit := range partitions {
 				for offset := range commit.At {
-					finished[place(topic, number, offset)] = true
+					finished[recordKey(topic, number, offset)] = true
 				}
-				for _, offset := range beyond(commit.At, commit.Metadata) {
-					finished[place(topic, number, offset)] = true
+				for _, offset := range finishedAfter(commit.At, commit.Metadata) {
+					finished[recordKey(topic, number, offset)] = true
 				}
 			}
 		}
@@ -100,44 +100,44 @@ func finishedBy(ctx context.Context, admin *kadm.Client, r Run, ends map[string]
 }
 
 // retryInterval is the wait after a retriable error.
-const askAgainAfter = 50 * time.Millisecond
+const retryInterval = 50 * time.Millisecond
 
 // withRetry repeats a request while it fails with a retriable error. For example, a cluster that
 // has just started has no group coordinator yet.
-func answered[T any](ctx context.Context, ask func() (T, error)) (T, error) {
+func withRetry[T any](ctx context.Context, request func() (T, error)) (T, error) {
 	for {
-		answer, err := ask()
+		response, err := request()
 		if !kerr.IsRetriable(err) {
-			return answer, err
+			return response, err
 		}
 		select {
 		case <-ctx.Done():
-			return answer, err
-		case <-time.After(askAgainAfter):
+			return response, err
+		case <-time.After(retryInterval):
 		}
 	}
 }
 
 // markShareFinished marks the records of a partition that a share group has finished. If it has
 // finished all of them, it still reports an older start offset.
-func noteLent(finished map[string]bool, o kadm.ShareOffset, end int64) {
+func markShareFinished(finished map[string]bool, o kadm.ShareOffset, end int64) {
 	if o.Lag != 0 {
 		end = o.StartOffset
 	}
 	for offset := range end {
-		finished[place(o.Topic, o.Partition, offset)] = true
+		finished[recordKey(o.Topic, o.Partition, offset)] = true
 	}
 }
 
 // recordKey identifies a record or, with offset 0, its partition.
-func place(topic string, partition int32, offset int64) string {
+func recordKey(topic string, partition int32, offset int64) string {
 	return fmt.Sprintf("%s/%d/%d", topic, partition, offset)
 }
 
 // finishedAfter returns the later offsets that a commit's metadata lists as finished. In "7 1+2
 // 3+1", each pair is a gap and the number of finished records after it.
-func beyond(offset int64, said string) (all []int64) {
-	for _, word := range strings.Fields(said) {
+func finishedAfter(offset int64, metadata string) (all []int64) {
+	for _, word := range strings.Fields(metadata) {
 		gap, length, pair := strings.Cut(word, "+")
 		if !pair {
 			continue
@@ -157,22 +157,22 @@ func (b book) readUpTo(ctx context.Context, r Run, options []kgo.Opt, to map[str
 	if len(to) == 0 {
 		return nil
 	}
-	reading, err := kgo.NewClient(options...)
+	client, err := kgo.NewClient(options...)
 	if err != nil {
 		return err
 	}
-	defer reading.Close()
+	defer client.Close()
 	for len(to) > 0 {
-		fetched := reading.PollFetches(ctx)
+		fetched := client.PollFetches(ctx)
 		if err := fetched.Err(); err != nil {
 			return err
 		}
 		fetched.EachRecord(func(m *kgo.Record) {
-			partition := place(m.Topic, m.Partition, 0)
+			partition := recordKey(m.Topic, m.Partition, 0)
 			if m.Offset >= to[partition]-1 {
 				delete(to, partition)
 			}
-			if !finished[place(m.Topic, m.Partition, m.Offset)] {
+			if !finished[recordKey(m.Topic, m.Partition, m.Offset)] {
 				b.readFromTopic(r, m)
 			}
 		})
@@ -182,14 +182,14 @@ func (b book) readUpTo(ctx context.Context, r Run, options []kgo.Opt, to map[str
 
 // readFromTopic records a message of the run.
 func (b book) readFromTopic(r Run, m *kgo.Record) {
-	said := map[string]string{}
+	headers := map[string]string{}
 	for _, h := range m.Headers {
-		said[h.Key] = string(h.Value)
+		headers[h.Key] = string(h.Value)
 	}
 	i := slices.IndexFunc(r.Queues, func(queue string) bool { return m.Topic == r.Scope+"."+queue })
-	seq, err := strconv.ParseInt(said["x-seq"], 10, 64)
-	if i >= 0 && err == nil && said["x-run"] == r.ID {
-		b.lies(r, r.Queues[i], seq)
+	seq, err := strconv.ParseInt(headers["x-seq"], 10, 64)
+	if i >= 0 && err == nil && headers["x-run"] == r.ID {
+		b.foundIn(r, r.Queues[i], seq)
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-func TestAClusterThatCannotAnswerYetIsAskedAgain(t *testing.T) {
+func TestWithRetry(t *testing.T) {
 	t.Parallel()
 	asked := 0
 	ask := func() (int, error) {
@@ -18,13 +18,13 @@ func TestAClusterThatCannotAnswerYetIsAskedAgain(t *testing.T) {
 		}
 		return 7, kerr.GroupIDNotFound // which is an answer
 	}
-	if got, err := answered(t.Context(), ask); got != 7 || asked != 3 || !errors.Is(err, kerr.GroupIDNotFound) {
+	if got, err := withRetry(t.Context(), ask); got != 7 || asked != 3 || !errors.Is(err, kerr.GroupIDNotFound) {
 		t.Errorf("asked %d times, %d, %v", asked, got, err)
 	}
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	asked = 0
-	if _, err := answered(ended, ask); asked != 1 || !errors.Is(err, kerr.CoordinatorNotAvailable) {
+	if _, err := withRetry(ended, ask); asked != 1 || !errors.Is(err, kerr.CoordinatorNotAvailable) {
 		t.Errorf("without time, asked %d times, %v", asked, err)
 	}
 }

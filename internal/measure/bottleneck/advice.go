@@ -24,7 +24,7 @@ func (a *advice) put(key string, value any) { a.set = append(a.set, fmt.Sprintf(
 func (a *advice) raise(key string, current int, need float64) int {
 	fields := profile.Fields()
 	i := slices.IndexFunc(fields, func(f profile.Field) bool { return f.Path == key })
-	n := int(min(math.Ceil(known(need)), fields[i].Range.High))
+	n := int(min(math.Ceil(finite(need)), fields[i].Range.High))
 	if n <= current {
 		return current
 	}
@@ -58,12 +58,12 @@ func (m *run) targetAttempts() float64 { return m.target() / (1 - m.retried) }
 // size advises raising every worker limit that is too low for the target, if an attempt takes
 // service seconds. Raising only the bottleneck would often just move it to the next limit.
 func (m *run) size(service float64) advice {
-	return m.sizeWith(service, known(m.roundTrip)+m.p.Workers.AckInterval.Seconds())
+	return m.sizeWith(service, finite(m.roundTrip)+m.p.Workers.AckInterval.Seconds())
 }
 
 // sizeWith applies Little's law to each limit: slots = rate x holding time. A prefetch slot is held
 // for an additional transit seconds.
-func (m *run) sizeWith(service, away float64) (a advice) {
+func (m *run) sizeWith(service, transit float64) (a advice) {
 	w, rate, workers := &m.p.Workers, m.targetAttempts(), m.workers()
 	if math.IsNaN(service) { // no attempt has finished
 		service = simulatedWork(m.p)
@@ -75,7 +75,7 @@ func (m *run) sizeWith(service, away float64) (a advice) {
 		workers = float64(a.raise("kafka.partitions", m.p.Kafka.Partitions, float64(w.Count)))
 	}
 	concurrency := a.raise("workers.concurrency", w.Concurrency, rate*service/workers)
-	a.raise("workers.prefetch", w.Prefetch, max(float64(concurrency), rate*(service+away)/workers))
+	a.raise("workers.prefetch", w.Prefetch, max(float64(concurrency), rate*(service+transit)/workers))
 	if !m.p.NeedsDatabase() || m.p.Inbox.Strategy == strategyBatch {
 		return a
 	}
@@ -90,7 +90,8 @@ func (m *run) sizeWith(service, away float64) (a advice) {
 	return a
 }
 
-// connectionLimit returns how many database connections advice may use: half of the server's, which has other clients.
+// connectionLimit returns how many database connections advice may use: half of the server's, which
+// has other clients.
 func (m *run) connectionLimit() float64 {
 	n, err := strconv.Atoi(m.r.Environment.Postgres.Settings["max_connections"])
 	if err != nil {

@@ -24,10 +24,11 @@ const (
 	// saturated is the utilization at which a resource counts as a limit. With one server, the wait
 	// is then four times the service time (M/M/1: ρ/(1-ρ)).
 	saturated = 0.8
-	// targetUtilization is what advice sizes a resource for. It is below saturated, so that the advised run has another bottleneck or none.
+	// targetUtilization is what advice sizes a resource for. It is below saturated, so that the
+	// advised run has another bottleneck or none.
 	targetUtilization = 0.7
 	// dominant is the share of a time at which one cause is taken to explain it.
-	most = 0.5
+	dominant = 0.5
 	// material is the share of a time, or of the attempts, at which a second cause cannot be
 	// ignored.
 	material = 0.2
@@ -63,11 +64,11 @@ func Find(r *result.Result, p *profile.Profile) *result.Bottleneck {
 	found, unexplained := m.findings()
 	switch {
 	case len(found) > 0:
-		return m.answer(merge(found), unexplained)
+		return m.conclude(merge(found), unexplained)
 	case unexplained != "" || m.behind:
-		return m.answer(&finding{unsure: true, evidence: m.nothingSaturated()}, "")
+		return m.conclude(&finding{unsure: true, evidence: m.nothingSaturated()}, "")
 	default:
-		return &result.Bottleneck{Name: result.BottleneckNone, Evidence: m.calm(), Set: []string{}, Candidates: []string{}}
+		return &result.Bottleneck{Name: result.BottleneckNone, Evidence: m.keptUp(), Set: []string{}, Candidates: []string{}}
 	}
 }
 
@@ -96,7 +97,7 @@ func (m *run) findings() (found []*finding, unexplained string) {
 	for _, path := range []struct {
 		name  string
 		wait  float64
-		look  bool
+		check bool
 		rules []rule
 	}{
 		// A closed load publishes as fast as it can, so if the consumers keep up, its limit is
@@ -105,7 +106,7 @@ func (m *run) findings() (found []*finding, unexplained string) {
 		{"for the consumers", m.wait.consume, waited(m.wait.consume), consumer},
 		{"in retry delays", retryDelay, waited(retryDelay), []rule{retryDelays}},
 	} {
-		if !path.look {
+		if !path.check {
 			continue
 		}
 		if f := first(m, path.rules); f != nil {
@@ -143,7 +144,7 @@ func merge(found []*finding) *finding {
 }
 
 // conclude checks a finding against the reasons to doubt it, and builds the result.
-func (m *run) answer(f *finding, unexplained string) *result.Bottleneck {
+func (m *run) conclude(f *finding, unexplained string) *result.Bottleneck {
 	doubts := m.doubts(f)
 	if unexplained != "" {
 		doubts = append(doubts, "Messages waited even longer "+unexplained+", where nothing is saturated on average.")

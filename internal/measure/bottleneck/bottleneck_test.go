@@ -36,7 +36,8 @@ func finding(code string) change {
 	return func(r *result.Result) { r.Findings = append(r.Findings, result.Finding{Code: code}) }
 }
 
-// queued lets only half of the load get done, with handlers that are busy for a share of the time and attempts of some seconds.
+// queued lets only half of the load get done, with handlers that are busy for a share of the time
+// and attempts of some seconds.
 func queued(busy, service float64) change {
 	return func(r *result.Result) {
 		finding(result.CodeFellBehind)(r)
@@ -137,11 +138,11 @@ func TestFind(t *testing.T) {
 		},
 		"handlers that sleep until the retry": {"topology.strategy=sleep", []change{queued(1, 0.01), halfFail, func(r *result.Result) {
 			r.Utilization.Retries, r.Stages.RetryDelay = new(0.9), new(2.0)
-		}}, "retries", "topology.strategy=ttl-tiers", "asleep"},
+		}}, "retries", "topology.strategy=ttl-tiers", "sleeping between attempts"},
 		"messages that never finished": {"", []change{finding(result.CodeFellBehind), func(r *result.Result) {
 			r.Messages.Offered, r.Messages.QueuedAtEnd, r.Messages.Queues = 2000, 1000, []result.QueueAtEnd{{Name: "tier", Role: result.RoleRetry, Messages: 1000}}
 		}}, "unclear", "", "never finished: 1,000 in tier (retry)"},
-		"idle handlers that no round trip explains": {"", []change{queued(0.03, 0.01)}, "unclear", "", "Nothing that was measured is saturated"},
+		"idle handlers that no round trip explains": {"", []change{queued(0.03, 0.01)}, "unclear", "", "No measured resource is saturated"},
 		"prefetch hides the backlog from a scaler": {
 			"workers.count=1 workers.concurrency=1 workers.prefetch=250 workers.scale.most=4 workers.scale.depth=50",
 			[]change{queued(1, 0.02), func(r *result.Result) {
@@ -163,7 +164,7 @@ func TestFind(t *testing.T) {
 		},
 		"advice raises the next limit too": {"workers.rate_limit=90", []change{slowHandlers}, "concurrency", "workers.rate_limit=143 workers.concurrency=23", ""},
 		"the slots of a called service": {
-			"workers.service.slots=4 workers.service.mean=80ms", []change{slowHandlers}, "concurrency", "workers.service.slots=12", "4 calls at once",
+			"workers.service.slots=4 workers.service.mean=80ms", []change{slowHandlers}, "concurrency", "workers.service.slots=12", "4 calls concurrently",
 		},
 		"an adaptive limit with a low target": {
 			"workers.adaptive.enabled=true workers.adaptive.target=10ms", []change{queued(0.06, 0.02), func(r *result.Result) { r.Utilization.Admission = new(0.9) }},
@@ -183,7 +184,7 @@ func TestFind(t *testing.T) {
 			slowHandlers, inDatabase(0.02, locked, onWay), finding("threads-waited"), func(r *result.Result) { r.Rates.Applied = new(10.0) },
 		}, "row-lock", "inbox.strategy=statement", ""},
 		"distant database": {
-			"network.database_delay=100ms", []change{slowHandlers, inDatabase(0.1, onWay)}, "database-distance", "workers.concurrency=9 inbox.strategy=statement", "a round trip takes 100 ms",
+			"network.database_delay=100ms", []change{slowHandlers, inDatabase(0.1, onWay)}, "database-distance", "workers.concurrency=9 inbox.strategy=statement", "round trips: each takes 100 ms",
 		},
 		"a database on this machine is not distant": {
 			"", []change{slowHandlers, inDatabase(0.1, onWay), fastestAttempt(0.002)}, "unclear concurrency database", "workers.concurrency=23", "",
@@ -237,7 +238,7 @@ func TestFind(t *testing.T) {
 		"too few handlers even without retries": {"", []change{queued(1, 0.2), halfFail, func(r *result.Result) { r.Rates.Applied = new(40.0) }},
 			"unclear concurrency retries", "workers.concurrency=29 workers.pool_size=50", ""},
 		"a longer wait elsewhere": {"", []change{slowHandlers, func(r *result.Result) { r.Stages.BeforePublish = new(9.0) }},
-			"unclear concurrency", "workers.concurrency=23", "waited even longer on the way to the queue"},
+			"unclear concurrency", "workers.concurrency=23", "waited even longer before the queue"},
 		"spillway short of CPU": {"", append(slices.Clone(saturatedDatabase), finding("own-cpu")), "unclear database", "inbox.strategy=batch", "short of CPU (own-cpu)"},
 		"a busy machine": {"", []change{slowHandlers, func(r *result.Result) { r.Process.OthersShareOfMachine = new(0.8) }},
 			"unclear concurrency", "workers.concurrency=23", "Other programs used 80 %"},
@@ -249,18 +250,18 @@ func TestFind(t *testing.T) {
 		"an open breaker": {
 			"workers.breaker.enabled=true", []change{queued(0.1, 0.01), func(r *result.Result) { r.Signals.BreakerOpenSeconds = new(5.0) }}, "unclear", "", "open for 5.00 s",
 		},
-		"a spike":                      {"load.shape.0.kind=spike", []change{func(r *result.Result) { r.Stages.Ready = new(1.0) }}, "unclear", "", "a load that varies"},
+		"a spike":                      {"load.shape.0.kind=spike", []change{func(r *result.Result) { r.Stages.Ready = new(1.0) }}, "unclear", "", "a varying load"},
 		"closed load":                  {"load.mode=closed", []change{windowFull, confirms(0.001, 0.01)}, "broker", "", "A closed load always"},
 		"closed load, nothing is full": {"load.mode=closed", nil, "unclear", "", ""},
 		"a backlog": {"load.backlog=5000 load.rate=0", []change{slowHandlers, func(r *result.Result) { r.Rates.Offered = new(0.0) }},
 			"concurrency", "workers.concurrency=16", "a backlog of 5,000"},
 		"the confirms of a backlog say nothing of its drain": {
-			"load.backlog=5000 load.rate=0 workers.prefetch=200", []change{queued(0.03, 0.01), confirms(0.01, 8)}, "unclear", "", "Nothing that was measured",
+			"load.backlog=5000 load.rate=0 workers.prefetch=200", []change{queued(0.03, 0.01), confirms(0.01, 8)}, "unclear", "", "No measured resource",
 		},
 		"a backlog that ends early": {"load.backlog=100", []change{func(r *result.Result) { r.Stages.Ready = new(1.0) }}, "unclear", "", "initial backlog"},
 
 		"a service's prefetch":      {ownService, append(slices.Clone(lowPrefetch), onWire(1)), "prefetch", "", "Try a prefetch of 3 in the service."},
-		"a service's capacity":      {ownService, []change{slowHandlers, onWire(10)}, "concurrency", "service.count=3", "cannot be seen"},
+		"a service's capacity":      {ownService, []change{slowHandlers, onWire(10)}, "concurrency", "service.count=3", "cannot be observed"},
 		"a service's row lock":      {ownService, []change{slowHandlers, inDatabase(0, locked), onWire(10)}, "row-lock", "", ""},
 		"a service's busy pool":     {ownService, []change{slowHandlers, inDatabase(0, onWay), onWire(10)}, "unclear concurrency pool", "service.count=3", ""},
 		"a service's busy database": {ownService, []change{slowHandlers, inDatabase(0, running), onWire(10)}, "unclear concurrency pool database", "service.count=3", ""},

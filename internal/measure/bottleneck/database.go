@@ -14,15 +14,16 @@ func rowLock(m *run) *finding {
 	if !m.rowsContended() {
 		return nil
 	}
-	// A transaction holds its lock across one round trip. By the utilization law, that alone keeps a row busy for demand x round trip.
+	// A transaction holds its lock across one round trip. By the utilization law, that alone keeps
+	// a row busy for demand x round trip.
 	demand, acrossTrip := max(m.offered, m.attempts), m.p.Inbox.Strategy == strategyTransaction
 	f := &finding{
-		names: []string{result.BottleneckRowLock}, evidence: m.lockEvidence(), byProfile: acrossTrip && demand*m.delay(profile.TargetDatabase) >= most,
+		names: []string{result.BottleneckRowLock}, evidence: m.lockEvidence(), byProfile: acrossTrip && demand*m.delay(profile.TargetDatabase) >= dominant,
 		advice: advice{text: "More handlers or connections do not help. Spread the writes over more rows."},
 	}
 	trip := m.databaseDistance()
 	switch {
-	case acrossTrip && demand*trip >= most:
+	case acrossTrip && demand*trip >= dominant:
 		f.advice = m.size(m.service - m.databaseTime() - m.poolTime() + trip)
 		f.advice.text = "More handlers alone do not help. Avoid holding the lock across a round trip, or spread the writes over more rows."
 		f.advice.put("inbox.strategy", strategyStatement)
@@ -30,7 +31,7 @@ func rowLock(m *run) *finding {
 		f.advice.text = "More handlers or connections do not help. Batch the updates of the row, or spread the writes over more rows."
 		f.advice.put("inbox.strategy", strategyBatch)
 	}
-	if orZero(m.u.Database)+orZero(m.u.PoolWait) < most && m.handlersFull() { // the handlers' own work fills them as well
+	if orZero(m.u.Database)+orZero(m.u.PoolWait) < dominant && m.handlersFull() { // the handlers' own work fills them as well
 		f.names = append(f.names, result.BottleneckConcurrency)
 	}
 	return f
@@ -39,7 +40,7 @@ func rowLock(m *run) *finding {
 // rowsContended reports whether, on average, at least one session and most busy sessions wait for a
 // row lock.
 func (m *run) rowsContended() bool {
-	return m.sessions.locked >= 1 && m.sessions.locked >= most*m.sessions.all
+	return m.sessions.locked >= 1 && m.sessions.locked >= dominant*m.sessions.all
 }
 
 func (m *run) lockEvidence() string {
@@ -53,7 +54,7 @@ const inflated = 4
 // databaseServer applies if handlers spend their time in the database, and more sessions are active
 // than it can run, so they slow each other down.
 func databaseServer(m *run) *finding {
-	if value(m.u.Database) >= most && m.serverContended() && m.databaseTime() >= inflated*latency(m.r.Latency.Service).Min {
+	if value(m.u.Database) >= dominant && m.serverContended() && m.databaseTime() >= inflated*latency(m.r.Latency.Service).Min {
 		f := &finding{
 			names: []string{result.BottleneckDatabase},
 			evidence: fmt.Sprintf("Handlers spend %s of their time in the database, with %s sessions active (%s). An attempt takes %s there, and the fastest took %s.",
@@ -76,7 +77,7 @@ func (m *run) serverContended() bool {
 	if e := &m.r.Environment; e.Colocated {
 		cpus = max(2, e.Host.CPUs)
 	}
-	return m.sessions.active >= float64(cpus) && m.sessions.active >= most*m.sessions.all
+	return m.sessions.active >= float64(cpus) && m.sessions.active >= dominant*m.sessions.all
 }
 
 // topWait returns the most frequent wait event. There must be at least one.
@@ -90,7 +91,7 @@ func pool(m *run) *finding {
 	if value(m.u.Pool) >= saturated && value(m.u.PoolWait) >= material && m.service > 0 && m.poolLimits() {
 		f := &finding{
 			names: []string{result.BottleneckPool}, advice: m.size(m.service - m.poolTime()),
-			byProfile: m.databaseTrips()*m.delay(profile.TargetDatabase) >= most*m.databaseTime(),
+			byProfile: m.databaseTrips()*m.delay(profile.TargetDatabase) >= dominant*m.databaseTime(),
 			evidence: fmt.Sprintf("The database connections are in use %s of the time, for %s per attempt, and handlers spend %s of their time waiting for one.",
 				percent(*m.u.Pool), span(m.databaseTime()), percent(*m.u.PoolWait)),
 		}
@@ -117,9 +118,9 @@ func (m *run) poolTime() float64 { return m.service * orZero(m.u.PoolWait) }
 // databaseDistance returns the round-trip time to a remote database, or 0 for a nearby one. On this
 // machine and without an injected delay, a long round trip is a wait for a CPU.
 func (m *run) databaseDistance() float64 {
-	const sameSite = 0.001 // seconds
+	const nearby = 0.001 // seconds
 	trip := orZero(m.u.DatabaseRoundTripSeconds)
-	if trip < sameSite || m.r.Environment.Colocated && m.delay(profile.TargetDatabase) < material*trip {
+	if trip < nearby || m.r.Environment.Colocated && m.delay(profile.TargetDatabase) < material*trip {
 		return 0
 	}
 	return trip
@@ -128,7 +129,7 @@ func (m *run) databaseDistance() float64 {
 // distantDatabase applies if all handlers are busy, mostly with round trips to the database.
 func distantDatabase(m *run) *finding {
 	trip, trips := m.databaseDistance(), m.databaseTrips()
-	if trip > 0 && m.handlersFull() && trips*trip >= most*(m.service-m.poolTime()) {
+	if trip > 0 && m.handlersFull() && trips*trip >= dominant*(m.service-m.poolTime()) {
 		a := m.size(m.service - (trips-1)*trip)
 		a.text = "Move the workers closer to the database, or overlap more round trips."
 		if trips > 1 {
@@ -136,7 +137,7 @@ func distantDatabase(m *run) *finding {
 			a.put("inbox.strategy", strategyStatement)
 		}
 		return &finding{
-			names: []string{result.BottleneckDatabaseDistance}, advice: a, byProfile: m.delay(profile.TargetDatabase) >= most*trip,
+			names: []string{result.BottleneckDatabaseDistance}, advice: a, byProfile: m.delay(profile.TargetDatabase) >= dominant*trip,
 			evidence: fmt.Sprintf("Handlers are busy %s of the time, mostly with database round trips: each takes %s, and an attempt of %s makes %s of them.",
 				percent(m.busy()), span(trip), span(m.service), number(trips)),
 		}
@@ -147,14 +148,14 @@ func distantDatabase(m *run) *finding {
 // doubtDatabase adds the database as a candidate to a finding whose advice would increase its load,
 // unless it is known to have spare capacity.
 func (m *run) doubtDatabase(f *finding) {
-	const proviso = "More concurrency helps only if the database has spare capacity."
+	const caveat = "More concurrency helps only if the database has spare capacity."
 	switch {
-	case m.databaseTrips()*m.databaseDistance() > most*m.databaseTime(): // the time is network latency
+	case m.databaseTrips()*m.databaseDistance() > dominant*m.databaseTime(): // the time is network latency
 	case m.u.DatabaseWaits == nil:
 		f.names = append(f.names, result.BottleneckRowLock, result.BottleneckDatabase)
-		f.evidence, f.advice.text = sentences(f.evidence, m.waitsUnknown()), proviso
+		f.evidence, f.advice.text = sentences(f.evidence, m.waitsUnknown()), caveat
 	case m.sessions.all > 1 && m.databaseTime() >= inflated*latency(m.r.Latency.Service).Min:
-		f.names, f.advice.text = append(f.names, result.BottleneckDatabase), proviso
+		f.names, f.advice.text = append(f.names, result.BottleneckDatabase), caveat
 		f.evidence += fmt.Sprintf(" An attempt takes %s in the database (%s), and the fastest took %s.", span(m.databaseTime()), m.topWait(), span(m.r.Latency.Service.Min))
 	}
 }

@@ -18,7 +18,7 @@ func (m *run) doubts(f *finding) (doubts []string) {
 		doubts = append(doubts, shortage+", which may be the real cause.")
 	}
 	for _, code := range []string{result.CodeDisconnected, "broker-throttled"} {
-		if _, said := m.r.Said(code); said && !slices.Contains(f.names, result.BottleneckBrokerAlarm) {
+		if _, found := m.r.Said(code); found && !slices.Contains(f.names, result.BottleneckBrokerAlarm) {
 			doubts = append(doubts, "The warning "+code+" may explain the waits.")
 		}
 	}
@@ -60,7 +60,7 @@ func (m *run) cpuShortage() string {
 			return "Spillway itself was short of CPU (" + f.Code + ")"
 		}
 	}
-	if others := value(m.r.Process.OthersShareOfMachine); others >= most {
+	if others := value(m.r.Process.OthersShareOfMachine); others >= dominant {
 		return "Other programs used " + percent(others) + " of the machine's CPU"
 	}
 	return ""

@@ -30,7 +30,7 @@ func brokerAlarm(m *run) *finding {
 
 // brokerFlow applies if the broker throttled the publishers with flow control.
 func brokerFlow(m *run) *finding {
-	if flow := value(m.u.BrokerFlow); flow >= most {
+	if flow := value(m.u.BrokerFlow); flow >= dominant {
 		return m.brokerSaturated(fmt.Sprintf("The broker throttled publishers (flow control) %s of the time.", percent(flow)))
 	}
 	return nil
@@ -53,7 +53,7 @@ func confirmWindow(m *run) *finding {
 		window := a.raise("load.confirm_window", l.ConfirmWindow, need/float64(connections))
 		a.raise(key, connections, need/float64(window))
 		return m.windowOrBroker(float64(l.ConfirmWindow*connections), &finding{
-			names: []string{result.BottleneckConfirmWindow}, advice: a, byProfile: m.delay(profile.TargetBroker) >= most*m.roundTrip,
+			names: []string{result.BottleneckConfirmWindow}, advice: a, byProfile: m.delay(profile.TargetBroker) >= dominant*m.roundTrip,
 			evidence: fmt.Sprintf("The confirm window of %d is %s full, and a confirm takes %s.",
 				l.ConfirmWindow, percent(*m.u.ConfirmWindow), span(m.roundTrip)),
 		})
@@ -87,7 +87,7 @@ func (m *run) windowOrBroker(inFlight float64, window *finding) *finding {
 		return window
 	}
 	queueing := fmt.Sprintf("With %s messages in flight a round trip to the broker takes %s, and the fastest took %s.", number(inFlight), span(m.roundTrip), span(fastest))
-	if inFlight >= largeWindow && fastest <= most*m.roundTrip {
+	if inFlight >= largeWindow && fastest <= dominant*m.roundTrip {
 		return m.brokerSaturated(queueing)
 	}
 	window.names, window.evidence = append(window.names, result.BottleneckBroker), sentences(window.evidence, queueing)
@@ -102,7 +102,7 @@ func outboxRelay(m *run) *finding {
 		return nil
 	}
 	rows, rate := float64(relay.Published)/float64(relay.Batches), *m.r.Rates.Confirmed
-	if value(m.u.Relay) >= saturated && lag >= most*m.wait.publish && rows >= most*float64(o.Batch) && rate > 0 {
+	if value(m.u.Relay) >= saturated && lag >= dominant*m.wait.publish && rows >= dominant*float64(o.Batch) && rate > 0 {
 		var a advice
 		need := float64(o.Batch) * m.target() / rate
 		batch := a.raise("publish.outbox.batch", o.Batch, min(need, largeWindow))
@@ -110,7 +110,7 @@ func outboxRelay(m *run) *finding {
 		claim := float64(o.Relays*o.Lanes) * rows / rate // Little's law
 		return &finding{
 			names: []string{result.BottleneckOutboxRelay}, advice: a,
-			byProfile: 2*m.delay(profile.TargetDatabase)+m.delay(profile.TargetBroker) >= most*claim, // claim, publish, mark
+			byProfile: 2*m.delay(profile.TargetDatabase)+m.delay(profile.TargetBroker) >= dominant*claim, // claim, publish, mark
 			evidence: fmt.Sprintf("Rows wait %s in the outbox. The relay publishes %s msg/s, in batches of at most %d rows that take %s each.",
 				span(lag), number(rate), o.Batch, span(claim)),
 		}
@@ -121,8 +121,8 @@ func outboxRelay(m *run) *finding {
 // outboxWriters applies if messages wait for their order to commit. Why the transactions are slow
 // is not measured.
 func outboxWriters(m *run) *finding {
-	wait := orZero(m.r.Stages.BeforePublish) - known(latency(m.r.Latency.RelayLag).Mean)
-	if m.r.Publish.Orders == nil || wait < most*m.wait.publish || !m.behind {
+	wait := orZero(m.r.Stages.BeforePublish) - finite(latency(m.r.Latency.RelayLag).Mean)
+	if m.r.Publish.Orders == nil || wait < dominant*m.wait.publish || !m.behind {
 		return nil
 	}
 	var a advice

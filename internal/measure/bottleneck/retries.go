@@ -48,7 +48,7 @@ func orRetries(resource rule) rule {
 
 // sleepingRetries applies if the handlers are full because they sleep through the retry delays.
 func sleepingRetries(m *run) *finding {
-	if m.p.Topology.Strategy == "sleep" && m.busy() >= saturated && value(m.u.Retries) >= most && m.wait.retry >= m.work {
+	if m.p.Topology.Strategy == "sleep" && m.busy() >= saturated && value(m.u.Retries) >= dominant && m.wait.retry >= m.work {
 		a := advice{text: "Fix the failures, or let messages wait for their retry in the broker."}
 		a.put("topology.strategy", "ttl-tiers")
 		return &finding{

@@ -50,8 +50,8 @@ func newRun(r *result.Result, p *profile.Profile) *run {
 	if m.ready = value(m.u.ReadyMean); m.u.ReadyMean == nil { // polls of a very distant broker time out
 		m.ready = m.done * value(r.Stages.Ready) // Little's law
 	}
-	_, fell := r.Said(result.CodeFellBehind)
-	m.behind = fell || r.Messages.Shed > 0
+	_, fellBehind := r.Said(result.CodeFellBehind)
+	m.behind = fellBehind || r.Messages.Shed > 0
 	m.service, m.roundTrip = latency(r.Latency.Service).Mean, latency(r.Latency.Confirm).P50
 	m.roundTripMean = latency(r.Latency.Confirm).Mean
 	m.splitTime()
@@ -82,18 +82,18 @@ func (m *run) splitTime() {
 	}
 	producing := 0.0 // the producer's own transaction and the relay's claim, which even the fastest message took
 	if m.r.Publish.Orders != nil {
-		producing = min(orZero(s.BeforePublish), max(0, known(latency(m.r.Latency.Acceptance).Min-latency(m.r.Latency.Confirm).Min)))
+		producing = min(orZero(s.BeforePublish), max(0, finite(latency(m.r.Latency.Acceptance).Min-latency(m.r.Latency.Confirm).Min)))
 	}
 	m.work = producing + handler + database - hidden
 
-	distance := max(known(latency(m.r.Latency.Confirm).Min), m.delay(profile.TargetBroker))
+	distance := max(finite(latency(m.r.Latency.Confirm).Min), m.delay(profile.TargetBroker))
 	inBroker := max(0, orZero(s.Broker)-2*distance) // excluding the network round trip
 	blocked := orZero(m.u.BrokerBlocked)
 	m.wait.publish = max(orZero(s.BeforePublish)-producing+inBroker, blocked*blocked*m.seconds/2) // that share of the messages waits for half of the block
 	if m.r.Messages.Shed > 0 {
 		m.wait.publish = max(m.wait.publish, minWait)
 	}
-	ready := max(orZero(s.Ready), known(m.ready/max(m.offered, m.done))) // Little's law
+	ready := max(orZero(s.Ready), finite(m.ready/max(m.offered, m.done))) // Little's law
 	m.wait.consume = ready + orZero(s.Prefetch) + orZero(s.Admission) + orZero(s.Pool) + hidden
 	m.wait.retry = orZero(s.RetryDelay)
 	if p.Topology.MaxLength > 0 && m.r.Signals.Nacks > 0 { // a full queue passes the consumers' wait on to the publisher
@@ -185,9 +185,9 @@ func (m *run) delay(target string) float64 {
 
 // lasting reports whether a fault spans nearly the entire load, and so acts like a profile setting.
 func (m *run) lasting(f profile.Fault) bool {
-	const whole = 0.9
+	const nearlyAll = 0.9
 	return slices.Contains([]string{profile.FaultDelay, profile.FaultJitter, profile.FaultWorkersFail}, f.Kind) &&
-		min(f.For, m.p.Load.Duration-f.From).Seconds() >= whole*m.seconds
+		min(f.For, m.p.Load.Duration-f.From).Seconds() >= nearlyAll*m.seconds
 }
 
 func value(x *float64) float64 {
@@ -197,10 +197,10 @@ func value(x *float64) float64 {
 	return *x
 }
 
-func orZero(x *float64) float64 { return known(value(x)) }
+func orZero(x *float64) float64 { return finite(value(x)) }
 
 // finite returns x, or 0 if x is NaN or infinite.
-func known(x float64) float64 {
+func finite(x float64) float64 {
 	if math.IsNaN(x) || math.IsInf(x, 0) {
 		return 0
 	}

@@ -29,7 +29,7 @@ func servicePrefetch(m *run) *finding {
 	prefetch, inside := m.servicePrefetch(), value(m.r.Stages.Unseen)*(1-m.retried)
 	if prefetch > 0 && m.done > 0 && m.ready >= 1 && m.roundTrip >= inside {
 		return m.windowOrBroker(m.attempts*m.roundTrip, &finding{
-			names: []string{result.BottleneckPrefetch}, byProfile: m.delay(profile.TargetBroker) >= most*m.roundTrip,
+			names: []string{result.BottleneckPrefetch}, byProfile: m.delay(profile.TargetBroker) >= dominant*m.roundTrip,
 			evidence: fmt.Sprintf("The service's prefetch is %d while %s messages are ready. It acks a message after %s, and a round trip to the broker takes %s.",
 				prefetch, number(math.Round(m.ready)), span(inside), span(m.roundTrip)),
 			advice: advice{text: fmt.Sprintf("Try a prefetch of %.0f in the service.", math.Ceil(float64(prefetch)*m.target()/m.done))},
@@ -70,7 +70,7 @@ func serviceCapacity(m *run) *finding {
 	case m.r.Stages.Ready == nil:
 		f.names = append(f.names, result.BottleneckPrefetch, result.BottleneckDatabase)
 		f.evidence += " Its deliveries were not observed, so it is unknown where it spends its time."
-	case m.sessions.all < most*float64(instances):
+	case m.sessions.all < dominant*float64(instances):
 		f.evidence += " Its database sessions are mostly idle; its handlers and their other dependencies cannot be observed."
 	case m.u.DatabaseWaits == nil:
 		f.names = append(f.names, result.BottleneckRowLock, result.BottleneckDatabase)

@@ -53,18 +53,18 @@ func place(r *result.Result, s result.Stage) string {
 // at the given rate per second. Such messages are unfinished at the end, but are no backlog: at 50
 // msg/s and a service time of 8 s, 400 messages are always in handlers (Little's law).
 func InProgress(r *result.Result, p *profile.Profile, rate float64) float64 {
-	transit := known(latency(r.Latency.Confirm).Min)
+	transit := finite(latency(r.Latency.Confirm).Min)
 	work := fastestWork(r) // in a user's service, any longer time may be waiting
-	room := rate * work
+	capacity := rate * work
 	if !p.Service.Given() {
 		w := &p.Workers
 		work = max(work, simulatedWork(p))
 		if r.Stages != nil && w.Service.Slots == 0 {
 			work = max(work, orZero(r.Stages.Handler))
 		}
-		room = min(rate*work, float64(cmp.Or(w.Service.Slots, max(w.Count, w.Scale.Max)*w.Concurrency)))
+		capacity = min(rate*work, float64(cmp.Or(w.Service.Slots, max(w.Count, w.Scale.Max)*w.Concurrency)))
 	}
-	return max(0, rate*transit+room-rate*p.Load.Warmup.Seconds())
+	return max(0, rate*transit+capacity-rate*p.Load.Warmup.Seconds())
 }
 
 // fastestWork returns the shortest time that a message spent in a consumer, or 0 if it is unknown.
@@ -72,11 +72,11 @@ func fastestWork(r *result.Result) float64 {
 	if s := r.Latency.Service; s != nil {
 		return s.Min
 	}
-	return max(0, known(latency(r.Latency.Sojourn).Min)-known(latency(r.Latency.Confirm).Min))
+	return max(0, finite(latency(r.Latency.Sojourn).Min)-finite(latency(r.Latency.Confirm).Min))
 }
 
 // keptUp returns the evidence for a run without a bottleneck.
-func (m *run) calm() string {
+func (m *run) keptUp() string {
 	if m.p.Service.Given() {
 		return "The service kept up: " + Waits(m.r) + ". Waits inside it cannot be observed."
 	}

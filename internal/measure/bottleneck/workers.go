@@ -30,7 +30,7 @@ var workerRules = []rule{
 // rateLimit applies if attempts start as fast as the limit allows, and handlers wait for it.
 func rateLimit(m *run) *finding {
 	limit := m.p.Workers.RateLimit
-	if limit > 0 && m.attempts >= saturated*limit && (value(m.u.Admission) >= material || orZero(m.r.Stages.Admission) >= most*m.wait.consume) {
+	if limit > 0 && m.attempts >= saturated*limit && (value(m.u.Admission) >= material || orZero(m.r.Stages.Admission) >= dominant*m.wait.consume) {
 		a := m.size(m.service)
 		a.text = "Raise the limit, unless a downstream needs it."
 		return &finding{
@@ -90,15 +90,15 @@ func prefetchTooLow(m *run) *finding {
 	w, s := &m.p.Workers, m.r.Stages
 	slots := m.workers() * float64(w.Prefetch)
 	cycle := slots / m.attempts // Little's law: from one delivery of a prefetch slot to its next
-	away := cycle - m.service - (orZero(s.Prefetch)+orZero(s.Admission))*(1-m.retried)
+	transit := cycle - m.service - (orZero(s.Prefetch)+orZero(s.Admission))*(1-m.retried)
 	expected := m.roundTripMean + w.AckInterval.Seconds()
-	if w.Ack != profile.AckAuto && m.busy() < saturated && m.ready >= 1 && away >= material*cycle && away <= 2*expected {
+	if w.Ack != profile.AckAuto && m.busy() < saturated && m.ready >= 1 && transit >= material*cycle && transit <= 2*expected {
 		f := &finding{
-			names: []string{result.BottleneckPrefetch}, advice: m.sizeWith(m.service, away), byProfile: m.delay(profile.TargetBroker) >= most*away,
+			names: []string{result.BottleneckPrefetch}, advice: m.sizeWith(m.service, transit), byProfile: m.delay(profile.TargetBroker) >= dominant*transit,
 			evidence: fmt.Sprintf("Handlers are idle %s of the time while %s messages are ready: the prefetch is %d, and the next delivery comes %s after a handler is done.",
-				percent(1-m.busy()), number(math.Round(m.ready)), w.Prefetch, span(away)),
+				percent(1-m.busy()), number(math.Round(m.ready)), w.Prefetch, span(transit)),
 		}
-		return m.windowOrBroker(m.attempts*away, f)
+		return m.windowOrBroker(m.attempts*transit, f)
 	}
 	return nil
 }
@@ -107,7 +107,7 @@ func prefetchTooLow(m *run) *finding {
 // prefetch buffers.
 func prefetchHidesBacklog(m *run) *finding {
 	w := &m.p.Workers
-	ready, buffered := known(m.ready), m.attempts*orZero(m.r.Stages.Prefetch)
+	ready, buffered := finite(m.ready), m.attempts*orZero(m.r.Stages.Prefetch)
 	enough := 2 * w.Concurrency // per handler, one message in progress and one buffered
 	if float64(w.Scale.Max) > m.workers() && m.handlersFull() && w.Prefetch > enough && buffered >= ready {
 		a := m.lowerPrefetch(enough)
@@ -115,7 +115,7 @@ func prefetchHidesBacklog(m *run) *finding {
 			a.put("workers.scale.depth", max(1, int((ready+buffered)/need)))
 		}
 		return &finding{
-			names: []string{result.BottleneckPrefetch}, advice: a, byProfile: simulatedWork(m.p) >= most*m.service,
+			names: []string{result.BottleneckPrefetch}, advice: a, byProfile: simulatedWork(m.p) >= dominant*m.service,
 			evidence: fmt.Sprintf("Prefetch hides the backlog from the scaler, which ran %s of %d workers: it sees %s ready messages, and not the %s in prefetch buffers.",
 				number(m.workers()), w.Scale.Max, number(math.Round(ready)), number(math.Round(buffered))),
 		}
@@ -128,10 +128,10 @@ func prefetchHidesBacklog(m *run) *finding {
 func prefetchTooHigh(m *run) *finding {
 	w, buffered := &m.p.Workers, orZero(m.r.Stages.Prefetch)
 	uneven := w.Service.Distribution != "fixed" && len(m.p.Load.Shape) == 0 && m.p.Load.Backlog == 0
-	enough := max(w.Concurrency, int(math.Round(known(float64(w.Concurrency)*(m.service+m.roundTrip)/m.service))))
-	if uneven && m.workers() > 1 && m.busy() < saturated && buffered >= saturated*m.wait.consume && buffered >= most*m.work && w.Prefetch > enough {
+	enough := max(w.Concurrency, int(math.Round(finite(float64(w.Concurrency)*(m.service+m.roundTrip)/m.service))))
+	if uneven && m.workers() > 1 && m.busy() < saturated && buffered >= saturated*m.wait.consume && buffered >= dominant*m.work && w.Prefetch > enough {
 		return &finding{
-			names: []string{result.BottleneckPrefetch}, advice: m.lowerPrefetch(enough), byProfile: simulatedWork(m.p) >= most*m.service,
+			names: []string{result.BottleneckPrefetch}, advice: m.lowerPrefetch(enough), byProfile: simulatedWork(m.p) >= dominant*m.service,
 			evidence: fmt.Sprintf("The prefetch is too high: messages wait %s in a worker's buffer behind slow ones, while handlers are idle %s of the time.",
 				span(buffered), percent(1-m.busy())),
 		}
@@ -143,11 +143,11 @@ func prefetchTooHigh(m *run) *finding {
 // even without contention.
 func adaptiveLimit(m *run) *finding {
 	w := &m.p.Workers
-	if w.Adaptive.Enabled && value(m.u.Admission) >= material && m.service >= most*w.Adaptive.Target.Seconds() {
+	if w.Adaptive.Enabled && value(m.u.Admission) >= material && m.service >= dominant*w.Adaptive.Target.Seconds() {
 		a := m.size(m.service)
 		a.put("workers.adaptive.target", duration(2*max(m.r.Latency.Service.P99, w.Adaptive.Target.Seconds())))
 		return &finding{
-			names: []string{result.BottleneckConcurrency}, advice: a, byProfile: simulatedWork(m.p) >= most*m.service,
+			names: []string{result.BottleneckConcurrency}, advice: a, byProfile: simulatedWork(m.p) >= dominant*m.service,
 			evidence: fmt.Sprintf("The adaptive limit throttles handlers %s of the time: an attempt takes %s, and the target is %v.",
 				percent(*m.u.Admission), span(m.service), w.Adaptive.Target),
 		}
@@ -162,13 +162,13 @@ func concurrency(m *run) *finding {
 	}
 	f := &finding{
 		names: []string{result.BottleneckConcurrency}, advice: m.size(m.service),
-		byProfile: simulatedWork(m.p)+m.databaseTrips()*m.delay(profile.TargetDatabase) >= most*m.service,
+		byProfile: simulatedWork(m.p)+m.databaseTrips()*m.delay(profile.TargetDatabase) >= dominant*m.service,
 		evidence:  fmt.Sprintf("Handlers are busy %s of the time%s.", percent(m.busy()), m.whileWaiting()),
 	}
 	if m.service > 0 {
 		f.evidence += fmt.Sprintf(" With a concurrency of %s and %s per attempt, they complete at most %s attempts/s.", number(m.handlers()), span(m.service), number(m.handlers()/m.service))
 	}
-	if orZero(m.u.Database)+orZero(m.u.PoolWait) >= most {
+	if orZero(m.u.Database)+orZero(m.u.PoolWait) >= dominant {
 		m.doubtDatabase(f)
 	}
 	return f
@@ -177,12 +177,12 @@ func concurrency(m *run) *finding {
 // handlersFull reports whether there are too few handlers. Slow handlers take much of the load
 // phase to fill up, which lowers their mean utilization, so for them the utilization law decides.
 func (m *run) handlersFull() bool {
-	return m.busy() >= saturated || m.busy() >= most && m.service >= material*m.seconds && m.offered*m.service/(1-m.retried) >= m.handlers()
+	return m.busy() >= saturated || m.busy() >= dominant && m.service >= material*m.seconds && m.offered*m.service/(1-m.retried) >= m.handlers()
 }
 
 // whileWaiting returns a clause with the number of messages that wait for a handler, or "".
 func (m *run) whileWaiting() string {
-	if n := math.Round(known(m.ready) + m.attempts*orZero(m.r.Stages.Prefetch)); n >= 2 {
+	if n := math.Round(finite(m.ready) + m.attempts*orZero(m.r.Stages.Prefetch)); n >= 2 {
 		return " while " + number(n) + " messages wait"
 	}
 	return ""

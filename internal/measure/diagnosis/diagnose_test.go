@@ -17,7 +17,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// steps are the words of a script. Each is an event about message 0, on the queue "orders" or the route "retry".
+// steps are the words of a script. Each is an event about message 0, on the queue "orders" or the
+// route "retry".
 var steps = map[string]wiretap.Event{
 	"consume":       {Kind: wiretap.Consuming, Prefetch: 2},
 	"consume-1":     {Kind: wiretap.Consuming, Prefetch: 1},
@@ -44,7 +45,8 @@ var steps = map[string]wiretap.Event{
 
 var epoch = time.Unix(1_000_000, 0)
 
-// play records a script. Events are 1 ms apart. "wait" lets 5 s pass, "replay" is a duplicate publish, and "stop" begins to stop the service.
+// play records a script. Events are 1 ms apart. "wait" lets 5 s pass, "replay" is a duplicate
+// publish, and "stop" begins to stop the service.
 func play(t *testing.T, onWire bool, script string) *Recorder {
 	t.Helper()
 	r, now, deliveredAt := NewRecorder(onWire), epoch, epoch
@@ -119,14 +121,14 @@ func TestDiagnose(t *testing.T) {
 		"rejected": {script: "consume deliver reject", problem: lost, want: "error rejected-without-dead-letter: 1 message was rejected"},
 		"dead letter dropped": {
 			script: "consume deliver reject", problem: lost, change: func(a *Audit) { a.DeadLettering = map[string]bool{"orders": true} },
-			want: "error rejected-without-dead-letter: 1 message was rejected and lost from orders: the dead-letter queue refused",
+			want: "error rejected-without-dead-letter: 1 message was rejected and lost from orders: the dead-letter queue rejected",
 		},
 		"rejected and parked":  {script: "consume deliver reject", problem: parked},
 		"dropped at a requeue": {script: "consume deliver requeue", problem: lost, want: "error rejected-without-dead-letter: 1 message was requeued and lost"},
 
 		"copy vanished": {script: "consume deliver publish ack", problem: lost, want: `error retry-unroutable: 1 message was lost as a copy to routing key "retry" of the default exchange: no queue is bound`},
 		"copy returned": {script: "consume deliver publish-safe ack return", problem: lost, want: "error retry-unroutable: .*returned it"},
-		"copy nacked":   {script: "consume deliver publish-safe nack ack", problem: lost, want: "error retry-unroutable: .*refused it"},
+		"copy nacked":   {script: "consume deliver publish-safe nack ack", problem: lost, want: "error retry-unroutable: .*nacked it"},
 		"copy dropped":  {script: "consume deliver publish-safe confirm ack", problem: lost, want: "error retry-unroutable: .*a queue took it"},
 		"no exchange":   {script: "consume deliver publish ack channel-error", problem: lost, want: `error retry-unroutable: .*closed the channel \(no exchange\)`},
 
@@ -138,7 +140,7 @@ func TestDiagnose(t *testing.T) {
 		"requeues with a backoff": {script: "consume " + strings.Repeat("redeliver requeue wait ", 12) + "redeliver ack"},
 
 		"full prefetch":      {script: "consume-1 deliver wait stop release", problem: stuck, next: stuck, want: "error prefetch-stalled: 1 message was held from orders for 5.00 s without an ack or reject, with 1 more waiting: the prefetch of 1 is full"},
-		"unanswered":         {script: "consume deliver wait stop release", problem: stuck, want: "error prefetch-stalled: .*leaves some deliveries unanswered"},
+		"unsettled":          {script: "consume deliver wait stop release", problem: stuck, want: "error prefetch-stalled: .*leaves some deliveries unsettled"},
 		"applied, not acked": {script: "consume-1 deliver wait stop release", problem: ledger.Unacked, next: stuck, want: "error prefetch-stalled"},
 		"nothing waits":      {script: "consume-1 deliver wait stop release", problem: ledger.Unacked},
 		"slow consumer":      {script: "consume-1 deliver wait requeue redeliver wait stop release", problem: stuck, next: stuck},
@@ -194,7 +196,7 @@ func TestDiagnose(t *testing.T) {
 	}
 }
 
-func TestAnOutputEventIsNoRetryCopy(t *testing.T) {
+func TestDiagnose_outputEventIsNotRetryCopy(t *testing.T) {
 	t.Parallel()
 	r := play(t, true, "consume")
 	for seq := range int64(outputAt + 1) {
@@ -213,7 +215,7 @@ func TestAnOutputEventIsNoRetryCopy(t *testing.T) {
 	}
 }
 
-func TestEveryCauseHasACodeACountAndARemedy(t *testing.T) {
+func TestCauses_haveCodeCountAndRemedy(t *testing.T) {
 	t.Parallel()
 	j := &join{}
 	for c := unknown + 1; c < causes; c++ {

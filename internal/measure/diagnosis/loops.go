@@ -3,7 +3,8 @@ package diagnosis
 import "time"
 
 const (
-	// maxLoops bounds the messages whose requeues are counted, to about 5 MiB. A loop shows in the first ones.
+	// maxLoops bounds the messages whose requeues are counted, to about 5 MiB. A loop shows in the
+	// first ones.
 	maxLoops = 1 << 16
 	// loopAt is the number of requeues at which an unhandled message counts as looping.
 	loopAt = 3

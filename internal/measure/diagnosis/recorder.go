@@ -130,8 +130,8 @@ func (r *Recorder) Busy(now time.Time, grace time.Duration) bool {
 	return slices.ContainsFunc(r.queues.used, func(q *queue) bool { return q.held > 0 && !q.stalled(now, grace) })
 }
 
-// Stopping records the state of the consumers before the run stops the service. The deliveries that it releases afterwards are those that it
-// held. grace is as for Busy.
+// Stopping records the state of the consumers before the run stops the service. The deliveries that
+// it releases afterwards are those that it held. grace is as for Busy.
 func (r *Recorder) Stopping(now time.Time, grace time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

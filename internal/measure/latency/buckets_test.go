@@ -9,7 +9,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestBucketsAreCumulativeAndSumUp(t *testing.T) {
+func TestBuckets_cumulative(t *testing.T) {
 	t.Parallel()
 	r := latency.NewRecorder("x")
 	bounds := []time.Duration{time.Millisecond, 10 * time.Millisecond, time.Second}
@@ -30,8 +30,8 @@ func TestBucketsAreCumulativeAndSumUp(t *testing.T) {
 	}
 }
 
-// TestBucketsHoldOverTheWholeRange puts a sample at some 90 lengths, each in a bucket of its own.
-func TestBucketsHoldOverTheWholeRange(t *testing.T) {
+// TestBuckets_fullRange puts a sample at some 90 lengths, each in a bucket of its own.
+func TestBuckets_fullRange(t *testing.T) {
 	t.Parallel()
 	r := latency.NewRecorder("x")
 	var bounds []time.Duration
@@ -63,7 +63,7 @@ func BenchmarkBuckets(b *testing.B) {
 	}
 }
 
-func TestSharesKeepTheMean(t *testing.T) {
+func TestShares_preserveMean(t *testing.T) {
 	t.Parallel()
 	r := latency.NewRecorder("service")
 	if got := r.Shares(4); got != nil {

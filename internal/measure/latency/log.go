@@ -30,7 +30,7 @@ func OpenLog(dir, name string, start time.Time) (*Log, error) {
 	}
 	buffer := bufio.NewWriter(file)
 	l := &Log{file: file, buffer: buffer, writer: hdrhistogram.NewHistogramLogWriter(buffer)}
-	if err := l.head(name, start); err != nil {
+	if err := l.writeHeader(name, start); err != nil {
 		return nil, errors.Join(fmt.Errorf("write %s: %w", path, err), file.Close())
 	}
 	return l, nil
@@ -38,7 +38,7 @@ func OpenLog(dir, name string, start time.Time) (*Log, error) {
 
 // writeHeader writes the lines before the first interval. Intervals carry the full wall time,
 // because the format's base time has only whole seconds.
-func (l *Log) head(name string, start time.Time) error {
+func (l *Log) writeHeader(name string, start time.Time) error {
 	return errors.Join(
 		l.writer.OutputComment(fmt.Sprintf("[spillway %s latency, values in nanoseconds]", name)),
 		l.writer.OutputLogFormatVersion(),
@@ -65,7 +65,8 @@ func (l *Log) Close(r *Recorder) error {
 	return nil
 }
 
-// Logs are the files of a Set, one for each recorder. Not safe for concurrent use: one goroutine rotates and closes.
+// Logs are the files of a Set, one for each recorder. Not safe for concurrent use: one goroutine
+// rotates and closes.
 type Logs struct {
 	set   *Set
 	start time.Time // wall time of the run's start, to which offsets are added
@@ -98,7 +99,7 @@ func (l *Logs) Rotate(now time.Duration) error {
 	var err error
 	all := l.set.All()
 	for i, r := range all {
-		if !r.repeats(all[:i]) {
+		if !r.isAliasOf(all[:i]) {
 			err = errors.Join(err, r.Interval(from, to, l.of(r)...))
 		}
 	}

@@ -20,8 +20,8 @@ import (
 
 var began = time.Date(2026, 1, 2, 3, 4, 5, 250e6, time.UTC)
 
-// written runs a set with two samples in the first second, none in the second, one in a last half, and returns the
-// folder of its logs.
+// written runs a set with two samples in the first second, none in the second, one in a last half,
+// and returns the folder of its logs.
 func written(t *testing.T) (*latency.Set, string) {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "latency")
@@ -37,7 +37,7 @@ func written(t *testing.T) (*latency.Set, string) {
 	return set, dir
 }
 
-func TestALogHoldsWhatWasRecorded(t *testing.T) {
+func TestLog_roundTrip(t *testing.T) {
 	t.Parallel()
 	set, dir := written(t)
 	for _, r := range set.All() {
@@ -85,7 +85,7 @@ func holdsIntervals(t *testing.T, text []byte) {
 	}
 }
 
-func TestIntervalsAreToldFromTheStartOfTheLog(t *testing.T) {
+func TestReadIntervals_relativeToStart(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	log := must.Get(latency.OpenLog(dir, "sojourn", began))(t)
@@ -118,7 +118,7 @@ func TestIntervalsAreToldFromTheStartOfTheLog(t *testing.T) {
 	}
 }
 
-func TestAFolderThatCannotBeWrittenIsAnError(t *testing.T) {
+func TestLog_unwritableDirectory(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	must.Do(t, os.WriteFile(filepath.Join(dir, "taken"), nil, 0o600))
@@ -133,7 +133,7 @@ func TestAFolderThatCannotBeWrittenIsAnError(t *testing.T) {
 	}
 }
 
-func TestABrokenLogIsAnError(t *testing.T) {
+func TestReadLog_corrupt(t *testing.T) {
 	t.Parallel()
 	wide := hdrhistogram.New(1, int64(1000*time.Hour), 3)
 	must.Do(t, wide.RecordValue(int64(500*time.Hour)))

@@ -30,8 +30,8 @@ func ReadLog(name string, from io.Reader) (*Recorder, error) {
 //
 // Intervals are decoded sparsely. With the library's own reader, which expands every count, a day
 // of logs takes minutes.
-func ReadIntervals(name string, from io.Reader, qs []float64, tell func(end time.Duration, quantiles []time.Duration)) (*Recorder, error) {
-	r, sum, began := NewRecorder(name), newHistogram(), math.NaN()
+func ReadIntervals(name string, from io.Reader, qs []float64, visit func(end time.Duration, quantiles []time.Duration)) (*Recorder, error) {
+	r, sum, origin := NewRecorder(name), newHistogram(), math.NaN()
 	lines := bufio.NewReader(from)
 	for {
 		line, err := lines.ReadString('\n')
@@ -47,10 +47,10 @@ func ReadIntervals(name string, from io.Reader, qs []float64, tell func(end time
 			if dropped := h.MergeInto(sum); dropped > 0 {
 				return nil, fmt.Errorf("read latency log %s: %w: %d", name, ErrOutOfBounds, dropped)
 			}
-			if math.IsNaN(began) {
-				began = start
+			if math.IsNaN(origin) {
+				origin = start
 			}
-			tell(time.Duration(math.Round((start-began+length)*1e3))*time.Millisecond, quantiles(h, qs))
+			visit(time.Duration(math.Round((start-origin+length)*1e3))*time.Millisecond, quantiles(h, qs))
 		}
 		if last {
 			r.total = sum.Export()
@@ -69,8 +69,8 @@ func interval(line string) (start, length float64, histogram string, is bool) {
 		return 0, 0, "", false
 	}
 	start, err := strconv.ParseFloat(cells[0], 64)
-	length, again := strconv.ParseFloat(cells[1], 64)
-	return start, length, cells[3], err == nil && again == nil
+	length, lengthErr := strconv.ParseFloat(cells[1], 64)
+	return start, length, cells[3], err == nil && lengthErr == nil
 }
 
 // Quantiles returns the quantiles qs (ascending, 0 to 1) of all samples, or nil if there are none.
@@ -79,12 +79,12 @@ func (r *Recorder) Quantiles(qs []float64) []time.Duration {
 }
 
 // histogram is the library's dense or packed histogram.
-type samplesOf interface {
+type histogram interface {
 	TotalCount() int64
 	ValueAtPercentilesSlice(percentiles []float64) []int64
 }
 
-func quantiles(h samplesOf, qs []float64) []time.Duration {
+func quantiles(h histogram, qs []float64) []time.Duration {
 	if h.TotalCount() == 0 || len(qs) == 0 {
 		return nil
 	}

@@ -75,7 +75,7 @@ func newRecorder(name string, mu *sync.Mutex) *Recorder {
 }
 
 // sharingLock returns recorders that share one mutex, because one event updates them all.
-func together(names ...string) (*sync.Mutex, []*Recorder) {
+func sharingLock(names ...string) (*sync.Mutex, []*Recorder) {
 	mu, all := newMutex(), make([]*Recorder, len(names))
 	for i, name := range names {
 		all[i] = newRecorder(name, mu)
@@ -108,12 +108,12 @@ const batch = 256
 func (r *Recorder) record(d time.Duration) {
 	r.fresh = append(r.fresh, d)
 	if len(r.fresh) == batch {
-		r.enter()
+		r.flush()
 	}
 }
 
 // flush adds the buffered samples to the histogram. The caller holds mu.
-func (r *Recorder) enter() {
+func (r *Recorder) flush() {
 	for _, d := range r.fresh {
 		switch {
 		case d < 0:
@@ -130,7 +130,7 @@ func (r *Recorder) enter() {
 // lock acquires mu and flushes, so that all samples can be read.
 func (r *Recorder) lock() {
 	r.mu.Lock()
-	r.enter()
+	r.flush()
 }
 
 // Negatives returns the number of negative durations, which indicate a clock error or an unexpected

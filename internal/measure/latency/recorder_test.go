@@ -38,7 +38,7 @@ func near(t *testing.T, what string, got, want float64) {
 	}
 }
 
-func TestARecorderWithoutSamplesHasNoSummary(t *testing.T) {
+func TestSummary_noSamples(t *testing.T) {
 	t.Parallel()
 	r := filled(-1, latency.Max+1)
 	if s, ok := r.Summary(); ok || s != (latency.Summary{}) {
@@ -49,7 +49,7 @@ func TestARecorderWithoutSamplesHasNoSummary(t *testing.T) {
 	}
 }
 
-func TestLatelyIsSinceTheLastInterval(t *testing.T) {
+func TestRecent_sinceLastInterval(t *testing.T) {
 	t.Parallel()
 	r := filled(time.Second, time.Second)
 	must.Do(t, r.Interval(time.Unix(0, 0), time.Unix(5, 0)))
@@ -67,7 +67,7 @@ func TestLatelyIsSinceTheLastInterval(t *testing.T) {
 	near(t, "p99", q[1].Seconds(), 0.099)
 }
 
-func TestOutOfRangeIsCountedAndNotRecorded(t *testing.T) {
+func TestRecord_outOfRange(t *testing.T) {
 	t.Parallel()
 	for _, row := range []struct {
 		name                        string
@@ -90,7 +90,7 @@ func TestOutOfRangeIsCountedAndNotRecorded(t *testing.T) {
 	}
 }
 
-func TestThreeDigitsHoldFromAMicrosecondToAnHour(t *testing.T) {
+func TestRecord_precision(t *testing.T) {
 	t.Parallel()
 	for d := time.Microsecond; d <= latency.Max; d = d * 31 / 10 {
 		s := summary(t, filled(d))
@@ -100,7 +100,7 @@ func TestThreeDigitsHoldFromAMicrosecondToAnHour(t *testing.T) {
 	}
 }
 
-func TestASummaryIsThatOfTheSamples(t *testing.T) {
+func TestSummary_matchesSamples(t *testing.T) {
 	t.Parallel()
 	draw := rand.New(rand.NewPCG(1, 1))
 	r, all := latency.NewRecorder("sojourn"), make([]float64, 100_000)
@@ -128,7 +128,7 @@ func TestASummaryIsThatOfTheSamples(t *testing.T) {
 	}
 }
 
-func TestASummarySeesEndedAndRunningIntervals(t *testing.T) {
+func TestSummary_includesActiveInterval(t *testing.T) {
 	t.Parallel()
 	r := filled(time.Millisecond)
 	for range 3 {
@@ -143,7 +143,7 @@ func TestASummarySeesEndedAndRunningIntervals(t *testing.T) {
 	near(t, "max", s.Max, 1)
 }
 
-func TestNoSampleIsLostBetweenIntervals(t *testing.T) {
+func TestInterval_losesNoSamples(t *testing.T) {
 	t.Parallel()
 	const writers, each = 4, 20_000
 	r := latency.NewRecorder("confirm")

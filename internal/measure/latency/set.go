@@ -35,8 +35,8 @@ type Set struct {
 
 // NewSet returns empty recorders.
 func NewSet() *Set {
-	confirming, settled := together("confirm", "acceptance")
-	handling, handled := together("service", "sojourn", "sojourn_uncorrected")
+	confirming, settled := sharingLock("confirm", "acceptance")
+	handling, handled := sharingLock("service", "sojourn", "sojourn_uncorrected")
 	return &Set{
 		Confirm:               settled[0],
 		Acceptance:            settled[1],
@@ -61,7 +61,7 @@ func (s *Set) All() []*Recorder {
 }
 
 // isAliasOf reports whether r is an alias of one of the others.
-func (r *Recorder) repeats(others []*Recorder) bool {
+func (r *Recorder) isAliasOf(others []*Recorder) bool {
 	return slices.ContainsFunc(others, func(o *Recorder) bool { return o.samples == r.samples })
 }
 

@@ -17,7 +17,7 @@ var (
 
 const ms = time.Millisecond
 
-func TestEachDurationStartsAtItsOwnClock(t *testing.T) {
+func TestSet_durations(t *testing.T) {
 	t.Parallel()
 	for _, row := range []struct {
 		name  string

@@ -48,7 +48,7 @@ func summarise(h *hdrhistogram.Histogram) Summary {
 }
 
 func mean(h *hdrhistogram.Histogram) float64 {
-	_, sum := sumUp(h.Export().Counts, 0)
+	_, sum := countAndSum(h.Export().Counts, 0)
 	return sum / float64(h.TotalCount()) / float64(time.Second)
 }
 
@@ -66,20 +66,20 @@ func (r *Recorder) Recent(shares ...float64) []time.Duration {
 // Buckets returns the data of a Prometheus histogram: the cumulative count at each ascending bound,
 // the total count and the sum. Bounds and sum are exact to the recorder's three digits. It blocks
 // Record for about 40 µs (BenchmarkBuckets).
-func (r *Recorder) Buckets(bounds []time.Duration) (atMost []uint64, count uint64, sum time.Duration) {
+func (r *Recorder) Buckets(bounds []time.Duration) (cumulative []uint64, count uint64, sum time.Duration) {
 	r.lock()
 	defer r.mu.Unlock()
 	counts, from, total := r.total.Counts, 0, 0.0
 	add := func(to int) {
-		n, sum := sumUp(counts[from:to], from)
+		n, sum := countAndSum(counts[from:to], from)
 		count, total, from = count+n, total+sum, to
 	}
 	for _, bound := range bounds {
 		add(min(len(counts), indexOf(bound)+1))
-		atMost = append(atMost, count)
+		cumulative = append(cumulative, count)
 	}
 	add(len(counts))
-	return atMost, count, time.Duration(total)
+	return cumulative, count, time.Duration(total)
 }
 
 // subBuckets is the number of counts per power of two: half of 2^11, the smallest number of steps
@@ -93,10 +93,11 @@ func indexOf(d time.Duration) int {
 	return magnitude*subBuckets + int(d>>magnitude)
 }
 
-// sumUp returns the number of samples in counts, whose first element has index first, and their sum
-// in nanoseconds. As in the library, each sample counts as the midpoint of its range. The library's
-// iterators are too slow: a scrape per second is a large part of the observation overhead.
-func sumUp(counts []int64, first int) (samples uint64, sum float64) {
+// countAndSum returns the number of samples in counts, whose first element has index first, and
+// their sum in nanoseconds. As in the library, each sample counts as the midpoint of its range. The
+// library's iterators are too slow: a scrape per second is a large part of the observation
+// overhead.
+func countAndSum(counts []int64, first int) (samples uint64, sum float64) {
 	for i, n := range counts {
 		if n == 0 {
 			continue
@@ -119,22 +120,22 @@ func (r *Recorder) Shares(n int) []time.Duration {
 		return nil
 	}
 	out := make([]time.Duration, n)
-	part, room, sum := 0, float64(total)/float64(n), 0.0
-	left := room
+	part, size, sum := 0, float64(total)/float64(n), 0.0
+	left := size
 	for _, bucket := range samples.Distribution() {
 		value := float64(bucket.From+bucket.To) / 2
 		for count := float64(bucket.Count); count > 0 && part < n; {
 			taken := min(count, left)
 			sum += taken * value
 			count -= taken
-			if left -= taken; left <= room*1e-9 { // the part is full, within rounding error
-				out[part] = time.Duration(sum / room)
-				part, left, sum = part+1, room, 0
+			if left -= taken; left <= size*1e-9 { // the part is full, within rounding error
+				out[part] = time.Duration(sum / size)
+				part, left, sum = part+1, size, 0
 			}
 		}
 	}
 	if part < n { // rounding left the last part slightly short
-		out[part] = time.Duration(sum / (room - left))
+		out[part] = time.Duration(sum / (size - left))
 	}
 	return out
 }

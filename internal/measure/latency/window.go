@@ -2,8 +2,8 @@ package latency
 
 import "time"
 
-// Window reads quantiles of the samples that a recorder has received between two calls, independently of log rotation.
-// It is not safe for concurrent use.
+// Window reads quantiles of the samples that a recorder has received between two calls,
+// independently of log rotation. It is not safe for concurrent use.
 type Window struct {
 	of            *Recorder
 	before, fresh []int64 // the recorder's counts at the last call; a buffer for the difference
@@ -12,7 +12,8 @@ type Window struct {
 // NewWindow returns a window that starts at the recorder's first sample.
 func NewWindow(of *Recorder) *Window { return &Window{of: of} }
 
-// Next returns the quantiles (ascending, 0 to 1) of the samples since the last call, or nil if there are none.
+// Next returns the quantiles (ascending, 0 to 1) of the samples since the last call, or nil if
+// there are none.
 func (w *Window) Next(quantiles ...float64) []time.Duration {
 	w.of.lock()
 	w.fresh = append(w.fresh[:0], w.of.total.Counts...)

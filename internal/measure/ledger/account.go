@@ -17,7 +17,7 @@ type Account struct {
 	Offered, Shed                        int64
 	Confirmed, Returned, Nacked, Unknown int64 // per id: confirmed if it ever was, otherwise its last outcome
 	Unanswered                           int64 // offered without an outcome: the producer stopped first
-	OutboxPending                        int64 // of Unanswered: still unsent in the outbox
+	OutboxPending                        int64 // of NoOutcome: still unsent in the outbox
 	Publishes, Republished               int64
 
 	// The final states. Each id has the first one that applies.
@@ -286,20 +286,20 @@ func sample(samples []int64, seq int64) []int64 {
 // Balance checks that the account adds up. An error is a defect in spillway and invalidates the
 // run.
 //
-//	offered = shed + confirmed + returned + nacked + unknown + unanswered
+//	offered = shed + confirmed + returned + nacked + unknown + no outcome
 //	offered = applied + refused + ignored + parked + queued + expired + settled + lost + not audited + never sent
-//	publishes = offered - shed - unanswered + republished, if no unanswered id was ever written
+//	publishes = offered - shed - no outcome + republished, if no id without an outcome was written
 func (a *Account) Balance() error {
 	outcomes := a.Shed + a.Confirmed + a.Returned + a.Nacked + a.Unknown + a.Unanswered
 	if outcomes != a.Offered {
 		return fmt.Errorf("%w: %d messages offered, but the publish outcomes add up to %d", ErrUnbalanced, a.Offered, outcomes)
 	}
-	fates := a.Applied + a.Refused + a.Ignored + a.Parked + a.Queued + a.Expired + a.Settled + a.Lost + a.NotAudited + a.NeverSent
-	if fates != a.Offered {
-		return fmt.Errorf("%w: %d messages offered, but the final states add up to %d", ErrUnbalanced, a.Offered, fates)
+	finalStates := a.Applied + a.Refused + a.Ignored + a.Parked + a.Queued + a.Expired + a.Settled + a.Lost + a.NotAudited + a.NeverSent
+	if finalStates != a.Offered {
+		return fmt.Errorf("%w: %d messages offered, but the final states add up to %d", ErrUnbalanced, a.Offered, finalStates)
 	}
 	if first := a.Publishes - a.Republished; first > a.Offered-a.Shed || first < a.Offered-a.Shed-a.Unanswered {
-		return fmt.Errorf("%w: %d first publishes for %d messages offered, %d shed, %d unanswered",
+		return fmt.Errorf("%w: %d first publishes for %d messages offered, %d shed, %d without an outcome",
 			ErrUnbalanced, first, a.Offered, a.Shed, a.Unanswered)
 	}
 	return nil

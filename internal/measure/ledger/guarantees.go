@@ -19,7 +19,8 @@ var (
 	ErrOrder = errors.New("events were applied to their order out of sequence: order violations")
 )
 
-// ErrUnbalanced is returned when the account does not add up: a defect of the measurement, never of the system under test.
+// ErrUnbalanced is returned when the account does not add up: a defect of the measurement, never of
+// the system under test.
 var ErrUnbalanced = errors.New("the account does not balance")
 
 // ErrUnaudited is returned when the audit could not read a place, so its result proves nothing.
@@ -35,16 +36,16 @@ type Allowance struct {
 // its sentinel and lists sample sequence numbers. If a place could not be read, absence proves
 // nothing, but a duplicate effect still does.
 func (a *Account) Broken(allowed Allowance) []error {
-	var broken []error
+	var errs []error
 	add := func(found, allowance int64, guarantee error, samples []int64) {
 		if found > allowance {
-			broken = append(broken, fmt.Errorf("%w: %d, allowed %d; x-seq %v", guarantee, found, allowance, samples))
+			errs = append(errs, fmt.Errorf("%w: %d, allowed %d; x-seq %v", guarantee, found, allowance, samples))
 		}
 	}
 	add(a.Lost, allowed.Lost, ErrLost, a.LostSamples)
 	add(a.DuplicateEffects, allowed.DuplicateEffects, ErrDuplicateEffects, a.DuplicateSamples)
 	add(a.MissingEffects, allowed.MissingEffects, ErrMissingEffects, a.MissingSamples)
-	return broken
+	return errs
 }
 
 // Validate returns an error if the account cannot be trusted.

@@ -23,7 +23,8 @@ type slot struct {
 	ended, done int32
 }
 
-// Slots are 10 ms wide for the first 2.9 hours, which take 16 MiB. Then their width doubles as often as needed.
+// Slots are 10 ms wide for the first 2.9 hours, which take 16 MiB. Then their width doubles as
+// often as needed.
 const (
 	slotWidth = 10 * time.Millisecond
 	maxSlots  = 1 << 20

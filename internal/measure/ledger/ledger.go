@@ -31,8 +31,8 @@ const pageBits = 12
 // maxPages bounds the page table: 2^18 pages hold a billion messages, more than one run offers.
 const maxPages = 1 << 18
 
-// Ledger is the state of every message of one run. It implements event.LoadObserver and event.WorkObserver and is safe
-// for concurrent use.
+// Ledger is the state of every message of one run. It implements event.LoadObserver and
+// event.WorkObserver and is safe for concurrent use.
 type Ledger struct {
 	tiers       []string
 	tier        map[string]uint16 // name -> index; read-only after New

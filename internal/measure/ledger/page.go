@@ -134,12 +134,12 @@ func (p *page) close(closed bool) {
 // statesOf returns the states of records, or a single state if all are equal.
 func statesOf(records []record) []state {
 	states := make([]state, len(records))
-	alike := true
+	equal := true
 	for i := range records {
 		states[i] = records[i].state()
-		alike = alike && states[i] == states[0]
+		equal = equal && states[i] == states[0]
 	}
-	if alike {
+	if equal {
 		return []state{states[0]}
 	}
 	return states

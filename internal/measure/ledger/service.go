@@ -13,7 +13,7 @@ type Polled struct {
 	Copied     time.Duration // age of the oldest that it has republished or rejected
 }
 
-// Watch sets the source of Polled for a user's service. Call it before the first View.
+// Watch sets the source of PollState for a user's service. Call it before the first View.
 func (l *Ledger) Watch(polled func() Polled) { l.polled = polled }
 
 // Left records that a user's service settled a delivery with the broker, so no queue is known to

@@ -86,15 +86,15 @@ func (f family[T]) at(value string) T {
 }
 
 // setOneHot sets the gauge of value to 1, and the rest of the family to 0.
-func only(f family[prometheus.Gauge], value string) {
+func setOneHot(f family[prometheus.Gauge], value string) {
 	for v, g := range f.of {
-		g.Set(truth(v == value))
+		g.Set(boolValue(v == value))
 	}
 	_, known := f.of[value]
-	f.outside.Set(truth(!known))
+	f.outside.Set(boolValue(!known))
 }
 
-func truth(b bool) float64 {
+func boolValue(b bool) float64 {
 	if b {
 		return 1
 	}

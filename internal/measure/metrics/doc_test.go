@@ -17,25 +17,26 @@ var update = flag.Bool("update", false, "write the table of METRICS.md instead o
 
 const page = "../../../METRICS.md"
 
-// The table stands between these lines of the page. People write the rest.
+// The generated table is between these markers. The rest of the page is written by hand.
 const (
-	begin = "<!-- made from internal/measure/metrics by make metrics -->\n"
+	begin = "<!-- generated from internal/measure/metrics by make metrics -->\n"
 	end   = "<!-- end -->\n"
 )
 
-// free are labels whose values are not a closed set, or are listed elsewhere, and constant those that every series has.
+// unlisted labels have values that are not a closed set, or are listed elsewhere. constant labels
+// are on every series.
 var (
-	free     = []string{"version", "revision", "goversion", "instance", "entry"}
+	unlisted = []string{"version", "revision", "goversion", "instance", "entry"}
 	constant = []string{"run_id", "profile", "broker", "label_team"}
 )
 
-func TestThePageOfMetricsIsThatOfTheRegistry(t *testing.T) {
+func TestThePageOfMetrics_matchesRegistry(t *testing.T) {
 	t.Parallel()
 	text := must.Get(os.ReadFile(page))(t)
 	head, rest, found := strings.Cut(string(text), begin)
 	_, tail, ended := strings.Cut(rest, end)
 	if !found || !ended {
-		t.Fatal("METRICS.md has no place for the table")
+		t.Fatal("METRICS.md has no markers for the table")
 	}
 	want := head + begin + table(t) + end + tail
 	if *update {
@@ -54,18 +55,18 @@ func table(t *testing.T) string {
 	m.SetResult(failedRun())
 	m.SetRetryStorm(0)
 	var b strings.Builder
-	b.WriteString("| metric | type | labels | what it is, and how to use it |\n|---|---|---|---|\n")
+	b.WriteString("| metric | type | labels | description |\n|---|---|---|---|\n")
 	used := 0
 	for _, f := range gather(t, reg) {
 		about := f.GetHelp()
-		if reading, found := readings[strings.TrimPrefix(f.GetName(), "spillway_")]; found {
-			about += " " + reading
+		if hint, found := hints[strings.TrimPrefix(f.GetName(), "spillway_")]; found {
+			about += " " + hint
 			used++
 		}
 		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", f.GetName(), strings.ToLower(f.GetType().String()), labels(f), about)
 	}
-	if used != len(readings) {
-		t.Errorf("%d of %d readings are of a metric", used, len(readings))
+	if used != len(hints) {
+		t.Errorf("only %d of %d hints match a metric", used, len(hints))
 	}
 	return b.String()
 }
@@ -90,7 +91,7 @@ func labels(f *dto.MetricFamily) string {
 	}
 	for i, name := range order {
 		order[i] = "`" + name + "`"
-		if !slices.Contains(free, name) {
+		if !slices.Contains(unlisted, name) {
 			order[i] += " (" + strings.Join(values[name], ", ") + ")"
 		}
 	}

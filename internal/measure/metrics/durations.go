@@ -119,12 +119,12 @@ type dualHistogram struct {
 }
 
 // Write implements prometheus.Metric.
-func (t dualHistogram) Write(out *dto.Metric) error {
+func (h dualHistogram) Write(out *dto.Metric) error {
 	var native dto.Metric
-	if err := t.native.Write(&native); err != nil {
+	if err := h.native.Write(&native); err != nil {
 		return err
 	}
-	if err := t.Metric.Write(out); err != nil {
+	if err := h.Metric.Write(out); err != nil {
 		return err
 	}
 	n, both := native.GetHistogram(), out.GetHistogram()

@@ -8,8 +8,8 @@ import (
 	dto "github.com/prometheus/client_model/go"
 )
 
-// TestALatencyIsAClassicAndANativeHistogram records one value for each kind of bucket and finds it in both forms.
-func TestALatencyIsAClassicAndANativeHistogram(t *testing.T) {
+// TestDurations_classicAndNative records one value for each kind of bucket and finds it in both forms.
+func TestDurations_classicAndNative(t *testing.T) {
 	t.Parallel()
 	m, reg := setup(t)
 	for _, d := range []time.Duration{100 * time.Nanosecond, 3 * ms, 3 * ms, 700 * ms, time.Hour} {

@@ -77,7 +77,7 @@ func (f *final) Collect(to chan<- prometheus.Metric) {
 		}
 	}
 	for _, verdict := range Verdicts() {
-		gauge(f.verdict, truth(verdict == string(res.Verdict)), verdict)
+		gauge(f.verdict, boolValue(verdict == string(res.Verdict)), verdict)
 	}
 	for _, entry := range Entries() {
 		if !unproven(&res.Messages, entry) {
@@ -90,7 +90,8 @@ func (f *final) Collect(to chan<- prometheus.Metric) {
 	gauge(f.finished, float64(res.Run.FinishedAt.UnixMilli())/1000)
 }
 
-// unproven reports whether an entry is 0 only because messages were not audited, or their effects not checked.
+// unproven reports whether an entry is 0 only because messages were not audited, or their effects
+// not checked.
 func unproven(m *result.Messages, entry string) bool {
 	if entry == "parked" {
 		return m.Parked == 0 && m.NotAudited > 0
@@ -100,7 +101,7 @@ func unproven(m *result.Messages, entry string) bool {
 }
 
 // Labels returns the labels that every series of a stored run has.
-func Labels(res *result.Result) prometheus.Labels { return short(tags(optionsOf(res))) }
+func Labels(res *result.Result) prometheus.Labels { return seriesLabels(runLabels(optionsOf(res))) }
 
 // OfResult returns the constant series of a stored run: its identity, verdict, account and
 // measures.

@@ -15,7 +15,7 @@ type links struct {
 	event.NopLinks
 	reconnects family[prometheus.Counter]
 	cancels    prometheus.Counter
-	blocked    family[*span]
+	blocked    family[*stateTime]
 }
 
 // roles are the connection roles of package event.
@@ -28,7 +28,7 @@ func newLinks(b *builder) links {
 	return links{
 		reconnects: b.counters("reconnects_total", "Reconnections after a lost connection.", "role", roles),
 		cancels:    b.counter("consumer_cancels_total", "Consumers that the broker cancelled."),
-		blocked:    familyOf(func(role ...string) *span { return &span{now: now.at(role[0]), seconds: seconds.at(role[0])} }, roles),
+		blocked:    familyOf(func(role ...string) *stateTime { return &stateTime{now: now.at(role[0]), seconds: seconds.at(role[0])} }, roles),
 	}
 }
 
@@ -48,7 +48,7 @@ func (l *links) Blocked(role string, blocked bool, at time.Duration) {
 }
 
 // stateTime accumulates the time that items, such as connections, spend in a state.
-type span struct {
+type stateTime struct {
 	now     prometheus.Gauge // items currently in the state; may be nil
 	seconds prometheus.Counter
 
@@ -59,21 +59,21 @@ type span struct {
 
 // change accounts for the time since the last change, and adds delta to the count, which never goes
 // below 0.
-func (s *span) change(delta int, at time.Duration) {
+func (s *stateTime) change(delta int, at time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.become(s.count+delta, at)
+	s.update(s.count+delta, at)
 }
 
 // set makes the count 1 or 0.
-func (s *span) set(is bool, at time.Duration) {
+func (s *stateTime) set(is bool, at time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.become(int(truth(is)), at)
+	s.update(int(boolValue(is)), at)
 }
 
 // update accounts for the time since the last change, and sets the count. The caller holds mu.
-func (s *span) become(count int, at time.Duration) {
+func (s *stateTime) update(count int, at time.Duration) {
 	if elapsed := at - s.since; elapsed > 0 { // events from several goroutines may be out of order
 		s.seconds.Add(float64(s.count) * elapsed.Seconds())
 		s.since = at
@@ -88,7 +88,7 @@ func (s *span) become(count int, at time.Duration) {
 type breakerMetrics struct {
 	states family[prometheus.Gauge]
 	opens  prometheus.Counter
-	open   *span
+	open   *stateTime
 }
 
 func newBreakerMetrics(b *builder) breakerMetrics {
@@ -96,18 +96,18 @@ func newBreakerMetrics(b *builder) breakerMetrics {
 		states: b.gauges("breaker_state", "1 for the current state of the circuit breaker, 0 for the others.",
 			"state", names(breaker.States[:])),
 		opens: b.counter("breaker_opens_total", "Times that the circuit breaker opened, including from half-open."),
-		open: &span{seconds: b.counter("breaker_open_seconds_total",
+		open: &stateTime{seconds: b.counter("breaker_open_seconds_total",
 			"Total time that the circuit breaker was open or half-open. Updated when the state changes.")},
 	}
-	only(c.states, breaker.Closed.String())
+	setOneHot(c.states, breaker.Closed.String())
 	return c
 }
 
 // BreakerChanged implements event.BreakerObserver.
-func (c *breakerMetrics) BreakerChanged(state string, at time.Duration) {
-	only(c.states, state)
+func (m *breakerMetrics) BreakerChanged(state string, at time.Duration) {
+	setOneHot(m.states, state)
 	if state == breaker.Open.String() {
-		c.opens.Inc()
+		m.opens.Inc()
 	}
-	c.open.set(state != breaker.Closed.String(), at)
+	m.open.set(state != breaker.Closed.String(), at)
 }

@@ -34,7 +34,7 @@ type Options struct {
 	Revision string            // of this build
 	Tiers    []string          // nominal names of the retry tiers, a closed set
 	Faults   []string          // kinds of faults, a closed set
-	Labels   map[string]string // the user's labels; on every series unless too long, see tags
+	Labels   map[string]string // the user's labels; on every series unless too long, see runLabels
 
 	Latencies *latency.Set              // exported as histograms
 	Counts    func() ledger.Counts      // the ledger's totals, with the same tiers
@@ -76,8 +76,8 @@ func New(reg prometheus.Registerer, o Options) (*Metrics, error) {
 // newBuilder registers the series that identify a run, and returns a builder that adds the run's
 // labels to all other series.
 func newBuilder(reg prometheus.Registerer, o Options, goVersion string) *builder {
-	all := tags(o)
-	b := &builder{reg: prometheus.WrapRegistererWith(short(all), reg)}
+	all := runLabels(o)
+	b := &builder{reg: prometheus.WrapRegistererWith(seriesLabels(all), reg)}
 	b.runInfo(prometheus.WrapRegistererWith(all, reg))
 	b.buildInfo(o, goVersion)
 	return b

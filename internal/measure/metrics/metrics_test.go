@@ -68,8 +68,8 @@ func gather(t *testing.T, reg prometheus.Gatherer) []*dto.MetricFamily {
 	return must.Get(reg.Gather())(t)
 }
 
-// value returns what the series of an instrument with these label values holds: a counter's or gauge's value, a
-// histogram's sum.
+// value returns what the series of an instrument with these label values holds: a counter's or
+// gauge's value, a histogram's sum.
 func value(t *testing.T, families []*dto.MetricFamily, name string, labels ...string) float64 {
 	t.Helper()
 	for _, f := range families {
@@ -128,7 +128,8 @@ func run(m observers) {
 	gauges(m.Metrics)
 }
 
-// breakage blocks two producers and opens the breaker, and leaves one blocked and the breaker half-open.
+// breakage blocks two producers and opens the breaker, and leaves one blocked and the breaker
+// half-open.
 func breakage(m *metrics.Metrics) {
 	m.Blocked("producer", true, 100*ms)
 	m.Blocked("producer", true, 300*ms)
@@ -237,8 +238,8 @@ var shown = []struct {
 	{"spillway_instance_event_delay_seconds", []string{"instance", "a"}, 0.003},
 }
 
-// TestARunShowsInEverySeries also holds that every instrument moves, and that the names pass the linter.
-func TestARunShowsInEverySeries(t *testing.T) {
+// TestMetrics_allSeries also holds that every instrument moves, and that the names pass the linter.
+func TestMetrics_allSeries(t *testing.T) {
 	t.Parallel()
 	m, reg := setup(t)
 	run(m)
@@ -264,7 +265,7 @@ func TestARunShowsInEverySeries(t *testing.T) {
 	}
 }
 
-func TestARunOfOneHasNoMetricsOfInstances(t *testing.T) {
+func TestInstances_absentForSingleProcess(t *testing.T) {
 	t.Parallel()
 	reg, alone := prometheus.NewPedanticRegistry(), options(noCounts)
 	alone.Instances = nil
@@ -276,7 +277,7 @@ func TestARunOfOneHasNoMetricsOfInstances(t *testing.T) {
 	}
 }
 
-func TestALabelValueOutsideItsSetIsCountedAsOther(t *testing.T) {
+func TestMetrics_unknownLabelValue(t *testing.T) {
 	t.Parallel()
 	m, reg := setup(t)
 	m.Retried(event.Retried{Tier: "7s"})
@@ -298,7 +299,7 @@ func TestALabelValueOutsideItsSetIsCountedAsOther(t *testing.T) {
 	}
 }
 
-func TestASecondRunInOneRegistryIsRefusedUnlessItsLabelsDiffer(t *testing.T) {
+func TestNew_duplicateRegistration(t *testing.T) {
 	t.Parallel()
 	_, reg := setup(t)
 	var twice prometheus.AlreadyRegisteredError
@@ -316,7 +317,7 @@ func TestASecondRunInOneRegistryIsRefusedUnlessItsLabelsDiffer(t *testing.T) {
 	}
 }
 
-func TestRetriesPerMessageFallIntoTheirBuckets(t *testing.T) {
+func TestMetrics_retriesHistogram(t *testing.T) {
 	t.Parallel()
 	m, reg := setup(t)
 	for i, attempt := range []int{1, 1, 3, 9, 1000} {

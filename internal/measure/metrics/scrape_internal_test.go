@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 )
 
-func TestTheLastScrapeIsOneThatBeganAfterTheCall(t *testing.T) {
+func TestWaitScrape_ignoresEarlierScrapes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := &Server{changed: make(chan struct{})}
@@ -35,7 +35,7 @@ func TestTheLastScrapeIsOneThatBeganAfterTheCall(t *testing.T) {
 	})
 }
 
-func TestWaitingForAScrapeEndsWithItsContext(t *testing.T) {
+func TestWaitScrape_contextDone(t *testing.T) {
 	t.Parallel()
 	cause := errors.New("bound reached")
 	ctx, cancel := context.WithCancelCause(t.Context())
@@ -45,7 +45,7 @@ func TestWaitingForAScrapeEndsWithItsContext(t *testing.T) {
 	}
 }
 
-func TestOnlyAPrometheusTakesTheLastValuesWhereOneComes(t *testing.T) {
+func TestWaitScrape_waitsForPrometheus(t *testing.T) {
 	t.Parallel()
 	s := &Server{changed: make(chan struct{})}
 	scrape := func(who string, prometheus bool) {
@@ -57,19 +57,19 @@ func TestOnlyAPrometheusTakesTheLastValuesWhereOneComes(t *testing.T) {
 		s.finish(s.begin(), r)
 	}
 	scrape("curl", false)
-	if !s.taken(0, false) || s.taken(0, true) {
+	if !s.scrapedAfter(0, false) || s.scrapedAfter(0, true) {
 		t.Error("a person is somebody, but not the Prometheus that is expected")
 	}
 	scrape("Prometheus/3.5", true)
 	scrape("Prometheus/2.55", true)
-	before := s.begun
+	before := s.started
 	for _, step := range []struct {
 		who        string
 		prometheus bool
 		want       bool
 	}{{"curl", false, false}, {"Prometheus/3.5", true, false}, {"Prometheus/2.55", true, true}} {
 		scrape(step.who, step.prometheus)
-		if got := s.taken(before, false); got != step.want {
+		if got := s.scrapedAfter(before, false); got != step.want {
 			t.Errorf("after %s: %v, want %v", step.who, got, step.want)
 		}
 	}
@@ -80,7 +80,7 @@ type deaf struct{ http.ResponseWriter }
 
 func (deaf) Write([]byte) (int, error) { return 0, http.ErrHandlerTimeout }
 
-func TestOnlyAFullAnswerToAGetIsAScrape(t *testing.T) {
+func TestServer_countsOnlyCompleteGets(t *testing.T) {
 	t.Parallel()
 	good := func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("up 1\n")) }
 	bad := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) }

@@ -28,9 +28,9 @@ const (
 	headerTimeout = 5 * time.Second
 	// writeTimeout bounds writing a response, so that a slow scraper frees its slot. It equals
 	// Prometheus's default scrape timeout.
-	answerTimeout = 10 * time.Second
+	writeTimeout = 10 * time.Second
 	// maxConcurrentScrapes allows for Prometheus and a user or two.
-	scrapesAtOnce = 4
+	maxConcurrentScrapes = 4
 )
 
 // Server serves /metrics. It is safe for concurrent use; call Serve, and Close when done.
@@ -40,7 +40,7 @@ type Server struct {
 	stopped  chan struct{} // closed when the accept loop has ended
 
 	mu       sync.Mutex         // guards the next four
-	begun    int64              // scrapes started
+	started  int64              // scrapes started
 	finished int64              // scrapes completed
 	scrapers map[string]scraper // by host and user agent
 	changed  chan struct{}
@@ -69,9 +69,9 @@ func Take(listener net.Listener, g prometheus.Gatherer, known []string) *Server 
 	}
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", s.count(promhttp.HandlerFor(g, promhttp.HandlerOpts{
-		MaxRequestsInFlight: scrapesAtOnce, EnableOpenMetrics: true, DisableCompression: true, // during a run, CPU is scarcer than bandwidth
+		MaxRequestsInFlight: maxConcurrentScrapes, EnableOpenMetrics: true, DisableCompression: true, // during a run, CPU is scarcer than bandwidth
 	})))
-	s.http = &http.Server{Handler: mux, ReadHeaderTimeout: headerTimeout, WriteTimeout: answerTimeout}
+	s.http = &http.Server{Handler: mux, ReadHeaderTimeout: headerTimeout, WriteTimeout: writeTimeout}
 	go s.accept()
 	return s
 }
@@ -85,8 +85,8 @@ func (s *Server) Leave() (port *os.File, known []string, err error) {
 	return port, s.Prometheuses(), nil
 }
 
-// duplicate is listener.File, except that the socket stays non-blocking when os/exec passes the file on. The mode is shared with the listener,
-// whose Close would hang on a blocking accept.
+// duplicate is listener.File, except that the socket stays non-blocking when os/exec passes the
+// file on. The mode is shared with the listener, whose Close would hang on a blocking accept.
 func duplicate(listener *net.TCPListener) (*os.File, error) {
 	raw, err := listener.SyscallConn()
 	if err != nil {
@@ -193,7 +193,7 @@ const timeoutHeader = "X-Prometheus-Scrape-Timeout-Seconds"
 // otherwise for any client. It returns the context's error if ctx is done first.
 func (s *Server) WaitScrape(ctx context.Context, expected bool) error {
 	s.mu.Lock()
-	before := s.begun
+	before := s.started
 	s.mu.Unlock()
 	return s.waitScrapeAfter(ctx, before, expected)
 }
@@ -207,7 +207,7 @@ func (s *Server) WaitFirstScrape(ctx context.Context) error {
 func (s *Server) waitScrapeAfter(ctx context.Context, before int64, expected bool) error {
 	for {
 		s.mu.Lock()
-		seen, changed := s.taken(before, expected), s.changed
+		seen, changed := s.scrapedAfter(before, expected), s.changed
 		s.mu.Unlock()
 		if seen {
 			return nil
@@ -222,11 +222,11 @@ func (s *Server) waitScrapeAfter(ctx context.Context, before int64, expected boo
 
 // scrapedAfter reports whether the relevant scrapers have completed a scrape numbered above before.
 // The caller holds the lock.
-func (s *Server) taken(before int64, expected bool) bool {
-	anybody, known, all := false, false, true
+func (s *Server) scrapedAfter(before int64, expected bool) bool {
+	anyFresh, known, all := false, false, true
 	for _, one := range s.scrapers {
 		fresh := one.latest > before
-		anybody = anybody || fresh
+		anyFresh = anyFresh || fresh
 		if one.prometheus {
 			known, all = true, all && fresh
 		}
@@ -234,16 +234,16 @@ func (s *Server) taken(before int64, expected bool) bool {
 	if known || expected {
 		return known && all
 	}
-	return anybody
+	return anyFresh
 }
 
 // count wraps next to count its scrapes.
 func (s *Server) count(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		number := s.begin()
-		answer := &answer{ResponseWriter: w}
-		next.ServeHTTP(answer, r)
-		if r.Method == http.MethodGet && answer.complete() { // the route also matches HEAD, which is not a scrape
+		response := &responseWriter{ResponseWriter: w}
+		next.ServeHTTP(response, r)
+		if r.Method == http.MethodGet && response.complete() { // the route also matches HEAD, which is not a scrape
 			s.finish(number, r)
 		}
 	})
@@ -252,8 +252,8 @@ func (s *Server) count(next http.Handler) http.Handler {
 func (s *Server) begin() int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.begun++
-	return s.begun
+	s.started++
+	return s.started
 }
 
 func (s *Server) finish(number int64, r *http.Request) {
@@ -276,24 +276,24 @@ func (s *Server) finish(number int64, r *http.Request) {
 const maxScrapers = 100
 
 // responseWriter records whether a response was sent successfully.
-type answer struct {
+type responseWriter struct {
 	http.ResponseWriter
 
-	refused bool // a status other than 200
-	broken  bool // a write failed
+	rejected bool // a status other than 200
+	failed   bool // a write failed
 }
 
 // WriteHeader implements http.ResponseWriter.
-func (a *answer) WriteHeader(status int) {
-	a.refused = a.refused || status != http.StatusOK
-	a.ResponseWriter.WriteHeader(status)
+func (w *responseWriter) WriteHeader(status int) {
+	w.rejected = w.rejected || status != http.StatusOK
+	w.ResponseWriter.WriteHeader(status)
 }
 
 // Write implements http.ResponseWriter.
-func (a *answer) Write(p []byte) (int, error) {
-	n, err := a.ResponseWriter.Write(p)
-	a.broken = a.broken || err != nil
+func (w *responseWriter) Write(p []byte) (int, error) {
+	n, err := w.ResponseWriter.Write(p)
+	w.failed = w.failed || err != nil
 	return n, err
 }
 
-func (a *answer) complete() bool { return !a.refused && !a.broken }
+func (w *responseWriter) complete() bool { return !w.rejected && !w.failed }

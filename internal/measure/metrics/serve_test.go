@@ -64,7 +64,7 @@ func scrape(t *testing.T, s *metrics.Server) string {
 
 func contains(text, part string) bool { return strings.Contains(text, part) }
 
-func TestAScrapeShowsTheMetricsAndIsCounted(t *testing.T) {
+func TestServe(t *testing.T) {
 	t.Parallel()
 	m, reg := setup(t)
 	m.SetInFlight(42)
@@ -80,7 +80,7 @@ func TestAScrapeShowsTheMetricsAndIsCounted(t *testing.T) {
 	}
 }
 
-func TestATakenPortMovesOn(t *testing.T) {
+func TestServe_portInUse(t *testing.T) {
 	t.Parallel()
 	first := serve(t, prometheus.NewRegistry(), "")
 	second := serve(t, prometheus.NewRegistry(), first.Addr())
@@ -90,7 +90,7 @@ func TestATakenPortMovesOn(t *testing.T) {
 	}
 }
 
-func TestWhenEveryPortNearIsTakenAnyWillDo(t *testing.T) {
+func TestServe_fallsBackToAnyPort(t *testing.T) {
 	t.Parallel()
 	var config net.ListenConfig
 	last, err := config.Listen(t.Context(), "tcp", "127.0.0.1:65535")
@@ -103,7 +103,7 @@ func TestWhenEveryPortNearIsTakenAnyWillDo(t *testing.T) {
 	}
 }
 
-func TestAddressesThatCannotBeServed(t *testing.T) {
+func TestServe_invalidAddress(t *testing.T) {
 	t.Parallel()
 	for _, addr := range []string{"127.0.0.1", "127.0.0.1:http", "127.0.0.1:65536"} {
 		if s, err := metrics.Serve(t.Context(), prometheus.NewRegistry(), addr); err == nil {
@@ -113,7 +113,7 @@ func TestAddressesThatCannotBeServed(t *testing.T) {
 	}
 }
 
-func TestAnExplicitAddressMayBeEveryInterface(t *testing.T) {
+func TestServe_allInterfaces(t *testing.T) {
 	t.Parallel()
 	s := must.Get(metrics.Serve(t.Context(), prometheus.NewRegistry(), ":0"))(t)
 	defer func() { must.Do(t, s.Close(context.Background())) }()
@@ -126,7 +126,7 @@ func TestAnExplicitAddressMayBeEveryInterface(t *testing.T) {
 	}
 }
 
-func TestTheUsualAddressIsOnLoopback(t *testing.T) {
+func TestServe_defaultsToLoopback(t *testing.T) {
 	t.Parallel()
 	for _, addr := range []string{"localhost:0", metrics.DefaultAddr, ""} {
 		s := must.Get(metrics.Serve(t.Context(), prometheus.NewRegistry(), addr))(t)
@@ -146,7 +146,7 @@ func (h held) gather() (out []*dto.MetricFamily, err error) {
 	return nil, nil
 }
 
-func TestARefusedScrapeIsNotCounted(t *testing.T) {
+func TestServer_rejectedScrapeIsNotCounted(t *testing.T) {
 	t.Parallel()
 	s := serve(t, prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) { return nil, io.ErrUnexpectedEOF }), "")
 	if status, _ := request(t, s, "/metrics"); status != http.StatusInternalServerError {
@@ -157,7 +157,7 @@ func TestARefusedScrapeIsNotCounted(t *testing.T) {
 	}
 }
 
-func TestCloseCutsAScrapeOffThatDoesNotEnd(t *testing.T) {
+func TestClose_abortsStuckScrape(t *testing.T) {
 	t.Parallel()
 	h := held{entered: make(chan struct{}), leave: make(chan struct{})}
 	s := must.Get(metrics.Serve(t.Context(), prometheus.GathererFunc(h.gather), "127.0.0.1:0"))(t)

@@ -111,10 +111,10 @@ func (s *state) SetOldestAge(place string, age time.Duration) {
 }
 
 // SetPhase sets the current phase, one of Phases.
-func (s *state) SetPhase(phase string) { only(s.phase, phase) }
+func (s *state) SetPhase(phase string) { setOneHot(s.phase, phase) }
 
 // SetFault sets whether a fault is active.
-func (s *state) SetFault(kind string, active bool) { s.fault.at(kind).Set(truth(active)) }
+func (s *state) SetFault(kind string, active bool) { s.fault.at(kind).Set(boolValue(active)) }
 
 // SetPool sets the database pool's acquired, idle and maximum connections.
 func (s *state) SetPool(acquired, idle, limit int) {

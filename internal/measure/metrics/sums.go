@@ -20,8 +20,8 @@ type sums struct {
 
 // sum is one counter, with a series for each value of its label.
 type sum struct {
-	desc *prometheus.Desc
-	tell func(c *ledger.Counts, series func(n int64, label ...string))
+	desc    *prometheus.Desc
+	collect func(c *ledger.Counts, series func(n int64, label ...string))
 }
 
 func (b *builder) sums(read func() ledger.Counts, tiers []string) {
@@ -38,24 +38,24 @@ func describe(name, help string, labels ...string) *prometheus.Desc {
 	return prometheus.NewDesc(prometheus.BuildFQName(namespace, "", name), help, labels, nil)
 }
 
-func (s *sums) one(name, help string, n func(*ledger.Counts) int64) {
+func (s *sums) counter(name, help string, n func(*ledger.Counts) int64) {
 	s.all = append(s.all, sum{describe(name, help), func(c *ledger.Counts, series func(int64, ...string)) { series(n(c)) }})
 }
 
-func (s *sums) several(name, help, label string, tell func(c *ledger.Counts, series func(n int64, label ...string))) {
-	s.all = append(s.all, sum{describe(name, help, label), tell})
+func (s *sums) counterVec(name, help, label string, collect func(c *ledger.Counts, series func(n int64, label ...string))) {
+	s.all = append(s.all, sum{describe(name, help, label), collect})
 }
 
 func (s *sums) countLoad() {
-	s.one("arrivals_total", "Messages that became due.", func(c *ledger.Counts) int64 { return c.Offered })
-	s.one("shed_total", "Messages that were due and never sent.",
+	s.counter("arrivals_total", "Messages that became due.", func(c *ledger.Counts) int64 { return c.Offered })
+	s.counter("shed_total", "Messages that were due and never sent.",
 		func(c *ledger.Counts) int64 { return c.Shed })
-	s.several("publishes_total", "Publishes by the producer. write=again counts all but the first of each message.", "write",
+	s.counterVec("publishes_total", "Publishes by the producer. write=again counts all but the first of each message.", "write",
 		func(c *ledger.Counts, series func(int64, ...string)) {
 			series(c.Publishes-c.Republished, "first")
 			series(c.Republished, "again")
 		})
-	s.several("publish_outcomes_total", "Publishes by the producer, by outcome.", "outcome",
+	s.counterVec("publish_outcomes_total", "Publishes by the producer, by outcome.", "outcome",
 		func(c *ledger.Counts, series func(int64, ...string)) {
 			series(c.Confirmed, broker.Confirmed.String())
 			series(c.Returned, broker.Returned.String())
@@ -65,30 +65,30 @@ func (s *sums) countLoad() {
 }
 
 func (s *sums) countWork() {
-	s.several("deliveries_total", "Deliveries to workers. redelivered is the broker's flag.", "redelivered",
+	s.counterVec("deliveries_total", "Deliveries to workers. redelivered is the broker's flag.", "redelivered",
 		func(c *ledger.Counts, series func(int64, ...string)) {
 			series(c.Delivered-c.Redelivered, "false")
 			series(c.Redelivered, "true")
 		})
-	s.one("distinct_deliveries_total", "Messages delivered at least once.", func(c *ledger.Counts) int64 { return c.Distinct })
-	s.one("retry_returns_total", "Deliveries of messages that returned from a retry.", func(c *ledger.Counts) int64 { return c.Returns })
-	s.one("released_total", "Deliveries that returned to the work queue because their channel closed.",
+	s.counter("distinct_deliveries_total", "Messages delivered at least once.", func(c *ledger.Counts) int64 { return c.Distinct })
+	s.counter("retry_returns_total", "Deliveries of messages that returned from a retry.", func(c *ledger.Counts) int64 { return c.Returns })
+	s.counter("released_total", "Deliveries that returned to the work queue because their channel closed.",
 		func(c *ledger.Counts) int64 { return c.Released })
-	s.one("acks_total", "Deliveries settled with the broker.", func(c *ledger.Counts) int64 { return c.Acked })
-	s.several("handled_total", "Finished handler calls, by result.", "result",
+	s.counter("acks_total", "Deliveries settled with the broker.", func(c *ledger.Counts) int64 { return c.Acked })
+	s.counterVec("handled_total", "Finished handler calls, by result.", "result",
 		func(c *ledger.Counts, series func(int64, ...string)) {
 			for _, r := range event.Results {
 				series(c.Handled[r], r.String())
 			}
 		})
-	s.several("worker_publish_outcomes_total", "Publishes by workers to the retry tiers and the parking queue, by outcome.", "outcome",
+	s.counterVec("worker_publish_outcomes_total", "Publishes by workers to the retry tiers and the parking queue, by outcome.", "outcome",
 		func(c *ledger.Counts, series func(int64, ...string)) {
 			for _, o := range broker.Outcomes {
 				series(c.Copies[o], o.String())
 			}
 		})
-	s.several("retries_total", "Copies confirmed in a retry tier, by its nominal delay.", "tier", s.byTier)
-	s.several("parked_total", "Parked messages, by reason. A message counts each time that it is parked.", "reason", byReason)
+	s.counterVec("retries_total", "Copies confirmed in a retry tier, by its nominal delay.", "tier", s.byTier)
+	s.counterVec("parked_total", "Parked messages, by reason. A message counts each time that it is parked.", "reason", byReason)
 }
 
 func (s *sums) byTier(c *ledger.Counts, series func(int64, ...string)) {
@@ -123,7 +123,7 @@ func (s *sums) Describe(to chan<- *prometheus.Desc) {
 func (s *sums) Collect(to chan<- prometheus.Metric) {
 	c := s.read()
 	for _, one := range s.all {
-		one.tell(&c, func(n int64, label ...string) {
+		one.collect(&c, func(n int64, label ...string) {
 			to <- prometheus.MustNewConstMetric(one.desc, prometheus.CounterValue, float64(n), label...)
 		})
 	}

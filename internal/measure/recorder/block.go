@@ -21,7 +21,8 @@ const (
 	stringsBit = 1 << 7 // text and extra follow; otherwise they repeat likewise
 )
 
-// block holds encoded entries: a first byte, then sequence and time as differences from the previous entry. It decodes without other blocks.
+// block holds encoded entries: a first byte, then sequence and time as differences from the
+// previous entry. It decodes without other blocks.
 type block struct {
 	data           []byte
 	minSeq, maxSeq int64

@@ -42,7 +42,8 @@ type extraction struct {
 	blind     *string
 }
 
-// Extract closes the recorder and returns the content of the journal. The summary is nil if no message had a problem.
+// Extract closes the recorder and returns the content of the journal. The summary is nil if no
+// message had a problem.
 func (r *Recorder) Extract(a Audit) (*journal.Summary, iter.Seq[*journal.Message]) {
 	return r.extract(a, journal.MaxListed)
 }

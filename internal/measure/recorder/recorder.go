@@ -1,7 +1,9 @@
-// Package recorder records the events of every message of a run, and after the audit extracts the timelines of those with a problem.
+// Package recorder records the events of every message of a run, and after the audit extracts the
+// timelines of those with a problem.
 //
-// Which messages matter is only known after the audit, so all events are encoded into blocks, about 8 bytes each, which a goroutine appends to an
-// unlinked temporary file. Recording an event locks one of several shards, allocates nothing and never waits for the disk. A block that cannot be
+// Which messages matter is only known after the audit, so all events are encoded into blocks, about
+// 8 bytes each, which a goroutine appends to an unlinked temporary file. Recording an event locks
+// one of several shards, allocates nothing and never waits for the disk. A block that cannot be
 // stored is dropped, and the timelines that it may have belonged to are marked incomplete.
 package recorder
 
@@ -26,7 +28,8 @@ type Config struct {
 	Redact  func(string) string // masks secrets
 }
 
-// Recorder is an event.LoadObserver, an event.WorkObserver and a wiretap.Observer. These methods are safe for concurrent use.
+// Recorder is an event.LoadObserver, an event.WorkObserver and a wiretap.Observer. These methods
+// are safe for concurrent use.
 type Recorder struct {
 	cfg    Config
 	shards [shardCount]shard
@@ -64,7 +67,8 @@ func (r *Recorder) record(seq int64, e entry) {
 	}
 }
 
-// recordWorker records an event that only built-in workers report first-hand. For a service it is inferred, or the proxy reports it, too.
+// recordWorker records an event that only built-in workers report first-hand. For a service it is
+// inferred, or the proxy reports it, too.
 func (r *Recorder) recordWorker(seq int64, e entry) {
 	if !r.cfg.Service {
 		r.record(seq, e)

@@ -170,7 +170,7 @@ func TestConcurrentEventsSurviveTheTemporaryFile(t *testing.T) {
 	process(r, many) // a late event is ignored
 }
 
-func TestAHotLoopTakesNoSpaceAndKeepsItsEnds(t *testing.T) {
+func TestRecorder_hotLoop(t *testing.T) {
 	t.Parallel()
 	r := setup(t, false)
 	r.spool.limit = 0
@@ -197,7 +197,7 @@ func TestAHotLoopTakesNoSpaceAndKeepsItsEnds(t *testing.T) {
 	}
 }
 
-func TestWhatWasNotRecordedIsSaid(t *testing.T) {
+func TestExtract_notesDroppedEvents(t *testing.T) {
 	t.Parallel()
 	for want, change := range map[string]func(*spool){
 		"limit of 4 GiB":            func(s *spool) { s.limit = 0 },
@@ -223,7 +223,7 @@ func TestWhatWasNotRecordedIsSaid(t *testing.T) {
 	}
 }
 
-func TestAStalledDiskDropsBlocksWithoutBlocking(t *testing.T) {
+func TestRecorder_stalledDisk(t *testing.T) {
 	t.Parallel()
 	s := &spool{queue: make(chan chunk, 1)}
 	s.submit(chunk{minSeq: 0, maxSeq: 9})
@@ -233,7 +233,7 @@ func TestAStalledDiskDropsBlocksWithoutBlocking(t *testing.T) {
 	}
 }
 
-func TestABacklogDoesNotDisplaceLostMessages(t *testing.T) {
+func TestExtract_backlogDoesNotDisplaceLost(t *testing.T) {
 	t.Parallel()
 	r := setup(t, false)
 	var all []ledger.Exception
@@ -255,7 +255,7 @@ func TestABacklogDoesNotDisplaceLostMessages(t *testing.T) {
 	}
 }
 
-func TestASecretIsMaskedBeforeATextIsTruncated(t *testing.T) {
+func TestExtract_masksBeforeTruncating(t *testing.T) {
 	t.Parallel()
 	r := setup(t, false)
 	r.Handled(event.Handled{Seq: 0, Result: event.Transient, Error: strings.Repeat("x", maxShownText-4) + "hunter2" + strings.Repeat("y", blockSize)})
@@ -282,7 +282,8 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-// BenchmarkExtract saves the largest list: more messages with a problem than are listed, each with a full timeline.
+// BenchmarkExtract saves the largest list: more messages with a problem than are listed, each with
+// a full timeline.
 func BenchmarkExtract(b *testing.B) {
 	for b.Loop() {
 		r := setup(b, false)

@@ -41,7 +41,8 @@ type selection struct {
 	bySeq    map[int64]*timeline
 }
 
-// selectMessages lists at most limit messages: the first of each problem, so that a large backlog cannot displace a few lost ones.
+// selectMessages lists at most limit messages: the first of each problem, so that a large backlog
+// cannot displace a few lost ones.
 func selectMessages(exceptions iter.Seq[ledger.Exception], limit int64) *selection {
 	s := &selection{bySeq: map[int64]*timeline{}}
 	var byWorst perProblem

@@ -6,7 +6,8 @@ const (
 	// shardCount reduces lock contention between producers and workers. All events of a message go
 	// to the same shard, in order.
 	shardCount = 16
-	// slotCount is the number of messages whose events a shard counts. Messages that are shardCount*slotCount apart share a slot.
+	// slotCount is the number of messages whose events a shard counts. Messages that are
+	// shardCount*slotCount apart share a slot.
 	slotCount = 1024
 )
 
@@ -26,7 +27,8 @@ type shard struct {
 	slots  [slotCount]slot
 }
 
-// slot counts the events of a message. Those beyond headLength go to tail instead of the block, so a hot loop takes no space from other messages.
+// slot counts the events of a message. Those beyond headLength go to tail instead of the block, so
+// a hot loop takes no space from other messages.
 type slot struct {
 	seq   int64
 	count int64

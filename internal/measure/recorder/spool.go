@@ -12,9 +12,11 @@ import (
 const (
 	// maxSpoolSize is the limit of the temporary file, in bytes.
 	maxSpoolSize = 4 << 30
-	// diskReserve is the space, in bytes, that the temporary file leaves free: the broker and the database may be on the same disk.
+	// diskReserve is the space, in bytes, that the temporary file leaves free: the broker and the
+	// database may be on the same disk.
 	diskReserve = 256 << 20
-	// queueLength is the number of blocks that wait for a stalled disk: 8 MiB, or some 200,000 messages.
+	// queueLength is the number of blocks that wait for a stalled disk: 8 MiB, or some 200,000
+	// messages.
 	queueLength = 128
 )
 

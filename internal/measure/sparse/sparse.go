@@ -20,13 +20,13 @@ type Table[T comparable] struct{ pages []page[T] }
 
 // page holds the values of pageSize messages.
 type page[T comparable] struct {
-	all   T         // the shared value, if each is nil
-	each  []T       // by message
-	kinds []kind[T] // the distinct values in each
+	all    T               // the shared value, if each is nil
+	each   []T             // by message
+	counts []valueCount[T] // the distinct values in each
 }
 
 // valueCount is the number of a page's messages that have a value.
-type kind[T comparable] struct {
+type valueCount[T comparable] struct {
 	value T
 	n     int
 }
@@ -79,7 +79,7 @@ func (p *page[T]) set(i int, value T) {
 		return
 	}
 	if p.each == nil {
-		p.each, p.kinds = slices.Repeat([]T{p.all}, pageSize), []kind[T]{{p.all, pageSize}}
+		p.each, p.counts = slices.Repeat([]T{p.all}, pageSize), []valueCount[T]{{p.all, pageSize}}
 	}
 	p.each[i] = value
 	p.count(before, -1)
@@ -90,9 +90,9 @@ func (p *page[T]) set(i int, value T) {
 
 // count adds delta to the count of a value, and returns the new count.
 func (p *page[T]) count(value T, more int) int {
-	free := len(p.kinds)
-	for i := range p.kinds {
-		k := &p.kinds[i]
+	free := len(p.counts)
+	for i := range p.counts {
+		k := &p.counts[i]
 		if k.value == value && k.n > 0 {
 			k.n += more
 			return k.n
@@ -101,9 +101,9 @@ func (p *page[T]) count(value T, more int) int {
 			free = i
 		}
 	}
-	if free == len(p.kinds) {
-		p.kinds = append(p.kinds, kind[T]{})
+	if free == len(p.counts) {
+		p.counts = append(p.counts, valueCount[T]{})
 	}
-	p.kinds[free] = kind[T]{value, more}
+	p.counts[free] = valueCount[T]{value, more}
 	return more
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestATableHasWhatWasSetLast(t *testing.T) {
+func TestTable_lastSetWins(t *testing.T) {
 	t.Parallel()
 	const messages = 3 * pageSize
 	source, want := rand.New(rand.NewPCG(1, 2)), map[int64]uint8{}
@@ -46,8 +46,8 @@ func TestATableHasWhatWasSetLast(t *testing.T) {
 	}
 }
 
-// TestNeighboursShareTheirValue in whatever order they get it, and however often it changes.
-func TestNeighboursShareTheirValue(t *testing.T) {
+// TestTable_sharesEqualValues in whatever order they get it, and however often it changes.
+func TestTable_sharesEqualValues(t *testing.T) {
 	t.Parallel()
 	const messages = 10 * pageSize
 	var table Table[uint16]
@@ -57,7 +57,7 @@ func TestNeighboursShareTheirValue(t *testing.T) {
 			table.Set(int64(seq), value)
 		}
 		for i := range table.pages {
-			if p := &table.pages[i]; p.each != nil || p.kinds != nil || p.all != value {
+			if p := &table.pages[i]; p.each != nil || p.counts != nil || p.all != value {
 				open++
 			}
 		}

@@ -2,11 +2,13 @@ package stages
 
 import "time"
 
-// ringSize is the number of slots in a shard. All shards together take 4 MiB, and hold a backlog of 262,144 messages.
+// ringSize is the number of slots in a shard. All shards together take 4 MiB, and hold a backlog of
+// 262,144 messages.
 const ringSize = 4096
 
-// confirms splits the transit of a message, from sent to delivered, at its confirm latency. Either may be known first, so the earlier one waits in a
-// ring. A message whose slot was reused is split at the shard's mean confirm latency.
+// confirms splits the transit of a message, from sent to delivered, at its confirm latency. Either
+// may be known first, so the earlier one waits in a ring. A message whose slot was reused is split
+// at the shard's mean confirm latency.
 type confirms struct {
 	ring    [ringSize]slot
 	pending time.Duration // the transits that wait in the ring

@@ -10,8 +10,8 @@ import (
 // never is an instant after all others.
 const never time.Duration = math.MaxInt64
 
-// history is the time of one message from its first known delivery on. Its cursor only moves forward, and each move is charged to one stage:
-// spent always adds up to at - first.
+// history is the time of one message from its first known delivery on. Its cursor only moves
+// forward, and each move is charged to one stage: spent always adds up to at - first.
 type history struct {
 	first   time.Duration // 0 if no delivery was seen
 	at      time.Duration // the cursor

@@ -36,7 +36,8 @@ const (
 
 // Config describes the consumers.
 type Config struct {
-	// Service is set for a user's service whose effects are checked. Its Handled events have only an end, so its deliveries are tracked.
+	// Service is set for a user's service whose effects are checked. Its Handled events have only
+	// an end, so its deliveries are tracked.
 	Service bool
 	// Sleep is set if a handler holds a failed message during its retry delay.
 	Sleep bool

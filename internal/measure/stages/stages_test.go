@@ -45,7 +45,8 @@ func confirm(at time.Duration) event.Settled {
 	return event.Settled{Scheduled: 100 * ms, Sent: 101 * ms, At: at, Outcome: broker.Confirmed, Final: true}
 }
 
-// attempt at the same message spends 2 ms in the prefetch buffer, 3 in admission, 20 in the handler, 4 in the pool and 5 in the database.
+// attempt at the same message spends 2 ms in the prefetch buffer, 3 in admission, 20 in the
+// handler, 4 in the pool and 5 in the database.
 func attempt(n int, delivered time.Duration, r event.Result) event.Handled {
 	return event.Handled{
 		Attempt: n, Scheduled: 100 * ms, SentAt: 101 * ms, Delivered: delivered, Started: delivered + 5*ms, Finished: delivered + 34*ms,
@@ -121,7 +122,8 @@ func TestHiddenStagesAreNullAndUnseen(t *testing.T) {
 	}
 }
 
-// randomEvents returns the history of one message, with retries, releases, duplicates and lost events. Clocks are off by up to skew.
+// randomEvents returns the history of one message, with retries, releases, duplicates and lost
+// events. Clocks are off by up to skew.
 func randomEvents(rng *rand.Rand, seq int64, service bool, skew time.Duration) (events []any) {
 	span := func() time.Duration { return time.Duration(rng.Int64N(int64(50*ms))) * time.Duration(rng.IntN(3)) }
 	now := time.Second + span()

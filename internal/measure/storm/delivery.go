@@ -2,8 +2,8 @@ package storm
 
 import "spillway/internal/event"
 
-// OnDelivery makes a Meter or Recorder count a return when a message is delivered again. It is for a user's service, whose delays are not known in
-// advance.
+// OnDelivery makes a Meter or Recorder count a return when a message is delivered again. It is for
+// a user's service, whose delays are not known in advance.
 type OnDelivery struct{ event.WorkObserver }
 
 // Retried implements event.WorkObserver: the return is counted when it happens.

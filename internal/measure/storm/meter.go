@@ -7,7 +7,8 @@ import (
 	"spillway/internal/event"
 )
 
-// retention is how long a bin is kept after it was polled, for events that arrive late from other processes.
+// retention is how long a bin is kept after it was polled, for events that arrive late from other
+// processes.
 const retention = 10 * time.Second
 
 // Meter measures the return rate during a run, in the same bins as a Recorder. Its memory does not
@@ -37,7 +38,8 @@ func (m *Meter) Retried(e event.Retried) {
 	}
 }
 
-// Poll returns the highest rate, in returns per second, of the bins that have ended or grown since the last call.
+// Poll returns the highest rate, in returns per second, of the bins that have ended or grown since
+// the last call.
 func (m *Meter) Poll(now time.Duration) float64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()

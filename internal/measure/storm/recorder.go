@@ -8,7 +8,8 @@ import (
 	"spillway/internal/event"
 )
 
-// BinWidth returns the width of a bin for the shortest delay of a topology: min(1 s, delay / 5), at least a millisecond.
+// BinWidth returns the width of a bin for the shortest delay of a topology: min(1 s, delay / 5), at
+// least a millisecond.
 func BinWidth(shortest time.Duration) time.Duration {
 	if shortest <= 0 {
 		return time.Second
@@ -19,8 +20,8 @@ func BinWidth(shortest time.Duration) time.Duration {
 // maxBins bounds a series: five and a half hours of 20 ms bins. Later events fall into the last bin.
 const maxBins = 1_000_000
 
-// Recorder collects a Series from the events of a run. It implements event.LoadObserver and event.WorkObserver and is
-// safe for concurrent use.
+// Recorder collects a Series from the events of a run. It implements event.LoadObserver and
+// event.WorkObserver and is safe for concurrent use.
 type Recorder struct {
 	event.NopLoad
 	event.NopWork

@@ -15,7 +15,7 @@ var (
 	_ event.WorkObserver = (*storm.Recorder)(nil)
 )
 
-func TestEventsFallIntoTheirBins(t *testing.T) {
+func TestRecorder_bins(t *testing.T) {
 	t.Parallel()
 	r := storm.NewRecorder(100 * ms)
 	r.Arrived(event.Arrival{Scheduled: 0})
@@ -45,7 +45,7 @@ func TestEventsFallIntoTheirBins(t *testing.T) {
 	}
 }
 
-func TestASeriesIsACopy(t *testing.T) {
+func TestSeries_isCopy(t *testing.T) {
 	t.Parallel()
 	r := storm.NewRecorder(100 * ms)
 	r.Arrived(event.Arrival{})
@@ -62,7 +62,7 @@ func TestASeriesIsACopy(t *testing.T) {
 	}
 }
 
-func TestTheSeriesIsBounded(t *testing.T) {
+func TestSeries_bounded(t *testing.T) {
 	t.Parallel()
 	r := storm.NewRecorder(ms)
 	r.Arrived(event.Arrival{Scheduled: 24 * time.Hour})
@@ -73,7 +73,7 @@ func TestTheSeriesIsBounded(t *testing.T) {
 	}
 }
 
-func TestALongRunHasOneSampleForSeveral(t *testing.T) {
+func TestSample_downsamples(t *testing.T) {
 	t.Parallel()
 	r := storm.NewRecorder(time.Second)
 	const day = 24 * 36_000
@@ -99,7 +99,7 @@ func TestALongRunHasOneSampleForSeveral(t *testing.T) {
 	}
 }
 
-func TestARecorderHearsManyGoroutines(t *testing.T) {
+func TestRecorder_concurrent(t *testing.T) {
 	t.Parallel()
 	r := storm.NewRecorder(100 * ms)
 	var all sync.WaitGroup

@@ -82,16 +82,16 @@ type Sample struct {
 func Analyse(s Series, w Window) Storm { return s.analyse(w, calmBefore(w)) }
 
 // interval is a time range of a run.
-type stretch struct{ from, until time.Duration }
+type interval struct{ from, until time.Duration }
 
-func calmBefore(w Window) stretch { return stretch{w.LoadStart, max(w.LoadStart, w.Start)} }
+func calmBefore(w Window) interval { return interval{w.LoadStart, max(w.LoadStart, w.Start)} }
 
 // AnalyseAll measures all fault windows of a run, returns them in the same order, and fills in
 // Next. All are compared with the calm period before the first fault, because its aftermath is no
 // baseline for the others. If the first fault started with the load, the period after its recovery
 // is used.
 func AnalyseAll(s Series, windows []Window) []Storm {
-	out, calm := make([]Storm, len(windows)), stretch{}
+	out, calm := make([]Storm, len(windows)), interval{}
 	for nth, i := range byStart(windows) {
 		w := windows[i]
 		if nth == 0 {
@@ -100,7 +100,7 @@ func AnalyseAll(s Series, windows []Window) []Storm {
 		w.Next = nextAfter(w, windows)
 		out[i] = s.analyse(w, calm)
 		if calm.from == calm.until && out[i].Back() {
-			calm = stretch{w.End + out[i].Recovery, w.Next}
+			calm = interval{w.End + out[i].Recovery, w.Next}
 		}
 	}
 	return out
@@ -130,7 +130,7 @@ func nextAfter(w Window, all []Window) (next time.Duration) {
 func (s Storm) Back() bool { return s.Outcome == Stable || s.Outcome == Recovered }
 
 // analyse measures one window against the bounds from the calm period.
-func (s Series) analyse(w Window, calm stretch) Storm {
+func (s Series) analyse(w Window, calm interval) Storm {
 	out := Storm{BaselinePerSecond: s.baseline(w)}
 	out.CapacityPerSecond = max(out.BaselinePerSecond, float64(slices.Max(append([]int{0}, s.Goodput...))))
 	ends := s.recovered(w, s.boundsOf(calm))
@@ -207,7 +207,7 @@ type bounds struct {
 func (b bounds) hold(s Sample) bool { return s.Age <= b.age && s.Debt <= b.debt }
 
 // boundsOf derives the bounds from the samples of the calm period.
-func (s Series) boundsOf(calm stretch) bounds {
+func (s Series) boundsOf(calm interval) bounds {
 	samples := s.between(calm.from, calm.until)
 	ages := make([]time.Duration, 0, len(samples))
 	b := bounds{age: ageFloor}

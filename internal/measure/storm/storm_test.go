@@ -13,8 +13,8 @@ const (
 	sec = time.Second
 )
 
-// path makes series by hand. Bins are 100 ms wide; load of 100/s is offered from 0 to loadEnd and handled at once, unless
-// a test says otherwise.
+// path makes series by hand. Bins are 100 ms wide; load of 100/s is offered from 0 to loadEnd and
+// handled at once, unless a test says otherwise.
 type path struct {
 	series storm.Series
 	window storm.Window
@@ -59,10 +59,11 @@ func (p *path) analyse() storm.Storm { return storm.Analyse(p.series, p.window) 
 
 func near(a, b float64) bool { return math.Abs(a-b) < 1e-9 }
 
-func TestAStormIsMeasured(t *testing.T) {
+func TestAnalyse(t *testing.T) {
 	t.Parallel()
 	p := newPath()
-	// During the fault messages go to tiers; from 15 s to 17 s they come back: 19 bins of 5 and a peak of 40.
+	// During the fault messages go to tiers; from 15 s to 17 s they come back: 19 bins of 5 and a
+	// peak of 40.
 	p.level(10*sec, 17*sec, 6*sec, 300)
 	p.series.Returns = fill(p.series.Returns, 150, 170, 5)
 	p.series.Returns[160] = 40
@@ -221,9 +222,9 @@ func TestOutcomes(t *testing.T) {
 	}
 }
 
-// TestASecondFaultIsHeldAgainstTheCalmBeforeTheFirst has the same fault twice, whose traces are above what was calm. The second stands first in the
-// profile.
-func TestASecondFaultIsHeldAgainstTheCalmBeforeTheFirst(t *testing.T) {
+// TestAnalyseAll_boundsFromBeforeFirstFault has the same fault twice, whose traces are above what
+// was calm. The second stands first in the profile.
+func TestAnalyseAll_boundsFromBeforeFirstFault(t *testing.T) {
 	t.Parallel()
 	p := newPath().level(5*sec, 7*sec, 6*sec, 300).level(15*sec, 20*sec, 6*sec, 300)
 	first := p.window
@@ -234,8 +235,8 @@ func TestASecondFaultIsHeldAgainstTheCalmBeforeTheFirst(t *testing.T) {
 	}
 }
 
-// TestAfterAFaultThatBeganWithTheLoadItsRecoveryIsCalm has ages of 200 ms then, so that 500 ms are nothing new.
-func TestAfterAFaultThatBeganWithTheLoadItsRecoveryIsCalm(t *testing.T) {
+// TestAnalyseAll_faultAtLoadStart has ages of 200 ms then, so that 500 ms are nothing new.
+func TestAnalyseAll_faultAtLoadStart(t *testing.T) {
 	t.Parallel()
 	p := newPath().level(0, 2*sec, 6*sec, 300).level(2*sec, 10*sec, 200*ms, 0).level(10*sec, 20*sec, 500*ms, 0)
 	first := p.window
@@ -245,7 +246,7 @@ func TestAfterAFaultThatBeganWithTheLoadItsRecoveryIsCalm(t *testing.T) {
 	}
 }
 
-func TestOnlyWhatComesBackUntilTheRecoveryCounts(t *testing.T) {
+func TestAnalyse_countsReturnsUntilRecovery(t *testing.T) {
 	t.Parallel()
 	p := newPath()
 	p.level(10*sec, 17*sec, sec, 30)
@@ -261,7 +262,7 @@ func TestOnlyWhatComesBackUntilTheRecoveryCounts(t *testing.T) {
 	}
 }
 
-func TestWithoutARecoveryTheWholeRestCounts(t *testing.T) {
+func TestAnalyse_noRecovery(t *testing.T) {
 	t.Parallel()
 	p := newPath()
 	p.level(10*sec, 50*sec, sec, 30)
@@ -272,7 +273,7 @@ func TestWithoutARecoveryTheWholeRestCounts(t *testing.T) {
 	}
 }
 
-func TestABinBelowCapacityAddsNoArea(t *testing.T) {
+func TestAnalyse_binBelowCapacity(t *testing.T) {
 	t.Parallel()
 	p := newPath()
 	p.level(10*sec, 16*sec, sec, 0)
@@ -308,7 +309,7 @@ func TestSynchronisation(t *testing.T) {
 	}
 }
 
-func TestTheBaseline(t *testing.T) {
+func TestAnalyse_baseline(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		change func(*path)
@@ -346,7 +347,7 @@ func TestTheBaseline(t *testing.T) {
 	}
 }
 
-func TestWithoutABaselineNothingIsDividedByIt(t *testing.T) {
+func TestAnalyse_zeroBaseline(t *testing.T) {
 	t.Parallel()
 	p := newPath()
 	p.level(10*sec, 50*sec, sec, 3)
@@ -358,7 +359,7 @@ func TestWithoutABaselineNothingIsDividedByIt(t *testing.T) {
 	}
 }
 
-func TestAnEmptySeriesIsNoStorm(t *testing.T) {
+func TestAnalyse_emptySeries(t *testing.T) {
 	t.Parallel()
 	w := storm.Window{Start: sec, End: 2 * sec, LoadEnd: 3 * sec, RunEnd: 3 * sec}
 	got := storm.Analyse(storm.Series{Width: 100 * ms}, w)
@@ -367,7 +368,7 @@ func TestAnEmptySeriesIsNoStorm(t *testing.T) {
 	}
 }
 
-func TestTheCapacityIsAtLeastTheBaseline(t *testing.T) {
+func TestAnalyse_capacityAtLeastBaseline(t *testing.T) {
 	t.Parallel()
 	p := newPath()
 	p.series.Goodput = fill(nil, 0, 40, 60)

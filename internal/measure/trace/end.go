@@ -34,10 +34,10 @@ const (
 )
 
 // End builds the remaining traces, those of lost messages first, and returns when all are sent or
-// the timeout expires. Call it after the last event. fate returns Lost, which counts only for a
+// the timeout expires. Call it after the last event. finalState returns Lost, which counts only for a
 // confirmed message, or Parked. Its second argument is set if the workers reported the message as
 // parked, which a redrive may have undone.
-func (r *Recorder) End(fate func(seq int64, reported bool) string) Summary {
+func (r *Recorder) End(finalState func(seq int64, reported bool) string) Summary {
 	timeout := r.endTimeout
 	if r.exporter.isFailing() {
 		timeout = failingEndTimeout
@@ -48,10 +48,10 @@ func (r *Recorder) End(fate func(seq int64, reported bool) string) Summary {
 	r.evictAll()
 	var sum Summary
 	sum.addExamples(&r.cfg, r.traceOpen(ctx, Lost, func(seq int64, n *step) bool {
-		return n.marks&confirmed != 0 && fate(seq, n.marks&reportedParked != 0) == Lost
+		return n.marks&confirmed != 0 && finalState(seq, n.marks&reportedParked != 0) == Lost
 	}))
 	sum.addExamples(&r.cfg, r.traceSlowest(ctx))
-	sum.addExamples(&r.cfg, r.traceOpen(ctx, Parked, func(seq int64, n *step) bool { return fate(seq, n.marks&reportedParked != 0) == Parked }))
+	sum.addExamples(&r.cfg, r.traceOpen(ctx, Parked, func(seq int64, n *step) bool { return finalState(seq, n.marks&reportedParked != 0) == Parked }))
 	r.traceOpen(ctx, Sampled, func(seq int64, _ *step) bool { return r.sampled(seq) })
 	r.flush()
 	sum.Made, sum.LeftOut = r.traced.Load(), r.dropped.Load()

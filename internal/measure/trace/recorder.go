@@ -36,7 +36,8 @@ type Config struct {
 	retryKey string // see retryRoutingKey
 }
 
-// Recorder implements event.LoadObserver and event.WorkObserver, and is safe for concurrent use. Call New, and Close when done.
+// Recorder implements event.LoadObserver and event.WorkObserver, and is safe for concurrent use.
+// Call New, and Close when done.
 type Recorder struct {
 	event.NopLoad
 	event.NopWork

@@ -143,7 +143,8 @@ func (c *channel) declared(queue string, passive bool) {
 	}
 }
 
-// startClosing releases the deliveries before the broker learns of the close, and so before it can deliver them again.
+// startClosing releases the deliveries before the broker learns of the close, and so before it can
+// deliver them again.
 func (c *channel) startClosing() {
 	c.closing, c.ignored = true, true
 	c.rollback()

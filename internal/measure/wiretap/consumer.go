@@ -42,7 +42,8 @@ func (all *consumers) limit(one *consumer) int {
 
 func (all *consumers) runningTags() []string { return slices.Sorted(maps.Keys(all.running)) }
 
-// qos follows RabbitMQ (rabbit_channel.erl): a limit per consumer applies only to new consumers, and removes the global limit.
+// qos follows RabbitMQ (rabbit_channel.erl): a limit per consumer applies only to new consumers,
+// and removes the global limit.
 func (c *channel) qos(m *frame.Method) {
 	all := &c.consumers
 	before := *all

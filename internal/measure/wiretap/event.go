@@ -1,8 +1,10 @@
-// Package wiretap is a TCP proxy between a service and RabbitMQ that reads AMQP 0-9-1 frames as they pass. It forwards every byte unchanged, keeps
-// TCP backpressure, and reports what the service does with each message. What it cannot parse it still forwards, and reports as Blind.
+// Package wiretap is a TCP proxy between a service and RabbitMQ that reads AMQP 0-9-1 frames as
+// they pass. It forwards every byte unchanged, keeps TCP backpressure, and reports what the service
+// does with each message. What it cannot parse it still forwards, and reports as Blind.
 //
-// A frame is reported before it is forwarded, so no response can overtake it. The events say what passed the proxy: an ack that the broker never
-// processes, because its channel or connection fails first, is Acked and then Delivered again. A frame or message that is cut off by the end of its
+// A frame is reported before it is forwarded, so no response can overtake it. The events say what
+// passed the proxy: an ack that the broker never processes, because its channel or connection fails
+// first, is Acked and then Delivered again. A frame or message that is cut off by the end of its
 // connection has no effect on either peer, and so has no event.
 package wiretap
 
@@ -17,28 +19,34 @@ const (
 	_ Kind = iota
 	// Connected: the broker has accepted a connection.
 	Connected
-	// Disconnected: a connection that was Connected has ended, after Released for its unacked deliveries. Text is the broker's reason, if it gave one.
+	// Disconnected: a connection that was Connected has ended, after Released for its unacked
+	// deliveries. Text is the broker's reason, if it gave one.
 	Disconnected
 	// ChannelFailed: the broker has closed a channel. Text is its reason.
 	ChannelFailed
-	// Declared: the broker has confirmed a queue.declare that is not passive; with no-wait, the service has sent it. Queue.
+	// Declared: the broker has confirmed a queue.declare that is not passive; with no-wait, the
+	// service has sent it. Queue.
 	Declared
-	// Consuming: a consumer has started. Queue, AutoAck, Prefetch (0 with AutoAck, which no limit applies to).
+	// Consuming: a consumer has started. Queue, AutoAck, Prefetch (0 with AutoAck, which no limit
+	// applies to).
 	Consuming
 	// PrefetchChanged: basic.qos has changed the limit of a running consumer. Queue, Prefetch.
 	PrefetchChanged
 	// Cancelled: a consumer has stopped, possibly because its channel closed. Queue.
 	Cancelled
-	// Delivered: by basic.deliver or basic.get-ok. Seq, Queue, Redelivered, AutoAck. With AutoAck, no other event settles the delivery.
+	// Delivered: by basic.deliver or basic.get-ok. Seq, Queue, Redelivered, AutoAck. With AutoAck,
+	// no other event settles the delivery.
 	Delivered
-	// Acked: one event for each delivery, also of a multiple ack; in a transaction, at its commit. Seq, Queue, DeliveredAt.
+	// Acked: one event for each delivery, also of a multiple ack; in a transaction, at its commit.
+	// Seq, Queue, DeliveredAt.
 	Acked
 	// Rejected: by basic.nack or basic.reject, as for Acked. Seq, Queue, DeliveredAt, Requeue.
 	Rejected
 	// Released: an unacked delivery is back in its queue, because its channel closed or by
 	// basic.recover. Seq, Queue, DeliveredAt.
 	Released
-	// Published: by the service; in a transaction, at its commit. Seq, Exchange, RoutingKey, Mandatory, Confirming, Transacted.
+	// Published: by the service; in a transaction, at its commit. Seq, Exchange, RoutingKey,
+	// Mandatory, Confirming, Transacted.
 	Published
 	// Confirmed: the broker has acked a publish that it did not return. Seq, Exchange, RoutingKey.
 	Confirmed
@@ -46,7 +54,8 @@ const (
 	Nacked
 	// Returned: a mandatory publish had no route. Seq, Exchange, RoutingKey.
 	Returned
-	// Blind: the rest of this connection is forwarded without events, so no count is complete. Text is the reason.
+	// Blind: the rest of this connection is forwarded without events, so no count is complete. Text
+	// is the reason.
 	Blind
 )
 
@@ -73,8 +82,9 @@ type Event struct {
 	Transacted  bool // the publish is part of a transaction
 }
 
-// Observer receives events one at a time. An effect never comes before its cause, such as an ack before its delivery. Observe must not block, and
-// must not keep the pointer. Of the Proxy, it may call only Unacked and Incomplete.
+// Observer receives events one at a time. An effect never comes before its cause, such as an ack
+// before its delivery. Observe must not block, and must not keep the pointer. Of the Proxy, it may
+// call only Unacked and Incomplete.
 type Observer interface {
 	Observe(e *Event)
 }

@@ -27,7 +27,8 @@ func decode(data []byte) (traffic script) {
 	return traffic
 }
 
-// FuzzSession checks that any traffic is forwarded unchanged, gives the same events byte by byte, settles only what was delivered, and leaves no state.
+// FuzzSession checks that any traffic is forwarded unchanged, gives the same events byte by byte,
+// settles only what was delivered, and leaves no state.
 func FuzzSession(f *testing.F) {
 	places := []envelope.IDPlace{{}, {Correlation: true}, {Header: "id"}, {Body: []string{"data", "id"}}}
 	for i, s := range scenarios() {
@@ -37,19 +38,20 @@ func FuzzSession(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, data []byte, placeIndex byte) {
 		traffic, place := decode(data), places[int(placeIndex)%len(places)]
-		whole, bytewise := newOffline(place), newOffline(place)
-		play(t, whole.session, traffic, nil)
+		complete, bytewise := newOffline(place), newOffline(place)
+		play(t, complete.session, traffic, nil)
 		play(t, bytewise.session, traffic, func() int { return 1 })
-		expectEmpty(t, whole.session)
+		expectEmpty(t, complete.session)
 		expectEmpty(t, bytewise.session)
-		if !slices.Equal(whole.all(), bytewise.all()) {
-			t.Fatalf("events %+v\nbyte by byte %+v", whole.all(), bytewise.all())
+		if !slices.Equal(complete.all(), bytewise.all()) {
+			t.Fatalf("events %+v\nbyte by byte %+v", complete.all(), bytewise.all())
 		}
-		expectBalanced(t, whole.all())
+		expectBalanced(t, complete.all())
 	})
 }
 
-// expectBalanced checks that each connection, consumer and delivery of an ended session ends once, after its start.
+// expectBalanced checks that each connection, consumer and delivery of an ended session ends once,
+// after its start.
 func expectBalanced(t *testing.T, events []Event) {
 	t.Helper()
 	type key struct {
@@ -82,7 +84,8 @@ func expectBalanced(t *testing.T, events []Event) {
 	}
 }
 
-// TestRandomTraffic plays well-formed methods in random order and random reads, which reaches states that mutated bytes rarely do.
+// TestRandomTraffic plays well-formed methods in random order and random reads, which reaches
+// states that mutated bytes rarely do.
 func TestRandomTraffic(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(200) {
@@ -90,15 +93,15 @@ func TestRandomTraffic(t *testing.T) {
 		for step := range uint64(100) {
 			traffic = append(traffic, randomStep(random, step+1)...)
 		}
-		whole, parts := newOffline(envelope.IDPlace{}), newOffline(envelope.IDPlace{})
-		play(t, whole.session, traffic, nil)
+		complete, parts := newOffline(envelope.IDPlace{}), newOffline(envelope.IDPlace{})
+		play(t, complete.session, traffic, nil)
 		play(t, parts.session, traffic, func() int { return 1 + random.IntN(40) })
-		expectEmpty(t, whole.session)
+		expectEmpty(t, complete.session)
 		expectEmpty(t, parts.session)
-		if !slices.Equal(whole.all(), parts.all()) || whole.count(Blind) > 0 {
-			t.Fatalf("seed %d: events %+v\nin parts %+v", seed, whole.all(), parts.all())
+		if !slices.Equal(complete.all(), parts.all()) || complete.count(Blind) > 0 {
+			t.Fatalf("seed %d: events %+v\nin parts %+v", seed, complete.all(), parts.all())
 		}
-		expectBalanced(t, whole.all())
+		expectBalanced(t, complete.all())
 	}
 }
 

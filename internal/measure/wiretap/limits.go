@@ -7,15 +7,19 @@ import "fmt"
 const (
 	// maxFrame is the maximum size of a frame, in bytes: eight times RabbitMQ's default frame_max.
 	maxFrame = 1 << 20
-	// maxBody is the maximum size of a body that is searched for the id, in bytes. No body is kept unless Config.ID points into it.
+	// maxBody is the maximum size of a body that is searched for the id, in bytes. No body is kept
+	// unless Config.ID points into it.
 	maxBody = 4 << 20
-	// maxMemory bounds the state of all connections together, in bytes by the costs below: about a million unacked deliveries.
+	// maxMemory bounds the state of all connections together, in bytes by the costs below: about a
+	// million unacked deliveries.
 	maxMemory = 128 << 20
 	// maxBacklog is the number of events before Attach at which connections go Blind.
 	maxBacklog = 1 << 16
-	// maxNames is the size of the cache of queue names, exchange names and routing keys. It is cleared when full.
+	// maxNames is the size of the cache of queue names, exchange names and routing keys. It is
+	// cleared when full.
 	maxNames = 4096
-	// maxCancelled is the number of cancelled consumers that a channel remembers, for deliveries that were in flight.
+	// maxCancelled is the number of cancelled consumers that a channel remembers, for deliveries
+	// that were in flight.
 	maxCancelled = 256
 	// readBuffer is the size of a read, in bytes. Nothing more is read until it is forwarded.
 	readBuffer = 64 << 10

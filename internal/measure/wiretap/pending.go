@@ -31,7 +31,8 @@ func (p *pending[T]) add(tag uint64, value T) {
 // all returns the entries, with some removed ones among them.
 func (p *pending[T]) all() []entry[T] { return p.entries[p.head:] }
 
-// covered returns the part of all that an ack refers to, and whether its tag is pending. With multiple, tag 0 is everything.
+// covered returns the part of all that an ack refers to, and whether its tag is pending. With
+// multiple, tag 0 is everything.
 func (p *pending[T]) covered(tag uint64, multiple bool) (entries []entry[T], known bool) {
 	all := p.all()
 	if multiple && tag == 0 {
@@ -74,7 +75,8 @@ func (p *pending[T]) compact() {
 	}
 }
 
-// keptCapacity is the unused capacity that compact leaves, so that a consumer that acks in batches causes no allocations.
+// keptCapacity is the unused capacity that compact leaves, so that a consumer that acks in batches
+// causes no allocations.
 const keptCapacity = 512
 
 // restore adds removed entries again.

@@ -102,7 +102,8 @@ func (p *Proxy) Port() string { return strconv.Itoa(p.listener.Addr().(*net.TCPA
 // Attach sets the observer, and replays the earlier events to it. Call it once.
 func (p *Proxy) Attach(o Observer) { p.tracker.attach(o) }
 
-// Unacked returns the number of unsettled deliveries of the run's messages by queue. Queues without any are left out, and so are Blind connections.
+// Unacked returns the number of unsettled deliveries of the run's messages by queue. Queues without
+// any are left out, and so are Blind connections.
 func (p *Proxy) Unacked() map[string]int { return p.tracker.unacked.snapshot() }
 
 // Incomplete returns the reason of the first Blind event, or "" if all traffic was parsed.

@@ -48,7 +48,8 @@ func (p *tapped) expectUnacked(t *testing.T, want map[string]int) {
 	}
 }
 
-// armDrop calls DropAck, and returns when it waits. The function that it returns checks that an ack was dropped.
+// armDrop calls DropAck, and returns when it waits. The function that it returns checks that an ack
+// was dropped.
 func (p *tapped) armDrop(t *testing.T, afterPublish bool) (expectDropped func()) {
 	t.Helper()
 	ctx, dropped := rabbittest.Context(t), make(chan bool, 1)

@@ -222,7 +222,8 @@ func testUnknownTag(l *live) {
 	l.expect(t, "Delivered #0 q", "ChannelFailed PRECONDITION_FAILED - unknown delivery tag 9", "Released #0 q", "Delivered #0 q redelivered", "Acked #0 q")
 }
 
-// testPrefetch compares the reported limit with what the broker delivers. Versions differ in whether a global limit can change.
+// testPrefetch compares the reported limit with what the broker delivers. Versions differ in
+// whether a global limit can change.
 func testPrefetch(l *live) {
 	t := l.t
 	must.Do(t, l.channel.Qos(2, 0, true))

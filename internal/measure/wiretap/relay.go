@@ -48,7 +48,7 @@ func (r *relay) copy(from direction, src, dst *net.TCPConn) {
 		n, err := in.Read(buffer)
 		if err != nil {
 			r.session.closed(from)
-			passOn(err, src, dst)
+			propagateClose(err, src, dst)
 			return
 		}
 		n, dropped := r.session.observe(from, buffer[:n])
@@ -57,7 +57,8 @@ func (r *relay) copy(from direction, src, dst *net.TCPConn) {
 			return
 		}
 		if _, err := out.Write(buffer[:n]); err != nil {
-			// dst is gone. The other direction still forwards what dst sent before, and then reads the end of it.
+			// dst is gone. The other direction still forwards what dst sent before, and then reads
+			// the end of it.
 			_ = src.SetWriteDeadline(time.Now().Add(flushTimeout))
 			return
 		}
@@ -65,7 +66,7 @@ func (r *relay) copy(from direction, src, dst *net.TCPConn) {
 }
 
 // propagateClose closes dst in the same way as src was closed: by a half-close, or by a reset.
-func passOn(readErr error, src, dst *net.TCPConn) {
+func propagateClose(readErr error, src, dst *net.TCPConn) {
 	if errors.Is(readErr, io.EOF) {
 		_ = dst.CloseWrite()
 		return
@@ -74,7 +75,8 @@ func passOn(readErr error, src, dst *net.TCPConn) {
 	_ = src.Close()
 }
 
-// cut ends a connection at a dropped ack. The broker gets the bytes before the ack and then a half-close, since a reset could discard them.
+// cut ends a connection at a dropped ack. The broker gets the bytes before the ack and then a
+// half-close, since a reset could discard them.
 func cut(service, broker *net.TCPConn, before []byte) {
 	reset(service)
 	_ = broker.SetDeadline(time.Now().Add(flushTimeout))

@@ -34,7 +34,8 @@ type ch uint16
 
 const ch0, ch1, ch2 ch = 0, 1, 2
 
-// method encodes a string as a short string, an int as an octet of flags, and other numbers by their size.
+// method encodes a string as a short string, an int as an octet of flags, and other numbers by
+// their size.
 func (c ch) method(id frame.MethodID, arguments ...any) []byte {
 	payload := binary.BigEndian.AppendUint32(nil, uint32(id))
 	for _, argument := range arguments {
@@ -114,7 +115,8 @@ func newOffline(place envelope.IDPlace) *offline {
 	return o
 }
 
-// play passes a script to a session, in reads of the sizes that size returns; nil is whole. It overwrites each read afterwards, as the proxy does.
+// play passes a script to a session, in reads of the sizes that size returns; nil is whole. It
+// overwrites each read afterwards, as the proxy does.
 func play(tb testing.TB, s *session, traffic script, size func() int) {
 	tb.Helper()
 	for _, one := range traffic {

@@ -14,7 +14,8 @@ import (
 
 var errFrameType = errors.New("a frame has an unknown type")
 
-// session is the protocol state of one connection. It does no I/O. Only observe and closed take the tracker's lock; the other methods need it held.
+// session is the protocol state of one connection. It does no I/O. Only observe and closed take the
+// tracker's lock; the other methods need it held.
 type session struct {
 	tracker  *tracker
 	id       int
@@ -32,8 +33,9 @@ func newSession(t *tracker, id int) *session {
 	return &session{tracker: t, id: id, streams: [2]stream{fromService: {needsHeader: true}}, channels: map[uint16]*channel{}}
 }
 
-// observe reports the events of one read, and returns how many of its bytes to forward: all, unless an ack is dropped. The caller must then end the
-// connection. If the start of that ack was forwarded with an earlier read, the broker discards it as an incomplete frame.
+// observe reports the events of one read, and returns how many of its bytes to forward: all, unless
+// an ack is dropped. The caller must then end the connection. If the start of that ack was
+// forwarded with an earlier read, the broker discards it as an incomplete frame.
 func (s *session) observe(from direction, chunk []byte) (forward int, dropped bool) {
 	s.tracker.mu.Lock()
 	defer s.tracker.mu.Unlock()
@@ -55,9 +57,9 @@ func (s *session) observe(from direction, chunk []byte) (forward int, dropped bo
 // step consumes at most one frame.
 func (s *session) step(from direction, chunk []byte) (used int, err error) {
 	var f frame.Frame
-	used, whole, err := s.streams[from].next(chunk, &f)
+	used, complete, err := s.streams[from].next(chunk, &f)
 	s.tracker.charge(&s.charged, cap(s.streams[fromService].partial)+cap(s.streams[fromBroker].partial))
-	if whole {
+	if complete {
 		err = s.frame(from, &f)
 	}
 	if err != nil {
@@ -115,7 +117,8 @@ func (s *session) connectionMethod(from direction, m *frame.Method) {
 	}
 }
 
-// deniesGlobalQos reports whether a version of RabbitMQ denies the deprecated feature global_qos by default.
+// deniesGlobalQos reports whether a version of RabbitMQ denies the deprecated feature global_qos by
+// default.
 func deniesGlobalQos(version string) bool {
 	var major, minor int
 	_, _ = fmt.Sscanf(version, "%d.%d", &major, &minor) // an unknown version is 0.0

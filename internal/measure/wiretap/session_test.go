@@ -164,13 +164,13 @@ func TestScenarios(t *testing.T) {
 func TestAnySplitGivesTheSameEvents(t *testing.T) {
 	t.Parallel()
 	for _, s := range scenarios() {
-		whole := newOffline(s.place)
-		play(t, whole.session, s.traffic, nil)
+		complete := newOffline(s.place)
+		play(t, complete.session, s.traffic, nil)
 		for seed := range uint64(100) {
 			random, parts := rand.New(rand.NewPCG(seed, 0)), newOffline(s.place)
 			play(t, parts.session, s.traffic, func() int { return 1 + random.IntN(1<<(seed%10)) })
-			if !slices.Equal(parts.all(), whole.all()) {
-				t.Fatalf("%s, seed %d:\n%+v\nwant:\n%+v", s.name, seed, parts.all(), whole.all())
+			if !slices.Equal(parts.all(), complete.all()) {
+				t.Fatalf("%s, seed %d:\n%+v\nwant:\n%+v", s.name, seed, parts.all(), complete.all())
 			}
 		}
 	}

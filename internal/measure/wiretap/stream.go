@@ -24,25 +24,25 @@ type stream struct {
 
 // next consumes bytes of chunk up to the end of the next frame. If complete is true, f is that
 // frame, and is valid until the next call.
-func (s *stream) next(chunk []byte, f *frame.Frame) (used int, whole bool, err error) {
+func (s *stream) next(chunk []byte, f *frame.Frame) (used int, complete bool, err error) {
 	if s.needsHeader {
 		used, err = s.readHeader(chunk)
 		return used, false, err
 	}
 	if len(s.partial) == 0 {
-		if whole, err = split(f, chunk); whole {
+		if complete, err = split(f, chunk); complete {
 			return f.Size, true, nil
 		}
 		s.partial = append(s.partial, chunk...)
 		return len(chunk), false, err
 	}
 	for {
-		whole, err = split(f, s.partial)
-		if whole {
+		complete, err = split(f, s.partial)
+		if complete {
 			s.partial = s.partial[:0]
 		}
-		if whole || err != nil || used == len(chunk) {
-			return used, whole, err
+		if complete || err != nil || used == len(chunk) {
+			return used, complete, err
 		}
 		used += s.fill(max(f.Size, frame.Overhead), chunk[used:])
 	}
@@ -55,12 +55,12 @@ func (s *stream) fill(size int, chunk []byte) int {
 	return n
 }
 
-func split(f *frame.Frame, b []byte) (whole bool, err error) {
-	whole, err = f.Split(b)
+func split(f *frame.Frame, b []byte) (complete bool, err error) {
+	complete, err = f.Split(b)
 	if f.Size > maxFrame {
 		return false, errFrameSize
 	}
-	return whole, err
+	return complete, err
 }
 
 func (s *stream) readHeader(chunk []byte) (used int, err error) {

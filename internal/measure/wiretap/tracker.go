@@ -17,7 +17,8 @@ type tracker struct {
 	now         func() time.Time
 	memoryLimit int
 
-	// These two do not need mu, so an observer can read them, and so can a caller that holds an observer's lock.
+	// These two do not need mu, so an observer can read them, and so can a caller that holds an
+	// observer's lock.
 	incomplete atomic.Pointer[string]
 	unacked    queueCounts
 
@@ -128,7 +129,8 @@ func (t *tracker) notePublish(seq int64) {
 	}
 }
 
-// republished reports whether the service has published the message of an unsettled delivery since it was delivered.
+// republished reports whether the service has published the message of an unsettled delivery since
+// it was delivered.
 func (t *tracker) republished(d *delivery) bool { return t.held[d.seq].publishes != d.publishes }
 
 // queueCounts is a number for each queue. It is safe for concurrent use.

@@ -27,7 +27,8 @@ func (c *channel) txMethod(id frame.MethodID) {
 	}
 }
 
-// commit reports at the request and not at tx.commit-ok, since returns and deliveries of the publishes can come before that.
+// commit reports at the request and not at tx.commit-ok, since returns and deliveries of the
+// publishes can come before that.
 func (c *channel) commit() {
 	for i := range c.tx.publishes {
 		c.emitPublished(&c.tx.publishes[i])

@@ -24,7 +24,8 @@ import (
 	"spillway/internal/sys/child"
 )
 
-// DefaultTimeout is long enough for the stack's Prometheus, which takes up to 6 s to discover a run and then scrapes it within one.
+// DefaultTimeout is long enough for the stack's Prometheus, which takes up to 6 s to discover a run
+// and then scrapes it within one.
 const DefaultTimeout = 10 * time.Second
 
 // closeTimeout bounds the wait for responses in progress.
@@ -34,7 +35,7 @@ const closeTimeout = time.Second
 const role child.Role = "metrics"
 
 // request is the child's input.
-type words struct {
+type request struct {
 	Values []byte   // encoded in valuesFormat
 	Known  []string // scrapers to wait for; see metrics.Server.Handoff
 	Target string   // Prometheus's discovery file, which the child removes on exit
@@ -43,7 +44,7 @@ type words struct {
 }
 
 // valuesFormat is the encoding of request.Values.
-var values = expfmt.NewFormat(expfmt.TypeProtoDelim)
+var valuesFormat = expfmt.NewFormat(expfmt.TypeProtoDelim)
 
 // Start starts the child with the current values of g. The server can then be closed; its port
 // stays open until the last scrape or the timeout.
@@ -53,8 +54,8 @@ func Leave(s *metrics.Server, g prometheus.Gatherer, target string, timeout time
 		return err
 	}
 	defer port.Close() // the child has its own copy
-	w := words{Known: known, Target: target, Timeout: timeout}
-	if w.Values, err = encode(g); err != nil {
+	req := request{Known: known, Target: target, Timeout: timeout}
+	if req.Values, err = encode(g); err != nil {
 		return err
 	}
 	cmd, err := role.Command() // the child exits by itself
@@ -70,7 +71,7 @@ func Leave(s *metrics.Server, g prometheus.Gatherer, target string, timeout time
 	if err := cmd.Start(); err != nil {
 		return err
 	}
-	err = errors.Join(json.NewEncoder(in).Encode(w), in.Close())
+	err = errors.Join(json.NewEncoder(in).Encode(req), in.Close())
 	go func() { _ = cmd.Wait() }() // reap the child, in case the caller keeps running
 	return err
 }
@@ -81,7 +82,7 @@ func encode(g prometheus.Gatherer) ([]byte, error) {
 		return nil, err
 	}
 	var text bytes.Buffer
-	encoder := expfmt.NewEncoder(&text, values)
+	encoder := expfmt.NewEncoder(&text, valuesFormat)
 	for _, family := range families {
 		if err := encoder.Encode(family); err != nil {
 			return nil, err
@@ -91,7 +92,7 @@ func encode(g prometheus.Gatherer) ([]byte, error) {
 }
 
 func decode(text []byte) (families []*dto.MetricFamily, err error) {
-	decoder := expfmt.NewDecoder(bytes.NewReader(text), values)
+	decoder := expfmt.NewDecoder(bytes.NewReader(text), valuesFormat)
 	for {
 		family := &dto.MetricFamily{}
 		switch err := decoder.Decode(family); {
@@ -119,11 +120,11 @@ func RunChild() int {
 const portFD = 3
 
 func serve(in io.Reader, port *os.File) error {
-	var w words
-	if err := json.NewDecoder(in).Decode(&w); err != nil {
+	var req request
+	if err := json.NewDecoder(in).Decode(&req); err != nil {
 		return fmt.Errorf("read the last values: %w", err)
 	}
-	families, err := decode(w.Values)
+	families, err := decode(req.Values)
 	if err != nil {
 		return fmt.Errorf("read the last values: %w", err)
 	}
@@ -132,11 +133,11 @@ func serve(in io.Reader, port *os.File) error {
 		return err
 	}
 	_ = port.Close() // the listener has its own copy
-	server := metrics.Take(listener, prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) { return families, nil }), w.Known)
-	ctx, cancel := context.WithTimeout(context.Background(), w.Timeout)
+	server := metrics.Take(listener, prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) { return families, nil }), req.Known)
+	ctx, cancel := context.WithTimeout(context.Background(), req.Timeout)
 	defer cancel()
 	err = server.WaitFirstScrape(ctx)
 	closing, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
-	return errors.Join(err, server.Close(closing), os.Remove(w.Target))
+	return errors.Join(err, server.Close(closing), os.Remove(req.Target))
 }

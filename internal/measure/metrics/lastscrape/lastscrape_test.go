@@ -21,7 +21,7 @@ import (
 // patience is far beyond what anything here takes on a busy machine.
 const patience = time.Minute
 
-func TestTheLastValuesAreThereUntilEveryPrometheusHasThem(t *testing.T) {
+func TestChild_servesUntilScraped(t *testing.T) {
 	t.Parallel()
 	registry := prometheus.NewRegistry()
 	verdict := prometheus.NewGauge(prometheus.GaugeOpts{Name: "verdict", Help: "What came of it."})
@@ -48,7 +48,7 @@ func TestTheLastValuesAreThereUntilEveryPrometheusHasThem(t *testing.T) {
 	awaitRemoval(t, target)
 }
 
-func TestTheTargetIsRemovedAfterTheTimeoutWithoutAScrape(t *testing.T) {
+func TestChild_removesTargetOnTimeout(t *testing.T) {
 	t.Parallel()
 	registry, target := prometheus.NewRegistry(), filepath.Join(t.TempDir(), "target.json")
 	server := must.Get(metrics.Serve(t.Context(), registry, "127.0.0.1:0"))(t)

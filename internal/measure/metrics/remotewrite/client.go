@@ -98,7 +98,8 @@ func newClient(o Options, l limits) (*Client, error) {
 // Host returns the receiver's host and port.
 func (c *Client) Host() string { return c.host }
 
-// write sends one request. It retries network errors, 5xx and 429 until ctx ends. The error has the cause and its remedy.
+// write sends one request. It retries network errors, 5xx and 429 until ctx ends. The error has the
+// cause and its remedy.
 func (c *Client) write(ctx context.Context, batch []Sample) error {
 	var last attempt
 	_, err := c.api.Write(context.WithValue(ctx, attemptKey{}, &last), remote.WriteV1MessageType, remote.WriteModeNone, encode(batch),

@@ -108,7 +108,7 @@ func TestRejectionsAreCountedAndNotRetried(t *testing.T) {
 		{400, "invalid label", `"invalid label"; see the receiver's log`},
 		{400, "out of bounds", "out_of_order_time_window"},
 		{400, "its timestamp is too old (err-mimir-sample-timestamp-too-old)", "promtool tsdb create-blocks-from"},
-		{400, "out of order sample", "has samples of this run already"},
+		{400, "out of order sample", "already has samples of this run"},
 		{401, "", "SPILLWAY_REMOTE_WRITE_USERNAME"},
 		{404, "", "--web.enable-remote-write-receiver"},
 		{302, "", "give the final URL"},

@@ -18,7 +18,8 @@ import (
 	"spillway/internal/result"
 )
 
-// maxLogLine limits a line of a latency log. An interval with every bucket in use has less than half of it.
+// maxLogLine limits a line of a latency log. An interval with every bucket in use has less than
+// half of it.
 const maxLogLine = 1 << 20
 
 // histograms maps latency logs to metrics.

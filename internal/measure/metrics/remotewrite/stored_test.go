@@ -25,7 +25,8 @@ const table = `elapsed_seconds,phase,offered,applied,ready,fault,oldest_retry_se
 3,drain,0,,0,,
 `
 
-// storedRun starts at 1000 s in Unix time. Its clock starts 2 s later, and it confirms 4 messages in the next 2 s.
+// storedRun starts at 1000 s in Unix time. Its clock starts 2 s later, and it confirms 4 messages
+// in the next 2 s.
 func storedRun(t *testing.T, series string) *result.Result {
 	t.Helper()
 	res := &result.Result{Dir: t.TempDir(), Verdict: result.Pass, Run: result.Run{

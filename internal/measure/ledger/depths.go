@@ -66,7 +66,7 @@ func (v *View) distribute(d *Lying) {
 func (l *Ledger) Keep(n int, now time.Duration) {
 	emptied := time.Duration(l.emptied.Load())
 	open := l.scan(now, emptied).backlog
-	for going := true; going && open > n && l.keepNext < l.Span(); {
+	for more := true; more && open > n && l.keepNext < l.Span(); {
 		l.update(l.keepNext, func(r *record) {
 			switch r.place {
 			case ready:
@@ -75,10 +75,10 @@ func (l *Ledger) Keep(n int, now time.Duration) {
 					open--
 				}
 			case unseen, pending: // later messages wait for this one
-				going = false
+				more = false
 			}
 		})
-		if going {
+		if more {
 			l.keepNext++
 		}
 	}

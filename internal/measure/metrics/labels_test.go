@@ -15,8 +15,9 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// A profile may have 100 labels of 4 kB; on each of some hundred series they would make a page of 100 MB.
-func TestLongLabelsAreOnThePageOnce(t *testing.T) {
+// A profile may have 100 labels of 4 kB; on each of some hundred series they would make a page of
+// 100 MB.
+func TestLabels_longOnlyOnRunInfo(t *testing.T) {
 	t.Parallel()
 	o, reg := options(noCounts), prometheus.NewRegistry()
 	o.Labels = map[string]string{"team": "blue"}
@@ -43,9 +44,9 @@ func TestLongLabelsAreOnThePageOnce(t *testing.T) {
 	}
 }
 
-// TestHostileLabelsAreTextInAValidExposition parses the page as Prometheus would, so that a quote that ends a value too early,
-// or a line too many, does not pass.
-func TestHostileLabelsAreTextInAValidExposition(t *testing.T) {
+// TestLabels_sanitised parses the page as Prometheus would, so that a quote that ends a value too
+// early, or a line too many, does not pass.
+func TestLabels_sanitised(t *testing.T) {
 	t.Parallel()
 	o, reg := options(noCounts), prometheus.NewRegistry()
 	o.Profile = "a\"b\\c\nd"

@@ -30,7 +30,7 @@ func announce(l event.LoadObserver, w event.WorkObserver, k event.LinkObserver, 
 	b.BreakerChanged("open", 18)
 }
 
-func TestEveryObserverHearsEveryEventInOrder(t *testing.T) {
+func TestFanOut_inOrder(t *testing.T) {
 	t.Parallel()
 	var got, alone []string
 	a, b := eventtest.Tape{Name: "a", Calls: &got}, eventtest.Tape{Name: "b", Calls: &got}
@@ -46,13 +46,13 @@ func TestEveryObserverHearsEveryEventInOrder(t *testing.T) {
 	}
 }
 
-func TestNopObserversAndEmptyFansHearInSilence(t *testing.T) {
+func TestNopObservers(t *testing.T) {
 	t.Parallel()
 	announce(event.NopLoad{}, event.NopWork{}, event.NopLinks{}, event.Breakers{})
 	announce(event.Load(nil), event.Work(nil), event.Links(nil), event.Breakers(nil))
 }
 
-func TestEveryResultHasANameOfItsOwn(t *testing.T) {
+func TestResult_String(t *testing.T) {
 	t.Parallel()
 	want := []string{"applied", "refused", "duplicate", "ignored", "early", "transient", "permanent", "unknown"}
 	for i, r := range event.Results {

@@ -79,7 +79,8 @@ var (
 	errWebPage  = errors.New("the response is a web page, not OTLP; OTLP/HTTP receivers usually listen on port 4318")
 )
 
-// A batch is retried with exponential backoff, within its timeout (OTLP 1.0, "Retryable Response Codes" and "OTLP/HTTP Throttling").
+// A batch is retried with exponential backoff, within its timeout (OTLP 1.0, "Retryable Response
+// Codes" and "OTLP/HTTP Throttling").
 const (
 	maxAttempts  = 4
 	firstBackoff = 100 * time.Millisecond

@@ -5,12 +5,12 @@ import (
 	"testing"
 )
 
-func TestAPlaceThatAnAbortHasFreedIsNotTaken(t *testing.T) {
+func TestAcquireSlot_afterAbort(t *testing.T) {
 	t.Parallel()
 	ctx, abort := context.WithCancel(t.Context())
 	p := &publisher{epoch: &epoch{ctx: ctx}, window: 1}
 	abort()
-	if p.enter(t.Context()) {
+	if p.acquireSlot(t.Context()) {
 		t.Error("a publish has got a place in the window after the abort")
 	}
 }

@@ -12,25 +12,25 @@ import (
 	"spillway/internal/input/address"
 )
 
-// ErrBadURI is returned for text that is not the address of an SQS service. The text itself is never part of the error: it may hold a secret in a
-// place where no parser can find it.
-var ErrBadURI = errors.New("not the address of an SQS service: want sqs+https://KEY_ID:SECRET@host?region=REGION or sqs+http://host:port; " + address.Hint)
+// ErrBadURI is returned for an invalid SQS address. The error never includes the address, which may
+// contain a secret where no parser can find it.
+var ErrBadURI = errors.New("invalid SQS address: want sqs+https://KEY_ID:SECRET@host?region=REGION or sqs+http://host:port; " + address.Hint)
 
 const (
 	schemePlain = "sqs+http"
 	schemeTLS   = "sqs+https"
-	// usualRegion is where the address names none: servers in Amazon's place take any.
-	usualRegion = "us-east-1"
+	// defaultRegion applies if the address has no region. Emulators accept any.
+	defaultRegion = "us-east-1"
 )
 
-// defaultPorts are those of the schemes.
+// defaultPorts maps each scheme to its default port.
 var defaultPorts = map[string]string{schemePlain: "80", schemeTLS: "443"}
 
-// endpoint is one service with credentials.
+// endpoint is a parsed SQS address with its credentials.
 type endpoint struct {
 	scheme, host, port, region string
 	key                        accessKey
-	secure                     *tls.Config // nil for a plain one
+	tlsConfig                  *tls.Config // nil without TLS
 }
 
 func parseEndpoint(text string) (endpoint, error) {
@@ -39,7 +39,7 @@ func parseEndpoint(text string) (endpoint, error) {
 		return endpoint{}, ErrBadURI // not wrapped: the parser quotes its input
 	}
 	settings, err := url.ParseQuery(u.RawQuery)
-	region := cmp.Or(settings.Get("region"), regionIn(u.Hostname()), usualRegion)
+	region := cmp.Or(settings.Get("region"), regionIn(u.Hostname()), defaultRegion)
 	if delete(settings, "region"); err != nil || len(settings) > 0 {
 		return endpoint{}, ErrBadURI
 	}
@@ -49,7 +49,7 @@ func parseEndpoint(text string) (endpoint, error) {
 	return e, nil
 }
 
-// regionIn returns the region that a host is named after, as in sqs.REGION.example.com; "" for none.
+// regionIn returns the region in a host name such as sqs.REGION.example.com, or "".
 func regionIn(host string) string {
 	parts := strings.Split(host, ".")
 	if len(parts) < 4 || parts[0] != "sqs" {
@@ -65,10 +65,10 @@ func isAmazon(host string) bool {
 	return slices.ContainsFunc(domains, func(domain string) bool { return strings.HasSuffix(host, domain) })
 }
 
-// address returns where its sockets lead.
+// address returns the host:port to dial.
 func (e endpoint) address() string { return net.JoinHostPort(e.host, e.port) }
 
-// url returns the address for the client library, without credentials.
+// url returns the SDK's base endpoint, without credentials.
 func (e endpoint) url() string {
 	return (&url.URL{Scheme: strings.TrimPrefix(e.scheme, "sqs+"), Host: e.address()}).String()
 }

@@ -15,41 +15,43 @@ import (
 const (
 	// maxAuditWait bounds the wait for a long visibility timeout.
 	maxAuditWait = 150 * time.Second
-	// visibleMargin allows for a timeout that began just before the audit, and ends late.
+	// visibleMargin allows for a timeout that started just before the audit and expires late.
 	visibleMargin = time.Second
 	auditPause    = 200 * time.Millisecond
-	// returnBound bounds the giving back. What is left comes back by itself.
-	returnBound = 30 * time.Second
+	// releaseTimeout bounds the release of held messages. The rest reappear when their visibility
+	// timeout expires.
+	releaseTimeout = 30 * time.Second
 )
 
 var (
-	_ admin.Mover       = (*site)(nil)
-	_ admin.Approximate = (*site)(nil)
+	_ admin.Mover       = (*namespace)(nil)
+	_ admin.Approximate = (*namespace)(nil)
 )
 
-// Still implements admin.Mover: no retry waits for its delay.
-func (s *site) Still(time.Time) { s.still.Store(true) }
+// Still implements admin.Mover. It records that no retry is waiting for its delay.
+func (ns *namespace) Still(time.Time) { ns.still.Store(true) }
 
 // HiddenFor implements admin.Approximate.
-func (s *site) HiddenFor() time.Duration { return s.options.Lease }
+func (ns *namespace) HiddenFor() time.Duration { return ns.options.Lease }
 
-// Read implements admin.Site. It receives every message, holds it, and gives all back at the end; a count never stands for that. While messages are
-// missing it goes on until all that were hidden must have become visible. If a delay is too long for that, it waits for the counts to settle, and
-// returns them with admin.ErrIncomplete.
-func (s *site) Read(ctx context.Context, queues []string, missing func(found map[string][]admin.Stored) bool) (admin.Contents, error) {
-	a, err := s.newAudit(ctx, queues)
+// Read implements admin.Site. It receives and holds every message, and releases them all at the
+// end; it never relies on counts instead. While messages are missing, it continues until every
+// hidden message must have become visible. If a delay is too long for that, it waits for the counts
+// to settle and returns them with admin.ErrIncomplete.
+func (ns *namespace) Read(ctx context.Context, queues []string, missing func(found map[string][]admin.Stored) bool) (admin.Contents, error) {
+	a, err := ns.newAudit(ctx, queues)
 	if err != nil {
 		return admin.Contents{}, fmt.Errorf("audit: %w", err)
 	}
-	defer a.giveBack(context.WithoutCancel(ctx))
-	for began := time.Now(); ; {
-		waited := time.Since(began) // the round shows what was visible by then
+	defer a.releaseAll(context.WithoutCancel(ctx))
+	for started := time.Now(); ; {
+		waited := time.Since(started) // this round sees what was visible by then
 		if err := a.each(func(r *reader) error { return r.read(ctx) }); err != nil {
 			return admin.Contents{}, fmt.Errorf("audit: %w", err)
 		}
 		wanted := missing(a.collect())
 		over, doubt := a.conclusion(waited)
-		more, err := a.makeRoom(ctx, wanted, over)
+		more, err := a.unblock(ctx, wanted, over)
 		switch {
 		case err != nil:
 			return admin.Contents{}, fmt.Errorf("audit: %w", err)
@@ -66,26 +68,26 @@ func (s *site) Read(ctx context.Context, queues []string, missing func(found map
 	}
 }
 
-// audit is one reading of several queues.
+// audit is one pass over several queues.
 type audit struct {
 	readers []*reader
 	found   map[string][]admin.Stored
 	work    []string      // queues in which messages may be hidden
-	delay   time.Duration // the longest for which a retry is hidden
-	still   bool          // none is, as far as the run knows
+	delay   time.Duration // maximum time for which a retry is hidden
+	still   bool          // the run knows of no hidden retry
 	settle  time.Duration
 }
 
-func (s *site) newAudit(ctx context.Context, queues []string) (*audit, error) {
-	l, err := s.driver.scope.of(ctx, s.client)
+func (ns *namespace) newAudit(ctx context.Context, queues []string) (*audit, error) {
+	l, err := ns.driver.scope.loadLayout(ctx, ns.client)
 	if err != nil {
 		return nil, err
 	}
 	a := &audit{
-		found: map[string][]admin.Stored{}, work: l.plan.WorkQueues(), delay: l.plan.LongestDelayed(), still: s.still.Load(), settle: s.options.settle,
+		found: map[string][]admin.Stored{}, work: l.plan.WorkQueues(), delay: l.plan.LongestDelayed(), still: ns.still.Load(), settle: ns.options.settle,
 	}
-	if l.plan.Hosted { // the service chooses for how long it hides a message
-		a.delay, a.still = longestHold, true
+	if l.plan.Hosted { // the user's service chooses how long it hides a message
+		a.delay, a.still = maxVisibility, true
 	}
 	for _, tier := range l.plan.TierQueues() {
 		a.delay = max(a.delay, tier.Delay)
@@ -95,8 +97,8 @@ func (s *site) newAudit(ctx context.Context, queues []string) (*audit, error) {
 		if err != nil {
 			return nil, err
 		}
-		if a.found[name] = nil; !q.isTier() { // what was in a tier is found where it goes
-			a.readers = append(a.readers, &reader{client: s.client, id: s.driver.config.ID, queue: q, seen: map[string]bool{}})
+		if a.found[name] = nil; !q.isTier() { // a tier's messages are found in the work queue
+			a.readers = append(a.readers, &reader{client: ns.client, id: ns.driver.config.ID, queue: q, seen: map[string]bool{}})
 		}
 	}
 	return a, nil
@@ -120,7 +122,8 @@ func (a *audit) collect() map[string][]admin.Stored {
 	return a.found
 }
 
-// conclusion reports whether waiting longer is of no use, and why a message that was not received may exist all the same; "" if none can.
+// conclusion reports whether further waiting is pointless. doubt explains why a message that was
+// not received may still exist, and is "" if none can.
 func (a *audit) conclusion(waited time.Duration) (over bool, doubt string) {
 	lease := time.Duration(0)
 	for _, r := range a.readers {
@@ -133,7 +136,7 @@ func (a *audit) conclusion(waited time.Duration) (over bool, doubt string) {
 	switch {
 	case waited >= hidden+visibleMargin:
 		if i := slices.IndexFunc(a.readers, func(r *reader) bool { return r.overLimit }); i >= 0 {
-			return true, fmt.Sprintf("queue %q has more messages than can be in flight", a.readers[i].queue.called)
+			return true, fmt.Sprintf("queue %q exceeds the in-flight message limit", a.readers[i].queue.sqsName)
 		}
 		return true, ""
 	case waited >= max(a.settle, lease+visibleMargin), waited >= maxAuditWait:
@@ -154,14 +157,16 @@ func (a *audit) unread() (n int64) {
 	return n
 }
 
-// makeRoom lets go of held messages that may keep others from being received, and reports whether there were any. last says that no round follows
-// otherwise.
-func (a *audit) makeRoom(ctx context.Context, wanted, last bool) (more bool, err error) {
+// unblock releases held messages that may keep others from being received, and reports whether
+// there were any. last is true if this would otherwise be the final round.
+func (a *audit) unblock(ctx context.Context, wanted, last bool) (more bool, err error) {
 	blocked := func(r *reader) bool {
 		if r.queue.SingleActive() {
 			return wanted && len(r.held) > 0
 		}
-		// The limit may show in no error and no count, so absence is not concluded without one try. But a redrive policy counts every receive.
+		// The in-flight limit may show in neither errors nor counts, so release once before
+		// concluding that a message is absent. Not with a redrive policy, though: it counts every
+		// receive.
 		return len(r.found) > r.released && (r.overLimit || wanted && !r.counts.redrives && (last || r.counts.ready > 0))
 	}
 	more = slices.ContainsFunc(a.readers, blocked)
@@ -177,9 +182,9 @@ func (a *audit) makeRoom(ctx context.Context, wanted, last bool) (more bool, err
 	})
 }
 
-// giveBack returns all that is held.
-func (a *audit) giveBack(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, returnBound)
+// releaseAll makes all held messages visible again.
+func (a *audit) releaseAll(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()
-	_ = a.each(func(r *reader) error { return r.release(ctx) }) // else it comes back later
+	_ = a.each(func(r *reader) error { return r.release(ctx) }) // on error they reappear after auditHold
 }

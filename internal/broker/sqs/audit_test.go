@@ -13,7 +13,7 @@ import (
 
 func longTier(s *topology.Settings) { s.Tiers = []time.Duration{10 * time.Minute} }
 
-func TestAuditFindsHiddenMessagesThatNoCountShows(t *testing.T) {
+func TestAudit_findsUncountedHiddenMessages(t *testing.T) {
 	t.Parallel()
 	p := setup{
 		faults: sqstest.Faults{Lag: never, Duplicate: 0.3}, lease: 3 * time.Second, change: func(s *topology.Settings) { s.Tiers = []time.Duration{2 * time.Second} },
@@ -26,10 +26,10 @@ func TestAuditFindsHiddenMessagesThatNoCountShows(t *testing.T) {
 	if found, contents, err := p.audit(t); found != 50 || contents.Kept != 0 || err != nil {
 		t.Errorf("found %d of 50, %d only counted, %v", found, contents.Kept, err)
 	}
-	p.struck(t, "Lag", "Duplicate")
+	p.requireInjected(t, "Lag", "Duplicate")
 }
 
-func TestAuditProvesALossOnceAllWasVisible(t *testing.T) {
+func TestAudit_provesLossOnceAllVisible(t *testing.T) {
 	t.Parallel()
 	p := setup{faults: sqstest.Faults{Lag: time.Second, Drop: 3}}.provision(t)
 	p.publish(t, p.tier(), 10, nil)
@@ -38,7 +38,7 @@ func TestAuditProvesALossOnceAllWasVisible(t *testing.T) {
 	}
 }
 
-func TestAuditIsIncompleteWhileADelayLasts(t *testing.T) {
+func TestAudit_incompleteDuringDelay(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		lag  time.Duration
@@ -55,7 +55,7 @@ func TestAuditIsIncompleteWhileADelayLasts(t *testing.T) {
 	}
 }
 
-func TestAuditWaitsForNoDelayAfterAFullDrain(t *testing.T) {
+func TestAudit_skipsDelayAfterFullDrain(t *testing.T) {
 	t.Parallel()
 	p := setup{change: longTier}.provision(t)
 	p.sent++ // a worker has acked it, and died
@@ -65,7 +65,7 @@ func TestAuditWaitsForNoDelayAfterAFullDrain(t *testing.T) {
 	}
 }
 
-func TestAuditReadsEveryQueueAndWaitsForNothingWhenNothingIsMissing(t *testing.T) {
+func TestAudit_noWaitIfNothingMissing(t *testing.T) {
 	t.Parallel()
 	p := setup{faults: sqstest.Faults{Lag: never}, lease: time.Hour, change: longTier}.provision(t)
 	p.publish(t, p.plan.Parking, 5, nil)
@@ -78,17 +78,17 @@ func TestAuditReadsEveryQueueAndWaitsForNothingWhenNothingIsMissing(t *testing.T
 	}
 }
 
-func TestAuditReadsBeyondTheInFlightLimit(t *testing.T) {
+func TestAudit_readsBeyondInFlightLimit(t *testing.T) {
 	t.Parallel()
 	p := setup{faults: sqstest.Faults{InFlight: 40, Lag: never}}.provision(t)
 	p.publish(t, p.plan.Parking, 200, nil)
 	if _, contents, err := p.audit(t); len(contents.Found[p.plan.Parking]) != 200 || contents.Kept != 0 || err != nil {
 		t.Errorf("found %d of 200 parked, %d only counted, %v", len(contents.Found[p.plan.Parking]), contents.Kept, err)
 	}
-	p.struck(t, "InFlight")
+	p.requireInjected(t, "InFlight")
 }
 
-func TestAuditProvesNoLossAtTheInFlightLimit(t *testing.T) {
+func TestAudit_provesNoLossAtInFlightLimit(t *testing.T) {
 	t.Parallel()
 	p := setup{faults: sqstest.Faults{InFlight: 10}}.provision(t)
 	p.publish(t, p.plan.Parking, 10, nil)
@@ -98,7 +98,7 @@ func TestAuditProvesNoLossAtTheInFlightLimit(t *testing.T) {
 	}
 }
 
-func TestAuditReadsAWholeFIFOQueueAndKeepsItsOrder(t *testing.T) {
+func TestAudit_readsFIFOQueueAndKeepsOrder(t *testing.T) {
 	t.Parallel()
 	const n = 35
 	p := setup{lease: time.Minute, change: func(s *topology.Settings) { s.Strategy, s.WorkShards = topology.Sleep, 2 }}.provision(t)

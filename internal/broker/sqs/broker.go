@@ -17,28 +17,30 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-// DefaultLease is how long a delivery may be unsettled after its worker has gone.
+// DefaultLease is the default visibility timeout: how long a dead worker's deliveries stay hidden.
 const DefaultLease = 30 * time.Second
 
-// Product is what the broker is called.
+// Product is the broker's display name.
 const Product = "Amazon SQS"
 
-// StandIn is what ElasticMQ is called, which speaks the same protocol and can be had on any machine.
+// StandIn is the display name of ElasticMQ, which implements the SQS protocol and runs locally.
 const StandIn = "ElasticMQ"
 
-// Emulator is what any other server outside Amazon's domains is called, such as moto or LocalStack.
+// Emulator is the display name of any other server outside Amazon's domains, such as moto or
+// LocalStack.
 const Emulator = "SQS-compatible server"
 
-// Options say how a run has its queues.
+// Options configure the queues of a run.
 type Options struct {
-	Lease time.Duration // visibility time-out, in whole seconds; 0 is DefaultLease
-	// RedrivePolicy has the service move a message to the parking queue at the delivery limit, in place of the consumers.
+	Lease time.Duration // visibility timeout, in whole seconds; 0 means DefaultLease
+	// RedrivePolicy makes SQS, instead of the consumers, move a message to the parking queue at the
+	// delivery limit.
 	RedrivePolicy bool
 
-	settle time.Duration // tests shorten it; 0 is admin.CountsSettle
+	settle time.Duration // shortened by tests; 0 means admin.CountsSettle
 }
 
-// Broker is one SQS service behind the control port.
+// Broker implements admin.Broker for one SQS endpoint.
 type Broker struct {
 	admin.Scoped
 
@@ -52,7 +54,7 @@ var (
 	_ admin.Retrier = (*Broker)(nil)
 )
 
-// Open checks the address. It dials nothing.
+// Open validates the configuration. It does not connect.
 func Open(c Config, o Options) (*Broker, error) {
 	driver, err := New(c)
 	if err != nil {
@@ -60,27 +62,28 @@ func Open(c Config, o Options) (*Broker, error) {
 	}
 	o.Lease, o.settle = cmp.Or(o.Lease, DefaultLease), cmp.Or(o.settle, admin.CountsSettle)
 	b := &Broker{driver: driver, options: o, client: driver.client("spillway-admin", driver.config.DialTimeout)}
-	b.Scoped = admin.Scoped{Usual: c.Scope, Open: func(scope string) admin.Site { return b.site(scope) }}
+	b.Scoped = admin.Scoped{Usual: c.Scope, Open: func(scope string) admin.Site { return b.namespace(scope) }}
 	return b, nil
 }
 
 // Hosts implements admin.Broker.
 func (b *Broker) Hosts() (messages, others []string) { return b.driver.Hosts(), nil }
 
-// About implements admin.Broker. The service does not say what it is: the version is that of its protocol.
+// About implements admin.Broker. SQS reports no server version, so it returns the API version.
 func (b *Broker) About(ctx context.Context) (product, version string, err error) {
-	found, err := ask(ctx, b.client, 0, b.client.ListQueues, &api.ListQueuesInput{QueueNamePrefix: aws.String(admin.ScopePrefix), MaxResults: aws.Int32(1)})
+	found, err := call(ctx, b.client, 0, b.client.ListQueues, &api.ListQueuesInput{QueueNamePrefix: aws.String(admin.ScopePrefix), MaxResults: aws.Int32(1)})
 	if err != nil {
-		return "", "", fmt.Errorf("list the queues: %w", err)
+		return "", "", fmt.Errorf("list queues: %w", err)
 	}
 	server := ""
-	if answer, is := middleware.GetRawResponse(found.ResultMetadata).(*smithyhttp.Response); is {
-		server = answer.Header.Get("Server")
+	if response, is := middleware.GetRawResponse(found.ResultMetadata).(*smithyhttp.Response); is {
+		server = response.Header.Get("Server")
 	}
-	return productOf(b.driver.at.host, server), "API " + api.ServiceAPIVersion, nil
+	return productOf(b.driver.endpoint.host, server), "API " + api.ServiceAPIVersion, nil
 }
 
-// productOf names a service by its host and its Server header. Without settings, ElasticMQ has that of its HTTP library; moto imitates Amazon's.
+// productOf identifies a server by its host and Server header. By default ElasticMQ sends the
+// header of its HTTP library; moto imitates Amazon's.
 func productOf(host, server string) string {
 	switch {
 	case isAmazon(host):
@@ -111,7 +114,7 @@ func (*Broker) Plan(_ string, s topology.Settings) (*topology.Plan, error) {
 
 // Nodes implements admin.Broker.
 func (*Broker) Nodes(context.Context) (int, error) {
-	return 0, fmt.Errorf("%w: %s does not tell its clients", errors.ErrUnsupported, Product)
+	return 0, fmt.Errorf("%w: %s does not report its cluster size to clients", errors.ErrUnsupported, Product)
 }
 
 // Runs implements admin.Broker.
@@ -123,18 +126,18 @@ func (b *Broker) Runs(ctx context.Context) (int, error) {
 // Check implements admin.Broker.
 func (b *Broker) Check(ctx context.Context) []admin.Check { return admin.Answers(b.About(ctx)) }
 
-func (b *Broker) site(scope string) *site {
-	return &site{Lacks: Product, client: b.client, driver: b.driver.withScope(scope), options: b.options}
+func (b *Broker) namespace(scope string) *namespace {
+	return &namespace{Lacks: Product, client: b.client, driver: b.driver.withScope(scope), options: b.options}
 }
 
 // Close implements admin.Broker.
 func (b *Broker) Close() { b.client.close() }
 
-// scopes returns those of all runs that have queues, with the URL of their parking queue.
+// scopes maps the scope of each run that has queues to the URL of its parking queue.
 func (b *Broker) scopes(ctx context.Context) (map[string]string, error) {
 	urls, err := b.client.list(ctx, admin.ScopePrefix)
 	if err != nil {
-		return nil, fmt.Errorf("list the queues: %w", err)
+		return nil, fmt.Errorf("list queues: %w", err)
 	}
 	scopes := map[string]string{}
 	for _, url := range urls {
@@ -145,14 +148,14 @@ func (b *Broker) scopes(ctx context.Context) (map[string]string, error) {
 	return scopes, nil
 }
 
-// listed is how many queues one answer names at most.
-const listed = 1000
+// listPageSize is the maximum number of queues in a ListQueues response.
+const listPageSize = 1000
 
-// list returns the URLs of all queues whose names begin so.
-func (c *client) list(ctx context.Context, beginning string) (urls []string, err error) {
-	in := &api.ListQueuesInput{QueueNamePrefix: &beginning, MaxResults: aws.Int32(listed)}
+// list returns the URLs of all queues whose names have the prefix.
+func (c *client) list(ctx context.Context, prefix string) (urls []string, err error) {
+	in := &api.ListQueuesInput{QueueNamePrefix: &prefix, MaxResults: aws.Int32(listPageSize)}
 	for {
-		out, err := ask(ctx, c, 0, c.ListQueues, in)
+		out, err := call(ctx, c, 0, c.ListQueues, in)
 		if err != nil {
 			return nil, err
 		}

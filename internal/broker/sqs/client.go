@@ -12,12 +12,12 @@ import (
 	api "github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
-// client asks the service, over sockets of its own.
+// client is an SDK client with its own connection pool.
 type client struct {
 	*api.Client
-	at      endpoint
-	sockets *http.Transport
-	silence time.Duration // a service that does not answer for so long is gone
+	endpoint  endpoint
+	transport *http.Transport
+	timeout   time.Duration // a server that is silent for this long is presumed dead
 
 	retryer  aws.RetryerV2
 	retries  *retryCounts
@@ -25,38 +25,40 @@ type client struct {
 }
 
 const (
-	// idleSockets is how many are kept for the next request: more are rarely under way.
-	idleSockets = 32
-	// idleTimeout is shorter than that of any server, which else would close a socket on which a request is on its way.
+	// maxIdleConns is the size of the idle pool. More requests are rarely in flight.
+	maxIdleConns = 32
+	// idleTimeout is shorter than any server's, so that a server never closes a connection on which
+	// a request is being sent.
 	idleTimeout = 10 * time.Second
 )
 
-var errStranger = errors.New("only the address that was given is dialled")
+var errForeignHost = errors.New("refusing to dial a host other than the configured address")
 
-// client returns one that nobody has used. Its name shows in the requests. What the client library would look for in files, in the environment or in the
-// network is given, or off: credentials, region, address, proxy, and the way that a redirect shows.
-func (d *Driver) client(name string, silence time.Duration) *client {
-	e := d.at
-	sockets := &http.Transport{
+// client returns a new client, whose name appears in its requests. The SDK discovers nothing from
+// files, the environment or the network: credentials, region and endpoint are explicit, and proxies
+// and redirects are disabled.
+func (d *Driver) client(name string, timeout time.Duration) *client {
+	e := d.endpoint
+	transport := &http.Transport{
 		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 			if address != e.address() {
-				return nil, fmt.Errorf("%s: %w", address, errStranger)
+				return nil, fmt.Errorf("%s: %w", address, errForeignHost)
 			}
 			return d.config.Dial(ctx, network, address)
 		},
-		TLSClientConfig: e.secure, MaxIdleConnsPerHost: idleSockets, IdleConnTimeout: idleTimeout, DisableCompression: true,
+		TLSClientConfig: e.tlsConfig, MaxIdleConnsPerHost: maxIdleConns, IdleConnTimeout: idleTimeout, DisableCompression: true,
 	}
 	retryer := newRetryer()
 	options := api.Options{
 		BaseEndpoint: aws.String(e.url()), Region: e.region, AppID: name, Retryer: retryer,
-		HTTPClient: &http.Client{Transport: sockets, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
+		HTTPClient: &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
 	}
-	if e.key.ID != "" { // else requests are not signed
+	if e.key.ID != "" { // otherwise requests are unsigned
 		options.Credentials = aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) {
 			return aws.Credentials{AccessKeyID: e.key.ID, SecretAccessKey: e.key.Secret, SessionToken: e.key.Token}, nil
 		})
 	}
-	return &client{Client: api.New(options), at: e, sockets: sockets, silence: silence, retryer: retryer, retries: d.retries}
+	return &client{Client: api.New(options), endpoint: e, transport: transport, timeout: timeout, retryer: retryer, retries: d.retries}
 }
 
-func (c *client) close() { c.sockets.CloseIdleConnections() }
+func (c *client) close() { c.transport.CloseIdleConnections() }

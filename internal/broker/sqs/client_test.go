@@ -16,7 +16,8 @@ import (
 	"spillway/internal/broker/sqs"
 )
 
-// service answers every request in one way, whatever host it is for, and notes what was asked.
+// service is a fake server that gives one response to every request, for any host, and records the
+// requests.
 type service struct {
 	status int
 	header http.Header
@@ -27,7 +28,7 @@ type service struct {
 	asked   []*http.Request
 }
 
-// open returns a broker whose sockets all lead to the service.
+// open returns a broker whose connections all go to the fake.
 func (s *service) open(t *testing.T, uri string) *sqs.Broker {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -55,7 +56,7 @@ func (s *service) open(t *testing.T, uri string) *sqs.Broker {
 	return b
 }
 
-func TestWhatTheEnvironmentSaysIsNotUsed(t *testing.T) {
+func TestClient_ignoresEnvironment(t *testing.T) {
 	t.Setenv("HTTP_PROXY", "http://proxy.test:1")
 	for name, value := range map[string]string{
 		"AWS_ENDPOINT_URL": "http://elsewhere.test", "AWS_ENDPOINT_URL_SQS": "http://elsewhere.test",
@@ -91,7 +92,7 @@ func TestWhatTheEnvironmentSaysIsNotUsed(t *testing.T) {
 	}
 }
 
-func TestAServerThatStandsInForAmazonsIsCalledByItsName(t *testing.T) {
+func TestProductOf(t *testing.T) {
 	t.Parallel()
 	for server, want := range map[string]string{
 		"": sqs.Emulator, "Werkzeug/3.1.3 Python/3.11.2": sqs.Emulator, "amazon.com": sqs.Emulator, // the last two are moto's
@@ -111,7 +112,7 @@ func TestAServerThatStandsInForAmazonsIsCalledByItsName(t *testing.T) {
 	}
 }
 
-func TestARedirectIsNotFollowed(t *testing.T) {
+func TestClient_doesNotFollowRedirects(t *testing.T) {
 	t.Parallel()
 	s := &service{status: http.StatusTemporaryRedirect, header: http.Header{"Location": {"http://elsewhere.test/"}}}
 	_, _, err := s.open(t, "sqs+http://queues.test").About(t.Context())
@@ -120,7 +121,7 @@ func TestARedirectIsNotFollowed(t *testing.T) {
 	}
 }
 
-func TestARefusalSaysWhatHelps(t *testing.T) {
+func TestClient_errorsIncludeRemedy(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		status int
@@ -144,7 +145,7 @@ func TestARefusalSaysWhatHelps(t *testing.T) {
 	}
 }
 
-func TestTransientErrorsAreRetriedCountedAndNamed(t *testing.T) {
+func TestClient_retriesTransientErrors(t *testing.T) {
 	t.Parallel()
 	for code, row := range map[string]struct {
 		status    int
@@ -153,7 +154,7 @@ func TestTransientErrorsAreRetriedCountedAndNamed(t *testing.T) {
 	}{
 		"RequestThrottled":   {http.StatusForbidden, true, "throttles requests: RequestThrottled: later"},
 		"KmsThrottled":       {http.StatusBadRequest, true, "throttles requests: KmsThrottled: later"},
-		"ServiceUnavailable": {http.StatusServiceUnavailable, false, "it failed: ServiceUnavailable: later"},
+		"ServiceUnavailable": {http.StatusServiceUnavailable, false, "server error: ServiceUnavailable: later"},
 	} {
 		s := &service{status: row.status, body: `{"__type":"com.amazonaws.sqs#` + code + `","message":"later"}`}
 		b := s.open(t, "sqs+http://KEY:hush@queues.test")

@@ -17,33 +17,36 @@ import (
 )
 
 const (
-	// pollWait is how long the service waits for a message before it answers that there is none. It is short, since an orderly end waits for the answer:
-	// nobody would get what is in it before its visibility time-out is over.
+	// pollWait is the long-poll duration. It is short because a graceful close waits for the
+	// response; otherwise the messages in it would stay hidden until their visibility timeout
+	// expires.
 	pollWait = time.Second
-	// maxPolls is how many requests for messages are under way side by side, where one brings all the ten that it may: else each would bring little.
+	// maxPolls limits concurrent receives. Extra ones start only after a full batch; otherwise each
+	// would return few messages.
 	maxPolls = 4
 )
 
-// consumer is one consuming epoch. Its polls ask for as many messages as there is room for, and everything that is settled goes in batches.
+// consumer is one consuming epoch. It receives as many messages as its prefetch allows, and settles
+// them in batches.
 type consumer struct {
 	*epoch
 	*unsettled
 	layout  *layout
 	autoAck bool
-	lease   time.Duration // visibility time-out, after which the service gives a delivery to somebody else
-	renews  bool          // it extends that for what it holds
-	limits  bool          // it parks at the delivery limit, since the queue has no redrive policy
+	lease   time.Duration // visibility timeout, after which SQS redelivers a message
+	renews  bool          // extend the visibility timeout of held messages
+	limits  bool          // park at the delivery limit, because the queue has no redrive policy
 
-	deletes *batches[*message]
-	parks   *batches[*message]
-	changes *batches[change] // of visibility time-outs, in their order: one that renews must not follow the one that returns
+	deletes *batcher[*message]
+	parks   *batcher[*message]
+	changes *batcher[change] // visibility changes, in order: a renewal must not follow a requeue
 
-	polls    sync.WaitGroup
-	helpers  atomic.Int32            // polls beside the first
-	handing  sync.Mutex              // held while tags are given and handed over, which they are in their order
-	out      chan []*broker.Delivery // has room for as many batches as there can be unsettled deliveries
-	noMore   chan struct{}           // closed with out
-	changing sync.Mutex              // held while it is decided whose time-out changes
+	polls        sync.WaitGroup
+	extraPollers atomic.Int32            // pollers in addition to the first
+	deliverMu    sync.Mutex              // held while tags are assigned and delivered, to keep them in order
+	out          chan []*broker.Delivery // capacity is the prefetch: at worst one batch per unsettled delivery
+	noMore       chan struct{}           // closed with out
+	changeMu     sync.Mutex              // held while choosing whose visibility timeout to change
 }
 
 // OpenConsumer implements broker.Driver.
@@ -52,10 +55,10 @@ func (d *Driver) OpenConsumer(ctx context.Context, name string, o broker.Consume
 		return nil, err
 	}
 	var q *queue
-	var there state
+	var current state
 	e, l, err := d.begin(ctx, name, func(ctx context.Context, c *client, l *layout) (err error) {
 		if q, err = l.queue(o.Queue); err == nil {
-			there, err = c.look(ctx, q)
+			current, err = c.queueState(ctx, q)
 		}
 		return err
 	})
@@ -63,18 +66,18 @@ func (d *Driver) OpenConsumer(ctx context.Context, name string, o broker.Consume
 		return nil, fmt.Errorf("consume queue %q: %w", o.Queue, err)
 	}
 	c := &consumer{
-		epoch: e, unsettled: newUnsettled(o.Prefetch, q), layout: l, autoAck: o.AutoAck, lease: there.lease,
-		renews: !d.config.FixedVisibility, limits: !there.redrives,
+		epoch: e, unsettled: newUnsettled(o.Prefetch, q), layout: l, autoAck: o.AutoAck, lease: current.lease,
+		renews: !d.config.FixedVisibility, limits: !current.redrives,
 		out: make(chan []*broker.Delivery, o.Prefetch), noMore: make(chan struct{}),
 	}
-	c.deletes, c.parks, c.changes = newBatches(maxSends, nil, c.delete), newBatches(1, (*message).size, c.park), newBatches(1, nil, c.change)
+	c.deletes, c.parks, c.changes = newBatcher(maxSends, nil, c.delete), newBatcher(1, (*message).size, c.park), newBatcher(1, nil, c.change)
 	q.consumers.Add(1)
 	context.AfterFunc(c.ctx, c.stop)
 	c.start()
 	return c, nil
 }
 
-// start begins the consumer's goroutines, which end with the epoch.
+// start starts the consumer's goroutines, which exit when the epoch ends.
 func (c *consumer) start() {
 	c.polls.Go(func() { c.poll(false) })
 	var renewing sync.WaitGroup
@@ -87,7 +90,7 @@ func (c *consumer) start() {
 		close(c.noMore)
 		<-c.ctx.Done()
 		renewing.Wait()
-		c.parks.flush() // fails at once, and so do the others
+		c.parks.flush() // fails immediately, as do the next two
 		c.deletes.flush()
 		c.changes.flush()
 		c.abandon()
@@ -96,47 +99,47 @@ func (c *consumer) start() {
 	}()
 }
 
-// poll asks for messages until no more are wanted. Each full answer brings a helper, which leaves when little comes: every request costs, also one for a
-// single message.
-func (c *consumer) poll(helps bool) {
-	most := maxBatch
-	if c.queue.SingleActive() { // of several the first could come back behind the others
-		most = 1
+// poll receives until the consumer stops. Each full response starts an extra poller, which exits
+// when a response is less than half full: a request costs the same for one message as for ten.
+func (c *consumer) poll(extra bool) {
+	limit := maxBatch
+	if c.queue.SingleActive() { // in a larger batch, the first could be redelivered after the others
+		limit = 1
 	}
-	wait := time.Duration(0) // only where nothing came: for each message that is sent meanwhile, ElasticMQ sorts the whole queue
+	wait := time.Duration(0) // long-poll only after an empty response: during one, ElasticMQ sorts the whole queue on every send
 	var failingSince time.Time
-	for n := c.ask(most); n > 0; n = c.ask(most) {
-		came, err := c.receive(n, wait)
+	for n := c.reserve(limit); n > 0; n = c.reserve(limit) {
+		received, err := c.receive(n, wait)
 		if !c.survives(err, &failingSince) {
 			c.end(err)
 			return
 		}
-		if wait = 0; came == 0 {
+		if wait = 0; received == 0 {
 			wait = pollWait
 		}
 		switch {
-		case came == maxBatch:
-			c.help()
-		case helps && came < maxBatch/2:
+		case received == maxBatch:
+			c.addPoller()
+		case extra && received < maxBatch/2:
 			return
 		}
 	}
 }
 
-// help begins another poll, unless there are enough.
-func (c *consumer) help() {
-	if c.helpers.Add(1) >= maxPolls {
-		c.helpers.Add(-1)
+// addPoller starts an extra poller, unless maxPolls are running.
+func (c *consumer) addPoller() {
+	if c.extraPollers.Add(1) >= maxPolls {
+		c.extraPollers.Add(-1)
 		return
 	}
 	c.polls.Go(func() {
-		defer c.helpers.Add(-1)
+		defer c.extraPollers.Add(-1)
 		c.poll(true)
 	})
 }
 
-// survives reports whether the epoch goes on after a receive. A transient error leaves its deliveries valid, so it ends the epoch only when receives
-// have failed for a whole lease.
+// survives reports whether the epoch continues after a receive. A transient error leaves its
+// deliveries valid, so it ends the epoch only when receives have failed for a full lease.
 func (c *consumer) survives(err error, failingSince *time.Time) bool {
 	switch {
 	case err == nil:
@@ -148,29 +151,29 @@ func (c *consumer) survives(err error, failingSince *time.Time) bool {
 	return isTransient(err) && time.Since(*failingSince) <= c.lease && broker.Wait(c.ctx, pause(1))
 }
 
-// receive hands over what comes of a request for n messages, and returns how many it is.
-func (c *consumer) receive(n int, wait time.Duration) (came int, err error) {
-	got, err := ask(c.ctx, c.client, wait, c.client.ReceiveMessage, &api.ReceiveMessageInput{
+// receive requests up to n messages, delivers them, and returns their number.
+func (c *consumer) receive(n int, wait time.Duration) (received int, err error) {
+	got, err := call(c.ctx, c.client, wait, c.client.ReceiveMessage, &api.ReceiveMessageInput{
 		QueueUrl: &c.queue.url, MaxNumberOfMessages: int32(n), WaitTimeSeconds: int32(wait / time.Second), MessageAttributeNames: []string{"All"},
 		MessageSystemAttributeNames: []types.MessageSystemAttributeName{types.MessageSystemAttributeNameApproximateReceiveCount},
 	})
 	switch {
 	case err == nil:
-		c.forget(n - len(got.Messages))
-		c.handOver(got.Messages)
+		c.unreserve(n - len(got.Messages))
+		c.deliver(got.Messages)
 		return len(got.Messages), nil
 	case errors.Is(err, admin.ErrNotFound):
-		err = fmt.Errorf("%w: its queue is gone", broker.ErrConsumerCancelled)
+		err = fmt.Errorf("%w: its queue was deleted", broker.ErrConsumerCancelled)
 	case errors.Is(err, errOverLimit):
 		c.client.retries.add(codeOverLimit, errOverLimit.Error())
 	}
-	c.forget(n)
+	c.unreserve(n)
 	return 0, err
 }
 
-func (c *consumer) handOver(messages []types.Message) {
-	c.handing.Lock()
-	defer c.handing.Unlock()
+func (c *consumer) deliver(messages []types.Message) {
+	c.deliverMu.Lock()
+	defer c.deliverMu.Unlock()
 	at := time.Now()
 	batch := make([]*broker.Delivery, 0, len(messages))
 	for i := range messages {
@@ -183,14 +186,15 @@ func (c *consumer) handOver(messages []types.Message) {
 	}
 	select {
 	case c.out <- batch:
-	case <-c.ctx.Done(): // only where deliveries are acked as they come can there be more than out has room for
+	case <-c.ctx.Done(): // out can only be full with auto-ack
 	}
 }
 
-// accept makes a delivery of a message; nil for one that has come back too often.
+// accept converts a message to a delivery. It parks one that exceeds the delivery limit, and
+// returns nil.
 func (c *consumer) accept(m *message) *broker.Delivery {
 	if c.limits && c.queue.ReturnedTooOften(m.deliveries()-1) {
-		c.forget(1)
+		c.unreserve(1)
 		c.parks.add(m)
 		return nil
 	}
@@ -201,7 +205,7 @@ func (c *consumer) accept(m *message) *broker.Delivery {
 	return d
 }
 
-// deliveries returns how often the message was given out. At Amazon that is no exact count.
+// deliveries returns the message's receive count, which is approximate at Amazon.
 func (m *message) deliveries() int {
 	n, err := strconv.Atoi(m.Attributes[string(types.MessageSystemAttributeNameApproximateReceiveCount)])
 	if err != nil {
@@ -213,19 +217,20 @@ func (m *message) deliveries() int {
 // Deliveries implements broker.Consumer.
 func (c *consumer) Deliveries() <-chan []*broker.Delivery { return c.out }
 
-// Cancel implements broker.Consumer. What the service has answered by then is still handed over.
+// Cancel implements broker.Consumer. Messages already received are still delivered.
 func (c *consumer) Cancel() error {
 	c.stop()
 	return nil
 }
 
-// Close implements broker.Consumer. The service knows of no end of a consumer, so all that is unsettled is returned.
+// Close implements broker.Consumer. SQS has no consumer sessions, so it requeues all unsettled
+// messages itself.
 func (c *consumer) Close(ctx context.Context) error {
 	return c.closeWhen(ctx, func() {
 		c.stop()
 		<-c.noMore
-		c.returnAll()
-		c.parks.flush() // which deletes or returns
+		c.requeueAll()
+		c.parks.flush() // parking adds deletes and visibility changes
 		c.deletes.flush()
 		c.changes.flush()
 	})

@@ -10,14 +10,15 @@ import (
 	"spillway/internal/input/textfile"
 )
 
-// ErrBadCredentials is returned for a file that holds no access key. Its content is never part of the error.
+// ErrBadCredentials is returned for a file without an access key. The error never includes the
+// file's content.
 var ErrBadCredentials = errors.New("want the JSON that `aws configure export-credentials` or `aws sts assume-role` prints, " +
 	"with AccessKeyId, SecretAccessKey and, for a temporary key, SessionToken")
 
 // maxCredentialsBytes is far above the few KiB of a session token.
 const maxCredentialsBytes = 64 << 10
 
-// accessKey is a login, under the names that Amazon's tools give its parts.
+// accessKey holds AWS credentials, with the JSON names that the AWS CLI uses.
 type accessKey struct {
 	ID     string `json:"AccessKeyId"`
 	Secret string `json:"SecretAccessKey"`
@@ -32,7 +33,7 @@ func readAccessKey(path string) (accessKey, error) {
 	}
 	var file struct {
 		accessKey
-		Credentials accessKey // of STS
+		Credentials accessKey // in the output of STS
 	}
 	err = textfile.JSON(data, &file) // not wrapped: it may quote a secret
 	key := cmp.Or(file.Credentials, file.accessKey)
@@ -42,7 +43,8 @@ func readAccessKey(path string) (accessKey, error) {
 	return key, nil
 }
 
-// minRedacted is the length below which a secret is a dummy for an emulator, and would match ordinary words.
+// minRedacted is the length below which a secret is taken to be an emulator's dummy, which would
+// match ordinary words.
 const minRedacted = 8
 
 // redact returns the first line of a server's message, without secrets: Amazon's signature errors go on to quote the request with its session token.

@@ -25,7 +25,7 @@ func openWith(t *testing.T, uri, credentials string) (*sqs.Broker, error) {
 	return sqs.Open(sqs.Config{URIs: []string{uri}, Credentials: path}, sqs.Options{})
 }
 
-func TestASessionTokenIsSent(t *testing.T) {
+func TestCredentials_sendsSessionToken(t *testing.T) {
 	t.Parallel()
 	_, uri := sqstest.Start(t, server(t), sqstest.Faults{Token: sessionToken})
 	for name, text := range map[string]string{
@@ -42,7 +42,7 @@ func TestASessionTokenIsSent(t *testing.T) {
 	}
 }
 
-func TestARefusedTokenIsInNoError(t *testing.T) {
+func TestCredentials_redactsRejectedToken(t *testing.T) {
 	t.Parallel()
 	_, uri := sqstest.Start(t, server(t), sqstest.Faults{Token: "another"})
 	b := must.Get(openWith(t, uri, keyJSON))(t)
@@ -52,7 +52,7 @@ func TestARefusedTokenIsInNoError(t *testing.T) {
 	}
 }
 
-func TestAFileWithoutAKeyIsRefusedWithoutItsContent(t *testing.T) {
+func TestCredentials_invalidFile(t *testing.T) {
 	t.Parallel()
 	for name, text := range map[string]string{
 		"empty":     "",

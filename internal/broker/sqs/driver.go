@@ -1,15 +1,23 @@
-// Package sqs is the driver for Amazon SQS, and for servers that speak its protocol, behind both ports of a broker.
+// Package sqs implements the interfaces of packages broker and admin for Amazon SQS and compatible
+// servers.
 //
-// Everything of a run begins with its scope, such as spillway-RUN. Work queue, parking and events are a queue each. A retry tier is none: its copies
-// go to the work queue with their delay, and nobody can read them until that is over. Tags of the parking queue keep the run's plan, so whoever knows
-// the scope can use the queues.
+// All queue names of a run start with its scope, such as spillway-RUN. The work, parking and event
+// queues are SQS queues. A retry tier is not: its copies go to the work queue with a delay, and
+// cannot be read until that expires. The parking queue's tags store the run's plan, so the scope is
+// all that another process needs to use the queues.
 //
-// What RabbitMQ does and SQS does not is done here: a message that was refused, or returned too often, is copied to the parking queue and then
-// deleted, which also tells since when it lies there; the visibility time-outs of deliveries are renewed while their consumer lives; and the end of a
-// consumer returns what it holds. A process that dies returns nothing, so its messages come again when their time is over.
+// The driver adds the RabbitMQ semantics that SQS lacks:
 //
-// There are no connections that would tell of their end. An epoch here is a client with sockets of its own, and over with its first request that gets
-// no answer. The SDK retries requests that are throttled or fail at the server. Counts are approximate and late, so only receiving proves anything.
+//   - A message that is rejected or exceeds the delivery limit is copied to the parking queue with
+//     a timestamp, then deleted.
+//   - Visibility timeouts are renewed while the consumer is open.
+//   - Closing a consumer requeues its unsettled messages. Those of a crashed process reappear when
+//     their visibility timeout expires.
+//
+// SQS has no long-lived connection whose loss could be observed. An epoch is a client with its own
+// connection pool, and ends with the first request that gets no response. The SDK retries requests
+// that are throttled or fail at the server. Counts are approximate and lag, so only receiving a
+// message proves anything.
 package sqs
 
 import (
@@ -27,41 +35,43 @@ import (
 
 const (
 	defaultDialTimeout = 10 * time.Second
-	// defaultHeartbeat allows for a service that is slow: it gives no other sign of life than an answer.
+	// defaultHeartbeat allows for a slow server: responses are its only sign of life.
 	defaultHeartbeat = 10 * time.Second
 )
 
-// Config says where the service is and how to log in.
+// Config holds the SQS address, credentials and client settings.
 type Config struct {
-	URIs        []string      // one, sqs+https:// or sqs+http://
-	Username    string        // id of the access key, in place of the one in the URI; "" keeps it
-	Password    string        // its secret, in place of the one in the URI; "" keeps it
-	Credentials string        // file with an access key and its session token, in place of all these; "" is none
+	URIs        []string      // exactly one, sqs+https:// or sqs+http://
+	Username    string        // access key ID; overrides the one in the URI unless empty
+	Password    string        // secret access key; overrides the one in the URI unless empty
+	Credentials string        // path of a file with an access key and session token; overrides the above unless empty
 	TLS         admin.TLS     // for sqs+https://
-	Scope       string        // of the run whose queues are used; "" is none
-	DialTimeout time.Duration // for opening, for an orderly close when its caller allows more, and for each question; 0 is 10 s
-	Heartbeat   time.Duration // a service that does not answer for half as long again is gone; 0 is 10 s
-	// FixedVisibility keeps consumers from extending the visibility timeout of what they hold.
+	Scope       string        // selects the run whose queues are used; "" for none
+	DialTimeout time.Duration // bounds opening, a graceful close, and each admin request; 0 means 10 s
+	Heartbeat   time.Duration // a server that is silent for 1.5 times this is presumed dead; 0 means 10 s
+	// FixedVisibility stops consumers from extending the visibility timeout of held messages.
 	FixedVisibility bool
-	ID              *envelope.IDPlace // where the messages of a user's service have their id; nil for spillway's own
-	// Dial makes the sockets, for a way that leads through something; nil is the usual one.
+	ID              *envelope.IDPlace // location of the id in a user's messages; nil for spillway's own
+	// Dial replaces the default dialer, for example to connect through a proxy.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
-// Driver opens epochs at one service, for the queues of one run. It implements broker.Driver and is safe for concurrent use.
+// Driver opens publishers and consumers at one endpoint, for the queues of one run. It implements
+// broker.Driver and is safe for concurrent use.
 type Driver struct {
-	config  Config
-	at      endpoint
-	scope   *scope
-	retries *retryCounts // of all its clients
+	config   Config
+	endpoint endpoint
+	scope    *scope
+	retries  *retryCounts // shared by all its clients
 }
 
 var _ broker.Driver = (*Driver)(nil)
 
-// New checks the configuration and reads the TLS files. It dials nothing. Its errors wrap ErrBadURI, ErrBadCredentials or admin.ErrBadTLS.
+// New validates the configuration and reads the TLS and credentials files. It does not connect. Its
+// errors wrap ErrBadURI, ErrBadCredentials or admin.ErrBadTLS.
 func New(c Config) (*Driver, error) {
 	if len(c.URIs) != 1 {
-		return nil, fmt.Errorf("%d addresses, and Amazon SQS has one: %w", len(c.URIs), ErrBadURI)
+		return nil, fmt.Errorf("got %d addresses, but Amazon SQS takes exactly one: %w", len(c.URIs), ErrBadURI)
 	}
 	c.DialTimeout, c.Heartbeat = cmp.Or(c.DialTimeout, defaultDialTimeout), cmp.Or(c.Heartbeat, defaultHeartbeat)
 	if c.Dial == nil {
@@ -69,7 +79,7 @@ func New(c Config) (*Driver, error) {
 	}
 	e, err := parseEndpoint(c.URIs[0])
 	if err == nil && e.scheme == schemeTLS {
-		e.secure, err = c.TLS.Load()
+		e.tlsConfig, err = c.TLS.Load()
 	}
 	if err != nil {
 		return nil, fmt.Errorf("broker address: %w", err)
@@ -80,7 +90,7 @@ func New(c Config) (*Driver, error) {
 			return nil, err
 		}
 	}
-	return &Driver{config: c, at: e, scope: &scope{name: c.Scope}, retries: &retryCounts{byCode: map[string]admin.Retries{}}}, nil
+	return &Driver{config: c, endpoint: e, scope: &scope{name: c.Scope}, retries: &retryCounts{byCode: map[string]admin.Retries{}}}, nil
 }
 
 // withScope returns a driver for the queues of another run.
@@ -90,12 +100,13 @@ func (d *Driver) withScope(name string) *Driver {
 	return &other
 }
 
-// WithHeartbeat returns a driver whose epochs have another heartbeat; 0 keeps it.
+// WithHeartbeat returns a copy of the driver with another heartbeat; 0 keeps the current one.
 func (d *Driver) WithHeartbeat(every time.Duration) *Driver {
 	other := *d
 	other.config.Heartbeat = cmp.Or(every, d.config.Heartbeat)
 	return &other
 }
 
-// Hosts returns the host name of the address, for the check that a run may touch it. No other is ever dialled.
-func (d *Driver) Hosts() []string { return []string{d.at.host} }
+// Hosts returns the endpoint's host name, to be checked against the allowed hosts. No other host is
+// ever dialled.
+func (d *Driver) Hosts() []string { return []string{d.endpoint.host} }

@@ -15,44 +15,45 @@ import (
 )
 
 var (
-	errSilent = errors.New("it does not answer")
-	// errRefused is wrapped where the service has answered that it did not do what it was asked.
+	errNoResponse = errors.New("no response")
+	// errRefused is wrapped when the server rejects a request.
 	errRefused = errors.New("refused")
 	// errThrottled is wrapped when every attempt was throttled, and errFailed when the last one failed at the server.
 	errThrottled = errors.New("the broker throttles requests")
-	errFailed    = errors.New("it failed")
-	// errOverLimit is wrapped when a receive finds the maximum of messages in flight.
+	errFailed    = errors.New("server error")
+	// errOverLimit is wrapped when a receive hits the in-flight limit.
 	errOverLimit = errors.New("too many messages are in flight")
 )
 
 const codeOverLimit = "OverLimit"
 
-// isTransient reports whether the service has responded, and the same request may succeed later.
+// isTransient reports whether the server responded and the same request may succeed later.
 func isTransient(err error) bool {
 	return errors.Is(err, errThrottled) || errors.Is(err, errFailed) || errors.Is(err, errOverLimit)
 }
 
-// problem translates an error into the port's words.
-func (c *client) problem(ctx context.Context, err error) error {
+// classify translates an SDK error into the errors of packages broker and admin.
+func (c *client) classify(ctx context.Context, err error) error {
 	if ctx.Err() == nil {
 		return c.responseError(err)
 	}
-	if why := context.Cause(ctx); !errors.Is(why, errSilent) && !errors.Is(why, context.DeadlineExceeded) {
-		return why // it was ended by its caller
+	if why := context.Cause(ctx); !errors.Is(why, errNoResponse) && !errors.Is(why, context.DeadlineExceeded) {
+		return why // cancelled by the caller
 	}
-	return unreachable(c.at, errSilent)
+	return unreachable(c.endpoint, errNoResponse)
 }
 
-// responseError classifies the error of a request that was not cancelled, and keeps the server's words.
+// responseError classifies the error of a request that was not cancelled, and keeps the server's
+// message.
 func (c *client) responseError(err error) error {
 	response, responded := errors.AsType[smithy.APIError](err)
 	if !responded {
 		if sending, is := errors.AsType[*url.Error](err); is {
-			err = sending.Err // what is around it says nothing more
+			err = sending.Err // the wrapper adds nothing useful
 		}
-		return unreachable(c.at, err)
+		return unreachable(c.endpoint, err)
 	}
-	status, code, message := statusOf(err), codeOf(response), c.at.redact(response.ErrorMessage())
+	status, code, message := statusOf(err), codeOf(response), c.endpoint.redact(response.ErrorMessage())
 	switch {
 	case code == "QueueDoesNotExist" || code == "NonExistentQueue":
 		return admin.ErrNotFound
@@ -63,12 +64,12 @@ func (c *client) responseError(err error) error {
 	case strings.HasPrefix(code, "AccessDenied"):
 		return fmt.Errorf("%w: %s", broker.ErrRightMissing, message)
 	case strings.HasPrefix(code, "ExpiredToken"):
-		return fmt.Errorf("%w at %s (%s: %s): write new credentials to the file of --credentials", broker.ErrLoginRefused, c.at, code, message)
+		return fmt.Errorf("%w at %s (%s: %s): write new credentials to the --credentials file", broker.ErrLoginRefused, c.endpoint, code, message)
 	case status == http.StatusUnauthorized || status == http.StatusForbidden:
-		return fmt.Errorf("%w at %s (%s: %s): check key id, secret and region; a temporary key needs its session token, by --credentials",
-			broker.ErrLoginRefused, c.at, code, message)
+		return fmt.Errorf("%w at %s (%s: %s): check key id, secret and region; a temporary key needs its session token, so pass it with --credentials",
+			broker.ErrLoginRefused, c.endpoint, code, message)
 	case status >= http.StatusInternalServerError:
-		return fmt.Errorf("%w at %s (%w: %s: %s)", broker.ErrUnreachable, c.at, errFailed, code, message)
+		return fmt.Errorf("%w at %s (%w: %s: %s)", broker.ErrUnreachable, c.endpoint, errFailed, code, message)
 	default:
 		return fmt.Errorf("%w: %s: %s", errRefused, code, message)
 	}
@@ -90,7 +91,7 @@ func statusOf(err error) int {
 	return 0
 }
 
-// unreachable makes the one sentence for a service that did not answer.
+// unreachable returns the error for a server that did not respond.
 func unreachable(e endpoint, err error) error {
-	return fmt.Errorf("%w at %s (%w): check the address, that an SQS service runs there, and the firewall between", broker.ErrUnreachable, e, err)
+	return fmt.Errorf("%w at %s (%w): check the address, the firewall, and that an SQS service is running there", broker.ErrUnreachable, e, err)
 }

@@ -7,12 +7,12 @@ import (
 	"spillway/internal/broker/admin"
 )
 
-// Idle is Leftovers as of another time than minutes ago.
+// Idle is Leftovers with an explicit cutoff time.
 func (b *Broker) Idle(ctx context.Context, old func(runID string) bool, since time.Time) ([]admin.Leftover, error) {
 	return b.idle(ctx, old, since)
 }
 
-// ProductOf names a service without asking it.
+// ProductOf exposes productOf.
 func ProductOf(host, server string) string { return productOf(host, server) }
 
 // WithSettle returns the options with another time for counts to settle.

@@ -14,17 +14,17 @@ import (
 	"spillway/internal/broker/admin"
 )
 
-var _ admin.Hosting = (*site)(nil)
+var _ admin.Hosting = (*namespace)(nil)
 
-// Address implements admin.Addressed: the endpoint, without the access key.
-func (s *site) Address() (*url.URL, admin.TLS) {
-	e := s.driver.at
-	return &url.URL{Scheme: strings.TrimPrefix(e.scheme, "sqs+"), Host: e.address()}, s.driver.config.TLS
+// Address implements admin.Addressed. It returns the endpoint without the access key.
+func (ns *namespace) Address() (*url.URL, admin.TLS) {
+	e := ns.driver.endpoint
+	return &url.URL{Scheme: strings.TrimPrefix(e.scheme, "sqs+"), Host: e.address()}, ns.driver.config.TLS
 }
 
 // ClientNames implements admin.Hosting. The key is never empty: an SDK would then look for real credentials elsewhere.
-func (s *site) ClientNames() map[string]string {
-	e, l := s.driver.at, s.driver.scope.layout
+func (ns *namespace) ClientNames() map[string]string {
+	e, l := ns.driver.endpoint, ns.driver.scope.layout
 	return map[string]string{
 		"queue": l.queues[l.plan.Work].url, "parking": l.queues[l.plan.Parking].url, "region": e.region,
 		"access_key_id": cmp.Or(e.key.ID, "none"), "secret_access_key": cmp.Or(e.key.Secret, "none"), "session_token": e.key.Token,
@@ -34,7 +34,8 @@ func (s *site) ClientNames() map[string]string {
 // attributes are the headers of a user's message, one attribute each.
 type attributes map[string]types.MessageAttributeValue
 
-// nativeAttributes leaves out the timestamp, which SQS has itself: a message may have only ten attributes.
+// nativeAttributes omits the timestamp, which SQS sets itself: a message may have only ten
+// attributes.
 func nativeAttributes(m *broker.Message) attributes {
 	all, untimed := attributes{}, *m
 	untimed.Timestamp = time.Time{}
@@ -42,7 +43,7 @@ func nativeAttributes(m *broker.Message) attributes {
 	return all
 }
 
-// Text implements envelope.HeaderWriter. SQS has no empty attributes.
+// Text implements envelope.HeaderWriter. SQS does not allow empty attributes.
 func (a attributes) Text(key, value string) {
 	if value != "" {
 		a[key] = types.MessageAttributeValue{DataType: aws.String("String"), StringValue: &value}

@@ -15,7 +15,7 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-// layout is where the queues of a plan are.
+// layout maps the queues of a plan to SQS queues.
 type layout struct {
 	plan   *topology.Plan
 	queues map[string]*queue // by name
@@ -25,35 +25,35 @@ type layout struct {
 type queue struct {
 	topology.Queue
 
-	called string        // at the service; the end of its URL
-	url    string        // which says which queue is meant, and is never dialled
-	delay  time.Duration // of a retry tier
-	to     *queue        // where its messages lie: a retry tier's in the work queue, all others' in itself
+	sqsName string        // last element of url
+	url     string        // identifies the queue; never dialled
+	delay   time.Duration // of a retry tier
+	to      *queue        // where its messages are stored: the work queue for a retry tier, otherwise itself
 
-	consumers, held atomic.Int64 // of this process: consumers, and deliveries that they have not settled
+	consumers, held atomic.Int64 // this process's consumers, and their unsettled deliveries
 }
 
 const (
-	// separator stands between a scope and the name of a queue. No scope has it.
+	// separator joins a scope and a queue name. No scope contains it.
 	separator = "_"
-	// parkingName is what the parking queue of each run is called, in which its plan is found.
+	// parkingName is the fixed name of every run's parking queue, which stores the plan.
 	parkingName = "parking"
-	// fifoSuffix ends the name of each queue that keeps the order.
+	// fifoSuffix ends the name of a FIFO queue.
 	fifoSuffix = ".fifo"
 )
 
-// newLayout returns the layout of a run. Base starts the URL of each queue.
+// newLayout returns the layout of a run. base is the prefix of the queue URLs.
 func newLayout(scope, base string, plan *topology.Plan) *layout {
 	l := &layout{plan: plan, queues: make(map[string]*queue, len(plan.Queues))}
 	for _, one := range plan.Queues {
-		q := &queue{Queue: one, called: scope + separator + strings.ReplaceAll(one.Name, ".", "-")}
+		q := &queue{Queue: one, sqsName: scope + separator + strings.ReplaceAll(one.Name, ".", "-")}
 		if one.Name == plan.Parking {
-			q.called = scope + separator + parkingName
+			q.sqsName = scope + separator + parkingName
 		}
 		if one.SingleActive() {
-			q.called += fifoSuffix
+			q.sqsName += fifoSuffix
 		}
-		q.url, q.to = base+q.called, q
+		q.url, q.to = base+q.sqsName, q
 		l.queues[one.Name] = q
 	}
 	for _, tier := range plan.TierQueues() {
@@ -63,7 +63,7 @@ func newLayout(scope, base string, plan *topology.Plan) *layout {
 	return l
 }
 
-// route returns the queue that a message reaches; nil for none.
+// route returns the queue that a message is routed to, or nil.
 func (l *layout) route(exchange, key string) *queue {
 	for _, name := range l.plan.Route(exchange, key) {
 		if q := l.queues[name]; q != nil {
@@ -73,36 +73,36 @@ func (l *layout) route(exchange, key string) *queue {
 	return nil
 }
 
-// isTier reports whether the queue is none at the service.
+// isTier reports whether q is a retry tier, which has no SQS queue of its own.
 func (q *queue) isTier() bool { return q.to != q }
 
-// scope is what a driver knows of one run.
+// scope is a driver's state for one run.
 type scope struct {
 	name string
 
-	mu     sync.Mutex // guards the fields below
-	layout *layout    // nil until it is known
-	epochs int        // that are open in this process
-	rest   func()     // ends what shows that there are any
+	mu          sync.Mutex // guards the fields below
+	layout      *layout    // nil until loaded
+	epochs      int        // open in this process
+	stopTagging func()     // stops the liveness tagging
 }
 
-// of returns the run's layout, and reads it from the service where it is not known yet.
-func (s *scope) of(ctx context.Context, c *client) (*layout, error) {
+// loadLayout returns the run's layout, reading it from the server on first use.
+func (s *scope) loadLayout(ctx context.Context, c *client) (*layout, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.layout != nil {
 		return s.layout, nil
 	}
 	if s.name == "" {
-		return nil, fmt.Errorf("%w: no run was named; on %s each has queues of its own", admin.ErrNotFound, Product)
+		return nil, fmt.Errorf("%w: no run specified; on %s each run has its own queues", admin.ErrNotFound, Product)
 	}
 	parking := s.name + separator + parkingName
-	found, err := ask(ctx, c, 0, c.GetQueueUrl, &api.GetQueueUrlInput{QueueName: &parking})
+	found, err := call(ctx, c, 0, c.GetQueueUrl, &api.GetQueueUrlInput{QueueName: &parking})
 	if err != nil {
-		return nil, fmt.Errorf("look for queue %q: %w", parking, err)
+		return nil, fmt.Errorf("look up queue %q: %w", parking, err)
 	}
 	url := aws.ToString(found.QueueUrl)
-	tags, err := ask(ctx, c, 0, c.ListQueueTags, &api.ListQueueTagsInput{QueueUrl: &url})
+	tags, err := call(ctx, c, 0, c.ListQueueTags, &api.ListQueueTagsInput{QueueUrl: &url})
 	if err != nil {
 		return nil, fmt.Errorf("read the tags of queue %q: %w", parking, err)
 	}
@@ -114,9 +114,9 @@ func (s *scope) of(ctx context.Context, c *client) (*layout, error) {
 	return s.layout, nil
 }
 
-// queue returns one of the run's queues. The error wraps admin.ErrNotFound where there is none.
+// queue returns one of the run's queues, or an error that wraps admin.ErrNotFound.
 func (s *scope) queue(ctx context.Context, c *client, name string) (*layout, *queue, error) {
-	l, err := s.of(ctx, c)
+	l, err := s.loadLayout(ctx, c)
 	if err != nil {
 		return nil, nil, err
 	}

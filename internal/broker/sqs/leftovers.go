@@ -17,19 +17,20 @@ import (
 )
 
 const (
-	// seenEvery is how often a process says that it works on a run. The service does not tell who publishes or consumes.
+	// seenEvery is how often a process tags a run as active. SQS does not list publishers or
+	// consumers.
 	seenEvery = 20 * time.Second
-	// idleFor is how long nobody has said so of a run that is gone. It allows for clocks that differ.
+	// idleFor is the age of that tag at which a run counts as abandoned. It allows for clock skew.
 	idleFor = 3 * time.Minute
 )
 
-// enter lets others know that somebody works on the run, until the last epoch of this process has left.
+// enter marks the run as active until the last epoch of this process has called leave.
 func (d *Driver) enter(l *layout) {
 	s := d.scope
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.epochs++; s.epochs == 1 {
-		s.rest = d.showWork(l)
+		s.stopTagging = d.startTagging(l)
 	}
 }
 
@@ -37,23 +38,23 @@ func (s *scope) leave() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.epochs--; s.epochs == 0 {
-		s.rest()
+		s.stopTagging()
 	}
 }
 
-// showWork notes again and again at the parking queue that the run is at work, until rest is called.
-func (d *Driver) showWork(l *layout) (rest func()) {
+// startTagging periodically writes tagSeen to the parking queue until stop is called.
+func (d *Driver) startTagging(l *layout) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
-	c, lot := d.client("spillway-at-work", d.config.DialTimeout), l.queues[l.plan.Parking]
-	var showing sync.WaitGroup
-	showing.Go(func() {
+	c, parking := d.client("spillway-at-work", d.config.DialTimeout), l.queues[l.plan.Parking]
+	var tagging sync.WaitGroup
+	tagging.Go(func() {
 		for more := true; more; more = broker.Wait(ctx, seenEvery) {
-			_, _ = ask(ctx, c, 0, c.TagQueue, &api.TagQueueInput{QueueUrl: &lot.url, Tags: seenNow()}) // the next one may be heard
+			_, _ = call(ctx, c, 0, c.TagQueue, &api.TagQueueInput{QueueUrl: &parking.url, Tags: seenNow()}) // best effort: the next one may succeed
 		}
 	})
 	return func() {
 		cancel()
-		showing.Wait()
+		tagging.Wait()
 		c.close()
 	}
 }
@@ -63,7 +64,7 @@ func (b *Broker) Leftovers(ctx context.Context, old func(runID string) bool, _ b
 	return b.idle(ctx, old, time.Now().Add(-idleFor))
 }
 
-// idle returns the scopes of runs on which nobody has worked since a time.
+// idle returns the scopes of runs that have not been active since the given time.
 func (b *Broker) idle(ctx context.Context, old func(runID string) bool, since time.Time) (gone []admin.Leftover, err error) {
 	scopes, err := b.scopes(ctx)
 	if err != nil {
@@ -74,7 +75,7 @@ func (b *Broker) idle(ctx context.Context, old func(runID string) bool, since ti
 			continue
 		}
 		url := scopes[scope]
-		tags, err := ask(ctx, b.client, 0, b.client.ListQueueTags, &api.ListQueueTagsInput{QueueUrl: &url})
+		tags, err := call(ctx, b.client, 0, b.client.ListQueueTags, &api.ListQueueTagsInput{QueueUrl: &url})
 		if errors.Is(err, admin.ErrNotFound) {
 			continue
 		}

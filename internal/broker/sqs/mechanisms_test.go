@@ -9,7 +9,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestTheRedrivePolicyParksAtTheDeliveryLimit(t *testing.T) {
+func TestRedrivePolicy_parksAtDeliveryLimit(t *testing.T) {
 	t.Parallel()
 	const limit = 2
 	p := setup{lease: time.Minute, policy: true, change: func(s *topology.Settings) { s.DeliveryLimit = limit }}.provision(t)
@@ -28,7 +28,7 @@ func TestTheRedrivePolicyParksAtTheDeliveryLimit(t *testing.T) {
 	}
 }
 
-func TestAMessageHeldBeyondAFixedVisibilityTimeoutComesAgain(t *testing.T) {
+func TestFixedVisibility_redeliversAfterTimeout(t *testing.T) {
 	t.Parallel()
 	p := setup{fixed: true}.provision(t)
 	p.publish(t, p.plan.Work, 1, nil)

@@ -15,27 +15,29 @@ import (
 	"spillway/internal/envelope"
 )
 
-// attribute is the one attribute of a message. It has all headers as a JSON object of texts: a message may have ten attributes, and none may be empty.
+// attribute names the single message attribute, a JSON object with all headers as strings. SQS
+// allows only ten attributes per message, and no empty ones.
 const attribute = "headers"
 
-// Headers of this driver beside those of packages broker and envelope. A colon begins them, which no header of others does.
+// Headers that this driver adds to those of packages broker and envelope. The leading colon keeps
+// them distinct from all others.
 const (
 	headerExchange   = ":exchange"
 	headerRoutingKey = ":routing-key"
-	// headerBody is there with encodedBody where the body is no text that SQS takes.
+	// headerBody is set to encodedBody if the body is not valid SQS text.
 	headerBody  = ":body"
 	encodedBody = "base64"
 )
 
-// headers are those of one message, as they are on the wire.
+// headers are a message's headers in wire format.
 type headers map[string]string
 
-// headersOf returns those of a message that goes to a queue.
+// headersOf returns the headers of a message that is sent to q.
 func (l *layout) headersOf(m *broker.Message, q *queue) headers {
 	h := headers{}
 	m.WriteHeaders(h)
 	exchange, key := m.Exchange, m.RoutingKey
-	if q.isTier() { // it comes back straight to the work queue, as through RabbitMQ's default exchange
+	if q.isTier() { // it returns directly to the work queue, as through RabbitMQ's default exchange
 		exchange, key = "", l.plan.Work
 	}
 	h.sentTo(exchange, key)
@@ -55,22 +57,24 @@ func (h headers) Integer(key string, value int64) { h[key] = strconv.FormatInt(v
 
 // text returns the headers as the value of their attribute.
 func (h headers) text() string {
-	text, _ := json.Marshal(h) // texts cannot fail
+	text, _ := json.Marshal(h) // strings always marshal
 	return string(text)
 }
 
-// takes reports whether SQS takes a text: it wants characters that XML has, and at least one.
-func takes(text string) bool {
+// isValidText reports whether SQS accepts text: at least one character, and only those valid in
+// XML.
+func isValidText(text string) bool {
 	refused := func(r rune) bool {
 		return r < ' ' && r != '\t' && r != '\n' && r != '\r' || r == '\ufffe' || r == '\uffff'
 	}
 	return text != "" && utf8.ValidString(text) && !strings.ContainsFunc(text, refused)
 }
 
-// quoted returns a text as it can stand in JSON and in an attribute, in Go's quotes where it would not come back as it is.
+// quoted makes text safe for JSON and for an attribute, with Go quoting if it would not round-trip
+// otherwise.
 func quoted(text string) string {
 	if utf8.ValidString(text) && !strings.HasPrefix(text, `"`) && !strings.ContainsAny(text, "\ufffe\uffff") {
-		return text // JSON has a way to write control characters
+		return text // JSON escapes control characters
 	}
 	return strconv.QuoteToASCII(text)
 }
@@ -82,9 +86,9 @@ func unquoted(value string) string {
 	return value
 }
 
-// written returns body and headers for the wire. The = at the end keeps an empty body from being none.
-func written(body []byte, h headers) (text, attributes string) {
-	if text = string(body); !takes(text) {
+// encode returns body and headers in wire format. The trailing = keeps an empty body valid.
+func encode(body []byte, h headers) (text, attributes string) {
+	if text = string(body); !isValidText(text) {
 		text, h[headerBody] = base64.RawStdEncoding.EncodeToString(body)+"=", encodedBody
 	}
 	return text, h.text()
@@ -95,11 +99,11 @@ func attributesOf(headers string) map[string]types.MessageAttributeValue {
 	return map[string]types.MessageAttributeValue{attribute: {DataType: aws.String("String"), StringValue: &headers}}
 }
 
-// maxAttributes is how many attributes SQS takes with one message.
+// maxAttributes is the SQS limit on attributes per message.
 const maxAttributes = 10
 
-// withAttributes returns the attributes of a message with other headers. A message that has no room for them, or uses their name for something else,
-// keeps its attributes as they are.
+// withAttributes returns the attributes of m with the headers replaced by h. It returns them
+// unchanged if m is at the attribute limit, or uses the attribute's name for something else.
 func withAttributes(m *types.Message, h headers) map[string]types.MessageAttributeValue {
 	present, ok := m.MessageAttributes[attribute]
 	if ok && (aws.ToString(present.DataType) != "String" || json.Unmarshal([]byte(aws.ToString(present.StringValue)), new(headers)) != nil) ||
@@ -125,18 +129,18 @@ func verbatim(original *types.Message, m *broker.Message) map[string]types.Messa
 	return withAttributes(original, h)
 }
 
-// headersIn reads the headers of a message; none of one that somebody else has sent without.
+// headersIn decodes the headers of a message. A foreign message may have none.
 func headersIn(m *types.Message) headers {
 	h := headers{}
 	if value := m.MessageAttributes[attribute].StringValue; value != nil {
 		if json.Unmarshal([]byte(*value), &h) != nil || h == nil {
-			return headers{} // what is no such object has no headers
+			return headers{} // not a JSON object of strings
 		}
 	}
 	return h
 }
 
-// deliveryOf reads a message that was given out so often, this time included.
+// deliveryOf converts a message to a delivery. deliveries is its receive count, including this one.
 func deliveryOf(m *types.Message, deliveries int, at time.Time) *broker.Delivery {
 	d := broker.NewDelivery()
 	*d = broker.Delivery{Redelivered: deliveries > 1, DeliveryCount: deliveries - 1, Body: []byte(aws.ToString(m.Body)), Native: m, ReceivedAt: at}
@@ -160,7 +164,8 @@ func deliveryOf(m *types.Message, deliveries int, at time.Time) *broker.Delivery
 	return d
 }
 
-// parked returns the headers of a message's copy in the parking queue, which say since when it is there.
+// parked returns the headers for a message's copy in the parking queue, including when it was
+// parked.
 func (l *layout) parked(m *types.Message) headers {
 	h := headersIn(m)
 	h.sentTo(l.plan.DeadLetter, l.plan.ParkingKey)

@@ -18,13 +18,13 @@ import (
 	"spillway/internal/envelope"
 )
 
-// received returns a message as the service gives it out.
+// received returns a message as SQS delivers it.
 func received(body []byte, h headers) *types.Message {
-	text, attributes := written(body, h)
+	text, attributes := encode(body, h)
 	return &types.Message{Body: &text, MessageAttributes: attributesOf(attributes)}
 }
 
-func FuzzAnyTextAndAnyBodySurvive(f *testing.F) {
+func FuzzMessageRoundTrip(f *testing.F) {
 	for _, text := range []string{"", "plain", " spaces ", "two\r\nlines", `"quoted"`, `"`, "é", "\xff", "\x00", "\ufffe", "<&>"} {
 		f.Add(text)
 	}
@@ -32,7 +32,7 @@ func FuzzAnyTextAndAnyBodySurvive(f *testing.F) {
 		h := headers{}
 		h.Text("key"+text, text)
 		m := received([]byte(text), h)
-		if !takes(*m.Body) || !takes(*m.MessageAttributes[attribute].StringValue) {
+		if !isValidText(*m.Body) || !isValidText(*m.MessageAttributes[attribute].StringValue) {
 			t.Errorf("%q is written as %q with %q, which SQS refuses", text, *m.Body, *m.MessageAttributes[attribute].StringValue)
 		}
 		d := deliveryOf(m, 1, time.Now())
@@ -54,7 +54,7 @@ func testLayout(t *testing.T) *layout {
 	return newLayout("run", "http://queues.test/1/", plan)
 }
 
-func TestACopyHasWhatTheProducerAddedAndNothingElse(t *testing.T) {
+func TestHeaders_copyKeepsOnlyProducerHeaders(t *testing.T) {
 	t.Parallel()
 	l := testLayout(t)
 	original := broker.Message{
@@ -75,7 +75,7 @@ func TestACopyHasWhatTheProducerAddedAndNothingElse(t *testing.T) {
 	}
 }
 
-func TestAParkedMessageSaysSinceWhen(t *testing.T) {
+func TestParked_keepsFirstTimestamp(t *testing.T) {
 	t.Parallel()
 	l, before := testLayout(t), time.Now().Truncate(time.Microsecond)
 	first := l.parked(received([]byte{0}, headers{broker.HeaderMessageID: "m-1"}))
@@ -86,22 +86,22 @@ func TestAParkedMessageSaysSinceWhen(t *testing.T) {
 	}
 }
 
-func TestEachMessageOfABatchHasItsOwnAnswer(t *testing.T) {
+func TestReadResults(t *testing.T) {
 	t.Parallel()
-	answers := []broker.Settlement{{Token: 7}, {Token: 8}, {Token: 9, Outcome: broker.Unknown, Reason: "not named"}}
-	readAnswers(&api.SendMessageBatchOutput{
+	results := []broker.Settlement{{Token: 7}, {Token: 8}, {Token: 9, Outcome: broker.Unknown, Reason: "not named"}}
+	readResults(&api.SendMessageBatchOutput{
 		Successful: []types.SendMessageBatchResultEntry{{Id: aws.String("1")}, {Id: aws.String("3")}, {Id: aws.String("x")}},
 		Failed:     []types.BatchResultErrorEntry{{Id: aws.String("0"), Code: aws.String("InvalidMessageContents"), Message: aws.String("no")}},
-	}, answers)
+	}, results)
 	want := []broker.Settlement{
 		{Token: 7, Outcome: broker.Nacked, Reason: "InvalidMessageContents: no"}, {Token: 8, Outcome: broker.Confirmed}, {Token: 9, Outcome: broker.Unknown, Reason: "not named"},
 	}
-	if !reflect.DeepEqual(answers, want) {
-		t.Errorf("got %+v, want %+v", answers, want)
+	if !reflect.DeepEqual(results, want) {
+		t.Errorf("got %+v, want %+v", results, want)
 	}
 }
 
-func TestVerbatimCopyKeepsForeignAttributes(t *testing.T) {
+func TestVerbatim_keepsForeignAttributes(t *testing.T) {
 	t.Parallel()
 	number := types.MessageAttributeValue{DataType: aws.String("Number.int"), StringValue: aws.String("3")}
 	for names, want := range map[string]int{"a": 2, "a headers": 2, "a b c d e f g h i j": maxAttributes} {

@@ -16,8 +16,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestManyAskForMessagesOnlyWhereManyCome has a service that holds each request for messages until the test says how many it brings.
-func TestManyAskForMessagesOnlyWhereManyCome(t *testing.T) {
+// The fake server holds each receive until the test specifies how many messages it returns.
+func TestPoll_addsPollersOnlyAfterFullBatches(t *testing.T) {
 	t.Parallel()
 	var asking atomic.Int32
 	bring := make(chan int)

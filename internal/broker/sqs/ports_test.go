@@ -12,17 +12,18 @@ import (
 	"spillway/internal/stack"
 )
 
-// lease is short, since tests wait for its end.
+// lease is short, because tests wait for it to expire.
 const lease = 2 * time.Second
 
-func TestSQSKeepsWhatThePortsPromise(t *testing.T) {
+func TestConformance(t *testing.T) {
 	t.Parallel()
 	server(t) // else nothing of it can be tested, accidents neither
 	brokertest.Run(t, subject(openBroker))
 }
 
-// TestSQSKeepsItsPromisesWhenRequestsFail has no late counts or duplicates, since the promises compare exact numbers. audit_test.go has those.
-func TestSQSKeepsItsPromisesWhenRequestsFail(t *testing.T) {
+// TestConformance_failingRequests injects no lag or duplicates, because the suite compares exact
+// counts. audit_test.go covers those.
+func TestConformance_failingRequests(t *testing.T) {
 	t.Parallel()
 	proxy, uri := sqstest.Start(t, server(t), sqstest.Faults{Throttle: 0.05, Unavailable: 0.02, FailEntries: 0.05, Fresh: 1500 * time.Millisecond})
 	t.Cleanup(func() { t.Log("injected:", proxy.Injected()) })
@@ -45,7 +46,7 @@ func subject(open func(testing.TB, brokertest.Options) admin.Broker) brokertest.
 	}
 }
 
-func TestSQSKeepsWhatItDoesItself(t *testing.T) {
+func TestConformance_scoped(t *testing.T) {
 	t.Parallel()
 	brokertest.RunScoped(t, "Amazon SQS", openBroker)
 }
@@ -57,7 +58,7 @@ func openBroker(tb testing.TB, o brokertest.Options) admin.Broker {
 		uri = o.Server.SQS
 	}
 	b, err := sqs.Open(sqs.Config{
-		URIs: []string{uri}, Password: o.Password, Dial: o.Dial, DialTimeout: brokertest.Patience, Heartbeat: time.Minute, // it bears with a busy server
+		URIs: []string{uri}, Password: o.Password, Dial: o.Dial, DialTimeout: brokertest.Patience, Heartbeat: time.Minute, // tolerates a busy server
 	}, sqs.Options{Lease: o.Lease})
 	if err != nil {
 		tb.Fatal(err)

@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	// creationWait is what Amazon asks for between CreateQueue and the first use of the queue.
+	// creationWait is the delay that Amazon requires between CreateQueue and the first use of the
+	// queue.
 	creationWait = time.Second
 	// creationTimeout bounds the wait for a queue that still does not exist then.
 	creationTimeout = 20 * time.Second
@@ -23,14 +24,14 @@ const (
 )
 
 // awaitQueues waits until the queues that were just created can be used.
-func (s *site) awaitQueues(ctx context.Context, created []*queue) error {
+func (ns *namespace) awaitQueues(ctx context.Context, created []*queue) error {
 	if !broker.Wait(ctx, creationWait) {
 		return context.Cause(ctx)
 	}
 	deadline := time.Now().Add(creationTimeout)
 	for _, q := range created {
 		for {
-			_, err := s.client.look(ctx, q)
+			_, err := ns.client.queueState(ctx, q)
 			if err == nil {
 				break
 			}
@@ -42,29 +43,30 @@ func (s *site) awaitQueues(ctx context.Context, created []*queue) error {
 	return nil
 }
 
-// probeRights tries the actions that a run needs on its empty parking queue, and returns those that are denied. The message and the receipts are
-// invalid, so nothing is stored. sqs:DeleteQueue cannot be probed.
-func (s *site) probeRights(ctx context.Context, q *queue) error {
-	c, invalid := s.client, aws.String("probe")
+// probePermissions tries the actions that a run needs on its empty parking queue, and returns those
+// that are denied. The message and the receipts are invalid, so nothing is stored. sqs:DeleteQueue
+// cannot be probed.
+func (ns *namespace) probePermissions(ctx context.Context, q *queue) error {
+	c, invalid := ns.client, aws.String("probe")
 	var denied []error
 	note := func(right string) func(any, error) {
 		return func(_ any, err error) {
 			if errors.Is(err, broker.ErrRightMissing) {
-				denied = append(denied, fmt.Errorf("%s on queue %q: %w", right, q.called, err))
+				denied = append(denied, fmt.Errorf("%s on queue %q: %w", right, q.sqsName, err))
 			}
 		}
 	}
-	note("sqs:GetQueueUrl")(ask(ctx, c, 0, c.GetQueueUrl, &api.GetQueueUrlInput{QueueName: &q.called}))
-	note("sqs:ListQueueTags")(ask(ctx, c, 0, c.ListQueueTags, &api.ListQueueTagsInput{QueueUrl: &q.url}))
-	note("sqs:TagQueue")(ask(ctx, c, 0, c.TagQueue, &api.TagQueueInput{QueueUrl: &q.url, Tags: seenNow()}))
-	note("sqs:ReceiveMessage")(ask(ctx, c, 0, c.ReceiveMessage, &api.ReceiveMessageInput{QueueUrl: &q.url}))
-	note("sqs:SendMessage")(ask(ctx, c, 0, c.SendMessageBatch, &api.SendMessageBatchInput{
-		QueueUrl: &q.url, Entries: []types.SendMessageBatchRequestEntry{{Id: invalid, MessageBody: aws.String("\x00"), DelaySeconds: int32(longestDelay/time.Second) + 1}},
+	note("sqs:GetQueueUrl")(call(ctx, c, 0, c.GetQueueUrl, &api.GetQueueUrlInput{QueueName: &q.sqsName}))
+	note("sqs:ListQueueTags")(call(ctx, c, 0, c.ListQueueTags, &api.ListQueueTagsInput{QueueUrl: &q.url}))
+	note("sqs:TagQueue")(call(ctx, c, 0, c.TagQueue, &api.TagQueueInput{QueueUrl: &q.url, Tags: seenNow()}))
+	note("sqs:ReceiveMessage")(call(ctx, c, 0, c.ReceiveMessage, &api.ReceiveMessageInput{QueueUrl: &q.url}))
+	note("sqs:SendMessage")(call(ctx, c, 0, c.SendMessageBatch, &api.SendMessageBatchInput{
+		QueueUrl: &q.url, Entries: []types.SendMessageBatchRequestEntry{{Id: invalid, MessageBody: aws.String("\x00"), DelaySeconds: int32(maxDelay/time.Second) + 1}},
 	}))
-	note("sqs:ChangeMessageVisibility")(ask(ctx, c, 0, c.ChangeMessageVisibilityBatch, &api.ChangeMessageVisibilityBatchInput{
+	note("sqs:ChangeMessageVisibility")(call(ctx, c, 0, c.ChangeMessageVisibilityBatch, &api.ChangeMessageVisibilityBatchInput{
 		QueueUrl: &q.url, Entries: []types.ChangeMessageVisibilityBatchRequestEntry{{Id: invalid, ReceiptHandle: invalid}},
 	}))
-	note("sqs:DeleteMessage")(ask(ctx, c, 0, c.DeleteMessageBatch, &api.DeleteMessageBatchInput{
+	note("sqs:DeleteMessage")(call(ctx, c, 0, c.DeleteMessageBatch, &api.DeleteMessageBatchInput{
 		QueueUrl: &q.url, Entries: []types.DeleteMessageBatchRequestEntry{{Id: invalid, ReceiptHandle: invalid}},
 	}))
 	return errors.Join(denied...)

@@ -12,7 +12,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestAMissingRightIsFoundBeforeTheLoad(t *testing.T) {
+func TestProvision_detectsMissingPermission(t *testing.T) {
 	t.Parallel()
 	for _, denied := range [][]string{
 		{"CreateQueue"},
@@ -33,7 +33,7 @@ func TestAMissingRightIsFoundBeforeTheLoad(t *testing.T) {
 	}
 }
 
-func TestProvisionWaitsForNewQueuesAndItsProbeStoresNothing(t *testing.T) {
+func TestProvision_awaitsQueuesAndLeavesThemEmpty(t *testing.T) {
 	t.Parallel()
 	p := setup{faults: sqstest.Faults{Fresh: 3 * time.Second}}.provision(t)
 	for _, queue := range p.plan.QueueNames() {

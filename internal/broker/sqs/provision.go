@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	// longestDelay is that of one message, and longestHold that of a visibility time-out.
-	longestDelay, longestHold = 15 * time.Minute, 12 * time.Hour
-	// retention is how long a message may be there in all, the longest that can be had. It counts from when the message was first sent.
+	// maxDelay is the SQS limit on a message's delay, and maxVisibility on a visibility timeout.
+	maxDelay, maxVisibility = 15 * time.Minute, 12 * time.Hour
+	// retention is the maximum that SQS allows. It counts from when the message was first sent.
 	retention = 14 * 24 * time.Hour
 )
 
@@ -29,73 +29,75 @@ func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Pla
 	if err := errors.Join(check(plan), admin.CheckRunID(runID)); err != nil {
 		return nil, err
 	}
-	s := b.site(admin.ScopeOf(runID))
-	there, err := b.client.list(ctx, s.Scope()+separator)
+	ns := b.namespace(admin.ScopeOf(runID))
+	existing, err := b.client.list(ctx, ns.Scope()+separator)
 	if err != nil {
-		return nil, fmt.Errorf("list the queues: %w", err)
+		return nil, fmt.Errorf("list queues: %w", err)
 	}
-	if len(there) > 0 { // the service would give us these, too, as if it had made them
-		return nil, fmt.Errorf("%w: there are queues whose names begin with %q: choose another run id", admin.ErrOccupied, s.Scope()+separator)
+	if len(existing) > 0 { // CreateQueue would succeed for these, as if it had created them
+		return nil, fmt.Errorf("%w: queues with the prefix %q already exist; choose another run id", admin.ErrOccupied, ns.Scope()+separator)
 	}
-	l := newLayout(s.Scope(), "", plan)
-	created, err := s.make(ctx, l)
+	l := newLayout(ns.Scope(), "", plan)
+	created, err := ns.createQueues(ctx, l)
 	if err == nil {
-		err = s.awaitQueues(ctx, created)
+		err = ns.awaitQueues(ctx, created)
 	}
 	if err == nil {
-		err = s.probeRights(ctx, l.queues[plan.Parking])
+		err = ns.probePermissions(ctx, l.queues[plan.Parking])
 	}
 	if err != nil {
 		return nil, admin.Undo(ctx, err, func(ctx context.Context) error {
-			_ = s.awaitQueues(ctx, created) // a queue cannot be deleted before it can be used
-			return s.Remove(ctx)
+			_ = ns.awaitQueues(ctx, created) // a queue cannot be deleted before it can be used
+			return ns.Remove(ctx)
 		})
 	}
-	s.driver.scope.layout = l
-	return s, nil
+	ns.driver.scope.layout = l
+	return ns, nil
 }
 
-// check refuses what SQS cannot have. Its errors wrap errors.ErrUnsupported and name the nearest setting that works.
+// check rejects plans that SQS cannot support. Its errors wrap errors.ErrUnsupported and name the
+// nearest setting that works.
 func check(plan *topology.Plan) error {
 	if err := admin.RefuseRabbitMQs(Product, plan); err != nil {
 		return err
 	}
 	for i := range plan.Queues {
 		q := &plan.Queues[i]
-		_, least, most := q.DelayedRetry()
+		_, shortest, longest := q.DelayedRetry()
 		switch {
 		case q.MaxLength() > 0:
-			return admin.Refuse(Product, "topology.max_length", "a queue has no limit; use 0")
+			return admin.Refuse(Product, "topology.max_length", "queues have no length limit; use 0")
 		case q.Name == plan.Parking && q.TTL() > 0:
 			return admin.Refuse(Product, "topology.parking_retention", "the age of a message counts from when it was first sent, not parked; use 0")
-		case !delays(least, longestHold) || !delays(most, longestHold):
-			return admin.Refuse(Product, "topology.tiers", fmt.Sprintf("with strategy %s it delays by whole seconds, up to %v; use such tiers, and time_scale 1", topology.DelayedRetry, longestHold))
+		case !isValidDelay(shortest, maxVisibility) || !isValidDelay(longest, maxVisibility):
+			return admin.Refuse(Product, "topology.tiers", fmt.Sprintf("with strategy %s, delays must be whole seconds, up to %v; use such tiers and time_scale 1", topology.DelayedRetry, maxVisibility))
 		}
 	}
 	for _, tier := range plan.TierQueues() {
-		if !delays(tier.Delay, longestDelay) {
-			return admin.Refuse(Product, "topology.tiers", fmt.Sprintf("it delays by whole seconds, up to %v, and not by %v; use such tiers, with time_scale 1 and without jitter", longestDelay, tier.Delay))
+		if !isValidDelay(tier.Delay, maxDelay) {
+			return admin.Refuse(Product, "topology.tiers", fmt.Sprintf("delays must be whole seconds, up to %v, but a tier has %v; use such tiers, with time_scale 1 and without jitter", maxDelay, tier.Delay))
 		}
 	}
 	return nil
 }
 
-// delays reports whether the service can delay by so long.
-func delays(by, longest time.Duration) bool { return by%time.Second == 0 && by <= longest }
+// isValidDelay reports whether a delay is in whole seconds and within the limit.
+func isValidDelay(by, longest time.Duration) bool { return by%time.Second == 0 && by <= longest }
 
-// make makes the queues, and returns those that exist, also with an error. The parking queue is first: it has the plan, and a redrive policy names it.
-func (s *site) make(ctx context.Context, l *layout) (created []*queue, err error) {
+// createQueues returns the queues that it created, even on error. The parking queue comes first,
+// because it stores the plan and a redrive policy refers to it.
+func (ns *namespace) createQueues(ctx context.Context, l *layout) (created []*queue, err error) {
 	tags, err := planTags(l.plan)
 	if err != nil {
 		return nil, err
 	}
 	maps.Copy(tags, seenNow())
 	parking := l.queues[l.plan.Parking]
-	if err := s.create(ctx, parking, parking.attributes(s.options.Lease), tags); err != nil {
+	if err := ns.create(ctx, parking, parking.attributes(ns.options.Lease), tags); err != nil {
 		return nil, err
 	}
 	created = append(created, parking)
-	target, err := s.redriveTarget(ctx, parking)
+	target, err := ns.redriveTarget(ctx, parking)
 	if err != nil {
 		return created, err
 	}
@@ -104,11 +106,11 @@ func (s *site) make(ctx context.Context, l *layout) (created []*queue, err error
 		if q.isTier() || q == parking {
 			continue
 		}
-		attributes := q.attributes(s.options.Lease)
+		attributes := q.attributes(ns.options.Lease)
 		if limit := q.DeliveryLimit(); target != "" && limit != topology.Unlimited && slices.Contains(l.plan.WorkQueues(), q.Name) {
 			attributes[string(types.QueueAttributeNameRedrivePolicy)] = fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":"%d"}`, target, limit+1)
 		}
-		if err := s.create(ctx, q, attributes, nil); err != nil {
+		if err := ns.create(ctx, q, attributes, nil); err != nil {
 			return created, err
 		}
 		created = append(created, q)
@@ -116,31 +118,31 @@ func (s *site) make(ctx context.Context, l *layout) (created []*queue, err error
 	return created, nil
 }
 
-func (s *site) create(ctx context.Context, q *queue, attributes, tags map[string]string) error {
-	made, err := ask(ctx, s.client, 0, s.client.CreateQueue, &api.CreateQueueInput{QueueName: &q.called, Attributes: attributes, Tags: tags})
+func (ns *namespace) create(ctx context.Context, q *queue, attributes, tags map[string]string) error {
+	out, err := call(ctx, ns.client, 0, ns.client.CreateQueue, &api.CreateQueueInput{QueueName: &q.sqsName, Attributes: attributes, Tags: tags})
 	if err != nil {
-		return fmt.Errorf("make queue %q: %w", q.called, err)
+		return fmt.Errorf("create queue %q: %w", q.sqsName, err)
 	}
-	q.url = aws.ToString(made.QueueUrl)
+	q.url = aws.ToString(out.QueueUrl)
 	return nil
 }
 
-// redriveTarget returns the ARN of the parking queue; "" for a run without a redrive policy.
-func (s *site) redriveTarget(ctx context.Context, parking *queue) (string, error) {
-	if !s.options.RedrivePolicy {
+// redriveTarget returns the ARN of the parking queue, or "" for a run without a redrive policy.
+func (ns *namespace) redriveTarget(ctx context.Context, parking *queue) (string, error) {
+	if !ns.options.RedrivePolicy {
 		return "", nil
 	}
-	if err := s.awaitQueues(ctx, []*queue{parking}); err != nil {
+	if err := ns.awaitQueues(ctx, []*queue{parking}); err != nil {
 		return "", err
 	}
-	there, err := s.client.look(ctx, parking)
-	if err == nil && there.arn == "" {
-		err = admin.Refuse("this server", "sqs.redrive_policy", "it gives a queue no ARN; leave it out")
+	current, err := ns.client.queueState(ctx, parking)
+	if err == nil && current.arn == "" {
+		err = admin.Refuse("this server", "sqs.redrive_policy", "it reports no queue ARN; remove the setting")
 	}
-	return there.arn, err
+	return current.arn, err
 }
 
-// attributes are what a queue is made with.
+// attributes returns the attributes for CreateQueue.
 func (q *queue) attributes(lease time.Duration) map[string]string {
 	seconds := func(d time.Duration) string { return strconv.FormatInt(int64(d/time.Second), 10) }
 	all := map[string]string{

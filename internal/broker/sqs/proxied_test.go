@@ -41,7 +41,7 @@ type setup struct {
 	change        func(*topology.Settings)
 }
 
-// open returns it before its queues are made.
+// open returns the fixture before its queues are created.
 func (s setup) open(t *testing.T) *proxied {
 	t.Helper()
 	p := &proxied{id: "proxied-" + strings.ToLower(rand.Text())}
@@ -140,8 +140,8 @@ func (p *proxied) audit(t *testing.T) (found int64, contents admin.Contents, err
 	return distinct(contents.Found), contents, err
 }
 
-// struck fails unless the proxy has injected each of the faults.
-func (p *proxied) struck(t *testing.T, faults ...string) {
+// requireInjected fails unless the proxy has injected each of the faults.
+func (p *proxied) requireInjected(t *testing.T, faults ...string) {
 	t.Helper()
 	for _, fault := range faults {
 		if p.proxy.Injected()[fault] == 0 {

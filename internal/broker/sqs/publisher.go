@@ -17,33 +17,34 @@ import (
 	"spillway/internal/broker/admin"
 )
 
-// publisher is one publishing epoch. Publish gathers messages in batches, and the answer to a batch settles each of them.
+// publisher is one publishing epoch. Publish batches messages, and the response to a batch settles
+// each of them.
 type publisher struct {
 	*epoch
 	layout  *layout
 	window  int
 	settled func([]broker.Settlement)
 
-	// Of the publishing goroutine.
-	batches map[*queue]*batches[publish] // by the queue that messages lie in
-	unique  string                       // begins what no other message has
-	last    uint64
+	// Owned by the publishing goroutine.
+	batchers    map[*queue]*batcher[publish] // by the queue that stores the messages
+	dedupPrefix string                       // prefix of deduplication IDs
+	last        uint64
 
 	settling sync.Mutex // held while settled is called
 
-	mu   sync.Mutex // guards the fields below
-	room *sync.Cond // signalled when something was settled, or the epoch is over
-	open int        // publishes that are not settled
+	mu        sync.Mutex // guards the fields below
+	slotFreed *sync.Cond // signalled when a publish settles or the epoch ends
+	inFlight  int        // unsettled publishes
 }
 
-// publish is one message on its way.
+// publish is one in-flight message.
 type publish struct {
 	token uint64
 	entry types.SendMessageBatchRequestEntry
 	size  int
 }
 
-// maxSends is how many batches are under way to one queue. Ten messages take about as long as one.
+// maxSends limits concurrent batches to one queue. Ten messages take about as long as one.
 const maxSends = 16
 
 // OpenPublisher implements broker.Driver. The publisher counts as blocked while one of its requests is throttled.
@@ -54,77 +55,79 @@ func (d *Driver) OpenPublisher(ctx context.Context, name string, window int, set
 	e, l, err := d.begin(ctx, name, func(ctx context.Context, c *client, l *layout) error {
 		q, err := l.queue(l.plan.WorkQueues()[0])
 		if err == nil {
-			_, err = c.look(ctx, q)
+			_, err = c.queueState(ctx, q)
 		}
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("open a publisher: %w", err)
+		return nil, fmt.Errorf("open publisher: %w", err)
 	}
 	e.client.pressure.flow = flow
-	p := &publisher{epoch: e, layout: l, window: window, settled: settled, batches: map[*queue]*batches[publish]{}, unique: rand.Text() + "-"}
-	p.room = sync.NewCond(&p.mu)
+	p := &publisher{epoch: e, layout: l, window: window, settled: settled, batchers: map[*queue]*batcher[publish]{}, dedupPrefix: rand.Text() + "-"}
+	p.slotFreed = sync.NewCond(&p.mu)
 	go p.run()
 	return p, nil
 }
 
-// Publish implements broker.Publisher. It waits only while the window is full, which a caller that counts its own in-flight messages never meets.
+// Publish implements broker.Publisher. It blocks only while the window is full, which never happens
+// to a caller that counts its own in-flight messages.
 func (p *publisher) Publish(ctx context.Context, token uint64, m *broker.Message) error {
-	if !p.enter(ctx) {
+	if !p.acquireSlot(ctx) {
 		return fmt.Errorf("publish: %w", broker.ErrClosed)
 	}
 	q := p.layout.route(m.Exchange, m.RoutingKey)
 	if q == nil {
-		p.refuse(token, broker.Returned, fmt.Sprintf("no queue takes key %q of exchange %q", m.RoutingKey, m.Exchange))
+		p.refuse(token, broker.Returned, fmt.Sprintf("no queue is bound to key %q of exchange %q", m.RoutingKey, m.Exchange))
 		return nil
 	}
 	one := p.write(token, m, q)
 	if one.size > maxBytes {
-		p.refuse(token, broker.Nacked, fmt.Sprintf("%d bytes with headers, and a message may have %d", one.size, maxBytes))
+		p.refuse(token, broker.Nacked, fmt.Sprintf("message has %d bytes with headers, above the limit of %d bytes", one.size, maxBytes))
 		return nil
 	}
-	p.to(q.to).add(one)
+	p.batcherFor(q.to).add(one)
 	return nil
 }
 
-// refuse settles a publish that the service need not see. It does not wait: the caller may hold what settled wants.
+// refuse settles a publish without sending it. It does so asynchronously, because the caller may
+// hold a lock that the settled callback needs.
 func (p *publisher) refuse(token uint64, as broker.Outcome, why string) {
 	go p.settle([]broker.Settlement{{Token: token, Outcome: as, At: time.Now(), Reason: why}})
 }
 
-// enter waits for a place in the window, and reports false when the epoch is over.
-func (p *publisher) enter(ctx context.Context) bool {
+// acquireSlot waits for a slot in the window. It returns false if the epoch has ended.
+func (p *publisher) acquireSlot(ctx context.Context) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.open >= p.window && !p.ended() {
+	if p.inFlight >= p.window && !p.ended() {
 		defer context.AfterFunc(ctx, p.Abort)()
 	}
-	for p.open >= p.window && !p.ended() {
-		p.room.Wait()
+	for p.inFlight >= p.window && !p.ended() {
+		p.slotFreed.Wait()
 	}
-	if p.ended() { // also with a free place: an abort frees them
+	if p.ended() { // even with a free slot: an abort frees them all
 		return false
 	}
-	p.open++
+	p.inFlight++
 	return true
 }
 
-// to returns what gathers the messages to a queue.
-func (p *publisher) to(q *queue) *batches[publish] {
-	b := p.batches[q]
+// batcherFor returns the batcher of a queue, creating it on first use.
+func (p *publisher) batcherFor(q *queue) *batcher[publish] {
+	b := p.batchers[q]
 	if b == nil {
-		most := maxSends
+		limit := maxSends
 		if q.SingleActive() {
-			most = 1
+			limit = 1
 		}
-		b = newBatches(most, func(one publish) int { return one.size }, func(batch []publish) { p.send(q, batch) })
+		b = newBatcher(limit, func(one publish) int { return one.size }, func(batch []publish) { p.send(q, batch) })
 		b.eager = true
-		p.batches[q] = b
+		p.batchers[q] = b
 	}
 	return b
 }
 
-// group is the one group of a queue that keeps the order, which one consumer at a time has.
+// group is the only message group of a FIFO queue, so one consumer at a time reads the queue.
 const group = "all"
 
 func (p *publisher) write(token uint64, m *broker.Message, q *queue) publish {
@@ -134,18 +137,19 @@ func (p *publisher) write(token uint64, m *broker.Message, q *queue) publish {
 	} else if p.layout.plan.Hosted {
 		one.entry.MessageBody, one.entry.MessageAttributes = aws.String(string(m.Body)), nativeAttributes(m)
 	} else {
-		body, attributes := written(m.Body, p.layout.headersOf(m, q))
+		body, attributes := encode(m.Body, p.layout.headersOf(m, q))
 		one.entry.MessageBody, one.entry.MessageAttributes = &body, attributesOf(attributes)
 	}
 	one.size = sizeOf(one.entry.MessageBody, one.entry.MessageAttributes)
-	if q.SingleActive() { // a text that was there before would let the service take this message for a duplicate, and drop it
+	if q.SingleActive() { // with a reused ID, SQS would drop the message as a duplicate
 		p.last++
-		one.entry.MessageGroupId, one.entry.MessageDeduplicationId = aws.String(group), aws.String(p.unique+strconv.FormatUint(p.last, 10))
+		one.entry.MessageGroupId, one.entry.MessageDeduplicationId = aws.String(group), aws.String(p.dedupPrefix+strconv.FormatUint(p.last, 10))
 	}
 	return one
 }
 
-// sizeOf returns how much a message counts: body, and name, type and value of each attribute.
+// sizeOf returns a message's size as SQS counts it: the body, plus name, type and value of each
+// attribute.
 func sizeOf(body *string, attributes map[string]types.MessageAttributeValue) int {
 	size := len(aws.ToString(body))
 	for name, value := range attributes {
@@ -161,28 +165,28 @@ func (p *publisher) send(q *queue, batch []publish) {
 		entries[i] = batch[i].entry
 		entries[i].Id = aws.String(strconv.Itoa(i))
 	}
-	out, err := ask(p.ctx, p.client, 0, p.client.SendMessageBatch, &api.SendMessageBatchInput{QueueUrl: &q.url, Entries: entries})
-	answers := make([]broker.Settlement, len(batch))
+	out, err := call(p.ctx, p.client, 0, p.client.SendMessageBatch, &api.SendMessageBatchInput{QueueUrl: &q.url, Entries: entries})
+	results := make([]broker.Settlement, len(batch))
 	outcome, reason := outcomeOf(err)
 	if outcome == broker.Unknown && err != nil {
 		p.end(err)
 	}
 	for i := range batch {
-		answers[i] = broker.Settlement{Token: batch[i].token, Outcome: outcome, At: time.Now(), Reason: reason}
+		results[i] = broker.Settlement{Token: batch[i].token, Outcome: outcome, At: time.Now(), Reason: reason}
 	}
 	if err == nil {
-		readAnswers(out, answers)
+		readResults(out, results)
 	}
-	p.settle(answers)
+	p.settle(results)
 }
 
-// outcomeOf returns what came of all messages of a batch that got no answer of their own.
+// outcomeOf returns the outcome for the messages of a batch that have no result of their own.
 func outcomeOf(err error) (outcome broker.Outcome, reason string) {
 	switch {
 	case err == nil:
-		return broker.Unknown, "the answer does not name it"
+		return broker.Unknown, "missing from the batch response"
 	case errors.Is(err, admin.ErrNotFound):
-		return broker.Returned, "the queue is gone"
+		return broker.Returned, "queue does not exist"
 	case errors.Is(err, errRefused), errors.Is(err, errThrottled):
 		return broker.Nacked, err.Error()
 	default:
@@ -190,11 +194,11 @@ func outcomeOf(err error) (outcome broker.Outcome, reason string) {
 	}
 }
 
-// readAnswers notes what came of each message. A batch is answered without an error although some of it failed.
-func readAnswers(out *api.SendMessageBatchOutput, answers []broker.Settlement) {
+// readResults records each message's outcome. A batch request succeeds even if some entries fail.
+func readResults(out *api.SendMessageBatchOutput, results []broker.Settlement) {
 	note := func(id *string, outcome broker.Outcome, reason string) {
-		if i, err := strconv.Atoi(aws.ToString(id)); err == nil && i >= 0 && i < len(answers) {
-			answers[i].Outcome, answers[i].Reason = outcome, reason
+		if i, err := strconv.Atoi(aws.ToString(id)); err == nil && i >= 0 && i < len(results) {
+			results[i].Outcome, results[i].Reason = outcome, reason
 		}
 	}
 	for _, one := range out.Successful {
@@ -205,21 +209,22 @@ func readAnswers(out *api.SendMessageBatchOutput, answers []broker.Settlement) {
 	}
 }
 
-func (p *publisher) settle(answers []broker.Settlement) {
+func (p *publisher) settle(results []broker.Settlement) {
 	p.settling.Lock()
-	p.settled(answers)
+	p.settled(results)
 	p.settling.Unlock()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.open -= len(answers)
-	p.room.Broadcast()
+	p.inFlight -= len(results)
+	p.slotFreed.Broadcast()
 }
 
-// run waits for the end of the epoch, after which every request fails at once, and settles its publishes.
+// run waits for the epoch to end, after which all requests fail immediately, and then for its
+// publishes to settle.
 func (p *publisher) run() {
 	<-p.ctx.Done()
 	p.mu.Lock()
-	p.room.Broadcast()
+	p.slotFreed.Broadcast()
 	p.mu.Unlock()
 	p.await()
 	p.finish()
@@ -229,8 +234,8 @@ func (p *publisher) run() {
 func (p *publisher) await() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for p.open > 0 {
-		p.room.Wait()
+	for p.inFlight > 0 {
+		p.slotFreed.Wait()
 	}
 }
 

@@ -20,15 +20,16 @@ import (
 )
 
 const (
-	// auditHold is how long a message that was read stays hidden when it is not given back before. It is longer than maxAuditWait.
+	// auditHold is the visibility timeout of the audit's receives. It is longer than maxAuditWait.
 	auditHold = 5 * time.Minute
 	// auditPolls is how many receives read one standard queue concurrently.
 	auditPolls = 4
-	// auditPatience bounds the retries of one batch, and the wait for the next message of a FIFO queue.
-	auditPatience = 30 * time.Second
+	// auditTimeout bounds the retries of one batch, and the wait for the next message of a FIFO
+	// queue.
+	auditTimeout = 30 * time.Second
 )
 
-// reader is the audit of one queue.
+// reader audits one queue.
 type reader struct {
 	client *client
 	id     *envelope.IDPlace // of a user's messages; nil for spillway's own
@@ -36,41 +37,41 @@ type reader struct {
 
 	counts    state // after the last read
 	overLimit bool  // the last read ended at the in-flight limit
-	released  int   // how many had been found when all were last given back
+	released  int   // len(found) at the last release
 	rotated   bool  // a FIFO queue was read to its end
 
 	mu    sync.Mutex      // guards the fields below during a read
-	seen  map[string]bool // by the service's id of a message: one may come twice
+	seen  map[string]bool // by SQS message ID, since a message may be received twice
 	found []admin.Stored
 	held  []*message
-	run   string // most messages are of one run: its id is kept once
+	run   string // interned run id, which most messages share
 }
 
-// read receives until nothing comes. A FIFO queue gives out nothing behind the first batch.
+// read receives until a response is empty. A FIFO queue delivers nothing beyond the first batch.
 func (r *reader) read(ctx context.Context) (err error) {
 	switch {
 	case r.rotated:
 		return nil
 	case r.queue.SingleActive():
-		_, err = r.take(ctx, pollWait)
+		_, err = r.receive(ctx, pollWait)
 	default:
-		err = r.takeAll(ctx)
+		err = r.receiveAll(ctx)
 	}
 	if r.overLimit = errors.Is(err, errOverLimit); err != nil && !r.overLimit {
 		return err
 	}
-	r.counts, err = r.client.look(ctx, r.queue)
+	r.counts, err = r.client.queueState(ctx, r.queue)
 	return err
 }
 
-// takeAll ends with a short poll, since only that reports the in-flight limit.
-func (r *reader) takeAll(ctx context.Context) error {
+// receiveAll ends with a short poll, since only that reports the in-flight limit.
+func (r *reader) receiveAll(ctx context.Context) error {
 	problems := make([]error, auditPolls)
 	var polls sync.WaitGroup
 	for i := range problems {
 		polls.Go(func() {
 			for more := true; more && problems[i] == nil; {
-				more, problems[i] = r.take(ctx, pollWait)
+				more, problems[i] = r.receive(ctx, pollWait)
 			}
 		})
 	}
@@ -78,18 +79,18 @@ func (r *reader) takeAll(ctx context.Context) error {
 	if err := cmp.Or(problems...); err != nil || len(r.held) == 0 {
 		return err
 	}
-	_, err := r.take(ctx, 0)
+	_, err := r.receive(ctx, 0)
 	return err
 }
 
-// take receives one batch and holds it.
-func (r *reader) take(ctx context.Context, wait time.Duration) (more bool, err error) {
-	out, err := ask(ctx, r.client, wait, r.client.ReceiveMessage, &api.ReceiveMessageInput{
+// receive receives one batch and holds it.
+func (r *reader) receive(ctx context.Context, wait time.Duration) (more bool, err error) {
+	out, err := call(ctx, r.client, wait, r.client.ReceiveMessage, &api.ReceiveMessageInput{
 		QueueUrl: &r.queue.url, MaxNumberOfMessages: maxBatch, VisibilityTimeout: int32(auditHold / time.Second), WaitTimeSeconds: int32(wait / time.Second),
 		MessageAttributeNames: []string{"All"},
 	})
 	if err != nil {
-		return false, fmt.Errorf("read queue %q: %w", r.queue.called, err)
+		return false, fmt.Errorf("read queue %q: %w", r.queue.sqsName, err)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -123,10 +124,10 @@ func (r *reader) stored(m *types.Message) admin.Stored {
 	return admin.Stored{Seq: h.Seq, Run: r.run, MessageID: unquoted(all[broker.HeaderMessageID])}
 }
 
-// release gives back all that is held.
+// release makes all held messages visible again.
 func (r *reader) release(ctx context.Context) (err error) {
-	returning := newBatches(maxSends, nil, func(batch []change) {
-		failed := r.client.changeVisibility(ctx, r.queue, auditPatience, batch)
+	returning := newBatcher(maxSends, nil, func(batch []change) {
+		failed := r.client.changeVisibility(ctx, r.queue, auditTimeout, batch)
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		err = cmp.Or(err, failed)
@@ -137,7 +138,7 @@ func (r *reader) release(ctx context.Context) (err error) {
 	returning.flush()
 	r.held, r.released = nil, len(r.found)
 	if err != nil {
-		return fmt.Errorf("give back the messages of queue %q: %w", r.queue.called, err)
+		return fmt.Errorf("release the messages of queue %q: %w", r.queue.sqsName, err)
 	}
 	return nil
 }
@@ -152,19 +153,19 @@ func (r *reader) rotate(ctx context.Context) error {
 			originals = len(r.held)
 		}
 		if err := r.moveToTail(ctx, r.held[:originals], copies); err != nil {
-			return fmt.Errorf("read on in queue %q: %w", r.queue.called, err)
+			return fmt.Errorf("rotate FIFO queue %q: %w", r.queue.sqsName, err)
 		}
 		if r.held = r.held[originals:]; r.rotated {
 			return r.release(ctx)
 		}
-		more, err := r.take(ctx, pollWait)
+		more, err := r.receive(ctx, pollWait)
 		switch {
 		case err != nil:
 			return err
 		case more:
 			progress = time.Now()
-		case time.Since(progress) > auditPatience:
-			return fmt.Errorf("read on in queue %q: no message for %v", r.queue.called, auditPatience)
+		case time.Since(progress) > auditTimeout:
+			return fmt.Errorf("rotate FIFO queue %q: no message for %v", r.queue.sqsName, auditTimeout)
 		}
 	}
 }
@@ -185,15 +186,15 @@ func (r *reader) moveToTail(ctx context.Context, batch []*message, copies map[st
 		}
 		copies[id], r.seen[id] = true, true
 	}
-	return r.client.deleteMessages(ctx, r.queue, auditPatience, batch)
+	return r.client.deleteMessages(ctx, r.queue, auditTimeout, batch)
 }
 
-// sendCopy returns the id of the message that it has sent.
+// sendCopy sends one message and returns its ID.
 func (r *reader) sendCopy(ctx context.Context, entry types.SendMessageBatchRequestEntry) (id string, err error) {
 	reason := ""
-	err = retryEntries(ctx, r.client, auditPatience, []types.SendMessageBatchRequestEntry{entry},
+	err = retryEntries(ctx, r.client, auditTimeout, []types.SendMessageBatchRequestEntry{entry},
 		func(entries []types.SendMessageBatchRequestEntry) ([]types.BatchResultErrorEntry, error) {
-			out, err := ask(ctx, r.client, 0, r.client.SendMessageBatch, &api.SendMessageBatchInput{QueueUrl: &r.queue.url, Entries: entries})
+			out, err := call(ctx, r.client, 0, r.client.SendMessageBatch, &api.SendMessageBatchInput{QueueUrl: &r.queue.url, Entries: entries})
 			if err != nil {
 				return nil, err
 			}

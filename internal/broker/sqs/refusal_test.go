@@ -17,13 +17,13 @@ func openAt(uri string) (admin.Broker, error) {
 	return sqs.Open(sqs.Config{URIs: []string{uri}}, sqs.Options{})
 }
 
-func TestWhatSQSCannotHaveIsRefusedWithTheNearestThatItCan(t *testing.T) {
+func TestPlan_unsupportedSettings(t *testing.T) {
 	t.Parallel()
 	b := must.Get(openAt("sqs+http://" + porttest.Closed(t)))(t)
 	brokertest.Refusals(t, b, sqs.Product, map[string]brokertest.Refusal{
 		"a limit":                  {Change: func(s *topology.Settings) { s.MaxLength = 5 }, Advice: "use 0"},
 		"a time in parking":        {Change: func(s *topology.Settings) { s.ParkingRetention = time.Hour }, Advice: "use 0"},
-		"a part of a second":       {Change: func(s *topology.Settings) { s.TimeScale = 0.5 }, Advice: "not by 500ms"},
+		"a part of a second":       {Change: func(s *topology.Settings) { s.TimeScale = 0.5 }, Advice: "a tier has 500ms"},
 		"a delay above 15 minutes": {Change: func(s *topology.Settings) { s.Tiers = []time.Duration{16 * time.Minute} }, Advice: "up to 15m0s"},
 		"a part of a second as returned": {Change: func(s *topology.Settings) {
 			s.Strategy, s.DelayedRetryType, s.TimeScale = topology.DelayedRetry, topology.DelayAll, 0.5
@@ -31,7 +31,7 @@ func TestWhatSQSCannotHaveIsRefusedWithTheNearestThatItCan(t *testing.T) {
 	})
 }
 
-func TestAnAddressIsTakenOrRefusedWithoutItsSecrets(t *testing.T) {
+func TestOpen_addresses(t *testing.T) {
 	t.Parallel()
 	brokertest.Addresses(t, "sqs+https", sqs.ErrBadURI, openAt, map[string]string{
 		"sqs+http://127.0.0.1:9324":                            "127.0.0.1",

@@ -23,9 +23,10 @@ import (
 )
 
 const (
-	// maxAttempts is how often a request is sent that is throttled or fails at the server. The pauses add up to about 5 s.
+	// maxAttempts limits the attempts of a request that is throttled or fails at the server. The
+	// backoffs add up to about 5 s.
 	maxAttempts = 10
-	// maxConnectionRetries is lower, so that a service that is gone ends its epochs.
+	// maxConnectionRetries is lower, so that epochs end when the server is down.
 	maxConnectionRetries = 2
 )
 
@@ -33,7 +34,8 @@ var backoff = broker.Backoff{Min: 50 * time.Millisecond, Max: time.Second}
 
 func pause(attempt int) time.Duration { return backoff.Delay(attempt-1, rand.Float64()) }
 
-// newRetryer returns the SDK's standard retryer, without its retry quota: a load test must go on under lasting throttling.
+// newRetryer returns the SDK's standard retryer without its retry quota: a load test must continue
+// under sustained throttling.
 func newRetryer() aws.RetryerV2 {
 	return retry.NewStandard(func(o *retry.StandardOptions) {
 		o.MaxAttempts, o.RateLimiter = maxAttempts, ratelimit.None
@@ -58,13 +60,13 @@ type request struct {
 	aws.RetryerV2
 
 	client  *client
-	sends   bool        // without a response its outcome is unknown, and only its publisher may repeat it
-	silent  *time.Timer // ends the request; every response restarts it
+	sends   bool        // without a response the outcome is unknown, and only the publisher may repeat it
+	timer   *time.Timer // cancels the request; every response resets it
 	timeout time.Duration
 
 	connectionErrors int
 	throttled        bool
-	last             error // the last response, where that was retried
+	last             error // the last response, if it was retried
 }
 
 // IsErrorRetryable implements aws.Retryer.
@@ -86,8 +88,8 @@ func (r *request) GetRetryToken(ctx context.Context, err error) (func(error) err
 		return r.RetryerV2.GetRetryToken(ctx, err)
 	}
 	r.last = err
-	r.silent.Reset(r.timeout + backoff.Max)
-	code, message := codeOf(response), r.client.at.redact(response.ErrorMessage())
+	r.timer.Reset(r.timeout + backoff.Max)
+	code, message := codeOf(response), r.client.endpoint.redact(response.ErrorMessage())
 	r.client.retries.add(code, message)
 	if isThrottle(code) && !r.throttled {
 		r.throttled = true
@@ -96,14 +98,15 @@ func (r *request) GetRetryToken(ctx context.Context, err error) (func(error) err
 	return r.RetryerV2.GetRetryToken(ctx, err)
 }
 
-// ask carries out one request with its retries. Each attempt may take longer than the client's timeout, by the wait of a long poll.
-func ask[In, Out any](ctx context.Context, c *client, longer time.Duration, do func(context.Context, *In, ...func(*api.Options)) (*Out, error), in *In) (*Out, error) {
+// call performs one request with retries. Each attempt may exceed the client's timeout by extra,
+// the duration of a long poll.
+func call[In, Out any](ctx context.Context, c *client, extra time.Duration, do func(context.Context, *In, ...func(*api.Options)) (*Out, error), in *In) (*Out, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	r := &request{RetryerV2: c.retryer, client: c, timeout: c.silence + longer}
+	r := &request{RetryerV2: c.retryer, client: c, timeout: c.timeout + extra}
 	_, r.sends = any(in).(*api.SendMessageBatchInput)
-	r.silent = time.AfterFunc(r.timeout, func() { cancel(errSilent) })
-	defer r.silent.Stop()
+	r.timer = time.AfterFunc(r.timeout, func() { cancel(errNoResponse) })
+	defer r.timer.Stop()
 	out, err := do(ctx, in, func(o *api.Options) { o.Retryer = r })
 	if r.throttled {
 		c.pressure.change(-1, "")
@@ -111,17 +114,18 @@ func ask[In, Out any](ctx context.Context, c *client, longer time.Duration, do f
 	switch {
 	case err == nil:
 		return out, nil
-	case r.last != nil && errors.Is(context.Cause(ctx), context.DeadlineExceeded): // the caller's time went on retries
+	case r.last != nil && errors.Is(context.Cause(ctx), context.DeadlineExceeded): // retries used up the caller's deadline
 		return nil, c.responseError(r.last)
 	default:
-		return nil, c.problem(ctx, err)
+		return nil, c.classify(ctx, err)
 	}
 }
 
-// retryEntries sends a batch, and then the entries that failed by the server's fault, until none is left or patience is over. The id of an entry is its
-// index. An entry that fails by the sender's fault has a receipt that is no longer valid, and is dropped.
-func retryEntries[T any](ctx context.Context, c *client, patience time.Duration, batch []T, send func([]T) ([]types.BatchResultErrorEntry, error)) error {
-	deadline := time.Now().Add(patience)
+// retryEntries sends a batch, then resends the entries that failed through the server's fault until
+// none is left or the timeout expires. An entry's id is its index. An entry that fails through the
+// sender's fault has an expired receipt, and is dropped.
+func retryEntries[T any](ctx context.Context, c *client, timeout time.Duration, batch []T, send func([]T) ([]types.BatchResultErrorEntry, error)) error {
+	deadline := time.Now().Add(timeout)
 	for attempt := 1; ; attempt++ {
 		failed, err := send(batch)
 		if err == nil {
@@ -136,7 +140,7 @@ func retryEntries[T any](ctx context.Context, c *client, patience time.Duration,
 // retryable returns the entries that failed by the server's fault, and the error of the last one.
 func retryable[T any](c *client, batch []T, failed []types.BatchResultErrorEntry) (again []T, err error) {
 	for _, entry := range failed {
-		code, message := aws.ToString(entry.Code), c.at.redact(aws.ToString(entry.Message))
+		code, message := aws.ToString(entry.Code), c.endpoint.redact(aws.ToString(entry.Message))
 		i, invalid := strconv.Atoi(aws.ToString(entry.Id))
 		if invalid == nil && i >= 0 && i < len(batch) && (!entry.SenderFault || isThrottle(code)) {
 			c.retries.add(code, message)
@@ -152,10 +156,10 @@ type retryCounts struct {
 	byCode map[string]admin.Retries
 }
 
-// maxCauses bounds the codes that are counted: they come from the server.
+// maxCauses bounds the number of distinct codes, which come from the server.
 const maxCauses = 32
 
-// add counts one retry. The first message of a code stands for all.
+// add counts one retry. Only the first message of each code is kept.
 func (r *retryCounts) add(code, message string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -182,7 +186,8 @@ func (b *Broker) Retries() (all []admin.Retries) {
 	return all
 }
 
-// pressure reports a publisher as blocked while any of its requests is throttled. The zero value reports to nobody.
+// pressure reports a publisher as blocked while any of its requests is throttled. The zero value
+// reports nothing.
 type pressure struct {
 	flow broker.Flow
 

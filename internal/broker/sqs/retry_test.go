@@ -25,7 +25,7 @@ func (f *flow) Blocked(blocked bool, reason string, _ time.Time) {
 	}
 }
 
-func TestAThrottledPublisherIsBlockedAndLosesNothing(t *testing.T) {
+func TestPublisher_throttledBlocksWithoutLoss(t *testing.T) {
 	t.Parallel()
 	p := setup{}.provision(t)
 	p.proxy.Set(sqstest.Faults{Throttle: 0.25, Only: []string{"SendMessageBatch"}})
@@ -42,7 +42,7 @@ func TestAThrottledPublisherIsBlockedAndLosesNothing(t *testing.T) {
 	}
 }
 
-func TestFailedDeleteEntriesAreRetried(t *testing.T) {
+func TestConsumer_retriesFailedDeletes(t *testing.T) {
 	t.Parallel()
 	p := setup{lease: time.Minute}.provision(t)
 	p.publish(t, p.plan.Work, 50, nil)
@@ -53,10 +53,10 @@ func TestFailedDeleteEntriesAreRetried(t *testing.T) {
 	if depth := must.Get(p.Depth(t.Context(), p.plan.Work))(t); depth.Ready != 0 {
 		t.Errorf("%d acked messages are left", depth.Ready)
 	}
-	p.struck(t, "FailEntries")
+	p.requireInjected(t, "FailEntries")
 }
 
-func TestAFailedReceiveKeepsTheDeliveries(t *testing.T) {
+func TestConsumer_survivesFailedReceive(t *testing.T) {
 	t.Parallel()
 	p := setup{lease: brokertest.Patience}.provision(t)
 	p.publish(t, p.plan.Work, 5, nil)
@@ -74,7 +74,7 @@ func TestAFailedReceiveKeepsTheDeliveries(t *testing.T) {
 	}
 }
 
-func TestARightThatIsRevokedEndsTheConsumerWithTheServersWords(t *testing.T) {
+func TestConsumer_endsOnRevokedPermission(t *testing.T) {
 	t.Parallel()
 	p := setup{}.provision(t)
 	p.publish(t, p.plan.Work, 1, nil)

@@ -15,18 +15,19 @@ import (
 	"spillway/internal/broker/admin"
 )
 
-// change is a new visibility time-out, in whole seconds; 0 returns the message.
+// change sets a message's visibility timeout, in whole seconds; 0 requeues it.
 type change struct {
 	*message
 	to time.Duration
 }
 
-// Ack implements broker.Consumer. It does not wait for the service.
+// Ack implements broker.Consumer. It does not wait for the server.
 func (c *consumer) Ack(tag uint64, multiple bool) error {
 	return c.settle("ack", func() { c.deletes.add(c.take(tag, multiple)...) })
 }
 
-// Reject implements broker.Consumer. Without requeue the message is gone when the parking queue has a copy.
+// Reject implements broker.Consumer. Without requeue, the message is deleted once the parking queue
+// has a copy.
 func (c *consumer) Reject(tag uint64, requeue bool) error {
 	if requeue {
 		return c.Nack(tag)
@@ -34,13 +35,13 @@ func (c *consumer) Reject(tag uint64, requeue bool) error {
 	return c.settle("reject", func() { c.parks.add(c.take(tag, false)...) })
 }
 
-// Nack implements broker.Consumer. The service counts it as a delivery, like everything that comes back.
+// Nack implements broker.Consumer. SQS counts every requeue towards the receive count.
 func (c *consumer) Nack(tag uint64) error {
-	return c.settle("nack", func() { c.giveBack(tag, false) })
+	return c.settle("nack", func() { c.requeue(tag, false) })
 }
 
 // NackAll implements broker.Consumer.
-func (c *consumer) NackAll() error { return c.settle("nack", c.returnAll) }
+func (c *consumer) NackAll() error { return c.settle("nack", c.requeueAll) }
 
 func (c *consumer) settle(what string, how func()) error {
 	if c.ended() {
@@ -50,12 +51,12 @@ func (c *consumer) settle(what string, how func()) error {
 	return nil
 }
 
-func (c *consumer) returnAll() { c.giveBack(^uint64(0), true) }
+func (c *consumer) requeueAll() { c.requeue(^uint64(0), true) }
 
-// giveBack returns messages, at once or after the delay of their queue.
-func (c *consumer) giveBack(tag uint64, multiple bool) {
-	c.changing.Lock()
-	defer c.changing.Unlock()
+// requeue makes messages visible again, immediately or after their queue's retry delay.
+func (c *consumer) requeue(tag uint64, multiple bool) {
+	c.changeMu.Lock()
+	defer c.changeMu.Unlock()
 	var all []change
 	for _, m := range c.take(tag, multiple) {
 		all = append(all, change{m, c.queue.Pause(m.deliveries())})
@@ -63,43 +64,44 @@ func (c *consumer) giveBack(tag uint64, multiple bool) {
 	c.changes.add(all...)
 }
 
-// renew lets the time of what is held begin anew in time, until the epoch ends.
+// renew extends the visibility timeouts of held messages before they expire, until the epoch ends.
 func (c *consumer) renew() {
 	every := c.lease / 4
 	ticker := time.Tick(every)
 	for {
 		select {
 		case at := <-ticker:
-			c.changing.Lock()
+			c.changeMu.Lock()
 			var all []change
 			for _, m := range c.due(at.Add(-every)) {
 				all = append(all, change{m, c.lease})
 			}
 			c.changes.add(all...)
-			c.changing.Unlock()
+			c.changeMu.Unlock()
 		case <-c.ctx.Done():
 			return
 		}
 	}
 }
 
-// change carries out changes of time-outs. It retries for a lease: after that, somebody else has the messages.
+// change applies visibility changes. It retries for one lease, after which another consumer has the
+// messages.
 func (c *consumer) change(batch []change) {
-	c.endUnlessAnswered(c.client.changeVisibility(c.ctx, c.queue, c.lease, batch))
+	c.endIfFatal(c.client.changeVisibility(c.ctx, c.queue, c.lease, batch))
 }
 
-// delete removes messages that are done, and retries as change does.
+// delete deletes finished messages, and retries as change does.
 func (c *consumer) delete(batch []*message) {
-	c.endUnlessAnswered(c.client.deleteMessages(c.ctx, c.queue, c.lease, batch))
+	c.endIfFatal(c.client.deleteMessages(c.ctx, c.queue, c.lease, batch))
 }
 
-func (c *client) changeVisibility(ctx context.Context, q *queue, patience time.Duration, batch []change) error {
-	return retryEntries(ctx, c, patience, batch, func(batch []change) ([]types.BatchResultErrorEntry, error) {
+func (c *client) changeVisibility(ctx context.Context, q *queue, timeout time.Duration, batch []change) error {
+	return retryEntries(ctx, c, timeout, batch, func(batch []change) ([]types.BatchResultErrorEntry, error) {
 		entries := make([]types.ChangeMessageVisibilityBatchRequestEntry, len(batch))
 		for i, one := range batch {
 			entries[i] = types.ChangeMessageVisibilityBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), ReceiptHandle: one.ReceiptHandle, VisibilityTimeout: int32(one.to / time.Second)}
 		}
-		out, err := ask(ctx, c, 0, c.ChangeMessageVisibilityBatch, &api.ChangeMessageVisibilityBatchInput{QueueUrl: &q.url, Entries: entries})
+		out, err := call(ctx, c, 0, c.ChangeMessageVisibilityBatch, &api.ChangeMessageVisibilityBatchInput{QueueUrl: &q.url, Entries: entries})
 		if err != nil {
 			return nil, err
 		}
@@ -107,13 +109,13 @@ func (c *client) changeVisibility(ctx context.Context, q *queue, patience time.D
 	})
 }
 
-func (c *client) deleteMessages(ctx context.Context, q *queue, patience time.Duration, batch []*message) error {
-	return retryEntries(ctx, c, patience, batch, func(batch []*message) ([]types.BatchResultErrorEntry, error) {
+func (c *client) deleteMessages(ctx context.Context, q *queue, timeout time.Duration, batch []*message) error {
+	return retryEntries(ctx, c, timeout, batch, func(batch []*message) ([]types.BatchResultErrorEntry, error) {
 		entries := make([]types.DeleteMessageBatchRequestEntry, len(batch))
 		for i, m := range batch {
 			entries[i] = types.DeleteMessageBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), ReceiptHandle: m.ReceiptHandle}
 		}
-		out, err := ask(ctx, c, 0, c.DeleteMessageBatch, &api.DeleteMessageBatchInput{QueueUrl: &q.url, Entries: entries})
+		out, err := call(ctx, c, 0, c.DeleteMessageBatch, &api.DeleteMessageBatchInput{QueueUrl: &q.url, Entries: entries})
 		if err != nil {
 			return nil, err
 		}
@@ -121,36 +123,38 @@ func (c *client) deleteMessages(ctx context.Context, q *queue, patience time.Dur
 	})
 }
 
-// endUnlessAnswered ends the epoch after a request that got no answer, was denied, or failed for too long. What it was about comes again when its time is over.
-func (c *consumer) endUnlessAnswered(err error) {
+// endIfFatal ends the epoch after a request that got no response, was denied, or kept failing. Its
+// messages reappear when their visibility timeout expires.
+func (c *consumer) endIfFatal(err error) {
 	if err != nil && !errors.Is(err, errRefused) && !errors.Is(err, admin.ErrNotFound) {
 		c.end(err)
 	}
 }
 
-// parkPause is how long a message waits that could not be parked.
+// parkPause is the redelivery delay of a message that could not be parked.
 const parkPause = time.Second
 
-// park copies messages to the parking queue, and deletes those whose copy is there. The others come again.
+// park copies messages to the parking queue and deletes those whose copy is confirmed. The others
+// are redelivered.
 func (c *consumer) park(batch []*message) {
-	lot := c.layout.queues[c.layout.plan.Parking]
+	parking := c.layout.queues[c.layout.plan.Parking]
 	entries := make([]types.SendMessageBatchRequestEntry, len(batch))
 	for i, m := range batch {
 		entries[i] = types.SendMessageBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), MessageBody: m.Body, MessageAttributes: withAttributes(m.Message, c.layout.parked(m.Message))}
 	}
-	out, err := ask(c.ctx, c.client, 0, c.client.SendMessageBatch, &api.SendMessageBatchInput{QueueUrl: &lot.url, Entries: entries})
-	answers := make([]broker.Settlement, len(batch))
+	out, err := call(c.ctx, c.client, 0, c.client.SendMessageBatch, &api.SendMessageBatchInput{QueueUrl: &parking.url, Entries: entries})
+	results := make([]broker.Settlement, len(batch))
 	if err == nil {
-		readAnswers(out, answers)
+		readResults(out, results)
 	}
 	for i, m := range batch {
-		if answers[i].Outcome == broker.Confirmed {
+		if results[i].Outcome == broker.Confirmed {
 			c.deletes.add(m)
 		} else {
 			c.changes.add(change{m, parkPause})
 		}
 	}
 	if !isTransient(err) {
-		c.endUnlessAnswered(err)
+		c.endIfFatal(err)
 	}
 }

@@ -15,17 +15,17 @@ import (
 )
 
 const (
-	// tagPlan begins the keys of the tags that have the run's plan, in parts.
+	// tagPlan is the key prefix of the tags that store the run's plan, in chunks.
 	tagPlan = "spillway-plan-"
-	// maxTag is how long the value of a tag may be, and maxTags how many a queue should have.
+	// maxTag is the maximum length of a tag value, and maxTags the recommended maximum per queue.
 	maxTag, maxTags = 256, 50
-	// tagSeen is the key of the time at which the run was last seen at work.
+	// tagSeen is the key of the time at which the run was last active.
 	tagSeen = "spillway-seen"
-	// maxPlan bounds what is read of somebody else's tags.
+	// maxPlan bounds the decompressed size of a plan, since tags are untrusted.
 	maxPlan = 1 << 20
 )
 
-// planTags returns the tags that keep a plan.
+// planTags encodes a plan as tags.
 func planTags(plan *topology.Plan) (map[string]string, error) {
 	written, err := admin.WritePlan(plan)
 	if err != nil {
@@ -35,7 +35,7 @@ func planTags(plan *topology.Plan) (map[string]string, error) {
 	w := gzip.NewWriter(&packed)
 	_, err = w.Write(written)
 	if err := errors.Join(err, w.Close()); err != nil {
-		return nil, fmt.Errorf("pack the plan: %w", err)
+		return nil, fmt.Errorf("compress the plan: %w", err)
 	}
 	text, tags := base64.StdEncoding.EncodeToString(packed.Bytes()), map[string]string{}
 	for ; text != ""; text = text[min(maxTag, len(text)):] {
@@ -50,8 +50,8 @@ func planTags(plan *topology.Plan) (map[string]string, error) {
 func planIn(tags map[string]string) (*topology.Plan, error) {
 	text := ""
 	for i := 0; ; i++ {
-		part, there := tags[fmt.Sprint(tagPlan, i)]
-		if !there {
+		part, ok := tags[fmt.Sprint(tagPlan, i)]
+		if !ok {
 			break
 		}
 		text += part
@@ -67,12 +67,12 @@ func planIn(tags map[string]string) (*topology.Plan, error) {
 	return admin.ReadPlan(written)
 }
 
-// seenNow returns the tag of a run that is at work.
+// seenNow returns the tag that marks a run as active.
 func seenNow() map[string]string {
 	return map[string]string{tagSeen: time.Now().UTC().Format(time.RFC3339Nano)}
 }
 
-// seenIn returns when a run was last at work; zero when its tags do not say.
+// seenIn returns when a run was last active, or zero without a valid tag.
 func seenIn(tags map[string]string) time.Time {
 	at, err := time.Parse(time.RFC3339Nano, tags[tagSeen])
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestAPlanSurvivesInTags(t *testing.T) {
+func TestPlanTags_roundTrip(t *testing.T) {
 	t.Parallel()
 	s := topology.Settings{
 		DeadLetterStrategy: topology.AtLeastOnce, DeliveryLimit: 8, DeliveryLimitTo: topology.ToParking, ReturnVia: topology.ViaQueue, ParkVia: topology.ViaPublish,

@@ -9,17 +9,17 @@ import (
 	"spillway/internal/broker"
 )
 
-// message is one that a consumer has got.
+// message is a received message.
 type message struct {
 	*types.Message
-	since time.Time // of its visibility time-out
+	since time.Time // start of its visibility timeout
 }
 
-// parkedMore is room for what parking adds to the headers.
-const parkedMore = 512
+// parkingOverhead bounds the bytes that parking adds to the headers.
+const parkingOverhead = 512
 
 func (m *message) size() int {
-	return sizeOf(m.Body, m.MessageAttributes) + parkedMore
+	return sizeOf(m.Body, m.MessageAttributes) + parkingOverhead
 }
 
 // unsettled is the deliveries that a consumer holds. It is safe for concurrent use.
@@ -27,55 +27,55 @@ type unsettled struct {
 	prefetch int
 	queue    *queue
 
-	mu      sync.Mutex // guards the fields below
-	room    *sync.Cond // signalled when there is room for more, or no more are wanted
-	open    broker.Unsettled[*message]
-	asked   int  // messages that the service was asked for, and that have not come
-	stopped bool // no more are wanted
+	mu       sync.Mutex // guards the fields below
+	freed    *sync.Cond // signalled when capacity is freed or the consumer stops
+	open     broker.Unsettled[*message]
+	reserved int // messages requested but not yet received
+	stopped  bool
 }
 
 func newUnsettled(prefetch int, q *queue) *unsettled {
 	u := &unsettled{prefetch: prefetch, queue: q}
-	u.room = sync.NewCond(&u.mu)
+	u.freed = sync.NewCond(&u.mu)
 	return u
 }
 
-// ask waits until there is room, and returns how many messages to ask for; 0 when no more are wanted.
-func (u *unsettled) ask(most int) int {
+// reserve waits for prefetch capacity and returns how many messages to request, or 0 after stop.
+func (u *unsettled) reserve(limit int) int {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	for !u.stopped && u.open.Len()+u.asked >= u.prefetch {
-		u.room.Wait()
+	for !u.stopped && u.open.Len()+u.reserved >= u.prefetch {
+		u.freed.Wait()
 	}
 	if u.stopped {
 		return 0
 	}
-	n := min(most, u.prefetch-u.open.Len()-u.asked)
-	u.asked += n
+	n := min(limit, u.prefetch-u.open.Len()-u.reserved)
+	u.reserved += n
 	return n
 }
 
-// stop lets nobody ask for more.
+// stop makes all pending and later calls of reserve return 0.
 func (u *unsettled) stop() {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.stopped = true
-	u.room.Broadcast()
+	u.freed.Broadcast()
 }
 
-// forget takes back a request for messages: they have not come, or are not held.
-func (u *unsettled) forget(n int) {
+// unreserve frees the capacity of n messages that did not arrive or are not held.
+func (u *unsettled) unreserve(n int) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.asked -= n
-	u.room.Broadcast()
+	u.reserved -= n
+	u.freed.Broadcast()
 }
 
-// add notes a message that has come, and returns its tag.
+// add records a received message and returns its tag.
 func (u *unsettled) add(m *message) uint64 {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.asked--
+	u.reserved--
 	u.queue.held.Add(1)
 	return u.open.Add(m)
 }
@@ -86,14 +86,15 @@ func (u *unsettled) take(tag uint64, multiple bool) (all []*message) {
 	defer u.mu.Unlock()
 	all = u.open.Take(tag, multiple)
 	u.queue.held.Add(int64(-len(all)))
-	u.room.Broadcast()
+	u.freed.Broadcast()
 	return all
 }
 
-// abandon lets go of all deliveries: the service gives them to others when their time is over.
+// abandon drops all deliveries. SQS redelivers them when their visibility timeout expires.
 func (u *unsettled) abandon() { u.take(^uint64(0), true) }
 
-// due returns the deliveries whose time-outs began before an instant, as if they began anew now.
+// due returns the deliveries whose visibility timeout started before the given time, and marks them
+// as renewed.
 func (u *unsettled) due(before time.Time) (all []*message) {
 	u.mu.Lock()
 	defer u.mu.Unlock()

@@ -17,18 +17,18 @@ func (p *Proxy) batch(ctx context.Context, f *Faults, action string, request obj
 	for _, item := range listOf(request["Entries"]) {
 		entry, _ := item.(object)
 		switch {
-		case p.strikes("FailSends", sends && chance(f.FailSends)), p.strikes("FailEntries", !sends && chance(f.FailEntries)):
+		case p.inject("FailSends", sends && chance(f.FailSends)), p.inject("FailEntries", !sends && chance(f.FailEntries)):
 			failed = append(failed, object{"Id": entry["Id"], "Code": "InternalError", "Message": "We encountered an internal error.", "SenderFault": false})
 		case sends && p.drops(f, entry):
 			dropped = append(dropped, confirmation(entry))
-		case p.strikes("Duplicate", sends && standard && chance(f.Duplicate)):
+		case p.inject("Duplicate", sends && standard && chance(f.Duplicate)):
 			kept, twice = append(kept, entry), append(twice, entry)
 		default:
 			kept = append(kept, entry)
 		}
 	}
 	out = response{http.StatusOK, object{}}
-	for _, entries := range [][]any{twice, kept} { // the response is that to the last
+	for _, entries := range [][]any{twice, kept} { // the last response is returned
 		if len(entries) == 0 {
 			continue
 		}

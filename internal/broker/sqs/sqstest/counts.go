@@ -104,7 +104,7 @@ func (p *Proxy) receive(ctx context.Context, f *Faults, request object) (respons
 		return p.forward(ctx, "ReceiveMessage", request)
 	}
 	text, _ := p.counts(ctx, urlOf(request))[countInFlight].(string)
-	if inFlight, _ := strconv.Atoi(text); !p.strikes("InFlight", inFlight >= f.InFlight) {
+	if inFlight, _ := strconv.Atoi(text); !p.inject("InFlight", inFlight >= f.InFlight) {
 		return p.forward(ctx, "ReceiveMessage", request)
 	}
 	wait, _ := request["WaitTimeSeconds"].(float64)

@@ -1,6 +1,7 @@
-// Package sqstest has a proxy that makes an SQS emulator behave as Amazon documents its service: counts are late, messages come twice, requests are
-// throttled or denied, entries of a batch fail, and only so many messages are in flight. It can also lose messages, for tests of the audit. It models
-// what can happen, not how often it does.
+// Package sqstest provides a proxy that makes an SQS emulator behave as Amazon documents its
+// service: counts lag, messages are duplicated, requests are throttled or denied, batch entries
+// fail, and in-flight messages are limited. It can also lose messages, for tests of the audit. It
+// models what can happen, not how often it does.
 //
 // The proxy speaks the JSON protocol, checks no signature, and dials only its upstream.
 package sqstest
@@ -33,8 +34,8 @@ type Faults struct {
 	FailSends   float64       // share of the entries of sends that fail
 	Throttle    float64       // share of requests that are throttled
 	Unavailable float64       // share of requests that get status 503
-	Only        []string      // actions that Throttle and Unavailable apply to; none is all
-	Deny        []string      // actions without a right
+	Only        []string      // actions that Throttle and Unavailable apply to; empty means all
+	Deny        []string      // actions that get AccessDenied
 	Token       string        // session token that every request must have; "" is any
 }
 
@@ -57,7 +58,7 @@ func New(upstream string, f Faults) *Proxy {
 	p := &Proxy{
 		upstream: strings.TrimPrefix(upstream, "sqs+"), stop: stop, faults: f, injected: map[string]int{}, queues: map[string]*queue{},
 		client: &http.Client{
-			Transport:     &http.Transport{MaxIdleConnsPerHost: idleSockets, IdleConnTimeout: idleTimeout},
+			Transport:     &http.Transport{MaxIdleConnsPerHost: maxIdleConns, IdleConnTimeout: idleTimeout},
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		},
 	}
@@ -66,9 +67,9 @@ func New(upstream string, f Faults) *Proxy {
 }
 
 const (
-	idleSockets = 128
-	idleTimeout = 10 * time.Second // shorter than the emulator's
-	maxRequest  = 16 << 20         // a batch has 1 MiB, and JSON may escape every byte
+	maxIdleConns = 128
+	idleTimeout  = 10 * time.Second // shorter than the emulator's
+	maxRequest   = 16 << 20         // a batch has 1 MiB, and JSON may escape every byte
 )
 
 // Start serves a proxy on loopback until the test ends, and returns it with its address.
@@ -98,7 +99,7 @@ func (p *Proxy) Set(f Faults) {
 	p.faults = f
 }
 
-// Injected returns how often each fault has struck, by the name of its field in Faults.
+// Injected returns how often each fault was injected, by the name of its field in Faults.
 func (p *Proxy) Injected() map[string]int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -111,8 +112,8 @@ func (p *Proxy) current() Faults {
 	return p.faults
 }
 
-// strikes counts a fault if the condition holds, and returns the condition.
-func (p *Proxy) strikes(fault string, condition bool) bool {
+// inject counts a fault if the condition holds, and returns the condition.
+func (p *Proxy) inject(fault string, condition bool) bool {
 	if condition {
 		p.mu.Lock()
 		defer p.mu.Unlock()
@@ -140,7 +141,7 @@ const targetPrefix = "AmazonSQS."
 // ServeHTTP implements http.Handler. If the upstream does not respond, it resets the connection.
 func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var request object
-	data, err := io.ReadAll(io.LimitReader(r.Body, maxRequest)) // to its end: only then does the context end with the connection
+	data, err := io.ReadAll(io.LimitReader(r.Body, maxRequest)) // read to EOF, or the context is not cancelled when the connection closes
 	if err != nil || json.Unmarshal(data, &request) != nil || request == nil {
 		http.Error(w, "want a JSON object", http.StatusBadRequest)
 		return
@@ -163,15 +164,15 @@ const contentType = "application/x-amz-json-1.0"
 func (p *Proxy) reject(f *Faults, action string, request object, token string) (out response, rejected bool) {
 	chosen := len(f.Only) == 0 || slices.Contains(f.Only, action)
 	switch {
-	case p.strikes("Token", f.Token != "" && token != f.Token): // Amazon's signature errors quote the request, token included
+	case p.inject("Token", f.Token != "" && token != f.Token): // Amazon's signature errors quote the request, token included
 		return failure(http.StatusForbidden, "InvalidClientTokenId", "The security token included in the request is invalid: "+token), true
-	case p.strikes("Deny", slices.Contains(f.Deny, action)):
+	case p.inject("Deny", slices.Contains(f.Deny, action)):
 		return failure(http.StatusForbidden, "AccessDenied", "not authorized to perform: sqs:"+strings.TrimSuffix(action, "Batch")), true
-	case p.strikes("Throttle", chosen && chance(f.Throttle)):
+	case p.inject("Throttle", chosen && chance(f.Throttle)):
 		return failure(http.StatusForbidden, "RequestThrottled", "Request is throttled."), true
-	case p.strikes("Unavailable", chosen && chance(f.Unavailable)):
+	case p.inject("Unavailable", chosen && chance(f.Unavailable)):
 		return failure(http.StatusServiceUnavailable, "ServiceUnavailable", "The service is unavailable."), true
-	case p.strikes("Fresh", p.younger(urlOf(request), f.Fresh)):
+	case p.inject("Fresh", p.younger(urlOf(request), f.Fresh)):
 		return failure(http.StatusBadRequest, "QueueDoesNotExist", "The specified queue does not exist."), true
 	default:
 		return response{}, false

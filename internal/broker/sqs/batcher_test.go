@@ -6,14 +6,14 @@ import (
 	"testing/synctest"
 )
 
-func TestFullBatchesGoSideBySideAndAPartOfOneWaits(t *testing.T) {
+func TestBatcher_onlyFullBatchesRunConcurrently(t *testing.T) {
 	t.Parallel()
-	for most, want := range map[int][]int{1: {10}, 3: {10, 10}} {
+	for limit, want := range map[int][]int{1: {10}, 3: {10, 10}} {
 		synctest.Test(t, func(t *testing.T) {
-			sent, answer := make(chan int, 10), make(chan struct{})
-			b := newBatches(most, nil, func(batch []int) {
+			sent, response := make(chan int, 10), make(chan struct{})
+			b := newBatcher(limit, nil, func(batch []int) {
 				sent <- len(batch)
-				<-answer
+				<-response
 			})
 			b.add(make([]int, 25)...)
 			synctest.Wait()
@@ -22,9 +22,9 @@ func TestFullBatchesGoSideBySideAndAPartOfOneWaits(t *testing.T) {
 				first = append(first, <-sent)
 			}
 			if !slices.Equal(first, want) {
-				t.Errorf("with %d at most, the first batches had %v, want %v", most, first, want)
+				t.Errorf("with %d at most, the first batches had %v, want %v", limit, first, want)
 			}
-			close(answer)
+			close(response)
 			b.flush()
 			total := 0
 			for len(sent) > 0 {
@@ -40,11 +40,11 @@ func TestFullBatchesGoSideBySideAndAPartOfOneWaits(t *testing.T) {
 	}
 }
 
-func TestEagerBatchesDoNotWaitForAResponse(t *testing.T) {
+func TestBatcher_eager(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		sent, response := make(chan int, 3), make(chan struct{})
-		b := newBatches(2, nil, func(batch []int) {
+		b := newBatcher(2, nil, func(batch []int) {
 			sent <- len(batch)
 			<-response
 		})
@@ -61,11 +61,11 @@ func TestEagerBatchesDoNotWaitForAResponse(t *testing.T) {
 	})
 }
 
-func TestABatchHasNoMoreBytesThanARequestMay(t *testing.T) {
+func TestBatcher_byteLimit(t *testing.T) {
 	t.Parallel()
 	var got [][]int
-	b := newBatches(1, func(size int) int { return size }, func(batch []int) { got = append(got, batch) })
-	b.waiting = []int{maxBytes + 1, maxBytes / 2, maxBytes / 2, 1} // the first is for the service to refuse
+	b := newBatcher(1, func(size int) int { return size }, func(batch []int) { got = append(got, batch) })
+	b.waiting = []int{maxBytes + 1, maxBytes / 2, maxBytes / 2, 1} // the server rejects the first
 	b.add()
 	b.flush()
 	if want := [][]int{{maxBytes + 1}, {maxBytes / 2, maxBytes / 2}, {1}}; !slices.EqualFunc(got, want, slices.Equal) {

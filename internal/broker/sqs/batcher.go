@@ -1,0 +1,89 @@
+package sqs
+
+import (
+	"slices"
+	"sync"
+)
+
+const (
+	// maxBatch is the maximum number of messages per request.
+	maxBatch = 10
+	// maxBytes is the maximum total size of a batch.
+	maxBytes = 1 << 20
+)
+
+// batcher groups items into requests of up to maxBatch entries. Each request costs a round trip
+// and, at Amazon, money, so a partial batch is sent only while no other request is in flight,
+// unless eager is set. It is safe for concurrent use.
+type batcher[T any] struct {
+	maxConcurrent int         // concurrent requests; 1 preserves order
+	size          func(T) int // in bytes; nil if size is irrelevant
+	send          func([]T)   // performs one request and returns when it has completed or failed
+	// eager also sends partial batches concurrently. Publishers set it, because waiting would count
+	// as confirm latency.
+	eager bool
+
+	mu      sync.Mutex // guards the fields below
+	idle    *sync.Cond // signalled when no request is in flight
+	waiting []T
+	running int
+}
+
+func newBatcher[T any](maxConcurrent int, size func(T) int, send func([]T)) *batcher[T] {
+	b := &batcher[T]{maxConcurrent: maxConcurrent, size: size, send: send}
+	b.idle = sync.NewCond(&b.mu)
+	return b
+}
+
+func (b *batcher[T]) add(items ...T) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.waiting = append(b.waiting, items...)
+	b.start()
+}
+
+// start sends the batches that are ready. The caller holds mu.
+func (b *batcher[T]) start() {
+	for len(b.waiting) > 0 && (b.running == 0 || b.running < b.maxConcurrent && (b.eager || len(b.waiting) >= maxBatch)) {
+		n := b.next()
+		batch := slices.Clone(b.waiting[:n])
+		clear(b.waiting[:n]) // drop the references
+		b.waiting = b.waiting[n:]
+		b.running++
+		go b.run(batch)
+	}
+}
+
+// next returns how many waiting items fit into one request, at least one.
+func (b *batcher[T]) next() int {
+	total, limit := 0, min(maxBatch, len(b.waiting))
+	for i, item := range b.waiting[:limit] {
+		if b.size == nil {
+			break
+		}
+		if total += b.size(item); total > maxBytes {
+			return max(1, i)
+		}
+	}
+	return limit
+}
+
+func (b *batcher[T]) run(batch []T) {
+	b.send(batch)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.running--
+	b.start()
+	if b.running == 0 {
+		b.idle.Broadcast()
+	}
+}
+
+// flush waits until all requests have finished.
+func (b *batcher[T]) flush() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for b.running > 0 {
+		b.idle.Wait()
+	}
+}

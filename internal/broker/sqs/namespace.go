@@ -1,0 +1,132 @@
+package sqs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	api "github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"spillway/internal/broker"
+	"spillway/internal/broker/admin"
+)
+
+// namespace is the queues of one run. It implements admin.Site.
+type namespace struct {
+	admin.Lacks // SQS has neither connections nor routing
+
+	client  *client
+	driver  *Driver
+	options Options
+	still   atomic.Bool // no retry is waiting for its delay
+}
+
+var _ admin.Site = (*namespace)(nil)
+
+// Driver implements admin.Site.
+func (ns *namespace) Driver(heartbeat time.Duration) broker.Driver {
+	return ns.driver.WithHeartbeat(heartbeat)
+}
+
+// Scope implements admin.Site. It returns the prefix of the queue names.
+func (ns *namespace) Scope() string { return ns.driver.scope.name }
+
+// Where implements admin.Site.
+func (ns *namespace) Where() string {
+	return fmt.Sprintf("the queues with the prefix %q", ns.Scope()+separator)
+}
+
+// state holds a queue's attributes. At Amazon the counts are approximate.
+type state struct {
+	ready, hidden, delayed int           // message counts; hidden are in flight, or requeued with a delay
+	lease                  time.Duration // visibility timeout
+	redrives               bool          // it has a redrive policy
+	arn                    string
+}
+
+// queueState fetches the attributes of a queue.
+func (c *client) queueState(ctx context.Context, q *queue) (current state, err error) {
+	out, err := call(ctx, c, 0, c.GetQueueAttributes, &api.GetQueueAttributesInput{QueueUrl: &q.url, AttributeNames: []types.QueueAttributeName{
+		types.QueueAttributeNameApproximateNumberOfMessages, types.QueueAttributeNameApproximateNumberOfMessagesNotVisible,
+		types.QueueAttributeNameApproximateNumberOfMessagesDelayed, types.QueueAttributeNameVisibilityTimeout,
+		types.QueueAttributeNameRedrivePolicy, types.QueueAttributeNameQueueArn,
+	}})
+	if err != nil {
+		return state{}, fmt.Errorf("get the attributes of queue %q: %w", q.sqsName, err)
+	}
+	number := func(name types.QueueAttributeName) int {
+		n, failed := strconv.Atoi(out.Attributes[string(name)])
+		if failed != nil {
+			err = fmt.Errorf("get the attributes of queue %q: %s is %q, not a number", q.sqsName, name, out.Attributes[string(name)])
+		}
+		return n
+	}
+	current = state{
+		ready:    number(types.QueueAttributeNameApproximateNumberOfMessages),
+		hidden:   number(types.QueueAttributeNameApproximateNumberOfMessagesNotVisible),
+		delayed:  number(types.QueueAttributeNameApproximateNumberOfMessagesDelayed),
+		lease:    time.Duration(number(types.QueueAttributeNameVisibilityTimeout)) * time.Second,
+		redrives: out.Attributes[string(types.QueueAttributeNameRedrivePolicy)] != "",
+		arn:      out.Attributes[string(types.QueueAttributeNameQueueArn)],
+	}
+	return current, err
+}
+
+// Depth implements admin.Site. Messages held by dead and by live consumers look the same, so every
+// one that this process does not hold counts as ready. The first retry tier reports the delayed
+// messages of all tiers.
+func (ns *namespace) Depth(ctx context.Context, name string) (admin.Depth, error) {
+	l, q, err := ns.driver.scope.queue(ctx, ns.client, name)
+	if err != nil {
+		return admin.Depth{}, err
+	}
+	if q.isTier() && name != l.plan.TierQueues()[0].Queue {
+		return admin.Depth{}, nil
+	}
+	current, err := ns.client.queueState(ctx, q.to)
+	switch {
+	case err != nil:
+		return admin.Depth{}, err
+	case q.isTier():
+		return admin.Depth{Ready: current.delayed}, nil
+	default:
+		return admin.Depth{Ready: current.ready + max(0, current.hidden-int(q.held.Load())), Consumers: int(q.consumers.Load())}, nil
+	}
+}
+
+// Unbind implements admin.Breakable. It is unsupported.
+func (ns *namespace) Unbind(admin.Target) admin.Disruption {
+	return ns.Impossible("unbind a queue")
+}
+
+// FillParking implements admin.Breakable. It is unsupported: queues have no length limit.
+func (ns *namespace) FillParking() admin.Disruption { return ns.Impossible("fill a queue") }
+
+// Stuck implements admin.Breakable. Messages cannot get stuck between queues.
+func (*namespace) Stuck(context.Context) int64 { return 0 }
+
+// Whole implements admin.Breakable.
+func (ns *namespace) Whole(ctx context.Context) error {
+	_, err := ns.client.list(ctx, ns.Scope()+separator)
+	return err
+}
+
+// Remove implements admin.Site. It continues after an error and joins all errors.
+func (ns *namespace) Remove(ctx context.Context) error {
+	if !strings.HasPrefix(ns.Scope(), admin.ScopePrefix) { // every queue with the prefix is deleted
+		return fmt.Errorf("%q is not the scope of a run: %w", ns.Scope(), admin.ErrNotFound)
+	}
+	urls, problems := ns.client.list(ctx, ns.Scope()+separator)
+	for _, url := range urls {
+		_, err := call(ctx, ns.client, 0, ns.client.DeleteQueue, &api.DeleteQueueInput{QueueUrl: &url})
+		if err != nil && !errors.Is(err, admin.ErrNotFound) {
+			problems = errors.Join(problems, fmt.Errorf("delete queue %q: %w", url, err))
+		}
+	}
+	return problems
+}

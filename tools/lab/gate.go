@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/stats"
 	"spillway/internal/result"
@@ -129,7 +130,7 @@ func gateTable(samples []gateSample, gates int) (string, error) {
 		e := s.was[0].Environment
 		caption = fmt.Sprintf("%s: %d unchanged runs and %d with the slower handler. A gate's noise was %s in goodput and %s in handler time (median).",
 			measuredOn(s.was[0].Run.StartedAt, e.Host.CPUs, e.Broker.Version, e.Postgres.Version), len(s.was), len(s.is),
-			compare.Share(noise(same, "rates.applied_per_second")), compare.Share(noise(same, "latency_seconds.service.p50")))
+			format.Magnitude(noise(same, "rates.applied_per_second")), format.Magnitude(noise(same, "latency_seconds.service.p50")))
 	}
 	return evidence.Table(caption, rows), nil
 }

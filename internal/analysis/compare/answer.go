@@ -8,15 +8,15 @@ import (
 	"spillway/internal/result"
 )
 
-// Answer is what `compare --json` prints, and answer.json holds.
+// Answer is the output of `compare --json` and the content of answer.json.
 type Answer struct {
 	Command     string    `json:"command"`     // "compare"
-	Comparisons []Summary `json:"comparisons"` // the first side against each of the others
-	Next        string    `json:"next"`        // a command; "" for none
+	Comparisons []Summary `json:"comparisons"` // the first side compared with each of the others
+	Next        string    `json:"next"`        // suggested command; may be empty
 	NextWhy     string    `json:"next_why"`    // when or why to run it
 }
 
-// Summary is a comparison as JSON.
+// Summary is the JSON form of a Comparison.
 type Summary struct {
 	Headline  string       `json:"headline"`
 	Certainty string       `json:"certainty"`
@@ -24,19 +24,20 @@ type Summary struct {
 	Broken    bool         `json:"guarantee_broken"` // by a run of either side
 	A         SideSummary  `json:"a"`
 	B         SideSummary  `json:"b"`
-	Interval  string       `json:"interval"` // the name of the rows' bounds, such as "98 % interval"
+	Interval  string       `json:"interval"` // label of the rows' bounds, such as "98 % interval"
 	Rows      []RowSummary `json:"rows"`
-	Settings  []string     `json:"settings"` // that differ, in words
+	Settings  []string     `json:"settings"` // differing settings, as text
 	Warnings  []string     `json:"warnings"`
 }
 
-// SideSummary names the runs of one side that were used.
+// SideSummary lists the runs used for one side.
 type SideSummary struct {
 	Name string   `json:"name"`
-	Dirs []string `json:"dirs"` // relative to the answer's directory, where it has one
+	Dirs []string `json:"dirs"` // relative to the answer's directory, if there is one
 }
 
-// RowSummary is one metric. A number that is unknown or infinite is null. Changes are shares: 0.1 is 10 % more in B.
+// RowSummary is the JSON form of a Row. Unknown or infinite numbers are null. Changes are
+// fractions: 0.1 means that B is 10 % higher.
 type RowSummary struct {
 	Metric         string    `json:"metric"` // a path into result.json
 	HigherIsBetter bool      `json:"higher_is_better"`
@@ -49,16 +50,17 @@ type RowSummary struct {
 	P              *float64  `json:"p"`
 	Outcome        string    `json:"outcome"`  // "better", "worse", "more", "less", "undecided" or "unknown"; in a gate, the check's status
 	Reason         string    `json:"reason"`   // "" if there is nothing to add
-	ValuesA        []float64 `json:"values_a"` // of each run, in the order of Dirs; empty if a run has none
+	ValuesA        []float64 `json:"values_a"` // per run, in the order of Dirs; empty if a run has no value
 	ValuesB        []float64 `json:"values_b"`
 }
 
-// Summary returns the comparison for an answer that is saved in dir; "" is none.
+// Summary returns the JSON form of the comparison. Run directories are made relative to dir, unless
+// it is empty.
 func (c *Comparison) Summary(dir string) Summary {
 	s := Summary{
 		Headline: c.headline(), Certainty: c.certainty(), Paired: c.Paired, Broken: len(c.Broken) > 0,
 		A: c.A.summary(dir), B: c.B.summary(dir), Interval: c.Interval(),
-		Rows: make([]RowSummary, len(c.Rows)), Settings: words(c.Settings), Warnings: append([]string{}, c.Warnings...),
+		Rows: make([]RowSummary, len(c.Rows)), Settings: differenceTexts(c.Settings), Warnings: append([]string{}, c.Warnings...),
 	}
 	for i := range c.Rows {
 		s.Rows[i] = c.Rows[i].Summary()
@@ -84,7 +86,7 @@ func relative(dir string, r *result.Result) string {
 	return filepath.ToSlash(path)
 }
 
-// Summary returns the row as JSON.
+// Summary returns the JSON form of the row.
 func (r Row) Summary() RowSummary {
 	s := RowSummary{Metric: r.Metric.Path, HigherIsBetter: r.Metric.HigherIsBetter(), Outcome: "unknown", Reason: r.NoData, ValuesA: []float64{}, ValuesB: []float64{}}
 	if r.NoData != "" {
@@ -96,7 +98,7 @@ func (r Row) Summary() RowSummary {
 	return s
 }
 
-// Finite returns nil for a number that JSON cannot hold.
+// Finite returns a pointer to x, or nil if x is NaN or infinite, which JSON cannot represent.
 func Finite(x float64) *float64 {
 	if math.IsInf(x, 0) || math.IsNaN(x) {
 		return nil

@@ -1,8 +1,12 @@
-// Package compare holds the results of some runs against those of others: by how much each measure differs, within which bounds,
-// and whether chance alone could have done it. It reads results and runs nothing.
+// Package compare compares two sets of runs: the change in each metric, its confidence interval,
+// and its statistical significance. It reads results; callers supply the function that performs a
+// run.
 //
-// Invariants: a run that is invalid or was interrupted is left out, and said to be; one that broke a guarantee is never forgotten; a
-// measure that some run lacks is not compared; what cannot be told apart is never called the same, only undecided.
+// Invariants:
+//   - An invalid or interrupted run is excluded, with a warning.
+//   - A run that broke a guarantee is always reported.
+//   - A metric that some run lacks is not compared.
+//   - A difference that is not significant is reported as undecided, never as equal.
 package compare
 
 import (
@@ -16,68 +20,71 @@ import (
 )
 
 var (
-	// ErrNoUsableRuns is returned when every run of a side is invalid, or the other run of its pair is.
-	ErrNoUsableRuns = errors.New("has no run whose measurement can be trusted")
-	// ErrNoPairs is returned when two sides that should be pairs have different numbers of runs.
-	ErrNoPairs = errors.New("are no pairs")
-	// ErrSameRun is returned when a run is there more than once.
-	ErrSameRun = errors.New("a run says nothing against itself; give the folders of other runs")
+	// ErrNoUsableRuns is returned when every run of a side is invalid or paired with an invalid
+	// run.
+	ErrNoUsableRuns = errors.New("has no valid run")
+	// ErrNoPairs is returned for a paired comparison of sides with different numbers of runs.
+	ErrNoPairs = errors.New("cannot be paired")
+	// ErrSameRun is returned when a run occurs more than once.
+	ErrSameRun = errors.New("a run cannot be compared with itself; specify the directories of different runs")
 )
 
-// Options say what is compared, and how.
+// Options configures a comparison.
 type Options struct {
 	Metrics   []Metric
-	IfPresent bool // leave out metrics that no run has; otherwise such a one is a row without data
-	Paired    bool // the k-th run of each side were made next to each other
+	IfPresent bool // omit metrics that no run has, instead of adding a row without data
+	Paired    bool // the k-th runs of both sides ran back to back
 }
 
-// Comparison is side B against side A.
+// Comparison compares side B with side A.
 type Comparison struct {
 	A, B         Side // the runs that were used
 	Broken       []Breach
 	Paired       bool
 	Rows         []Row
-	Absent       []string     // metrics that were left out since no run has them
+	Absent       []string     // metrics omitted because no run has them
 	Settings     []Difference // between the profiles
 	Environments []Difference // between machines and servers
 	Warnings     []string
 
-	pairs []int // of pairs, the number of each that was used, from 0
+	pairs []int // 0-based indices of the pairs that were used
 }
 
-// Breach is a run that broke a guarantee. Of pairs it may be one that was not used, since the other run was invalid.
+// Breach is a run that broke a guarantee. It may have been excluded because the other run of its
+// pair was invalid.
 type Breach struct {
 	Side string
 	Run  *result.Result
 }
 
-// Row is one metric.
+// Row is the comparison of one metric.
 type Row struct {
 	Metric Metric
 	A, B   float64        // medians
-	Ratio  stats.Interval // B / A: the median of the ratios of all pairs, or of each run to each where there are no pairs
-	Ratios []float64      // B / A of each pair; nil where there are none
-	P      float64        // that chance does as much, corrected for the number of metrics of its kind: times, or counts
-	Noise  float64        // by how much Ratio strays from 1 when nothing has changed, 0.02 for 2 %
-	NoData string         // why there is nothing to compare, "" when there is; the other fields are then 0
+	Ratio  stats.Interval // B / A: the median over pairs, or over all combinations if unpaired
+	Ratios []float64      // B / A of each pair; nil if unpaired
+	P      float64        // p-value, adjusted within its family: times or counts
+	Noise  float64        // deviation of Ratio from 1 in an A/A comparison; 0.02 is 2 %
+	NoData string         // why there is nothing to compare; if set, the numbers are 0
 
-	ValuesA, ValuesB []float64    // of each run
-	SplitA, SplitB   *stats.Parts // the two groups into which the runs of a side fall; nil when they do not
+	ValuesA, ValuesB []float64    // one per run
+	SplitA, SplitB   *stats.Parts // nil unless the side's values are bimodal
 }
 
-// Change is what a row says.
+// Change is the verdict on one metric.
 type Change string
 
-// The verdicts. Undecided is the empty one, so that a forgotten row decides nothing.
+// Verdicts. The zero value is Undecided, so that an unset row decides nothing.
 const (
 	Undecided Change = ""
 	Better    Change = "better"
 	Worse     Change = "worse"
-	More      Change = "more" // of what is neither better nor worse
+	More      Change = "more" // for a metric without a preferred direction
 	Less      Change = "less"
 )
 
-// Change says whether B is better or worse, when both the interval and the corrected test speak for a difference.
+// Change returns the verdict on B. It is Undecided unless both the interval and the adjusted
+// p-value show a difference.
 func (r Row) Change() Change {
 	more := r.Ratio.Mid > 1
 	switch direction := r.Metric.Direction(); {
@@ -94,12 +101,16 @@ func (r Row) Change() Change {
 	}
 }
 
-// FewestPairs is how many pairs Mean needs.
+// MinMeanPairs is the number of pairs that Row.Mean needs.
 const FewestPairs = 4
 
-// Mean returns bounds of the mean of all possible ratios of pairs, by Student's t on their logarithms: it lies below low with one chance, and above
-// high with the other. They tell after a few pairs what is plain; Ratio and P, which go by order, need more. Too few pairs, ratios without a size and
-// ratios that are all the same, so that nobody knows how they stray, have infinite bounds, unless none has changed at all.
+// Mean returns confidence bounds for the geometric mean of the pairs' ratios, by Student's t on
+// their logarithms. below and above are the error probabilities of the two bounds. It detects a
+// large change after a few pairs, whereas the rank-based Ratio and P need more.
+//
+// The bounds are 0 and infinity if there are too few pairs, if a ratio is 0 or infinite, or if all
+// ratios are equal, which leaves the variance unknown. Ratios that are all exactly 1 give bounds of
+// 1.
 func (r Row) Mean(below, above float64) (low, high float64) {
 	logs := make([]float64, len(r.Ratios))
 	for i, ratio := range r.Ratios {
@@ -118,8 +129,8 @@ func (r Row) Mean(below, above float64) (low, high float64) {
 	return math.Exp(low), math.Exp(high)
 }
 
-// Of compares b with a. Its errors are ErrNoPairs, ErrSameRun and ErrNoUsableRuns. With them comes a comparison without rows, which has the broken
-// guarantees.
+// Of compares b with a. Errors wrap ErrNoPairs, ErrSameRun or ErrNoUsableRuns. On error it still
+// returns a comparison, without rows but with the broken guarantees.
 func Of(a, b Side, o Options) (*Comparison, error) {
 	c := &Comparison{A: a, B: b, Paired: o.Paired, Settings: Settings(a.Runs, b.Runs), Environments: environments(a.Runs, b.Runs)}
 	c.noteBroken()
@@ -131,7 +142,7 @@ func Of(a, b Side, o Options) (*Comparison, error) {
 		c.Warnings = append(c.Warnings, err.Error())
 		return c, err
 	}
-	if err := c.leaveOutInvalid(); err != nil {
+	if err := c.excludeInvalid(); err != nil {
 		return c, err
 	}
 	for _, m := range o.Metrics {
@@ -146,12 +157,12 @@ func Of(a, b Side, o Options) (*Comparison, error) {
 	return c, nil
 }
 
-// sameRun finds a run that is there twice, as copies and links of folders bring it about.
+// sameRun returns an error if a run occurs twice, as happens with copied or linked directories.
 func sameRun(a, b Side) error {
 	sides := map[string]string{}
 	for _, s := range []Side{a, b} {
 		for _, r := range s.Runs {
-			if in, there := sides[r.Run.ID]; there && r.Run.ID != "" {
+			if in, seen := sides[r.Run.ID]; seen && r.Run.ID != "" {
 				return fmt.Errorf("run %s is in %s and again in %s: %w", r.Run.ID, in, s.Name, ErrSameRun)
 			}
 			sides[r.Run.ID] = s.Name
@@ -160,7 +171,7 @@ func sameRun(a, b Side) error {
 	return nil
 }
 
-// noteBroken keeps the runs that broke a guarantee, whatever is left out later.
+// noteBroken records the runs that broke a guarantee, before any run is excluded.
 func (c *Comparison) noteBroken() {
 	for _, s := range []Side{c.A, c.B} {
 		before := len(c.Broken)
@@ -180,8 +191,8 @@ func (c *Comparison) Broke(side Side) bool {
 	return slices.ContainsFunc(c.Broken, func(b Breach) bool { return b.Side == side.Name })
 }
 
-// leaveOutInvalid drops the runs that measured nothing to be trusted; of pairs, both.
-func (c *Comparison) leaveOutInvalid() error {
+// excludeInvalid drops invalid runs. In a paired comparison it drops the whole pair.
+func (c *Comparison) excludeInvalid() error {
 	a, b := c.A.Runs, c.B.Runs
 	c.A.Runs, c.B.Runs = nil, nil
 	for i, r := range a {
@@ -206,7 +217,7 @@ func (c *Comparison) leaveOutInvalid() error {
 			return fmt.Errorf("%s %w", s.side.Name, ErrNoUsableRuns)
 		}
 		if out := s.all - len(s.side.Runs); out > 0 {
-			c.Warnings = append(c.Warnings, fmt.Sprintf("%d of %d runs of %s are left out: %s", out, s.all, s.side.Name, why))
+			c.Warnings = append(c.Warnings, fmt.Sprintf("%d of %d runs of %s are excluded: %s", out, s.all, s.side.Name, why))
 		}
 	}
 	return nil
@@ -228,21 +239,22 @@ func (c *Comparison) row(m Metric) (row Row, present bool) {
 	return row, len(a)+len(b) > 0
 }
 
-// RowOf compares values, one for each run of both sides. Its P is not corrected for other metrics.
+// RowOf compares the per-run values of both sides. Its P is not adjusted for multiple comparisons.
 func (c *Comparison) RowOf(m Metric, a, b []float64) Row {
 	row := Row{Metric: m, A: stats.Median(a), B: stats.Median(b), ValuesA: a, ValuesB: b, SplitA: stats.Split(a), SplitB: stats.Split(b)}
 	c.estimate(&row, a, b)
 	return row
 }
 
-// defaultPairs is what Noise is told for when there are fewer pairs: of four it would be so large that nothing could be too slow.
+// defaultPairs is the minimum number of pairs for which Noise is computed. The noise of four pairs
+// would be so large that no regression could exceed it.
 const defaultPairs = 10
 
-// estimate fills in the ratio, the p before correction, and the noise.
+// estimate fills in the ratio, the unadjusted p-value and the noise.
 func (c *Comparison) estimate(row *Row, a, b []float64) {
-	least := slices.Max(slices.Concat(a, b)) / negligible
+	floor := slices.Max(slices.Concat(a, b)) / negligible
 	if !c.Paired {
-		row.Ratio, row.P, row.Noise = stats.RatioInterval(a, b), stats.MannWhitney(a, b), stats.Noise(atLeast(least, a), len(a), len(b))
+		row.Ratio, row.P, row.Noise = stats.RatioInterval(a, b), stats.MannWhitney(a, b), stats.Noise(atLeast(floor, a), len(a), len(b))
 		return
 	}
 	differences := make([]float64, len(a))
@@ -250,25 +262,26 @@ func (c *Comparison) estimate(row *Row, a, b []float64) {
 		row.Ratios, differences[i] = append(row.Ratios, stats.Ratio(a[i], b[i])), b[i]-a[i]
 	}
 	row.Ratio, row.P = stats.MedianInterval(row.Ratios), stats.SignTest(differences)
-	row.Noise = stats.PairedNoise(alike(c.pairs, atLeast(least, a), atLeast(least, b)), max(defaultPairs, len(a)))
+	row.Noise = stats.PairedNoise(controlRatios(c.pairs, atLeast(floor, a), atLeast(floor, b)), max(defaultPairs, len(a)))
 }
 
-// negligible is how many times less than the largest value of either side is as good as nothing, when noise is measured: a count that is 0
-// in one run and 1 in the next strays without end, unless others are in the thousands.
+// negligible sets the floor for noise estimation: values are raised to at least 1/negligible of the
+// largest one. Otherwise a count that is 0 in one run and 1 in the next would have infinite noise,
+// even if the other side is in the thousands.
 const negligible = 1000
 
-func atLeast(least float64, values []float64) []float64 {
+func atLeast(floor float64, values []float64) []float64 {
 	out := make([]float64, len(values))
 	for i, v := range values {
-		out[i] = max(least, v)
+		out[i] = max(floor, v)
 	}
 	return out
 }
 
-// alike returns the ratios of neighbouring runs of one side. Pairs are run in the order A B, B A, A B and so on, so that next to
-// every second pair the same side runs twice: that is a comparison of A with itself for nothing. Where a pair was left out, those
-// around it are no neighbours.
-func alike(pairs []int, a, b []float64) (out []float64) {
+// controlRatios returns the ratios of adjacent runs of the same side. Pairs run in the order A B, B
+// A, A B, so each boundary between pairs is a free A/A or B/B comparison. Pairs on either side of
+// an excluded one are not adjacent.
+func controlRatios(pairs []int, a, b []float64) (out []float64) {
 	for i := range len(pairs) - 1 {
 		if pairs[i+1] != pairs[i]+1 {
 			continue
@@ -282,8 +295,8 @@ func alike(pairs []int, a, b []float64) (out []float64) {
 	return out
 }
 
-// correct corrects the p of all rows for the number of those of their kind. Times and counts are two questions: what a neighbour does to the
-// machine shows in the times, and a count that is looked at beside them makes none of them less certain.
+// correct adjusts the p-values for multiple comparisons. Times and counts are separate families:
+// noisy neighbours affect only the times, and adding a count should not weaken the test of a time.
 func (c *Comparison) correct() {
 	for _, counted := range []bool{false, true} {
 		var of []*Row
@@ -302,8 +315,8 @@ func (c *Comparison) correct() {
 	}
 }
 
-// most returns the number of rows of the kind that has more.
-func (c *Comparison) most() int {
+// familySize returns the number of rows in the larger family, times or counts.
+func (c *Comparison) familySize() int {
 	counted := 0
 	for _, row := range c.Rows {
 		if row.Metric.Counted {
@@ -313,7 +326,8 @@ func (c *Comparison) most() int {
 	return max(counted, len(c.Rows)-counted)
 }
 
-// Level returns how often the bounds of Ratio are right, 0.95 or more; 0 when there are too few runs for any.
+// Level returns the confidence level of the rows' intervals: at least 0.95, or 0 if there are too
+// few runs.
 func (c *Comparison) Level() float64 {
 	if c.Paired {
 		return stats.MedianLevel(len(c.A.Runs))

@@ -55,7 +55,7 @@ func TestTwoBrokersAreNamedWithTheirVersions(t *testing.T) {
 	}
 	rabbit, nats, older := on("a", "RabbitMQ", "4.3.5", "4.3.6"), on("b", "NATS JetStream", "2.15.1"), on("c", "RabbitMQ", "4.2.0")
 	for other, want := range map[*Side]string{
-		&nats: "broker.product: RabbitMQ 4.3.5 or RabbitMQ 4.3.6 against NATS JetStream 2.15.1", &older: "broker.version: 4.3.5 or 4.3.6 against 4.2.0",
+		&nats: "broker.product: RabbitMQ 4.3.5 or RabbitMQ 4.3.6 vs NATS JetStream 2.15.1", &older: "broker.version: 4.3.5 or 4.3.6 vs 4.2.0",
 	} {
 		if got := compared(t, rabbit, *other, Options{}).Environments; len(got) != 1 || got[0].String() != want {
 			t.Errorf("got %v, want %s", got, want)
@@ -71,7 +71,7 @@ func TestSingleRunsDecideNothing(t *testing.T) {
 			t.Errorf("%s is %s by one run of each", row.Metric.Path, row.Change())
 		}
 	}
-	if want := "1 and 1 runs are too few to rule out chance: at least 5 of each are needed"; c.TooFew() != want {
+	if want := "1 and 1 runs are too few for statistical significance: at least 5 of each are needed"; c.TooFew() != want {
 		t.Errorf("got %q, want %q", c.TooFew(), want)
 	}
 }
@@ -125,12 +125,13 @@ func TestAMachineThatSlowsDownIsTold(t *testing.T) {
 		b.Runs[i].Latency.Service.P50 *= 1 + 0.04*float64(i)
 	}
 	said := golden.Written(t, compared(t, a, b, Options{Metrics: Default(), IfPresent: true, Paired: true}).Text)
-	if want := "latency_seconds.service.p50 of a changed by +3"; !strings.Contains(said, want) {
+	if want := "latency_seconds.service.p50 of a drifted by +3"; !strings.Contains(said, want) {
 		t.Errorf("no %q in:\n%s", want, said)
 	}
 }
 
-// TestOnlyNeighboursSayHowMuchTheMachineStrays has a machine that changes by half at every third pair, which is left out.
+// TestOnlyNeighboursSayHowMuchTheMachineStrays has a machine that changes by half at every third
+// pair, which is left out.
 func TestOnlyNeighboursSayHowMuchTheMachineStrays(t *testing.T) {
 	t.Parallel()
 	a, b := side("a", 18, 40, 1), side("b", 18, 40, 2)
@@ -151,7 +152,7 @@ func TestOnlyNeighboursSayHowMuchTheMachineStrays(t *testing.T) {
 
 func TestTheSideThatRanTwiceInARowIsHeldAgainstItself(t *testing.T) {
 	t.Parallel()
-	got := alike([]int{1, 2, 3, 5, 6, 7}, []float64{1, 2, 3, 4, 5, 6}, []float64{10, 20, 30, 40, 50, 60})
+	got := controlRatios([]int{1, 2, 3, 5, 6, 7}, []float64{1, 2, 3, 4, 5, 6}, []float64{10, 20, 30, 40, 50, 60})
 	if want := []float64{2, 1.5, 1.25, 1.2}; !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}
@@ -189,20 +190,20 @@ func TestTheAnswerComesFirst(t *testing.T) {
 		metric string
 		change func(i int, b *result.Result)
 	}{
-		"keep A: B is worse in latency_seconds.service.p50 (+100.0 %)\nHow sure: by 10 pairs; where nothing has changed, fewer than 1 comparison in 20": {10, handler, func(_ int, b *result.Result) { b.Latency.Service.P50 *= 2 }},
-		"take B: it is better in latency_seconds.service.p50 (-50.0 %)\nHow sure: by 10 pairs":                                                          {10, handler, func(_ int, b *result.Result) { b.Latency.Service.P50 /= 2 }},
-		"decide whether it matters that B has another messages.delivered (+100.0 %)\n":                                                                  {10, "messages.delivered", func(_ int, b *result.Result) { b.Messages.Delivered *= 2 }},
-		"take either, or make more runs: no difference is beyond chance\nHow sure: by 10 pairs":                                                         {10, handler, func(_ int, _ *result.Result) {}},
-		"make more runs: so few show no difference, however large\nHow sure: not at all, since 1 pair is too few":                                       {1, handler, func(_ int, b *result.Result) { b.Latency.Service.P50 *= 2 }},
-		"look first at run run-1-3 of b, which broke a guarantee\nHow sure: one such run is enough\n": {10, handler, func(i int, b *result.Result) {
+		"Keep A: B is worse in latency_seconds.service.p50 (+100.0 %)\nConfidence: 10 pairs; the false-positive rate is below 1 in 20": {10, handler, func(_ int, b *result.Result) { b.Latency.Service.P50 *= 2 }},
+		"Choose B: it is better in latency_seconds.service.p50 (-50.0 %)\nConfidence: 10 pairs":                                        {10, handler, func(_ int, b *result.Result) { b.Latency.Service.P50 /= 2 }},
+		"B is neither better nor worse, but differs in messages.delivered (+100.0 %)\n":                                                {10, "messages.delivered", func(_ int, b *result.Result) { b.Messages.Delivered *= 2 }},
+		"No significant difference; more runs may reveal a small one\nConfidence: 10 pairs":                                            {10, handler, func(_ int, _ *result.Result) {}},
+		"Too few runs to detect any difference; add more runs\nConfidence: none, because 1 pair is too few":                            {1, handler, func(_ int, b *result.Result) { b.Latency.Service.P50 *= 2 }},
+		"Run run-1-3 of b broke a guarantee; investigate that first\nConfidence: certain; a single violation is conclusive\n": {10, handler, func(i int, b *result.Result) {
 			if i == 2 {
 				b.Verdict, b.Run.ExitCode = result.Fail, result.ExitBroken
 			}
 		}},
-		"take B: it is better in latency_seconds.service.p50 (-50.0 %)\nHow sure: by 10 pairs, but the machine may be the reason (host.cpus: 2 against 8): make both": {10, handler, func(_ int, b *result.Result) {
+		"Choose B: it is better in latency_seconds.service.p50 (-50.0 %)\nConfidence: 10 pairs, but the machines differ (host.cpus: 2 vs 8); run both": {10, handler, func(_ int, b *result.Result) {
 			b.Latency.Service.P50, b.Environment.Host.CPUs = b.Latency.Service.P50/2, 8
 		}},
-		"find out why before you choose: latency_seconds.service.p50 of b: 4 of 10 runs have 3.0 times as much as the others": {10, handler, func(i int, b *result.Result) {
+		"Inconsistent runs; find the cause before you choose: latency_seconds.service.p50 of b: the runs form two groups, and 4 of 10 are 3.0 times as high as the rest": {10, handler, func(i int, b *result.Result) {
 			if i < 4 {
 				b.Latency.Service.P50 *= 3
 			}
@@ -230,7 +231,7 @@ func TestRunsOfSeveralMachinesAreNoLikeSides(t *testing.T) {
 	if c := compared(t, a, b, Options{}); len(c.Environments) != 1 || !c.Environments[0].OtherMachine() {
 		t.Errorf("two machines: %v", c.Environments)
 	}
-	if d := Elsewhere(a.Runs[0], b.Runs[5]); d == nil || d.String() != "host.cpus: 2 against 8" {
+	if d := Elsewhere(a.Runs[0], b.Runs[5]); d == nil || d.String() != "host.cpus: 2 vs 8" {
 		t.Errorf("a run from elsewhere: %v", d)
 	}
 }

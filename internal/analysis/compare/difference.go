@@ -15,31 +15,34 @@ import (
 	"spillway/internal/result"
 )
 
-// Difference is a setting, or something about machine and servers, in which two sides are not alike.
+// Difference is a setting or a property of the environment in which two sides differ.
 type Difference struct {
-	Path string // into environment or profile
-	A, B string // the values; several with " or "
-	Unit string // of both, where they are plain numbers
+	Path string // in the environment or the profile
+	A, B string // multiple values are joined with " or "
+	Unit string // set if the values are plain numbers
 }
 
-// String says it in words.
+// String formats the difference as "path: A vs B".
 func (d Difference) String() string {
 	if d.Unit != "" && d.B != absent {
-		return fmt.Sprintf("%s: %s against %s %s", d.Path, d.A, d.B, d.Unit)
+		return fmt.Sprintf("%s: %s vs %s %s", d.Path, d.A, d.B, d.Unit)
 	}
-	return fmt.Sprintf("%s: %s against %s", d.Path, d.A, d.B)
+	return fmt.Sprintf("%s: %s vs %s", d.Path, d.A, d.B)
 }
 
 // absent is the value of a path that a side lacks.
 const absent = "nothing"
 
-// Settings returns where the profiles of two sides differ, apart from what only names or judges them. Any version may have written them: a
-// key that one did not have yet has its default. One that this build does not know, and that a side lacks altogether, makes no
-// difference, since nobody can say here what it means to be without it. Files of arrivals are the same when their content is.
+// Settings returns the differences between the profiles of two sides, ignoring keys that only label
+// or judge a run.
+//
+// The profiles may come from any version of spillway. A key that an older version lacked has its
+// default. A key that this build does not know is compared only if both sides have it, because its
+// default is unknown. Referenced files are compared by content.
 func Settings(a, b []*result.Result) []Difference {
 	other := func(r *result.Result) bool { return !sameProfile(r, a[0]) }
 	if len(a) > 0 && len(b) > 0 && !slices.ContainsFunc(a, other) && !slices.ContainsFunc(b, other) {
-		return nil // without reading it
+		return nil // skips parsing
 	}
 	settingsA, unknownA := settingsOf(a)
 	settingsB, unknownB := settingsOf(b)
@@ -47,7 +50,8 @@ func Settings(a, b []*result.Result) []Difference {
 	return append(withUnits(out), differences(both(unknownA, unknownB), both(unknownB, unknownA))...)
 }
 
-// settingsOf returns what the profiles of a side say, apart from what only a later version understands.
+// settingsOf returns the settings of a side's profiles, with the keys that only a later version
+// knows in unknown.
 func settingsOf(runs []*result.Result) (settings, unknown values) {
 	settings, unknown = values{}, values{}
 	for i, r := range runs {
@@ -64,12 +68,13 @@ func settingsOf(runs []*result.Result) (settings, unknown values) {
 	return settings, unknown
 }
 
-// sameProfile reports whether the profiles of two runs are the same to the letter, as most are.
+// sameProfile reports whether two runs have byte-identical profiles and files, which is the common
+// case.
 func sameProfile(a, b *result.Result) bool {
 	return bytes.Equal(a.Profile, b.Profile) && slices.Equal(a.Run.Replays, b.Run.Replays)
 }
 
-// nameByContent puts the sum of a file in place of its name.
+// nameByContent replaces file names with the files' checksums.
 func nameByContent(settings map[string]any, files []result.Replay) {
 	sums := map[string]string{}
 	for _, f := range files {
@@ -81,7 +86,7 @@ func nameByContent(settings map[string]any, files []result.Replay) {
 	}
 }
 
-// renamed returns a value with other names for the texts in it. Maps and lists are changed in their place.
+// renamed replaces the strings in value according to names. It modifies maps and lists in place.
 func renamed(value any, names map[string]string) any {
 	switch value := value.(type) {
 	case string:
@@ -98,7 +103,7 @@ func renamed(value any, names map[string]string) any {
 	return value
 }
 
-// both returns those of v whose paths other has, too.
+// both returns the entries of v whose paths are also in other.
 func both(v, other values) values {
 	out := values{}
 	for path := range other {
@@ -109,7 +114,7 @@ func both(v, other values) values {
 	return out
 }
 
-// Paths of environments that are looked at apart from others.
+// Environment paths that get special treatment.
 const (
 	pathMemory        = "host.memory_bytes"
 	pathProcessors    = "process.gomaxprocs"
@@ -117,25 +122,27 @@ const (
 	pathBrokerVersion = "broker.version"
 )
 
-// environments returns where the machines and servers of two sides differ, apart from what is measured anew by each run, and from what is not
-// known of a side. The processors that the process might use are among them: the machine may have more.
+// environments returns the differences between the machines and servers of two sides. It ignores
+// values that each run measures again, and values that a side lacks. It includes GOMAXPROCS, which
+// may be lower than the machine's CPU count.
 func environments(a, b []*result.Result) []Difference {
-	here, there := surroundings(a), surroundings(b)
-	out := differences(both(here, there), both(there, here), "host.steal_ratio", "host.fsync_seconds")
-	out = slices.DeleteFunc(out, func(d Difference) bool { return d.Path == pathMemory && likeMemory(a, b) })
-	if i := slices.IndexFunc(out, func(d Difference) bool { return d.Path == pathProduct }); i >= 0 { // the versions of two products are no difference
+	envA, envB := environmentOf(a), environmentOf(b)
+	out := differences(both(envA, envB), both(envB, envA), "host.steal_ratio", "host.fsync_seconds")
+	out = slices.DeleteFunc(out, func(d Difference) bool { return d.Path == pathMemory && similarMemory(a, b) })
+	if i := slices.IndexFunc(out, func(d Difference) bool { return d.Path == pathProduct }); i >= 0 { // versions of different products are not comparable
 		out[i] = Difference{Path: pathProduct, A: brokers(a), B: brokers(b)}
 		out = slices.DeleteFunc(out, func(d Difference) bool { return d.Path == pathBrokerVersion })
 	}
-	for _, path := range slices.Sorted(maps.Keys(here)) { // sides that are alike in that each has runs from the same several machines
-		if d := (Difference{Path: path, A: here.text(path), B: there.text(path)}); d.A == d.B && len(here[path]) > 1 && d.OtherMachine() && !(path == pathMemory && likeMemory(a, b)) {
+	for _, path := range slices.Sorted(maps.Keys(envA)) { // both sides may mix runs from the same set of machines
+		if d := (Difference{Path: path, A: envA.text(path), B: envB.text(path)}); d.A == d.B && len(envA[path]) > 1 && d.OtherMachine() && !(path == pathMemory && similarMemory(a, b)) {
 			out = append(out, d)
 		}
 	}
 	return out
 }
 
-// Elsewhere returns by what two runs are known to be from different machines; nil when they are not.
+// MachineDifference returns a difference that shows that two runs are from different machines, or
+// nil.
 func Elsewhere(a, b *result.Result) *Difference {
 	for _, d := range environments([]*result.Result{a}, []*result.Result{b}) {
 		if d.OtherMachine() {
@@ -154,12 +161,12 @@ func brokers(runs []*result.Result) string {
 	return names.text(pathProduct)
 }
 
-// surroundings returns what is known of the machines and servers of runs.
-func surroundings(runs []*result.Result) values {
+// environmentOf returns what is known about the machines and servers of runs.
+func environmentOf(runs []*result.Result) values {
 	out := values{}
 	for i, r := range runs {
 		if i == 0 || !reflect.DeepEqual(r.Environment, runs[i-1].Environment) {
-			text, _ := json.Marshal(r.Environment) // what was read from JSON can be written as JSON
+			text, _ := json.Marshal(r.Environment) // it was decoded from JSON
 			var tree any
 			_ = json.Unmarshal(text, &tree)
 			out.add("", tree)
@@ -177,32 +184,34 @@ func surroundings(runs []*result.Result) values {
 	return out
 }
 
-// kernelTakes is the share of a machine's memory by which one kernel counts less of it than the next.
-const kernelTakes = 0.05
+// memoryTolerance is the fraction by which different kernels may report different memory sizes for
+// one machine.
+const memoryTolerance = 0.05
 
-func likeMemory(a, b []*result.Result) bool {
-	least, most := int64(math.MaxInt64), int64(0)
+func similarMemory(a, b []*result.Result) bool {
+	low, high := int64(math.MaxInt64), int64(0)
 	for _, r := range slices.Concat(a, b) {
 		if bytes := r.Environment.Host.MemoryBytes; bytes > 0 {
-			least, most = min(least, bytes), max(most, bytes)
+			low, high = min(low, bytes), max(high, bytes)
 		}
 	}
-	return float64(most-least) <= kernelTakes*float64(most)
+	return float64(high-low) <= memoryTolerance*float64(high)
 }
 
-// OtherMachine reports whether the difference is one between machines. Another kernel, or other versions of the servers, are what updates leave
-// behind on the same one.
+// OtherMachine reports whether the difference implies different machines. Kernel and server
+// versions do not, since updates change them.
 func (d Difference) OtherMachine() bool {
 	return slices.Contains([]string{"host.os", "host.cpus", pathMemory, pathProcessors, "colocated"}, d.Path)
 }
 
-// OtherBroker reports whether the difference is one between brokers, by what they say they are or by the profiles.
+// OtherBroker reports whether the difference is in the broker product, as reported by the server or
+// set in the profile.
 func (d Difference) OtherBroker() bool { return d.Path == pathProduct || d.Path == "broker" }
 
-// values are what each path has over several documents.
+// values maps each path to its distinct values in several documents.
 type values map[string][]string
 
-// add walks down to the single values. A list is one value: its items have no names.
+// add records the leaves of node. A list counts as one leaf, because its items have no names.
 func (v values) add(path string, node any) {
 	if branches, ok := node.(map[string]any); ok {
 		for name, below := range branches {

@@ -8,26 +8,28 @@ import (
 	"spillway/internal/result"
 )
 
-// Loop makes pairs of runs in the order of Order. It stores nothing: see Series.
+// Loop performs pairs of runs in the sequence given by Order. It stores nothing; see Series.
 type Loop struct {
-	Pairs int // at most
-	// Budget limits the time: no pair is begun that would not end within it, going by the longest so far. 0 is no limit.
+	Pairs int // maximum
+	// Budget limits the total time. A pair is not started if, judging by the longest one so far, it
+	// would exceed the budget. 0 means no limit.
 	Budget time.Duration
-	// Settled reports after each pair whether the runs so far are enough. nil makes all pairs.
+	// Settled is called after each pair and reports whether to stop early. If it is nil, all pairs
+	// run.
 	Settled func(a, b Side) bool
-	// Run returns the result of one run.
+	// Run performs one run.
 	Run func(ctx context.Context, step Step) (*result.Result, error)
 }
 
-// Go returns the runs of both sides, as many of each, or the first error of a run.
+// Go returns an equal number of runs for both sides, or the first error from Run.
 func (l Loop) Go(ctx context.Context) (a, b Side, err error) {
 	a.Name, b.Name = A, B
 	sides := map[string]*Side{A: &a, B: &b}
-	began, longest := time.Now(), time.Duration(0)
+	start, longest := time.Now(), time.Duration(0)
 	steps := Order(l.Pairs)
 	for i := 0; i < len(steps); i += 2 {
-		start := time.Now()
-		if i > 0 && l.Budget > 0 && time.Since(began)+longest > l.Budget {
+		pairStart := time.Now()
+		if i > 0 && l.Budget > 0 && time.Since(start)+longest > l.Budget {
 			break
 		}
 		for _, step := range steps[i : i+2] {
@@ -40,7 +42,7 @@ func (l Loop) Go(ctx context.Context) (a, b Side, err error) {
 		if l.Settled != nil && l.Settled(a, b) {
 			break
 		}
-		longest = max(longest, time.Since(start))
+		longest = max(longest, time.Since(pairStart))
 	}
 	return a, b, nil
 }

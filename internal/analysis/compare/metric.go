@@ -7,24 +7,25 @@ import (
 	"spillway/internal/result"
 )
 
-// Metric is a number of result.json by which runs are compared.
+// Metric is a number in result.json by which runs are compared.
 type Metric struct {
 	Path string
-	// Counted is a cost for each message that is counted and not timed, so that others on the machine hardly change it.
+	// Counted marks a per-message cost that is counted rather than timed, so other load on the
+	// machine barely affects it.
 	Counted bool
 }
 
-// Direction says which change of a metric people want.
+// Direction is the direction in which a metric improves.
 type Direction int8
 
-// The senses. Neither is for what only describes a run, as the number of messages does.
+// Directions. Neither is for descriptive metrics, such as the number of messages.
 const (
 	Neither Direction = iota
 	MoreIsBetter
 	LessIsBetter
 )
 
-// directions are those of all numbers whose paths begin so. The longest beginning counts.
+// directions maps path prefixes to directions. The longest prefix wins.
 var directions = map[string]Direction{
 	"rates.": MoreIsBetter, "rates.parked_per_second": LessIsBetter,
 	"latency_seconds.":    LessIsBetter,
@@ -52,28 +53,28 @@ var directions = map[string]Direction{
 	"process.": LessIsBetter, "process.gomaxprocs": Neither, "process.clock_drift_seconds": Neither,
 }
 
-// ofOneStorm is the path of what one fault did, which result.json has below each: faults.0.storm.
-var ofOneStorm = regexp.MustCompile(`^faults\.\d+\.storm\.`)
+// faultStormPrefix matches the path of a single fault's storm metrics, such as faults.0.storm.
+var faultStormPrefix = regexp.MustCompile(`^faults\.\d+\.storm\.`)
 
-// Direction returns that of the metric.
+// Direction returns the direction in which the metric improves.
 func (m Metric) Direction() Direction {
-	if strings.HasSuffix(m.Path, ".count") { // of samples
+	if strings.HasSuffix(m.Path, ".count") { // a sample count
 		return Neither
 	}
-	path, longest := ofOneStorm.ReplaceAllString(m.Path, "retry_storm."), ""
-	for beginning := range directions {
-		if len(beginning) > len(longest) && strings.HasPrefix(path, beginning) {
-			longest = beginning
+	path, longest := faultStormPrefix.ReplaceAllString(m.Path, "retry_storm."), ""
+	for prefix := range directions {
+		if len(prefix) > len(longest) && strings.HasPrefix(path, prefix) {
+			longest = prefix
 		}
 	}
 	return directions[longest]
 }
 
-// HigherIsBetter reports whether more of it is what people want.
+// HigherIsBetter reports whether higher values are better.
 func (m Metric) HigherIsBetter() bool { return m.Direction() == MoreIsBetter }
 
-// Default are the metrics of a comparison that asks for none: what a message waited for, and what it cost. They are few, since each
-// more makes it harder to tell any of them apart.
+// Default returns the default metrics of a comparison: goodput, latencies and per-message costs.
+// The list is short because each additional metric reduces the power of the tests.
 func Default() []Metric {
 	return []Metric{
 		{Path: "rates.applied_per_second"},
@@ -89,7 +90,7 @@ func Default() []Metric {
 	}
 }
 
-// Parse returns the metrics of some paths. Its errors are those of result.CheckPath.
+// Parse returns the metrics for the given paths. Errors come from result.CheckPath.
 func Parse(paths []string) ([]Metric, error) {
 	out := make([]Metric, len(paths))
 	for i, path := range paths {
@@ -106,7 +107,7 @@ func Parse(paths []string) ([]Metric, error) {
 	return out, nil
 }
 
-// Values returns the metric of each run, and in how many it has no samples.
+// Values returns the metric's value in each run that has one, and the number of runs that do not.
 func (m Metric) Values(runs []*result.Result) (values []float64, missing int) {
 	for _, r := range runs {
 		value, ok, err := r.Lookup(m.Path)

@@ -13,30 +13,32 @@ import (
 	"spillway/internal/result"
 )
 
-// Names of the sides, which are also their folders.
+// Names of the sides, which are also their directory names.
 const (
 	A = "a"
 	B = "b"
 )
 
-// ErrOther is returned when the folder holds runs of other profiles.
-var ErrOther = errors.New("holds runs of another profile; give another folder, or remove it")
+// ErrOtherProfile is returned when a directory holds runs of a different profile.
+var ErrOther = errors.New("holds runs of another profile; use another directory, or remove this one")
 
-// Series is two variants, run in pairs. It can be killed and taken up again: what has a result is not run again. So its folder belongs to
-// two profiles, which are written into it before the first run.
+// Series runs two variants in pairs and stores the results. It can be killed and resumed, since
+// runs that have a result are not repeated. Its directory is therefore tied to the two profiles,
+// which are written there before the first run.
 type Series struct {
-	Dir      string            // of all runs: a/01, b/01, b/02 and so on
-	Profiles map[string][]byte // of each side, as the runs will write it
+	Dir      string            // holds a/01, b/01, b/02 and so on
+	Profiles map[string][]byte // by side, as the runs will write them
 	Pairs    int
-	// Budget bounds the time: no pair is begun that would not end within it, going by the longest so far. 0 is no bound.
+	// Budget limits the total time, as in Loop.
 	Budget time.Duration
-	// Settled is asked after each pair whether those so far are enough. nil is no.
+	// Settled reports whether to stop early, as in Loop.
 	Settled func(a, b Side) bool
-	// Progress hears of each run that begins, after so many are done, with the time that all pairs still take. nil is nobody.
+	// Progress is called before each run with the number of finished runs and the estimated
+	// remaining time. It may be nil.
 	Progress func(step Step, done int, left time.Duration)
-	// Expected is how long a run takes, until one has been timed.
+	// Expected is the estimated duration of a run, used until one has been timed.
 	Expected time.Duration
-	// Run makes one run into a folder and returns its result.
+	// Run performs one run in dir and returns its result.
 	Run func(ctx context.Context, step Step, dir string) (*result.Result, error)
 }
 
@@ -46,8 +48,8 @@ type Step struct {
 	Pair int // from 1
 }
 
-// Order returns the runs of so many pairs in the order in which they are made: A B, B A, A B and so on, so that a machine that becomes slower
-// or faster does so for both sides.
+// Order returns the sequence of runs for a number of pairs: A B, B A, A B and so on, so that drift
+// in the machine's speed affects both sides equally.
 func Order(pairs int) []Step {
 	var out []Step
 	for i := 1; i <= pairs; i++ {
@@ -60,10 +62,11 @@ func Order(pairs int) []Step {
 	return out
 }
 
-// Folder returns where the runs of one side are.
+// SideDir returns the directory of one side's runs.
 func (s *Series) Folder(side string) string { return filepath.Join(s.Dir, side) }
 
-// Go runs what has not been run yet. It returns the first error of a run, ErrOther, or what the file system says.
+// Go performs the runs that have no result yet. It returns the first error of a run,
+// ErrOtherProfile, or a file system error.
 func (s *Series) Go(ctx context.Context) error {
 	loop, err := s.Loop()
 	if err == nil {
@@ -72,33 +75,33 @@ func (s *Series) Go(ctx context.Context) error {
 	return err
 }
 
-// Loop claims the directories, and returns the loop that reads each run from there or makes it. Its errors are ErrOther and those of the
-// file system.
+// Loop claims the directories and returns a loop that reads each run from there, or performs it. It
+// returns ErrOtherProfile or a file system error.
 func (s *Series) Loop() (Loop, error) {
 	for _, side := range []string{A, B} {
 		if err := Claim(s.Folder(side), s.Profiles[side]); err != nil {
 			return Loop{}, err
 		}
 	}
-	began, done := time.Now(), 0
-	spent, made := time.Duration(0), 0 // by runs that were not there
+	loopStart, done := time.Now(), 0
+	spent, timed := time.Duration(0), 0 // excluding stored runs
 	run := func(ctx context.Context, step Step) (*result.Result, error) {
 		defer func() { done++ }()
 		dir := filepath.Join(s.Folder(step.Side), fmt.Sprintf("%02d", step.Pair))
 		return Once(ctx, dir, func(ctx context.Context, dir string) (*result.Result, error) {
 			each := s.Expected
-			if made > 0 {
-				each = spent / time.Duration(made)
+			if timed > 0 {
+				each = spent / time.Duration(timed)
 			}
-			s.report(step, done, each, time.Since(began))
-			defer func(start time.Time) { spent, made = spent+time.Since(start), made+1 }(time.Now())
+			s.report(step, done, each, time.Since(loopStart))
+			defer func(start time.Time) { spent, timed = spent+time.Since(start), timed+1 }(time.Now())
 			return s.Run(ctx, step, dir)
 		})
 	}
 	return Loop{Pairs: s.Pairs, Budget: s.Budget, Settled: s.Settled, Run: run}, nil
 }
 
-// report tells of the step that begins, given how long each run takes.
+// report calls Progress for the step that is starting. each is the expected duration of a run.
 func (s *Series) report(step Step, done int, each, elapsed time.Duration) {
 	if s.Progress == nil {
 		return
@@ -110,12 +113,13 @@ func (s *Series) report(step Step, done int, each, elapsed time.Duration) {
 	s.Progress(step, done, left)
 }
 
-// Claim writes a profile into the folder of its runs, or finds it there. With another there the error wraps ErrOther.
+// Claim writes a profile to the directory of its runs, unless it is already there. If a different
+// profile is there, the error wraps ErrOtherProfile.
 func Claim(dir string, text []byte) error {
 	file := filepath.Join(dir, result.FileProfile)
-	there, err := os.ReadFile(file)
+	existing, err := os.ReadFile(file)
 	switch {
-	case err == nil && !profile.Same(there, text):
+	case err == nil && !profile.Same(existing, text):
 		return fmt.Errorf("%s %w", dir, ErrOther)
 	case err == nil:
 		return nil
@@ -128,44 +132,45 @@ func Claim(dir string, text []byte) error {
 	return os.WriteFile(file, text, 0o644)
 }
 
-// How often a run is made whose measurement turns out invalid: what was wrong with the machine mostly still is the next time, while neighbours
-// on its host come and go within minutes.
+// Maximum attempts at a run that turns out invalid. Most causes persist, but noisy neighbours on
+// the host come and go within minutes.
 const (
 	tries           = 2
 	triesNeighbours = 6
 )
 
-func enough(made int, r *result.Result) bool {
-	return made >= triesNeighbours || made >= tries && !r.OnlyNeighbours()
+func giveUp(attempts int, r *result.Result) bool {
+	return attempts >= triesNeighbours || attempts >= tries && !r.OnlyNeighbours()
 }
 
-// Once returns the result of the run in a folder, which is made unless it was made before. One that broke a guarantee is never forgotten,
-// whatever else was wrong with it.
+// Once returns the stored result in dir if it is valid, and otherwise performs the run. A run that
+// broke a guarantee is never repeated, even if it is also invalid.
 func Once(ctx context.Context, dir string, run func(ctx context.Context, dir string) (*result.Result, error)) (r *result.Result, err error) {
 	if r, err := result.Read(dir); err == nil && (r.Measured() || r.BrokeGuarantee()) {
 		return r, nil
 	}
-	for made := 1; ; made++ {
+	for attempt := 1; ; attempt++ {
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
-		if r, err = run(ctx, dir); err != nil || r.Measured() || r.BrokeGuarantee() || enough(made, r) {
+		if r, err = run(ctx, dir); err != nil || r.Measured() || r.BrokeGuarantee() || giveUp(attempt, r) {
 			return r, err
 		}
 	}
 }
 
-// ErrNoRuns is returned by Load for a folder in which no run has left a result.
+// ErrNoRuns is returned by Load for a directory without results.
 var ErrNoRuns = errors.New("holds no result of a run")
 
-// Side is the runs that stand for one variant, in the order in which they were made.
+// Side holds the runs of one variant in chronological order.
 type Side struct {
 	Name string
 	Runs []*result.Result
 }
 
-// Load reads a result.json, a run's folder, or a folder of such folders, which are taken in the order of their names: ids of runs
-// sort by time. Its errors are those of the file system and of result.Read, and ErrNoRuns.
+// Load reads a result.json, a run directory, or a directory of run directories. Those are read in
+// name order, since run ids sort by time. It returns ErrNoRuns, or an error from the file system or
+// result.Read.
 func Load(path string) (Side, error) {
 	side := Side{Name: path}
 	info, err := os.Stat(path)
@@ -183,7 +188,7 @@ func Load(path string) (Side, error) {
 	}
 	for _, e := range entries {
 		file := filepath.Join(path, e.Name(), result.FileResult)
-		if !exists(file) { // another folder, or a run that was cut off
+		if !exists(file) { // not a run, or an aborted one
 			continue
 		}
 		r, err := result.Read(file)
@@ -193,7 +198,7 @@ func Load(path string) (Side, error) {
 		side.Runs = append(side.Runs, r)
 	}
 	if len(side.Runs) == 0 {
-		return side, fmt.Errorf("%s %w; want the folder of a run, or of several", path, ErrNoRuns)
+		return side, fmt.Errorf("%s %w; specify the directory of a run, or of several runs", path, ErrNoRuns)
 	}
 	return side, nil
 }

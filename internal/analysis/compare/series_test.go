@@ -72,7 +72,8 @@ func TestAKilledSeriesGoesOnWhereItWas(t *testing.T) {
 	}
 }
 
-// TestAFolderStaysThatOfItsProfileAfterAnUpdate has the profile as a later version writes it, with a further key at its default.
+// TestAFolderStaysThatOfItsProfileAfterAnUpdate has the profile as a later version writes it, with
+// a further key at its default.
 func TestAFolderStaysThatOfItsProfileAfterAnUpdate(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -8,24 +8,25 @@ import (
 	"slices"
 	"strings"
 
+	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/stats"
 	"spillway/internal/result"
 )
 
-// Text writes a comparison for people. It returns the error of w.
+// Text writes the comparison as text.
 func (c *Comparison) Text(w io.Writer) error {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s\nHow sure: %s\n\n", result.Plain(c.headline()), result.Plain(c.certainty()))
+	fmt.Fprintf(&b, "%s\nConfidence: %s\n\n", result.Plain(c.headline()), result.Plain(c.certainty()))
 	test := "rank-sum test"
 	if c.Paired {
-		test = "sign test of pairs"
+		test = "paired sign test"
 	}
 	fmt.Fprintf(&b, "A  %s, %s\nB  %s, %s\n\n", result.Plain(c.A.Name), result.Runs(len(c.A.Runs)), result.Plain(c.B.Name), result.Runs(len(c.B.Runs)))
 	for _, line := range result.Align(c.cells()) {
 		fmt.Fprintln(&b, line)
 	}
-	fmt.Fprintf(&b, "\n  medians; change with %s; p by the %s, corrected for the number of times, or of counts; ~ is undecided\n", c.Interval(), test)
-	result.List(&b, "Settings that differ", words(c.Settings))
+	fmt.Fprintf(&b, "\n  Values are medians, and the change is shown with its %s. p is from the %s, Holm-adjusted. ~ means not significant.\n", c.Interval(), test)
+	result.List(&b, "Settings that differ", differenceTexts(c.Settings))
 	result.List(&b, "Warnings", c.Warnings)
 	if len(c.Absent) > 0 {
 		fmt.Fprintf(&b, "\nNo run has %s.\n", strings.Join(c.Absent, ", "))
@@ -34,40 +35,40 @@ func (c *Comparison) Text(w io.Writer) error {
 	return err
 }
 
-// headline says in one line what came out and what to do.
+// headline summarises the result in one line.
 func (c *Comparison) headline() string {
 	found := map[Change][]string{}
 	for _, row := range c.Rows {
-		found[row.Change()] = append(found[row.Change()], fmt.Sprintf("%s (%s)", row.Metric.Path, Percent(row.Ratio.Mid-1)))
+		found[row.Change()] = append(found[row.Change()], fmt.Sprintf("%s (%s)", row.Metric.Path, format.Change(row.Ratio.Mid-1)))
 	}
 	better, worse, other := strings.Join(found[Better], ", "), strings.Join(found[Worse], ", "), strings.Join(slices.Concat(found[More], found[Less]), ", ")
-	switch groups := c.groups(); {
+	switch groups := c.bimodal(); {
 	case len(c.Broken) > 0:
-		return fmt.Sprintf("look first at run %s of %s, which broke a guarantee", c.Broken[0].Run.Run.ID, c.Broken[0].Side)
+		return fmt.Sprintf("Run %s of %s broke a guarantee; investigate that first", c.Broken[0].Run.Run.ID, c.Broken[0].Side)
 	case c.TooFew() != "":
-		return "make more runs: so few show no difference, however large"
+		return "Too few runs to detect any difference; add more runs"
 	case better != "" && worse != "":
-		return "choose what matters more: B is better in " + better + ", and worse in " + worse
+		return "Trade-off: B is better in " + better + ", and worse in " + worse
 	case worse != "":
-		return "keep A: B is worse in " + worse
+		return "Keep A: B is worse in " + worse
 	case better != "":
-		return "take B: it is better in " + better
+		return "Choose B: it is better in " + better
 	case other != "":
-		return "decide whether it matters that B has another " + other
+		return "B is neither better nor worse, but differs in " + other
 	case len(groups) > 0:
-		return "find out why before you choose: " + groups[0]
+		return "Inconsistent runs; find the cause before you choose: " + groups[0]
 	default:
-		return "take either, or make more runs: no difference is beyond chance"
+		return "No significant difference; more runs may reveal a small one"
 	}
 }
 
-// certainty says how sure the headline is, and why.
+// certainty describes the confidence in the headline.
 func (c *Comparison) certainty() string {
 	switch tooFew := c.TooFew(); {
 	case len(c.Broken) > 0:
-		return "one such run is enough"
+		return "certain; a single violation is conclusive"
 	case tooFew != "":
-		return "not at all, since " + tooFew
+		return "none, because " + tooFew
 	}
 	runs := fmt.Sprintf("%d and %s", len(c.A.Runs), result.Runs(len(c.B.Runs)))
 	if c.Paired {
@@ -75,10 +76,10 @@ func (c *Comparison) certainty() string {
 	}
 	for _, d := range c.Environments {
 		if d.OtherMachine() {
-			return fmt.Sprintf("by %s, but the machine may be the reason (%s): make both on the same one", runs, d)
+			return fmt.Sprintf("%s, but the machines differ (%s); run both sides on the same machine", runs, d)
 		}
 	}
-	return fmt.Sprintf("by %s; where nothing has changed, fewer than 1 comparison in %.0f finds a difference", runs, 1/stats.Alpha)
+	return fmt.Sprintf("%s; the false-positive rate is below 1 in %.0f", runs, 1/stats.Alpha)
 }
 
 func (c *Comparison) cells() [][]string {
@@ -93,54 +94,33 @@ func (c *Comparison) cells() [][]string {
 	return rows
 }
 
-// Cells returns what tables show of a row: the metric, both medians, the change and its bounds, and the noise.
+// Cells returns the table cells of a row: the metric, both medians, the change, its interval, and
+// the noise.
 func (r Row) Cells() []string {
 	path := r.Metric.Path
 	if r.NoData != "" {
 		return []string{path, "-", "-", "-", "-", "-"}
 	}
-	return []string{path, result.ValueText(path, r.A), result.ValueText(path, r.B), Percent(r.Ratio.Mid - 1), Bounds(r.Ratio), Share(r.Noise)}
+	return []string{path, result.ValueText(path, r.A), result.ValueText(path, r.B), format.Change(r.Ratio.Mid - 1), Bounds(r.Ratio), format.Magnitude(r.Noise)}
 }
 
-// Interval names the bounds of the changes: "98 % interval".
+// Interval returns the label of the confidence intervals, such as "98 % interval".
 func (c *Comparison) Interval() string {
 	if level := c.Level(); level > 0 {
-		return fmt.Sprintf("%.0f %% interval", 100*level)
+		return format.Percent(level) + " interval"
 	}
 	return "interval"
 }
 
-// Bounds writes the bounds of a ratio as changes: -1.0 % to +1.8 %.
+// Bounds formats the interval of a ratio as changes, such as "-1.0 % to +1.8 %".
 func Bounds(ratio stats.Interval) string {
 	if ratio.Low == ratio.High || math.IsInf(ratio.Low, -1) {
 		return "-"
 	}
-	return Percent(ratio.Low-1) + " to " + Percent(ratio.High-1)
+	return format.Change(ratio.Low-1) + " to " + format.Change(ratio.High-1)
 }
 
-// Percent writes a change: +9.5 %. From nothing to something has no share.
-func Percent(change float64) string {
-	if math.IsInf(change, 0) || math.IsNaN(change) {
-		return "from 0"
-	}
-	if math.Abs(change) < 0.0005 {
-		return "0.0 %"
-	}
-	return fmt.Sprintf("%+.1f %%", 100*change)
-}
-
-// Share writes what has no direction, as a noise has none: 1.2 %.
-func Share(x float64) string {
-	switch {
-	case math.IsInf(x, 0) || math.IsNaN(x):
-		return "unknown"
-	case x >= 10:
-		return fmt.Sprintf("%.0f times", x+1)
-	}
-	return fmt.Sprintf("%.1f %%", 100*x)
-}
-
-func words(differences []Difference) []string {
+func differenceTexts(differences []Difference) []string {
 	out := make([]string, len(differences))
 	for i, d := range differences {
 		out[i] = d.String()

@@ -12,8 +12,8 @@ import (
 	"spillway/internal/profile"
 )
 
-// readable returns recorded settings of a type as people write them: durations with their unit, and the items of a list of sections by
-// their index, so that a difference names one field. Empty lists are left out.
+// readable converts recorded settings of type t for display. Durations get their unit, and lists of
+// sections are keyed by index so that a difference names a single field. Empty lists are dropped.
 func readable(node any, t reflect.Type) any {
 	switch node := node.(type) {
 	case float64:
@@ -55,10 +55,11 @@ func readableList(list []any, item reflect.Type) any {
 	}
 }
 
-// index is that of a list's item in a path.
+// index matches a list index in a path.
 var index = regexp.MustCompile(`\.\d+(\.|$)`)
 
-// withUnits adds the units of the settings. Of an item that only one side has, it keeps the required fields: the others are mostly defaults.
+// withUnits adds each setting's unit. For a list item that only one side has, it keeps just the
+// required fields, since the others are mostly defaults.
 func withUnits(all []Difference) (out []Difference) {
 	if len(all) == 0 {
 		return nil

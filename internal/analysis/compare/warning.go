@@ -6,30 +6,32 @@ import (
 	"math"
 	"slices"
 
+	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/stats"
 	"spillway/internal/result"
 )
 
-// warn adds what a reader has to know before believing the rows.
+// warn adds the warnings that qualify the results.
 func (c *Comparison) warn() {
 	if words := c.TooFew(); words != "" {
 		c.Warnings = append(c.Warnings, words)
 	}
 	for _, d := range c.Environments {
-		c.Warnings = append(c.Warnings, "the environments differ, "+d.String())
+		c.Warnings = append(c.Warnings, "the environments differ in "+d.String())
 	}
 	for _, s := range []Side{c.A, c.B} {
 		if calm := slices.DeleteFunc(slices.Clone(s.Runs), onBusyMachine); len(calm) < len(s.Runs) {
-			c.Warnings = append(c.Warnings, fmt.Sprintf("%d of %d runs of %s were allowed a busy machine (expect.busy_machine): their times are not to be trusted",
+			c.Warnings = append(c.Warnings, fmt.Sprintf("%d of %d runs of %s allowed a busy machine (expect.busy_machine), so their times are unreliable",
 				len(s.Runs)-len(calm), len(s.Runs), s.Name))
 		}
 	}
-	c.Warnings = append(c.Warnings, c.groups()...)
+	c.Warnings = append(c.Warnings, c.bimodal()...)
 	c.warnOfDrift()
 }
 
-// groups names the sides whose runs fall into two groups: a median stands for one of them at most.
-func (c *Comparison) groups() (out []string) {
+// bimodal describes the metrics whose values form two groups on a side. A median represents at most
+// one of the groups.
+func (c *Comparison) bimodal() (out []string) {
 	for _, row := range c.Rows {
 		for _, side := range []struct {
 			of    Side
@@ -43,32 +45,32 @@ func (c *Comparison) groups() (out []string) {
 	return out
 }
 
-// Groups says into which groups the runs of a side fall.
+// BimodalText describes the two groups of a bimodal sample.
 func Groups(p stats.Parts) string {
-	return fmt.Sprintf("%d of %d runs have %.1f times as much as the others, so something happens in a part of them only", p.High, p.Low+p.High, p.Ratio)
+	return fmt.Sprintf("the runs form two groups, and %d of %d are %.1f times as high as the rest", p.High, p.Low+p.High, p.Ratio)
 }
 
-// TooFew says that with so few runs no difference, however large, could be told from chance, and how many it takes; "" with
-// enough.
+// TooFew returns "" if there are enough runs for a difference to be significant. Otherwise it
+// returns a sentence with the number needed.
 func (c *Comparison) TooFew() string {
-	n, m, metrics := len(c.A.Runs), len(c.B.Runs), c.most()
+	n, m, metrics := len(c.A.Runs), len(c.B.Runs), c.familySize()
 	if c.Paired {
-		if least := stats.MinPairs(metrics); n < least {
-			return fmt.Sprintf("%s to rule out chance: at least %d are needed", TooFewPairs(n), least)
+		if needed := stats.MinPairs(metrics); n < needed {
+			return fmt.Sprintf("%s for statistical significance: at least %d are needed", TooFewPairs(n), needed)
 		}
 		return ""
 	}
 	if stats.CanTell(n, m, metrics) {
 		return ""
 	}
-	least := 1
-	for !stats.CanTell(least, least, metrics) {
-		least++
+	needed := 1
+	for !stats.CanTell(needed, needed, metrics) {
+		needed++
 	}
-	return fmt.Sprintf("%d and %d runs are too few to rule out chance: at least %d of each are needed", n, m, least)
+	return fmt.Sprintf("%d and %d runs are too few for statistical significance: at least %d of each are needed", n, m, needed)
 }
 
-// MinPairs returns the number of pairs from which a difference in the metrics can be told from chance.
+// MinPairs returns the number of pairs needed for a difference in the metrics to be significant.
 func MinPairs(metrics []Metric) int {
 	counted := 0
 	for _, m := range metrics {
@@ -79,7 +81,7 @@ func MinPairs(metrics []Metric) int {
 	return stats.MinPairs(max(counted, len(metrics)-counted))
 }
 
-// TooFewPairs says that so many are.
+// TooFewPairs returns the phrase "n pairs are too few".
 func TooFewPairs(n int) string {
 	if n == 1 {
 		return "1 pair is too few"
@@ -96,11 +98,12 @@ func onBusyMachine(r *result.Result) bool {
 	return json.Unmarshal(r.Profile, &p) == nil && p.Expect.BusyMachine
 }
 
-// drifted is the change of a metric over a series of pairs, by its trend, that is worth a word: what is compared is next to each
-// other in time, so that less does no harm.
-const drifted = 0.1
+// maxDrift is the trend over a series of pairs above which a warning is given. Less is harmless,
+// because the runs of a pair are adjacent in time.
+const maxDrift = 0.1
 
-// warnOfDrift tells of metrics that went one way while the pairs were run, on side A, which is the same all the time.
+// warnOfDrift warns about metrics of side A that trended during the series, although its settings
+// did not change.
 func (c *Comparison) warnOfDrift() {
 	if !c.Paired {
 		return
@@ -114,9 +117,9 @@ func (c *Comparison) warnOfDrift() {
 		for i, v := range values {
 			x[i], y[i] = float64(i)/float64(len(values)-1), math.Log(v)
 		}
-		if trend := stats.Slope(x, y); trend.Excludes(0) && math.Abs(math.Expm1(trend.Mid)) > drifted {
-			c.Warnings = append(c.Warnings, fmt.Sprintf("%s of %s changed by %s from the first pair to the last: the machine was not the same all the time",
-				row.Metric.Path, c.A.Name, Percent(math.Expm1(trend.Mid))))
+		if trend := stats.Slope(x, y); trend.Excludes(0) && math.Abs(math.Expm1(trend.Mid)) > maxDrift {
+			c.Warnings = append(c.Warnings, fmt.Sprintf("%s of %s drifted by %s from the first pair to the last: the machine's performance was not stable",
+				row.Metric.Path, c.A.Name, format.Change(math.Expm1(trend.Mid))))
 		}
 	}
 }

@@ -2,21 +2,21 @@ package gate
 
 import "spillway/internal/analysis/compare"
 
-// Answer is what `gate --json` prints, and answer.json holds.
+// Answer is the output of `gate --json` and the content of answer.json.
 type Answer struct {
 	Command   string              `json:"command"` // "gate"
 	Name      string              `json:"name"`    // of the profile
 	Status    Status              `json:"status"`
 	Headline  string              `json:"headline"`
-	Certainty string              `json:"certainty"` // "" if the headline says it all
+	Certainty string              `json:"certainty"` // "" unless the gate passed or failed
 	Paired    bool                `json:"paired"`
 	Baseline  compare.SideSummary `json:"baseline"`
 	Candidate compare.SideSummary `json:"candidate"`
-	Interval  string              `json:"interval"` // the name of the metrics' bounds
+	Interval  string              `json:"interval"` // label of the metrics' bounds
 	Metrics   []MetricAnswer      `json:"metrics"`
-	Checks    []CheckAnswer       `json:"checks"` // that are no metrics: guarantees, comparability, thresholds
+	Checks    []CheckAnswer       `json:"checks"` // other than metrics: guarantees, comparability, thresholds
 	Notes     []string            `json:"notes"`
-	Next      string              `json:"next"`     // a command; "" for none
+	Next      string              `json:"next"`     // suggested command; may be empty
 	NextWhy   string              `json:"next_why"` // when or why to run it
 }
 
@@ -25,19 +25,20 @@ type MetricAnswer struct {
 	compare.RowSummary
 
 	WorseBy string   `json:"worse_by"` // as in the table, such as "+4.50 s" or "-0.2 %"
-	Allowed string   `json:"allowed"`  // the same
-	Limit   *float64 `json:"limit"`    // the worst value of B that is allowed; null if the metric decides nothing
-	Judged  *float64 `json:"judged"`   // of a tail, the value of B that is held against Limit; else null
+	Allowed string   `json:"allowed"`  // in the same format
+	Limit   *float64 `json:"limit"`    // worst allowed value of B; null if the metric is not judged
+	Judged  *float64 `json:"judged"`   // for a tail, the value of B compared with Limit; otherwise null
 }
 
-// CheckAnswer is a check that is no metric.
+// CheckAnswer is a check other than a metric.
 type CheckAnswer struct {
 	Name   string `json:"name"`
 	Status Status `json:"status"`
 	Reason string `json:"reason"`
 }
 
-// Answer returns the report for an answer that is saved in dir; "" is none.
+// Answer returns the JSON form of the report. Run directories are made relative to dir, unless it
+// is empty.
 func (r *Report) Answer(dir string) *Answer {
 	c := r.Comparison.Summary(dir)
 	a := &Answer{

@@ -20,38 +20,39 @@ import (
 // Schema is the version of baseline.json that this build writes and reads.
 const Schema = "spillway.baseline/1"
 
-// Names in the folder of a baseline.
+// File names in a baseline directory.
 const (
 	fileBaseline = "baseline.json"
 	dirRuns      = "runs"
 )
 
 var (
-	// ErrNoBaseline is returned by Open for a folder without one.
-	ErrNoBaseline = errors.New("holds no baseline; make one with --accept REASON")
+	// ErrNoBaseline is returned by Open for a directory without a baseline.
+	ErrNoBaseline = errors.New("holds no baseline; create one with --accept REASON")
 	// ErrSchema is returned by Open for a baseline of another version.
-	ErrSchema = errors.New("is a baseline that this build does not read")
-	// ErrExpired is returned by Baseline.Check when its time is over.
+	ErrSchema = errors.New("is a baseline that this build cannot read")
+	// ErrExpired is returned by Baseline.Check after the expiry date.
 	ErrExpired = errors.New("has expired; accept a new one with --accept REASON")
-	// ErrNoReason is returned by Accept without one.
-	ErrNoReason = errors.New("a baseline is accepted with a reason")
-	// ErrUnfit is returned by Accept for runs that no candidate could be held against.
-	ErrUnfit = errors.New("is no measure for others")
-	// ErrNotOurs is returned by Accept for a folder with runs that are not a baseline's.
-	ErrNotOurs = errors.New("is there already, and belongs to no baseline: choose another folder")
+	// ErrNoReason is returned by Accept if no reason is given.
+	ErrNoReason = errors.New("accepting a baseline requires a reason")
+	// ErrUnfit is returned by Accept for runs that cannot serve as a baseline.
+	ErrUnfit = errors.New("cannot serve as a baseline")
+	// ErrNotOurs is returned by Accept for a directory with runs that do not belong to a baseline.
+	ErrNotOurs = errors.New("already exists and is not part of a baseline: choose another directory")
 )
 
-// Baseline is what a candidate is held against: a profile, and the results that were recorded with it, if any. It is committed.
+// Baseline is the reference for candidates: a profile and, optionally, results recorded with it.
+// Users commit it to version control.
 type Baseline struct {
 	Schema   string       `json:"schema"`
 	Accepted Acceptance   `json:"accepted"`
-	History  []Acceptance `json:"history"`          // what it replaced, the newest first
-	Copies   []string     `json:"copies,omitempty"` // of the profile's files, which spillway made in the directory
+	History  []Acceptance `json:"history"`          // earlier acceptances, newest first
+	Copies   []string     `json:"copies,omitempty"` // files of the profile that spillway copied into Dir
 
 	Dir string `json:"-"`
 }
 
-// Acceptance is why somebody took runs, or a profile, as the new measure.
+// Acceptance records when and why a baseline was accepted.
 type Acceptance struct {
 	At       time.Time          `json:"at"`
 	Until    time.Time          `json:"until"` // when it expires
@@ -59,11 +60,11 @@ type Acceptance struct {
 	Name     string             `json:"name"` // of the profile
 	Version  string             `json:"version"`
 	Revision string             `json:"revision"`
-	Runs     int                `json:"runs"`    // recorded; 0 is a profile alone, which is run beside the candidate
+	Runs     int                `json:"runs"`    // recorded runs; with 0, the profile is run in pairs with the candidate
 	Medians  map[string]float64 `json:"medians"` // of the recorded runs, by path
 }
 
-// Open reads the baseline in a folder. Its errors are ErrNoBaseline, ErrSchema and those of the file system.
+// Open reads the baseline in dir. It returns ErrNoBaseline, ErrSchema or a file system error.
 func Open(dir string) (*Baseline, error) {
 	data, err := os.ReadFile(filepath.Join(dir, fileBaseline))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -82,7 +83,7 @@ func Open(dir string) (*Baseline, error) {
 	return b, nil
 }
 
-// Check returns ErrExpired when the baseline's time is over: a measure that nobody has looked at for long says little.
+// Check returns ErrExpired if the baseline has expired. Expiry forces a periodic review.
 func (b *Baseline) Check(now time.Time) error {
 	if now.After(b.Accepted.Until) {
 		return fmt.Errorf("%s, accepted on %s, %w", b.Dir, b.Accepted.At.Format(time.DateOnly), ErrExpired)
@@ -96,13 +97,14 @@ func (b *Baseline) Profile() string { return filepath.Join(b.Dir, result.FilePro
 // Runs loads the recorded results. The error wraps compare.ErrNoRuns when there are none.
 func (b *Baseline) Runs() (compare.Side, error) {
 	if b.Accepted.Runs == 0 {
-		return compare.Side{}, fmt.Errorf("%s %w, only a profile, which is run beside the candidate's: leave out --results", b.Dir, compare.ErrNoRuns)
+		return compare.Side{}, fmt.Errorf("%s %w, only a profile to run in pairs with the candidate: omit --results", b.Dir, compare.ErrNoRuns)
 	}
 	return compare.Load(filepath.Join(b.Dir, dirRuns))
 }
 
-// Accept writes a new baseline into a folder, which keeps the acceptance that was there in its history. Medians and Runs are filled in
-// from the runs, which may be none. Its errors are ErrNoReason, ErrUnfit, ErrNotOurs, ErrSchema and those of the file system.
+// Accept writes a new baseline to dir and moves the previous acceptance to its history. It fills in
+// Medians and Runs from runs, which may be empty. It returns ErrNoReason, ErrUnfit, ErrNotOurs,
+// ErrSchema or a file system error.
 func Accept(dir string, profile []byte, runs []*result.Result, as Acceptance) error {
 	if as.Reason == "" {
 		return ErrNoReason
@@ -110,7 +112,7 @@ func Accept(dir string, profile []byte, runs []*result.Result, as Acceptance) er
 	for i, r := range runs {
 		why := unfit(r)
 		if slices.ContainsFunc(runs[:i], func(other *result.Result) bool { return other.Run.ID == r.Run.ID }) {
-			why = "it is there twice"
+			why = "it is a duplicate"
 		}
 		if why != "" {
 			return fmt.Errorf("run %s %w: %s", r.Run.ID, ErrUnfit, why)
@@ -142,11 +144,11 @@ func (b *Baseline) write() error {
 	return os.WriteFile(filepath.Join(b.Dir, fileBaseline), append(data, '\n'), 0o644)
 }
 
-// unfit returns why a run cannot stand in a baseline; "" when it can.
+// unfit returns why a run cannot be part of a baseline, or "" if it can.
 func unfit(r *result.Result) string {
 	switch {
 	case r.BrokeGuarantee():
-		return "it broke a guarantee: " + cmp.Or(r.FirstError(), "its exit code says so")
+		return "it broke a guarantee: " + cmp.Or(r.FirstError(), "see its exit code")
 	case !r.Measured():
 		return "it is invalid or was interrupted"
 	default:
@@ -154,8 +156,8 @@ func unfit(r *result.Result) string {
 	}
 }
 
-// replace makes room for a new baseline in a folder, and returns it with what it takes over. It removes nothing but the runs of the one
-// before.
+// replace prepares dir for a new baseline and returns that baseline with the inherited history. It
+// removes only the previous baseline's runs.
 func replace(dir string) (*Baseline, error) {
 	runs := filepath.Join(dir, dirRuns)
 	before, err := Open(dir)
@@ -173,7 +175,7 @@ func replace(dir string) (*Baseline, error) {
 	}
 }
 
-// medians returns those of the gated metrics that every run has.
+// medians returns the medians of the gated metrics that every run has.
 func medians(runs []*result.Result) map[string]float64 {
 	out := map[string]float64{}
 	metrics := Gated(Outside(runs))

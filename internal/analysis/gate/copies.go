@@ -10,14 +10,17 @@ import (
 	"spillway/internal/result"
 )
 
-// copyName matches the names that copies get when the original's name is taken: they end in the first digits of a checksum.
+// copyName matches the names that copies get when the original's name is taken: they end in the
+// first digits of a checksum.
 var copyName = regexp.MustCompile(`^[^/]*-[0-9a-f]{8}(\.[^./]+)?$`)
 
-// IsCopyName reports whether only a copy has such a name. Baselines of earlier releases do not list their copies.
+// IsCopyName reports whether only a copy has such a name. Baselines of earlier releases do not list
+// their copies.
 func IsCopyName(name string) bool { return copyName.MatchString(name) }
 
-// UpdateCopies adds files that spillway copied into the baseline's directory to its list, and removes from both every copy that the profile
-// no longer uses. Other files in the directory are never touched.
+// UpdateCopies adds files that spillway copied into the baseline's directory to its list, and
+// removes from both every copy that the profile no longer uses. Other files in the directory are
+// never touched.
 func (b *Baseline) UpdateCopies(copied, used []string) error {
 	root, err := os.OpenRoot(b.Dir) // the list comes from a file, and must not reach outside
 	if err != nil {

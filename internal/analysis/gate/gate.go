@@ -1,12 +1,15 @@
-// Package gate decides whether a change may pass: it holds the runs of a candidate against those of its baseline, and says of each
-// metric whether it got worse by more than chance and the machine's own noise explain. It reads results and runs nothing.
+// Package gate detects regressions. It compares a candidate's runs with those of a baseline, and
+// decides for each metric whether it is significantly worse, by more than its limit and the
+// machine's noise.
 //
-// A gate runs its baseline again and judges the ratio, because CI machines differ by more than a regression worth stopping.
-// Recorded numbers would raise false alarms until nobody looked. The order A B, B A also gives the noise at no cost: two
-// neighbouring runs of one side compare a thing with itself. Unlike in the verdict of one run, a noisy metric does not spoil
-// another that is clearly worse.
+// A gate reruns its baseline and judges the ratio, because CI machines differ by more than the
+// regressions worth catching; recorded numbers would cause constant false alarms. The order A B, B
+// A also measures the noise for free, since adjacent runs of one side form an A/A comparison.
+// Unlike in the verdict of a single run, a noisy metric does not invalidate another that is clearly
+// worse.
 //
-// Invariants: nothing passes for want of data; what cannot be decided is never called a pass; a broken guarantee outweighs everything.
+// Invariants: missing data never passes, an undecided result is never reported as a pass, and a
+// broken guarantee overrides everything else.
 package gate
 
 import (
@@ -23,88 +26,91 @@ import (
 	"spillway/internal/result"
 )
 
-// Policy is how much worse is too much. Shares are such as 0.05 for 5 %.
+// Policy sets the allowed regressions. Fractions are written as 0.05 for 5 %.
 type Policy struct {
-	MinEffect        float64       // of times and rates
-	MinCountedEffect float64       // of counts for each message, which hardly stray
-	MinWaitEffect    time.Duration // of the time from due to done, beside MinEffect: both have to be exceeded
-	MinTailEffect    float64       // of tail latency, oldest age, storm size and recovery, on top of the floor of each
-	OwnCost          bool          // whether spillway's own CPU time and allocations decide, as between two builds of it
-	MaxNoise         float64       // beyond which a metric is undecided
-	// Asked is for metrics that somebody chose. Of others a count that is too noisy here (CPU time on a shared machine, WAL of a shared
-	// server) decides nothing, and is said to; the times always decide.
+	MinEffect        float64       // for times and rates
+	MinCountedEffect float64       // for per-message counts, which have little noise
+	MinWaitEffect    time.Duration // for sojourn time; both this and MinEffect must be exceeded
+	MinTailEffect    float64       // for tail latency, oldest age, storm size and recovery, on top of each floor
+	OwnCost          bool          // judge spillway's own CPU time and allocations, to compare its builds
+	MaxNoise         float64       // a noisier metric is undecided
+	// Explicit is set if the user chose the metrics. Otherwise a count that is too noisy, such as
+	// CPU time on a shared machine or WAL bytes on a shared server, is reported but not judged.
+	// Times are always judged.
 	Asked bool
 }
 
-// Default is the policy of a gate that asks for none. 5 % of a time is what ten pairs on a small machine can tell; counts stray less. Noise
-// beyond 4 % would allow changes of 8 %, which is more than a gate should let through in silence.
+// Default returns the default policy. Ten pairs on a small machine can detect a 5 % change in a
+// time, and counts have less noise. Noise above 4 % would allow changes above 8 %, which a gate
+// should not pass silently.
 //
-// Of a wait of 1 or 2 ms a share says nothing. In 30 runs of one service on two busy processors its median was 1.2 to 2.3 ms, and that of neighbouring
-// runs differed by up to 0.57 ms. Nobody notices half a millisecond.
+// A relative limit is meaningless for a sojourn time of 1 or 2 ms. In 30 runs of one service on two
+// busy CPUs the median was 1.2 to 2.3 ms, and adjacent runs differed by up to 0.57 ms.
 func Default() Policy {
 	return Policy{MinEffect: 0.05, MinCountedEffect: 0.02, MinWaitEffect: 500 * time.Microsecond, MinTailEffect: 0.3, MaxNoise: 0.04}
 }
 
-// Status is what came of a check, or of the gate.
+// Status is the outcome of a check or of the whole gate.
 type Status string
 
-// The statuses, each worse than those before it but for Undecided, which a failure outweighs. The empty one is none.
+// Statuses, in increasing order of severity. The zero value is invalid.
 const (
 	Pass      Status = "pass"
-	Noisy     Status = "noisy"     // a count that decides nothing here, see Policy.Asked
-	Info      Status = "info"      // shown, and not judged
+	Noisy     Status = "noisy"     // a count that is too noisy to judge; see Policy.Explicit
+	Info      Status = "info"      // shown but not judged
 	Unknown   Status = "unknown"   // a tail without values to compare
-	Undecided Status = "undecided" // measured, and not clear
+	Undecided Status = "undecided" // measured, but inconclusive
 	Fail      Status = "fail"
-	Invalid   Status = "invalid" // there is nothing to decide by
+	Invalid   Status = "invalid" // no usable data
 	Broken    Status = "broken"  // a run broke a guarantee
 )
 
-// order lists the statuses that decide, by weight.
+// order lists the statuses that affect the verdict, by increasing severity.
 var order = []Status{Pass, Undecided, Fail, Invalid, Broken}
 
-// Check is one thing that the gate looks at.
+// Check is one criterion of the gate.
 type Check struct {
 	Name    string
 	Status  Status
-	Reason  string       // in words; "" for a pass of which there is nothing to say
-	Row     *compare.Row // nil for what is no metric
-	Worse   float64      // by how much the candidate is worse, 0.1 for 10 %; below 0 it is better
-	Allowed float64      // how much worse it may be
-	Clear   bool         // chance does not explain the change
-	ByWait  bool         // Allowed is Policy.MinWaitEffect, as a share
-	Sure    bool         // more runs would hardly change it
-	Tail    bool         // Worse and Allowed are shares of scale
+	Reason  string       // may be empty for a pass
+	Row     *compare.Row // nil unless the check is a metric
+	Worse   float64      // regression, 0.1 for 10 %; negative is an improvement
+	Allowed float64      // limit for Worse
+	Clear   bool         // the change is statistically significant
+	ByWait  bool         // Allowed is Policy.MinWaitEffect, as a fraction
+	Sure    bool         // more runs are unlikely to change Status
+	Tail    bool         // Worse and Allowed are fractions of scale
 
 	scale float64 // the baseline's value of a tail, plus the offset of its floor
 }
 
-// Report is what the gate says.
+// Report is the result of a gate.
 type Report struct {
-	Name       string // of what was run
+	Name       string // of the profile
 	At         time.Time
 	Status     Status
 	Checks     []Check
 	Comparison *compare.Comparison // A is the baseline, B the candidate
 }
 
-// Gated are the metrics with narrow limits in a gate that asks for none: goodput, handler time, and what a message costs. Of a user's service,
-// whose handlers cannot be seen, the median sojourn time takes the place of handler time. The tails are judged beside them.
-func Gated(outside bool) []compare.Metric {
-	took := "latency_seconds.service.p50"
-	if outside {
-		took = "latency_seconds.sojourn.p50"
+// Gated returns the default metrics with narrow limits: goodput, service time and per-message
+// costs. For a user's service, whose handlers cannot be observed, the median sojourn time replaces
+// the service time. The tails are judged separately.
+func Gated(userService bool) []compare.Metric {
+	latency := "latency_seconds.service.p50"
+	if userService {
+		latency = "latency_seconds.sojourn.p50"
 	}
 	var out []compare.Metric
 	for _, m := range compare.Default() {
-		if m.Counted || m.Path == "rates.applied_per_second" || m.Path == took {
+		if m.Counted || m.Path == "rates.applied_per_second" || m.Path == latency {
 			out = append(out, m)
 		}
 	}
 	return out
 }
 
-// Outside reports whether runs are of a service of the user's own.
+// IsUserService reports whether the runs measured a user's service.
 func Outside(runs []*result.Result) bool {
 	if len(runs) == 0 {
 		return false
@@ -114,14 +120,14 @@ func Outside(runs []*result.Result) bool {
 			Queue string `json:"queue"`
 		} `json:"service"`
 	}
-	return json.Unmarshal(runs[0].Profile, &p) == nil && p.Service.Queue != "" // a profile that cannot be read is refused elsewhere
+	return json.Unmarshal(runs[0].Profile, &p) == nil && p.Service.Queue != "" // an unreadable profile is rejected elsewhere
 }
 
-// Judge makes the report of a comparison of the baseline (A) with the candidate (B). One without usable runs is invalid, or broken. The
-// name is that of what was run.
+// Judge builds the report for a comparison of the baseline (A) with the candidate (B). Without
+// usable runs its status is Invalid or Broken. name is the profile's name.
 func Judge(name string, c *compare.Comparison, p Policy, at time.Time) *Report {
 	r := &Report{Comparison: c, At: at, Name: name}
-	r.Checks = append(r.Checks, guarantee(c), alikeEnough(c))
+	r.Checks = append(r.Checks, guarantee(c), comparability(c))
 	r.Checks = append(r.Checks, missing(c)...)
 	var own []Check // shown last
 	for i := range c.Rows {
@@ -130,7 +136,7 @@ func Judge(name string, c *compare.Comparison, p Policy, at time.Time) *Report {
 			r.Checks = append(r.Checks, check)
 			continue
 		}
-		check.decideNothing("it is spillway's own cost, which only --own-cost judges")
+		check.markInfo("it is spillway's own cost, which only --own-cost judges")
 		own = append(own, check)
 	}
 	r.Checks = slices.Concat(r.Checks, p.tails(c), own, thresholds(c))
@@ -146,74 +152,78 @@ func worst(checks []Check) Status {
 	return order[weight]
 }
 
-// guarantee fails for what the candidate broke. What only the baseline broke is what the change may repair; the notes have it.
+// guarantee fails if the candidate broke a guarantee. One that only the baseline broke appears in
+// the notes, since the change may be its fix.
 func guarantee(c *compare.Comparison) Check {
 	broken := slices.DeleteFunc(slices.Clone(c.Broken), func(b compare.Breach) bool { return b.Side != c.B.Name })
 	if len(broken) == 0 {
 		return Check{Name: "guarantees", Status: Pass, Sure: true}
 	}
 	first := broken[0].Run
-	reason := fmt.Sprintf("%s (run %s", cmp.Or(first.FirstError(), "its exit code says so"), first.Run.ID)
+	reason := fmt.Sprintf("%s (run %s", cmp.Or(first.FirstError(), "see its exit code"), first.Run.ID)
 	if more := len(broken) - 1; more > 0 {
 		reason += fmt.Sprintf(", and %d more", more)
 	}
 	return Check{Name: "guarantees", Status: Broken, Reason: reason + ")"}
 }
 
-// alikeEnough refuses a comparison that would say nothing of the change.
-func alikeEnough(c *compare.Comparison) Check {
+// comparability rejects a comparison that cannot isolate the effect of the change.
+func comparability(c *compare.Comparison) Check {
 	check := Check{Name: "comparable", Status: Pass, Sure: true}
-	refuse := func(format string, args ...any) Check {
+	reject := func(format string, args ...any) Check {
 		check.Status, check.Reason = Invalid, fmt.Sprintf(format, args...)
 		return check
 	}
 	for _, side := range []compare.Side{c.A, c.B} {
 		if len(side.Runs) == 0 {
-			return refuse("%s %v", side.Name, compare.ErrNoUsableRuns)
+			return reject("%s %v", side.Name, compare.ErrNoUsableRuns)
 		}
 	}
 	if d := OtherLoad(c.Settings); d != nil {
-		return refuse("the baseline is from other settings, %s: accept a new one%s", d, orSet(d))
+		return reject("the baseline has different settings (%s): accept a new one%s", d, orSet(d))
 	}
 	for _, d := range slices.Concat(c.Environments, c.Settings) {
 		if d.OtherBroker() {
-			return refuse("the baseline was recorded on another broker, %s: accept a new one, or let `spillway compare` say how the two differ", d)
+			return reject("the baseline was recorded on another broker (%s): accept a new one, or use `spillway compare` to compare the brokers", d)
 		}
 	}
 	for _, d := range c.Environments {
 		if d.OtherMachine() {
-			return refuse("the baseline was recorded on another machine, %s: run both on the same one", d)
+			return reject("the baseline was recorded on another machine (%s): run both on the same one", d)
 		}
 	}
 	if pairs := len(c.A.Runs); c.Paired && pairs < firstLook {
-		return refuse("%s: at least %d valid pairs are needed, and %d to find a small change", compare.TooFewPairs(pairs), firstLook, defaultPairs)
+		return reject("%s: at least %d valid pairs are needed, and %d to find a small change", compare.TooFewPairs(pairs), firstLook, defaultPairs)
 	}
 	if words := c.TooFew(); words != "" && !c.Paired {
-		return refuse("%s", words)
+		return reject("%s", words)
 	}
 	if len(c.Rows) == 0 {
-		return refuse("no run of either side has any of the metrics")
+		return reject("no run of either side has any of the metrics")
 	}
 	return check
 }
 
-// orSet names the flag that gives the candidate the baseline's value, if that is a number or a duration.
+// orSet suggests the flag that gives the candidate the baseline's value, if that is a number or a
+// duration.
 func orSet(d *compare.Difference) string {
 	_, noNumber := strconv.ParseFloat(d.A, 64)
 	if _, noDuration := time.ParseDuration(d.A); noNumber != nil && noDuration != nil {
 		return ""
 	}
-	return fmt.Sprintf(", or make the runs with --set %s=%s", d.Path, d.A)
+	return fmt.Sprintf(", or run with --set %s=%s", d.Path, d.A)
 }
 
-// ErrUntold is why a gate has nothing to judge where nobody tells what a service of the user's own has done.
-var ErrUntold = errors.New("nobody tells what the service has done; set service.done.sql or service.done.event in its profile")
+// ErrNoDoneSignal explains that a gate has nothing to judge because a user's service does not
+// report completed messages.
+var ErrUntold = errors.New("spillway cannot see which messages the service has completed; set service.done.sql or service.done.event in its profile")
 
-// ownCosts begins the paths of what spillway itself takes from the machine.
+// ownCosts is the path prefix of spillway's own resource use.
 const ownCosts = "process."
 
-// decideNothing keeps the figures of a check, and takes its verdict away. One that would have failed says why it does not.
-func (c *Check) decideNothing(why string) {
+// markInfo keeps a check's figures but removes its verdict. A check that would have failed gets why
+// added to its reason.
+func (c *Check) markInfo(why string) {
 	reason := ""
 	if c.Status == Fail {
 		reason = c.Reason + "; " + why
@@ -221,7 +231,8 @@ func (c *Check) decideNothing(why string) {
 	c.Status, c.Reason, c.Sure = Info, reason, true
 }
 
-// missing names the metrics that always decide, and that no run has. A count that nobody has is one that this setup cannot take.
+// missing returns a check for each required metric that no run has. Counts are optional, since some
+// setups cannot measure them.
 func missing(c *compare.Comparison) (checks []Check) {
 	reason := "no run of either side has it"
 	if slices.ContainsFunc(slices.Concat(c.A.Runs, c.B.Runs), func(r *result.Result) bool { return r.Messages.Settled > 0 }) {
@@ -236,8 +247,8 @@ func missing(c *compare.Comparison) (checks []Check) {
 	return checks
 }
 
-// OtherLoad returns the first difference in what is offered to the workers, nil when the load is the same. Who wants to know whether a
-// change made something slower has to ask the same of both.
+// OtherLoad returns the first difference in load, messages or faults, or nil. Both sides need the
+// same workload to be comparable.
 func OtherLoad(settings []compare.Difference) *compare.Difference {
 	for i := range settings {
 		if path := settings[i].Path; strings.HasPrefix(path, "load.") || strings.HasPrefix(path, "message.") || path == "faults" || strings.HasPrefix(path, "faults.") {

@@ -159,7 +159,7 @@ func TestWhatTheGateSays(t *testing.T) {
 		}, false, Broken, "2 messages lost (run run-2-1, and 1 more)"},
 		"nothing measured is no pass": {func(was, _ *result.Result, _ int) {
 			was.Verdict = result.Invalid
-		}, false, Invalid, "the baseline has no run whose measurement can be trusted"},
+		}, false, Invalid, "the baseline has no valid run"},
 		"noise beyond the bound is undecided": {func(was, now *result.Result, i int) {
 			[]*result.Result{was, now}[i%4/2].Latency.Service.P50 *= 1.3
 		}, false, Undecided, "above the 4.0 %"},
@@ -203,7 +203,7 @@ func TestWhatTheGateSays(t *testing.T) {
 			if i < 6 {
 				loses(was)
 			}
-		}, false, Pass, "it may be merged"},
+		}, false, Pass, "OK to merge"},
 		"worse, and allowed": {func(_, now *result.Result, _ int) {
 			slower(now, 1.042)
 		}, false, Pass, "latency_seconds.service.p50 is worse by 4.2 %, within the 5.0 % allowed"},
@@ -211,7 +211,7 @@ func TestWhatTheGateSays(t *testing.T) {
 			if i < 4 {
 				slower(now, 3)
 			}
-		}, false, Undecided, "4 of 10 runs have 3.0 times as much as the others"},
+		}, false, Undecided, "4 of 10 are 3.0 times as high as the rest"},
 		"worse by more than runs differ, though not in nearly all pairs": {func(_, now *result.Result, i int) {
 			if slower(now, 1.042); i%4 == 1 {
 				slower(now, 0.93)
@@ -219,19 +219,19 @@ func TestWhatTheGateSays(t *testing.T) {
 		}, false, Pass, "is worse by"},
 		"a threshold that the candidate misses now and then": {func(_, now *result.Result, i int) {
 			now.Thresholds[0].OK = i >= 4
-		}, false, Pass, "merged; messages.retries_scheduled==0: missed in 4 of 10 runs, and in 0 of 10 of the baseline, which may be chance"},
+		}, false, Pass, "merge; messages.retries_scheduled==0: missed in 4 of 10 runs, and in 0 of 10 of the baseline, which is not significant"},
 		"another load cannot be compared": {func(was, _ *result.Result, _ int) {
 			was.Profile = json.RawMessage(`{"load":{"rate":400}}`)
-		}, false, Invalid, "from other settings, load.rate: 400 against 900 messages/s: accept a new one, or make the runs with --set load.rate=400"},
+		}, false, Invalid, "has different settings (load.rate: 400 vs 900 messages/s): accept a new one, or run with --set load.rate=400"},
 		"a key that the baseline's version did not have, and one that only that of the candidate has": {func(_, now *result.Result, _ int) {
 			now.Profile = json.RawMessage(`{"name":"busy","load":{"rate":900,"arrivals":"constant","later":5},"workers":{"service":{"mean":0.04}},"faults":[]}`)
 		}, true, Pass, "no worse"},
 		"recorded on another machine": {func(was, _ *result.Result, _ int) {
 			was.Environment.Host.CPUs = 8
-		}, true, Invalid, "recorded on another machine, host.cpus: 8 against 2"},
+		}, true, Invalid, "recorded on another machine (host.cpus: 8 vs 2"},
 		"recorded with other processors to use": {func(was, now *result.Result, _ int) {
 			was.Process.GOMAXPROCS, now.Process.GOMAXPROCS = 2, 1
-		}, true, Invalid, "recorded on another machine, process.gomaxprocs: 2 against 1"},
+		}, true, Invalid, "recorded on another machine (process.gomaxprocs: 2 vs 1"},
 		"recorded on the same machine before an update": {func(was, now *result.Result, _ int) {
 			was.Environment.Host.Kernel, now.Environment.Host.Kernel = "6.1.0-13", "6.1.0-15"
 			was.Environment.Host.MemoryBytes, now.Environment.Host.MemoryBytes = 8200<<20, 8190<<20
@@ -239,16 +239,16 @@ func TestWhatTheGateSays(t *testing.T) {
 		}, true, Pass, "no worse"},
 		"recorded on a machine with half the memory": {func(was, now *result.Result, _ int) {
 			was.Environment.Host.MemoryBytes, now.Environment.Host.MemoryBytes = 4<<30, 8<<30
-		}, true, Invalid, "recorded on another machine, host.memory_bytes"},
+		}, true, Invalid, "recorded on another machine (host.memory_bytes"},
 		"recorded with the servers elsewhere": {func(was, _ *result.Result, _ int) {
 			was.Environment.Colocated = true
-		}, true, Invalid, "recorded on another machine, colocated: true against false"},
+		}, true, Invalid, "recorded on another machine (colocated: true vs false"},
 		"recorded on another broker": {func(was, now *result.Result, _ int) {
 			was.Environment.Broker, now.Environment.Broker = result.Broker{Product: "RabbitMQ", Version: "4.3.6"}, result.Broker{Product: "NATS", Version: "2.15.0"}
-		}, true, Invalid, "recorded on another broker, broker.product: RabbitMQ 4.3.6 against NATS 2.15.0"},
+		}, true, Invalid, "recorded on another broker (broker.product: RabbitMQ 4.3.6 vs NATS 2.15.0"},
 		"the same by its profile alone": {func(was, now *result.Result, _ int) {
 			was.Profile = json.RawMessage(strings.Replace(string(now.Profile), "{", `{"broker":"kafka",`, 1))
-		}, true, Invalid, "recorded on another broker, broker: kafka against rabbitmq"},
+		}, true, Invalid, "recorded on another broker (broker: kafka vs rabbitmq"},
 		"recorded by a version that named no broker": {func(was, now *result.Result, _ int) {
 			was.Environment.Broker, now.Environment.Broker = result.Broker{}, result.Broker{Product: "RabbitMQ", Version: "4.3.6"}
 			now.Profile = json.RawMessage(strings.Replace(string(now.Profile), "{", `{"broker":"rabbitmq",`, 1))
@@ -264,7 +264,7 @@ func TestWhatTheGateSays(t *testing.T) {
 		}, false, Fail, "missed in 6 of 10 runs, and in 0 of 10 of the baseline"},
 		"a threshold that the baseline missed nearly as often": {func(was, now *result.Result, i int) {
 			was.Thresholds[0].OK, now.Thresholds[0].OK = i == 0 || i >= 6, i >= 6
-		}, false, Undecided, "missed in 6 of 10 runs, and in 5 of 10 of the baseline, which may be chance"},
+		}, false, Undecided, "missed in 6 of 10 runs, and in 5 of 10 of the baseline, which is not significant"},
 		"a threshold that the baseline's profile lacks is held against its runs": {func(was, now *result.Result, _ int) {
 			was.Thresholds, was.Messages.RetriesScheduled = nil, 3
 			now.Thresholds[0].OK = false
@@ -272,7 +272,7 @@ func TestWhatTheGateSays(t *testing.T) {
 		"a threshold that cannot be held against the baseline": {func(was, now *result.Result, _ int) {
 			was.Thresholds = nil
 			now.Thresholds[0] = result.ThresholdOutcome{Expression: "latency_seconds.relay_lag.p99<1s", Observed: result.Number(2)}
-		}, false, Invalid, "10 of 10 of the baseline have no samples"},
+		}, false, Invalid, "10 of 10 runs of the baseline have no samples"},
 		"an account that only the candidate's profile did not expect": {func(_, now *result.Result, _ int) {
 			surprise(now)
 		}, false, Fail, "expectations: missed in 10 of 10 runs, and in 0 of 10 of the baseline: parked is 900, expected exactly 0"},
@@ -306,14 +306,14 @@ func TestWhatNeitherSideMeetsIsSaidToDecideNothing(t *testing.T) {
 	for i := range was {
 		was[i].Thresholds[0].OK, now[i].Thresholds[0].OK = false, false
 	}
-	const want = "missed in 10 of 10 runs, and in 10 of 10 of the baseline, so it tells nothing of the change: ask for what the baseline meets"
+	const want = "missed in 10 of 10 runs, and in 10 of 10 of the baseline, so it cannot detect a regression: set a threshold that the baseline meets"
 	if said := golden.Written(t, judged(t, was, now, true).Text); !strings.Contains(said, want) {
 		t.Errorf("no %q in\n%s", want, said)
 	}
 }
 
-// ownService makes runs those of a service of the user's own, whose messages take so many milliseconds from due to done. Where up has a +, a run took
-// longer by a share, and else less.
+// ownService makes runs those of a service of the user's own, whose messages take so many
+// milliseconds from due to done. Where up has a +, a run took longer by a share, and else less.
 func ownService(runs []*result.Result, wait, share float64, up string) []*result.Result {
 	for i, r := range runs {
 		r.Profile, r.Latency.Service, r.Rates.Applied = json.RawMessage(`{"name":"busy","service":{"queue":"orders"}}`), nil, result.Number(300)
@@ -335,13 +335,13 @@ func TestAWaitIsWorseByAShareAndByATime(t *testing.T) {
 		want           Status
 		says           string
 	}{
-		"the same":                        {500 * time.Microsecond, 1.6, 1.6, apart, Pass, "no worse than its baseline in 5 metrics, where latency_seconds.sojourn.p50 may be longer by 500 µs"},
+		"the same":                        {500 * time.Microsecond, 1.6, 1.6, apart, Pass, "no worse than its baseline in 5 metrics (latency_seconds.sojourn.p50 may increase by 500 µs)"},
 		"the same, by shares alone":       {0, 1.6, 1.6, apart, Undecided, "run-to-run noise is 9.2 %, above the 4.0 %"},
 		"0.4 ms longer":                   {500 * time.Microsecond, 1.6, 2, calm, Pass, "latency_seconds.sojourn.p50 is worse by 400 µs, within the 500 µs allowed"},
 		"0.4 ms longer, and as far apart": {500 * time.Microsecond, 1.6, 2, apart, Pass, "is worse by 400 µs, within the 500 µs allowed"},
-		"0.4 ms longer, by shares alone":  {0, 1.6, 2, calm, Fail, "worse by 25.0 %, where 5.0 % is allowed"},
-		"1 ms longer":                     {500 * time.Microsecond, 1.6, 2.6, apart, Fail, "worse by 1.00 ms, where 500 µs is allowed"},
-		"a long wait, a tenth longer":     {500 * time.Microsecond, 20, 22, calm, Fail, "worse by 10.0 %, where 5.0 % is allowed"},
+		"0.4 ms longer, by shares alone":  {0, 1.6, 2, calm, Fail, "worse by 25.0 % (limit 5.0 %)"},
+		"1 ms longer":                     {500 * time.Microsecond, 1.6, 2.6, apart, Fail, "worse by 1.00 ms (limit 500 µs)"},
+		"a long wait, a tenth longer":     {500 * time.Microsecond, 20, 22, calm, Fail, "worse by 10.0 % (limit 5.0 %)"},
 		"a wait that was none":            {500 * time.Microsecond, 0, 2, calm, Fail, "worse by"},
 		"a long wait, 0.8 ms longer":      {500 * time.Microsecond, 20, 20.8, calm, Pass, "is worse by 4.0 %, within the 5.0 % allowed"},
 	} {

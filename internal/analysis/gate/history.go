@@ -18,8 +18,9 @@ import (
 	"spillway/internal/result"
 )
 
-// Benchmarks writes every run of both sides in the Go benchmark format (golang.org/design/14313-benchmark-format), which benchstat
-// reads: benchstat -col side FILE. The unit of a number is its path in result.json.
+// Benchmarks writes every run of both sides in the Go benchmark format
+// (golang.org/design/14313-benchmark-format), which benchstat reads: benchstat -col side FILE. The
+// unit of a number is its path in result.json.
 func (r *Report) Benchmarks(w io.Writer) error {
 	var b strings.Builder
 	for _, c := range r.Checks {
@@ -49,7 +50,7 @@ func (r *Report) Benchmarks(w io.Writer) error {
 	return err
 }
 
-// benchmarkName keeps what the format allows in a name, which begins with a capital letter.
+// benchmarkName converts a name to a valid benchmark name, which starts with a capital letter.
 func benchmarkName(name string) string {
 	kept := strings.Map(func(c rune) rune {
 		if c < unicode.MaxASCII && (unicode.IsLetter(c) || unicode.IsDigit(c)) {
@@ -65,15 +66,18 @@ func benchmarkName(name string) string {
 
 var (
 	// ErrOtherColumns is returned by AppendHistory for a file with the columns of other metrics.
-	ErrOtherColumns = errors.New("has other columns; give another file, or gate by the same metrics")
-	// ErrNoFigures is returned by AppendHistory for a gate without data in each of its metrics.
-	ErrNoFigures = errors.New("gets no row")
+	ErrOtherColumns = errors.New("has other columns; use another file, or gate on the same metrics")
+	// ErrNoFigures is returned by AppendHistory if a metric has no data.
+	ErrNoFigures = errors.New("was not updated")
 )
 
-// AppendHistory adds one row to a CSV file, with a head when it is new: time, revision, status, and for each metric the candidate's
-// median and its ratio to the baseline's. Machines change over the years; the ratio is what stays comparable. Apache Otava finds
-// the row at which such a history turned. It wants a number in every cell, so a gate that lacks one leaves no row, and the error wraps
-// ErrNoFigures. A file that was saved by a spreadsheet keeps its separator and decimal mark, and columns of somebody's own stay empty.
+// AppendHistory appends one row to a CSV file, with a header if the file is new. The row has time,
+// revision, status, and for each metric the candidate's median and its ratio to the baseline's. The
+// ratio stays comparable when machines change.
+//
+// Apache Otava can find change points in such a file. It needs a number in every cell, so if one is
+// missing, no row is written and the error wraps ErrNoFigures. A file saved by a spreadsheet keeps
+// its separator and decimal mark, and columns that the user added stay empty.
 func (r *Report) AppendHistory(path, revision string) error {
 	head, row, err := r.historyRow(revision)
 	if err != nil {
@@ -115,13 +119,13 @@ func (r *Report) historyRow(revision string) (head, row []string, err error) {
 	return head, row, nil
 }
 
-// errWide is returned for a history whose characters have two bytes, to which no row can be added as it is.
-var errWide = errors.New("is saved as UTF-16; save it as CSV in UTF-8")
+// errUTF16 is returned for a history in UTF-16, to which UTF-8 rows cannot be appended.
+var errUTF16 = errors.New("is saved as UTF-16; save it as CSV in UTF-8")
 
-// history is a CSV file as it is, which may have been saved by a spreadsheet.
+// history is an existing CSV file, which may have been saved by a spreadsheet.
 type history struct {
 	text      []byte
-	head      []string // nil for a new one
+	head      []string // nil for a new file
 	isMetric  []bool   // for each column of head
 	separator rune
 	numbers   textfile.Numbers
@@ -137,18 +141,18 @@ func readHistory(path string) ([]byte, error) {
 	case errors.Is(err, os.ErrNotExist):
 		return nil, nil
 	case errors.Is(err, textfile.ErrTooLarge):
-		return nil, fmt.Errorf("%s %w; give a new file, or remove old rows", path, err)
+		return nil, fmt.Errorf("%s %w; use a new file, or remove old rows", path, err)
 	case err != nil:
 		return nil, err
 	case bytes.IndexByte(text, 0) >= 0:
-		return nil, fmt.Errorf("%s %w", path, errWide)
+		return nil, fmt.Errorf("%s %w", path, errUTF16)
 	default:
 		return text, nil
 	}
 }
 
-// openHistory reads a history. Its header is the first row with the columns time, revision and status; rows
-// above it are titles.
+// openHistory reads a history. Its header is the first row with the columns time, revision and
+// status; rows above it are titles.
 func openHistory(path string) (*history, error) {
 	text, err := readHistory(path)
 	if err != nil {
@@ -178,7 +182,7 @@ func openHistory(path string) (*history, error) {
 	}
 }
 
-// learn takes the decimal mark from the metrics in a row.
+// learn detects the decimal mark from the metrics in a row.
 func (h *history) learn(cells []string) {
 	for i, cell := range cells {
 		if i < len(h.head) && h.isMetric[i] {
@@ -195,10 +199,10 @@ func column(head []string, name string) int {
 	return slices.IndexFunc(head, func(cell string) bool { return strings.EqualFold(cell, name) })
 }
 
-// ratioSuffix ends the name of the column with a metric's ratio.
+// ratioSuffix ends the name of a metric's ratio column.
 const ratioSuffix = ".ratio"
 
-// metricOf returns the metric that a column is of; "" for none.
+// metricOf returns the metric path of a column, or "".
 func metricOf(name string) string {
 	path := strings.TrimSuffix(strings.ToLower(name), ratioSuffix)
 	if strings.Contains(path, ".") && result.CheckPath(path) == nil {
@@ -207,16 +211,16 @@ func metricOf(name string) string {
 	return ""
 }
 
-// lines returns a row as the file has its rows, with what has to stand in front of it.
+// lines formats a row in the file's dialect, preceded by a header or a missing newline if needed.
 func (h *history) lines(head, row []string) (string, error) {
 	var b strings.Builder
 	w := csv.NewWriter(&b)
 	w.Comma, w.UseCRLF = h.separator, bytes.Contains(h.text, []byte("\r\n"))
 	if h.head == nil {
-		_ = w.Write(head) // a Builder takes all
+		_ = w.Write(head) // writes to a Builder cannot fail
 	} else {
 		var err error
-		if row, err = h.placed(head, row); err != nil {
+		if row, err = h.arrange(head, row); err != nil {
 			return "", err
 		}
 	}
@@ -231,8 +235,8 @@ func (h *history) lines(head, row []string) (string, error) {
 	return "\n" + b.String(), w.Error()
 }
 
-// placed puts each cell below its name.
-func (h *history) placed(head, row []string) ([]string, error) {
+// arrange puts the cells in the file's column order.
+func (h *history) arrange(head, row []string) ([]string, error) {
 	out := make([]string, len(h.head))
 	for i, name := range head {
 		at := column(h.head, name)
@@ -245,27 +249,28 @@ func (h *history) placed(head, row []string) ([]string, error) {
 		}
 	}
 	for i := range h.head {
-		if out[i] == "" && h.isMetric[i] { // of another gate
+		if out[i] == "" && h.isMetric[i] { // a metric of another gate
 			return nil, ErrOtherColumns
 		}
 	}
 	return out, nil
 }
 
-// CheckHistory returns the error that AppendHistory would end with after a gate by these metrics, as far as it can be known before. Counts that a
-// setup cannot take may be missing, unless they were asked for.
-func CheckHistory(path string, metrics []compare.Metric, asked bool) error {
+// CheckHistory returns, before any run, the error that AppendHistory would return after a gate on
+// these metrics, as far as it can be predicted. Counts may be missing from the file unless explicit
+// is set.
+func CheckHistory(path string, metrics []compare.Metric, explicit bool) error {
 	h, err := openHistory(path)
 	if err != nil || h.head == nil {
 		return err
 	}
 	want := []string{"time", "revision", "status"}
 	for _, m := range metrics {
-		if asked || !m.Counted || column(h.head, m.Path) >= 0 {
+		if explicit || !m.Counted || column(h.head, m.Path) >= 0 {
 			want = append(want, m.Path, m.Path+ratioSuffix)
 		}
 	}
-	if _, err := h.placed(want, slices.Repeat([]string{"0"}, len(want))); err != nil {
+	if _, err := h.arrange(want, slices.Repeat([]string{"0"}, len(want))); err != nil {
 		return fmt.Errorf("%s %w", path, err)
 	}
 	return nil

@@ -11,36 +11,38 @@ import (
 	"spillway/internal/result"
 )
 
-// Gate is what to judge, and how.
+// Gate configures a regression gate.
 type Gate struct {
 	Policy    Policy
-	Metrics   []compare.Metric // that somebody chose; nil is Gated and the tails
-	StopEarly bool             // Run ends when the report is settled
+	Metrics   []compare.Metric // chosen by the user; nil means Gated and the tails
+	StopEarly bool             // stop as soon as the report is settled
 }
 
-// ErrNotComparable is wrapped by Run when the runs were made, but cannot be compared.
+// ErrNotComparable is wrapped by Run when the runs completed but cannot be compared.
 var ErrNotComparable = errors.New("the runs cannot be compared")
 
-// Run makes pairs, of which A is the baseline, and judges them. An error is that of a run, or wraps ErrNotComparable.
+// Run performs the pairs, with A as the baseline, and judges them. It returns the error of a run,
+// or one that wraps ErrNotComparable.
 func (g Gate) Run(ctx context.Context, loop compare.Loop) (*Report, error) {
 	if g.StopEarly {
 		loop.Settled = g.settled
 	}
-	was, now, err := loop.Go(ctx)
+	baseline, candidate, err := loop.Go(ctx)
 	if err != nil {
 		return nil, err
 	}
-	r, err := g.Judge(was, now, true)
+	r, err := g.Judge(baseline, candidate, true)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNotComparable, err)
 	}
 	return r, nil
 }
 
-// RunSeries is Run for a series that stores its runs. It also returns the errors of Series.Loop.
+// RunSeries is like Run for a series that stores its runs. It also returns the errors of
+// Series.Loop.
 func (g Gate) RunSeries(ctx context.Context, s *compare.Series) (*Report, error) {
 	if g.StopEarly {
-		s.Settled = g.settled // its progress says that it may end early
+		s.Settled = g.settled // so that its progress output mentions the early stop
 	}
 	loop, err := s.Loop()
 	if err != nil {
@@ -49,25 +51,25 @@ func (g Gate) RunSeries(ctx context.Context, s *compare.Series) (*Report, error)
 	return g.Run(ctx, loop)
 }
 
-func (g Gate) settled(was, now compare.Side) bool {
-	if len(now.Runs) < firstLook { // only a broken guarantee decides so early
-		return slices.ContainsFunc(now.Runs, (*result.Result).BrokeGuarantee)
+func (g Gate) settled(baseline, candidate compare.Side) bool {
+	if len(candidate.Runs) < firstLook { // only a broken guarantee decides this early
+		return slices.ContainsFunc(candidate.Runs, (*result.Result).BrokeGuarantee)
 	}
-	r, err := g.Judge(was, now, true)
+	r, err := g.Judge(baseline, candidate, true)
 	return err == nil && r.Settled()
 }
 
-// Judge compares the runs of the candidate, at least one, with those of the baseline. It returns an error of compare.Of if there is nothing
-// to judge by, and no guarantee was broken.
-func (g Gate) Judge(was, now compare.Side, paired bool) (*Report, error) {
-	was.Name, now.Name = "the baseline", "the candidate"
+// Judge compares the candidate's runs, of which there must be at least one, with the baseline's. It
+// returns the error of compare.Of if the runs cannot be compared and no guarantee was broken.
+func (g Gate) Judge(baseline, candidate compare.Side, paired bool) (*Report, error) {
+	baseline.Name, candidate.Name = "the baseline", "the candidate"
 	policy, metrics := g.Policy, g.Metrics
 	if policy.Asked = len(metrics) > 0; !policy.Asked {
-		metrics = Gated(Outside(now.Runs))
+		metrics = Gated(Outside(candidate.Runs))
 	}
-	c, err := compare.Of(was, now, compare.Options{Metrics: metrics, IfPresent: !policy.Asked, Paired: paired})
-	if err != nil && !errors.Is(err, compare.ErrNoUsableRuns) && !c.Broke(now) { // else the report says it
+	c, err := compare.Of(baseline, candidate, compare.Options{Metrics: metrics, IfPresent: !policy.Asked, Paired: paired})
+	if err != nil && !errors.Is(err, compare.ErrNoUsableRuns) && !c.Broke(candidate) { // otherwise the report describes the problem
 		return nil, err
 	}
-	return Judge(now.Runs[0].Run.Name, c, policy, time.Now()), nil
+	return Judge(candidate.Runs[0].Run.Name, c, policy, time.Now()), nil
 }

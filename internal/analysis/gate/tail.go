@@ -8,8 +8,9 @@ import (
 	"spillway/internal/result"
 )
 
-// tail is a measure of the worst that messages went through. Every gate shows the tails. They vary far more than medians do, so they are
-// judged apart from those, with wider limits: the candidate may have the baseline's value, plus Policy.MinTailEffect of it, plus a floor.
+// tail is a worst-case metric, which every gate shows. Tails vary far more than medians, so they
+// are judged separately and with wider limits: the baseline's value, plus Policy.MinTailEffect of
+// it, plus a floor.
 type tail struct {
 	path  string
 	floor float64 // in the metric's unit
@@ -24,16 +25,18 @@ var tails = []tail{
 	{pathRecovery, 1},                          // resolved to a bin, of up to a second
 }
 
-// A tail is clearly worse if one of two tests says so. The risks are of a false failure, for each tail at each look.
+// A tail is significantly worse if either of two tests shows it. These are the false-failure
+// probabilities per tail and look.
 const (
 	tailMeanRisk  = 0.001 // by Student's t
-	tailOrderRisk = 0.004 // by order: 8 of 8 pairs, 11 of 12, or 13 of 15
+	tailOrderRisk = 0.004 // by the sign test: 8 of 8 pairs, 11 of 12, or 13 of 15
 )
 
-// minTailEffect keeps the floors in force when the policy allows no share at all.
+// minTailEffect keeps the floors in force when Policy.MinTailEffect is 0.
 const minTailEffect = 0.01
 
-// tails checks those that are not among the comparison's own metrics. Beside metrics that somebody chose they decide nothing.
+// tails checks the tails that are not among the comparison's own metrics. If the user chose the
+// metrics, these tails are shown but not judged.
 func (p Policy) tails(c *compare.Comparison) (checks []Check) {
 	if len(c.A.Runs) == 0 || len(c.B.Runs) == 0 {
 		return nil
@@ -44,15 +47,15 @@ func (p Policy) tails(c *compare.Comparison) (checks []Check) {
 		}
 		check := p.tail(c, t)
 		if p.Asked && check.Status != Unknown {
-			check.decideNothing("--metric does not name it")
+			check.markInfo("--metric does not name it")
 		}
 		checks = append(checks, check)
 	}
 	return checks
 }
 
-// tail judges the ratio (b+k) / (a+k), where k = floor / share. It is above 1+share exactly if b > a + share*a + floor, and it is finite
-// for a baseline of 0.
+// tail judges the ratio (b+k) / (a+k), where k = floor / share. It is above 1+share exactly if b >
+// a + share*a + floor, and it is finite for a baseline of 0.
 func (p Policy) tail(c *compare.Comparison, t tail) Check {
 	m := compare.Metric{Path: t.path}
 	a, b, note := t.values(c)
@@ -75,9 +78,9 @@ func (p Policy) tail(c *compare.Comparison, t tail) Check {
 	values := fmt.Sprintf("%s, up from %s", result.ValueText(t.path, row.B), result.ValueText(t.path, row.A))
 	if check.Clear {
 		check.Status, check.Sure = Fail, true
-		check.Reason = fmt.Sprintf("%s, where %s more is allowed", values, check.size(check.Allowed))
+		check.Reason = fmt.Sprintf("%s (limit +%s)", values, check.size(check.Allowed))
 	} else {
-		check.Status, check.Reason = Undecided, values+", which may be chance"
+		check.Status, check.Reason = Undecided, values+", which is not significant"
 	}
 	if note != "" {
 		check.Reason += " (" + note + ")"
@@ -85,8 +88,8 @@ func (p Policy) tail(c *compare.Comparison, t tail) Check {
 	return check
 }
 
-// values returns those of the runs that have one. A run that never recovered counts with the time from its faults to its end, which the note
-// says, unless no run has recovered.
+// values returns the tail's value in each run that has one. If some runs recovered, a run that
+// never did counts with the time from its faults to its end, and note says so.
 func (t tail) values(c *compare.Comparison) (a, b []float64, note string) {
 	m := compare.Metric{Path: t.path}
 	a, missingA := m.Values(c.A.Runs)
@@ -114,7 +117,8 @@ func recoveries(runs []*result.Result) (out []float64) {
 	return out
 }
 
-// unknown is the check of a tail that some runs lack. That decides nothing, unless only the candidate has lost it.
+// unknown returns the check for a tail that some runs lack. It affects the verdict only if just the
+// candidate lacks it.
 func (t tail) unknown(c *compare.Comparison, missingA, missingB int) Check {
 	check := Check{Name: t.path, Status: Unknown, Tail: true, Sure: true}
 	everywhere := missingA == len(c.A.Runs) && missingB == len(c.B.Runs)

@@ -44,13 +44,13 @@ func TestTails(t *testing.T) {
 		says     string
 	}{
 		"unchanged":                   {calmStorm, calmStorm, Pass, "no worse than its baseline in 8 metrics"},
-		"fivefold p99":                {calmStorm, storm{5.6, 1.2, 50, 0.9}, Fail, "latency_seconds.sojourn.p99: 5.60 s, up from 1.10 s, where 380 ms more is allowed"},
+		"fivefold p99":                {calmStorm, storm{5.6, 1.2, 50, 0.9}, Fail, "latency_seconds.sojourn.p99: 5.60 s, up from 1.10 s (limit +380 ms)"},
 		"fivefold age":                {calmStorm, storm{1.1, 6, 50, 0.9}, Fail, "oldest_age_seconds.unsettled.max: 6.00 s"},
 		"twice the storm":             {calmStorm, storm{1.1, 1.2, 100, 0.9}, Fail, "retry_storm.size_per_second: 100"},
 		"slow recovery":               {calmStorm, storm{1.1, 1.2, 50, 5.4}, Fail, "retry_storm.recovery_seconds: 5.40 s"},
 		"no recovery":                 {calmStorm, storm{1.1, 1.2, 50, -1}, Fail, "7.00 s, up from 900 ms"},
 		"recovery where none was":     {storm{1.1, 1.2, 50, -1}, calmStorm, Pass, "no worse"},
-		"a storm where none was":      {storm{1.1, 1.2, 0, 0.9}, calmStorm, Fail, "up from 0, where 10 more"},
+		"a storm where none was":      {storm{1.1, 1.2, 0, 0.9}, calmStorm, Fail, "up from 0 (limit +10)"},
 		"below the relative floor":    {storm{10, 10, 500, 10}, storm{12.5, 12.5, 625, 12.5}, Pass, "within the"},
 		"below the absolute floors":   {storm{0.005, 0.01, 0, 0}, storm{0.04, 0.2, 8, 0.9}, Pass, "within the"},
 		"better in each of the tails": {calmStorm, storm{0.1, 0.1, 0, 0}, Pass, "no worse"},
@@ -123,7 +123,8 @@ func TestOwnCost_decidesOnlyIfAskedFor(t *testing.T) {
 	}
 }
 
-// Five misses against none in ten pairs have p = 0.033 or less. That fails one threshold, but is chance among several.
+// Five misses against none in ten pairs have p = 0.033 or less. That fails one threshold, but is
+// chance among several.
 func TestThresholds_correctedForTheirNumber(t *testing.T) {
 	t.Parallel()
 	all := []string{"messages.retries_scheduled==0", "messages.parked==0", "messages.shed==0", "messages.nacked==0"}

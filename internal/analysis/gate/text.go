@@ -7,15 +7,15 @@ import (
 	"slices"
 	"strings"
 
-	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/format"
 	"spillway/internal/result"
 )
 
-// Headline says in one line what came out and what to do.
+// Headline summarises the verdict and the next step in one line.
 func (r *Report) Headline() string {
 	words := map[Status]string{
-		Pass: "PASS  %s: it may be merged; ", Fail: "FAIL  %s: do not merge it as it is; ", Broken: "FAIL  %s: do not merge it; ",
-		Undecided: "UNDECIDED  %s: run it again with more pairs, longer, or on a quieter machine; ", Invalid: "INVALID  %s: nothing was decided; ",
+		Pass: "PASS  %s: OK to merge; ", Fail: "FAIL  %s: regression; ", Broken: "FAIL  %s: broken guarantee; ",
+		Undecided: "UNDECIDED  %s: rerun with more pairs, longer runs or a quieter machine; ", Invalid: "INVALID  %s: cannot be judged; ",
 	}[r.Status]
 	if words == "" {
 		return "NO VERDICT  " + r.Name
@@ -23,10 +23,10 @@ func (r *Report) Headline() string {
 	return fmt.Sprintf(words, r.Name) + r.reason()
 }
 
-// reason says what decided.
+// reason describes the checks that determined the status.
 func (r *Report) reason() string {
 	if r.Status == Pass {
-		if c := r.most(func(c *Check) bool {
+		if c := r.worstMetric(func(c *Check) bool {
 			return c.Status == Pass && c.Worse >= minWorse && (c.Clear || !c.Tail && c.Worse > c.Row.Noise)
 		}); c != nil {
 			return fmt.Sprintf("%s is worse by %s, within the %s allowed", c.Name, c.size(c.Worse), c.size(c.Allowed))
@@ -35,8 +35,8 @@ func (r *Report) reason() string {
 			return r.Checks[i].Name + ": " + r.Checks[i].Reason
 		}
 		words := fmt.Sprintf("no worse than its baseline in %d metrics", r.metrics())
-		if c := r.most(func(c *Check) bool { return c.ByWait && c.Status == Pass }); c != nil {
-			words += fmt.Sprintf(", where %s may be longer by %s", c.Name, c.size(c.Allowed))
+		if c := r.worstMetric(func(c *Check) bool { return c.ByWait && c.Status == Pass }); c != nil {
+			words += fmt.Sprintf(" (%s may increase by %s)", c.Name, c.size(c.Allowed))
 		}
 		return words
 	}
@@ -49,20 +49,20 @@ func (r *Report) reason() string {
 	return strings.Join(why, "; ")
 }
 
-// most returns the metric that is worse by most, of those that are asked for; nil for none.
-func (r *Report) most(asked func(*Check) bool) (most *Check) {
+// worstMetric returns the matching metric with the largest regression, or nil.
+func (r *Report) worstMetric(match func(*Check) bool) (found *Check) {
 	for i := range r.Checks {
-		if c := &r.Checks[i]; c.Row != nil && asked(c) && (most == nil || c.Worse > most.Worse) {
-			most = c
+		if c := &r.Checks[i]; c.Row != nil && match(c) && (found == nil || c.Worse > found.Worse) {
+			found = c
 		}
 	}
-	return most
+	return found
 }
 
-// minWorse is the smallest change that a text shows.
+// minWorse is the smallest change that the text shows.
 const minWorse = 0.0005
 
-// Certainty says how sure the answer is, and why; "" where the first line has said it all.
+// Certainty describes the confidence in a pass or a failure. It returns "" for other statuses.
 func (r *Report) Certainty() string {
 	pairs := len(r.Comparison.A.Runs)
 	of := fmt.Sprintf("%d pairs", pairs)
@@ -71,33 +71,33 @@ func (r *Report) Certainty() string {
 	}
 	switch r.Status {
 	case Fail:
-		return "How sure: " + r.against(of)
+		return "Confidence: " + r.evidence(of)
 	case Pass:
 		if r.Settled() && !slices.ContainsFunc(r.Checks, func(c Check) bool { return !c.Sure }) {
-			return fmt.Sprintf("How sure: very, after %s; a regression beyond the limits has at most a %.0f %% chance of such a result", of, 100*passRisk)
+			return fmt.Sprintf("Confidence: high after %s; a regression beyond the limits has at most a %.0f %% chance of such a result", of, 100*passRisk)
 		}
-		return fmt.Sprintf("How sure: judged by the medians of %s; their noise, measured between runs of the same side, is up to %s", of, compare.Share(r.noise()))
+		return fmt.Sprintf("Confidence: based on the medians of %s; run-to-run noise is up to %s", of, format.Magnitude(r.noise()))
 	default:
 		return ""
 	}
 }
 
-// against says how many runs speak against the candidate, in the metric that is worse by most.
-func (r *Report) against(of string) string {
-	most := r.most(func(c *Check) bool { return c.Status == Fail })
-	if most == nil || !r.Comparison.Paired {
-		return "chance does not explain it, by " + of
+// evidence describes the evidence for a failure, using the metric with the largest regression.
+func (r *Report) evidence(of string) string {
+	top := r.worstMetric(func(c *Check) bool { return c.Status == Fail })
+	if top == nil || !r.Comparison.Paired {
+		return "the difference is significant over " + of
 	}
 	slower := 0
-	for _, ratio := range most.Row.Ratios {
-		if ratio != 1 && ratio > 1 != most.Row.Metric.HigherIsBetter() {
+	for _, ratio := range top.Row.Ratios {
+		if ratio != 1 && ratio > 1 != top.Row.Metric.HigherIsBetter() {
 			slower++
 		}
 	}
-	return fmt.Sprintf("%s was worse in %d of %s", most.Name, slower, of)
+	return fmt.Sprintf("%s was worse in %d of %s", top.Name, slower, of)
 }
 
-// noise returns the largest noise of the times.
+// noise returns the largest noise among the timed metrics.
 func (r *Report) noise() (noise float64) {
 	for _, c := range r.Checks {
 		if c.Row != nil && !c.Row.Metric.Counted && !c.Tail {
@@ -107,7 +107,7 @@ func (r *Report) noise() (noise float64) {
 	return noise
 }
 
-// metrics returns how many were judged.
+// metrics returns the number of metrics that were judged.
 func (r *Report) metrics() (n int) {
 	for _, c := range r.Checks {
 		if c.Row != nil && c.Status != Info && c.Status != Unknown {
@@ -117,7 +117,7 @@ func (r *Report) metrics() (n int) {
 	return n
 }
 
-// cells are the table of metrics.
+// cells returns the table of metrics.
 func (r *Report) cells() [][]string {
 	rows := [][]string{{"metric", "baseline", "candidate", "change", r.Comparison.Interval(), "noise", "worse by", "allowed", "outcome"}}
 	for _, c := range r.Checks {
@@ -130,7 +130,7 @@ func (r *Report) cells() [][]string {
 	return rows
 }
 
-// margins writes by how much a metric is worse, and may be.
+// margins formats a metric's regression and its limit.
 func (c *Check) margins() (worseBy, allowed string) {
 	switch {
 	case c.Row.NoData != "":
@@ -142,11 +142,11 @@ func (c *Check) margins() (worseBy, allowed string) {
 	}
 }
 
-// change writes by how much a metric is worse, with its sign.
+// change formats a metric's regression with its sign.
 func (c *Check) change() string {
 	switch {
 	case !c.ByWait && !c.Tail:
-		return compare.Percent(c.Worse)
+		return format.Change(c.Worse)
 	case c.Worse > 0:
 		return "+" + c.size(c.Worse)
 	default:
@@ -154,7 +154,7 @@ func (c *Check) change() string {
 	}
 }
 
-// notes are what is to be said of the checks and is not in the headline, and the warnings.
+// notes returns the reasons that are not in the headline, the differing settings, and the warnings.
 func (r *Report) notes() (out []string) {
 	for _, c := range r.Checks {
 		if c.Reason != "" && (c.Status == Pass || c.Status != r.Status) {
@@ -164,7 +164,7 @@ func (r *Report) notes() (out []string) {
 	for _, d := range r.Comparison.Settings {
 		out = append(out, "setting "+d.String())
 	}
-	tooFew := r.Comparison.TooFew() // for a test by order, which few pairs do without; where that is needed, a check says so
+	tooFew := r.Comparison.TooFew() // concerns only the rank-based test; a check reports it where it matters
 	out = append(out, slices.DeleteFunc(slices.Clone(r.Comparison.Warnings), func(w string) bool { return w == tooFew })...)
 	if len(r.Comparison.Absent) > 0 {
 		out = append(out, "not measured in any run: "+strings.Join(r.Comparison.Absent, ", "))
@@ -172,7 +172,7 @@ func (r *Report) notes() (out []string) {
 	return out
 }
 
-// Text writes the report for people.
+// Text writes the report as text.
 func (r *Report) Text(w io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n", result.Plain(r.Headline()))
@@ -188,7 +188,7 @@ func (r *Report) Text(w io.Writer) error {
 	return err
 }
 
-// Markdown writes the report for the summary of a CI job or a comment on a change.
+// Markdown writes the report for a CI job summary or a pull request comment.
 func (r *Report) Markdown(w io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "**%s**\n\n", result.Markdown(r.Headline()))
@@ -214,7 +214,7 @@ func (r *Report) Markdown(w io.Writer) error {
 	return err
 }
 
-// JUnit writes a case for each check. What could not be decided failed.
+// JUnit writes a test case for each check. Undecided checks are failures.
 func (r *Report) JUnit(w io.Writer) error {
 	s := result.Suite{Name: "spillway gate " + result.Plain(r.Name)}
 	for _, c := range r.Checks {

@@ -12,20 +12,21 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// single returns a profile of four consumers that handle one message at a time, in three round trips to the database.
+// single returns a profile of four consumers that handle one message at a time, in three round
+// trips to the database.
 func single(t *testing.T, sets ...string) *profile.Profile {
 	t.Helper()
 	return settings(t, append([]string{"inbox.strategy=transaction", "workers.count=4", "workers.concurrency=1", "workers.prefetch=10", "workers.ack_batch=10"}, sets...)...)
 }
 
 // planSingle plans for such consumers from two calm runs. sets are given as with --set.
-func planSingle(t *testing.T, ask plan.Ask, sets ...string) *plan.Plan {
+func planSingle(t *testing.T, req plan.Ask, sets ...string) *plan.Plan {
 	t.Helper()
 	for _, set := range sets {
 		path, _, _ := strings.Cut(set, "=")
-		ask.Fixed = append(ask.Fixed, path)
+		req.Fixed = append(req.Fixed, path)
 	}
-	return planned(t, ask, single(t, sets...), from(t, single(t), "one", "two"))
+	return planned(t, req, single(t, sets...), from(t, single(t), "one", "two"))
 }
 
 func wantText(t *testing.T, made *plan.Plan, wants ...string) {
@@ -86,7 +87,7 @@ func TestMake_ignoredKeyIsNeverGood(t *testing.T) {
 	if made := planSingle(t, plan.Ask{Rate: 20}); made.Certainty.Level != plan.Good {
 		t.Errorf("%+v, want good", made.Certainty)
 	}
-	wantText(t, planSingle(t, plan.Ask{Rate: 20}, "load.sku_draw.hot_share=0.5"), "How sure: poor", "the plan ignores load.sku_draw.hot_share=0.5")
+	wantText(t, planSingle(t, plan.Ask{Rate: 20}, "load.sku_draw.hot_share=0.5"), "Confidence: poor", "the plan ignores load.sku_draw.hot_share=0.5")
 }
 
 func TestMake_starvedRunIsADoubt(t *testing.T) {
@@ -94,14 +95,14 @@ func TestMake_starvedRunIsADoubt(t *testing.T) {
 	r, p := measured("starved"), single(t)
 	r.Findings = []result.Finding{{Severity: result.Warning, Code: "generator-lagged"}}
 	c := calibrated(t, plan.Run{Result: measured("calm"), Profile: p}, plan.Run{Result: r, Profile: p})
-	wantText(t, planned(t, plan.Ask{Rate: 20}, p, c), "How sure: fair", "short of CPU in 1 run")
+	wantText(t, planned(t, plan.Ask{Rate: 20}, p, c), "Confidence: fair", "short of CPU in 1 run")
 }
 
 func TestMake_unevenHandlersGetASmallPrefetch(t *testing.T) {
 	t.Parallel()
 	uneven := []string{"workers.service.distribution=lognormal", "workers.service.sigma=1", "workers.service.mean=400ms", "workers.handler_timeout=1m"}
-	ask := plan.Ask{Rate: 35, SLOs: slo(t, "latency_seconds.sojourn.p99<3500ms")}
-	small, large := planSingle(t, ask, uneven...), planSingle(t, ask, append(uneven, "workers.prefetch=10")...)
+	req := plan.Ask{Rate: 35, SLOs: slo(t, "latency_seconds.sojourn.p99<3500ms")}
+	small, large := planSingle(t, req, uneven...), planSingle(t, req, append(uneven, "workers.prefetch=10")...)
 	if workers := number(t, small, "workers.count"); !small.Met || number(t, small, "workers.prefetch") != 1 || workers > 20 {
 		t.Errorf("want prefetch 1 and at most 20 workers:\n%s", text(t, small))
 	}
@@ -127,8 +128,8 @@ func TestMake_badDaySlowsTheHandlersWork(t *testing.T) {
 	t.Parallel()
 	made := planSingle(t, plan.Ask{Rate: 20}, "workers.service.mean=1s")
 	near(t, "utilisation if 10 % slower", *made.Pessimistic.Utilisation, 1.1**made.Simulated.Utilisation, 0.001)
-	wantText(t, made, "workers.count=24 ", "at up to 95 % utilisation", "database connections: 24",
-		"with one worker fewer: met as measured, but if 10 % slower, utilisation is 96 %, above 95 %")
+	wantText(t, made, "workers.count=24 ", "at no more than 95 % utilisation", "database connections: 24",
+		"with one worker fewer: met at the measured speed, but if 10 % slower, utilisation is 96 %, above 95 %")
 }
 
 func TestMake_advisesOnlyWhatRuns(t *testing.T) {
@@ -189,17 +190,17 @@ func TestCheck_theRunDecides(t *testing.T) {
 	r := measured("slow")
 	r.Rates.Applied = result.Number(10)
 	c := calibrated(t, plan.Run{Result: r, Profile: single(t)})
-	ask := plan.Ask{Rate: 40, SLOs: slo(t, "latency_seconds.sojourn.p99<1s"), Stacks: 1, Queues: 1}
+	req := plan.Ask{Rate: 40, SLOs: slo(t, "latency_seconds.sojourn.p99<1s"), Stacks: 1, Queues: 1}
 	for want, row := range map[string]struct{ goodput, p99 float64 }{
 		"MET  40 msg/s": {42, 0.2},
 		"because latency_seconds.sojourn.p99<1s is missed: measured 12.0 s": {42, 12},
 		"because the run did not keep up":                                   {18, 0.2},
 	} {
-		made := planned(t, ask, p, c)
+		made := planned(t, req, p, c)
 		wantText(t, made, "UNDECIDED", "Not verified")
 		run := &result.Result{}
 		run.Rates.Applied, run.Latency.Sojourn = &row.goodput, &result.Latency{Count: 1200, P50: 0.05, P99: row.p99}
-		must.Get(plan.NewCheck(made, ask, p, c, 0))(t).Judge(run, "verify-01")
+		must.Get(plan.NewCheck(made, req, p, c, 0))(t).Judge(run, "verify-01")
 		wantText(t, made, want, " by a run: 40 msg/s for 30.0 s", "predicted")
 		if made.Undecided != "" || made.Met != strings.HasPrefix(want, "MET") {
 			t.Errorf("%s: %s", want, made.Verdict())

@@ -7,25 +7,25 @@ import (
 	"spillway/internal/result"
 )
 
-// Schema is the version of a plan as JSON. Keys are added, never renamed.
+// Schema is the version of a plan's JSON format. Keys may be added but are never renamed.
 const Schema = "spillway.plan/1"
 
-// Plan is the answer. Rates are messages per second, in all; null is not known.
+// Plan is the result of capacity planning. Rates are total messages per second; null means unknown.
 type Plan struct {
 	Schema      string                    `json:"schema"`
 	Asked       Asked                     `json:"asked"`
 	Met         bool                      `json:"met"`       // every objective holds in the simulation
-	Undecided   string                    `json:"undecided"` // what was not measured and would decide; "" for a plan that is met or missed
+	Undecided   string                    `json:"undecided"` // the missing measurement; "" if the plan is met or missed
 	Objectives  []result.ThresholdOutcome `json:"objectives"`
 	Settings    []Setting                 `json:"settings"`
-	Notes       []string                  `json:"notes"` // what no setting can do
+	Notes       []string                  `json:"notes"` // problems that no setting can fix
 	Simulated   Figures                   `json:"simulated"`
-	Least       Figures                   `json:"least"`    // between which and the greatest chance moves what is simulated; null where only one run was
-	Greatest    Figures                   `json:"greatest"` // the same
+	Least       Figures                   `json:"least"`    // lower end of the simulated range; null after a single simulation
+	Greatest    Figures                   `json:"greatest"` // upper end of that range
 	Formulas    Figures                   `json:"formulas"`
 	Pessimistic Figures                   `json:"pessimistic"` // simulated, with handlers and servers slower by Certainty.Margin
-	Differences []string                  `json:"differences"` // between the two layers
-	Limits      []Limit                   `json:"limits"`      // what breaks first stands first
+	Differences []string                  `json:"differences"` // between simulation and formulas
+	Limits      []Limit                   `json:"limits"`      // in ascending order of rate
 	Alarms      Alarms                    `json:"alarms"`
 	Variants    []Variant                 `json:"variants"`
 	Day         []Hour                    `json:"day"`
@@ -33,20 +33,20 @@ type Plan struct {
 
 	Command      string        `json:"command"`              // "plan"
 	Misses       []string      `json:"misses"`               // why the plan is missed
-	Connections  *int          `json:"database_connections"` // that the handlers open to each database
-	Drain        []DrainRow    `json:"drain"`                // of a backlog
-	Instances    []InstanceRow `json:"instances"`            // of a user's service, as measured
-	Measure      []string      `json:"measure"`              // arguments of --set for the run that a user's service lacks
+	Connections  *int          `json:"database_connections"` // opened by the handlers, per database
+	Drain        []DrainRow    `json:"drain"`                // backlog drain time by number of workers
+	Instances    []InstanceRow `json:"instances"`            // measured throughput of a user's service
+	Measure      []string      `json:"measure"`              // --set arguments for the missing run of a user's service
 	Verification *Verification `json:"verification"`         // null if the plan was not run
 	Next         []Next        `json:"next"`
 }
 
-func newPlan(ask Ask) *Plan {
+func newPlan(req Ask) *Plan {
 	return &Plan{
 		Schema: Schema, Command: "plan",
 		Asked: Asked{
-			RatePerSecond: ask.Rate, SizeBytes: ask.Size, OutageSeconds: ask.Outage.Seconds(), Arrivals: cmp.Or(ask.Arrivals, "poisson"),
-			Stacks: ask.Stacks, Queues: ask.Queues, Backlog: ask.Backlog, WithinSeconds: ask.Within.Seconds(),
+			RatePerSecond: req.Rate, SizeBytes: req.Size, OutageSeconds: req.Outage.Seconds(), Arrivals: cmp.Or(req.Arrivals, "poisson"),
+			Stacks: req.Stacks, Queues: req.Queues, Backlog: req.Backlog, WithinSeconds: req.Within.Seconds(),
 		},
 		Objectives: []result.ThresholdOutcome{}, Settings: []Setting{}, Notes: []string{}, Differences: []string{}, Limits: []Limit{},
 		Variants: []Variant{}, Day: []Hour{}, Misses: []string{}, Drain: []DrainRow{}, Instances: []InstanceRow{}, Measure: []string{}, Next: []Next{},
@@ -75,8 +75,8 @@ func (p *Plan) Sets() (sets []string) {
 	return sets
 }
 
-// leaveOpen turns a plan that would be met into an undecided one, in which no objective passes.
-func (p *Plan) leaveOpen(why string) {
+// markUndecided makes the plan undecided, with no objective passing.
+func (p *Plan) markUndecided(why string) {
 	p.Met, p.Undecided, p.Certainty.Level = false, why, Poor
 	p.Certainty.Reasons = slices.Insert(p.Certainty.Reasons, 0, why)
 	for i := range p.Objectives {
@@ -90,71 +90,72 @@ type Next struct {
 	Command string `json:"command"`
 }
 
-// Asked repeats what was asked.
+// Asked echoes the request.
 type Asked struct {
 	RatePerSecond float64 `json:"rate_per_second"`
 	SizeBytes     int     `json:"size_bytes"`
 	OutageSeconds float64 `json:"outage_seconds"`
-	Arrivals      string  `json:"arrivals"` // poisson (at random) or constant
-	Stacks        int     `json:"stacks"`   // as planned: more than asked for where the load needs them
+	Arrivals      string  `json:"arrivals"` // poisson or constant
+	Stacks        int     `json:"stacks"`   // as planned; exceeds the request if the load needs more
 	Queues        int     `json:"queues"`
 	Backlog       int64   `json:"backlog_messages"`
-	WithinSeconds float64 `json:"within_seconds"` // in which the backlog has to drain; 0 is no objective
+	WithinSeconds float64 `json:"within_seconds"` // maximum drain time; 0 means no objective
 }
 
-// Setting is a key of a profile, with the reason for its value.
+// Setting is a profile key with its recommended value and the reason for it.
 type Setting struct {
 	Path   string `json:"path"`
 	Value  string `json:"value"`
 	Reason string `json:"reason"`
 }
 
-// Figures are what to expect.
+// Figures are the predicted values of a plan.
 type Figures struct {
 	Utilisation          *float64 `json:"utilisation"` // of handlers or servers, whichever is higher, without the outage
 	OldestAgeMaxSeconds  *float64 `json:"oldest_age_max_seconds"`
-	BacklogMessages      *float64 `json:"backlog_messages"` // at the end of the outage, wherever they are
-	DiskBytes            *float64 `json:"disk_bytes"`       // that the backlog takes on each of its nodes, in all stacks
+	BacklogMessages      *float64 `json:"backlog_messages"` // at the end of the outage, in all queues
+	DiskBytes            *float64 `json:"disk_bytes"`       // backlog size on one node, summed over stacks
 	PeakReturnsPerSecond *float64 `json:"peak_returns_per_second"`
-	DrainSeconds         *float64 `json:"drain_seconds"` // of the backlog, or from the end of the outage; null when it never ends
+	DrainSeconds         *float64 `json:"drain_seconds"` // of the backlog, or after the outage; null if it never drains
 	SojournP99Seconds    *float64 `json:"sojourn_p99_seconds"`
 	Parked               *float64 `json:"parked"`
 }
 
-// Limit is a rate from which something no longer keeps up.
+// Limit is the rate above which a component no longer keeps up.
 type Limit struct {
 	What          string  `json:"what"`
 	RatePerSecond float64 `json:"rate_per_second"`
 }
 
-// Alarms say how long an outage lasts until a broker stops taking messages.
+// Alarms holds the outage durations that trigger the broker's resource alarms, which block
+// publishers.
 type Alarms struct {
 	DiskSeconds   *float64 `json:"disk_seconds"`
 	MemorySeconds *float64 `json:"memory_seconds"`
 }
 
-// Variant is the plan with one thing changed.
+// Variant is the plan with one setting changed.
 type Variant struct {
 	Name    string  `json:"name"`
 	Met     bool    `json:"met"`
 	Figures Figures `json:"figures"`
-	Outcome string  `json:"outcome"` // in words, also if handlers and servers are slower by the margin
+	Outcome string  `json:"outcome"` // as text; also covers the pessimistic case
 }
 
-// Hour is one part of the day.
+// Hour is one interval of the daily load curve.
 type Hour struct {
 	FromSeconds   float64 `json:"from_seconds"`
 	RatePerSecond float64 `json:"rate_per_second"`
 	Utilisation   float64 `json:"utilisation"`
-	Workers       int     `json:"workers"` // that this part needs, of each queue
+	Workers       int     `json:"workers"` // needed in this interval, per queue
 	OldestSeconds float64 `json:"oldest_age_max_seconds"`
 }
 
-// DrainRow is how long a number of workers, or of instances of a user's service, takes for the backlog.
+// DrainRow is the backlog drain time for a number of workers, or of instances of a user's service.
 type DrainRow struct {
 	Workers       int      `json:"workers"`
 	Seconds       *float64 `json:"seconds"`         // null if they do not keep up with new messages
-	RatePerSecond float64  `json:"rate_per_second"` // that they handle, new messages included
+	RatePerSecond float64  `json:"rate_per_second"` // throughput, including new messages
 	LimitedBy     string   `json:"limited_by"`
 	Measured      bool     `json:"measured"` // a run has reached that rate
 }
@@ -163,6 +164,6 @@ type DrainRow struct {
 type InstanceRow struct {
 	Count         int     `json:"count"`
 	RatePerSecond float64 `json:"rate_per_second"`
-	Saturated     bool    `json:"saturated"` // false: they kept up, and may do more
-	Run           string  `json:"run"`       // its id
+	Saturated     bool    `json:"saturated"` // false if they kept up and may have spare capacity
+	Run           string  `json:"run"`       // run id
 }

@@ -9,82 +9,88 @@ import (
 	"spillway/internal/result"
 )
 
-// How much of a backlog is simulated. Drain time is proportional to the backlog once that is large against the workers' buffers.
+// Size of the simulated part of a backlog. Drain time is proportional to the backlog once the
+// backlog is much larger than the workers' prefetch buffers.
 const (
 	backlogMessages = 20_000
 	backlogBuffers  = 100
 )
 
 // fitBacklog sets the part of the backlog that is simulated, and a load that outlasts it.
-func (w *planner) fitBacklog() {
-	l := &w.p.Load
-	part := math.Ceil(min(float64(w.ask.Backlog)/w.parts(), max(backlogMessages, float64(backlogBuffers*w.p.Workers.Count*w.p.Workers.Prefetch))))
+func (pl *planner) fitBacklog() {
+	l := &pl.p.Load
+	part := math.Ceil(min(float64(pl.req.Backlog)/pl.totalQueues(), max(backlogMessages, float64(backlogBuffers*pl.p.Workers.Count*pl.p.Workers.Prefetch))))
 	l.Backlog, l.Warmup, l.Duration = int64(part), 0, settling
-	for _, day := range []*planner{w.badDay(), w} {
-		if drain := day.fluidDrain(part); !math.IsInf(drain, 1) {
-			l.Duration += seconds(min(longestLoad.Seconds(), 2*drain))
+	for _, scenario := range []*planner{pl.pessimistic(), pl} {
+		if drain := scenario.fluidDrain(part); !math.IsInf(drain, 1) {
+			l.Duration += seconds(min(maxLoadDuration.Seconds(), 2*drain))
 			break
 		}
 	}
 	if l.Rate > 0 {
-		l.Duration = max(l.Duration, seconds(min(longestLoad.Seconds(), 2/l.Rate))).Round(time.Second)
+		l.Duration = max(l.Duration, seconds(min(maxLoadDuration.Seconds(), 2/l.Rate))).Round(time.Second)
 	}
 }
 
-// fluidDrain returns how long one queue takes for a backlog by formula, in seconds; infinite if it does not keep up.
-func (w *planner) fluidDrain(backlog float64) float64 {
-	return queueing.DrainTime(w.work(backlog), w.capacity(), w.work(w.p.Load.Rate))
+// fluidDrain returns the seconds that one queue needs to drain a backlog, by the fluid
+// approximation. It is infinite if the workers do not keep up.
+func (pl *planner) fluidDrain(backlog float64) float64 {
+	return queueing.DrainTime(pl.attemptRate(backlog), pl.capacity(), pl.attemptRate(pl.p.Load.Rate))
 }
 
-// drainTime returns how long the whole backlog takes; nil if it does not drain while new messages arrive.
-func (w *planner) drainTime(f *Forecast) *float64 {
-	if f.Outcome.Drained == 0 || w.utilisation(w.p.Load.Rate) >= 1 {
+// drainTime returns the seconds needed to drain the full backlog, or nil if it does not drain while
+// new messages arrive.
+func (pl *planner) drainTime(f *Forecast) *float64 {
+	if f.Outcome.Drained == 0 || pl.utilisation(pl.p.Load.Rate) >= 1 {
 		return nil
 	}
-	whole := float64(w.ask.Backlog) / w.parts()
-	if whole <= float64(w.p.Load.Backlog) {
+	total := float64(pl.req.Backlog) / pl.totalQueues()
+	if total <= float64(pl.p.Load.Backlog) {
 		return result.Seconds(f.Outcome.Drained)
 	}
-	// Only the time to empty the queue grows with the backlog, and not the wait for the last retries. The formula counts those that
-	// return after the simulated part has ended.
+	// Only the time to empty the queue scales with the backlog; the wait for the last retries does
+	// not. The formula accounts for retries that return after the simulated part has ended.
 	emptied := f.Outcome.Emptied.Seconds()
 	retries := max(0, f.Outcome.Drained.Seconds()-emptied)
-	return result.Number(max(w.fluidDrain(whole), emptied*whole/float64(w.p.Load.Backlog)) + retries)
+	return result.Number(max(pl.fluidDrain(total), emptied*total/float64(pl.p.Load.Backlog)) + retries)
 }
 
-// backlogFigures returns the figures of a plan for a backlog. Latencies are left out, since only a part of it is simulated.
-func (w *planner) backlogFigures(drain *float64) Figures {
-	backlog := float64(w.ask.Backlog)
-	return Figures{Utilisation: result.Number(w.utilisation(w.p.Load.Rate)), DrainSeconds: drain, BacklogMessages: &backlog, DiskBytes: w.disk(backlog)}
+// backlogFigures returns the figures of a backlog plan. Latencies are omitted because only part of
+// the backlog is simulated.
+func (pl *planner) backlogFigures(drain *float64) Figures {
+	backlog := float64(pl.req.Backlog)
+	return Figures{Utilisation: result.Number(pl.utilisation(pl.p.Load.Rate)), DrainSeconds: drain, BacklogMessages: &backlog, DiskBytes: pl.disk(backlog)}
 }
 
-// drainTable adds the drain time for other numbers of workers, up to the first that something else limits.
-func (w *planner) drainTable() error {
-	if w.ask.Backlog == 0 {
+// drainTable adds the drain time for other worker counts, up to the first count at which the
+// workers are no longer the bottleneck.
+func (pl *planner) drainTable() error {
+	if pl.req.Backlog == 0 {
 		return nil
 	}
-	for _, workers := range ladder(w.given.Workers.Count, w.p.Workers.Count, maximum("workers.count")) {
-		p := *w.p
-		other := w.with(w.c, &p)
-		other.staff(staffing{workers, p.Workers.Concurrency, w.spare})
-		f, err := Play(&p, w.c, 0, searchEvents)
+	for _, workers := range tableCounts(pl.given.Workers.Count, pl.p.Workers.Count, maximum("workers.count")) {
+		p := *pl.p
+		other := pl.with(pl.c, &p)
+		other.resize(sizing{workers, p.Workers.Concurrency, pl.spare})
+		f, err := Play(&p, pl.c, 0, searchEvents)
 		if err != nil {
 			return err
 		}
 		b := other.tightest()
-		rate := b.rate / w.work(1)
-		w.plan.Drain = append(w.plan.Drain, DrainRow{workers, other.drainTime(f), rate * w.parts(), b.name, !w.c.exceeds(rate * float64(w.ask.Queues))})
-		if b != other.workerBound() && workers >= w.p.Workers.Count {
+		rate := b.rate / pl.attemptRate(1)
+		pl.plan.Drain = append(pl.plan.Drain, DrainRow{workers, other.drainTime(f), rate * pl.totalQueues(), b.name, !pl.c.untested(rate * float64(pl.req.Queues))})
+		if b != other.workerBound() && workers >= pl.p.Workers.Count {
 			break
 		}
 	}
 	return nil
 }
 
-// ladder returns the counts for a table: the measured one with four doublings, the planned one, and half and twice that.
-func ladder(measured, planned, most int) []int {
+// tableCounts returns the worker counts for a drain table: the measured count with four doublings,
+// and the planned count with its half and its double.
+func tableCounts(measured, planned, limit int) []int {
 	counts := []int{measured, 2 * measured, 4 * measured, 8 * measured, 16 * measured, planned, 2 * planned, max(planned/2, min(measured, planned))}
-	counts = slices.DeleteFunc(counts, func(n int) bool { return n > most })
+	counts = slices.DeleteFunc(counts, func(n int) bool { return n > limit })
 	slices.Sort(counts)
 	return slices.Compact(counts)
 }

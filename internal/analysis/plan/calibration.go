@@ -16,60 +16,61 @@ import (
 	"spillway/internal/result"
 )
 
-// Errors of Calibrate. Both mean that there is nothing to plan from.
+// Errors returned by Calibrate.
 var (
-	// ErrNoMetric is returned for a result without a measure that a plan is made of.
-	ErrNoMetric = errors.New("has no samples of a measure that a plan needs")
-	// ErrNoRun is returned when no result is left whose measurement can be trusted.
+	// ErrNoMetric is returned for a result that lacks a metric that planning needs.
+	ErrNoMetric = errors.New("has no samples of a metric that a plan needs")
+	// ErrNoRun is returned when no valid result remains.
 	ErrNoRun = errors.New("no result to plan from")
 
-	errOtherBroker = errors.New("NATS JetStream, and plans know how RabbitMQ brings retries back; `spillway search` finds the load and the outage that a broker bears")
+	errOtherBroker = errors.New("NATS JetStream, and plans model only RabbitMQ's retries; use `spillway search` to find the maximum rate or outage")
 	errOwnService  = errors.New("a service of your own, which is not simulated; plan it with --rate or --backlog, from its runs alone")
 )
 
-// Run is a result with the profile that it ran.
+// Run is a result together with its profile.
 type Run struct {
 	Result  *result.Result
 	Profile *profile.Profile
 }
 
-// Calibration is what results say of a broker and a database.
+// Calibration holds the performance of a broker and a database, as measured by earlier runs.
 type Calibration struct {
-	Database sim.Times     // from the end of a handler's own work to the COMMIT, at the calmest load
-	Confirm  time.Duration // median from a publish to its confirm, the same
-	Stalls   sim.Stalls    // of broker and database, in all runs
+	Database sim.Times     // from the end of a handler's work to COMMIT, in the fastest run
+	Confirm  time.Duration // median confirm latency, in the fastest run
+	Stalls   sim.Stalls    // of broker and database, over all runs
 	Ceiling  float64       // effects per second of a saturated broker or database; 0 if no run saturated one
-	Curve    *queueing.USL // the same by handlers, if there are runs with enough different numbers of them
-	Seen     float64       // most effects per second in any run
-	Spread   float64       // by how much a handler's time in the database differed between runs, as a share of the shortest
-	Hardware string        // on which all this was measured
+	Curve    *queueing.USL // throughput by number of handlers; nil without enough distinct counts
+	Seen     float64       // highest effects per second in any run
+	Spread   float64       // range of the runs' mean database times, relative to the shortest
+	Hardware string        // description of the measured machine and servers
 	Inbox    string        // inbox.strategy of the runs
 	Used     []string      // ids of the runs
-	LeftOut  []string      // why others were not used
-	Size     int           // bytes of a body in the first of the runs
+	LeftOut  []string      // excluded runs, with the reasons
+	Size     int           // body size of the first run, in bytes
 
-	between        sim.Times        // Database between stalls; empty where none are known
-	logged         time.Duration    // for how long stalls were recorded
-	queues         int              // that share these servers; 0 is one
-	atLeast        bool             // Ceiling is what was seen, and the limit may be higher; see asSeen
+	unstalled      sim.Times        // Database without stalls; empty if none were recorded
+	logged         time.Duration    // time covered by the stall records
+	queues         int              // queues that share these servers; 0 means one
+	atLeast        bool             // Ceiling is only a lower bound; see cappedAtMaxRate
 	brokerDelay    time.Duration    // the part of Confirm that is network.broker_delay
 	distance       time.Duration    // the part of Database that is network.database_delay
-	measured       *profile.Profile // of the run that Database is from
-	maxConnections int              // of the database; 0 is unknown
-	throughputs    []throughput     // of each run
-	curveWork      float64          // own work of the handlers of Curve, seconds
+	measured       *profile.Profile // profile of the run that Database comes from
+	maxConnections int              // the database's max_connections; 0 if unknown
+	throughputs    []throughput     // one per run
+	curveWork      float64          // mean handler work in the runs behind Curve, in seconds
 }
 
-// commits returns how long the database takes between its stalls.
+// commits returns the distribution of database times, excluding stalls.
 func (c *Calibration) commits() sim.Times {
-	if len(c.between) > 0 {
-		return c.between
+	if len(c.unstalled) > 0 {
+		return c.unstalled
 	}
 	return c.Database
 }
 
-// Calibrate reads what a plan needs from results. It leaves out, and names, those that are invalid, lack a measure, or ran on other
-// hardware than the first. A run of a user's service is an error. Errors wrap ErrNoMetric or ErrNoRun.
+// Calibrate builds a Calibration from results. It excludes runs that are invalid, lack a metric, or
+// ran on different hardware than the first, and lists them in Excluded. A run of a user's service
+// is an error. Errors wrap ErrNoMetric or ErrNoRun.
 func Calibrate(runs []Run) (*Calibration, error) {
 	c := &Calibration{}
 	var means []float64
@@ -82,7 +83,7 @@ func Calibrate(runs []Run) (*Calibration, error) {
 		if r.Profile.Broker != profile.BrokerRabbitMQ {
 			return nil, fmt.Errorf("%w: run %s was on %w", ErrNoRun, id, errOtherBroker)
 		}
-		if why := c.unlike(r); why != "" {
+		if why := c.exclusionReason(r); why != "" {
 			c.LeftOut = append(c.LeftOut, id+": "+why)
 			continue
 		}
@@ -107,12 +108,12 @@ func Calibrate(runs []Run) (*Calibration, error) {
 	return c, nil
 }
 
-// unlike says why a run cannot stand beside those that are used already; "" when it can.
-func (c *Calibration) unlike(r Run) string {
+// exclusionReason returns why r cannot be combined with the runs already added, or "" if it can.
+func (c *Calibration) exclusionReason(r Run) string {
 	hardware := hardwareOf(r.Result)
 	switch {
 	case slices.Contains(c.Used, r.Result.Run.ID):
-		return "it is there more than once, and counts once"
+		return "it is a duplicate, and counts once"
 	case r.Result.Verdict == result.Invalid:
 		return "its measurement is invalid"
 	case len(c.Used) == 0:
@@ -120,19 +121,21 @@ func (c *Calibration) unlike(r Run) string {
 	case hardware != c.Hardware:
 		return fmt.Sprintf("it ran on other hardware or servers (%s)", hardware)
 	case r.Profile.Inbox.Strategy != c.Inbox:
-		return fmt.Sprintf("its inbox.strategy is %s, that of the first %s", r.Profile.Inbox.Strategy, c.Inbox)
+		return fmt.Sprintf("its inbox.strategy is %s, but that of the first run is %s", r.Profile.Inbox.Strategy, c.Inbox)
 	default:
 		return ""
 	}
 }
 
-// memoryStep is how coarsely machines are told apart by their memory: the kernel keeps a little more or less of it to itself.
+// memoryStep is the granularity at which memory sizes are compared, since the amount that the
+// kernel reserves varies.
 const memoryStep = 1 << 30
 
-// hardwareOf names what results have to have in common for their times to be those of one system.
+// hardwareOf describes the machine and servers of a run. Runs can be combined only if their
+// descriptions are equal.
 func hardwareOf(r *result.Result) string {
 	e := &r.Environment
-	place := "servers elsewhere"
+	place := "remote servers"
 	if e.Colocated {
 		place = "servers on the same machine"
 	}
@@ -141,13 +144,14 @@ func hardwareOf(r *result.Result) string {
 		e.Broker.Product, release(e.Broker.Version, 2), release(e.Postgres.Version, 1), place)
 }
 
-// release returns the first parts of a version: what follows mends defects.
+// release returns the leading parts of a version, without the patch level.
 func release(version string, parts int) string {
 	all := strings.Split(version, ".")
 	return strings.Join(all[:min(parts, len(all))], ".")
 }
 
-// add takes in one run, and returns the mean time of its handlers in the database, in seconds. Times are kept for the network of the first run.
+// add adds one run and returns its handlers' mean database time in seconds. Times are normalised to
+// the network delays of the first run.
 func (c *Calibration) add(r Run) (mean float64, err error) {
 	if r.Result.Latency.Service == nil || r.Result.Latency.Confirm == nil {
 		return 0, fmt.Errorf("%w: latency_seconds.service and latency_seconds.confirm", ErrNoMetric)
@@ -168,29 +172,29 @@ func (c *Calibration) add(r Run) (mean float64, err error) {
 	if c.Database == nil || database.Mean() < c.Database.Mean() {
 		c.Database, c.measured = database, r.Profile
 	}
-	confirm := max(shortest, seconds(r.Result.Latency.Confirm.P50)+c.brokerDelay-delayed(r.Profile.Network.BrokerDelay))
+	confirm := max(minCallTime, seconds(r.Result.Latency.Confirm.P50)+c.brokerDelay-delayed(r.Profile.Network.BrokerDelay))
 	c.Confirm = min(cmp.Or(c.Confirm, confirm), confirm)
 	t := throughputOf(r)
 	c.throughputs, c.Seen = append(c.throughputs, t), max(c.Seen, t.rate)
 	return database.Mean().Seconds(), nil
 }
 
-// at returns the calibration for the network delays of a profile.
-func (c *Calibration) at(p *profile.Profile) *Calibration {
+// forNetwork returns the calibration adjusted to the network delays of p.
+func (c *Calibration) forNetwork(p *profile.Profile) *Calibration {
 	further, broker := databaseDistance(p)-c.distance, delayed(p.Network.BrokerDelay)-c.brokerDelay
 	if further == 0 && broker == 0 {
 		return c
 	}
 	out := *c
 	out.distance, out.brokerDelay, out.Curve = c.distance+further, c.brokerDelay+broker, nil
-	out.Database, out.between, out.Confirm = shifted(c.Database, further), shifted(c.between, further), max(shortest, c.Confirm+broker)
+	out.Database, out.unstalled, out.Confirm = shifted(c.Database, further), shifted(c.unstalled, further), max(minCallTime, c.Confirm+broker)
 	return &out
 }
 
-// storing returns how long the broker takes for a message, without the network.
-func (c *Calibration) storing() time.Duration { return max(shortest, c.Confirm-c.brokerDelay) }
+// brokerLatency returns the confirm latency without the network delay.
+func (c *Calibration) brokerLatency() time.Duration { return max(minCallTime, c.Confirm-c.brokerDelay) }
 
-// slower returns the calibration with the servers slower by a factor. Network delays stay as they are.
+// slower returns the calibration with the servers slowed by a factor. Network delays are unchanged.
 func (c *Calibration) slower(by float64) *Calibration {
 	out := *c
 	out.Ceiling /= by
@@ -200,8 +204,8 @@ func (c *Calibration) slower(by float64) *Calibration {
 		out.Curve = &curve
 	}
 	network := -scaled(c.distance, by-1)
-	out.Database, out.between = shifted(c.Database.Scaled(by), network), shifted(c.between.Scaled(by), network)
-	out.Confirm, out.Stalls = scaled(c.storing(), by)+c.brokerDelay, c.Stalls.Scaled(by)
+	out.Database, out.unstalled = shifted(c.Database.Scaled(by), network), shifted(c.unstalled.Scaled(by), network)
+	out.Confirm, out.Stalls = scaled(c.brokerLatency(), by)+c.brokerDelay, c.Stalls.Scaled(by)
 	return &out
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan/queueing"
 	"spillway/internal/result"
 )
@@ -15,7 +16,7 @@ import (
 type throughput struct {
 	Run
 
-	rate       float64 // effects per second: with a backlog if it had one, else over its load
+	rate       float64 // effects per second, while backlogged if it was, else over the load
 	backlogged bool
 }
 
@@ -31,15 +32,15 @@ func throughputOf(r Run) throughput {
 	return t
 }
 
-// minBacklogged is the number of seconds with a backlog from which they show a throughput.
+// minBacklogged is the number of backlogged seconds needed to measure a throughput.
 const minBacklogged = 3
 
-// backloggedRate returns the effects per second while the work queue held more messages than there are handlers, and no fault
-// was active. It is 0 if that was hardly ever so.
+// backloggedRate returns the effects per second while the work queue held more messages than there
+// are handlers and no fault was active. It returns 0 if that lasted fewer than minBacklogged steps.
 func backloggedRate(r Run) float64 {
 	s, err := result.ReadSeries(r.Result.Dir)
 	if err != nil {
-		return 0 // a result without its series is good for the rest
+		return 0 // the result is still usable without its series
 	}
 	handlers := float64(r.Profile.Workers.Count * r.Profile.Workers.Concurrency)
 	elapsed, ready, applied, refused := s.Numbers[result.ElapsedColumn], s.Numbers["ready"], s.Numbers["applied"], s.Numbers["refused"]
@@ -49,12 +50,12 @@ func backloggedRate(r Run) float64 {
 	steps, effects, during := 0, 0.0, 0.0
 	for i := 1; i < s.Steps(); i++ {
 		full := ready[i-1] > handlers && ready[i] > handlers // false for NaN, which is unknown
-		state := wordOf(s, "breaker_state", i)
-		if !full || state == "open" || state == "half-open" || wordOf(s, "fault", i) != "" || math.IsNaN(applied[i]) {
+		state := textAt(s, "breaker_state", i)
+		if !full || state == "open" || state == "half-open" || textAt(s, "fault", i) != "" || math.IsNaN(applied[i]) {
 			continue
 		}
 		steps, effects, during = steps+1, effects+applied[i], during+elapsed[i]-elapsed[i-1]
-		if i < len(refused) && !math.IsNaN(refused[i]) { // unknown of a user's service
+		if i < len(refused) && !math.IsNaN(refused[i]) { // unknown for a user's service
 			effects += refused[i]
 		}
 	}
@@ -64,22 +65,23 @@ func backloggedRate(r Run) float64 {
 	return effects / during
 }
 
-// wordOf returns a cell of text; "" where the whole column is empty.
-func wordOf(s *result.Series, column string, row int) string {
+// textAt returns a cell of a text column, or "" if the column is empty.
+func textAt(s *result.Series, column string, row int) string {
 	if words := s.Words[column]; words != nil {
 		return words[row]
 	}
 	return ""
 }
 
-// findCeiling takes the servers' limit from the runs that saturated one. Any other run shows only what they can do at least.
+// findCeiling takes the servers' limit from the runs that saturated a server. Other runs give only
+// a lower bound.
 func (c *Calibration) findCeiling() {
 	for _, t := range c.throughputs {
 		if t.Result.Bottleneck.Server() && len(t.Result.Faults) == 0 {
 			c.Ceiling = max(c.Ceiling, t.rate)
 		}
 	}
-	if c.Seen > (1+minMargin)*c.Ceiling { // another run went clearly beyond it
+	if c.Seen > (1+minMargin)*c.Ceiling { // another run clearly exceeded it
 		c.Ceiling = 0
 		return
 	}
@@ -87,7 +89,8 @@ func (c *Calibration) findCeiling() {
 	c.fitCurve()
 }
 
-// fitCurve fits throughput over handlers to the runs in which handlers or servers were the limit.
+// fitCurve fits throughput against handler count, using the runs that were limited by handlers or
+// servers.
 func (c *Calibration) fitCurve() {
 	var points []queueing.Point
 	for _, t := range c.throughputs {
@@ -99,7 +102,7 @@ func (c *Calibration) fitCurve() {
 		if len(points) == 0 {
 			c.curveWork = meanWork(t.Profile)
 		}
-		if !alikeWork(meanWork(t.Profile), c.curveWork) {
+		if !similarWork(meanWork(t.Profile), c.curveWork) {
 			return
 		}
 		points = append(points, queueing.Point{Concurrency: float64(w.Count * w.Concurrency), Throughput: t.rate})
@@ -109,59 +112,66 @@ func (c *Calibration) fitCurve() {
 	}
 }
 
-// asSeen returns the calibration for servers that do what they were seen to do and no more.
-func (c *Calibration) asSeen() *Calibration {
+// cappedAtMaxRate returns a calibration whose servers saturate at the highest measured rate.
+func (c *Calibration) cappedAtMaxRate() *Calibration {
 	out := *c
 	out.Ceiling, out.atLeast = c.Seen, true
 	return &out
 }
 
-// metLimit reports whether Ceiling is the limit of broker and database, and not only the most that they had to do.
-func (c *Calibration) metLimit() bool { return c.Ceiling > 0 && !c.atLeast }
+// saturated reports whether Ceiling is the measured limit of broker and database rather than a
+// lower bound.
+func (c *Calibration) saturated() bool { return c.Ceiling > 0 && !c.atLeast }
 
-// ceiling returns the most effects per second that the servers get through for so many handlers, which have so much work of their own; 0 when it is not
-// known. A curve does not go beyond the highest that was measured: fitted to handlers that never waited for each other, it has no end. Its handlers had
-// work of their own, too, so that it says nothing of others.
+// ceiling returns the servers' maximum effects per second for a number of handlers with the given
+// mean work in seconds, or 0 if unknown.
+//
+// The curve is capped at the highest measured rate, because a curve fitted to uncontended handlers
+// is unbounded. It applies only to handlers with about the same work as those it was fitted to.
 func (c *Calibration) ceiling(handlers int, work float64) float64 {
-	if c.Curve == nil || !alikeWork(work, c.curveWork) {
+	if c.Curve == nil || !similarWork(work, c.curveWork) {
 		return c.Ceiling
 	}
 	queues := max(1, c.queues)
-	most := c.Curve.Throughput(float64(handlers*queues)) / float64(queues)
+	limit := c.Curve.Throughput(float64(handlers*queues)) / float64(queues)
 	if c.Ceiling > 0 {
-		return min(most, c.Ceiling)
+		return min(limit, c.Ceiling)
 	}
-	return most
+	return limit
 }
 
-// workTolerance is the share by which the mean work of two handlers may differ and count as the same.
+// workTolerance is the relative difference up to which two mean work times count as equal.
 const workTolerance = 0.05
 
-// alikeWork reports whether two mean times of work are the same. A millisecond is lost in the time in the database.
-func alikeWork(a, b float64) bool {
+// similarWork reports whether two mean work times, in seconds, count as equal. One millisecond is
+// within the noise of the database time.
+func similarWork(a, b float64) bool {
 	return math.Abs(a-b) <= max(workTolerance*max(a, b), time.Millisecond.Seconds())
 }
 
-// seenTolerance is the factor by which a rate may exceed the highest measured one and still count as measured.
-const seenTolerance = 1.05
+// rateTolerance is the factor by which a rate may exceed the highest measured one and still count
+// as measured.
+const rateTolerance = 1.05
 
-// exceeds reports whether no run shows that one broker and database sustain a rate, nor that they do not.
-func (c *Calibration) exceeds(rate float64) bool { return !c.metLimit() && rate > seenTolerance*c.Seen }
-
-// unmeasured says that a plan needs more of the servers than any run shows.
-func (c *Calibration) unmeasured() string {
-	fastest := slices.MaxFunc(c.throughputs, func(a, b throughput) int { return cmp.Compare(a.rate, b.rate) })
-	return fmt.Sprintf("the plan needs more than %s from one broker and database. That is the most that any run reached (%s)",
-		perSecond(c.Seen), limitText(fastest.Result.Bottleneck))
+// untested reports whether no run shows whether one broker and database can sustain rate.
+func (c *Calibration) untested(rate float64) bool {
+	return !c.saturated() && rate > rateTolerance*c.Seen
 }
 
-// limitText says what limited a run, and whose limit that is.
+// untestedReason explains that a plan needs more throughput than any run reached.
+func (c *Calibration) untestedReason() string {
+	fastest := slices.MaxFunc(c.throughputs, func(a, b throughput) int { return cmp.Compare(a.rate, b.rate) })
+	return fmt.Sprintf("the plan needs more than %s from one broker and database, the highest rate that any run reached (%s)",
+		format.Rate(c.Seen), limitText(fastest.Result.Bottleneck))
+}
+
+// limitText describes a run's bottleneck, and whether it was a client's or a server's.
 func limitText(b *result.Bottleneck) string {
 	switch {
 	case b == nil:
 		return "bottleneck unknown: a result without stages"
 	case b.Name == result.BottleneckNone:
-		return "no bottleneck: it was not offered more"
+		return "no bottleneck at the offered rate"
 	case !b.Named():
 		return "bottleneck unclear"
 	case b.Server():
@@ -173,20 +183,20 @@ func limitText(b *result.Bottleneck) string {
 	}
 }
 
-// bottlenecks lists what limited the runs, each kind once with its highest throughput.
+// bottlenecks lists each distinct bottleneck of the runs, with its highest throughput.
 func bottlenecks(all []throughput) []string {
 	var kinds []string
-	runs, most := map[string]int{}, map[string]float64{}
+	runs, maxRate := map[string]int{}, map[string]float64{}
 	for _, t := range all {
 		kind := limitText(t.Result.Bottleneck)
 		if runs[kind]++; runs[kind] == 1 {
 			kinds = append(kinds, kind)
 		}
-		most[kind] = max(most[kind], t.rate)
+		maxRate[kind] = max(maxRate[kind], t.rate)
 	}
 	out := make([]string, len(kinds))
 	for i, kind := range kinds {
-		out[i] = fmt.Sprintf("%s, up to %s (%s)", result.Runs(runs[kind]), perSecond(most[kind]), kind)
+		out[i] = fmt.Sprintf("%s, up to %s (%s)", result.Runs(runs[kind]), format.Rate(maxRate[kind]), kind)
 	}
 	return out
 }

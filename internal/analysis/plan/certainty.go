@@ -7,61 +7,65 @@ import (
 	"strings"
 	"time"
 
+	"spillway/internal/analysis/format"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
-// Certainty says how far a plan can be trusted.
+// Certainty describes the confidence in a plan.
 type Certainty struct {
 	Level       string   `json:"level"`  // good, fair or poor
-	Margin      float64  `json:"margin"` // share by which handlers and servers may be slower than measured
+	Margin      float64  `json:"margin"` // fraction by which handlers and servers may be slower than measured
 	Reasons     []string `json:"reasons"`
-	Calibration []string `json:"calibration"` // ids of the results
-	LeftOut     []string `json:"left_out"`    // results that were not used, and why
-	Hardware    string   `json:"hardware"`    // for which the plan holds
-	Bottlenecks []string `json:"bottlenecks"` // what limited the results
-	Ignored     []string `json:"ignored"`     // settings that the model does not follow
+	Calibration []string `json:"calibration"` // ids of the runs used
+	LeftOut     []string `json:"left_out"`    // excluded runs, with the reasons
+	Hardware    string   `json:"hardware"`    // that the plan applies to
+	Bottlenecks []string `json:"bottlenecks"` // of the runs used
+	Ignored     []string `json:"ignored"`     // settings that are not modelled
 }
 
-// Levels of certainty.
+// Confidence levels.
 const (
 	Good = "good"
 	Fair = "fair"
 	Poor = "poor"
 )
 
-// minMargin is by how much two runs of one setting differ on an idle machine; one run alone may be further from the next.
+// Safety margins. minMargin is the typical difference between two identical runs on an idle
+// machine. A single run gets a wider margin because its variation is unknown.
 const (
-	minMargin  = 0.1
-	loneMargin = 0.2
-	maxMargin  = 0.5 // beyond that the runs were not of one system, which a reason says
+	minMargin       = 0.1
+	singleRunMargin = 0.2
+	maxMargin       = 0.5 // a larger spread is reported as a caveat
 )
 
-// otherSize is the factor from which bodies are no longer of the size that was measured.
-const otherSize = 1.5
+// sizeTolerance is the factor by which the body size may differ from the measured one without a
+// caveat.
+const sizeTolerance = 1.5
 
-// margin returns the share by which everything may be slower than measured.
+// margin returns the fraction by which handlers and servers may be slower than measured.
 func (c *Calibration) margin() float64 {
 	if len(c.Used) == 1 {
-		return loneMargin
+		return singleRunMargin
 	}
 	spread := c.Spread
-	if c.measured != nil { // of a handler's whole time: its own work did not vary
+	if c.measured != nil { // relative to the total service time, whose simulated work does not vary
 		database := (c.Database.Mean() - c.distance).Seconds()
 		spread *= database / (database + meanWork(c.measured))
 	}
 	return math.Min(maxMargin, math.Max(minMargin, spread/2))
 }
 
-func (c *Certainty) doubt(format string, args ...any) {
+func (c *Certainty) addCaveat(format string, args ...any) {
 	c.Reasons = append(c.Reasons, fmt.Sprintf(format, args...))
 }
 
-// grade sets the level. An ignored setting can make every figure wrong.
+// grade sets the confidence level. An ignored setting can invalidate every figure, so it always
+// gives Poor.
 func (c *Certainty) grade() {
 	switch {
 	case len(c.Ignored) > 0:
-		c.doubt("the plan ignores %s", strings.Join(c.Ignored, ", "))
+		c.addCaveat("the plan ignores %s", strings.Join(c.Ignored, ", "))
 		c.Level = Poor
 	case len(c.Reasons) > 0:
 		c.Level = Fair
@@ -70,52 +74,52 @@ func (c *Certainty) grade() {
 	}
 }
 
-// certainty gathers what makes the plan unsure.
-func (w *planner) certainty(f *Forecast) {
-	c := w.c
+// certainty collects the plan's caveats and grades it.
+func (pl *planner) certainty(f *Forecast) {
+	c := pl.c
 	out := Certainty{
-		Margin: c.margin(), Reasons: append([]string{}, w.plan.Certainty.Reasons...), Calibration: c.Used, LeftOut: append([]string{}, c.LeftOut...),
-		Hardware: c.Hardware, Bottlenecks: bottlenecks(c.throughputs), Ignored: append(append([]string{}, f.Missing...), ignored(w.p, c.measured)...),
+		Margin: c.margin(), Reasons: append([]string{}, pl.plan.Certainty.Reasons...), Calibration: c.Used, LeftOut: append([]string{}, c.LeftOut...),
+		Hardware: c.Hardware, Bottlenecks: bottlenecks(c.throughputs), Ignored: append(append([]string{}, f.Missing...), ignored(pl.p, c.measured)...),
 	}
-	out.doubtRuns(c.throughputs)
-	if c.Spread > maxMargin && c.Spread*c.Database.Mean().Seconds() > minMargin*meanWork(w.p) {
-		out.doubt("the time in the database differs by %s between the runs: some ran close to the limit, or on a busy machine", percent(c.Spread))
+	out.addRunCaveats(c.throughputs)
+	if c.Spread > maxMargin && c.Spread*c.Database.Mean().Seconds() > minMargin*meanWork(pl.p) {
+		out.addCaveat("database time differs by %s between the runs: some ran near saturation or on a busy machine", format.Percent(c.Spread))
 	}
-	if asked, measured := float64(w.ask.Size), float64(c.Size); asked > 0 && max(asked, measured) > otherSize*min(asked, measured) {
-		out.doubt("the runs had bodies of %d bytes: %d bytes count for the disk, but not for the speed of handlers and servers", c.Size, w.ask.Size)
+	if asked, measured := float64(pl.req.Size), float64(c.Size); asked > 0 && max(asked, measured) > sizeTolerance*min(asked, measured) {
+		out.addCaveat("the runs used bodies of %d bytes: the requested %d bytes affect only the disk estimate, not the speed of handlers and servers", c.Size, pl.req.Size)
 	}
-	if windowFills(w.p, c) {
-		out.doubt("%s", windowDoubt)
+	if windowFills(pl.p, c) {
+		out.addCaveat("%s", windowCaveat)
 	}
-	for _, objective := range f.leftToChance(w.ask.SLOs) {
-		out.doubt("%s holds in some simulated runs and not in others", objective)
+	for _, objective := range f.borderline(pl.req.SLOs) {
+		out.addCaveat("%s holds in some simulated runs and not in others", objective)
 	}
 	out.grade()
-	w.plan.Certainty = out
+	pl.plan.Certainty = out
 }
 
-// doubtRuns adds what the runs themselves leave unknown.
-func (c *Certainty) doubtRuns(runs []throughput) {
+// addRunCaveats adds the caveats that follow from the calibration runs.
+func (c *Certainty) addRunCaveats(runs []throughput) {
 	if len(runs) == 1 {
-		c.doubt("there is only one run, so the variation between runs is unknown")
+		c.addCaveat("there is only one run, so the variation between runs is unknown")
 	}
 	has := func(is func(*result.Bottleneck) bool) bool {
 		return slices.ContainsFunc(runs, func(t throughput) bool { return is(t.Result.Bottleneck) })
 	}
 	if has(func(b *result.Bottleneck) bool { return b == nil }) {
-		c.doubt("results of an earlier release have no stages, so it is unknown whether a client or a server limited them")
+		c.addCaveat("results of an earlier release have no stages, so it is unknown whether a client or a server limited them")
 	}
 	if has(func(b *result.Bottleneck) bool { return b != nil && b.Name == result.BottleneckUnclear }) {
-		c.doubt("the bottleneck of a run is unclear, so the model may lack it")
+		c.addCaveat("the bottleneck of a run is unclear, so the model may miss it")
 	}
-	c.doubtMachine(runs)
+	c.addCPUCaveat(runs)
 	if has(func(b *result.Bottleneck) bool { return b.Named() && b.Name == result.BottleneckRowLock }) {
-		c.doubt("a run waited for row locks, which the model does not have: more handlers may not help")
+		c.addCaveat("a run waited for row locks, which are not modelled: more handlers may not help")
 	}
 }
 
-// doubtMachine names the runs in which spillway itself was short of CPU.
-func (c *Certainty) doubtMachine(runs []throughput) {
+// addCPUCaveat adds a caveat if spillway itself was short of CPU in any run.
+func (c *Certainty) addCPUCaveat(runs []throughput) {
 	starved := 0
 	for _, t := range runs {
 		if slices.ContainsFunc(t.Result.Findings, result.Finding.OwnLimit) {
@@ -123,34 +127,35 @@ func (c *Certainty) doubtMachine(runs []throughput) {
 		}
 	}
 	if starved > 0 {
-		c.doubt("spillway was short of CPU in %s, so the system may be faster than measured", result.Runs(starved))
+		c.addCaveat("spillway was short of CPU in %s, so the system may be faster than measured", result.Runs(starved))
 	}
 }
 
-const windowDoubt = "the publishers' confirm window fills at this rate, which the model does not have: raise load.confirm_window or load.publishers"
+const windowCaveat = "the publishers' confirm window fills at this rate, which is not modelled: raise load.confirm_window or load.publishers"
 
-// windowFills reports whether publishes would wait for room among the unconfirmed ones, because the broker is far away.
+// windowFills reports whether the network delay to the broker would fill the publishers' confirm
+// window.
 func windowFills(p *profile.Profile, c *Calibration) bool {
 	const bursts = 2
 	return bursts*p.Load.Rate*c.brokerDelay.Seconds() > float64(p.Load.Publishers*p.Load.ConfirmWindow)
 }
 
-// By how much a run may differ from the calibration on the same machine. Servers answer more slowly when they are nearly idle or busy,
-// and a sleeping handler wakes late.
+// Factors by which a run may differ from the calibration on the same machine. Servers respond more
+// slowly when nearly idle or busy, and a sleeping handler wakes late.
 const (
 	serversVary = 1.5
 	workDrift   = 1.02
 )
 
-// findUnsure notes the measures that a run may miss by more than 15 %, and why.
-func (f *Forecast) findUnsure(p *profile.Profile, c *Calibration, events float64) error {
+// findUncertain records which predictions may be off by more than 15 %, and why.
+func (f *Forecast) findUncertain(p *profile.Profile, c *Calibration, events float64) error {
 	varied := c.slower(serversVary)
 	varied.Ceiling, varied.Curve = c.Ceiling, c.Curve
 	if p.Network.DatabaseDelay > 0 {
 		late := time.Duration(roundTrips(p)) * timerResolution / 2
-		varied.Database, varied.between = shifted(varied.Database, late), shifted(varied.between, late)
+		varied.Database, varied.unstalled = shifted(varied.Database, late), shifted(varied.unstalled, late)
 	}
-	slow, err := predict(slowerWork(p, workDrift), varied, events, fewestRuns)
+	slow, err := predict(slowerWork(p, workDrift), varied, events, minRuns)
 	if err != nil {
 		return err
 	}
@@ -158,36 +163,36 @@ func (f *Forecast) findUnsure(p *profile.Profile, c *Calibration, events float64
 	switch applied := f.Result.Rates.Applied; {
 	case len(f.Missing) > 0:
 		all = "the model ignores " + strings.Join(f.Missing, ", ")
-	case applied != nil && c.Seen > 0 && c.exceeds(*applied):
-		all = "no run reached more than " + perSecond(c.Seen)
+	case applied != nil && c.Seen > 0 && c.untested(*applied):
+		all = "no run reached more than " + format.Rate(c.Seen)
 	case windowFills(p, c):
-		all = windowDoubt
+		all = windowCaveat
 	}
-	f.unsure = map[string]string{}
+	f.uncertain = map[string]string{}
 	for _, m := range f.Measures() {
 		from, to := m.Between()
 		other := numberAt(slow.Result, m.Path)
 		switch {
 		case all != "":
-			f.unsure[m.Path] = all
+			f.uncertain[m.Path] = all
 		case from != to:
-			f.unsure[m.Path] = "it varies from run to run"
-		case other == nil || math.Abs(*other-m.Value) > told*m.Value:
-			f.unsure[m.Path] = "a small change in the speed of handlers or servers moves it"
+			f.uncertain[m.Path] = "it varies from run to run"
+		case other == nil || math.Abs(*other-m.Value) > pointTolerance*m.Value:
+			f.uncertain[m.Path] = "it is sensitive to small changes in the speed of handlers or servers"
 		}
 	}
 	return nil
 }
 
-// leftToChance returns the objectives that hold in some of the simulated runs and not in others.
-func (f *Forecast) leftToChance(slos []profile.Threshold) (open []string) {
+// borderline returns the objectives that hold in only some of the simulated runs.
+func (f *Forecast) borderline(slos []profile.Threshold) (open []string) {
 	if f.Least == nil {
 		return nil
 	}
-	least, greatest := judge(slos, f.Least), judge(slos, f.Greatest)
+	low, high := judge(slos, f.Least), judge(slos, f.Greatest)
 	for i := range slos {
-		if least[i].OK != greatest[i].OK {
-			open = append(open, least[i].Expression)
+		if low[i].OK != high[i].OK {
+			open = append(open, low[i].Expression)
 		}
 	}
 	return open

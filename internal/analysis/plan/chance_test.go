@@ -15,7 +15,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestAPlanSaysWhatARunShows holds what is told of a measure, be it a number or two ends, to other runs.
+// TestAPlanSaysWhatARunShows holds what is told of a measure, be it a number or two ends, to other
+// runs.
 func TestAPlanSaysWhatARunShows(t *testing.T) {
 	t.Parallel()
 	const stopped = "faults=[{kind: postgres.stop, from: 5s, for: 8s}]"

@@ -6,145 +6,150 @@ import (
 	"math"
 	"slices"
 
+	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan/queueing"
 	"spillway/internal/analysis/plan/sim"
 	"spillway/internal/result"
 )
 
-// tell fills the plan with what to expect of the settings that were found.
-func (w *planner) tell() error {
-	plan := w.plan
-	plan.Objectives = w.found.judge(w.ask.SLOs)
-	formulas, err := w.formulas()
+// fillPlan fills in the predictions for the chosen settings.
+func (pl *planner) fillPlan() error {
+	plan := pl.plan
+	plan.Objectives = pl.found.judge(pl.req.SLOs)
+	formulas, err := pl.formulas()
 	if err != nil {
 		return err
 	}
-	plan.Simulated, plan.Formulas = w.figures(w.found), formulas
-	if f := w.found; f.Least != nil {
-		plan.Least, plan.Greatest = w.figures(&Forecast{Result: f.Least, Outcome: f.Outcome}), w.figures(&Forecast{Result: f.Greatest, Outcome: f.Outcome})
+	plan.Simulated, plan.Formulas = pl.figures(pl.found), formulas
+	if f := pl.found; f.Least != nil {
+		plan.Least, plan.Greatest = pl.figures(&Forecast{Result: f.Least, Outcome: f.Outcome}), pl.figures(&Forecast{Result: f.Greatest, Outcome: f.Outcome})
 	}
 	plan.Differences = plan.differences()
-	if w.p.NeedsDatabase() {
-		plan.Connections = new(w.connections())
+	if pl.p.NeedsDatabase() {
+		plan.Connections = new(pl.connections())
 	}
-	slow := w.badDay()
-	worse, err := predict(slow.p, slow.c, searchEvents, fewestRuns) // the middle is found by a few
+	slow := pl.pessimistic()
+	worse, err := predict(slow.p, slow.c, searchEvents, minRuns) // a few runs suffice for the median
 	if err != nil {
 		return err
 	}
 	plan.Pessimistic = slow.figures(worse)
-	w.certainty(w.found)
-	w.alarms()
-	return errors.Join(w.limits(), w.variants(), w.day(), w.drainTable())
+	pl.certainty(pl.found)
+	pl.alarms()
+	return errors.Join(pl.limits(), pl.variants(), pl.day(), pl.drainTable())
 }
 
-// messageBytes estimates what a message takes on a disk beside its body: properties, headers and the fields of the queue's log.
+// messageBytes estimates the per-message overhead on disk: properties, headers and the fields of
+// the queue's log entry.
 const messageBytes = 400
 
-// logBytes is how large the log becomes that all quorum queues of a node write first, by RabbitMQ's default (raft.wal_max_size_bytes, 512 MiB). What
-// was moved from it to the queues' own files stays in it until then.
+// logBytes is the default maximum size of the write-ahead log that all quorum queues of a node
+// share (raft.wal_max_size_bytes, 512 MiB). Entries stay in it until it reaches that size, even
+// after they are written to segment files.
 const logBytes = 512 << 20
 
-// disk returns what a backlog takes on a node of each stack, in all.
-func (w *planner) disk(backlog float64) *float64 {
-	return result.Number(backlog*float64(w.ask.Size+messageBytes) + float64(w.plan.Asked.Stacks)*logBytes)
+// disk returns the bytes that a backlog occupies on one node, summed over stacks.
+func (pl *planner) disk(backlog float64) *float64 {
+	return result.Number(backlog*float64(pl.req.Size+messageBytes) + float64(pl.plan.Asked.Stacks)*logBytes)
 }
 
-// figures reads a forecast of one queue as that of all.
-func (w *planner) figures(f *Forecast) Figures {
-	r, parts := f.Result, w.parts()
-	if w.ask.Backlog > 0 {
-		return w.backlogFigures(w.drainTime(f))
+// figures scales the forecast of one queue to all queues.
+func (pl *planner) figures(f *Forecast) Figures {
+	r, parts := f.Result, pl.totalQueues()
+	if pl.req.Backlog > 0 {
+		return pl.backlogFigures(pl.drainTime(f))
 	}
 	out := Figures{
-		Utilisation: result.Number(w.utilisation(w.p.Load.Rate)), OldestAgeMaxSeconds: &r.OldestAge.Unsettled.Max,
+		Utilisation: result.Number(pl.utilisation(pl.p.Load.Rate)), OldestAgeMaxSeconds: &r.OldestAge.Unsettled.Max,
 		Parked: result.Number(float64(r.Messages.Parked) * parts), DrainSeconds: r.RetryStorm.RecoverySeconds,
 	}
 	if r.Latency.Sojourn != nil {
 		out.SojournP99Seconds = &r.Latency.Sojourn.P99
 	}
-	if w.ask.Outage == 0 {
+	if pl.req.Outage == 0 {
 		return out
 	}
-	end := levelsAt(f.Outcome, w.p.Load.Warmup+before+w.ask.Outage)
+	end := levelsAt(f.Outcome, pl.p.Load.Warmup+beforeOutage+pl.req.Outage)
 	backlog := float64(end.Ready+end.Unacked+end.Waiting) * parts
-	out.BacklogMessages, out.DiskBytes = &backlog, w.disk(backlog)
+	out.BacklogMessages, out.DiskBytes = &backlog, pl.disk(backlog)
 	if peak := r.RetryStorm.PeakReturnsPerSecond; peak != nil {
 		out.PeakReturnsPerSecond = result.Number(*peak * parts)
 	}
 	return out
 }
 
-// formulas returns what queueing theory says, without a simulation.
-func (w *planner) formulas() (Figures, error) {
-	if w.ask.Backlog > 0 {
-		return w.backlogFigures(result.Number(w.fluidDrain(float64(w.ask.Backlog) / w.parts()))), nil
+// formulas returns the figures predicted by queueing theory, without simulation.
+func (pl *planner) formulas() (Figures, error) {
+	if pl.req.Backlog > 0 {
+		return pl.backlogFigures(result.Number(pl.fluidDrain(float64(pl.req.Backlog) / pl.totalQueues()))), nil
 	}
-	rate, outage := w.p.Load.Rate, w.ask.Outage.Seconds()
-	times, err := w.handlerTimes()
+	rate, outage := pl.p.Load.Rate, pl.req.Outage.Seconds()
+	times, err := pl.handlerTimes()
 	if err != nil {
 		return Figures{}, err
 	}
 	station := queueing.Station{
-		Arrivals: w.work(rate), Service: w.handlerSeconds(), Handlers: w.p.Workers.Count * w.p.Workers.Concurrency,
+		Arrivals: pl.attemptRate(rate), Service: pl.handlerSeconds(), Handlers: pl.p.Workers.Count * pl.p.Workers.Concurrency,
 		ServiceVariation: times.Variation(),
 	}
-	if w.p.Load.Arrivals == "poisson" {
+	if pl.p.Load.Arrivals == "poisson" {
 		station.ArrivalVariation = 1
 	}
-	out := Figures{Utilisation: result.Number(w.utilisation(rate))}
+	out := Figures{Utilisation: result.Number(pl.utilisation(rate))}
 	if outage == 0 {
-		out.OldestAgeMaxSeconds = result.Number(station.WaitQuantile(0.999) + slices.Max(times).Seconds() + longestRetryWait(w.p).Seconds())
+		out.OldestAgeMaxSeconds = result.Number(station.WaitQuantile(0.999) + slices.Max(times).Seconds() + longestRetryWait(pl.p).Seconds())
 		return out, nil
 	}
 	backlog := rate * outage
-	drain := queueing.DrainTime(backlog, w.capacity(), w.work(rate))
-	// Messages come back from tiers in any order, a breaker's probes among them, so that the oldest may be behind all others. What
-	// arrives meanwhile is behind it.
-	oldest := w.ask.Outage + seconds(backlog/w.capacity())
-	if !w.p.Workers.Breaker.Enabled {
-		back := comeBack(w.p, w.ask.Outage)
-		oldest = max(back.oldest, oldest)
-		drain = max(drain, back.last.Seconds())
-		out.PeakReturnsPerSecond = result.Number(w.parts() * min(w.failures(), rate*float64(back.returns)))
+	drain := queueing.DrainTime(backlog, pl.capacity(), pl.attemptRate(rate))
+	// Messages return from the tiers in any order, including a breaker's probes, so the oldest may
+	// be last in the backlog. Later arrivals queue behind it.
+	oldest := pl.req.Outage + seconds(backlog/pl.capacity())
+	if !pl.p.Workers.Breaker.Enabled {
+		pattern := retryPatternOf(pl.p, pl.req.Outage)
+		oldest = max(pattern.oldest, oldest)
+		drain = max(drain, pattern.last.Seconds())
+		out.PeakReturnsPerSecond = result.Number(pl.totalQueues() * min(pl.maxFailureRate(), rate*float64(pattern.returns)))
 	}
-	oldest = max(oldest, longestRetryWait(w.p))
+	oldest = max(oldest, longestRetryWait(pl.p))
 	out.OldestAgeMaxSeconds, out.DrainSeconds = result.Seconds(oldest), result.Number(drain)
-	out.BacklogMessages = result.Number(backlog * w.parts())
-	out.DiskBytes = w.disk(backlog * w.parts())
+	out.BacklogMessages = result.Number(backlog * pl.totalQueues())
+	out.DiskBytes = pl.disk(backlog * pl.totalQueues())
 	return out, nil
 }
 
-// handlerTimes returns what handlers take in all: with the database, and by their own work.
-func (w *planner) handlerTimes() (sim.Times, error) {
-	times, err := ownWork(w.p, sim.TimesLevels)
+// handlerTimes returns the distribution of service times: handler work plus database time.
+func (pl *planner) handlerTimes() (sim.Times, error) {
+	times, err := ownWork(pl.p, sim.TimesLevels)
 	if times == nil {
-		return w.c.Database, err
+		return pl.c.Database, err
 	}
 	for i := range times {
-		times[i] += w.c.Database[i*len(w.c.Database)/len(times)]
+		times[i] += pl.c.Database[i*len(pl.c.Database)/len(times)]
 	}
 	return times, nil
 }
 
-// failures returns how many attempts per second the handlers of one queue can fail at most while the database is away.
-func (w *planner) failures() float64 {
-	return float64(w.p.Workers.Count*w.p.Workers.Concurrency) / (meanWork(w.p) + max(shortest, w.c.Confirm).Seconds())
+// maxFailureRate returns the maximum failed attempts per second of one queue while the database is
+// down.
+func (pl *planner) maxFailureRate() float64 {
+	return float64(pl.p.Workers.Count*pl.p.Workers.Concurrency) / (meanWork(pl.p) + max(minCallTime, pl.c.Confirm).Seconds())
 }
 
-// deadLetters returns how many messages per second one tier gives back at most.
-func (w *planner) deadLetters() float64 {
-	if w.p.Topology.DeadLetterStrategy != "at-least-once" {
+// maxDeadLetterRate returns the maximum messages per second that one retry tier can dead-letter.
+func (pl *planner) maxDeadLetterRate() float64 {
+	if pl.p.Topology.DeadLetterStrategy != "at-least-once" {
 		return math.Inf(1)
 	}
-	queues := max(1, w.p.Topology.Shards) * len(w.p.Topology.Delays(0))
-	return queueing.DeadLetterCeiling(queues, w.c.storing().Seconds())
+	queues := max(1, pl.p.Topology.Shards) * len(pl.p.Topology.Delays(0))
+	return queueing.DeadLetterCeiling(queues, pl.c.brokerLatency().Seconds())
 }
 
-// apart is the factor from which two answers are told to differ: more than either is expected to be wrong by.
-const apart = 1.3
+// disagreement is the factor above which simulation and formulas are reported to disagree. It
+// exceeds the expected error of either.
+const disagreement = 1.3
 
-// differences names what the formulas place elsewhere than the simulation, wherever chance moves that.
+// differences lists the figures for which the formulas disagree with the whole simulated range.
 func (p *Plan) differences() []string {
 	out := []string{}
 	for _, row := range []struct {
@@ -152,18 +157,18 @@ func (p *Plan) differences() []string {
 		of   func(*Figures) *float64
 		show func(float64) string
 	}{
-		{"oldest age", func(f *Figures) *float64 { return f.OldestAgeMaxSeconds }, span},
-		{"backlog", func(f *Figures) *float64 { return f.BacklogMessages }, count},
-		{"peak retry rate", func(f *Figures) *float64 { return f.PeakReturnsPerSecond }, count},
-		{"drain time", func(f *Figures) *float64 { return f.DrainSeconds }, span},
+		{"oldest age", func(f *Figures) *float64 { return f.OldestAgeMaxSeconds }, result.SpanText},
+		{"backlog", func(f *Figures) *float64 { return f.BacklogMessages }, format.Count[float64]},
+		{"peak retry rate", func(f *Figures) *float64 { return f.PeakReturnsPerSecond }, format.Count[float64]},
+		{"drain time", func(f *Figures) *float64 { return f.DrainSeconds }, result.SpanText},
 	} {
 		simulated, formula := row.of(&p.Simulated), row.of(&p.Formulas)
 		if simulated == nil || formula == nil {
 			continue
 		}
-		from, to := between(*simulated, row.of(&p.Least), row.of(&p.Greatest))
-		if *formula > apart*to || from > apart**formula {
-			out = append(out, fmt.Sprintf("%s is %s in the simulation and %s by queueing formulas", row.what, betweenText(from, to, row.show), row.show(*formula)))
+		from, to := reportedRange(*simulated, row.of(&p.Least), row.of(&p.Greatest))
+		if *formula > disagreement*to || from > disagreement**formula {
+			out = append(out, fmt.Sprintf("%s is %s in the simulation and %s by queueing formulas", row.what, rangeText(from, to, row.show), row.show(*formula)))
 		}
 	}
 	return out

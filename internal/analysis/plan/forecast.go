@@ -12,19 +12,21 @@ import (
 	"spillway/internal/result"
 )
 
-// Forecast is what a run of a profile is expected to leave: a result, of which Predicts says what is filled.
+// Forecast is the predicted result of running a profile. Predicts reports which metrics are filled
+// in.
 type Forecast struct {
-	Result  *result.Result
-	Outcome *sim.Outcome      // of the first of the runs that were simulated
-	Missing []string          // settings and faults of the profile that the model ignores
-	unsure  map[string]string // by path: why a measure cannot be known
+	Result    *result.Result
+	Outcome   *sim.Outcome      // of the first simulated run
+	Missing   []string          // settings and faults of the profile that the model ignores
+	uncertain map[string]string // why a prediction is uncertain, by metric path
 
-	// Least and Greatest have the ends between which chance moves each measure. They are nil if only one run was simulated.
+	// Min and Max hold the range of each metric over the simulated runs. They are nil if only one
+	// run was simulated.
 	Least, Greatest *result.Result
 }
 
-// predicted lists what a forecast fills of a result, by the beginnings of paths. A result has zeros where nothing was counted, and
-// a zero that nobody predicted must not meet a threshold.
+// predicted lists the path prefixes that a forecast fills in. All other counters are zero, and such
+// a zero must not satisfy a threshold.
 var predicted = []string{
 	"messages.offered", "messages.applied", "messages.refused", "messages.parked", "messages.delivered", "messages.retries_scheduled",
 	"messages.queued_at_end", "rates.offered_per_second", "rates.applied_per_second", "latency_seconds.sojourn.",
@@ -32,59 +34,62 @@ var predicted = []string{
 	drainPath,
 }
 
-// Predicts reports whether a forecast has the measure at a path into result.json.
+// Predicts reports whether forecasts include the metric at a path in result.json.
 func Predicts(path string) bool {
 	return slices.ContainsFunc(predicted, func(known string) bool {
 		return path == known || strings.HasPrefix(path, known) && (strings.HasSuffix(known, ".") || path[len(known)] == '.' || path[len(known)] == '_')
 	})
 }
 
-// How many runs a forecast is made of. The least and the greatest of n hold the next one in n - 1 of n + 1 cases: 19 runs in nine of ten.
+// Number of simulated runs in a forecast. The range of n runs contains the next one with
+// probability (n-1)/(n+1), which is 90 % for 19 runs.
 const (
-	fewestRuns = 5
-	mostRuns   = 19
-	runsEvents = 2e6 // of all, some tenths of a second
+	minRuns    = 5
+	maxRuns    = 19
+	runsEvents = 2e6 // event budget for all runs: a few tenths of a second
 )
 
-// Predict plays a profile through on servers as they were measured, up to 19 times. Each measure is that of the run in the middle. A system
-// with too many events for that is played once: what many messages do is hardly left to chance. events is as for Play.
+// Predict simulates a profile on the calibrated servers up to 19 times and returns the median of
+// each metric. A system with too many events is simulated once, since large systems vary little
+// between runs. events is as for Simulate.
 func Predict(p *profile.Profile, c *Calibration, events float64) (*Forecast, error) {
-	f, err := predict(p, c, events, mostRuns)
+	f, err := predict(p, c, events, maxRuns)
 	if err != nil {
 		return nil, err
 	}
 	f.Missing = append(f.Missing, ignored(p, c.measured)...)
-	err = f.findUnsure(p, c.at(p), events)
+	err = f.findUncertain(p, c.forNetwork(p), events)
 	return f, err
 }
 
-func predict(p *profile.Profile, c *Calibration, events, most float64) (*Forecast, error) {
+func predict(p *profile.Profile, c *Calibration, events, runs float64) (*Forecast, error) {
 	first, err := Play(p, c, 0, events)
 	if err != nil {
 		return nil, err
 	}
-	n := int(min(most, runsEvents/float64(max(1, first.Outcome.Events))))
-	if n < fewestRuns || first.Outcome.Slices > 1 {
+	n := int(min(runs, runsEvents/float64(max(1, first.Outcome.Events))))
+	if n < minRuns || first.Outcome.Slices > 1 {
 		return first, nil
 	}
 	all := []*result.Result{first.Result}
-	for turn := 1; turn < n; turn++ {
-		f, err := Play(p, c, turn, events)
+	for replicate := 1; replicate < n; replicate++ {
+		f, err := Play(p, c, replicate, events)
 		if err != nil {
 			return nil, err
 		}
 		all = append(all, f.Result)
 	}
-	err = first.spread(all)
+	err = first.aggregate(all)
 	return first, err
 }
 
-// Play plays one run through: the same turn gives the same run. Runs of a profile with a seed have their messages in common, as real ones
-// have. events bounds how finely it is played; see sim.RunSlice.
-func Play(p *profile.Profile, c *Calibration, turn int, events float64) (*Forecast, error) {
+// Simulate simulates one run. The same replicate number gives the same run. Like real runs,
+// replicates of a seeded profile share their messages. events limits the size of the simulation;
+// see sim.RunSlice.
+func Play(p *profile.Profile, c *Calibration, replicate int, events float64) (*Forecast, error) {
 	if p.Seed == 0 {
 		own := *p
-		own.Seed = uint64(turn) + 1
+		own.Seed = uint64(replicate) + 1
 		p = &own
 	}
 	if p.Service.Given() {
@@ -93,19 +98,19 @@ func Play(p *profile.Profile, c *Calibration, turn int, events float64) (*Foreca
 	if p.Broker != profile.BrokerRabbitMQ {
 		return nil, fmt.Errorf("profile %s %w: it is for %w", p.Name, ErrAsk, errOtherBroker)
 	}
-	s, err := systemOf(p, c.at(p))
+	s, err := systemOf(p, c.forNetwork(p))
 	if err != nil {
 		return nil, err
 	}
-	s.Turn = uint64(turn)
-	o, err := sim.RunSlice(s.Config, s.events()/events) // a part of the system if need be
+	s.Turn = uint64(replicate)
+	o, err := sim.RunSlice(s.Config, s.events()/events) // only a slice, if the system is too large
 	if err != nil {
 		return nil, err
 	}
 	return &Forecast{Result: s.resultOf(p, o), Outcome: o, Missing: s.missing}, nil
 }
 
-// resultOf fills the measures of a result, as a run defines them.
+// resultOf converts a simulation outcome to a result, using the same definitions as a real run.
 func (s *system) resultOf(p *profile.Profile, o *sim.Outcome) *result.Result {
 	r := &result.Result{}
 	r.Messages = result.Messages{
@@ -134,7 +139,8 @@ func (s *system) resultOf(p *profile.Profile, o *sim.Outcome) *result.Result {
 	return r
 }
 
-// levelsAt returns the step that ends at an instant. After the last event nothing is left, and no step either.
+// levelsAt returns the step that ends at the given time. After the last event all queues are empty,
+// and it returns the zero Step.
 func levelsAt(o *sim.Outcome, at time.Duration) sim.Step {
 	if i := int(at/o.Step) - 1; i < len(o.Steps) {
 		return o.Steps[i]
@@ -152,7 +158,7 @@ func (s *system) perSecond(o *sim.Outcome, from, until time.Duration, of func(*s
 	return result.Number(float64(sum) / (until - from).Seconds())
 }
 
-// sojournOf returns the time from due to done.
+// sojournOf returns the distribution of sojourn times, or nil without samples.
 func sojournOf(o *sim.Outcome) *result.Latency {
 	h := o.Sojourn
 	if h.TotalCount() == 0 {
@@ -166,7 +172,7 @@ func sojournOf(o *sim.Outcome) *result.Latency {
 	}
 }
 
-// ageOf returns the quantiles of an age over all steps until the last message was through.
+// ageOf returns the quantiles of an age over all steps up to the last event.
 func ageOf(o *sim.Outcome, of func(*sim.Step) time.Duration) *result.Age {
 	n := min(int(o.End/o.Step)+1, len(o.Steps))
 	ages := make([]time.Duration, n)
@@ -179,7 +185,8 @@ func ageOf(o *sim.Outcome, of func(*sim.Step) time.Duration) *result.Age {
 	return &result.Age{P50: rank(50), P99: rank(99), Max: ages[n-1].Seconds(), End: end.Seconds()}
 }
 
-// worstStorm measures each outage as a run does, and returns the one that took longest; see internal/measure/storm.
+// worstStorm analyses each outage as a real run does, and returns the one with the longest
+// recovery. See package storm.
 func (s *system) worstStorm(o *sim.Outcome, loadEnd time.Duration) result.Storm {
 	series := seriesOf(o)
 	var worst result.Storm
@@ -204,7 +211,7 @@ func (s *system) worstStorm(o *sim.Outcome, loadEnd time.Duration) result.Storm 
 	return worst
 }
 
-// seriesOf turns an outcome into the bins and samples of a run.
+// seriesOf converts an outcome to the bins and samples of a real run.
 func seriesOf(o *sim.Outcome) storm.Series {
 	out := storm.Series{Width: o.Bin, Arrivals: o.Arrived, Returns: o.Returned, Goodput: make([]int, len(o.Steps)*int(o.Step)/int(time.Second)+1)}
 	for i := range o.Steps {
@@ -215,43 +222,44 @@ func seriesOf(o *sim.Outcome) storm.Series {
 	return out
 }
 
-// Measure is one number of a forecast. Least and Greatest are the ends between which chance moves it: null where only one run was
-// simulated, or for what may never come.
+// Measure is one predicted metric. Min and Max are its range over the simulated runs. They are null
+// if only one run was simulated, or if the event may never happen.
 type Measure struct {
-	Path     string   `json:"path"` // into result.json
+	Path     string   `json:"path"` // in result.json
 	Value    float64  `json:"value"`
 	Least    *float64 `json:"least"`
 	Greatest *float64 `json:"greatest"`
-	Unsure   string   `json:"unsure"` // why a run may differ from Value by more than 15 %; "" if the model knows no reason
+	Unsure   string   `json:"unsure"` // why a run may differ from Value by more than 15 %; "" if no reason is known
 }
 
-// Between returns what a plan says of a measure: twice the value or, where chance moves that by more than 15 %, the ends. What may never
-// come has an infinite one.
-func (m Measure) Between() (from, to float64) { return between(m.Value, m.Least, m.Greatest) }
+// Range returns the range to report. Both ends equal Value unless the runs vary by more than 15 %.
+// The upper end is infinite for an event that may never happen.
+func (m Measure) Between() (from, to float64) { return reportedRange(m.Value, m.Least, m.Greatest) }
 
-// Text writes that.
+// Text formats the range with its unit.
 func (m Measure) Text() string {
 	from, to := m.Between()
-	return betweenText(from, to, func(x float64) string { return result.ValueText(m.Path, x) })
+	return rangeText(from, to, func(x float64) string { return result.ValueText(m.Path, x) })
 }
 
-// Measures returns what a forecast says, as far as it says something, in the order of result.json.
+// Measures returns the predicted metrics that have a value, in the order of result.json.
 func (f *Forecast) Measures() []Measure {
 	out := []Measure{}
 	for _, path := range result.Paths() {
 		if x := numberAt(f.Result, path); x != nil && Predicts(path) {
-			out = append(out, Measure{path, *x, numberAt(f.Least, path), numberAt(f.Greatest, path), f.unsure[path]})
+			out = append(out, Measure{path, *x, numberAt(f.Least, path), numberAt(f.Greatest, path), f.uncertain[path]})
 		}
 	}
 	return out
 }
 
-// judge holds thresholds against a forecast.
+// judge evaluates thresholds against the forecast.
 func (f *Forecast) judge(slos []profile.Threshold) []result.ThresholdOutcome {
 	return judge(slos, f.Result)
 }
 
-// judge holds thresholds against a predicted result. One on a measure that is not predicted has no samples, and so does not hold.
+// judge evaluates thresholds against a predicted result. A threshold on a metric that is not
+// predicted has no samples and therefore fails.
 func judge(slos []profile.Threshold, r *result.Result) []result.ThresholdOutcome {
 	out := result.Evaluate(slos, r)
 	for i, t := range slos {

@@ -12,7 +12,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// serviceRun returns a run in which instances of a user's service were offered a rate, and handled another.
+// serviceRun returns a run in which instances of a user's service were offered a rate, and handled
+// another.
 func serviceRun(t *testing.T, count int, offered, handled float64, sets ...profile.Set) plan.Run {
 	t.Helper()
 	text := fmt.Sprintf(`{name: mine, load: {rate: %v, duration: 10s, arrivals: poisson}, message: {exchange: orders, body: order.json},
@@ -35,7 +36,7 @@ func TestMakeInstances(t *testing.T) {
 		runs []plan.Run
 		says []string
 	}{
-		"between the counts":       {plan.Ask{Rate: 200}, []plan.Run{one, four}, []string{"MET", "service.count=3 ", "How sure: fair", "only one run at each count"}},
+		"between the counts":       {plan.Ask{Rate: 200}, []plan.Run{one, four}, []string{"MET", "service.count=3 ", "Confidence: fair", "only one run at each count"}},
 		"a rate from the series":   {plan.Ask{Rate: 60}, []plan.Run{drained, four}, []string{"MET", "80   saturated"}},
 		"beyond them":              {plan.Ask{Rate: 800}, []plan.Run{one, four}, []string{"UNDECIDED", "service.count=10 ", "more than 400 msg/s"}},
 		"no gain":                  {plan.Ask{Rate: 200}, []plan.Run{one, serviceRun(t, 4, 500, 103)}, []string{"MISSED", "more instances do not help"}},

@@ -10,21 +10,23 @@ import (
 	"spillway/internal/profile"
 )
 
-// treatment is what plans do with a profile key.
+// treatment classifies how plans handle a profile key.
 type treatment int
 
 const (
-	// modelled keys are followed by the simulation.
+	// modelled keys are simulated.
 	modelled treatment = iota + 1
-	// irrelevant keys change nothing that a plan predicts.
+	// irrelevant keys do not affect any prediction.
 	irrelevant
-	// inTimes keys count only through the measured times. They are reported as ignored if they differ from the measured run.
-	inTimes
-	// unmodelled keys are reported as ignored unless they have their default, in the measured run as well.
+	// calibrated keys matter only through the measured times. They are reported as ignored if they
+	// differ from the measured run.
+	calibrated
+	// unmodelled keys are reported as ignored unless they have their default value, both here and
+	// in the measured run.
 	unmodelled
 )
 
-// treatments lists every profile key, or a key above it. The longest match counts.
+// treatments covers every profile key, directly or through a parent key. The longest match wins.
 var treatments = map[treatment][]string{
 	modelled: {
 		"seed", "broker", "faults", "drain", "retry", "network.broker_delay", "network.database_delay",
@@ -37,11 +39,11 @@ var treatments = map[treatment][]string{
 	irrelevant: {
 		"name", "description", "labels", "adapted", "fault_order", "thresholds", "expect", "sweep",
 		"kafka", "sqs", "jetstream", // plans are for RabbitMQ
-		"redrive", // after all that is predicted
+		"redrive", // happens after everything that is predicted
 		"topology.isolation", "topology.declare", "topology.management", "topology.prefix", "topology.parking_retention",
 		"workers.heartbeat", "workers.retry_publish_timeout",
 	},
-	inTimes: {
+	calibrated: {
 		"load.catch_up", "load.publishers", "load.confirm_window", "load.shed_after", "load.size", "load.sizes", "load.skus", "load.sku_draw",
 		"load.count_min", "load.count_max", "load.aggregates", "load.schemas.v2",
 		"message", "service", "setup", "workers.processes", "inbox.strategy", "inbox.batch", "inbox.events", "inbox.retention",
@@ -69,7 +71,8 @@ func treatmentOf(path string) (found treatment) {
 	return found
 }
 
-// ignored returns the settings of a profile that the model does not follow, as path=value. measured is nil if unknown.
+// ignored returns the settings of p that are not modelled, as path=value. measured is nil if
+// unknown.
 func ignored(p, measured *profile.Profile) (out []string) {
 	values, defaults := valuesByPath(p), valuesByPath(defaultProfile())
 	was := values
@@ -78,7 +81,7 @@ func ignored(p, measured *profile.Profile) (out []string) {
 	}
 	for _, path := range slices.Sorted(maps.Keys(values)) {
 		t, value := treatmentOf(path), values[path]
-		if t != modelled && t != irrelevant && (value != was[path] || t != inTimes && value != defaults[path]) {
+		if t != modelled && t != irrelevant && (value != was[path] || t != calibrated && value != defaults[path]) {
 			out = append(out, path+"="+value)
 		}
 	}
@@ -93,7 +96,8 @@ func ignored(p, measured *profile.Profile) (out []string) {
 	return out
 }
 
-// differing returns the keys in which two profiles differ, as path=value of the first. It skips irrelevant keys and those below except.
+// differing returns the keys in which two profiles differ, as path=value of the first. It skips
+// irrelevant keys, and the keys in except with their children.
 func differing(p, other *profile.Profile, except ...string) (out []string) {
 	values, was := valuesByPath(p), valuesByPath(other)
 	for _, path := range slices.Sorted(maps.Keys(values)) {
@@ -108,12 +112,13 @@ func differing(p, other *profile.Profile, except ...string) (out []string) {
 func defaultProfile() *profile.Profile {
 	p, err := profile.Parse(profile.Source{Name: "defaults", Data: []byte("name: defaults\nload: {rate: 1, duration: 1s}\n")}, nil)
 	if err != nil {
-		panic(err) // a constant
+		panic(err) // the input is constant
 	}
 	return p
 }
 
-// valuesByPath returns the value of each key as text, with secrets masked. A list or a map of free keys is one value.
+// valuesByPath returns the value of each key as text, with secrets masked. A list or a map of free
+// keys is one value.
 func valuesByPath(p *profile.Profile) map[string]string {
 	sections := map[string]bool{}
 	for _, f := range profile.Fields() {
@@ -133,7 +138,7 @@ func valuesByPath(p *profile.Profile) map[string]string {
 			walk(strings.TrimPrefix(path+"."+key, "."), inner)
 		}
 	}
-	document, _ := p.MarshalJSON() // a profile has nothing that JSON cannot hold
+	document, _ := p.MarshalJSON() // a profile always marshals
 	walk("", document)
 	return out
 }

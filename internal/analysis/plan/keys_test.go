@@ -28,7 +28,7 @@ func TestKeys_everyKeyIsClassified(t *testing.T) {
 
 func TestKeys_ignored(t *testing.T) {
 	t.Parallel()
-	with := func(sets ...string) *profile.Profile { return must.Get(changed(defaultProfile(), sets))(t) }
+	with := func(sets ...string) *profile.Profile { return must.Get(withSets(defaultProfile(), sets))(t) }
 	for name, row := range map[string]struct {
 		p, measured *profile.Profile
 		want        []string

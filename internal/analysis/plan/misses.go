@@ -7,64 +7,67 @@ import (
 	"slices"
 	"time"
 
+	"spillway/internal/analysis/format"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
-// misses returns why the settings are not enough: an objective, or what goes without saying. They must keep up with the load, recover
-// from the outage, and park no message for lack of retries.
-func (w *planner) misses(f *Forecast) []string {
-	out := append(w.missesByFormula(), missedObjectives(f.judge(w.ask.SLOs), "expected")...)
-	overloaded := w.utilisation(w.p.Load.Rate) >= 1
-	if w.ask.Backlog > 0 && !overloaded {
-		out = append(out, missedDrain(w.drainTime(f), w.ask.Within)...)
+// misses returns the reasons why the settings are insufficient. Besides the explicit objectives,
+// they must keep up with the load, recover from the outage, and park no message for lack of
+// retries.
+func (pl *planner) misses(f *Forecast) []string {
+	out := append(pl.missesByFormula(), missedObjectives(f.judge(pl.req.SLOs), "expected")...)
+	overloaded := pl.utilisation(pl.p.Load.Rate) >= 1
+	if pl.req.Backlog > 0 && !overloaded {
+		out = append(out, missedDrain(pl.drainTime(f), pl.req.Within)...)
 	}
 	if n := exhausted(f.Result); n > 0 {
 		remedy := "raise retry.attempts, retry.max_age or retry.tokens"
-		if timeout := w.p.Workers.HandlerTimeout; meanWork(w.p) >= timeout.Seconds()/2 {
+		if timeout := pl.p.Workers.HandlerTimeout; meanWork(pl.p) >= timeout.Seconds()/2 {
 			remedy = "handlers exceed workers.handler_timeout=" + timeout.String()
 		}
-		out = append(out, fmt.Sprintf("%s of the messages are parked after their last retry: %s", share(n, f.Result.Messages.Offered), remedy))
+		out = append(out, fmt.Sprintf("%s of the messages are parked after their last retry: %s", format.Share(float64(n)/float64(max(1, f.Result.Messages.Offered))), remedy))
 	}
-	end := levelsAt(f.Outcome, w.p.Load.Warmup+w.p.Load.Duration)
+	end := levelsAt(f.Outcome, pl.p.Load.Warmup+pl.p.Load.Duration)
 	switch {
 	case overloaded:
 	case f.Result.Messages.QueuedAtEnd > 0:
-		out = append(out, fmt.Sprintf("messages are still queued %s after the load has ended", span(w.p.Drain.Timeout.Seconds())))
-	case f.Result.RetryStorm.Outcome == result.StormMetastable && end.Ready+end.Unacked > int64(w.handlers()): // with few messages, goodput alone is noise
+		out = append(out, fmt.Sprintf("messages are still queued %s after the load has ended", result.SpanText(pl.p.Drain.Timeout.Seconds())))
+	case f.Result.RetryStorm.Outcome == result.StormMetastable && end.Ready+end.Unacked > int64(pl.handlers()): // with few messages, goodput alone is noise
 		out = append(out, "goodput does not recover after the outage while the load lasts")
 	}
 	return out
 }
 
 // missesByFormula returns the misses that need no simulation.
-func (w *planner) missesByFormula() []string {
+func (pl *planner) missesByFormula() []string {
 	out := []string{}
-	if b := w.tightest(); w.work(w.p.Load.Rate) >= b.rate {
-		out = append(out, fmt.Sprintf("the queue grows without end: the limit of %s is %s", b.name, perSecond(w.parts()*b.rate/w.work(1))))
+	if b := pl.tightest(); pl.attemptRate(pl.p.Load.Rate) >= b.rate {
+		out = append(out, fmt.Sprintf("the queue grows without bound: the limit of %s is %s", b.name, format.Rate(pl.totalQueues()*b.rate/pl.attemptRate(1))))
 	}
-	timeout := cmp.Or(w.p.Topology.ConsumerTimeout, defaultConsumerTimeout)
-	if held := w.longestUnacked(); held >= timeout.Seconds() {
+	timeout := cmp.Or(pl.p.Topology.ConsumerTimeout, defaultConsumerTimeout)
+	if held := pl.longestUnacked(); held >= timeout.Seconds() {
 		out = append(out, fmt.Sprintf("a delivery can stay unacked for %s with workers.prefetch=%d, and the consumer timeout is %s",
-			span(held), w.p.Workers.Prefetch, span(timeout.Seconds())))
+			result.SpanText(held), pl.p.Workers.Prefetch, result.SpanText(timeout.Seconds())))
 	}
-	if free := w.c.freeConnections(); w.p.NeedsDatabase() && free > 0 && w.connections() > free {
-		out = append(out, fmt.Sprintf("handlers open %d database connections, too many for max_connections=%d: lower workers.pool_size", w.connections(), w.c.maxConnections))
+	if free := pl.c.freeConnections(); pl.p.NeedsDatabase() && free > 0 && pl.connections() > free {
+		out = append(out, fmt.Sprintf("handlers open %d database connections, too many for max_connections=%d: lower workers.pool_size", pl.connections(), pl.c.maxConnections))
 	}
 	return out
 }
 
-// defaultConsumerTimeout is RabbitMQ's.
+// defaultConsumerTimeout is RabbitMQ's default consumer_timeout.
 const defaultConsumerTimeout = 30 * time.Minute
 
-// longestUnacked estimates how long a delivery stays unacked when the prefetch buffer is full: the wait there, and a slow handler.
-func (w *planner) longestUnacked() float64 {
-	p := &w.p.Workers
-	times, err := w.handlerTimes()
+// longestUnacked estimates how many seconds a delivery stays unacked when the prefetch buffer is
+// full: the wait in the buffer plus a slow handler.
+func (pl *planner) longestUnacked() float64 {
+	p := &pl.p.Workers
+	times, err := pl.handlerTimes()
 	if err != nil {
 		return 0 // the simulation reports it
 	}
-	waiting := max(0, float64(p.Count*p.Prefetch)/w.capacity()-w.handlerSeconds())
+	waiting := max(0, float64(p.Count*p.Prefetch)/pl.capacity()-pl.handlerSeconds())
 	return waiting + min(slices.Max(times), p.HandlerTimeout).Seconds()
 }
 
@@ -78,13 +81,14 @@ func missedObjectives(outcomes []result.ThresholdOutcome, source string) (out []
 	return out
 }
 
-// missedDrain describes a drain time that is too long; nil is never.
+// missedDrain describes a drain time that exceeds within. A nil drain means that the backlog never
+// drains.
 func missedDrain(drain *float64, within time.Duration) []string {
 	switch {
 	case drain == nil:
 		return []string{"the backlog does not drain"}
 	case within > 0 && *drain > within.Seconds():
-		return []string{fmt.Sprintf("the backlog drains in %s, not within %s", span(*drain), span(within.Seconds()))}
+		return []string{fmt.Sprintf("the backlog drains in %s, not within %s", result.SpanText(*drain), result.SpanText(within.Seconds()))}
 	default:
 		return nil
 	}
@@ -96,23 +100,19 @@ func exhausted(r *result.Result) int64 {
 	return by["attempts-exhausted"] + by["age-exhausted"] + by["budget-exhausted"]
 }
 
-func share(n, of int64) string {
-	return result.NumberText(100*float64(n)/float64(max(1, of))) + " %"
-}
-
-// refusals returns why `spillway run` would refuse the plan's settings.
-func refusals(p *profile.Profile, plan *Plan) (out []string) {
-	_, err := changed(p, plan.Sets())
+// validationErrors returns the reasons why `spillway run` would reject the plan's settings.
+func validationErrors(p *profile.Profile, plan *Plan) (out []string) {
+	_, err := withSets(p, plan.Sets())
 	if problems, ok := errors.AsType[profile.Problems](err); ok {
 		for _, problem := range problems {
-			out = append(out, fmt.Sprintf("a run would refuse these settings: %s: %s", problem.Path, problem.Message))
+			out = append(out, fmt.Sprintf("a run would reject these settings: %s: %s", problem.Path, problem.Message))
 		}
 	}
 	return out
 }
 
-// changed returns a profile with arguments of --set applied, and validated as for a run.
-func changed(p *profile.Profile, texts []string) (*profile.Profile, error) {
+// withSets returns p with the --set arguments applied, validated as for a run.
+func withSets(p *profile.Profile, texts []string) (*profile.Profile, error) {
 	sets := make([]profile.Set, len(texts))
 	for i, text := range texts {
 		var err error

@@ -65,10 +65,10 @@ func from(t *testing.T, p *profile.Profile, ids ...string) *plan.Calibration {
 }
 
 // planned makes a plan, for one broker with one queue if nothing else is asked.
-func planned(t *testing.T, ask plan.Ask, p *profile.Profile, c *plan.Calibration) *plan.Plan {
+func planned(t *testing.T, req plan.Ask, p *profile.Profile, c *plan.Calibration) *plan.Plan {
 	t.Helper()
-	ask.Stacks, ask.Queues = max(1, ask.Stacks), max(1, ask.Queues)
-	return must.Get(plan.Make(ask, p, c))(t)
+	req.Stacks, req.Queues = max(1, req.Stacks), max(1, req.Queues)
+	return must.Get(plan.Make(req, p, c))(t)
 }
 
 func text(t *testing.T, p *plan.Plan) string {
@@ -113,7 +113,8 @@ func TestAPlanForAnOutage(t *testing.T) {
 	}
 }
 
-// TestDocsShowARecordedAnswer holds the example of docs/plan.md to the golden file. The page leaves lines out, and changes none.
+// TestDocsShowARecordedAnswer holds the example of docs/plan.md to the golden file. The page leaves
+// lines out, and changes none.
 func TestDocsShowARecordedAnswer(t *testing.T) {
 	t.Parallel()
 	page, answer := must.Get(os.ReadFile("../../../docs/plan.md"))(t), must.Get(os.ReadFile("testdata/outage.txt"))(t)
@@ -141,7 +142,8 @@ func TestABreakerNeedsNoTiers(t *testing.T) {
 	if !made.Met || *made.Simulated.DrainSeconds > 30 {
 		t.Errorf("met %v, drained after %v s", made.Met, *made.Simulated.DrainSeconds)
 	}
-	// 60,000 messages within 30 s, beside the load, are 3,000/s: 18 handlers of 6 ms, the margin included.
+	// 60,000 messages within 30 s, beside the load, are 3,000/s: 18 handlers of 6 ms, the margin
+	// included.
 	if got := number(t, made, "workers.count"); got != 3 {
 		t.Errorf("%v workers of 8 handlers, want 3", got)
 	}
@@ -252,8 +254,8 @@ func TestWhatWasNotMeasuredDecidesNothing(t *testing.T) {
 	}
 }
 
-// TestWhatWasNeverPressedToItsLimitBoundsNothing asks for more than a calm run was offered, and a run with a backlog did less than that for a reason of
-// its own.
+// TestWhatWasNeverPressedToItsLimitBoundsNothing asks for more than a calm run was offered, and a
+// run with a backlog did less than that for a reason of its own.
 func TestWhatWasNeverPressedToItsLimitBoundsNothing(t *testing.T) {
 	t.Parallel()
 	p := settings(t)
@@ -359,7 +361,7 @@ func TestAnOutageOfMoreThanADayIsRefused(t *testing.T) {
 	t.Parallel()
 	p := settings(t)
 	_, err := plan.Make(plan.Ask{Rate: 100, Outage: 25 * time.Hour, Stacks: 1, Queues: 1}, p, from(t, p, "one"))
-	if !errors.Is(err, plan.ErrAsk) || !strings.Contains(err.Error(), "24h0m0s is the longest") {
+	if !errors.Is(err, plan.ErrAsk) || !strings.Contains(err.Error(), "exceeds the maximum of 24h0m0s") {
 		t.Errorf("%v, want the longest that is possible", err)
 	}
 }
@@ -378,7 +380,8 @@ func TestAForecastOfTheOutageProfile(t *testing.T) {
 	near(t, "oldest, s", r.OldestAge.Unsettled.Max, 15+7, 0.05)
 }
 
-// TestMessagesArriveAtRandomUnlessToldOtherwise has a load that one worker does only when messages come in step.
+// TestMessagesArriveAtRandomUnlessToldOtherwise has a load that one worker does only when messages
+// come in step.
 func TestMessagesArriveAtRandomUnlessToldOtherwise(t *testing.T) {
 	t.Parallel()
 	p := settings(t, "workers.concurrency=1", "workers.service.mean=45ms", "workers.service.distribution=fixed")
@@ -391,8 +394,8 @@ func TestMessagesArriveAtRandomUnlessToldOtherwise(t *testing.T) {
 	}
 }
 
-// TestNothingIsMadeWorseForWhatNothingMeets asks for messages that are never as old as the outage is long, and for some that are hardly older, where the
-// servers take a minute to catch up.
+// TestNothingIsMadeWorseForWhatNothingMeets asks for messages that are never as old as the outage
+// is long, and for some that are hardly older, where the servers take a minute to catch up.
 func TestNothingIsMadeWorseForWhatNothingMeets(t *testing.T) {
 	t.Parallel()
 	p := settings(t)
@@ -420,11 +423,11 @@ func TestRunsThatAreFarApartAreADoubt(t *testing.T) {
 	p, slow := settings(t), measured("slow")
 	slow.Latency.Service = &result.Latency{Count: 36000, Min: 0.006, Mean: 0.015, P50: 0.0135, P90: 0.024, P95: 0.027, P99: 0.036, P999: 0.06, Max: 0.12}
 	alone := planned(t, plan.Ask{Rate: 100, Size: p.Load.Size}, p, from(t, p, "one"))
-	if said := text(t, alone); alone.Certainty.Margin != 0.2 || !strings.Contains(said, "How sure: fair\n  - there is only one run") {
+	if said := text(t, alone); alone.Certainty.Margin != 0.2 || !strings.Contains(said, "Confidence: fair\n  - there is only one run") {
 		t.Errorf("one run: planned for %v more, in\n%s", alone.Certainty.Margin, said)
 	}
 	made := planned(t, plan.Ask{Rate: 100, Size: p.Load.Size}, p, calibrated(t, plan.Run{Result: measured("one"), Profile: p}, plan.Run{Result: slow, Profile: p}))
-	if said := text(t, made); made.Certainty.Margin != 0.5 || !strings.Contains(said, "How sure: fair\n  - the time in the database differs by 200 %") {
+	if said := text(t, made); made.Certainty.Margin != 0.5 || !strings.Contains(said, "Confidence: fair\n  - database time differs by 200 %") {
 		t.Errorf("planned for %v more, in\n%s", made.Certainty.Margin, said)
 	}
 }
@@ -444,12 +447,13 @@ func TestARunCountsOnce(t *testing.T) {
 	t.Parallel()
 	p := settings(t)
 	one := plan.Run{Result: measured("one"), Profile: p}
-	if c := calibrated(t, one, one); len(c.Used) != 1 || len(c.LeftOut) != 1 || !strings.Contains(c.LeftOut[0], "more than once") {
+	if c := calibrated(t, one, one); len(c.Used) != 1 || len(c.LeftOut) != 1 || !strings.Contains(c.LeftOut[0], "it is a duplicate") {
 		t.Errorf("used %v, left out %v", c.Used, c.LeftOut)
 	}
 }
 
-// backlogs are runs with a backlog, by their number of handlers, each of which had 50 ms of work beside some 5 ms with the database.
+// backlogs are runs with a backlog, by their number of handlers, each of which had 50 ms of work
+// beside some 5 ms with the database.
 func backlogs(t *testing.T, rates map[int]float64) (runs []plan.Run) {
 	t.Helper()
 	for _, handlers := range slices.Sorted(maps.Keys(rates)) { // in another order, sums differ in their last digits
@@ -468,7 +472,8 @@ func backlogs(t *testing.T, rates map[int]float64) (runs []plan.Run) {
 	return runs
 }
 
-// TestACurveIsThatOfAllHandlersOnTheSameServers plans for one queue and for eight, and for handlers with less to do than those that were measured.
+// TestACurveIsThatOfAllHandlersOnTheSameServers plans for one queue and for eight, and for handlers
+// with less to do than those that were measured.
 func TestACurveIsThatOfAllHandlersOnTheSameServers(t *testing.T) {
 	t.Parallel()
 	c := calibrated(t, backlogs(t, map[int]float64{8: 145, 16: 290, 32: 570, 64: 1130, 128: 2200})...)
@@ -486,7 +491,8 @@ func TestACurveIsThatOfAllHandlersOnTheSameServers(t *testing.T) {
 	}
 }
 
-// TestABacklogOnDiskHasTheLogBesideIt has the measured case: 26,000 messages of 16,000 bytes took 1.01 GB.
+// TestABacklogOnDiskHasTheLogBesideIt has the measured case: 26,000 messages of 16,000 bytes took
+// 1.01 GB.
 func TestABacklogOnDiskHasTheLogBesideIt(t *testing.T) {
 	t.Parallel()
 	p := settings(t)

@@ -10,8 +10,8 @@ import (
 	"spillway/internal/result"
 )
 
-// spread fills a forecast from several runs: with the middle of each measure, and with its ends.
-func (f *Forecast) spread(runs []*result.Result) error {
+// aggregate sets the forecast to the median, minimum and maximum of each metric over several runs.
+func (f *Forecast) aggregate(runs []*result.Result) error {
 	documents := make([]any, len(runs))
 	for i, r := range runs {
 		data, err := json.Marshal(r)
@@ -35,7 +35,8 @@ func (f *Forecast) spread(runs []*result.Result) error {
 	return nil
 }
 
-// ranked returns a document whose values are each the one that comes at a place among those of all, which are as many. The least is at 0.
+// ranked merges JSON documents, taking for each value the one at the given rank. Rank 0 is the
+// minimum.
 func ranked(all []any, at int) any {
 	objects := make([]map[string]any, 0, len(all))
 	for _, value := range all {
@@ -43,7 +44,7 @@ func ranked(all []any, at int) any {
 			objects = append(objects, object)
 		}
 	}
-	if len(objects) < len(all) { // numbers and words; or an object that one of the runs lacks
+	if len(objects) < len(all) { // scalars, or an object that some run lacks
 		sorted := slices.Clone(all)
 		slices.SortStableFunc(sorted, func(a, b any) int { return cmp.Compare(order(a), order(b)) })
 		return sorted[at]
@@ -59,7 +60,7 @@ func ranked(all []any, at int) any {
 	return out
 }
 
-// valuesOf returns what all objects have under a key: 0 where one has not counted anything under it.
+// valuesOf returns each object's value for key, with 0 for a missing counter.
 func valuesOf(objects []map[string]any, key string) []any {
 	values := make([]any, len(objects))
 	for i, object := range objects {
@@ -72,8 +73,9 @@ func valuesOf(objects []map[string]any, key string) []any {
 	return values
 }
 
-// order returns a number by which values of one measure are sorted. One that a run never came to, as the end of a storm, is null and stands
-// behind all others. So do the words for storms without an end, and each run's end and its word stand at the same place.
+// order returns the sort key of a value. A null, such as the recovery time of a storm that never
+// ended, sorts last. Storm outcomes sort by severity, so that a run's outcome and recovery time
+// have the same rank.
 func order(value any) float64 {
 	switch x := value.(type) {
 	case nil:
@@ -87,25 +89,27 @@ func order(value any) float64 {
 	}
 }
 
-// told is the share by which chance may move a measure that is told as one number. Beyond it people are told the ends.
-const told = 0.15
+// pointTolerance is the relative variation up to which a metric is reported as one number rather
+// than a range.
+const pointTolerance = 0.15
 
-// between returns what people are told of a measure: twice the middle if chance hardly moves it or if nobody knows, else the ends. One that
-// may never come, such as the end of a storm, has no end above.
-func between(middle float64, least, greatest *float64) (from, to float64) {
+// reportedRange returns the range to report for a metric. Both ends are the median if the variation
+// is small or unknown. The upper end is infinite for an event that may never happen, such as
+// recovery from a storm.
+func reportedRange(median float64, low, high *float64) (from, to float64) {
 	switch {
-	case least == nil:
-		return middle, middle
-	case greatest == nil:
-		return *least, math.Inf(1)
-	case middle-*least <= told*middle && *greatest-middle <= told*middle:
-		return middle, middle
+	case low == nil:
+		return median, median
+	case high == nil:
+		return *low, math.Inf(1)
+	case median-*low <= pointTolerance*median && *high-median <= pointTolerance*median:
+		return median, median
 	default:
-		return *least, *greatest
+		return *low, *high
 	}
 }
 
-// numberAt returns nil for a path without a number, and without a result.
+// numberAt returns the number at path, or nil if r is nil or has no number there.
 func numberAt(r *result.Result, path string) *float64 {
 	if r == nil {
 		return nil
@@ -116,14 +120,14 @@ func numberAt(r *result.Result, path string) *float64 {
 	return nil
 }
 
-// betweenText writes such ends.
-func betweenText(from, to float64, show func(float64) string) string {
-	least := show(from)
+// rangeText formats a range from reportedRange.
+func rangeText(from, to float64, show func(float64) string) string {
+	low := show(from)
 	if math.IsInf(to, 1) {
-		return least + " or more"
+		return low + " or more"
 	}
-	if greatest := show(to); greatest != least {
-		return least + " to " + greatest
+	if high := show(to); high != low {
+		return low + " to " + high
 	}
-	return least
+	return low
 }

@@ -12,12 +12,15 @@ import (
 	"spillway/internal/result"
 )
 
-// held is how many times as long as usual a commit takes that was held up by a stall.
-const held = 4
+// stallFactor is the multiple of the median commit time above which a commit counts as stalled.
+const stallFactor = 4
 
-// addStalls finds in a run when the servers stood still: in each interval of its latency logs, the longest that somebody waited for broker
-// or database beyond what is usual is taken for one stall. All others who waited long are taken to have waited for the same. Without these
-// logs nothing is known of stalls, nor with a fault, which is no everyday one, nor where publishing fell behind and messages wait for each other.
+// addStalls estimates server stalls from a run's latency logs. In each log interval, the longest
+// broker or database wait in excess of the median counts as one stall, and all other long waits are
+// attributed to that stall.
+//
+// Runs without logs contribute nothing. Neither do runs with a fault, which is not normal
+// operation, or runs in which publishing fell behind, since their messages wait for each other.
 func (c *Calibration) addStalls(r Run, database sim.Times) error {
 	if len(r.Result.Faults) > 0 || r.Result.Backlog != nil || fellBehind(r.Result) {
 		return nil
@@ -26,7 +29,7 @@ func (c *Calibration) addStalls(r Run, database sim.Times) error {
 	if err := waits.add(r.Result, "acceptance", seconds(r.Result.Latency.Confirm.P50)); err != nil {
 		return err
 	}
-	if !workVaries(r.Profile) && r.Profile.Workers.PoolSize == 0 { // else the longest had much to do, or waited for a connection
+	if !workVaries(r.Profile) && r.Profile.Workers.PoolSize == 0 { // otherwise the maximum may be long work or a pool wait
 		if err := waits.add(r.Result, "service", seconds(meanWork(r.Profile))+database[len(database)/2]); err != nil {
 			return err
 		}
@@ -40,7 +43,8 @@ func (c *Calibration) addStalls(r Run, database sim.Times) error {
 	return nil
 }
 
-// confirmedShare is the share of the offered messages that is confirmed in time if publishing keeps up.
+// confirmedShare is the minimum fraction of offered messages that is confirmed when publishing
+// keeps up.
 const confirmedShare = 0.95
 
 // fellBehind reports whether clearly fewer messages were confirmed than offered.
@@ -49,28 +53,29 @@ func fellBehind(r *result.Result) bool {
 	return offered != nil && confirmed != nil && *confirmed < confirmedShare**offered
 }
 
-// atWork is the least share of the time in which servers are taken to do something: a wait can be longer than an interval.
-const atWork = 0.1
+// minActiveShare is the minimum fraction of time in which servers are assumed not to stall. It is
+// needed because a wait can exceed a log interval.
+const minActiveShare = 0.1
 
-// countStalls completes what all runs tell of stalls.
+// countStalls derives the stall frequency and the stall-free commit times from all runs.
 func (c *Calibration) countStalls() {
 	n := time.Duration(len(c.Stalls.Lengths))
 	if n == 0 {
 		return
 	}
-	slices.Sort(c.Stalls.Lengths) // they come from maps, which have no order, and a plan can be repeated
-	c.Stalls.Between = max(c.logged/n-c.Stalls.Lengths.Mean(), time.Duration(atWork*float64(c.logged))/n)
-	usual := c.Database[len(c.Database)/2]
-	if i := slices.IndexFunc(c.Database, func(d time.Duration) bool { return d > held*usual }); i > 0 {
-		c.between = c.Database[:i]
+	slices.Sort(c.Stalls.Lengths) // map order is random, and plans must be reproducible
+	c.Stalls.Between = max(c.logged/n-c.Stalls.Lengths.Mean(), time.Duration(minActiveShare*float64(c.logged))/n)
+	median := c.Database[len(c.Database)/2]
+	if i := slices.IndexFunc(c.Database, func(d time.Duration) bool { return d > stallFactor*median }); i > 0 {
+		c.unstalled = c.Database[:i]
 	}
 }
 
-// longestWaits has the longest wait of each interval of a run's logs, by its end.
+// longestWaits maps the end of each log interval to its longest wait.
 type longestWaits map[time.Duration]time.Duration
 
-// add takes in the longest times of a log, less what is usual.
-func (w longestWaits) add(r *result.Result, name string, usual time.Duration) error {
+// add records the maximum of each interval of a latency log, minus the typical latency.
+func (w longestWaits) add(r *result.Result, name string, typical time.Duration) error {
 	f, err := os.Open(latencyLog(r, name))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
@@ -78,10 +83,10 @@ func (w longestWaits) add(r *result.Result, name string, usual time.Duration) er
 	if err != nil {
 		return err
 	}
-	defer func() { _ = f.Close() }() // read only: nothing to lose
+	defer func() { _ = f.Close() }() // read-only file
 	_, err = latency.ReadIntervals(name, f, []float64{1}, func(end time.Duration, longest []time.Duration) {
 		if len(longest) > 0 {
-			w[end] = max(w[end], longest[0]-usual)
+			w[end] = max(w[end], longest[0]-typical)
 		}
 	})
 	return err

@@ -14,20 +14,21 @@ import (
 	"spillway/loadgen/arrival"
 )
 
-// system is a profile as a simulation plays it.
+// system is a profile converted for simulation.
 type system struct {
 	sim.Config
 
-	missing []string // what the profile has and the model has not
+	missing []string // features of the profile that are not modelled
 }
 
-// sampling is how often a run looks at the ages of messages. Whoever looks more often sees older ones.
+// sampling is the interval at which a real run samples message ages. Sampling more often would
+// report higher maxima.
 const sampling = 100 * time.Millisecond
 
-// maxSteps bounds the series of a long load without faults, which is sampled less often instead.
+// maxSteps limits the series of a long load without faults, which is sampled less often instead.
 const maxSteps = 20_000
 
-// systemOf joins a profile with what is known of the servers.
+// systemOf combines a profile with the server calibration.
 func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 	queues, err := topology.Build(settings.Topology(p))
 	if err != nil {
@@ -48,15 +49,16 @@ func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 	s.Config = sim.Config{
 		Seed: p.Seed, Load: load, Arrivals: p.Load.Arrivals, Warmup: p.Load.Warmup, Backlog: p.Load.Backlog, RateLimit: w.RateLimit, Pool: poolOf(p),
 		Workers: w.Count, Prefetch: w.Prefetch, Concurrency: w.Concurrency, AckBatch: w.AckBatch, AckInterval: w.AckInterval,
-		// The broker gives credit back once the queue's nodes have agreed on the ack, as they have on a publish that it confirms.
+		// The broker returns credit once the queue's nodes have replicated the ack, which takes as
+		// long as a confirm.
 		RoundTrip: c.Confirm, Publish: c.Confirm, Stalls: c.Stalls,
-		Work: work, Slots: w.Service.Slots, Timeout: w.HandlerTimeout, Service: c.commits(), Failing: sim.Same(max(shortest, c.Confirm)),
+		Work: work, Slots: w.Service.Slots, Timeout: w.HandlerTimeout, Service: c.commits(), Failing: sim.Same(max(minCallTime, c.Confirm)),
 		Capacity: c.speed(p), Fail: settings.Shares(w.Fail),
 		Budget: settings.Budget(&p.Retry, queues.Tiers), Tokens: settings.Tokens(p.Retry.Tokens), Breaker: settings.Breaker(w.Breaker),
 		Return: returnModeOf(p.Topology.Strategy), Drain: p.Drain.Timeout, Step: sampling, Bin: storm.BinWidth(queues.ShortestTier()),
 	}
 	if p.Topology.DeadLetterStrategy == "at-least-once" {
-		s.DeadLetter = c.storing() / queueing.DeadLetterPrefetch
+		s.DeadLetter = c.brokerLatency() / queueing.DeadLetterPrefetch
 	}
 	if load == nil { // it ends when the backlog has drained
 		s.Drain += p.Load.Duration
@@ -68,12 +70,14 @@ func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 	return s, nil
 }
 
-// speed returns the servers' limit for the time between stalls, which the simulation adds; 0 is no limit.
+// speed returns the servers' throughput limit between stalls, which are simulated separately. 0
+// means no limit.
 func (c *Calibration) speed(p *profile.Profile) float64 {
 	return c.ceiling(p.Workers.Count*p.Workers.Concurrency, meanWork(p)) / (1 - c.Stalls.Share())
 }
 
-// poolOf returns how many connections the handlers share; 0 if none has to wait for one.
+// poolOf returns the size of the handlers' shared connection pool, or 0 if they never wait for a
+// connection.
 func poolOf(p *profile.Profile) int {
 	if !p.NeedsDatabase() || p.Inbox.Strategy == inboxBatch {
 		return 0
@@ -99,10 +103,11 @@ func returnModeOf(strategy string) sim.ReturnMode {
 }
 
 func noReplay(file string, _ time.Duration) (arrival.Shape, error) {
-	return nil, fmt.Errorf("%w: the arrivals of %q are in a file; plan with a shape", ErrAsk, file)
+	return nil, fmt.Errorf("%w: arrivals replayed from %q are not supported; use a load shape", ErrAsk, file)
 }
 
-// addFaults adds the outages that the model has. Offsets of a profile count from the end of the warm-up.
+// addFaults adds the faults that are modelled. Fault offsets in a profile count from the end of the
+// warm-up.
 func (s *system) addFaults(p *profile.Profile) {
 	for _, f := range p.Faults {
 		o := sim.Outage{From: p.Load.Warmup + f.From, For: f.For}
@@ -118,10 +123,12 @@ func (s *system) addFaults(p *profile.Profile) {
 	}
 }
 
-// eventsPerMessage is what a message without a retry costs: its arrival, its handler, and a share of acks.
+// eventsPerMessage is the cost of a message without retries: its arrival, its handler, and a share
+// of an ack batch.
 const eventsPerMessage = 2.2
 
-// events estimates how many events the whole has: each message of an outage without a breaker comes back again and again.
+// events estimates the number of events in a full simulation. Without a breaker, each message of an
+// outage is retried repeatedly.
 func (s *system) events() float64 {
 	n := eventsPerMessage * float64(s.Backlog)
 	if s.Load == nil {
@@ -132,10 +139,11 @@ func (s *system) events() float64 {
 		return n
 	}
 	for _, o := range s.Outages {
-		n += eventsPerMessage * (s.Load.Integral(o.From+o.For) - s.Load.Integral(o.From)) * math.Min(float64(s.Budget.Attempts), retriesOfAnOutage)
+		n += eventsPerMessage * (s.Load.Integral(o.From+o.For) - s.Load.Integral(o.From)) * math.Min(float64(s.Budget.Attempts), retriesPerOutage)
 	}
 	return n
 }
 
-// retriesOfAnOutage is how often a message comes back during an outage, at the usual tiers; an estimate for events alone.
-const retriesOfAnOutage = 5
+// retriesPerOutage estimates how often a message is retried during an outage with the default
+// tiers. It is used only to size the simulation.
+const retriesPerOutage = 5

@@ -16,7 +16,8 @@ import (
 	"spillway/workers/service"
 )
 
-// databaseTimes returns how long the handlers of a run spent in the database, without their own work and without waiting for a connection.
+// databaseTimes returns the time that a run's handlers spent in the database, excluding their own
+// work and the wait for a connection.
 func databaseTimes(r Run) (sim.Times, error) {
 	total, err := serviceTimes(r.Result)
 	if err != nil {
@@ -37,8 +38,8 @@ func databaseTimes(r Run) (sim.Times, error) {
 	return left, nil
 }
 
-// serviceTimes returns the distribution of handler times: from the histogram in the run's folder or, where somebody kept
-// result.json alone, from the quantiles in that.
+// serviceTimes returns the distribution of service times from the histogram in the run's directory.
+// If only result.json was kept, it uses the quantiles there.
 func serviceTimes(r *result.Result) (sim.Times, error) {
 	f, err := os.Open(latencyLog(r, "service"))
 	if errors.Is(err, os.ErrNotExist) {
@@ -47,7 +48,7 @@ func serviceTimes(r *result.Result) (sim.Times, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = f.Close() }() // read only: nothing to lose
+	defer func() { _ = f.Close() }() // read-only file
 	recorder, err := latency.ReadLog("service", f)
 	if err != nil {
 		return nil, err
@@ -58,7 +59,8 @@ func serviceTimes(r *result.Result) (sim.Times, error) {
 	return nil, fmt.Errorf("%w: its histogram of service times is empty", ErrNoMetric)
 }
 
-// fromQuantiles draws straight lines between the quantiles and moves the whole to the mean.
+// fromQuantiles interpolates linearly between the quantiles and scales the result to the measured
+// mean.
 func fromQuantiles(l *result.Latency) sim.Times {
 	at := []float64{0, 0.5, 0.9, 0.95, 0.99, 0.999, 1}
 	values := []float64{l.Min, l.P50, l.P90, l.P95, l.P99, l.P999, l.Max}
@@ -76,14 +78,14 @@ func fromQuantiles(l *result.Latency) sim.Times {
 	return times.Scaled(l.Mean * sim.TimesLevels / sum)
 }
 
-// shortest is the minimum time of a call to a server, so that simulated time always advances.
-const shortest = 10 * time.Microsecond
+// minCallTime is the minimum duration of a server call, so that simulated time always advances.
+const minCallTime = 10 * time.Microsecond
 
-// maxDraws bounds the handler times that are drawn again for one run.
+// maxDraws limits the number of work times that are redrawn for one run.
 const maxDraws = 1 << 18
 
-// withoutWork subtracts the simulated work from handler times, quantile by quantile. It repeats the run's own draws: others would differ
-// from them by more than the database takes.
+// withoutWork subtracts the simulated work from service times, quantile by quantile. It repeats the
+// run's own random draws, because the sampling error of new ones would exceed the database time.
 func withoutWork(total sim.Times, r Run) (sim.Times, error) {
 	work, err := settings.Service(r.Profile.Workers.Service, r.Result.Run.Seed)
 	if err != nil || work.IsZero() {
@@ -98,16 +100,16 @@ func withoutWork(total sim.Times, r Run) (sim.Times, error) {
 	slices.Sort(draws)
 	left := make(sim.Times, len(total))
 	for i := range left {
-		left[i] = max(shortest, total[i]-draws[(2*i+1)*len(draws)/(2*len(total))])
+		left[i] = max(minCallTime, total[i]-draws[(2*i+1)*len(draws)/(2*len(total))])
 	}
-	if workVaries(r.Profile) { // the longest are rounded by more than the database takes
+	if workVaries(r.Profile) { // histogram rounding of the longest times exceeds the database time
 		slices.Sort(left)
 		return sim.Same(left[len(left)/2]), nil
 	}
 	return left, nil
 }
 
-// ownWork draws so many times of a handler's own work, in no order; nil when it has none.
+// ownWork draws n unsorted samples of a handler's work time. It returns nil if handlers do no work.
 func ownWork(p *profile.Profile, n int) (sim.Times, error) {
 	work, err := settings.Service(p.Workers.Service, 1)
 	if err != nil || work.IsZero() {
@@ -120,7 +122,7 @@ func ownWork(p *profile.Profile, n int) (sim.Times, error) {
 	return draws, nil
 }
 
-// meanWork returns the mean of a handler's own work, in seconds.
+// meanWork returns the mean work time of a handler, excluding the database, in seconds.
 func meanWork(p *profile.Profile) float64 {
 	s := &p.Workers.Service
 	if s.Distribution == service.Uniform {
@@ -133,7 +135,7 @@ func workVaries(p *profile.Profile) bool {
 	return p.Workers.Service.Distribution != service.Fixed && meanWork(p) > 0
 }
 
-// slowerWork returns the profile with the handlers' own work slower by a factor.
+// slowerWork returns the profile with the handlers' work slowed by a factor.
 func slowerWork(p *profile.Profile, by float64) *profile.Profile {
 	out := *p
 	s := &out.Workers.Service
@@ -141,7 +143,8 @@ func slowerWork(p *profile.Profile, by float64) *profile.Profile {
 	return &out
 }
 
-// timerResolution is that of the Go runtime's timers, so a simulated network delay ends late by half of it on average.
+// timerResolution is the resolution of the Go runtime's timers. An injected network delay ends late
+// by half of it on average.
 const timerResolution = time.Millisecond
 
 // delayed returns what a network delay of a profile adds to a round trip.
@@ -152,7 +155,7 @@ func delayed(d time.Duration) time.Duration {
 	return d + timerResolution/2
 }
 
-// roundTrips returns those to the database for one message.
+// roundTrips returns the number of database round trips per message.
 func roundTrips(p *profile.Profile) int {
 	switch p.Inbox.Strategy {
 	case profile.InboxNone:
@@ -173,7 +176,7 @@ func databaseDistance(p *profile.Profile) time.Duration {
 func shifted(t sim.Times, by time.Duration) sim.Times {
 	out := make(sim.Times, len(t))
 	for i, d := range t {
-		out[i] = max(shortest, d+by)
+		out[i] = max(minCallTime, d+by)
 	}
 	return out
 }

@@ -9,24 +9,25 @@ import (
 	"strings"
 	"time"
 
+	"spillway/internal/analysis/format"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
-// Verification is a run of the plan's settings beside the prediction for that run.
+// Verification compares a real run of the plan's settings with the prediction for that run.
 type Verification struct {
-	Directory  string       `json:"directory"` // of the run, relative to the answer
-	Run        string       `json:"run"`       // what was run, in words
+	Directory  string       `json:"directory"` // of the run, relative to answer.json
+	Run        string       `json:"run"`       // description of the run
 	Met        bool         `json:"met"`
 	Misses     []string     `json:"misses"`
 	Rows       []Comparison `json:"rows"`
 	Bottleneck string       `json:"bottleneck"` // as the run prints it
 }
 
-// Comparison is one figure, predicted and measured; null is no value.
+// Comparison is the predicted and the measured value of one figure. Either may be null.
 type Comparison struct {
 	Name      string   `json:"name"`
-	Path      string   `json:"path"` // into result.json
+	Path      string   `json:"path"` // in result.json
 	Predicted *float64 `json:"predicted"`
 	Measured  *float64 `json:"measured"`
 	Unsure    string   `json:"unsure"` // see Measure
@@ -37,7 +38,8 @@ const (
 	goodputPath = "rates.applied_per_second"
 )
 
-// Deviation returns the prediction's error as a signed share of the measured value, and false if either is missing.
+// Deviation returns the prediction's signed error relative to the measured value. ok is false if
+// either value is missing.
 func (c Comparison) Deviation() (share float64, ok bool) {
 	if c.Predicted == nil || c.Measured == nil || *c.Measured == 0 {
 		return 0, false
@@ -61,16 +63,16 @@ func (c Comparison) Cells() []string {
 
 // Check is the run that verifies a plan.
 type Check struct {
-	Sets []string // arguments of --set that turn the plan's initial profile into that run
+	Sets []string // --set arguments that turn the plan's initial profile into this run
 
-	ask      Ask
+	req      Ask
 	plan     *Plan
 	p        *profile.Profile
 	forecast *Forecast // nil for a user's service
-	part     float64   // of one queue's backlog that is run
+	part     float64   // fraction of one queue's backlog that is run
 }
 
-// Length of a check.
+// Durations and sizes of a verification run.
 const (
 	checkFor          = 30 * time.Second
 	checkWarmup       = 2 * time.Second
@@ -85,17 +87,18 @@ func (p *Plan) Verifiable() bool {
 	return len(p.Misses) == 0 && len(p.Settings) > 0 && (p.Asked.Backlog == 0 || p.Simulated.DrainSeconds != nil)
 }
 
-// NewCheck prepares the run of one work queue of a plan, and predicts it. ask, p and c are those of Make; c is nil for a user's service.
-// length is that of the load: after the outage, or until the backlog has drained. 0 chooses one.
-func NewCheck(plan *Plan, ask Ask, p *profile.Profile, c *Calibration, length time.Duration) (*Check, error) {
+// NewCheck prepares and predicts a run of one of the plan's work queues. req, p and c are as for
+// Build; c is nil for a user's service. length is the load duration after the outage, or until the
+// backlog has drained; 0 selects a default.
+func NewCheck(plan *Plan, req Ask, p *profile.Profile, c *Calibration, length time.Duration) (*Check, error) {
 	if !plan.Verifiable() {
 		return nil, fmt.Errorf("%w: there are no settings to verify", ErrAsk)
 	}
-	k := &Check{ask: ask, plan: plan}
+	k := &Check{req: req, plan: plan}
 	k.Sets = append(plan.Sets(), k.load(p, length)...)
 	var err error
-	if k.p, err = changed(p, k.Sets); err != nil {
-		return nil, fmt.Errorf("the run that verifies it %w: %w", ErrAsk, err)
+	if k.p, err = withSets(p, k.Sets); err != nil {
+		return nil, fmt.Errorf("the verification run %w: %w", ErrAsk, err)
 	}
 	if c != nil {
 		k.forecast, err = Predict(k.p, c, FinalEvents)
@@ -106,53 +109,54 @@ func NewCheck(plan *Plan, ask Ask, p *profile.Profile, c *Calibration, length ti
 // Length returns how long the load of the check lasts.
 func (k *Check) Length() time.Duration { return k.p.Load.Warmup + k.p.Load.Duration }
 
-// load returns the settings of the load, without those that the user has set.
+// load returns the --set arguments for the load, omitting keys that the user has set.
 func (k *Check) load(p *profile.Profile, length time.Duration) (sets []string) {
 	asked := &k.plan.Asked
 	queues := float64(asked.Stacks * asked.Queues)
-	rate, warmup, backlog, faults := k.ask.Rate/queues, checkWarmup, 0.0, "[]"
-	usual := max(checkFor, seconds(checkHandlerTimes*meanWork(p)))
+	rate, warmup, backlog, faults := k.req.Rate/queues, checkWarmup, 0.0, "[]"
+	defaultLength := max(checkFor, seconds(checkHandlerTimes*meanWork(p)))
 	switch {
-	case k.ask.Backlog > 0:
+	case k.req.Backlog > 0:
 		drain := *k.plan.Simulated.DrainSeconds
-		k.part = min(1, max(cmp.Or(length, usual).Seconds()/drain, checkMessages*queues/float64(k.ask.Backlog))) // a run of too few messages is invalid
-		backlog, warmup = math.Ceil(k.part*float64(k.ask.Backlog)/queues), 0
+		k.part = min(1, max(cmp.Or(length, defaultLength).Seconds()/drain, checkMessages*queues/float64(k.req.Backlog))) // a run with too few messages is invalid
+		backlog, warmup = math.Ceil(k.part*float64(k.req.Backlog)/queues), 0
 		length = seconds(drainReserve*k.part*drain) + checkWarmup
-		if rate > 0 { // only the load on top has confirm latencies
+		if rate > 0 { // only new messages have confirm latencies
 			length = max(length, seconds(min(checkMessages/rate, checkLongest.Seconds())))
 		}
-	case k.ask.Outage > 0:
-		faults = fmt.Sprintf("[{kind: %s, from: %s, for: %s}]", profile.FaultPostgresStop, checkBeforeOutage, k.ask.Outage)
-		length = checkBeforeOutage + k.ask.Outage + cmp.Or(length, loadAfter*k.ask.Outage+usual)
+	case k.req.Outage > 0:
+		faults = fmt.Sprintf("[{kind: %s, from: %s, for: %s}]", profile.FaultPostgresStop, checkBeforeOutage, k.req.Outage)
+		length = checkBeforeOutage + k.req.Outage + cmp.Or(length, loadAfter*k.req.Outage+defaultLength)
 	default:
-		length = cmp.Or(length, max(usual, seconds(min(checkMessages/rate, checkLongest.Seconds()))))
+		length = cmp.Or(length, max(defaultLength, seconds(min(checkMessages/rate, checkLongest.Seconds()))))
 	}
-	thresholds := make([]string, len(k.ask.SLOs))
-	for i, t := range k.ask.SLOs {
+	thresholds := make([]string, len(k.req.SLOs))
+	for i, t := range k.req.SLOs {
 		thresholds[i] = strconv.Quote(t.Text)
 	}
 	sets = []string{
-		"load.mode=open", "load.shape=[]", "load.arrivals=" + asked.Arrivals, "load.rate=" + plainNumber(rate), "load.backlog=" + plainNumber(backlog),
+		"load.mode=open", "load.shape=[]", "load.arrivals=" + asked.Arrivals, "load.rate=" + format.Exact(rate), "load.backlog=" + format.Exact(backlog),
 		"load.warmup=" + warmup.String(), "load.duration=" + max(time.Second, length.Round(time.Second)).String(), "faults=" + faults,
 		"thresholds=[" + strings.Join(thresholds, ", ") + "]", "expect.parked=any", "seed=1", // the prediction has the same messages as the run
-		"drain.timeout=" + max(p.Drain.Timeout, p.Topology.LongestDelay()+usual).Round(time.Second).String(),
+		"drain.timeout=" + max(p.Drain.Timeout, p.Topology.LongestDelay()+defaultLength).Round(time.Second).String(),
 	}
-	if k.ask.Size > 0 && k.ask.Size != p.Load.Size {
-		sets = append(sets, "load.size="+strconv.Itoa(k.ask.Size))
+	if k.req.Size > 0 && k.req.Size != p.Load.Size {
+		sets = append(sets, "load.size="+strconv.Itoa(k.req.Size))
 	}
 	return slices.DeleteFunc(sets, func(set string) bool {
 		path, _, _ := strings.Cut(set, "=")
-		return k.ask.fixed(path)
+		return k.req.fixed(path)
 	})
 }
 
-// drainReserve is the factor by which the load outlasts the predicted drain, so that a slower one is measured, too.
+// drainReserve is the factor by which the load outlasts the predicted drain time, so that a slower
+// drain is still measured.
 const drainReserve = 1.3
 
-// Judge compares the run with the prediction, and lets the run decide the plan.
+// Judge compares the run with the prediction and sets the plan's verdict from the run.
 func (k *Check) Judge(r *result.Result, directory string) {
 	v := &Verification{Directory: directory, Run: k.describe(), Rows: k.rows(r), Bottleneck: r.Bottleneck.String()}
-	outcomes := result.Evaluate(k.ask.SLOs, r)
+	outcomes := result.Evaluate(k.req.SLOs, r)
 	v.Misses = append(k.misses(r, v.Rows), missedObjectives(outcomes, "measured")...)
 	v.Met = len(v.Misses) == 0
 	plan, c := k.plan, &k.plan.Certainty
@@ -162,12 +166,12 @@ func (k *Check) Judge(r *result.Result, directory string) {
 	for i := range plan.Objectives {
 		plan.Objectives[i].OK = outcomes[i].OK
 	}
-	if v.Met && k.ask.Queues == 1 {
+	if v.Met && k.req.Queues == 1 {
 		k.markTested()
 	}
 	for _, row := range v.Rows {
-		if share, ok := row.Deviation(); ok && math.Abs(share) > told {
-			c.doubt("the prediction of %s was off by %s", row.Name, percent(math.Abs(share)))
+		if share, ok := row.Deviation(); ok && math.Abs(share) > pointTolerance {
+			c.addCaveat("the prediction of %s was off by %s", row.Name, format.Percent(math.Abs(share)))
 		}
 	}
 	switch {
@@ -178,14 +182,14 @@ func (k *Check) Judge(r *result.Result, directory string) {
 	default:
 		c.Level = Good
 	}
-	if v.Met && undecided != "" && k.ask.Queues > 1 { // the run had only a share of the servers' load
-		plan.leaveOpen(undecided)
+	if v.Met && undecided != "" && k.req.Queues > 1 { // the run had only a share of the servers' load
+		plan.markUndecided(undecided)
 	}
 }
 
 // markTested removes the warnings about rates that the run has reached.
 func (k *Check) markTested() {
-	reached, workers := k.ask.Rate, k.p.Workers.Count
+	reached, workers := k.req.Rate, k.p.Workers.Count
 	if k.p.Service.Given() {
 		workers = k.p.Service.Count
 	}
@@ -199,9 +203,9 @@ func (k *Check) markTested() {
 
 func (k *Check) describe() string {
 	l := &k.p.Load
-	text := fmt.Sprintf("%s for %s", perSecond(l.Rate), span(l.Duration.Seconds()))
+	text := fmt.Sprintf("%s for %s", format.Rate(l.Rate), result.SpanText(l.Duration.Seconds()))
 	if l.Backlog > 0 {
-		text = fmt.Sprintf("a backlog of %s messages, and %s", count(float64(l.Backlog)), text)
+		text = fmt.Sprintf("a backlog of %s messages, and %s", format.Count(l.Backlog), text)
 	}
 	if n := k.plan.Asked.Stacks * k.plan.Asked.Queues; n > 1 {
 		text += fmt.Sprintf(", on one of the %d work queues", n)
@@ -209,14 +213,14 @@ func (k *Check) describe() string {
 	return text
 }
 
-// rows returns the figures to compare: the usual ones, and that of each objective.
+// rows returns the figures to compare: the default ones, and the metric of each objective.
 func (k *Check) rows(r *result.Result) []Comparison {
-	if k.ask.Backlog > 0 {
+	if k.req.Backlog > 0 {
 		row := Comparison{Name: "drain time", Path: drainPath, Measured: numberAt(r, drainPath)}
 		if k.forecast != nil {
-			row.Predicted, row.Unsure = numberAt(k.forecast.Result, drainPath), k.forecast.unsure[drainPath]
-		} else if whole := k.plan.Simulated.DrainSeconds; whole != nil {
-			row.Predicted = result.Number(k.part * *whole)
+			row.Predicted, row.Unsure = numberAt(k.forecast.Result, drainPath), k.forecast.uncertain[drainPath]
+		} else if total := k.plan.Simulated.DrainSeconds; total != nil {
+			row.Predicted = result.Number(k.part * *total)
 		}
 		return []Comparison{row}
 	}
@@ -225,10 +229,10 @@ func (k *Check) rows(r *result.Result) []Comparison {
 		{Name: "sojourn p50", Path: "latency_seconds.sojourn.p50"},
 		{Name: "sojourn p99", Path: "latency_seconds.sojourn.p99"},
 	}
-	if k.ask.Outage > 0 {
+	if k.req.Outage > 0 {
 		rows = append(rows, Comparison{Name: "oldest message", Path: "oldest_age_seconds.unsettled.max"}, Comparison{Name: "recovery", Path: "retry_storm.recovery_seconds"})
 	}
-	for _, t := range k.ask.SLOs {
+	for _, t := range k.req.SLOs {
 		if !slices.ContainsFunc(rows, func(row Comparison) bool { return row.Path == t.Path }) && t.Word == "" {
 			rows = append(rows, Comparison{Name: t.Path, Path: t.Path})
 		}
@@ -236,7 +240,7 @@ func (k *Check) rows(r *result.Result) []Comparison {
 	for i := range rows {
 		row := &rows[i]
 		if row.Measured = numberAt(r, row.Path); k.forecast != nil {
-			row.Predicted, row.Unsure = numberAt(k.forecast.Result, row.Path), k.forecast.unsure[row.Path]
+			row.Predicted, row.Unsure = numberAt(k.forecast.Result, row.Path), k.forecast.uncertain[row.Path]
 		}
 	}
 	if k.forecast == nil {
@@ -245,16 +249,17 @@ func (k *Check) rows(r *result.Result) []Comparison {
 	return rows
 }
 
-// keepsUp is the share of the predicted goodput below which the run did not keep up.
-const keepsUp = 0.95
+// minGoodputRatio is the fraction of the predicted goodput below which the run did not keep up.
+const minGoodputRatio = 0.95
 
-// misses returns what the run missed of that which goes without saying. The first row is the drain time or the goodput.
+// misses returns the implicit objectives that the run missed. The first row is the drain time or
+// the goodput.
 func (k *Check) misses(r *result.Result, rows []Comparison) []string {
 	out := []string{}
 	switch first := rows[0]; {
-	case k.ask.Backlog > 0:
-		out = append(out, missedDrain(k.wholeDrain(r, first), k.ask.Within)...)
-	case first.Predicted != nil && (first.Measured == nil || *first.Measured < keepsUp**first.Predicted):
+	case k.req.Backlog > 0:
+		out = append(out, missedDrain(k.fullDrain(r, first), k.req.Within)...)
+	case first.Predicted != nil && (first.Measured == nil || *first.Measured < minGoodputRatio**first.Predicted):
 		out = append(out, fmt.Sprintf("the run did not keep up: goodput was %s/s, not %s/s", first.Cells()[2], first.Cells()[1]))
 	}
 	for _, n := range []struct {
@@ -262,14 +267,15 @@ func (k *Check) misses(r *result.Result, rows []Comparison) []string {
 		what     string
 	}{{r.Messages.Shed, "were never sent"}, {r.Messages.QueuedAtEnd, "were still queued at the end"}, {exhausted(r), "were parked after their last retry"}} {
 		if n.messages > 0 {
-			out = append(out, count(float64(n.messages))+" messages "+n.what)
+			out = append(out, format.Count(n.messages)+" messages "+n.what)
 		}
 	}
 	return out
 }
 
-// wholeDrain returns how long the whole backlog takes, by the part that was run; nil if that did not drain under load.
-func (k *Check) wholeDrain(r *result.Result, row Comparison) *float64 {
+// fullDrain extrapolates the drain time of the full backlog from the part that was run. It returns
+// nil if that part did not drain under load.
+func (k *Check) fullDrain(r *result.Result, row Comparison) *float64 {
 	if row.Measured == nil || row.Predicted == nil || r.Backlog.OutlastedLoad && *row.Measured > drainReserve**row.Predicted {
 		return nil
 	}
@@ -278,5 +284,3 @@ func (k *Check) wholeDrain(r *result.Result, row Comparison) *float64 {
 	}
 	return result.Number(*k.plan.Simulated.DrainSeconds * *row.Measured / *row.Predicted)
 }
-
-func plainNumber(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) }

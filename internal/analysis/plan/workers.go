@@ -4,25 +4,28 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+
+	"spillway/internal/analysis/format"
 )
 
-// staffing is what the search for workers varies.
-type staffing struct {
+// sizing holds the variables of the worker search.
+type sizing struct {
 	workers     int
 	concurrency int
 	spare       int // see planner.spare
 }
 
-// workers finds the fewest workers that meet every objective on a bad day, or else as measured, and the prefetch for them.
-func (w *planner) workers() error {
+// workers finds the minimum number of workers, and their prefetch, that meets every objective in
+// the pessimistic case or, failing that, at the measured speed.
+func (pl *planner) workers() error {
 	asMeasured := func(w *planner) *planner { return w }
-	reason := fmt.Sprintf("the fewest that meet every objective, at up to %s utilisation, if handlers and servers are %s slower", percent(fullest), percent(w.c.margin()))
-	best, found, err := w.search((*planner).badDay)
+	reason := fmt.Sprintf("the minimum that meets every objective at no more than %s utilisation, even if handlers and servers are %s slower", format.Percent(maxUtilisation), format.Percent(pl.c.margin()))
+	best, found, err := pl.search((*planner).pessimistic)
 	if err == nil && !found {
-		reason = fmt.Sprintf("the fewest that meet every objective as measured, at up to %s utilisation", percent(fullest))
-		best, found, err = w.search(asMeasured)
+		reason = fmt.Sprintf("the minimum that meets every objective at the measured speed and no more than %s utilisation", format.Percent(maxUtilisation))
+		best, found, err = pl.search(asMeasured)
 		if found {
-			w.plan.Certainty.Reasons = []string{fmt.Sprintf("there is no margin: an objective is missed if handlers and servers are %s slower", percent(w.c.margin()))}
+			pl.plan.Certainty.Reasons = []string{fmt.Sprintf("there is no margin: an objective is missed if handlers and servers are %s slower", format.Percent(pl.c.margin()))}
 		}
 	}
 	if err != nil {
@@ -31,60 +34,63 @@ func (w *planner) workers() error {
 	if !found {
 		reason = "more workers do not help"
 	}
-	w.staff(best)
-	w.tellWorkers(reason)
-	w.batches()
-	w.shards()
-	w.found, err = predict(w.p, w.c, FinalEvents, mostRuns)
+	pl.resize(best)
+	pl.addWorkerSettings(reason)
+	pl.batches()
+	pl.shards()
+	pl.found, err = predict(pl.p, pl.c, FinalEvents, maxRuns)
 	return err
 }
 
-// maxFactor bounds the search: whoever needs more than this many times the workers of the load alone needs something else.
+// maxFactor limits the search to this multiple of the workers that the load alone needs. Beyond it,
+// more workers are not the fix.
 const maxFactor = 16
 
-// search returns the staffing with the fewest workers that meets every objective on such a day. If there is none, it returns one that
-// keeps up if it can. Only where a profile cannot have enough workers do they get more handlers.
-func (w *planner) search(day func(*planner) *planner) (best staffing, found bool, err error) {
-	best = staffing{1, w.given.Workers.Concurrency, 1}
-	w.staff(best)
+// search returns the sizing with the fewest workers that meets every objective in the given
+// scenario. If there is none, it returns one that keeps up, if possible. Concurrency is raised only
+// when the maximum of workers.count is not enough.
+func (pl *planner) search(scenario func(*planner) *planner) (best sizing, found bool, err error) {
+	best = sizing{1, pl.given.Workers.Concurrency, 1}
+	pl.resize(best)
 	limit := maximum("workers.count")
-	needed := day(w).fewest() * best.concurrency
-	best.concurrency = max(best.concurrency, min(w.maxConcurrency(), (needed+limit-1)/limit))
-	for c := best.concurrency; c <= w.maxConcurrency(); c *= 2 {
-		if s, ok, err := w.searchPrefetch(day, c); ok || err != nil {
+	needed := scenario(pl).lowerBound() * best.concurrency
+	best.concurrency = max(best.concurrency, min(pl.maxConcurrency(), (needed+limit-1)/limit))
+	for c := best.concurrency; c <= pl.maxConcurrency(); c *= 2 {
+		if s, ok, err := pl.searchPrefetch(scenario, c); ok || err != nil {
 			return s, ok, err
 		}
 		if c*limit >= maxFactor*needed {
 			break
 		}
 	}
-	best.spare = w.spares(best.concurrency)[0]
-	w.staff(best)
-	best.workers = w.clip(max(w.badDay().fewest(), w.given.Workers.Count))
+	best.spare = pl.spares(best.concurrency)[0]
+	pl.resize(best)
+	best.workers = pl.clamp(max(pl.pessimistic().lowerBound(), pl.given.Workers.Count))
 	return best, false, nil
 }
 
-// maxConcurrency returns the most handlers that the plan may give a worker.
-func (w *planner) maxConcurrency() int {
-	given := &w.given.Workers
+// maxConcurrency returns the maximum number of handlers that the plan may give a worker.
+func (pl *planner) maxConcurrency() int {
+	given := &pl.given.Workers
 	switch {
-	case w.ask.fixed("workers.concurrency"), w.ask.fixed("workers.count"), w.given.Sharded():
+	case pl.req.fixed("workers.concurrency"), pl.req.fixed("workers.count"), pl.given.Sharded():
 		return given.Concurrency
-	case w.ask.fixed("workers.prefetch"):
+	case pl.req.fixed("workers.prefetch"):
 		return given.Prefetch
 	default:
 		return maximum("workers.concurrency")
 	}
 }
 
-// searchPrefetch tries each prefetch in turn. A later one wins only if it needs fewer workers.
-func (w *planner) searchPrefetch(day func(*planner) *planner, concurrency int) (best staffing, found bool, err error) {
-	for _, spare := range w.spares(concurrency) {
-		s, most := staffing{1, concurrency, spare}, maximum("workers.count")
+// searchPrefetch tries each candidate prefetch in order. A later one wins only if it needs fewer
+// workers.
+func (pl *planner) searchPrefetch(scenario func(*planner) *planner, concurrency int) (best sizing, found bool, err error) {
+	for _, spare := range pl.spares(concurrency) {
+		s, limit := sizing{1, concurrency, spare}, maximum("workers.count")
 		if found {
-			most = best.workers - 1
+			limit = best.workers - 1
 		}
-		if s.workers, err = w.searchCount(day, s, most); err != nil {
+		if s.workers, err = pl.searchCount(scenario, s, limit); err != nil {
 			return best, false, err
 		}
 		if s.workers > 0 {
@@ -94,40 +100,42 @@ func (w *planner) searchPrefetch(day func(*planner) *planner, concurrency int) (
 	return best, found, nil
 }
 
-// spares returns the values of planner.spare to try, the preferred one first. A larger prefetch keeps fast handlers busy. With slow ones
-// it only makes messages wait behind a slow job while other workers are idle.
-func (w *planner) spares(concurrency int) []int {
-	w.staff(staffing{1, concurrency, 0})
+// spares returns the values of planner.spare to try, the preferred one first. A larger prefetch
+// keeps fast handlers busy. With slow handlers it only makes messages wait behind a slow job while
+// other workers are idle.
+func (pl *planner) spares(concurrency int) []int {
+	pl.resize(sizing{1, concurrency, 0})
 	switch {
-	case w.ask.fixed("workers.prefetch"):
+	case pl.req.fixed("workers.prefetch"):
 		return []int{0}
-	case w.refill() <= idleShare*w.handlerSeconds():
+	case pl.refillSeconds() <= idleShare*pl.handlerSeconds():
 		return []int{0}
 	default:
 		return []int{2, 0}
 	}
 }
 
-// searchCount returns the fewest workers, up to most, that are enough; 0 if none are. It doubles them, and then bisects.
-func (w *planner) searchCount(day func(*planner) *planner, s staffing, most int) (n int, err error) {
+// searchCount returns the minimum sufficient number of workers up to limit, or 0 if there is none.
+// It doubles the count and then bisects.
+func (pl *planner) searchCount(scenario func(*planner) *planner, s sizing, limit int) (n int, err error) {
 	enough := func(workers int) bool {
 		var misses []string
 		if s.workers = workers; err == nil {
-			w.staff(s)
-			misses, err = day(w).try()
+			pl.resize(s)
+			misses, err = scenario(pl).try()
 		}
 		return err == nil && len(misses) == 0
 	}
-	w.staff(s)
-	least := w.clip(day(w).fewest())
-	most = min(most, w.clip(maxFactor*least))
-	tooFew := least - 1
-	for n = least; n <= most && !enough(n); n = min(2*n, most) {
-		if tooFew = n; n == most {
+	pl.resize(s)
+	start := pl.clamp(scenario(pl).lowerBound())
+	limit = min(limit, pl.clamp(maxFactor*start))
+	tooFew := start - 1
+	for n = start; n <= limit && !enough(n); n = min(2*n, limit) {
+		if tooFew = n; n == limit {
 			return 0, err
 		}
 	}
-	if n > most {
+	if n > limit {
 		return 0, err
 	}
 	for n-tooFew > 1 {
@@ -140,121 +148,124 @@ func (w *planner) searchCount(day func(*planner) *planner, s staffing, most int)
 	return n, err
 }
 
-// fewest returns the number of workers below which none is tried.
-func (w *planner) fewest() int {
-	if w.ask.Within > 0 {
-		draining := float64(w.ask.Backlog) / w.parts() / w.ask.Within.Seconds()
-		return max(w.fewestFor(w.p.Load.Rate), w.fewestFor(fullest*(w.p.Load.Rate+draining)))
+// lowerBound returns the number of workers at which the search starts.
+func (pl *planner) lowerBound() int {
+	if pl.req.Within > 0 {
+		draining := float64(pl.req.Backlog) / pl.totalQueues() / pl.req.Within.Seconds()
+		return max(pl.workersFor(pl.p.Load.Rate), pl.workersFor(maxUtilisation*(pl.p.Load.Rate+draining)))
 	}
-	if w.ask.Backlog > 0 { // without an objective, the question is how long the present workers take
-		return max(w.fewestFor(w.p.Load.Rate), w.given.Workers.Count)
+	if pl.req.Backlog > 0 { // without an objective, the question is how long the present workers take
+		return max(pl.workersFor(pl.p.Load.Rate), pl.given.Workers.Count)
 	}
-	return w.fewestFor(w.p.Load.Rate)
+	return pl.workersFor(pl.p.Load.Rate)
 }
 
-// fewestFor returns how many workers a rate needs at the highest utilisation.
-func (w *planner) fewestFor(rate float64) int {
-	each := w.workerBound().rate / float64(w.p.Workers.Count)
-	return max(1, int(math.Ceil(min(w.work(rate)/(fullest*each), math.MaxInt32))))
+// workersFor returns the number of workers that a rate needs at maxUtilisation.
+func (pl *planner) workersFor(rate float64) int {
+	each := pl.workerBound().rate / float64(pl.p.Workers.Count)
+	return max(1, int(math.Ceil(min(pl.attemptRate(rate)/(maxUtilisation*each), math.MaxInt32))))
 }
 
-// minWorkers returns the fewest workers that the profile's other keys allow.
-func (w *planner) minWorkers() int {
-	if w.p.Sharded() {
-		return max(w.p.Order.Shards, w.p.Workers.Processes)
+// minWorkers returns the minimum number of workers that the profile's other keys allow.
+func (pl *planner) minWorkers() int {
+	if pl.p.Sharded() {
+		return max(pl.p.Order.Shards, pl.p.Workers.Processes)
 	}
-	return max(1, w.p.Workers.Processes)
+	return max(1, pl.p.Workers.Processes)
 }
 
-// clip returns the nearest number of workers that the plan may advise.
-func (w *planner) clip(workers int) int {
-	if w.ask.fixed("workers.count") {
-		return w.given.Workers.Count
+// clamp returns the nearest number of workers that the plan may recommend.
+func (pl *planner) clamp(workers int) int {
+	if pl.req.fixed("workers.count") {
+		return pl.given.Workers.Count
 	}
-	return min(max(workers, w.minWorkers()), maximum("workers.count"))
+	return min(max(workers, pl.minWorkers()), maximum("workers.count"))
 }
 
-// fewEvents is the size of a simulation below which chance matters, so that the median of several decides.
+// fewEvents is the simulation size below which random variation matters, so the median of several
+// runs is used.
 const fewEvents = 30_000
 
-// try simulates the settings, and returns why they are not enough.
-func (w *planner) try() ([]string, error) {
-	if u := w.work(w.p.Load.Rate) / w.workerBound().rate; u > fullest {
-		return []string{fmt.Sprintf("utilisation is %s, above %s", percent(u), percent(fullest))}, nil
+// try simulates the settings and returns the reasons why they are insufficient.
+func (pl *planner) try() ([]string, error) {
+	if u := pl.attemptRate(pl.p.Load.Rate) / pl.workerBound().rate; u > maxUtilisation {
+		return []string{fmt.Sprintf("utilisation is %s, above %s", format.Percent(u), format.Percent(maxUtilisation))}, nil
 	}
-	if misses := w.missesByFormula(); len(misses) > 0 {
+	if misses := pl.missesByFormula(); len(misses) > 0 {
 		return misses, nil
 	}
-	f, err := Play(w.p, w.c, 0, searchEvents)
-	if err == nil && f.Outcome.Events < fewEvents && len(w.ask.SLOs) > 0 {
-		f, err = predict(w.p, w.c, searchEvents, fewestRuns)
+	f, err := Play(pl.p, pl.c, 0, searchEvents)
+	if err == nil && f.Outcome.Events < fewEvents && len(pl.req.SLOs) > 0 {
+		f, err = predict(pl.p, pl.c, searchEvents, minRuns)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return w.misses(f), nil
+	return pl.misses(f), nil
 }
 
-// staff sets the workers and what follows from them.
-func (w *planner) staff(s staffing) {
-	p, given := &w.p.Workers, &w.given.Workers
-	p.Count, p.Concurrency, w.spare = s.workers, s.concurrency, s.spare
-	if !w.ask.fixed("workers.prefetch") {
-		// What a worker finishes while an ack waits and travels must be in its buffer already.
-		inFlight := float64(p.Concurrency) / w.handlerSeconds() * (w.c.Confirm + p.AckInterval).Seconds()
+// resize applies a sizing and derives prefetch, ack batch and pool size from it.
+func (pl *planner) resize(s sizing) {
+	p, given := &pl.p.Workers, &pl.given.Workers
+	p.Count, p.Concurrency, pl.spare = s.workers, s.concurrency, s.spare
+	if !pl.req.fixed("workers.prefetch") {
+		// The buffer must cover the messages that a worker finishes while an ack is batched and in
+		// transit.
+		inFlight := float64(p.Concurrency) / pl.handlerSeconds() * (pl.c.Confirm + p.AckInterval).Seconds()
 		p.Prefetch = min(maximum("workers.prefetch"), p.Concurrency+int(math.Ceil(float64(s.spare)*inFlight)))
-		if w.ask.fixed("workers.ack_batch") {
+		if pl.req.fixed("workers.ack_batch") {
 			p.Prefetch = max(p.Prefetch, given.AckBatch)
 		}
 	}
 	p.AckBatch, p.PoolSize = min(given.AckBatch, p.Prefetch), given.PoolSize
-	if free := w.c.freeConnections(); p.PoolSize == 0 && free > 0 && w.connections() > free && !w.ask.fixed("workers.pool_size") {
-		p.PoolSize = max(1, min(free/w.ask.Queues, w.poolNeeded())/max(1, p.Processes))
+	if free := pl.c.freeConnections(); p.PoolSize == 0 && free > 0 && pl.connections() > free && !pl.req.fixed("workers.pool_size") {
+		p.PoolSize = max(1, min(free/pl.req.Queues, pl.poolNeeded())/max(1, p.Processes))
 	}
-	if w.ask.Backlog > 0 {
-		w.fitBacklog()
+	if pl.req.Backlog > 0 {
+		pl.fitBacklog()
 	}
 }
 
-// poolNeeded returns a number of connections for which handlers hardly wait: twice what they use when all are busy, and some for bursts.
-func (w *planner) poolNeeded() int {
+// poolNeeded returns a pool size at which handlers rarely wait: twice the mean use when all are
+// busy, plus an allowance for bursts.
+func (pl *planner) poolNeeded() int {
 	const bursts = 8
-	return bursts + int(math.Ceil(2*float64(w.handlers())*w.c.Database.Mean().Seconds()/w.handlerSeconds()))
+	return bursts + int(math.Ceil(2*float64(pl.handlers())*pl.c.Database.Mean().Seconds()/pl.handlerSeconds()))
 }
 
-// tellWorkers adds the settings of the workers to the plan.
-func (w *planner) tellWorkers(reason string) {
-	p, given := &w.p.Workers, &w.given.Workers
-	tell := func(path string, value int, reason string) {
-		if w.ask.fixed(path) {
+// addWorkerSettings adds the workers' settings to the plan.
+func (pl *planner) addWorkerSettings(reason string) {
+	p, given := &pl.p.Workers, &pl.given.Workers
+	add := func(path string, value int, reason string) {
+		if pl.req.fixed(path) {
 			reason = "as given with --set"
 		}
-		w.set(path, strconv.Itoa(value), reason)
+		pl.set(path, strconv.Itoa(value), reason)
 	}
-	if w.ask.Backlog > 0 && w.ask.Within == 0 && p.Count == given.Count {
-		reason = "as measured; --within finds the workers for a drain time"
+	if pl.req.Backlog > 0 && pl.req.Within == 0 && p.Count == given.Count {
+		reason = "as measured; use --within to size the workers for a drain time"
 	}
-	if w.parts() > 1 {
+	if pl.totalQueues() > 1 {
 		reason = "for each work queue: " + reason
 	}
-	tell("workers.count", p.Count, reason)
+	add("workers.count", p.Count, reason)
 	if p.Concurrency == given.Concurrency {
-		tell("workers.concurrency", p.Concurrency, "handlers in each worker, as measured")
+		add("workers.concurrency", p.Concurrency, "handlers per worker, as measured")
 	} else {
-		tell("workers.concurrency", p.Concurrency, fmt.Sprintf("raised from %d, since a profile has at most %d workers", given.Concurrency, maximum("workers.count")))
+		add("workers.concurrency", p.Concurrency, fmt.Sprintf("raised from %d, since a profile has at most %d workers", given.Concurrency, maximum("workers.count")))
 	}
-	if w.spare == 0 {
-		tell("workers.prefetch", p.Prefetch, "one message for each handler, so that none waits behind a slow one")
+	if pl.spare == 0 {
+		add("workers.prefetch", p.Prefetch, "one message per handler, so that none waits behind a slow one")
 	} else {
-		tell("workers.prefetch", p.Prefetch, "one message for each handler, and enough to cover the round trip of an ack")
+		add("workers.prefetch", p.Prefetch, "one message per handler, plus enough to cover an ack's round trip")
 	}
-	if p.AckBatch != given.AckBatch || w.c.measured != nil && p.AckBatch < w.c.measured.Workers.AckBatch {
-		tell("workers.ack_batch", p.AckBatch, "must not exceed the prefetch")
+	if p.AckBatch != given.AckBatch || pl.c.measured != nil && p.AckBatch < pl.c.measured.Workers.AckBatch {
+		add("workers.ack_batch", p.AckBatch, "must not exceed the prefetch")
 	}
 	if p.PoolSize != given.PoolSize {
-		tell("workers.pool_size", p.PoolSize, fmt.Sprintf("one connection for each handler does not fit max_connections=%d", w.c.maxConnections))
+		add("workers.pool_size", p.PoolSize, fmt.Sprintf("one connection per handler would exceed max_connections=%d", pl.c.maxConnections))
 	}
-	if limit := given.Scale.Max; limit > 0 && limit < p.Count && !w.ask.fixed("workers.scale.most") {
-		tell("workers.scale.most", p.Count, "must not be below workers.count")
+	if limit := given.Scale.Max; limit > 0 && limit < p.Count && !pl.req.fixed("workers.scale.most") {
+		add("workers.scale.most", p.Count, "must not be below workers.count")
 	}
 }

@@ -3,17 +3,17 @@ package plan
 import (
 	"fmt"
 	"io"
-	"math"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
+	"spillway/internal/analysis/format"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
-// Write writes a plan for people: the answer first and how sure it is, then what to expect, what breaks, and what all this rests on. It returns the
-// error of w.
+// Write writes a plan as text: the verdict and the confidence, followed by settings, predictions,
+// limits and the runs it is based on.
 func Write(w io.Writer, p *Plan) error {
 	t := &writer{}
 	t.answer(p)
@@ -21,10 +21,10 @@ func Write(w io.Writer, p *Plan) error {
 	t.settings(p)
 	t.instances(p)
 	t.drain(p)
-	t.expect(p)
-	t.breaks(p)
+	t.expected(p)
+	t.limits(p)
 	t.day(p)
-	t.rests(p)
+	t.basis(p)
 	_, err := io.WriteString(w, t.String())
 	return err
 }
@@ -54,25 +54,25 @@ func (t *writer) table(rows [][]string) {
 	}
 }
 
-// Headline returns the question and the answer in one line.
+// Headline summarises the request and the recommendation in one line.
 func (p *Plan) Headline() string {
 	a := &p.Asked
-	question := perSecond(a.RatePerSecond)
+	question := format.Rate(a.RatePerSecond)
 	if a.SizeBytes > 0 {
-		question += " of " + count(float64(a.SizeBytes)) + " bytes"
+		question += " of " + format.Count(a.SizeBytes) + " bytes"
 	}
 	switch {
 	case a.Backlog > 0 && a.RatePerSecond == 0:
-		question = fmt.Sprintf("a backlog of %s messages, and no new ones", count(float64(a.Backlog)))
+		question = fmt.Sprintf("a backlog of %s messages, and no new ones", format.Count(a.Backlog))
 	case a.Backlog > 0:
-		question = fmt.Sprintf("a backlog of %s messages, while %s arrive", count(float64(a.Backlog)), perSecond(a.RatePerSecond))
+		question = fmt.Sprintf("a backlog of %s messages, while %s arrive", format.Count(a.Backlog), format.Rate(a.RatePerSecond))
 	case a.Arrivals == "constant":
 		question += ", evenly spaced"
 	default:
 		question += ", arriving at random"
 	}
 	if a.OutageSeconds > 0 {
-		question += ", with a database outage of " + span(a.OutageSeconds)
+		question += ", with a database outage of " + result.SpanText(a.OutageSeconds)
 	}
 	return question + ": " + p.advice()
 }
@@ -85,7 +85,7 @@ func (p *Plan) advice() string {
 		}
 	}
 	if drain := p.Simulated.DrainSeconds; p.Asked.Backlog > 0 && drain != nil {
-		advice = "drained in " + span(*drain) + " with " + advice
+		advice = "drained in " + result.SpanText(*drain) + " with " + advice
 	}
 	switch {
 	case p.Met && p.Asked.Backlog > 0:
@@ -93,11 +93,11 @@ func (p *Plan) advice() string {
 	case p.Met:
 		return "use " + advice + " and the other settings below"
 	case len(p.Measure) > 0:
-		return "make the run below first"
+		return "another run is needed; see the command below"
 	case p.Undecided != "":
-		return advice + ", by the model; only a run can confirm it"
+		return advice + " (predicted; only a run can confirm it)"
 	case p.Verification != nil:
-		return "the run of this plan failed"
+		return "the verification run failed"
 	default:
 		return "no settings were found that meet every objective"
 	}
@@ -107,12 +107,12 @@ func (t *writer) answer(p *Plan) {
 	t.line("%s  %s", p.Verdict(), p.Headline())
 	for _, miss := range p.Misses {
 		objective := slices.ContainsFunc(p.Objectives, func(o result.ThresholdOutcome) bool { return strings.HasPrefix(miss, o.Expression) })
-		if !objective || p.Verification != nil { // else it has its line below
+		if !objective || p.Verification != nil { // objectives are listed below
 			t.line("  because %s", profile.Printable(miss))
 		}
 	}
 	t.objectives(p)
-	t.line("How sure: %s", p.Certainty.Level)
+	t.line("Confidence: %s", p.Certainty.Level)
 	for _, reason := range p.Certainty.Reasons {
 		t.line("  - %s", profile.Printable(reason))
 	}
@@ -130,7 +130,7 @@ func (t *writer) verification(v *Verification) {
 		word = "Refuted"
 	}
 	t.line("%s by a run: %s.", word, v.Run)
-	rows := [][]string{{"That run", "predicted", "measured", "error"}}
+	rows := [][]string{{"Verification", "predicted", "measured", "error"}}
 	for _, row := range v.Rows {
 		rows = append(rows, row.Cells())
 	}
@@ -151,7 +151,7 @@ func (t *writer) settings(p *Plan) {
 		t.line("  %-33s  %s", name, s.Reason)
 	}
 	if p.Connections != nil {
-		t.line("  database connections: %s", count(float64(*p.Connections)))
+		t.line("  database connections: %s", format.Count(*p.Connections))
 	}
 	for _, note := range p.Notes {
 		t.line("  %s", note)
@@ -164,11 +164,11 @@ func (t *writer) instances(p *Plan) {
 	}
 	rows := [][]string{{"Instances", "measured msg/s", ""}}
 	for _, row := range p.Instances {
-		state := "kept up, may do more"
+		state := "not saturated"
 		if row.Saturated {
 			state = "saturated"
 		}
-		rows = append(rows, []string{count(float64(row.Count)), result.NumberText(row.RatePerSecond), state})
+		rows = append(rows, []string{format.Count(row.Count), result.NumberText(row.RatePerSecond), state})
 	}
 	t.table(rows)
 }
@@ -184,43 +184,43 @@ func (t *writer) drain(p *Plan) {
 	for _, row := range p.Drain {
 		drain, note := "never", "untested rate"
 		if row.Seconds != nil {
-			drain = span(*row.Seconds)
+			drain = result.SpanText(*row.Seconds)
 		}
 		if row.Measured {
 			note = ""
 		}
-		rows = append(rows, []string{count(float64(row.Workers)), drain, result.NumberText(row.RatePerSecond), row.LimitedBy, note})
+		rows = append(rows, []string{format.Count(row.Workers), drain, result.NumberText(row.RatePerSecond), row.LimitedBy, note})
 	}
 	t.table(rows)
 }
 
 func (t *writer) objectives(p *Plan) {
 	for _, o := range p.Objectives {
-		held, observed := "missed", "no value"
+		status, observed := "missed", "no value"
 		switch {
 		case o.OK:
-			held = "met"
+			status = "met"
 		case p.Undecided != "":
-			held = "open"
+			status = "open"
 		}
 		switch {
 		case o.Observed == nil && len(p.Instances) > 0:
-			t.line("  %-7s %s", held, profile.Printable(o.Expression))
+			t.line("  %-7s %s", status, profile.Printable(o.Expression))
 			continue
 		case o.Observed != nil:
 			observed = result.ValueText(o.Expression, *o.Observed)
 		case o.Word != "":
 			observed = o.Word
 		case strings.HasPrefix(o.Expression, "retry_storm."):
-			observed = "no such storm"
+			observed = "no retry storm"
 		}
-		t.line("  %-7s %s, expected %s", held, profile.Printable(o.Expression), observed)
+		t.line("  %-7s %s, expected %s", status, profile.Printable(o.Expression), observed)
 	}
 }
 
-// Expected returns the table of what to expect, with its head first; nil if it has no rows.
+// Expected returns the table of predictions with its header row, or nil if there are none.
 func (p *Plan) Expected() [][]string {
-	rows := [][]string{{"Expected", "simulated", "by formulas", "if " + percent(p.Certainty.Margin) + " slower"}}
+	rows := [][]string{{"Expected", "simulated", "by formulas", "if " + format.Percent(p.Certainty.Margin) + " slower"}}
 	row := func(name string, show func(float64) string, of func(*Figures) *float64) {
 		cells := []string{name, "-", "-", "-"}
 		for i, f := range []*Figures{&p.Simulated, &p.Formulas, &p.Pessimistic} {
@@ -229,25 +229,25 @@ func (p *Plan) Expected() [][]string {
 			}
 		}
 		if middle := of(&p.Simulated); middle != nil {
-			from, to := between(*middle, of(&p.Least), of(&p.Greatest))
-			cells[1] = betweenText(from, to, show)
+			from, to := reportedRange(*middle, of(&p.Least), of(&p.Greatest))
+			cells[1] = rangeText(from, to, show)
 		}
 		if !slices.Equal(cells[1:], []string{"-", "-", "-"}) {
 			rows = append(rows, cells)
 		}
 	}
 	if p.Asked.RatePerSecond > 0 {
-		row("utilisation", percent, func(f *Figures) *float64 { return f.Utilisation })
+		row("utilisation", format.Percent, func(f *Figures) *float64 { return f.Utilisation })
 	}
-	row("sojourn p99", span, func(f *Figures) *float64 { return f.SojournP99Seconds })
-	row("oldest message, at most", span, func(f *Figures) *float64 { return f.OldestAgeMaxSeconds })
+	row("sojourn p99", result.SpanText, func(f *Figures) *float64 { return f.SojournP99Seconds })
+	row("oldest message age", result.SpanText, func(f *Figures) *float64 { return f.OldestAgeMaxSeconds })
 	if p.Asked.OutageSeconds > 0 {
-		row("backlog after the outage", count, func(f *Figures) *float64 { return f.BacklogMessages })
+		row("backlog after the outage", format.Count[float64], func(f *Figures) *float64 { return f.BacklogMessages })
 	}
-	row("backlog on disk", size, func(f *Figures) *float64 { return f.DiskBytes })
-	row("peak retries/s", count, func(f *Figures) *float64 { return f.PeakReturnsPerSecond })
-	row("drain time", span, func(f *Figures) *float64 { return f.DrainSeconds })
-	row("parked", count, func(f *Figures) *float64 { return f.Parked })
+	row("backlog on disk", format.Bytes, func(f *Figures) *float64 { return f.DiskBytes })
+	row("peak retries/s", format.Count[float64], func(f *Figures) *float64 { return f.PeakReturnsPerSecond })
+	row("drain time", result.SpanText, func(f *Figures) *float64 { return f.DrainSeconds })
+	row("parked", format.Count[float64], func(f *Figures) *float64 { return f.Parked })
 	if len(rows) == 1 {
 		return nil
 	}
@@ -260,7 +260,7 @@ func (p *Plan) Expected() [][]string {
 	return rows
 }
 
-func (t *writer) expect(p *Plan) {
+func (t *writer) expected(p *Plan) {
 	if rows := p.Expected(); rows != nil {
 		t.table(rows)
 	}
@@ -269,24 +269,24 @@ func (t *writer) expect(p *Plan) {
 	}
 }
 
-func (t *writer) breaks(p *Plan) {
+func (t *writer) limits(p *Plan) {
 	if len(p.Limits) == 0 {
 		return
 	}
 	t.line("\nWhat breaks first")
 	for _, l := range p.Limits {
-		t.line("  above %15s  %s", perSecond(l.RatePerSecond), l.What)
+		t.line("  above %15s  %s", format.Rate(l.RatePerSecond), l.What)
 	}
 	if s := p.Alarms.DiskSeconds; s != nil {
-		t.line("  an outage of %s triggers the broker's disk alarm", span(*s))
+		t.line("  an outage of %s triggers the broker's disk alarm", result.SpanText(*s))
 	}
 	if s := p.Alarms.MemorySeconds; s != nil {
-		t.line("  an outage of %s triggers the broker's memory alarm", span(*s))
+		t.line("  an outage of %s triggers the broker's memory alarm", result.SpanText(*s))
 	}
 	for _, v := range p.Variants {
 		drained := ""
-		if s := v.Figures.DrainSeconds; s != nil && *v.Figures.Utilisation < 1 { // else it is that after the end of the load
-			drained = " (drain time " + span(*s) + ")"
+		if s := v.Figures.DrainSeconds; s != nil && *v.Figures.Utilisation < 1 { // otherwise it drained only after the load ended
+			drained = " (drain time " + result.SpanText(*s) + ")"
 		}
 		t.line("  %s: %s%s", v.Name, profile.Printable(v.Outcome), drained)
 	}
@@ -296,14 +296,14 @@ func (t *writer) day(p *Plan) {
 	if len(p.Day) == 0 {
 		return
 	}
-	t.line("\n%-10s%14s%14s%10s%18s", "Day from", "msg/s", "utilisation", "workers", "oldest message")
+	t.line("\n%-10s%14s%14s%10s%18s", "From", "msg/s", "utilisation", "workers", "oldest message")
 	for _, h := range p.Day {
 		minutes := int(h.FromSeconds) / 60
-		t.line("  %02d:%02d   %14s%14s%10d%18s", minutes/60, minutes%60, result.NumberText(h.RatePerSecond), percent(h.Utilisation), h.Workers, span(h.OldestSeconds))
+		t.line("  %02d:%02d   %14s%14s%10d%18s", minutes/60, minutes%60, result.NumberText(h.RatePerSecond), format.Percent(h.Utilisation), h.Workers, result.SpanText(h.OldestSeconds))
 	}
 }
 
-func (t *writer) rests(p *Plan) {
+func (t *writer) basis(p *Plan) {
 	c := &p.Certainty
 	t.line("\nBased on")
 	t.line("  %s", profile.Printable(c.Hardware))
@@ -312,34 +312,17 @@ func (t *writer) rests(p *Plan) {
 		t.line("  %s", profile.Printable(b))
 	}
 	for _, left := range c.LeftOut {
-		t.line("  not used: %s", profile.Printable(left))
+		t.line("  excluded: %s", profile.Printable(left))
 	}
 }
 
-// maxNamed is how many results the text names: of a sweep there are dozens, which the JSON has.
-const maxNamed = 4
+// maxListed is the number of run ids that the text lists. A sweep has dozens, and the JSON has them
+// all.
+const maxListed = 4
 
 func shortened(ids []string) string {
-	if len(ids) <= maxNamed {
+	if len(ids) <= maxListed {
 		return strings.Join(ids, ", ")
 	}
-	return fmt.Sprintf("%s and %d more", strings.Join(ids[:maxNamed], ", "), len(ids)-maxNamed)
-}
-
-func percent(x float64) string { return fmt.Sprintf("%.0f %%", 100*x) }
-
-func count(x float64) string { return result.NumberText(math.Round(x)) }
-
-func perSecond(rate float64) string { return result.NumberText(rate) + " msg/s" }
-
-func span(seconds float64) string { return result.SpanText(seconds) }
-
-// size writes bytes in the unit that suits a reader.
-func size(bytes float64) string {
-	units := []string{"B", "kB", "MB", "GB", "TB"}
-	i := 0
-	for ; bytes >= 1000 && i < len(units)-1; i++ {
-		bytes /= 1000
-	}
-	return fmt.Sprintf("%.3g %s", bytes, units[i])
+	return fmt.Sprintf("%s and %d more", strings.Join(ids[:maxListed], ", "), len(ids)-maxListed)
 }

@@ -12,12 +12,12 @@ import (
 	"spillway/internal/result"
 )
 
-// Text writes the answer for people: each search with a table of its values, and a table of the loads if there are
-// several. A search without a run is left out.
+// Text writes the result as text: each search with a table of its values, and a summary table if
+// there are several loads. Searches without runs are omitted.
 func (s *Series) Text(w io.Writer) error {
 	var b strings.Builder
-	begun := s.begun()
-	for i, one := range begun {
+	started := s.started()
+	for i, one := range started {
 		if i > 0 {
 			b.WriteString("\n")
 		}
@@ -28,27 +28,27 @@ func (s *Series) Text(w io.Writer) error {
 		one.table(&b)
 	}
 	switch {
-	case len(begun) == 0:
+	case len(started) == 0:
 		fmt.Fprintln(&b, noRun)
-	case len(begun) > 1:
-		fmt.Fprintf(&b, "\n%s\n", strings.Join(result.Align(curve(begun)), "\n"))
+	case len(started) > 1:
+		fmt.Fprintf(&b, "\n%s\n", strings.Join(result.Align(curve(started)), "\n"))
 	}
 	result.List(&b, "Notes", s.notes())
 	_, err := io.WriteString(w, b.String())
 	return err
 }
 
-const noRun = "No answer: no run was completed."
+const noRun = "No result: no run was completed."
 
-func (s *Series) begun() []*Search {
+func (s *Series) started() []*Search {
 	return slices.DeleteFunc(slices.Clone(s.Searches), func(one *Search) bool { return len(one.Probes) == 0 })
 }
 
-// summary has the headline of the first search; those of further loads are among the details.
+// summary uses the first search's headline. The headlines of other loads go into the details.
 func (s *Series) summary(next []Next) Summary {
 	first := s.Searches[0]
 	out := Summary{Name: first.Try(first.First).Name, Dir: s.Dir, Headline: noRun, Details: []string{}, Notes: s.notes(), Next: append([]Next{}, next...)}
-	for i, one := range s.begun() {
+	for i, one := range s.started() {
 		if i == 0 {
 			out.Headline = one.headline()
 		} else {
@@ -77,7 +77,7 @@ func (s *Search) details() []string {
 	low, high := s.Answer()
 	lines := []string{s.confidence(low, high)}
 	if low == 0 && !s.Own(high) {
-		lines = append(lines, fmt.Sprintf("At %s: %s.", s.Value(high), s.because(high)))
+		lines = append(lines, fmt.Sprintf("At %s: %s.", s.Value(high), s.failureReason(high)))
 	}
 	if i := slices.IndexFunc(s.Probes, func(p Probe) bool { return p.At == high && !p.Holds && !p.Own && p.Strain != "" }); i >= 0 {
 		lines = append(lines, fmt.Sprintf("spillway was short of CPU at %s (%s), so the system's limit may be higher.", s.Value(high), s.Probes[i].Strain))
@@ -98,16 +98,16 @@ func (s *Search) details() []string {
 	return lines
 }
 
-// confidence says how many runs support each end of the answer.
+// confidence describes how many runs support each end of the result.
 func (s *Search) confidence(low, high float64) string {
 	var ends []string
 	if low > 0 {
-		held, failed := s.votes(low)
-		ends = append(ends, fmt.Sprintf("%s passed %s", s.Value(low), times(held, held+failed)))
+		passed, failed := s.votes(low)
+		ends = append(ends, fmt.Sprintf("%s passed %s", s.Value(low), times(passed, passed+failed)))
 	}
 	if !math.IsInf(high, 1) {
-		held, failed := s.votes(high)
-		ends = append(ends, fmt.Sprintf("%s failed %s", s.Value(high), times(failed, held+failed)))
+		passed, failed := s.votes(high)
+		ends = append(ends, fmt.Sprintf("%s failed %s", s.Value(high), times(failed, passed+failed)))
 	}
 	return fmt.Sprintf("Based on %s: %s.", result.Runs(len(s.Probes)), strings.Join(ends, ", "))
 }
@@ -169,18 +169,18 @@ func nameOf(b *result.Bottleneck) string {
 	return b.Name
 }
 
-// curve returns the answers by load, as the rows of a table.
+// curve returns a table of the results by load.
 func curve(searches []*Search) [][]string {
 	rows := [][]string{{"load", "survived", "failed", "runs"}}
 	for _, s := range searches {
 		low, high := s.Answer()
-		rows = append(rows, []string{Rate{}.Value(s.Try(s.First).Load.Rate), known(s, low), known(s, high), strconv.Itoa(len(s.Probes))})
+		rows = append(rows, []string{Rate{}.Value(s.Try(s.First).Load.Rate), boundText(s, low), boundText(s, high), strconv.Itoa(len(s.Probes))})
 	}
 	return rows
 }
 
-// known writes an end of an answer, unless it was not found.
-func known(s *Search, at float64) string {
+// boundText formats one end of a result, or "-" if it was not found.
+func boundText(s *Search, at float64) string {
 	if at == 0 || math.IsInf(at, 1) {
 		return "-"
 	}

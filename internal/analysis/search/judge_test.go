@@ -54,8 +54,8 @@ func TestASearchForAnOutageBeginsWithTheProfiles(t *testing.T) {
 	}
 }
 
-// after is a run with an outage from 5 s to 10 s and load until 40 s: what came of it, and how many of 100 arrivals a second were applied
-// after it.
+// after is a run with an outage from 5 s to 10 s and load until 40 s: what came of it, and how many
+// of 100 arrivals a second were applied after it.
 func after(outcome string, back float64, applied float64) (*result.Result, *result.Series) {
 	r := &result.Result{Verdict: result.Pass, RetryStorm: result.Storm{Outcome: outcome}}
 	if back >= 0 {
@@ -115,7 +115,8 @@ func TestAnOutageIsSurvivedWhenTheLoadGoesOnWithoutIt(t *testing.T) {
 	}
 }
 
-// TestABacklogIsSmallerWhenItIsByMoreThanChance has workers that do next to nothing more than comes in, and others that do.
+// TestABacklogIsSmallerWhenItIsByMoreThanChance has workers that do next to nothing more than comes
+// in, and others that do.
 func TestABacklogIsSmallerWhenItIsByMoreThanChance(t *testing.T) {
 	t.Parallel()
 	r, s := after("undecided", -1, 100)
@@ -136,7 +137,8 @@ func TestABacklogIsSmallerWhenItIsByMoreThanChance(t *testing.T) {
 	}
 }
 
-// series is a load of 20 s whose oldest message in the work queue ages by so much a second. Another one waits in a retry tier all the time.
+// series is a load of 20 s whose oldest message in the work queue ages by so much a second. Another
+// one waits in a retry tier all the time.
 func series(growth float64) *result.Series {
 	s := &result.Series{Numbers: map[string][]float64{}, Words: map[string][]string{}}
 	for i := range 20 {
@@ -215,7 +217,8 @@ func TestOnlyAQueueThatGrowsFastIsHopeless(t *testing.T) {
 	}
 }
 
-// TestMessagesThatPileUpBeforeTheBrokerAreNotSustained has an empty work queue all the time, as workers get everything that is published.
+// TestMessagesThatPileUpBeforeTheBrokerAreNotSustained has an empty work queue all the time, as
+// workers get everything that is published.
 func TestMessagesThatPileUpBeforeTheBrokerAreNotSustained(t *testing.T) {
 	t.Parallel()
 	for more, want := range map[float64]string{0: "", 30: "publishers fall behind: confirm wait grows by 0.30 s per second"} {
@@ -239,7 +242,7 @@ func TestARunThatSaysNothingTellsWhy(t *testing.T) {
 		{Severity: result.Warning, Message: "a storm"}, {Severity: result.Error, Message: "the clock stepped"},
 	}}
 	_, err := search.Rate{}.Judge(r, series(0), nil, 100)
-	if want := "run a says nothing about what was asked: the clock stepped"; err == nil || err.Error() != want {
+	if want := "run a is inconclusive: the clock stepped"; err == nil || err.Error() != want {
 		t.Errorf("%v, want %s", err, want)
 	}
 }
@@ -265,7 +268,8 @@ func TestATierOfMinutesIsNotWaitedFor(t *testing.T) {
 	}
 }
 
-// TestOneMessageWithoutAConfirmDecidesNothingAlone has a run that is calm but for the account, which another run may not confirm.
+// TestOneMessageWithoutAConfirmDecidesNothingAlone has a run that is calm but for the account,
+// which another run may not confirm.
 func TestOneMessageWithoutAConfirmDecidesNothingAlone(t *testing.T) {
 	t.Parallel()
 	r := &result.Result{Verdict: result.Pass}
@@ -278,8 +282,8 @@ func TestOneMessageWithoutAConfirmDecidesNothingAlone(t *testing.T) {
 	}
 }
 
-// TestNoiseIsNotGrowth has a flat series whose noise leaves room for a slope far above the limit. Only growth that is
-// certain may fail a rate, and the run is not clear, so that it is repeated.
+// TestNoiseIsNotGrowth has a flat series whose noise leaves room for a slope far above the limit.
+// Only growth that is certain may fail a rate, and the run is not clear, so that it is repeated.
 func TestNoiseIsNotGrowth(t *testing.T) {
 	t.Parallel()
 	s := series(0)
@@ -299,7 +303,8 @@ func TestNoiseIsNotGrowth(t *testing.T) {
 	}
 }
 
-// The rows are those of a real run at 77 msg/s with four workers that process 70. The first depth was not known yet.
+// The rows are those of a real run at 77 msg/s with four workers that process 70. The first depth
+// was not known yet.
 func TestGrowthInPrefetchBuffers(t *testing.T) {
 	t.Parallel()
 	s := &result.Series{Words: map[string][]string{"phase": slices.Repeat([]string{"load"}, 10)}, Numbers: map[string][]float64{

@@ -14,62 +14,64 @@ import (
 const (
 	// MinDuration is the shortest load that shows a trend.
 	MinDuration = minSeconds * time.Second
-	// shortestLoad leaves a margin above MinDuration.
-	shortestLoad = 10 * time.Second
-	// longestLoad bounds what a search chooses by itself: MaxProbes of these take an hour.
-	longestLoad = 5 * time.Minute
+	// defaultLoad leaves a margin above MinDuration.
+	defaultLoad = 10 * time.Second
+	// maxLoad limits the duration that a search chooses by itself. MaxProbes such runs take an
+	// hour.
+	maxLoad = 5 * time.Minute
 	// minMessages is twice the number below which a run is invalid.
 	minMessages = 200
 )
 
-// Multiples of the mean handler time. While the handlers fill up, the unacked messages grow as they do under overload.
+// Multiples of the mean handler time. While the handlers fill up, the unacked messages grow as they
+// do under overload.
 const (
 	handlersPerLoad   = 10
 	handlersPerWarmup = 3
 )
 
-// Fixed says which lengths the user set on the command line. A search does not lengthen those for slow consumers.
+// Fixed records which durations the user set on the command line. A search does not lengthen those.
 type Fixed struct{ Duration, Warmup bool }
 
-// handlerTime returns the mean time of a handler, by the profile or by the first run. It is 0 if unknown.
-func (q Rate) handlerTime() time.Duration {
-	s := q.Profile.Workers.Service
+// handlerTime returns the mean service time, from the profile or the first run. It is 0 if unknown.
+func (g Rate) handlerTime() time.Duration {
+	s := g.Profile.Workers.Service
 	if s.Distribution == "uniform" {
-		return max(q.measured, (s.Min+s.Max)/2)
+		return max(g.measured, (s.Min+s.Max)/2)
 	}
-	return max(q.measured, s.Mean)
+	return max(g.measured, s.Mean)
 }
 
 // needed returns the load duration that a rate needs, without any upper limit.
-func (q Rate) needed(at float64) time.Duration {
-	seconds := max(minMessages/at, (handlersPerLoad * q.handlerTime()).Seconds(), shortestLoad.Seconds())
+func (g Rate) needed(at float64) time.Duration {
+	seconds := max(minMessages/at, (handlersPerLoad * g.handlerTime()).Seconds(), defaultLoad.Seconds())
 	return time.Duration(math.Ceil(seconds)) * time.Second
 }
 
 // longest returns the longest load duration that the search may use.
-func (q Rate) longest() time.Duration {
-	if q.Fixed.Duration {
-		return q.Profile.Load.Duration
+func (g Rate) longest() time.Duration {
+	if g.Fixed.Duration {
+		return g.Profile.Load.Duration
 	}
-	return max(q.Profile.Load.Duration, longestLoad)
+	return max(g.Profile.Load.Duration, maxLoad)
 }
 
 // duration returns the load duration of a run at a rate.
-func (q Rate) duration(at float64) time.Duration {
-	return min(max(q.Profile.Load.Duration, q.needed(at)), q.longest())
+func (g Rate) duration(at float64) time.Duration {
+	return min(max(g.Profile.Load.Duration, g.needed(at)), g.longest())
 }
 
 // warmup returns the warm-up that slow handlers need, in whole seconds, and at least the profile's.
-func (q Rate) warmup() time.Duration {
-	if q.Fixed.Warmup {
-		return q.Profile.Load.Warmup
+func (g Rate) warmup() time.Duration {
+	if g.Fixed.Warmup {
+		return g.Profile.Load.Warmup
 	}
-	return max(q.Profile.Load.Warmup, min((handlersPerWarmup*q.handlerTime()).Truncate(time.Second), longestWarmup))
+	return max(g.Profile.Load.Warmup, min((handlersPerWarmup*g.handlerTime()).Truncate(time.Second), maxWarmup))
 }
 
-// lengthen takes the handler time from the first run of a rate search. It reports whether that run was too short
-// by more than a third, so that it must be repeated. The profile has no handler time for a user's service, an
-// external call or a distant database.
+// lengthen takes the handler time from the first run of a rate search. It reports whether that run
+// was too short by more than a third, so that it must be repeated. The profile has no handler time
+// for a user's service, an external call or a distant database.
 func (s *Search) lengthen(r *result.Result, at float64) (handler time.Duration, longer bool) {
 	q, ok := s.Goal.(Rate)
 	if !ok || len(s.Probes) > 0 || q.measured > 0 || !r.Measured() {
@@ -84,8 +86,9 @@ func (s *Search) lengthen(r *result.Result, at float64) (handler time.Duration, 
 	return q.measured, true
 }
 
-// measuredHandlerTime returns 0 if a run does not show it. The times of a user's service include waits in its
-// prefetch buffer, which grow under overload, so only the fastest message counts there.
+// measuredHandlerTime returns 0 if a run does not show it. The times of a user's service include
+// waits in its prefetch buffer, which grow under overload, so only the fastest message counts
+// there.
 func measuredHandlerTime(r *result.Result, p *profile.Profile) time.Duration {
 	var seconds float64
 	switch l := r.Latency; {
@@ -99,31 +102,32 @@ func measuredHandlerTime(r *result.Result, p *profile.Profile) time.Duration {
 	return time.Duration(seconds * float64(time.Second))
 }
 
-// lengthNotes says how the runs at some rates differ from the profile, and where they were too short.
-func (q Rate) lengthNotes(rates []float64) (notes []string) {
-	own, longest, handler := q.Profile.Load, q.duration(slices.Min(rates)), q.handlerTime()
+// lengthNotes describes how the runs at the given rates differ from the profile, and whether they
+// were too short.
+func (g Rate) lengthNotes(rates []float64) (notes []string) {
+	own, longest, handler := g.Profile.Load, g.duration(slices.Min(rates)), g.handlerTime()
 	if longest > own.Duration {
-		why := fmt.Sprintf("%v and %d messages", shortestLoad, minMessages)
-		if handlersPerLoad*handler > shortestLoad {
+		why := fmt.Sprintf("%v and %d messages", defaultLoad, minMessages)
+		if handlersPerLoad*handler > defaultLoad {
 			why = fmt.Sprintf("%d messages and %d times the handler time of %v", minMessages, handlersPerLoad, handler)
 		}
 		to := longest.String()
-		if q.duration(slices.Max(rates)) < longest {
+		if g.duration(slices.Max(rates)) < longest {
 			to = "at most " + to
 		}
 		notes = append(notes, fmt.Sprintf("load.duration was raised from %v to %s: a run needs %s. --set load.duration=... overrides this.", own.Duration, to, why))
 	}
-	if warmup := q.Try(rates[0]).Load.Warmup; warmup > own.Warmup {
+	if warmup := g.Try(rates[0]).Load.Warmup; warmup > own.Warmup {
 		notes = append(notes, fmt.Sprintf("load.warmup was raised from %v to %v, so that handlers and retry tiers are full before the measurement.", own.Warmup, warmup))
 	}
-	if want := handlersPerLoad * handler; want > q.longest() {
-		notes = append(notes, fmt.Sprintf("Runs of %v are short for handlers of %v, so the limit may be inaccurate. Use --set load.duration=%v.", q.longest(), handler, want))
+	if want := handlersPerLoad * handler; want > g.longest() {
+		notes = append(notes, fmt.Sprintf("Runs of %v are short for handlers of %v, so the limit may be inaccurate. Use --set load.duration=%v.", g.longest(), handler, want))
 	}
 	return notes
 }
 
-// LongerRuns returns a load duration with which a search could test lower rates than it did. It is 0 unless the
-// consumers fell behind at the lowest rate that the search's own duration allows.
+// LongerRuns returns a load duration with which a search could test lower rates than it did. It is
+// 0 unless the consumers fell behind at the lowest rate that the search's own duration allows.
 func (s *Search) LongerRuns() time.Duration {
 	q, ok := s.Goal.(Rate)
 	if low, high := s.Answer(); !ok || low > 0 || high > s.Min || !s.behind(high) {

@@ -6,53 +6,56 @@ import (
 	"slices"
 	"time"
 
+	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/stats"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
-// Rate asks whether a load is sustained: messages wait no longer and longer for the broker or for a handler, every objective is met, and nothing is
-// shed or parked for it. What waits in retry tiers or in a long handler ages, too, while these fill up; that is no sign that workers fall behind.
+// Rate is the Goal of finding the maximum sustained rate. A rate is sustained if the waits for the
+// broker and for a handler do not grow, every objective is met, and nothing is shed or parked.
+// Messages in retry tiers or slow handlers also age while those fill up, which does not count as
+// falling behind.
 type Rate struct {
 	Profile *profile.Profile
 	Fixed   Fixed
 
-	measured time.Duration // handler time in the first run, if that made the runs longer
+	measured time.Duration // service time in the first run, if it lengthened the runs
 }
 
-// ForRate begins a search for the highest rate, in messages per second, at the profile's own. It tries none at which even the longest
-// run would have too few messages.
+// ForRate returns a search for the maximum rate in messages per second, starting at the profile's
+// rate. It tries no rate at which even the longest run would have too few messages.
 func ForRate(p *profile.Profile, fixed Fixed) *Search {
 	q := Rate{Profile: p, Fixed: fixed}
-	least := new(Search).Within(minMessages / q.longest().Seconds())
-	return &Search{Goal: q, First: max(p.Load.Rate, least), Min: least, Slow: minMessages / shortestLoad.Seconds(), Close: closeRates}
+	minRate := new(Search).Within(minMessages / q.longest().Seconds())
+	return &Search{Goal: q, First: max(p.Load.Rate, minRate), Min: minRate, Slow: minMessages / defaultLoad.Seconds(), Close: rateResolution}
 }
 
-// closeRates is by how much runs of one setting differ.
-const closeRates = 1.05
+// rateResolution is the typical ratio between two runs with the same settings.
+const rateResolution = 1.05
 
-// Try implements Goal. How many messages are parked for what is in them goes with the rate, so the profile's own number says nothing. Nor does
-// one that is in a tier of minutes when the drain ends: whether handlers keep up is seen while the load lasts. So the drain is short, and nothing is
-// redriven after it.
-func (q Rate) Try(at float64) *profile.Profile {
-	p := q.unlengthened(at)
-	p.Load.Duration, p.Load.Warmup = q.duration(at), max(p.Load.Warmup, q.warmup())
-	p.Drain.Timeout = min(q.Profile.Drain.Timeout, max(longestDrain, handlersPerWarmup*q.handlerTime()))
+// Try implements Goal. It clears expect.parked, because the number of bad messages depends on the
+// rate, and expect.queued, because messages may still be in a long tier at the end. Whether
+// handlers keep up shows during the load, so the drain is short and there is no redrive.
+func (g Rate) Try(at float64) *profile.Profile {
+	p := g.unlengthened(at)
+	p.Load.Duration, p.Load.Warmup = g.duration(at), max(p.Load.Warmup, g.warmup())
+	p.Drain.Timeout = min(g.Profile.Drain.Timeout, max(maxDrain, handlersPerWarmup*g.handlerTime()))
 	return p
 }
 
-// unlengthened is Try without longer runs for slow consumers.
-func (q Rate) unlengthened(at float64) *profile.Profile {
-	p := *q.Profile
+// unlengthened is like Try but does not lengthen runs for slow consumers.
+func (g Rate) unlengthened(at float64) *profile.Profile {
+	p := *g.Profile
 	p.Load.Rate, p.Expect.Parked, p.Expect.Queued = at, nil, nil
-	p.Load.Warmup = max(p.Load.Warmup, returning(&p))
-	p.Drain.Timeout, p.Redrive.Rate = min(p.Drain.Timeout, longestDrain), 0
+	p.Load.Warmup = max(p.Load.Warmup, retryWarmup(&p))
+	p.Drain.Timeout, p.Redrive.Rate = min(p.Drain.Timeout, maxDrain), 0
 	return &p
 }
 
-// Forms returns the profile that tries a value, followed by those that earlier releases used for it. Release
-// 9b83f011 did not lengthen runs. Release fa378d8 also left warm-up, drain, redrive and expect.queued as the
-// profile had them.
+// Forms returns the profile that tries a value, followed by those that earlier releases used for
+// it. Release 9b83f011 did not lengthen runs. Release fa378d8 also left warm-up, drain, redrive and
+// expect.queued as the profile had them.
 func (s *Search) Forms(at float64) []*profile.Profile {
 	forms := []*profile.Profile{s.Try(at)}
 	if q, ok := s.Goal.(Rate); ok {
@@ -63,37 +66,38 @@ func (s *Search) Forms(at float64) []*profile.Profile {
 	return forms
 }
 
-// A load is measured when the retries that it causes come back as they will for ever.
+// The warm-up lasts until the retries caused by the load reach a steady state.
 const (
-	countsAsLoad  = 0.02            // share of the messages that come back from a tier, which is worth waiting for
-	longestWarmup = 2 * time.Minute // what is longer is said, and not waited for
-	longestDrain  = 10 * time.Second
+	minTierShare = 0.02            // fraction of messages reaching a tier that makes it worth waiting for
+	maxWarmup    = 2 * time.Minute // a longer one is reported, not waited for
+	maxDrain     = 10 * time.Second
 )
 
-// returning returns after how long nearly all retries come back that a load causes: the delays of the tiers that so many messages reach.
-func returning(p *profile.Profile) (wait time.Duration) {
+// retryWarmup returns the time until nearly all retries of a load are returning: the sum of the
+// delays of the tiers that at least minTierShare of the messages reach.
+func retryWarmup(p *profile.Profile) (wait time.Duration) {
 	reach := 1.0
 	for _, tier := range p.Topology.Tiers {
-		if reach *= p.Workers.Fail.Transient; reach < countsAsLoad {
+		if reach *= p.Workers.Fail.Transient; reach < minTierShare {
 			break
 		}
-		wait += time.Duration(float64(tier) * p.Topology.TimeScale * (1 + jittered))
+		wait += time.Duration(float64(tier) * p.Topology.TimeScale * (1 + tierJitter))
 	}
-	return min(wait, longestWarmup)
+	return min(wait, maxWarmup)
 }
 
-// growth is by how much a message may be older for each second of load: handlers that get through 1 % less than arrives are as good as
-// enough, and beyond that the queue grows without end.
-const growth = 0.01
+// maxGrowth is the tolerated growth in waiting time per second of load. It accepts a throughput 1 %
+// below the arrival rate.
+const maxGrowth = 0.01
 
-// clearly is a growth that no chance makes: workers get through less than nine tenths of what arrives.
-const clearly = 0.1
+// clearGrowth is a growth that noise cannot cause: throughput is below 90 % of the arrival rate.
+const clearGrowth = 0.1
 
-// minSeconds is how many seconds of load a trend needs.
+// minSeconds is the number of seconds of load that a trend needs.
 const minSeconds = 8
 
 // Judge implements Goal.
-func (q Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshold, at float64) (Probe, error) {
+func (g Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshold, at float64) (Probe, error) {
 	if r.OnlyOwnLimit() {
 		return Probe{At: at, Run: r.Run.ID, Own: true, Because: "spillway's own limit: " + r.FirstError()}, nil
 	}
@@ -101,11 +105,11 @@ func (q Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshold
 	if err != nil {
 		return p, err
 	}
-	trend, seconds := q.trend(s, at)
+	trend, seconds := g.trend(s, at)
 	if seconds < minSeconds {
 		return p, fmt.Errorf("run %s %w: it has %d s of samples, and a trend needs %d s; use a longer --set load.duration", r.Run.ID, ErrUndecided, seconds, minSeconds)
 	}
-	p.Growth, p.Behind = trend.Mid, trend.Low > growth
+	p.Growth, p.Behind = trend.Mid, trend.Low > maxGrowth
 	if p.Behind {
 		p.fail("%s grows by %.2f s per second", trend.what, trend.Mid)
 	}
@@ -113,17 +117,17 @@ func (q Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshold
 		p.Own, p.Behind = true, false
 		p.Because = fmt.Sprintf("spillway's own limit: it was short of CPU (%s), and published too slowly", p.Strain)
 	}
-	if message, said := r.Said(result.CodeExpectation); said {
+	if message, found := r.Said(result.CodeExpectation); found {
 		p.fail("%s", message)
 	}
-	p.Clear = trend.Low > clearly || p.Holds && len(slos) == 0 && trend.High < growth
+	p.Clear = trend.Low > clearGrowth || p.Holds && len(slos) == 0 && trend.High < maxGrowth
 	return p, nil
 }
 
 // Hopeless implements Goal.
-func (q Rate) Hopeless(s *result.Series, at float64) bool {
-	trend, seconds := q.trend(s, at)
-	return seconds >= minSeconds && trend.Low > clearly
+func (g Rate) Hopeless(s *result.Series, at float64) bool {
+	trend, seconds := g.trend(s, at)
+	return seconds >= minSeconds && trend.Low > clearGrowth
 }
 
 // Values of trend.what.
@@ -132,47 +136,51 @@ const (
 	confirmWait = "publishers fall behind: confirm wait"
 )
 
-// trend is by how much longer messages wait for something each second.
+// trend is the growth of a waiting time, in seconds per second.
 type trend struct {
 	stats.Interval
 
-	what string // in words
+	what string // name of the wait
 }
 
-// trend returns the wait that grows most surely, and for how many seconds of load it is known.
-func (q Rate) trend(s *result.Series, rate float64) (most trend, seconds int) {
-	times, ages := loaded(s, "oldest_work_seconds", 0)
-	most = trend{stats.Slope(times, ages), queueWait}
-	for _, other := range []trend{q.forHandler(s, rate), forBroker(s, rate)} {
-		if other.Low > most.Low {
-			most = other
+// trend returns the wait whose growth has the highest lower bound, and the number of seconds of
+// load sampled.
+func (g Rate) trend(s *result.Series, rate float64) (steepest trend, seconds int) {
+	times, ages := loadSamples(s, "oldest_work_seconds", 0)
+	steepest = trend{stats.Slope(times, ages), queueWait}
+	for _, other := range []trend{g.forHandler(s, rate), forBroker(s, rate)} {
+		if other.Low > steepest.Low {
+			steepest = other
 		}
 	}
-	return most, len(ages)
+	return steepest, len(ages)
 }
 
-// forHandler goes by how many messages wait for a handler, in the work queue or fetched by a worker: until a prefetch is full, the queue shows nothing.
-func (q Rate) forHandler(s *result.Series, rate float64) trend {
+// forHandler derives a trend from the messages that wait for a handler, in the work queue or in a
+// prefetch buffer. The queue alone shows nothing until the buffers are full.
+func (g Rate) forHandler(s *result.Series, rate float64) trend {
 	var times, waiting []float64
-	readyAt, ready := loaded(s, "ready", 0)
-	unackedAt, unacked := loaded(s, "unacked", 0)
+	readyAt, ready := loadSamples(s, "ready", 0)
+	unackedAt, unacked := loadSamples(s, "unacked", 0)
 	for i, at := range readyAt {
-		if j, known := slices.BinarySearch(unackedAt, at); known && q.Profile != nil { // a row may lack either count
-			w := &q.Profile.Workers
+		if j, known := slices.BinarySearch(unackedAt, at); known && g.Profile != nil { // a row may lack either count
+			w := &g.Profile.Workers
 			times, waiting = append(times, at), append(waiting, max(0, ready[i]+unacked[j]-float64(max(w.Count, w.Scale.Max)*w.Concurrency)))
 		}
 	}
-	return trend{slower(times, waiting, rate), queueWait}
+	return trend{waitGrowth(times, waiting, rate), queueWait}
 }
 
-// forBroker goes by how many messages are due and not confirmed: when publishing is too slow, the work queue stays empty.
+// forBroker derives a trend from the messages that are due but unconfirmed. If publishing is too
+// slow, the work queue stays empty.
 func forBroker(s *result.Series, rate float64) trend {
-	times, waiting := loaded(s, "in_flight", 0)
-	return trend{slower(times, waiting, rate), confirmWait}
+	times, waiting := loadSamples(s, "in_flight", 0)
+	return trend{waitGrowth(times, waiting, rate), confirmWait}
 }
 
-// slower returns by how much longer messages wait each second when so many of them do; NaN if that is known for too short a time.
-func slower(times, waiting []float64, rate float64) stats.Interval {
+// waitGrowth converts a series of waiting message counts to the growth of the waiting time. It is
+// NaN if the series is too short.
+func waitGrowth(times, waiting []float64, rate float64) stats.Interval {
 	if len(waiting) < minSeconds {
 		return stats.Exactly(math.NaN())
 	}
@@ -186,11 +194,12 @@ func slower(times, waiting []float64, rate float64) stats.Interval {
 // phaseLoad is the name of the measured load in a result.
 const phaseLoad = "load"
 
-// loaded returns a column over the measured load from an instant on, with its times, where it is known.
-func loaded(s *result.Series, column string, from float64) (times, values []float64) {
+// loadSamples returns the known values of a column during the measured load, from the given time
+// on, with their times.
+func loadSamples(s *result.Series, column string, from float64) (times, values []float64) {
 	phases, all, at := s.Words["phase"], s.Numbers[column], s.Numbers[result.ElapsedColumn]
 	if len(phases) != len(all) {
-		return nil, nil // a series without words has no phase
+		return nil, nil // the series has no phase column
 	}
 	for i := range all {
 		if phases[i] == phaseLoad && at[i] >= from && !math.IsNaN(all[i]) {
@@ -201,7 +210,7 @@ func loaded(s *result.Series, column string, from float64) (times, values []floa
 }
 
 // Value implements Goal.
-func (Rate) Value(at float64) string { return result.NumberText(at) + " msg/s" }
+func (Rate) Value(at float64) string { return format.Rate(at) }
 
 // Verdict implements Goal.
 func (Rate) Verdict(p Probe) string {
@@ -212,17 +221,17 @@ func (Rate) Verdict(p Probe) string {
 }
 
 // Sentence implements Goal.
-func (q Rate) Sentence(low, high float64, own bool) string {
+func (g Rate) Sentence(low, high float64, own bool) string {
 	switch {
 	case low == 0 && own:
-		return fmt.Sprintf("Maximum sustained rate: unknown (spillway cannot offer %s on this machine; give it more CPUs, or a machine of its own)", q.Value(high))
+		return fmt.Sprintf("Maximum sustained rate: unknown (spillway cannot offer %s on this machine; give it more CPUs, or a machine of its own)", g.Value(high))
 	case low == 0:
-		return fmt.Sprintf("No tested rate was sustained (the lowest was %s)", q.Value(high))
+		return fmt.Sprintf("No tested rate was sustained (the lowest was %s)", g.Value(high))
 	case math.IsInf(high, 1):
-		return fmt.Sprintf("Maximum sustained rate: at least %s (no tested rate failed)", q.Value(low))
+		return fmt.Sprintf("Maximum sustained rate: at least %s (no tested rate failed)", g.Value(low))
 	case own:
-		return fmt.Sprintf("Maximum sustained rate: at least %s (spillway cannot offer %s on this machine; the system's limit is unknown)", q.Value(low), q.Value(high))
+		return fmt.Sprintf("Maximum sustained rate: at least %s (spillway cannot offer %s on this machine; the system's limit is unknown)", g.Value(low), g.Value(high))
 	default:
-		return fmt.Sprintf("Maximum sustained rate: %s (%s failed)", q.Value(low), q.Value(high))
+		return fmt.Sprintf("Maximum sustained rate: %s (%s failed)", g.Value(low), g.Value(high))
 	}
 }

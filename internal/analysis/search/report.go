@@ -16,7 +16,7 @@ const (
 	ForOutages = "outage"
 )
 
-// Summary is the text of an answer.
+// Summary is the text of a result.
 type Summary struct {
 	Name     string   `json:"name"`      // of the profile
 	Dir      string   `json:"directory"` // of all runs
@@ -32,18 +32,18 @@ type Next struct {
 	Command string `json:"command"` // quoted for a POSIX shell
 }
 
-// RateReport is the answer to a search for a rate.
+// RateReport is the result of a rate search.
 type RateReport struct {
 	Command   string   `json:"command"`
 	For       string   `json:"for"`
-	Sustained float64  `json:"sustained_per_second"` // 0 for none
+	Sustained float64  `json:"sustained_per_second"` // 0 if none
 	Missed    *float64 `json:"missed_per_second"`    // null when every rate was sustained
-	OwnLimit  bool     `json:"own_limit"`            // what was missed is spillway's own limit on its machine
-	// Knee is the highest sustained rate up to which the sojourn p99 is at most twice that of the lowest tested
-	// rate. It is null with fewer than two sustained rates.
+	OwnLimit  bool     `json:"own_limit"`            // the failed rate exceeded spillway's own limit on its machine
+	// Knee is the highest sustained rate up to which the sojourn p99 is at most twice that of the
+	// lowest tested rate. It is null with fewer than two sustained rates.
 	Knee *float64 `json:"knee_per_second"`
-	// Bottleneck is that of the lowest failed rate that names one, and BottleneckRate is that rate. Both are null
-	// if no rate failed, or if the runs are from an earlier release.
+	// Bottleneck is that of the lowest failed rate that names one, and BottleneckRate is that rate.
+	// Both are null if no rate failed, or if the runs are from an earlier release.
 	Bottleneck     *result.Bottleneck `json:"bottleneck"`
 	BottleneckRate *float64           `json:"bottleneck_rate_per_second"`
 	Summary        Summary            `json:"summary"`
@@ -54,7 +54,7 @@ type RateReport struct {
 // RatePoint is one offered rate, with the medians of its valid runs. A value without samples is null.
 type RatePoint struct {
 	Rate       float64            `json:"rate_per_second"`
-	Holds      bool               `json:"holds"`     // more of its runs held than failed
+	Holds      bool               `json:"holds"`     // most of its runs passed
 	Own        bool               `json:"own_limit"` // spillway could not offer it
 	Because    string             `json:"because"`   // why it failed; "" if it holds
 	Goodput    *float64           `json:"goodput_per_second"`
@@ -69,12 +69,12 @@ type RatePoint struct {
 type RateProbe struct {
 	Rate    float64 `json:"rate_per_second"`
 	Holds   bool    `json:"holds"`
-	Growth  float64 `json:"age_growth"` // seconds per second, by which messages waited longer
-	Because string  `json:"because"`    // why it does not hold; "" when it does
+	Growth  float64 `json:"age_growth"` // growth of the waiting time, in seconds per second
+	Because string  `json:"because"`    // why it failed; "" if it holds
 	Run     string  `json:"run"`
 }
 
-// OutageReport is the answer to a search for outages.
+// OutageReport is the result of an outage search.
 type OutageReport struct {
 	Command string       `json:"command"`
 	For     string       `json:"for"`
@@ -83,27 +83,27 @@ type OutageReport struct {
 	Loads   []LoadReport `json:"loads"`
 }
 
-// LoadReport is the answer at one load.
+// LoadReport is the result of an outage search at one load.
 type LoadReport struct {
 	Rate     float64       `json:"rate_per_second"`
-	Survived float64       `json:"survived_seconds"` // 0 for none
+	Survived float64       `json:"survived_seconds"` // 0 if none
 	Missed   *float64      `json:"missed_seconds"`   // null when every outage was survived
 	Probes   []OutageProbe `json:"probes"`
 }
 
-// OutageProbe is one run of it.
+// OutageProbe is one run of an outage search.
 type OutageProbe struct {
 	Outage     float64            `json:"outage_seconds"`
 	Holds      bool               `json:"holds"`
-	Back       *float64           `json:"recovery_seconds"` // from the outage's end; null when it was not seen
-	Rest       *float64           `json:"backlog_seconds"`  // from the end of the load until the backlog would be gone; null when it was, or grew
+	Back       *float64           `json:"recovery_seconds"` // from the end of the outage; null if not observed
+	Rest       *float64           `json:"backlog_seconds"`  // estimated drain time after the load; null if drained or growing
 	Because    string             `json:"because"`
 	Run        string             `json:"run"`
 	Dir        string             `json:"directory"` // relative to that of the search
 	Bottleneck *result.Bottleneck `json:"bottleneck"`
 }
 
-// Report returns the answer as a value for JSON: a RateReport, or an OutageReport with every load.
+// Report returns the result for JSON encoding: a RateReport, or an OutageReport with every load.
 func (s *Series) Report(next []Next) any {
 	first := s.Searches[0]
 	if q, ok := first.Goal.(Outage); ok {
@@ -150,16 +150,16 @@ func (s *Search) points() []RatePoint {
 	points := []RatePoint{}
 	for _, at := range s.values() {
 		probes := slices.DeleteFunc(slices.Clone(s.Probes), func(p Probe) bool { return p.At != at })
-		held, failed := s.votes(at)
+		passed, failed := s.votes(at)
 		point := RatePoint{
-			Rate: at, Holds: held > failed,
+			Rate: at, Holds: passed > failed,
 			Goodput: median(probes, func(p Probe) *float64 { return p.Goodput }),
 			P50:     median(probes, func(p Probe) *float64 { return p.P50 }),
 			P95:     median(probes, func(p Probe) *float64 { return p.P95 }),
 			P99:     median(probes, func(p Probe) *float64 { return p.P99 }),
 		}
 		if !point.Holds {
-			point.Own, point.Because = s.Own(at), s.because(at)
+			point.Own, point.Because = s.Own(at), s.failureReason(at)
 		}
 		for _, p := range probes {
 			point.Dirs = append(point.Dirs, p.Dir)
@@ -205,9 +205,9 @@ func (s *Search) knee() *float64 {
 	return &knee
 }
 
-// Bottleneck returns the bottleneck at the limit, and the value at which it was seen. Just above the limit a backlog
-// may be too small to show its cause, so it is that of the lowest failed value that names one. It is nil if no
-// value failed, or if spillway's own limit came first.
+// Bottleneck returns the bottleneck at the limit, and the value at which it was seen. Just above
+// the limit a backlog may be too small to show its cause, so it is that of the lowest failed value
+// that names one. It is nil if no value failed, or if spillway's own limit came first.
 func (s *Search) Bottleneck() (b *result.Bottleneck, at float64) {
 	_, high := s.Answer()
 	if math.IsInf(high, 1) || s.Own(high) {

@@ -1,6 +1,9 @@
-// Package search finds the edge between what a system sustains and what it does not, over one number: the rate of a load, or the length
-// of an outage. It says which value to try next, which profile tries it, and what a run says of it, and answers with an interval.
-// Series is the loop. It makes its runs through a function, so that simulations test the same code as real runs.
+// Package search finds the limit of what a system sustains in one variable: the offered rate, or
+// the length of an outage. It chooses the next value, builds the profile that tests it, judges the
+// run, and returns an interval.
+//
+// Series drives the search. It performs runs through a callback, so that simulations exercise the
+// same code as real runs.
 package search
 
 import (
@@ -16,63 +19,67 @@ import (
 	"spillway/workers/retry"
 )
 
-// MaxProbes bounds a search: up to six to find both sides of the edge, four to close in on it, and the rest again at its ends.
+// MaxProbes limits the runs of a search: up to six to bracket the limit, four to bisect, and the
+// rest to repeat the ends.
 const MaxProbes = 12
 
 // Steps of a search.
 const (
-	stride = 2.0 // from one probe to the next while only one side of the edge is known
-	digits = 3   // of the values that are tried, so that what is printed is what was run
+	stride = 2.0 // factor between probes until the limit is bracketed
+	digits = 3   // significant digits of tested values, so that they print exactly
 )
 
-// Goal is what a search asks of a value, and how it speaks of it.
+// Goal defines what a search tests, and how its results are worded.
 type Goal interface {
-	// Try returns the profile that tries a value.
+	// Try returns the profile that tests a value.
 	Try(at float64) *profile.Profile
-	// Judge tells from a run of it whether the value holds. Errors wrap ErrUndecided.
+	// Judge decides from a run whether the value holds. Errors wrap ErrUndecided.
 	Judge(r *result.Result, s *result.Series, slos []profile.Threshold, at float64) (Probe, error)
-	// Hopeless tells from the load of a run alone that the value does not hold, whatever comes of the backlog.
+	// Hopeless reports whether the load phase alone shows that the value fails, so that the drain
+	// can be skipped.
 	Hopeless(s *result.Series, at float64) bool
-	// Value writes a value with its unit, Verdict what came of a probe, and Sentence the answer.
-	// Own says that spillway did not get to the upper end itself. A lower end of 0 is none.
+	// Value formats a value with its unit, Verdict the outcome of a probe, and Sentence the final
+	// result. own means that spillway itself could not reach high. A low of 0 means that no value
+	// held.
 	Value(at float64) string
 	Verdict(p Probe) string
 	Sentence(low, high float64, own bool) string
 }
 
-// Probe is one run.
+// Probe is the outcome of one run.
 type Probe struct {
-	At      float64 // the value
+	At      float64 // the tested value
 	Holds   bool
-	Because string   // why it does not; "" when it does
-	Own     bool     // it is spillway that did not get so far on its machine, and not what it tests
-	Clear   bool     // another run would hardly say otherwise
-	Run     string   // its id
-	Rest    *float64 // of an outage: seconds from the end of the load until the backlog would be gone; nil when it is, or grows
-	Growth  float64  // of a rate: seconds by which messages waited longer each second
-	Back    *float64 // of an outage: seconds from its end to the recovery; nil when that was not seen
-	Strain  string   // code of a finding that spillway was short of CPU in a run that counts all the same; "" for none
-	Behind  bool     // of a rate: the backlog grew
+	Because string   // why it failed; "" if it holds
+	Own     bool     // spillway reached its own limit, not that of the system under test
+	Clear   bool     // another run is unlikely to disagree
+	Run     string   // run id
+	Rest    *float64 // outage: estimated drain seconds after the load; nil if drained or growing
+	Growth  float64  // rate: growth of the waiting time, in seconds per second
+	Back    *float64 // outage: seconds from its end to recovery; nil if not observed
+	Strain  string   // code of a CPU shortage finding in an otherwise valid run, or ""
+	Behind  bool     // rate: the backlog grew
 
-	Dir           string   // of the run, relative to that of the series
-	Goodput       *float64 // nil without samples, as are the next
-	P50, P95, P99 *float64 // of the sojourn, in seconds
+	Dir           string   // of the run, relative to Series.Dir
+	Goodput       *float64 // nil without samples, like the percentiles
+	P50, P95, P99 *float64 // sojourn time in seconds
 	Bottleneck    *result.Bottleneck
 }
 
-// Search is what is asked, and the probes so far.
+// Search is a goal with its bounds and the probes so far.
 type Search struct {
 	Goal
 
-	First    float64 // is tried first
-	Min, Max float64 // nothing beyond them is tried; a Max of 0 is no bound
-	Slow     float64 // values below it take longer runs
-	Close    float64 // ratio of the answer's two ends at which it is close enough, above 1
+	First    float64 // the first value to test
+	Min, Max float64 // bounds of the tested values; a Max of 0 means none
+	Slow     float64 // values below it need longer runs
+	Close    float64 // ratio of the two ends at which the search stops, above 1
 	Probes   []Probe
 }
 
-// Next returns the value to try, and false when the answer is as close as it gets or MaxProbes have been made. An end of the answer of which one run
-// was not clear is tried twice, as chance decides most there, and a third time when the two runs disagree.
+// Next returns the next value to test, or false when the interval is narrow enough or MaxProbes is
+// reached. Noise matters most at the ends of the interval, so an end with one unclear run is tested
+// again, and a third time if the two runs disagree.
 func (s *Search) Next() (at float64, more bool) {
 	low, high := s.Answer()
 	switch {
@@ -91,15 +98,16 @@ func (s *Search) Next() (at float64, more bool) {
 	case low > 0 && high/low > s.Close:
 		return s.Within(math.Sqrt(low * high)), true
 	default:
-		return s.again(low, high)
+		return s.retest(low, high)
 	}
 }
 
-// futileAfter is the number of values, each half the one before, that must fail without a growing backlog.
+// futileAfter is the number of values, each half the one before, that must fail without a growing
+// backlog.
 const futileAfter = 3
 
-// futile reports whether the next lower value would take a long run and fail all the same: load is not the reason
-// for the failures, as with an objective below the handler time.
+// futile reports whether the next lower value would need a long run and still fail, because load is
+// not the cause of the failures. An example is a latency objective below the service time.
 func (s *Search) futile(high float64) bool {
 	return high/stride < s.Slow && len(slices.DeleteFunc(s.values(), s.behind)) >= futileAfter
 }
@@ -109,9 +117,9 @@ func (s *Search) behind(at float64) bool {
 	return slices.ContainsFunc(s.Probes, func(p Probe) bool { return p.At == at && p.Behind })
 }
 
-// Within rounds a value, through its text so that it is the number that a person would write, and keeps it between the bounds.
+// Clamp rounds a value to three significant digits and limits it to the bounds.
 func (s *Search) Within(at float64) float64 {
-	at, _ = strconv.ParseFloat(strconv.FormatFloat(at, 'g', digits, 64), 64) // a text of a number is one
+	at, _ = strconv.ParseFloat(strconv.FormatFloat(at, 'g', digits, 64), 64) // a formatted float always parses
 	at = max(s.Min, at)
 	if s.Max > 0 {
 		at = min(at, s.Max)
@@ -119,8 +127,8 @@ func (s *Search) Within(at float64) float64 {
 	return at
 }
 
-// again returns an end of the answer that one run alone speaks for.
-func (s *Search) again(low, high float64) (at float64, more bool) {
+// retest returns an end of the interval that rests on a single unclear run.
+func (s *Search) retest(low, high float64) (at float64, more bool) {
 	for _, end := range []float64{low, high} {
 		if s.Tries(end) == 1 && !s.isClear(end) {
 			return end, true
@@ -134,12 +142,12 @@ func (s *Search) isClear(at float64) bool {
 	return slices.ContainsFunc(s.Probes, func(p Probe) bool { return p.At == at && p.Clear })
 }
 
-// Answer returns the highest value that held, 0 for none, and the lowest that did not, infinite for none. A value holds when more of its
-// runs held than did not, and fails with every value above it.
+// Answer returns the highest value that held, or 0, and the lowest that failed, or infinity. A
+// value holds if most of its runs passed and no lower value failed.
 func (s *Search) Answer() (low, high float64) {
 	high = math.Inf(1)
 	for _, p := range s.Probes {
-		if held, failed := s.votes(p.At); held <= failed {
+		if passed, failed := s.votes(p.At); passed <= failed {
 			high = min(high, p.At)
 		}
 	}
@@ -151,7 +159,7 @@ func (s *Search) Answer() (low, high float64) {
 	return low, high
 }
 
-// Own reports whether no run at a value failed for another reason than spillway's own limit.
+// Own reports whether a value has failed runs, all of them because of spillway's own limit.
 func (s *Search) Own(at float64) (own bool) {
 	for _, p := range s.Probes {
 		if p.At == at && !p.Holds {
@@ -164,8 +172,8 @@ func (s *Search) Own(at float64) (own bool) {
 	return own
 }
 
-// because returns why a value does not hold, by the last of its runs.
-func (s *Search) because(at float64) (why string) {
+// failureReason returns the reason of the last failed run at a value.
+func (s *Search) failureReason(at float64) (why string) {
 	for _, p := range s.Probes {
 		if p.At == at && !p.Holds {
 			why = p.Because
@@ -174,39 +182,40 @@ func (s *Search) because(at float64) (why string) {
 	return why
 }
 
-// Tries returns how many runs a value had.
+// Tries returns the number of runs at a value.
 func (s *Search) Tries(at float64) int {
-	held, failed := s.votes(at)
-	return held + failed
+	passed, failed := s.votes(at)
+	return passed + failed
 }
 
-// Split reports whether as many runs of a value held as did not.
+// Split reports whether equally many runs of a value passed and failed.
 func (s *Search) Split(at float64) bool {
-	held, failed := s.votes(at)
-	return held > 0 && held == failed
+	passed, failed := s.votes(at)
+	return passed > 0 && passed == failed
 }
 
-func (s *Search) votes(at float64) (held, failed int) {
+func (s *Search) votes(at float64) (passed, failed int) {
 	for _, p := range s.Probes {
 		switch {
 		case p.At != at:
 		case p.Holds:
-			held++
+			passed++
 		default:
 			failed++
 		}
 	}
-	return held, failed
+	return passed, failed
 }
 
-// Follow lets a search begin where one before it ended: the limits of neighbouring loads lie close together.
+// Follow starts the search at the result of a previous one, since similar loads have similar
+// limits.
 func (s *Search) Follow(before *Search) {
 	low, _ := before.Answer()
 	s.First = max(low, s.Min)
 }
 
-// Ahead returns the values that are still to be tried if the edge lies in the middle of where it can be: an estimate, to tell how long a
-// search takes.
+// Ahead estimates the values still to be tested, assuming that the limit is in the middle of the
+// remaining range. It is used for progress estimates.
 func (s *Search) Ahead() []float64 {
 	var ahead []float64
 	guess := *s
@@ -219,7 +228,8 @@ func (s *Search) Ahead() []float64 {
 	return ahead
 }
 
-// middle returns where the edge would be if the next step of the search found its other side, and the first run did not hold.
+// middle guesses the limit, assuming that the next step brackets it and, before any run, that the
+// first one fails.
 func (s *Search) middle() float64 {
 	low, high := s.Answer()
 	switch half := math.Sqrt(stride); {
@@ -234,11 +244,11 @@ func (s *Search) middle() float64 {
 	}
 }
 
-// ErrUndecided is returned for a run that says nothing about what was asked.
-var ErrUndecided = errors.New("says nothing about what was asked")
+// ErrUndecided is returned for a run that neither confirms nor refutes its value.
+var ErrUndecided = errors.New("is inconclusive")
 
-// meets begins every judgement: the measurement can be trusted, every objective holds, and every message was sent and not given up. Its errors wrap
-// ErrUndecided.
+// meets performs the checks common to all goals: the run is valid, every objective holds, and no
+// message was shed or parked after retries. Errors wrap ErrUndecided.
 func meets(r *result.Result, slos []profile.Threshold, at float64) (Probe, error) {
 	p := Probe{At: at, Holds: true, Run: r.Run.ID}
 	if r.Verdict == result.Invalid {
@@ -262,15 +272,16 @@ func meets(r *result.Result, slos []profile.Threshold, at float64) (Probe, error
 	if r.Messages.Shed > 0 {
 		p.fail("%d messages were never sent", r.Messages.Shed)
 	}
-	if parked := givenUp(r); parked > 0 {
+	if parked := parkedByLoad(r); parked > 0 {
 		p.fail("%d messages were parked", parked)
 	}
 	return p, nil
 }
 
-// givenUp returns the messages that were parked for another reason than what is in them. A redrive after the load brings them back, which
-// does not make the load one that was sustained; what is wrong with the others brings those to parking again.
-func givenUp(r *result.Result) int64 {
+// parkedByLoad returns the number of messages parked for a reason other than their content.
+// Messages that a later redrive recovered still count, since the load was not sustained. Bad
+// messages are parked again after a redrive, and are subtracted.
+func parkedByLoad(r *result.Result) int64 {
 	n := r.Messages.Parked
 	if r.Redrive != nil {
 		n = max(n, r.Redrive.Parked)
@@ -281,7 +292,7 @@ func givenUp(r *result.Result) int64 {
 	return max(0, n)
 }
 
-// fail notes why a value does not hold; the first reason counts.
+// fail marks the probe as failed. Only the first reason is kept.
 func (p *Probe) fail(format string, args ...any) {
 	if p.Holds {
 		p.Holds, p.Because = false, fmt.Sprintf(format, args...)

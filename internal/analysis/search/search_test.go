@@ -114,8 +114,9 @@ func TestASearchFollowsTheOneBefore(t *testing.T) {
 	}
 }
 
-// TestASearchAgreesWithAFineSweep holds searches to the answer of runs at every rate in steps of 5 %, both on a machine whose capacity is
-// 1 % more or less from run to run, and where a neighbour spoils one run in fifty. make check-search does the same with real runs.
+// TestASearchAgreesWithAFineSweep holds searches to the answer of runs at every rate in steps of 5
+// %, both on a machine whose capacity is 1 % more or less from run to run, and where a neighbour
+// spoils one run in fifty. make check-search does the same with real runs.
 func TestASearchAgreesWithAFineSweep(t *testing.T) {
 	t.Parallel()
 	const seeds, step = 2000, 1.05
@@ -169,7 +170,8 @@ func rates() []*search.Search {
 	return []*search.Search{s}
 }
 
-// outages are searches at three loads, of which the second was interrupted before its second run, and the last had none.
+// outages are searches at three loads, of which the second was interrupted before its second run,
+// and the last had none.
 func outages() []*search.Search {
 	all := make([]*search.Search, 3)
 	for i, rate := range []float64{500, 1000, 2000} {
@@ -194,7 +196,8 @@ func TestAnswerGoldens(t *testing.T) {
 	}
 }
 
-// TestAnswerWithoutASustainedRate has an objective that nothing can meet, and a machine that can offer nothing.
+// TestAnswerWithoutASustainedRate has an objective that nothing can meet, and a machine that can
+// offer nothing.
 func TestAnswerWithoutASustainedRate(t *testing.T) {
 	t.Parallel()
 	for want, probe := range map[string]search.Probe{

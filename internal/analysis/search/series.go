@@ -6,31 +6,31 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"time"
 
+	"spillway/internal/analysis/format"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
 // ErrBroken is returned when a run broke a guarantee.
-var ErrBroken = errors.New("a guarantee broke")
+var ErrBroken = errors.New("a guarantee was broken")
 
-// Series is the runs of one search, or of one search for each of several loads.
+// Series runs one search, or one search for each of several loads.
 type Series struct {
 	Searches []*Search // at least one
 	SLOs     []profile.Threshold
-	Dir      string // of all runs: by load where there are several, then by value, then numbered
-	// Run makes a run, or reads the stored one.
+	Dir      string // of all runs: by load if there are several, then by value and number
+	// Run performs a run, or reads its stored result.
 	Run func(ctx context.Context, job Job) (*result.Result, *result.Series, error)
-	// Progress is called before each run, and Say after it. Both may be nil.
+	// Progress is called before each run, and Logf after it. Both may be nil.
 	Progress func(step string, done, total int, left time.Duration)
 	Say      func(format string, args ...any)
 
 	BrokenDir string // of the run that broke a guarantee; set by Go
 
 	runs     int           // so far
-	overhead time.Duration // of these runs, beyond their load
+	overhead time.Duration // total time of those runs beyond their load
 }
 
 // Job is one run of a series.
@@ -40,8 +40,8 @@ type Job struct {
 	Dir    string // of the run; its parent has all runs of the same profile
 }
 
-// Go runs the searches in turn. Their probes are kept, whatever the error. It returns the first error of Run, or one
-// that wraps ErrBroken or ErrUndecided.
+// Go runs the searches in order. Their probes are kept even on error. It returns the first error
+// from Run, or one that wraps ErrBroken or ErrUndecided.
 func (s *Series) Go(ctx context.Context) error {
 	for i, one := range s.Searches {
 		if i > 0 {
@@ -84,7 +84,7 @@ func (s *Series) announce(remaining []*Search, at float64) {
 	s.Progress(step, s.runs, total, left.Round(time.Second))
 }
 
-// defaultOverhead is what a run takes beyond its load, until one was measured: provisioning and the audit.
+// defaultOverhead is the assumed time for provisioning and audit until a run has been timed.
 const defaultOverhead = 5 * time.Second
 
 // estimate returns how long a run will take.
@@ -115,7 +115,7 @@ func (s *Series) probe(ctx context.Context, one *Search, at float64) error {
 	s.runs++
 	s.overhead += max(0, r.Run.FinishedAt.Sub(r.Run.StartedAt)-lengthOf(one.Try(at)))
 	if handler, longer := one.lengthen(r, at); longer {
-		s.say("%s: handlers take %v, so the search starts again with longer runs", one.Value(at), handler)
+		s.logf("%s: handlers take %v, so the search starts again with longer runs", one.Value(at), handler)
 		return nil
 	}
 	p, err := one.Judge(r, series, s.SLOs, at)
@@ -124,25 +124,23 @@ func (s *Series) probe(ctx context.Context, one *Search, at float64) error {
 	}
 	p.Dir = filepath.ToSlash(dir)
 	one.Probes = append(one.Probes, p)
-	s.say("%s: %s", one.Value(at), one.Verdict(p))
+	s.logf("%s: %s", one.Value(at), one.Verdict(p))
 	return nil
 }
 
 // runDir returns the directory of the next run of a value, relative to s.Dir.
 func (s *Series) runDir(one *Search, at float64) string {
-	dir := plainNumber(at)
+	dir := format.Exact(at)
 	if q, ok := one.Goal.(Rate); ok && q.measured > 0 {
 		dir += "-longer" // the first run, which was too short, keeps its directory
 	}
 	if len(s.Searches) > 1 {
-		dir = filepath.Join(plainNumber(one.Try(one.First).Load.Rate), dir)
+		dir = filepath.Join(format.Exact(one.Try(one.First).Load.Rate), dir)
 	}
 	return filepath.Join(dir, fmt.Sprintf("%02d", one.Tries(at)+1))
 }
 
-func plainNumber(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) }
-
-func (s *Series) say(format string, args ...any) {
+func (s *Series) logf(format string, args ...any) {
 	if s.Say != nil {
 		s.Say(format, args...)
 	}

@@ -128,7 +128,8 @@ func TestBrokenGuaranteeEndsASearch(t *testing.T) {
 	}
 }
 
-// TestDocsShowRecordedAnswer holds the example of docs/search.md to a golden file. The page leaves lines out, and changes none.
+// TestDocsShowRecordedAnswer holds the example of docs/search.md to a golden file. The page leaves
+// lines out, and changes none.
 func TestDocsShowRecordedAnswer(t *testing.T) {
 	t.Parallel()
 	page, answer := string(must.Get(os.ReadFile("../../../docs/search.md"))(t)), string(must.Get(os.ReadFile("testdata/rates.txt"))(t))
@@ -145,7 +146,8 @@ func TestDocsShowRecordedAnswer(t *testing.T) {
 	}
 }
 
-// TestBusyMachineIsNotTheSystemsLimit has runs that count although spillway lagged, as with expect.busy_machine.
+// TestBusyMachineIsNotTheSystemsLimit has runs that count although spillway lagged, as with
+// expect.busy_machine.
 func TestBusyMachineIsNotTheSystemsLimit(t *testing.T) {
 	t.Parallel()
 	publishers := series(0)

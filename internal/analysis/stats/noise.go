@@ -5,71 +5,74 @@ import (
 	"slices"
 )
 
-// PairedNoise returns by how much the median ratio of n pairs strays from 1 when nothing has changed: the half-width of its 95 %
-// interval, 0.02 for 2 %. It is taken from the ratios of neighbouring runs of the same side (A/A). Without ratios it is infinite: nothing is known.
+// PairedNoise returns how far the median ratio of n pairs deviates from 1 when nothing has changed:
+// the half-width of its 95 % interval, such as 0.02 for 2 %. control holds the ratios of adjacent
+// runs of the same side (A/A). Without any, the noise is infinite.
 //
-// The place of such a median among all ratios strays by a standard deviation of 1 / (2 √(n+2)) of their number. So it keeps within the distance
-// from 1 that the share 1.96 / √(n+2) of the ratios keeps within.
-func PairedNoise(alike []float64, n int) float64 {
-	if len(alike) == 0 || n < 1 {
+// The rank of such a median has a standard deviation of 1 / (2 √(n+2)), as a fraction of all
+// ratios. Its distance from 1 is therefore bounded by the 1.96 / √(n+2) quantile of the ratios'
+// distances.
+func PairedNoise(control []float64, n int) float64 {
+	if len(control) == 0 || n < 1 {
 		return math.Inf(1)
 	}
-	distances := make([]float64, len(alike))
-	for i, ratio := range alike {
+	distances := make([]float64, len(control))
+	for i, ratio := range control {
 		distances[i] = math.Abs(math.Log(ratio))
 	}
 	slices.Sort(distances)
 	return math.Expm1(quantile(distances, min(1, zOfAlpha/math.Sqrt(float64(n+2)))))
 }
 
-// Noise is PairedNoise for n and m runs that are no pairs. It is taken from runs of one side, each held against every other, and needs two.
-func Noise(alike []float64, n, m int) float64 {
+// Noise is like PairedNoise for n and m unpaired runs. It uses the ratios between all runs of one
+// side, and needs at least two.
+func Noise(control []float64, n, m int) float64 {
 	if n < 1 || m < 1 {
 		return math.Inf(1)
 	}
 	var ratios []float64
-	alike = thinned(alike)
-	for i, x := range alike {
-		for _, y := range alike[:i] {
+	control = thinned(control)
+	for i, x := range control {
+		for _, y := range control[:i] {
 			ratios = append(ratios, Ratio(x, y))
 		}
 	}
-	return PairedNoise(ratios, 2*n*m/(n+m)) // as many pairs tell as much
+	return PairedNoise(ratios, 2*n*m/(n+m)) // the equivalent number of pairs
 }
 
-// quantile returns the value below which a share of the sorted values lies, between two of them in proportion.
+// quantile returns a quantile of sorted values, with linear interpolation.
 func quantile(sorted []float64, share float64) float64 {
 	at := share * float64(len(sorted)-1)
 	low, high := sorted[int(at)], sorted[int(math.Ceil(at))]
-	if low == high { // as two infinite ones are, whose difference is no number
+	if low == high { // avoids NaN if both are infinite
 		return low
 	}
 	return low + (at-math.Floor(at))*(high-low)
 }
 
-// Parts are two groups into which values fall, as those of runs do when something happens in some of them only.
+// Modes describes a bimodal sample, as arises when something affects only some of the runs.
 type Parts struct {
-	Low, High int     // how many values each has
-	Ratio     float64 // of their medians
+	Low, High int     // number of values in each group
+	Ratio     float64 // of the groups' medians
 }
 
-// What two groups are, and not one that strays.
+// Criteria for a bimodal sample.
 const (
-	minSplit   = 8   // of fewer values, two groups are chance as often as not
-	minPart    = 3   // the smaller one has one value in so many: a neighbour disturbs fewer
-	farApart   = 2   // the gap between them is so many times as wide as either
-	worthAWord = 1.1 // their medians differ by as much
+	minSplit     = 8   // values; smaller samples often split by chance
+	minPart      = 3   // the smaller group holds at least 1/minPart; a noisy neighbour affects fewer
+	minGap       = 2   // gap between the groups, relative to the wider group
+	minModeRatio = 1.1 // ratio of the groups' medians
 )
 
-// Split returns the two groups into which values fall, nil when they do not.
+// Split returns the two groups of a bimodal sample, or nil if the sample is not bimodal.
 func Split(values []float64) *Parts {
 	sorted := slices.Sorted(slices.Values(values))
 	n := len(sorted)
 	if n < minSplit {
 		return nil
 	}
-	least, at, widest := (n+minPart-1)/minPart, 0, 1.0
-	for k := least; k <= n-least; k++ {
+	minSize, at, widest := (n+minPart-1)/minPart, 0, 1.0
+	for k := minSize; k <= n-minSize; k++ {
 		if gap := sorted[k] / sorted[k-1]; gap > widest {
 			at, widest = k, gap
 		}
@@ -79,7 +82,7 @@ func Split(values []float64) *Parts {
 	}
 	parts := &Parts{at, n - at, Median(sorted[at:]) / Median(sorted[:at])}
 	spread := max(sorted[at-1]/sorted[0], sorted[n-1]/sorted[at])
-	if parts.Ratio <= worthAWord || math.Log(widest) <= farApart*math.Log(spread) {
+	if parts.Ratio <= minModeRatio || math.Log(widest) <= minGap*math.Log(spread) {
 		return nil
 	}
 	return parts

@@ -5,13 +5,13 @@ import (
 	"slices"
 )
 
-// exactRankSums is the largest product of two sample sizes for which every way to deal out the ranks is counted: 25 and 25. The normal
-// approximation is good to three digits there.
+// exactRankSums is the largest product of sample sizes for which the exact distribution of the rank
+// sum is computed. At that size the normal approximation is accurate to three digits.
 const exactRankSums = 25 * 25
 
-// MannWhitney returns how likely two samples are to lie at least so far apart by chance (two-sided p), for runs that are no pairs. It is
-// exact up to 25 values on each side, equal ones included, and beyond a normal approximation with corrections for equal values and for
-// continuity. Samples without any difference, and empty ones, have 1.
+// MannWhitney returns the two-sided p-value of the Mann-Whitney U test for unpaired samples. It is
+// exact, including ties, for up to 25 values per side. Beyond that it uses the normal approximation
+// with tie and continuity corrections. It returns 1 for identical or empty samples.
 func MannWhitney(a, b []float64) float64 {
 	if len(a) == 0 || len(b) == 0 {
 		return 1
@@ -19,25 +19,25 @@ func MannWhitney(a, b []float64) float64 {
 	ranks, sum := doubledRanks(a, b)
 	n, all := len(a), len(ranks)
 	mean := float64(n * (all + 1)) // of doubled ranks
-	apart := math.Abs(float64(sum) - mean)
-	if apart == 0 {
+	distance := math.Abs(float64(sum) - mean)
+	if distance == 0 {
 		return 1
 	}
 	if n*len(b) > exactRankSums {
-		return rankSumNormal(ranks, n, apart)
+		return rankSumNormal(ranks, n, distance)
 	}
-	asFar, total := 0.0, 0.0
+	asExtreme, total := 0.0, 0.0
 	for sum, ways := range waysToSum(ranks, n) {
 		total += ways
-		if math.Abs(float64(sum)-mean) >= apart {
-			asFar += ways
+		if math.Abs(float64(sum)-mean) >= distance {
+			asExtreme += ways
 		}
 	}
-	return min(1, asFar/total)
+	return min(1, asExtreme/total)
 }
 
-// doubledRanks returns twice the rank of each value among all, so that the mean rank of equal values is a whole number, and the sum of
-// those of a.
+// doubledRanks returns twice the rank of each value in the combined sample, so that the mid-ranks
+// of ties are integers, and their sum for a.
 func doubledRanks(a, b []float64) (ranks []int, sumOfA int) {
 	all := slices.Concat(a, b)
 	sorted := slices.Sorted(slices.Values(all))
@@ -55,18 +55,18 @@ func doubledRanks(a, b []float64) (ranks []int, sumOfA int) {
 	return ranks, sumOfA
 }
 
-// waysToSum returns for each sum in how many ways n of the numbers add up to it.
+// waysToSum returns, for each sum, the number of n-element subsets of numbers that add up to it.
 func waysToSum(numbers []int, n int) []float64 {
-	most := 0
+	maxSum := 0
 	for _, x := range numbers {
-		most += x
+		maxSum += x
 	}
-	ways := make([][]float64, n+1) // by how many were taken
+	ways := make([][]float64, n+1) // indexed by subset size
 	for taken := range ways {
-		ways[taken] = make([]float64, most+1)
+		ways[taken] = make([]float64, maxSum+1)
 	}
 	ways[0][0] = 1
-	reached := 0 // by all numbers so far together
+	reached := 0 // sum of the numbers so far
 	for i, x := range numbers {
 		reached += x
 		for taken := min(n, i+1); taken > 0; taken-- {
@@ -78,8 +78,9 @@ func waysToSum(numbers []int, n int) []float64 {
 	return ways[n]
 }
 
-// rankSumNormal approximates MannWhitney for doubled ranks of which the sum of n lies so far from its mean.
-func rankSumNormal(ranks []int, n int, apart float64) float64 {
+// rankSumNormal is the normal approximation of MannWhitney, for a sum of n doubled ranks at the
+// given distance from its mean.
+func rankSumNormal(ranks []int, n int, distance float64) float64 {
 	all, squares, sum := float64(len(ranks)), 0.0, 0.0
 	for _, r := range ranks {
 		sum += float64(r)
@@ -87,36 +88,39 @@ func rankSumNormal(ranks []int, n int, apart float64) float64 {
 	}
 	variance := float64(n) * (all - float64(n)) / (all * (all - 1)) * (squares - sum*sum/all)
 	const continuity = 1 // half a rank, doubled
-	return min(1, math.Erfc(max(0, apart-continuity)/math.Sqrt(2*variance)))
+	return min(1, math.Erfc(max(0, distance-continuity)/math.Sqrt(2*variance)))
 }
 
-// maxRatios bounds the values of each side of which every ratio is taken: more are represented by so many of their quantiles.
+// maxRatios limits the values per side for which all ratios are computed. A larger sample is
+// reduced to that many quantiles.
 const maxRatios = 100
 
-// RatioInterval returns by how much b lies above a, for runs that are no pairs: the median of all ratios b / a, between bounds that are right 95
-// times in 100 or more often when both stray alike (Hodges and Lehmann 1963, Moses 1965). The bounds exclude 1 when MannWhitney is below
-// Alpha. Of too few runs they are infinite.
+// RatioInterval estimates the ratio b / a for unpaired samples as the median of all pairwise
+// ratios. Its confidence interval has a level of at least 95 % if both samples have the same
+// relative spread (Hodges and Lehmann 1963, Moses 1965). The interval excludes 1 when MannWhitney
+// is below Alpha, and is infinite for too few values.
 func RatioInterval(a, b []float64) Interval {
 	k, _ := rankSumBeyond(len(a), len(b))
 	beyond := float64(k) / float64(len(a)*len(b))
 	a, b = thinned(a), thinned(b)
 	ratios := make([]float64, 0, len(a)*len(b))
-	for _, was := range a {
-		for _, is := range b {
-			ratios = append(ratios, Ratio(was, is))
+	for _, x := range a {
+		for _, y := range b {
+			ratios = append(ratios, Ratio(x, y))
 		}
 	}
 	slices.Sort(ratios)
 	return between(ratios, int(math.Round(beyond*float64(len(ratios)))), medianInPlace(ratios))
 }
 
-// RatioLevel returns how often the bounds of RatioInterval are right for n and m runs, 0.95 or more; 0 when there are none.
+// RatioLevel returns the confidence level of RatioInterval for n and m values: at least 0.95, or 0
+// if there is no interval.
 func RatioLevel(n, m int) float64 {
 	_, level := rankSumBeyond(n, m)
 	return level
 }
 
-// thinned returns the values, or as many quantiles of them as maxRatios allows.
+// thinned returns the values, reduced to maxRatios quantiles if there are more.
 func thinned(values []float64) []float64 {
 	if len(values) <= maxRatios {
 		return values
@@ -128,8 +132,8 @@ func thinned(values []float64) []float64 {
 	return out
 }
 
-// rankSumBeyond returns how many of the n * m ratios lie beyond each bound of RatioInterval, and how often these bounds are right; -1 and 0 when
-// there are too few runs for any.
+// rankSumBeyond returns how many of the n * m ratios lie outside each bound of RatioInterval, and
+// the confidence level. It returns -1 and 0 if the samples are too small.
 func rankSumBeyond(n, m int) (k int, level float64) {
 	if n*m > exactRankSums {
 		size := float64(n) * float64(m)
@@ -139,7 +143,7 @@ func rankSumBeyond(n, m int) (k int, level float64) {
 	for i := range ranks {
 		ranks[i] = i + 1
 	}
-	ways := waysToSum(ranks, n)[n*(n+1)/2:] // by how many ratios lie on one side
+	ways := waysToSum(ranks, n)[n*(n+1)/2:] // indexed by the U statistic
 	total := 0.0
 	for _, w := range ways {
 		total += w

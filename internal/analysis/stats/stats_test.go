@@ -16,8 +16,9 @@ func near(t *testing.T, what string, got, want, within float64) {
 	}
 }
 
-// The data of the tests are from: Hollander and Wolfe, Nonparametric Statistical Methods (1973), page 69 (permeability of membranes), whose p is
-// that which R 4 gives for them with wilcox.test; Darwin's maize, as in Fisher, The Design of Experiments (1935), table 3: 13 of 15 plants that
+// The data of the tests are from: Hollander and Wolfe, Nonparametric Statistical Methods (1973),
+// page 69 (permeability of membranes), whose p is that which R 4 gives for them with wilcox.test;
+// Darwin's maize, as in Fisher, The Design of Experiments (1935), table 3: 13 of 15 plants that
 // were crossed are taller, and R 4 gives for that with binom.test what is wanted here.
 func TestTestsAgreeWithPublishedValues(t *testing.T) {
 	t.Parallel()
@@ -39,8 +40,9 @@ func TestTheRankSumOfManyValues(t *testing.T) {
 	near(t, "Mann-Whitney of 60 and 60", MannWhitney(a, b), 0.03810, 1e-4)
 }
 
-// TestTheRankSumCountsEveryWayToDealOutTheValues holds it, for sides of any size and equal values, to its definition: of all ways to deal the
-// values out, the share in which the sides lie at least so far apart.
+// TestTheRankSumCountsEveryWayToDealOutTheValues holds it, for sides of any size and equal values,
+// to its definition: of all ways to deal the values out, the share in which the sides lie at least
+// so far apart.
 func TestTheRankSumCountsEveryWayToDealOutTheValues(t *testing.T) {
 	t.Parallel()
 	source := rand.New(rand.NewPCG(4, 4))
@@ -56,10 +58,10 @@ func TestTheRankSumCountsEveryWayToDealOutTheValues(t *testing.T) {
 	}
 }
 
-// dealt returns the share of the ways to choose n of the values in which more, or fewer, of the pairs of a chosen one and another are in
-// order, at least as far from half as for the first n.
+// dealt returns the share of the ways to choose n of the values in which more, or fewer, of the
+// pairs of a chosen one and another are in order, at least as far from half as for the first n.
 func dealt(all []float64, n int) float64 {
-	apart := func(chosen uint) float64 {
+	distance := func(chosen uint) float64 {
 		u := 0.0
 		for i, x := range all {
 			for k, y := range all {
@@ -70,11 +72,11 @@ func dealt(all []float64, n int) float64 {
 		}
 		return math.Abs(u)
 	}
-	asFar, ways, seen := 0, 0, apart(1<<n-1)
+	asFar, ways, seen := 0, 0, distance(1<<n-1)
 	for chosen := range uint(1) << len(all) {
 		if bits.OnesCount(chosen) == n {
 			ways++
-			if apart(chosen) >= seen {
+			if distance(chosen) >= seen {
 				asFar++
 			}
 		}
@@ -82,8 +84,9 @@ func dealt(all []float64, n int) float64 {
 	return float64(asFar) / float64(ways)
 }
 
-// The tables are Fisher's own: the lady tasting tea, from The Design of Experiments (1935), and convictions among the twins of criminals,
-// from Statistical Methods for Research Workers (14th edition, 1970, page 96). The p are those that R 4 gives for them with fisher.test.
+// The tables are Fisher's own: the lady tasting tea, from The Design of Experiments (1935), and
+// convictions among the twins of criminals, from Statistical Methods for Research Workers (14th
+// edition, 1970, page 96). The p are those that R 4 gives for them with fisher.test.
 func TestFishersTestAgreesWithPublishedValues(t *testing.T) {
 	t.Parallel()
 	near(t, "Fisher of the tea", Fisher(3, 1, 1, 3), 0.4857, 0.00005)
@@ -105,8 +108,8 @@ func TestTestsWithoutADifferenceSayOne(t *testing.T) {
 	}
 }
 
-// The p are of the example in Holm, A Simple Sequentially Rejective Multiple Test Procedure (1979), in the form of Wright,
-// Adjusted P-Values for Simultaneous Inference (1992).
+// The p are of the example in Holm, A Simple Sequentially Rejective Multiple Test Procedure (1979),
+// in the form of Wright, Adjusted P-Values for Simultaneous Inference (1992).
 func TestHolmCorrectsEachInItsPlace(t *testing.T) {
 	t.Parallel()
 	got := Holm([]float64{0.01, 0.04, 0.03, 0.005})
@@ -117,14 +120,14 @@ func TestHolmCorrectsEachInItsPlace(t *testing.T) {
 
 func TestTheLeastNumberOfRunsIsWhereATestCanSpeak(t *testing.T) {
 	t.Parallel()
-	for _, measures := range []int{1, 2, 8, 12} {
-		n := MinPairs(measures)
+	for _, metrics := range []int{1, 2, 8, 12} {
+		n := MinPairs(metrics)
 		most := make([]float64, n)
 		for i := range most {
 			most[i] = float64(i + 1)
 		}
-		if p, fewer := SignTest(most)*float64(measures), SignTest(most[1:])*float64(measures); p > Alpha || fewer <= Alpha {
-			t.Errorf("%d measures: with %d pairs p is at best %v, with one fewer %v", measures, n, p, fewer)
+		if p, fewer := SignTest(most)*float64(metrics), SignTest(most[1:])*float64(metrics); p > Alpha || fewer <= Alpha {
+			t.Errorf("%d measures: with %d pairs p is at best %v, with one fewer %v", metrics, n, p, fewer)
 		}
 	}
 	if CanTell(3, 3, 1) || !CanTell(4, 4, 1) || CanTell(5, 5, 8) || !CanTell(6, 6, 8) || CanTell(0, 9, 1) {
@@ -132,8 +135,8 @@ func TestTheLeastNumberOfRunsIsWhereATestCanSpeak(t *testing.T) {
 	}
 }
 
-// The data are those of Sen, Estimates of the Regression Coefficient Based on Kendall's Tau (1968), section 6: slope 4, and at
-// 93 % from 3.71 to 4.38.
+// The data are those of Sen, Estimates of the Regression Coefficient Based on Kendall's Tau (1968),
+// section 6: slope 4, and at 93 % from 3.71 to 4.38.
 func TestTheSlopeAgreesWithSen(t *testing.T) {
 	t.Parallel()
 	const zOf93 = 1.8119
@@ -143,7 +146,8 @@ func TestTheSlopeAgreesWithSen(t *testing.T) {
 	near(t, "upper bound", got.High, 4.38, 0.005)
 }
 
-// TestTheTrendOfALongSeries is found although one value in five is far off. Between all of its points there are 26 million slopes.
+// TestTheTrendOfALongSeries is found although one value in five is far off. Between all of its
+// points there are 26 million slopes.
 func TestTheTrendOfALongSeries(t *testing.T) {
 	t.Parallel()
 	const trend, seconds = 0.01, 7200
@@ -191,8 +195,8 @@ func TestTheMedianLiesBetweenTwoOfTheRuns(t *testing.T) {
 	near(t, "level of ten runs", MedianLevel(10), 0.978516, 1e-6)
 }
 
-// The data are those of Student, The Probable Error of a Mean (1908): hours of sleep gained by ten patients. R 4 gives their interval with
-// t.test, from 0.7001 to 2.4599 at 95 %.
+// The data are those of Student, The Probable Error of a Mean (1908): hours of sleep gained by ten
+// patients. R 4 gives their interval with t.test, from 0.7001 to 2.4599 at 95 %.
 func TestMeanBoundsAgreeWithStudent(t *testing.T) {
 	t.Parallel()
 	low, high := MeanBounds([]float64{1.2, 2.4, 1.3, 1.3, 0, 1, 1.8, 0.8, 4.6, 1.4}, 0.025, 0.025)
@@ -224,7 +228,8 @@ func TestABootstrapLeavesItsValuesAsTheyAre(t *testing.T) {
 	}
 }
 
-// TestBoundsAreRightAsOftenAsTheySay draws few runs and many from a distribution with a long tail, as times have it.
+// TestBoundsAreRightAsOftenAsTheySay draws few runs and many from a distribution with a long tail,
+// as times have it.
 func TestBoundsAreRightAsOftenAsTheySay(t *testing.T) {
 	t.Parallel()
 	source := rand.New(rand.NewPCG(7, 7))
@@ -262,7 +267,8 @@ func TestARatioOverZero(t *testing.T) {
 	}
 }
 
-// TestTheNoiseIsWhatTheGateSees holds the noise against its definition: of many gates without a change, 95 % stay within it.
+// TestTheNoiseIsWhatTheGateSees holds the noise against its definition: of many gates without a
+// change, 95 % stay within it.
 func TestTheNoiseIsWhatTheGateSees(t *testing.T) {
 	t.Parallel()
 	source := rand.New(rand.NewPCG(3, 3))

@@ -9,22 +9,22 @@ import (
 	"spillway/internal/profile"
 )
 
-// Choice is the best setting and its challenger, and what came of runs of both in turn.
+// Choice is the best setting and its challenger, with the result of their final.
 type Choice struct {
 	Best     int    `json:"best"`      // index of the cell
-	RunnerUp *int   `json:"runner_up"` // the same; null when no other may be taken
-	By       int    `json:"by"`        // index of the objective that speaks most for one of them
-	Final    *Final `json:"final"`     // null before there is one
+	RunnerUp *int   `json:"runner_up"` // likewise; null if no other setting is eligible
+	By       int    `json:"by"`        // index of the objective that separates them most
+	Final    *Final `json:"final"`     // null until the final has run
 }
 
-// option is one setting of what can be chosen, under every circumstance.
+// option is one combination of settings, across all conditions.
 type option struct {
-	rows    []int     // one for each circumstance, in their order
-	regrets []float64 // the largest of them, for each objective
-	loss    float64   // all of them, by their weight
+	rows    []int     // one per condition, in order
+	regrets []float64 // the maximum over those rows, per objective
+	loss    float64   // weighted sum of the regrets
 }
 
-// split returns the indices of the rows in groups whose values of some axes are the same.
+// split groups the row indices by their values on the selected axes.
 func (r *Report) split(of func(profile.Axis) bool) (groups [][]int) {
 	places := map[string]int{}
 	for i, row := range r.Rows {
@@ -35,7 +35,7 @@ func (r *Report) split(of func(profile.Axis) bool) (groups [][]int) {
 			}
 		}
 		key := fmt.Sprint(values)
-		if _, there := places[key]; !there {
+		if _, seen := places[key]; !seen {
 			places[key], groups = len(groups), append(groups, nil)
 		}
 		groups[places[key]] = append(groups[places[key]], i)
@@ -43,7 +43,8 @@ func (r *Report) split(of func(profile.Axis) bool) (groups [][]int) {
 	return groups
 }
 
-// regret holds the cells of one circumstance against the best of them in each objective, and finds those that no other beats.
+// regret computes each cell's regret against the best cell of the same condition, and marks the
+// Pareto-optimal cells.
 func (r *Report) regret(group []int) {
 	group = slices.DeleteFunc(slices.Clone(group), func(i int) bool { return !r.Rows[i].Eligible })
 	if len(group) == 0 {
@@ -61,35 +62,37 @@ func (r *Report) regret(group []int) {
 	}
 	for _, i := range group {
 		row := &r.Rows[i]
-		row.Unbeaten = r.asGoodAsAny(row) || !slices.ContainsFunc(group, func(other int) bool { return r.beats(r.Rows[other].regrets, row.regrets) })
+		row.Unbeaten = r.matchesBest(row) || !slices.ContainsFunc(group, func(other int) bool { return r.dominates(r.Rows[other].regrets, row.regrets) })
 	}
 }
 
-// asGoodAsAny reports whether a cell is as good as the best in each objective, so that none can beat it.
-func (r *Report) asGoodAsAny(row *Row) bool {
+// matchesBest reports whether a cell is within tolerance of the best in every objective, so that
+// none can dominate it.
+func (r *Report) matchesBest(row *Row) bool {
 	for k, o := range r.Objectives {
-		if !o.alike(row.regrets[k]) {
+		if !o.withinTolerance(row.regrets[k]) {
 			return false
 		}
 	}
 	return true
 }
 
-// beats reports whether a is nowhere worse than b, and better somewhere, by more than runs differ anyhow.
-func (r *Report) beats(a, b []float64) (beats bool) {
+// dominates reports whether a is better than b in some objective and worse in none, ignoring
+// differences within tolerance.
+func (r *Report) dominates(a, b []float64) (dominates bool) {
 	for k, o := range r.Objectives {
 		switch better := o.steps(b[k] / a[k]); {
 		case better <= -1:
 			return false
 		case better >= 1:
-			beats = true
+			dominates = true
 		}
 	}
-	return beats
+	return dominates
 }
 
-// choose takes the setting that loses least against the best wherever it does worst (Savage's minimax regret, 1951), over all objectives by their
-// weight. Of equals it is the one that comes first.
+// choose selects the setting with the lowest weighted sum of worst-case regrets (Savage's minimax
+// regret, 1951). The first one wins a tie.
 func (r *Report) choose() {
 	options := r.options()
 	if len(options) == 0 {
@@ -107,8 +110,8 @@ func (r *Report) choose() {
 	r.Choice = &Choice{Best: first.rows[where], RunnerUp: &second.rows[where], By: by}
 }
 
-// Contested returns the objectives by which the final can decide: the one that speaks most for one of the two, and each other in which they differ
-// by more than runs do anyhow.
+// Contested returns the objectives that can decide the final: the one that separates the finalists
+// most, and all others in which they differ by more than the tolerance.
 func (r *Report) Contested() []Objective {
 	by, best, second := r.Choice.By, r.Rows[r.Choice.Best].regrets, r.Rows[*r.Choice.RunnerUp].regrets
 	out := []Objective{r.Objectives[by]}
@@ -120,11 +123,11 @@ func (r *Report) Contested() []Objective {
 	return out
 }
 
-// options returns the settings that may be taken under every circumstance that there is.
+// options returns the settings that are eligible under every condition.
 func (r *Report) options() (all []option) {
-	circumstances := len(r.split(IsGiven))
+	conditions := len(r.split(IsGiven))
 	for _, rows := range r.split(func(a profile.Axis) bool { return !IsGiven(a) }) {
-		if len(rows) < circumstances || slices.ContainsFunc(rows, func(i int) bool { return !r.Rows[i].Eligible }) {
+		if len(rows) < conditions || slices.ContainsFunc(rows, func(i int) bool { return !r.Rows[i].Eligible }) {
 			continue
 		}
 		o := option{rows: rows, regrets: slices.Clone(r.Rows[rows[0]].regrets)}
@@ -141,18 +144,18 @@ func (r *Report) options() (all []option) {
 	return all
 }
 
-// decisive returns the objective that speaks most for one of the two.
+// decisive returns the objective with the largest weighted difference between a and b.
 func (r *Report) decisive(a, b option) int {
-	most, by := 0.0, 0
+	largest, by := 0.0, 0
 	for k, o := range r.Objectives {
-		if apart := o.Weight * math.Abs(o.steps(b.regrets[k]/a.regrets[k])); apart > most {
-			most, by = apart, k
+		if apart := o.Weight * math.Abs(o.steps(b.regrets[k]/a.regrets[k])); apart > largest {
+			largest, by = apart, k
 		}
 	}
 	return by
 }
 
-// widest returns the circumstance under which b is behind a by most.
+// widest returns the condition under which b is furthest behind a.
 func (r *Report) widest(a, b option, by int) int {
 	behind := func(k int) float64 { return r.Rows[b.rows[k]].regrets[by] / r.Rows[a.rows[k]].regrets[by] }
 	places := make([]int, len(a.rows))

@@ -11,23 +11,25 @@ import (
 	"spillway/internal/result"
 )
 
-// Final is what came of the two best settings when they were run in turn, with seeds that had no part in choosing them.
+// Final is the result of running the two finalists in pairs, with seeds that played no part in
+// selecting them.
 type Final struct {
 	Pairs    int            `json:"pairs"`
 	Ratio    stats.Interval `json:"ratio"`   // the runner-up's objective over the best's, with its interval
-	P        float64        `json:"p"`       // that chance does as much
+	P        float64        `json:"p"`       // p-value
 	Verdict  compare.Change `json:"verdict"` // on the runner-up: "worse", "better", or "" for undecided
 	Broken   bool           `json:"guarantee_broken"`
-	Missed   []int          `json:"missed"` // indices of the cells with a run that missed what the profile asks for
+	Missed   []int          `json:"missed"` // indices of the cells with a run that failed the profile's checks
 	Warnings []string       `json:"warnings"`
 	Tie      *Tie           `json:"tie"` // null unless the final found no difference
 
-	bounds string // of Ratio, in words; "" where there are too few pairs for any
-	alike  bool   // they surely differ by no more than runs of one setting do
+	bounds     string // Ratio's interval as text; "" with too few pairs
+	equivalent bool   // every difference is shown to be within tolerance
 }
 
-// Decide takes in the comparison of the final, whose side A is the best, by the contested objectives. One without a usable pair, which has no rows,
-// decides nothing, and has the broken guarantees all the same.
+// Decide records the final from a comparison of the contested objectives, with the best setting as
+// side A. A comparison without a usable pair has no rows and decides nothing, but its broken
+// guarantees still count.
 func (r *Report) Decide(c *compare.Comparison) {
 	f := &Final{Ratio: stats.Exactly(1), P: 1, Broken: len(c.Broken) > 0, Missed: []int{}, Warnings: append([]string{}, c.Warnings...)}
 	f.Warnings = slices.DeleteFunc(f.Warnings, func(warning string) bool { return warning == c.TooFew() }) // its advice is for compare
@@ -44,13 +46,13 @@ func (r *Report) Decide(c *compare.Comparison) {
 	}
 	row, verdict := r.decided(c)
 	bounded := func(x float64) float64 { return min(max(x, 0), maxRegret) } // JSON has no infinity
-	f.Pairs, f.P, f.Verdict, f.alike = len(c.A.Runs), row.P, verdict, r.alike(c)
+	f.Pairs, f.P, f.Verdict, f.equivalent = len(c.A.Runs), row.P, verdict, r.equivalent(c)
 	if bounds := compare.Bounds(row.Ratio); bounds != "-" {
 		f.bounds = c.Interval() + " " + bounds
 	}
 	f.Tie = r.tie(c, f)
 	if f.Verdict == compare.Undecided && f.Tie == nil && f.Pairs < stats.MinPairs(1) {
-		f.Warnings = append(f.Warnings, fmt.Sprintf("too few pairs to find a small difference or a tie: that takes %d", stats.MinPairs(1)))
+		f.Warnings = append(f.Warnings, fmt.Sprintf("Too few pairs to detect a small difference or a tie: use --pairs %d or more.", stats.MinPairs(1)))
 	}
 	f.Ratio = stats.Interval{Low: bounded(row.Ratio.Low), Mid: bounded(row.Ratio.Mid), High: bounded(row.Ratio.High)}
 	r.Choice.By = r.index(row.Metric)
@@ -59,15 +61,16 @@ func (r *Report) Decide(c *compare.Comparison) {
 	}
 }
 
-// plainRisk is the chance, over all contested objectives, that a few pairs show a difference where there is none.
-const plainRisk = 0.01
+// earlyRisk is the false-positive probability of an early decision, over all contested objectives.
+const earlyRisk = 0.01
 
-// decided returns what the pairs say of the runner-up, over all objectives in which chance does not explain the difference, and the row that speaks
-// most for it. When none is left, it is undecided, and the row is the first.
+// decided returns the verdict on the runner-up, weighing all objectives with a significant
+// difference, and the row that contributes most. If there is no such objective, it returns the
+// first row and Undecided.
 func (r *Report) decided(c *compare.Comparison) (compare.Row, compare.Change) {
 	sum, losses := 0.0, make([]float64, len(c.Rows)) // of the runner-up against the best
 	for i, row := range c.Rows {
-		risk := plainRisk / float64(2*len(c.Rows))
+		risk := earlyRisk / float64(2*len(c.Rows))
 		low, high := row.Mean(risk, risk)
 		if row.NoData != "" || row.Change() == compare.Undecided && low <= 1 && high >= 1 {
 			continue
@@ -89,13 +92,13 @@ func (r *Report) decided(c *compare.Comparison) (compare.Row, compare.Change) {
 	}
 }
 
-// index returns the place of the objective that runs are compared by.
+// index returns the index of the objective for a metric.
 func (r *Report) index(m compare.Metric) int {
 	return slices.IndexFunc(r.Objectives, func(o Objective) bool { return o.Path == m.Path })
 }
 
-// Settled reports whether more pairs would hardly change what the final says: one is better, or no contested objective differs by more than runs do
-// anyhow.
+// Settled reports whether the final can stop early, because one finalist is better or all contested
+// objectives are within tolerance.
 func (r *Report) Settled(c *compare.Comparison) bool {
 	if len(c.Broken) > 0 {
 		return true
@@ -104,22 +107,22 @@ func (r *Report) Settled(c *compare.Comparison) bool {
 		return false
 	}
 	_, verdict := r.decided(c)
-	return verdict != compare.Undecided || r.alike(c)
+	return verdict != compare.Undecided || r.equivalent(c)
 }
 
-// alike reports whether no contested objective differs by more than runs of one setting do.
-func (r *Report) alike(c *compare.Comparison) bool {
+// equivalent reports whether every contested objective is shown to be within tolerance.
+func (r *Report) equivalent(c *compare.Comparison) bool {
 	return !slices.ContainsFunc(c.Rows, func(row compare.Row) bool {
 		o := r.Objectives[r.index(row.Metric)]
-		low, high := row.Mean(plainRisk, plainRisk)
-		return !o.alike(high) || !o.alike(1/low)
+		low, high := row.Mean(earlyRisk, earlyRisk)
+		return !o.withinTolerance(high) || !o.withinTolerance(1/low)
 	})
 }
 
-// failed counts the runs that measured something and did not pass.
+// failed counts the valid runs that did not pass.
 func failed(runs []*result.Result) (n int) {
 	for _, r := range runs {
-		if r.Verdict == result.Fail && !r.BrokeGuarantee() { // a broken guarantee is told apart
+		if r.Verdict == result.Fail && !r.BrokeGuarantee() { // a broken guarantee is reported separately
 			n++
 		}
 	}
@@ -129,15 +132,15 @@ func failed(runs []*result.Result) (n int) {
 // Outcome is how a sweep ended.
 type Outcome string
 
-// The outcomes. None is the empty one, so that a forgotten report recommends nothing.
+// Outcomes. The zero value is None, so that an unset report recommends nothing.
 const (
-	None        Outcome = ""            // no cell may be taken
+	None        Outcome = ""            // no cell is eligible
 	Undecided   Outcome = "undecided"   // the final was too short or too noisy, or a finalist failed in it
-	Recommended Outcome = "recommended" // one is better than all others, or the cheaper one of a tie
-	Mapped      Outcome = "mapped"      // every axis is a circumstance: there was nothing to choose
+	Recommended Outcome = "recommended" // a clear winner, or the cheaper setting of a tie
+	Mapped      Outcome = "mapped"      // every axis is a condition, so there was nothing to choose
 )
 
-// Outcome returns how the sweep ended, and the index of the cell to take where there is one.
+// Outcome returns how the sweep ended, and the index of the recommended cell if there is one.
 func (r *Report) Outcome() (Outcome, int) {
 	c := r.Choice
 	switch {
@@ -154,7 +157,7 @@ func (r *Report) Outcome() (Outcome, int) {
 	}
 }
 
-// Taken returns the index of the cell that the final put first, or the choice where there was none.
+// Winner returns the index of the cell that won the final, or Best if there was no winner.
 func (c *Choice) Taken() int {
 	switch {
 	case c.Final != nil && c.Final.Tie != nil:
@@ -166,13 +169,14 @@ func (c *Choice) Taken() int {
 	}
 }
 
-// shown returns the index of the cell that the answer is about, or 0 if there is none.
+// shown returns the index of the cell that the result is about, or 0 if there is none.
 func (r *Report) shown() int {
 	_, cell := r.Outcome()
 	return cell
 }
 
-// Settings returns the values of a cell that somebody can choose, as arguments of --set with their secrets masked.
+// Settings returns a cell's settings, without its conditions, as --set arguments with secrets
+// masked.
 func (r *Report) Settings(cell int) []string {
 	return r.words(r.Rows[cell].Cell, func(a profile.Axis) bool { return !IsGiven(a) })
 }
@@ -182,10 +186,10 @@ func (r *Report) Broken() bool {
 	return r.Choice != nil && r.Choice.Final != nil && r.Choice.Final.Broken || r.count(func(row Row) bool { return row.Broken }) > 0
 }
 
-// Unmeasured returns how many cells have no run that can be trusted, or none at all.
+// Unmeasured returns the number of cells without a valid run.
 func (r *Report) Unmeasured() int { return r.count(func(row Row) bool { return row.Runs == 0 }) }
 
-// Refused returns how many cells may not be taken, whatever the reason.
+// Ineligible returns the number of cells that cannot be recommended, for any reason.
 func (r *Report) Refused() int { return r.count(func(row Row) bool { return !row.Eligible }) }
 
 func (r *Report) count(of func(Row) bool) (n int) {
@@ -197,11 +201,11 @@ func (r *Report) count(of func(Row) bool) (n int) {
 	return n
 }
 
-// chosen names the settings of a cell that somebody can choose, and given its circumstances; "" for none.
-func (r *Report) chosen(c Cell) string {
+// settingsText formats a cell's settings, and conditionsText its conditions. Either may be empty.
+func (r *Report) settingsText(c Cell) string {
 	return r.name(c, func(a profile.Axis) bool { return !IsGiven(a) })
 }
-func (r *Report) given(c Cell) string { return r.name(c, IsGiven) }
+func (r *Report) conditionsText(c Cell) string { return r.name(c, IsGiven) }
 
 func (r *Report) name(c Cell, of func(profile.Axis) bool) string {
 	return strings.Join(r.words(c, of), " ")

@@ -5,15 +5,15 @@ import (
 	"strings"
 )
 
-// Heat is the plane of the first two axes. Where there are more, it is the one of the best cell.
+// Heat is the plane of the first two axes. Further axes are fixed at the values of the best cell.
 type Heat struct {
 	Across, Down  string   // keys; Down is "" with a single axis
 	Columns, Rows []string // values
-	Fixed         string   // settings of the other axes; "" for none
-	Cells         [][]int  // by row and column the index of a cell, -1 where none was chosen for the sample
+	Fixed         string   // values of the other axes; may be empty
+	Cells         [][]int  // cell index by row and column; -1 if not sampled
 }
 
-// Heat returns what a heat map shows.
+// Heat returns the layout of the heat map.
 func (r *Report) Heat() Heat {
 	first := Cell(make([]int, len(r.Axes)))
 	if r.Choice != nil {
@@ -49,9 +49,9 @@ func (r *Report) Heat() Heat {
 	return h
 }
 
-// Shades of a heat map, from as good as the best under the same circumstances to several times worse.
+// Shades of a heat map, from matching the best cell of the same condition to several times worse.
 const (
-	NoShade   = -1 // may not be taken
+	NoShade   = -1 // the cell is not eligible
 	BestShade = 0
 )
 
@@ -61,7 +61,7 @@ func (r *Report) Shade(cell, k int) int {
 	switch {
 	case !row.Eligible:
 		return NoShade
-	case r.Objectives[k].alike(row.regrets[k]):
+	case r.Objectives[k].withinTolerance(row.regrets[k]):
 		return BestShade
 	}
 	shade := 1
@@ -73,8 +73,8 @@ func (r *Report) Shade(cell, k int) int {
 	return shade
 }
 
-// Taken reports whether a cell has the setting that is recommended.
+// IsRecommended reports whether a cell has the recommended settings.
 func (r *Report) Taken(cell int) bool {
 	outcome, best := r.Outcome()
-	return outcome == Recommended && r.chosen(r.Rows[cell].Cell) == r.chosen(r.Rows[best].Cell)
+	return outcome == Recommended && r.settingsText(r.Rows[cell].Cell) == r.settingsText(r.Rows[best].Cell)
 }

@@ -11,21 +11,21 @@ import (
 	"spillway/internal/result"
 )
 
-// Objective is something of which a good setting has much, or little.
+// Objective is a metric by which settings are ranked.
 type Objective struct {
 	Name  string  `json:"name"`
-	Path  string  `json:"path"`  // into result.json
-	Alike float64 `json:"alike"` // by how much runs of one setting differ anyhow: 0.05 for 5 %
-	// Weight is what a difference by Alike counts for, against one of the first objective.
+	Path  string  `json:"path"`  // in result.json
+	Alike float64 `json:"alike"` // typical run-to-run variation: 0.05 for 5 %
+	// Weight is the importance of a difference of one Tolerance, relative to the first objective.
 	Weight float64 `json:"weight"`
 
-	cost bool // it is a use of resources, which may decide a tie
+	cost bool // a resource cost, which can break a tie
 }
 
 const goodput = "rates.applied_per_second"
 
-// Objectives returns what settings are judged by, the most important first: what gets done, how long a message takes, and
-// what that costs the broker, the database and this machine. 3 % of goodput weigh as much as a wait three times as long.
+// Objectives returns the objectives in order of importance: goodput, latency, and the cost to the
+// broker, the database and this machine. 3 % of goodput weighs as much as a threefold latency.
 func Objectives() []Objective {
 	return []Objective{
 		{Name: "goodput/s", Path: goodput, Alike: 0.03, Weight: 1},
@@ -36,10 +36,10 @@ func Objectives() []Objective {
 	}
 }
 
-// Metric returns the objective as runs are compared by it.
+// Metric returns the objective as a metric for comparisons.
 func (o Objective) Metric() compare.Metric { return compare.Metric{Path: o.Path} }
 
-// Text writes a value as people read it.
+// Text formats a value with its unit.
 func (o Objective) Text(x float64) string {
 	if strings.HasSuffix(o.Path, "_bytes") {
 		return result.NumberText(x/(1<<20)) + " MiB"
@@ -47,10 +47,10 @@ func (o Objective) Text(x float64) string {
 	return result.ValueText(o.Path, x)
 }
 
-// maxRegret stands for what is worse without end.
+// maxRegret stands in for an infinite regret.
 const maxRegret = 1e9
 
-// regret returns how many times a value is worse than the best one, from 1. Two zeros are alike.
+// regret returns the factor, at least 1, by which x is worse than best. Two zeros are equal.
 func (o Objective) regret(x, best float64) float64 {
 	ratio := stats.Ratio(best, x)
 	if o.Metric().HigherIsBetter() {
@@ -59,14 +59,14 @@ func (o Objective) regret(x, best float64) float64 {
 	return min(maxRegret, max(1, ratio))
 }
 
-// steps returns how many times a ratio is what runs of one setting differ by anyhow. It has no edges: what differs by next to nothing counts
-// for next to nothing, wherever it lies.
+// steps expresses a ratio in multiples of the tolerance, on a log scale. It is continuous, so a
+// tiny difference never has a large effect.
 func (o Objective) steps(ratio float64) float64 { return math.Log(ratio) / math.Log1p(o.Alike) }
 
-// alike reports whether a regret is no more than what runs of one setting differ by anyhow.
-func (o Objective) alike(regret float64) bool { return regret < 1+o.Alike }
+// withinTolerance reports whether a regret is within the run-to-run variation.
+func (o Objective) withinTolerance(regret float64) bool { return regret < 1+o.Alike }
 
-// best returns the best of some values.
+// best returns the best of the values.
 func (o Objective) best(values []float64) float64 {
 	if o.Metric().HigherIsBetter() {
 		return slices.Max(values)
@@ -74,16 +74,20 @@ func (o Objective) best(values []float64) float64 {
 	return slices.Min(values)
 }
 
-// given are the sections of a profile that nobody chooses for a system, but that it meets.
-func given() []string {
+// conditionSections returns the profile sections that describe a system's environment rather than
+// its settings.
+func conditionSections() []string {
 	return []string{"load", "network", "faults", "workers.service", "workers.fail", "effect.service"}
 }
 
-// chosen are the keys among them that are a producer's own.
-func chosen() []string { return []string{"load.publishers", "load.confirm_window", "load.catch_up"} }
+// producerSettings returns the keys in those sections that are settings of the producer.
+func producerSettings() []string {
+	return []string{"load.publishers", "load.confirm_window", "load.catch_up"}
+}
 
-// IsGiven reports whether an axis is a circumstance: a load, a delay, a fault. What is recommended has to be good under each.
+// IsCondition reports whether an axis is a condition, such as a load, a network delay or a fault. A
+// recommendation must hold under each of its values.
 func IsGiven(a profile.Axis) bool {
-	return !slices.Contains(chosen(), a.Key) &&
-		slices.ContainsFunc(given(), func(section string) bool { return strings.HasPrefix(a.Key+".", section+".") })
+	return !slices.Contains(producerSettings(), a.Key) &&
+		slices.ContainsFunc(conditionSections(), func(section string) bool { return strings.HasPrefix(a.Key+".", section+".") })
 }

@@ -10,10 +10,10 @@ import (
 	"spillway/internal/result"
 )
 
-// Schema is the version of the JSON of a Report.
+// Schema is the version of a Report's JSON format.
 const Schema = "spillway.sweep/1"
 
-// Report is what the runs of a sweep say.
+// Report is the result of a sweep.
 type Report struct {
 	Schema     string         `json:"schema"`
 	Command    string         `json:"command"`
@@ -21,10 +21,10 @@ type Report struct {
 	Name       string         `json:"name"`      // of the profile
 	Axes       []profile.Axis `json:"axes"`
 	Repeat     int            `json:"repeat"`
-	Objectives []Objective    `json:"objectives"` // those that any run has samples of
+	Objectives []Objective    `json:"objectives"` // only those with samples in some run
 	Rows       []Row          `json:"cells"`
-	LeftOut    int            `json:"runs_left_out"` // that the budget had no time for
-	Choice     *Choice        `json:"choice"`        // null when no cell may be taken
+	LeftOut    int            `json:"runs_left_out"` // skipped for lack of budget
+	Choice     *Choice        `json:"choice"`        // null if no cell is eligible
 	RealTime   string         `json:"real_time"`     // the retry delays in production, as a sentence; "" unless the profile scales time
 	Next       []Next         `json:"next"`
 }
@@ -35,26 +35,26 @@ type Next struct {
 	Command string `json:"command"` // quoted for a POSIX shell
 }
 
-// Row is one cell.
+// Row holds the results of one cell.
 type Row struct {
-	Cell     Cell       `json:"values"`   // for each axis the index of its value
-	Runs     int        `json:"runs"`     // whose measurement can be trusted
-	Medians  []*float64 `json:"medians"`  // for each objective; null without samples
+	Cell     Cell       `json:"values"`   // value index per axis
+	Runs     int        `json:"runs"`     // valid runs
+	Medians  []*float64 `json:"medians"`  // per objective; null without samples
 	Eligible bool       `json:"eligible"` // may be recommended
 	Broken   bool       `json:"guarantee_broken"`
-	Notes    []string   `json:"notes"` // what was wrong with its runs
-	// Unbeaten says that no other cell is as good in everything and better in something, under the same circumstances.
+	Notes    []string   `json:"notes"` // problems in its runs
+	// ParetoOptimal is set if no other cell of the same condition dominates this one.
 	Unbeaten   bool               `json:"unbeaten"`
 	Dir        string             `json:"directory"`  // of its runs, relative to that of the sweep
 	Retries    *Retries           `json:"retries"`    // null unless the sweep varies retries, or has a fault
 	Bottleneck *result.Bottleneck `json:"bottleneck"` // of the first run that names one; null for runs of an earlier release
 
-	failed  bool      // a run missed what the profile asks for, or broke a guarantee
-	regrets []float64 // for each objective how many times worse than the best under the same circumstances
+	failed  bool      // a run failed the profile's checks or broke a guarantee
+	regrets []float64 // per objective, the factor behind the best cell of the same condition
 }
 
-// Read makes a report of the runs of each cell. A cell without runs was left out. Behind are the cells that were not run again on purpose, see
-// Behind; it may be nil.
+// Read builds a report from the runs of each cell. A cell without runs counts as skipped. behind
+// marks the cells that were deliberately not repeated (see Report.Behind), and may be nil.
 func Read(name string, axes []profile.Axis, repeat int, cells []Cell, runs [][]*result.Result, behind []bool) *Report {
 	r := &Report{Schema: Schema, Command: "sweep", Next: []Next{}, Name: name, Axes: profile.RedactedAxes(axes), Repeat: repeat}
 	for _, o := range Objectives() {
@@ -69,10 +69,10 @@ func Read(name string, axes []profile.Axis, repeat int, cells []Cell, runs [][]*
 		switch {
 		case missing == 0:
 		case len(behind) > 0 && behind[i]:
-			row.note("not run again: its setting is far behind the best, or failed")
+			row.note("not repeated: its setting is far behind the best, or failed")
 		default:
 			r.LeftOut += missing
-			row.note("%d of %d runs left out", missing, repeat)
+			row.note("%d of %d runs were skipped", missing, repeat)
 		}
 		r.Rows = append(r.Rows, row)
 	}
@@ -83,21 +83,22 @@ func Read(name string, axes []profile.Axis, repeat int, cells []Cell, runs [][]*
 	return r
 }
 
-// farBehind is by how much a setting loses against the best, in steps of what runs of one differ by in the first objective, when it is not run
-// again: 16 % of the goodput, or all else that weighs as much.
+// farBehind is the loss relative to the best setting, in tolerances of the first objective, above
+// which a setting is not repeated. It equals 16 % of goodput, or the same weight in other
+// objectives.
 const farBehind = 5
 
-// Behind returns the cells that cannot become the answer any more, whatever further runs of them say: their setting is far behind the best, or one of
-// its runs failed.
+// Behind marks the cells that can no longer win, because their setting is far behind the best or
+// one of its runs failed.
 func (r *Report) Behind() []bool {
 	out := make([]bool, len(r.Rows))
-	options, least := r.options(), math.Inf(1)
+	options, minLoss := r.options(), math.Inf(1)
 	for _, o := range options {
-		least = min(least, o.loss)
+		minLoss = min(minLoss, o.loss)
 	}
 	for _, o := range options {
 		for _, i := range o.rows {
-			out[i] = o.loss > least+farBehind
+			out[i] = o.loss > minLoss+farBehind
 		}
 	}
 	for _, setting := range r.split(func(a profile.Axis) bool { return !IsGiven(a) }) {
@@ -115,7 +116,7 @@ func has(r *result.Result, o Objective) bool {
 	return ok
 }
 
-// row takes the medians of the runs that can be trusted, and notes what speaks against the cell.
+// row computes the medians of a cell's valid runs, and notes its problems.
 func (r *Report) row(cell Cell, runs []*result.Result, retries bool) Row {
 	row := Row{Cell: cell, Medians: make([]*float64, len(r.Objectives)), Notes: []string{}}
 	var measured []*result.Result
@@ -146,7 +147,7 @@ func (r *Report) row(cell Cell, runs []*result.Result, retries bool) Row {
 	return row
 }
 
-// note adds a reason once: runs of one cell mostly fail alike.
+// note adds a note unless it is a duplicate. Runs of one cell usually fail in the same way.
 func (r *Row) note(format string, args ...any) {
 	if note := fmt.Sprintf(format, args...); !slices.Contains(r.Notes, note) {
 		r.Notes = append(r.Notes, note)
@@ -159,7 +160,7 @@ func median(o Objective, runs []*result.Result) *float64 {
 	for _, run := range runs {
 		x, ok, _ := run.Lookup(o.Path)
 		if offered := run.Rates.Offered; o.Path == goodput && offered != nil {
-			x = min(x, *offered) // what was left from the warm-up is no merit
+			x = min(x, *offered) // do not reward draining a backlog from the warm-up
 		}
 		if ok {
 			values = append(values, x)

@@ -12,7 +12,8 @@ import (
 	"spillway/internal/testutil/golden"
 )
 
-// measured is a run that passed, with its goodput, sojourn in milliseconds and commits for each message.
+// measured is a run that passed, with its goodput, sojourn in milliseconds and commits for each
+// message.
 func measured(goodput, sojourn, commits float64) *result.Result {
 	return &result.Result{
 		Verdict: result.Pass,
@@ -76,7 +77,7 @@ func TestWhatMayNotBeTakenIsNeverRecommendedAndAlwaysSaid(t *testing.T) {
 		"a broken guarantee":    {fails(result.Fail, 4, "3 messages were lost"), "cell 1: fail: 3 messages were lost"},
 		"a missed threshold":    {fails(result.Fail, 3, "messages.parked==0 does not hold"), "cell 1: fail: messages.parked==0 does not hold"},
 		"an invalid run":        {fails(result.Invalid, 5, "the generator lagged"), "cell 1: invalid: the generator lagged"},
-		"a cell without a run":  {nil, "cell 1: 1 of 1 runs left out"},
+		"a cell without a run":  {nil, "cell 1: 1 of 1 runs were skipped"},
 		"a run without samples": {&result.Result{Verdict: result.Pass, Rates: measured(900, 1, 1).Rates}, "cell 1: no samples of latency_seconds.sojourn.p99"},
 	} {
 		r := read([]profile.Axis{prefetch}, row.bad, good, measured(300, 30, 1))
@@ -94,7 +95,8 @@ func TestWhatMayNotBeTakenIsNeverRecommendedAndAlwaysSaid(t *testing.T) {
 	}
 }
 
-// TestWhatIsRecommendedIsGoodUnderEveryCircumstance has a prefetch that is best on a short way and starves on a long one.
+// TestWhatIsRecommendedIsGoodUnderEveryCircumstance has a prefetch that is best on a short way and
+// starves on a long one.
 func TestWhatIsRecommendedIsGoodUnderEveryCircumstance(t *testing.T) {
 	t.Parallel()
 	delay := profile.Axis{Key: "network.broker_delay", Values: []string{"0s", "10ms"}}
@@ -214,8 +216,8 @@ func TestTheFinalDecides(t *testing.T) {
 	}
 }
 
-// TestTheNextMeasureDecidesWhereTheFirstDoesNot has a setting that was first for its goodput. In the final as much is done by both, and by the other one
-// sooner.
+// TestTheNextMeasureDecidesWhereTheFirstDoesNot has a setting that was first for its goodput. In
+// the final as much is done by both, and by the other one sooner.
 func TestTheNextMeasureDecidesWhereTheFirstDoesNot(t *testing.T) {
 	t.Parallel()
 	r := read([]profile.Axis{prefetch}, measured(200, 900, 1), measured(500, 30, 1), measured(470, 20, 1))
@@ -262,7 +264,7 @@ func TestWhatIsFarBehindIsNotRunAgain(t *testing.T) {
 		t.Errorf("behind: %v, want the one that failed alone", got)
 	}
 	again := Read("mine", r.Axes, 2, []Cell{{0}, {1}}, [][]*result.Result{{measured(200, 20, 1)}, {measured(500, 20, 1), measured(500, 20, 1)}}, []bool{true, false})
-	if notes := strings.Join(again.Notes(), "\n"); again.LeftOut != 0 || !strings.Contains(notes, "cell 1: not run again: its setting is far behind") {
+	if notes := strings.Join(again.Notes(), "\n"); again.LeftOut != 0 || !strings.Contains(notes, "cell 1: not repeated: its setting is far behind") {
 		t.Errorf("%d left out, notes %q", again.LeftOut, notes)
 	}
 }

@@ -14,14 +14,15 @@ import (
 
 const keyTiers = "topology.tiers"
 
-// Retries is what the retries of a cell did, as medians over its runs. These values are shown, and not scored.
+// Retries holds a cell's retry metrics, as medians over its runs. They are shown but not scored.
 type Retries struct {
 	Recovery    *float64 `json:"recovery_seconds"`        // from the end of the fault; null without a fault, or if none was seen
 	PeakReturns *float64 `json:"peak_returns_per_second"` // from retry tiers
 	Parked      *float64 `json:"parked"`                  // messages
 }
 
-// aboutRetries reports whether a sweep varies how messages are retried, or has a fault that causes retries.
+// aboutRetries reports whether a sweep varies how messages are retried, or has a fault that causes
+// retries.
 func aboutRetries(axes []profile.Axis, runs []*result.Result) bool {
 	return slices.ContainsFunc(axes, func(a profile.Axis) bool {
 		return slices.Contains([]string{keyTiers, "topology.strategy", "topology.jitter"}, a.Key) || strings.HasPrefix(a.Key, "retry.")
@@ -59,7 +60,8 @@ func medianOf(values []float64) *float64 {
 	return result.Number(stats.Median(values))
 }
 
-// realTime says what the retry delays of a profile that scales time are in production. It is "" for other profiles.
+// realTime describes the production equivalents of the retry delays in a profile that scales time.
+// It returns "" for other profiles.
 func realTime(p *profile.Profile, axes []profile.Axis) string {
 	scale := p.Topology.TimeScale
 	if p.Name == "tune-retry-tiers" && scale == 1 { // the built-in profile is short without a time scale

@@ -12,26 +12,26 @@ import (
 	"spillway/internal/result"
 )
 
-// Series is the runs of a sweep: rounds over all cells, and then a final between two of them.
+// Series runs a sweep: rounds over all cells, followed by a final between two of them.
 type Series struct {
 	Name      string // of the profile
 	Axes      []profile.Axis
 	Cells     []Cell
-	Profiles  []*profile.Profile // of each cell
+	Profiles  []*profile.Profile // by cell
 	Repeat    int                // rounds
-	Pairs     int                // of the final, at most
-	Seed      uint64             // of the order
-	Budget    time.Duration      // for all runs; 0 is none
-	StopEarly bool               // skip runs that would hardly change the answer
+	Pairs     int                // maximum for the final
+	Seed      uint64             // for the run order
+	Budget    time.Duration      // for all runs; 0 means no limit
+	StopEarly bool               // skip runs that are unlikely to change the result
 	Dir       string
-	// Run makes a run, or reads the stored one.
+	// Run performs a run, or reads its stored result.
 	Run func(ctx context.Context, job Job) (*result.Result, error)
-	// Progress is called before each run, and Say for what else happens. Both may be nil.
+	// Progress is called before each run, and Logf for other events. Both may be nil.
 	Progress func(step string, done, total int, left time.Duration)
 	Say      func(format string, args ...any)
 
 	pace  *Pace
-	began time.Time
+	start time.Time
 	runs  int // so far
 }
 
@@ -42,13 +42,13 @@ type Job struct {
 	Dir     string // of the run; its parent has all runs of the same profile
 }
 
-// Errors of Check.
+// Errors returned by Check.
 var (
 	ErrBudget = errors.New("the budget is too small for one run")
-	ErrNodes  = errors.New("all runs of a sweep share their servers, and so the number of nodes; make a sweep for each")
+	ErrNodes  = errors.New("all runs of a sweep share their servers, so the number of nodes cannot vary; run a separate sweep for each")
 )
 
-// Check refuses a series that would end without an answer.
+// Check rejects a series that could not produce a result.
 func (s *Series) Check() error {
 	for _, p := range s.Profiles {
 		if p.Topology.Nodes != s.Profiles[0].Topology.Nodes {
@@ -64,9 +64,10 @@ func (s *Series) Check() error {
 // CellDir returns the directory of a cell's runs, relative to that of the sweep.
 func CellDir(cell int) string { return fmt.Sprintf("cells/%02d", cell+1) }
 
-// Go makes the runs that fit into the budget, and returns the first error of Run.
+// Go performs the runs that fit into the budget. It returns the report, or the first error from
+// Run.
 func (s *Series) Go(ctx context.Context) (*Report, error) {
-	s.pace, s.began = NewPace(s.Profiles), time.Now()
+	s.pace, s.start = NewPace(s.Profiles), time.Now()
 	report, err := s.rounds(ctx)
 	if err != nil {
 		return nil, err
@@ -89,8 +90,8 @@ func (s *Series) rounds(ctx context.Context) (*Report, error) {
 			steps = without(steps, behind)
 			continue
 		}
-		if !s.pace.Fits(step, time.Since(s.began), s.Budget, s.Pairs) {
-			s.say("the budget has no time for %s", result.Runs(len(steps)))
+		if !s.pace.Fits(step, time.Since(s.start), s.Budget, s.Pairs) {
+			s.logf("the budget is exhausted; skipping %s", result.Runs(len(steps)))
 			break
 		}
 		if s.Progress != nil {
@@ -117,22 +118,22 @@ func without(steps []Step, behind []bool) (rest []Step) {
 }
 
 func (s *Series) run(ctx context.Context, job Job) (*result.Result, error) {
-	began := time.Now()
+	start := time.Now()
 	r, err := s.Run(ctx, job)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", s.Cells[job.Cell].Name(s.Axes), err)
 	}
 	s.runs++
-	s.pace.Add(job.Cell, max(time.Since(began), r.Run.FinishedAt.Sub(r.Run.StartedAt))) // the latter for a stored run
+	s.pace.Add(job.Cell, max(time.Since(start), r.Run.FinishedAt.Sub(r.Run.StartedAt))) // the latter for a stored run
 	return r, nil
 }
 
-// finalPasses is how often the final goes through its pairs. The second pass repeats those with an invalid run,
-// since one pair fewer may be too few to decide.
+// finalPasses is how often the final goes through its pairs. The second pass repeats those with an
+// invalid run, since one pair fewer may be too few to decide.
 const finalPasses = 2
 
-// final runs the two finalists in pairs, and passes the comparison to the report. Without time for one pair, the
-// report stays undecided.
+// final runs the two finalists in pairs, and passes the comparison to the report. Without time for
+// one pair, the report stays undecided.
 func (s *Series) final(ctx context.Context, report *Report) error {
 	c := report.Choice
 	metrics := contested(report) // before Decide changes the choice
@@ -143,7 +144,7 @@ func (s *Series) final(ctx context.Context, report *Report) error {
 		if pair < len(a.Runs) && a.Runs[pair].Measured() && b.Runs[pair].Measured() {
 			continue
 		}
-		if s.Budget > 0 && time.Since(s.began)+s.pace.Of(c.Best)+s.pace.Of(*c.RunnerUp) > s.Budget {
+		if s.Budget > 0 && time.Since(s.start)+s.pace.Of(c.Best)+s.pace.Of(*c.RunnerUp) > s.Budget {
 			return nil
 		}
 		runs, err := s.pair(ctx, c, pair+1)
@@ -160,7 +161,7 @@ func (s *Series) final(ctx context.Context, report *Report) error {
 		}
 		if s.StopEarly && report.Settled(comparison) {
 			if len(a.Runs) < s.Pairs {
-				s.say("decided after %d of %d pairs; --stop-early=false runs them all", len(a.Runs), s.Pairs)
+				s.logf("decided after %d of %d pairs; --stop-early=false runs them all", len(a.Runs), s.Pairs)
 			}
 			return nil
 		}
@@ -184,7 +185,7 @@ func put(runs []*result.Result, i int, r *result.Result) []*result.Result {
 	return runs
 }
 
-// pair makes the n-th pair of the final, from 1, and returns its runs by side.
+// pair performs pair n of the final, counting from 1, and returns its runs by side.
 func (s *Series) pair(ctx context.Context, c *Choice, n int) (map[string]*result.Result, error) {
 	cells, runs := map[string]int{compare.A: c.Best, compare.B: *c.RunnerUp}, map[string]*result.Result{}
 	dir := filepath.Join(s.Dir, "final", fmt.Sprintf("%02d-%02d", c.Best+1, *c.RunnerUp+1))
@@ -205,7 +206,7 @@ func (s *Series) pair(ctx context.Context, c *Choice, n int) (map[string]*result
 	return runs, nil
 }
 
-func (s *Series) say(format string, args ...any) {
+func (s *Series) logf(format string, args ...any) {
 	if s.Say != nil {
 		s.Say(format, args...)
 	}

@@ -31,7 +31,8 @@ func seriesOf(t *testing.T, axis profile.Axis, run func(Job) *result.Result) (*S
 	return s, &dirs
 }
 
-// TestTieTakesTheCheapestLevelSetting has a cheapest setting that starves, and a next one that is only the third best.
+// TestTieTakesTheCheapestLevelSetting has a cheapest setting that starves, and a next one that is
+// only the third best.
 func TestTieTakesTheCheapestLevelSetting(t *testing.T) {
 	t.Parallel()
 	axis := profile.Axis{Key: "workers.prefetch", Values: []string{"256", "64", "8", "1"}}
@@ -113,7 +114,8 @@ func TestRetryTiers(t *testing.T) {
 	golden.Equal(t, "tiers.txt", golden.Written(t, must.Get(s.Go(t.Context()))(t).Text))
 }
 
-// TestDocsShowRecordedAnswer holds the example of docs/sweep.md to a golden file. The page leaves lines out, and changes none.
+// TestDocsShowRecordedAnswer holds the example of docs/sweep.md to a golden file. The page leaves
+// lines out, and changes none.
 func TestDocsShowRecordedAnswer(t *testing.T) {
 	t.Parallel()
 	page, answer := string(must.Get(os.ReadFile("../../../docs/sweep.md"))(t)), string(must.Get(os.ReadFile("testdata/recommended.txt"))(t))

@@ -1,13 +1,16 @@
-// Package sweep tries settings against each other: it says which combinations there are and in which order to run them, how long that
-// takes, what their runs say, and which one to take. Series is the loop. It makes its runs through a function, so that
-// simulations test the same code as real runs.
+// Package sweep runs combinations of settings, called cells, and recommends one. It enumerates the
+// cells, orders the runs, estimates their duration and ranks the results. Series drives the sweep.
+// It performs runs through a callback, so that simulations exercise the same code as real runs.
 //
-// One weighted sum orders the settings. Those that no other beats are several, and so no answer: the table only marks them.
-// Circumstances count by the worst case, because an average would hide that a setting starves at one distance. The best of
-// many cells is partly the luckiest, so the best and one challenger run again with seeds that had no part in choosing them.
+// A weighted sum ranks the settings. The Pareto front usually has several members, so the table
+// only marks it. Conditions count by their worst case, because an average would hide a setting that
+// starves at one network delay. The best of many cells is partly the luckiest, so it runs again
+// against one challenger, with new seeds.
 //
-// Invariants: a cell whose runs cannot be trusted, broke a guarantee, or missed what the profile asks for is never recommended, and always
-// listed with the reason; a difference that chance could explain is a tie or undecided, and never a win.
+// Invariants:
+//   - A cell that has no valid run, broke a guarantee or failed the profile's checks is never
+//     recommended, and is always listed with the reason.
+//   - A difference that is not significant is a tie or undecided, never a win.
 package sweep
 
 import (
@@ -20,29 +23,29 @@ import (
 	"spillway/internal/profile"
 )
 
-// MaxCells bounds a sweep: a day of runs of a minute and a half.
+// MaxCells limits a sweep to about a day of 90-second runs.
 const MaxCells = 1000
 
 var (
 	// ErrTooMany is returned for more than MaxCells.
-	ErrTooMany = fmt.Errorf("more than %d combinations; vary less, or take a part of them with --sample N", MaxCells)
+	ErrTooMany = fmt.Errorf("more than %d combinations; vary fewer values, or test a subset with --sample N", MaxCells)
 	// ErrTooFew is returned for a sample in which some value would never occur.
 	ErrTooFew = errors.New("are too few")
 )
 
-// Cell is one combination: for each axis the index of its value.
+// Cell is one combination, as a value index per axis.
 type Cell []int
 
-// Cells returns every combination, or with a sample above 0 only so many settings of what can be chosen, each under every circumstance.
-// The same seed gives the same sample.
+// Cells returns every combination. If sample is above 0, it returns only that many settings, each
+// under every condition. The same seed gives the same sample.
 func Cells(axes []profile.Axis, sample int, seed uint64) ([]Cell, error) {
-	choice, circumstances := divide(axes)
+	choice, conditions := divide(axes)
 	if len(choice) == 0 {
-		choice, circumstances = circumstances, nil
+		choice, conditions = conditions, nil
 	}
 	var settings []Cell
 	var err error
-	switch n, times := size(axes, choice), size(axes, circumstances); {
+	switch n, times := size(axes, choice), size(axes, conditions); {
 	case sample > 0 && sample < n && sample*times <= MaxCells:
 		settings, err = latin(axes, choice, sample, seed)
 	case n*times <= MaxCells:
@@ -55,25 +58,25 @@ func Cells(axes []profile.Axis, sample int, seed uint64) ([]Cell, error) {
 	}
 	var cells []Cell
 	for _, setting := range settings {
-		cells = append(cells, grid(axes, circumstances, setting)...)
+		cells = append(cells, grid(axes, conditions, setting)...)
 	}
 	slices.SortFunc(cells, slices.Compare[Cell])
 	return cells, nil
 }
 
-// divide returns the indices of the axes that can be chosen, and of the circumstances.
-func divide(axes []profile.Axis) (choice, circumstances []int) {
+// divide returns the indices of the setting axes and of the condition axes.
+func divide(axes []profile.Axis) (choice, conditions []int) {
 	for i, a := range axes {
 		if IsGiven(a) {
-			circumstances = append(circumstances, i)
+			conditions = append(conditions, i)
 		} else {
 			choice = append(choice, i)
 		}
 	}
-	return choice, circumstances
+	return choice, conditions
 }
 
-// size returns how many combinations some axes have; above MaxCells it counts no further.
+// size returns the number of combinations of the given axes, capped at MaxCells+1.
 func size(axes []profile.Axis, over []int) int {
 	n := 1
 	for _, axis := range over {
@@ -82,7 +85,7 @@ func size(axes []profile.Axis, over []int) int {
 	return n
 }
 
-// grid returns a cell with every combination of some axes in the place of its own.
+// grid returns copies of from with every combination of values on the given axes.
 func grid(axes []profile.Axis, over []int, from Cell) []Cell {
 	cells := []Cell{from}
 	for _, axis := range over {
@@ -99,7 +102,7 @@ func grid(axes []profile.Axis, over []int, from Cell) []Cell {
 	return cells
 }
 
-// Name says the values of a cell as they would be set: "workers.prefetch=8 workers.count=2".
+// Name formats a cell as settings, such as "workers.prefetch=8 workers.count=2".
 func (c Cell) Name(axes []profile.Axis) string {
 	words, axes := make([]string, len(c)), profile.RedactedAxes(axes)
 	for i, v := range c {
@@ -108,7 +111,8 @@ func (c Cell) Name(axes []profile.Axis) string {
 	return strings.Join(words, " ")
 }
 
-// Sets returns the settings that make a cell of a profile. Problems name the whole cell: it is the combination that may be wrong.
+// Sets returns the overrides that turn a profile into this cell. Validation errors name the whole
+// cell, since the combination may be at fault.
 func (c Cell) Sets(axes []profile.Axis) []profile.Set {
 	sets, words := make([]profile.Set, len(c)), "cell "+c.Name(axes)
 	for i, v := range c {
@@ -123,8 +127,9 @@ type Step struct {
 	Round int // from 1
 }
 
-// Order returns the runs of so many cells in rounds. Each round has every cell once, in an order of its own, so that a machine that
-// changes its mood does not do so for some cells alone, and a sweep that ends early has tried as many as it could.
+// Order returns the runs in rounds. Each round has every cell once, in random order, so that drift
+// in the machine's speed is spread over all cells, and a sweep that stops early has covered as many
+// as possible.
 func Order(cells, rounds int, seed uint64) []Step {
 	source := rand.New(rand.NewPCG(seed, 0))
 	var steps []Step
@@ -136,8 +141,9 @@ func Order(cells, rounds int, seed uint64) []Step {
 	return steps
 }
 
-// latin returns n different cells in which the values of each of some axes occur equally often, give or take one: a Latin hypercube
-// (McKay, Beckman and Conover 1979) over values in place of intervals. The grid has more than n.
+// latin returns n distinct cells in which the values of each given axis occur equally often, give
+// or take one. This is a Latin hypercube (McKay, Beckman and Conover 1979) over discrete values.
+// The full grid must have more than n cells.
 func latin(axes []profile.Axis, over []int, n int, seed uint64) ([]Cell, error) {
 	source := rand.New(rand.NewPCG(seed, 1))
 	cells := make([]Cell, n)
@@ -149,7 +155,7 @@ func latin(axes []profile.Axis, over []int, n int, seed uint64) ([]Cell, error) 
 		if n < values {
 			return nil, fmt.Errorf("--sample: %d combinations %w to try each of the %d values of %s; want %d or more", n, ErrTooFew, values, axes[axis].Key, values)
 		}
-		first := source.IntN(values) // some values occur once more than others, and not always the first ones
+		first := source.IntN(values) // randomises which values get the extra occurrence
 		for i, place := range source.Perm(n) {
 			cells[place][axis] = (first + i) % values
 		}
@@ -158,31 +164,33 @@ func latin(axes []profile.Axis, over []int, n int, seed uint64) ([]Cell, error) 
 	return cells, nil
 }
 
-// maxSwaps bounds the search for different cells. Samples of nearly the whole grid need some hundreds.
+// maxSwaps limits the search for distinct cells. A sample of nearly the whole grid needs a few
+// hundred.
 const maxSwaps = 100_000
 
-// separate makes cells that are the same differ, by swaps of one value with another cell, which leave the number of each value as it
-// is. A swap that makes things worse is taken back.
+// separate removes duplicates by swapping single values between cells, which preserves each value's
+// frequency. A swap that adds duplicates is undone.
 func separate(cells []Cell, over []int, source *rand.Rand) {
-	there := valueCounts{}
+	counts := valueCounts{}
 	for _, c := range cells {
-		there[c.key()]++
+		counts[c.key()]++
 	}
-	for swaps := 0; len(there) < len(cells) && swaps < maxSwaps; {
+	for swaps := 0; len(counts) < len(cells) && swaps < maxSwaps; {
 		a, b, axis := cells[source.IntN(len(cells))], cells[source.IntN(len(cells))], over[source.IntN(len(over))]
-		if there[a.key()] == 1 {
+		if counts[a.key()] == 1 {
 			continue
 		}
 		swaps++
-		before := len(there)
-		there.swap(a, b, axis)
-		if len(there) < before {
-			there.swap(a, b, axis)
+		before := len(counts)
+		counts.swap(a, b, axis)
+		if len(counts) < before {
+			counts.swap(a, b, axis)
 		}
 	}
 }
 
-// key is the same for the same cells. A list of a profile has at most 100 items.
+// key returns a map key for the cell. A byte per axis suffices, since a list in a profile has at
+// most 100 items.
 func (c Cell) key() string {
 	key := make([]byte, len(c))
 	for i, v := range c {

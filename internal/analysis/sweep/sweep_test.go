@@ -95,9 +95,9 @@ func TestASampleTriesEachSettingUnderEveryCircumstance(t *testing.T) {
 	for _, c := range cells {
 		settings[[2]int{c[0], c[2]}]++
 	}
-	for setting, circumstances := range settings {
-		if circumstances != 2 {
-			t.Errorf("the setting %v is tried under %d circumstances", setting, circumstances)
+	for setting, conditions := range settings {
+		if conditions != 2 {
+			t.Errorf("the setting %v is tried under %d circumstances", setting, conditions)
 		}
 	}
 }
@@ -124,7 +124,7 @@ func paceOf(cells int) *Pace {
 func TestThePaceLearnsFromRuns(t *testing.T) {
 	t.Parallel()
 	p := paceOf(3)
-	if got := p.Of(0); got != 10*time.Second+beside {
+	if got := p.Of(0); got != 10*time.Second+defaultOverhead {
 		t.Errorf("before any run: %v", got)
 	}
 	p.Add(0, 12*time.Second)

@@ -11,10 +11,11 @@ import (
 	"strings"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/format"
 	"spillway/internal/result"
 )
 
-// Headline says the answer in one line.
+// Headline summarises the result in one line.
 func (r *Report) Headline() string {
 	outcome, cell := r.Outcome()
 	word := map[Outcome]string{Mapped: "MEASURED", Recommended: "RECOMMENDED", Undecided: "UNDECIDED"}[outcome]
@@ -32,18 +33,18 @@ func (r *Report) answer(outcome Outcome, cell int) string {
 	case outcome == None:
 		return "no setting passed under every tested condition; see the notes"
 	case outcome == Undecided && r.Choice.RunnerUp == nil:
-		return r.chosen(r.Rows[cell].Cell) + " is the only setting that was measured and passed"
+		return r.settingsText(r.Rows[cell].Cell) + " is the only setting that was measured and passed"
 	case outcome == Undecided:
-		return r.between(r.chosen(r.Rows[cell].Cell) + " or " + r.chosen(r.Rows[*r.Choice.RunnerUp].Cell))
+		return r.undecidedText(r.settingsText(r.Rows[cell].Cell) + " or " + r.settingsText(r.Rows[*r.Choice.RunnerUp].Cell))
 	case r.Choice.Final != nil && r.Choice.Final.Tie != nil:
-		return r.chosen(r.Rows[cell].Cell) + " (a tie with " + r.chosen(r.Rows[r.Choice.Best+*r.Choice.RunnerUp-cell].Cell) + ")"
+		return r.settingsText(r.Rows[cell].Cell) + " (a tie with " + r.settingsText(r.Rows[r.Choice.Best+*r.Choice.RunnerUp-cell].Cell) + ")"
 	default:
-		return r.chosen(r.Rows[cell].Cell)
+		return r.settingsText(r.Rows[cell].Cell)
 	}
 }
 
-// between says why neither of two settings is recommended.
-func (r *Report) between(both string) string {
+// undecidedText appends the reason why neither finalist is recommended.
+func (r *Report) undecidedText(both string) string {
 	switch f := r.Choice.Final; {
 	case f == nil || f.Pairs == 0 && !f.Broken:
 		return both
@@ -56,7 +57,7 @@ func (r *Report) between(both string) string {
 	}
 }
 
-// failsEverywhere returns what the profile asks for and the runs of no cell meet; "" when there is no such thing.
+// failsEverywhere returns a check that failed in every cell, or "".
 func (r *Report) failsEverywhere() string {
 	for _, note := range r.Rows[0].Notes {
 		missed, failed := strings.CutPrefix(note, string(result.Fail)+": ")
@@ -67,7 +68,7 @@ func (r *Report) failsEverywhere() string {
 	return ""
 }
 
-// Text writes the report for people.
+// Text writes the report as text.
 func (r *Report) Text(w io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n", result.Plain(r.Headline()))
@@ -87,7 +88,7 @@ func (r *Report) Text(w io.Writer) error {
 	return err
 }
 
-// Legend explains the table, and those of its marks that occur.
+// Legend explains the table and the marks that occur in it.
 func (r *Report) Legend() []string {
 	lines := []string{"Each value is from one run."}
 	if r.Repeat > 1 {
@@ -102,7 +103,8 @@ func (r *Report) Legend() []string {
 	return lines
 }
 
-// Reasons says how the recommended setting compares with the best cell under the same conditions, where it does worst.
+// Reasons compares the recommended setting with the best cell of the same condition, in its worst
+// case.
 func (r *Report) Reasons() []string {
 	outcome, cell := r.Outcome()
 	if outcome != Recommended && outcome != Undecided {
@@ -110,14 +112,14 @@ func (r *Report) Reasons() []string {
 	}
 	options := r.options()
 	taken := options[slices.IndexFunc(options, func(o option) bool { return slices.Contains(o.rows, cell) })]
-	name, everywhere, worst := r.chosen(r.Rows[cell].Cell), "", ""
+	name, everywhere, worst := r.settingsText(r.Rows[cell].Cell), "", ""
 	if len(taken.rows) > 1 {
 		everywhere, worst = ", under every condition", ", under its worst condition"
 	}
 	var alike, lines []string
 	for k, o := range r.Objectives {
-		if o.alike(taken.regrets[k]) {
-			alike = append(alike, fmt.Sprintf("%s (within %.0f %%)", o.Name, 100*o.Alike))
+		if o.withinTolerance(taken.regrets[k]) {
+			alike = append(alike, fmt.Sprintf("%s (within %s)", o.Name, format.Percent(o.Alike)))
 		} else {
 			lines = append(lines, fmt.Sprintf("In the table, %s is %.3g times worse than the best setting in %s%s.", name, taken.regrets[k], o.Name, worst))
 		}
@@ -131,13 +133,13 @@ func (r *Report) Reasons() []string {
 	return lines
 }
 
-// Margin says what came of the final.
+// Margin describes the result of the final.
 func (r *Report) Margin() []string {
 	if r.Choice == nil || r.Choice.RunnerUp == nil {
 		return nil
 	}
 	first, second, by := r.Rows[r.Choice.Best].Cell, r.Rows[*r.Choice.RunnerUp].Cell, r.Objectives[r.Choice.By]
-	both, f := r.chosen(first)+" and "+r.chosen(second), r.Choice.Final
+	both, f := r.settingsText(first)+" and "+r.settingsText(second), r.Choice.Final
 	if f == nil {
 		return []string{"The final between " + both + " was not run, so their order may be chance."}
 	}
@@ -148,8 +150,8 @@ func (r *Report) Margin() []string {
 	if f.Pairs == 1 {
 		pairs = "1 pair"
 	}
-	words := fmt.Sprintf("Final, %s of runs: %s had %s %s compared with %s", pairs, r.chosen(second), compare.Percent(f.Ratio.Mid-1), by.Name, r.chosen(first))
-	if given := r.given(first); given != "" {
+	words := fmt.Sprintf("Final, %s of runs: %s had %s %s compared with %s", pairs, r.settingsText(second), format.Change(f.Ratio.Mid-1), by.Name, r.settingsText(first))
+	if given := r.conditionsText(first); given != "" {
 		words += " at " + given
 	}
 	if f.bounds != "" {
@@ -172,7 +174,7 @@ func (r *Report) tieLines() []string {
 	}
 }
 
-// Table returns the cells of the report as text, a row of heads first.
+// Table returns the cells as text, with a header row.
 func (r *Report) Table() [][]string {
 	head := []string{"cell"}
 	for _, a := range r.Axes {
@@ -212,7 +214,7 @@ func orDash(x *float64, text func(float64) string) string {
 	return text(*x)
 }
 
-// bottleneck returns its name, or "" if the runs have none.
+// bottleneck returns the name of the row's bottleneck, or "".
 func (r *Row) bottleneck() string {
 	if r.Bottleneck == nil {
 		return ""
@@ -220,7 +222,7 @@ func (r *Row) bottleneck() string {
 	return r.Bottleneck.Name
 }
 
-// mark is "*" for a cell that no other beats, and "!" for one that may not be taken.
+// mark returns "*" for a Pareto-optimal cell and "!" for an ineligible one.
 func (r *Row) mark() string {
 	switch {
 	case !r.Eligible:
@@ -232,7 +234,7 @@ func (r *Row) mark() string {
 	}
 }
 
-// Notes returns what was wrong with runs, cell by cell, and what is missing.
+// Notes returns the notes of all cells.
 func (r *Report) Notes() (out []string) {
 	for i, row := range r.Rows {
 		for _, note := range row.Notes {
@@ -242,14 +244,14 @@ func (r *Report) Notes() (out []string) {
 	return out
 }
 
-// answer is a report with what it comes to.
+// answer is the JSON form of a report, with its outcome.
 type answer struct {
 	*Report
 	Outcome     Outcome           `json:"outcome"`
 	Recommended map[string]string `json:"recommended"` // settings; null when there is nothing to recommend
 }
 
-// JSON writes the report for programs.
+// JSON writes the report as JSON.
 func (r *Report) JSON(w io.Writer) error {
 	a := answer{Report: r}
 	var cell int
@@ -266,8 +268,9 @@ func (r *Report) JSON(w io.Writer) error {
 	return e.Encode(a)
 }
 
-// CSV writes a line for each cell, for spreadsheets: its settings, the medians in the units of result.json, how many runs these are of,
-// whether the cell is eligible and unbeaten, its retries and its bottleneck. What has no samples is empty.
+// CSV writes one line per cell: its settings, its medians in the units of result.json, the number
+// of runs, whether it is eligible and Pareto-optimal, its retry metrics and its bottleneck. Values
+// without samples are empty.
 func (r *Report) CSV(w io.Writer) error {
 	var head []string
 	for _, a := range r.Axes {

@@ -14,11 +14,11 @@ import (
 
 // Tie is a final that found no difference.
 type Tie struct {
-	Cheaper int    `json:"cheaper"` // index of the cell to take
+	Cheaper int    `json:"cheaper"` // index of the recommended cell
 	Because string `json:"because"` // why it counts as cheaper
 }
 
-// resource is a key of which a lower value uses less of something.
+// resource is a key for which a lower value saves resources.
 type resource struct{ key, saves string }
 
 // resources returns the keys that decide which setting is cheaper, the most expensive first.
@@ -39,8 +39,9 @@ func resources() []resource {
 	}
 }
 
-// cheaper returns the cheaper of two cells under the same conditions, and the reason. The first difference decides:
-// a key of resources, a measured cost, the number of retry tiers, and last the order of the values.
+// cheaper returns the cheaper of two cells under the same conditions, and the reason. The first
+// difference decides: a key of resources, a measured cost, the number of retry tiers, and last the
+// order of the values.
 func (r *Report) cheaper(a, b int) Tie {
 	for _, by := range []func(a, b *Row) (order int, why string){r.byResource, r.byMeasuredCost, r.byTiers} {
 		switch order, why := by(&r.Rows[a], &r.Rows[b]); {
@@ -67,7 +68,7 @@ func (r *Report) byResource(a, b *Row) (order int, why string) {
 
 func (r *Report) byMeasuredCost(a, b *Row) (order int, why string) {
 	for k, o := range r.Objectives {
-		if x, y := a.regrets[k], b.regrets[k]; o.cost && !o.alike(max(x, y)/min(x, y)) {
+		if x, y := a.regrets[k], b.regrets[k]; o.cost && !o.withinTolerance(max(x, y)/min(x, y)) {
 			return cmp.Compare(x, y), "it measured lower in " + o.Name
 		}
 	}
@@ -86,9 +87,9 @@ func (r *Report) value(row *Row, key string) string {
 	return ""
 }
 
-// challenger returns the option that runs against the best, options[0], in the final. That is the cheapest of those
-// that are level with the best, if it is cheaper than the best: of many equal settings the second best is just
-// another lucky one. Otherwise it is the second best.
+// challenger returns the option that meets the best one, options[0], in the final. That is the
+// cheapest option within tolerance of the best, if it is cheaper than the best, because among many
+// equal settings the second best is merely another lucky one. Otherwise it is the second best.
 func (r *Report) challenger(options []option) option {
 	best, cheapest := options[0], 0
 	for i, o := range options {
@@ -102,23 +103,24 @@ func (r *Report) challenger(options []option) option {
 	return options[max(cheapest, 1)]
 }
 
-// level reports whether o is behind the best by less than the run-to-run variation, in every objective.
+// level reports whether o is within tolerance of best in every objective.
 func (r *Report) level(best, o option) bool {
 	for k, objective := range r.Objectives {
-		if !objective.alike(o.regrets[k] / best.regrets[k]) {
+		if !objective.withinTolerance(o.regrets[k] / best.regrets[k]) {
 			return false
 		}
 	}
 	return true
 }
 
-// tieSteps is how far the cheaper finalist may be behind in a tie, in multiples of the run-to-run variation. A larger
-// gap that is not significant shows that the runs were too noisy to tell.
+// tieSteps is how far the cheaper finalist may be behind in a tie, in multiples of the run-to-run
+// variation. A larger gap that is not significant shows that the runs were too noisy to tell.
 const tieSteps = 2
 
-// tie returns the tie that a final without a winner amounts to. It is nil if the final says too little for that.
+// tie returns the tie for a final without a winner, or nil if the final is too inconclusive to
+// count as one.
 func (r *Report) tie(c *compare.Comparison, f *Final) *Tie {
-	if f.Verdict != compare.Undecided || f.Broken || len(f.Missed) > 0 || f.Pairs < compare.FewestPairs || !f.alike && f.Pairs < stats.MinPairs(1) {
+	if f.Verdict != compare.Undecided || f.Broken || len(f.Missed) > 0 || f.Pairs < compare.FewestPairs || !f.equivalent && f.Pairs < stats.MinPairs(1) {
 		return nil
 	}
 	tie := r.cheaper(r.Choice.Best, *r.Choice.RunnerUp)

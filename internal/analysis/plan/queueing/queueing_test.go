@@ -16,9 +16,10 @@ func near(t *testing.T, what string, got, want, within float64) {
 	}
 }
 
-// The sizing example that telephony texts share: 360 calls in half an hour of 240 s each, 55 agents. 23.9 % wait, 8.2 s on
-// average (I. Angus, An introduction to Erlang B and Erlang C, Telemanagement 187, 2001, has the method; the values are those of
-// the usual calculators). Three servers under a load of 2: 4/9 (L. Kleinrock, Queueing Systems I, 1975, section 3.5).
+// The sizing example that telephony texts share: 360 calls in half an hour of 240 s each, 55
+// agents. 23.9 % wait, 8.2 s on average (I. Angus, An introduction to Erlang B and Erlang C,
+// Telemanagement 187, 2001, has the method; the values are those of the usual calculators). Three
+// servers under a load of 2: 4/9 (L. Kleinrock, Queueing Systems I, 1975, section 3.5).
 func TestErlangCAgreesWithPublishedExamples(t *testing.T) {
 	t.Parallel()
 	near(t, "55 agents, 48 erlangs", queueing.ErlangC(55, 48), 0.2387, 0.00005)
@@ -70,8 +71,8 @@ func TestBacklogFormulas(t *testing.T) {
 	}
 }
 
-// SPEC SDM 91 on a SPARCcenter 2000, and the coefficients that the R package usl (S. Möding, 3.0) publishes for it in its README:
-// alpha 0.0277285, beta 0.0001044, gamma 89.9952330.
+// SPEC SDM 91 on a SPARCcenter 2000, and the coefficients that the R package usl (S. Möding, 3.0)
+// publishes for it in its README: alpha 0.0277285, beta 0.0001044, gamma 89.9952330.
 func TestTheScalabilityLawIsFittedAsPublished(t *testing.T) {
 	t.Parallel()
 	u, err := queueing.FitUSL([]queueing.Point{

@@ -10,26 +10,27 @@ import (
 var (
 	// ErrFewPoints is returned when there are fewer than MinPoints different levels of concurrency.
 	ErrFewPoints = errors.New("too few levels of concurrency to fit the scalability law")
-	// ErrBadPoint is returned for a point that is not above 0 in both numbers.
+	// ErrBadPoint is returned for a point whose concurrency or throughput is not positive.
 	ErrBadPoint = errors.New("a point of a sweep needs concurrency and throughput above 0")
 )
 
-// MinPoints is how many different levels of concurrency a fit needs: with three, a curve of three parameters meets any data
-// exactly and says nothing about them.
+// MinPoints is the number of distinct concurrency levels that a fit needs. A three-parameter curve
+// fits any three points exactly.
 const MinPoints = 4
 
 // Point is one cell of a sweep.
 type Point struct {
-	Concurrency float64 // handlers at work
+	Concurrency float64 // busy handlers
 	Throughput  float64 // messages per second
 }
 
-// USL is the universal scalability law: what handlers get through when they share something.
+// USL is the Universal Scalability Law, which models the throughput of handlers that share a
+// resource.
 //
 //	X(N) = γ N / (1 + α (N - 1) + β N (N - 1))
 //
-//	N  handlers                                   γ  throughput of one, messages per second
-//	α  contention: the share that goes in turn    β  coherence: what each costs each other
+//	N  handlers                             γ  throughput of one handler, messages per second
+//	α  contention: the serialised fraction  β  coherence: the cost per pair of handlers
 //
 // (N. J. Gunther, Guerrilla Capacity Planning, 2007, chapter 4.)
 type USL struct {
@@ -43,8 +44,8 @@ func (u USL) Throughput(n float64) float64 { return u.Single * n / u.divisor(n) 
 
 func (u USL) divisor(n float64) float64 { return 1 + u.Contention*(n-1) + u.Coherence*n*(n-1) }
 
-// FitUSL returns the law with the least squares of throughput to a sweep. Costs that come out below 0 are taken as 0, and
-// the others fitted again: handlers that help each other are noise. Errors wrap ErrFewPoints or ErrBadPoint.
+// FitUSL fits the law to the points by least squares. A negative coefficient is treated as noise:
+// it is fixed at 0 and the others are refitted. Errors wrap ErrFewPoints or ErrBadPoint.
 func FitUSL(points []Point) (USL, error) {
 	levels := make(map[float64]bool)
 	for _, p := range points {
@@ -56,25 +57,25 @@ func FitUSL(points []Point) (USL, error) {
 	if len(levels) < MinPoints {
 		return USL{}, fmt.Errorf("%w: %d, want %d", ErrFewPoints, len(levels), MinPoints)
 	}
-	best, least := USL{}, math.Inf(1)
+	best, minResidual := USL{}, math.Inf(1)
 	for _, free := range [][3]bool{{true, true, true}, {true, true, false}, {true, false, true}, {true, false, false}} {
 		u := refine(points, free)
-		if residual := u.residual(points); u.Contention >= 0 && u.Coherence >= 0 && residual < least*(1-improvement) {
-			best, least = u, residual
+		if residual := u.residual(points); u.Contention >= 0 && u.Coherence >= 0 && residual < minResidual*(1-improvement) {
+			best, minResidual = u, residual
 		}
 	}
 	return best, nil
 }
 
-// Bounds of the refinement.
+// Parameters of the Levenberg-Marquardt iteration.
 const (
 	rounds      = 200   // far more than the dozen that real sweeps take
-	improvement = 1e-12 // of the residual, below which a round has found nothing
-	damping     = 1e-3  // at first; see refine
-	maxDamping  = 1e12  // beyond it a step is nothing
+	improvement = 1e-12 // minimum relative reduction of the residual
+	damping     = 1e-3  // initial value
+	maxDamping  = 1e12  // steps are negligible beyond it
 )
 
-// residual returns the sum of squares that a fit leaves.
+// residual returns the residual sum of squares.
 func (u USL) residual(points []Point) float64 {
 	sum := 0.0
 	for _, p := range points {
@@ -84,10 +85,10 @@ func (u USL) residual(points []Point) float64 {
 	return sum
 }
 
-// refine is the method of Levenberg and Marquardt over the parameters that are free; the others stay 0.
+// refine runs Levenberg-Marquardt on the free parameters. The others stay 0.
 func refine(points []Point, free [3]bool) USL {
-	u := USL{Single: start(points)}
-	least, damp := u.residual(points), damping
+	u := USL{Single: initialGuess(points)}
+	minResidual, damp := u.residual(points), damping
 	for range rounds {
 		matrix, gradient := u.normal(points, free)
 		for i := range matrix {
@@ -96,14 +97,14 @@ func refine(points []Point, free [3]bool) USL {
 		step := solve(matrix, gradient)
 		next := USL{u.Single + step[0], u.Contention + step[1], u.Coherence + step[2]}
 		residual := next.residual(points)
-		if !(residual < least) {
+		if !(residual < minResidual) {
 			if damp *= 10; damp > maxDamping {
 				break
 			}
 			continue
 		}
-		done := residual >= least*(1-improvement)
-		u, least, damp = next, residual, damp/10
+		done := residual >= minResidual*(1-improvement)
+		u, minResidual, damp = next, residual, damp/10
 		if done {
 			break
 		}
@@ -111,8 +112,8 @@ func refine(points []Point, free [3]bool) USL {
 	return u
 }
 
-// start returns the best throughput of one handler that any point shows.
-func start(points []Point) float64 {
+// initialGuess returns the highest per-handler throughput of any point.
+func initialGuess(points []Point) float64 {
 	single := 0.0
 	for _, p := range points {
 		single = max(single, p.Throughput/p.Concurrency)
@@ -120,7 +121,8 @@ func start(points []Point) float64 {
 	return single
 }
 
-// normal returns the normal equations of one linear step. A parameter that is not free has an equation of its own, step = 0.
+// normal returns the normal equations of one linearised step. A fixed parameter gets the equation
+// step = 0.
 func (u USL) normal(points []Point, free [3]bool) (matrix [3][3]float64, gradient [3]float64) {
 	for _, p := range points {
 		n, d := p.Concurrency, u.divisor(p.Concurrency)
@@ -146,10 +148,10 @@ func (u USL) normal(points []Point, free [3]bool) (matrix [3][3]float64, gradien
 	return matrix, gradient
 }
 
-// solve solves three equations by Cramer's rule; all zeros when they have no single solution.
+// solve solves three linear equations by Cramer's rule. It returns zeros if the matrix is singular.
 func solve(m [3][3]float64, right [3]float64) (out [3]float64) {
-	whole := determinant(m)
-	if whole == 0 {
+	det := determinant(m)
+	if det == 0 {
 		return out
 	}
 	for column := range out {
@@ -157,7 +159,7 @@ func solve(m [3][3]float64, right [3]float64) (out [3]float64) {
 		for row := range replaced {
 			replaced[row][column] = right[row]
 		}
-		out[column] = determinant(replaced) / whole
+		out[column] = determinant(replaced) / det
 	}
 	return out
 }

@@ -1,15 +1,18 @@
-// Package sim plays the path under test through on a virtual clock: arrivals, a work queue, workers that handle, fail and
-// retry, tiers that give messages back, a database that goes away.
+// Package sim is a discrete-event simulation of the system under test: arrivals, a work queue,
+// workers that handle, fail and retry messages, retry tiers, and database outages.
 //
-// What decides is the code of production, called with virtual instants: when messages are due (loadgen/arrival), what becomes
-// of a failure (workers/retry), when nobody may start (workers/breaker), which attempts fail (workers/service). What the
-// package adds is the surroundings: how long handlers take, how the broker deals messages out, and how fast it gives them back.
-// It is pure and single-threaded. The same Config gives the same Outcome, byte for byte on one processor architecture.
+// All decisions are made by production code, called with virtual time: when messages are due
+// (loadgen/arrival), what happens after a failure (workers/retry), when handlers may start
+// (workers/breaker), and which attempts fail (workers/service). This package adds the environment:
+// service times, and how the broker delivers and dead-letters messages. It is pure and
+// single-threaded. The same Config gives the same Outcome, byte for byte, on one processor
+// architecture.
 //
-// Formulas alone do not show how retries and a breaker affect each other, and a separate model would drift away from the code. The price:
-// the code that decides must have no clock and no I/O.
+// Formulas cannot show how retries and a breaker interact, and a separate model would drift from
+// the code. In exchange, the decision code must use no clock and no I/O.
 //
-// Invariant: every message that arrives is applied, refused, parked or left, once.
+// Invariant: every message that arrives is counted exactly once, as applied, refused, parked or
+// left.
 package sim
 
 import (
@@ -24,65 +27,68 @@ import (
 	"spillway/workers/service"
 )
 
-// ReturnMode says how a message that is to be tried again comes back to the work queue.
+// ReturnMode specifies how a retried message returns to the work queue.
 type ReturnMode uint8
 
-// Ways back.
+// Return modes.
 const (
-	// ByTier: a copy waits in a queue of its route, whose broker dead-letters it at a bounded rate.
+	// ByTier holds a copy in the queue of its route, which the broker dead-letters at a limited
+	// rate.
 	ByTier ReturnMode = iota
-	// BySharedQueue: all copies wait in one queue, each behind the one before it.
+	// BySharedQueue holds all copies in one FIFO queue.
 	BySharedQueue
-	// ByBroker: the broker holds each back by itself.
+	// ByBroker has the broker delay each message individually.
 	ByBroker
-	// AtOnce: it is the next to be delivered.
+	// Immediately requeues the message at the head of the work queue.
 	AtOnce
-	// AfterSleep: its handler holds it for the delay, then as AtOnce.
+	// AfterSleep blocks the handler for the delay and then requeues like Immediately.
 	AfterSleep
 )
 
-// Config is one system and what happens to it. Durations are offsets from the first instant of the load.
+// Config describes a system with its load and outages. Times are offsets from the start of the
+// load.
 type Config struct {
-	Seed     uint64        // of arrivals, handlers' work and failures: those of a run with this seed
-	Turn     uint64        // tells runs of one seed apart: in each, servers take another time, and retries have another jitter
-	Load     arrival.Shape // nil is no arrivals
+	Seed     uint64        // for arrivals, work times and failures, as in a real run
+	Turn     uint64        // varies server times and retry jitter between runs with one seed
+	Load     arrival.Shape // nil means no arrivals
 	Arrivals string        // arrival.Constant or arrival.Poisson
-	Warmup   time.Duration // messages that are due before it are not in Outcome.Sojourn
+	Warmup   time.Duration // messages due before it are excluded from Outcome.Sojourn
 	Backlog  int64         // messages in the work queue at the start, due at 0
 
 	Workers     int
 	Prefetch    int           // deliveries that a worker may hold unacked
-	Concurrency int           // handlers of a worker
-	AckBatch    int           // acks that a worker gathers before it sends them
-	AckInterval time.Duration // after which it sends what it has; 0 is at once
+	Concurrency int           // handlers per worker
+	AckBatch    int           // acks that a worker batches
+	AckInterval time.Duration // maximum delay of an incomplete batch; 0 means none
 	RoundTrip   time.Duration // from an ack to the next delivery
 	Publish     time.Duration // from when a message is due until it is in the work queue
 
-	RateLimit float64 // handler starts per second, for all workers; 0 is no limit
-	Pool      int     // database connections, for all workers; 0 is one for each handler
+	RateLimit float64 // total handler starts per second; 0 means no limit
+	Pool      int     // total database connections; 0 means one per handler
 
-	Work     service.Time   // what a handler does before its transaction
-	Slots    int            // calls of that work at once, for all workers; 0 has no bound
-	Timeout  time.Duration  // after which a handler gives the work up; 0 is none
-	Service  Times          // what a handler takes after that with the database
-	Failing  Times          // and without, until the copy of its message is confirmed
-	Capacity float64        // commits per second that the database, or the machine, gets through for all workers; 0 is no bound
+	Work     service.Time   // handler work before the transaction
+	Slots    int            // total concurrent Work calls; 0 means no limit
+	Timeout  time.Duration  // for Work; 0 means none
+	Service  Times          // database time after Work
+	Failing  Times          // time for a failed attempt, until its copy is confirmed
+	Capacity float64        // total commits per second; 0 means no limit
 	Stalls   Stalls         // of broker and database together
-	Fail     service.Shares // Dies is not played: it ends by the broker's delivery limit
-	Outages  []Outage       // in order, apart from each other
+	Fail     service.Shares // Dies is not simulated: the broker's delivery limit ends it
+	Outages  []Outage       // sorted and non-overlapping
 
 	Budget     retry.Budget
 	Tokens     retry.TokenSettings
-	Breaker    *breaker.Settings // nil is none
+	Breaker    *breaker.Settings // nil means no breaker
 	Return     ReturnMode
-	DeadLetter time.Duration // between two messages that leave one tier queue, at least; see queueing.DeadLetterCeiling
+	DeadLetter time.Duration // minimum gap between dead letters of one tier queue; see queueing.DeadLetterCeiling
 
-	Drain time.Duration // how long after the load the rest may take
-	Step  time.Duration // of the outcome's series, above 0: somebody looks once in each
-	Bin   time.Duration // in which arrivals and returns are counted; 0 is Step
+	Drain time.Duration // drain timeout after the load
+	Step  time.Duration // sampling interval of the outcome's series, above 0
+	Bin   time.Duration // bin width for arrivals and returns; 0 means Step
 }
 
-// Outage is a time in which the database refuses every connection; with Fail, one in which handlers fail by these shares instead.
+// Outage is a period in which the database refuses all connections. If Fail is set, handlers fail
+// at those rates instead.
 type Outage struct {
 	From, For time.Duration
 	Fail      service.Shares
@@ -91,7 +97,7 @@ type Outage struct {
 // ErrConfig is wrapped by the errors of Run.
 var ErrConfig = errors.New("cannot be simulated")
 
-// Bounds of what an event can name.
+// Limits imposed by the bit fields of an event tag.
 const (
 	maxWorkers  = 1 << 24
 	maxPrefetch = 1 << 16
@@ -111,9 +117,9 @@ func (c *Config) check() error {
 	case c.Concurrency < 1 || c.Workers*c.Concurrency > maxHandlers:
 		return bad("%d handlers for each of %d workers", c.Concurrency, c.Workers)
 	case c.AckBatch > c.Prefetch:
-		return bad("acks gathered by %d under a prefetch of %d", c.AckBatch, c.Prefetch)
+		return bad("an ack batch of %d exceeds the prefetch of %d", c.AckBatch, c.Prefetch)
 	case c.AckInterval <= 0 && c.AckBatch > 1:
-		return bad("acks that are gathered and never sent")
+		return bad("batched acks need an ack interval")
 	case !(c.Capacity >= 0):
 		return bad("a capacity of %v", c.Capacity)
 	case !(c.RateLimit >= 0) || c.Pool < 0 || c.Backlog < 0:
@@ -130,20 +136,20 @@ func (c *Config) checkTimes() error {
 	case c.Service.Mean() <= 0 || c.Failing.Mean() <= 0:
 		return bad("handlers that take no time")
 	case len(c.Stalls.Lengths) > 0 && c.Stalls.Between <= 0:
-		return bad("servers that do nothing but stall")
+		return bad("stalls need a positive interval between them")
 	default:
 		return nil
 	}
 }
 
-// TimesLevels is how many equal shares a distribution of Times is made of: one draw in so many is as long as the longest.
+// TimesLevels is the number of equally likely values in a measured distribution of Times.
 const TimesLevels = 4096
 
-// Times is a distribution of handler times: durations of equal probability. The mean of a share of the samples stands for the
-// share, so that the mean of the whole is kept, which is what capacity is made of.
+// Times is a distribution of durations, each equally likely. Each value is the mean of the samples
+// that it represents, which preserves the overall mean and therefore the capacity.
 type Times []time.Duration
 
-// Same returns a distribution of one duration.
+// Constant returns a distribution with a single value.
 func Same(d time.Duration) Times { return Times{d} }
 
 // draw returns one of the durations.
@@ -154,7 +160,7 @@ func (t Times) draw(from *rand.PCG) time.Duration {
 	return t[(from.Uint64()>>32)*uint64(len(t))>>32]
 }
 
-// Mean returns the mean; 0 without any duration.
+// Mean returns the mean, or 0 for an empty distribution.
 func (t Times) Mean() time.Duration {
 	if len(t) == 0 {
 		return 0
@@ -175,7 +181,7 @@ func (t Times) Variation() float64 {
 	return sum / float64(len(t)) / (mean * mean)
 }
 
-// Scaled returns the distribution with every duration multiplied.
+// Scaled returns the distribution with every duration multiplied by a factor.
 func (t Times) Scaled(by float64) Times {
 	out := make(Times, len(t))
 	for i, d := range t {

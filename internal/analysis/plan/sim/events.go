@@ -2,47 +2,48 @@ package sim
 
 import "time"
 
-// event is something that is due. Its tag says what, and of whom; it has no pointer and no allocation of its own.
+// event is a scheduled event. Its tag packs the kind and the arguments, so that it needs no pointer
+// and no allocation.
 type event struct {
 	at  time.Duration
 	tag uint64
 }
 
-// kind is what happens.
+// kind is the type of an event.
 type kind uint64
 
 const (
-	handlerEnds kind = iota // of a slot
-	creditBack              // of a worker, and how much
-	acksDue                 // of a worker
-	tierLetsGo              // of a tier
+	handlerEnds kind = iota // target is a slot
+	creditBack              // target is a worker; amount is the credit
+	acksDue                 // target is a worker
+	tierExpires             // target is a tier
 	gateOpens
-	sleeperWakes // of a slot
-	workEnds     // of a slot, which then needs a connection
+	sleeperWakes // target is a slot
+	workEnds     // target is a slot, which then needs a connection
 )
 
-// Bits of a tag: kind, then who, then how much.
+// Layout of a tag, from the high bits: kind, target, amount.
 const (
-	kindShift = 60
-	whoShift  = 32
-	muchMask  = 1<<whoShift - 1
-	whoMask   = 1<<(kindShift-whoShift) - 1
+	kindShift   = 60
+	targetShift = 32
+	amountMask  = 1<<targetShift - 1
+	targetMask  = 1<<(kindShift-targetShift) - 1
 )
 
-func tagOf(k kind, who, much int) uint64 {
-	return uint64(k)<<kindShift | uint64(who)<<whoShift | uint64(much)
+func tagOf(k kind, target, amount int) uint64 {
+	return uint64(k)<<kindShift | uint64(target)<<targetShift | uint64(amount)
 }
 
-func (e event) kind() kind { return kind(e.tag >> kindShift) }
-func (e event) who() int   { return int(e.tag >> whoShift & whoMask) }
-func (e event) much() int  { return int(e.tag & muchMask) }
+func (e event) kind() kind  { return kind(e.tag >> kindShift) }
+func (e event) target() int { return int(e.tag >> targetShift & targetMask) }
+func (e event) amount() int { return int(e.tag & amountMask) }
 
-// before orders events by time, and those of one instant by tag, so that a simulation can be repeated.
+// before orders events by time and then by tag, which makes simulations deterministic.
 func (e event) before(o event) bool { return e.at < o.at || e.at == o.at && e.tag < o.tag }
 
-// calendar is the events to come, as a heap of values with four children to a node: half as deep as with two, and the four lie
-// in one or two cache lines. There is one event for each busy handler and one for each tier, not one for each message, so
-// that it stays in the processor's cache.
+// calendar is a 4-ary min-heap of pending events. It is half as deep as a binary heap, and a node's
+// children fit in one or two cache lines. It holds one event per busy handler and per tier, not per
+// message, so it stays in the CPU cache.
 type calendar []event
 
 const children = 4
@@ -62,8 +63,8 @@ func (c *calendar) add(e event) {
 	h[i] = e
 }
 
-// take removes and returns the first event; there must be one.
-func (c *calendar) take() event {
+// pop removes and returns the earliest event. The calendar must not be empty.
+func (c *calendar) pop() event {
 	h := *c
 	first, last := h[0], h[len(h)-1]
 	h = h[:len(h)-1]
@@ -77,17 +78,17 @@ func (c *calendar) take() event {
 		if child >= len(h) {
 			break
 		}
-		least := child
+		earliest := child
 		for j := child + 1; j < min(child+children, len(h)); j++ {
-			if h[j].before(h[least]) {
-				least = j
+			if h[j].before(h[earliest]) {
+				earliest = j
 			}
 		}
-		if !h[least].before(last) {
+		if !h[earliest].before(last) {
 			break
 		}
-		h[i] = h[least]
-		i = least
+		h[i] = h[earliest]
+		i = earliest
 	}
 	h[i] = last
 	return first

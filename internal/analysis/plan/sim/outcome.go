@@ -9,37 +9,37 @@ import (
 	"spillway/workers/retry"
 )
 
-// Outcome is what came of a simulation. Counts are of messages unless said otherwise.
+// Outcome is the result of a simulation. Counts are of messages unless stated otherwise.
 type Outcome struct {
-	Events     int64   // that the simulation took in turn
-	Slices     float64 // into which the system was divided, of which one was played; 1 is the whole
+	Events     int64   // events processed
+	Slices     float64 // slices into which the system was divided, of which one was simulated
 	Offered    int64
 	Applied    int64
 	Refused    int64
 	Parked     map[retry.Reason]int64
-	Left       int64 // neither applied, refused nor parked when time was over
+	Left       int64 // still unsettled at the end
 	Deliveries int64
 	Retries    int64
 
 	BreakerOpens int64
 	BreakerOpen  time.Duration
-	Busy         float64       // share of the handlers at work, over the load
-	End          time.Duration // of the last event
+	Busy         float64       // mean fraction of busy handlers
+	End          time.Duration // time of the last event
 
-	// Of Config.Backlog; 0 if it never happened.
-	Emptied time.Duration // when the work queue had been empty, and the deliveries until then were handled
-	Drained time.Duration // when its retries were over, too, and the work queue had caught up, as a run measures it
+	// Drain times of Config.Backlog; 0 if not reached.
+	Emptied time.Duration // the work queue was empty and all earlier deliveries were handled
+	Drained time.Duration // the retries were done too and the queue had caught up, as in a real run
 
-	Sojourn *hdrhistogram.Histogram // effect or refusal - due, in nanoseconds
+	Sojourn *hdrhistogram.Histogram // from due to effect or refusal, in nanoseconds
 	Step    time.Duration
 	Steps   []Step // step i is [i x Step, (i + 1) x Step)
 
 	Bin      time.Duration
-	Arrived  Bins // messages that were due
-	Returned Bins // those whose tier's time was over
+	Arrived  Bins // messages by due time
+	Returned Bins // retries by the end of their delay
 }
 
-// Bins are counts of equal stretches of time, from the start of the load on.
+// Bins holds counts for equal intervals from the start of the load.
 type Bins []int
 
 func (b *Bins) count(i time.Duration) {
@@ -55,19 +55,20 @@ func (b Bins) multiply(by float64) {
 	}
 }
 
-// Step is one stretch of time. Counts are of the stretch, levels are those at one instant of it.
+// Step is one sampling interval. Counts cover the interval; levels are sampled at one instant in
+// it.
 type Step struct {
-	Arrived int64         // due
-	Applied int64         // and refused
-	At      time.Duration // when somebody looked at the levels
+	Arrived int64         // by due time
+	Applied int64         // including refused messages
+	At      time.Duration // when the levels were sampled
 	Ready   int64         // in the work queue
-	Unacked int64         // with workers
-	Waiting int64         // in tiers
-	WorkAge time.Duration // of the message that is next in the work queue, since it came there
+	Unacked int64         // held by workers
+	Waiting int64         // in retry tiers
+	WorkAge time.Duration // time in the work queue of the message at its head
 	Age     time.Duration // of the oldest unsettled message, since it was due
 }
 
-// ParkedInAll returns how many messages were parked, for whatever reason.
+// TotalParked returns the number of messages parked for any reason.
 func (o *Outcome) ParkedInAll() int64 {
 	sum := int64(0)
 	for _, n := range o.Parked {
@@ -76,13 +77,14 @@ func (o *Outcome) ParkedInAll() int64 {
 	return sum
 }
 
-// longestSojourn bounds the histogram: the longest span of a load and its drain that a plan asks for lies below.
-const longestSojourn = 7 * 24 * time.Hour
+// maxSojourn is the histogram's upper bound, sized for the longest load and drain that a plan
+// simulates.
+const maxSojourn = 7 * 24 * time.Hour
 
-// sojournDigits keep a share of 1 % apart; more would not stay in the processor's cache.
+// sojournDigits gives 1 % resolution. A finer histogram would not fit in the CPU cache.
 const sojournDigits = 2
 
-// stepAt returns the step of an instant, which may lie ahead.
+// stepAt returns the step that contains at, extending the series if needed.
 func (s *simulation) stepAt(at time.Duration) *Step {
 	i := int(at / s.c.Step)
 	for i >= len(s.out.Steps) {
@@ -91,19 +93,19 @@ func (s *simulation) stepAt(at time.Duration) *Step {
 	return &s.out.Steps[i]
 }
 
-// look notes the levels at all instants up to one at which somebody looks.
-func (s *simulation) look(until time.Duration) {
-	for s.lookAt <= until {
-		step := s.stepAt(s.lookAt - 1)
-		step.At, step.Ready, step.Unacked, step.Waiting = s.lookAt, int64(s.ready.len()), int64(s.unacked), int64(s.waiting)
+// sample records the levels at every sampling instant up to until.
+func (s *simulation) sample(until time.Duration) {
+	for s.sampleAt <= until {
+		step := s.stepAt(s.sampleAt - 1)
+		step.At, step.Ready, step.Unacked, step.Waiting = s.sampleAt, int64(s.ready.len()), int64(s.unacked), int64(s.waiting)
 		if s.ready.len() > 0 {
-			step.WorkAge = s.lookAt - s.ready.first().at
+			step.WorkAge = s.sampleAt - s.ready.first().at
 		}
 		due, ok := s.openMessages.oldest()
 		if !ok {
-			due = s.due // it may be on its way to the queue
+			due = s.due // the next message may be due but not yet queued
 		}
-		step.Age = max(0, s.lookAt-due)
-		s.lookAt += s.c.Step
+		step.Age = max(0, s.sampleAt-due)
+		s.sampleAt += s.c.Step
 	}
 }

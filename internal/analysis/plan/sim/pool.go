@@ -2,7 +2,7 @@ package sim
 
 import "time"
 
-// pool is the handlers' database connections, handed out in the order of the requests.
+// pool is the handlers' database connection pool. Waiters are served in FIFO order.
 type pool struct {
 	free    int
 	waiting ring[request]

@@ -10,13 +10,13 @@ import (
 
 // gate is the breaker in front of the handlers.
 type gate struct {
-	breaker *breaker.Breaker // nil is none
-	shut    bool             // somebody was refused
-	armed   bool             // an event will ask again
-	turn    int32            // the worker that was let in last
+	breaker *breaker.Breaker // nil means no breaker
+	blocked bool             // a handler was denied
+	armed   bool             // a gateOpens event is pending
+	turn    int32            // the worker admitted last
 }
 
-// enter asks for the right to begin one handler.
+// enter asks the breaker for permission to start one handler.
 func (s *simulation) enter() (breaker.Ticket, bool) {
 	if s.gate.breaker == nil {
 		return breaker.Ticket{}, true
@@ -25,7 +25,7 @@ func (s *simulation) enter() (breaker.Ticket, bool) {
 	if ok {
 		return ticket, true
 	}
-	s.gate.shut = true
+	s.gate.blocked = true
 	if wait > 0 && !s.gate.armed {
 		s.gate.armed = true
 		s.events.add(event{s.now + wait, tagOf(gateOpens, 0, 0)})
@@ -33,8 +33,9 @@ func (s *simulation) enter() (breaker.Ticket, bool) {
 	return ticket, false
 }
 
-// report tells the breaker how a handler fared, and lets in who waits when that may have changed something. What is not the
-// database's doing gives the permission back without a word, as the workers do.
+// report passes a handler's result to the breaker and starts waiting handlers if it may have
+// reopened the gate. As in the real workers, a failure that the database did not cause cancels the
+// ticket.
 func (s *simulation) report(t breaker.Ticket, of retry.Class) {
 	if s.gate.breaker == nil {
 		return
@@ -45,29 +46,30 @@ func (s *simulation) report(t breaker.Ticket, of retry.Class) {
 	default:
 		s.gate.breaker.Cancel(t, s.now)
 	}
-	if s.gate.shut {
+	if s.gate.blocked {
 		s.startAll()
 	}
 }
 
-// noFailure is the class of a handler that has done its work.
+// noFailure is the class of a successful attempt.
 const noFailure retry.Class = 0
 
-// class returns what kind of failure a handler met, if any; away says that the database is, now.
-func (h *slot) class(away bool) retry.Class {
+// class returns the failure class of the attempt. down specifies whether the database is down now.
+func (h *slot) class(down bool) retry.Class {
 	switch {
-	case !h.away && !away && (h.fate == service.None || h.fate == service.Refused):
+	case !h.down && !down && (h.result == service.None || h.result == service.Refused):
 		return noFailure
-	case h.fate == service.Permanent:
+	case h.result == service.Permanent:
 		return retry.Permanent
-	case h.fate == service.Unknown:
+	case h.result == service.Unknown:
 		return retry.Unknown
 	default:
 		return retry.Transient
 	}
 }
 
-// fail lets the budget decide about a message whose attempt failed. It reports true when the handler stays busy with it.
+// fail applies the retry budget to a failed attempt. It reports whether the handler stays busy,
+// sleeping for the retry delay.
 func (s *simulation) fail(n int32, h *slot, class retry.Class) (sleeps bool) {
 	seq, attempt := h.seq(), h.attempt()
 	d := s.c.Budget.Decide(retry.Failure{
@@ -82,7 +84,7 @@ func (s *simulation) fail(n int32, h *slot, class retry.Class) (sleeps bool) {
 		return false
 	}
 	s.out.Retries++
-	h.message++ // the attempt that is next
+	h.message++ // increments the attempt number
 	s.out.Returned.count((s.now + d.Delay) / s.out.Bin)
 	switch s.c.Return {
 	case AfterSleep:
@@ -97,24 +99,25 @@ func (s *simulation) fail(n int32, h *slot, class retry.Class) (sleeps bool) {
 	return false
 }
 
-// wake ends a handler's sleep: its message is the next to be delivered.
+// wake ends a handler's sleep and requeues its message at the head of the work queue.
 func (s *simulation) wake(n int32) {
 	s.ready.pushFirst(queued{s.now, s.slots[n].message})
 	s.leave(n)
 	s.deliver()
 }
 
-// route is what tells one tier queue from another.
+// route identifies a tier queue.
 type route struct {
 	key   string
 	delay time.Duration
 }
 
-// tier is a queue without consumers, whose messages go back when their time is over. A message behind one that has to stay
-// stays too: that is RabbitMQ's way, and shows where delays differ within a queue.
+// tier is a queue without consumers whose messages return to the work queue when their TTL expires.
+// As in RabbitMQ, only the head can expire, which causes head-of-line blocking when delays differ
+// within a queue.
 type tier struct {
 	messages ring[queued]
-	freeAt   time.Duration // when the broker may let the next go
+	freeAt   time.Duration // earliest time of the next dead letter
 }
 
 // wait puts a message into its tier.
@@ -137,14 +140,14 @@ func (s *simulation) wait(m message, d retry.Decision) {
 	}
 }
 
-// arm sets the instant at which the first message of a tier goes.
+// arm schedules the expiry of the message at the head of a tier.
 func (s *simulation) arm(i int32) {
 	t := &s.tiers[i]
-	s.events.add(event{max(t.messages.first().at, t.freeAt), tagOf(tierLetsGo, int(i), 0)})
+	s.events.add(event{max(t.messages.first().at, t.freeAt), tagOf(tierExpires, int(i), 0)})
 }
 
-// letGo moves the first message of a tier back to the work queue.
-func (s *simulation) letGo(i int32) {
+// expire moves the message at the head of a tier back to the work queue.
+func (s *simulation) expire(i int32) {
 	t := &s.tiers[i]
 	m := t.messages.pop().message
 	s.waiting--

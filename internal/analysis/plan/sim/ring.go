@@ -2,19 +2,19 @@ package sim
 
 import "time"
 
-// ring is a queue that grows by doubling and never gives memory back. The zero value is empty.
+// ring is a FIFO queue that grows by doubling and never shrinks. The zero value is empty.
 type ring[T any] struct {
-	items []T // a power of two
+	items []T // the length is a power of two
 	head  int
 	count int
 }
 
-// minRing is the room of a ring that holds something.
+// minRing is the initial capacity of a ring.
 const minRing = 8
 
 func (r *ring[T]) len() int { return r.count }
 
-// first returns the item that is next; there must be one.
+// first returns the head item. The ring must not be empty.
 func (r *ring[T]) first() *T { return &r.items[r.head] }
 
 func (r *ring[T]) push(v T) {
@@ -25,7 +25,7 @@ func (r *ring[T]) push(v T) {
 	r.count++
 }
 
-// pushFirst puts an item before all others.
+// pushFirst inserts an item at the head.
 func (r *ring[T]) pushFirst(v T) {
 	if r.count == len(r.items) {
 		r.grow()
@@ -35,7 +35,7 @@ func (r *ring[T]) pushFirst(v T) {
 	r.count++
 }
 
-// pop removes and returns the first item; there must be one.
+// pop removes and returns the head item. The ring must not be empty.
 func (r *ring[T]) pop() T {
 	v := r.items[r.head]
 	r.head = (r.head + 1) & (len(r.items) - 1)
@@ -50,62 +50,64 @@ func (r *ring[T]) grow() {
 	r.items, r.head = items, 0
 }
 
-// message is a sequence number and the attempt that is next.
+// message packs a sequence number and the number of the next attempt.
 type message uint64
 
-// attemptBits hold more attempts than a budget may have, above them lie the 40 bits of arrival.MaxTotal.
+// attemptBits is enough for any retry budget, and leaves the 40 bits that arrival.MaxTotal needs.
 const attemptBits = 24
 
 func (m message) seq() int64   { return int64(m >> attemptBits) }
 func (m message) attempt() int { return int(m & (1<<attemptBits - 1)) }
 
-// queued is a message in a queue: at is when it came into the work queue, or when a tier lets it go.
+// queued is a message in a queue. at is its enqueue time in the work queue, or its expiry time in a
+// tier.
 type queued struct {
 	at time.Duration
 	message
 }
 
-// openMessages knows when each message was due and which is the oldest that is unsettled. Messages arrive in order and are settled in
-// nearly that, so a window over their sequence numbers holds all of them at eight bytes each.
+// openMessages tracks the due time of each unsettled message, and the oldest one. Messages arrive
+// in order and settle nearly in order, so a sliding window over sequence numbers holds them at
+// eight bytes each.
 type openMessages struct {
-	dues  []time.Duration // by sequence, a power of two; settled for a message that is
+	dues  []time.Duration // ring indexed by sequence number; settled marks finished entries
 	first int64           // the oldest that may be unsettled
 	next  int64
 }
 
 const settled = time.Duration(-1)
 
-// add notes the next message.
-func (b *openMessages) add(due time.Duration) message {
-	if b.next-b.first == int64(len(b.dues)) {
-		b.grow()
+// add registers the next message.
+func (o *openMessages) add(due time.Duration) message {
+	if o.next-o.first == int64(len(o.dues)) {
+		o.grow()
 	}
-	b.dues[b.next&int64(len(b.dues)-1)] = due
-	b.next++
-	return message((b.next-1)<<attemptBits | 1)
+	o.dues[o.next&int64(len(o.dues)-1)] = due
+	o.next++
+	return message((o.next-1)<<attemptBits | 1)
 }
 
-func (b *openMessages) grow() {
-	dues := make([]time.Duration, max(minRing, 2*len(b.dues)))
-	for seq := b.first; seq < b.next; seq++ {
-		dues[seq&int64(len(dues)-1)] = b.dues[seq&int64(len(b.dues)-1)]
+func (o *openMessages) grow() {
+	dues := make([]time.Duration, max(minRing, 2*len(o.dues)))
+	for seq := o.first; seq < o.next; seq++ {
+		dues[seq&int64(len(dues)-1)] = o.dues[seq&int64(len(o.dues)-1)]
 	}
-	b.dues = dues
+	o.dues = dues
 }
 
-func (b *openMessages) due(m message) time.Duration { return b.dues[m.seq()&int64(len(b.dues)-1)] }
+func (o *openMessages) due(m message) time.Duration { return o.dues[m.seq()&int64(len(o.dues)-1)] }
 
-func (b *openMessages) settle(m message) {
-	b.dues[m.seq()&int64(len(b.dues)-1)] = settled
-	for b.first < b.next && b.dues[b.first&int64(len(b.dues)-1)] == settled {
-		b.first++
+func (o *openMessages) settle(m message) {
+	o.dues[m.seq()&int64(len(o.dues)-1)] = settled
+	for o.first < o.next && o.dues[o.first&int64(len(o.dues)-1)] == settled {
+		o.first++
 	}
 }
 
 // oldest returns when the oldest unsettled message was due, and false when all are settled.
-func (b *openMessages) oldest() (time.Duration, bool) {
-	if b.first == b.next {
+func (o *openMessages) oldest() (time.Duration, bool) {
+	if o.first == o.next {
 		return 0, false
 	}
-	return b.dues[b.first&int64(len(b.dues)-1)], true
+	return o.dues[o.first&int64(len(o.dues)-1)], true
 }

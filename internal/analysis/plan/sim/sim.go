@@ -14,53 +14,54 @@ import (
 	"spillway/workers/service"
 )
 
-// simulation is the state of a run. Nothing in it is allocated for an event; queues grow with the backlog.
+// simulation is the state of one simulated run. Events cause no allocation; only the queues grow,
+// with the backlog.
 type simulation struct {
 	c   *Config
 	out *Outcome
 	now time.Duration
 
-	arrivals arrival.Process
-	due      time.Duration // when the next message is; never after the last
-	comes    time.Duration // when it is in the work queue
-	servers  servers
-	events   calendar
-	chance   *rand.PCG
-	jitter   uint64 // seeds that of retries: a run draws it from the ids of its messages, which no other run has
+	arrivals  arrival.Process
+	due       time.Duration // due time of the next message; never after the last one
+	enqueueAt time.Duration // when that message reaches the work queue
+	servers   servers
+	events    calendar
+	rng       *rand.PCG
+	jitter    uint64 // seed of retry jitter; a real run derives it from its unique message ids
 
 	openMessages openMessages
 	ready        ring[queued]
-	round        ring[int32] // workers that may be sent something, in the order of their turns
+	round        ring[int32] // workers with credit, in round-robin order
 	workers      []worker
 	slots        []slot
-	free         []int32 // slots that no handler uses
+	free         []int32 // unused slots
 	tiers        []tier
 	routes       map[route]int32
 	tokens       *retry.Tokens
 	station      *service.SharedCapacity
 	gate         gate
 
-	outage   int           // the one that is under way or next
-	spacing  time.Duration // of commits under Config.Capacity
-	commitAt time.Duration // when the next may be
-	admitAt  time.Duration // when Config.RateLimit has its whole burst again
+	outage   int           // index of the current or next outage
+	spacing  time.Duration // minimum gap between commits, from Config.Capacity
+	commitAt time.Duration // earliest time of the next commit
+	admitAt  time.Duration // when the rate limiter's bucket is full again
 	pool     pool
 	unacked  int
 	drainAt  int64 // deliveries until the work queue was first empty; see Outcome.Emptied
-	attempts int64 // that have ended
-	waiting  int   // in tiers
+	attempts int64 // finished attempts
+	waiting  int   // messages in retry tiers
 	busy     time.Duration
-	lookAt   time.Duration // when somebody looks next
+	sampleAt time.Duration // time of the next sample
 }
 
-// never lies beyond every instant of a simulation.
+// never is later than any simulated time.
 const never = time.Duration(1<<63 - 1)
 
-// chanceStream separates the draws of service times from other uses of the seed.
-const chanceStream = 0x7669_7274_7561_6c
+// rngStream separates service time draws from other uses of the seed.
+const rngStream = 0x7669_7274_7561_6c
 
-// Run plays a configuration through, to the last message or to the end of Config.Drain. Its errors wrap ErrConfig or those of
-// arrival.FromShape.
+// Run simulates a configuration until the last message is settled or Config.Drain expires. Errors
+// wrap ErrConfig or an error of arrival.FromShape.
 func Run(c Config) (*Outcome, error) {
 	if err := c.check(); err != nil {
 		return nil, err
@@ -75,19 +76,19 @@ func Run(c Config) (*Outcome, error) {
 		end += c.Load.Span()
 	}
 	s := newSimulation(&c, arrivals)
-	s.play(end)
-	s.conclude()
+	s.run(end)
+	s.finish()
 	return s.out, nil
 }
 
 func newSimulation(c *Config, arrivals arrival.Process) *simulation {
-	chance := rand.NewPCG(c.Seed, chanceStream+c.Turn)
+	rng := rand.NewPCG(c.Seed, rngStream+c.Turn)
 	s := &simulation{
-		c: c, arrivals: arrivals, chance: chance,
-		servers: newServers(&c.Stalls, chance), jitter: chance.Uint64(),
-		lookAt:  1 + time.Duration(chance.Uint64()%uint64(c.Step)), // no run looks in step with its load
-		out:     &Outcome{Slices: 1, Step: c.Step, Bin: cmp.Or(c.Bin, c.Step), Parked: make(map[retry.Reason]int64), Sojourn: hdrhistogram.New(1, int64(longestSojourn), sojournDigits)},
-		workers: make([]worker, c.Workers), slots: make([]slot, c.Workers*c.Concurrency),
+		c: c, arrivals: arrivals, rng: rng,
+		servers: newServers(&c.Stalls, rng), jitter: rng.Uint64(),
+		sampleAt: 1 + time.Duration(rng.Uint64()%uint64(c.Step)), // real sampling is not in phase with the load
+		out:      &Outcome{Slices: 1, Step: c.Step, Bin: cmp.Or(c.Bin, c.Step), Parked: make(map[retry.Reason]int64), Sojourn: hdrhistogram.New(1, int64(maxSojourn), sojournDigits)},
+		workers:  make([]worker, c.Workers), slots: make([]slot, c.Workers*c.Concurrency),
 		tokens: retry.NewTokens(c.Tokens), routes: make(map[route]int32),
 		station: service.NewSharedCapacity(c.Slots),
 	}
@@ -114,56 +115,56 @@ func newSimulation(c *Config, arrivals arrival.Process) *simulation {
 	return s
 }
 
-// play takes events in turn until there is none, or none before the end.
-func (s *simulation) play(end time.Duration) {
+// run processes events in order until none is left before end.
+func (s *simulation) run(end time.Duration) {
 	for {
-		at := s.comes
+		at := s.enqueueAt
 		if len(s.events) > 0 {
 			at = min(at, s.events[0].at)
 		}
 		if at >= end || at == never {
 			return
 		}
-		if at >= s.lookAt {
-			s.look(at)
+		if at >= s.sampleAt {
+			s.sample(at)
 		}
 		s.now = at
 		s.out.Events++
-		if at == s.comes {
+		if at == s.enqueueAt {
 			s.arrive()
 			continue
 		}
-		s.happen(s.events.take())
+		s.dispatch(s.events.pop())
 	}
 }
 
-func (s *simulation) happen(e event) {
+func (s *simulation) dispatch(e event) {
 	switch e.kind() {
 	case handlerEnds:
-		s.endHandler(int32(e.who()))
+		s.endHandler(int32(e.target()))
 	case creditBack:
-		s.giveCredit(int32(e.who()), int32(e.much()))
+		s.giveCredit(int32(e.target()), int32(e.amount()))
 	case acksDue:
-		s.sendAcks(int32(e.who()))
-	case tierLetsGo:
-		s.letGo(int32(e.who()))
+		s.sendAcks(int32(e.target()))
+	case tierExpires:
+		s.expire(int32(e.target()))
 	case gateOpens:
 		s.gate.armed = false
 		s.startAll()
 	case sleeperWakes:
-		s.wake(int32(e.who()))
+		s.wake(int32(e.target()))
 	case workEnds:
-		s.acquire(int32(e.who()))
+		s.acquire(int32(e.target()))
 	}
 }
 
 func (s *simulation) nextArrival() {
-	s.due, s.comes = never, never
+	s.due, s.enqueueAt = never, never
 	if s.arrivals == nil {
 		return
 	}
 	if due, ok := s.arrivals.Next(); ok {
-		s.due, s.comes = due, s.servers.ready(s.now, max(s.now, due+s.c.Publish)) // it does not pass the one before it
+		s.due, s.enqueueAt = due, s.servers.ready(s.now, max(s.now, due+s.c.Publish)) // it cannot overtake the previous message
 	}
 }
 
@@ -176,8 +177,8 @@ func (s *simulation) arrive() {
 	s.deliver()
 }
 
-// trouble returns the outage that is under way, nil for none.
-func (s *simulation) trouble() *Outage {
+// activeOutage returns the current outage, or nil.
+func (s *simulation) activeOutage() *Outage {
 	for s.outage < len(s.c.Outages) {
 		o := &s.c.Outages[s.outage]
 		if s.now < o.From+o.For {
@@ -191,15 +192,15 @@ func (s *simulation) trouble() *Outage {
 	return nil
 }
 
-// away reports whether the database is.
-func (s *simulation) away() bool {
-	o := s.trouble()
+// databaseDown reports whether the database is down now.
+func (s *simulation) databaseDown() bool {
+	o := s.activeOutage()
 	return o != nil && o.Fail == service.Shares{}
 }
 
-// conclude adds up what is known at the end.
-func (s *simulation) conclude() {
-	s.look(s.now + s.c.Step)
+// finish computes the totals of the outcome.
+func (s *simulation) finish() {
+	s.sample(s.now + s.c.Step)
 	o := s.out
 	o.End = s.now
 	o.Left = o.Offered - o.Applied - o.Refused - o.ParkedInAll()

@@ -283,7 +283,8 @@ func TestASliceTellsOfTheWhole(t *testing.T) {
 	}
 }
 
-// What messages share is divided too: 100 retries a second, a breaker's samples, the commits of one database.
+// What messages share is divided too: 100 retries a second, a breaker's samples, the commits of one
+// database.
 func TestASliceHasItsShareOfWhatIsShared(t *testing.T) {
 	t.Parallel()
 	c := calm(t)
@@ -300,7 +301,8 @@ func TestASliceHasItsShareOfWhatIsShared(t *testing.T) {
 	within(t, "seconds for 80000 commits", slice.End.Seconds(), 160, 0.01)
 }
 
-// A service with 4 slots of 10 ms gets through 400/s. Above that callers lose patience, and what they ask for is done for nothing.
+// A service with 4 slots of 10 ms gets through 400/s. Above that callers lose patience, and what
+// they ask for is done for nothing.
 func TestImpatientHandlersKeepAnOverloadAlive(t *testing.T) {
 	t.Parallel()
 	c := calm(t)

@@ -7,13 +7,14 @@ import (
 	"spillway/loadgen/arrival"
 )
 
-// RunSlice is Run for systems with too many events: it plays about one n-th of the system, with as much less of everything that
-// messages share, and returns the outcome of the whole.
+// RunSlice is like Run for systems with too many events. It simulates about 1/n of the system, with
+// all shared resources scaled down to match, and scales the outcome back up.
 //
-// This is a fluid approximation. In the limit of many messages a backlog, its age and the flow through tiers do not depend on how
-// finely the flow is divided, so one message may stand for n; and unlike an integral over flows, a slice still runs the code of
-// production on each. What does depend on it is waiting by chance: a few handlers keep messages waiting at a load at which many do
-// not, so short waits come out too long. No more is cut than leaves one handler; Outcome.Slices says how much was.
+// This is a fluid approximation. With many messages, the backlog, its age and the flow through the
+// tiers do not depend on the granularity of the flow, so one message can stand for n. Unlike a pure
+// fluid model, a slice still runs production code for each message. Random queueing does depend on
+// the size: a few handlers queue at a load at which many do not, so short waits are overestimated.
+// At least one handler is kept, and Outcome.Slices reports the actual divisor.
 func RunSlice(c Config, n float64) (*Outcome, error) {
 	if err := c.check(); err != nil {
 		return nil, err
@@ -27,8 +28,8 @@ func RunSlice(c Config, n float64) (*Outcome, error) {
 	return o, nil
 }
 
-// divide makes a configuration one of about n equal slices, and returns how many there are: n but for roundings, since workers
-// and handlers are whole.
+// divide reduces c to one of about n equal slices and returns the actual divisor, which differs
+// from n because workers and handlers are integers.
 func (c *Config) divide(n float64) (parts float64) {
 	if n <= 1 {
 		return 1
@@ -67,7 +68,7 @@ func (c *Config) divide(n float64) (parts float64) {
 	return parts
 }
 
-// scaledShape is a shape whose rate is divided.
+// scaledShape is a shape whose rate is divided by a factor.
 type scaledShape struct {
 	arrival.Shape
 
@@ -78,7 +79,8 @@ func (t scaledShape) Rate(at time.Duration) float64     { return t.Shape.Rate(at
 func (t scaledShape) Integral(to time.Duration) float64 { return t.Shape.Integral(to) / t.by }
 func (t scaledShape) Invert(n float64) time.Duration    { return t.Shape.Invert(n * t.by) }
 
-// multiply turns the outcome of a slice into that of the whole. Events and the histogram stay those that were played.
+// multiply scales the outcome of a slice to the full system. Events and the histogram are not
+// scaled.
 func (o *Outcome) multiply(parts float64) {
 	o.Slices = parts
 	times := func(counts ...*int64) {

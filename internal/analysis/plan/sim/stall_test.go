@@ -20,8 +20,9 @@ func longerThan(o *sim.Outcome, d time.Duration) float64 {
 	return float64(longer) / float64(o.Sojourn.TotalCount())
 }
 
-// Servers that stand still for 100 ms in every 2 s hold up a twentieth of what they are asked for, half of that for 50 ms or longer. A
-// handler with work of its own asks them twice, at different times.
+// Servers that stand still for 100 ms in every 2 s hold up a twentieth of what they are asked for,
+// half of that for 50 ms or longer. A handler with work of its own asks them twice, at different
+// times.
 func TestServersThatStandStillHoldUpWhoNeedsThem(t *testing.T) {
 	t.Parallel()
 	for work, share := range map[time.Duration]float64{0: 0.025, 200 * time.Millisecond: 0.05} {

@@ -9,26 +9,26 @@ import (
 
 // worker is one consumer of the work queue.
 type worker struct {
-	held     ring[message] // delivered, and no handler has begun
-	busy     int32         // handlers at work
+	held     ring[message] // delivered, but not yet started
+	busy     int32         // running handlers
 	credit   int32         // deliveries that the broker may still send
 	finished int32         // settled, and not yet acked
-	listed   bool          // it stands in the round
-	ticking  bool          // the timer of its acks is set
+	listed   bool          // it is in simulation.round
+	ticking  bool          // its ack timer is armed
 }
 
-// slot is one handler at work.
+// slot is one running handler.
 type slot struct {
 	message
 
 	worker int32
-	fate   service.SimulatedResult
-	away   bool // the database was when it began
+	result service.SimulatedResult
+	down   bool // the database was down when it started
 	pooled bool // it holds a connection of the pool
 	ticket breaker.Ticket
 }
 
-// deliver deals messages out, one to each worker in turn, as RabbitMQ does among consumers with credit.
+// deliver distributes messages round-robin among the workers with credit, as RabbitMQ does.
 func (s *simulation) deliver() {
 	for s.ready.len() > 0 && s.round.len() > 0 {
 		i := s.round.pop()
@@ -48,7 +48,7 @@ func (s *simulation) deliver() {
 	}
 }
 
-// start lets a worker's free handlers begin.
+// start starts handlers for a worker's buffered messages.
 func (s *simulation) start(i int32) {
 	w := &s.workers[i]
 	for w.busy < int32(s.c.Concurrency) && w.held.len() > 0 {
@@ -57,33 +57,34 @@ func (s *simulation) start(i int32) {
 			return
 		}
 		w.busy++
-		s.begin(i, w.held.pop(), ticket)
+		s.startHandler(i, w.held.pop(), ticket)
 	}
 }
 
-// startAll lets every worker begin what it holds, once the gate may be open again. Whoever was first last time is behind.
+// startAll starts the buffered messages of all workers when the gate may have reopened. It rotates
+// the first worker for fairness.
 func (s *simulation) startAll() {
-	s.gate.shut = false
+	s.gate.blocked = false
 	for range s.workers {
 		s.gate.turn = (s.gate.turn + 1) % int32(len(s.workers))
-		if s.start(s.gate.turn); s.gate.shut {
+		if s.start(s.gate.turn); s.gate.blocked {
 			return
 		}
 	}
 }
 
-func (s *simulation) begin(i int32, m message, ticket breaker.Ticket) {
+func (s *simulation) startHandler(i int32, m message, ticket breaker.Ticket) {
 	if m.attempt() == 1 {
 		s.tokens.First(s.now)
 	}
 	n := s.free[len(s.free)-1]
 	s.free = s.free[:len(s.free)-1]
 	h := &s.slots[n]
-	*h = slot{message: m, worker: i, away: s.away(), ticket: ticket, fate: service.Draw(s.shares(), s.c.Seed, m.seq(), m.attempt())}
+	*h = slot{message: m, worker: i, down: s.databaseDown(), ticket: ticket, result: service.Draw(s.shares(), s.c.Seed, m.seq(), m.attempt())}
 	end, next := s.work(h, s.admit()), handlerEnds
 	switch {
 	case h.class(false) != noFailure:
-		end += s.c.Failing.draw(s.chance)
+		end += s.c.Failing.draw(s.rng)
 	case s.c.Pool > 0:
 		next = workEnds
 	default:
@@ -93,7 +94,8 @@ func (s *simulation) begin(i int32, m message, ticket breaker.Ticket) {
 	s.events.add(event{end, tagOf(next, int(n), 0)})
 }
 
-// admit returns when the rate limit lets the next handler start. Like the workers' token bucket, it allows a burst of 10 ms.
+// admit returns when the rate limit lets the next handler start. Like the workers' token bucket, it
+// allows a burst of 10 ms.
 func (s *simulation) admit() time.Duration {
 	if s.c.RateLimit == 0 {
 		return s.now
@@ -104,9 +106,9 @@ func (s *simulation) admit() time.Duration {
 	return max(s.now, s.admitAt-time.Duration(burst)*interval)
 }
 
-// shares returns how often handlers fail by themselves, now.
+// shares returns the failure rates of handlers at the current time.
 func (s *simulation) shares() service.Shares {
-	if o := s.trouble(); o != nil && o.Fail != (service.Shares{}) {
+	if o := s.activeOutage(); o != nil && o.Fail != (service.Shares{}) {
 		return o.Fail
 	}
 	return s.c.Fail
@@ -119,14 +121,15 @@ func (s *simulation) work(h *slot, start time.Duration) time.Duration {
 		d = s.station.Call(start, s.c.Work.Draw(h.seq(), h.attempt()))
 	}
 	if s.c.Timeout > 0 && d > s.c.Timeout {
-		d, h.fate = s.c.Timeout, service.Transient
+		d, h.result = s.c.Timeout, service.Transient
 	}
 	return start + d
 }
 
-// commit draws how long the database takes for what it is asked at an instant. Commits pass it one after the other under its capacity.
+// commit draws the database time of a request made at the given time. Under Config.Capacity,
+// commits are serialised.
 func (s *simulation) commit(at time.Duration) time.Duration {
-	d := s.c.Service.draw(s.chance) + s.servers.ready(s.now, at) - at
+	d := s.c.Service.draw(s.rng) + s.servers.ready(s.now, at) - at
 	if s.spacing == 0 {
 		return d
 	}
@@ -135,13 +138,13 @@ func (s *simulation) commit(at time.Duration) time.Duration {
 	return turn - s.now + d
 }
 
-// endHandler takes the result of a handler.
+// endHandler processes the result of a handler.
 func (s *simulation) endHandler(n int32) {
 	h := &s.slots[n]
 	if h.pooled {
 		s.release()
 	}
-	class := h.class(s.away())
+	class := h.class(s.databaseDown())
 	s.report(h.ticket, class)
 	defer s.watchBacklog()
 	if class == noFailure {
@@ -150,13 +153,13 @@ func (s *simulation) endHandler(n int32) {
 		return
 	}
 	s.leave(n)
-	s.deliver() // what was given back at once
+	s.deliver() // the message may have been requeued immediately
 }
 
 // caughtUpWithin is how many seconds of the load may be in the work queue when it counts as caught up.
 const caughtUpWithin = 0.1
 
-// watchBacklog notes the end of Config.Backlog, after each attempt.
+// watchBacklog records when Config.Backlog has drained. It is called after each attempt.
 func (s *simulation) watchBacklog() {
 	if s.c.Backlog == 0 {
 		return
@@ -174,19 +177,19 @@ func (s *simulation) watchBacklog() {
 
 // apply settles a message whose effect, or refusal, is in the database.
 func (s *simulation) apply(h *slot) {
-	if h.fate == service.Refused {
+	if h.result == service.Refused {
 		s.out.Refused++
 	} else {
 		s.out.Applied++
 	}
 	s.stepAt(s.now).Applied++
 	if due := s.openMessages.due(h.message); due >= s.c.Warmup {
-		_ = s.out.Sojourn.RecordValue(int64(s.now - due)) // within its bounds, or left out
+		_ = s.out.Sojourn.RecordValue(int64(s.now - due)) // out-of-range values are dropped
 	}
 	s.openMessages.settle(h.message)
 }
 
-// leave frees a handler, and its worker goes on.
+// leave frees a handler's slot, acks its message and starts the worker's next one.
 func (s *simulation) leave(n int32) {
 	i := s.slots[n].worker
 	s.free = append(s.free, n)
@@ -204,7 +207,7 @@ func (s *simulation) leave(n int32) {
 	s.start(i)
 }
 
-// sendAcks is the tick of a worker's timer.
+// sendAcks handles a tick of a worker's ack timer.
 func (s *simulation) sendAcks(i int32) {
 	s.workers[i].ticking = false
 	if s.workers[i].finished > 0 {
@@ -212,7 +215,7 @@ func (s *simulation) sendAcks(i int32) {
 	}
 }
 
-// flush acks all that is finished. The broker sends as many more after a round trip.
+// flush acks all finished messages. The credit returns after a round trip.
 func (s *simulation) flush(i int32) {
 	w := &s.workers[i]
 	n := w.finished

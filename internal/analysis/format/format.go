@@ -1,0 +1,68 @@
+// Package format formats the percentages, counts, rates and sizes in answers and reports. Durations
+// and other numbers are formatted by result.SpanText and result.NumberText.
+package format
+
+import (
+	"fmt"
+	"math"
+	"strconv"
+
+	"spillway/internal/result"
+)
+
+// Percent formats a fraction without decimals, such as "95 %".
+func Percent(x float64) string { return fmt.Sprintf("%.0f %%", 100*x) }
+
+// Share formats a part of a total, such as "12.5 %". It never rounds a part to 0 % or 100 %.
+func Share(x float64) string {
+	switch {
+	case x == 0 || x == 1:
+		return Percent(x)
+	case x > 0 && x < 0.001:
+		return "< 0.1 %"
+	case x > 0.999 && x < 1:
+		return "> 99.9 %"
+	}
+	return fmt.Sprintf("%.1f %%", 100*x)
+}
+
+// Change formats a signed relative change, such as "+9.5 %". A change from zero has no percentage.
+func Change(x float64) string {
+	switch {
+	case math.IsInf(x, 0) || math.IsNaN(x):
+		return "from 0"
+	case math.Abs(x) < 0.0005:
+		return "0.0 %"
+	}
+	return fmt.Sprintf("%+.1f %%", 100*x)
+}
+
+// Magnitude formats the size of a relative change, such as "1.2 %", or as a factor from 1,000 % on.
+func Magnitude(x float64) string {
+	switch {
+	case math.IsInf(x, 0) || math.IsNaN(x):
+		return "unknown"
+	case x >= 10:
+		return fmt.Sprintf("%.0f times", x+1)
+	}
+	return fmt.Sprintf("%.1f %%", 100*x)
+}
+
+// Count rounds to an integer and groups the digits, such as "18,001".
+func Count[T int | int64 | float64](n T) string { return result.NumberText(math.Round(float64(n))) }
+
+// Rate formats messages per second, such as "1,700 msg/s".
+func Rate(perSecond float64) string { return result.NumberText(perSecond) + " msg/s" }
+
+// Bytes formats a size with a decimal unit, such as "1.5 GB".
+func Bytes(n float64) string {
+	units := []string{"B", "kB", "MB", "GB", "TB"}
+	i := 0
+	for ; n >= 1000 && i < len(units)-1; i++ {
+		n /= 1000
+	}
+	return fmt.Sprintf("%.3g %s", n, units[i])
+}
+
+// Exact formats a number without rounding, grouping or an exponent, for flags and directory names.
+func Exact(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) }

@@ -143,7 +143,8 @@ func TestThePageInABrowser(t *testing.T) {
 	}
 }
 
-// isForEverybody looks at the page while a run goes on and at its end. Colours do not depend on the width, so two looks have all of both.
+// isForEverybody looks at the page while a run goes on and at its end. Colours do not depend on the
+// width, so two looks have all of both.
 func isForEverybody(look webtest.Look) func(*testing.T, *webtest.Browser) {
 	return func(t *testing.T, b *webtest.Browser) {
 		s := played(t)

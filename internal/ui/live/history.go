@@ -5,26 +5,27 @@ import (
 	"time"
 )
 
-// maxSteps bounds the history: ten minutes at two steps a second, and more points than a chart has pixels for. A longer run
-// keeps its whole length, in longer steps: of 4 s each after an hour.
+// maxSteps limits the history to ten minutes at two steps per second, which is more points than a
+// chart has pixels. A longer run is kept at a lower resolution: 4 s per step after an hour.
 const maxSteps = 1200
 
-// history is the steps of the whole run so far, all of the same length but for the last, which may still grow.
+// history holds the steps of the run so far. All have the same length, except that the last may
+// still grow.
 type history struct {
 	steps  []Step
-	stride int // how many steps that were added make one that is kept; a power of two
-	open   int // how many of them the last one holds, 1 to stride
-	halved int // how often the length of a step was doubled: what a reader has of before is void then
+	stride int // added steps per stored step; a power of two
+	open   int // added steps in the last stored one, 1 to stride
+	halved int // times the resolution was halved, which invalidates cursors
 	added  int
 }
 
-// add takes the next step. A full history puts every two neighbours together first.
+// add appends a step. If the history is full, it first merges adjacent pairs.
 func (h *history) add(s Step) {
 	h.added++
 	h.stride = max(1, h.stride)
 	if len(h.steps) > 0 && h.open < h.stride {
 		last := len(h.steps) - 1
-		h.steps[last] = join(h.steps[last], s)
+		h.steps[last] = merge(h.steps[last], s)
 		h.open++
 		return
 	}
@@ -38,21 +39,21 @@ func (h *history) add(s Step) {
 func (h *history) halve() {
 	kept := h.steps[:0]
 	for i := 0; i < len(h.steps); i += 2 {
-		kept = append(kept, join(h.steps[i], h.steps[i+1])) // maxSteps is even
+		kept = append(kept, merge(h.steps[i], h.steps[i+1])) // maxSteps is even
 	}
 	h.steps = kept
 	h.stride *= 2
 	h.halved++
 }
 
-// cursor says up to where a reader has the history. The zero value has nothing.
+// cursor is a reader's position in the history. The zero value is the start.
 type cursor struct {
 	halved, added int
-	settled       int // steps that will not change any more
+	settled       int // number of steps that are final
 }
 
-// since returns the steps that a reader lacks, the first of which is the step with the number from: the reader drops what it
-// has from there on. Without news there are none. The steps are the caller's.
+// since returns a copy of the steps that changed after the cursor, if any. They replace the
+// reader's steps starting at index from.
 func (h *history) since(p cursor) (from int, update []Step, now cursor) {
 	now = cursor{halved: h.halved, added: h.added, settled: len(h.steps)}
 	if h.open < h.stride {
@@ -67,21 +68,21 @@ func (h *history) since(p cursor) (from int, update []Step, now cursor) {
 	return from, slices.Clone(h.steps[from:]), now
 }
 
-// Step is the state of a run at the end of a stretch of time, half a second in a short run. Counts are totals since the
-// run began, so that the rate over any stretch is a difference; they are as events tell them, and the audit may know better.
-// Of a stretch that was put together from several, ages, levels and quantiles are the highest of them.
+// Step is the state of a run at the end of an interval, which is half a second in a short run.
+// Counts are cumulative, so a rate is a difference of two steps. They come from events, and the
+// audit may correct them. A merged step has the maximum of each age, gauge and quantile.
 type Step struct {
 	At       float64  `json:"at"`       // seconds on the run's clock, as in series.csv
-	Expected *float64 `json:"expected"` // arrivals that the schedule asks for until then; null for a load without one
+	Expected *float64 `json:"expected"` // arrivals scheduled so far; null for a load without a schedule
 
 	Offered    int64    `json:"offered"`
 	Shed       int64    `json:"shed"`
-	Confirmed  int64    `json:"confirmed"` // answers of the broker: an id that was published again may have several
+	Confirmed  int64    `json:"confirmed"` // broker responses: a republished id may have several
 	Returned   int64    `json:"returned"`
 	Nacked     int64    `json:"nacked"`
 	Unknown    int64    `json:"unknown"`
 	Delivered  *float64 `json:"delivered"` // null if not measured, like duplicates and retried
-	Applied    *float64 `json:"applied"`   // first-time effects; null where nobody tells
+	Applied    *float64 `json:"applied"`   // first-time effects; null if they are not reported
 	Refused    int64    `json:"refused"`
 	Duplicates *float64 `json:"duplicates"`
 	Retried    *float64 `json:"retried"`
@@ -90,25 +91,25 @@ type Step struct {
 	Pending int   `json:"pending"` // messages due and not known to be at the broker
 	Ready   int   `json:"ready"`   // in the work queue
 	Unacked int   `json:"unacked"`
-	Tiers   []int `json:"tiers"` // messages in each retry tier, in the order of Run.Tiers; never written to
+	Tiers   []int `json:"tiers"` // messages per retry tier, in the order of Run.Tiers; read-only
 
 	Oldest  Ages    `json:"oldest_seconds"`
 	Latency Latency `json:"latency_seconds"`
 	Breaker string  `json:"breaker"`
 
-	StormReturns *float64 `json:"storm_returns_per_second"` // the highest return rate of any storm bin in the stretch; null if not measured
+	StormReturns *float64 `json:"storm_returns_per_second"` // peak return rate of the interval's storm bins; null if not measured
 }
 
-// Ages are those of the oldest message in each place, in seconds; 0 where there is none.
+// Ages holds the age of the oldest message in each place, in seconds, or 0 if the place is empty.
 type Ages struct {
 	Work      float64  `json:"work"`
-	Retry     *float64 `json:"retry"` // null where nobody can tell
+	Retry     *float64 `json:"retry"` // null if not measurable
 	Parking   float64  `json:"parking"`
 	Unsettled float64  `json:"unsettled"`
 }
 
-// Latency holds durations of the latest messages, from the instant they were due and, uncorrected, from their sending. One
-// without samples is null.
+// Latency holds the latencies of recent messages, from their due time and, uncorrected, from their
+// send time. A latency without samples is null.
 type Latency struct {
 	Acceptance            *Quantiles `json:"acceptance"` // until the confirm
 	AcceptanceUncorrected *Quantiles `json:"acceptance_uncorrected"`
@@ -127,8 +128,8 @@ func QuantilesOf(p50, p99 time.Duration) *Quantiles {
 	return &Quantiles{P50: p50.Seconds(), P99: p99.Seconds()}
 }
 
-// join returns the stretch that two neighbouring ones make.
-func join(a, b Step) Step {
+// merge combines two adjacent steps.
+func merge(a, b Step) Step {
 	b.Pending, b.Ready, b.Unacked = max(a.Pending, b.Pending), max(a.Ready, b.Ready), max(a.Unacked, b.Unacked)
 	b.StormReturns = higher(a.StormReturns, b.StormReturns)
 	b.Tiers = highest(a.Tiers, b.Tiers)
@@ -148,7 +149,7 @@ func join(a, b Step) Step {
 	return b
 }
 
-// closed is the state of a breaker that lets everything pass; a stretch in which it was ever in another shows that one.
+// closed is the normal breaker state. In a merged step, any other state takes precedence.
 const closed = "closed"
 
 func highest(a, b []int) []int {

@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// raw is the i-th step that a run tells: totals that grow by one, and an age that is high once in a hundred.
+// raw is the i-th step that a run tells: totals that grow by one, and an age that is high once in a
+// hundred.
 func raw(i int) Step {
 	s := Step{At: float64(i+1) / StepsPerSecond, Offered: int64(i + 1), Tiers: []int{i % 7}, Breaker: closed}
 	if i%100 == 50 {

@@ -1,15 +1,15 @@
-// Package live shows a run in a browser while it goes on.
+// Package live shows a run in a browser while it is in progress.
 //
-// A Page keeps what there is to see: the run's name, phase, faults and words, its steps, and at last its result. Whoever runs
-// the experiment writes to it and never waits: each call holds a lock for some instructions. A Server serves it, and each
-// browser takes from it what it lacks, at its own pace (see stream.go): one that connects late gets the whole run, one that
-// is slow gets fewer and longer messages, and one that is gone is forgotten.
+// A Page holds the run's name, phase, faults, log lines and steps, and finally its result. The
+// experiment writes to it without blocking, apart from a briefly held mutex. A Server serves it,
+// and each browser receives updates at its own pace (see stream.go): a late one gets the full
+// history, a slow one gets fewer and larger events, and a disconnected one is dropped.
 //
-// Whoever has the address that is printed may see the page and stop the run: it holds a random token, new for each run. So
-// there is no login, and the address works through an SSH tunnel. The price: there is no TLS, so a page that is served to other
-// machines shows its token to the network between.
+// The printed URL contains a random token, new for each run, which allows viewing the page and
+// stopping the run. So there is no login, and the URL works through an SSH tunnel. There is no TLS
+// either: serving the page to other machines exposes the token to the network.
 //
-// The page measures nothing. Its figures are those that ledger, probe and latency recorders have anyway.
+// The page measures nothing. Its figures come from the ledger, the probe and the latency recorders.
 package live
 
 import (
@@ -21,24 +21,26 @@ import (
 	"spillway/internal/result"
 )
 
-// StepsPerSecond is how many steps a run adds: enough to look alive, and more than a person reads.
+// StepsPerSecond is the rate at which a run adds steps. It looks live, and is faster than people
+// read.
 const StepsPerSecond = 2
 
 const (
-	// maxWords bounds the lines that are kept: what a run says, and a hundred lines of trouble. The oldest go first.
-	maxWords = 200
-	// maxLine bounds each of them, in bytes: a long error of a server.
-	maxLine = 1000
+	// maxLogLines fits a run's normal output and a hundred errors. The oldest lines are dropped
+	// first.
+	maxLogLines = 200
+	// maxLineBytes fits a long server error.
+	maxLineBytes = 1000
 )
 
-// Run is what is known of a run when its load begins.
+// Run describes a run at the start of its load.
 type Run struct {
 	ID             string            `json:"id"`
 	Name           string            `json:"name"`
 	Labels         map[string]string `json:"labels"`
 	StartSeconds   float64           `json:"start_seconds"`   // when the first message is due, on the run's clock
 	PlannedSeconds float64           `json:"planned_seconds"` // warm-up and load
-	DrainSeconds   float64           `json:"drain_seconds"`   // the longest that the drain may take
+	DrainSeconds   float64           `json:"drain_seconds"`   // the drain timeout
 	Tiers          []string          `json:"tiers"`
 }
 
@@ -46,34 +48,34 @@ type Run struct {
 type Fault struct {
 	Kind         string   `json:"kind"`
 	StartSeconds float64  `json:"start_seconds"`
-	EndSeconds   *float64 `json:"end_seconds"` // null while it lasts
+	EndSeconds   *float64 `json:"end_seconds"` // null while it is active
 }
 
-// End is what came of a run.
+// End is the outcome of a run.
 type End struct {
 	Result   *result.Result `json:"result"`   // null when there is none
-	Sentence string         `json:"sentence"` // the most important thing about it
-	Error    string         `json:"error"`    // why there is none
-	Folder   string         `json:"folder"`   // absolute, with the run's files
-	Report   string         `json:"report"`   // the same, of the report; "" without one
+	Sentence string         `json:"sentence"` // one-line summary
+	Error    string         `json:"error"`    // why there is no result
+	Folder   string         `json:"folder"`   // absolute path of the run's directory
+	Report   string         `json:"report"`   // absolute path of the report; "" without one
 }
 
-// state is all but the steps: it changes rarely and is small, so a browser gets it as a whole.
+// state is everything but the steps. It is small and rarely changes, so it is sent in full.
 type state struct {
-	Run      *Run     `json:"run"` // null while the run gets ready
+	Run      *Run     `json:"run"` // null during setup
 	Phase    string   `json:"phase"`
 	Stopping bool     `json:"stopping"`
 	Faults   []Fault  `json:"faults"`
-	Words    []string `json:"words"`
-	End      *End     `json:"end"` // null while it goes on
+	Log      []string `json:"words"`
+	End      *End     `json:"end"` // null until the run ends
 
-	Measures []result.Measure `json:"measures"` // the four that lead the page
+	Measures []result.Measure `json:"measures"` // the four headline measures
 }
 
-// Page is one run as browsers see it. It is safe for concurrent use; call NewPage. A nil Page shows nothing, and takes
-// everything that a run tells it.
+// Page is one run as browsers see it. Create it with NewPage. It is safe for concurrent use, and a
+// nil Page discards all updates.
 type Page struct {
-	unread time.Duration // how long a browser may leave what it was sent; never changed once the page is served
+	writeTimeout time.Duration // per event; constant once the page is served
 
 	mu      sync.Mutex // guards all below
 	state   state
@@ -82,31 +84,31 @@ type Page struct {
 	changed chan struct{} // closed, and replaced, at each change
 }
 
-// NewPage returns the page of a run that gets ready.
+// NewPage returns the page of a run that has not started.
 func NewPage() *Page {
-	return &Page{unread: writeTimeout, state: state{Faults: []Fault{}, Words: []string{}, Measures: result.Measures()}, changes: 1, changed: make(chan struct{})}
+	return &Page{writeTimeout: defaultWriteTimeout, state: state{Faults: []Fault{}, Log: []string{}, Measures: result.Measures()}, changes: 1, changed: make(chan struct{})}
 }
 
-// Begin tells what is known of the run when its load begins.
+// Begin records the start of the load.
 func (p *Page) Begin(r Run) { p.change(func(s *state) { s.Run = &r }) }
 
-// Enter tells the phase that begins.
+// Enter records the start of a phase.
 func (p *Page) Enter(phase string) { p.change(func(s *state) { s.Phase = phase }) }
 
-// Stopping tells that the run was asked to stop.
+// Stopping records that the run was asked to stop.
 func (p *Page) Stopping() { p.change(func(s *state) { s.Stopping = true }) }
 
-// Finish tells what came of the run; nothing follows.
+// Finish records the outcome of the run. It is the last update.
 func (p *Page) Finish(e End) { p.change(func(s *state) { s.End = &e }) }
 
-// Fault tells that a fault has begun or is healed, at an offset in seconds on the run's clock.
+// Fault records the start or end of a fault, in seconds on the run's clock.
 func (p *Page) Fault(kind string, active bool, at float64) {
 	p.change(func(s *state) {
 		if active {
 			s.Faults = append(slices.Clone(s.Faults), Fault{Kind: kind, StartSeconds: at})
 			return
 		}
-		s.Faults = slices.Clone(s.Faults) // a browser may be getting the former
+		s.Faults = slices.Clone(s.Faults) // a stream may still be encoding the old slice
 		for i := range s.Faults {
 			if f := &s.Faults[i]; f.Kind == kind && f.EndSeconds == nil {
 				f.EndSeconds = &at
@@ -116,20 +118,20 @@ func (p *Page) Fault(kind string, active bool, at float64) {
 	})
 }
 
-// Write implements io.Writer for lines of words. It never fails.
+// Write appends log lines. It implements io.Writer and never fails.
 func (p *Page) Write(words []byte) (int, error) {
 	p.change(func(s *state) {
-		lines := slices.Clone(s.Words)
+		lines := slices.Clone(s.Log)
 		for line := range strings.Lines(string(words)) {
 			line = strings.TrimSuffix(line, "\n")
-			lines = append(lines, strings.ToValidUTF8(line[:min(len(line), maxLine)], ""))
+			lines = append(lines, strings.ToValidUTF8(line[:min(len(line), maxLineBytes)], ""))
 		}
-		s.Words = lines[max(0, len(lines)-maxWords):]
+		s.Log = lines[max(0, len(lines)-maxLogLines):]
 	})
 	return len(words), nil
 }
 
-// Add takes the next step of the run.
+// Add appends the next step of the run.
 func (p *Page) Add(s Step) {
 	if p == nil {
 		return
@@ -137,7 +139,7 @@ func (p *Page) Add(s Step) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.history.add(s)
-	p.tell()
+	p.notify()
 }
 
 func (p *Page) change(f func(*state)) {
@@ -148,11 +150,11 @@ func (p *Page) change(f func(*state)) {
 	defer p.mu.Unlock()
 	f(&p.state)
 	p.changes++
-	p.tell()
+	p.notify()
 }
 
-// tell wakes everybody who waits for news; mu is held.
-func (p *Page) tell() {
+// notify wakes all streams. The caller holds mu.
+func (p *Page) notify() {
 	close(p.changed)
 	p.changed = make(chan struct{})
 }

@@ -19,22 +19,23 @@ import (
 	"spillway/internal/ui/web"
 )
 
-// DefaultAddr is where the page is served when nothing else is asked for: a free port that only this machine reaches.
+// DefaultAddr is a free port on loopback.
 const DefaultAddr = "127.0.0.1:0"
 
-// headerTimeout bounds the time a browser takes to send its request, so that idle connections do not pile up.
+// headerTimeout bounds the time a browser takes to send its request, so that idle connections do
+// not pile up.
 const headerTimeout = 5 * time.Second
 
-// Labels mark the goroutines that work for the page in a CPU profile, so that its cost can be read there:
-// go tool pprof -tagfocus part=live.
+// Labels marks the page's goroutines in a CPU profile, so that their cost can be measured with go
+// tool pprof -tagfocus part=live.
 var Labels = pprof.Labels("part", "live")
 
-// Config is what a Server needs.
+// Config configures a Server.
 type Config struct {
 	Page *Page
-	Addr string // host:port; without a host it is loopback, without a port a free one
+	Addr string // host:port; an empty host is loopback, and port 0 is any free port
 	Look web.Page
-	Stop func() // what the button does
+	Stop func() // called by the page's stop button
 }
 
 // Server serves a page. Call Serve, and Close when done.
@@ -45,7 +46,7 @@ type Server struct {
 	stopped  chan struct{} // closed when the accept loop has ended
 }
 
-// Serve starts to serve the page and returns at once. ctx bounds the start alone.
+// Serve starts serving the page in the background. ctx applies only to startup.
 func Serve(ctx context.Context, c Config) (*Server, error) {
 	host, port, err := splitAddr(c.Addr)
 	if err != nil {
@@ -64,10 +65,10 @@ func Serve(ctx context.Context, c Config) (*Server, error) {
 
 func (s *Server) accept(context.Context) {
 	defer close(s.stopped)
-	_ = s.http.Serve(s.listener) // ends with ErrServerClosed; a lost listener shows as a page that does not load
+	_ = s.http.Serve(s.listener) // returns ErrServerClosed; after any other error the page fails to load
 }
 
-// URL returns the address of the page, with the token that opens it.
+// URL returns the address of the page, including its token.
 func (s *Server) URL() string {
 	at := s.listener.Addr().(*net.TCPAddr).AddrPort()
 	if at.Addr().IsUnspecified() {
@@ -81,8 +82,8 @@ func (s *Server) Exposed() bool {
 	return !s.listener.Addr().(*net.TCPAddr).IP.IsLoopback()
 }
 
-// Close stops serving. The page must be finished: browsers are given its end first, and cut off when ctx ends before they
-// have it.
+// Close stops the server. Call Page.Finish first: Close waits until browsers have received the
+// outcome, and disconnects them if ctx ends before that.
 func (s *Server) Close(ctx context.Context) error {
 	err := s.http.Shutdown(ctx)
 	if err != nil {
@@ -92,14 +93,14 @@ func (s *Server) Close(ctx context.Context) error {
 	return err
 }
 
-// routes returns what is served below the token.
+// routes returns the handler for the paths below the token.
 func (c Config) routes() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", text("text/html", document))
 	mux.HandleFunc("GET /icon.svg", text("image/svg+xml", icon))
 	mux.HandleFunc("GET /style.css", text("text/css", c.Look.Style))
 	mux.HandleFunc("GET /live.js", text("text/javascript", c.Look.Script))
-	mux.Handle("GET /events", atMost(browsersAtOnce, http.HandlerFunc(c.Page.stream)))
+	mux.Handle("GET /events", limitConcurrency(maxStreams, http.HandlerFunc(c.Page.stream)))
 	mux.HandleFunc("POST /stop", func(w http.ResponseWriter, _ *http.Request) {
 		c.Stop()
 		w.WriteHeader(http.StatusAccepted)
@@ -116,35 +117,35 @@ var icon string
 func text(kind, content string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", kind+"; charset=utf-8")
-		_, _ = io.WriteString(w, content) // a browser that is gone has no use for it
+		_, _ = io.WriteString(w, content) // fails only if the browser has disconnected
 	}
 }
 
-// atMost refuses requests while n are being served.
-func atMost(n int, next http.Handler) http.Handler {
-	places := make(chan struct{}, n)
+// limitConcurrency rejects requests while n are in progress.
+func limitConcurrency(n int, next http.Handler) http.Handler {
+	slots := make(chan struct{}, n)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		select {
-		case places <- struct{}{}:
-			defer func() { <-places }()
+		case slots <- struct{}{}:
+			defer func() { <-slots }()
 			next.ServeHTTP(w, r)
 		default:
-			http.Error(w, "too many browsers watch this run", http.StatusServiceUnavailable)
+			http.Error(w, "too many browsers are connected to this run", http.StatusServiceUnavailable)
 		}
 	})
 }
 
-// ErrAddr is returned for an address that cannot be listened on by its form.
+// ErrAddr is returned for a malformed listen address.
 var ErrAddr = errors.New("want host:port, such as 127.0.0.1:8080 or 127.0.0.1:0 for any free port")
 
-// CheckAddr returns why Serve would refuse the form of an address, nil when it would not.
+// CheckAddr returns ErrAddr if Serve would reject addr as malformed.
 func CheckAddr(addr string) error {
 	_, _, err := splitAddr(addr)
 	return err
 }
 
-// splitAddr takes an address apart. Without a host it is loopback: who means every address of the machine has to write one
-// that says so, 0.0.0.0 or [::].
+// splitAddr splits host:port. An empty host means loopback; listening on all interfaces requires an
+// explicit 0.0.0.0 or [::].
 func splitAddr(addr string) (host, port string, err error) {
 	host, port, err = net.SplitHostPort(addr)
 	if err != nil {
@@ -159,15 +160,15 @@ func splitAddr(addr string) (host, port string, err error) {
 	return host, port, nil
 }
 
-// policy lets the page load what it is served with and nothing else, send forms nowhere, and stand in no other page, where
-// somebody could be made to press its button.
+// policy is the Content-Security-Policy. It allows only the page's own resources, and forbids forms
+// and framing, which would allow clickjacking of the stop button.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
-// guard keeps other websites in the user's browser, and other users of the machine, from the run. Three things hold on their
-// own: a request must name a host that nobody else can point here (a website that rebinds its own name to this machine does
-// not), it must begin with the token, which only the address that was printed has, and what changes anything must come from
-// this very page.
+// guard protects the run from other websites in the user's browser and from other users of the
+// machine. It makes three independent checks: the Host header must be trusted, which defeats DNS
+// rebinding; the path must begin with the token; and a request that changes state must be
+// same-origin.
 func guard(next http.Handler, host, token string) http.Handler {
 	inside := http.StripPrefix("/"+token, http.NewCrossOriginProtection().Handler(next))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -179,11 +180,11 @@ func guard(next http.Handler, host, token string) http.Handler {
 		h.Set("X-Content-Type-Options", "nosniff")
 		h.Set("Cache-Control", "no-store")
 		switch given, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/"); {
-		case !ownHost(r.Host, host):
-			http.Error(w, fmt.Sprintf("%q is not a name of this page: open it by its IP address, or give the name with --ui=NAME:PORT", r.Host), http.StatusForbidden)
+		case !trustedHost(r.Host, host):
+			http.Error(w, fmt.Sprintf("host %q is not allowed: open the page by its IP address, or allow the name with --ui=NAME:PORT", r.Host), http.StatusForbidden)
 		case subtle.ConstantTimeCompare([]byte(given), []byte(token)) != 1:
-			http.Error(w, "open the address that spillway printed, with all that follows the port", http.StatusNotFound)
-		case r.URL.Path == "/"+token: // the last slash is easily lost in copying, and names below it are relative
+			http.Error(w, "missing or invalid token: open the full URL that spillway printed", http.StatusNotFound)
+		case r.URL.Path == "/"+token: // the trailing slash is easily lost in copying, and relative URLs need it
 			http.Redirect(w, r, "/"+token+"/", http.StatusSeeOther)
 		default:
 			inside.ServeHTTP(w, r)
@@ -191,9 +192,9 @@ func guard(next http.Handler, host, token string) http.Handler {
 	})
 }
 
-// ownHost reports whether a Host header names this machine in a way that no DNS record of a stranger can: an IP address,
-// localhost, or the name that the user gave. The port may be another one, as through an SSH tunnel.
-func ownHost(header, given string) bool {
+// trustedHost reports whether a Host header is safe from DNS rebinding: an IP address, localhost,
+// or the name that the user specified. The port may differ, as with an SSH tunnel.
+func trustedHost(header, given string) bool {
 	name, _, err := net.SplitHostPort(header)
 	if err != nil {
 		name = header

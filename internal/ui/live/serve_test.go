@@ -54,7 +54,8 @@ type answer struct {
 	body   io.Reader // open until the test ends
 }
 
-// ask sends a request over a connection of its own; headers are pairs, and one named Host is the request's.
+// ask sends a request over a connection of its own; headers are pairs, and one named Host is the
+// request's.
 func ask(t *testing.T, method, url string, headers ...string) answer {
 	t.Helper()
 	r := must.Get(http.NewRequestWithContext(t.Context(), method, url, nil))(t)
@@ -128,7 +129,7 @@ func TestABrowserIsToldWhatARunTells(t *testing.T) {
 	t.Parallel()
 	s := serve(t, DefaultAddr)
 	b := open(t, s)
-	b.until("the first state", func() bool { return b.state.Words != nil })
+	b.until("the first state", func() bool { return b.state.Log != nil })
 	if b.state.Run != nil || b.state.Phase != "" {
 		t.Errorf("before the run: %+v", b.state)
 	}
@@ -139,7 +140,7 @@ func TestABrowserIsToldWhatARunTells(t *testing.T) {
 	s.Add(raw(0))
 	s.Add(raw(1))
 	b.until("two steps and a fault", func() bool { return len(b.steps) == 2 && len(b.state.Faults) == 1 })
-	if b.state.Run == nil || b.state.Run.Labels["note"] != `say "hi" <b>` || b.state.Phase != "load" || strings.Join(b.state.Words, "|") != "one|two" {
+	if b.state.Run == nil || b.state.Run.Labels["note"] != `say "hi" <b>` || b.state.Phase != "load" || strings.Join(b.state.Log, "|") != "one|two" {
 		t.Errorf("state %+v", b.state)
 	}
 	if f := b.state.Faults[0]; f.Kind != "postgres.stop" || f.StartSeconds != 3 || f.EndSeconds != nil || b.steps[1].Offered != 2 {
@@ -187,10 +188,10 @@ func TestTheStreamEndsWithTheResultAndTheServerWaitsUntilItIsRead(t *testing.T) 
 func TestABrowserThatDoesNotReadHoldsNobodyUp(t *testing.T) {
 	t.Parallel()
 	s := serve(t, DefaultAddr)
-	s.unread = patience // it is not given up before the end
-	open(t, s)          // and never read again
+	s.writeTimeout = patience // it is not given up before the end
+	open(t, s)                // and never read again
 	awake := open(t, s)
-	_, _ = io.WriteString(s.Page, strings.Repeat(strings.Repeat("x", maxLine)+"\n", maxWords))
+	_, _ = io.WriteString(s.Page, strings.Repeat(strings.Repeat("x", maxLineBytes)+"\n", maxLogLines))
 	for i := range 40 { // with 200 kB of words each, far more than the buffers of a connection hold
 		s.Add(raw(i))
 		s.Enter("load")
@@ -207,13 +208,13 @@ func TestABrowserThatDoesNotReadHoldsNobodyUp(t *testing.T) {
 func TestOnlyTheLatestWordsAreKept(t *testing.T) {
 	t.Parallel()
 	p := NewPage()
-	for i := range 3 * maxWords {
+	for i := range 3 * maxLogLines {
 		_, _ = io.WriteString(p, strings.Repeat("x", i+1)+"\n")
 	}
-	_, _ = io.WriteString(p, strings.Repeat("€", maxLine))
-	words := p.since(&reader{}).State.Words
-	if len(words) != maxWords || len(words[maxWords-2]) != 3*maxWords || words[maxWords-1] != strings.Repeat("€", maxLine/3) {
-		t.Errorf("%d lines, the last two of %d and %d bytes", len(words), len(words[maxWords-2]), len(words[maxWords-1]))
+	_, _ = io.WriteString(p, strings.Repeat("€", maxLineBytes))
+	words := p.since(&reader{}).State.Log
+	if len(words) != maxLogLines || len(words[maxLogLines-2]) != 3*maxLogLines || words[maxLogLines-1] != strings.Repeat("€", maxLineBytes/3) {
+		t.Errorf("%d lines, the last two of %d and %d bytes", len(words), len(words[maxLogLines-2]), len(words[maxLogLines-1]))
 	}
 }
 
@@ -294,7 +295,7 @@ func TestANameIsServedWhenItWasGiven(t *testing.T) {
 		"no name":                      {"", "127.0.0.1", false},
 		"a name that ends like a name": {"evil-localhost", "127.0.0.1", false},
 	} {
-		if got := ownHost(row.header, row.given); got != row.want {
+		if got := trustedHost(row.header, row.given); got != row.want {
 			t.Errorf("%s: %v, want %v", name, got, row.want)
 		}
 	}
@@ -326,7 +327,7 @@ func TestAPageForEverybodySaysSo(t *testing.T) {
 func TestBrowsersBeyondTheBoundAreRefused(t *testing.T) {
 	t.Parallel()
 	s := serve(t, DefaultAddr)
-	for range browsersAtOnce {
+	for range maxStreams {
 		open(t, s).next()
 	}
 	if r := ask(t, http.MethodGet, s.URL()+"events"); r.status != http.StatusServiceUnavailable {

@@ -8,53 +8,53 @@ import (
 )
 
 const (
-	// browsersAtOnce bounds the streams of one run: some people with some tabs each.
-	browsersAtOnce = 32
-	// writeTimeout is how long a browser may leave unread what it was sent before it is taken for gone. One that was merely
-	// asleep connects again, and gets the whole run.
-	writeTimeout = 10 * time.Second
-	// reconnect is how long a browser waits before it connects again.
-	reconnect = time.Second
+	// maxStreams limits the event streams of one run. It allows a few people with a few tabs each.
+	maxStreams = 32
+	// defaultWriteTimeout is how long a browser may stall a write before it is disconnected. One
+	// that was only suspended reconnects and gets the full history.
+	defaultWriteTimeout = 10 * time.Second
+	// reconnectDelay is how long a browser waits before it reconnects.
+	reconnectDelay = time.Second
 )
 
-// reader says what one browser has. The zero value has nothing.
+// reader tracks what one browser has received. The zero value has received nothing.
 type reader struct {
 	changes int
 	steps   cursor
 }
 
-// update is what a browser lacks, and the JSON of an event.
+// update is the JSON of one event: the changes that a browser has not received.
 type update struct {
-	State *state `json:"state,omitempty"` // as a whole; left out when the browser has the latest
-	From  int    `json:"from"`            // the number of the first of Steps: what the browser has from there on is replaced
+	State *state `json:"state,omitempty"` // in full; omitted if unchanged
+	From  int    `json:"from"`            // Steps replaces the browser's steps from this index
 	Steps []Step `json:"steps,omitempty"`
 
-	changed <-chan struct{} // closed when there is more
+	changed <-chan struct{} // closed at the next change
 }
 
-// since returns the news for a reader, and moves it on.
+// since returns the update for a reader, and advances the reader.
 func (p *Page) since(r *reader) update {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	n := update{changed: p.changed}
 	if r.changes != p.changes {
-		latest := p.state // its slices are replaced, never written to
+		latest := p.state // its slices are copy-on-write
 		n.State, r.changes = &latest, p.changes
 	}
 	n.From, n.Steps, r.steps = p.history.since(r.steps)
 	return n
 }
 
-// stream serves the page's news to one browser until the run is over or the browser gone.
+// stream sends updates to one browser until the run ends or the browser disconnects.
 func (p *Page) stream(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	control := http.NewResponseController(w)
-	fmt.Fprintf(w, "retry: %d\n\n", reconnect.Milliseconds())
+	fmt.Fprintf(w, "retry: %d\n\n", reconnectDelay.Milliseconds())
 	var has reader
 	for {
 		n := p.since(&has)
-		if err := n.send(w, control, p.unread); err != nil {
-			return // a browser that is gone has no use for the reason
+		if err := n.send(w, control, p.writeTimeout); err != nil {
+			return // the browser has disconnected
 		}
 		if n.State != nil && n.State.End != nil {
 			return
@@ -67,13 +67,14 @@ func (p *Page) stream(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// send writes the news as one server-sent event (WHATWG HTML, 9.2), within a time. JSON has no line breaks, so one data line holds it.
-func (n update) send(w http.ResponseWriter, control *http.ResponseController, within time.Duration) error {
-	data, err := json.Marshal(n)
+// send writes the update as one server-sent event (WHATWG HTML, 9.2). The JSON has no line breaks,
+// so it fits on one data line.
+func (u update) send(w http.ResponseWriter, control *http.ResponseController, timeout time.Duration) error {
+	data, err := json.Marshal(u)
 	if err != nil {
 		return fmt.Errorf("event: %w", err)
 	}
-	if err := control.SetWriteDeadline(time.Now().Add(within)); err != nil {
+	if err := control.SetWriteDeadline(time.Now().Add(timeout)); err != nil {
 		return err
 	}
 	if _, err := fmt.Fprintf(w, "data: %s\n\n", data); err != nil {

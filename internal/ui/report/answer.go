@@ -18,16 +18,16 @@ import (
 	"spillway/internal/ui/web"
 )
 
-// FileAnswer is what a command of several runs saves in its output directory: the JSON of --json.
+// FileAnswer is the file in which a multi-run command saves its --json output.
 const FileAnswer = "answer.json"
 
-// maxAnswerBytes bounds an answer.json that is read. The largest, a sweep's, has some hundred kilobytes.
+// maxAnswerBytes limits the size of answer.json. The largest, a sweep's, is a few hundred kB.
 const maxAnswerBytes = 16 << 20
 
 var (
-	// ErrNotAnswer is returned for a file that no command of this build has written.
+	// ErrNotAnswer is returned for a file that is not an answer in a format that this build knows.
 	ErrNotAnswer = errors.New("not an answer that this build reads")
-	// ErrNoPage is returned for an answer from which no page can be made, such as a sweep's.
+	// ErrNoPage is returned for an answer that cannot be rendered from its JSON, such as a sweep's.
 	ErrNoPage = errors.New("has no page")
 )
 
@@ -39,7 +39,7 @@ type Answer struct {
 	dir     string
 }
 
-// ReadAnswer reads the answer.json in a directory. Its errors wrap ErrNotAnswer or come from the file system.
+// ReadAnswer reads the answer.json in dir. It returns file system errors, or wraps ErrNotAnswer.
 func ReadAnswer(dir string) (*Answer, error) {
 	path := filepath.Join(dir, FileAnswer)
 	data, err := textfile.ReadFile(path, maxAnswerBytes)
@@ -62,37 +62,38 @@ func ReadAnswer(dir string) (*Answer, error) {
 	return &Answer{Command: head.Command, JSON: data, goal: head.For, dir: dir}, nil
 }
 
-// HTML writes the answer as one page that needs no script, server or network, and returns its headline. Links to runs are relative to pageDir,
-// where the page will be saved. Its errors wrap ErrNotAnswer or ErrNoPage, or come from w.
+// HTML renders the answer as a self-contained page without scripts, and returns its headline. Links
+// to runs are relative to pageDir, where the page will be saved. Errors wrap ErrNotAnswer or
+// ErrNoPage, or come from w.
 func (a *Answer) HTML(w io.Writer, pageDir string) (headline string, err error) {
 	p, err := a.page(linker{a.dir, pageDir})
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", filepath.Join(a.dir, FileAnswer), err)
 	}
 	p.Command, p.Style = a.Command, template.CSS(web.Report().Style) //nolint:gosec // our own
-	return p.Verdict + "  " + p.Headline, write(w, "answer.html", p)
+	return p.Verdict + "  " + p.Headline, render(w, "answer.html", p)
 }
 
 func (a *Answer) page(links linker) (*answerPage, error) {
 	switch a.Command {
 	case search.Command:
 		if a.goal == search.ForOutages {
-			return decoded(a.JSON, links, outagePage)
+			return decodePage(a.JSON, links, outagePage)
 		}
-		return decoded(a.JSON, links, ratePage)
+		return decodePage(a.JSON, links, ratePage)
 	case "plan":
-		return decoded(a.JSON, links, planPage)
+		return decodePage(a.JSON, links, planPage)
 	case "compare":
-		return decoded(a.JSON, links, comparePage)
+		return decodePage(a.JSON, links, comparePage)
 	case "gate":
-		return decoded(a.JSON, links, gatePage)
+		return decodePage(a.JSON, links, gatePage)
 	default:
 		return nil, fmt.Errorf("the answer of %q %w", a.Command, ErrNoPage)
 	}
 }
 
-// decoded makes the page of an answer of type T.
-func decoded[T any](data []byte, links linker, page func(*T, linker) *answerPage) (*answerPage, error) {
+// decodePage decodes an answer of type T and builds its page.
+func decodePage[T any](data []byte, links linker, page func(*T, linker) *answerPage) (*answerPage, error) {
 	answer := new(T)
 	if err := textfile.JSON(data, answer); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNotAnswer, err)
@@ -100,7 +101,7 @@ func decoded[T any](data []byte, links linker, page func(*T, linker) *answerPage
 	return page(answer, links), nil
 }
 
-// answerPage is what answer.html shows. Its texts are as they were given; html/template escapes them.
+// answerPage is the data of answer.html. Its strings are raw; html/template escapes them.
 type answerPage struct {
 	Command    string
 	Style      template.CSS
@@ -115,7 +116,7 @@ type answerPage struct {
 	Next       []nextCommand
 }
 
-// section is a heading with whatever of its parts it has, in this order.
+// section is a heading followed by its non-empty parts, in field order.
 type section struct {
 	Title   string
 	Text    []string
@@ -161,9 +162,9 @@ func cells(texts ...string) []cell {
 	return out
 }
 
-// linker makes links from a page to the reports of runs.
+// linker builds links from a page to the reports of runs.
 type linker struct {
-	answerDir string // to which the directories of runs are relative
+	answerDir string // run directories are relative to it
 	pageDir   string
 }
 
@@ -182,7 +183,7 @@ func (l linker) href(runDir string) string {
 	if errors.Join(targetErr, baseErr, relErr, statErr) != nil {
 		return ""
 	}
-	return "./" + (&url.URL{Path: filepath.ToSlash(path)}).EscapedPath() // "./" keeps a colon from making a scheme
+	return "./" + (&url.URL{Path: filepath.ToSlash(path)}).EscapedPath() // "./" prevents a colon from being read as a scheme
 }
 
 // runs returns a cell that names the directories of runs, with links to the reports that exist.
@@ -197,14 +198,15 @@ func (l linker) runs(dirs ...string) cell {
 }
 
 // orUnmeasured formats a value that may be null.
-func orUnmeasured(x *float64, format func(float64) string) string {
+func orUnmeasured(x *float64, text func(float64) string) string {
 	if x == nil {
 		return result.NotMeasured
 	}
-	return format(*x)
+	return text(*x)
 }
 
-// IsReplaceable reports whether the page of an answer may be written to a path: nothing is there, or only such a page.
+// IsReplaceable reports whether an answer page may be written to path: the file is missing, empty,
+// or an answer page.
 func IsReplaceable(path string) bool {
 	page, err := textfile.ReadFile(path, maxAnswerBytes)
 	return errors.Is(err, fs.ErrNotExist) || err == nil && (len(page) == 0 || bytes.Contains(page, []byte(`<body class="answer">`)))

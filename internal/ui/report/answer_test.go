@@ -94,7 +94,7 @@ func compareAnswer() *compare.Answer {
 func gateAnswer() *gate.Answer {
 	c := compareAnswer().Comparisons[0]
 	a := &gate.Answer{
-		Command: "gate", Status: gate.Fail, Next: "spillway gate --accept", NextWhy: "if the change is intended", Headline: "FAIL  mine: do not merge it; " + hostile, Paired: true, Baseline: c.A, Candidate: c.B, Interval: c.Interval,
+		Command: "gate", Status: gate.Fail, Next: "spillway gate --accept", NextWhy: "if the change is intended", Headline: "FAIL  mine: regression; " + hostile, Paired: true, Baseline: c.A, Candidate: c.B, Interval: c.Interval,
 		Checks: []gate.CheckAnswer{{Name: hostile, Status: gate.Pass, Reason: hostile}}, Notes: []string{hostile},
 	}
 	for i, row := range c.Rows {
@@ -183,7 +183,7 @@ func TestOutagePage(t *testing.T) {
 func TestGatePageDrawsEachChangeAgainstItsLimit(t *testing.T) {
 	t.Parallel()
 	page := pageOf(t, gateAnswer())
-	contains(t, page, `<p class="verdict bad">FAIL</p>`, "change from baseline to candidate (%", "&#43;300.0 % to &#43;500.0 %", "from 0", "<h1><bdi>mine: do not merge it</bdi></h1>", "If the change is intended</p>", "the bar its 98 % interval", "latency_<wbr>seconds.<wbr>sojourn.<wbr>p99<", `href="./b/01/report.html"`)
+	contains(t, page, `<p class="verdict bad">FAIL</p>`, "change from baseline to candidate (%", "&#43;300.0 % to &#43;500.0 %", "from 0", "<h1><bdi>mine: regression</bdi></h1>", "If the change is intended</p>", "the bar its 98 % interval", "latency_<wbr>seconds.<wbr>sojourn.<wbr>p99<", `href="./b/01/report.html"`)
 	positions := func(pattern string) (found []string) {
 		for _, match := range regexp.MustCompile(pattern).FindAllStringSubmatch(page, -1) {
 			found = append(found, match[1])

@@ -27,7 +27,7 @@ func TestPagesInABrowser(t *testing.T) {
 			t.Errorf("requests %q, want the page alone", got)
 		}
 		texts := p.DrawnTexts()
-		for _, want := range []string{"postgres.stop", "messages/s", "age (s)", "latency (log scale)", "time since the start of the run (s)", "share of the messages"} {
+		for _, want := range []string{"postgres.stop", "messages/s", "age (s)", "latency (log scale)", "time since the start of the run (s)", "percentile"} {
 			if !slices.Contains(texts, want) {
 				t.Errorf("no chart says %q", want)
 			}
@@ -97,8 +97,9 @@ func file(t *testing.T, html string) string {
 	return "file://" + path
 }
 
-// findsFaults holds webtest to what every test of a page relies on: a guard that never finds anything would let every page pass. It stands
-// here since a browser of its own would cost as much as all of these.
+// findsFaults holds webtest to what every test of a page relies on: a guard that never finds
+// anything would let every page pass. It stands here since a browser of its own would cost as much
+// as all of these.
 func findsFaults(t *testing.T, browser *webtest.Browser) {
 	t.Helper()
 	p := browser.Open(t, file(t, `<!doctype html><html lang="en"><title>bad</title><main><h1>Bad</h1>
@@ -145,7 +146,8 @@ func legendHides(t *testing.T, p *webtest.Page) {
 	}
 }
 
-// zoomsTogether zooms by dragging over the first chart, and looks at the cursor's reach and the ticks of all.
+// zoomsTogether zooms by dragging over the first chart, and looks at the cursor's reach and the
+// ticks of all.
 func zoomsTogether(t *testing.T, p *webtest.Page) {
 	t.Helper()
 	webtest.Eval[bool](p, `(drawn.texts.clear(), true)`)

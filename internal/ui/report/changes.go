@@ -12,10 +12,11 @@ type change struct {
 	median               *float64 // nil without data
 	low, high            *float64 // of the interval; nil if there is none
 	pairs                []float64
-	limit                *float64 // beyond which the metric fails; nil for none
+	limit                *float64 // the metric fails beyond it; nil for none
 }
 
-// changesView is a forest plot: each change with its interval, on one axis. Positions are percentages of its width.
+// changesView is a forest plot: each change with its interval, on one axis. Positions are
+// percentages of its width.
 type changesView struct {
 	Title string
 	Ticks []tick

@@ -9,11 +9,12 @@ import (
 	"spillway/internal/result"
 )
 
-// Bounds of what is drawn. A chart is about 1,000 pixels wide, and the page of an hour's run stays under a megabyte.
+// Chart limits. A chart is about 1,000 pixels wide, and the page of a one-hour run stays under 1
+// MB.
 const (
-	drawnRows      = 1000 // up to which every second of a run is drawn
-	drawnPerColumn = 250  // points for each line of a longer run
-	otherLines     = 6    // of columns that no chart below knows, on one chart: there are six colours
+	drawnRows      = 1000 // runs up to this many seconds are not downsampled
+	drawnPerColumn = 250  // points per line after downsampling
+	otherLines     = 6    // lines per chart of unknown columns: there are six colours
 )
 
 // chart is the specification of a chart in internal/ui/web/src/chart.js.
@@ -22,13 +23,13 @@ type chart struct {
 	Unit   string   `json:"unit"`
 	YTitle string   `json:"yTitle,omitempty"`
 	Log    bool     `json:"log,omitempty"`
-	States []string `json:"states,omitempty"` // names of the values 0, 1, 2 of what is in one of some states
+	States []string `json:"states,omitempty"` // names of the values 0, 1, 2, ... in a state chart
 	Height int      `json:"height,omitempty"`
 	Series []line   `json:"series"`
 	Data   []column `json:"data"`
 }
 
-// line is one series of a chart. Colours are those of page.css, one for each kind of thing.
+// line is one series of a chart. Colours are defined in page.css.
 type line struct {
 	Label  string `json:"label"`
 	Colour string `json:"colour"`
@@ -46,7 +47,8 @@ type window struct {
 	End   float64 `json:"end"`
 }
 
-// column is the numbers of a chart, written short: to four digits that count, and whole above a thousand.
+// column holds a chart's values. They are encoded with four significant digits, and as integers
+// above 1,000.
 type column []float64
 
 // MarshalJSON implements json.Marshaler; NaN becomes null.
@@ -77,11 +79,11 @@ func appendShort(out []byte, x float64) []byte {
 // timeChart is a chart of columns of series.csv.
 type timeChart struct {
 	chart
-	rate     bool // columns count what happened in a step
-	optional bool // left out, line by line, where nothing ever happened
+	rate     bool // columns are counts per step, drawn as rates
+	optional bool // lines that are always zero are omitted
 }
 
-// timeCharts says where the columns of series.csv are drawn that measureCharts leaves.
+// timeCharts returns the charts for the columns of series.csv that measureCharts does not draw.
 func timeCharts() []timeChart {
 	const each = "messages/s"
 	return []timeChart{
@@ -93,30 +95,31 @@ func timeCharts() []timeChart {
 		}}, rate: true},
 		{chart: chart{Title: "Messages waiting", Unit: "messages", Series: []line{
 			{Label: "in the work queue", Colour: "blue", column: "ready"},
-			{Label: "with workers", Colour: "sky", column: "unacked"},
+			{Label: "unacked", Colour: "sky", column: "unacked"},
 			{Label: "in retry tiers", Colour: "orange", column: "retry_debt"},
-			{Label: "sent, not confirmed", Colour: "grey", Dash: true, column: "in_flight"},
+			{Label: "in flight, unconfirmed", Colour: "grey", Dash: true, column: "in_flight"},
 		}}},
 		{chart: chart{Title: "Retries and parking", Unit: each, Series: []line{
 			{Label: "into retry tiers", Colour: "orange", column: "retried"},
 			{Label: "retries delivered", Colour: "orange", Dash: true, column: "returned_from_retry"},
 			{Label: "parked", Colour: "purple", column: "parked"},
 		}}, rate: true, optional: true},
-		{chart: chart{Title: "Out of the ordinary", Unit: each, Series: []line{
+		{chart: chart{Title: "Anomalies", Unit: each, Series: []line{
 			{Label: "shed, never sent", Colour: "grey", column: "shed"},
-			{Label: "returned, no queue bound", Colour: "purple", column: "returned"},
+			{Label: "returned as unroutable", Colour: "purple", column: "returned"},
 			{Label: "nacked by the broker", Colour: "orange", column: "nacked"},
-			{Label: "unanswered", Colour: "orange", Dash: true, column: "unknown"},
+			{Label: "no confirm received", Colour: "orange", Dash: true, column: "unknown"},
 			{Label: "refused by the business", Colour: "sky", column: "refused"},
-			{Label: "duplicates absorbed", Colour: "blue", column: "duplicates"},
+			{Label: "duplicates skipped", Colour: "blue", column: "duplicates"},
 		}}, rate: true, optional: true},
-		{chart: chart{Title: "Publishing blocked by the broker", Unit: "s", YTitle: "s in each second", Series: []line{
+		{chart: chart{Title: "Publishing blocked by the broker", Unit: "s", YTitle: "time blocked (s per second)", Series: []line{
 			{Label: "blocked", Colour: "purple", column: "blocked_seconds"},
 		}}, optional: true},
 	}
 }
 
-// overTime returns the charts of a run's series: the four measures, those above, the breaker, and what columns a later build has added.
+// overTime returns the charts of a run's series: the four measures, timeCharts, the breaker, and
+// any columns added by a later version.
 func overTime(s *result.Series) []chart {
 	var out []chart
 	drawn := []string{result.ElapsedColumn}
@@ -134,7 +137,7 @@ func overTime(s *result.Series) []chart {
 	return append(out, otherCharts(s, drawn)...)
 }
 
-// fill takes the data of a chart out of the series, and reports whether there is anything to draw.
+// fill copies the chart's data from the series, and reports whether there is anything to draw.
 func (c *timeChart) fill(s *result.Series) bool {
 	xs := s.Numbers[result.ElapsedColumn]
 	var lines []line
@@ -150,7 +153,7 @@ func (c *timeChart) fill(s *result.Series) bool {
 		lines, columns = append(lines, l), append(columns, ys)
 	}
 	c.Series = lines
-	c.Data = table(xs, columns)
+	c.Data = chartData(xs, columns)
 	return len(lines) > 0 && len(xs) > 0
 }
 
@@ -158,12 +161,13 @@ func everHappened(ys []float64) bool {
 	return slices.ContainsFunc(ys, func(y float64) bool { return y > 0 })
 }
 
-// anyKnown reports whether a column has a number at all: one of words that were never written, as fault in a run without, has none.
+// anyKnown reports whether a column has any number. An empty text column, such as fault in a run
+// without faults, has none.
 func anyKnown(ys []float64) bool {
 	return slices.ContainsFunc(ys, func(y float64) bool { return !math.IsNaN(y) })
 }
 
-// perSecond divides counts by the length of their step, which is a second and up to a tenth more.
+// perSecond divides counts by the length of their step, which is 1 to 1.1 s.
 func perSecond(xs, counts []float64) []float64 {
 	out, before := make([]float64, len(counts)), 0.0
 	for i, n := range counts {
@@ -173,8 +177,8 @@ func perSecond(xs, counts []float64) []float64 {
 	return out
 }
 
-// table returns what is drawn of the columns, behind their common x.
-func table(xs []float64, columns [][]float64) []column {
+// chartData returns the downsampled columns, preceded by their common x values.
+func chartData(xs []float64, columns [][]float64) []column {
 	rows := downsample(xs, columns, drawnRows, drawnPerColumn)
 	pick := func(from []float64) column {
 		out := make(column, len(rows))
@@ -192,7 +196,8 @@ func table(xs []float64, columns [][]float64) []column {
 
 const breakerColumn = "breaker_state"
 
-// breakerChart shows the states of the circuit breaker, if it ever left the first.
+// breakerChart draws the state of the circuit breaker. It reports false if the breaker stayed
+// closed.
 func breakerChart(states []string, xs []float64) (chart, bool) {
 	if states == nil {
 		return chart{}, false
@@ -206,12 +211,12 @@ func breakerChart(states []string, xs []float64) (chart, bool) {
 		}
 	}
 	return chart{
-		Title: "Circuit breaker", States: names, YTitle: "state", Height: 130, Data: table(xs, [][]float64{ys}),
+		Title: "Circuit breaker", States: names, YTitle: "state", Height: 130, Data: chartData(xs, [][]float64{ys}),
 		Series: []line{{Label: "state", Colour: "purple", Step: true}},
 	}, everHappened(ys)
 }
 
-// otherCharts draws the columns that no chart above names, so that a series never goes unseen for being new.
+// otherCharts draws the columns that no other chart has, so that a new series is never hidden.
 func otherCharts(s *result.Series, drawn []string) []chart {
 	colours := []string{"blue", "orange", "teal", "purple", "sky", "grey"}
 	var out []chart
@@ -236,7 +241,7 @@ func otherCharts(s *result.Series, drawn []string) []chart {
 	return out
 }
 
-// faultWindows returns the faults of a run as they are shaded.
+// faultWindows returns a shaded window for each fault of a run.
 func faultWindows(r *result.Result) []window {
 	out := []window{}
 	for _, f := range r.Faults {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/stats"
 	"spillway/internal/result"
@@ -27,17 +28,17 @@ func comparePage(a *compare.Answer, links linker) *answerPage {
 		c, prefix := &a.Comparisons[i], ""
 		if len(a.Comparisons) == 1 {
 			p.Verdict, p.Class = compareVerdict(c)
-			p.Headline, p.Details = c.Headline, []string{"A is " + c.A.Name + ", and B is " + c.B.Name + ".", "How sure: " + c.Certainty}
+			p.Headline, p.Details = c.Headline, []string{"A is " + c.A.Name + ", and B is " + c.B.Name + ".", "Confidence: " + c.Certainty}
 		} else {
 			prefix = c.B.Name + ": "
-			p.Details = append(p.Details, fmt.Sprintf("A is %s, and B is %s: %s. How sure: %s.", c.A.Name, c.B.Name, c.Headline, c.Certainty))
+			p.Details = append(p.Details, fmt.Sprintf("A is %s, and B is %s: %s. Confidence: %s.", c.A.Name, c.B.Name, c.Headline, c.Certainty))
 		}
 		s := sides{"A", "B", c.A, c.B, c.Paired, c.Interval}
 		metrics := &grid{Head: append(s.head(), "noise", "p")}
 		var changes []change
 		for _, r := range c.Rows {
 			changes = append(changes, s.change(&r))
-			metrics.Rows = append(metrics.Rows, append(metricCells(&r), cells(orDash(r.Noise, compare.Share), orDash(r.P, func(p float64) string { return fmt.Sprintf("%.3f", p) }))...))
+			metrics.Rows = append(metrics.Rows, append(metricCells(&r), cells(orDash(r.Noise, format.Magnitude), orDash(r.P, func(p float64) string { return fmt.Sprintf("%.3f", p) }))...))
 		}
 		p.add(
 			section{Title: prefix + "Changes", Text: []string{s.legend(changes)}, Changes: changesOf(s.axisTitle(), changes), Table: metrics},
@@ -105,7 +106,7 @@ func gatePage(a *gate.Answer, links linker) *answerPage {
 	for _, c := range a.Checks {
 		checks.Rows = append(checks.Rows, []cell{{Text: c.Name}, {Text: string(c.Status), Class: outcomeClasses[string(c.Status)]}, {Text: c.Reason, Class: "prose"}})
 	}
-	legend := s.legend(changes) + " The orange line is the limit: a metric fails if it is in the shaded part and chance does not explain it."
+	legend := s.legend(changes) + " The orange line is the limit: a metric fails if it is in the shaded area and the change is significant."
 	p.add(
 		section{Title: "Changes against their limits", Text: []string{legend}, Changes: changesOf(s.axisTitle(), changes), Table: metrics},
 		section{Title: "Other checks", Table: checks},
@@ -123,7 +124,7 @@ func splitHeadline(headline string) (verdict, rest string) {
 	return "NO VERDICT", headline
 }
 
-// sides are the runs that were compared, and what a page calls them.
+// sides holds the compared runs and their names on the page.
 type sides struct {
 	nameA, nameB string
 	a, b         compare.SideSummary
@@ -165,7 +166,7 @@ func (s *sides) change(r *compare.RowSummary) change {
 	return c
 }
 
-// orInfinite reads a change of a metric that has data: null is a rise from 0.
+// orInfinite returns the change of a metric that has data, where null means an increase from 0.
 func orInfinite(change *float64) float64 {
 	if change == nil {
 		return math.Inf(1)
@@ -186,10 +187,10 @@ func metricCells(r *compare.RowSummary) []cell {
 	value := func(x float64) string { return result.ValueText(r.Metric, x) }
 	change, interval := "–", "–"
 	if r.A != nil {
-		change = compare.Percent(orInfinite(r.Change))
+		change = format.Change(orInfinite(r.Change))
 	}
 	if r.Low != nil && *r.Low != orInfinite(r.High) {
-		interval = compare.Percent(*r.Low) + " to " + compare.Percent(orInfinite(r.High))
+		interval = format.Change(*r.Low) + " to " + format.Change(orInfinite(r.High))
 	}
 	row := []cell{{Text: r.Metric}, {Text: r.Outcome, Class: outcomeClasses[r.Outcome]}}
 	return append(row, cells(orUnmeasured(r.A, value), orUnmeasured(r.B, value), change, interval)...)
@@ -212,7 +213,7 @@ func (s *sides) runs(prefix string, rows []compare.RowSummary, links linker) sec
 		if ratios := pairRatios(&r); len(ratios) == pairs {
 			row := cells(r.Metric)
 			for _, ratio := range ratios {
-				row = append(row, cell{Text: compare.Percent(ratio - 1)})
+				row = append(row, cell{Text: format.Change(ratio - 1)})
 			}
 			g.Rows = append(g.Rows, row)
 		}
@@ -220,9 +221,9 @@ func (s *sides) runs(prefix string, rows []compare.RowSummary, links linker) sec
 	return section{Title: prefix + "Pairs", Text: []string{"The change of each metric within each pair of runs."}, Table: g}
 }
 
-func orDash(x *float64, format func(float64) string) string {
+func orDash(x *float64, text func(float64) string) string {
 	if x == nil {
 		return "–"
 	}
-	return format(*x)
+	return text(*x)
 }

@@ -6,8 +6,8 @@ import (
 	"spillway/internal/result"
 )
 
-// compared are the charts of several runs: one for each of these columns, with a line for each run.
-var compared = []struct {
+// comparedColumns lists the charts of a multi-run page. Each has a line per run.
+var comparedColumns = []struct {
 	title, unit, yTitle, column string
 	rate                        bool
 }{
@@ -19,14 +19,14 @@ var compared = []struct {
 	{"Messages in retry tiers", "messages", "", "retry_debt", false},
 }
 
-// runLine is the line of the i-th run: the first is what the others are held against.
+// runLine returns the line style of the i-th run.
 func runLine(i int, r *Run) line {
 	colours := [MaxRuns]string{"blue", "orange", "teal", "purple", "sky", "grey"}
 	return line{Label: r.Result.Run.Name + " " + r.Result.Run.ID, Colour: colours[i], Dash: i%2 == 1}
 }
 
-// sideBySide returns charts with a line for each run. Steps are a second long, so the n-th of one run stands over the n-th of
-// another; the time axis is that of the longest.
+// sideBySide returns charts with a line per run. Steps last one second, so runs are aligned by step
+// index, on the time axis of the longest run.
 func sideBySide(runs []*Run) (charts, curves []chart) {
 	var xs []float64
 	for _, r := range runs {
@@ -34,7 +34,7 @@ func sideBySide(runs []*Run) (charts, curves []chart) {
 			xs = r.Series.Numbers[result.ElapsedColumn]
 		}
 	}
-	for _, of := range compared {
+	for _, of := range comparedColumns {
 		c := chart{Title: of.title, Unit: of.unit, YTitle: of.yTitle}
 		var columns [][]float64
 		for i, r := range runs {
@@ -45,10 +45,10 @@ func sideBySide(runs []*Run) (charts, curves []chart) {
 			if of.rate {
 				ys = perSecond(r.Series.Numbers[result.ElapsedColumn], ys)
 			}
-			c.Series, columns = append(c.Series, runLine(i, r)), append(columns, stretched(ys, len(xs)))
+			c.Series, columns = append(c.Series, runLine(i, r)), append(columns, padded(ys, len(xs)))
 		}
 		if len(columns) > 0 {
-			c.Data = table(xs, columns)
+			c.Data = chartData(xs, columns)
 			charts = append(charts, c)
 		}
 	}
@@ -64,8 +64,8 @@ func sideBySide(runs []*Run) (charts, curves []chart) {
 	return charts, curves
 }
 
-// stretched returns a column with n rows; what is beyond its end is not known.
-func stretched(ys []float64, n int) []float64 {
+// padded pads a column with NaN to n rows.
+func padded(ys []float64, n int) []float64 {
 	out := make([]float64, n)
 	for i := range out {
 		out[i] = math.NaN()
@@ -74,25 +74,26 @@ func stretched(ys []float64, n int) []float64 {
 	return out
 }
 
-// latencyLines says how each latency is drawn: the one that counts from the due instant whole, the one from the moment of
-// sending dashed, in the same colour.
+// latencyLines holds the style of each latency: solid if measured from the due time, dashed in the
+// same colour if measured from the send time.
 var latencyLines = map[string]line{
-	"sojourn":                {Label: "sojourn, from due", Colour: "teal"},
-	"sojourn_uncorrected":    {Label: "sojourn, from sending", Colour: "teal", Dash: true},
-	"acceptance":             {Label: "acceptance, from due", Colour: "blue"},
-	"acceptance_uncorrected": {Label: "confirm, from sending", Colour: "blue", Dash: true},
+	"sojourn":                {Label: "sojourn, from due time", Colour: "teal"},
+	"sojourn_uncorrected":    {Label: "sojourn, from send time", Colour: "teal", Dash: true},
+	"acceptance":             {Label: "acceptance, from due time", Colour: "blue"},
+	"acceptance_uncorrected": {Label: "confirm, from send time", Colour: "blue", Dash: true},
 }
 
-// Points of a percentile curve: so many for each tenth that is left of the samples, until one of a million is.
+// Resolution of a percentile curve, which is logarithmic in 1 - quantile and ends at p99.9999.
 const (
-	pointsPerTenth = 16
-	tenths         = 6
+	pointsPerDecade = 16
+	decades         = 6
 )
 
-// percentileGrid returns the x of percentile curves, 1 / (1 - quantile), and the quantiles, up to where one of the samples is left.
+// percentileGrid returns the x values of a percentile curve, 1 / (1 - quantile), and their
+// quantiles. It stops where less than one sample would remain in the tail.
 func percentileGrid(samples float64) (xs, quantiles []float64) {
-	for i := range pointsPerTenth*tenths + 1 {
-		x := math.Pow(10, float64(i)/pointsPerTenth)
+	for i := range pointsPerDecade*decades + 1 {
+		x := math.Pow(10, float64(i)/pointsPerDecade)
 		if x > samples {
 			break
 		}
@@ -106,7 +107,8 @@ func (h *History) samples() float64 {
 	return float64(s.Count)
 }
 
-// curve returns the durations at the quantiles of the grid in seconds. Beyond one sample there is nothing to be known.
+// curve returns the latency in seconds at each quantile, or NaN if there are too few samples for
+// it.
 func (h *History) curve(xs, quantiles []float64) []float64 {
 	samples := h.samples()
 	out := make([]float64, len(xs))
@@ -119,7 +121,7 @@ func (h *History) curve(xs, quantiles []float64) []float64 {
 	return out
 }
 
-// percentileChart draws whole distributions, each with its line. One that is nil is left out.
+// percentileChart draws a line for each distribution that is not nil.
 func percentileChart(title string, lines []line, of []*History) (chart, bool) {
 	var samples float64
 	for _, h := range of {
@@ -137,7 +139,8 @@ func percentileChart(title string, lines []line, of []*History) (chart, bool) {
 	return c, len(c.Series) > 0
 }
 
-// latencyOverTime draws a latency in each interval of its log: where a run was slow, and not only that it was.
+// latencyOverTime draws the quantiles of each interval of a latency log, to show when a run was
+// slow.
 func latencyOverTime(title string, h *History) (chart, bool) {
 	if h == nil {
 		return chart{}, false
@@ -145,7 +148,7 @@ func latencyOverTime(title string, h *History) (chart, bool) {
 	columns := make([][]float64, len(intervalQuantiles))
 	for _, row := range h.Quantiles {
 		for i := range columns {
-			value := math.NaN() // of an interval without samples
+			value := math.NaN() // for an interval without samples
 			if row != nil {
 				value = row[i].Seconds()
 			}
@@ -153,7 +156,7 @@ func latencyOverTime(title string, h *History) (chart, bool) {
 		}
 	}
 	return chart{
-		Title: title, Unit: "s", YTitle: "latency (log scale)", Log: true, Data: table(h.Ends, columns),
-		Series: []line{{Label: "half within", Colour: "teal"}, {Label: "99 % within", Colour: "orange"}, {Label: "longest", Colour: "grey", Dash: true}},
+		Title: title, Unit: "s", YTitle: "latency (log scale)", Log: true, Data: chartData(h.Ends, columns),
+		Series: []line{{Label: "p50", Colour: "teal"}, {Label: "p99", Colour: "orange"}, {Label: "max", Colour: "grey", Dash: true}},
 	}, true
 }

@@ -17,11 +17,12 @@ import (
 	"spillway/docs"
 )
 
-// otherPage is a link to another page of the documentation. It leads nowhere from a report, so only its text stays.
+// otherPage matches a link to another documentation page. It would be broken in a report, so only
+// its text is kept.
 var otherPage = regexp.MustCompile(`\[([^\[\]]+)\]\([^()#]+\.md\)`)
 
-// definitions returns docs/measurement.md as HTML. Headings and rows of tables have ids for links, see definitionID: a row has that of its
-// first cell, and of two with the same words the first has it.
+// definitions returns docs/measurement.md as HTML. Headings and table rows get ids from
+// definitionID. A row's id comes from its first cell, and the first of any duplicates gets the id.
 func definitions() (template.HTML, error) {
 	markdown := goldmark.New(goldmark.WithExtensions(extension.Table))
 	source := otherPage.ReplaceAll(bytes.ReplaceAll(docs.Measurement, []byte("](#"), []byte("](#def-")), []byte("$1"))
@@ -40,7 +41,7 @@ func definitions() (template.HTML, error) {
 		switch n := n.(type) {
 		case *ast.Heading:
 			name(n, plainText(n, source))
-			n.Level++ // the report has a first heading of its own
+			n.Level++ // the report has its own h1
 		case *extast.TableRow:
 			name(n, plainText(n.FirstChild(), source))
 		}
@@ -70,7 +71,8 @@ func plainText(n ast.Node, source []byte) string {
 
 var notInIDs = regexp.MustCompile(`[^a-z0-9_]+`)
 
-// definitionID returns the id under which a heading, or a row by its first cell, of docs/measurement.md stands in a report.
+// definitionID returns the HTML id for a heading of docs/measurement.md, or the first cell of a
+// row.
 func definitionID(words string) string {
 	return "def-" + strings.Trim(notInIDs.ReplaceAllString(strings.ToLower(words), "-"), "-")
 }

@@ -6,13 +6,14 @@ import (
 	"slices"
 )
 
-// downsample returns the rows of a table that are worth drawing, in rising order: all of them when there are at most limit,
-// else for each column the points that carry its shape, perColumn of them at most, and its lowest and highest value. So a peak
-// of one second in an hour is never lost, and every value that is drawn was measured. Of each gap that is long enough to be seen a row
-// stays as well, so that no line is drawn through it.
+// downsample returns the indexes of the rows to draw, in ascending order. It returns all rows if
+// there are at most limit. Otherwise it keeps at most perColumn points of each column, including
+// its minimum and maximum, so a one-second peak in an hour is never lost, and every drawn value was
+// measured. It also keeps one row of each visible gap, so that no line is drawn across it.
 //
-// The shape is kept by LTTB, largest triangle three buckets: S. Steinarsson, Downsampling Time Series for Visual
-// Representation, University of Iceland, 2013. NaN is a value that is not known and is never chosen for the shape.
+// Points are selected by LTTB, largest triangle three buckets: S. Steinarsson, Downsampling Time
+// Series for Visual Representation, University of Iceland, 2013. NaN means unknown, and LTTB never
+// selects it.
 func downsample(xs []float64, columns [][]float64, limit, perColumn int) []int {
 	if len(xs) <= limit {
 		rows := make([]int, len(xs))
@@ -34,33 +35,33 @@ func downsample(xs []float64, columns [][]float64, limit, perColumn int) []int {
 		}
 		byValue := func(a, b int) int { return cmp.Compare(ys[a], ys[b]) }
 		keep = append(keep, slices.MinFunc(known, byValue), slices.MaxFunc(known, byValue))
-		gaps := gaps(ys, 1+2*len(ys)/perColumn) // so they take half of the points at most
+		gaps := gaps(ys, 1+2*len(ys)/perColumn) // gaps use at most half of the points
 		keep = append(keep, gaps...)
-		keep = append(keep, triangles(xs, ys, known, perColumn-2-len(gaps))...)
+		keep = append(keep, lttb(xs, ys, known, perColumn-2-len(gaps))...)
 	}
 	slices.Sort(keep)
 	return slices.Compact(keep)
 }
 
-// gaps returns a row of each gap of so many unknown values or more.
-func gaps(ys []float64, shortest int) (rows []int) {
+// gaps returns one row of each run of at least minLength unknown values.
+func gaps(ys []float64, minLength int) (rows []int) {
 	length := 0
 	for i, y := range ys {
 		length++
 		if !math.IsNaN(y) {
 			length = 0
 		}
-		if length == shortest {
+		if length == minLength {
 			rows = append(rows, i)
 		}
 	}
 	return rows
 }
 
-// triangles returns n of the known points by LTTB, the first and the last among them, or all when they are no more than n. The
-// points between are cut into n - 2 buckets; of each that one is taken which spans the largest triangle with the point taken
-// before and the mean of the next bucket.
-func triangles(xs, ys []float64, known []int, n int) []int {
+// lttb selects n of the known points, including the first and last, or all of them if there are at
+// most n. It splits the inner points into n - 2 buckets, and selects from each the point that forms
+// the largest triangle with the previously selected point and the mean of the next bucket.
+func lttb(xs, ys []float64, known []int, n int) []int {
 	if len(known) <= n || n < 3 {
 		return known[:min(len(known), max(n, 0))]
 	}

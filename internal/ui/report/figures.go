@@ -7,15 +7,15 @@ import (
 	"spillway/internal/result"
 )
 
-// Figure is one number that tells much about a run.
+// Figure is a key metric of a run.
 type Figure struct {
 	Name       string
-	Path       string // into result.json, from where the number comes and by which its unit is known
-	Unit       string // what a reader cannot see from the number: messages/s, say
+	Path       string // in result.json; it also determines the format
+	Unit       string // such as messages/s; "" if the formatted value includes it
 	Definition string // a heading, or the first cell of a row, of docs/measurement.md
 }
 
-// Figures returns what is told of a run first, and held against other runs, in this order.
+// Figures returns the key metrics of a run, in display order.
 func Figures() []Figure {
 	var four []Figure
 	for _, m := range result.Measures() {
@@ -23,23 +23,24 @@ func Figures() []Figure {
 	}
 	return append(four, []Figure{
 		{Name: "lost", Path: "messages.lost", Unit: "messages", Definition: "lost"},
-		{Name: "effects done twice", Path: "messages.duplicate_effects", Definition: "no effect twice"},
+		{Name: "duplicate effects", Path: "messages.duplicate_effects", Definition: "no effect twice"},
 		{Name: "parked", Path: "messages.parked", Definition: "parked"},
-		{Name: "sojourn, half within", Path: "latency_seconds.sojourn.p50", Definition: "sojourn"},
-		{Name: "sojourn, 99 % within", Path: "latency_seconds.sojourn.p99", Definition: "sojourn"},
-		{Name: "sojourn, longest", Path: "latency_seconds.sojourn.max", Definition: "sojourn"},
-		{Name: "acceptance, 99 % within", Path: "latency_seconds.acceptance.p99", Definition: "acceptance"},
+		{Name: "sojourn p50", Path: "latency_seconds.sojourn.p50", Definition: "sojourn"},
+		{Name: "sojourn p99", Path: "latency_seconds.sojourn.p99", Definition: "sojourn"},
+		{Name: "sojourn max", Path: "latency_seconds.sojourn.max", Definition: "sojourn"},
+		{Name: "acceptance p99", Path: "latency_seconds.acceptance.p99", Definition: "acceptance"},
 		{Name: "deliveries per message", Path: "retry_storm.amplification", Definition: "Amplification and retry storms"},
-		{Name: "most messages in retry tiers", Path: "retry_storm.debt_max", Definition: "debt_max"},
+		{Name: "peak messages in retry tiers", Path: "retry_storm.debt_max", Definition: "debt_max"},
 		{Name: "recovery after the fault", Path: "retry_storm.recovery_seconds", Definition: "recovery_seconds"},
-		{Name: "processor time per message", Path: "process.cpu_microseconds_per_message", Unit: "µs", Definition: "cpu_microseconds_per_message"},
+		{Name: "CPU time per message", Path: "process.cpu_microseconds_per_message", Unit: "µs", Definition: "cpu_microseconds_per_message"},
 	}...)
 }
 
 // Anchor returns the id of the definition in a report.
 func (f Figure) Anchor() string { return definitionID(f.Definition) }
 
-// Number returns the number of a run, and "–" when it was not measured. Durations have their unit, others need f.Unit.
+// Number formats the value for a run, or returns "–" if it was not measured. Only durations include
+// their unit.
 func (f Figure) Number(r *result.Result) string {
 	x, ok, err := r.Lookup(f.Path)
 	if err != nil || !ok {
@@ -48,7 +49,7 @@ func (f Figure) Number(r *result.Result) string {
 	return result.ValueText(f.Path, x)
 }
 
-// Value returns Number with the unit, which for a count of messages goes without saying.
+// Value returns Number with its unit, except for message counts.
 func (f Figure) Value(r *result.Result) string {
 	text := f.Number(r)
 	if f.Unit == "" || f.Unit == "messages" || text == "–" {
@@ -57,8 +58,9 @@ func (f Figure) Value(r *result.Result) string {
 	return text + " " + f.Unit
 }
 
-// Difference returns by how much the number of a run is above or below that of the first: "+12 %", or "+3" from 0 and for
-// what should be 0; "=" for the same and "" when one of them was not measured.
+// Difference formats the change from first to r. It is relative ("+12 %"), or absolute ("+3") for a
+// base of 0 and for counts that should be 0. It is "=" for equal values, and "" if either was not
+// measured.
 func (f Figure) Difference(first, r *result.Result) string {
 	a, okA, _ := first.Lookup(f.Path)
 	b, okB, _ := r.Lookup(f.Path)

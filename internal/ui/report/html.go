@@ -23,32 +23,32 @@ import (
 //go:embed *.html
 var pages embed.FS
 
-// MaxRuns is how many runs one page holds side by side: so many colours are told apart.
+// MaxRuns is the maximum number of runs on one page, which is the number of distinct colours.
 const MaxRuns = 6
 
 // ErrTooMany is returned for more runs than MaxRuns.
 var ErrTooMany = errors.New("too many runs for one page")
 
-// data is what the script draws.
-type data struct {
+// chartSet is the JSON that the page's script draws.
+type chartSet struct {
 	Windows []window `json:"windows"`
 	Charts  []chart  `json:"charts"` // over time
 	Curves  []chart  `json:"curves"` // by percentile
 }
 
-// page is what page.html shows. With several runs Runs has them all, and charts and figures hold them against the first.
+// page is the data of page.html. With several runs, charts and figures compare them with the first.
 type page struct {
 	Title       string
 	Style       template.CSS
 	Script      template.JS
-	Policy      string // of the page: no script but its own, and nothing from elsewhere
+	Policy      string // Content-Security-Policy: only the page's own script, and no external resources
 	Data        template.JS
 	Missing     string // why there are no charts
 	Windows     []window
 	HasCurves   bool
 	Runs        []view
 	Figures     []row
-	Unlike      []unlike
+	Diffs       []diffTable
 	Definitions template.HTML
 }
 
@@ -60,9 +60,9 @@ func (p *page) Single() *view {
 	return nil
 }
 
-// unlike is what several runs do not have in common.
-type unlike struct {
-	Title, What string // of the table, and of its first column
+// diffTable lists values that differ between runs.
+type diffTable struct {
+	Title, What string // headings of the table and of its first column
 	Rows        []row  // a cell for each run
 }
 
@@ -73,7 +73,8 @@ type row struct {
 	Cells  []string
 }
 
-// FitsPage returns ErrTooMany for a number of runs that HTML refuses, before any of them is read.
+// FitsPage returns ErrTooMany if HTML would reject this number of runs. Call it before reading
+// them.
 func FitsPage(runs int) error {
 	if runs == 0 || runs > MaxRuns {
 		return fmt.Errorf("%w: %d, want 1 to %d", ErrTooMany, runs, MaxRuns)
@@ -81,8 +82,8 @@ func FitsPage(runs int) error {
 	return nil
 }
 
-// HTML writes runs as one page that needs nothing else: no server, no network. One run is a report, several are held against
-// the first. It returns ErrTooMany for more than MaxRuns.
+// HTML renders runs as one self-contained page. Several runs are compared with the first. It
+// returns ErrTooMany for more than MaxRuns.
 func HTML(w io.Writer, runs ...*Run) error {
 	if err := FitsPage(len(runs)); err != nil {
 		return err
@@ -91,11 +92,11 @@ func HTML(w io.Writer, runs ...*Run) error {
 	if err != nil {
 		return err
 	}
-	return write(w, "page.html", p)
+	return render(w, "page.html", p)
 }
 
-// write fills in one of the pages, and writes it when it is whole.
-func write(w io.Writer, name string, with any) error {
+// render executes a template, and writes to w only if that succeeds.
+func render(w io.Writer, name string, with any) error {
 	t, err := template.New(name).Funcs(template.FuncMap{"anchor": definitionID, "pathParts": pathParts}).ParseFS(pages, name, "parts.html")
 	if err != nil {
 		return err
@@ -108,13 +109,14 @@ func write(w io.Writer, name string, with any) error {
 	return err
 }
 
-// pathPart ends after the dot or underscore of a name such as latency_seconds.sojourn, but not within a number.
+// pathPart ends after the dot or underscore of a name such as latency_seconds.sojourn, but not
+// within a number.
 var pathPart = regexp.MustCompile(`(?s).*?(?:[a-z][._]|$)`)
 
 // pathParts splits a text where a narrow column may wrap it.
 func pathParts(text string) []string { return pathPart.FindAllString(text, -1) }
 
-// Save writes the report of the run in a folder into it, as report.html.
+// Save writes report.html into the directory of a run.
 func Save(dir string) error {
 	r, err := Open(dir)
 	if err != nil {
@@ -128,8 +130,8 @@ func Save(dir string) error {
 }
 
 func newPage(runs []*Run) (*page, error) {
-	d := drawn(runs)
-	text, err := json.Marshal(d) // which escapes what could end a script element
+	d := chartsOf(runs)
+	text, err := json.Marshal(d) // escapes anything that could close the script element
 	if err != nil {
 		return nil, err
 	}
@@ -140,11 +142,11 @@ func newPage(runs []*Run) (*page, error) {
 	hash := sha256.Sum256([]byte(bundle.Script))
 	p.Policy = "default-src 'none'; style-src 'unsafe-inline'; script-src 'sha256-" + base64.StdEncoding.EncodeToString(hash[:]) + "'"
 	if len(d.Charts) == 0 {
-		p.Missing = "There are no charts: the run has left no series."
+		p.Missing = "There are no charts: the run saved no time series."
 	}
 	if len(runs) > 1 {
 		p.Title = fmt.Sprintf("%d runs side by side", len(runs))
-		p.Unlike = unlikes(runs)
+		p.Diffs = diffTables(runs)
 	}
 	for _, r := range runs {
 		p.Runs = append(p.Runs, newView(r))
@@ -153,10 +155,10 @@ func newPage(runs []*Run) (*page, error) {
 	return p, err
 }
 
-// drawn returns the charts of a run, or those that hold several against each other.
-func drawn(runs []*Run) data {
+// chartsOf returns the charts of one run, or the charts that compare several.
+func chartsOf(runs []*Run) chartSet {
 	r := runs[0]
-	d := data{Windows: faultWindows(r.Result), Charts: []chart{}, Curves: []chart{}}
+	d := chartSet{Windows: faultWindows(r.Result), Charts: []chart{}, Curves: []chart{}}
 	if len(runs) > 1 {
 		d.Charts, d.Curves = sideBySide(runs)
 		return d
@@ -193,14 +195,14 @@ func figureRows(runs []*Run) []row {
 	return out
 }
 
-// unlikes returns the tables of what the runs do not have in common, without empty ones.
-func unlikes(runs []*Run) []unlike {
-	all := []unlike{{"Settings that differ", "setting", changes(runs)}, {"Servers and machines that differ", "part", elsewhere(runs)}}
-	return slices.DeleteFunc(all, func(u unlike) bool { return len(u.Rows) == 0 })
+// diffTables returns the non-empty tables of differences between the runs.
+func diffTables(runs []*Run) []diffTable {
+	all := []diffTable{{"Settings that differ", "setting", settingDiffs(runs)}, {"Servers and machines that differ", "part", environmentDiffs(runs)}}
+	return slices.DeleteFunc(all, func(u diffTable) bool { return len(u.Rows) == 0 })
 }
 
-// changes returns the settings in which the runs' profiles differ.
-func changes(runs []*Run) []row {
+// settingDiffs returns the settings in which the runs' profiles differ.
+func settingDiffs(runs []*Run) []row {
 	settings := make([]map[string]string, len(runs))
 	for i, r := range runs {
 		settings[i] = settingsOf(r.Result)
@@ -209,19 +211,19 @@ func changes(runs []*Run) []row {
 	return differing(settings)
 }
 
-// elsewhere returns in what the surroundings of the runs differ.
-func elsewhere(runs []*Run) []row {
+// environmentDiffs returns the differences between the runs' environments.
+func environmentDiffs(runs []*Run) []row {
 	known := make([]map[string]string, len(runs))
 	for i, r := range runs {
 		known[i] = map[string]string{}
-		for _, one := range surroundings(r.Result) {
+		for _, one := range environmentRows(r.Result) {
 			known[i][one.Name] = one.Cells[0]
 		}
 	}
 	return differing(known)
 }
 
-// differing returns a row for each name whose text is not the same everywhere.
+// differing returns a row for each key whose value is not the same in all maps.
 func differing(texts []map[string]string) []row {
 	names := map[string]bool{}
 	for _, of := range texts {

@@ -14,8 +14,8 @@ import (
 	"spillway/internal/result"
 )
 
-// Markdown writes runs as a comment for a pull request: the verdict of each, and a table of where they ran, as far as it differs, and of
-// figures, held against the first run. The stages follow, collapsed.
+// Markdown writes runs as a pull request comment: each verdict, then a table of environment
+// differences and key metrics compared with the first run, then the stages, collapsed.
 func Markdown(w io.Writer, runs ...*Run) error {
 	var b strings.Builder
 	for _, r := range runs {
@@ -34,7 +34,7 @@ func Markdown(w io.Writer, runs ...*Run) error {
 		}
 	}
 	b.WriteString("\n|---|" + strings.Repeat("--:|", max(0, 2*len(runs)-1)) + "\n")
-	for _, row := range append(besideFigures(elsewhere(runs)), figureRows(runs)...) {
+	for _, row := range append(padDifferenceColumns(environmentDiffs(runs)), figureRows(runs)...) {
 		b.WriteString("| " + result.Markdown(row.Name) + " |")
 		for _, cell := range row.Cells {
 			b.WriteString(" " + result.Markdown(cell) + " |")
@@ -46,8 +46,8 @@ func Markdown(w io.Writer, runs ...*Run) error {
 	return err
 }
 
-// besideFigures leaves the column empty that says by how much a figure differs from that of the first run.
-func besideFigures(rows []row) []row {
+// padDifferenceColumns inserts an empty cell for each "difference" column.
+func padDifferenceColumns(rows []row) []row {
 	for i, r := range rows {
 		cells := r.Cells[:1:1]
 		for _, cell := range r.Cells[1:] {
@@ -58,15 +58,15 @@ func besideFigures(rows []row) []row {
 	return rows
 }
 
-// CSV writes every number of the runs: a line for each path into result.json, a column for each run. What a run has not measured
-// is an empty cell.
+// CSV writes every number of the runs, with a row per path in result.json and a column per run. A
+// value that was not measured is an empty cell.
 func CSV(w io.Writer, runs ...*Run) error {
 	head, byPath := []string{"path"}, map[string][]string{}
 	for i, r := range runs {
-		head = append(head, harmless(r.Result.Run.ID))
+		head = append(head, escapeCSV(r.Result.Run.ID))
 		err := eachNumber(r.Result, func(path, number string) {
 			if byPath[path] == nil {
-				byPath[path] = append([]string{harmless(path)}, make([]string, len(runs))...)
+				byPath[path] = append([]string{escapeCSV(path)}, make([]string, len(runs))...)
 			}
 			byPath[path][1+i] = number
 		})
@@ -81,8 +81,8 @@ func CSV(w io.Writer, runs ...*Run) error {
 	return csv.NewWriter(w).WriteAll(lines)
 }
 
-// harmless keeps a spreadsheet from taking a text for a formula (OWASP, CSV Injection).
-func harmless(text string) string {
+// escapeCSV prevents a spreadsheet from evaluating text as a formula (OWASP, CSV Injection).
+func escapeCSV(text string) string {
 	text = result.Plain(text)
 	if text != "" && strings.ContainsRune("=+-@", rune(text[0])) {
 		return "'" + text
@@ -90,14 +90,14 @@ func harmless(text string) string {
 	return text
 }
 
-// settingsOf returns the effective profile as paths and values, as --set takes them. Durations are seconds.
+// settingsOf returns the effective profile as --set paths and values. Durations are in seconds.
 func settingsOf(r *result.Result) map[string]string {
 	out := map[string]string{}
 	flatten(r.Profile, func(path string, value any) { out[path] = fmt.Sprint(value) })
 	return out
 }
 
-// addDefaults fills in the settings that the version which made the run did not have.
+// addDefaults fills in the settings that did not exist in the version that recorded the run.
 func addDefaults(settings map[string]string, r *result.Result) {
 	known, _ := profile.Recorded(r.Profile)
 	text, _ := json.Marshal(known) // came from JSON
@@ -108,41 +108,42 @@ func addDefaults(settings map[string]string, r *result.Result) {
 	})
 }
 
-// eachNumber tells every number of a result with its path, as result.json has it. The profile is a setting and no number.
-func eachNumber(r *result.Result, tell func(path, number string)) error {
+// eachNumber calls visit for every number in result.json, except those of the profile.
+func eachNumber(r *result.Result, visit func(path, number string)) error {
 	bare := *r
 	bare.Profile = nil
 	text, err := json.Marshal(&bare)
 	flatten(text, func(path string, value any) {
 		if n, ok := value.(json.Number); ok && !slices.Contains(r.NotMeasured, path) {
-			tell(path, n.String())
+			visit(path, n.String())
 		}
 	})
 	return err
 }
 
-// flatten tells each value in a JSON text with its dotted path; null is none. A text that is no JSON has no values.
-func flatten(text []byte, tell func(path string, value any)) {
+// flatten calls visit for each non-null value in a JSON text, with its dotted path. Invalid JSON
+// has no values.
+func flatten(text []byte, visit func(path string, value any)) {
 	var root any
 	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.UseNumber() // numbers stay as they were written
+	decoder.UseNumber() // preserves the formatting of numbers
 	if decoder.Decode(&root) == nil {
-		walk("", root, tell)
+		walk("", root, visit)
 	}
 }
 
-func walk(path string, v any, tell func(path string, value any)) {
+func walk(path string, v any, visit func(path string, value any)) {
 	switch v := v.(type) {
 	case map[string]any:
 		for key, inner := range v {
-			walk(strings.TrimPrefix(path+"."+key, "."), inner, tell)
+			walk(strings.TrimPrefix(path+"."+key, "."), inner, visit)
 		}
 	case []any:
 		for i, inner := range v {
-			walk(fmt.Sprintf("%s.%d", path, i), inner, tell)
+			walk(fmt.Sprintf("%s.%d", path, i), inner, visit)
 		}
 	case nil:
 	default:
-		tell(path, v)
+		visit(path, v)
 	}
 }

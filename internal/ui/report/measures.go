@@ -29,10 +29,10 @@ func measureTiles(r *result.Result) []tile {
 func measureCharts() []timeChart {
 	return []timeChart{
 		{chart: chart{Title: result.OldestAgeName, Unit: "s", YTitle: "age (s)", Series: []line{
-			{Label: "unsettled anywhere", Colour: "grey", column: "oldest_unsettled_seconds"},
+			{Label: "all unsettled", Colour: "grey", column: "oldest_unsettled_seconds"},
 			{Label: "in the work queue", Colour: "blue", column: "oldest_work_seconds"},
 			{Label: "in retry tiers", Colour: "orange", column: "oldest_retry_seconds"},
-			{Label: "in parking", Colour: "purple", Hidden: true, column: "oldest_parking_seconds"},
+			{Label: "in the parking lot", Colour: "purple", Hidden: true, column: "oldest_parking_seconds"},
 		}}},
 		{chart: chart{Title: result.ConfirmLatencyName, Unit: "s", YTitle: "latency (log scale)", Log: true, Series: []line{
 			{Label: "p99", Colour: "orange", column: confirmP99Column},
@@ -48,7 +48,8 @@ func measureCharts() []timeChart {
 	}
 }
 
-// addLatencyCharts inserts the charts that come from latency logs: sojourn after the four measures, and confirm latency if the series lacks it.
+// addLatencyCharts inserts the charts that come from latency logs: sojourn after the four measures,
+// and confirm latency if the series lacks it.
 func addLatencyCharts(charts []chart, r *Run) []chart {
 	if len(charts) == 0 {
 		return charts
@@ -56,11 +57,11 @@ func addLatencyCharts(charts []chart, r *Run) []chart {
 	after := func(title string) int {
 		return 1 + slices.IndexFunc(charts, func(c chart) bool { return c.Title == title })
 	}
-	// acceptance_uncorrected is the confirm latency under its other name.
+	// acceptance_uncorrected is another name for the confirm latency.
 	if c, ok := latencyOverTime(result.ConfirmLatencyName, r.Latency["acceptance_uncorrected"]); ok && after(c.Title) == 0 {
 		charts = slices.Insert(charts, after(result.OldestAgeName), c)
 	}
-	if c, ok := latencyOverTime("Sojourn: from due to applied", r.Latency["sojourn"]); ok {
+	if c, ok := latencyOverTime("Sojourn time: from due to applied", r.Latency["sojourn"]); ok {
 		charts = slices.Insert(charts, after(result.InboxThroughputName), c)
 	}
 	return charts

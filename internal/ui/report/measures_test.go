@@ -11,7 +11,7 @@ import (
 )
 
 func chartTitles(r *Run) (titles []string) {
-	for _, c := range drawn([]*Run{r}).Charts {
+	for _, c := range chartsOf([]*Run{r}).Charts {
 		titles = append(titles, c.Title)
 	}
 	return titles

@@ -7,11 +7,12 @@ import (
 	"strconv"
 	"strings"
 
+	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
 	"spillway/internal/result"
 )
 
-// planPage shows the recommendation, and how far it can be trusted.
+// planPage shows the recommendation and its confidence.
 func planPage(a *plan.Plan, links linker) *answerPage {
 	p := &answerPage{Verdict: a.Verdict(), Headline: a.Headline(), Details: planDetails(a)}
 	for _, next := range a.Next {
@@ -43,7 +44,7 @@ func planDetails(a *plan.Plan) []string {
 	case a.Verifiable():
 		lines = append(lines, "Not verified: these settings have not been run.")
 	}
-	lines = append(lines, "How sure: "+a.Certainty.Level+".")
+	lines = append(lines, "Confidence: "+a.Certainty.Level+".")
 	return append(lines, prefixed("– ", a.Certainty.Reasons)...)
 }
 
@@ -55,7 +56,7 @@ func prefixed(prefix string, texts []string) []string {
 	return lines
 }
 
-// gridOf returns a table of texts whose first row is its head.
+// gridOf returns a table whose header is the first row.
 func gridOf(rows [][]string) *grid {
 	if len(rows) == 0 {
 		return nil
@@ -76,7 +77,7 @@ func settingsSection(a *plan.Plan) section {
 		s.Table.Rows = append(s.Table.Rows, []cell{{Text: cmp.Or(setting.Path, "deployment")}, {Text: setting.Value}, {Text: setting.Reason, Class: "prose"}})
 	}
 	if a.Connections != nil {
-		s.Table.Rows = append(s.Table.Rows, cells("database connections", count(int64(*a.Connections)), "that the handlers open to each database"))
+		s.Table.Rows = append(s.Table.Rows, cells("database connections", format.Count(*a.Connections), "opened by the handlers, per database"))
 	}
 	s.Code = setFlags(a.Sets())
 	return s
@@ -130,20 +131,22 @@ func instancesSection(rows []plan.InstanceRow) section {
 	g := &grid{Head: []string{"instances", "measured msg/s", "state", "run"}}
 	line := plotLine{name: "measured", colour: "teal"}
 	for _, r := range rows {
-		state := "kept up, may do more"
+		state := "not saturated"
 		if r.Saturated {
 			state = "saturated"
 		}
-		g.Rows = append(g.Rows, cells(strconv.Itoa(r.Count), number(r.RatePerSecond), state, r.Run))
+		g.Rows = append(g.Rows, cells(strconv.Itoa(r.Count), result.NumberText(r.RatePerSecond), state, r.Run))
 		line.points = append(line.points, point{float64(r.Count), &r.RatePerSecond, !r.Saturated})
 	}
 	return section{
-		Title: "Your service", Text: []string{"A hollow dot is a run that kept up with its load: those instances may do more."}, Table: g,
-		Plots: views(plot{title: "Throughput", x: countAxis("instances"), y: axis{title: "processed (msg/s)", format: number}, lines: []plotLine{line}}),
+		Title: "Your service", Text: []string{"A hollow dot is a run that was not saturated: its capacity may be higher."}, Table: g,
+		Plots: views(plot{title: "Throughput", x: countAxis("instances"), y: axis{title: "processed (msg/s)", format: result.NumberText}, lines: []plotLine{line}}),
 	}
 }
 
-func countAxis(title string) axis { return axis{title: title, format: number, whole: true} }
+func countAxis(title string) axis {
+	return axis{title: title, format: result.NumberText, integer: true}
+}
 
 func drainSection(a *plan.Plan) section {
 	unit := "workers"
@@ -155,33 +158,33 @@ func drainSection(a *plan.Plan) section {
 	for _, r := range a.Drain {
 		drain, rate := "never", "untested"
 		if r.Seconds != nil {
-			drain = span(*r.Seconds)
+			drain = result.SpanText(*r.Seconds)
 		}
 		if r.Measured {
 			rate = "reached in a run"
 		}
-		g.Rows = append(g.Rows, cells(strconv.Itoa(r.Workers), drain, number(r.RatePerSecond), rate, r.LimitedBy))
+		g.Rows = append(g.Rows, cells(strconv.Itoa(r.Workers), drain, result.NumberText(r.RatePerSecond), rate, r.LimitedBy))
 		line.points = append(line.points, point{float64(r.Workers), r.Seconds, !r.Measured})
 		deadline.points = append(deadline.points, point{x: float64(r.Workers), y: &a.Asked.WithinSeconds})
 	}
-	p := plot{title: "Drain time", x: countAxis(unit), y: axis{title: "drain time (s)", format: number}, lines: []plotLine{line}}
+	p := plot{title: "Drain time", x: countAxis(unit), y: axis{title: "drain time (s)", format: result.NumberText}, lines: []plotLine{line}}
 	if a.Asked.WithinSeconds > 0 {
 		p.lines = append(p.lines, deadline)
 	}
 	return section{
-		Title: "Draining " + count(a.Asked.Backlog) + " messages", Text: []string{"A hollow dot needs a rate that no run has reached."}, Plots: views(p), Table: g,
+		Title: "Draining " + format.Count(a.Asked.Backlog) + " messages", Text: []string{"A hollow dot needs a rate that no run has reached."}, Plots: views(p), Table: g,
 	}
 }
 
 func planLimits(a *plan.Plan) (lines []string) {
 	for _, l := range a.Limits {
-		lines = append(lines, "Above "+rateText(l.RatePerSecond)+": "+l.What+".")
+		lines = append(lines, "Above "+format.Rate(l.RatePerSecond)+": "+l.What+".")
 	}
 	if s := a.Alarms.DiskSeconds; s != nil {
-		lines = append(lines, "An outage of "+span(*s)+" triggers the broker's disk alarm.")
+		lines = append(lines, "An outage of "+result.SpanText(*s)+" triggers the broker's disk alarm.")
 	}
 	if s := a.Alarms.MemorySeconds; s != nil {
-		lines = append(lines, "An outage of "+span(*s)+" triggers the broker's memory alarm.")
+		lines = append(lines, "An outage of "+result.SpanText(*s)+" triggers the broker's memory alarm.")
 	}
 	for _, v := range a.Variants {
 		lines = append(lines, sentence(v.Name+": "+v.Outcome))
@@ -193,7 +196,7 @@ func daySection(day []plan.Hour) section {
 	g := &grid{Head: []string{"from", "msg/s", "utilization", "workers needed", "oldest message"}}
 	for _, h := range day {
 		minutes := int(h.FromSeconds) / 60
-		g.Rows = append(g.Rows, cells(fmt.Sprintf("%02d:%02d", minutes/60, minutes%60), number(h.RatePerSecond), shareText(h.Utilisation), strconv.Itoa(h.Workers), span(h.OldestSeconds)))
+		g.Rows = append(g.Rows, cells(fmt.Sprintf("%02d:%02d", minutes/60, minutes%60), result.NumberText(h.RatePerSecond), format.Share(h.Utilisation), strconv.Itoa(h.Workers), result.SpanText(h.OldestSeconds)))
 	}
 	return section{Title: "Over a day", Table: g}
 }
@@ -203,5 +206,5 @@ func planBasis(c *plan.Certainty) []string {
 	if len(c.Calibration) > 0 {
 		lines = append(lines, "Runs: "+strings.Join(c.Calibration, ", "))
 	}
-	return slices.DeleteFunc(slices.Concat(lines, c.Bottlenecks, prefixed("Not used: ", c.LeftOut)), func(line string) bool { return line == "" })
+	return slices.DeleteFunc(slices.Concat(lines, c.Bottlenecks, prefixed("Excluded: ", c.LeftOut)), func(line string) bool { return line == "" })
 }

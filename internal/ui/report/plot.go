@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// plot is a chart of a few points, drawn as SVG. Both axes begin at 0, unless the y axis is logarithmic.
+// plot is a chart of a few points, drawn as SVG. Both axes begin at 0, unless the y axis is
+// logarithmic.
 type plot struct {
 	title      string
 	x, y       axis
@@ -15,10 +16,10 @@ type plot struct {
 }
 
 type axis struct {
-	title  string // with the unit
-	format func(float64) string
-	log    bool
-	whole  bool // it counts, so that only whole numbers get a tick
+	title   string // with the unit
+	format  func(float64) string
+	log     bool
+	integer bool // only integers get a tick
 }
 
 type plotLine struct {
@@ -39,7 +40,8 @@ type mark struct {
 	text string
 }
 
-// plotView is a plot as answer.html draws it. Positions are percentages of its area, from the top left corner.
+// plotView is a plot as answer.html draws it. Positions are percentages of its area, from the top
+// left corner.
 type plotView struct {
 	Title, XTitle, YTitle string
 	Height, Top           int // pixels: of the area, and above it for the labels of marks
@@ -86,7 +88,7 @@ const (
 	markHeight = 16
 )
 
-// views lays out the plots that have something to draw.
+// views lays out the plots that have data.
 func views(plots ...plot) (out []plotView) {
 	for _, p := range plots {
 		if v, ok := p.view(); ok {
@@ -113,7 +115,7 @@ func (p *plot) view() (plotView, bool) {
 	x, y := newScale(xs, false), newScale(ys, p.y.log)
 	v := plotView{Title: p.title, XTitle: p.x.title, YTitle: p.y.title, Height: plotHeight, Top: markHeight*len(p.marks) + markHeight/2}
 	for _, at := range x.ticks {
-		if !p.x.whole || at == math.Trunc(at) {
+		if !p.x.integer || at == math.Trunc(at) {
 			v.XTicks = append(v.XTicks, tick{At: percentOf(x.share(at)), Text: p.x.format(at)})
 		}
 	}
@@ -132,7 +134,7 @@ func (p *plot) view() (plotView, bool) {
 	return v, true
 }
 
-// maxPlotted keeps the arithmetic of a scale finite, whatever a file holds.
+// maxPlotted keeps the arithmetic of a scale finite for any input.
 const maxPlotted = 1e15
 
 func (p *plot) drawable(pt point) bool {
@@ -168,25 +170,25 @@ type scale struct {
 const maxIntervals = 5
 
 func newScale(values []float64, log bool) scale {
-	s, most := scale{log: log}, min(slices.Max(values), maxPlotted)
+	s, highest := scale{log: log}, min(slices.Max(values), maxPlotted)
 	if log {
 		first := math.Floor(math.Log10(slices.Min(values)))
-		for e := first; e <= max(first+1, math.Ceil(math.Log10(most))); e++ {
+		for e := first; e <= max(first+1, math.Ceil(math.Log10(highest))); e++ {
 			s.ticks = append(s.ticks, math.Pow(10, e))
 		}
 		return s
 	}
-	if most < 1/maxPlotted {
-		most = 1
+	if highest < 1/maxPlotted {
+		highest = 1
 	}
-	power := math.Pow(10, math.Floor(math.Log10(most/maxIntervals)))
+	power := math.Pow(10, math.Floor(math.Log10(highest/maxIntervals)))
 	step := 10 * power
 	for _, factor := range []float64{5, 2, 1} {
-		if factor*power*maxIntervals >= most {
+		if factor*power*maxIntervals >= highest {
 			step = factor * power
 		}
 	}
-	for i := 0.0; i <= math.Ceil(most/step); i++ {
+	for i := 0.0; i <= math.Ceil(highest/step); i++ {
 		s.ticks = append(s.ticks, i*step)
 	}
 	return s

@@ -3,6 +3,7 @@ package report
 import (
 	"strings"
 
+	"spillway/internal/analysis/format"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
@@ -24,10 +25,10 @@ var problemLines = map[string]line{
 // followUp is the section on the messages with a problem.
 type followUp struct {
 	Problems []problemRow
-	Command  string // explains the run
-	Example  string // explains one message; "" without an id
+	Command  string // the command that explains the run
+	Example  string // the command that explains one message; "" without an id
 	List     string
-	Logs     string // of the service; "" without
+	Logs     string // the service's log files; "" if there are none
 	Notes    []string
 }
 
@@ -42,7 +43,7 @@ func followUpOf(r *Run) *followUp {
 	}
 	f := &followUp{Command: journal.Command(r.Result.Dir), List: journal.FileMessages, Logs: strings.Join(r.Logs, ", "), Notes: r.Journal.Notes}
 	for _, p := range r.Journal.Problems {
-		f.Problems = append(f.Problems, problemRow{Name: p.Name, Count: count(p.Count), IDs: p.FirstIDs})
+		f.Problems = append(f.Problems, problemRow{Name: p.Name, Count: format.Count(p.Count), IDs: p.FirstIDs})
 		if f.Example == "" && len(p.FirstIDs) > 0 {
 			f.Example = f.Command + " " + profile.ShellWord(p.FirstIDs[0])
 		}
@@ -50,7 +51,7 @@ func followUpOf(r *Run) *followUp {
 	return f
 }
 
-// dueSentences say when the messages with each problem were due.
+// dueSentences describes when the messages with each problem were due.
 func dueSentences(s *journal.Summary) []string {
 	if s == nil {
 		return nil
@@ -72,7 +73,7 @@ func dueChart(s *journal.Summary) (chart, bool) {
 	for i := range xs {
 		xs[i] = buckets.StartSeconds + float64(i)*buckets.StepSeconds
 	}
-	c := chart{Title: dueChartTitle, Unit: "messages", YTitle: "due in each " + result.NumberText(buckets.StepSeconds) + " s"}
+	c := chart{Title: dueChartTitle, Unit: "messages", YTitle: "messages due per " + result.NumberText(buckets.StepSeconds) + " s"}
 	var columns [][]float64
 	for _, p := range s.Problems {
 		l, known := problemLines[p.Name]
@@ -86,6 +87,6 @@ func dueChart(s *journal.Summary) (chart, bool) {
 		l.Label, l.Step = p.Name, true
 		c.Series, columns = append(c.Series, l), append(columns, ys)
 	}
-	c.Data = table(xs, columns)
+	c.Data = chartData(xs, columns)
 	return c, len(columns) > 0
 }

@@ -1,9 +1,10 @@
-// Package report shows results to people and to other programs: one page in a file, a comment for a pull request, a table
-// for a spreadsheet. It reads what runs have left in their folders and knows nothing of how they run; it judges nothing
-// either: what it says of a run stands in its result.json.
+// Package report renders results as a self-contained HTML page, a Markdown comment for a pull
+// request, or CSV. It only reads the directories of finished runs. It neither runs nor judges them:
+// every statement about a run comes from its result.json.
 //
-// All texts in a result are hostile: names, labels and error texts come from profiles, brokers and command lines. HTML is
-// written by html/template alone, and the page's policy lets no other script run than its own.
+// All strings in a result are untrusted: names, labels and error texts come from profiles, brokers
+// and command lines. HTML is written only by html/template, and the page's Content-Security-Policy
+// allows no script but its own.
 package report
 
 import (
@@ -20,21 +21,21 @@ import (
 	"spillway/internal/result/journal"
 )
 
-// Run is what one run has left.
+// Run is the saved output of one run.
 type Run struct {
 	Result  *result.Result
 	Series  *result.Series      // nil without series.csv
-	Latency map[string]*History // by the names in latencies; one without a log or without samples is missing
+	Latency map[string]*History // by the names in latencies; no entry without a log or samples
 	Journal *journal.Summary    // nil without timelines.jsonl
 	Logs    []string            // names of the service's logs
-	Notes   []string            // what could not be read, for the reader
+	Notes   []string            // read errors, shown in the report
 }
 
-// History is one latency over a run.
+// History is one latency metric over a run.
 type History struct {
 	All *latency.Recorder
-	// Intervals of the log, some seconds each: their ends in seconds since the run's start, and a row of intervalQuantiles for each, nil
-	// for one without samples.
+	// Ends and Quantiles have an entry per log interval, which lasts a few seconds: its end in
+	// seconds since the start of the run, and its intervalQuantiles, or nil if it has no samples.
 	Ends      []float64
 	Quantiles [][]time.Duration
 }
@@ -42,11 +43,11 @@ type History struct {
 // latencies are the logs that a report draws.
 var latencies = []string{"sojourn", "sojourn_uncorrected", "acceptance", "acceptance_uncorrected"}
 
-// intervalQuantiles are drawn over time: half, 99 of 100, and the longest.
+// intervalQuantiles are drawn over time: p50, p99 and the maximum.
 var intervalQuantiles = []float64{0.5, 0.99, 1}
 
-// Read reads the result of a run, from its folder or as a file, without what only charts are drawn from: the latency logs of one run have
-// more to them than the results of a hundred. The error is that of result.Read.
+// Read reads a run's result from its directory or file. It skips the data for charts, since the
+// latency logs of one run are larger than the results of a hundred. Errors come from result.Read.
 func Read(path string) (*Run, error) {
 	res, err := result.Read(path)
 	if err != nil {
@@ -55,7 +56,8 @@ func Read(path string) (*Run, error) {
 	return &Run{Result: res, Latency: map[string]*History{}}, nil
 }
 
-// Open reads a run as Read does, with what lies beside its result. What else is missing is left out, and what is damaged is noted.
+// Open is like Read, but also reads the run's other files. Missing files are skipped, and corrupt
+// ones are listed in Notes.
 func Open(path string) (*Run, error) {
 	r, err := Read(path)
 	if err != nil {
@@ -70,17 +72,17 @@ func Open(path string) (*Run, error) {
 	}
 	r.Logs = journal.ServiceLogs(res.Dir)
 	read := make([]*History, len(latencies))
-	damage := make([]error, len(latencies))
-	var all errgroup.Group // decoding is most of the work, and each log is on its own
+	errs := make([]error, len(latencies))
+	var all errgroup.Group // decoding dominates, and the logs are independent
 	for i, name := range latencies {
 		all.Go(func() error {
-			read[i], damage[i] = readHistory(filepath.Join(res.Dir, result.DirLatency), name)
+			read[i], errs[i] = readHistory(filepath.Join(res.Dir, result.DirLatency), name)
 			return nil
 		})
 	}
-	_ = all.Wait() // the errors are in damage
+	_ = all.Wait() // the errors are in errs
 	for i, name := range latencies {
-		r.note(damage[i])
+		r.note(errs[i])
 		if read[i] != nil && read[i].samples() > 0 {
 			r.Latency[name] = read[i]
 		}
@@ -88,7 +90,7 @@ func Open(path string) (*Run, error) {
 	return r, nil
 }
 
-// note keeps what is wrong with a file. One that is not there is nothing to speak of: a run may have had no need for it.
+// note records a read error. A missing file is not an error, since not every run writes every file.
 func (r *Run) note(err error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		r.Notes = append(r.Notes, err.Error())
@@ -100,7 +102,7 @@ func readHistory(dir, name string) (*History, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = f.Close() }() // read only: nothing to lose
+	defer func() { _ = f.Close() }() // read-only
 	h := new(History)
 	h.All, err = latency.ReadIntervals(name, f, intervalQuantiles, func(end time.Duration, quantiles []time.Duration) {
 		h.Ends = append(h.Ends, end.Seconds())

@@ -202,8 +202,8 @@ func TestARunWithoutSeriesAndADamagedOneStillHaveAReport(t *testing.T) {
 	}
 }
 
-// Bounds of a report of an hour with 40 series. The time is a second on a machine that does nothing else; tests share theirs
-// and run with the race detector, so the benchmark below holds that bound.
+// Bounds of a report of an hour with 40 series. The time is a second on a machine that does nothing
+// else; tests share theirs and run with the race detector, so the benchmark below holds that bound.
 const (
 	hour     = 3600
 	maxBytes = 1_000_000
@@ -231,7 +231,8 @@ func BenchmarkReportOfAnHour(b *testing.B) {
 	}
 }
 
-// sweepPage writes the page of a sweep whose texts are hostile: two values by three, one of the cells with a broken guarantee.
+// sweepPage writes the page of a sweep whose texts are hostile: two values by three, one of the
+// cells with a broken guarantee.
 func sweepPage(t *testing.T) string {
 	t.Helper()
 	axes := []profile.Axis{{Key: "workers.prefetch", Values: []string{"1", "16", "256"}}, {Key: "effect.url", Values: []string{hostile, "http://127.0.0.1"}}}

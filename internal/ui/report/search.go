@@ -5,11 +5,13 @@ import (
 	"slices"
 	"strings"
 
+	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/search"
 	"spillway/internal/result"
 )
 
-// searchPage begins the page of a search. held and failed say whether the system passed any tested value, and failed any.
+// searchPage builds the header of a search page. held and failed report whether any tested value
+// passed, and whether any failed.
 func searchPage(s *search.Summary, held, failed bool) *answerPage {
 	p := &answerPage{Verdict: "UNKNOWN", Class: "warn", Name: s.Name, Headline: s.Headline, Details: s.Details}
 	switch {
@@ -31,7 +33,7 @@ func ratePage(r *search.RateReport, links linker) *answerPage {
 	p := searchPage(&r.Summary, r.Sustained > 0, r.Missed != nil && !r.OwnLimit)
 	if r.Bottleneck != nil && r.BottleneckRate != nil {
 		p.Bottleneck = bottleneckOf(r.Bottleneck)
-		p.Bottleneck.Where = " at " + rateText(*r.BottleneckRate)
+		p.Bottleneck.Where = " at " + format.Rate(*r.BottleneckRate)
 		p.Details = slices.DeleteFunc(p.Details, isBottleneckLine)
 	}
 	p.Tiles = rateTiles(r)
@@ -47,22 +49,20 @@ func ratePage(r *search.RateReport, links linker) *answerPage {
 
 func isBottleneckLine(line string) bool { return strings.HasPrefix(line, "Bottleneck at ") }
 
-func rateText(rate float64) string { return number(rate) + " msg/s" }
-
 func rateTiles(r *search.RateReport) []tile {
 	var tiles []tile
 	add := func(name string, rate *float64) {
 		if rate == nil || *rate == 0 {
 			return
 		}
-		t := tile{Name: name, Value: number(*rate), Unit: "msg/s"}
+		t := tile{Name: name, Value: result.NumberText(*rate), Unit: "msg/s"}
 		if i := slices.IndexFunc(r.Rates, func(p search.RatePoint) bool { return p.Rate == *rate }); i >= 0 {
-			t.Statistic = "p99 " + orUnmeasured(r.Rates[i].P99, span)
+			t.Statistic = "p99 " + orUnmeasured(r.Rates[i].P99, result.SpanText)
 		}
 		tiles = append(tiles, t)
 	}
-	add("knee of the latency", knee(r))
-	add("highest sustained rate", &r.Sustained)
+	add("latency knee", knee(r))
+	add("maximum sustained rate", &r.Sustained)
 	add(failedName(r), r.Missed)
 	return tiles
 }
@@ -91,18 +91,18 @@ func ratePlots(r *search.RateReport) []plotView {
 		}
 		return l
 	}
-	base := plot{x: axis{title: "offered rate (msg/s)", format: number}, shadedFrom: r.Missed}
+	base := plot{x: axis{title: "offered rate (msg/s)", format: result.NumberText}, shadedFrom: r.Missed}
 	if at := knee(r); at != nil {
-		base.marks = append(base.marks, mark{*at, "knee: " + number(*at)})
+		base.marks = append(base.marks, mark{*at, "knee: " + result.NumberText(*at)})
 	}
 	if r.Sustained > 0 {
-		base.marks = append(base.marks, mark{r.Sustained, "sustained: " + number(r.Sustained)})
+		base.marks = append(base.marks, mark{r.Sustained, "sustained: " + result.NumberText(r.Sustained)})
 	}
 	if r.Bottleneck.Named() && r.BottleneckRate != nil {
 		base.marks = append(base.marks, mark{*r.BottleneckRate, "bottleneck: " + r.Bottleneck.Name})
 	}
 	latency, goodput := base, base
-	latency.title, latency.y = "Latency", axis{title: "sojourn (log scale)", format: span, log: true}
+	latency.title, latency.y = "Latency", axis{title: "sojourn (log scale)", format: result.SpanText, log: true}
 	latency.lines = []plotLine{
 		line("p50", "teal", func(p *search.RatePoint) *float64 { return p.P50 }),
 		line("p95", "blue", func(p *search.RatePoint) *float64 { return p.P95 }),
@@ -110,7 +110,7 @@ func ratePlots(r *search.RateReport) []plotView {
 	}
 	offered := line("offered", "grey", func(p *search.RatePoint) *float64 { return &p.Rate })
 	offered.dashed = true
-	goodput.title, goodput.y = "Goodput", axis{title: "processed (msg/s)", format: number}
+	goodput.title, goodput.y = "Goodput", axis{title: "processed (msg/s)", format: result.NumberText}
 	goodput.lines = []plotLine{offered, line("goodput", "teal", func(p *search.RatePoint) *float64 { return p.Goodput })}
 	return views(latency, goodput)
 }
@@ -118,11 +118,11 @@ func ratePlots(r *search.RateReport) []plotView {
 func rateTable(rates []search.RatePoint, links linker) *grid {
 	g := &grid{Head: []string{"offered msg/s", "outcome", "goodput msg/s", "sojourn p50", "p95", "p99", "bottleneck", "runs", "reason"}}
 	for _, p := range rates {
-		row := []cell{{Text: number(p.Rate)}, outcomeCell(p.Holds, "sustained")}
+		row := []cell{{Text: result.NumberText(p.Rate)}, outcomeCell(p.Holds, "sustained")}
 		if p.Own {
 			row[1] = cell{Text: "not offered", Class: "warn"}
 		}
-		row = append(row, cells(orUnmeasured(p.Goodput, number), orUnmeasured(p.P50, span), orUnmeasured(p.P95, span), orUnmeasured(p.P99, span), bottleneckName(p.Bottleneck))...)
+		row = append(row, cells(orUnmeasured(p.Goodput, result.NumberText), orUnmeasured(p.P50, result.SpanText), orUnmeasured(p.P95, result.SpanText), orUnmeasured(p.P99, result.SpanText), bottleneckName(p.Bottleneck))...)
 		g.Rows = append(g.Rows, append(row, links.runs(p.Dirs...), cell{Text: p.Because, Class: "prose"}))
 	}
 	return g
@@ -151,17 +151,17 @@ func outagePage(r *search.OutageReport, links linker) *answerPage {
 		slices.SortStableFunc(l.Probes, func(a, b search.OutageProbe) int { return cmp.Compare(a.Outage, b.Outage) })
 		if i := slices.IndexFunc(l.Probes, func(p search.OutageProbe) bool { return !p.Holds && p.Bottleneck.Named() }); i >= 0 && p.Bottleneck == nil {
 			p.Bottleneck = bottleneckOf(l.Probes[i].Bottleneck)
-			p.Bottleneck.Where = " with an outage of " + span(l.Probes[i].Outage) + " at " + rateText(l.Rate)
+			p.Bottleneck.Where = " with an outage of " + result.SpanText(l.Probes[i].Outage) + " at " + format.Rate(l.Rate)
 		}
-		t := tile{Name: "survived at " + rateText(l.Rate), Value: "none", Statistic: "no tested outage failed"}
+		t := tile{Name: "survived at " + format.Rate(l.Rate), Value: "none", Statistic: "no tested outage failed"}
 		if l.Survived > 0 {
-			t.Value = span(l.Survived)
+			t.Value = result.SpanText(l.Survived)
 		}
 		if l.Missed != nil {
-			t.Statistic = span(*l.Missed) + " failed"
+			t.Statistic = result.SpanText(*l.Missed) + " failed"
 		}
 		p.Tiles = append(p.Tiles, t)
-		p.add(section{Title: r.Fault + " at " + rateText(l.Rate), Plots: views(recoveryPlot(&l)), Table: outageTable(l.Probes, links), Text: []string{
+		p.add(section{Title: r.Fault + " at " + format.Rate(l.Rate), Plots: views(recoveryPlot(&l)), Table: outageTable(l.Probes, links), Text: []string{
 			"Recovery is the time from the end of the outage until the system was back to normal. A hollow dot is a run that failed, and a run without a recovery has no dot. The shading begins at the shortest outage that failed.",
 		}})
 	}
@@ -180,7 +180,7 @@ func loadsPlot(loads []search.LoadReport) plot {
 	}
 	return plot{
 		title: "Longest survived outage", lines: []plotLine{survived, failed},
-		x: axis{title: "offered rate (msg/s)", format: number}, y: axis{title: "length of the outage (s)", format: number},
+		x: axis{title: "offered rate (msg/s)", format: result.NumberText}, y: axis{title: "length of the outage (s)", format: result.NumberText},
 	}
 }
 
@@ -191,10 +191,10 @@ func recoveryPlot(l *search.LoadReport) plot {
 	}
 	p := plot{
 		title: "Recovery", lines: []plotLine{recovery}, shadedFrom: l.Missed,
-		x: axis{title: "length of the outage (s)", format: number}, y: axis{title: "recovery (s)", format: number},
+		x: axis{title: "length of the outage (s)", format: result.NumberText}, y: axis{title: "recovery (s)", format: result.NumberText},
 	}
 	if l.Survived > 0 {
-		p.marks = []mark{{l.Survived, "survived: " + span(l.Survived)}}
+		p.marks = []mark{{l.Survived, "survived: " + result.SpanText(l.Survived)}}
 	}
 	return p
 }
@@ -204,10 +204,10 @@ func outageTable(probes []search.OutageProbe, links linker) *grid {
 	for _, p := range probes {
 		recovery := "not seen"
 		if p.Back != nil {
-			recovery = span(*p.Back)
+			recovery = result.SpanText(*p.Back)
 		}
 		g.Rows = append(g.Rows, []cell{
-			{Text: span(p.Outage)}, outcomeCell(p.Holds, "survived"), {Text: recovery}, {Text: bottleneckName(p.Bottleneck)}, links.runs(p.Dir), {Text: p.Because, Class: "prose"},
+			{Text: result.SpanText(p.Outage)}, outcomeCell(p.Holds, "survived"), {Text: recovery}, {Text: bottleneckName(p.Bottleneck)}, links.runs(p.Dir), {Text: p.Because, Class: "prose"},
 		})
 	}
 	return g

@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 
+	"spillway/internal/analysis/format"
 	"spillway/internal/result"
 )
 
@@ -26,28 +27,28 @@ func serviceOf(s *result.UserService) *serviceView {
 	for _, c := range s.Consumers {
 		prefetch, ack := "unlimited", "manual"
 		if c.Prefetch > 0 {
-			prefetch = count(int64(c.Prefetch))
+			prefetch = format.Count(c.Prefetch)
 		}
 		if c.AutoAck {
 			ack = "auto"
 		}
 		v.Consumers = append(v.Consumers, row{Name: c.Queue, Cells: []string{
-			prefetch, ack, count(c.Deliveries), count(c.Acked), count(c.Requeued), count(c.Rejected), count(c.Released),
+			prefetch, ack, format.Count(c.Deliveries), format.Count(c.Acked), format.Count(c.Requeued), format.Count(c.Rejected), format.Count(c.Released),
 		}})
 	}
 	for _, p := range s.Publishes {
 		v.Publishes = append(v.Publishes, row{Name: cmp.Or(p.Exchange, "(default)"), Cells: []string{
-			p.RoutingKey, count(p.Published), optionalCount(p.Confirmed), optionalCount(p.Nacked), optionalCount(p.Returned),
+			p.RoutingKey, format.Count(p.Published), optionalCount(p.Confirmed), optionalCount(p.Nacked), optionalCount(p.Returned),
 		}})
 	}
 	return v
 }
 
-// queueRows has a line for each queue in which the audit found messages.
+// queueRows returns a row for each queue in which the audit found messages.
 func queueRows(queues []result.QueueAtEnd) []row {
 	var out []row
 	for _, q := range queues {
-		out = append(out, row{Name: q.Name, Cells: []string{q.Role, count(q.Messages)}})
+		out = append(out, row{Name: q.Name, Cells: []string{q.Role, format.Count(q.Messages)}})
 	}
 	return out
 }
@@ -56,5 +57,5 @@ func optionalCount(n *int64) string {
 	if n == nil {
 		return result.NotMeasured
 	}
-	return count(*n)
+	return format.Count(*n)
 }

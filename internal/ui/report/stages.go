@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"spillway/internal/analysis/format"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -38,7 +39,7 @@ func setFlags(sets []string) string {
 
 const noStages = "This result has no stages: it is from an earlier release, or its run was aborted. Run the profile again to get them."
 
-// stagesView says where the time of a run went.
+// stagesView is the latency breakdown of a run.
 type stagesView struct {
 	Sentence    string
 	Stages      []stageRow
@@ -68,7 +69,7 @@ func stagesOf(r *result.Result) *stagesView {
 	}
 	v := &stagesView{Sentence: "The stages were not measured: no message of the measured load is known to have been processed.", NoWaits: result.NotMeasured}
 	if s := r.Stages; s != nil && s.Total != nil {
-		v.Sentence = fmt.Sprintf("A message took %s from due to done, as the mean of %s processed messages.", span(*s.Total), count(s.Messages))
+		v.Sentence = fmt.Sprintf("A message took %s from due to done, on average over %s processed messages.", result.SpanText(*s.Total), format.Count(s.Messages))
 		v.Stages = stageRows(s)
 	}
 	u := r.Utilization
@@ -80,7 +81,7 @@ func stagesOf(r *result.Result) *stagesView {
 		v.NoWaits = "no session was active in any sample"
 	}
 	for _, w := range u.DatabaseWaits {
-		v.Waits = append(v.Waits, row{Name: strings.TrimSuffix(w.Type+": "+w.Event, ": "), Cells: []string{number(w.Sessions)}})
+		v.Waits = append(v.Waits, row{Name: strings.TrimSuffix(w.Type+": "+w.Event, ": "), Cells: []string{result.NumberText(w.Sessions)}})
 	}
 	return v
 }
@@ -90,11 +91,11 @@ func stageRows(s *result.Stages) []stageRow {
 	for _, stage := range s.List() {
 		r := stageRow{Key: stage.Key, Title: stage.Title, Mean: result.NotMeasured}
 		if stage.Seconds != nil {
-			r.Mean = span(*stage.Seconds)
+			r.Mean = result.SpanText(*stage.Seconds)
 		}
 		if stage.Seconds != nil && s.Total != nil && *s.Total > 0 {
 			share := *stage.Seconds / *s.Total
-			r.Share, r.Percent = shareText(share), percentOf(share)
+			r.Share, r.Percent = format.Share(share), percentOf(share)
 		}
 		rows = append(rows, r)
 	}
@@ -106,11 +107,11 @@ func gauges(u *result.Utilization) []gauge {
 		if x == nil {
 			return gauge{Name: name, Value: result.NotMeasured}
 		}
-		return gauge{Name: name, Value: shareText(*x), IsRatio: true, Percent: percentOf(*x)}
+		return gauge{Name: name, Value: format.Share(*x), IsRatio: true, Percent: percentOf(*x)}
 	}
 	roundTrip := result.NotMeasured
 	if u.DatabaseRoundTripSeconds != nil {
-		roundTrip = span(*u.DatabaseRoundTripSeconds)
+		roundTrip = result.SpanText(*u.DatabaseRoundTripSeconds)
 	}
 	return []gauge{
 		ratio("handlers busy", u.Handlers),
@@ -124,20 +125,8 @@ func gauges(u *result.Utilization) []gauge {
 		ratio("outbox relay busy", u.Relay),
 		ratio("publishers blocked by the broker", u.BrokerBlocked),
 		ratio("broker in flow control", u.BrokerFlow),
-		{Name: "messages ready, mean", Value: maybe(u.ReadyMean)},
+		{Name: "messages ready, mean", Value: optionalNumber(u.ReadyMean)},
 		{Name: "database round trip, median", Value: roundTrip},
-	}
-}
-
-// shareText writes a ratio as a percentage, and never rounds a part to nothing.
-func shareText(share float64) string {
-	switch {
-	case share == 0:
-		return "0 %"
-	case share > 0 && share < 0.001:
-		return "< 0.1 %"
-	default:
-		return fmt.Sprintf("%.1f %%", 100*share)
 	}
 }
 

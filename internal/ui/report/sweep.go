@@ -10,7 +10,7 @@ import (
 	"spillway/internal/ui/web"
 )
 
-// sweepView is what sweep.html shows. Its texts are as they were given; html/template escapes them.
+// sweepView is the data of sweep.html. Its strings are raw; html/template escapes them.
 type sweepView struct {
 	Verdict, Class string
 	Title          string
@@ -45,9 +45,10 @@ type sweepRow struct {
 	Runs  []link
 }
 
-// Sweep writes a sweep as one page that needs nothing else, not even a script. Its links expect it in the sweep's directory.
+// Sweep renders a sweep as a self-contained page without scripts. Its links are relative to the
+// sweep's directory.
 func Sweep(w io.Writer, r *sweep.Report) error {
-	return write(w, "sweep.html", newSweepView(r))
+	return render(w, "sweep.html", newSweepView(r))
 }
 
 func newSweepView(r *sweep.Report) *sweepView {
@@ -95,7 +96,7 @@ func cellRuns(r *sweep.Report, cell int) (runs []link) {
 	return runs
 }
 
-// heatCellOf returns one cell of the map of the k-th objective; -1 is a cell that the sample left out.
+// heatCellOf returns one cell of the k-th objective's heat map. Cell -1 was not sampled.
 func heatCellOf(r *sweep.Report, cell, k int) heatCell {
 	out := heatCell{Class: "out", Text: "–"}
 	if cell < 0 {

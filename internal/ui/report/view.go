@@ -7,21 +7,22 @@ import (
 	"strconv"
 	"strings"
 
+	"spillway/internal/analysis/format"
 	"spillway/internal/result"
 )
 
-// view is one run as page.html shows it. Its texts are as they were given: html/template escapes them, and a cell or a bdi element keeps the
-// direction of each to itself.
+// view is one run in page.html. Its strings are raw: html/template escapes them, and a table cell
+// or bdi element isolates their text direction.
 type view struct {
 	ID, Name   string
 	Verdict    string // PASS, FAIL, INVALID or NO VERDICT
 	Class      string // good, bad or warn
 	Sentence   string
-	Story      []string
+	Summary    []string
 	Bottleneck *bottleneckView
 	Stages     *stagesView
 	When       string
-	Facts      []row // what it ran on
+	Facts      []row // the run's identity and environment
 	Findings   []result.Finding
 	Thresholds []row
 	Errors     []row
@@ -38,7 +39,7 @@ type view struct {
 	Main       []tile
 }
 
-// tile is a figure that is shown large.
+// tile is a headline figure.
 type tile struct {
 	Name, Anchor, Value, Unit, Statistic string
 }
@@ -46,7 +47,7 @@ type tile struct {
 func newView(r *Run) view {
 	res := r.Result
 	v := view{
-		ID: res.Run.ID, Name: res.Run.Name, Sentence: res.Sentence(), Story: story(r), When: res.Run.StartedAt.UTC().Format("2 January 2006, 15:04 UTC"),
+		ID: res.Run.ID, Name: res.Run.Name, Sentence: res.Sentence(), Summary: summary(r), When: res.Run.StartedAt.UTC().Format("2 January 2006, 15:04 UTC"),
 		Verdict: res.Verdict.Word(), Class: cmp.Or(map[result.Verdict]string{result.Pass: "good", result.Fail: "bad"}[res.Verdict], "warn"),
 		Facts: facts(res), Findings: res.Findings, Thresholds: thresholdRows(res), Flow: flowOf(&res.Messages), Account: accountRows(res),
 		Latencies: latencyRows(&res.Latency), Storms: stormRows(res), Traces: traceRows(res.Traces), Notes: r.Notes,
@@ -78,17 +79,17 @@ func errorRows(errs *result.Errors) []row {
 	}
 	var out []row
 	for _, e := range errs.Handlers {
-		out = append(out, row{Name: cmp.Or(e.Text, "other errors"), Cells: []string{e.Class, count(e.Count)}})
+		out = append(out, row{Name: cmp.Or(e.Text, "other errors"), Cells: []string{e.Class, format.Count(e.Count)}})
 	}
 	return out
 }
 
-// accountRows are the counts beside the picture: how messages were published and delivered.
+// accountRows returns the publish and delivery counts that are shown next to the diagram.
 func accountRows(r *result.Result) []row {
 	m := &r.Messages
 	var rows []row
 	always := func(name, definition string, n int64) {
-		rows = append(rows, row{name, definitionID(definition), []string{count(n)}})
+		rows = append(rows, row{name, definitionID(definition), []string{format.Count(n)}})
 	}
 	add := func(name, definition string, n int64) {
 		if n > 0 {
@@ -103,19 +104,19 @@ func accountRows(r *result.Result) []row {
 		add(name, "The account", n)
 	}
 	always("confirmed by the broker", "confirmed", m.Confirmed)
-	add("returned, no queue bound", "returned", m.Returned)
+	add("returned as unroutable", "returned", m.Returned)
 	add("nacked by the broker", "nacked", m.Nacked)
-	add("unknown, no answer came", "unknown", m.Unknown)
+	add("unknown, no confirm received", "unknown", m.Unknown)
 	add("shed, never sent", "The schedule", m.Shed)
 	add("waiting in the outbox", "The account", m.OutboxPending)
 	add("publishes", "The account", m.Publishes)
 	observed("deliveries", "messages.delivered", m.Delivered)
 	observed("retries", "messages.retries_scheduled", m.RetriesScheduled)
-	observed("duplicates absorbed", "messages.duplicate_deliveries", m.DuplicateDeliveries)
+	observed("duplicates skipped", "messages.duplicate_deliveries", m.DuplicateDeliveries)
 	for _, reason := range slices.Sorted(maps.Keys(m.ParkedByReason)) {
-		add("parkings: "+reason, "parked", m.ParkedByReason[reason])
+		add("parked: "+reason, "parked", m.ParkedByReason[reason])
 	}
-	if m.Settled == 0 { // else nobody has checked effects
+	if m.Settled == 0 { // otherwise effects were not checked
 		always("duplicate effects", "no effect twice", m.DuplicateEffects)
 		always("missing effects", "no claim without effect", m.MissingEffects)
 	}
@@ -129,22 +130,22 @@ func latencyRows(l *result.Latencies) []row {
 		l         *result.Latency
 	}{
 		{"confirm", "confirm, acceptance_uncorrected", l.Confirm},
-		{"sojourn, from due", "sojourn", l.Sojourn},
-		{"sojourn, from sending", "sojourn_uncorrected", l.SojournUncorrected},
-		{"acceptance, from due", "acceptance", l.Acceptance},
+		{"sojourn, from due time", "sojourn", l.Sojourn},
+		{"sojourn, from send time", "sojourn_uncorrected", l.SojournUncorrected},
+		{"acceptance, from due time", "acceptance", l.Acceptance},
 		{"service", "service", l.Service},
 		{"schedule lag", "schedule_lag", l.ScheduleLag},
 		{"relay lag", "relay_lag", l.RelayLag},
 		{"tier delay error", "delay_error", l.DelayError},
 	} {
 		if of.l != nil {
-			out = append(out, row{of.name, definitionID(of.key), []string{span(of.l.P50), span(of.l.P90), span(of.l.P99), span(of.l.P999), span(of.l.Max), count(of.l.Count)}})
+			out = append(out, row{of.name, definitionID(of.key), []string{result.SpanText(of.l.P50), result.SpanText(of.l.P90), result.SpanText(of.l.P99), result.SpanText(of.l.P999), result.SpanText(of.l.Max), format.Count(of.l.Count)}})
 		}
 	}
 	return out
 }
 
-// traceRows has a line for each message that is named with its trace.
+// traceRows returns a row for each message whose trace id is in the result.
 func traceRows(t *result.Traces) []row {
 	if t == nil {
 		return nil
@@ -153,7 +154,7 @@ func traceRows(t *result.Traces) []row {
 	for _, m := range t.Messages {
 		took := "–"
 		if m.Seconds != nil {
-			took = span(*m.Seconds)
+			took = result.SpanText(*m.Seconds)
 		}
 		why := m.Why
 		if m.Reason != "" {
@@ -164,49 +165,49 @@ func traceRows(t *result.Traces) []row {
 	return out
 }
 
-// stormRows has a line for each fault.
+// stormRows returns a row for each fault.
 func stormRows(r *result.Result) []row {
 	var out []row
 	for _, f := range r.Faults {
 		s := cmp.Or(f.Storm, &result.Storm{Outcome: "no retries"})
 		recovery := "–"
 		if s.RecoverySeconds != nil {
-			recovery = span(*s.RecoverySeconds)
+			recovery = result.SpanText(*s.RecoverySeconds)
 		}
 		out = append(out, row{f.Kind, "", []string{
-			span(f.StartSeconds) + " to " + span(f.EndSeconds), cmp.Or(s.Outcome, result.NotMeasured), recovery, maybe(s.Amplification), maybe(s.BaselinePerSecond),
-			maybe(s.PeakReturnsPerSecond), maybe(s.Synchronisation), maybe(s.DebtMax), maybe(s.AreaMessages),
+			result.SpanText(f.StartSeconds) + " to " + result.SpanText(f.EndSeconds), cmp.Or(s.Outcome, result.NotMeasured), recovery, optionalNumber(s.Amplification), optionalNumber(s.BaselinePerSecond),
+			optionalNumber(s.PeakReturnsPerSecond), optionalNumber(s.Synchronisation), optionalNumber(s.DebtMax), optionalNumber(s.AreaMessages),
 		}})
 	}
 	return out
 }
 
-func maybe(x *float64) string {
+func optionalNumber(x *float64) string {
 	if x == nil {
 		return result.NotMeasured
 	}
-	return number(*x)
+	return result.NumberText(*x)
 }
 
-// list is rows of one text each.
-type list []row
+// rowList builds rows with a single cell.
+type rowList []row
 
-// add adds a row, unless there is nothing to say.
-func (l *list) add(name string, parts ...string) {
+// add appends a row unless its text is empty.
+func (l *rowList) add(name string, parts ...string) {
 	if text := strings.TrimSpace(strings.Join(parts, " ")); text != "" {
 		*l = append(*l, row{Name: name, Cells: []string{text}})
 	}
 }
 
-// facts say which run it was, and what it ran on.
+// facts identifies the run and its environment.
 func facts(r *result.Result) []row {
-	var out list
+	var out rowList
 	out.add("run", r.Run.ID)
-	out.add("length", span(r.Run.FinishedAt.Sub(r.Run.StartedAt).Seconds()))
+	out.add("duration", result.SpanText(r.Run.FinishedAt.Sub(r.Run.StartedAt).Seconds()))
 	out.add("seed", strconv.FormatUint(r.Run.Seed, 10))
-	out = append(out, surroundings(r)...)
+	out = append(out, environmentRows(r)...)
 	if fsync := r.Environment.Host.FsyncSeconds; fsync != nil {
-		out.add("disk", "a small write with fsync takes", span(*fsync))
+		out.add("disk", "a small write with fsync takes", result.SpanText(*fsync))
 	}
 	for _, key := range slices.Sorted(maps.Keys(r.Run.Labels)) {
 		out.add("label "+key, r.Run.Labels[key])
@@ -214,9 +215,9 @@ func facts(r *result.Result) []row {
 	return out
 }
 
-// surroundings say what a run ran on, as far as the next one there has the same.
-func surroundings(r *result.Result) []row {
-	var out list
+// environmentRows describes the parts of the environment that are stable between runs.
+func environmentRows(r *result.Result) []row {
+	var out rowList
 	e := &r.Environment
 	out.add("spillway", r.Run.Version, r.Run.Revision)
 	out.add("broker", e.Broker.Product, e.Broker.Version)
@@ -224,7 +225,7 @@ func surroundings(r *result.Result) []row {
 		out.add("a confirmed message", map[bool]string{true: "is on disk", false: "may not be on disk yet: a power cut can lose it"}[*synced])
 	}
 	out.add("PostgreSQL", e.Postgres.Version)
-	out.add("machine", count(int64(e.Host.CPUs)), "processors,", size(e.Host.MemoryBytes), "of memory,", e.Host.OS, e.Host.Kernel)
+	out.add("machine", format.Count(e.Host.CPUs), "CPUs,", memorySize(e.Host.MemoryBytes), "RAM,", e.Host.OS, e.Host.Kernel)
 	if e.Colocated {
 		out.add("shared", "load, workers, broker and database on one machine")
 	}
@@ -235,8 +236,8 @@ func surroundings(r *result.Result) []row {
 	return out
 }
 
-// size writes bytes in gigabytes, as memory is sold.
-func size(bytes int64) string {
+// memorySize formats bytes in units of 2^30, labelled GB as RAM is sold.
+func memorySize(bytes int64) string {
 	const giga = 1 << 30
-	return number(float64(bytes)/giga) + " GB"
+	return result.NumberText(float64(bytes)/giga) + " GB"
 }

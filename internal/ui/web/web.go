@@ -1,8 +1,8 @@
-// Package web holds what pages are drawn with: uPlot, the charts around it, and one style. It knows no result and no run;
-// internal/ui/report and the live page write the HTML and the data.
+// Package web embeds the scripts and styles of the pages: uPlot, the charts built on it, and the
+// CSS. Packages report and live write the HTML and the data.
 //
-// `make web` bundles src/report.js and src/live.js with what they import into dist/, which is embedded. The bundle is committed,
-// so that every way to build spillway gives the whole of it, without Node.js. A test makes it anew and compares.
+// `make web` bundles src/report.js and src/live.js into dist/, which is embedded. The bundle is
+// committed, so that spillway builds without Node.js. A test rebuilds it and compares.
 //
 // Both pages use it in the same way. The HTML has
 //
@@ -11,7 +11,7 @@
 //	<script type="application/json" id="data">…</script>  encoding/json, which escapes what could end the element
 //	<script>{{.Script}}</script>                         Page.Script
 //
-// and the script makes a chart for each entry:
+// and the script creates a chart for each entry:
 //
 //	import { Chart } from './chart.js';
 //	import { Timeline } from './timeline.js';
@@ -23,11 +23,11 @@
 //	  data: [[1, 2, 3], [0.1, 0.2, null], [0, 0, 0]],       // x, then each series; null is "not known"
 //	  windows: [{ label: 'postgres.stop', start: 1.5, end: 2.5 }],
 //	});
-//	ages.update(data, windows);               // as often as there is something new; a zoom stays
+//	ages.update(data, windows);               // on each update; the zoom is kept
 //
-// The whole of a chart's specification stands in src/chart.js, the colours in src/page.css. One thing has one colour on
-// every page: grey what is offered, blue what the broker confirmed or holds, teal what is applied, orange what is retried,
-// purple what is parked.
+// src/chart.js documents the chart specification, and src/page.css defines the colours. They mean
+// the same on every page: grey is offered, blue is confirmed or queued, teal is applied, orange is
+// retried, and purple is parked.
 package web
 
 import _ "embed"
@@ -47,7 +47,7 @@ var (
 	liveStyle string
 )
 
-// Page is what a page needs beside its own HTML.
+// Page holds the assets of a page, apart from its HTML.
 type Page struct {
 	Style  string // for a <style> element
 	Script string // for a <script> element at the end of the body

@@ -10,7 +10,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestTheBundleIsTheCommittedOne makes it anew, which takes Node.js and the packages that the Makefile gets.
+// TestTheBundleIsTheCommittedOne makes it anew, which takes Node.js and the packages that the
+// Makefile gets.
 func TestTheBundleIsTheCommittedOne(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {

@@ -1,4 +1,4 @@
-// The live page: takes a run's news from the server that spillway runs beside it, and draws them.
+// The live page: receives a run's updates from spillway's server, and draws them.
 import './live.css';
 import { drawAccount } from './live/account.js';
 import { Charts } from './live/charts.js';
@@ -44,12 +44,12 @@ news.onmessage = (e) => {
   if (!due) requestAnimationFrame(draw); // which waits while nobody looks
   due = true;
 };
-news.onerror = () => trouble('The connection to the run is gone. The page tries again; if the run has ended, its files tell the rest.');
+news.onerror = () => trouble('The connection to the run was lost; reconnecting. If the run has ended, see its results directory.');
 
 at.stop.addEventListener('click', async () => {
   at.stop.disabled = true;
   const answer = await fetch('stop', { method: 'POST' }).catch(() => null);
   if (answer?.ok) return;
   at.stop.disabled = false;
-  trouble('The run could not be told to stop. Press Ctrl-C where it runs.');
+  trouble('The stop request failed. Press Ctrl-C in the terminal of the run.');
 });

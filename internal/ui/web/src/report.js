@@ -19,7 +19,7 @@ function toolbar(parent, timeline) {
     const length = w.end - w.start;
     button(w.label, () => timeline.show(w.start - length, w.end + 2 * length));
   }
-  parent.append(element('span', 'hint', 'Drag over a chart to zoom in, double-click to see everything. Names below a chart hide and show lines.'));
+  parent.append(element('span', 'hint', 'Drag over a chart to zoom in, double-click to see everything. Click a legend entry to hide or show its line.'));
 }
 
 const timeline = new Timeline();
@@ -29,7 +29,7 @@ timeline.all(); // one time axis, also for series that begin later than others
 
 // Percentile curves have a logarithmic axis of what is left of the samples: each step to the right is a tenth of it.
 const percent = (x) => `${Number((100 - 100 / x).toPrecision(7))} %`;
-const byPercentile = { title: 'share of the messages', log: true, ticks: [1, 2, 10, 100, 1000, 10000, 100000, 1000000], text: percent };
+const byPercentile = { title: 'percentile', log: true, ticks: [1, 2, 10, 100, 1000, 10000, 100000, 1000000], text: percent };
 for (const c of data.curves) new Chart(document.getElementById('curves'), { ...c, x: byPercentile });
 
 // A link to a definition opens what it stands in; not every browser does so by itself.

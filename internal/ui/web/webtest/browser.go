@@ -1,6 +1,6 @@
-// Package webtest opens pages in a real browser for tests: Chromium, without a window. It looks at what a reader would
-// trip over, whatever the page: errors on the console, requests that fail, text of too little contrast, controls without a
-// name. It needs Chromium (Debian's package chromium), and fails without it.
+// Package webtest opens pages in headless Chromium for tests. It checks for problems that any page
+// can have: console errors, failed requests, low contrast and unlabelled controls. It needs
+// Chromium (the Debian package chromium), and fails without it.
 package webtest
 
 import (
@@ -18,13 +18,15 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// patience bounds everything that is asked of the browser once it runs. A page answers in milliseconds; this is for one that hangs.
-const patience = 2 * time.Minute
+// timeout limits each browser action. A page responds in milliseconds unless it hangs.
+const timeout = 2 * time.Minute
 
-// Browser is a running Chromium with a profile of its own, which ends with its test. Its pages may be used by parallel tests.
+// Browser is a Chromium process with its own profile, which exits when its test ends. Parallel
+// tests may use its pages.
 type Browser struct{ ctx context.Context }
 
-// Start starts a browser, which takes a second of processor time: the tests of a package share one, as subtests. With -short it skips the test.
+// Start starts a browser, or skips the test with -short. That takes a second of CPU time, so the
+// tests of a package share one browser as subtests.
 func Start(tb testing.TB) *Browser {
 	tb.Helper()
 	if testing.Short() {
@@ -48,7 +50,7 @@ func Start(tb testing.TB) *Browser {
 	return &Browser{ctx}
 }
 
-// Look is how a page is looked at. The zero value is a light page on a laptop.
+// Look is the emulated display. The zero value is a laptop with a light theme.
 type Look struct {
 	Dark  bool
 	Width int64 // of the window in pixels; 0 is 1100. Phones have about 360
@@ -59,7 +61,8 @@ const (
 	windowHeight = 800
 )
 
-// notes keeps what a page writes on its canvases, since no element of it says that, and when it last did.
+// notes records the text that a page draws on canvases, which the DOM does not have, and when it
+// last drew any.
 const notes = `(() => {
   const write = CanvasRenderingContext2D.prototype.fillText;
   window.drawn = { texts: new Set(), at: 0 };
@@ -70,14 +73,14 @@ const notes = `(() => {
   };
 })()`
 
-// Open opens an address in a tab of its own and returns when it has loaded. The tab closes with the test.
+// Open loads a URL in a new tab, which closes when the test ends.
 func (b *Browser) Open(tb testing.TB, url string, look Look) *Page {
 	tb.Helper()
 	ctx, cancel := chromedp.NewContext(b.ctx)
 	tb.Cleanup(cancel)
-	must.Do(tb, chromedp.Do(ctx)) // opens the tab, whose life must not be bounded by patience
+	must.Do(tb, chromedp.Do(ctx)) // opens the tab, which must outlive the timeout
 	p := &Page{tb: tb, ctx: ctx}
-	must.Do(tb, chromedp.Listen(ctx, p.hear))
+	must.Do(tb, chromedp.Listen(ctx, p.onEvent))
 	if look.Width == 0 {
 		look.Width = laptopWidth
 	}

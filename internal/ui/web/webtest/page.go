@@ -19,18 +19,18 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// Page is an open page. One goroutine uses it.
+// Page is an open page. It is not safe for concurrent use.
 type Page struct {
 	tb  testing.TB
 	ctx context.Context
 
-	mu       sync.Mutex // guards both; the browser's events come on a goroutine of their own
+	mu       sync.Mutex // guards both; browser events arrive on another goroutine
 	problems []string
 	requests []string
 }
 
-// hear notes requests, and what went wrong.
-func (p *Page) hear(event any) {
+// onEvent records requests and errors.
+func (p *Page) onEvent(event any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	problem := func(format string, args ...any) { p.problems = append(p.problems, fmt.Sprintf(format, args...)) }
@@ -69,27 +69,27 @@ func (p *Page) Problems() []string {
 	return slices.Clone(p.problems)
 }
 
-// Requests returns the addresses that were asked for so far, the page's own first.
+// Requests returns the URLs requested so far, starting with the page's own.
 func (p *Page) Requests() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.Clone(p.requests)
 }
 
-// do carries out steps within patience, or ends the test.
+// do runs actions, and fails the test on an error or timeout.
 func (p *Page) do(steps ...chromedp.Action[chromedp.Void]) {
 	p.tb.Helper()
-	ctx, cancel := context.WithTimeout(p.ctx, patience)
+	ctx, cancel := context.WithTimeout(p.ctx, timeout)
 	defer cancel()
 	if err := chromedp.Do(ctx, steps...); err != nil {
 		p.tb.Fatalf("browser: %v", err)
 	}
 }
 
-// run carries out an action that has a result.
+// run runs an action that has a result.
 func run[T any](p *Page, action chromedp.Action[T]) T {
 	p.tb.Helper()
-	ctx, cancel := context.WithTimeout(p.ctx, patience)
+	ctx, cancel := context.WithTimeout(p.ctx, timeout)
 	defer cancel()
 	out, err := chromedp.Run(ctx, action)
 	if err != nil {
@@ -98,19 +98,19 @@ func run[T any](p *Page, action chromedp.Action[T]) T {
 	return out
 }
 
-// Eval returns the value of an expression in the page; a promise is waited for.
+// Eval evaluates an expression in the page, and awaits it if it is a promise.
 func Eval[T any](p *Page, expression string) T {
 	p.tb.Helper()
 	return run(p, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
 }
 
-// lookEvery is the time between two looks of Await: a look at each frame would keep the page drawing.
-const lookEvery = 50 * time.Millisecond
+// pollInterval is for Await. Polling on every frame would keep the page rendering.
+const pollInterval = 50 * time.Millisecond
 
 // Await waits until an expression in the page is true.
 func (p *Page) Await(expression string) {
 	p.tb.Helper()
-	run(p, chromedp.Poll[any](expression, chromedp.WithPollingInterval(lookEvery), chromedp.WithPollingTimeout(0))) // patience bounds it
+	run(p, chromedp.Poll[any](expression, chromedp.WithPollingInterval(pollInterval), chromedp.WithPollingTimeout(0))) // the timeout limits it
 }
 
 // Click clicks the first element that a CSS selector finds.
@@ -119,13 +119,14 @@ func (p *Page) Click(selector string) {
 	p.do(chromedp.Click(chromedp.CSS(selector)))
 }
 
-// Press sends keys to the first element that a CSS selector finds; see the package kb of chromedp for those without a letter.
+// Press sends keys to the first element that matches a CSS selector. See chromedp's kb package for
+// special keys.
 func (p *Page) Press(selector, keys string) {
 	p.tb.Helper()
 	p.do(chromedp.Focus(chromedp.CSS(selector)), chromedp.KeyEvent(keys))
 }
 
-// Drag draws the mouse over an element from one share of its width to another.
+// Drag drags the mouse across an element, between two fractions of its width.
 func (p *Page) Drag(selector string, from, to float64) {
 	p.tb.Helper()
 	p.do(chromedp.ScrollIntoView(chromedp.CSS(selector)))
@@ -139,20 +140,20 @@ func (p *Page) Drag(selector string, from, to float64) {
 		chromedp.MouseEvent(chromedp.MouseReleased, right, y, chromedp.ButtonLeft, chromedp.ClickCount(1)))
 }
 
-// DrawnTexts returns what was written on canvases so far: titles, ticks and names of windows.
+// DrawnTexts returns the text drawn on canvases so far: titles, ticks and window labels.
 func (p *Page) DrawnTexts() []string {
 	p.tb.Helper()
 	return Eval[[]string](p, `[...drawn.texts]`)
 }
 
-// DrawnAfter returns the time from the start of the loading until a canvas was last written on.
+// DrawnAfter returns the time from the start of loading until text was last drawn on a canvas.
 func (p *Page) DrawnAfter() time.Duration {
 	p.tb.Helper()
 	return time.Duration(Eval[float64](p, `drawn.at`) * float64(time.Millisecond))
 }
 
-// Violations returns what axe-core finds wrong for readers who see little, or use the keyboard or a screen reader: rules of
-// WCAG 2.1 up to level AA, and good practice.
+// Violations returns the accessibility violations that axe-core finds, by WCAG 2.1 AA and
+// best-practice rules.
 func (p *Page) Violations() []string {
 	p.tb.Helper()
 	if !Eval[bool](p, `'axe' in window`) {
@@ -166,7 +167,8 @@ func (p *Page) Violations() []string {
 		v.id + ': ' + n.target.join(' ') + ': ' + n.failureSummary.replace(/\s+/g, ' '))))`)
 }
 
-// Screenshot keeps a picture of the whole page in results/screenshots, which Git ignores. Pictures are for people, who ask for them with -v.
+// Screenshot saves a full-page image in results/screenshots, which Git ignores. It does so only
+// with -v.
 func (p *Page) Screenshot(name string) {
 	p.tb.Helper()
 	if testing.Verbose() {
@@ -174,7 +176,7 @@ func (p *Page) Screenshot(name string) {
 	}
 }
 
-// Print keeps the page as it is printed on A4, beside the screenshots.
+// Print saves the page as printed on A4, in the same directory as the screenshots.
 func (p *Page) Print(name string) {
 	p.tb.Helper()
 	if testing.Verbose() {
@@ -189,7 +191,7 @@ func (p *Page) save(name string, data []byte) {
 	must.Do(p.tb, os.WriteFile(filepath.Join(dir, name), data, 0o644))
 }
 
-// root returns the folder of the module.
+// root returns the module's root directory.
 func root(tb testing.TB) string {
 	tb.Helper()
 	dir := must.Get(os.Getwd())(tb)

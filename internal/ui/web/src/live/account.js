@@ -12,18 +12,18 @@ const rows = [
   { label: 'settled, effects unknown', key: 'settled', colour: 'sky', rare: true },
   { label: 'applied to the database', key: 'applied', colour: 'teal', ofEffects: true, running: (s) => s.applied },
   { label: 'refused by the business', key: 'refused', colour: 'sky', running: (s) => s.refused },
-  { label: 'let be by the workers', key: 'ignored', colour: 'sky', rare: true },
+  { label: 'ignored by the workers', key: 'ignored', colour: 'sky', rare: true },
   { label: 'parked', key: 'parked', colour: 'purple', running: (s) => s.parked },
-  { label: 'in the queue or in hand', colour: 'blue', running: (s) => s.ready + s.unacked },
+  { label: 'ready or unacked', colour: 'blue', running: (s) => s.ready + s.unacked },
   { label: 'in retry tiers', colour: 'orange', running: (s) => sum(s.tiers) },
   { label: 'not confirmed yet', colour: 'grey', running: (s) => s.pending },
   { label: 'still queued', key: 'queued_at_end', colour: 'blue' },
   { label: 'expired', key: 'expired', colour: 'orange' },
   { label: 'shed, never sent', key: 'shed', colour: 'grey', running: (s) => s.shed },
   { label: 'lost', key: 'lost', colour: 'bad', ofEffects: true, running: later },
-  { label: 'not audited, perhaps lost', key: 'not_audited', colour: 'orange', rare: true },
-  { label: 'effects done twice', key: 'duplicate_effects', ofEffects: true, running: later },
-  { label: 'claims without an effect', key: 'missing_effects', ofEffects: true, running: later },
+  { label: 'not audited, possibly lost', key: 'not_audited', colour: 'orange', rare: true },
+  { label: 'duplicate effects', key: 'duplicate_effects', ofEffects: true, running: later },
+  { label: 'missing effects', key: 'missing_effects', ofEffects: true, running: later },
 ];
 
 // accountOf returns the rows that there are at this moment, with their numbers.

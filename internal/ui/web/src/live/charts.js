@@ -13,10 +13,10 @@ const latency = (label, colour, measure, quantile, more) =>
   value(label, colour, (s) => s.latency_seconds[measure]?.[quantile] ?? null, more);
 
 const latencies = (measure) => [
-  latency('p99 from due', 'teal', measure, 'p99'),
-  latency('p99 from sending', 'teal', `${measure}_uncorrected`, 'p99', { dash: true }),
-  latency('p50 from due', 'blue', measure, 'p50'),
-  latency('p50 from sending', 'blue', `${measure}_uncorrected`, 'p50', { dash: true }),
+  latency('p99 from due time', 'teal', measure, 'p99'),
+  latency('p99 from send time', 'teal', `${measure}_uncorrected`, 'p99', { dash: true }),
+  latency('p50 from due time', 'blue', measure, 'p50'),
+  latency('p50 from send time', 'blue', `${measure}_uncorrected`, 'p50', { dash: true }),
 ];
 
 const definitions = ({ run, measures: [age, confirm, storm, inbox] }) => [
@@ -25,10 +25,10 @@ const definitions = ({ run, measures: [age, confirm, storm, inbox] }) => [
     unit: 's',
     yTitle: 'age (s)',
     series: [
-      value('unsettled anywhere', 'grey', (s) => s.oldest_seconds.unsettled),
+      value('all unsettled', 'grey', (s) => s.oldest_seconds.unsettled),
       value('in the work queue', 'blue', (s) => s.oldest_seconds.work),
       value('in retry tiers', 'orange', (s) => s.oldest_seconds.retry),
-      value('in parking', 'purple', (s) => s.oldest_seconds.parking, { hidden: true }), // it only grows, and would dwarf the others
+      value('in the parking lot', 'purple', (s) => s.oldest_seconds.parking, { hidden: true }), // it only grows, and would dwarf the others
     ],
   },
   {
@@ -39,7 +39,7 @@ const definitions = ({ run, measures: [age, confirm, storm, inbox] }) => [
     series: [
       latency('p99', 'orange', 'acceptance_uncorrected', 'p99'),
       latency('p50', 'blue', 'acceptance_uncorrected', 'p50'),
-      latency('p99 from due', 'orange', 'acceptance', 'p99', { dash: true }),
+      latency('p99 from due time', 'orange', 'acceptance', 'p99', { dash: true }),
     ],
   },
   {
@@ -55,14 +55,14 @@ const definitions = ({ run, measures: [age, confirm, storm, inbox] }) => [
     unit: inbox.unit,
     series: [
       rate('applied', 'teal', (s) => s.applied),
-      rate('asked for', 'grey', (s) => s.expected, { dash: true }),
+      rate('target', 'grey', (s) => s.expected, { dash: true }),
       rate('offered', 'grey', (s) => s.offered),
       rate('confirmed', 'blue', (s) => s.confirmed),
     ],
   },
   { title: 'Latency until applied', unit: 's', yTitle: 'latency', log: true, series: latencies('sojourn') },
   {
-    title: 'Messages that wait',
+    title: 'Messages waiting',
     unit: 'messages',
     stack: true,
     series: [

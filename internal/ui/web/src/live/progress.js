@@ -2,15 +2,15 @@
 import { duration } from '../format.js';
 import { children, definitions, isolated, text } from './write.js';
 
-const mostLabels = 8; // that stand beside the run's name: the head stays in sight and must leave room for the rest
+const maxLabels = 8; // that stand beside the run's name: the head stays in sight and must leave room for the rest
 
 const phases = {
-  '': 'Getting ready',
+  '': 'Starting',
   'warm-up': 'Warming up',
   load: 'Under load',
   drain: 'Draining',
-  redrive: 'Redriving what was parked',
-  audit: 'Reading what came of every message',
+  redrive: 'Redriving parked messages',
+  audit: 'Auditing',
 };
 
 /** Progress draws the head of the page and the verdict. at has the elements of the page by id. */
@@ -44,18 +44,18 @@ export class Progress {
     text(this.at.name, run.name);
     if (this.at.identity.hasChildNodes()) return; // a run keeps its id and its labels
     const labels = Object.entries(run.labels).map(([name, value]) => `${name}=${value}`);
-    const more = labels.length > mostLabels ? [`${labels.length - mostLabels} more labels`] : [];
-    const parts = [run.id, ...labels.slice(0, mostLabels), ...more];
+    const more = labels.length > maxLabels ? [`${labels.length - maxLabels} more labels`] : [];
+    const parts = [run.id, ...labels.slice(0, maxLabels), ...more];
     this.at.identity.append(...parts.flatMap((part, i) => [i > 0 ? ' \u00b7 ' : '', isolated(part)]));
   }
 
   #finish({ result, sentence, error, folder, report }) {
     const verdict = result ? result.verdict.toUpperCase() : 'No result';
-    text(this.at.phase, 'Over');
+    text(this.at.phase, 'Finished');
     text(this.at.fault, '');
     text(this.at.left, '');
-    text(this.at['now-title'], 'The whole load');
-    text(this.at['account-note'], 'As the audit found it in database and queues; the same figures stand in result.json.');
+    text(this.at['now-title'], 'Entire load');
+    text(this.at['account-note'], 'These counts come from the audit of the database and queues, as in result.json.');
     this.at.progress.value = 1;
     this.at.verdict.className = result ? result.verdict : 'none';
     this.at.verdict.hidden = false;

@@ -22,12 +22,12 @@ function running(record) {
   const asked = record.rate((step) => step.expected);
   const peak = Math.max(...record.column((step) => step.storm_returns_per_second));
   return [
-    measure(age, s.oldest_seconds.unsettled, 'now, unsettled anywhere'),
-    measure(confirm, s.latency_seconds.acceptance_uncorrected?.p99, 'p99 of the last seconds'),
+    measure(age, s.oldest_seconds.unsettled, 'now, of all unsettled'),
+    measure(confirm, s.latency_seconds.acceptance_uncorrected?.p99, 'recent p99'),
     measure(storm, known(s.storm_returns_per_second) ? peak : null, `peak so far; now ${perSecond(s.storm_returns_per_second)}`),
     measure(inbox, record.rate((step) => step.applied), `now; ${quantity(s.unacked)} unacked`),
-    ['Offered', perSecond(record.rate((step) => step.offered)), asked === null ? 'as much as is taken' : `asked for ${perSecond(asked)}`],
-    ['Confirmed', perSecond(record.rate((step) => step.confirmed)), `${quantity(s.pending)} without an answer`],
+    ['Offered', perSecond(record.rate((step) => step.offered)), asked === null ? 'no target rate' : `target ${perSecond(asked)}`],
+    ['Confirmed', perSecond(record.rate((step) => step.confirmed)), `${quantity(s.pending)} unconfirmed`],
     ['Waiting', quantity(s.ready + sum(s.tiers)), `${quantity(sum(s.tiers))} of them in retry tiers`],
     ['Breaker', s.breaker, 'between workers and database'],
   ];
@@ -39,8 +39,8 @@ function over(result, measures) {
   const { rates, latency_seconds: latency, signals } = result;
   return [
     ...measures.map((m) => measure(m, lookup(result, m.path), m.statistic)),
-    ['Offered', perSecond(rates.offered_per_second), 'mean of the load'],
-    ['Confirmed', perSecond(rates.confirmed_per_second), `p99 ${seconds(latency.acceptance?.p99)} from due`],
+    ['Offered', perSecond(rates.offered_per_second), 'mean during the load'],
+    ['Confirmed', perSecond(rates.confirmed_per_second), `p99 ${seconds(latency.acceptance?.p99)} from due time`],
     ['Reconnects', quantity(signals.reconnects), `${quantity(signals.consumer_cancels)} consumers cancelled`],
     ['Breaker openings', quantity(signals.breaker_opens), `open for ${seconds(signals.breaker_open_seconds)}`],
   ];

@@ -14,18 +14,19 @@ func TestStoryHasTheStormPeakOfTheResult(t *testing.T) {
 	t.Parallel()
 	x := result.Number
 	r := &Run{Result: &result.Result{RetryStorm: result.Storm{Amplification: x(2), DebtMax: x(900), BaselinePerSecond: x(200), PeakReturnsPerSecond: x(1750)}}}
-	if got, want := costSentence(r.Result), "at up to 1,750/s, 8.75 times the arrivals before."; !strings.HasSuffix(got, want) {
+	if got, want := costSentence(r.Result), "peaked at 1,750/s, 8.75 times the arrival rate before the fault."; !strings.HasSuffix(got, want) {
 		t.Errorf("the story says %q, want %q at its end", got, want)
 	}
 }
 
-// TestChangesAreThoseOfSettings holds runs against each other that two versions have made: a key that one did not have is no change.
+// TestChangesAreThoseOfSettings holds runs against each other that two versions have made: a key
+// that one did not have is no change.
 func TestChangesAreThoseOfSettings(t *testing.T) {
 	t.Parallel()
 	was := &Run{Result: &result.Result{Profile: json.RawMessage(`{"name": "a", "load": {"rate": 1000000}}`)}}
 	now := &Run{Result: &result.Result{Profile: json.RawMessage(`{"name": "a", "load": {"rate": 1000000, "skus": 1000, "later": 5}, "workers": {"prefetch": 8}}`)}}
 	want := []row{{Name: "load.later", Cells: []string{"", "5"}}, {Name: "workers.ack_batch", Cells: []string{"16", "8"}}, {Name: "workers.prefetch", Cells: []string{"50", "8"}}}
-	if got := changes([]*Run{was, now}); !reflect.DeepEqual(got, want) {
+	if got := settingDiffs([]*Run{was, now}); !reflect.DeepEqual(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}
 }
@@ -42,7 +43,8 @@ func TestTheReportNamesTraces(t *testing.T) {
 	}
 }
 
-// TestEffectsThatNobodyCheckedAreNotSaidToBeRight has the account of a service that tells nothing of what it has done.
+// TestEffectsThatNobodyCheckedAreNotSaidToBeRight has the account of a service that tells nothing
+// of what it has done.
 func TestEffectsThatNobodyCheckedAreNotSaidToBeRight(t *testing.T) {
 	t.Parallel()
 	for settled, want := range map[int64][]string{0: {"confirmed by the broker", "duplicate effects", "missing effects"}, 5: {"confirmed by the broker"}} {

@@ -1,11 +1,14 @@
-// Package grafana holds the dashboards that show a run beside your own: written here as code, with the Grafana Foundation
-// SDK, and generated into dashboards/*.json, which Grafana reads. A test holds the two equal; `make dashboards` writes them anew.
+// Package grafana defines spillway's dashboards as code, with the Grafana Foundation SDK, and
+// generates dashboards/*.json from them. A test checks that the JSON is current; `make dashboards`
+// regenerates it.
 //
-// A board is a list of rows, a row a list of panels, and a panel is a value with its queries; board.go and panel.go turn them
-// into the SDK's types, and each other file is one board. The program embeds the JSON (package dashboards), and does not import this package.
+// A board is a list of rows, a row is a list of panels, and a panel is a value with its queries.
+// board.go and panel.go convert them to the SDK's types, and most other files define one board. The
+// binary embeds the JSON (package dashboards), and does not import this package.
 //
-// A dashboard that is drawn in Grafana and exported is thousands of lines that nobody reviews, with queries of metrics that
-// were renamed since. The price: a change takes some Go, and `make dashboards` to see it.
+// A dashboard exported from Grafana is thousands of lines that cannot be reviewed, and its queries
+// go stale when metrics are renamed. The cost of code is that a change needs Go and `make
+// dashboards`.
 package grafana
 
 import (
@@ -22,14 +25,14 @@ import (
 )
 
 type board struct {
-	file  string // of the generated JSON, and the end of its uid
-	title string
-	about string
-	since string // how far back it opens; "" is 5 minutes
-	every string // refresh interval; "" is 5 seconds
-	runs  bool   // it shows several runs, and not one
-	parts bool   // one may choose among the instances that share the run
-	rows  []row
+	file         string // base name of the generated JSON, and suffix of the uid
+	title        string
+	description  string
+	timeRange    string // default time range; "" is 5 minutes
+	refresh      string // refresh interval; "" is 5 seconds
+	multiRun     bool   // shows several runs
+	hasInstances bool   // has a variable to select the instances of a run
+	rows         []row
 }
 
 type row struct {
@@ -37,12 +40,12 @@ type row struct {
 	panels []panel
 }
 
-// panel is what can stand in a row.
+// panel is an element of a row.
 type panel interface {
 	build(source common.DataSourceRef) cog.Builder[dashboard.Panel]
 }
 
-// Files returns the generated dashboards by the name of their file.
+// Files returns the generated dashboards by file name.
 func Files() (map[string][]byte, error) {
 	files := make(map[string][]byte)
 	for _, b := range []board{overview(), retryStorm(), inboxAndDatabase(), broker(), sideBySide()} {
@@ -59,13 +62,13 @@ func Files() (map[string][]byte, error) {
 	return files, nil
 }
 
-// tag finds the boards again: each links to all that have it.
+// tag is on every board. Each board links to all boards with this tag.
 const tag = "spillway"
 
 func (b board) build() (dashboard.Dashboard, error) {
 	source := common.DataSourceRef{Type: new("prometheus"), Uid: new("${datasource}")}
-	d := dashboard.NewDashboardBuilder(b.title).Uid("spillway-"+b.file).Description(b.about).Tags([]string{tag}).
-		Timezone(common.TimeZoneBrowser).Tooltip(dashboard.DashboardCursorSyncCrosshair).Time("now-"+cmp.Or(b.since, "5m"), "now").Refresh(cmp.Or(b.every, "5s")).
+	d := dashboard.NewDashboardBuilder(b.title).Uid("spillway-"+b.file).Description(b.description).Tags([]string{tag}).
+		Timezone(common.TimeZoneBrowser).Tooltip(dashboard.DashboardCursorSyncCrosshair).Time("now-"+cmp.Or(b.timeRange, "5m"), "now").Refresh(cmp.Or(b.refresh, "5s")).
 		Readonly().
 		Link(dashboard.NewDashboardLinkBuilder("spillway").Type(dashboard.DashboardLinkTypeDashboards).Tags([]string{tag}).
 			IncludeVars(true).KeepTime(true)).
@@ -84,8 +87,9 @@ func (b board) build() (dashboard.Dashboard, error) {
 	return built, err
 }
 
-// finish numbers the panels, so that a link to one keeps its meaning, and takes out of a menu what the SDK's builders put there:
-// links to the other boards, and the switch of the faults, are to be seen. It also removes defaults of the SDK that Grafana's schema lacks.
+// finish gives the panels stable ids for links. It moves the dashboard links and the fault toggle
+// out of the menu in which the SDK's builders hide them, and removes SDK defaults that Grafana's
+// schema lacks.
 func finish(d *dashboard.Dashboard) {
 	for i, p := range d.Panels {
 		if p.RowPanel != nil {
@@ -109,9 +113,9 @@ func finish(d *dashboard.Dashboard) {
 	}
 }
 
-// variables choose the Prometheus, the profile, the broker, the run and its instances. Ids of runs begin with their time, so the newest is
-// first and is what a board opens with. One of several runs opens with all of them; "all" is then a list of those that there are, so that
-// profile and broker bound it.
+// variables selects the data source, profile, broker, run and instances. Run ids begin with a
+// timestamp, so the newest run is first and is the default. A multi-run board defaults to All,
+// which expands to a list of run ids, so that the profile and broker filters apply.
 func (b board) variables(source common.DataSourceRef) []cog.Builder[dashboard.VariableModel] {
 	query := func(name, label, query string, order dashboard.VariableSort) *dashboard.QueryVariableBuilder {
 		return dashboard.NewQueryVariableBuilder(name).Label(label).Datasource(source).Query(dashboard.StringOrMap{String: &query}).
@@ -119,7 +123,7 @@ func (b board) variables(source common.DataSourceRef) []cog.Builder[dashboard.Va
 	}
 	const ids = `label_values(spillway_build_info{profile=~"$profile",broker=~"$broker"}, run_id)`
 	run := query("run", "Run", ids, dashboard.VariableSortAlphabeticalDesc)
-	if b.runs {
+	if b.multiRun {
 		run = query("runs", "Runs", ids, dashboard.VariableSortAlphabeticalDesc).Multi(true).IncludeAll(true)
 	}
 	all := []cog.Builder[dashboard.VariableModel]{
@@ -127,32 +131,33 @@ func (b board) variables(source common.DataSourceRef) []cog.Builder[dashboard.Va
 		query("profile", "Profile", "label_values(spillway_build_info, profile)", dashboard.VariableSortAlphabeticalAsc).
 			IncludeAll(true).AllValue(".*"),
 		query("broker", "Broker", `label_values(spillway_build_info{profile=~"$profile"}, broker)`, dashboard.VariableSortAlphabeticalAsc).
-			IncludeAll(true).AllValue(".*"), // which runs of versions without the label match, too
+			IncludeAll(true).AllValue(".*"), // also matches runs of versions without the label
 		run,
 	}
-	if b.parts {
+	if b.hasInstances {
 		all = append(all, query("instance", "Instance", `label_values(spillway_instance_messages_total{run_id="$run"}, instance)`,
 			dashboard.VariableSortNaturalAsc).Multi(true).IncludeAll(true).AllValue(".*"))
 	}
 	return all
 }
 
-// faults shade the time in which something was broken on purpose.
+// faults returns the annotation that shades injected faults.
 func (b board) faults(source common.DataSourceRef) cog.Builder[dashboard.AnnotationQuery] {
 	active := ofRun("max by (kind) (max_over_time(spillway_fault_active{@}[$__interval])) > 0")
-	if b.runs {
-		active = "max by (kind) (max_over_time(spillway_fault_active" + chosen + "}[$__interval])) > 0"
+	if b.multiRun {
+		active = "max by (kind) (max_over_time(spillway_fault_active" + selectedRuns + "}[$__interval])) > 0"
 	}
 	return dashboard.NewAnnotationQueryBuilder().Name("Faults").Datasource(source).Enable(true).IconColor("red").
 		Expr(active).Step(minStep).TitleFormat("{{kind}}").TagKeys("kind")
 }
 
-// ofRun puts the selected run in the place of @ in a selector.
+// ofRun replaces @ in a selector with the matchers of the selected run.
 func ofRun(expr string) string {
 	return strings.ReplaceAll(expr, "{@", `{run_id="$run",profile=~"$profile"`)
 }
 
-// minStep is the interval of a run's samples. Panels and queries carry it, so the data source's scrape interval does not matter.
+// minStep is the interval of a run's samples. Panels and queries carry it, so the data source's
+// scrape interval does not matter.
 const minStep = "1s"
 
 // refID names the i-th query of a panel: A, B, C.
@@ -162,7 +167,8 @@ func query(source common.DataSourceRef, i int, s series) *prometheus.DataqueryBu
 	return prometheus.NewDataqueryBuilder().Datasource(source).RefId(refID(i)).Expr(ofRun(s.expr)).LegendFormat(s.legend)
 }
 
-// rangeQuery leaves RabbitMQ's own metrics to the data source's scrape interval, since others decide how often those are scraped.
+// rangeQuery sets the minimum step, except for RabbitMQ's own metrics, whose scrape interval
+// spillway does not control.
 func rangeQuery(source common.DataSourceRef, i int, s series) *prometheus.DataqueryBuilder {
 	q := query(source, i, s).Range()
 	if !strings.Contains(s.expr, "rabbitmq_") {

@@ -55,7 +55,8 @@ func TestTheDashboardsAreThoseOfTheCode(t *testing.T) {
 	}
 }
 
-// TestTheDashboardsHaveGrafanasSchema reads them strictly: an unknown, missing or wrongly typed field fails.
+// TestTheDashboardsHaveGrafanasSchema reads them strictly: an unknown, missing or wrongly typed
+// field fails.
 func TestTheDashboardsHaveGrafanasSchema(t *testing.T) {
 	t.Parallel()
 	uids := map[string]string{}
@@ -75,7 +76,8 @@ func TestTheDashboardsHaveGrafanasSchema(t *testing.T) {
 	}
 }
 
-// TestTheReaderChoosesThePrometheus: a board that is imported into a Grafana with other data sources asks only the chosen one.
+// TestTheReaderChoosesThePrometheus: a board that is imported into a Grafana with other data
+// sources asks only the chosen one.
 func TestTheReaderChoosesThePrometheus(t *testing.T) {
 	t.Parallel()
 	source := regexp.MustCompile(`"datasource": \{\s*"type": "([^"]*)",\s*"uid": "([^"]*)"`)
@@ -118,7 +120,8 @@ type shown struct {
 	}
 }
 
-// TestEveryPanelExplainsItself: a title, a sentence on how to read it, and titles and units on the axes.
+// TestEveryPanelExplainsItself: a title, a sentence on how to read it, and titles and units on the
+// axes.
 func TestEveryPanelExplainsItself(t *testing.T) {
 	t.Parallel()
 	for name, text := range files(t) {
@@ -143,7 +146,8 @@ func TestEveryPanelExplainsItself(t *testing.T) {
 	}
 }
 
-// TestEveryQueryIsOfKnownMetricsAndKeepsRunsApart holds names to the page of metrics, which is made from the registry.
+// TestEveryQueryIsOfKnownMetricsAndKeepsRunsApart holds names to the page of metrics, which is made
+// from the registry.
 func TestEveryQueryIsOfKnownMetricsAndKeepsRunsApart(t *testing.T) {
 	t.Parallel()
 	page := must.Get(os.ReadFile("../METRICS.md"))(t)

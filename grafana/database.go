@@ -7,11 +7,11 @@ const (
 	ownWorkersOnly = "Measured only with spillway's own workers and database, and not sent by spillway push."
 )
 
-// inboxAndDatabase is where effects happen.
+// inboxAndDatabase shows the handlers and PostgreSQL.
 func inboxAndDatabase() board {
 	return board{
 		file: "inbox-and-database", title: "Inbox and database",
-		about: "What the handlers do, and what PostgreSQL says of it. Its figures are of the whole server or database, as each panel says.",
+		description: "Handler activity and PostgreSQL statistics. The statistics cover the entire server or database, as each panel states.",
 		rows: []row{
 			{"Handlers", handlers()},
 			{"PostgreSQL", server()},
@@ -25,28 +25,28 @@ func handlers() []panel {
 		inboxThroughput(),
 		graph{
 			title: "Service time", axis: "handler start to COMMIT, seconds", unit: units.Seconds,
-			empty: ownWorkersOnly,
-			about: "Of effects and refusals. Held against the sojourn, the rest was waiting.",
+			empty:       ownWorkersOnly,
+			description: "Handler time of applied and refused messages. The rest of the sojourn time is waiting.",
 			series: []series{
 				{"p50", quantile(0.5, "spillway_service_seconds")},
 				{"p99", quantile(0.99, "spillway_service_seconds")},
 			},
 		},
 		graph{
-			title: "Connections of the pool", axis: "connections", unit: units.Short,
+			title: "Connection pool", axis: "connections", unit: units.Short,
 			needs: "spillway_pool_limit_connections{@}", empty: ownWorkersOnly,
-			about: "In use at the limit, with handlers that wait, is a pool that is too small or a database that is slow.",
+			description: "If all connections are in use and handlers are waiting, the pool is too small or the database is slow.",
 			series: []series{
 				{"{{state}}", `max by (state) (max_over_time(spillway_pool_connections{@,state!="other"}[$__interval]))`},
 				{"limit", "max(max_over_time(spillway_pool_limit_connections{@}[$__interval]))"},
-				{"handlers that wait", perSecond("spillway_pool_wait_seconds_total{@}")},
+				{"waiting handlers", perSecond("spillway_pool_wait_seconds_total{@}")},
 			},
 		},
 		graph{
 			title: "Rows per commit", axis: "claims per commit", unit: units.Short,
 			needs: databaseSeen, empty: ownWorkersOnly,
-			about:  "How well batches fill. Commits are of the whole database, so other work on it lowers the figure.",
-			series: []series{{"claims per commit", `sum(rate(spillway_handled_total{@,result=~"applied|refused"}[$__rate_interval])) / (sum(rate(spillway_postgres_commits_total{@}[$__rate_interval])) > 0)`}},
+			description: "The effective batch size. Commits are counted for the entire database, so other workloads lower this figure.",
+			series:      []series{{"claims per commit", `sum(rate(spillway_handled_total{@,result=~"applied|refused"}[$__rate_interval])) / (sum(rate(spillway_postgres_commits_total{@}[$__rate_interval])) > 0)`}},
 		},
 	}
 }
@@ -56,26 +56,26 @@ func server() []panel {
 		graph{
 			title: "Write-ahead log", axis: "bytes per second", unit: units.BytesPerSecondIEC,
 			needs: databaseSeen, empty: ownWorkersOnly,
-			about:  "Of the whole server. Jumps after a checkpoint are full-page images.",
-			series: []series{{"WAL", perSecond("spillway_postgres_wal_bytes_total{@}")}},
+			description: "WAL written by the entire server. Spikes after a checkpoint are full-page images.",
+			series:      []series{{"WAL", perSecond("spillway_postgres_wal_bytes_total{@}")}},
 		},
 		graph{
 			title: "Commits", axis: "commits per second", unit: units.Short,
 			needs: databaseSeen, empty: ownWorkersOnly,
-			about:  "Of the whole database.",
-			series: []series{{"commits", perSecond("spillway_postgres_commits_total{@}")}},
+			description: "Commits in the entire database.",
+			series:      []series{{"commits", perSecond("spillway_postgres_commits_total{@}")}},
 		},
 		graph{
-			title: "Sessions that wait for a lock", axis: "sessions", unit: units.Short, limit: 5,
+			title: "Sessions waiting for a lock", axis: "sessions", unit: units.Short, limit: 5,
 			needs: databaseSeen, empty: ownWorkersOnly,
-			about:  "Of the run. More than a few for long is a hot row, or somebody who holds a lock and does not commit.",
-			series: []series{{"waiting", "max(max_over_time(spillway_postgres_lock_waits{@}[$__interval]))"}},
+			description: "Only the run's sessions are counted. If more than a few keep waiting, there is a hot row, or an open transaction holds a lock.",
+			series:      []series{{"waiting", "max(max_over_time(spillway_postgres_lock_waits{@}[$__interval]))"}},
 		},
 		graph{
-			title: "Dead row versions", axis: "row versions", unit: units.Short,
+			title: "Dead tuples", axis: "tuples", unit: units.Short,
 			needs: databaseSeen, empty: ownWorkersOnly,
-			about:  "In the run's tables. They saw up and down with autovacuum; a steady rise is a transaction that keeps it from its work.",
-			series: []series{{"dead", "max(max_over_time(spillway_postgres_dead_tuples{@}[$__interval]))"}},
+			description: "Dead tuples in the run's tables. Autovacuum causes a sawtooth; a steady rise means that a long transaction is blocking it.",
+			series:      []series{{"dead", "max(max_over_time(spillway_postgres_dead_tuples{@}[$__interval]))"}},
 		},
 	}
 }
@@ -84,21 +84,21 @@ func outboxAndRetention() []panel {
 	return []panel{
 		graph{
 			title: "Outbox", axis: "rows", unit: units.Short,
-			about:  "Written and not yet confirmed. Growth means that the relay is behind the writers. 0 in a run without an outbox.",
-			series: []series{{"pending", "sum(max_over_time(spillway_outbox_pending_messages{@}[$__interval]))"}},
+			description: "Rows that are written but not yet confirmed by the broker. Growth means that the relay is falling behind. Without an outbox, this is 0.",
+			series:      []series{{"pending", "sum(max_over_time(spillway_outbox_pending_messages{@}[$__interval]))"}},
 		},
 		graph{
 			title: "Relay lag", axis: "row written to confirm, seconds", unit: units.Seconds,
-			about: "Only runs with an outbox have it.",
+			description: "Measured only in runs with an outbox.",
 			series: []series{
 				{"p50", quantile(0.5, "spillway_relay_lag_seconds")},
 				{"p99", quantile(0.99, "spillway_relay_lag_seconds")},
 			},
 		},
 		graph{
-			title: "Claims forgotten", axis: "claims per second", unit: units.Short,
-			about:  "By the inbox's retention. A message that comes again after its claim has gone is applied again.",
-			series: []series{{"forgotten", perSecond("spillway_inbox_forgotten_total{@}")}},
+			title: "Expired inbox claims", axis: "claims per second", unit: units.Short,
+			description: "Claims deleted by the inbox's retention. A message that is redelivered after its claim was deleted is applied again.",
+			series:      []series{{"expired", perSecond("spillway_inbox_forgotten_total{@}")}},
 		},
 	}
 }

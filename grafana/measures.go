@@ -2,8 +2,8 @@ package grafana
 
 import "github.com/grafana/grafana-foundation-sdk/go/units"
 
-// measure is one of the four numbers that lead every view of a run. Its gauge exists once the audit is done.
-type measure struct{ title, metric, unit, about string }
+// measure is one of the four headline metrics of a run. Its gauge exists once the audit is done.
+type measure struct{ title, metric, unit, description string }
 
 const messagesPerSecond = "suffix: msg/s"
 
@@ -33,7 +33,8 @@ func verdictNames() []name {
 	return []name{{unknown, "text"}, {"pass", "green"}, {"fail", "red"}, {"invalid", "orange"}}
 }
 
-// verdictOf numbers the verdict of the runs that a selector without its closing brace selects.
+// verdictOf encodes the verdict of the selected runs as a number. The selector lacks its closing
+// brace.
 func verdictOf(aggregate, runs string) string {
 	return oneOf(aggregate, "spillway_verdict"+runs, "verdict", "pass", "fail", "invalid")
 }

@@ -2,20 +2,20 @@ package grafana
 
 import "github.com/grafana/grafana-foundation-sdk/go/units"
 
-// overview is what one looks at while a run goes on.
+// overview is the board to watch during a run.
 func overview() board {
 	return board{
 		file: "run-overview", title: "Run overview",
-		about: "One run of spillway: its verdict and four measures, then each second of it. Red marks are faults. In a long range, a point is the peak of its step.",
-		parts: true,
+		description:  "One spillway run: its verdict and four measures, then its time series. Red marks are faults. In a long range, each point is the peak of its step.",
+		hasInstances: true,
 		rows: []row{
 			{"Result", append(headline(), details()...)},
 			{"The four measures over time", []panel{ages(), latencies(), stormSize(), inboxThroughput()}},
 			{"Load", []panel{
 				throughput(),
-				cells{
+				latencyHeatmap{
 					title: "Confirm latency distribution", metric: "spillway_confirm_latency_seconds",
-					about: "How long the broker took to confirm, from the sending. A second band above the first is a second kind of confirm: a disk, a queue's leader elsewhere.",
+					description: "The time from a publish to its confirm. A second band indicates a slower path, such as a disk write or a queue leader on another node.",
 				},
 			}},
 			{"Where the time went", []panel{stageMeans(), stageShares()}},
@@ -29,19 +29,20 @@ func overview() board {
 // narrow is the width of the first number in a line of five.
 const narrow = gridWidth - 4*numberWidth
 
-// audited is 1 once the run has a verdict. Older versions of spillway export an account of zeros before that.
+// audited is 1 once the run has a verdict. Older versions of spillway export an account of zeros
+// before that.
 const audited = "(max(last_over_time(spillway_verdict{@}[$__range])) > 0)"
 
 // headline is the verdict and the four measures.
 func headline() []panel {
 	panels := []panel{number{
 		title: "Verdict", width: narrow, expr: verdictOf("max", "{@"), names: verdictNames(),
-		about: "Known when the audit is done. Invalid is a measurement that cannot be trusted.",
+		description: "Available after the audit. Invalid means that the measurement cannot be trusted.",
 	}}
 	for _, m := range measures() {
 		panels = append(panels, number{
 			title: m.title, unit: m.unit, expr: "max(" + final(m.metric+"{@}") + ")",
-			about: m.about + " As in result.json; unknown before the audit, and if the run did not measure it.",
+			description: m.description + " As in result.json; unknown before the audit, and if the run did not measure it.",
 		})
 	}
 	return panels
@@ -51,33 +52,33 @@ func details() []panel {
 	return []panel{
 		number{
 			title: "Phase", width: narrow,
-			expr:  "6 * " + audited + " or " + oneOf("max", "spillway_phase{@", "phase", "warm-up", "load", "drain", "redrive", "audit"),
-			about: "The last phase seen. Rates mean something under load; in the drain nothing new is offered.",
+			expr:        "6 * " + audited + " or " + oneOf("max", "spillway_phase{@", "phase", "warm-up", "load", "drain", "redrive", "audit"),
+			description: "The latest phase. Rates are meaningful during the load; no new messages are offered during the drain.",
 			names: []name{
 				{"starting", "text"}, {"warm-up", "text"}, {"load", "blue"}, {"drain", "text"}, {"redrive", "text"}, {"audit", "text"}, {"finished", "text"},
 			},
 		},
 		number{
-			title: "Lost or doubled", steps: noneIsGood(),
-			about: "Messages lost, applied twice, or claimed without an effect, as the audit found them; also where the profile declares that its settings cannot avoid it.",
+			title: "Lost or duplicated", steps: noneIsGood(),
+			description: "Messages that the audit found lost, applied twice, or claimed without an effect. This includes those that the profile declares as expected.",
 			expr: "sum(max by (entry) (" + final(`spillway_account_messages{@,entry=~"lost|duplicate_effects|missing_effects"}`) + "))" +
 				" and max(" + final(`spillway_account_messages{@,entry="lost"}`) + ") and " + audited,
 		},
 		number{
 			title: "Parked", steps: []step{{"green", 0}, {"orange", 1}},
-			about: "Messages that ended in the parking lot, as the audit found them: each is for a person to look at. Before the audit, how often one was put there: " +
+			description: "Messages that the audit found in the parking lot; they need manual review. Before the audit, this counts park operations, and " +
 				"a message whose delivery was not acked in time is parked twice.",
 			expr: "(max(" + final(`spillway_account_messages{@,entry="parked"}`) + ") and " + audited + ") or sum(" + final("spillway_parked_total{@}") + ") > 0",
 		},
 		number{
-			title: "Acceptance p99 of the run", unit: units.Seconds,
-			about: "Of everything measured so far, estimated from histogram buckets: from the instant at which a message was due to its confirm.",
-			expr:  quantileOfRun(0.99, "spillway_acceptance_latency_seconds"),
+			title: "Acceptance p99, entire run", unit: units.Seconds,
+			description: "The time from when a message was due until its confirm, over the run so far. It is estimated from histogram buckets.",
+			expr:        quantileOfRun(0.99, "spillway_acceptance_latency_seconds"),
 		},
 		number{
 			title: "Amplification", unit: units.Short, steps: []step{{"green", 0}, {"orange", 1.5}, {"red", 3}},
-			about: "Deliveries for each distinct message so far. 1 is a path without retries.",
-			expr:  amplification(final),
+			description: "Deliveries per distinct message so far. 1 means no retries.",
+			expr:        amplification(final),
 		},
 	}
 }
@@ -90,7 +91,7 @@ func amplification(read func(selector string) string) string {
 func latencies() panel {
 	return graph{
 		title: "Confirm latency over time", axis: "latency, seconds", unit: units.Seconds,
-		about: "Percentiles of each step. Confirm counts from the sending, acceptance and sojourn from the instant at which the message was due. Where confirm looks well and acceptance does not, messages waited before they could be sent.",
+		description: "Percentiles per step. Confirm latency starts at the send time; acceptance and sojourn start at the due time. If only confirm latency is low, messages waited before they were sent.",
 		series: []series{
 			{"confirm p50", quantile(0.5, "spillway_confirm_latency_seconds")},
 			{"confirm p99", quantile(0.99, "spillway_confirm_latency_seconds")},
@@ -100,7 +101,8 @@ func latencies() panel {
 	}
 }
 
-// Series that stay 0 when the handlers are those of the user's own service, which spillway cannot see, and what a graph says then.
+// Series that stay 0 for a user's own service, whose handlers spillway cannot observe, and the text
+// of the empty graph.
 const (
 	handlerErrors   = `spillway_handled_total{@,result=~"transient|permanent|unknown"}`
 	noHandlerErrors = "No handler errors seen. Your own service and spillway push report none."
@@ -110,9 +112,9 @@ const (
 func throughput() panel {
 	return graph{
 		title: "Offered, confirmed and goodput", axis: "messages per second", unit: units.Short,
-		about: "Asked for is what the load's shape says, offered what became due. Goodput is first-time effects: below the others, messages queue or are retried.",
+		description: "Target is the rate of the load shape, and offered is the rate of messages that became due. Goodput counts first-time effects; if it is lower, messages are queueing or being retried.",
 		series: []series{
-			{"asked for", "sum(max_over_time(spillway_offered_messages_per_second{@}[$__interval]))"},
+			{"target", "sum(max_over_time(spillway_offered_messages_per_second{@}[$__interval]))"},
 			{"offered", perSecond("spillway_arrivals_total{@}")},
 			{"confirmed", perSecond(`spillway_publish_outcomes_total{@,outcome="confirmed"}`)},
 			{"goodput", perSecond(`spillway_handled_total{@,result="applied"}`)},
@@ -129,23 +131,23 @@ const (
 func stageMeans() panel {
 	return graph{
 		title: "Time from due to done by stage", axis: "mean time, seconds", unit: units.Seconds, stacked: true, empty: noStages,
-		about:  "Of the messages that took effect in each step; the stages add up to their mean sojourn time. The time inside your own service is unseen.",
-		series: []series{{"{{stage}}", meanRate(stageSeconds, "stage") + " / on () group_left () (" + countRate("spillway_sojourn_seconds") + " > 0)"}},
+		description: "Mean time per stage of the messages applied in each step. The stages add up to the mean sojourn time. Time inside your own service is shown as unseen.",
+		series:      []series{{"{{stage}}", meanRate(stageSeconds, "stage") + " / on () group_left () (" + countRate("spillway_sojourn_seconds") + " > 0)"}},
 	}
 }
 
 func stageShares() panel {
 	return graph{
 		title: "Share of each stage", axis: "share of the time from due to done", unit: units.PercentUnit, stacked: true, empty: noStages,
-		about:  "Messages wait in front of what limits them: a growing share of ready or prefetch means that the consumers do not keep up.",
-		series: []series{{"{{stage}}", meanRate(stageSeconds, "stage") + " / on () group_left () (" + meanRate(stageSeconds) + " > 0)"}},
+		description: "Messages queue in front of the bottleneck: a growing share of ready or prefetch means that the consumers are falling behind.",
+		series:      []series{{"{{stage}}", meanRate(stageSeconds, "stage") + " / on () group_left () (" + meanRate(stageSeconds) + " > 0)"}},
 	}
 }
 
 func ages() panel {
 	return graph{
 		title: "Oldest-message age over time", axis: "age, seconds", unit: units.Seconds,
-		about: "A line that rises as fast as time passes is a place that nothing leaves. Unsettled is over all places, from the instant at which the message was due.",
+		description: "An age that grows by 1 s per second means that the queue is stuck. Unsettled covers all queues, and starts at the message's due time.",
 		series: []series{
 			{"{{place}}", `max by (place) (max_over_time(spillway_oldest_age_seconds{@,place=~"work|retry|parking|unsettled"}[$__interval]))`},
 		},
@@ -154,8 +156,8 @@ func ages() panel {
 
 func errorShare() panel {
 	return graph{
-		title: "Share of errors", axis: "share of handler calls", unit: units.PercentUnit, needs: handlerErrors, empty: noHandlerErrors,
-		about: "Of all finished handler calls, those that ended in an error. Transient and unknown errors are retried, permanent ones are parked.",
+		title: "Error ratio", axis: "share of handler calls", unit: units.PercentUnit, needs: handlerErrors, empty: noHandlerErrors,
+		description: "The share of completed handler calls that failed. Transient and unknown errors are retried; permanent ones are parked.",
 		series: []series{{"{{result}}", meanRate(handlerErrors, "result") +
 			" / on () group_left () (" + meanRate("spillway_handled_total{@}") + " > 0)"}},
 	}
@@ -165,7 +167,7 @@ func messageRetries() panel {
 	return graph{
 		title: "Retries per message", axis: "retries", unit: units.Short,
 		needs: retryReturns, empty: "No retries seen. Those of a service observed from outside are not measured.",
-		about: "Of the messages that were done in this moment. At the limit of attempts a message is parked.",
+		description: "Retries of the messages completed in each step. A message is parked when it reaches the attempt limit.",
 		series: []series{
 			{"mean", mean("spillway_message_retries")},
 			{"p99", quantile(0.99, "spillway_message_retries")},
@@ -175,16 +177,16 @@ func messageRetries() panel {
 
 func parkingRate() panel {
 	return graph{
-		title: "Into the parking lot", axis: "messages per second", unit: units.Short, stacked: true,
-		about:  "Messages that workers gave up on, by reason. Each waits for a person.",
-		series: []series{{"{{reason}}", perSecond(`spillway_parked_total{@,reason!="other"}`, "reason")}},
+		title: "Parking rate", axis: "messages per second", unit: units.Short, stacked: true,
+		description: "Messages that workers gave up on, by reason. They need manual review.",
+		series:      []series{{"{{reason}}", perSecond(`spillway_parked_total{@,reason!="other"}`, "reason")}},
 	}
 }
 
 func stormSize() panel {
 	return graph{
 		title: "Retry storm size over time", axis: "messages, and messages per second", unit: units.Short,
-		about: "What waits in retry tiers will come back whatever is done now. Returns above arrivals are a storm.",
+		description: "Messages in retry tiers will return regardless of any action taken. A return rate above the arrival rate is a retry storm.",
 		series: []series{
 			{"waiting in tiers", "sum(max_over_time(spillway_retry_debt_messages{@}[$__interval]))"},
 			{"returns per second", "max(" + peak("spillway_retry_storm_per_second{@}") + ")"},
@@ -196,7 +198,7 @@ func stormSize() panel {
 func inboxThroughput() panel {
 	return graph{
 		title: "Inbox throughput over time", axis: "messages per second", unit: units.Short, stacked: true,
-		about: "What the handlers made of deliveries. Applied and refused are done with; duplicates were absorbed; the others come back or are parked.",
+		description: "Handler results. Applied and refused are final, duplicates are skipped, and the others are retried or parked.",
 		series: []series{
 			{"{{result}}", perSecond(`spillway_handled_total{@,result!="other"}`, "result")},
 		},
@@ -207,7 +209,7 @@ func breakerState() panel {
 	return graph{
 		title: "Circuit breaker", axis: "1 while in the state", unit: units.Short, stacked: true,
 		needs: "spillway_breaker_opens_total{@}", empty: "The breaker never opened, or the run has none.",
-		about: "While it is open no handler starts, and the work queue grows in the place of the retry tiers.",
+		description: "While the breaker is open, no handler starts, and the work queue grows instead of the retry tiers.",
 		series: []series{
 			{"{{state}}", `max by (state) (max_over_time(spillway_breaker_state{@,state!="other"}[$__interval]))`},
 		},
@@ -216,9 +218,9 @@ func breakerState() panel {
 
 func account() panel {
 	return table{
-		title: "Account of every message", width: graphWidth, sortBy: "Messages",
-		about:  "As in result.json; empty until the audit is done. docs/measurement.md says how the entries add up.",
-		labels: []heading{{label: "entry", title: "Entry"}},
+		title: "Message account", width: graphWidth, sortBy: "Messages",
+		description: "As in result.json; empty until the audit is done. docs/measurement.md explains how the entries add up.",
+		labels:      []heading{{label: "entry", title: "Entry"}},
 		columns: []column{{
 			title: "Messages", unit: allDigits,
 			expr: "max by (entry) (" + final(`spillway_account_messages{@,entry!="other"}`) + ") and on () " + audited,
@@ -226,28 +228,28 @@ func account() panel {
 	}
 }
 
-// byInstance shows the chosen instances. It has no data for a run of one.
+// byInstance shows the selected instances. It has no data for a single-instance run.
 func byInstance() []panel {
 	return []panel{
 		graph{
-			title: "Messages of each instance", axis: "messages per second", unit: units.Short,
-			about:  "What became due at those that publish, and what was delivered to those that work. Instances of one role have much the same.",
-			series: []series{{"{{instance}}", perSecond(`spillway_instance_messages_total{@,instance=~"$instance"}`, "instance")}},
+			title: "Messages by instance", axis: "messages per second", unit: units.Short,
+			description: "Arrivals at publishing instances, and deliveries to worker instances. Instances with the same role should have similar rates.",
+			series:      []series{{"{{instance}}", perSecond(`spillway_instance_messages_total{@,instance=~"$instance"}`, "instance")}},
 		},
 		graph{
-			title: "Processors in use", axis: "processors", unit: units.Short,
-			about:  "By each instance. The lead is not among them.",
-			series: []series{{"{{instance}}", perSecond(`spillway_instance_cpu_seconds_total{@,instance=~"$instance"}`, "instance")}},
+			title: "CPU usage", axis: "CPU cores", unit: units.Short,
+			description: "CPU cores used by each instance, excluding the lead.",
+			series:      []series{{"{{instance}}", perSecond(`spillway_instance_cpu_seconds_total{@,instance=~"$instance"}`, "instance")}},
 		},
 		graph{
-			title: "Mean schedule lag of each instance", axis: "lag, seconds", unit: units.Seconds,
-			about: "From the due instant to the first write. One instance above the others has too little of its machine.",
+			title: "Mean schedule lag by instance", axis: "lag, seconds", unit: units.Seconds,
+			description: "The delay from a message's due time to its first send. An instance that lags more than the others is short of resources.",
 			series: []series{{"{{instance}}", meanRate(`spillway_instance_schedule_lag_seconds_total{@,instance=~"$instance",role="load"}`, "instance") +
 				" / (" + meanRate(`spillway_instance_messages_total{@,instance=~"$instance",role="load"}`, "instance") + " > 0)"}},
 		},
 		graph{
-			title: "Clock error and delay of events", axis: "time, seconds", unit: units.Seconds,
-			about: "By how much an instance's clock may be wrong at most, and how old its events were when the lead counted them. A run is invalid above 1 ms and a tenth of the median sojourn, or above 100 ms.",
+			title: "Clock error and event delay", axis: "time, seconds", unit: units.Seconds,
+			description: "The upper bound of each instance's clock error, and the age of its events when the lead counted them. A run is invalid if the clock error exceeds both 1 ms and a tenth of the median sojourn time, or the delay exceeds 100 ms.",
 			series: []series{
 				{"{{instance}}, clock", `max by (instance) (max_over_time(spillway_instance_clock_error_seconds{@,instance=~"$instance"}[$__interval]))`},
 				{"{{instance}}, events", `max by (instance) (max_over_time(spillway_instance_event_delay_seconds{@,instance=~"$instance"}[$__interval]))`},

@@ -27,17 +27,17 @@ const (
 // series is one query. Its legend may name labels in {{braces}}; @ in a selector is the run.
 type series struct{ legend, expr string }
 
-// graph is lines over time.
+// graph is a time series panel.
 type graph struct {
-	title   string
-	about   string // what it shows, and how to read it
-	axis    string // title of the axis, with its unit in words
-	unit    string // one of package units
-	stacked bool
-	limit   float64 // a level from which on it is serious, drawn as a line; 0 is none
-	empty   string  // shown in place of "No data": why there may be none
-	needs   string  // selector of a series that stays 0 in runs that do not measure this; the graph is then empty
-	series  []series
+	title       string
+	description string // what it shows, and how to read it
+	axis        string // title of the axis, with its unit in words
+	unit        string // one of package units
+	stacked     bool
+	limit       float64 // critical threshold, drawn as a line; 0 for none
+	empty       string  // replaces "No data", and explains why
+	needs       string  // selector of a series that stays 0 in runs that do not measure this; the graph is then empty
+	series      []series
 }
 
 // maxGapMillis is the longest gap that a line bridges: a late sample leaves a one-second step empty.
@@ -48,7 +48,7 @@ func tooltip() *common.VizTooltipOptionsBuilder {
 }
 
 func (g graph) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
-	p := timeseries.NewPanelBuilder().Title(g.title).Description(g.about).Datasource(source).
+	p := timeseries.NewPanelBuilder().Title(g.title).Description(g.description).Datasource(source).
 		Height(graphHeight).Span(graphWidth).Unit(g.unit).AxisLabel(g.axis).AxisSoftMin(0).Interval(minStep).
 		LineWidth(1).FillOpacity(8).SpanNulls(common.BoolOrFloat64{Float64: new(maxGapMillis)}).
 		ShowPoints(common.VisibilityModeAuto). // in a long range, a run is a single point
@@ -74,28 +74,29 @@ func (g graph) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
 	return p
 }
 
-// number is one large figure, from an instant query: the steps of a range query would jump over a final value.
+// number is a stat panel. It uses an instant query, since the steps of a range query could miss a
+// final value.
 type number struct {
-	title string
-	about string
-	unit  string // as that of a graph; "" is a count, with all its digits
-	width uint32 // 0 is numberWidth
-	expr  string
-	steps []step // colours from levels on; none is one colour
-	names []name // texts in the place of numbers
+	title       string
+	description string
+	unit        string // as in graph; "" is an unabbreviated count
+	width       uint32 // 0 is numberWidth
+	expr        string
+	steps       []step // colour thresholds; nil for a single colour
+	names       []name // value mappings
 }
 
-// step is a colour from a level on; that of the first counts for all below.
+// step is a colour threshold. The first one also applies to all lower values.
 type step struct {
 	colour string
 	from   float64
 }
 
-// name is what is shown for a value, and its colour.
+// name maps a value to a text and a colour.
 type name struct{ text, colour string }
 
 func (n number) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
-	p := stat.NewPanelBuilder().Title(n.title).Description(n.about).Datasource(source).
+	p := stat.NewPanelBuilder().Title(n.title).Description(n.description).Datasource(source).
 		Height(numberHeight).Span(cmp.Or(n.width, numberWidth)).Unit(cmp.Or(n.unit, allDigits)).NoValue(unknown).
 		ReduceOptions(common.NewReduceDataOptionsBuilder().Calcs([]string{"lastNotNull"})).
 		GraphMode(common.BigValueGraphModeNone).ColorMode(common.BigValueColorModeValue).Orientation(common.VizOrientationAuto).
@@ -112,7 +113,8 @@ const (
 	allDigits = "locale"  // the unit that prints 18,001 and not 18.0 K
 )
 
-// neutralBelow adds a base level without colour. Grafana paints a missing value in the base colour, and unknown must not look green.
+// neutralBelow adds a base level without colour. Grafana paints a missing value in the base colour,
+// and unknown must not look green.
 func neutralBelow(levels []step) cog.Builder[dashboard.ThresholdsConfig] {
 	return steps(append([]step{{"text", 0}}, levels...)...)
 }
@@ -125,7 +127,7 @@ func mapping(names []name) dashboard.ValueMapping {
 	return dashboard.ValueMapping{ValueMap: m}
 }
 
-// steps has no lower end for the first level, as Grafana wants it.
+// steps leaves the first threshold without a value, as Grafana requires.
 func steps(levels ...step) cog.Builder[dashboard.ThresholdsConfig] {
 	out := make([]dashboard.Threshold, len(levels))
 	for i, l := range levels {
@@ -137,16 +139,16 @@ func steps(levels ...step) cog.Builder[dashboard.ThresholdsConfig] {
 	return dashboard.NewThresholdsConfigBuilder().Mode(dashboard.ThresholdsModeAbsolute).Steps(out)
 }
 
-// cells is a latency histogram over time.
-type cells struct {
-	title  string
-	about  string
-	metric string
+// latencyHeatmap is a latency histogram over time.
+type latencyHeatmap struct {
+	title       string
+	description string
+	metric      string
 }
 
-func (c cells) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
-	expr := fmt.Sprintf("sum by (le) (rate(%s_bucket{@}[$__rate_interval]))", c.metric)
-	return heatmap.NewPanelBuilder().Title(c.title).Description(c.about).Datasource(source).
+func (h latencyHeatmap) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
+	expr := fmt.Sprintf("sum by (le) (rate(%s_bucket{@}[$__rate_interval]))", h.metric)
+	return heatmap.NewPanelBuilder().Title(h.title).Description(h.description).Datasource(source).
 		Height(graphHeight).Span(graphWidth).Interval(minStep).
 		Tooltip(heatmap.NewHeatmapTooltipBuilder().Mode(common.TooltipDisplayModeSingle)).
 		YAxis(heatmap.NewYAxisConfigBuilder().Unit(units.Seconds).AxisLabel("latency, seconds")).

@@ -5,8 +5,9 @@ import (
 	"strings"
 )
 
-// No query reads a run's series without a range. A plain selector misses what happens between two steps, and repeats the last sample of
-// a pushed run, which has no staleness marker, for five minutes.
+// No query reads a run's series without a range. A plain selector misses what happens between two
+// steps, and repeats the last sample of a pushed run, which has no staleness marker, for five
+// minutes.
 
 // final is the last sample in the dashboard's range, for an instant query.
 func final(selector string) string { return "last_over_time(" + selector + "[$__range])" }
@@ -14,13 +15,15 @@ func final(selector string) string { return "last_over_time(" + selector + "[$__
 // peak is the highest sample of each step.
 func peak(selector string) string { return "max_over_time(" + selector + "[$__interval])" }
 
-// perSecond is the highest rate of a counter in each step, over all of its series or by some of their labels. The mean of a step would
-// show a run of one minute at a tenth of its rate when a step is ten minutes.
+// perSecond is the highest rate of a counter in each step, over all of its series or by some of
+// their labels. The mean of a step would show a run of one minute at a tenth of its rate when a
+// step is ten minutes.
 func perSecond(selector string, by ...string) string {
 	return fmt.Sprintf("max_over_time(%s(rate(%s[4s]))[$__interval:%s])", sumBy(by), selector, minStep)
 }
 
-// meanRate is the mean rate of a counter in each step. It is for ratios, in which the length of the step cancels out.
+// meanRate is the mean rate of a counter in each step. It is for ratios, in which the length of the
+// step cancels out.
 func meanRate(selector string, by ...string) string {
 	return fmt.Sprintf("%s(rate(%s[$__rate_interval]))", sumBy(by), selector)
 }
@@ -37,8 +40,8 @@ func ifEver(selector, expr string) string {
 	return fmt.Sprintf("(%s) and on () max(max_over_time(%s[$__range] @ end())) > 0", expr, selector)
 }
 
-// oneOf numbers the label value whose series ended at 1: 1 for the first value, 2 for the second, 0 for none. The selector lacks its closing
-// brace, and aggregate is an operator with its grouping.
+// oneOf encodes which label value's series ended at 1: 1 for the first value, 2 for the second, 0
+// for none. The selector lacks its closing brace, and aggregate is an operator with its grouping.
 func oneOf(aggregate, selector, label string, values ...string) string {
 	terms := make([]string, len(values))
 	for i, v := range values {
@@ -47,25 +50,25 @@ func oneOf(aggregate, selector, label string, values ...string) string {
 	return strings.Join(terms, " + ")
 }
 
-// quantile reads a quantile of what was recorded in a step: from the native histogram, where Prometheus has one, to 9 %,
-// else from the classic buckets.
+// quantile is a quantile of the samples in each step. It uses the native histogram (accurate to 9
+// %) if Prometheus has one, and the classic buckets otherwise.
 func quantile(q float64, metric string) string {
 	return fmt.Sprintf("histogram_quantile(%[1]v, sum(rate(%[2]s{@}[$__rate_interval])))"+
 		" or histogram_quantile(%[1]v, sum by (le) (rate(%[2]s_bucket{@}[$__rate_interval])))", q, metric)
 }
 
-// mean is that of what was recorded in a step.
+// mean is the mean of the samples in each step.
 func mean(metric string) string {
 	return fmt.Sprintf("histogram_avg(sum(rate(%[1]s{@}[$__rate_interval])))"+
 		" or sum(rate(%[1]s_sum{@}[$__rate_interval])) / (sum(rate(%[1]s_count{@}[$__rate_interval])) > 0)", metric)
 }
 
-// countRate is the mean number of samples a second that a histogram got in a step.
+// countRate is a histogram's mean number of samples per second in each step.
 func countRate(metric string) string {
 	return fmt.Sprintf("(histogram_count(%s) or %s)", meanRate(metric+"{@}"), meanRate(metric+"_count{@}"))
 }
 
-// quantileOfRun reads a quantile of all that was recorded so far.
+// quantileOfRun is a quantile of all samples so far.
 func quantileOfRun(q float64, metric string) string {
 	return fmt.Sprintf("histogram_quantile(%[1]v, sum(%[2]s)) or histogram_quantile(%[1]v, sum by (le) (%[3]s))",
 		q, final(metric+"{@}"), final(metric+"_bucket{@}"))

@@ -6,55 +6,56 @@ import (
 	"github.com/grafana/grafana-foundation-sdk/go/units"
 )
 
-// chosen selects the runs of a board that shows several.
-const chosen = `{run_id=~"$runs"`
+// selectedRuns is the unclosed selector of a multi-run board.
+const selectedRuns = `{run_id=~"$runs"`
 
 // sideBySide has a row and a line for each run, and a bar for each commit.
 func sideBySide() board {
 	return board{
-		file: "runs", title: "Runs side by side", since: "6h", every: "30s", runs: true,
-		about: "The runs in the time range: a row for each, the trend over commits, and a line for each. In a long range, a point is the peak of its step.",
+		file: "runs", title: "Runs side by side", timeRange: "6h", refresh: "30s", multiRun: true,
+		description: "The runs in the time range: a row for each, the trend over commits, and a line for each. In a long range, a point is the peak of its step.",
 		rows: []row{
 			{"Results", []panel{results()}},
 			{"Trend over commits", trend()},
 			{"Speed", []panel{
 				ofEach("Goodput", "messages per second", units.Short,
-					"First-time effects. Where a run has less than its load, messages queue or are retried.",
-					perSecond("spillway_handled_total"+chosen+`,result="applied"}`, each)),
+					"First-time effects. If goodput is below the offered rate, messages are queueing or being retried.",
+					perSecond("spillway_handled_total"+selectedRuns+`,result="applied"}`, runLabels)),
 				ofEach("Confirm p99", "latency, seconds", units.Seconds,
-					"Of the run so far, from the sending to the broker's confirm.", quantileOfEach(0.99, "spillway_confirm_latency_seconds")),
+					"The time from a publish to its confirm, over the run so far.", quantileOfEach(0.99, "spillway_confirm_latency_seconds")),
 				ofEach("Acceptance p99", "latency, seconds", units.Seconds,
-					"Of the run so far, from the instant at which a message was due to its confirm.", quantileOfEach(0.99, "spillway_acceptance_latency_seconds")),
+					"The time from when a message was due until its confirm, over the run so far.", quantileOfEach(0.99, "spillway_acceptance_latency_seconds")),
 				ofEach("Sojourn p99", "latency, seconds", units.Seconds,
-					"Of the run so far, from the instant at which a message was due to its effect.", quantileOfEach(0.99, "spillway_sojourn_seconds")),
+					"The time from when a message was due until its effect, over the run so far.", quantileOfEach(0.99, "spillway_sojourn_seconds")),
 			}},
 			{"Queues and retries", []panel{
 				ofEach("Ready in the work queue", "messages", units.Short,
-					"As the broker counts them. A line that rises all the time is a load that the workers cannot take.", levelOfEach("spillway_queue_ready_messages", `,queue="work"`)),
+					"The queue depth reported by the broker. Steady growth means that the workers cannot keep up.", levelOfEach("spillway_queue_ready_messages", `,queue="work"`)),
 				ofEach("Oldest unsettled message", "age, seconds", units.Seconds,
-					"From the instant at which it was due.", levelOfEach("spillway_oldest_age_seconds", `,place="unsettled"`)),
+					"The age is measured from the message's due time.", levelOfEach("spillway_oldest_age_seconds", `,place="unsettled"`)),
 				ofEach("Retry returns", "messages per second", units.Short,
 					"Messages returning from a retry. The highest point is the run's retry storm size.", levelOfEach("spillway_retry_storm_per_second", "")),
 				ofEach("Amplification", "deliveries per message", units.Short,
-					"Of the run so far. 1 is a path without retries.",
+					"Deliveries per distinct message, over the run so far. 1 means no retries.",
 					fmt.Sprintf("%s / (%s > 0)", levelOfEach("spillway_deliveries_total", ""), levelOfEach("spillway_distinct_deliveries_total", ""))),
 			}},
 		},
 	}
 }
 
-// perRun keeps a run's own labels, whatever they are, and drops those of the scrape and of single metrics. Rows with equal labels are merged.
+// perRun keeps a run's own labels, whatever they are, and drops those of the scrape and of single
+// metrics. Rows with equal labels are merged.
 const perRun = "max without (job, instance, verdict, entry, version, revision, goversion) "
 
-// finalOfEach is a final gauge of each run. More begins with a comma.
-func finalOfEach(metric, more string) string {
-	return perRun + "(" + final(metric+chosen+more+"}") + ")"
+// finalOfEach is the final value of a gauge for each run. matchers is empty or begins with a comma.
+func finalOfEach(metric, matchers string) string {
+	return perRun + "(" + final(metric+selectedRuns+matchers+"}") + ")"
 }
 
 const finishedAt = "spillway_result_finished_timestamp_seconds"
 
 func results() panel {
-	verdict := verdictOf(perRun, chosen)
+	verdict := verdictOf(perRun, selectedRuns)
 	columns := []column{{
 		title: "Verdict", unit: allDigits, names: verdictNames(),
 		expr: verdict + " or 0 * " + finalOfEach("spillway_build_info", ""), // a run without a verdict has a row, too
@@ -64,7 +65,7 @@ func results() panel {
 	}
 	return table{
 		title: "Runs", width: gridWidth, sortBy: "Run",
-		about: "A row for each run, as in its result.json. The run's id links to its overview.",
+		description: "A row for each run, as in its result.json. The run's id links to its overview.",
 		labels: []heading{
 			{"run_id", "Run", "/d/spillway-run-overview?var-run=${__value.raw}&${datasource:queryparam}&${__url_time_range}"},
 			{label: "profile", title: "Profile"}, {label: "broker", title: "Broker"},
@@ -80,7 +81,8 @@ func results() panel {
 	}
 }
 
-// trend has a chart for each measure. Runs share a bar only if commit, profile, broker and settings are equal.
+// trend has a chart for each measure. Runs share a bar only if commit, profile, broker and settings
+// are equal.
 func trend() []panel {
 	byCommit := func(metric string) string {
 		return fmt.Sprintf(`label_join(%s, "commit", " ", "label_commit", "profile", "broker", "label_settings")`, finalOfEach(metric, `,label_commit!=""`))
@@ -89,29 +91,29 @@ func trend() []panel {
 	for _, m := range measures() {
 		panels = append(panels, bars{
 			title: m.title + " by commit", unit: m.unit, label: "commit", empty: "No run has --label commit=...",
-			about:  m.about + " Median of the runs with the same commit, profile, broker and settings, in the order of their first runs.",
-			height: "quantile by (commit) (0.5, " + byCommit(m.metric) + ")",
-			order:  "min by (commit) (" + byCommit(finishedAt) + ")",
+			description: m.description + " Median of the runs with the same commit, profile, broker and settings, in the order of their first runs.",
+			height:      "quantile by (commit) (0.5, " + byCommit(m.metric) + ")",
+			order:       "min by (commit) (" + byCommit(finishedAt) + ")",
 		})
 	}
 	return panels
 }
 
-// each are the labels by which the runs stay apart.
-const each = "broker, run_id, label_settings"
+// runLabels are the labels that distinguish runs.
+const runLabels = "broker, run_id, label_settings"
 
 // ofEach is a graph with a line for each run.
 func ofEach(title, axis, unit, about, expr string) panel {
-	return graph{title: title, axis: axis, unit: unit, about: about, series: []series{{"{{broker}}, {{run_id}} {{label_settings}}", expr}}}
+	return graph{title: title, axis: axis, unit: unit, description: about, series: []series{{"{{broker}}, {{run_id}} {{label_settings}}", expr}}}
 }
 
-// levelOfEach adds up the peaks of each run's series. More begins with a comma.
-func levelOfEach(metric, more string) string {
-	return fmt.Sprintf("sum by (%s) (%s)", each, peak(metric+chosen+more+"}"))
+// levelOfEach sums the peaks of each run's series. matchers is empty or begins with a comma.
+func levelOfEach(metric, matchers string) string {
+	return fmt.Sprintf("sum by (%s) (%s)", runLabels, peak(metric+selectedRuns+matchers+"}"))
 }
 
-// quantileOfEach is a quantile of all that each run has recorded up to a step.
+// quantileOfEach is a quantile of each run's samples up to each step.
 func quantileOfEach(q float64, metric string) string {
 	return fmt.Sprintf("histogram_quantile(%[1]v, sum by (%[2]s) (last_over_time(%[3]s%[4]s}[$__interval])))"+
-		" or histogram_quantile(%[1]v, sum by (%[2]s, le) (last_over_time(%[3]s_bucket%[4]s}[$__interval])))", q, each, metric, chosen)
+		" or histogram_quantile(%[1]v, sum by (%[2]s, le) (last_over_time(%[3]s_bucket%[4]s}[$__interval])))", q, runLabels, metric, selectedRuns)
 }

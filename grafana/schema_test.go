@@ -12,8 +12,9 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// schemaImports declares the types of @grafana/schema for a dashboard, and for the options and field settings of each panel type.
-// Grafana fills in defaults, so every field of those is optional.
+// schemaImports declares the types of @grafana/schema for a dashboard, and for the options and
+// field settings of each panel type. Grafana fills in defaults, so every field of those is
+// optional.
 const schemaImports = `import type { Dashboard, GraphFieldConfig, TableFieldOptions } from '@grafana/schema';
 import type * as barchart from '@grafana/schema/dist/types/raw/composable/barchart/panelcfg/x/BarChartPanelCfg_types.gen.d.ts';
 import type * as heatmap from '@grafana/schema/dist/types/raw/composable/heatmap/panelcfg/x/HeatmapPanelCfg_types.gen.d.ts';
@@ -37,7 +38,8 @@ type Panels = {
 ({ orientation: '' }) satisfies Optional<JSONOf<stat.Options>>;
 `
 
-// TestDashboardsMatchGrafanaSchema type-checks the JSON against Grafana's npm package, which has TypeScript types and no validator.
+// TestDashboardsMatchGrafanaSchema type-checks the JSON against Grafana's npm package, which has
+// TypeScript types and no validator.
 func TestDashboardsMatchGrafanaSchema(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -62,7 +64,8 @@ func TestDashboardsMatchGrafanaSchema(t *testing.T) {
 	}
 }
 
-// typeScript returns a program that compiles if the dashboard matches the schema. Line numbers in the dashboard are those of its file.
+// typeScript returns a program that compiles if the dashboard matches the schema. Line numbers in
+// the dashboard are those of its file.
 func typeScript(t *testing.T, text []byte) []byte {
 	t.Helper()
 	var d struct {

@@ -9,14 +9,15 @@ import (
 	sdktable "github.com/grafana/grafana-foundation-sdk/go/table"
 )
 
-// table has a row for each label set, and a column for each instant query. Labels that it does not name follow as further columns.
+// table has a row for each label set, and a column for each instant query. Labels that it does not
+// name follow as further columns.
 type table struct {
-	title   string
-	about   string
-	width   uint32
-	labels  []heading
-	columns []column
-	sortBy  string // title of the column that orders the rows, descending
+	title       string
+	description string
+	width       uint32
+	labels      []heading
+	columns     []column
+	sortBy      string // title of the column that orders the rows, descending
 }
 
 // heading is the column of a label. Its cells link to a URL, if there is one.
@@ -30,7 +31,7 @@ type column struct {
 }
 
 func (t table) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
-	p := sdktable.NewPanelBuilder().Title(t.title).Description(t.about).Datasource(source).Height(graphHeight).Span(t.width).
+	p := sdktable.NewPanelBuilder().Title(t.title).Description(t.description).Datasource(source).Height(graphHeight).Span(t.width).
 		ShowHeader(true).Filterable(true).MinWidth(110).
 		SortBy([]cog.Builder[common.TableSortByFieldState]{common.NewTableSortByFieldStateBuilder().DisplayName(t.sortBy).Desc(true)})
 	titles, order := map[string]string{}, map[string]int{}
@@ -53,7 +54,7 @@ func (t table) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
 }
 
 func (c column) properties() []dashboard.DynamicConfigValue {
-	levels, _ := neutralBelow(c.steps).Build() // it validates nothing that could be wrong here
+	levels, _ := neutralBelow(c.steps).Build() // cannot fail for these values
 	all := []dashboard.DynamicConfigValue{
 		{Id: "unit", Value: c.unit},
 		{Id: "noValue", Value: unknown},
@@ -68,14 +69,14 @@ func (c column) properties() []dashboard.DynamicConfigValue {
 
 // bars has a bar for each value of a label.
 type bars struct {
-	title, about, unit string
-	label              string
-	height, order      string // instant queries by that label: the bars, and what sorts them from left to right
-	empty              string // as that of a graph
+	title, description, unit string
+	label                    string
+	height, order            string // instant queries by that label: the bars, and what sorts them from left to right
+	empty                    string // as in graph
 }
 
 func (b bars) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
-	return barchart.NewPanelBuilder().Title(b.title).Description(b.about).Datasource(source).Height(graphHeight).Span(graphWidth).
+	return barchart.NewPanelBuilder().Title(b.title).Description(b.description).Datasource(source).Height(graphHeight).Span(graphWidth).
 		Unit(b.unit).NoValue(b.empty).AxisSoftMin(0).XField(b.label).XTickLabelRotation(-45).XTickLabelMaxLength(12).
 		Orientation(common.VizOrientationVertical).Tooltip(tooltip()).
 		Legend(common.NewVizLegendOptionsBuilder().DisplayMode(common.LegendDisplayModeList).Placement(common.LegendPlacementBottom).ShowLegend(false)).

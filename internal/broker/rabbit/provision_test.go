@@ -90,7 +90,7 @@ func TestProvision_namesOverridingPolicy(t *testing.T) {
 		t.Fatalf("got %v", err)
 	}
 	for _, part := range []string{
-		`queue "inventory.orders.parking": message-ttl is "1000", intended is none`,
+		`queue "inventory.orders.parking": message-ttl is "1000", intended to be unset`,
 		`queue "inventory.orders.parking": overflow is not set, intended "reject-publish"`,
 	} {
 		if !strings.Contains(err.Error(), part) {

@@ -82,7 +82,7 @@ func (p *publisher) Publish(ctx context.Context, token uint64, m *broker.Message
 	reply := p.inbox + "." + strconv.FormatUint(n, 10)
 	subject, header := p.address(m, n)
 	if subject == "" {
-		p.replies <- localStatus(reply, statusNoResponders, fmt.Sprintf("no queue takes key %q of exchange %q", m.RoutingKey, m.Exchange))
+		p.replies <- localStatus(reply, statusNoResponders, fmt.Sprintf("no queue is bound to key %q of exchange %q", m.RoutingKey, m.Exchange))
 		return nil
 	}
 	err := p.conn.PublishMsg(&nats.Msg{Subject: subject, Reply: reply, Header: header, Data: m.Body})

@@ -86,7 +86,7 @@ func (p *publisher) Publish(ctx context.Context, token uint64, m *broker.Message
 	}
 	q := p.lastRoute.queue
 	if q == nil {
-		p.results <- produceResult{one, broker.Returned, fmt.Sprintf("no queue takes key %q of exchange %q", m.RoutingKey, m.Exchange), time.Now()}
+		p.results <- produceResult{one, broker.Returned, fmt.Sprintf("no queue is bound to key %q of exchange %q", m.RoutingKey, m.Exchange), time.Now()}
 		return nil
 	}
 	p.conn.Produce(p.conn.ctx, one.pack(q.topic, m), one.promise)

@@ -58,7 +58,8 @@ func regionIn(host string) string {
 	return parts[1]
 }
 
-// isAmazon reports whether a host is in one of Amazon's domains, as are its public and its VPC endpoints.
+// isAmazon reports whether a host is in one of Amazon's domains, as are its public and its VPC
+// endpoints.
 func isAmazon(host string) bool {
 	host = strings.ToLower(strings.TrimSuffix(host, "."))
 	domains := []string{".amazonaws.com", ".amazonaws.com.cn", ".amazonaws.eu", ".api.aws", ".api.amazonwebservices.com.cn"}

@@ -47,7 +47,8 @@ func readAccessKey(path string) (accessKey, error) {
 // match ordinary words.
 const minRedacted = 8
 
-// redact returns the first line of a server's message, without secrets: Amazon's signature errors go on to quote the request with its session token.
+// redact returns the first line of a server's message, without secrets: Amazon's signature errors
+// go on to quote the request with its session token.
 func (e endpoint) redact(message string) string {
 	message, _, _ = strings.Cut(message, "\n")
 	for _, text := range []string{e.key.Token, e.key.Secret} {

@@ -22,7 +22,8 @@ func (ns *namespace) Address() (*url.URL, admin.TLS) {
 	return &url.URL{Scheme: strings.TrimPrefix(e.scheme, "sqs+"), Host: e.address()}, ns.driver.config.TLS
 }
 
-// ClientNames implements admin.Hosting. The key is never empty: an SDK would then look for real credentials elsewhere.
+// ClientNames implements admin.Hosting. The key is never empty: an SDK would then look for real
+// credentials elsewhere.
 func (ns *namespace) ClientNames() map[string]string {
 	e, l := ns.driver.endpoint, ns.driver.scope.layout
 	return map[string]string{

@@ -47,7 +47,8 @@ type publish struct {
 // maxSends limits concurrent batches to one queue. Ten messages take about as long as one.
 const maxSends = 16
 
-// OpenPublisher implements broker.Driver. The publisher counts as blocked while one of its requests is throttled.
+// OpenPublisher implements broker.Driver. The publisher counts as blocked while one of its requests
+// is throttled.
 func (d *Driver) OpenPublisher(ctx context.Context, name string, window int, settled func([]broker.Settlement), flow broker.Flow) (broker.Publisher, error) {
 	if err := broker.CheckWindow(window); err != nil {
 		return nil, err

@@ -143,8 +143,9 @@ func (r *reader) release(ctx context.Context) (err error) {
 	return nil
 }
 
-// rotate reads a FIFO queue to its end: it copies each message to the tail and then deletes it, until the first copy is at the head. The queue then has
-// the same messages in the same order, with new receive counts.
+// rotate reads a FIFO queue to its end: it copies each message to the tail and then deletes it,
+// until the first copy is at the head. The queue then has the same messages in the same order, with
+// new receive counts.
 func (r *reader) rotate(ctx context.Context) error {
 	copies := map[string]bool{}
 	for progress := time.Now(); ; {
@@ -170,7 +171,8 @@ func (r *reader) rotate(ctx context.Context) error {
 	}
 }
 
-// moveToTail sends the copies one by one, since a failed entry of a batch would be overtaken. It adds their ids to copies.
+// moveToTail sends the copies one by one, since a failed entry of a batch would be overtaken. It
+// adds their ids to copies.
 func (r *reader) moveToTail(ctx context.Context, batch []*message, copies map[string]bool) error {
 	if len(batch) == 0 {
 		return nil

@@ -49,7 +49,8 @@ func newRetryer() aws.RetryerV2 {
 	})
 }
 
-// isThrottle reports whether an error code asks for fewer requests. Amazon sends some of these with status 403.
+// isThrottle reports whether an error code asks for fewer requests. Amazon sends some of these with
+// status 403.
 func isThrottle(code string) bool {
 	_, known := retry.DefaultThrottleErrorCodes[code]
 	return known || code == "KmsThrottled"

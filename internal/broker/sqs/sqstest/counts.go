@@ -97,8 +97,9 @@ func (p *Proxy) delayCounts(url string, lag time.Duration, body object) {
 	}
 }
 
-// receive applies the in-flight limit. At the limit, a short poll of a standard queue fails with OverLimit, and every other poll is empty. Concurrent
-// receives may exceed the limit by a batch each.
+// receive applies the in-flight limit. At the limit, a short poll of a standard queue fails with
+// OverLimit, and every other poll is empty. Concurrent receives may exceed the limit by a batch
+// each.
 func (p *Proxy) receive(ctx context.Context, f *Faults, request object) (response, error) {
 	if f.InFlight == 0 {
 		return p.forward(ctx, "ReceiveMessage", request)

@@ -52,7 +52,8 @@ type Proxy struct {
 	queues   map[string]*queue // by URL
 }
 
-// New returns a proxy for the emulator at upstream, such as sqs+http://127.0.0.1:9324. The caller closes it.
+// New returns a proxy for the emulator at upstream, such as sqs+http://127.0.0.1:9324. The caller
+// closes it.
 func New(upstream string, f Faults) *Proxy {
 	ctx, stop := context.WithCancel(context.Background())
 	p := &Proxy{

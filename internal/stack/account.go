@@ -12,13 +12,14 @@ import (
 	"syscall"
 )
 
-// account is a user and a group, by number.
+// account is a numeric user and group ID.
 type account struct{ uid, gid int }
 
-// ownAccount is that of this process.
+// ownAccount returns the effective IDs of this process.
 func ownAccount() account { return account{os.Geteuid(), os.Getegid()} }
 
-// callerAccount is who started spillway: under sudo the person behind it, who can then use the stack without sudo.
+// callerAccount returns the user who started spillway. Under sudo that is the invoking user, who
+// can then use the stack without sudo.
 func callerAccount() account {
 	a := account{os.Getuid(), os.Getgid()}
 	var sudo account
@@ -28,8 +29,8 @@ func callerAccount() account {
 	return a
 }
 
-// serverAccount is who the servers run as: this process's user. For root it is nobody, since PostgreSQL refuses root, and
-// initdb a user without a name.
+// serverAccount returns the user that servers run as: that of this process, or user nobody for
+// root. PostgreSQL refuses to run as root, and initdb as a user without a name.
 func serverAccount() account {
 	if os.Geteuid() != 0 {
 		return ownAccount()
@@ -41,7 +42,7 @@ func serverAccount() account {
 	return nobody
 }
 
-// own gives a file to the account. Only root has files of others to give.
+// own changes the owner of a file to the account. It does nothing unless this process is root.
 func (a account) own(path string) error {
 	if os.Geteuid() != 0 {
 		return nil
@@ -49,16 +50,16 @@ func (a account) own(path string) error {
 	return os.Lchown(path, a.uid, a.gid)
 }
 
-// canEnter returns an error if this process is root's, and the account cannot reach a path or execute it.
+// canEnter returns an error if this process is root and the account cannot reach or execute a path.
 func (a account) canEnter(path string) error {
 	if closed := a.closedAbove(path); closed != "" && os.Geteuid() == 0 {
-		return fmt.Errorf("the servers of root run as user nobody, who has no access to %s; allow it (chmod o+x), or run spillway as an ordinary user", closed)
+		return fmt.Errorf("under root, servers run as user nobody, who has no access to %s; allow it (chmod o+x), or run spillway as an ordinary user", closed)
 	}
 	return nil
 }
 
-// closedAbove returns the path or one of its parents if the account lacks execute permission for it; else "". What does
-// not exist is not closed.
+// closedAbove returns the path or a parent for which the account lacks execute permission, or "".
+// Paths that do not exist are skipped.
 func (a account) closedAbove(path string) string {
 	for ; path != filepath.Dir(path); path = filepath.Dir(path) {
 		if target, err := filepath.EvalSymlinks(path); err == nil && target != path {
@@ -81,7 +82,8 @@ func (a account) closedAbove(path string) string {
 	return ""
 }
 
-// Holder returns the process that has started all servers of a stack; 0 when it is not known, as with containers.
+// Holder returns the PID of the process that started a stack's servers, or 0 if it is unknown, as
+// with containers.
 func Holder(c Control) int {
 	switch c := c.(type) {
 	case *Stack:
@@ -102,6 +104,6 @@ func secret() string { return randomHex(16) }
 
 func randomHex(n int) string {
 	b := make([]byte, n)
-	_, _ = rand.Read(b) // never fails: the runtime ends the program instead
+	_, _ = rand.Read(b) // never fails: the runtime crashes instead
 	return hex.EncodeToString(b)
 }

@@ -11,8 +11,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestTheAlertsKeepTheirPromises lets promtool, which comes with the stack's Prometheus, play each alert's traffic.
-func TestTheAlertsKeepTheirPromises(t *testing.T) {
+// TestAlertRules lets promtool, which comes with the stack's Prometheus, play each alert's traffic.
+func TestAlertRules(t *testing.T) {
 	t.Parallel()
 	picked := installed(t, Prometheus)
 	found := must.Get(install(t.Context(), Options{Services: []string{Prometheus}, Source: picked.Source, Root: picked.Root}))(t)

@@ -14,7 +14,8 @@ import (
 	"syscall"
 )
 
-// Remote is a stack under a supervisor. It implements Control over the supervisor's socket and outlives any run.
+// Remote is a client for a stack that a supervisor runs. It implements Control over the
+// supervisor's socket. The stack outlives any run.
 type Remote struct {
 	socket string
 	client *http.Client
@@ -35,10 +36,10 @@ func attachTo(ctx context.Context, socket string) (*Remote, bool, error) {
 	r := newRemote(socket)
 	state, err := r.State(ctx)
 	if errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED) {
-		return nil, false, nil // never made, or left by one that was killed
+		return nil, false, nil // no socket, or a stale one from a killed supervisor
 	}
 	if err != nil {
-		return nil, false, fmt.Errorf("ask the running stack: %w", err)
+		return nil, false, fmt.Errorf("query the running stack: %w", err)
 	}
 	r.state = state
 	return r, true, nil
@@ -47,17 +48,17 @@ func attachTo(ctx context.Context, socket string) (*Remote, bool, error) {
 func newRemote(socket string) *Remote {
 	var dialer net.Dialer
 	return &Remote{socket: socket, client: &http.Client{Transport: &http.Transport{
-		DisableKeepAlives: true, // requests are rare, and a kept connection would keep a goroutine
+		DisableKeepAlives: true, // requests are rare, and an idle connection would keep a goroutine
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return dialer.DialContext(ctx, "unix", socket)
 		},
 	}}}
 }
 
-// State asks for the present state.
+// State fetches the current state.
 func (r *Remote) State(ctx context.Context) (State, error) {
 	var s State
-	body, err := r.ask(ctx, http.MethodGet, "/state")
+	body, err := r.request(ctx, http.MethodGet, "/state")
 	if err != nil {
 		return s, err
 	}
@@ -66,7 +67,7 @@ func (r *Remote) State(ctx context.Context) (State, error) {
 	return s, err
 }
 
-// Services lists what the stack holds, in the order in which it is shown.
+// Services lists the stack's services in display order.
 func (r *Remote) Services() []string {
 	var all []string
 	for _, s := range r.state.Services {
@@ -75,25 +76,26 @@ func (r *Remote) Services() []string {
 	return all
 }
 
-// Down ends the stack and returns when it is gone.
-func (r *Remote) Down(ctx context.Context) error { return r.order(ctx, "/down") }
+// Down shuts the stack down and waits until it is gone.
+func (r *Remote) Down(ctx context.Context) error { return r.post(ctx, "/down") }
 
 // Eval implements Control.
 func (r *Remote) Eval(ctx context.Context, service, expressions string) error {
-	return r.order(ctx, "/services/"+service+"/eval?"+url.Values{"expressions": {expressions}}.Encode())
+	return r.post(ctx, "/services/"+service+"/eval?"+url.Values{"expressions": {expressions}}.Encode())
 }
 
-// Hold implements Control. The open request is the hold: the supervisor ends the trouble when it ends.
-func (r *Remote) Hold(ctx context.Context, service string, t Disruption) (Release, error) {
+// Hold implements Control. The supervisor keeps the disruption in place for as long as the request
+// is open.
+func (r *Remote) Hold(ctx context.Context, service string, d Disruption) (Release, error) {
 	open, end := io.Pipe()
 	holding, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() {
 		cancel()
-		_ = end.Close() // the client may wait for the end of what it sends
+		_ = end.Close() // the HTTP client may wait for the end of the request body
 	})
-	answer, err := r.send(holding, http.MethodPost, "/services/"+service+"/hold?trouble="+string(t), open)
+	response, err := r.send(holding, http.MethodPost, "/services/"+service+"/hold?trouble="+string(d), open)
 	if !stop() && err == nil {
-		err = errors.Join(context.Cause(ctx), answer.Close())
+		err = errors.Join(context.Cause(ctx), response.Close())
 	}
 	if err != nil {
 		cancel()
@@ -101,18 +103,18 @@ func (r *Remote) Hold(ctx context.Context, service string, t Disruption) (Releas
 	}
 	return func(ctx context.Context) error {
 		defer cancel()
-		defer answer.Close()
+		defer response.Close()
 		stop := context.AfterFunc(ctx, cancel)
 		defer stop()
-		return errors.Join(end.Close(), released(answer))
+		return errors.Join(end.Close(), readRelease(response))
 	}, nil
 }
 
-// released reads how a release went.
-func released(answer io.Reader) error {
+// readRelease reads the result of a release.
+func readRelease(response io.Reader) error {
 	var f failure
-	if err := json.NewDecoder(answer).Decode(&f); err != nil {
-		return fmt.Errorf("%w: %w", errAnswer, err)
+	if err := json.NewDecoder(response).Decode(&f); err != nil {
+		return fmt.Errorf("%w: %w", errUnexpectedResponse, err)
 	}
 	if f != (failure{}) {
 		return fromWire(f)
@@ -134,43 +136,43 @@ func versionsOf(services []Status) map[string]string {
 	return versions
 }
 
-var errSupervisorGone = errors.New("the supervisor of the stack is gone")
+var errSupervisorGone = errors.New("the stack's supervisor has exited")
 
-// Exits implements Control. The end of the supervisor is the death of all its services.
+// Exits implements Control. If the supervisor exits, an Exit is reported for each of its services.
 func (r *Remote) Exits(ctx context.Context) <-chan Exit {
-	heard := make(chan Exit, exitBuffer)
-	stream, err := r.ask(ctx, http.MethodGet, "/deaths")
+	events := make(chan Exit, exitBuffer)
+	stream, err := r.request(ctx, http.MethodGet, "/deaths")
 	if err != nil {
-		close(heard)
-		return heard
+		close(events)
+		return events
 	}
 	go func() {
-		defer close(heard)
+		defer close(events)
 		defer stream.Close()
-		if err := relayExits(ctx, stream, heard); ctx.Err() == nil {
+		if err := relayExits(ctx, stream, events); ctx.Err() == nil {
 			for _, s := range r.state.Services {
-				pass(ctx, heard, Exit{s.Service, fmt.Errorf("%w (%w)", errSupervisorGone, err)})
+				sendExit(ctx, events, Exit{s.Service, fmt.Errorf("%w (%w)", errSupervisorGone, err)})
 			}
 		}
 	}()
-	return heard
+	return events
 }
 
-// relayExits passes on what the stream tells, until it ends.
-func relayExits(ctx context.Context, stream io.Reader, heard chan<- Exit) error {
+// relayExits forwards the exits in the stream until it ends.
+func relayExits(ctx context.Context, stream io.Reader, events chan<- Exit) error {
 	lines := json.NewDecoder(stream)
 	for {
 		var one wireExit
 		if err := lines.Decode(&one); err != nil {
 			return err
 		}
-		pass(ctx, heard, Exit{one.Service, &remoteError{text: one.Text}})
+		sendExit(ctx, events, Exit{one.Service, &remoteError{text: one.Text}})
 	}
 }
 
-func pass(ctx context.Context, heard chan<- Exit, one Exit) {
+func sendExit(ctx context.Context, events chan<- Exit, one Exit) {
 	select {
-	case heard <- one:
+	case events <- one:
 	case <-ctx.Done():
 	}
 }
@@ -180,38 +182,39 @@ func (r *Remote) LogEnds(ctx context.Context) map[string]string {
 	return logEnds(ctx, r.Services(), r)
 }
 
-// CopyLogs implements Control. The files are written by this process, so they belong to the caller even where the
-// supervisor runs with other rights.
+// CopyLogs implements Control. This process writes the files, so they belong to the caller even if
+// the supervisor runs as another user.
 func (r *Remote) CopyLogs(dir string, after map[string]string) error {
 	return copyLogs(dir, r.Services(), r, after)
 }
 
-// Log implements logged.
+// Log implements logSource.
 func (r *Remote) Log(ctx context.Context, service, after string) (io.ReadCloser, error) {
-	return r.ask(ctx, http.MethodGet, "/services/"+service+"/log?"+url.Values{"after": {after}}.Encode())
+	return r.request(ctx, http.MethodGet, "/services/"+service+"/log?"+url.Values{"after": {after}}.Encode())
 }
 
-// LogEnd implements logged. A supervisor of an earlier version does not know it.
+// LogEnd implements logSource. Supervisors of earlier versions do not support it.
 func (r *Remote) LogEnd(ctx context.Context, service string) (string, error) {
-	answer, err := r.ask(ctx, http.MethodGet, "/services/"+service+"/log/end")
+	response, err := r.request(ctx, http.MethodGet, "/services/"+service+"/log/end")
 	if err != nil {
 		return "", err
 	}
-	defer answer.Close()
-	end, err := io.ReadAll(answer)
+	defer response.Close()
+	end, err := io.ReadAll(response)
 	return string(end), err
 }
 
-func (r *Remote) order(ctx context.Context, path string) error {
-	body, err := r.ask(ctx, http.MethodPost, path)
+func (r *Remote) post(ctx context.Context, path string) error {
+	body, err := r.request(ctx, http.MethodPost, path)
 	if err != nil {
 		return err
 	}
 	return body.Close()
 }
 
-// ask sends one request and returns the body of a good answer; a bad one becomes an error that errors.Is knows.
-func (r *Remote) ask(ctx context.Context, method, path string) (io.ReadCloser, error) {
+// request sends a request without a body and returns the response body. An error response becomes
+// an error that works with errors.Is.
+func (r *Remote) request(ctx context.Context, method, path string) (io.ReadCloser, error) {
 	return r.send(ctx, method, path, http.NoBody)
 }
 
@@ -233,7 +236,7 @@ func (r *Remote) send(ctx context.Context, method, path string, content io.Reade
 	}
 	var f failure
 	if err := json.NewDecoder(response.Body).Decode(&f); err != nil {
-		return nil, fmt.Errorf("%w: %s", errAnswer, response.Status)
+		return nil, fmt.Errorf("%w: %s", errUnexpectedResponse, response.Status)
 	}
 	return nil, fromWire(f)
 }

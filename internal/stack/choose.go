@@ -6,18 +6,19 @@ import (
 	"fmt"
 )
 
-// Selection is a running stack with what a run must know to use it and to let go of it.
+// Selection is a running stack, with its origin and the means to release it.
 type Selection struct {
 	Control
-	// Source says where the servers come from; Attached that the stack was up before and stays up after Close.
+	// Source is where the servers come from. Attached is true if the stack was already running, and
+	// stays up after Close.
 	Source   Source
 	Attached bool
-	// Close ends the stack and removes its data, unless it was Attached. Call it once.
+	// Close stops the stack and removes its data, unless it is Attached. Call it once.
 	Close func(ctx context.Context) error
 }
 
-// Choose returns the registered stack, or else starts one from the source that Pick returns. If that fails no other source is
-// tried: it would measure other servers.
+// Choose returns the registered stack, or else starts one from the source that Pick returns. There
+// is no fallback if that fails: it would measure different servers.
 func Choose(ctx context.Context, o Options) (*Selection, error) {
 	if err := o.CheckRoot(); err != nil {
 		return nil, err
@@ -27,15 +28,15 @@ func Choose(ctx context.Context, o Options) (*Selection, error) {
 			return chosen, err
 		}
 	}
-	s, err := startHeld(ctx, &o)
+	s, err := startManaged(ctx, &o)
 	if err != nil {
 		return nil, err
 	}
 	return &Selection{Control: s, Source: o.Source, Close: s.Close}, nil
 }
 
-// CheckRoot says whether a root that was named is one, before anything is started or found: the error wraps ErrNoRoot. A
-// root is of no interest where another source is asked for.
+// CheckRoot validates Options.Root before anything is started or attached. The error wraps
+// ErrNoRoot. The root is ignored if another source is requested.
 func (o Options) CheckRoot() error {
 	if o.Root == "" || o.wanted() != SourceRoot {
 		return nil
@@ -44,8 +45,9 @@ func (o Options) CheckRoot() error {
 	return err
 }
 
-// Pick returns the source that a start would take: the one asked for, else the first that serves. The error wraps ErrNoRoot
-// where a root was named that is none, and ErrUnavailable where nothing serves. Nothing is started.
+// Pick returns the source that a start would use: the requested one, or else the first usable one.
+// The error wraps ErrNoRoot for an invalid Options.Root, and ErrUnavailable if no source is usable.
+// Nothing is started.
 func Pick(ctx context.Context, o Options) (Candidate, error) {
 	if err := o.CheckRoot(); err != nil {
 		return Candidate{}, err
@@ -56,7 +58,7 @@ func Pick(ctx context.Context, o Options) (Candidate, error) {
 		switch {
 		case c.Usable():
 			return c, nil
-		case errors.Is(c.Err, errNotAsked):
+		case errors.Is(c.Err, errNotRequested):
 		case reasons == nil:
 			reasons = fmt.Errorf("%s: no: %w", c.Source, c.Err)
 		default:
@@ -66,7 +68,7 @@ func Pick(ctx context.Context, o Options) (Candidate, error) {
 	return Candidate{}, fmt.Errorf("%w (%w); %s", ErrUnavailable, reasons, Remedy)
 }
 
-// chooseAttached returns the registered stack if it holds all that is asked for.
+// chooseAttached returns the registered stack if it has all requested services.
 func chooseAttached(ctx context.Context, o Options) (*Selection, error) {
 	remote, ok, err := Attach(ctx)
 	if err != nil || !ok {
@@ -74,7 +76,7 @@ func chooseAttached(ctx context.Context, o Options) (*Selection, error) {
 	}
 	for _, service := range o.needed() {
 		if _, has := remote.Versions()[service]; !has {
-			fmt.Fprintf(o.progress(), "the stack that is up has no %s, so it is not used\n", service)
+			fmt.Fprintf(o.progress(), "the running stack has no %s, so it is not used\n", service)
 			return nil, nil
 		}
 	}
@@ -83,26 +85,26 @@ func chooseAttached(ctx context.Context, o Options) (*Selection, error) {
 	return &Selection{Control: remote, Source: remote.state.Source, Attached: true, Close: keep}, nil
 }
 
-// Remedy says what to do where no source is usable.
+// Remedy is the advice for when no source is usable.
 const Remedy = "put the servers on PATH (see docs/servers.md), start a Docker engine, or give the addresses of your own servers with --uri and --postgres"
 
-// Candidate is one source of servers, and whether it serves on this machine.
+// Candidate is a source of servers, and whether it is usable on this machine.
 type Candidate struct {
 	Source Source
-	Detail string // what it is, when usable
-	Err    error  // why it is not usable; nil when it is
+	Detail string // description, if usable
+	Err    error  // why it is not usable, or nil
 
 	Root    string // the directory of SourceRoot, as --root takes it
 	Pending bool   // a start would first download or copy servers
 }
 
-// Usable reports whether the source serves.
+// Usable reports whether the source can provide the servers.
 func (c Candidate) Usable() bool { return c.Err == nil }
 
-// Clusters reports whether the source serves with several nodes of RabbitMQ, too.
+// Clusters reports whether the source can also run a multi-node cluster.
 func (c Candidate) Clusters() bool { return c.Usable() && c.Source != SourceCompose }
 
-// String says in one line what the candidate is or why it does not serve.
+// String describes the candidate, or why it is not usable, in one line.
 func (c Candidate) String() string {
 	if c.Err != nil {
 		return fmt.Sprintf("%s: no: %v", c.Source, c.Err)
@@ -110,8 +112,8 @@ func (c Candidate) String() string {
 	return fmt.Sprintf("%s: %s", c.Source, c.Detail)
 }
 
-// Describe lists every source in the order of choice, with the reason where one does not serve. The first usable one is
-// what a run would take, unless a stack is up already. Nothing is started.
+// Describe lists every source in order of preference, with the reason if it is not usable. A run
+// would use the first usable one, unless a stack is already running. Nothing is started.
 func Describe(ctx context.Context, o Options) []Candidate {
 	var all []Candidate
 	for _, s := range sources() {
@@ -120,25 +122,25 @@ func Describe(ctx context.Context, o Options) []Candidate {
 	return all
 }
 
-// place is one source of servers, and the question whether it serves.
-type place struct {
+// provider is a source of servers with its availability check.
+type provider struct {
 	source  Source
 	examine func(context.Context, Options) Candidate
 }
 
-// sources returns them in the order of choice. Each is asked only when those before it do not serve: an engine that hangs
-// must not delay those who need none.
-func sources() []place {
-	return []place{{SourceRoot, examinePrograms}, {SourceHost, examinePrograms}, {SourceCompose, examineEngine}}
+// sources returns the providers in order of preference. Pick checks one only if those before it are
+// unusable, so a hung Docker engine does not delay users who need none.
+func sources() []provider {
+	return []provider{{SourceRoot, examinePrograms}, {SourceHost, examinePrograms}, {SourceCompose, examineEngine}}
 }
 
-// errNotAsked is why a source does not serve when another one, or a root, was named.
-var errNotAsked = errors.New("another source was asked for")
+// errNotRequested marks a source as unusable because another source, or a root, was specified.
+var errNotRequested = errors.New("another source was requested")
 
-// candidate asks the place, unless something else was asked for.
-func (p place) candidate(ctx context.Context, o Options) Candidate {
+// candidate checks the provider, unless another source was requested.
+func (p provider) candidate(ctx context.Context, o Options) Candidate {
 	if w := o.wanted(); w != SourceAuto && w != p.source {
-		return Candidate{Source: p.source, Err: errNotAsked}
+		return Candidate{Source: p.source, Err: errNotRequested}
 	}
 	o.Source = p.source
 	c := p.examine(ctx, o)
@@ -155,9 +157,9 @@ func examinePrograms(_ context.Context, o Options) Candidate {
 }
 
 func examineEngine(ctx context.Context, o Options) Candidate {
-	err := engineAnswers(ctx)
-	if err == nil && o.nodes() > 1 { // known without asking, but where no engine answers that is what has to be mended first
-		err = fmt.Errorf("%w: containers are of a single node", ErrNoCluster)
+	err := checkEngine(ctx)
+	if err == nil && o.nodes() > 1 { // checked second: an unreachable engine has to be fixed first
+		err = fmt.Errorf("%w: containers run a single node only", ErrNoCluster)
 	}
 	return Candidate{Detail: "docker compose", Err: err}
 }

@@ -15,7 +15,7 @@ import (
 
 // These tests set the cache folder of the whole process, so they cannot run side by side.
 
-func TestChooseTakesTheStackThatIsUpAndLeavesItUp(t *testing.T) {
+func TestChoose_attachesToRunningStack(t *testing.T) {
 	s := newShell(t)
 	_, state := s.hold(nil, "--services", "prometheus")
 	t.Setenv("XDG_CACHE_HOME", s.cache)
@@ -29,7 +29,7 @@ func TestChooseTakesTheStackThatIsUpAndLeavesItUp(t *testing.T) {
 	}
 }
 
-func TestChooseStartsItsOwnWhereTheOneThatIsUpLacksAService(t *testing.T) {
+func TestChoose_startsOwnStackIfServiceMissing(t *testing.T) {
 	s := newShell(t)
 	s.hold(nil, "--services", "prometheus")
 	t.Setenv("XDG_CACHE_HOME", s.cache)
@@ -40,7 +40,7 @@ func TestChooseStartsItsOwnWhereTheOneThatIsUpLacksAService(t *testing.T) {
 	must.Do(t, chosen.Close(t.Context()))
 }
 
-func TestAStackServesWithoutAPrometheus(t *testing.T) {
+func TestChoose_prometheusIsOptional(t *testing.T) {
 	t.Parallel()
 	for _, row := range []struct {
 		asked  []string
@@ -57,7 +57,7 @@ func TestAStackServesWithoutAPrometheus(t *testing.T) {
 	}
 }
 
-func TestChooseSaysWhatToDoWhereNothingServes(t *testing.T) {
+func TestChoose_noUsableSource(t *testing.T) {
 	t.Setenv("XDG_CACHE_HOME", openTempDir(t))
 	t.Setenv("PATH", t.TempDir()) // no apt, no servers, no docker
 	defer func(before string) { sharedDir = before }(sharedDir)
@@ -70,7 +70,7 @@ func TestChooseSaysWhatToDoWhereNothingServes(t *testing.T) {
 	}
 }
 
-func TestContainersThatServeHaveNoCluster(t *testing.T) {
+func TestChoose_composeHasNoCluster(t *testing.T) {
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	o := Options{Source: SourceCompose, Nodes: 3}
 	t.Setenv("PATH", t.TempDir())
@@ -85,7 +85,7 @@ func TestContainersThatServeHaveNoCluster(t *testing.T) {
 	}
 }
 
-func TestContainersServeWithJetStream(t *testing.T) {
+func TestChoose_composeWithJetStream(t *testing.T) {
 	path := t.TempDir()
 	t.Setenv("PATH", path)
 	writeProgram(t, filepath.Join(path, "docker"), "#!/bin/sh\n") // an engine that answers
@@ -95,7 +95,7 @@ func TestContainersServeWithJetStream(t *testing.T) {
 	}
 }
 
-func TestASocketOfADeadSupervisorIsNoStack(t *testing.T) {
+func TestAttach_staleSocket(t *testing.T) {
 	cache := shortTempDir(t)
 	t.Setenv("XDG_CACHE_HOME", cache)
 	if _, ok, err := Attach(t.Context()); ok || err != nil {

@@ -8,10 +8,10 @@ import (
 	"strings"
 )
 
-// cluster is what the nodes of one RabbitMQ have in common: who they are, and the secrets by which they and their users know
-// each other. A single node is a cluster of one.
+// cluster holds what the nodes of one RabbitMQ share: their names, the Erlang cookie and the
+// password. A single node is a cluster of one.
 type cluster struct {
-	names    []string // of the nodes, as Erlang knows them
+	names    []string // Erlang node names
 	cookie   string
 	password string
 	epmd     *service // the nodes' name server
@@ -29,9 +29,9 @@ func newCluster(d *dataDir, nodes int, epmd *service) *cluster {
 	return c
 }
 
-// discovery is what each node's settings say of the others. Quorum queues and the metadata store of RabbitMQ 4 (Khepri)
-// decide by majority, and nodes that were cut off come back by themselves. Before that (Mnesia) they do so only when the smaller part stops
-// meanwhile, which pause_minority is for.
+// discovery returns the peer discovery settings. Quorum queues and RabbitMQ 4's metadata store
+// (Khepri) decide by majority, and partitioned nodes rejoin by themselves. With Mnesia, in earlier
+// versions, they do so only if the minority pauses; hence pause_minority.
 func (c *cluster) discovery() string {
 	if len(c.names) == 1 {
 		return ""
@@ -41,8 +41,8 @@ func (c *cluster) discovery() string {
   {cluster_partition_handling, pause_minority}`, strings.Join(c.names, "', '"))
 }
 
-// epmd is the name server of the nodes, and outlives each of them. The one that Erlang would start is a daemon, which no
-// keeper could kill on macOS.
+// epmd is the name server of the nodes, and outlives each of them. The one that Erlang would start
+// is a daemon, which a keeper could not kill on macOS.
 type epmd struct{ base }
 
 func (*epmd) addresses(*Addresses) {}
@@ -56,7 +56,7 @@ func (e *epmd) spec() childSpec {
 	return e.command(nil, e.programs["epmd"], "-address", "127.0.0.1", "-port", strconv.Itoa(e.ports[0]))
 }
 
-// confirm connects; a name server speaks only when it is asked something.
+// confirm only connects: epmd sends no greeting.
 func (e *epmd) confirm(ctx context.Context) error {
 	connection, err := new(net.Dialer).DialContext(ctx, "tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(e.ports[0])))
 	if err != nil {

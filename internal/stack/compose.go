@@ -20,18 +20,20 @@ import (
 var composeFiles embed.FS
 
 const (
-	// engineTimeout bounds the question whether an engine answers, which takes seconds on a busy machine.
+	// engineTimeout bounds a query to the engine, which takes seconds on a busy machine.
 	engineTimeout = 30 * time.Second
-	// composeStopSeconds is how long a container may take to end before the engine kills it; as stopGrace.
+	// composeStopSeconds is a container's grace period before the engine kills it, like stopGrace.
 	composeStopSeconds = 20
-	// composeDownTimeout bounds the removal of all: the stops run side by side, and an engine needs some seconds more.
+	// composeDownTimeout bounds `compose down`: containers stop concurrently, and the engine needs
+	// a few seconds more.
 	composeDownTimeout = time.Minute
 	// composePorts is how many ports the compose file publishes.
 	composePorts = 8
 )
 
-// Compose is a stack of containers under docker compose. It implements Control. Unlike child processes, containers
-// outlive a spillway that is killed: the next StartCompose, or TakeDownLeftovers, ends what an unlocked project left.
+// Compose is a stack of containers under docker compose. It implements Control. Unlike child
+// processes, containers outlive a killed spillway; the next StartCompose or TakeDownLeftovers
+// removes projects whose lock is free.
 type Compose struct {
 	project   string
 	dir       string // holds the compose file, its mounts and the environment file with ports and password
@@ -42,9 +44,9 @@ type Compose struct {
 	versions  map[string]string // fixed after StartCompose
 	engine    engine
 
-	mu      sync.Mutex      // guards the fields below
-	ending  map[string]bool // services whose end was ordered
-	closing bool            // all ends are
+	mu       sync.Mutex      // guards the fields below
+	stopping map[string]bool // services that were asked to stop
+	closing  bool            // all exits are expected
 }
 
 // StartCompose brings the services up and returns when their health checks pass.
@@ -66,20 +68,20 @@ func StartCompose(ctx context.Context, o Options) (*Compose, error) {
 }
 
 const (
-	// projectPrefix begins the name of every project, and of its folder and lock.
+	// projectPrefix starts the name of every project, and of its directory and lock.
 	projectPrefix = "spillway-"
 	projectLocks  = projectPrefix + "*.lock"
 )
 
-// composeStartTimeout leaves room for pulling the images, some 600 MB, on a slow line.
+// composeStartTimeout allows for pulling the images, about 600 MB, over a slow link.
 const composeStartTimeout = 10 * time.Minute
 
-// newCompose cleans what dead ones left and writes a new project's folder.
+// newCompose removes abandoned projects and writes the directory of a new one.
 func newCompose(ctx context.Context, cache string, o Options) (*Compose, error) {
 	if err := makeDir(cache, callerAccount()); err != nil {
 		return nil, err
 	}
-	all, err := waitLock(ctx, filepath.Join(cache, "compose.lock"), func() {}) // held for a cleaning at most
+	all, err := waitLock(ctx, filepath.Join(cache, "compose.lock"), func() {}) // only held during cleanup
 	if err != nil {
 		return nil, err
 	}
@@ -90,42 +92,42 @@ func newCompose(ctx context.Context, cache string, o Options) (*Compose, error) 
 	project := projectPrefix + randomHex(4)
 	c := &Compose{
 		project: project, dir: filepath.Join(cache, project), services: o.services(), synced: o.synced(), versions: map[string]string{},
-		ending: map[string]bool{}, engine: docker{},
+		stopping: map[string]bool{}, engine: docker{},
 	}
 	if c.lock, err = tryLock(c.dir + ".lock"); err != nil {
 		return nil, err
 	}
 	if err := c.write(); err != nil {
-		return nil, errors.Join(err, c.forget())
+		return nil, errors.Join(err, c.removeFiles())
 	}
 	return c, nil
 }
 
-// write fills the project's folder.
+// write fills the project's directory.
 func (c *Compose) write() error {
 	if err := os.MkdirAll(filepath.Join(c.dir, "targets"), 0o755); err != nil {
-		return fmt.Errorf("folder for compose: %w", err)
+		return fmt.Errorf("create the compose directory: %w", err)
 	}
 	reserved, err := reservePorts(composePorts)
 	if err != nil {
 		return err
 	}
-	reserved.release() // the engine may bind in a way that a reservation would hinder
+	reserved.release() // a reservation could block the engine's bind
 	if err := copyEmbedded(c.dir, len(c.synced) > 0); err != nil {
 		return err
 	}
 	return c.writeEnvironment(reserved.ports, secret())
 }
 
-// forget removes the project's folder and lock; no container may be left.
-func (c *Compose) forget() error {
+// removeFiles removes the project's directory and lock. No container may be left.
+func (c *Compose) removeFiles() error {
 	return errors.Join(os.RemoveAll(c.dir), os.Remove(c.lock.Name()), c.lock.Close())
 }
 
 func copyEmbedded(dir string, fsync bool) error {
 	entries, err := fs.ReadDir(composeFiles, "compose")
 	if err != nil {
-		return fmt.Errorf("files for compose: %w", err)
+		return fmt.Errorf("read the embedded compose files: %w", err)
 	}
 	for _, e := range entries {
 		text, err := configuration(e.Name(), fsync)
@@ -133,13 +135,14 @@ func copyEmbedded(dir string, fsync bool) error {
 			return err
 		}
 		if err := os.WriteFile(filepath.Join(dir, e.Name()), []byte(text), 0o644); err != nil {
-			return fmt.Errorf("files for compose: %w", err)
+			return fmt.Errorf("write the compose files: %w", err)
 		}
 	}
 	return nil
 }
 
-// writeEnvironment gives ports and password to compose in a file, since arguments can be read by everyone.
+// writeEnvironment passes ports and password to compose in a file, because every user can read
+// arguments.
 func (c *Compose) writeEnvironment(ports []int, password string) error {
 	names := [composePorts]string{"SPILLWAY_AMQP_PORT", "SPILLWAY_MANAGEMENT_PORT", "SPILLWAY_POSTGRES_PORT", "SPILLWAY_PROMETHEUS_PORT",
 		"SPILLWAY_RABBITMQ_METRICS_PORT", "SPILLWAY_JETSTREAM_PORT", "SPILLWAY_KAFKA_PORT", "SPILLWAY_SQS_PORT"}
@@ -164,10 +167,10 @@ func (c *Compose) environmentFile() string { return filepath.Join(c.dir, "enviro
 
 func (c *Compose) up(ctx context.Context) error {
 	if _, err := c.call(ctx, append([]string{"up", "--detach", "--wait"}, c.services...)...); err != nil {
-		return fmt.Errorf("%w%s", err, c.lastWords(ctx))
+		return fmt.Errorf("%w%s", err, c.exitLogs(ctx))
 	}
 	for _, service := range c.services {
-		version, err := c.firstAnswer(ctx, service)
+		version, err := c.awaitVersion(ctx, service)
 		if err != nil {
 			return fmt.Errorf("%s: %w: %w", service, ErrNotReady, err)
 		}
@@ -176,8 +179,9 @@ func (c *Compose) up(ctx context.Context) error {
 	return nil
 }
 
-// firstAnswer returns the version of a service that the engine calls healthy. On a busy machine its first answers may come too late.
-func (c *Compose) firstAnswer(ctx context.Context, service string) (string, error) {
+// awaitVersion returns the version of a service that the engine reports as healthy. It retries,
+// because the first probes may time out on a busy machine.
+func (c *Compose) awaitVersion(ctx context.Context, service string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeoutDefault)
 	defer cancel()
 	tick := time.Tick(readyPoll)
@@ -194,21 +198,21 @@ func (c *Compose) firstAnswer(ctx context.Context, service string) (string, erro
 	}
 }
 
-// Close removes the containers, their data and the project's folder.
+// Close removes the containers, their data and the project's directory.
 func (c *Compose) Close(ctx context.Context) error {
 	c.mu.Lock()
 	c.closing = true
 	c.mu.Unlock()
-	ctx, cancel := context.WithTimeoutCause(ctx, composeDownTimeout, errEngineSilent)
+	ctx, cancel := context.WithTimeoutCause(ctx, composeDownTimeout, errEngineTimeout)
 	defer cancel()
 	if _, err := c.call(ctx, "down", "--volumes", "--timeout", strconv.Itoa(composeStopSeconds)); err != nil {
 		return errors.Join(err, c.lock.Close()) // unlocked, so that the next start tries again
 	}
-	return c.forget()
+	return c.removeFiles()
 }
 
-// TakeDownLeftovers ends the containers of every project whose spillway is gone, and returns how many projects there
-// were. Without any it asks no engine.
+// TakeDownLeftovers removes the containers of every project whose spillway has died, and returns
+// the number of projects. If there are none, it does not contact the engine.
 func TakeDownLeftovers(ctx context.Context) (int, error) {
 	cache, err := CacheDir()
 	if err != nil {
@@ -225,13 +229,13 @@ func TakeDownLeftovers(ctx context.Context) (int, error) {
 	return cleanComposeLeftovers(ctx, cache)
 }
 
-// cleanComposeLeftovers takes down the projects whose spillway is gone, and counts them.
+// cleanComposeLeftovers takes down the abandoned projects, and counts them.
 func cleanComposeLeftovers(ctx context.Context, cache string) (cleaned int, err error) {
-	err = eachLeft(cache, projectLocks, func(lock *os.File) error {
+	err = eachAbandoned(cache, projectLocks, func(lock *os.File) error {
 		dir := strings.TrimSuffix(lock.Name(), ".lock")
 		c := &Compose{project: filepath.Base(dir), dir: dir, lock: lock, engine: docker{}}
-		if err := c.takeDownLeft(ctx); err != nil {
-			return fmt.Errorf("take down what a stack left: %w", err)
+		if err := c.takeDownAbandoned(ctx); err != nil {
+			return fmt.Errorf("remove the containers of an abandoned stack: %w", err)
 		}
 		cleaned++
 		return nil
@@ -239,11 +243,11 @@ func cleanComposeLeftovers(ctx context.Context, cache string) (cleaned int, err 
 	return cleaned, err
 }
 
-// takeDownLeft closes a dead one's project. Its environment is the last file to be written: without it no container was
-// ever started, and compose would refuse to look.
-func (c *Compose) takeDownLeft(ctx context.Context) error {
+// takeDownAbandoned closes an abandoned project. The environment file is written last: without it
+// no container was started, and compose would fail.
+func (c *Compose) takeDownAbandoned(ctx context.Context) error {
 	if _, err := os.Stat(c.environmentFile()); errors.Is(err, os.ErrNotExist) {
-		return c.forget()
+		return c.removeFiles()
 	}
 	return c.Close(ctx)
 }

@@ -14,33 +14,34 @@ import (
 	"time"
 )
 
-// Stop ends a container in order.
+// Stop stops a container gracefully.
 func (c *Compose) Stop(ctx context.Context, service string) error {
 	c.expect(service, true)
-	return c.order(ctx, service, "stop", "--timeout", strconv.Itoa(composeStopSeconds))
+	return c.callOn(ctx, service, "stop", "--timeout", strconv.Itoa(composeStopSeconds))
 }
 
-// Start brings a stopped container back.
+// Start restarts a stopped container.
 func (c *Compose) Start(ctx context.Context, service string) error {
-	err := c.order(ctx, service, "up", "--detach", "--wait", "--no-recreate")
+	err := c.callOn(ctx, service, "up", "--detach", "--wait", "--no-recreate")
 	if err == nil {
-		c.expect(service, false) // not earlier: the news of the ordered end may still be under way
+		c.expect(service, false) // not earlier: the event of the requested stop may still be in flight
 	}
 	return err
 }
 
-// Signal sends a signal to a container. SIGSTOP and SIGCONT become the engine's pause and unpause, which reach every process.
+// Signal sends a signal to a container. SIGSTOP and SIGCONT become the engine's pause and unpause,
+// which reach every process.
 func (c *Compose) Signal(ctx context.Context, service string, signal syscall.Signal) error {
 	switch signal {
 	case syscall.SIGSTOP:
-		return c.order(ctx, service, "pause")
+		return c.callOn(ctx, service, "pause")
 	case syscall.SIGCONT:
-		return c.order(ctx, service, "unpause")
+		return c.callOn(ctx, service, "unpause")
 	}
 	if endsServer(signal) {
 		c.expect(service, true)
 	}
-	return c.order(ctx, service, "kill", "--signal", strconv.Itoa(int(signal)))
+	return c.callOn(ctx, service, "kill", "--signal", strconv.Itoa(int(signal)))
 }
 
 // Eval implements Control.
@@ -51,9 +52,10 @@ func (c *Compose) Eval(ctx context.Context, service, expressions string) error {
 	return c.execute(ctx, service, rabbitTool, "eval", expressions)
 }
 
-// Hold implements Control. A killed spillway leaves its containers as they are; the next start takes them down.
-func (c *Compose) Hold(ctx context.Context, service string, t Disruption) (Release, error) {
-	return hold(ctx, c, service, t)
+// Hold implements Control. A killed spillway leaves its containers as they are; the next start
+// takes them down.
+func (c *Compose) Hold(ctx context.Context, service string, d Disruption) (Release, error) {
+	return hold(ctx, c, service, d)
 }
 
 // Addresses implements Control.
@@ -76,9 +78,9 @@ func logsOf(service string) []string {
 	return []string{"logs", "--no-color", "--no-log-prefix", service}
 }
 
-// Log implements logged.
+// Log implements logSource.
 func (c *Compose) Log(ctx context.Context, service, after string) (io.ReadCloser, error) {
-	if err := c.holds(service); err != nil {
+	if err := c.checkService(service); err != nil {
 		return nil, err
 	}
 	line := logsOf(service)
@@ -89,24 +91,25 @@ func (c *Compose) Log(ctx context.Context, service, after string) (io.ReadCloser
 	return io.NopCloser(bytes.NewReader(text)), err
 }
 
-// LogEnd implements logged: a time, since the engine notes when each line came.
+// LogEnd implements logSource. It returns a time, since the engine timestamps each line.
 func (*Compose) LogEnd(context.Context, string) (string, error) {
 	return time.Now().UTC().Format(time.RFC3339Nano), nil
 }
 
-// Suite returns nothing: images are of no Debian release that we chose.
+// Suite returns "": spillway does not choose the Debian release of the images.
 func (c *Compose) Suite() string { return "" }
 
-// Status returns the state of each service, in the order of AllServices. A paused container counts as running, as a
-// stopped process does. When the engine does not answer within a bound, all count as not running, and the error says why.
+// Status returns the state of each service, in the order of AllServices. A paused container counts
+// as running, as a stopped process does. If the engine does not respond within engineTimeout, none
+// counts as running, and the error says why.
 func (c *Compose) Status(ctx context.Context) ([]Status, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, engineTimeout, errEngineSilent)
+	ctx, cancel := context.WithTimeoutCause(ctx, engineTimeout, errEngineTimeout)
 	defer cancel()
 	text, err := c.call(ctx, "ps", "--services", "--status", "running", "--status", "paused")
 	running := strings.Fields(string(text))
 	var all []Status
 	for _, name := range AllServices() {
-		if c.holds(name) == nil {
+		if c.checkService(name) == nil {
 			all = append(all, Status{Service: name, Running: slices.Contains(running, name), Version: c.versions[name]})
 		}
 	}
@@ -120,27 +123,26 @@ type containerEvent struct {
 	Attributes map[string]string `json:"attributes"`
 }
 
-// errContainerEnded is how a container ends.
-var errContainerEnded = errors.New("its container ended")
+var errContainerExited = errors.New("its container exited")
 
-// Exits implements Control. The engine is the one that tells; where it does not, nothing is heard.
+// Exits implements Control. It relies on the engine's events, and reports nothing without them.
 func (c *Compose) Exits(ctx context.Context) <-chan Exit {
-	heard := make(chan Exit, exitBuffer)
+	events := make(chan Exit, exitBuffer)
 	stream, err := c.engine.follow(ctx, c.arguments(append([]string{"events", "--json"}, c.services...)...)...)
 	if err != nil {
-		close(heard)
-		return heard
+		close(events)
+		return events
 	}
 	go func() {
-		defer close(heard)
+		defer close(events)
 		defer stream.Close()
-		c.relayEvents(ctx, stream, heard)
+		c.relayEvents(ctx, stream, events)
 	}()
-	return heard
+	return events
 }
 
-// relayEvents passes on the ends of containers that nobody asked for, until the stream ends or cannot be understood.
-func (c *Compose) relayEvents(ctx context.Context, stream io.Reader, heard chan<- Exit) {
+// relayEvents forwards unexpected container exits until the stream ends or cannot be decoded.
+func (c *Compose) relayEvents(ctx context.Context, stream io.Reader, events chan<- Exit) {
 	lines := json.NewDecoder(stream)
 	for {
 		var one containerEvent
@@ -148,30 +150,30 @@ func (c *Compose) relayEvents(ctx context.Context, stream io.Reader, heard chan<
 			return
 		}
 		if one.Action == "die" && !c.expected(one.Service) {
-			pass(ctx, heard, Exit{one.Service, fmt.Errorf("%w: exit status %s", errContainerEnded, one.Attributes["exitCode"])})
+			sendExit(ctx, events, Exit{one.Service, fmt.Errorf("%w: exit status %s", errContainerExited, one.Attributes["exitCode"])})
 		}
 	}
 }
 
-// expect says whether the end of a service's container is one that was ordered.
+// expect records whether an exit of the service's container is expected.
 func (c *Compose) expect(service string, end bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.ending[service] = end
+	c.stopping[service] = end
 }
 
 func (c *Compose) expected(service string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.closing || c.ending[service]
+	return c.closing || c.stopping[service]
 }
 
-// lastWords returns the end of the log of each container that has ended, after a start that failed; compose itself says only that it has.
-// It is empty where none has, or where the engine does not tell.
-func (c *Compose) lastWords(ctx context.Context) string {
-	ctx, cancel := context.WithTimeoutCause(context.WithoutCancel(ctx), engineTimeout, errEngineSilent)
+// exitLogs returns the log tail of each container that exited during a failed start; compose itself
+// only reports that it exited. The result is empty if none did, or if the engine fails.
+func (c *Compose) exitLogs(ctx context.Context) string {
+	ctx, cancel := context.WithTimeoutCause(context.WithoutCancel(ctx), engineTimeout, errEngineTimeout)
 	defer cancel()
-	var words strings.Builder
+	var logs strings.Builder
 	ended, err := c.call(ctx, "ps", "--all", "--services", "--status", "exited")
 	if err != nil {
 		return ""
@@ -181,8 +183,8 @@ func (c *Compose) lastWords(ctx context.Context) string {
 			continue
 		}
 		if log, err := c.call(ctx, logsOf(service)...); err == nil {
-			fmt.Fprintf(&words, "\n%s has ended; the end of its log:\n%s", service, lastLines(log, logTail))
+			fmt.Fprintf(&logs, "\n%s has exited; the end of its log:\n%s", service, lastLines(log, logTail))
 		}
 	}
-	return words.String()
+	return logs.String()
 }

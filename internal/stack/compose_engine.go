@@ -13,22 +13,24 @@ import (
 	"time"
 )
 
-// engine is the docker command. Both methods are told their arguments alone, so that tests can stand in for it.
+// engine is the docker command. Its methods take only arguments, so that tests can fake it.
 type engine interface {
-	// run returns what the command printed; an error carries the end of it.
+	// run returns the command's output. An error includes its last lines.
 	run(ctx context.Context, args ...string) ([]byte, error)
-	// follow returns standard output of a command that ends with ctx. Closing it ends the command and waits for it.
+	// follow streams the standard output of a command that ends with ctx. Closing it stops the
+	// command and waits for it.
 	follow(ctx context.Context, args ...string) (io.ReadCloser, error)
 }
 
-// docker is the real one. Its zero value is ready.
+// docker is the real engine. Its zero value is ready to use.
 type docker struct{}
 
-// dockerGrace is how long a docker command may take to give up when its context has ended.
+// dockerGrace is how long a docker command may take to exit after its context is cancelled.
 const dockerGrace = 5 * time.Second
 
-// command is in a session of its own: Ctrl-C on the terminal reaches spillway alone, which then takes the containers down
-// in order. The whole group is told of the end, since compose is a child of docker.
+// command runs in its own session, so that Ctrl-C reaches only spillway, which then stops the
+// containers gracefully. Cancellation signals the process group, since compose is a child of
+// docker.
 func (docker) command(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "docker", args...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
@@ -37,7 +39,8 @@ func (docker) command(ctx context.Context, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// run takes both outputs: compose prints what a container wrote on standard error on its own, and logs are all there.
+// run combines both outputs: compose passes a container's standard error through to its own, and
+// that is where the logs are.
 func (d docker) run(ctx context.Context, args ...string) ([]byte, error) {
 	output, err := d.command(ctx, args...).CombinedOutput()
 	switch {
@@ -61,7 +64,7 @@ func (d docker) follow(ctx context.Context, args ...string) (io.ReadCloser, erro
 		cancel()
 		return nil, fmt.Errorf("docker: %w", err)
 	}
-	return &followed{output, func() { cancel(); _ = cmd.Wait() }}, nil // it ended because we said so
+	return &followed{output, func() { cancel(); _ = cmd.Wait() }}, nil // the error is our own cancellation
 }
 
 // followed is the output of a running command.
@@ -75,47 +78,47 @@ func (f *followed) Close() error {
 	return nil
 }
 
-// arguments returns what `docker` is called with. The profiles start nothing by themselves, since services are named when they are started; without
-// them, compose would not take down the containers that have one.
-func (c *Compose) arguments(verb ...string) []string {
+// arguments returns the command line for `docker`. The profiles start nothing, because `up` names
+// its services, but without them `down` would skip the containers that have one.
+func (c *Compose) arguments(subcommand ...string) []string {
 	line := []string{"compose", "--project-name", c.project, "--env-file", c.environmentFile(), "--file", filepath.Join(c.dir, "compose.yml")}
 	for _, profile := range optionalServices() {
 		line = append(line, "--profile", profile)
 	}
-	return append(line, verb...)
+	return append(line, subcommand...)
 }
 
-func (c *Compose) call(ctx context.Context, verb ...string) ([]byte, error) {
-	return c.engine.run(ctx, c.arguments(verb...)...)
+func (c *Compose) call(ctx context.Context, subcommand ...string) ([]byte, error) {
+	return c.engine.run(ctx, c.arguments(subcommand...)...)
 }
 
-func (c *Compose) order(ctx context.Context, service string, verb ...string) error {
-	if err := c.holds(service); err != nil {
+func (c *Compose) callOn(ctx context.Context, service string, subcommand ...string) error {
+	if err := c.checkService(service); err != nil {
 		return err
 	}
-	_, err := c.call(ctx, append(verb, service)...)
+	_, err := c.call(ctx, append(subcommand, service)...)
 	return err
 }
 
 // execute runs a program inside a service's container.
 func (c *Compose) execute(ctx context.Context, service string, argv ...string) error {
-	if err := c.holds(service); err != nil {
+	if err := c.checkService(service); err != nil {
 		return err
 	}
 	_, err := c.call(ctx, append([]string{"exec", "--no-TTY", service}, argv...)...)
 	return err
 }
 
-func (c *Compose) holds(service string) error {
+func (c *Compose) checkService(service string) error {
 	if slices.Contains(c.services, service) {
 		return nil
 	}
-	return fmt.Errorf("%w: %q (this stack holds %s)", ErrUnknownService, service, strings.Join(c.services, ", "))
+	return fmt.Errorf("%w: %q (this stack has %s)", ErrUnknownService, service, strings.Join(c.services, ", "))
 }
 
-// engineAnswers says whether a Docker engine with compose can be used.
-func engineAnswers(ctx context.Context) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, engineTimeout, errEngineSilent)
+// checkEngine returns an error unless a Docker engine with compose is usable.
+func checkEngine(ctx context.Context) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, engineTimeout, errEngineTimeout)
 	defer cancel()
 	if _, err := exec.LookPath("docker"); err != nil {
 		return errNoDocker
@@ -130,6 +133,6 @@ func engineAnswers(ctx context.Context) error {
 }
 
 var (
-	errNoDocker     = errors.New("there is no docker command")
-	errEngineSilent = errors.New("the engine does not answer")
+	errNoDocker      = errors.New("docker is not on PATH")
+	errEngineTimeout = errors.New("the engine does not respond")
 )

@@ -21,7 +21,8 @@ import (
 // repository is the folder with docker-compose.yml.
 const repository = "../.."
 
-// loadProject reads docker-compose.yml as docker compose does: schema, interpolation, included files, and every service.
+// loadProject reads docker-compose.yml as docker compose does: schema, interpolation, included
+// files, and every service.
 func loadProject(t *testing.T, env ...string) *types.Project {
 	t.Helper()
 	return load(t, filepath.Join(repository, "docker-compose.yml"), cli.WithEnv(env), cli.WithProfiles(append(optionalServices(), "run")))
@@ -33,13 +34,14 @@ func load(t *testing.T, file string, with ...cli.ProjectOptionsFn) *types.Projec
 	return must.Get(o.LoadProject(t.Context()))(t)
 }
 
-// moved are other ports than the usual ones, and another password: what does not follow them is written in two places.
+// moved are other ports than the usual ones, and another password: what does not follow them is
+// written in two places.
 var moved = []string{
 	"SPILLWAY_AMQP_PORT=1001", "SPILLWAY_MANAGEMENT_PORT=1002", "SPILLWAY_RABBITMQ_METRICS_PORT=1003", "SPILLWAY_POSTGRES_PORT=1004",
 	"SPILLWAY_PROMETHEUS_PORT=1005", "SPILLWAY_GRAFANA_PORT=1006", "SPILLWAY_JETSTREAM_PORT=1007", "SPILLWAY_KAFKA_PORT=1008", "SPILLWAY_SQS_PORT=1009", "SPILLWAY_PASSWORD=other",
 }
 
-func TestOtherBrokersStartOnlyForThoseWhoAskForThem(t *testing.T) {
+func TestComposeFile_optionalBrokersNeedProfile(t *testing.T) {
 	t.Parallel()
 	project := load(t, filepath.Join(repository, "docker-compose.yml"))
 	if names := project.ServiceNames(); !slices.Equal(names, []string{"grafana", "postgres", "prometheus", "rabbitmq"}) {
@@ -47,8 +49,8 @@ func TestOtherBrokersStartOnlyForThoseWhoAskForThem(t *testing.T) {
 	}
 }
 
-// TestContainersPublishWhereTheStackSaysThatTheyAre reads what a stack of containers writes for compose.
-func TestContainersPublishWhereTheStackSaysThatTheyAre(t *testing.T) {
+// TestComposeFile_portsMatchAddresses reads what a stack of containers writes for compose.
+func TestComposeFile_portsMatchAddresses(t *testing.T) {
 	t.Parallel()
 	c, _ := recorded(t, AllServices()...)
 	project := load(t, filepath.Join(c.dir, "compose.yml"), cli.WithEnvFiles(c.environmentFile()), cli.WithDotEnv, cli.WithProfiles(optionalServices()))
@@ -95,7 +97,7 @@ func published(project *types.Project, service string, target uint32) string {
 	return ""
 }
 
-func TestTheComposeFileMountsWhatIsThere(t *testing.T) {
+func TestComposeFile_mountsExist(t *testing.T) {
 	t.Parallel()
 	project := loadProject(t)
 	if names := project.ServiceNames(); !slices.Equal(names, []string{"grafana", "jetstream", "kafka", "lead", "load", "postgres", "prometheus", "rabbitmq", "spillway", "sqs", "work"}) {
@@ -128,9 +130,9 @@ func TestTheComposeFileMountsWhatIsThere(t *testing.T) {
 	}
 }
 
-// TestNothingOfTheComposeFileIsReachableFromOutside looks at published ports, and at what the services in the host's network
+// TestComposeFile_loopbackOnly looks at published ports, and at what the services in the host's network
 // listen on.
-func TestNothingOfTheComposeFileIsReachableFromOutside(t *testing.T) {
+func TestComposeFile_loopbackOnly(t *testing.T) {
 	t.Parallel()
 	project := loadProject(t)
 	for name, service := range project.Services {
@@ -148,7 +150,7 @@ func TestNothingOfTheComposeFileIsReachableFromOutside(t *testing.T) {
 	}
 }
 
-func TestPortsAndPathsOfTheComposeFileAgree(t *testing.T) {
+func TestComposeFile_consistentPortsAndPaths(t *testing.T) {
 	t.Parallel()
 	project := loadProject(t, moved...)
 	spillway, grafana, prometheus := project.Services["spillway"].Environment, project.Services["grafana"], project.Services["prometheus"]
@@ -201,8 +203,8 @@ func mountedAt(service types.ServiceConfig, path string) string {
 	return ""
 }
 
-// TestPrometheusFindsItsFilesInTheContainer holds each path in its configuration to a mount or a config.
-func TestPrometheusFindsItsFilesInTheContainer(t *testing.T) {
+// TestComposeFile_prometheusMounts holds each path in its configuration to a mount or a config.
+func TestComposeFile_prometheusMounts(t *testing.T) {
 	t.Parallel()
 	service := loadProject(t).Services["prometheus"]
 	text := must.Get(composeFiles.ReadFile("compose/prometheus.yml"))(t)

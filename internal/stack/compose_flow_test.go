@@ -17,8 +17,9 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// dockerScript stands in for docker on the PATH. It writes down what it is called with; "up" returns when the test has
-// put a server on the published port. Containers there are none: what an engine does is not tested.
+// dockerScript stands in for docker on the PATH. It writes down what it is called with; "up"
+// returns when the test has put a server on the published port. Containers there are none: what an
+// engine does is not tested.
 const dockerScript = `#!/bin/sh
 cd "$(dirname "$0")"
 echo "$*" >>calls
@@ -106,7 +107,7 @@ func (s *scripted) projects() []string {
 	return left
 }
 
-func TestAStackOfContainersIsFoundUsedAndEnded(t *testing.T) {
+func TestCompose_lifecycle(t *testing.T) {
 	t.Parallel()
 	s := newScripted(t)
 	if out, code := s.run("up", "--detach", "--source", "compose", "--services", "prometheus", "--ttl", "10m"); code != 0 {
@@ -131,7 +132,7 @@ func TestAStackOfContainersIsFoundUsedAndEnded(t *testing.T) {
 	if !ok || err != nil {
 		t.Fatalf("attach: %v, %v", ok, err)
 	}
-	if one := nextExit(t, remote.Exits(t.Context())); one.Service != Prometheus || one.Err.Error() != "its container ended: exit status 137" {
+	if one := nextExit(t, remote.Exits(t.Context())); one.Service != Prometheus || one.Err.Error() != "its container exited: exit status 137" {
 		t.Errorf("told of %q, %q; want what the engine said", one.Service, one.Err)
 	}
 	if out, code := s.run("down"); code != 0 || !strings.HasSuffix(s.calls(), "down --volumes --timeout 20\n") {
@@ -142,7 +143,7 @@ func TestAStackOfContainersIsFoundUsedAndEnded(t *testing.T) {
 	}
 }
 
-func TestContainersEndWithTheirTimeAndAfterAKill(t *testing.T) {
+func TestCompose_cleanupAfterTTLAndKill(t *testing.T) {
 	t.Parallel()
 	s := newScripted(t)
 	cmd, _ := s.hold(nil, "--source", "compose", "--services", "prometheus")

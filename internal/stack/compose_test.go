@@ -14,8 +14,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// recorded is a compose project whose docker only writes down what it is called with. No engine is needed, and none is
-// tested.
+// recorded is a compose project whose docker only writes down what it is called with. No engine is
+// needed, and none is tested.
 func recorded(t *testing.T, services ...string) (*Compose, *[][]string) {
 	t.Helper()
 	c := must.Get(newCompose(t.Context(), t.TempDir(), Options{Services: services}))(t)
@@ -59,17 +59,17 @@ func (*dying) run(_ context.Context, args ...string) ([]byte, error) {
 	}
 }
 
-func TestAFailedStartShowsTheLogOfTheContainerThatEnded(t *testing.T) {
+func TestCompose_failedStartShowsLog(t *testing.T) {
 	t.Parallel()
 	c, _ := recorded(t, PostgreSQL, RabbitMQ)
 	c.engine = &dying{}
-	want := "container rabbitmq-1 exited (1)\nrabbitmq has ended; the end of its log:\nbooting\ncookie: eacces"
+	want := "container rabbitmq-1 exited (1)\nrabbitmq has exited; the end of its log:\nbooting\ncookie: eacces"
 	if err := c.up(t.Context()); err == nil || err.Error() != want {
 		t.Errorf("error %q, want %q", err, want)
 	}
 }
 
-func TestComposeOrders(t *testing.T) {
+func TestCompose_commands(t *testing.T) {
 	t.Parallel()
 	c, calls := recorded(t, RabbitMQ, PostgreSQL)
 	ctx := t.Context()
@@ -99,7 +99,7 @@ func TestComposeOrders(t *testing.T) {
 	}
 }
 
-func TestComposeSecretsAreInAPrivateFileOnly(t *testing.T) {
+func TestCompose_secretsInPrivateFile(t *testing.T) {
 	t.Parallel()
 	c, calls := recorded(t, DefaultServices()...)
 	must.Do(t, c.CopyLogs(t.TempDir(), nil))
@@ -119,7 +119,7 @@ func TestComposeSecretsAreInAPrivateFileOnly(t *testing.T) {
 	}
 }
 
-func TestComposePublishesOnLoopbackOnly(t *testing.T) {
+func TestCompose_loopbackOnly(t *testing.T) {
 	t.Parallel()
 	text := must.Get(composeFiles.ReadFile("compose/compose.yml"))(t)
 	published := 0

@@ -16,29 +16,29 @@ const (
 	RabbitMQ   = "rabbitmq"
 	JetStream  = "jetstream"
 	Kafka      = "kafka"
-	SQS        = "sqs" // ElasticMQ, which speaks the protocol of Amazon's queues
+	SQS        = "sqs" // ElasticMQ, which implements the SQS protocol
 	PostgreSQL = "postgres"
 	Prometheus = "prometheus"
 )
 
-// AllServices lists every service that can be asked for, in the order in which they are shown. A broker stands for all its nodes.
+// AllServices lists every service, in display order. A broker stands for all its nodes.
 func AllServices() []string { return append(Brokers(), PostgreSQL, Prometheus) }
 
-// Brokers returns the names of the services that messages can go through.
+// Brokers lists the services that are message brokers.
 func Brokers() []string { return []string{RabbitMQ, JetStream, Kafka, SQS} }
 
-// DefaultServices lists those that are meant where none is named.
+// DefaultServices lists the services that start if none is specified.
 func DefaultServices() []string { return []string{RabbitMQ, PostgreSQL, Prometheus} }
 
-// optionalServices lists the others.
+// optionalServices lists the services that do not start by default.
 func optionalServices() []string {
 	return slices.DeleteFunc(AllServices(), func(s string) bool { return slices.Contains(DefaultServices(), s) })
 }
 
-// Source says where a stack's servers come from.
+// Source is where a stack's servers come from.
 type Source string
 
-// The sources. SourceAuto is the zero value and means: the first of root, host and compose that serves.
+// The sources. SourceAuto, the zero value, selects the first usable one of root, host and compose.
 const (
 	SourceAuto    Source = ""
 	SourceRoot    Source = "root"    // Debian's packages, unpacked into WorkDir
@@ -47,64 +47,67 @@ const (
 )
 
 var (
-	// ErrNoRoot is returned when a root that was named is none, or lacks a server.
+	// ErrNoRoot is returned when the specified root is invalid or lacks a server.
 	ErrNoRoot = errors.New("no stack root")
-	// ErrNoServers is returned when the host lacks a server that was asked for.
+	// ErrNoServers is returned when the host lacks a requested server.
 	ErrNoServers = errors.New("server not installed")
-	// ErrNotReady is returned when a server did not answer within Options.ReadyTimeout or ended before it did.
+	// ErrNotReady is returned when a server exits during startup, or does not respond within
+	// Options.ReadyTimeout.
 	ErrNotReady = errors.New("server did not become ready")
-	// ErrNoCluster is returned where several nodes of a broker are asked for and cannot be had.
-	ErrNoCluster = errors.New("no cluster to be had")
-	// ErrUnknownService is returned for a name that the stack does not hold.
+	// ErrNoCluster is returned when a multi-node cluster is required but not available.
+	ErrNoCluster = errors.New("no cluster is available")
+	// ErrUnknownService is returned for a service that is not in the stack.
 	ErrUnknownService = errors.New("unknown service")
 	// ErrUnavailable is returned by Choose when no source is usable; the text says what to do.
 	ErrUnavailable = errors.New("no servers are available")
-	// ErrAlreadyUp is returned when a registered stack runs already.
+	// ErrAlreadyUp is returned when a registered stack is already running.
 	ErrAlreadyUp = errors.New("a stack is already up")
 )
 
-// Options says what to start. The zero value asks for the default services from whichever source serves.
+// Options configure a stack. The zero value starts the default services from the first usable
+// source.
 type Options struct {
 	Services     []string      // names from AllServices; empty means DefaultServices
-	Nodes        int           // of RabbitMQ, JetStream and Kafka, up to MaxNodes; 0 means 1. Several form a cluster, which compose does not offer
-	Fsync        bool          // JetStream and Kafka have a message on disk before they confirm it
+	Nodes        int           // of RabbitMQ, JetStream and Kafka, up to MaxNodes; 0 means 1. Compose supports only 1
+	Fsync        bool          // JetStream and Kafka fsync a message before they confirm it
 	Source       Source        // SourceAuto by default
-	Root         string        // directory of a stack root, which is only read; empty means the one in WorkDir. Ignored if Source is another
-	ReadyTimeout time.Duration // bound for each server's readiness; 0 means two minutes
+	Root         string        // read-only stack root; empty means the one in WorkDir. Ignored for other sources
+	ReadyTimeout time.Duration // per server; 0 means two minutes
 	Progress     io.Writer     // one line for each step; nil means silent
 
-	// KafkaTuning replaces the tuning in kafka.properties, for tests against other server settings; "" keeps it. Only Start uses it.
+	// KafkaTuning replaces the tuning in kafka.properties, for tests against other server settings;
+	// "" keeps it. Only Start uses it.
 	KafkaTuning string
 }
 
 // rabbitTool is RabbitMQ's administration tool.
 const rabbitTool = "rabbitmqctl"
 
-// The limits with which RabbitMQ is started, so that whoever changes them can put them back. They are read by its configuration
-// and as Erlang.
+// RabbitMQ's initial limits, which are restored after an alarm. They are valid both in its
+// configuration and as Erlang terms.
 const (
 	memoryWatermark = "0.6"      // of the machine's memory
 	diskFreeLimit   = "50000000" // bytes
 )
 
-// Addresses says where a stack's servers listen. All are on loopback; the URIs carry credentials, so show them through
-// Redacted only. A service that was not asked for has an empty address.
+// Addresses holds where a stack's servers listen, all on loopback. The URIs contain credentials, so
+// show them only through Redacted. A service that was not requested has an empty address.
 type Addresses struct {
 	AMQP       string `json:"amqp,omitempty"`        // amqp://user:password@127.0.0.1:port/
 	Management string `json:"management,omitempty"`  // http://user:password@127.0.0.1:port
 	JetStream  string `json:"jetstream,omitempty"`   // nats://user:password@127.0.0.1:port
-	Kafka      string `json:"kafka,omitempty"`       // kafka://user:password@127.0.0.1:port, for SASL's PLAIN without TLS
-	SQS        string `json:"sqs,omitempty"`         // sqs+http://127.0.0.1:port, where any key will do
+	Kafka      string `json:"kafka,omitempty"`       // kafka://user:password@127.0.0.1:port, SASL/PLAIN without TLS
+	SQS        string `json:"sqs,omitempty"`         // sqs+http://127.0.0.1:port; accepts any key
 	Postgres   string `json:"postgres,omitempty"`    // postgres://user:password@127.0.0.1:port/postgres
 	Prometheus string `json:"prometheus,omitempty"`  // http://127.0.0.1:port
-	TargetsDir string `json:"targets_dir,omitempty"` // folder that Prometheus reads targets from (file_sd JSON)
-	Nodes      []Node `json:"nodes,omitempty"`       // of clusters, whose first ones the fields above lead to; none for single servers
+	TargetsDir string `json:"targets_dir,omitempty"` // directory that Prometheus reads targets from (file_sd JSON)
+	Nodes      []Node `json:"nodes,omitempty"`       // cluster nodes, of which the fields above address the first; empty for single servers
 
-	Synced []string `json:"synced,omitempty"` // services that were told to have a message on disk before they confirm it
+	Synced []string `json:"synced,omitempty"` // services configured to fsync a message before they confirm it
 }
 
-// Of returns the addresses of a broker, by the name of its service, and those of its management API, the first node's first; none where it was not
-// asked for.
+// Of returns the client and management addresses of a broker service, in node order. Both are empty
+// if the service was not requested.
 func (a Addresses) Of(service string) (messages, management []string) {
 	for _, n := range a.NodesOf(service) {
 		messages = append(messages, cmp.Or(n.AMQP, n.JetStream, n.Kafka))
@@ -121,7 +124,8 @@ func (a Addresses) Of(service string) (messages, management []string) {
 	return messages, management
 }
 
-// add notes where a service listens: at its port for messages or queries, and that of its management API where it has one.
+// add records a service's addresses. ports holds the client port, then the management port if it
+// has one.
 func (a *Addresses) add(service, password string, ports ...int) {
 	host := func(i int) string { return "127.0.0.1:" + strconv.Itoa(ports[i]) }
 	address := func(scheme, path string, i int) string {
@@ -143,7 +147,7 @@ func (a *Addresses) add(service, password string, ports ...int) {
 	}
 }
 
-// Redacted returns the addresses with every password replaced, for people and files.
+// Redacted returns the addresses with every password masked, for display and for files.
 func (a Addresses) Redacted() Addresses {
 	a.AMQP, a.Management, a.Postgres = redact(a.AMQP), redact(a.Management), redact(a.Postgres)
 	a.JetStream, a.Kafka = redact(a.JetStream), redact(a.Kafka)
@@ -155,7 +159,7 @@ func (a Addresses) Redacted() Addresses {
 	return a
 }
 
-// redact replaces the password of a URI; what cannot be parsed is hidden altogether.
+// redact masks the password of a URI, or all of it if it cannot be parsed.
 func redact(uri string) string {
 	if uri == "" {
 		return ""
@@ -167,26 +171,29 @@ func redact(uri string) string {
 	return u.Redacted()
 }
 
-// Control is a running stack as a run sees it: *Stack, a stack under a detached supervisor, and docker compose all
-// implement it. Methods are safe for use by several goroutines; operations on one service are carried out one by one.
+// Control is a run's interface to a running stack. *Stack, *Remote and *Compose implement it. Its
+// methods are safe for concurrent use; operations on one service are serialised.
 type Control interface {
-	// Eval evaluates Erlang expressions, which end with a full stop, at a node of RabbitMQ, and returns when that has gone well. Any
-	// other service returns errors.ErrUnsupported.
+	// Eval evaluates Erlang expressions, which end with a full stop, on a RabbitMQ node and waits
+	// for the result. For any other service it returns errors.ErrUnsupported.
 	Eval(ctx context.Context, service, expressions string) error
-	// Hold brings a service into trouble, such as frozen, and returns when it is there. The trouble ends with the release,
-	// and also when this process dies: with the servers, where these are its own, else by the stack's supervisor. ctx
-	// bounds the beginning alone. ErrUnknownDisruption means that the service cannot have it.
+	// Hold applies a disruption, such as Frozen, to a service and returns when it is in effect. It
+	// lasts until the release or until this process dies: then either the servers die too, or the
+	// supervisor releases it. ctx bounds only the start. ErrUnknownDisruption means that the
+	// service does not support it.
 	Hold(ctx context.Context, service string, disruption Disruption) (Release, error)
 	// Addresses returns where the services listen; stable for the life of the stack.
 	Addresses() Addresses
 	// LogEnds returns where each service's log ends now, for CopyLogs.
 	LogEnds(ctx context.Context) map[string]string
-	// CopyLogs writes one file <service>.log for each service into dir, which is made where missing: what came after such an end, or all without one.
+	// CopyLogs writes <service>.log for each service into dir, which it creates if needed. Each
+	// file starts at the service's position in after, or else at the beginning.
 	CopyLogs(dir string, after map[string]string) error
 	// Versions returns what each server reports as its version, by service name.
 	Versions() map[string]string
-	// Exits tells of servers that end from now on without having been asked to. The channel is closed when ctx ends, and
-	// earlier where nothing more can be heard; a listener that does not read misses some, and holds nobody up.
+	// Exits reports servers that exit unexpectedly after the call. The channel is closed when ctx
+	// ends, or earlier if exits cannot be observed. A slow receiver misses exits and blocks
+	// nothing.
 	Exits(ctx context.Context) <-chan Exit
 }
 
@@ -205,7 +212,7 @@ func (o Options) services() []string {
 	return o.Services
 }
 
-// wanted is Source, but SourceRoot where a root is named: then nothing else will do.
+// wanted returns Source, or SourceRoot if only a root is specified.
 func (o Options) wanted() Source {
 	if o.Source == SourceAuto && o.Root != "" {
 		return SourceRoot
@@ -213,8 +220,8 @@ func (o Options) wanted() Source {
 	return o.Source
 }
 
-// needed lists the services that a stack must hold, each node of a cluster by its own name. Prometheus only watches the others, so beside them it is not
-// missed.
+// needed lists the services that a stack must have, with each cluster node by name. Prometheus only
+// monitors the others, so it is required only when requested alone.
 func (o Options) needed() []string {
 	var all []string
 	for _, service := range o.services() {
@@ -229,7 +236,7 @@ func (o Options) needed() []string {
 	return all
 }
 
-// nodes is how many nodes are asked for, of each broker that can have several.
+// nodes returns the number of nodes for each broker that supports clusters.
 func (o Options) nodes() int { return max(1, o.Nodes) }
 
 func (o Options) readyTimeout() time.Duration { return cmp.Or(o.ReadyTimeout, readyTimeoutDefault) }
@@ -241,5 +248,6 @@ func (o Options) progress() io.Writer {
 	return o.Progress
 }
 
-// readyTimeoutDefault is far more than RabbitMQ needs: about 5 s on two idle processors, and 15 s on busy ones.
+// readyTimeoutDefault is far more than RabbitMQ needs: about 5 s on two idle CPUs, and 15 s on busy
+// ones.
 const readyTimeoutDefault = 2 * time.Minute

@@ -22,7 +22,8 @@ import (
 // cycles is how often a service is ended and brought back; more are for the hunt after a rare failure.
 var cycles = flag.Int("cycles", 2, "stops and starts of each service under open connections")
 
-// leave puts something into a server that keeps data, and returns what looks for it at the same address.
+// leave puts something into a server that keeps data, and returns what looks for it at the same
+// address.
 func leave(t *testing.T, s *Stack, name string) (look func()) {
 	t.Helper()
 	switch name {
@@ -54,19 +55,20 @@ func leave(t *testing.T, s *Stack, name string) (look func()) {
 
 func askJetStream(t *testing.T, s *Stack, subject, body string) string {
 	t.Helper()
-	answer := must.Get(joinNATS(t, s).Request(subject, []byte(body), patience))(t)
-	return string(answer.Data)
+	response := must.Get(joinNATS(t, s).Request(subject, []byte(body), patience))(t)
+	return string(response.Data)
 }
 
-// cycleOnce ends a service under its clients, by a stop and by a kill in turn, and brings it back. Servers that end first leave their ends of
-// connections behind, in TIME_WAIT and FIN_WAIT, on ports that they need again. Nor may a reserved port's quiet socket, or a client that dials
+// cycleOnce ends a service under its clients, by a stop and by a kill in turn, and brings it back.
+// Servers that end first leave their ends of connections behind, in TIME_WAIT and FIN_WAIT, on
+// ports that they need again. Nor may a reserved port's quiet socket, or a client that dials
 // without pause, keep them from it.
 func cycleOnce(t *testing.T, s *Stack, name string, cycle int) {
 	t.Helper()
 	closeClients := openClients(t, s, name)
 	stopDialling := dialAgainAndAgain(t, clientPorts(s.services[name]))
 	var err error
-	began := time.Now()
+	started := time.Now()
 	if cycle%2 == 0 {
 		err = s.Stop(t.Context(), name)
 	} else {
@@ -75,7 +77,7 @@ func cycleOnce(t *testing.T, s *Stack, name string, cycle int) {
 	if err != nil {
 		t.Fatalf("cycle %d: end: %v", cycle, err)
 	}
-	ended := time.Since(began)
+	ended := time.Since(started)
 	if _, err := probe(t.Context(), name, s.Addresses()); err == nil {
 		t.Errorf("cycle %d: it answers after its end", cycle)
 	}
@@ -86,7 +88,7 @@ func cycleOnce(t *testing.T, s *Stack, name string, cycle int) {
 	if err := s.Start(t.Context(), name); err != nil {
 		t.Fatalf("cycle %d, with %d connections left behind: %v", cycle, left, err)
 	}
-	t.Logf("cycle %d: ended in %v, back after %v, with %d connections left behind", cycle, ended, time.Since(began), left)
+	t.Logf("cycle %d: ended in %v, back after %v, with %d connections left behind", cycle, ended, time.Since(started), left)
 	stopDialling()
 	closeClients()
 }

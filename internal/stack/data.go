@@ -11,7 +11,7 @@ import (
 	"syscall"
 )
 
-// dataDir is the directory of one stack and the lock that says it is in use.
+// dataDir is the directory of one stack, with the lock that marks it as in use.
 type dataDir struct {
 	dir   string
 	id    string
@@ -19,17 +19,19 @@ type dataDir struct {
 	lock  *os.File
 }
 
-// dataMegabytes is the free space that servers need to start: PostgreSQL writes 40 MB, and RabbitMQ blocks publishers below 50.
+// dataMegabytes is the free space that servers need to start: PostgreSQL writes 40 MB, and RabbitMQ
+// blocks publishers below 50.
 const dataMegabytes = 150
 
-// openData removes what dead stacks left in parent, and makes a directory there for a new one.
+// openData removes the data of dead stacks from parent, and creates a directory there for a new
+// one.
 func openData(ctx context.Context, parent, id string) (*dataDir, error) {
-	all, err := waitLock(ctx, filepath.Join(parent, "lock"), func() {}) // nobody holds it longer than a cleaning
+	all, err := waitLock(ctx, filepath.Join(parent, "lock"), func() {}) // only held during cleanup
 	if err != nil {
 		return nil, err
 	}
 	defer all.Close()
-	if err := eachLeft(parent, "*.lock", removeLocked); err != nil {
+	if err := eachAbandoned(parent, "*.lock", removeLocked); err != nil {
 		return nil, fmt.Errorf("remove the data of a dead stack: %w", err)
 	}
 	if err := checkSpace(parent, dataMegabytes); err != nil {
@@ -45,34 +47,35 @@ func openData(ctx context.Context, parent, id string) (*dataDir, error) {
 	return d, nil
 }
 
-// path returns the directory, or something below it.
+// path joins elements to the directory's path.
 func (d *dataDir) path(elements ...string) string {
 	return filepath.Join(append([]string{d.dir}, elements...)...)
 }
 
-// mkdir makes a directory with a mode, whatever the umask is.
+// mkdir creates a directory with the given mode, regardless of the umask.
 func (d *dataDir) mkdir(owner account, mode fs.FileMode, elements ...string) error {
 	path := d.path(elements...)
 	if err := os.Mkdir(path, mode); err != nil {
-		return fmt.Errorf("data directory: %w", err)
+		return fmt.Errorf("create data directory: %w", err)
 	}
 	return errors.Join(os.Chmod(path, mode), owner.own(path))
 }
 
-// write makes a file that only the servers' user can read. It follows no link that this user may have left for root.
+// write creates a file that only the servers' user can read. It does not follow symlinks, which
+// that user could have planted for root.
 func (d *dataDir) write(content string, elements ...string) error {
 	file, err := os.OpenFile(d.path(elements...), os.O_WRONLY|os.O_CREATE|os.O_TRUNC|syscall.O_NOFOLLOW, 0o600)
 	if err != nil {
-		return fmt.Errorf("server file: %w", err)
+		return fmt.Errorf("write server file: %w", err)
 	}
 	_, err = file.WriteString(content)
 	return errors.Join(err, file.Close(), d.owner.own(file.Name()))
 }
 
-// remove deletes the directory and its lock; nothing of the stack may run any more.
+// remove deletes the directory and its lock. All of the stack's processes must have exited.
 func (d *dataDir) remove() error { return removeLocked(d.lock) }
 
-// removeLocked deletes the directory that a lock is for, and the lock.
+// removeLocked deletes a lock and the directory that it guards.
 func removeLocked(lock *os.File) error {
 	err := os.RemoveAll(strings.TrimSuffix(lock.Name(), ".lock"))
 	if err == nil {

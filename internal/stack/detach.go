@@ -15,13 +15,14 @@ import (
 	"syscall"
 )
 
-// SupervisorReport is the one line that a supervisor prints when its stack is up or has failed. Exactly one field is set.
+// SupervisorReport is the one line that a supervisor prints when its stack is up or has failed.
+// Exactly one field is set.
 type SupervisorReport struct {
 	State *State   `json:"state,omitempty"`
 	Error *failure `json:"error,omitempty"`
 }
 
-// Report writes the line. A nil err means that the state is good.
+// Report writes a SupervisorReport with err, or with state if err is nil.
 func Report(w io.Writer, state State, err error) error {
 	report := SupervisorReport{State: &state}
 	if err != nil {
@@ -31,7 +32,8 @@ func Report(w io.Writer, state State, err error) error {
 	return json.NewEncoder(w).Encode(report)
 }
 
-// Detach starts a supervisor of a stack, for its time to live, that outlives this process, and returns when the stack is up.
+// Detach starts a supervisor that outlives this process and runs a stack until its TTL expires. It
+// returns when the stack is up.
 func Detach(ctx context.Context, o SuperviseOptions) (State, error) {
 	socket, err := socketPath("")
 	if err != nil {
@@ -47,13 +49,13 @@ func Detach(ctx context.Context, o SuperviseOptions) (State, error) {
 	}
 	log, err := os.OpenFile(socket+".log", os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
 	if err != nil {
-		return State{}, fmt.Errorf("log of the supervisor: %w", err)
+		return State{}, fmt.Errorf("open the supervisor's log: %w", err)
 	}
 	defer log.Close()
-	if err := callerAccount().own(log.Name()); err != nil { // who could not write to it again without sudo
-		return State{}, fmt.Errorf("log of the supervisor: %w", err)
+	if err := callerAccount().own(log.Name()); err != nil { // or the caller could not write to it again without sudo
+		return State{}, fmt.Errorf("set the owner of the supervisor's log: %w", err)
 	}
-	if o.Stack.Root != "" { // the supervisor is in another folder
+	if o.Stack.Root != "" { // the supervisor has another working directory
 		if o.Stack.Root, err = filepath.Abs(o.Stack.Root); err != nil {
 			return State{}, err
 		}
@@ -63,17 +65,18 @@ func Detach(ctx context.Context, o SuperviseOptions) (State, error) {
 		return State{}, err
 	}
 	cmd.Stderr = log
-	cmd.Dir = "/" // the caller's folder can be unmounted while the servers run
+	cmd.Dir = "/" // so that the caller's directory can be unmounted while the servers run
 	state, err := launchSupervisor(ctx, cmd)
 	warn(o.Stack, versionsOf(state.Services))
 	return state, err
 }
 
-// supervisorCommand is this program holding a stack. It does not end with any context: it outlives this process.
+// supervisorCommand re-executes this program as a supervisor. It ignores cancellation, because it
+// outlives this process.
 func supervisorCommand(ctx context.Context, o Options, more ...string) (*exec.Cmd, error) {
 	executable, err := os.Executable()
 	if err != nil {
-		return nil, fmt.Errorf("find this program: %w", err)
+		return nil, fmt.Errorf("find this executable: %w", err)
 	}
 	args := append([]string{"stack", "up", "--services=" + strings.Join(o.services(), ",")}, more...)
 	if o.Source != SourceAuto {
@@ -91,9 +94,9 @@ func supervisorCommand(ctx context.Context, o Options, more ...string) (*exec.Cm
 	return exec.CommandContext(context.WithoutCancel(ctx), executable, args...), nil
 }
 
-// launchSupervisor starts the command apart from this process and waits for its report.
+// launchSupervisor starts the command in its own session and waits for its report.
 func launchSupervisor(ctx context.Context, cmd *exec.Cmd) (State, error) {
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // Ctrl-C reaches this process alone, which ends the other in order
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // Ctrl-C reaches only this process, which stops the supervisor gracefully
 	output, err := cmd.StdoutPipe()
 	if err != nil {
 		return State{}, fmt.Errorf("start the supervisor: %w", err)
@@ -101,7 +104,7 @@ func launchSupervisor(ctx context.Context, cmd *exec.Cmd) (State, error) {
 	if err := cmd.Start(); err != nil {
 		return State{}, fmt.Errorf("start the supervisor: %w", err)
 	}
-	interrupt := context.AfterFunc(ctx, func() { _ = cmd.Process.Signal(syscall.SIGTERM) }) // gone already is as good
+	interrupt := context.AfterFunc(ctx, func() { _ = cmd.Process.Signal(syscall.SIGTERM) }) // it may have exited already
 	defer interrupt()
 	var report SupervisorReport
 	line, err := bufio.NewReader(output).ReadBytes('\n')
@@ -112,9 +115,9 @@ func launchSupervisor(ctx context.Context, cmd *exec.Cmd) (State, error) {
 	case ctx.Err() != nil:
 		return State{}, errors.Join(context.Cause(ctx), cmd.Wait())
 	case err != nil:
-		return State{}, fmt.Errorf("the supervisor ended without a word: %w", errors.Join(err, cmd.Wait()))
+		return State{}, fmt.Errorf("the supervisor exited without a report: %w", errors.Join(err, cmd.Wait()))
 	case report.Error != nil:
-		_ = cmd.Wait() // it ends with the code of the error that it has reported
+		_ = cmd.Wait() // it exits with the code of the reported error
 		return State{}, fromWire(*report.Error)
 	default:
 		return *report.State, nil

@@ -13,13 +13,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// sharedDir is the working directory of root. Every user runs the servers that are installed there. Tests change it.
+// sharedDir is root's WorkDir. Every user can run the servers that are installed there. Tests
+// change it.
 var sharedDir = "/var/cache/spillway"
 
 const cacheRemedy = "set XDG_CACHE_HOME to another directory"
 
-// CacheDir returns spillway's directory in the user's cache. It holds the control socket. Under sudo it is that of the
-// person who called sudo, and who will look there without it. It may not exist yet.
+// CacheDir returns spillway's directory in the user's cache, which holds the control socket. Under
+// sudo it is that of the invoking user, who will look there without sudo. It may not exist yet.
 func CacheDir() (string, error) {
 	if caller := callerAccount(); caller.uid != os.Getuid() && os.Getenv("XDG_CACHE_HOME") == "" {
 		if person, err := user.LookupId(strconv.Itoa(caller.uid)); err == nil {
@@ -41,8 +42,9 @@ func ownCacheDir() (string, error) {
 	return filepath.Join(base, "spillway"), nil
 }
 
-// WorkDir returns the directory for installed servers and their data: CacheDir. The servers of root run as nobody, who cannot
-// enter root's home. So root uses /var/cache/spillway, unless XDG_CACHE_HOME names a directory that nobody can enter.
+// WorkDir returns the directory for installed servers and their data, normally CacheDir. Under
+// root, servers run as user nobody, who cannot enter root's home. So root uses /var/cache/spillway,
+// unless XDG_CACHE_HOME names a directory that this user can enter.
 func WorkDir() (string, error) {
 	cache, err := CacheDir()
 	if os.Geteuid() != 0 || err == nil && os.Getenv("XDG_CACHE_HOME") != "" && callerAccount().uid == 0 && serverAccount().closedAbove(cache) == "" {
@@ -58,7 +60,8 @@ func openWorkDir(name string) (string, error) {
 		return "", err
 	}
 	dir := filepath.Join(work, name)
-	// The first two separate the entries of a library path. RabbitMQ takes the others for wildcards (4.3.6).
+	// The first two separate the entries of a library path. RabbitMQ treats the others as wildcards
+	// (4.3.6).
 	if i := strings.IndexAny(dir, `:;*?[{\`); i >= 0 {
 		return "", fmt.Errorf("servers cannot run in %s, since the path contains %q; %s", dir, dir[i], cacheRemedy)
 	}
@@ -68,15 +71,15 @@ func openWorkDir(name string) (string, error) {
 	return dir, serverAccount().canEnter(dir)
 }
 
-// makeDir creates a directory and its missing parents for an owner, and checks that it is writable. The mode ignores the umask,
-// since root's servers run as another user.
+// makeDir creates a directory and its missing parents for an owner, and checks that it is writable.
+// The mode ignores the umask, since root's servers run as another user.
 func makeDir(path string, owner account) error {
 	err := mkdirAll(path, owner)
 	if err == nil {
 		err = unix.Access(path, unix.W_OK|unix.X_OK)
 	}
 	if err != nil {
-		return fmt.Errorf("cannot write to %s: %w; change that, or %s", path, err, cacheRemedy)
+		return fmt.Errorf("cannot write to %s: %w; make it writable, or %s", path, err, cacheRemedy)
 	}
 	return nil
 }
@@ -98,7 +101,8 @@ func mkdirAll(path string, owner account) error {
 	}
 }
 
-// checkSpace returns an error unless the disk of dir has the space. One that does not tell is tried.
+// checkSpace returns an error if the file system of dir has too little free space. If statfs fails,
+// it assumes there is enough.
 func checkSpace(dir string, megabytes uint64) error {
 	var disk syscall.Statfs_t
 	if syscall.Statfs(dir, &disk) == nil && disk.Bavail*uint64(disk.Bsize)>>20 < megabytes {

@@ -10,39 +10,41 @@ import (
 	"time"
 )
 
-// Disruption is a state that a service can be held in and brought out of again.
+// Disruption is a reversible fault of a service.
 type Disruption string
 
-// The troubles. Alarms are the broker's alone: it reads no more from connections that publish.
+// The disruptions. Alarms apply only to RabbitMQ, which then stops reading from publishing
+// connections.
 const (
-	Stopped     Disruption = "stopped"      // an orderly stop; then started again
-	Killed      Disruption = "killed"       // SIGKILL to all its processes; then started again
+	Stopped     Disruption = "stopped"      // graceful stop; then restart
+	Killed      Disruption = "killed"       // SIGKILL to every process; then restart
 	Frozen      Disruption = "frozen"       // SIGSTOP to every process; then SIGCONT
-	MemoryAlarm Disruption = "memory-alarm" // the memory watermark lowered to nothing; then the stack's own put back
-	DiskAlarm   Disruption = "disk-alarm"   // more free space asked for than a disk has; then the stack's own limit put back
-	Apart       Disruption = "apart"        // a node of RabbitMQ that the others refuse, and that refuses them; then let in again
+	MemoryAlarm Disruption = "memory-alarm" // memory watermark set to 0; then restored
+	DiskAlarm   Disruption = "disk-alarm"   // free disk limit set above any disk's size; then restored
+	Apart       Disruption = "apart"        // a RabbitMQ node is partitioned from its peers; then reconnected
 )
 
-// ErrUnknownDisruption is returned for a trouble that the service cannot have.
-var ErrUnknownDisruption = errors.New("not a trouble that this service can be held in")
+// ErrUnknownDisruption is returned for a disruption that the service does not support.
+var ErrUnknownDisruption = errors.New("unsupported disruption")
 
-// Release ends a trouble and returns when the service has been told and, where it is started again, when it is ready. Call
-// it once.
+// Release ends a disruption. It returns when the change is applied and, after a restart, when the
+// service is ready. Call it once.
 type Release func(ctx context.Context) error
 
-// releaseTimeout bounds a release that nobody waits for. It leaves a server that is started again its whole time.
+// releaseTimeout bounds a release that has no caller waiting. It gives a restarted server its full
+// ready timeout.
 const releaseTimeout = readyTimeoutDefault + 30*time.Second
 
-// What is evaluated to raise and to clear an alarm: what rabbitmqctl asks for too.
+// Erlang calls that raise and clear an alarm, the same that rabbitmqctl makes.
 const (
 	limitMemory = "vm_memory_monitor:set_vm_memory_high_watermark(%s)."
 	limitDisk   = "rabbit_disk_monitor:set_disk_free_limit(%s)."
 
-	noMemory = "0.0"              // of the machine's: whatever is used is too much
-	tooMuch  = "1000000000000000" // bytes, more free space than a disk has
+	noMemory      = "0.0"              // share of the machine's memory, so any use raises the alarm
+	hugeDiskLimit = "1000000000000000" // bytes, more free space than a disk has
 )
 
-// Disruptions lists what a service can be held in.
+// Disruptions lists the disruptions that a service supports.
 func Disruptions(service string) []Disruption {
 	common := []Disruption{Stopped, Killed, Frozen}
 	if kindOf(service) == RabbitMQ {
@@ -54,36 +56,36 @@ func Disruptions(service string) []Disruption {
 // breakable is a stack whose servers this process can stop, start and signal.
 type breakable interface {
 	Control
-	// Stop ends a service in an orderly way (PostgreSQL: a fast shutdown), and by force after a bound. Data and ports are
-	// kept. Stopping what is stopped is no error.
+	// Stop stops a service gracefully (PostgreSQL: fast shutdown), and kills it after a grace
+	// period. Data and ports are kept. Stopping a stopped service is not an error.
 	Stop(ctx context.Context, service string) error
-	// Start brings a stopped service back on the same ports and data and returns when it is ready. Starting what runs is
-	// no error.
+	// Start restarts a stopped service with the same ports and data, and returns when it is ready.
+	// Starting a running service is not an error.
 	Start(ctx context.Context, service string) error
-	// Signal sends a signal to the service: SIGKILL ends it with all its processes, SIGSTOP and SIGCONT reach every process
-	// of it, any other goes to its main process.
+	// Signal sends a signal to the service. SIGKILL, SIGSTOP and SIGCONT reach all its processes;
+	// any other signal only its main process.
 	Signal(ctx context.Context, service string, signal syscall.Signal) error
 }
 
-// hold brings a service into trouble. When that fails, what was done of it is undone.
-func hold(ctx context.Context, c breakable, service string, t Disruption) (Release, error) {
-	if !slices.Contains(Disruptions(service), t) {
-		return nil, fmt.Errorf("%w: %s of %s", ErrUnknownDisruption, t, service)
+// hold applies a disruption to a service, and rolls it back if that fails.
+func hold(ctx context.Context, c breakable, service string, d Disruption) (Release, error) {
+	if !slices.Contains(Disruptions(service), d) {
+		return nil, fmt.Errorf("%w: %s for %s", ErrUnknownDisruption, d, service)
 	}
 	if _, has := c.Versions()[service]; !has {
 		return nil, fmt.Errorf("%w: %q", ErrUnknownService, service)
 	}
-	enter, leave := ways(c, service, t)
+	enter, leave := transitions(c, service, d)
 	if err := enter(ctx); err != nil {
 		undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTimeout)
 		defer cancel()
-		return nil, errors.Join(fmt.Errorf("hold %s %s: %w", service, t, err), leave(undo))
+		return nil, errors.Join(fmt.Errorf("hold %s %s: %w", service, d, err), leave(undo))
 	}
 	return leave, nil
 }
 
-// ways returns what brings a service into a disruption, and what brings it out again.
-func ways(c breakable, service string, t Disruption) (enter, leave func(context.Context) error) {
+// transitions returns the functions that apply and revert a disruption.
+func transitions(c breakable, service string, d Disruption) (enter, leave func(context.Context) error) {
 	start := func(ctx context.Context) error { return c.Start(ctx, service) }
 	signal := func(s syscall.Signal) func(context.Context) error {
 		return func(ctx context.Context) error { return c.Signal(ctx, service, s) }
@@ -91,10 +93,10 @@ func ways(c breakable, service string, t Disruption) (enter, leave func(context.
 	eval := func(format, limit string) func(context.Context) error {
 		return func(ctx context.Context) error { return c.Eval(ctx, service, fmt.Sprintf(format, limit)) }
 	}
-	peers := func(order string) func(context.Context) error {
-		return func(ctx context.Context) error { return apart(ctx, c, service, order) }
+	peers := func(format string) func(context.Context) error {
+		return func(ctx context.Context) error { return evalOnPeers(ctx, c, service, format) }
 	}
-	switch t {
+	switch d {
 	case Stopped:
 		return func(ctx context.Context) error { return c.Stop(ctx, service) }, start
 	case Killed:
@@ -104,25 +106,26 @@ func ways(c breakable, service string, t Disruption) (enter, leave func(context.
 	case MemoryAlarm:
 		return eval(limitMemory, noMemory), eval(limitMemory, memoryWatermark)
 	case Apart:
-		return peers(shutOut), peers(letIn)
+		return peers(isolateNode), peers(rejoinNode)
 	default:
-		return eval(limitDisk, tooMuch), eval(limitDisk, diskFreeLimit)
+		return eval(limitDisk, hugeDiskLimit), eval(limitDisk, diskFreeLimit)
 	}
 }
 
-// What is evaluated at a node that is to be apart from its peers, which %s lists. Two nodes connect only when each has the cookie
-// that the other expects of it; another one for the peers breaks no connection, so these are closed too. From then on both sides
-// refuse each other's attempts. Clients are not concerned. Whoever evaluates has the node's cookie, and still gets in.
+// Erlang expressions that partition a node from its peers, listed in %s, and heal the partition.
+// Two nodes connect only if each has the cookie that the other expects. Changing the cookie for the
+// peers breaks no existing connection, so those are closed too. From then on both sides refuse each
+// other. Clients are unaffected, and so is Eval, which has the node's own cookie.
 //
-// A packet filter was rejected, since it needs rights that containers do not have. The price: nodes notice a refused connection at once,
-// but lost packets only after up to a minute. A frozen broker shows that.
+// A packet filter would need privileges that containers lack. The price is that nodes notice a
+// refused connection at once, but lost packets only after up to a minute. Frozen covers that case.
 const (
-	shutOut = `[begin erlang:set_cookie(P, spillway_apart), erlang:disconnect_node(P) end || P <- [%s]], ok.`
-	letIn   = `[begin erlang:set_cookie(P, erlang:get_cookie()), net_kernel:connect_node(P) end || P <- [%s]], ok.`
+	isolateNode = `[begin erlang:set_cookie(P, spillway_apart), erlang:disconnect_node(P) end || P <- [%s]], ok.`
+	rejoinNode  = `[begin erlang:set_cookie(P, erlang:get_cookie()), net_kernel:connect_node(P) end || P <- [%s]], ok.`
 )
 
-// apart evaluates one of them.
-func apart(ctx context.Context, c Control, service, order string) error {
+// evalOnPeers evaluates isolateNode or rejoinNode with the service's peers.
+func evalOnPeers(ctx context.Context, c Control, service, format string) error {
 	var peers []string
 	nodes := c.Addresses().NodesOf(kindOf(service))
 	for _, n := range nodes {
@@ -131,7 +134,7 @@ func apart(ctx context.Context, c Control, service, order string) error {
 		}
 	}
 	if len(peers) == len(nodes) || len(peers) == 0 {
-		return fmt.Errorf("%w: %s is no node of one", ErrNoCluster, service)
+		return fmt.Errorf("%w: %s is not a cluster node", ErrNoCluster, service)
 	}
-	return c.Eval(ctx, service, fmt.Sprintf(order, strings.Join(peers, ", ")))
+	return c.Eval(ctx, service, fmt.Sprintf(format, strings.Join(peers, ", ")))
 }

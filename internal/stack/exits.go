@@ -6,51 +6,52 @@ import (
 	"syscall"
 )
 
-// Exit says that a server ended which nobody had asked to end.
+// Exit reports that a server exited unexpectedly.
 type Exit struct {
 	Service string
-	Err     error // how it ended; never nil
+	Err     error // how it exited; never nil
 }
 
-// exitBuffer is more than one run can see before it gives up; of further ones nothing is told, and nobody waits.
+// exitBuffer is more exits than a run sees before it gives up. Further ones are dropped without
+// blocking.
 const exitBuffer = 16
 
-// exits tells every listener. The zero value has none. Safe for use by several goroutines.
+// exits broadcasts to all subscribers. The zero value has none. It is safe for concurrent use.
 type exits struct {
-	mu        sync.Mutex
-	listeners map[chan Exit]struct{} // guarded by mu
+	mu          sync.Mutex
+	subscribers map[chan Exit]struct{} // guarded by mu
 }
 
-// listen returns a channel of what is told from now on. It is closed when ctx ends.
-func (d *exits) listen(ctx context.Context) <-chan Exit {
-	heard := make(chan Exit, exitBuffer)
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.listeners == nil {
-		d.listeners = map[chan Exit]struct{}{}
+// subscribe returns a channel of future exits. It is closed when ctx ends.
+func (e *exits) subscribe(ctx context.Context) <-chan Exit {
+	events := make(chan Exit, exitBuffer)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.subscribers == nil {
+		e.subscribers = map[chan Exit]struct{}{}
 	}
-	d.listeners[heard] = struct{}{}
+	e.subscribers[events] = struct{}{}
 	context.AfterFunc(ctx, func() {
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		delete(d.listeners, heard)
-		close(heard)
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		delete(e.subscribers, events)
+		close(events)
 	})
-	return heard
+	return events
 }
 
-func (d *exits) tell(one Exit) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for heard := range d.listeners {
+func (e *exits) publish(one Exit) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for events := range e.subscribers {
 		select {
-		case heard <- one:
-		default: // full: it has heard enough to give up
+		case events <- one:
+		default: // full: the subscriber has enough to give up
 		}
 	}
 }
 
-// endsServer reports whether a signal asks a server to end: what comes after it is no death of its own.
+// endsServer reports whether a signal asks a server to exit, which makes the exit expected.
 func endsServer(signal syscall.Signal) bool {
 	switch signal {
 	case syscall.SIGKILL, syscall.SIGTERM, syscall.SIGINT, syscall.SIGQUIT:

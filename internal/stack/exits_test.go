@@ -15,10 +15,10 @@ import (
 )
 
 // nextExit waits for news; the bound is there for a broken build only.
-func nextExit(t *testing.T, heard <-chan Exit) Exit {
+func nextExit(t *testing.T, events <-chan Exit) Exit {
 	t.Helper()
 	select {
-	case one, open := <-heard:
+	case one, open := <-events:
 		if !open {
 			t.Fatal("the channel is closed")
 		}
@@ -39,11 +39,11 @@ func killServer(t *testing.T, first int) {
 	must.Do(t, syscall.Kill(below[0], syscall.SIGKILL))
 }
 
-func TestOnlyAnEndThatNobodyAskedForIsADeath(t *testing.T) {
+func TestExits_onlyUnexpected(t *testing.T) {
 	t.Parallel()
 	s := start(t, Options{Services: []string{Prometheus, PostgreSQL}})
 	ctx, cancel := context.WithCancel(t.Context())
-	heard := s.Exits(ctx)
+	events := s.Exits(ctx)
 	for name, end := range map[string]func() error{
 		"a stop":    func() error { return s.Stop(ctx, PostgreSQL) },
 		"a kill":    func() error { return s.Signal(ctx, PostgreSQL, syscall.SIGKILL) },
@@ -53,22 +53,22 @@ func TestOnlyAnEndThatNobodyAskedForIsADeath(t *testing.T) {
 		if err := end(); err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		<-p.ended
+		<-p.exited
 		if err := s.Start(ctx, PostgreSQL); err != nil {
 			t.Fatalf("after %s: %v", name, err)
 		}
 	}
 	killServer(t, s.services[Prometheus].status().PID)
-	if one := nextExit(t, heard); one.Service != Prometheus || one.Err.Error() != "exit status 137 (killed)" {
+	if one := nextExit(t, events); one.Service != Prometheus || one.Err.Error() != "exit status 137 (killed)" {
 		t.Errorf("told of %q, %q; want the death of prometheus, and of nothing before", one.Service, one.Err)
 	}
 	cancel()
-	if one, open := <-heard; open {
+	if one, open := <-events; open {
 		t.Errorf("after the end of the listening: %v", one)
 	}
 }
 
-func TestADetachedStackTellsOfDeathsAndOfItsOwn(t *testing.T) {
+func TestExits_detachedStack(t *testing.T) {
 	t.Parallel()
 	s := newShell(t)
 	cmd, state := s.hold(nil, "--services", "postgres,prometheus")
@@ -78,34 +78,34 @@ func TestADetachedStackTellsOfDeathsAndOfItsOwn(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	heard := remote.Exits(ctx)
+	events := remote.Exits(ctx)
 	killServer(t, state.Services[1].PID)
-	if one := nextExit(t, heard); one.Service != Prometheus || one.Err.Error() != "exit status 137 (killed)" {
+	if one := nextExit(t, events); one.Service != Prometheus || one.Err.Error() != "exit status 137 (killed)" {
 		t.Errorf("told of %q, %q; want the death of prometheus", one.Service, one.Err)
 	}
 	must.Do(t, cmd.Process.Signal(os.Kill))
 	_ = cmd.Wait()
 	for _, service := range []string{PostgreSQL, Prometheus} {
-		if one := nextExit(t, heard); one.Service != service || !errors.Is(one.Err, errSupervisorGone) {
+		if one := nextExit(t, events); one.Service != service || !errors.Is(one.Err, errSupervisorGone) {
 			t.Errorf("told of %q, %q; want that of %s with its supervisor", one.Service, one.Err, service)
 		}
 	}
-	if one, open := <-heard; open {
+	if one, open := <-events; open {
 		t.Errorf("after the end of all: %v", one)
 	}
 }
 
-func TestAListenerThatDoesNotReadHoldsNobodyUp(t *testing.T) {
+func TestExits_slowSubscriber(t *testing.T) {
 	t.Parallel()
 	var d exits
 	ctx, cancel := context.WithCancel(t.Context())
-	heard := d.listen(ctx)
+	events := d.subscribe(ctx)
 	for range 2 * exitBuffer {
-		d.tell(Exit{Service: PostgreSQL, Err: errEndedCleanly})
+		d.publish(Exit{Service: PostgreSQL, Err: errExitedCleanly})
 	}
 	cancel()
 	count := 0
-	for range heard {
+	for range events {
 		count++
 	}
 	if count != exitBuffer {

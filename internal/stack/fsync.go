@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// confirmsEarly lists the brokers that confirm a message before it is on disk, unless their server is told to wait. RabbitMQ's quorum queues do so by
-// themselves, and ElasticMQ has no disk.
+// confirmsEarly lists the brokers that by default confirm a message before it is on disk.
+// RabbitMQ's quorum queues always fsync first, and ElasticMQ has no disk.
 var confirmsEarly = []string{JetStream, Kafka}
 
-// synced lists the services that are told to wait.
+// synced lists the services that are configured to fsync before they confirm.
 func (o Options) synced() []string {
 	if !o.Fsync {
 		return nil
@@ -18,7 +18,8 @@ func (o Options) synced() []string {
 	return slices.DeleteFunc(slices.Clone(o.services()), func(s string) bool { return !slices.Contains(confirmsEarly, s) })
 }
 
-// configuration returns a file of the folder compose: the container has it as it is, and the server of a child process with its own settings besides.
+// configuration returns an embedded file from the compose directory. Containers use it unchanged;
+// child processes add their own settings.
 func configuration(file string, fsync bool) (string, error) {
 	content, err := composeFiles.ReadFile("compose/" + file)
 	if err != nil {

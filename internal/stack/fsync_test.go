@@ -8,7 +8,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestServersAreToldToWaitForTheDisk(t *testing.T) {
+func TestConfiguration_fsync(t *testing.T) {
 	t.Parallel()
 	for file, setting := range map[string]string{"nats.conf": `sync_interval: "always"`, "kafka.properties": "\nlog.flush.interval.messages=1\n"} {
 		for _, fsync := range []bool{true, false} {

@@ -18,7 +18,7 @@ import (
 
 // patient is a stack whose troubles are noted down; what servers make of them is tested with real ones.
 type patient struct {
-	held
+	managed
 	fails error         // of a release
 	slow  chan struct{} // closed when troubles may begin; nil for at once
 
@@ -38,11 +38,11 @@ func (p *patient) noted() []string {
 	return slices.Clone(p.calls)
 }
 
-func (p *patient) Hold(_ context.Context, service string, t Disruption) (Release, error) {
-	if t == "ill" {
+func (p *patient) Hold(_ context.Context, service string, d Disruption) (Release, error) {
+	if d == "ill" {
 		return nil, ErrUnknownDisruption
 	}
-	p.note(service + " " + string(t))
+	p.note(service + " " + string(d))
 	if p.slow != nil {
 		<-p.slow
 	}
@@ -67,7 +67,7 @@ func supervised(t *testing.T, p *patient) *Remote {
 	return newRemote(socket)
 }
 
-func TestAHeldTroubleEndsWithItsRelease(t *testing.T) {
+func TestHold_release(t *testing.T) {
 	t.Parallel()
 	p := &patient{}
 	release, err := supervised(t, p).Hold(t.Context(), RabbitMQ, Frozen)
@@ -79,7 +79,7 @@ func TestAHeldTroubleEndsWithItsRelease(t *testing.T) {
 	}
 }
 
-func TestAReleaseThatFailsSaysSo(t *testing.T) {
+func TestHold_releaseError(t *testing.T) {
 	t.Parallel()
 	release := must.Get(supervised(t, &patient{fails: ErrNotReady}).Hold(t.Context(), PostgreSQL, Stopped))(t)
 	if err := release(t.Context()); !errors.Is(err, ErrNotReady) {
@@ -87,8 +87,9 @@ func TestAReleaseThatFailsSaysSo(t *testing.T) {
 	}
 }
 
-// TestAStopWhileTheTroubleBeginsIsHeard stops some, since which of two ends of the connection the client sees first is by chance.
-func TestAStopWhileTheTroubleBeginsIsHeard(t *testing.T) {
+// TestHold_cancelDuringStart stops some, since which of two ends of the connection the client sees
+// first is by chance.
+func TestHold_cancelDuringStart(t *testing.T) {
 	t.Parallel()
 	p := &patient{slow: make(chan struct{})}
 	r := supervised(t, p)
@@ -115,15 +116,16 @@ func TestAStopWhileTheTroubleBeginsIsHeard(t *testing.T) {
 	}
 }
 
-func TestATroubleThatCannotBeHadIsRefused(t *testing.T) {
+func TestHold_unsupportedDisruption(t *testing.T) {
 	t.Parallel()
 	if _, err := supervised(t, &patient{}).Hold(t.Context(), RabbitMQ, "ill"); !errors.Is(err, ErrUnknownDisruption) {
 		t.Errorf("Hold returned %v", err)
 	}
 }
 
-// TestTheDeathOfTheHolderEndsTheTrouble closes the connection as the kernel does for a process that was killed.
-func TestTheDeathOfTheHolderEndsTheTrouble(t *testing.T) {
+// TestHold_releasedWhenClientDies closes the connection as the kernel does for a process that was
+// killed.
+func TestHold_releasedWhenClientDies(t *testing.T) {
 	t.Parallel()
 	p := &patient{}
 	r := supervised(t, p)

@@ -14,11 +14,13 @@ import (
 	"spillway/internal/stack/debian"
 )
 
-// installMegabytes is the free space that an installation needs for package lists, downloads and files, Java's included.
+// installMegabytes is the free space that an installation needs for package lists, downloads and
+// files, Java's included.
 const installMegabytes = 1000
 
-// Install adds to the root in WorkDir what the source lacks of the services. It needs no privileges and writes nowhere else.
-// Concurrent calls wait for each other. A call that fails or is killed adds nothing.
+// Install adds the services that the source lacks to the root in WorkDir. It needs no privileges
+// and writes nowhere else. Concurrent calls wait for each other. A call that fails or is killed
+// adds nothing.
 func Install(ctx context.Context, o Options) error {
 	if o.Source == SourceCompose {
 		return nil
@@ -27,8 +29,8 @@ func Install(ctx context.Context, o Options) error {
 	return err
 }
 
-// TryInstall checks that Install would work: the directory, the free space, the mirror and the versions that it offers. It
-// downloads only package lists, and removes them again.
+// TryInstall checks that Install would work: the directory, the free space, the mirror and the
+// versions that it offers. It downloads only package lists, and removes them again.
 func TryInstall(ctx context.Context, o Options) error {
 	return withInstaller(ctx, o, func(in *installer, l *location) error {
 		if len(l.packages) == 0 {
@@ -39,7 +41,7 @@ func TryInstall(ctx context.Context, o Options) error {
 	})
 }
 
-// install is Install, and returns where the programs are then.
+// install is Install, and also returns the location of the programs.
 func install(ctx context.Context, o Options) (*location, error) {
 	l, err := locate(o)
 	if err == nil && l.pending() {
@@ -65,7 +67,7 @@ func install(ctx context.Context, o Options) (*location, error) {
 type installer struct {
 	root     string
 	scratch  string // in the root, so that a finished tree can be renamed; removed afterwards
-	progress *lines
+	progress *lineWriter
 }
 
 // withInstaller locks the root, and calls do with what is still missing then.
@@ -74,7 +76,7 @@ func withInstaller(ctx context.Context, o Options, do func(*installer, *location
 	if err != nil {
 		return err
 	}
-	in := &installer{root: root, scratch: filepath.Join(root, "scratch"), progress: &lines{w: o.progress()}}
+	in := &installer{root: root, scratch: filepath.Join(root, "scratch"), progress: &lineWriter{w: o.progress()}}
 	lock, err := waitLock(ctx, filepath.Join(root, "lock"), func() { in.progress.printf("another spillway is installing servers; waiting for it") })
 	if err != nil {
 		return err
@@ -94,7 +96,8 @@ func withInstaller(ctx context.Context, o Options, do func(*installer, *location
 	return errors.Join(err, os.RemoveAll(in.scratch))
 }
 
-// prepare replaces the scratch directory of a killed installation, and checks that servers will fit and run there.
+// prepare replaces the scratch directory of a killed installation, and checks that servers will fit
+// and can be executed there.
 func (in *installer) prepare() error {
 	if err := os.RemoveAll(in.scratch); err != nil {
 		return err
@@ -119,7 +122,7 @@ func (in *installer) prepare() error {
 	if err != nil {
 		return err
 	}
-	if <-p.ended; p.err != nil {
+	if <-p.exited; p.err != nil {
 		return fmt.Errorf("programs cannot run in %s (%s); if it is mounted noexec, %s", in.root, tail(log.Name(), 1), cacheRemedy)
 	}
 	return nil
@@ -142,7 +145,7 @@ func (in *installer) addMissing(ctx context.Context, l *location) error {
 	return err
 }
 
-// add builds a tree in the scratch directory, and moves it to its place when it is complete. A damaged one there is replaced.
+// add builds a tree in the scratch directory and renames it into place, replacing a damaged one.
 func (in *installer) add(place string, build func(tree string) error) error {
 	tree := filepath.Join(in.scratch, filepath.Base(place))
 	if err := build(tree); err != nil {
@@ -160,7 +163,7 @@ func (in *installer) treeFor(contents ...string) string {
 }
 
 func (in *installer) addPackages(ctx context.Context, services []string) error {
-	began := time.Now()
+	started := time.Now()
 	in.progress.printf("installing %s from Debian %s into %s, once", strings.Join(services, ", "), debian.Suite, in.root)
 	archive, err := in.openArchive(ctx, services)
 	if err != nil {
@@ -175,11 +178,12 @@ func (in *installer) addPackages(ctx context.Context, services []string) error {
 	if err := in.add(in.treeFor(services...), func(tree string) error { return debian.Unpack(ctx, debs, tree) }); err != nil {
 		return err
 	}
-	in.progress.printf("  installed in %.0f s", time.Since(began).Seconds())
+	in.progress.printf("  installed in %.0f s", time.Since(started).Seconds())
 	return nil
 }
 
-// openArchive returns Debian's archive if it has the services in the versions of requirements. Older ones are never taken.
+// openArchive returns Debian's archive if it has the services in the required versions. Older ones
+// are never accepted.
 func (in *installer) openArchive(ctx context.Context, services []string) (*debian.Archive, error) {
 	archive, err := debian.Open(ctx, in.scratch)
 	if err == nil {

@@ -21,7 +21,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// machineVariable makes the test binary install Prometheus, with its value as sharedDir: the real one may have servers.
+// machineVariable makes the test binary install Prometheus, with its value as sharedDir: the real
+// one may have servers.
 const machineVariable = "SPILLWAY_TEST_SHARED_DIR"
 
 // installMain is the main function then. Its argument is "try", "install", or a root to install from.
@@ -113,7 +114,7 @@ func (m *machine) held() *exec.Cmd {
 	return cmd
 }
 
-func TestInstallOnceForEveryUserWhateverTheUmask(t *testing.T) {
+func TestInstall_sharedRegardlessOfUmask(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
 	m.expect("try", true)
@@ -136,7 +137,7 @@ func TestInstallOnceForEveryUserWhateverTheUmask(t *testing.T) {
 	m.has()
 }
 
-func TestInstallTakesNoOlderServer(t *testing.T) {
+func TestInstall_rejectsOlderServer(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
 	m.offer("2.53.3")
@@ -148,7 +149,7 @@ func TestInstallTakesNoOlderServer(t *testing.T) {
 	}
 }
 
-func TestInstallWithoutAMirrorFailsAndTheNextSucceeds(t *testing.T) {
+func TestInstall_recoversAfterMirrorFailure(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
 	m.env = []string{"SPILLWAY_DEBIAN_MIRROR=" + m.mirror.URL + "/absent"}
@@ -161,7 +162,7 @@ func TestInstallWithoutAMirrorFailsAndTheNextSucceeds(t *testing.T) {
 	m.has("forky-prometheus")
 }
 
-func TestInstallThatIsInterruptedOrKilledLeavesNoProcess(t *testing.T) {
+func TestInstall_interruptLeavesNoProcess(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
 	release := m.mirror.Hold()
@@ -183,7 +184,7 @@ func TestInstallThatIsInterruptedOrKilledLeavesNoProcess(t *testing.T) {
 	m.has("forky-prometheus")
 }
 
-func TestConcurrentInstallsDownloadOnce(t *testing.T) {
+func TestInstall_concurrentDownloadsOnce(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
 	release := m.mirror.Hold()
@@ -199,7 +200,7 @@ func TestConcurrentInstallsDownloadOnce(t *testing.T) {
 	}
 }
 
-func TestInstallNamesAnUnusableCache(t *testing.T) {
+func TestInstall_unusableCache(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
 	good := m.cache
@@ -214,8 +215,9 @@ func TestInstallNamesAnUnusableCache(t *testing.T) {
 	}
 }
 
-// TestARootMadeByDebootstrapIsCopiedOnce has the real Prometheus, as its package installs it, and starts the copy.
-func TestARootMadeByDebootstrapIsCopiedOnce(t *testing.T) {
+// TestInstall_copiesDebootstrapRootOnce has the real Prometheus, as its package installs it, and
+// starts the copy.
+func TestInstall_copiesDebootstrapRootOnce(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
 	system := filepath.Join(m.shared, "root-forky")

@@ -2,7 +2,8 @@ package stack
 
 import "fmt"
 
-// Versions of the servers that run on Java. They do not tell it themselves. The lists of their jars and the images in compose.yml have the same.
+// Versions of the Java servers, which do not report their own. They match the jar lists and the
+// images in compose.yml.
 const (
 	kafkaVersion     = "4.4.0"
 	elasticMQVersion = "1.7.1"
@@ -13,7 +14,8 @@ func jarsOf(service string) string {
 	return map[string]string{Kafka: "kafka-" + kafkaVersion, SQS: "elasticmq-" + elasticMQVersion}[service]
 }
 
-// loginModule is what Kafka is told of its user, and of its own login at the controller.
+// loginModule returns Kafka's JAAS configuration, for its user and for its own login at the
+// controller.
 func loginModule(password string) string {
 	const module = "org.apache.kafka.common.security.plain.PlainLoginModule"
 	return fmt.Sprintf(`%[1]s required username="%[2]s" password="%[3]s" user_%[2]s="%[3]s";`, module, userName, password)

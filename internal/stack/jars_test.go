@@ -14,7 +14,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestTheListsOfJarsAndTheImagesHaveOneVersion(t *testing.T) {
+func TestJars_versionsMatchImages(t *testing.T) {
 	t.Parallel()
 	compose := must.Get(composeFiles.ReadFile("compose/compose.yml"))(t)
 	for service, want := range map[string]struct{ jar, image string }{
@@ -31,7 +31,7 @@ func TestTheListsOfJarsAndTheImagesHaveOneVersion(t *testing.T) {
 	}
 }
 
-func TestJarsFromMavenAreCheckedAndReadable(t *testing.T) {
+func TestJars_verifiedAndReadable(t *testing.T) {
 	bin := t.TempDir()
 	maven := `#!/bin/sh
 for last; do :; done
@@ -53,7 +53,7 @@ printf first >"${last#*=}/a-1.jar"
 	}
 }
 
-func TestAListNamesEachJarAsMavenDoes(t *testing.T) {
+func TestJars_mavenCoordinates(t *testing.T) {
 	t.Parallel()
 	for _, service := range []string{Kafka, SQS} {
 		list := string(must.Get(jarLists.ReadFile("jars/" + service + ".sha256"))(t))

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// runJava returns the spec of a server that runs on Java. Its sockets are of IPv4, as all of the stack are, and it makes no file of statistics that
-// others of the machine could read.
+// runJava returns the spec of a Java server. It uses IPv4, like the rest of the stack, and writes
+// no performance data file that other users could read.
 func (b *base) runJava(heap string, arguments ...string) childSpec {
 	return b.command(nil, append([]string{
 		b.programs["java"], "-Xmx" + heap, "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Djava.net.preferIPv4Stack=true",
@@ -15,8 +15,8 @@ func (b *base) runJava(heap string, arguments ...string) childSpec {
 	}, arguments...)...)
 }
 
-// elasticMQ is one ElasticMQ server, which speaks the protocol of Amazon's SQS. It asks nobody for a password, and keeps its queues in memory: they
-// end with it.
+// elasticMQ is one ElasticMQ server, which implements the SQS protocol. It has no authentication
+// and keeps its queues in memory only.
 type elasticMQ struct{ base }
 
 func (e *elasticMQ) prepare(ports []int) error {
@@ -29,15 +29,15 @@ func (e *elasticMQ) prepare(ports []int) error {
 }
 
 func (e *elasticMQ) spec() childSpec {
-	// The quick one of Java's compilers alone: a run is over before the thorough one pays off.
+	// Only the C1 compiler: a run is over before the optimising one pays off.
 	spec := e.runJava("256m", "-XX:TieredStopAtLevel=1", "-Dconfig.file=elasticmq.conf", "org.elasticmq.server.Main")
 	spec.Env = append(spec.Env, "SQS_HOST=127.0.0.1", "SQS_PORT="+strconv.Itoa(e.ports[0]), "SQS_NAME="+e.data.id)
 	return spec
 }
 
-// confirm compares the name that the configuration gives to the server, which is the stack's id.
+// confirm checks that the Server header has the stack's id, as configured.
 func (e *elasticMQ) confirm(ctx context.Context) error {
-	header, _, err := ask(ctx, e.url()+"/health")
+	header, _, err := getWithHeader(ctx, e.url()+"/health")
 	if err != nil {
 		return err
 	}

@@ -23,7 +23,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestKafkaAndSQSServers does with the servers that run on Java what TestAStackOfAllServers does with the others.
+// TestKafkaAndSQSServers does with the servers that run on Java what TestStack_allServers does with
+// the others.
 func TestKafkaAndSQSServers(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -55,8 +56,8 @@ func TestKafkaAndSQSServers(t *testing.T) {
 	}
 }
 
-// TestAnotherElasticMQIsNotTheStacks: it has no password that would tell.
-func TestAnotherElasticMQIsNotTheStacks(t *testing.T) {
+// TestElasticMQ_detectsAnotherServer: it has no password that would tell.
+func TestElasticMQ_detectsAnotherServer(t *testing.T) {
 	t.Parallel()
 	for id, want := range map[string]error{"mine": nil, "other": errAnotherServer} {
 		answering := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Server", "ElasticMQ/"+id) }))
@@ -69,7 +70,7 @@ func TestAnotherElasticMQIsNotTheStacks(t *testing.T) {
 	}
 }
 
-func TestJavasErrorIsSeenAndNotItsPlaceInTheCode(t *testing.T) {
+func TestLastLines_dropsJavaStackFrames(t *testing.T) {
 	t.Parallel()
 	log := "INFO starting\nERROR Exiting Kafka (kafka.Kafka$)\norg.apache.kafka.ConfigException: Invalid value x\n\tat a.b(C.java:1)\n\tat a.c(C.java:2)\n"
 	if got, want := lastLines([]byte(log), 2), "ERROR Exiting Kafka (kafka.Kafka$)\norg.apache.kafka.ConfigException: Invalid value x"; got != want {
@@ -101,9 +102,9 @@ func leaveRecord(t *testing.T, s *Stack) (look func()) {
 	topic := kmsg.NewCreateTopicsRequestTopic()
 	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = "kept", 1, 1
 	request.Topics = append(request.Topics, topic)
-	answer, err := request.RequestWith(t.Context(), client)
+	response, err := request.RequestWith(t.Context(), client)
 	if err == nil {
-		err = kerr.ErrorForCode(answer.Topics[0].ErrorCode)
+		err = kerr.ErrorForCode(response.Topics[0].ErrorCode)
 	}
 	must.Do(t, err)
 	must.Do(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: "kept", Value: []byte("42")}).FirstErr())

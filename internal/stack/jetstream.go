@@ -10,15 +10,16 @@ import (
 	streams "github.com/nats-io/nats.go/jetstream"
 )
 
-// jetstream is a NATS server with JetStream: a single one, or one of a cluster.
+// jetstream is a NATS server with JetStream, standalone or a cluster node.
 type jetstream struct {
 	base
 	fsync  bool
-	routes []int // the ports at which the servers of a cluster find each other; none for a single server
-	node   int   // the server's place among them
+	routes []int // the route ports of a cluster; empty for a single server
+	node   int   // the server's index in routes
 }
 
-// planJetStream makes the servers. Those of a cluster have one password, and know each other's ports before the first of them starts.
+// planJetStream creates the servers. Those of a cluster share a password, and know each other's
+// ports before the first one starts.
 func (s *Stack) planJetStream(nodes int, fsync bool, serve func(server) *service) error {
 	var routes []int
 	if nodes > 1 {
@@ -49,8 +50,8 @@ func (j *jetstream) prepare(ports []int) error {
 	return j.write("nats.conf", j.config(text))
 }
 
-// config puts what is this stack's own in the place of the container's. It holds the password, and so is the server's alone. Nobody asks for
-// the server's health over HTTP here.
+// config replaces the container's settings with this stack's, and drops the unused HTTP health
+// endpoint. The result contains the password, so only the server may read it.
 func (j *jetstream) config(text string) string {
 	text = strings.NewReplacer(
 		`"0.0.0.0:4222"`, strconv.Quote(j.listen()), `http: "127.0.0.1:8222"`, "", "$QUOTED_PASSWORD", strconv.Quote(j.password),
@@ -61,7 +62,8 @@ func (j *jetstream) config(text string) string {
 	return strings.Replace(text, "server_name: spillway", "server_name: "+strconv.Quote(j.name()), 1) + j.cluster()
 }
 
-// cluster has the server find the others. It counts the routes to learn how many servers decide together, so its own is among them.
+// cluster returns the cluster block. NATS derives the quorum size from the number of routes, so the
+// server's own route is included.
 func (j *jetstream) cluster() string {
 	routes := make([]string, len(j.routes))
 	for i, port := range j.routes {
@@ -88,13 +90,13 @@ func (j *jetstream) addresses(a *Addresses) {
 	if len(j.routes) > 0 {
 		a.Nodes = append(a.Nodes, Node{Service: j.name(), Name: j.name(), JetStream: own.JetStream})
 	}
-	if a.JetStream == "" { // the first that is asked
+	if a.JetStream == "" { // the first node
 		a.JetStream = own.JetStream
 	}
 }
 
-// confirm has the servers of a cluster keep a stream together for a moment. That works once they have a leader, and it knows them all. A single one is
-// confirmed by its password.
+// confirm creates and deletes a fully replicated stream, which succeeds once the cluster has a
+// leader that knows all servers. A single server is confirmed by its password.
 func (j *jetstream) confirm(ctx context.Context) error {
 	if len(j.routes) == 0 {
 		return nil

@@ -9,8 +9,9 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestTheNATSServerTakesNothingOfTheContainers: both have one configuration, which is written for the container.
-func TestTheNATSServerTakesNothingOfTheContainers(t *testing.T) {
+// TestJetStream_replacesContainerSettings: both have one configuration, which is written for the
+// container.
+func TestJetStream_replacesContainerSettings(t *testing.T) {
 	t.Parallel()
 	text := must.Get(configuration("nats.conf", false))(t)
 	j := jetstream{base: base{service: JetStream, ports: []int{4000}, data: &dataDir{id: "mine"}, password: "1e5"}}
@@ -27,8 +28,8 @@ func TestTheNATSServerTakesNothingOfTheContainers(t *testing.T) {
 	}
 }
 
-// TestTheServersOfAClusterKnowEachOther reads the settings of the second of three.
-func TestTheServersOfAClusterKnowEachOther(t *testing.T) {
+// TestJetStream_clusterRoutes reads the settings of the second of three.
+func TestJetStream_clusterRoutes(t *testing.T) {
 	t.Parallel()
 	text := must.Get(configuration("nats.conf", false))(t)
 	j := jetstream{base: base{service: "jetstream-2", ports: []int{4000}, data: &dataDir{id: "mine"}, password: "1e5"}, routes: []int{4001, 4002, 4003}, node: 1}

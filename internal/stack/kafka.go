@@ -17,7 +17,8 @@ type kafka struct {
 	node   int    // the server's index in quorum
 }
 
-// planKafka creates the servers. Those of a cluster share a password, and know each other's controller ports before the first one starts.
+// planKafka creates the servers. Those of a cluster share a password, and know each other's
+// controller ports before the first one starts.
 func (s *Stack) planKafka(o Options, serve func(server) *service) error {
 	var quorum []int
 	if o.nodes() > 1 {
@@ -56,7 +57,7 @@ func (k *kafka) portCount() int {
 // kafkaTuningMark starts the tuning in kafka.properties.
 const kafkaTuningMark = "# Tuning."
 
-// prepare writes the properties. Of two with one name, the later applies.
+// prepare writes the properties. If a key occurs twice, the later value wins.
 func (k *kafka) prepare(ports []int) error {
 	k.ports = ports
 	common, err := configuration("kafka.properties", k.fsync)
@@ -69,8 +70,8 @@ func (k *kafka) prepare(ports []int) error {
 	return k.write("server.properties", common+k.settings()+k.replication()+k.tuning)
 }
 
-// settings are what is this stack's own. They hold the password, and so are the server's alone. The controller asks for it, too: it would obey anybody
-// on this machine.
+// settings returns this stack's own properties. They contain the password, so only the server may
+// read them. The controller requires it too, or it would accept requests from any local user.
 func (k *kafka) settings() string {
 	controllers := k.quorum
 	if len(controllers) == 0 {
@@ -91,10 +92,11 @@ log.dirs=data
 `, k.ports[kafkaClients], controllers[k.node], loginModule(k.password), k.node+1, strings.Join(voters, ","))
 }
 
-// kafkaReplicas is the usual replication factor of production clusters.
+// kafkaReplicas is the typical replication factor of production clusters.
 const kafkaReplicas = 3
 
-// replication returns the defaults of a cluster, with which topics and groups survive the loss of one node.
+// replication returns the defaults of a cluster, with which topics and groups survive the loss of
+// one node.
 func (k *kafka) replication() string {
 	if len(k.quorum) == 0 {
 		return ""
@@ -108,7 +110,8 @@ share.coordinator.state.topic.min.isr=%[2]d
 `, replicas, replicas-1)
 }
 
-// setup makes the folder of the data, which Kafka does not do by itself. The cluster's id has 16 bytes in base64.
+// setup formats the data directory, which Kafka does not do by itself. The cluster id is 16 bytes
+// in base64.
 func (k *kafka) setup() (childSpec, bool) {
 	if exists(k.data.path(k.name(), "data", "meta.properties")) {
 		return childSpec{}, false
@@ -117,7 +120,8 @@ func (k *kafka) setup() (childSpec, bool) {
 	return k.run(quickCompiler, "kafka.tools.StorageTool", "format", "--cluster-id="+id, "--config=server.properties"), true
 }
 
-// quickCompiler turns off Java's optimising compiler, which costs more CPU time than it saves in a short life.
+// quickCompiler turns off Java's optimising compiler, which costs more CPU time than it saves in a
+// short-lived process.
 const quickCompiler = "-XX:TieredStopAtLevel=1"
 
 func (k *kafka) spec() childSpec {
@@ -127,7 +131,7 @@ func (k *kafka) spec() childSpec {
 	return k.run("kafka.Kafka", "server.properties")
 }
 
-// run starts a program of Kafka's, which logs errors only unless it is told.
+// run returns the spec of a Kafka program, at log level INFO: by default it logs only errors.
 func (k *kafka) run(program ...string) childSpec {
 	return k.runJava("512m", append([]string{"-Dlog4j2.level=INFO"}, program...)...)
 }
@@ -138,12 +142,13 @@ func (k *kafka) addresses(a *Addresses) {
 	if len(k.quorum) > 0 {
 		a.Nodes = append(a.Nodes, Node{Service: k.name(), Name: strconv.Itoa(k.node + 1), Kafka: own.Kafka})
 	}
-	if a.Kafka == "" { // the first that is asked
+	if a.Kafka == "" { // the first node
 		a.Kafka = own.Kafka
 	}
 }
 
-// confirm waits until a node knows all brokers of its cluster. A single server is confirmed by its password.
+// confirm waits until a node knows all brokers of its cluster. A single server is confirmed by its
+// password.
 func (k *kafka) confirm(ctx context.Context) error {
 	if len(k.quorum) == 0 {
 		return nil

@@ -14,26 +14,29 @@ import (
 // childVariable is the environment variable that makes this program a keeper, and holds its childSpec.
 const childVariable = "SPILLWAY_STACK_CHILD"
 
-// childSpec tells a keeper what to run. It holds no secret: the environment of a process can be read by its owner.
+// childSpec specifies what a keeper runs. It holds no secret, because the owner of a process can
+// read its environment.
 type childSpec struct {
 	Dir  string   `json:"dir"`  // working directory
 	Argv []string `json:"argv"` // the server and its arguments, absolute path first
-	Env  []string `json:"env"`  // its whole environment
+	Env  []string `json:"env"`  // its complete environment
 	UID  int      `json:"uid"`  // user that a keeper started by root becomes
 	GID  int      `json:"gid"`  // its group; supplementary groups are dropped
 }
 
 const (
-	// lifelineFD is the read end of a pipe whose write end only spillway holds, and lockFD the lock of the stack's data. They
-	// are exec.Cmd.ExtraFiles.
+	// lifelineFD is the read end of a pipe whose write end only spillway holds, and lockFD the lock
+	// of the stack's data. They are exec.Cmd.ExtraFiles.
 	lifelineFD, lockFD = 3, 4
-	// exitChildFailed tells a failure of the keeper from one of the server.
+	// exitChildFailed distinguishes a failure of the keeper from one of the server.
 	exitChildFailed = 70
-	// openFiles is enough for thousands of connections, and small enough that Erlang's tables stay cheap.
+	// openFiles is enough for thousands of connections, and small enough that Erlang's tables stay
+	// cheap.
 	openFiles = 65536
 )
 
-// forwarded are the signals that a keeper passes on. SIGSTOP and SIGKILL cannot be caught; service.signal handles them.
+// forwarded are the signals that a keeper passes on. SIGSTOP and SIGKILL cannot be caught;
+// service.signal handles them.
 var forwarded = []os.Signal{
 	syscall.SIGTERM, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGHUP, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGCONT,
 }
@@ -41,8 +44,9 @@ var forwarded = []os.Signal{
 // IsChild reports whether spillway started this process as the keeper of a server.
 func IsChild() bool { return os.Getenv(childVariable) != "" }
 
-// RunChild is the main function of a keeper. It returns the server's exit code, 128 + n for a server ended by signal n, and
-// 70 when the server could not be started (the reason goes to standard error).
+// RunChild is the main function of a keeper. It returns the server's exit code, 128 + n for a
+// server ended by signal n, and 70 when the server could not be started (the reason goes to
+// standard error).
 func RunChild() int {
 	var spec childSpec
 	code, err := 0, json.Unmarshal([]byte(os.Getenv(childVariable)), &spec)
@@ -56,7 +60,8 @@ func RunChild() int {
 	return code
 }
 
-// keep runs the server until it ends or the lifeline does. Then it kills all processes that are left, and reaps them.
+// keep runs the server until it exits or the lifeline closes. Then it kills and reaps all remaining
+// processes.
 func keep(spec childSpec) (int, error) {
 	runtime.LockOSThread()              // the server's parent-death signal follows the thread that starts it
 	signals := make(chan os.Signal, 64) // more than a person can send before the first is forwarded
@@ -75,7 +80,7 @@ func keep(spec childSpec) (int, error) {
 		}
 	}()
 	go func() {
-		_, _ = os.NewFile(lifelineFD, "lifeline").Read(make([]byte, 1)) // nothing is ever written: it returns at the end
+		_, _ = os.NewFile(lifelineFD, "lifeline").Read(make([]byte, 1)) // nothing is ever written: it returns at EOF
 		killDescendants(os.Getpid())
 	}()
 	code := reap(pid)
@@ -92,7 +97,7 @@ func becomeKeeper(spec childSpec) (*syscall.SysProcAttr, error) {
 	attributes := adoptOrphans()
 	if os.Geteuid() == 0 {
 		if err := cmp.Or(syscall.Setgroups(nil), syscall.Setgid(spec.GID), syscall.Setuid(spec.UID)); err != nil {
-			return nil, fmt.Errorf("become user %d, since PostgreSQL refuses root: %w; run spillway as an ordinary user", spec.UID, err)
+			return nil, fmt.Errorf("switch to user %d, since PostgreSQL refuses root: %w; run spillway as an ordinary user", spec.UID, err)
 		}
 	}
 	return attributes, os.Chdir(spec.Dir)
@@ -108,7 +113,8 @@ func limitOpenFiles() {
 	}
 }
 
-// reap waits until this process has no child left, and returns the server's exit code. Nothing outlives the server.
+// reap waits until this process has no child left, and returns the server's exit code. Nothing
+// outlives the server.
 func reap(server int) (code int) {
 	for ended := false; ; {
 		var status syscall.WaitStatus

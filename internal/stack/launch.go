@@ -16,33 +16,33 @@ import (
 
 // process is one keeper and, through it, a server.
 type process struct {
-	cmd      *exec.Cmd
-	lifeline *os.File      // write end; closing it has the keeper kill the server
-	ordered  atomic.Bool   // somebody asked it to end
-	ended    chan struct{} // closed when the process is gone and reaped
-	err      error         // how it ended; read after ended only
+	cmd           *exec.Cmd
+	lifeline      *os.File      // write end; closing it makes the keeper kill the server
+	stopRequested atomic.Bool   // its exit is expected
+	exited        chan struct{} // closed when the process is gone and reaped
+	err           error         // exit status; read only after exited is closed
 }
 
-// launch starts this program as the keeper of a server, in a session of its own, so that Ctrl-C on the terminal reaches
-// spillway alone. Output goes to log; held is a file that the keeper has open for as long as it lives.
+// launch starts this program as the keeper of a server, in its own session, so that Ctrl-C reaches
+// only spillway. Output goes to log. The keeper keeps held open until it exits.
 func launch(name string, spec childSpec, log, held *os.File) (*process, error) {
 	executable, err := os.Executable()
 	if err != nil {
-		return nil, fmt.Errorf("find this program: %w", err)
+		return nil, fmt.Errorf("find this executable: %w", err)
 	}
-	orders, err := json.Marshal(spec)
+	encoded, err := json.Marshal(spec)
 	if err != nil {
-		return nil, fmt.Errorf("orders for %s: %w", name, err)
+		return nil, fmt.Errorf("encode the spec of %s: %w", name, err)
 	}
 	read, write, err := os.Pipe()
 	if err != nil {
-		return nil, fmt.Errorf("lifeline for %s: %w", name, err)
+		return nil, fmt.Errorf("create the lifeline pipe for %s: %w", name, err)
 	}
 	defer read.Close()
 	cmd := &exec.Cmd{
 		Path:        executable,
 		Args:        []string{"keeper", name},
-		Env:         []string{childVariable + "=" + string(orders)},
+		Env:         []string{childVariable + "=" + string(encoded)},
 		Stdout:      log,
 		Stderr:      log,
 		ExtraFiles:  []*os.File{read, held},
@@ -52,34 +52,34 @@ func launch(name string, spec childSpec, log, held *os.File) (*process, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("start the keeper of %s: %w", name, err), write.Close())
 	}
-	p := &process{cmd: cmd, lifeline: write, ended: make(chan struct{})}
+	p := &process{cmd: cmd, lifeline: write, exited: make(chan struct{})}
 	go p.wait(ended)
 	return p, nil
 }
 
 func (p *process) wait(ended <-chan error) {
 	p.err = <-ended
-	_ = p.lifeline.Close() // nobody is left to read it
-	close(p.ended)
+	_ = p.lifeline.Close() // the reader has exited
+	close(p.exited)
 }
 
 func (p *process) pid() int { return p.cmd.Process.Pid }
 
 func (p *process) alive() bool {
 	select {
-	case <-p.ended:
+	case <-p.exited:
 		return false
 	default:
 		return true
 	}
 }
 
-// endsWithin waits for the end of the process, and reports whether it came in time.
-func (p *process) endsWithin(ctx context.Context, d time.Duration) bool {
+// exitsWithin waits up to d for the process to exit, and reports whether it did.
+func (p *process) exitsWithin(ctx context.Context, d time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, d)
 	defer cancel()
 	select {
-	case <-p.ended:
+	case <-p.exited:
 		return true
 	case <-ctx.Done():
 		return false

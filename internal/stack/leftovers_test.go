@@ -22,7 +22,7 @@ func deadStack(t *testing.T, parent, id string) string {
 	return dir
 }
 
-func TestOpeningDataCleansDeadStacksAndSparesLiveOnes(t *testing.T) {
+func TestOpenData_removesOnlyDeadStacks(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
 	live := must.Get(openData(t.Context(), root, "live"))(t)
@@ -41,7 +41,7 @@ func TestOpeningDataCleansDeadStacksAndSparesLiveOnes(t *testing.T) {
 	}
 }
 
-func TestALockLastsAsLongAsItsFile(t *testing.T) {
+func TestLock_heldUntilClosed(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "lock")
 	first := must.Get(tryLock(path))(t)
@@ -56,8 +56,9 @@ func TestALockLastsAsLongAsItsFile(t *testing.T) {
 	again.Close()
 }
 
-// TestTheMachineLockIsSharedByUsers is not parallel, since it sets TMPDIR. To its owner a read-only file is what it is to another user.
-func TestTheMachineLockIsSharedByUsers(t *testing.T) {
+// TestLockMachine_sharedByUsers is not parallel, since it sets TMPDIR. To its owner a read-only
+// file is what it is to another user.
+func TestLockMachine_sharedByUsers(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	first := must.Get(LockMachine(t.Context(), func() {}))(t)
 	defer first.Close()

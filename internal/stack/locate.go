@@ -14,7 +14,8 @@ import (
 // rootName is the directory in WorkDir that servers are installed into.
 const rootName = "root"
 
-// location says where a source has the programs of some services, and what has to be installed first.
+// location holds where a source has the programs of some services, and what must be installed
+// first.
 type location struct {
 	programs programs
 	root     string // directory of the root; "" for programs on PATH
@@ -22,7 +23,7 @@ type location struct {
 
 	system   string   // a root made by debootstrap that has to be copied; "" for none
 	packages []string // services whose packages have to be downloaded
-	jars     []string // services whose jars have to be
+	jars     []string // services whose jars have to be downloaded
 }
 
 func (l *location) pending() bool { return l.system != "" || len(l.packages)+len(l.jars) > 0 }
@@ -34,8 +35,8 @@ func (l *location) String() string {
 	return fmt.Sprintf("Debian %s in %s", l.suite, l.root)
 }
 
-// locate finds the programs of the services, on PATH for SourceHost and else in a root. It changes nothing. An error means
-// that the source cannot have them.
+// locate finds the programs of the services, on PATH for SourceHost and otherwise in a root. It
+// changes nothing. An error means that the source cannot provide them.
 func locate(o Options) (*location, error) {
 	for _, service := range o.services() {
 		if _, known := requirements[service]; !known {
@@ -73,7 +74,7 @@ func (l *location) onPath(services []string, own string) error {
 	return nil
 }
 
-// inNamedRoot takes no other root, and adds nothing to this one.
+// inNamedRoot searches only the specified root, and never installs into it.
 func (l *location) inNamedRoot(root string, services []string, own string) error {
 	root, err := filepath.Abs(root)
 	if err != nil {
@@ -92,7 +93,8 @@ func (l *location) inNamedRoot(root string, services []string, own string) error
 	return nil
 }
 
-// inDefaultRoots searches the user's root, the one of all users, and those that debootstrap made for earlier versions.
+// inDefaultRoots searches the user's root, the shared one, and those that earlier versions created
+// with debootstrap.
 func (l *location) inDefaultRoots(services []string, own string) error {
 	roots := []string{own, filepath.Join(sharedDir, rootName)}
 	if systems := debootstrapped(debian.Suite); len(systems) > 0 {
@@ -107,7 +109,7 @@ func (l *location) inDefaultRoots(services []string, own string) error {
 	return nil
 }
 
-// debootstrapped returns the roots of a suite that earlier versions made, with sudo or without.
+// debootstrapped returns the roots of a suite that earlier versions created, with or without sudo.
 func debootstrapped(suite string) (found []string) {
 	cache, _ := CacheDir()    // without a home there is none
 	other, _ := ownCacheDir() // as above
@@ -119,7 +121,8 @@ func debootstrapped(suite string) (found []string) {
 	return found
 }
 
-// inRoots takes each service from the first tree that has it. The root of the first service is the one that is reported.
+// inRoots takes each service from the first tree that has it. The root of the first service is the
+// one that is reported.
 func (l *location) inRoots(services []string, own string, roots ...string) {
 	var trees, owners []string
 	for _, root := range roots {
@@ -147,7 +150,8 @@ func (l *location) inRoots(services []string, own string, roots ...string) {
 	}
 }
 
-// treesOf returns the trees of a root: one for each installation. A root made by debootstrap is a single one.
+// treesOf returns the trees of a root: one for each installation. A root made by debootstrap is a
+// single one.
 func treesOf(root string) []string {
 	if exists(filepath.Join(root, "usr")) {
 		return []string{root}
@@ -155,15 +159,15 @@ func treesOf(root string) []string {
 	return debian.Glob(root, debian.Suite+"-*")
 }
 
-// copyOf returns the tree in the user's own root that stands for a root made by debootstrap, whose programs need a chroot.
-// Its name changes when servers are added to the original.
+// copyOf returns the tree in the user's own root that stands for a root made by debootstrap, whose
+// programs need a chroot. Its name changes when servers are added to the original.
 func copyOf(system, own string) string {
 	packages, _ := os.ReadFile(filepath.Join(system, "var/lib/dpkg/status")) // without it the path alone counts
 	jars := strings.Join(debian.Glob(system, jarsParent+"/*"), "\n")
 	return filepath.Join(own, fmt.Sprintf("copy-%.4x", sha256.Sum256(slices.Concat([]byte(system+jars), packages))))
 }
 
-// jarsParent is the directory of a tree that has those of jarsOf.
+// jarsParent is the directory in a tree that contains the jarsOf directories.
 const jarsParent = "opt/spillway"
 
 func (l *location) findJars(service string, trees []string) {

@@ -32,7 +32,7 @@ const (
 	jvm          = "usr/lib/jvm/default-java/bin/java"
 )
 
-func TestANamedRootNeedsTheServersThatAreAskedFor(t *testing.T) {
+func TestLocate_namedRootNeedsServers(t *testing.T) {
 	t.Parallel()
 	dir := tree(t, rabbitScript, erlang+"erl", erlang+"epmd", "usr/bin/prometheus")
 	jar := jarsParent + "/" + jarsOf(Kafka) + "/kafka.jar"
@@ -121,7 +121,7 @@ func TestDirectoriesUnderSudo(t *testing.T) {
 	}
 }
 
-func TestABrokerIsFoundByTheNameOfItsService(t *testing.T) {
+func TestAddresses_Of(t *testing.T) {
 	t.Parallel()
 	cluster := Addresses{AMQP: "amqp://a", Management: "http://a", JetStream: "nats://c", Kafka: "kafka://d", SQS: "sqs+http://e", Nodes: []Node{
 		{Service: "rabbitmq", AMQP: "amqp://a", Management: "http://a"}, {Service: "rabbitmq-2", AMQP: "amqp://b", Management: "http://b"},
@@ -164,7 +164,7 @@ func TestRedactedHidesEveryPassword(t *testing.T) {
 	}
 }
 
-func TestARootThatWasNamedIsTakenOrRefused(t *testing.T) {
+func TestNamedRoot_noFallback(t *testing.T) {
 	t.Parallel()
 	empty := t.TempDir()
 	for _, row := range []struct {
@@ -189,7 +189,7 @@ func TestARootThatWasNamedIsTakenOrRefused(t *testing.T) {
 		if _, err := Choose(t.Context(), o); !errors.Is(err, row.want) {
 			t.Errorf("%s: chosen with %v, want %v", row.name, err, row.want)
 		}
-		if all := Describe(t.Context(), o); !errors.Is(all[0].Err, ErrNoRoot) || !errors.Is(all[1].Err, errNotAsked) || !errors.Is(all[2].Err, errNotAsked) {
+		if all := Describe(t.Context(), o); !errors.Is(all[0].Err, ErrNoRoot) || !errors.Is(all[1].Err, errNotRequested) || !errors.Is(all[2].Err, errNotRequested) {
 			t.Errorf("%s: described as %v, want none usable", row.name, all)
 		}
 	}

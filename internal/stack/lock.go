@@ -14,15 +14,15 @@ import (
 	"spillway/internal/stack/debian"
 )
 
-// errLocked is returned by tryLock when somebody else holds the lock.
+// errLocked is returned by tryLock when the lock is already held.
 var errLocked = errors.New("locked")
 
-// tryLock opens path, making it where missing, and locks it. The lock lasts until the file and every copy of it that a
-// child inherited are closed, so a crash frees it.
+// tryLock opens or creates path and locks it. The lock lasts until the file and all inherited
+// copies are closed, so a crash releases it.
 func tryLock(path string) (*os.File, error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600) // NFS locks only a file that is open for writing
 	if errors.Is(err, os.ErrPermission) && exists(path) {
-		f, err = os.Open(path) // another user's, which is shared if it is readable
+		f, err = os.Open(path) // another user's lock can be shared if it is readable
 	}
 	if err != nil {
 		return nil, fmt.Errorf("lock file: %w", err)
@@ -36,8 +36,9 @@ func tryLock(path string) (*os.File, error) {
 	return f, nil
 }
 
-// eachLeft calls do with every lock in dir that matches a pattern and that nobody holds: its owner is dead. The first error ends it.
-func eachLeft(dir, pattern string, do func(lock *os.File) error) error {
+// eachAbandoned calls do with every free lock in dir that matches a pattern; its owner is dead. It
+// stops at the first error.
+func eachAbandoned(dir, pattern string, do func(lock *os.File) error) error {
 	for _, path := range debian.Glob(dir, pattern) {
 		lock, err := tryLock(path)
 		if errors.Is(err, errLocked) {
@@ -53,8 +54,8 @@ func eachLeft(dir, pattern string, do func(lock *os.File) error) error {
 	return nil
 }
 
-// LockMachine waits until nobody else on this machine holds it, for measurements that must not share it, and returns what lets go of
-// it. waiting is called once when somebody does. A process that dies lets go.
+// LockMachine acquires the machine-wide lock for measurements that must run alone. Closing the
+// result, or exiting, releases it. waiting is called once if the lock is held.
 func LockMachine(ctx context.Context, waiting func()) (io.Closer, error) {
 	lock, err := waitLock(ctx, filepath.Join(os.TempDir(), "spillway-machine.lock"), waiting)
 	if errors.Is(err, os.ErrPermission) {
@@ -63,14 +64,14 @@ func LockMachine(ctx context.Context, waiting func()) (io.Closer, error) {
 	if err != nil {
 		return nil, err
 	}
-	_ = lock.Chmod(0o644) // for the other users; only its owner can, and has
+	_ = lock.Chmod(0o644) // for other users; fails unless we own it, and then its owner has done this
 	return lock, nil
 }
 
-// lockPoll is how often a lock is tried again; an installation holds one for many seconds.
+// lockPoll is the retry interval for a lock. An installation holds one for many seconds.
 const lockPoll = 200 * time.Millisecond
 
-// waitLock is tryLock that waits for the holder; waiting is called once when there is one.
+// waitLock is a blocking tryLock. waiting is called once if the lock is held.
 func waitLock(ctx context.Context, path string, waiting func()) (*os.File, error) {
 	tick := time.Tick(lockPoll)
 	for first := true; ; first = false {

@@ -14,15 +14,15 @@ import (
 )
 
 const (
-	// tailBytes bounds how much of a log is read for its end.
+	// tailBytes bounds how much of a log tail reads.
 	tailBytes = 64 << 10
-	// tailWidth bounds a line of it: Erlang writes a whole crash report into one.
+	// tailWidth bounds the length of a line: Erlang writes an entire crash report on one.
 	tailWidth = 300
 	// logTail is how many lines of a log an error shows.
 	logTail = 15
 )
 
-// tail returns the last lines of a file; what went wrong stands in for them.
+// tail returns the last lines of a file, or the error as text.
 func tail(path string, lines int) string {
 	f, err := os.Open(path)
 	if err != nil {
@@ -39,8 +39,8 @@ func tail(path string, lines int) string {
 	return lastLines(text, lines)
 }
 
-// lastLines returns the end of a text, with long lines cut, and without the places in the code that Java lists after an error: they would leave no
-// room for the error itself.
+// lastLines returns the last lines of a text, truncating long ones. It drops Java stack frames,
+// which would crowd out the error itself.
 func lastLines(text []byte, lines int) string {
 	all := strings.Split(strings.TrimRight(string(text), "\n"), "\n")
 	all = slices.DeleteFunc(all, func(line string) bool { return strings.HasPrefix(line, "\tat ") })
@@ -53,15 +53,16 @@ func lastLines(text []byte, lines int) string {
 	return strings.Join(all, "\n")
 }
 
-type logged interface {
-	// Log returns what a service has logged after an end that LogEnd returned; "" is from the beginning. The caller closes it.
+type logSource interface {
+	// Log returns a service's log from a position that LogEnd returned, or from the start for "".
+	// The caller closes it.
 	Log(ctx context.Context, service, after string) (io.ReadCloser, error)
 	// LogEnd returns where the log of a service ends now.
 	LogEnd(ctx context.Context, service string) (string, error)
 }
 
-// logEnds leaves out a service whose log cannot be had: all of it is copied then.
-func logEnds(ctx context.Context, services []string, s logged) map[string]string {
+// logEnds omits a service whose position is unavailable, so its entire log is copied.
+func logEnds(ctx context.Context, services []string, s logSource) map[string]string {
 	ends := map[string]string{}
 	for _, service := range services {
 		if end, err := s.LogEnd(ctx, service); err == nil {
@@ -71,7 +72,7 @@ func logEnds(ctx context.Context, services []string, s logged) map[string]string
 	return ends
 }
 
-// openLog opens a log file after so many bytes.
+// openLog opens a log file at the byte offset after.
 func openLog(path, after string) (io.ReadCloser, error) {
 	file, err := os.Open(path)
 	if err != nil || after == "" {
@@ -82,12 +83,12 @@ func openLog(path, after string) (io.ReadCloser, error) {
 		_, err = file.Seek(from, io.SeekStart)
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("log after %q: %w", after, err), file.Close())
+		return nil, errors.Join(fmt.Errorf("seek to log offset %q: %w", after, err), file.Close())
 	}
 	return file, nil
 }
 
-// endOfLog returns how many bytes a log file has.
+// endOfLog returns the size of a log file in bytes.
 func endOfLog(path string) (string, error) {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -96,10 +97,11 @@ func endOfLog(path string) (string, error) {
 	return strconv.FormatInt(info.Size(), 10), nil
 }
 
-// copyLogs writes the log of each service, after the given ends, into a folder, which is made where missing.
-func copyLogs(dir string, services []string, s logged, after map[string]string) error {
+// copyLogs writes each service's log, from the given positions, into dir, which it creates if
+// needed.
+func copyLogs(dir string, services []string, s logSource, after map[string]string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return fmt.Errorf("folder for logs: %w", err)
+		return fmt.Errorf("create the log directory: %w", err)
 	}
 	for _, service := range services {
 		if err := copyLog(filepath.Join(dir, service+".log"), service, s, after[service]); err != nil {
@@ -109,7 +111,7 @@ func copyLogs(dir string, services []string, s logged, after map[string]string) 
 	return nil
 }
 
-func copyLog(path, service string, s logged, after string) error {
+func copyLog(path, service string, s logSource, after string) error {
 	log, err := s.Log(context.Background(), service, after)
 	if err != nil {
 		return err
@@ -123,13 +125,13 @@ func copyLog(path, service string, s logged, after string) error {
 	return errors.Join(err, out.Close())
 }
 
-// lines writes whole lines for several goroutines.
-type lines struct {
+// lineWriter writes complete lines. It is safe for concurrent use.
+type lineWriter struct {
 	mu sync.Mutex
 	w  io.Writer
 }
 
-func (l *lines) printf(format string, args ...any) {
+func (l *lineWriter) printf(format string, args ...any) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	fmt.Fprintf(l.w, format+"\n", args...) // progress that cannot be shown must not stop the work

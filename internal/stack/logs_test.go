@@ -14,7 +14,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestALogIsReadAfterItsEndOfThen(t *testing.T) {
+func TestLog_readsFromOffset(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "a.log")
 	must.Do(t, os.WriteFile(path, []byte("before\n"), 0o600))
@@ -32,8 +32,8 @@ func TestALogIsReadAfterItsEndOfThen(t *testing.T) {
 	}
 }
 
-// TestARunGetsItsPartOfALogFromASupervisor asks an engine that only writes down what it is called with.
-func TestARunGetsItsPartOfALogFromASupervisor(t *testing.T) {
+// TestLog_offsetThroughSupervisor asks an engine that only writes down what it is called with.
+func TestLog_offsetThroughSupervisor(t *testing.T) {
 	t.Parallel()
 	c, calls := recorded(t, RabbitMQ)
 	socket := filepath.Join(shortTempDir(t), "s")

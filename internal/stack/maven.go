@@ -17,12 +17,14 @@ import (
 	"spillway/internal/sys/child"
 )
 
-// jarLists has a file for each service that runs on Java, with the checksum of every jar and its path in a repository. tools/jars.sh writes them.
+// jarLists has a file for each service that runs on Java, with the checksum of every jar and its
+// path in a repository. tools/jars.sh writes them.
 //
 //go:embed jars
 var jarLists embed.FS
 
-// findMaven returns an error unless Maven is installed. It fetches the jars, since it knows this machine's mirrors and proxies.
+// findMaven returns an error unless Maven is installed. Maven fetches the jars because it knows
+// this machine's mirrors and proxies.
 func findMaven(service string) error {
 	if _, err := exec.LookPath("mvn"); err != nil {
 		return fmt.Errorf("the jars of %s are fetched by Maven, and mvn is not on PATH; install Maven, or use --source compose", jarsOf(service))
@@ -30,7 +32,7 @@ func findMaven(service string) error {
 	return nil
 }
 
-// jar is a line of a list.
+// jar is one line of a jar list.
 type jar struct{ sum, group, artifact, version string }
 
 func (j jar) name() string { return j.artifact + "-" + j.version + ".jar" }
@@ -84,9 +86,9 @@ func copyByMaven(ctx context.Context, jars []jar, scratch, to string) error {
 	return nil
 }
 
-var errChecksum = errors.New("this is another file than the one that spillway was made for")
+var errChecksum = errors.New("checksum mismatch: this is not the file that spillway expects")
 
-// checkJar holds a jar against its checksum, and lets all read it.
+// checkJar verifies a jar's checksum and makes it world-readable.
 func checkJar(file, sum string) error {
 	text, err := os.ReadFile(file)
 	if err != nil {

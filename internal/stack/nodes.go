@@ -10,25 +10,28 @@ import (
 // clustered lists the brokers of which a stack can have several nodes.
 var clustered = []string{RabbitMQ, JetStream, Kafka}
 
-// HasClusterOf reports whether one of some services is a broker that can have several nodes. None given are the usual ones.
+// HasClusterOf reports whether any of the services is a broker that supports clusters. An empty
+// list means the default services.
 func HasClusterOf(services []string) bool {
 	return len(services) == 0 || slices.ContainsFunc(services, func(s string) bool { return slices.Contains(clustered, s) })
 }
 
-// MaxNodes bounds a cluster: nobody sane has a queue on more than five nodes, and each of RabbitMQ takes some 140 MB.
+// MaxNodes bounds a cluster: queues are rarely replicated to more than five nodes, and each
+// RabbitMQ node takes about 140 MB.
 const MaxNodes = 5
 
 // Node is one node of a cluster.
 type Node struct {
 	Service    string `json:"service"`              // its name in the stack: rabbitmq, rabbitmq-2, ...
-	Name       string `json:"name"`                 // its name in the cluster, as the broker tells it
+	Name       string `json:"name"`                 // its name in the cluster, as the broker reports it
 	AMQP       string `json:"amqp,omitempty"`       // as in Addresses
 	Management string `json:"management,omitempty"` // as in Addresses
 	JetStream  string `json:"jetstream,omitempty"`  // as in Addresses
 	Kafka      string `json:"kafka,omitempty"`      // as in Addresses
 }
 
-// nodeOf returns the name of the service that is a broker's node i, counted from 0: rabbitmq, rabbitmq-2, rabbitmq-3.
+// nodeOf returns the name of the service that is a broker's node i, counted from 0: rabbitmq,
+// rabbitmq-2, rabbitmq-3.
 func nodeOf(broker string, i int) string {
 	if i == 0 {
 		return broker
@@ -36,7 +39,7 @@ func nodeOf(broker string, i int) string {
 	return broker + "-" + strconv.Itoa(i+1)
 }
 
-// kindOf returns what a service is a node of; its own name for one that has no nodes.
+// kindOf returns the broker that a service is a node of, or the service's own name.
 func kindOf(service string) string {
 	kind, _, _ := strings.Cut(service, "-")
 	return kind

@@ -14,21 +14,22 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Ports are drawn from here when the kernel does not say where its ephemeral range begins. The upper bound is the first
-// ephemeral port of Linux, the lower one stays clear of what people give to servers by hand.
+// The range that ports are drawn from if the kernel does not report its ephemeral range. The upper
+// bound is Linux's first ephemeral port; the lower one avoids manually assigned ports.
 const (
 	portFloor   = 20000
 	portCeiling = 32768
 )
 
-// portAttempts bounds the draw for one port; on a machine with half of the range taken, 100 misses in a row are out of
-// the question.
+// portAttempts bounds the draws for one port. Even with half of the range in use, 100 misses in a
+// row are practically impossible.
 const portAttempts = 100
 
-// reservation holds loopback ports for servers that come and go. Each has a socket that is bound but never listens: the
-// kernel refuses connections to it, lets a server with SO_REUSEADDR (all of ours set it) listen beside it, and refuses
-// the port to other reservations, also while the server is stopped. That is so on Linux. BSD refuses the server too, so
-// there the ports are only chosen, and service.first chooses again if one is taken.
+// reservation holds loopback ports across server restarts. Each port has a socket that is bound but
+// never listens. Linux refuses connections to it, lets a server with SO_REUSEADDR (all of ours set
+// it) listen on the same port, and denies the port to other reservations, even while the server is
+// stopped. BSD denies it to the server too, so there the ports are only chosen, and
+// service.firstStart chooses again if one is taken.
 type reservation struct {
 	ports   []int
 	sockets []int
@@ -40,7 +41,7 @@ func reservePorts(n int) (*reservation, error) {
 	r := &reservation{}
 	for range n * portAttempts {
 		port := portFloor + rand.IntN(ceiling-portFloor)
-		socket, err := bindQuietly(port)
+		socket, err := bindExclusive(port)
 		if errors.Is(err, unix.EADDRINUSE) {
 			continue
 		}
@@ -58,12 +59,12 @@ func reservePorts(n int) (*reservation, error) {
 		return r, nil
 	}
 	r.release()
-	return nil, fmt.Errorf("no %d free ports between %d and %d on 127.0.0.1", n, portFloor, ceiling)
+	return nil, fmt.Errorf("cannot find %d free ports between %d and %d on 127.0.0.1", n, portFloor, ceiling)
 }
 
-// bindQuietly binds a socket to a port on which nobody has one, not even a quiet one, and only then allows others beside
-// it: in this order no two reservations can get the same port.
-func bindQuietly(port int) (int, error) {
+// bindExclusive binds a socket to an unused port and only then sets SO_REUSEADDR. In this order, no
+// two reservations can get the same port.
+func bindExclusive(port int) (int, error) {
 	socket, err := privateSocket()
 	if err != nil {
 		return 0, err
@@ -78,7 +79,8 @@ func bindQuietly(port int) (int, error) {
 	return socket, nil
 }
 
-// privateSocket makes a TCP socket that no child inherits; the lock keeps a fork from coming between the two calls.
+// privateSocket creates a TCP socket that no child inherits. The lock prevents a fork between the
+// two calls.
 func privateSocket() (int, error) {
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
@@ -89,7 +91,7 @@ func privateSocket() (int, error) {
 	return socket, err
 }
 
-// release gives the ports back. It may be called on nil.
+// release frees the ports. It may be called on nil.
 func (r *reservation) release() {
 	if r == nil {
 		return
@@ -100,7 +102,7 @@ func (r *reservation) release() {
 	r.sockets = nil
 }
 
-// portTaken reports whether somebody listens on a loopback port; a reservation does not.
+// portTaken reports whether a loopback port has a listener. A reservation does not count.
 func portTaken(port int) bool {
 	var config net.ListenConfig
 	l, err := config.Listen(context.Background(), "tcp4", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
@@ -110,8 +112,8 @@ func portTaken(port int) bool {
 	return errors.Is(err, unix.EADDRINUSE)
 }
 
-// ephemeralStart returns the first port that the kernel gives to outgoing connections, or portCeiling where it does not
-// say or leaves us too little room below.
+// ephemeralStart returns the kernel's first ephemeral port, or portCeiling if that is unknown or
+// leaves too few ports below it.
 func ephemeralStart() int {
 	text, err := os.ReadFile("/proc/sys/net/ipv4/ip_local_port_range")
 	if err != nil {

@@ -28,7 +28,7 @@ func TestReservedPorts(t *testing.T) {
 	}
 	address := net.JoinHostPort("127.0.0.1", strconv.Itoa(r.ports[0]))
 	for round := range 2 { // as a server that is stopped and started
-		if _, err := bindQuietly(r.ports[0]); !errors.Is(err, unix.EADDRINUSE) {
+		if _, err := bindExclusive(r.ports[0]); !errors.Is(err, unix.EADDRINUSE) {
 			t.Errorf("round %d: a second reservation gives %v, want %v", round, err, unix.EADDRINUSE)
 		}
 		eventually(t, func() bool { // no server is there, but a process that is being started may have a copy of the last one's socket for an instant
@@ -49,7 +49,7 @@ func TestReservedPorts(t *testing.T) {
 	}
 }
 
-func TestTheEndOfALogIsShort(t *testing.T) {
+func TestTail_isBounded(t *testing.T) {
 	t.Parallel()
 	text := strings.Repeat("early\n", 50) + strings.Repeat("x", 1000) + "\nlast\n"
 	if got, want := lastLines([]byte(text), 2), strings.Repeat("x", tailWidth)+" ...\nlast"; got != want {

@@ -10,11 +10,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// postgres is one PostgreSQL server with default durability: fsync and synchronous_commit stay on, since the cost of a
-// COMMIT is part of what is measured.
+// postgres is one PostgreSQL server with default durability: fsync and synchronous_commit stay on,
+// since the cost of a COMMIT is part of what is measured.
 type postgres struct{ base }
 
-// stopSignal is the fast shutdown: sessions are ended, data is written, nothing is waited for.
+// stopSignal requests a fast shutdown, which ends sessions and flushes data without waiting for
+// clients.
 func (*postgres) stopSignal() syscall.Signal { return syscall.SIGINT }
 
 func (p *postgres) prepare(ports []int) error {
@@ -25,17 +26,20 @@ func (p *postgres) prepare(ports []int) error {
 	return p.write("password", p.password+"\n")
 }
 
-// initialised reports whether there is a cluster. A stack whose initdb failed is thrown away, so there is no half of one.
+// initialised reports whether the database cluster exists. It is never partial, because a stack
+// whose initdb failed is discarded.
 func (p *postgres) initialised() bool { return exists(p.data.path(PostgreSQL, "data", "PG_VERSION")) }
 
 // cLocale is valid everywhere. With an invalid one PostgreSQL refuses to start on macOS.
 var cLocale = []string{"LC_ALL=C"}
 
-// initdb runs its arguments at a low priority. From PostgreSQL 16 on it can be told to keep out of /dev/shm, as the server is.
+// initdb runs its arguments at low priority. From PostgreSQL 16 on, it avoids /dev/shm, as the
+// server does.
 const initdb = `"$1" --help | grep -q -e --set && set -- "$@" --set=dynamic_shared_memory_type=mmap
 exec nice "$@"`
 
-// setup makes the cluster. The C locale keeps sorting independent of the machine. RabbitMQ takes three times as long to start, so it goes first.
+// setup creates the database cluster, at low priority because RabbitMQ takes three times as long to
+// start. The C locale keeps sorting independent of the machine.
 func (p *postgres) setup() (childSpec, bool) {
 	if p.initialised() {
 		return childSpec{}, false
@@ -47,7 +51,7 @@ func (p *postgres) setup() (childSpec, bool) {
 		"--auth=scram-sha-256",
 		"--encoding=UTF8",
 		"--locale=C",
-		"--no-sync", // the server itself syncs; only a crash of the machine between the two could tell
+		"--no-sync", // the server itself syncs; this matters only if the machine crashes in between
 	), true
 }
 
@@ -58,23 +62,23 @@ func (p *postgres) spec() childSpec {
 		"-c", "port="+strconv.Itoa(p.ports[0]),
 		"-c", "unix_socket_directories=",
 		"-c", "dynamic_shared_memory_type=mmap", // files in the data directory, where a killed server leaves nothing in /dev/shm
-		"-c", "max_connections=400", // a pool for each of some hundred workers, room for the audit, and for logins that were given up and are still under way
+		"-c", "max_connections=400", // pools for a few hundred workers, the audit, and abandoned logins still in progress
 		"-c", "password_encryption=scram-sha-256",
 		"-c", "cluster_name=spillway-"+p.data.id,
 		"-c", "logging_collector=off",
 	)
 }
 
-// freeSharedMemory removes the System V segment of a PostgreSQL that was killed in the working directory, if there was one.
-// The seventh line of its lock file has key and id (pidfile.h).
+// freeSharedMemory removes the System V segment of a PostgreSQL that was killed in the working
+// directory, if there was one. The seventh line of its lock file has key and id (pidfile.h).
 func freeSharedMemory() {
 	const lockFile = "data/postmaster.pid"
-	text, _ := os.ReadFile(lockFile) // an orderly end removes it
+	text, _ := os.ReadFile(lockFile) // a clean shutdown removes it
 	var key, id int
 	if lines := strings.Split(string(text), "\n"); len(lines) > 6 {
 		if _, err := fmt.Sscan(lines[6], &key, &id); err == nil {
 			_, _ = unix.SysvShmCtl(id, unix.IPC_RMID, nil) // it may be gone already
 		}
-		_ = os.Remove(lockFile) // its process id may be another program's by the next start
+		_ = os.Remove(lockFile) // its PID may have been reused by the next start
 	}
 }

@@ -19,10 +19,11 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 )
 
-// epmdService is the name server of RabbitMQ's nodes, which is no service of its own to anybody outside.
+// epmdService is the name server of RabbitMQ's nodes. It is not visible as a service outside this
+// package.
 const epmdService = "epmd"
 
-// probe asks a service once whether it serves, and returns its version.
+// probe checks once whether a service is ready, and returns its version.
 func probe(ctx context.Context, service string, a Addresses) (string, error) {
 	switch kindOf(service) {
 	case RabbitMQ:
@@ -37,17 +38,18 @@ func probe(ctx context.Context, service string, a Addresses) (string, error) {
 		return probePostgres(ctx, a)
 	case Prometheus:
 		return probePrometheus(ctx, a)
-	case epmdService: // speaks only when it is asked something, and has no version
+	case epmdService: // sends no greeting and has no version
 		return "", nil
 	default:
 		return "", fmt.Errorf("%w: %q", ErrUnknownService, service)
 	}
 }
 
-// probeRabbitMQ asks whether the node has finished booting, opens an AMQP connection, and reads the overview. A node takes logins before its
-// plugins have started; asked then, the overview fails inside and fills the log with a crash report.
+// probeRabbitMQ checks that the node has finished booting, opens an AMQP connection, and reads the
+// overview. A node accepts logins before its plugins have started; an overview request at that
+// point fails and logs a crash report.
 func probeRabbitMQ(ctx context.Context, a Addresses) (string, error) {
-	// RabbitMQ before 4.1 does not know this check; there the other two alone must do.
+	// RabbitMQ before 4.1 lacks this check, so there the other two must suffice.
 	if _, err := get(ctx, a.Management+"/api/health/checks/is-in-service"); err != nil && !errors.Is(err, errNotFound) {
 		return "", fmt.Errorf("management: %w", err)
 	}
@@ -67,7 +69,8 @@ func probeRabbitMQ(ctx context.Context, a Addresses) (string, error) {
 	return overview.Version, nil
 }
 
-// probeJetStream logs in and asks for the account's streams, which are there once the store has been read.
+// probeJetStream logs in and requests the account info, which is available once the store has been
+// loaded.
 func probeJetStream(ctx context.Context, a Addresses) (string, error) {
 	connection, err := nats.Connect(a.JetStream, nats.NoReconnect(), nats.Timeout(probeTimeout), nats.IgnoreDiscoveredServers())
 	if err != nil {
@@ -77,12 +80,12 @@ func probeJetStream(ctx context.Context, a Addresses) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	if _, err := connection.RequestWithContext(ctx, "$JS.API.INFO", nil); err != nil {
-		return "", fmt.Errorf("ask for the streams: %w", err)
+		return "", fmt.Errorf("get JetStream account info: %w", err)
 	}
 	return connection.ConnectedServerVersion(), nil
 }
 
-// probeKafka logs in and asks for the cluster's servers. There is none while this one may not serve yet.
+// probeKafka logs in and requests the broker list, which is empty until the server is ready.
 func probeKafka(ctx context.Context, a Addresses) (string, error) {
 	if _, err := kafkaBrokers(ctx, a.Kafka); err != nil {
 		return "", err
@@ -106,26 +109,26 @@ func kafkaBrokers(ctx context.Context, address string) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	request := kmsg.NewPtrMetadataRequest()
-	request.Topics = []kmsg.MetadataRequestTopic{} // none; without a list it would be all
-	answer, err := request.RequestWith(ctx, client)
+	request.Topics = []kmsg.MetadataRequestTopic{} // no topics; nil would mean all
+	response, err := request.RequestWith(ctx, client)
 	if err != nil {
-		return 0, fmt.Errorf("ask for the servers: %w", err)
+		return 0, fmt.Errorf("get broker metadata: %w", err)
 	}
-	if len(answer.Brokers) == 0 {
-		return 0, fmt.Errorf("%w: no server may serve yet", errAnswer)
+	if len(response.Brokers) == 0 {
+		return 0, fmt.Errorf("%w: no broker is ready yet", errUnexpectedResponse)
 	}
-	return len(answer.Brokers), nil
+	return len(response.Brokers), nil
 }
 
-// probeSQS asks for the queues.
+// probeSQS lists the queues.
 func probeSQS(ctx context.Context, a Addresses) (string, error) {
 	if _, err := get(ctx, strings.TrimPrefix(a.SQS, "sqs+")+"/?Action=ListQueues"); err != nil {
-		return "", fmt.Errorf("ask for the queues: %w", err)
+		return "", fmt.Errorf("list queues: %w", err)
 	}
 	return elasticMQVersion, nil
 }
 
-// probePostgres logs in and asks.
+// probePostgres logs in and queries the version.
 func probePostgres(ctx context.Context, a Addresses) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
@@ -136,7 +139,7 @@ func probePostgres(ctx context.Context, a Addresses) (string, error) {
 	defer connection.Close(ctx)
 	var version string
 	if err := connection.QueryRow(ctx, "select split_part(current_setting('server_version'), ' ', 1)").Scan(&version); err != nil {
-		return "", fmt.Errorf("ask for the version: %w", err)
+		return "", fmt.Errorf("query the version: %w", err)
 	}
 	return version, nil
 }
@@ -155,21 +158,23 @@ func probePrometheus(ctx context.Context, a Addresses) (string, error) {
 }
 
 const (
-	// readyPoll is how often a starting server is asked; it bounds the error of a measured start.
+	// readyPoll is the probe interval for a starting server. It bounds the error of a measured
+	// start time.
 	readyPoll = 25 * time.Millisecond
-	// probeTimeout bounds one question to a server that may be starting.
+	// probeTimeout bounds one request to a server that may be starting.
 	probeTimeout = 2 * time.Second
 )
 
-// answerLimit bounds what is read of an answer; the largest, RabbitMQ's overview, has some 20 KiB.
-const answerLimit = 1 << 20
+// maxResponseBytes bounds a response body. The largest, RabbitMQ's overview, has about 20 KiB.
+const maxResponseBytes = 1 << 20
 
 var (
-	errAnswer   = errors.New("unexpected answer")
-	errNotFound = errors.New("no such address")
+	errUnexpectedResponse = errors.New("unexpected response")
+	errNotFound           = errors.New("404 Not Found")
 )
 
-// getJSON asks once, over a connection of its own, and decodes the answer. The address may carry a login.
+// getJSON makes one request on a new connection and decodes the response. The address may contain
+// credentials.
 func getJSON(ctx context.Context, address string, into any) error {
 	body, err := get(ctx, address)
 	if err != nil {
@@ -178,14 +183,14 @@ func getJSON(ctx context.Context, address string, into any) error {
 	return json.Unmarshal(body, into)
 }
 
-// get asks once and returns the body of an answer 200.
+// get makes one request and returns the body of a 200 response.
 func get(ctx context.Context, address string) ([]byte, error) {
-	_, body, err := ask(ctx, address)
+	_, body, err := getWithHeader(ctx, address)
 	return body, err
 }
 
-// ask is get, and returns the header, too.
-func ask(ctx context.Context, address string) (http.Header, []byte, error) {
+// getWithHeader is get, and also returns the response header.
+func getWithHeader(ctx context.Context, address string) (http.Header, []byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
@@ -198,7 +203,7 @@ func ask(ctx context.Context, address string) (http.Header, []byte, error) {
 		return nil, nil, err
 	}
 	defer response.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(response.Body, answerLimit))
+	body, err := io.ReadAll(io.LimitReader(response.Body, maxResponseBytes))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -208,6 +213,6 @@ func ask(ctx context.Context, address string) (http.Header, []byte, error) {
 	case http.StatusNotFound:
 		return nil, nil, errNotFound
 	default:
-		return nil, nil, fmt.Errorf("%w: %s", errAnswer, response.Status)
+		return nil, nil, fmt.Errorf("%w: %s", errUnexpectedResponse, response.Status)
 	}
 }

@@ -10,7 +10,8 @@ import (
 const (
 	// freezePoll is how often processes are polled until they have stopped.
 	freezePoll = 5 * time.Millisecond
-	// freezeTimeout bounds that: a thread stops when it next gets a CPU, and when the disk that it waits for has responded.
+	// freezeTimeout bounds that wait: a thread stops only when it next gets a CPU and its pending
+	// disk I/O has completed.
 	freezeTimeout = 30 * time.Second
 )
 
@@ -25,8 +26,8 @@ func descendants(pid int) []int {
 	return all
 }
 
-// signalDescendants sends a signal to every process below pid, and returns them. A process group would not do: PostgreSQL
-// puts each of its processes into a session of its own.
+// signalDescendants sends a signal to every process below pid, and returns them. A process group
+// would not do: PostgreSQL puts each of its processes into a session of its own.
 func signalDescendants(pid int, signal syscall.Signal) []int {
 	all := descendants(pid)
 	for _, p := range all {
@@ -35,14 +36,15 @@ func signalDescendants(pid int, signal syscall.Signal) []int {
 	return all
 }
 
-// killDescendants stops the processes first, so that none starts another or reacts to the death of another.
+// killDescendants stops the processes first, so that none starts another or reacts to the death of
+// another.
 func killDescendants(pid int) {
 	signalDescendants(pid, syscall.SIGSTOP)
 	signalDescendants(pid, syscall.SIGKILL)
 }
 
-// freeze stops every process below pid, and returns when none of their threads runs. A process that starts meanwhile is
-// stopped by the next poll.
+// freeze stops every process below pid, and returns when none of their threads runs. A process that
+// starts meanwhile is stopped by the next poll.
 func freeze(pid int) error {
 	timeout, tick := time.After(freezeTimeout), time.Tick(freezePoll)
 	for slices.ContainsFunc(signalDescendants(pid, syscall.SIGSTOP), running) {

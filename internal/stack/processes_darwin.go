@@ -6,8 +6,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// adoptOrphans returns the attributes of a server. macOS has neither subreapers nor a parent-death signal: the children of
-// a server that dies by itself are left to notice that, as those of PostgreSQL and Erlang do.
+// adoptOrphans returns the attributes of a server. macOS has neither subreapers nor a parent-death
+// signal: the children of a server that dies by itself are left to notice that, as those of
+// PostgreSQL and Erlang do.
 func adoptOrphans() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setsid: true} }
 
 func children(pid int) (all []int) {

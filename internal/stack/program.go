@@ -1,7 +1,8 @@
 package stack
 
-// Program returns the path of the server program that a stack would start for a service, for callers that need one with other settings. promtool is in
-// the directory of prometheus. It installs nothing.
+// Program returns the path of the server program that a stack would start for a service, for
+// callers that run it with other settings. promtool is in the same directory as prometheus. Program
+// installs nothing.
 func Program(source Source, root, service string) (string, error) {
 	l, err := locate(Options{Services: []string{service}, Source: source, Root: root})
 	if err != nil {

@@ -17,10 +17,12 @@ type requirement struct {
 	programs []string // by name
 }
 
-// java is Debian's Java without a desktop. The package of a certain version would be smaller by 40 MB, but no release of Debian keeps it for long.
+// java is Debian's headless JRE. A versioned package would be 40 MB smaller, but no Debian release
+// keeps one for long.
 var java = requirement{"default-jre-headless (>= 2:1.17)", []string{"java"}}
 
-// requirements names no package with a version in its name: Debian testing has one major version at a time.
+// requirements names no package with a version in its name: Debian testing has one major version at
+// a time.
 var requirements = map[string]requirement{
 	RabbitMQ:   {"rabbitmq-server (>= 4.3)", []string{"rabbitmq-server", "erl", "epmd"}},
 	PostgreSQL: {"postgresql (>= 18)", []string{"postgres", "initdb"}},
@@ -30,7 +32,8 @@ var requirements = map[string]requirement{
 	SQS:        java,
 }
 
-// Warnings says what running servers lack: the versions of requirements, or the host's time zones, which Debian's PostgreSQL reads.
+// Warnings reports servers that are older than required, and missing host time zone data, which
+// Debian's PostgreSQL reads.
 func Warnings(versions map[string]string) (all []string) {
 	if v := versions[RabbitMQ]; v != "" && !atLeast(v, 4, 3) {
 		all = append(all, "RabbitMQ "+v+" is older than 4.3 and has no delayed-retry strategy")
@@ -62,7 +65,8 @@ func atLeast(version string, major, minor int) bool {
 // programs has the absolute paths of programs by name, and those of directories of jars by jarsOf.
 type programs map[string]string
 
-// find adds the programs of a service from the first directories of a PATH that have them. It returns the first one that is missing, or "".
+// find adds the programs of a service from the first directories of a PATH that have them. It
+// returns the first one that is missing, or "".
 func (p programs) find(service string, path []string) (missing string) {
 	dirs := programDirs(path)
 	for _, name := range requirements[service].programs {
@@ -78,20 +82,21 @@ func (p programs) find(service string, path []string) (missing string) {
 	return ""
 }
 
-// programDirs adds to each directory of a PATH those beside it in which packages keep servers. RabbitMQ's come first: the
-// script that Debian and conda-forge put on PATH is a wrapper for the system's service.
+// programDirs expands each directory of a PATH with the sibling directories in which packages keep
+// servers. RabbitMQ's come first, because the script that Debian and conda-forge put on PATH is a
+// wrapper for the system service.
 func programDirs(path []string) (dirs []string) {
 	for _, dir := range path {
 		if !filepath.IsAbs(dir) { // a server runs in another directory
 			continue
 		}
-		beside := func(pattern string) []string { // the latest version first
+		siblings := func(pattern string) []string { // the latest version first
 			found := debian.Glob(filepath.Dir(filepath.Clean(dir)), pattern)
 			slices.SortFunc(found, func(a, b string) int { return cmp.Or(len(b)-len(a), strings.Compare(b, a)) })
 			return found
 		}
-		dirs = slices.Concat(dirs, beside("lib/rabbitmq/*bin"), beside("lib/erlang/erts-*/bin"), []string{dir},
-			beside("lib/postgresql/*/bin"), beside("lib/jvm/default-java/bin"), beside("sbin"))
+		dirs = slices.Concat(dirs, siblings("lib/rabbitmq/*bin"), siblings("lib/erlang/erts-*/bin"), []string{dir},
+			siblings("lib/postgresql/*/bin"), siblings("lib/jvm/default-java/bin"), siblings("sbin"))
 	}
 	return dirs
 }

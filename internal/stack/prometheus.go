@@ -19,7 +19,7 @@ type prometheus struct {
 // targetsDir is the directory of a stack that runs write their targets to. It belongs to the caller.
 const targetsDir = "targets"
 
-// readVersion asks the program, since flags and configuration depend on its version.
+// readVersion runs the program with --version, since flags and configuration depend on it.
 func (p *prometheus) readVersion(ctx context.Context, s *service) error {
 	if err := s.runToEnd(ctx, p.command(nil, p.programs["prometheus"], "--version"), ErrNotReady); err != nil {
 		return s.explain(err)
@@ -44,19 +44,20 @@ func (p *prometheus) prepare(ports []int) error {
 
 const alertRules = "alerts.yml"
 
-// config puts the folders of this stack in the place of the containers': two of targets, that of the runs, which the caller may
-// write, and that of the stack's servers.
+// config replaces the container's directories with this stack's. There are two for targets: one for
+// runs, which the caller may write to, and one for the stack's servers.
 func (p *prometheus) config(text string) string {
 	return strings.NewReplacer(
 		"/etc/prometheus/", "", "/targets/", "../"+targetsDir+"/", "/servers/", "", `, "/runs/*.json"`, "",
 		bothHistograms, p.histograms()).Replace(text)
 }
 
-// bothHistograms asks Prometheus 3.0 to 3.8 for classic histograms beside native ones, which a flag asks for.
+// bothHistograms makes Prometheus 3.0 to 3.8 scrape classic histograms in addition to the native
+// ones, which a flag enables.
 const bothHistograms = "always_scrape_classic_histograms: true"
 
-// histograms returns the same for the version at hand: from 3.9 on a key takes the flag's place, and before 3.0 there are classic
-// ones only (prometheus.io/docs/specs/native_histograms).
+// histograms returns the equivalent for this version: from 3.9 on a key replaces the flag, and
+// before 3.0 there are only classic histograms (prometheus.io/docs/specs/native_histograms).
 func (p *prometheus) histograms() string {
 	switch {
 	case atLeast(p.version, 3, 9):
@@ -77,8 +78,8 @@ func (p *prometheus) spec() childSpec {
 		"--log.level=info",
 	}
 	if atLeast(p.version, 3, 0) {
-		// A run of some seconds would be over before its target is taken up, which by default may last ten. It still takes up to
-		// 6 s: Prometheus gathers changes for 5 s, and no setting changes that.
+		// By default, discovering a target takes up to 10 s, longer than a short run. It still
+		// takes up to 6 s: Prometheus batches changes for 5 s, and no setting changes that.
 		argv = append(argv, "--enable-feature=native-histograms", "--scrape.discovery-reload-interval=1s")
 	}
 	return p.command(nil, argv...)
@@ -86,9 +87,9 @@ func (p *prometheus) spec() childSpec {
 
 func (p *prometheus) listen() string { return "127.0.0.1:" + strconv.Itoa(p.ports[0]) }
 
-var errAnotherServer = errors.New("another server has the port")
+var errAnotherServer = errors.New("another server is listening on the port")
 
-// confirm compares the data folder, which holds the stack's id.
+// confirm checks the data directory, whose path contains the stack's id.
 func (p *prometheus) confirm(ctx context.Context) error {
 	var flags struct {
 		Data map[string]string `json:"data"`
@@ -107,8 +108,9 @@ func (p *prometheus) addresses(a *Addresses) {
 	a.TargetsDir = p.data.path(targetsDir)
 }
 
-// watch adds a server of the stack to the targets. The file appears whole, by rename: Prometheus may read at any time.
-func (p *prometheus) watch(service string, port int) error {
+// addTarget adds one of the stack's servers to the targets. The file is renamed into place, because
+// Prometheus may read it at any time.
+func (p *prometheus) addTarget(service string, port int) error {
 	targets, err := json.Marshal([]map[string]any{{
 		"targets": []string{"127.0.0.1:" + strconv.Itoa(port)},
 		"labels":  map[string]string{"service": service},

@@ -39,7 +39,7 @@ func (r *rabbitmq) prepare(ports []int) error {
 	files := map[string]string{
 		"settings.config": r.settings(),
 		"enabled_plugins": "[rabbitmq_management,rabbitmq_prometheus].\n",
-		"environment":     "", // read in place of the distribution's, so that nothing of /etc applies
+		"environment":     "", // replaces the distribution's file, so that nothing in /etc applies
 		".erlang.cookie":  r.cluster.cookie,
 	}
 	for name, content := range files {
@@ -50,10 +50,12 @@ func (r *rabbitmq) prepare(ports []int) error {
 	return r.linkInstallation()
 }
 
-// linkInstallation links to RabbitMQ's files from the node's directory, where they are laid out as in its own archive.
+// linkInstallation links RabbitMQ's files into the node's directory, if they are laid out as in the
+// upstream archive.
 //
-// Its scripts fail on a space in their path, and the link has none. Of the plugins only those that are used get a link: there are over fifty,
-// which the node reads several times at each start, a third of its work (4.3.6).
+// Its scripts fail on a space in their path, and the link has none. Only the plugins in use are
+// linked: there are over fifty, and reading them several times is a third of a node's startup work
+// (4.3.6).
 func (r *rabbitmq) linkInstallation() error {
 	script, err := filepath.EvalSymlinks(r.programs["rabbitmq-server"])
 	if err != nil {
@@ -76,12 +78,14 @@ func (r *rabbitmq) linkInstallation() error {
 
 var usedPlugin = regexp.MustCompile(`^rabbitmq_(management|management_agent|web_dispatch|prometheus)-`)
 
-// settings are read by Erlang itself. For a rabbitmq.conf the node would first take in the rules of every plugin that there is, a second of
-// work at each start (4.3.6).
+// settings returns the configuration in Erlang format. With a rabbitmq.conf, the node would first
+// load the schema of every plugin, which takes a second at each start (4.3.6).
 //
-// They hold the password, and so are the server's alone. The limits keep a small machine from raising an alarm in the middle of a run: memory is
-// capped at the share that 4.x uses, free disk at its default. Quorum queues report every second, not every five. A dead letter that had no
-// route, or that its target refused, is tried again after 5 s, not after 180 (the default of 3.10 to 4.3), so that a run sees the end of it.
+// It contains the password, so only the server may read it. The limits keep a small machine from
+// raising an alarm during a run: memory is capped at the 4.x default share, and free disk at its
+// default. Quorum queues report every second instead of every five. A dead letter that was
+// unroutable or refused is retried after 5 s instead of 180 s (the default of 3.10 to 4.3), so that
+// a run sees the outcome.
 func (r *rabbitmq) settings() string {
 	return fmt.Sprintf(`[
  {rabbit, [
@@ -101,9 +105,10 @@ func (r *rabbitmq) settings() string {
 
 func (r *rabbitmq) spec() childSpec { return r.command(r.environment(), r.programs["rabbitmq-server"]) }
 
-// evaluate asks a node with Erlang's own small client, which takes milliseconds, and ends well whatever comes of it; where that is
-// missing, with RabbitMQ's tool. This one starts an Erlang of its own: a second of CPU, which a run would feel, and on a busy machine
-// several seconds before anything happens. Each client has a name of its own, since the node refuses a second client of one name.
+// evaluate queries a node with erl_call, which takes milliseconds but exits with 0 whatever the
+// result. If erl_call is missing, it uses rabbitmqctl, which starts its own Erlang VM: a second of
+// CPU time, which would affect a run, and several seconds of delay on a busy machine. Each client
+// has a unique name, since the node refuses a duplicate.
 const evaluate = `command -v erl_call >/dev/null || exec "$2" eval "$1"
 answer=$(printf '%s\n' "$1" | erl_call -h "eval-$$" -sname "$RABBITMQ_NODENAME" -e) || exit
 printf '%s\n' "$answer"
@@ -115,7 +120,8 @@ func (r *rabbitmq) eval(expressions string) (childSpec, bool) {
 	return r.command(r.environment(), "/bin/sh", "-c", evaluate, "sh", expressions, tool), true
 }
 
-// environment names every file and port: the script's own defaults point into /etc and /var/lib/rabbitmq.
+// environment sets every file and port, because the script's defaults point into /etc and
+// /var/lib/rabbitmq.
 func (r *rabbitmq) environment() []string {
 	return append([]string{
 		"ERL_EPMD_PORT=" + strconv.Itoa(r.cluster.epmd.ports.ports[0]),
@@ -126,7 +132,7 @@ func (r *rabbitmq) environment() []string {
 		"RABBITMQ_DIST_PORT=" + r.port(rabbitDistribution),
 		"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=" + r.arguments(),
 		"RABBITMQ_CONF_ENV_FILE=" + r.file("environment"),
-		"RABBITMQ_CONFIG_FILE=/dev/null", // nor is there any other
+		"RABBITMQ_CONFIG_FILE=/dev/null", // no other configuration file applies
 		"RABBITMQ_CONFIG_FILES=/dev/null",
 		"RABBITMQ_ADVANCED_CONFIG_FILE=/dev/null",
 		"RABBITMQ_ENABLED_PLUGINS_FILE=" + r.file("enabled_plugins"),
@@ -135,12 +141,13 @@ func (r *rabbitmq) environment() []string {
 		"RABBITMQ_LOG_BASE=" + r.file("log"),
 		"RABBITMQ_LOGS=-",
 		"RABBITMQ_PID_FILE=" + r.file("pid"),
-		"RUNNING_UNDER_SYSTEMD=true", // the script then replaces itself with Erlang, which so is the keeper's child
+		"RUNNING_UNDER_SYSTEMD=true", // the script then execs Erlang, making it the keeper's child
 	}, r.layout...)
 }
 
-// mnesiaBase returns the data directory as RabbitMQ can take it. Its disk monitor passes the path to a shell, and hangs on a quote (4.3.6), so
-// such a path is given relative to the working directory. Any other stays absolute, without which 3.13 does not start.
+// mnesiaBase returns the data directory in a form that RabbitMQ accepts. Its disk monitor passes
+// the path to a shell and hangs on a quote (4.3.6), so such a path is made relative to the working
+// directory. Any other stays absolute, which 3.13 requires.
 func mnesiaBase(dir string) string {
 	if strings.ContainsAny(dir, "'\"`$") {
 		return filepath.Base(dir)
@@ -148,15 +155,16 @@ func mnesiaBase(dir string) string {
 	return dir
 }
 
-// arguments name the settings, and have Erlang itself begin under the node's name: RabbitMQ would start a second Erlang to find out whether there is
-// a name server, half a second of work (4.3.6).
+// arguments load the settings and start Erlang under the node's name. Otherwise RabbitMQ starts a
+// second VM to look for epmd, which takes half a second (4.3.6).
 func (r *rabbitmq) arguments() string {
 	port := r.port(rabbitDistribution)
 	return "-start_epmd false -config settings.config -sname " + r.cluster.names[r.node] +
 		" -kernel inet_dist_use_interface {127,0,0,1} inet_dist_listen_min " + port + " inet_dist_listen_max " + port
 }
 
-// confirm waits for a node of a cluster until it knows all others. A single one is confirmed by its password.
+// confirm checks that a cluster node knows all its peers. A single node is confirmed by its
+// password.
 func (r *rabbitmq) confirm(ctx context.Context) error {
 	if len(r.cluster.names) == 1 {
 		return nil
@@ -171,7 +179,7 @@ func (r *rabbitmq) confirm(ctx context.Context) error {
 		return err
 	}
 	if len(known) < len(r.cluster.names) {
-		return fmt.Errorf("%w: node %s knows %d of %d", errNotJoined, r.cluster.names[r.node], len(known), len(r.cluster.names))
+		return fmt.Errorf("%w: node %s knows %d of %d nodes", errNotJoined, r.cluster.names[r.node], len(known), len(r.cluster.names))
 	}
 	return nil
 }
@@ -184,7 +192,7 @@ func (r *rabbitmq) addresses(a *Addresses) {
 	if len(r.cluster.names) > 1 {
 		a.Nodes = append(a.Nodes, Node{Service: r.name(), Name: r.cluster.names[r.node], AMQP: own.AMQP, Management: own.Management})
 	}
-	if a.AMQP == "" { // the first that is asked
+	if a.AMQP == "" { // the first node
 		a.AMQP, a.Management = own.AMQP, own.Management
 	}
 }

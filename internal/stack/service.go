@@ -13,12 +13,14 @@ import (
 )
 
 const (
-	// stopGrace is how long an orderly end may take. PostgreSQL needs well below 1 s here; RabbitMQ gives clients of its
-	// management port 5 s before it ends, and may do so on a busy machine.
+	// stopGrace is the grace period for a shutdown. PostgreSQL needs well under 1 s here; RabbitMQ
+	// waits up to 5 s for clients of its management port, possibly on a busy machine.
 	stopGrace = 20 * time.Second
-	// killGrace is how long the kernel may take to end killed processes. A process that waits for a busy disk ends when that has answered.
+	// killGrace is how long killed processes may take to exit. One that waits for a busy disk exits
+	// when the I/O completes.
 	killGrace = 30 * time.Second
-	// startAttempts bounds how often other ports are tried. Only a stranger can take a reserved one, which is rare already.
+	// startAttempts bounds the retries with other ports. Only an unrelated process can take a
+	// reserved port, which is rare.
 	startAttempts = 3
 )
 
@@ -26,20 +28,20 @@ const (
 type service struct {
 	server  server
 	data    *dataDir
-	timeout time.Duration // bound for readiness
+	timeout time.Duration // for readiness
 	reserve func(n int) (*reservation, error)
-	died    func(Exit) // told when the server ends unasked
+	onExit  func(Exit) // called when the server exits unexpectedly
 
-	operation sync.Mutex   // held for the length of a start or stop, so that they come one by one
-	ports     *reservation // owned by first, and by close when all is over
+	operation sync.Mutex   // serialises starts and stops
+	ports     *reservation // owned by firstStart, and by release at the end
 
 	mu      sync.Mutex // guards the fields below
 	process *process   // nil before the first start
 	version string
 }
 
-// first starts the server for the first time, on ports that it keeps.
-func (s *service) first(ctx context.Context) error {
+// firstStart starts the server for the first time, on ports that it then keeps.
+func (s *service) firstStart(ctx context.Context) error {
 	s.operation.Lock()
 	defer s.operation.Unlock()
 	var err error
@@ -51,14 +53,14 @@ func (s *service) first(ctx context.Context) error {
 		if err = s.server.prepare(s.ports.ports); err != nil {
 			return err
 		}
-		if err = s.up(ctx); err == nil || !slices.ContainsFunc(s.ports.ports, portTaken) { // it has ended: whoever listens now is somebody else
+		if err = s.up(ctx); err == nil || !slices.ContainsFunc(s.ports.ports, portTaken) { // the server has exited, so any listener is another process
 			return err
 		}
 	}
 	return err
 }
 
-// start brings a stopped server back.
+// start restarts a stopped server.
 func (s *service) start(ctx context.Context) error {
 	s.operation.Lock()
 	defer s.operation.Unlock()
@@ -68,10 +70,11 @@ func (s *service) start(ctx context.Context) error {
 	return s.up(ctx)
 }
 
-// up sets up where needed, starts the server and waits until it is ready. After an error nothing of it runs.
+// up runs the setup if needed, starts the server and waits until it is ready. After an error, none
+// of its processes is running.
 func (s *service) up(ctx context.Context) error {
 	if spec, needed := s.server.setup(); needed {
-		if err := s.runToEnd(ctx, spec, fmt.Errorf("%w: set-up", ErrNotReady)); err != nil {
+		if err := s.runToEnd(ctx, spec, fmt.Errorf("%w: setup", ErrNotReady)); err != nil {
 			return s.explain(err)
 		}
 	}
@@ -84,7 +87,7 @@ func (s *service) up(ctx context.Context) error {
 	s.mu.Unlock()
 	version, err := s.waitReady(ctx, p)
 	if err != nil {
-		// Not asked to end in order: its keeper may be so young that it would miss the signal.
+		// Kill it: a keeper that has only just started could miss a graceful stop signal.
 		return s.explain(errors.Join(err, s.kill(p)))
 	}
 	s.mu.Lock()
@@ -94,18 +97,18 @@ func (s *service) up(ctx context.Context) error {
 	return nil
 }
 
-// watch tells of a server that was ready and ends unasked. It ends with the process.
+// watch waits for a ready server to exit, and reports the exit if it was unexpected.
 func (s *service) watch(p *process) {
-	<-p.ended
-	if !p.ordered.Load() {
-		s.died(Exit{Service: s.server.name(), Err: endOf(p)})
+	<-p.exited
+	if !p.stopRequested.Load() {
+		s.onExit(Exit{Service: s.server.name(), Err: exitError(p)})
 	}
 }
 
 func (s *service) launch(spec childSpec) (*process, error) {
 	log, err := os.OpenFile(s.logPath(), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("log of %s: %w", s.server.name(), err)
+		return nil, fmt.Errorf("open the log of %s: %w", s.server.name(), err)
 	}
 	defer log.Close() // the child has its own copy
 	return launch(s.server.name(), spec, log, s.data.lock)
@@ -113,16 +116,16 @@ func (s *service) launch(spec childSpec) (*process, error) {
 
 func (s *service) logPath() string { return s.data.path(s.server.name() + ".log") }
 
-// runToEnd runs a program beside the server, or before it; failed begins the error of one that does not end well.
+// runToEnd runs a helper program to completion. If it exits with an error, the result wraps failed.
 func (s *service) runToEnd(ctx context.Context, spec childSpec, failed error) error {
 	p, err := s.launch(spec)
 	if err != nil {
 		return err
 	}
 	select {
-	case <-p.ended:
+	case <-p.exited:
 		if p.err != nil {
-			return fmt.Errorf("%w: %w", failed, endOf(p))
+			return fmt.Errorf("%w: %w", failed, exitError(p))
 		}
 		return nil
 	case <-ctx.Done():
@@ -130,7 +133,7 @@ func (s *service) runToEnd(ctx context.Context, spec childSpec, failed error) er
 	}
 }
 
-// waitReady asks until the server answers, ends, or the bound is reached.
+// waitReady probes the server until it responds, exits or times out.
 func (s *service) waitReady(ctx context.Context, p *process) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
@@ -146,23 +149,24 @@ func (s *service) waitReady(ctx context.Context, p *process) (string, error) {
 			return version, nil
 		}
 		select {
-		case <-p.ended:
-			return "", fmt.Errorf("%w: it ended (%w)", ErrNotReady, endOf(p))
+		case <-p.exited:
+			return "", fmt.Errorf("%w: it exited (%w)", ErrNotReady, exitError(p))
 		case <-ctx.Done():
-			return "", fmt.Errorf("%w within %v: %w; last answer: %w", ErrNotReady, s.timeout, context.Cause(ctx), err)
+			return "", fmt.Errorf("%w within %v: %w; last error: %w", ErrNotReady, s.timeout, context.Cause(ctx), err)
 		case <-tick:
 		}
 	}
 }
 
-var errEndedCleanly = errors.New("exit status 0")
+var errExitedCleanly = errors.New("exit status 0")
 
-// endOf says how a process ended. Code 128 + n is how a keeper passes on a server's end by signal n.
-func endOf(p *process) error {
+// exitError describes how a process exited. A keeper reports a server killed by signal n as code
+// 128 + n.
+func exitError(p *process) error {
 	var exit *exec.ExitError
 	switch {
 	case p.err == nil:
-		return errEndedCleanly
+		return errExitedCleanly
 	case errors.As(p.err, &exit) && exit.ExitCode() > 128:
 		return fmt.Errorf("%w (%v)", p.err, syscall.Signal(exit.ExitCode()-128))
 	default:
@@ -170,12 +174,12 @@ func endOf(p *process) error {
 	}
 }
 
-// explain adds whose error it is, and the end of the log.
+// explain adds the service's name and its log tail to an error.
 func (s *service) explain(err error) error {
 	return fmt.Errorf("%s: %w\nthe end of its log:\n%s", s.server.name(), err, tail(s.logPath(), logTail))
 }
 
-// stop ends the server; one that does not run is no error.
+// stop stops the server gracefully. A stopped server is not an error.
 func (s *service) stop(ctx context.Context) error {
 	s.operation.Lock()
 	defer s.operation.Unlock()
@@ -186,8 +190,9 @@ func (s *service) stop(ctx context.Context) error {
 	return s.down(ctx, p)
 }
 
-// end kills the server, whose data nobody wants any more; one that does not run is no error.
-func (s *service) end() error {
+// terminate kills the server, for when its data is to be discarded. A stopped server is not an
+// error.
+func (s *service) terminate() error {
 	s.operation.Lock()
 	defer s.operation.Unlock()
 	if p := s.running(); p != nil {
@@ -196,7 +201,7 @@ func (s *service) end() error {
 	return nil
 }
 
-// eval evaluates Erlang expressions at the server. What they came to is in its log.
+// eval evaluates Erlang expressions on the server. The result goes to its log.
 func (s *service) eval(ctx context.Context, expressions string) error {
 	spec, ok := s.server.eval(expressions)
 	if !ok {
@@ -205,32 +210,32 @@ func (s *service) eval(ctx context.Context, expressions string) error {
 	return s.runToEnd(ctx, spec, fmt.Errorf("evaluate %s at %s", expressions, s.server.name()))
 }
 
-// release gives the ports back; the server must have stopped for good.
+// release frees the ports. The server must not be started again.
 func (s *service) release() { s.ports.release() }
 
-// down asks for an orderly end and forces one after the grace, or as soon as the context ends.
+// down requests a graceful shutdown, and kills the server after stopGrace or when ctx ends.
 func (s *service) down(ctx context.Context, p *process) error {
-	p.ordered.Store(true)
-	_ = p.cmd.Process.Signal(s.server.stopSignal()) // gone already is as good
-	if p.endsWithin(ctx, stopGrace) {
+	p.stopRequested.Store(true)
+	_ = p.cmd.Process.Signal(s.server.stopSignal()) // it may have exited already
+	if p.exitsWithin(ctx, stopGrace) {
 		return nil
 	}
 	return s.kill(p)
 }
 
-var errUnkillable = errors.New("still there after SIGKILL")
+var errUnkillable = errors.New("still running after SIGKILL")
 
-// kill has the keeper kill every process of the server, and waits until they are gone.
+// kill makes the keeper kill every process of the server, and waits until they have exited.
 func (s *service) kill(p *process) error {
-	p.ordered.Store(true)
-	_ = p.lifeline.Close() // closed already is as good
-	if p.endsWithin(context.Background(), killGrace) {
+	p.stopRequested.Store(true)
+	_ = p.lifeline.Close() // it may be closed already
+	if p.exitsWithin(context.Background(), killGrace) {
 		return nil
 	}
 	return fmt.Errorf("%s: %w", s.server.name(), errUnkillable)
 }
 
-// signal passes one signal on. SIGKILL, SIGSTOP and SIGCONT reach every process of the server.
+// signal forwards a signal. SIGKILL, SIGSTOP and SIGCONT reach every process of the server.
 func (s *service) signal(sig syscall.Signal) error {
 	p := s.running()
 	if p == nil {
@@ -246,7 +251,7 @@ func (s *service) signal(sig syscall.Signal) error {
 		return nil
 	default:
 		if endsServer(sig) {
-			p.ordered.Store(true)
+			p.stopRequested.Store(true)
 		}
 		return p.cmd.Process.Signal(sig)
 	}

@@ -16,24 +16,24 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Stack is a set of servers that this process holds. It implements Control. The caller closes it; if the caller dies,
-// the servers die too.
+// Stack is a set of servers owned by this process. It implements Control. The caller closes it; if
+// the caller dies, the servers die too.
 type Stack struct {
 	suite    string // Debian release of the servers; "" for programs on PATH
 	programs programs
 	data     *dataDir
 	services map[string]*service // fixed after Start
-	shown    []string            // their names, in the order in which they are shown
+	names    []string            // service names in display order
 	synced   []string            // see Addresses
 	epmd     *service            // the name server of RabbitMQ's nodes; nil without any
-	routes   *reservation        // of a cluster of JetStream; nil without one
-	quorum   *reservation        // the controller ports of a cluster of Kafka; nil without one
+	routes   *reservation        // the route ports of a JetStream cluster; nil without one
+	quorum   *reservation        // the controller ports of a Kafka cluster; nil without one
 	exits    exits
 }
 
-// Start installs the servers where they are missing, brings them up side by side, and returns when all are ready. A server
-// that does not come up gives ErrNotReady with the end of its log. After an error nothing is left running. Cancelling ctx
-// stops the start, not the stack.
+// Start installs missing servers, starts them concurrently, and returns when all are ready. If one
+// does not come up, the error wraps ErrNotReady and includes its log tail. After an error nothing
+// is left running. Cancelling ctx stops the start, not the stack.
 func Start(ctx context.Context, o Options) (*Stack, error) {
 	found, err := install(ctx, o)
 	if err != nil {
@@ -60,14 +60,14 @@ func Start(ctx context.Context, o Options) (*Stack, error) {
 func (s *Stack) startAll(ctx context.Context, o Options) error {
 	serve := func(one server) *service {
 		return &service{
-			server: one, data: s.data, timeout: o.readyTimeout(), reserve: reservePorts, died: s.exits.tell,
+			server: one, data: s.data, timeout: o.readyTimeout(), reserve: reservePorts, onExit: s.exits.publish,
 		}
 	}
 	if err := s.plan(o, serve); err != nil {
 		return err
 	}
 	if s.epmd != nil {
-		if err := s.epmd.first(ctx); err != nil {
+		if err := s.epmd.firstStart(ctx); err != nil {
 			return err
 		}
 	}
@@ -76,15 +76,15 @@ func (s *Stack) startAll(ctx context.Context, o Options) error {
 			return err
 		}
 	}
-	progress := &lines{w: o.progress()}
+	progress := &lineWriter{w: o.progress()}
 	group, ctx := errgroup.WithContext(ctx)
 	for name, service := range s.services {
 		group.Go(func() error {
-			began := time.Now()
-			if err := service.first(ctx); err != nil {
+			started := time.Now()
+			if err := service.firstStart(ctx); err != nil {
 				return err
 			}
-			progress.printf("%s %s ready after %.1f s", name, service.status().Version, time.Since(began).Seconds())
+			progress.printf("%s %s ready after %.1f s", name, service.status().Version, time.Since(started).Seconds())
 			return nil
 		})
 	}
@@ -95,7 +95,7 @@ func (s *Stack) startAll(ctx context.Context, o Options) error {
 	return s.watchServers()
 }
 
-// plan makes the services that are asked for, none of them started.
+// plan creates the requested services without starting them.
 func (s *Stack) plan(o Options, serve func(server) *service) error {
 	for _, name := range o.services() {
 		var err error
@@ -116,18 +116,18 @@ func (s *Stack) plan(o Options, serve func(server) *service) error {
 			return err
 		}
 	}
-	slices.SortStableFunc(s.shown, func(a, b string) int { return placeOf(a) - placeOf(b) })
+	slices.SortStableFunc(s.names, func(a, b string) int { return displayIndex(a) - displayIndex(b) })
 	return nil
 }
 
-// add notes a service that is asked for.
+// add registers a service.
 func (s *Stack) add(one *service) {
 	name := one.server.name()
-	s.services[name], s.shown = one, append(s.shown, name)
+	s.services[name], s.names = one, append(s.names, name)
 }
 
-// placeOf returns where a service is shown; nodes of one cluster stay in their order.
-func placeOf(service string) int { return slices.Index(AllServices(), kindOf(service)) }
+// displayIndex returns a service's position in display order. The nodes of a cluster share one.
+func displayIndex(service string) int { return slices.Index(AllServices(), kindOf(service)) }
 
 func (s *Stack) planRabbitMQ(nodes int, serve func(server) *service) error {
 	names, err := s.newBase(epmdService)
@@ -146,7 +146,7 @@ func (s *Stack) planRabbitMQ(nodes int, serve func(server) *service) error {
 	return nil
 }
 
-// watchServers tells Prometheus about RabbitMQ's own metrics, when the stack holds both.
+// watchServers adds RabbitMQ's metrics to the Prometheus targets, if the stack has both.
 func (s *Stack) watchServers() error {
 	watcher := s.services[Prometheus]
 	if watcher == nil {
@@ -154,7 +154,7 @@ func (s *Stack) watchServers() error {
 	}
 	for name, one := range s.services {
 		if node, ok := one.server.(*rabbitmq); ok {
-			if err := watcher.server.(*prometheus).watch(name, node.ports[rabbitPrometheus]); err != nil {
+			if err := watcher.server.(*prometheus).addTarget(name, node.ports[rabbitPrometheus]); err != nil {
 				return err
 			}
 		}
@@ -162,20 +162,21 @@ func (s *Stack) watchServers() error {
 	return nil
 }
 
-// Close kills all services side by side and removes their data, for which an orderly end would be of no use.
+// Close kills all services concurrently and removes their data, which makes a graceful shutdown
+// pointless.
 func (s *Stack) Close(context.Context) error {
 	var group errgroup.Group
 	for _, service := range s.services {
-		group.Go(service.end)
+		group.Go(service.terminate)
 	}
 	if err := group.Wait(); err != nil {
-		return err // a server that cannot be killed still uses its data, so that stays
+		return err // keep the data: a server that cannot be killed still uses it
 	}
 	for _, service := range s.services {
 		service.release()
 	}
 	if s.epmd != nil {
-		if err := s.epmd.end(); err != nil {
+		if err := s.epmd.terminate(); err != nil {
 			return err
 		}
 		s.epmd.release()
@@ -185,37 +186,37 @@ func (s *Stack) Close(context.Context) error {
 	return s.data.remove()
 }
 
-// Stop ends a server in order, and by force after a bound.
+// Stop stops a server gracefully, and kills it after a grace period.
 func (s *Stack) Stop(ctx context.Context, name string) error {
-	return s.at(name, func(one *service) error { return one.stop(ctx) })
+	return s.withService(name, func(one *service) error { return one.stop(ctx) })
 }
 
-// Start brings a stopped server back.
+// Start restarts a stopped server.
 func (s *Stack) Start(ctx context.Context, name string) error {
-	return s.at(name, func(one *service) error { return one.start(ctx) })
+	return s.withService(name, func(one *service) error { return one.start(ctx) })
 }
 
 // Signal sends a signal to a server.
 func (s *Stack) Signal(_ context.Context, name string, signal syscall.Signal) error {
-	return s.at(name, func(one *service) error { return one.signal(signal) })
+	return s.withService(name, func(one *service) error { return one.signal(signal) })
 }
 
 // Eval implements Control.
 func (s *Stack) Eval(ctx context.Context, name, expressions string) error {
-	return s.at(name, func(one *service) error { return one.eval(ctx, expressions) })
+	return s.withService(name, func(one *service) error { return one.eval(ctx, expressions) })
 }
 
-// Hold implements Control. The servers end with this process, and so does their trouble.
-func (s *Stack) Hold(ctx context.Context, name string, t Disruption) (Release, error) {
-	return hold(ctx, s, name, t)
+// Hold implements Control. The servers exit with this process, and so the disruption ends too.
+func (s *Stack) Hold(ctx context.Context, name string, d Disruption) (Release, error) {
+	return hold(ctx, s, name, d)
 }
 
-// at does something with a service that the stack holds.
-func (s *Stack) at(name string, do func(*service) error) error {
+// withService calls do with the named service.
+func (s *Stack) withService(name string, do func(*service) error) error {
 	one, ok := s.services[name]
 	if !ok {
 		have := slices.Sorted(maps.Keys(s.services))
-		return fmt.Errorf("%w: %q (this stack holds %s)", ErrUnknownService, name, strings.Join(have, ", "))
+		return fmt.Errorf("%w: %q (this stack has %s)", ErrUnknownService, name, strings.Join(have, ", "))
 	}
 	return do(one)
 }
@@ -223,18 +224,18 @@ func (s *Stack) at(name string, do func(*service) error) error {
 // Addresses implements Control.
 func (s *Stack) Addresses() Addresses {
 	a := Addresses{Synced: s.synced}
-	for _, name := range s.shown {
+	for _, name := range s.names {
 		s.services[name].server.addresses(&a)
 	}
 	return a
 }
 
 // LogEnds implements Control.
-func (s *Stack) LogEnds(ctx context.Context) map[string]string { return logEnds(ctx, s.shown, s) }
+func (s *Stack) LogEnds(ctx context.Context) map[string]string { return logEnds(ctx, s.names, s) }
 
 // CopyLogs implements Control.
 func (s *Stack) CopyLogs(dir string, after map[string]string) error {
-	return copyLogs(dir, s.shown, s, after)
+	return copyLogs(dir, s.names, s, after)
 }
 
 // Versions implements Control.
@@ -247,12 +248,12 @@ func (s *Stack) Versions() map[string]string {
 }
 
 // Exits implements Control.
-func (s *Stack) Exits(ctx context.Context) <-chan Exit { return s.exits.listen(ctx) }
+func (s *Stack) Exits(ctx context.Context) <-chan Exit { return s.exits.subscribe(ctx) }
 
 // Status returns the state of each service, in the order of AllServices. It never fails.
 func (s *Stack) Status(context.Context) ([]Status, error) {
 	var all []Status
-	for _, name := range s.shown {
+	for _, name := range s.names {
 		all = append(all, s.services[name].status())
 	}
 	return all, nil
@@ -261,18 +262,18 @@ func (s *Stack) Status(context.Context) ([]Status, error) {
 // Suite returns the Debian release of the servers; empty for programs on PATH.
 func (s *Stack) Suite() string { return s.suite }
 
-// Log implements logged.
+// Log implements logSource.
 func (s *Stack) Log(_ context.Context, name, after string) (log io.ReadCloser, err error) {
-	err = s.at(name, func(one *service) error {
+	err = s.withService(name, func(one *service) error {
 		log, err = openLog(one.logPath(), after)
 		return err
 	})
 	return log, err
 }
 
-// LogEnd implements logged: a number of bytes.
+// LogEnd implements logSource. It returns a byte offset.
 func (s *Stack) LogEnd(_ context.Context, name string) (end string, err error) {
-	err = s.at(name, func(one *service) error {
+	err = s.withService(name, func(one *service) error {
 		end, err = endOfLog(one.logPath())
 		return err
 	})

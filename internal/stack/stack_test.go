@@ -40,8 +40,8 @@ func start(t *testing.T, o Options) *Stack {
 	return s
 }
 
-// installed returns the source that has the services. It fails, and does not skip, where they are missing: absence must not
-// pass for success.
+// installed returns the source that has the services. It fails, and does not skip, where they are
+// missing: absence must not pass for success.
 func installed(t *testing.T, services ...string) Candidate {
 	t.Helper()
 	picked, err := Pick(t.Context(), Options{Services: services, Root: os.Getenv("SPILLWAY_STACK_ROOT")})
@@ -58,8 +58,9 @@ func connect(t *testing.T, uri string) *pgx.Conn {
 	return connection
 }
 
-// TestAStackOfAllServers has one for all that can be seen of it, since RabbitMQ takes many seconds to start. What ends servers comes last.
-func TestAStackOfAllServers(t *testing.T) {
+// TestStack_allServers has one for all that can be seen of it, since RabbitMQ takes many seconds to
+// start. What ends servers comes last.
+func TestStack_allServers(t *testing.T) {
 	t.Parallel()
 	services := DefaultServices()
 	if !testing.Short() {
@@ -138,7 +139,7 @@ func troubleBroker(t *testing.T, s *Stack) {
 		if err != nil {
 			t.Fatalf("%s: %v", disruption, err)
 		}
-		eventually(t, func() bool { return errors.Is(alarm(), errAnswer) })
+		eventually(t, func() bool { return errors.Is(alarm(), errUnexpectedResponse) })
 		if err := release(t.Context()); err != nil {
 			t.Errorf("%s: %v", disruption, err)
 		}
@@ -149,7 +150,8 @@ func troubleBroker(t *testing.T, s *Stack) {
 	}
 }
 
-// eventually asks until the condition holds. Its bound is for a broken build only, so it suits the busiest machine.
+// eventually asks until the condition holds. Its bound is for a broken build only, so it suits the
+// busiest machine.
 func eventually(t *testing.T, holds func() bool) {
 	t.Helper()
 	deadline := time.Now().Add(2 * time.Minute)
@@ -323,7 +325,7 @@ func TestUnknownServicesAreRefused(t *testing.T) {
 	}
 }
 
-func TestAServerThatIsNotReadyInTimeLeavesNothing(t *testing.T) {
+func TestStart_readyTimeoutLeavesNothing(t *testing.T) {
 	t.Parallel()
 	_, err := Start(t.Context(), Options{Services: []string{Prometheus}, Source: installed(t, Prometheus).Source, ReadyTimeout: 1})
 	if !errors.Is(err, ErrNotReady) {
@@ -356,7 +358,7 @@ func losePort(t *testing.T, s *Stack) {
 		}
 		return reservePorts(n)
 	}
-	if err := service.first(t.Context()); err != nil || draws != 2 {
+	if err := service.firstStart(t.Context()); err != nil || draws != 2 {
 		t.Errorf("with the first port taken: %v after %d draws, want success after 2", err, draws)
 	}
 }

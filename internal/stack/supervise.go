@@ -12,55 +12,57 @@ import (
 	"time"
 )
 
-// State is what a registered stack says of itself. It holds credentials.
+// State describes a registered stack. It contains credentials.
 type State struct {
 	PID       int       `json:"pid"` // the supervisor
 	StartedAt time.Time `json:"started_at"`
-	EndsAt    time.Time `json:"ends_at,omitzero"` // when its time to live ends; zero for never
+	EndsAt    time.Time `json:"ends_at,omitzero"` // when its TTL expires; zero for never
 	Source    Source    `json:"source"`
 	Suite     string    `json:"suite,omitempty"`
 	Addresses Addresses `json:"addresses"`
 	Services  []Status  `json:"services"`
-	Problem   string    `json:"problem,omitempty"` // why the services' states could not be had; empty when they could
+	Problem   string    `json:"problem,omitempty"` // why the service states are unavailable; empty otherwise
 }
 
-// SuperviseOptions says how a stack is held and found. The zero value holds it until asked to end, under the usual
-// address.
+// SuperviseOptions configure a supervisor. With the zero value it uses the default socket and runs
+// until it is asked to stop.
 type SuperviseOptions struct {
 	Stack    Options
 	TTL      time.Duration // time to live; 0 means none
-	Socket   string        // control socket; empty means the one that Attach looks at
-	Lifeline io.Reader     // the stack ends when this does; nil for none. A reader that never ends is left behind
+	Socket   string        // control socket; empty means the one that Attach uses
+	Lifeline io.Reader     // the stack stops when this reaches EOF; nil for none. A blocked read is abandoned
 	Ready    func(State)   // called once when all is up; may be nil
 }
 
 const (
 	// socketName is the control socket in CacheDir.
 	socketName = "stack.sock"
-	// socketPathMax is what a socket address holds on Linux, less room for the closing zero and other systems' shorter one.
+	// socketPathMax is Linux's limit on a socket path, less a margin for the terminating zero and
+	// for other systems' shorter limit.
 	socketPathMax = 100
-	// successionWait is how long a new supervisor waits for one that is just ending.
+	// successionWait is how long a new supervisor waits for one that is shutting down.
 	successionWait = 3 * time.Second
-	// requestWait bounds how long a client may take to say what it wants, and answerWait the last answers of an ending supervisor. Only a
-	// client that hangs is kept waiting by them.
-	requestWait = time.Minute
-	answerWait  = 30 * time.Second
+	// requestTimeout bounds the reading of a request header, and shutdownTimeout the last responses
+	// of an exiting supervisor. Only a hung client reaches them.
+	requestTimeout  = time.Minute
+	shutdownTimeout = 30 * time.Second
 )
 
-// held is what a supervisor can hold: *Stack and *Compose.
-type held interface {
+// managed is a stack that a supervisor can run: *Stack or *Compose.
+type managed interface {
 	breakable
-	logged
+	logSource
 	// Suite returns the Debian release of the servers; "" where it is not known.
 	Suite() string
-	// Status returns the state of each service; also with an error, as far as it goes.
+	// Status returns the state of each service. With an error, the result may be partial.
 	Status(ctx context.Context) ([]Status, error)
-	// Close ends the servers and removes their data.
+	// Close stops the servers and removes their data.
 	Close(ctx context.Context) error
 }
 
-// Supervise starts a stack, serves its control socket, and ends both when ctx ends, the time to live is over, the
-// lifeline ends or a client asks for it. ErrAlreadyUp means that another supervisor has the socket.
+// Supervise starts a stack and serves its control socket until ctx ends, the TTL expires, the
+// lifeline closes or a client requests a shutdown. ErrAlreadyUp means that another supervisor has
+// the socket.
 func Supervise(ctx context.Context, o SuperviseOptions) error {
 	if err := o.Stack.CheckRoot(); err != nil {
 		return err
@@ -74,22 +76,23 @@ func Supervise(ctx context.Context, o SuperviseOptions) error {
 		return err
 	}
 	defer lock.Close()
-	s, err := startHeld(ctx, &o.Stack)
+	s, err := startManaged(ctx, &o.Stack)
 	if err != nil {
 		return err
 	}
 	sup := newSupervisor(s, o)
-	// The context has ended when the usual reason applies; an orderly stop is bounded by itself.
+	// ctx has typically ended by the time of Close, which has its own timeouts.
 	err = sup.serve(ctx, socket, o)
 	closed := s.Close(context.WithoutCancel(ctx))
-	// First the place, then the answers: who hears of the end finds no stack, and can start the next one.
+	// Free the socket and lock before responding, so that a client that sees the shutdown can start
+	// the next stack at once.
 	err = errors.Join(err, removeSocket(socket), lock.Close())
 	sup.finish(closed)
 	return errors.Join(err, closed)
 }
 
-// startHeld starts servers from the source that Pick returns, and notes it in the options.
-func startHeld(ctx context.Context, o *Options) (held, error) {
+// startManaged starts servers from the source that Pick returns, and records it in o.
+func startManaged(ctx context.Context, o *Options) (managed, error) {
 	picked, err := Pick(ctx, *o)
 	if err != nil {
 		return nil, err
@@ -102,7 +105,7 @@ func startHeld(ctx context.Context, o *Options) (held, error) {
 	return Start(ctx, *o)
 }
 
-// socketPath returns the control socket's path, with its folder made.
+// socketPath returns the control socket's path, and creates its directory.
 func socketPath(path string) (string, error) {
 	if path == "" {
 		cache, err := CacheDir()
@@ -112,7 +115,7 @@ func socketPath(path string) (string, error) {
 		path = filepath.Join(cache, socketName)
 	}
 	if len(path) > socketPathMax {
-		return "", fmt.Errorf("control socket %s: longer than %d bytes; set XDG_CACHE_HOME to a shorter folder", path, socketPathMax)
+		return "", fmt.Errorf("control socket %s: path is longer than %d bytes; set XDG_CACHE_HOME to a shorter directory", path, socketPathMax)
 	}
 	return path, makeDir(filepath.Dir(path), callerAccount())
 }
@@ -131,29 +134,29 @@ func register(ctx context.Context, socket string) (*os.File, error) {
 	return lock, nil
 }
 
-// supervisor answers for a stack on a socket. Its fields are set before it serves.
+// supervisor serves a stack's control socket. Its fields are set before it serves.
 type supervisor struct {
-	stack   held
+	stack   managed
 	source  Source
 	started time.Time
 	ends    time.Time
-	down    chan struct{} // a client asks for the end; one place, further requests find it full
+	down    chan struct{} // shutdown request; capacity 1, further requests are dropped
 	closed  chan struct{} // closed by finish
-	result  error         // of closing the stack; read after closed only
+	result  error         // of closing the stack; read only after closed is closed
 	server  *http.Server
 }
 
-func newSupervisor(s held, o SuperviseOptions) *supervisor {
+func newSupervisor(s managed, o SuperviseOptions) *supervisor {
 	sup := &supervisor{stack: s, source: o.Stack.Source, started: time.Now(), down: make(chan struct{}, 1), closed: make(chan struct{})}
 	if o.TTL > 0 {
 		sup.ends = sup.started.Add(o.TTL)
 	}
-	sup.server = &http.Server{Handler: sup.routes(), ReadHeaderTimeout: requestWait}
+	sup.server = &http.Server{Handler: sup.routes(), ReadHeaderTimeout: requestTimeout}
 	return sup
 }
 
-// serve returns when it is time to close the stack. The socket still answers then, so that whoever asked for the end
-// hears how it went.
+// serve returns when it is time to close the stack. The socket stays open, so that the client that
+// requested the shutdown gets its result.
 func (s *supervisor) serve(ctx context.Context, socket string, o SuperviseOptions) error {
 	listener, err := listenPrivately(ctx, socket)
 	if err != nil {
@@ -171,7 +174,7 @@ func (s *supervisor) serve(ctx context.Context, socket string, o SuperviseOption
 	select {
 	case <-ctx.Done():
 	case <-expired:
-	case <-ended(o.Lifeline):
+	case <-onEOF(o.Lifeline):
 	case <-s.down:
 	case err := <-failed:
 		return fmt.Errorf("control socket: %w", err)
@@ -179,17 +182,17 @@ func (s *supervisor) serve(ctx context.Context, socket string, o SuperviseOption
 	return nil
 }
 
-// finish tells waiting clients how the end went, and closes the socket.
+// finish sends the shutdown result to waiting clients, and closes the socket.
 func (s *supervisor) finish(result error) {
 	s.result = result
 	close(s.closed)
-	ctx, cancel := context.WithTimeout(context.Background(), answerWait)
+	ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
 	defer cancel()
-	_ = s.server.Shutdown(ctx) // a client that does not read its answer must not keep us
+	_ = s.server.Shutdown(ctx) // a client that does not read its response must not block the exit
 }
 
-// listenPrivately replaces what a dead supervisor left and opens the socket to the caller alone. The lock is held, so
-// nobody listens on the old one.
+// listenPrivately replaces a stale socket with one that only the caller can access. The lock is
+// held, so the old one has no listener.
 func listenPrivately(ctx context.Context, socket string) (net.Listener, error) {
 	if err := removeSocket(socket); err != nil {
 		return nil, err
@@ -200,33 +203,34 @@ func listenPrivately(ctx context.Context, socket string) (net.Listener, error) {
 		return nil, fmt.Errorf("control socket: %w", err)
 	}
 	if err := errors.Join(os.Chmod(socket, 0o600), callerAccount().own(socket)); err != nil {
-		return nil, errors.Join(fmt.Errorf("rights of the control socket: %w", err), listener.Close())
+		return nil, errors.Join(fmt.Errorf("set the permissions of the control socket: %w", err), listener.Close())
 	}
-	listener.(*net.UnixListener).SetUnlinkOnClose(false) // by then the next one may have its own there
+	listener.(*net.UnixListener).SetUnlinkOnClose(false) // by then the next supervisor may have its socket there
 	return listener, nil
 }
 
 func removeSocket(socket string) error {
 	if err := os.Remove(socket); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("old control socket: %w", err)
+		return fmt.Errorf("remove the old control socket: %w", err)
 	}
 	return nil
 }
 
-// ended returns a channel that closes when the reader ends; nil, which never does, for no reader.
-func ended(lifeline io.Reader) <-chan struct{} {
+// onEOF returns a channel that is closed when the reader ends, or nil for a nil reader.
+func onEOF(lifeline io.Reader) <-chan struct{} {
 	if lifeline == nil {
 		return nil
 	}
 	gone := make(chan struct{})
 	go func() {
-		_, _ = io.Copy(io.Discard, lifeline) // any end is the end
+		_, _ = io.Copy(io.Discard, lifeline) // an error counts as EOF
 		close(gone)
 	}()
 	return gone
 }
 
-// state asks the services. One that cannot be had is shown, and does not keep the stack from being found and ended.
+// state queries the services. A failure goes into State.Problem, so that the stack can still be
+// found and stopped.
 func (s *supervisor) state(ctx context.Context) State {
 	services, err := s.stack.Status(ctx)
 	state := State{

@@ -9,39 +9,41 @@ import (
 	"os"
 )
 
-// The control socket speaks HTTP: it frames, it carries errors, and curl --unix-socket can look into it.
+// The control socket uses HTTP, which provides framing and errors, and works with curl
+// --unix-socket.
 func (s *supervisor) routes() http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /state", func(w http.ResponseWriter, r *http.Request) { answer(w, s.state(r.Context())) })
+	mux.HandleFunc("GET /state", func(w http.ResponseWriter, r *http.Request) { writeJSON(w, s.state(r.Context())) })
 	mux.HandleFunc("POST /services/{name}/eval", func(w http.ResponseWriter, r *http.Request) {
-		done(w, s.stack.Eval(r.Context(), r.PathValue("name"), r.URL.Query().Get("expressions")))
+		writeResult(w, s.stack.Eval(r.Context(), r.PathValue("name"), r.URL.Query().Get("expressions")))
 	})
 	mux.HandleFunc("POST /services/{name}/hold", s.hold)
 	mux.HandleFunc("GET /services/{name}/log", s.log)
 	mux.HandleFunc("GET /services/{name}/log/end", s.logEnd)
 	mux.HandleFunc("GET /deaths", s.exits)
-	mux.HandleFunc("POST /down", s.end)
+	mux.HandleFunc("POST /down", s.shutdown)
 	return mux
 }
 
-// hold brings a service into trouble for as long as the request's body is open. A client that dies ends it too, so nothing
-// that a killed run has broken stays broken. The answer begins when the trouble has, and ends with how the release went.
+// hold keeps a disruption in place while the request body is open. A client's death closes it too,
+// so a killed run leaves nothing broken. The response header is sent once the disruption is in
+// effect, and the body has the result of the release.
 func (s *supervisor) hold(w http.ResponseWriter, r *http.Request) {
 	stream := http.NewResponseController(w)
 	if err := stream.EnableFullDuplex(); err != nil {
-		done(w, err)
+		writeResult(w, err)
 		return
 	}
 	release, err := s.stack.Hold(r.Context(), r.PathValue("name"), Disruption(r.URL.Query().Get("trouble")))
 	if err != nil {
-		done(w, err)
+		writeResult(w, err)
 		return
 	}
 	w.WriteHeader(http.StatusOK)
-	_ = stream.Flush() // who cannot hear it has gone, which ends the body too
+	_ = stream.Flush() // if the client is gone, the body ends too
 	select {
-	case <-ended(r.Body):
-	case <-s.closed: // the services have ended
+	case <-onEOF(r.Body):
+	case <-s.closed: // the services have stopped
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), releaseTimeout)
@@ -50,23 +52,23 @@ func (s *supervisor) hold(w http.ResponseWriter, r *http.Request) {
 	if err := release(ctx); err != nil {
 		result = toWire(err)
 	}
-	_ = json.NewEncoder(w).Encode(result) // nobody may be there to read it
+	_ = json.NewEncoder(w).Encode(result) // the client may be gone
 }
 
 func (s *supervisor) log(w http.ResponseWriter, r *http.Request) {
 	log, err := s.stack.Log(r.Context(), r.PathValue("name"), r.URL.Query().Get("after"))
 	if err != nil {
-		done(w, err)
+		writeResult(w, err)
 		return
 	}
 	defer log.Close()
-	_, _ = io.Copy(w, log) // the client that went away is its own trouble
+	_, _ = io.Copy(w, log) // fails only if the client is gone
 }
 
 func (s *supervisor) logEnd(w http.ResponseWriter, r *http.Request) {
 	end, err := s.stack.LogEnd(r.Context(), r.PathValue("name"))
 	if err != nil {
-		done(w, err)
+		writeResult(w, err)
 		return
 	}
 	_, _ = io.WriteString(w, end) // as above
@@ -77,15 +79,15 @@ type wireExit struct {
 	Text    string `json:"text"`
 }
 
-// exits answers with one line for each, until the client or the stack goes.
+// exits streams one line per exit, until the client disconnects or the stack closes.
 func (s *supervisor) exits(w http.ResponseWriter, r *http.Request) {
-	heard := s.stack.Exits(r.Context())
+	events := s.stack.Exits(r.Context())
 	lines := json.NewEncoder(w)
-	for flush := http.NewResponseController(w).Flush; flush() == nil; { // the first one tells the client that we listen
+	for flush := http.NewResponseController(w).Flush; flush() == nil; { // the first flush signals that the subscription is active
 		select {
-		case one, open := <-heard:
+		case one, open := <-events:
 			if !open {
-				heard = nil // the stream stays: its end says that the supervisor is gone
+				events = nil // keep the stream open: its end means that the supervisor is gone
 				continue
 			}
 			_ = lines.Encode(wireExit{one.Service, one.Err.Error()}) // the next flush fails too
@@ -97,20 +99,20 @@ func (s *supervisor) exits(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// end asks the supervisor to close the stack and answers when it has.
-func (s *supervisor) end(w http.ResponseWriter, r *http.Request) {
+// shutdown asks the supervisor to close the stack, and responds when it has.
+func (s *supervisor) shutdown(w http.ResponseWriter, r *http.Request) {
 	select {
 	case s.down <- struct{}{}:
-	default: // somebody has asked already
+	default: // already requested
 	}
 	select {
 	case <-s.closed:
-		done(w, s.result)
+		writeResult(w, s.result)
 	case <-r.Context().Done():
 	}
 }
 
-// failure is an error on the wire: its text, and the sentinel that the other side must know it by.
+// failure is an error on the wire: its text, and the name of the sentinel that it wraps.
 type failure struct {
 	Text string `json:"text"`
 	Kind string `json:"kind,omitempty"`
@@ -143,7 +145,7 @@ func toWire(err error) failure {
 // remoteError is an error that happened in the supervisor.
 type remoteError struct {
 	text string
-	kind error // nil for one that no sentinel stands for
+	kind error // nil if it wraps no sentinel
 }
 
 func (e *remoteError) Error() string { return e.text }
@@ -151,12 +153,12 @@ func (e *remoteError) Unwrap() error { return e.kind }
 
 func fromWire(f failure) error { return &remoteError{f.Text, wireKinds()[f.Kind]} }
 
-func answer(w http.ResponseWriter, value any) {
+func writeJSON(w http.ResponseWriter, value any) {
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(value) // the client that went away is its own trouble
+	_ = json.NewEncoder(w).Encode(value) // fails only if the client is gone
 }
 
-func done(w http.ResponseWriter, err error) {
+func writeResult(w http.ResponseWriter, err error) {
 	if err == nil {
 		w.WriteHeader(http.StatusNoContent)
 		return

@@ -101,8 +101,9 @@ func allGone(pids []int) func() bool {
 	}
 }
 
-// TestNothingOutlivesASpillwayThatIsKilled freezes the servers first: then none of their processes can end by itself.
-func TestNothingOutlivesASpillwayThatIsKilled(t *testing.T) {
+// TestKeeper_cleansUpAfterKill freezes the servers first: then none of their processes can end by
+// itself.
+func TestKeeper_cleansUpAfterKill(t *testing.T) {
 	t.Parallel()
 	s := newShell(t)
 	s.cache = filepath.Join(s.cache, "o'a $b é") // the servers must start there
@@ -131,7 +132,8 @@ func TestNothingOutlivesASpillwayThatIsKilled(t *testing.T) {
 	})
 }
 
-// sharedMemoryOf returns a function that reports whether the System V segment of a stack's PostgreSQL exists.
+// sharedMemoryOf returns a function that reports whether the System V segment of a stack's
+// PostgreSQL exists.
 func sharedMemoryOf(t *testing.T, data string) func() bool {
 	t.Helper()
 	lock := must.Get(os.ReadFile(filepath.Join(data, "postgres/data/postmaster.pid")))(t)
@@ -145,21 +147,21 @@ func sharedMemoryOf(t *testing.T, data string) func() bool {
 	return there
 }
 
-// TestAKeeperKillsWhatItsServerLeaves has a server that starts a daemon and exits.
-func TestAKeeperKillsWhatItsServerLeaves(t *testing.T) {
+// TestKeeper_killsOrphans has a server that starts a daemon and exits.
+func TestKeeper_killsOrphans(t *testing.T) {
 	t.Parallel()
 	log := must.Get(os.Create(filepath.Join(t.TempDir(), "log")))(t)
 	defer log.Close()
 	owner := serverAccount()
 	spec := childSpec{Dir: "/", Argv: []string{"/bin/sh", "-c", "setsid sleep 1000 & echo $!; exit 3"}, UID: owner.uid, GID: owner.gid}
 	p := must.Get(launch("test", spec, log, log))(t)
-	<-p.ended
-	if daemon := tail(log.Name(), 1); endOf(p).Error() != "exit status 3" || exists("/proc/"+daemon) {
-		t.Errorf("the keeper ends with %v, and process %s is there: %v; want exit status 3, and no process", endOf(p), daemon, exists("/proc/"+daemon))
+	<-p.exited
+	if daemon := tail(log.Name(), 1); exitError(p).Error() != "exit status 3" || exists("/proc/"+daemon) {
+		t.Errorf("the keeper ends with %v, and process %s is there: %v; want exit status 3, and no process", exitError(p), daemon, exists("/proc/"+daemon))
 	}
 }
 
-func TestADetachedStackIsFoundUsedAndEnded(t *testing.T) {
+func TestDetach_lifecycle(t *testing.T) {
 	t.Parallel()
 	s := newShell(t)
 	inherited, ofCaller, err := os.Pipe()
@@ -228,16 +230,17 @@ func checkRemote(t *testing.T, socket string) *Remote {
 	for name, after := range map[string]map[string]string{"all of it": nil, "what came since": remote.LogEnds(t.Context())} {
 		dir := t.TempDir()
 		must.Do(t, remote.CopyLogs(dir, after))
-		const began = "ready to accept connections"
-		if log, err := os.ReadFile(filepath.Join(dir, "postgres.log")); err != nil || strings.Contains(string(log), began) != (after == nil) {
+		const started = "ready to accept connections"
+		if log, err := os.ReadFile(filepath.Join(dir, "postgres.log")); err != nil || strings.Contains(string(log), started) != (after == nil) {
 			t.Errorf("%s of the log: %v, %q", name, err, log)
 		}
 	}
 	return remote
 }
 
-// writeProgram writes a script. Nothing is started meanwhile: a child would have the file open for writing until it has become its own program, and
-// for as long the kernel refuses to start the script (ETXTBSY).
+// writeProgram writes a script. Nothing is started meanwhile: a child would have the file open for
+// writing until it has become its own program, and for as long the kernel refuses to start the
+// script (ETXTBSY).
 func writeProgram(t *testing.T, path, text string) {
 	t.Helper()
 	syscall.ForkLock.RLock()
@@ -245,7 +248,7 @@ func writeProgram(t *testing.T, path, text string) {
 	must.Do(t, os.WriteFile(path, []byte(text), 0o755))
 }
 
-func TestAStackEndsWithItsLifelineAndItsTime(t *testing.T) {
+func TestSupervise_lifelineAndTTL(t *testing.T) {
 	t.Parallel()
 	s := newShell(t)
 	read, write, err := os.Pipe()

@@ -1,8 +1,8 @@
-# What is worth waking somebody for. The first two are the ones that matter: a message that came to parking needs a person,
-# and when dead-lettering itself does not work, messages that fail have nowhere to go.
+# Alert rules for spillway. The first two matter most: a parked message needs an operator, and if
+# dead-lettering fails, failed messages have nowhere to go. Both resolve 15 s after the last such message.
 #
-# The ranges fit a scrape interval of 1 to 5 s, as docs/grafana.md sets it up; for a slower one make them four times as long
-# as the interval. Both clear by themselves, 15 s after the last such message.
+# The ranges suit a scrape interval of 1 to 5 s, as in docs/grafana.md. For a longer interval, set them to
+# four times the interval.
 groups:
   - name: spillway
     rules:
@@ -13,18 +13,18 @@ groups:
         annotations:
           summary: Messages were parked ({{ $labels.reason }})
           description: >-
-            Run {{ $labels.run_id }} of profile {{ $labels.profile }} has given up on messages. Look at what they say in
-            x-last-error, mend the cause, and bring them back with `spillway redrive`.
+            Run {{ $labels.run_id }} of profile {{ $labels.profile }} has given up on messages. Check their x-last-error header,
+            fix the cause, and replay them with `spillway redrive`.
       - alert: SpillwayDeadLetteringFails
         expr: sum by (run_id, profile, broker, outcome) (increase(spillway_worker_publish_outcomes_total{outcome=~"returned|nacked"}[15s])) > 0
         labels:
           severity: critical
         annotations:
-          summary: Retries or parkings find no place ({{ $labels.outcome }})
+          summary: Retry or parking publishes are failing ({{ $labels.outcome }})
           description: >-
-            Publishes to a retry tier or to the parking lot were {{ $labels.outcome }} in run {{ $labels.run_id }}. Returned means
-            that no queue takes them, as without a binding; nacked that the queue is full or has no leader. The messages stay unacked
-            until their channel ends, and then come again.
+            Publishes to a retry tier or to the parking queue were {{ $labels.outcome }} in run {{ $labels.run_id }}. Returned means
+            unroutable, for example without a binding; nacked means that the queue is full or has no leader. The messages stay unacked
+            until their channel closes, and are then redelivered.
       - alert: SpillwayOldMessages
         expr: max by (run_id, profile, broker) (spillway_oldest_age_seconds{place="unsettled"}) > 60
         for: 15s
@@ -33,9 +33,9 @@ groups:
         annotations:
           summary: The oldest unsettled message is {{ $value | humanizeDuration }} old
           description: >-
-            Run {{ $labels.run_id }} has a message that was due that long ago and is neither applied, refused nor parked. The board
-            "Run overview" says in which place the oldest ones lie.
-      # The fault is gone, load is offered, and goodput does not come back: retries alone keep the workers busy.
+            Run {{ $labels.run_id }} has a message that was due that long ago and is neither applied, refused nor parked. The dashboard
+            "Run overview" shows where the oldest messages are.
+      # The fault is gone, load is offered, and goodput does not recover: retries alone keep the workers busy.
       - alert: SpillwayMetastable
         expr: |
           sum by (run_id, profile, broker) (rate(spillway_handled_total{result=~"applied|refused|ignored|permanent"}[10s]))
@@ -47,7 +47,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Goodput does not come back after a fault ({{ $value | humanizePercentage }} of what is offered)
+          summary: Goodput has not recovered after a fault ({{ $value | humanizePercentage }} of the offered rate)
           description: >-
-            Nothing is broken in run {{ $labels.run_id }} any more, and messages still fail and return faster than they are applied.
+            No fault is active in run {{ $labels.run_id }}, but messages still fail and retry faster than they are applied.
             Shed load, or open the breaker by hand, until the retry tiers are empty.

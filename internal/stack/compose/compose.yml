@@ -1,10 +1,10 @@
-# RabbitMQ, PostgreSQL and Prometheus for spillway, and other brokers for those who ask for one by its profile. The binary carries this file;
+# RabbitMQ, PostgreSQL and Prometheus for spillway, plus other brokers, each in its own profile. The binary embeds this file;
 # docker-compose.yml in the checkout adds Grafana to it. Everything listens on loopback only. SPILLWAY_PASSWORD is random when
-# spillway starts the set. Compose has to be 2.23.1 or later, which knows `content`.
+# spillway starts the stack. It requires Compose 2.23.1 or later, for `content`.
 services:
   rabbitmq:
     image: rabbitmq:4.3-management
-    hostname: rabbitmq # the node's name, and so its data folder, must survive a new container
+    hostname: rabbitmq # the node's name, and so its data directory, must survive a new container
     environment:
       RABBITMQ_DEFAULT_USER: spillway
       RABBITMQ_DEFAULT_PASS: ${SPILLWAY_PASSWORD:-spillway}
@@ -15,14 +15,14 @@ services:
       - "127.0.0.1:${SPILLWAY_MANAGEMENT_PORT:-15672}:15672"
       - "127.0.0.1:${SPILLWAY_RABBITMQ_METRICS_PORT:-15692}:15692"
     healthcheck:
-      # The check runs as root. Before the server has made its cookie it would make one that the server may not read, and the server would end.
+      # The check runs as root. If it ran before the server has created its cookie, it would create an unreadable one, and the server would exit.
       test: ["CMD-SHELL", "test -s /var/lib/rabbitmq/.erlang.cookie && rabbitmq-diagnostics -q check_running"]
       start_period: 2m
       interval: 2s
       timeout: 10s
       retries: 30
   jetstream:
-    # The image without Alpine has no program that could ask for the server's health.
+    # Only the Alpine image has a program for the health check.
     image: nats:2.15-alpine
     profiles: [jetstream]
     environment:
@@ -43,7 +43,7 @@ services:
     image: apache/kafka:4.4.0
     profiles: [kafka]
     environment:
-      # The port is the same inside, since the server tells its clients, and itself, where it is.
+      # The port is the same inside, because the server advertises it to clients and to itself.
       KAFKA_LISTENERS: CLIENTS://:${SPILLWAY_KAFKA_PORT:-9092},CONTROLLER://127.0.0.1:9093
       KAFKA_ADVERTISED_LISTENERS: CLIENTS://127.0.0.1:${SPILLWAY_KAFKA_PORT:-9092}
       KAFKA_CONTROLLER_QUORUM_VOTERS: 1@127.0.0.1:9093
@@ -108,7 +108,7 @@ services:
     volumes:
       - ./prometheus.yml:/etc/prometheus/prometheus.yml:ro
       - ./alerts.yml:/etc/prometheus/alerts.yml:ro
-      # Where runs say where they are. Those that were given addresses do not; they are looked for at the usual port.
+      # Runs write their scrape targets here. Runs with explicit addresses do not, and are scraped at the default port.
       - ${SPILLWAY_TARGETS_DIR:-../../../results}:/targets:ro
     configs:
       - { source: servers, target: /servers/rabbitmq.json }

@@ -1,13 +1,13 @@
-# What Prometheus watches: in the containers as it stands here, and in the stack of child processes with its folders put in.
+# Prometheus. The container uses this file unchanged; a child process gets its own directories.
 global:
   scrape_interval: 1s
   scrape_timeout: 1s
   evaluation_interval: 1s
 rule_files: [/etc/prometheus/alerts.yml]
 scrape_configs:
-  - job_name: spillway # a run puts a file here while it goes on
-    always_scrape_classic_histograms: true # beside the native ones
-    honor_labels: true # instance is a machine that shares the run, where a metric says so
+  - job_name: spillway # each active run writes a target file
+    always_scrape_classic_histograms: true # in addition to native ones
+    honor_labels: true # keep the instance label of multi-instance runs
     file_sd_configs:
       - files: ["/targets/*.json", "/runs/*.json"]
         refresh_interval: 1s

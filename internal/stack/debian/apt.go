@@ -1,8 +1,10 @@
-// Package debian makes Debian's server packages runnable from a directory, without privileges and without changing the host.
+// Package debian makes Debian's server packages runnable from a directory, without privileges and
+// without changing the host.
 //
-// The host's apt resolves, verifies and downloads the packages, with private lists and none of the host's hooks. They are
-// unpacked into a tree; no maintainer script runs. Each program of a tree is a shell script that starts the real one with
-// the tree's own dynamic loader and libraries. So a tree runs on any Linux, holds no absolute path, and can be moved.
+// The host's apt resolves, verifies and downloads the packages, with private lists and none of the
+// host's hooks. They are unpacked into a tree; no maintainer script runs. Each program of a tree is
+// a shell script that starts the real one with the tree's own dynamic loader and libraries. So a
+// tree runs on any Linux, holds no absolute path, and can be moved.
 package debian
 
 import (
@@ -21,7 +23,8 @@ import (
 	"spillway/internal/sys/child"
 )
 
-// Suite is the Debian release that packages come from. The code name stays valid when the release becomes stable.
+// Suite is the Debian release that packages come from. The code name stays valid when the release
+// becomes stable.
 const Suite = "forky"
 
 // Supported returns an error unless this machine has the programs that download and unpack packages.
@@ -77,7 +80,8 @@ func (a *Archive) Check(ctx context.Context, depends []string) error {
 	return nil
 }
 
-// Download fetches the packages that satisfy the dependencies, with all that they depend on, and returns their files.
+// Download fetches the packages that satisfy the dependencies, with all that they depend on, and
+// returns their files.
 func (a *Archive) Download(ctx context.Context, depends []string) ([]string, error) {
 	if _, err := a.apt.get(ctx, append([]string{"satisfy", "--download-only"}, depends...)...); err != nil {
 		return nil, fmt.Errorf("download %s from %s: %w\n%s", strings.Join(depends, ", "), a.Mirror, err, mirrorRemedy)
@@ -85,8 +89,8 @@ func (a *Archive) Download(ctx context.Context, depends []string) ([]string, err
 	return Glob(a.apt.dir, "var/cache/apt/archives/*.deb"), nil
 }
 
-// privateConfig keeps apt from reading the host's configuration, whose hooks change the host. A mirror may be the snapshot of
-// an earlier day.
+// privateConfig keeps apt from reading the host's configuration, whose hooks change the host. A
+// mirror may be the snapshot of an earlier day.
 const privateConfig = `Dir::Etc::Main "/dev/null";
 Dir::Etc::Parts "/dev/null";
 Acquire::Languages "none";
@@ -95,7 +99,8 @@ APT::Install-Recommends "false";
 `
 
 var (
-	// networkSetting matches the lines of `apt-config dump` that are kept: proxies, certificates, timeouts and retries.
+	// networkSetting matches the lines of `apt-config dump` that are kept: proxies, certificates,
+	// timeouts and retries.
 	networkSetting = regexp.MustCompile(`(?mi)^Acquire::(https?|ForceIPv[46]|Retries)\b.*$`)
 	// credentials matches the user and password of a URL.
 	credentials = regexp.MustCompile(`//[^/@\s]*@`)
@@ -107,7 +112,8 @@ type apt struct {
 	options []string
 }
 
-// newApt prepares the directory. borrowed names the entries of Dir::Etc that are the host's, such as "sourcelist".
+// newApt prepares the directory. borrowed names the entries of Dir::Etc to take from the host, such
+// as "sourcelist".
 func newApt(ctx context.Context, dir, config string, borrowed ...string) (apt, error) {
 	a := apt{dir: dir, options: []string{"-qq", "-o", "Dir=" + dir, "-o", "Dir::State::status=" + filepath.Join(dir, "status")}}
 	for _, sub := range []string{"etc/apt/trusted.gpg.d", "etc/apt/preferences.d", "var/lib/apt/lists/partial", "var/cache/apt/archives/partial"} {
@@ -122,7 +128,8 @@ func newApt(ctx context.Context, dir, config string, borrowed ...string) (apt, e
 		}
 		a.options = append(a.options, "-o", "Dir::Etc::"+name+"="+strings.Trim(strings.TrimPrefix(assignment, "path="), "'\n"))
 	}
-	// With an empty status no package counts as installed. A proxy in the configuration may have a password.
+	// With an empty status no package counts as installed. A proxy in the configuration may have a
+	// password.
 	return a, errors.Join(a.write("status", nil, 0o644), a.write("apt.conf", []byte(config), 0o600))
 }
 
@@ -137,8 +144,8 @@ func (a apt) get(ctx context.Context, args ...string) (string, error) {
 	return output(ctx, cmd)
 }
 
-// output runs a command that ends with this process, and returns its standard output. An error has the start of its
-// standard error: apt repeats the cause for every file.
+// output runs a command that dies with this process, and returns its standard output. An error
+// includes only the start of standard error, because apt repeats the cause for every file.
 func output(ctx context.Context, cmd *exec.Cmd) (string, error) {
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr

@@ -93,7 +93,7 @@ func hostApt(t *testing.T, m *debiantest.Mirror, suite string) (hooked string) {
 	return hooked
 }
 
-func TestOpenFindsTheMirrorOfAContainerAndRunsNoHook(t *testing.T) { //nolint:paralleltest // hostApt sets variables
+func TestOpen_findsContainerMirrorWithoutHooks(t *testing.T) { //nolint:paralleltest // hostApt sets variables
 	m := debiantest.NewMirror(t)
 	m.Publish(t, "Debian", "bookworm", debiantest.Package{Name: "base-files", Version: "12"})
 	m.Publish(t, "Debian", Suite, debiantest.Package{Name: "postgresql", Version: "19+290", Depends: "postgresql-19"},
@@ -109,19 +109,19 @@ func TestOpenFindsTheMirrorOfAContainerAndRunsNoHook(t *testing.T) { //nolint:pa
 	}
 }
 
-func TestUbuntuGetsMirrorAndKeysFromItsOwnPackages(t *testing.T) { //nolint:paralleltest // hostApt sets variables
+func TestOpen_ubuntuMirrorAndKeys(t *testing.T) { //nolint:paralleltest // hostApt sets variables
 	m := debiantest.NewMirror(t)
 	m.Publish(t, "Ubuntu", "noble",
 		debiantest.Package{Name: "debian-archive-keyring", Version: "1", Files: map[string]string{keyringPath: "keys"}},
 		debiantest.Package{Name: "debootstrap", Version: "1", Files: map[string]string{"usr/sbin/debootstrap": "#!/bin/sh\nDEF_MIRROR=\"http://mirror.test/debian\"\n"}})
 	hostApt(t, m, "noble")
-	mirror, keyring, err := askHostArchive(t.Context(), t.TempDir(), privateConfig, "", nil)
+	mirror, keyring, err := queryHostArchive(t.Context(), t.TempDir(), privateConfig, "", nil)
 	if err != nil || mirror != "http://mirror.test/debian" || string(keyring) != "keys" {
 		t.Errorf("got %q, %q, %v; want the mirror and the keys of the two packages", mirror, keyring, err)
 	}
 }
 
-func TestOpenRefusesAMirrorWithAnotherKeyAndHidesItsPassword(t *testing.T) {
+func TestOpen_rejectsWrongKeyAndHidesPassword(t *testing.T) {
 	m, other := debiantest.NewMirror(t), debiantest.NewMirror(t)
 	m.Publish(t, "Debian", Suite)
 	t.Setenv(mirrorVariable, strings.Replace(m.URL, "//", "//user:s3cret@", 1))

@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// Environment variables that replace what the host's apt knows.
+// Environment variables that override the host's apt configuration.
 const (
 	mirrorVariable  = "SPILLWAY_DEBIAN_MIRROR"
 	keyringVariable = "SPILLWAY_DEBIAN_KEYRING"
@@ -24,13 +24,14 @@ const (
 		" to a current debian-archive-keyring.gpg"
 )
 
-// listIndexes has apt-get print one line for each package list that it has fetched.
+// listIndexes makes apt-get print one line for each package list that it has fetched.
 var listIndexes = []string{"indextargets", "--format", "$(ORIGIN)|$(SUITE)|$(COMPONENT)|$(REPO_URI)", "Created-By: Packages"}
 
-// findMirror returns the URL of a Debian mirror and the keys that sign it. A Debian host whose apt has lists knows both.
+// findMirror returns the URL of a Debian mirror and the keys that sign it. A Debian host whose apt
+// has lists knows both.
 func findMirror(ctx context.Context, dir, config string) (mirror string, keyring []byte, err error) {
 	if mirror = os.Getenv(mirrorVariable); mirror == "" {
-		indexes, _ := output(ctx, exec.CommandContext(ctx, "apt-get", listIndexes...)) // on failure askHostArchive tries, and explains
+		indexes, _ := output(ctx, exec.CommandContext(ctx, "apt-get", listIndexes...)) // on failure, queryHostArchive retries and reports the error
 		mirror = pickMirror(indexes)
 	}
 	keyring, err = os.ReadFile(cmp.Or(os.Getenv(keyringVariable), keyringPath))
@@ -40,16 +41,17 @@ func findMirror(ctx context.Context, dir, config string) (mirror string, keyring
 	case err == nil && mirror != "":
 		return mirror, keyring, nil
 	}
-	mirror, keyring, err = askHostArchive(ctx, dir, config, mirror, keyring)
+	mirror, keyring, err = queryHostArchive(ctx, dir, config, mirror, keyring)
 	if err != nil {
 		return "", nil, fmt.Errorf("find a Debian mirror and its keys with this machine's apt: %w\n%s", err, mirrorRemedy)
 	}
 	return mirror, keyring, nil
 }
 
-// askHostArchive fills in the mirror or the keyring, whichever is empty, from private lists of the host's own archive. A
-// container has no lists. Ubuntu has neither, but offers the keys as a package, and its debootstrap names a default mirror.
-func askHostArchive(ctx context.Context, dir, config, mirror string, keyring []byte) (string, []byte, error) {
+// queryHostArchive fills in the mirror or the keyring, whichever is empty, from private lists of
+// the host's own archive. A container has no lists. Ubuntu has neither, but offers the keys as a
+// package, and its debootstrap names a default mirror.
+func queryHostArchive(ctx context.Context, dir, config, mirror string, keyring []byte) (string, []byte, error) {
 	host, err := newApt(ctx, dir, config, "sourcelist", "sourceparts", "trusted", "trustedparts", "netrc", "netrcparts")
 	if err != nil {
 		return "", nil, err
@@ -89,8 +91,8 @@ func (a apt) fileOf(ctx context.Context, name, path string) ([]byte, error) {
 	return os.ReadFile(filepath.Join(unpacked, path))
 }
 
-// pickMirror returns the main archive of Debian from the output of listIndexes; "" if there is none. The archives for
-// security and updates lack most packages, and a disc has no other suite.
+// pickMirror returns the main archive of Debian from the output of listIndexes; "" if there is
+// none. The archives for security and updates lack most packages, and a disc has no other suite.
 func pickMirror(indexes string) string {
 	for line := range strings.Lines(indexes) {
 		fields := strings.SplitN(strings.TrimSpace(line), "|", 4)

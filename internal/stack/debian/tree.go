@@ -14,7 +14,8 @@ import (
 	"strings"
 )
 
-// marker is the file that tells a tree from an installed system. It holds the name of the suite.
+// marker is the file that distinguishes a tree from an installed system. It holds the name of the
+// suite.
 const marker = "suite"
 
 // IsTree reports whether Unpack or Copy made dir.
@@ -35,7 +36,8 @@ func SuiteOf(dir string) string {
 	return ""
 }
 
-// Glob returns the paths below dir that match a pattern. Unlike with filepath.Glob, dir may contain any character.
+// Glob returns the paths below dir that match a pattern. Unlike with filepath.Glob, dir may contain
+// any character.
 func Glob(dir, pattern string) []string {
 	found, _ := fs.Glob(os.DirFS(dir), pattern) // only an invalid pattern fails
 	for i, name := range found {
@@ -47,7 +49,7 @@ func Glob(dir, pattern string) []string {
 // tree is a tree under construction. No path in a package can lead out of it.
 type tree struct{ *os.Root }
 
-// build makes dir, has fill add the files, and makes them runnable by every user.
+// build creates dir, calls fill to add the files, and makes them runnable by every user.
 func build(dir, suite string, fill func(tree) error) error {
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		return err
@@ -71,11 +73,11 @@ func build(dir, suite string, fill func(tree) error) error {
 		if err != nil || !entry.IsDir() {
 			return err
 		}
-		return t.Chmod(name, 0o755) // whatever the umask is
+		return t.Chmod(name, 0o755) // regardless of the umask
 	})
 }
 
-// addFile keeps of a mode only whether the file is executable.
+// addFile keeps only the executable bit of mode.
 func (t tree) addFile(name string, mode fs.FileMode, content io.Reader) error {
 	if err := t.MkdirAll(path.Dir(name), 0o755); err != nil {
 		return err
@@ -107,15 +109,16 @@ var programs = []string{
 	"usr/lib/erlang/erts-*/bin/*", "usr/lib/postgresql/*/bin/*", "usr/lib/jvm/java-*/bin/java", "usr/bin/*", "usr/sbin/*",
 }
 
-// launcher takes the place of a program. It starts the loader through a link with the program's name, which a list of
-// processes then shows. --argv0 (glibc 2.33) lets PostgreSQL find its other files. OpenSSL must not load the host's modules.
+// launcher replaces a program. It starts the loader through a link with the program's name, so that
+// process lists show that name. --argv0 (glibc 2.33) lets PostgreSQL find its other files. OpenSSL
+// must not load the host's modules.
 const launcher = `#!/bin/sh
 top=${0%%/*}/%[1]s
 export OPENSSL_CONF=/dev/null OPENSSL_MODULES="$top/%[2]s/ossl-modules"
 exec "${0%%/*}/.loader/%[3]s" --inhibit-cache --library-path "$top/%[2]s" --argv0 "$0" "$0.elf" "$@"
 `
 
-// erl takes the place of Debian's script, which names /usr/lib/erlang.
+// erl replaces Debian's script, which hard-codes /usr/lib/erlang.
 const erl = `#!/bin/sh
 export BINDIR="${0%/*}" ROOTDIR="${0%/*/*/*}" EMU=beam PROGNAME=erl
 exec "$BINDIR/erlexec" "$@"

@@ -18,7 +18,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// kept matches the files that a tree has: shared libraries and the servers. Perl, Python, systemd and manuals are left out.
+// kept matches the files that a tree has: shared libraries and the servers. Perl, Python, systemd
+// and manuals are left out.
 var kept = regexp.MustCompile(`^(` + strings.Join([]string{
 	`usr/lib/[^/]+-linux-gnu[^/]*/(ossl-modules/)?[^/]+\.so[^/]*`,
 	`usr/lib/(erlang|rabbitmq|postgresql|jvm)/.+`,
@@ -29,7 +30,7 @@ var kept = regexp.MustCompile(`^(` + strings.Join([]string{
 	`opt/spillway/.+`,
 }, "|") + `)$`)
 
-// Unpack makes a tree of packages in dir.
+// Unpack builds a tree of packages in dir.
 func Unpack(ctx context.Context, debs []string, dir string) error {
 	return build(dir, Suite, func(t tree) error {
 		group, ctx := errgroup.WithContext(ctx)
@@ -46,7 +47,7 @@ func Unpack(ctx context.Context, debs []string, dir string) error {
 	})
 }
 
-// addPackage reads the package from dpkg-deb, which ends when nobody reads its output any more.
+// addPackage reads the package from dpkg-deb, which exits when its output is closed.
 func (t tree) addPackage(ctx context.Context, deb string) error {
 	cmd := exec.CommandContext(ctx, "dpkg-deb", "--fsys-tarfile", deb)
 	stream, err := cmd.StdoutPipe()
@@ -88,13 +89,14 @@ func (t tree) addArchive(archive *tar.Reader) error {
 	}
 }
 
-// Copy makes a tree in dir from an installed Debian system, such as one that debootstrap made. The system is only read.
+// Copy builds a tree in dir from an installed Debian system, such as one from debootstrap. The
+// system is only read.
 func Copy(ctx context.Context, system, dir string) error {
 	return build(dir, SuiteOf(system), func(t tree) error {
 		for _, top := range []string{"usr/lib", "usr/share", "usr/bin", "usr/sbin", "etc", "opt"} {
 			err := fs.WalkDir(os.DirFS(system), top, func(name string, entry fs.DirEntry, err error) error {
 				switch {
-				case !kept.MatchString(name): // nor does it matter that a directory such as /etc/ssl/private is closed
+				case !kept.MatchString(name): // so an unreadable directory such as /etc/ssl/private is ignored too
 					return ctx.Err()
 				case err != nil || entry.IsDir():
 					return err

@@ -21,8 +21,8 @@ tests:
             exp_annotations:
               summary: Messages were parked (bad-json)
               description: >-
-                Run a of profile steady has given up on messages. Look at what they say in x-last-error, mend the cause, and
-                bring them back with `spillway redrive`.
+                Run a of profile steady has given up on messages. Check their x-last-error header,
+                fix the cause, and replay them with `spillway redrive`.
       - alertname: SpillwayMessageParked
         eval_time: 27s
         exp_alerts: []
@@ -45,11 +45,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, run_id: a, profile: steady, broker: jetstream, outcome: returned}
             exp_annotations:
-              summary: Retries or parkings find no place (returned)
+              summary: Retry or parking publishes are failing (returned)
               description: >-
-                Publishes to a retry tier or to the parking lot were returned in run a. Returned means that no queue takes them, as
-                without a binding; nacked that the queue is full or has no leader. The messages stay unacked until their channel ends,
-                and then come again.
+                Publishes to a retry tier or to the parking queue were returned in run a. Returned means
+                unroutable, for example without a binding; nacked means that the queue is full or has no leader. The messages stay unacked
+                until their channel closes, and are then redelivered.
       - alertname: SpillwayDeadLetteringFails
         eval_time: 40s
         exp_alerts: []
@@ -74,8 +74,8 @@ tests:
             exp_annotations:
               summary: The oldest unsettled message is 1m 20s old
               description: >-
-                Run a has a message that was due that long ago and is neither applied, refused nor parked. The board "Run
-                overview" says in which place the oldest ones lie.
+                Run a has a message that was due that long ago and is neither applied, refused nor parked. The dashboard
+                "Run overview" shows where the oldest messages are.
 
   - name: goodput that does not come back after a fault fires; during the fault, and where it comes back, nothing does
     interval: 1s
@@ -108,7 +108,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, run_id: a, profile: steady, broker: jetstream}
             exp_annotations:
-              summary: Goodput does not come back after a fault (20% of what is offered)
+              summary: Goodput has not recovered after a fault (20% of the offered rate)
               description: >-
-                Nothing is broken in run a any more, and messages still fail and return faster than they are applied. Shed load,
+                No fault is active in run a, but messages still fail and retry faster than they are applied. Shed load,
                 or open the breaker by hand, until the retry tiers are empty.

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-func TestWorkInTheBackgroundEndsWhenItIsToldTo(t *testing.T) {
+func TestBackground_Stop(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var b Background

@@ -41,15 +41,15 @@ const (
 )
 
 // violation is the code and message of a finding for an exceeded limit.
-type reason struct{ code, message string }
+type violation struct{ code, message string }
 
 // violations checks the pressure against the limits. A closed-loop load is meant to saturate the
 // CPUs, so only GC pauses and steal time count against it.
-func (s *pressure) reasons(closed bool) []reason {
-	var found []reason
+func (s *pressure) violations(closed bool) []violation {
+	var found []violation
 	add := func(over bool, code, format string, args ...any) {
 		if over {
-			found = append(found, reason{code, fmt.Sprintf(format, args...)})
+			found = append(found, violation{code, fmt.Sprintf(format, args...)})
 		}
 	}
 	if !closed {
@@ -75,11 +75,11 @@ func (s *pressure) addStarvation(add func(over bool, code, format string, args .
 	add(s.threads != nil && s.threads.mean > maxThreadWait, "threads-waited", "spillway's runnable threads waited %v for a CPU on average "+
 		"(limit %v), so the latencies reflect an overloaded machine rather than the servers", s.waitMean(), maxThreadWait)
 	add(verdict.Above(s.throttled, maxThrottled), "throttled-cpu", "the container's CPU limit throttled spillway in %s of the scheduler periods "+
-		"(limit %s), for tens of milliseconds each time; raise or remove the CPU limit", verdict.Percent(s.stopped()), verdict.Percent(maxThrottled))
+		"(limit %s), for tens of milliseconds each time; raise or remove the CPU limit", verdict.Percent(s.throttledShare()), verdict.Percent(maxThrottled))
 }
 
 // throttledShare returns 0 if there is no CPU limit.
-func (s *pressure) stopped() float64 {
+func (s *pressure) throttledShare() float64 {
 	if s.throttled == nil {
 		return 0
 	}

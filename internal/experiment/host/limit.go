@@ -12,30 +12,30 @@ import (
 // throttling counts the CPU periods of this process's cgroup, typically a container, and those in
 // which it was throttled. The kernel grants the group a quota for each period, and stops it when
 // the quota is exhausted (Documentation/scheduler/sched-bwc.rst).
-type limit struct{ periods, stopped uint64 }
+type throttling struct{ periods, stopped uint64 }
 
 // readThrottling returns zeros if there is no CPU limit. root is "/" except in tests.
-func readLimit(root string) limit {
+func readThrottling(root string) throttling {
 	groups, err := os.ReadFile(filepath.Join(root, "proc/self/cgroup"))
 	if err != nil {
-		return limit{} // not Linux
+		return throttling{} // not Linux
 	}
 	for line := range strings.Lines(string(groups)) {
-		for _, dir := range groupDirs(strings.TrimSpace(line)) {
+		for _, dir := range cgroupDirs(strings.TrimSpace(line)) {
 			if text, err := os.ReadFile(filepath.Join(root, dir, "cpu.stat")); err == nil {
-				if l := parseLimit(string(text)); l.periods > 0 {
+				if l := parseThrottling(string(text)); l.periods > 0 {
 					return l
 				}
 			}
 		}
 	}
-	return limit{}
+	return throttling{}
 }
 
 // cgroupDirs returns the candidate directories of the CPU cgroup in a line of /proc/self/cgroup.
 // The format is ID:CONTROLLERS:PATH, with no controllers in version 2 (cgroups(7)). A container
 // sees its own group at the root, although PATH may be that on the host.
-func groupDirs(line string) []string {
+func cgroupDirs(line string) []string {
 	_, rest, _ := strings.Cut(line, ":")
 	controllers, path, _ := strings.Cut(rest, ":")
 	top := "sys/fs/cgroup"
@@ -49,7 +49,7 @@ func groupDirs(line string) []string {
 	return []string{filepath.Join(top, path), top}
 }
 
-func parseLimit(stat string) (l limit) {
+func parseThrottling(stat string) (l throttling) {
 	for line := range strings.Lines(stat) {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), " ")
 		n, _ := strconv.ParseUint(value, 10, 64)
@@ -65,7 +65,7 @@ func parseLimit(stat string) (l limit) {
 
 // since returns the share of throttled periods between two readings, or nil if there is no CPU
 // limit.
-func (l limit) since(before limit) *float64 {
+func (l throttling) since(before throttling) *float64 {
 	if l.periods <= before.periods || l.stopped < before.stopped {
 		return nil
 	}

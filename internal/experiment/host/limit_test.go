@@ -8,7 +8,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestACPULimitIsFoundInEachKindOfControlGroup(t *testing.T) {
+func TestReadThrottling_cgroupVersions(t *testing.T) {
 	t.Parallel()
 	const (
 		limited = "usage_usec 9\nnr_periods 40\nnr_throttled 7\nthrottled_usec 5\n"
@@ -18,16 +18,16 @@ func TestACPULimitIsFoundInEachKindOfControlGroup(t *testing.T) {
 	for name, row := range map[string]struct {
 		groups string
 		files  map[string]string // below /sys/fs/cgroup
-		want   limit
+		want   throttling
 	}{
-		"a container, version 2":                      {"0::/\n", map[string]string{".": limited}, limit{40, 7}},
-		"a service of the machine, version 2":         {"0::/system.slice/a.service\n", map[string]string{"system.slice/a.service": limited, ".": none}, limit{40, 7}},
-		"a container, version 1":                      {"3:memory:/x\n2:cpu,cpuacct:/docker/1\n0::/\n", map[string]string{"cpu": limited}, limit{40, 7}},
-		"a container of a limited machine, version 1": {"2:cpuacct,cpu:/a\n", map[string]string{"cpu/a": free, "cpu": limited}, limit{40, 7}},
-		"no limit":                        {"2:cpu:/\n0::/\n", map[string]string{"cpu": free, ".": none}, limit{}},
-		"a limit of something else alone": {"2:cpuset:/\n3:cpuacct:/\n", map[string]string{"cpu": limited, ".": limited}, limit{}},
-		"no file to read":                 {"0::/\n", nil, limit{}},
-		"another system":                  {"", map[string]string{".": limited}, limit{}},
+		"a container, version 2":                      {"0::/\n", map[string]string{".": limited}, throttling{40, 7}},
+		"a service of the machine, version 2":         {"0::/system.slice/a.service\n", map[string]string{"system.slice/a.service": limited, ".": none}, throttling{40, 7}},
+		"a container, version 1":                      {"3:memory:/x\n2:cpu,cpuacct:/docker/1\n0::/\n", map[string]string{"cpu": limited}, throttling{40, 7}},
+		"a container of a limited machine, version 1": {"2:cpuacct,cpu:/a\n", map[string]string{"cpu/a": free, "cpu": limited}, throttling{40, 7}},
+		"no limit":                        {"2:cpu:/\n0::/\n", map[string]string{"cpu": free, ".": none}, throttling{}},
+		"a limit of something else alone": {"2:cpuset:/\n3:cpuacct:/\n", map[string]string{"cpu": limited, ".": limited}, throttling{}},
+		"no file to read":                 {"0::/\n", nil, throttling{}},
+		"another system":                  {"", map[string]string{".": limited}, throttling{}},
 	} {
 		root := t.TempDir()
 		write := func(path, text string) {
@@ -41,19 +41,19 @@ func TestACPULimitIsFoundInEachKindOfControlGroup(t *testing.T) {
 		for dir, text := range row.files {
 			write(filepath.Join("sys/fs/cgroup", dir, "cpu.stat"), text)
 		}
-		if got := readLimit(root); got != row.want {
+		if got := readThrottling(root); got != row.want {
 			t.Errorf("%s: found %+v, want %+v", name, got, row.want)
 		}
 	}
 }
 
-func TestTheShareOfStopsIsThatBetweenTwoReadings(t *testing.T) {
+func TestThrottling_since(t *testing.T) {
 	t.Parallel()
-	if got := (limit{140, 32}).since(limit{40, 7}); got == nil || *got != 0.25 {
+	if got := (throttling{140, 32}).since(throttling{40, 7}); got == nil || *got != 0.25 {
 		t.Errorf("the share is %v, want a quarter", got)
 	}
-	for _, before := range []limit{{140, 32}, {150, 0}, {100, 33}} {
-		if got := (limit{140, 32}).since(before); got != nil {
+	for _, before := range []throttling{{140, 32}, {150, 0}, {100, 33}} {
+		if got := (throttling{140, 32}).since(before); got != nil {
 			t.Errorf("since %+v it is %v, want unknown", before, *got)
 		}
 	}

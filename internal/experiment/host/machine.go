@@ -17,7 +17,7 @@ import (
 func (u *Usage) Host() result.Host {
 	return result.Host{
 		OS: runtime.GOOS + "/" + runtime.GOARCH, Kernel: firstLine("/proc/sys/kernel/osrelease"), CPUs: runtime.NumCPU(),
-		MemoryBytes: MemoryBytes(), StealRatio: readCPU().stolenSince(u.began.machine),
+		MemoryBytes: MemoryBytes(), StealRatio: readCPU().stolenSince(u.start.machine),
 	}
 }
 

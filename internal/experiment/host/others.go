@@ -53,9 +53,9 @@ func parseProcess(line string) (p process, ok bool) {
 }
 
 // treeTicks returns the CPU time of the given processes and all their descendants.
-func ticksBelow(all map[int]process, heads []int) (sum uint64) {
+func treeTicks(all map[int]process, roots []int) (sum uint64) {
 	ours := map[int]bool{0: false}
-	for _, head := range heads {
+	for _, head := range roots {
 		ours[head] = true
 	}
 	var belongs func(number int) bool

@@ -8,7 +8,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestAProcessIsReadWhateverItsName(t *testing.T) {
+func TestParseProcess_anyName(t *testing.T) {
 	t.Parallel()
 	const rest = " S 7 1 1 0 -1 4194560 100 200 0 0 1 20 300 4000 20 0 1 0 50 1000 100"
 	for line, want := range map[string]process{
@@ -23,12 +23,12 @@ func TestAProcessIsReadWhateverItsName(t *testing.T) {
 	}
 }
 
-func TestOnlyWhatTheRunHasNotStartedIsOthers(t *testing.T) {
+func TestOthersSince_excludesOwnProcesses(t *testing.T) {
 	t.Parallel()
 	// 10 is spillway with its descendants 11 and 12, 20 is a supervisor with its server 21, and 30
 	// is unrelated.
 	all := map[int]process{1: {0, 1}, 10: {1, 20}, 11: {10, 300}, 12: {11, 4000}, 20: {1, 50000}, 21: {20, 600000}, 30: {1, 7000000}}
-	if got := ticksBelow(all, []int{10, 20}); got != 654320 {
+	if got := treeTicks(all, []int{10, 20}); got != 654320 {
 		t.Errorf("the run's processes took %d, want 654320", got)
 	}
 	before := totals{machine: cpuTimes{total: 1000, busy: 500, known: true}, ours: 100}
@@ -42,7 +42,7 @@ func TestOnlyWhatTheRunHasNotStartedIsOthers(t *testing.T) {
 	}
 }
 
-func TestTheKernelShowsWhoStartedWhom(t *testing.T) {
+func TestReadProcesses_findsParents(t *testing.T) {
 	t.Parallel()
 	child := exec.CommandContext(t.Context(), "cat")
 	input, err := child.StdinPipe() // cat runs until this is closed

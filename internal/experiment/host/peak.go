@@ -11,7 +11,7 @@ import (
 // resetPeakRSS releases free memory and resets the peak RSS, so that a run does not inherit the
 // peak of the previous one. Only Linux supports the reset (proc_pid_clear_refs(5)); elsewhere the
 // peak covers the life of the process.
-func forgetPeak() {
+func resetPeakRSS() {
 	debug.FreeOSMemory()
 	_ = os.WriteFile("/proc/self/clear_refs", []byte("5"), 0)
 }
@@ -24,7 +24,7 @@ func maxRSS() (peak int64) {
 	if _, err := fmt.Sscan(line, &peak); err == nil {
 		return peak * 1024
 	}
-	peak = resources().Maxrss // bytes on Darwin, KiB elsewhere
+	peak = rusage().Maxrss // bytes on Darwin, KiB elsewhere
 	if runtime.GOOS == "darwin" {
 		return peak
 	}

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestThePeakIsNotThatOfWhoStartedTheProcess(t *testing.T) { //nolint:paralleltest // the peak belongs to the whole process
+func TestMaxRSS_excludesParentPeak(t *testing.T) { //nolint:paralleltest // the peak belongs to the whole process
 	const large, variable = 200 << 20, "STARTED_BY_A_LARGE_PROCESS"
 	if os.Getenv(variable) != "" {
 		if peak := maxRSS(); peak < 1<<20 || peak >= large {
@@ -26,5 +26,5 @@ func TestThePeakIsNotThatOfWhoStartedTheProcess(t *testing.T) { //nolint:paralle
 		t.Errorf("%v: %s", err, said)
 	}
 	runtime.KeepAlive(held)
-	forgetPeak()
+	resetPeakRSS()
 }

@@ -24,15 +24,15 @@ type totals struct {
 	pauses      metrics.Float64Histogram
 	waits       metrics.Float64Histogram
 	allocations uint64
-	threads     waited
-	limit       limit
+	threads     schedStats
+	throttling  throttling
 	machine     cpuTimes
 	ours        uint64 // ticks of all processes of the run; 0 if unknown
 }
 
 // schedStats is the time that this process's threads spent waiting for a CPU, and the number of
 // times that they ran.
-type waited struct {
+type schedStats struct {
 	time  time.Duration
 	runs  int64
 	known bool
@@ -43,19 +43,19 @@ func readTotals() totals {
 	metrics.Read(samples)
 	return totals{
 		cpu: cpuTime(), pauses: histogramOf(samples[0]), waits: histogramOf(samples[1]), allocations: samples[2].Value.Uint64(),
-		threads: threadsWaited(), limit: readLimit("/"), machine: readCPU(),
+		threads: readSchedStats(), throttling: readThrottling("/"), machine: readCPU(),
 	}
 }
 
 // rusage returns the resource usage of this process, or zeros on error.
-func resources() (u syscall.Rusage) {
+func rusage() (u syscall.Rusage) {
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u)
 	return u
 }
 
 // cpuTime returns this process's CPU time so far.
 func cpuTime() time.Duration {
-	u := resources()
+	u := rusage()
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
@@ -89,7 +89,7 @@ func (t *totals) since(before *totals, span time.Duration) pressure {
 	return pressure{
 		span: span, cpus: runtime.NumCPU(), procs: runtime.GOMAXPROCS(0), cpu: t.cpu - before.cpu,
 		pauses: samples(&gone), pauseP99: quantile(&gone, 0.99), pauseMax: quantile(&gone, 1), waitP99: quantile(&waits, 0.99),
-		threads: t.threads.since(before.threads), throttled: t.limit.since(before.limit), steal: t.machine.stolenSince(before.machine),
+		threads: t.threads.since(before.threads), throttled: t.throttling.since(before.throttling), steal: t.machine.stolenSince(before.machine),
 		others: t.othersSince(before),
 	}
 }
@@ -102,7 +102,7 @@ type threadWait struct {
 
 // since returns nil if a reading is unknown or no thread ran. The total can be negative, and is
 // then discarded, because an exited thread drops out of the sums.
-func (w waited) since(before waited) *threadWait {
+func (w schedStats) since(before schedStats) *threadWait {
 	total, runs := w.time-before.time, w.runs-before.runs
 	if !w.known || !before.known || total < 0 || runs <= 0 {
 		return nil

@@ -22,7 +22,7 @@ func atTheBounds() pressure {
 	}
 }
 
-func TestStrainIsJudgedAgainstEachBound(t *testing.T) {
+func TestViolations_eachLimit(t *testing.T) {
 	t.Parallel()
 	const little = 1 + 1e-6
 	share := func(x float64) *float64 { return &x }
@@ -54,17 +54,17 @@ func TestStrainIsJudgedAgainstEachBound(t *testing.T) {
 			t.Parallel()
 			s := atTheBounds()
 			row.change(&s)
-			if got := codes(s.reasons(false)); !slices.Equal(got, row.open) {
+			if got := codes(s.violations(false)); !slices.Equal(got, row.open) {
 				t.Errorf("open-loop load: got %v, want %v", got, row.open)
 			}
-			if got := codes(s.reasons(true)); !slices.Equal(got, row.closed) {
+			if got := codes(s.violations(true)); !slices.Equal(got, row.closed) {
 				t.Errorf("closed-loop load: got %v, want %v", got, row.closed)
 			}
 		})
 	}
 }
 
-func codes(of []reason) (out []string) {
+func codes(of []violation) (out []string) {
 	for _, r := range of {
 		if !(result.Finding{Code: r.code}).OfMachine() {
 			panic(r.code + " is not known as a finding about the machine")
@@ -74,13 +74,13 @@ func codes(of []reason) (out []string) {
 	return out
 }
 
-func TestAReasonNamesFigureAndBound(t *testing.T) {
+func TestViolations_nameValueAndLimit(t *testing.T) {
 	t.Parallel()
 	s := atTheBounds()
 	s.cpu = 19 * time.Second
 	want := "spillway used 95 % of the machine's 2 CPUs and 95 % of its GOMAXPROCS of 2 (limit 80 % of either), " +
 		"so it was the bottleneck itself; give it more CPUs or lower the rate"
-	if got := s.reasons(false); len(got) != 1 || got[0].message != want {
+	if got := s.violations(false); len(got) != 1 || got[0].message != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -90,7 +90,7 @@ func histogram(counts ...uint64) *metrics.Float64Histogram {
 	return &metrics.Float64Histogram{Counts: counts, Buckets: []float64{math.Inf(-1), 1, 2, 4, math.Inf(1)}}
 }
 
-func TestQuantilesAreUpperEdgesOfWhatWasCountedBetweenTwoReadings(t *testing.T) {
+func TestQuantile_upperEdgeOfDifference(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		before, now *metrics.Float64Histogram
@@ -116,18 +116,18 @@ func TestQuantilesAreUpperEdgesOfWhatWasCountedBetweenTwoReadings(t *testing.T) 
 	}
 }
 
-func TestTheWaitOfThreadsIsTheMeanBeforeARun(t *testing.T) {
+func TestSchedStats_meanWaitPerWakeup(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
-		now, before waited
+		now, before schedStats
 		want        *threadWait
 	}{
-		"no wait":                  {waited{5, 9, true}, waited{5, 7, true}, &threadWait{0, 0}},
-		"three runs after a wait":  {waited{605, 10, true}, waited{5, 7, true}, &threadWait{600, 200}},
-		"a thread that ended":      {waited{3, 4, true}, waited{5, 7, true}, nil},
-		"nothing ran":              {waited{5, 7, true}, waited{5, 7, true}, nil},
-		"a first reading unknown":  {waited{5, 7, true}, waited{}, nil},
-		"a second reading unknown": {waited{}, waited{}, nil},
+		"no wait":                  {schedStats{5, 9, true}, schedStats{5, 7, true}, &threadWait{0, 0}},
+		"three runs after a wait":  {schedStats{605, 10, true}, schedStats{5, 7, true}, &threadWait{600, 200}},
+		"a thread that ended":      {schedStats{3, 4, true}, schedStats{5, 7, true}, nil},
+		"nothing ran":              {schedStats{5, 7, true}, schedStats{5, 7, true}, nil},
+		"a first reading unknown":  {schedStats{5, 7, true}, schedStats{}, nil},
+		"a second reading unknown": {schedStats{}, schedStats{}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -140,7 +140,7 @@ func TestTheWaitOfThreadsIsTheMeanBeforeARun(t *testing.T) {
 }
 
 // The test burns a known amount of CPU time and expects it in the readings.
-func TestTheStrainOfThisVeryProcessIsRead(t *testing.T) {
+func TestReadTotals_ownProcess(t *testing.T) {
 	t.Parallel()
 	const burnt = 200 * time.Millisecond // the kernel's accounting is accurate to a few milliseconds
 	began := time.Now()                  // before the first reading
@@ -160,7 +160,7 @@ func TestTheStrainOfThisVeryProcessIsRead(t *testing.T) {
 }
 
 // Package result must know every starvation code as a limit of spillway itself.
-func TestStarvationIsAnOwnLimit(t *testing.T) {
+func TestViolations_starvationIsOwnLimit(t *testing.T) {
 	t.Parallel()
 	found := 0
 	(&pressure{}).addStarvation(func(_ bool, code, _ string, _ ...any) {
@@ -174,7 +174,7 @@ func TestStarvationIsAnOwnLimit(t *testing.T) {
 	}
 }
 
-func TestWhatThisProcessTookStandsInTheResult(t *testing.T) {
+func TestUsage_Report(t *testing.T) {
 	t.Parallel()
 	o := &part.Outcome{Account: ledger.Account{Offered: 1000}}
 	u, res := Begin(), &result.Result{}
@@ -195,7 +195,7 @@ func TestWhatThisProcessTookStandsInTheResult(t *testing.T) {
 	}
 }
 
-func TestAProcessThatTookEverythingIsNamed(t *testing.T) {
+func TestUsage_reportsCPUSaturation(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		took   time.Duration // CPU time within one second

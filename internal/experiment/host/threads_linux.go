@@ -12,12 +12,12 @@ import (
 // and the wait time in nanoseconds, and the number of time slices
 // (Documentation/scheduler/sched-stats.rst). /proc/self/schedstat would cover only the main thread.
 // Exited threads drop out of the sums, but Go's threads rarely exit.
-func threadsWaited() waited {
+func readSchedStats() schedStats {
 	files, err := filepath.Glob("/proc/self/task/*/schedstat")
 	if err != nil || len(files) == 0 { // the kernel has no scheduler statistics
-		return waited{}
+		return schedStats{}
 	}
-	sum := waited{known: true}
+	sum := schedStats{known: true}
 	for _, file := range files {
 		data, err := os.ReadFile(file)
 		if err != nil {
@@ -25,7 +25,7 @@ func threadsWaited() waited {
 		}
 		one := parseSchedstat(string(data))
 		if !one.known {
-			return waited{}
+			return schedStats{}
 		}
 		sum.time += one.time
 		sum.runs += one.runs
@@ -34,15 +34,15 @@ func threadsWaited() waited {
 }
 
 // parseSchedstat parses the schedstat file of one thread.
-func parseSchedstat(line string) waited {
+func parseSchedstat(line string) schedStats {
 	fields := strings.Fields(line)
 	if len(fields) != 3 {
-		return waited{}
+		return schedStats{}
 	}
 	delay, badDelay := strconv.ParseInt(fields[1], 10, 64)
 	runs, badRuns := strconv.ParseInt(fields[2], 10, 64)
 	if badDelay != nil || badRuns != nil {
-		return waited{}
+		return schedStats{}
 	}
-	return waited{time: time.Duration(delay), runs: runs, known: true}
+	return schedStats{time: time.Duration(delay), runs: runs, known: true}
 }

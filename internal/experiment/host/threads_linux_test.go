@@ -4,9 +4,9 @@ import (
 	"testing"
 )
 
-func TestSchedstatIsReadOrUnknown(t *testing.T) {
+func TestParseSchedstat(t *testing.T) {
 	t.Parallel()
-	for line, want := range map[string]waited{
+	for line, want := range map[string]schedStats{
 		"756238 424649 5\n": {424649, 5, true},
 		"0 0 0\n":           {0, 0, true},
 		"756238 424649\n":   {},
@@ -20,10 +20,10 @@ func TestSchedstatIsReadOrUnknown(t *testing.T) {
 	}
 }
 
-func TestThreadsHaveWaitedNoLessThanBefore(t *testing.T) {
+func TestReadSchedStats_neverDecreases(t *testing.T) {
 	t.Parallel()
-	before := threadsWaited()
-	after := threadsWaited()
+	before := readSchedStats()
+	after := readSchedStats()
 	if !before.known {
 		t.Skip("this kernel has no scheduler statistics: /proc/self/task/*/schedstat")
 	}

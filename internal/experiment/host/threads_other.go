@@ -3,4 +3,4 @@
 package host
 
 // readSchedStats returns an unknown value: only Linux reports how long threads wait for a CPU.
-func threadsWaited() waited { return waited{} }
+func readSchedStats() schedStats { return schedStats{} }

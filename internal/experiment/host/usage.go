@@ -28,7 +28,7 @@ type Usage struct {
 	// servers. It is nil with external servers, whose processes cannot be identified.
 	Heads []int
 
-	began totals
+	start totals
 
 	mu   sync.Mutex // guards load
 	load []reading
@@ -42,23 +42,23 @@ type reading struct {
 
 // NewUsage starts measuring. Call it before anything else in a run.
 func Begin() *Usage {
-	forgetPeak()
-	return &Usage{began: readTotals()}
+	resetPeakRSS()
+	return &Usage{start: readTotals()}
 }
 
 // Measure implements part.Part.
 func (u *Usage) Measure(_ context.Context, at time.Duration) {
 	now := reading{at, readTotals()}
 	if u.Heads != nil {
-		now.ours = ticksBelow(readProcesses(), u.Heads)
+		now.ours = treeTicks(readProcesses(), u.Heads)
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.load = append(u.load, now)
 }
 
-// overLoad returns the pressure over the measured load. ok is false if the run did not complete it.
-func (u *Usage) overLoad() (p pressure, ok bool) {
+// loadPressure returns the pressure over the measured load. ok is false if the run did not complete it.
+func (u *Usage) loadPressure() (p pressure, ok bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if len(u.load) < 2 || u.load[1].at <= u.load[0].at {
@@ -68,12 +68,12 @@ func (u *Usage) overLoad() (p pressure, ok bool) {
 }
 
 // CPU returns the CPU time of this process since NewUsage.
-func (u *Usage) CPU() time.Duration { return cpuTime() - u.began.cpu }
+func (u *Usage) CPU() time.Duration { return cpuTime() - u.start.cpu }
 
 // Report implements part.Part.
 func (u *Usage) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
 	now, p := readTotals(), &res.Process
-	cpu := now.cpu - u.began.cpu
+	cpu := now.cpu - u.start.cpu
 	if u.Children != nil {
 		cpu += u.Children()
 	}
@@ -81,12 +81,12 @@ func (u *Usage) Report(o *part.Outcome, res *result.Result, f *verdict.Findings)
 	if offered := float64(o.Account.Offered); offered > 0 {
 		p.CPUMicrosecondsPerMessage = result.Number(float64(cpu.Microseconds()) / offered)
 		if u.Children == nil {
-			p.AllocationsPerMessage = result.Number(float64(now.allocations-u.began.allocations) / offered)
+			p.AllocationsPerMessage = result.Number(float64(now.allocations-u.start.allocations) / offered)
 		}
 	}
-	if fared, ok := u.overLoad(); ok {
-		fared.report(p)
-		for _, why := range fared.reasons(o.ClosedLoad) {
+	if measured, ok := u.loadPressure(); ok {
+		measured.report(p)
+		for _, why := range measured.violations(o.ClosedLoad) {
 			f.Machine(why.code, "%s", why.message)
 		}
 	}

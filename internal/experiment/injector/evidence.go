@@ -18,29 +18,29 @@ type evidence struct {
 	event.NopWork
 	transient     atomic.Int64 // attempts with a real, transient database error
 	copiesRefused atomic.Int64 // workers' publishes that were returned or nacked
-	confirms      answerGaps   // from the broker to the publishers
-	effects       answerGaps   // from the database to the handlers
+	confirms      responseGaps // from the broker to the publishers
+	effects       responseGaps // from the database to the handlers
 }
 
 // Handled implements event.WorkObserver.
-func (s *evidence) Handled(e event.Handled) {
-	if e.Result == event.Transient && !e.Simulated {
-		s.transient.Add(1)
+func (e *evidence) Handled(h event.Handled) {
+	if h.Result == event.Transient && !h.Simulated {
+		e.transient.Add(1)
 	}
-	s.effects.heard(e.Finished)
+	e.effects.observe(h.Finished)
 }
 
 // Republished implements event.WorkObserver.
-func (s *evidence) Republished(outcome broker.Outcome, _ time.Duration) {
+func (e *evidence) Republished(outcome broker.Outcome, _ time.Duration) {
 	if outcome == broker.Returned || outcome == broker.Nacked {
-		s.copiesRefused.Add(1)
+		e.copiesRefused.Add(1)
 	}
 }
 
 const evidenceTransient = "transient_failures"
 
 // fromHandlers reports whether e is evidence that only handlers can provide.
-func ofDatabase(e fault.Evidence) bool { return e.Name == evidenceTransient }
+func fromHandlers(e fault.Evidence) bool { return e.Name == evidenceTransient }
 
 // databaseEvidence returns the evidence of an unresponsive database.
 func (r *Runner) databaseEvidence() []fault.Evidence {
@@ -51,7 +51,7 @@ func (r *Runner) databaseEvidence() []fault.Evidence {
 }
 
 // brokerEvidence returns the evidence of an unresponsive broker.
-func (r *Runner) answerGapEvidence() []fault.Evidence {
+func (r *Runner) brokerEvidence() []fault.Evidence {
 	silent := fault.Evidence{Name: "silent_seconds", Value: r.confirmSilence(r.Base.Now()).Seconds()}
 	return append([]fault.Evidence{silent}, r.reconnectEvidence()...)
 }
@@ -95,22 +95,22 @@ const minSilence = 250 * time.Millisecond
 // for faults during which no reconnect succeeds. The zero value starts counting at the first
 // response. It is safe for concurrent use; responses observed out of order make the sum slightly
 // inaccurate.
-type answerGaps struct {
+type responseGaps struct {
 	last atomic.Int64 // time of the last response in nanoseconds; 0 if none
 	sum  atomic.Int64
 }
 
 // observe records a response.
-func (s *answerGaps) heard(at time.Duration) {
-	last := s.last.Swap(int64(at))
+func (g *responseGaps) observe(at time.Duration) {
+	last := g.last.Swap(int64(at))
 	if gap := int64(at) - last; last != 0 && gap >= int64(minSilence) {
-		s.sum.Add(gap)
+		g.sum.Add(gap)
 	}
 }
 
 // total returns the sum so far, including a gap that is still open.
-func (s *answerGaps) total(now time.Duration) time.Duration {
-	sum, last := s.sum.Load(), s.last.Load()
+func (g *responseGaps) total(now time.Duration) time.Duration {
+	sum, last := g.sum.Load(), g.last.Load()
 	if gap := int64(now) - last; last != 0 && gap >= int64(minSilence) {
 		sum += gap
 	}
@@ -118,25 +118,25 @@ func (s *answerGaps) total(now time.Duration) time.Duration {
 }
 
 // confirmObserver passes the times of the broker's responses to responseGaps.
-type confirmsHeard struct {
+type confirmObserver struct {
 	event.NopLoad
-	*answerGaps
+	*responseGaps
 }
 
 // Settled implements event.LoadObserver. An unknown outcome is not a response.
-func (c confirmsHeard) Settled(e event.Settled) {
+func (c confirmObserver) Settled(e event.Settled) {
 	if e.Outcome != broker.Unknown {
-		c.heard(e.At)
+		c.observe(e.At)
 	}
 }
 
 // slowCounter counts durations above a bound. It is safe for concurrent use.
-type slow struct {
+type slowCounter struct {
 	bound time.Duration
 	n     atomic.Int64
 }
 
-func (s *slow) took(d time.Duration) {
+func (s *slowCounter) took(d time.Duration) {
 	if d > s.bound {
 		s.n.Add(1)
 	}
@@ -144,14 +144,14 @@ func (s *slow) took(d time.Duration) {
 
 // slowResponses counts slow confirms and slow handler calls, with bounds that the network faults
 // register before the run starts. It observes only runs that use the fault proxy.
-type slowAnswers struct {
+type slowResponses struct {
 	event.NopLoad
 	event.NopWork
-	confirms, handlers []*slow // read-only once the run starts
+	confirms, handlers []*slowCounter // read-only once the run starts
 }
 
 // Settled implements event.LoadObserver.
-func (s *slowAnswers) Settled(e event.Settled) {
+func (s *slowResponses) Settled(e event.Settled) {
 	if e.Outcome != broker.Confirmed {
 		return
 	}
@@ -161,7 +161,7 @@ func (s *slowAnswers) Settled(e event.Settled) {
 }
 
 // Handled implements event.WorkObserver.
-func (s *slowAnswers) Handled(e event.Handled) {
+func (s *slowResponses) Handled(e event.Handled) {
 	for _, one := range s.handlers {
 		one.took(e.Finished - e.Started)
 	}

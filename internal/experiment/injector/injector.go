@@ -32,7 +32,7 @@ type Runner struct {
 	meter    *storm.Meter    // nil if returns from retries cannot be observed
 	debtMax  int             // peak number of messages in retry tiers
 	evidence evidence
-	slow     *slowAnswers // nil unless a fault needs it
+	slow     *slowResponses // nil unless a fault needs it
 
 	watchers []wiretap.Observer // faults that take their evidence from the wire; appended to in Prepare only
 }
@@ -118,7 +118,7 @@ func New(c Config) *Runner {
 		r.meter = storm.NewMeter(width)
 	}
 	if c.BrokerLink != nil || c.DatabaseLink != nil {
-		r.slow = &slowAnswers{}
+		r.slow = &slowResponses{}
 	}
 	return r
 }
@@ -139,7 +139,7 @@ func (r *Runner) Run(ctx context.Context) { r.timeline.Run(ctx) }
 func (r *Runner) LoadObservers() event.Load {
 	var all event.Load
 	if len(r.Profile.Faults) > 0 {
-		all = append(all, r.storm, confirmsHeard{answerGaps: &r.evidence.confirms})
+		all = append(all, r.storm, confirmObserver{responseGaps: &r.evidence.confirms})
 	}
 	if r.slow != nil {
 		all = append(all, r.slow)

@@ -33,7 +33,7 @@ func of(p *profile.Profile, entries ...fault.Entry) *Runner {
 	return r
 }
 
-func TestAFaultThatWasLeftOutMakesARunInvalidUnlessItWasStopped(t *testing.T) {
+func TestReport_skippedFaultIsInvalidUnlessStopped(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		outcome part.Outcome
@@ -51,7 +51,7 @@ func TestAFaultThatWasLeftOutMakesARunInvalidUnlessItWasStopped(t *testing.T) {
 	}
 }
 
-func TestAFaultThatCameTooLateIsNamedWithTheReason(t *testing.T) {
+func TestReport_explainsLateFault(t *testing.T) {
 	t.Parallel()
 	r := of(&profile.Profile{Faults: []profile.Fault{{Kind: profile.FaultMemoryAlarm}}}, fault.Entry{From: time.Nanosecond, Fault: &fault.Repeated{Name: profile.FaultMemoryAlarm}})
 	r.Run(t.Context())
@@ -62,7 +62,7 @@ func TestAFaultThatCameTooLateIsNamedWithTheReason(t *testing.T) {
 	}
 }
 
-func TestAFaultWithoutEffectIsNamedWithWhatToLookAt(t *testing.T) {
+func TestReport_explainsIneffectiveFault(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		release := func(context.Context) error { return nil }
@@ -80,7 +80,7 @@ func TestAFaultWithoutEffectIsNamedWithWhatToLookAt(t *testing.T) {
 	})
 }
 
-func TestStormPeakWithoutFaults(t *testing.T) {
+func TestStorm_peakWithoutFaults(t *testing.T) {
 	t.Parallel()
 	r := of(&profile.Profile{})
 	r.WorkObservers().Retried(event.Retried{At: time.Second})
@@ -95,7 +95,7 @@ func TestStormPeakWithoutFaults(t *testing.T) {
 	}
 }
 
-func TestWithoutFaultsTheRetriesUnderWayAreKnownAtTheirMost(t *testing.T) {
+func TestStorm_peakPendingRetriesWithoutFaults(t *testing.T) {
 	t.Parallel()
 	r := of(&profile.Profile{})
 	if load, work := r.LoadObservers(), r.WorkObservers(); len(load) > 0 || len(work) != 1 {
@@ -111,7 +111,7 @@ func TestWithoutFaultsTheRetriesUnderWayAreKnownAtTheirMost(t *testing.T) {
 	}
 }
 
-func TestStormIsNullOnceDeliveriesAreUnknown(t *testing.T) {
+func TestStorm_isNullWithUnknownDeliveries(t *testing.T) {
 	t.Parallel()
 	r := of(&profile.Profile{})
 	for _, seq := range []int64{0, 0, 1, 1} {
@@ -126,7 +126,7 @@ func TestStormIsNullOnceDeliveriesAreUnknown(t *testing.T) {
 	}
 }
 
-func TestLosingMessagesIsNoRecovery(t *testing.T) {
+func TestStorm_lossIsNotRecovery(t *testing.T) {
 	t.Parallel()
 	r, o := of(&profile.Profile{}), &part.Outcome{History: ledger.NewHistory()}
 	for at := range 10 {
@@ -142,10 +142,10 @@ func TestLosingMessagesIsNoRecovery(t *testing.T) {
 	}
 }
 
-func TestOnlyWhatTookLongerThanTheBoundIsSlow(t *testing.T) {
+func TestSlowCounter_countsAboveBound(t *testing.T) {
 	t.Parallel()
-	confirms, handlers := &slow{bound: time.Second}, &slow{bound: time.Second}
-	s := &slowAnswers{confirms: []*slow{confirms}, handlers: []*slow{handlers}}
+	confirms, handlers := &slowCounter{bound: time.Second}, &slowCounter{bound: time.Second}
+	s := &slowResponses{confirms: []*slowCounter{confirms}, handlers: []*slowCounter{handlers}}
 	for _, took := range []time.Duration{time.Second - 1, time.Second, time.Second + 1, time.Minute} {
 		s.Settled(event.Settled{Sent: time.Hour, At: time.Hour + took, Outcome: broker.Confirmed})
 		s.Settled(event.Settled{Sent: time.Hour, At: time.Hour + took, Outcome: broker.Unknown}) // not a response, so not a slow one
@@ -158,11 +158,11 @@ func TestOnlyWhatTookLongerThanTheBoundIsSlow(t *testing.T) {
 
 // Publishes time out repeatedly, each sooner than minSilence. Those timeouts must not end the
 // silence.
-func TestOnlyAnAnswerEndsASilence(t *testing.T) {
+func TestResponseGaps_endOnlyOnResponse(t *testing.T) {
 	t.Parallel()
 	for outcome, want := range map[broker.Outcome]time.Duration{broker.Unknown: 2 * time.Second, broker.Confirmed: 0, broker.Returned: 0, broker.Nacked: 0} {
-		var gaps answerGaps
-		heard := confirmsHeard{answerGaps: &gaps}
+		var gaps responseGaps
+		heard := confirmObserver{responseGaps: &gaps}
 		heard.Settled(event.Settled{At: time.Second, Outcome: broker.Confirmed})
 		for at := 1200 * time.Millisecond; at < 3*time.Second; at += 200 * time.Millisecond {
 			heard.Settled(event.Settled{At: at, Outcome: outcome})
@@ -175,7 +175,7 @@ func TestOnlyAnAnswerEndsASilence(t *testing.T) {
 }
 
 // Otherwise a fault that closes one side's connections would never affect the event relays.
-func TestTheRelaysOfEventsAreOnTheWorkersSide(t *testing.T) {
+func TestConnectionsOf_eventRelaysAreWorkerSide(t *testing.T) {
 	t.Parallel()
 	for side, want := range map[string]bool{profile.SideProducer: false, profile.SideWorkers: true} {
 		if got := slices.Contains(connectionsOf(side), part.EventsName); got != want {
@@ -184,7 +184,7 @@ func TestTheRelaysOfEventsAreOnTheWorkersSide(t *testing.T) {
 	}
 }
 
-func TestWhatIsNotTheRunsOwnIsNotTakenApart(t *testing.T) {
+func TestUnsupported(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		topology profile.Topology
@@ -208,7 +208,7 @@ func TestWhatIsNotTheRunsOwnIsNotTakenApart(t *testing.T) {
 	}
 }
 
-func TestRedeliveriesProveNothingWhereMessagesGoBackAnyway(t *testing.T) {
+func TestRedelivered_isInformativeWithRequeues(t *testing.T) {
 	t.Parallel()
 	for strategy, want := range map[string]bool{
 		profile.StrategyTTLTiers: false, profile.StrategyMessageTTL: false, profile.StrategyDelayedRetry: true, profile.StrategyRequeue: true, profile.StrategySleep: true,
@@ -240,7 +240,7 @@ type well struct{ Database }
 func (well) Ping(context.Context) error { return nil }
 
 // Killing the broker must also wait for minQueueAge.
-func TestAFaultOfAServerIsATroubleOfItsStack(t *testing.T) {
+func TestServerFault_disruptsStack(t *testing.T) {
 	t.Parallel()
 	for kind, want := range map[string]string{
 		"postgres.stop": "postgres stopped", "postgres.freeze": "postgres frozen",
@@ -253,24 +253,24 @@ func TestAFaultOfAServerIsATroubleOfItsStack(t *testing.T) {
 				Profile: &profile.Profile{}, Plan: &topology.Plan{}, Control: func(string) stack.Control { return held }, Database: well{}, DeclaredAt: declared,
 				Login: func(context.Context) (product, version string, err error) { return "", "", nil },
 			})
-			f := makers[kind](r, profile.Fault{Kind: kind})
+			f := builders[kind](r, profile.Fault{Kind: kind})
 			if err := errors.Join(f.Available(), f.Inject(t.Context()), f.Heal(t.Context())); err != nil {
 				t.Errorf("%s: %v", kind, err)
 			}
 			if f.Kind() != kind || !slices.Equal(held.calls, []string{want, "released"}) {
 				t.Errorf("%s: kind %q, calls %v, want %v and its release", kind, f.Kind(), held.calls, want)
 			}
-			if waited := time.Since(declared) >= declareSettles; waited != (kind == profile.FaultBrokerKill) {
+			if waited := time.Since(declared) >= minQueueAge; waited != (kind == profile.FaultBrokerKill) {
 				t.Errorf("%s came %v after the declaration", kind, time.Since(declared))
 			}
 			r.Control = func(string) stack.Control { return nil } // given by address
-			if err := makers[kind](r, profile.Fault{Kind: kind}).Available(); !errors.Is(err, fault.ErrUnavailable) {
+			if err := builders[kind](r, profile.Fault{Kind: kind}).Available(); !errors.Is(err, fault.ErrUnavailable) {
 				t.Errorf("%s on an external server: %v", kind, err)
 			}
 		})
 	}
 	for _, kind := range profile.FaultKinds() {
-		if makers[kind.Name] == nil {
+		if builders[kind.Name] == nil {
 			t.Errorf("fault %s has no builder", kind.Name)
 		}
 	}
@@ -297,7 +297,7 @@ func (b *unbound) Unbind(admin.Target) admin.Disruption {
 	}
 }
 
-func TestWhatMendsAFaultLeavesTheNextOfItsKindAlone(t *testing.T) {
+func TestHeal_leavesNextFaultActive(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := &unbound{}
@@ -325,7 +325,7 @@ func (h *handlers) Fail(window service.Shares) { h.failing = window.Transient }
 func (h *handlers) Heal()                      { h.failing = 0 }
 func (h *handlers) Simulated() int64           { return 3 }
 
-func TestFailingWorkersAreHealed(t *testing.T) {
+func TestWorkersFail_heals(t *testing.T) {
 	t.Parallel()
 	h := &handlers{}
 	f := (&Runner{workers: h}).workersFail(profile.Fault{Kind: profile.FaultWorkersFail, Fail: profile.Fail{Transient: 0.5}})

@@ -11,7 +11,7 @@ import (
 )
 
 // builders maps each kind of fault to its constructor.
-var makers = map[string]func(*Runner, profile.Fault) fault.Fault{
+var builders = map[string]func(*Runner, profile.Fault) fault.Fault{
 	profile.FaultPostgresStop:   databaseIn(stack.Stopped),
 	profile.FaultPostgresFreeze: databaseIn(stack.Frozen),
 	profile.FaultPoolSqueeze:    (*Runner).poolSqueeze,
@@ -54,7 +54,7 @@ var makers = map[string]func(*Runner, profile.Fault) fault.Fault{
 func (r *Runner) entries() []fault.Entry {
 	var entries []fault.Entry
 	for _, f := range r.Profile.Faults {
-		e := fault.Entry{Fault: makers[f.Kind](r, f), From: part.LeadTime + r.Profile.Load.Warmup + f.From, For: f.For, Server: f.Kind + " " + f.Target}
+		e := fault.Entry{Fault: builders[f.Kind](r, f), From: part.LeadTime + r.Profile.Load.Warmup + f.From, For: f.For, Server: f.Kind + " " + f.Target}
 		if held, holds := e.Fault.(*fault.HeldFault); holds && held.Server != "" {
 			e.Server = held.Server
 		}

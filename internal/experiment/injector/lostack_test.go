@@ -16,7 +16,7 @@ type readyService struct{ Service }
 
 func (readyService) Ready(context.Context) error { return nil }
 
-func TestLostAckNeedsTheProxy(t *testing.T) {
+func TestLostAck_needsProxy(t *testing.T) {
 	t.Parallel()
 	r := &Runner{Config: Config{Service: readyService{}}}
 	err := r.lostAck(profile.Fault{Kind: profile.FaultServiceLostAck, Times: 1}).Available()
@@ -25,7 +25,7 @@ func TestLostAckNeedsTheProxy(t *testing.T) {
 	}
 }
 
-func TestLostAckSaysWhyNoAckCame(t *testing.T) {
+func TestLostAck_explainsMissingAck(t *testing.T) {
 	t.Parallel()
 	tap := must.Get(wiretap.Listen(wiretap.Config{Upstream: "127.0.0.1:1"}))(t) // nothing connects
 	defer tap.Close()

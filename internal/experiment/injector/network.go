@@ -25,7 +25,7 @@ func NewLink(ctx context.Context, p *profile.Profile, target string) (*fault.Lin
 
 // slowResponse is the bound for a slow response under a fault that has no delay of its own. It is
 // several times a normal response time.
-const slowAnswer = 100 * time.Millisecond
+const slowResponse = 100 * time.Millisecond
 
 func (r *Runner) networkFault(f profile.Fault) fault.Fault {
 	link, ping := r.BrokerLink, r.pingBroker
@@ -40,9 +40,9 @@ func (r *Runner) networkFault(f profile.Fault) fault.Fault {
 	case profile.FaultJitter:
 		worse.Delay, worse.Jitter, h.Counts = f.Delay, f.Delay, r.slowEvidence(f.Target, f.Delay)
 	case profile.FaultBandwidth:
-		worse.Bandwidth, h.Counts = f.Bandwidth, r.slowEvidence(f.Target, slowAnswer)
+		worse.Bandwidth, h.Counts = f.Bandwidth, r.slowEvidence(f.Target, slowResponse)
 	default:
-		worse.Reset, h.Counts = true, r.answerGapEvidence
+		worse.Reset, h.Counts = true, r.brokerEvidence
 		if f.Target == profile.TargetDatabase {
 			h.Counts = r.databaseEvidence
 		}
@@ -60,7 +60,7 @@ func (r *Runner) networkFault(f profile.Fault) fault.Fault {
 // slowEvidence counts the target's responses that take longer than bound, plus the configured
 // network delay.
 func (r *Runner) slowEvidence(target string, bound time.Duration) func() []fault.Evidence {
-	count := &slow{bound: bound + r.Profile.Network.Delay(target)}
+	count := &slowCounter{bound: bound + r.Profile.Network.Delay(target)}
 	if target == profile.TargetDatabase {
 		r.slow.handlers = append(r.slow.handlers, count)
 	} else {

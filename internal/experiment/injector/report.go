@@ -18,7 +18,7 @@ import (
 func (r *Runner) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
 	res.Faults, res.RetryStorm = r.storms(o, res)
 	orderFaults(r.Profile, res.Faults, f)
-	r.distrust(o, f)
+	r.findIneffective(o, f)
 	noteKafka(r.Profile, f)
 	if res.RetryStorm.Outcome == string(storm.Metastable) {
 		f.Warn("metastable", "goodput did not recover after the fault for as long as the load lasted")
@@ -26,13 +26,13 @@ func (r *Runner) Report(o *part.Outcome, res *result.Result, f *verdict.Findings
 }
 
 // findIneffective records the faults that failed, were skipped or had no effect.
-func (r *Runner) distrust(o *part.Outcome, f *verdict.Findings) {
+func (r *Runner) findIneffective(o *part.Outcome, f *verdict.Findings) {
 	windows := r.timeline.Windows()
 	for _, w := range windows {
 		switch {
 		case w.Err != nil:
 			f.Invalid("fault-failed", "fault %s: %v", w.Kind, w.Err)
-		case !w.HadEffect() && r.Profile.Service.Unchecked() && slices.ContainsFunc(w.Evidence, ofDatabase):
+		case !w.HadEffect() && r.Profile.Service.Unchecked() && slices.ContainsFunc(w.Evidence, fromHandlers):
 			f.Warn("fault-unseen", "it is unknown whether fault %s affected the service; set service.done.sql or service.done.event", w.Kind)
 		case !w.HadEffect() && !w.Cut: // a truncated fault may have had no time to take effect
 			f.Invalid("fault-without-mark", "fault %s had no effect, so it tested nothing; check that its target is under load%s",

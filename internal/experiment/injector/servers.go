@@ -19,7 +19,7 @@ import (
 // despite confirms: always after 0.5 s, half of the time after 1 s, and never after 2 s or more. No
 // confirm signals that it is safe, so waiting is the only option. The defect affects only a queue's
 // first seconds, which a run does not aim to test.
-const declareSettles = 5 * time.Second
+const minQueueAge = 5 * time.Second
 
 // ExternalServerReason explains why faults cannot be injected into an external server.
 func GivenByAddress(service string) string {
@@ -32,7 +32,7 @@ func GivenByAddress(service string) string {
 }
 
 // serverFault returns a fault in which the stack disrupts one of its servers.
-func (r *Runner) inTrouble(f profile.Fault, service string, d stack.Disruption) *fault.HeldFault {
+func (r *Runner) serverFault(f profile.Fault, service string, d stack.Disruption) *fault.HeldFault {
 	h, control := &fault.HeldFault{Name: f.Kind, Server: service}, r.Control(service)
 	if control == nil {
 		h.Unavailable = GivenByAddress(service)
@@ -43,7 +43,7 @@ func (r *Runner) inTrouble(f profile.Fault, service string, d stack.Disruption) 
 
 func databaseIn(d stack.Disruption) func(*Runner, profile.Fault) fault.Fault {
 	return func(r *Runner, f profile.Fault) fault.Fault {
-		h := r.inTrouble(f, stack.PostgreSQL, d)
+		h := r.serverFault(f, stack.PostgreSQL, d)
 		h.Ping, h.Counts = r.Database.Ping, r.databaseEvidence
 		return h
 	}
@@ -51,11 +51,11 @@ func databaseIn(d stack.Disruption) func(*Runner, profile.Fault) fault.Fault {
 
 func brokerIn(d stack.Disruption) func(*Runner, profile.Fault) fault.Fault {
 	return func(r *Runner, f profile.Fault) fault.Fault {
-		h := r.inTrouble(f, r.broker(), d)
-		h.Ping, h.Counts = r.pingBroker, r.answerGapEvidence
+		h := r.serverFault(f, r.broker(), d)
+		h.Ping, h.Counts = r.pingBroker, r.brokerEvidence
 		switch d {
 		case stack.Killed:
-			h.NotBefore = r.DeclaredAt.Add(declareSettles)
+			h.NotBefore = r.DeclaredAt.Add(minQueueAge)
 		case stack.MemoryAlarm, stack.DiskAlarm:
 			h.Counts = r.blockedEvidence
 		default:
@@ -80,15 +80,15 @@ func (r *Runner) clusterFault(f profile.Fault) fault.Fault {
 	if f.Kind == profile.FaultPartition {
 		d, leads = stack.Apart, f.Minority == profile.MinorityLeader
 	}
-	h := r.inTrouble(f, r.broker(), d)
-	h.Ping, h.Counts, h.NotBefore = r.Broker.Whole, w.marks, r.DeclaredAt.Add(declareSettles)
-	h.Hold = before(func(ctx context.Context) (func(context.Context) error, error) {
+	h := r.serverFault(f, r.broker(), d)
+	h.Ping, h.Counts, h.NotBefore = r.Broker.Whole, w.counts, r.DeclaredAt.Add(minQueueAge)
+	h.Hold = beforeRelease(func(ctx context.Context) (func(context.Context) error, error) {
 		node, err := w.choose(ctx, leads)
 		if err != nil {
 			return nil, err
 		}
 		return r.Control(r.broker()).Hold(ctx, node, d)
-	}, w.look)
+	}, w.sample)
 	return h
 }
 
@@ -117,15 +117,15 @@ func (w *clusterWatch) choose(ctx context.Context, leads bool) (string, error) {
 	return "", fmt.Errorf("%w: the leader is %q", errNoLeader, leader)
 }
 
-func (w *clusterWatch) look(ctx context.Context) {
+func (w *clusterWatch) sample(ctx context.Context) {
 	w.missing.Store(int64(w.Broker.Missing(ctx)))
 	if leader, err := w.Broker.Leader(ctx); err == nil && leader != w.before && leader != "" {
 		w.changes.Store(1)
 	}
 }
 
-func (w *clusterWatch) marks() []fault.Evidence {
-	return append(w.answerGapEvidence(), w.redelivered(),
+func (w *clusterWatch) counts() []fault.Evidence {
+	return append(w.brokerEvidence(), w.redelivered(),
 		fault.Evidence{Name: "nodes_missing", Value: float64(w.missing.Load())},
 		fault.Evidence{Name: "leader_changes", Value: float64(w.changes.Load()), Informative: true})
 }

@@ -30,7 +30,7 @@ func (blockable) BindingsOf(_ context.Context, queue string) ([]topology.Binding
 	return []topology.Binding{{Queue: queue, Key: queue}, {Exchange: "errors", Queue: queue, Key: "error"}}, nil
 }
 
-func TestBlockedQueueEvidence(t *testing.T) {
+func TestBlockQueues_evidence(t *testing.T) {
 	t.Parallel()
 	published, rejected := wiretap.Event{Kind: wiretap.Published, Exchange: "errors", RoutingKey: "error"}, wiretap.Event{Kind: wiretap.Rejected}
 	for name, row := range map[string]struct {
@@ -68,7 +68,7 @@ func TestBlockedQueueEvidence(t *testing.T) {
 	}
 }
 
-func TestBlockingQueuesIsUnavailable(t *testing.T) {
+func TestBlockQueues_unavailable(t *testing.T) {
 	t.Parallel()
 	for want, row := range map[string]struct {
 		kind string
@@ -79,14 +79,14 @@ func TestBlockingQueuesIsUnavailable(t *testing.T) {
 		"service.retry":   {profile.FaultBindingRemoved, &wiretap.Proxy{}},
 	} {
 		r := New(Config{Profile: &profile.Profile{Service: profile.UserService{Queue: "q"}}, Plan: &topology.Plan{}, Broker: blockable{}, Tap: row.tap})
-		err := makers[row.kind](r, profile.Fault{Kind: row.kind, Binding: profile.BindingRetry}).Available()
+		err := builders[row.kind](r, profile.Fault{Kind: row.kind, Binding: profile.BindingRetry}).Available()
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want a mention of %s", row.kind, err, want)
 		}
 	}
 }
 
-func TestAKillWaitsForALostAck(t *testing.T) {
+func TestServiceKill_waitsForLostAck(t *testing.T) {
 	t.Parallel()
 	p := &profile.Profile{Faults: []profile.Fault{{Kind: profile.FaultServiceLostAck}, {Kind: profile.FaultServiceKill}}}
 	if e := New(Config{Profile: p, Plan: &topology.Plan{}, Service: readyService{}}).entries(); e[0].Server != e[1].Server {

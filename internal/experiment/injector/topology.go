@@ -48,13 +48,13 @@ func (r *Runner) awaitConfirms(ctx context.Context) error {
 		if c.Confirmed+c.Returned+c.Nacked+c.Unknown >= made {
 			return nil
 		}
-		if !broker.Wait(ctx, answerPoll) {
+		if !broker.Wait(ctx, confirmPoll) {
 			return ctx.Err()
 		}
 	}
 }
 
-const answerPoll = 5 * time.Millisecond
+const confirmPoll = 5 * time.Millisecond
 
 // parkingUnavailable prevents messages from reaching the parking queue. With park_via reject, the
 // broker holds them and reports their number.
@@ -69,7 +69,7 @@ func (r *Runner) parkingUnavailable(f profile.Fault) fault.Fault {
 	}
 	return &fault.HeldFault{
 		Name: f.Kind, Unavailable: Unsupported(r.Profile, f), Ping: closed.Ping,
-		Hold: before(closed.Hold, func(ctx context.Context) { held.Store(r.Broker.Stuck(ctx)) }),
+		Hold: beforeRelease(closed.Hold, func(ctx context.Context) { held.Store(r.Broker.Stuck(ctx)) }),
 		Counts: func() []fault.Evidence {
 			return []fault.Evidence{
 				{Name: "copies_refused", Value: float64(r.evidence.copiesRefused.Load())},
@@ -83,14 +83,14 @@ func (r *Runner) parkingUnavailable(f profile.Fault) fault.Fault {
 type holdFunc = func(ctx context.Context) (func(context.Context) error, error)
 
 // beforeRelease wraps hold so that sample is called just before the release.
-func before(hold holdFunc, look func(context.Context)) holdFunc {
+func beforeRelease(hold holdFunc, sample func(context.Context)) holdFunc {
 	return func(ctx context.Context) (func(context.Context) error, error) {
 		release, err := hold(ctx)
 		if err != nil {
 			return nil, err
 		}
 		return func(ctx context.Context) error {
-			look(ctx)
+			sample(ctx)
 			return release(ctx)
 		}, nil
 	}
@@ -103,7 +103,7 @@ func (r *Runner) policyRemoved(f profile.Fault) fault.Fault {
 	forgotten := r.Broker.ForgetDelays()
 	return &fault.HeldFault{
 		Name: f.Kind, Unavailable: Unsupported(r.Profile, f), Ping: forgotten.Ping,
-		Hold: before(forgotten.Hold, func(ctx context.Context) { overdue.Store(r.overdueRetries(ctx)) }),
+		Hold: beforeRelease(forgotten.Hold, func(ctx context.Context) { overdue.Store(r.overdueRetries(ctx)) }),
 		Counts: func() []fault.Evidence {
 			return []fault.Evidence{{Name: "overdue_retries", Value: float64(overdue.Load())}}
 		},

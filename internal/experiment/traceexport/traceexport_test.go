@@ -20,7 +20,7 @@ import (
 )
 
 // The audit overrides what the workers reported, or did not report, about a message.
-func TestWhatTheServersHoldSaysWhichMessagesAreParkedOrLost(t *testing.T) {
+func TestTraces_markParkedAndLostFromAudit(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		lost int64

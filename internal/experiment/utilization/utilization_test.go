@@ -50,7 +50,7 @@ func measure(t *testing.T, c Config, load func(*Meter)) *result.Utilization {
 	return res.Utilization
 }
 
-func TestSharesOfTheMeasuredLoad(t *testing.T) {
+func TestMeter_coversMeasuredLoad(t *testing.T) {
 	t.Parallel()
 	const s = time.Second
 	c := config()
@@ -75,7 +75,7 @@ func TestSharesOfTheMeasuredLoad(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeMeasuredIsNull(t *testing.T) {
+func TestMeter_unmeasurableIsNull(t *testing.T) {
 	t.Parallel()
 	c := config()
 	c.Flow = func(context.Context) (bool, bool, error) { return false, false, errors.New("hush is refused") }
@@ -105,7 +105,7 @@ func TestDatabaseSamples(t *testing.T) {
 	}
 }
 
-func TestWorkerPrefetchForgetsLostAcks(t *testing.T) {
+func TestWorkerPrefetch_forgetsLostAcks(t *testing.T) {
 	t.Parallel()
 	p := &profile.Profile{Workers: profile.Workers{Prefetch: 10}, Topology: profile.Topology{Strategy: profile.StrategyDelayedRetry}}
 	counts, reconnects := ledger.Counts{Delivered: 100, Acked: 80, Retried: 10}, int64(0)

@@ -41,16 +41,16 @@ type Resource struct {
 }
 
 // message is what the parent sends through the pipe after the Access.
-type word struct {
+type message struct {
 	Resource Resource
 	Stopped  bool
 }
 
 // Watchdog is the parent's handle to the watchdog process. It is not safe for concurrent use.
 type Watchdog struct {
-	cmd   *exec.Cmd
-	in    io.WriteCloser
-	words *json.Encoder
+	cmd     *exec.Cmd
+	in      io.WriteCloser
+	encoder *json.Encoder
 }
 
 const role child.Role = "watchdog"
@@ -70,17 +70,17 @@ func Start(a Access) (*Watchdog, error) {
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("watchdog: %w", err)
 	}
-	c := &Watchdog{cmd: cmd, in: in, words: json.NewEncoder(in)}
-	if err := c.words.Encode(a); err != nil {
+	c := &Watchdog{cmd: cmd, in: in, encoder: json.NewEncoder(in)}
+	if err := c.encoder.Encode(a); err != nil {
 		return nil, errors.Join(fmt.Errorf("watchdog: %w", err), c.Stop())
 	}
 	return c, nil
 }
 
 // Track registers resources to remove if the parent dies. They need not exist yet.
-func (c *Watchdog) Track(resources ...Resource) error {
+func (w *Watchdog) Track(resources ...Resource) error {
 	for _, t := range resources {
-		if err := c.words.Encode(word{Resource: t}); err != nil {
+		if err := w.encoder.Encode(message{Resource: t}); err != nil {
 			return fmt.Errorf("watchdog: %w", err)
 		}
 	}
@@ -88,9 +88,9 @@ func (c *Watchdog) Track(resources ...Resource) error {
 }
 
 // Stop makes the watchdog exit without removing anything.
-func (c *Watchdog) Stop() error {
-	err := c.words.Encode(word{Stopped: true})
-	if err := errors.Join(err, c.in.Close(), c.cmd.Wait()); err != nil {
+func (w *Watchdog) Stop() error {
+	err := w.encoder.Encode(message{Stopped: true})
+	if err := errors.Join(err, w.in.Close(), w.cmd.Wait()); err != nil {
 		return fmt.Errorf("watchdog: %w", err)
 	}
 	return nil
@@ -110,7 +110,7 @@ func RunChild() int {
 
 // removeTimeout bounds the retries while a server is unreachable. Its supervisor may still be
 // healing a fault of the killed run.
-const patience = time.Minute
+const removeTimeout = time.Minute
 
 // serve reads messages until EOF, and then removes the resources unless it was told to stop.
 func serve(in io.Reader) error {
@@ -121,7 +121,7 @@ func serve(in io.Reader) error {
 	}
 	var resources []Resource
 	for {
-		var w word
+		var w message
 		if words.Decode(&w) != nil { // the parent died, possibly mid-message
 			break
 		}
@@ -130,17 +130,17 @@ func serve(in io.Reader) error {
 		}
 		resources = append(resources, w.Resource)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), removeTimeout)
 	defer cancel()
 	var problems []error
 	for _, t := range resources {
-		problems = append(problems, insist(ctx, func(ctx context.Context) error { return access.remove(ctx, t) }))
+		problems = append(problems, retry(ctx, func(ctx context.Context) error { return access.remove(ctx, t) }))
 	}
 	return errors.Join(problems...)
 }
 
 // retry calls do with backoff until it succeeds or ctx is done.
-func insist(ctx context.Context, do func(context.Context) error) error {
+func retry(ctx context.Context, do func(context.Context) error) error {
 	for tries := 0; ; tries++ {
 		if err := do(ctx); err == nil || !broker.Wait(ctx, broker.Reconnect.Delay(tries, rand.Float64())) {
 			return err

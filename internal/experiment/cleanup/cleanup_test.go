@@ -67,7 +67,7 @@ func (e *estate) schemaThere(t *testing.T) bool {
 }
 
 // The subtests share one set of leftovers, and each removes more of it.
-func TestAWatchdogRemovesWhatItWasGivenAndNothingElse(t *testing.T) {
+func TestWatchdog_removesOnlyTrackedResources(t *testing.T) {
 	t.Parallel()
 	e := newEstate(t)
 	vhost, schema := atBroker(admin.Resource{Scope: e.broker.Driver.Vhost()}), cleanup.Resource{Schema: e.schema}
@@ -103,7 +103,7 @@ func TestAWatchdogRemovesWhatItWasGivenAndNothingElse(t *testing.T) {
 	})
 }
 
-func TestAWatchdogWhoseMakerDiesRemovesItsStreams(t *testing.T) {
+func TestWatchdog_removesStreamsWhenParentDies(t *testing.T) {
 	t.Parallel()
 	at := open.Address{URIs: []string{brokertest.Server(t, "SPILLWAY_TEST_JETSTREAM")}}
 	b, err := open.Broker(at)

@@ -67,27 +67,27 @@ func serve(in io.Reader, out io.Writer) error {
 	over := make(chan struct{})
 	var reporting errgroup.Group
 	reporting.Go(func() error { c.run(over); return nil })
-	reporting.Go(func() error { c.tell(over); return nil })
+	reporting.Go(func() error { c.reportStatus(over); return nil })
 	err := serving.Wait()
 	close(over)
 	_ = reporting.Wait()
 	return errors.Join(err, c.flush(report{Status: c.status()}))
 }
 
-func (c *taskRunner) prepare(ctx context.Context, t *Task) error {
-	driver, err := open.Driver(t.Broker, t.Scope, t.WorkerConfig.Workers.Heartbeat)
+func (t *taskRunner) prepare(ctx context.Context, task *Task) error {
+	driver, err := open.Driver(task.Broker, task.Scope, task.WorkerConfig.Workers.Heartbeat)
 	if err != nil {
 		return fmt.Errorf("broker: %w", err)
 	}
-	c.base = t.ClockOrigin.join()
-	in := Deps{Base: c.base, Driver: driver, Observer: c, Links: c, Breakers: c, Reached: c.reached}
-	c.service, err = Connect(ctx, &t.WorkerConfig, in, t.Postgres, func() { _ = c.flush(report{}) }) // fails only if the parent is gone
+	t.base = task.ClockOrigin.join()
+	in := Deps{Base: t.base, Driver: driver, Observer: t, Links: t, Breakers: t, Reached: t.reached}
+	t.service, err = Connect(ctx, &task.WorkerConfig, in, task.Postgres, func() { _ = t.flush(report{}) }) // fails only if the parent is gone
 	return err
 }
 
 // handleCommands executes the parent's commands. EOF means that the parent is gone, so it calls
 // cancel.
-func (c *taskRunner) handleCommands(commands *gob.Decoder, end context.CancelFunc) {
+func (t *taskRunner) handleCommands(commands *gob.Decoder, end context.CancelFunc) {
 	for {
 		var o command
 		if err := commands.Decode(&o); err != nil {
@@ -96,46 +96,46 @@ func (c *taskRunner) handleCommands(commands *gob.Decoder, end context.CancelFun
 		}
 		switch {
 		case o.Stop:
-			c.service.Stop()
+			t.service.Stop()
 		case o.Fail != nil:
-			c.service.Open(*o.Fail)
+			t.service.Open(*o.Fail)
 		case o.Heal:
-			c.service.Close()
+			t.service.Close()
 		case o.Clock != nil:
-			c.base.Restart(o.Clock.here(), o.Clock.Wall)
-			_ = c.flush(report{InTime: true}) // as in prepare
+			t.base.Restart(o.Clock.localStart(), o.Clock.Wall)
+			_ = t.flush(report{InTime: true}) // as in prepare
 		default:
-			c.armed.Store(&o.Arm)
+			t.armed.Store(&o.Arm)
 		}
 	}
 }
 
 // reached reports the first delivery to reach the armed point, and blocks it there until the parent
 // sends SIGKILL.
-func (c *taskRunner) reached(p workers.Point, seq int64) {
-	armed := c.armed.Load()
-	if armed == nil || *armed != p || !c.armed.CompareAndSwap(armed, nil) {
+func (t *taskRunner) reached(p workers.Point, seq int64) {
+	armed := t.armed.Load()
+	if armed == nil || *armed != p || !t.armed.CompareAndSwap(armed, nil) {
 		return
 	}
-	c.last(reached{p, seq})
+	t.sendLast(reached{p, seq})
 	select {}
 }
 
 // reportStatus sends the status periodically until done is closed.
-func (c *taskRunner) tell(done <-chan struct{}) {
+func (t *taskRunner) reportStatus(done <-chan struct{}) {
 	ticker := time.Tick(statusEvery)
 	for {
 		select {
 		case <-done:
 			return
 		case <-ticker:
-			if c.flush(report{Status: c.status()}) != nil {
+			if t.flush(report{Status: t.status()}) != nil {
 				return
 			}
 		}
 	}
 }
 
-func (c *taskRunner) status() *status {
-	return &status{Simulated: c.service.Simulated(), Pool: c.service.Pool()}
+func (t *taskRunner) status() *status {
+	return &status{Simulated: t.service.Simulated(), Pool: t.service.Pool()}
 }

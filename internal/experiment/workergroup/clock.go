@@ -24,16 +24,16 @@ func clockOriginOf(b *event.Clock) ClockOrigin {
 }
 
 // join returns a clock with this origin.
-func (a ClockOrigin) join() *event.Clock { return event.JoinClock(a.here(), a.Wall) }
+func (o ClockOrigin) join() *event.Clock { return event.JoinClock(o.localStart(), o.Wall) }
 
 // localStart returns the origin as a time of this process. Without a shared monotonic clock, it
 // relies on the wall clock.
-func (a ClockOrigin) here() time.Time {
-	if now, clock, ok := bothClocks(); ok && a.Clock != 0 {
-		return now.Add(a.Clock - clock)
+func (o ClockOrigin) localStart() time.Time {
+	if now, clock, ok := bothClocks(); ok && o.Clock != 0 {
+		return now.Add(o.Clock - clock)
 	}
 	now := time.Now()
-	return now.Add(-now.Sub(a.Wall))
+	return now.Add(-now.Sub(o.Wall))
 }
 
 // clockReadings is the number of attempts to read both clocks together. A process that is preempted

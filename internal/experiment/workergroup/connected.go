@@ -38,17 +38,17 @@ func Connect(ctx context.Context, c *WorkerConfig, in Deps, database postgres.Co
 }
 
 // Run runs the workers like Service.Run, and then closes the pool.
-func (w *Connected) Run(ctx context.Context) error {
-	if w.db != nil {
-		defer w.db.Close()
+func (c *Connected) Run(ctx context.Context) error {
+	if c.db != nil {
+		defer c.db.Close()
 	}
-	return w.Service.Run(ctx)
+	return c.Service.Run(ctx)
 }
 
 // Pool returns the pool's statistics, or the zero value without a database.
-func (w *Connected) Pool() postgres.PoolStats {
-	if w.db == nil {
+func (c *Connected) Pool() postgres.PoolStats {
+	if c.db == nil {
 		return postgres.PoolStats{}
 	}
-	return w.db.PoolStats()
+	return c.db.PoolStats()
 }

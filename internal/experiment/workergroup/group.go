@@ -24,7 +24,7 @@ type Group struct {
 	workers   *profile.Workers
 	poolStats func() postgres.PoolStats // for the pool in this process
 
-	elsewhere Elsewhere  // same as runner; nil for in-process workers
+	remote    Elsewhere  // same as runner; nil for in-process workers
 	processes *Processes // same as runner; nil unless they are child processes
 	service   *Service   // same as runner; nil unless they are in-process
 	scaler    *scaler    // nil without autoscaling
@@ -74,12 +74,12 @@ func NewGroup(c GroupConfig) (*Group, error) {
 	g := &Group{workers: &c.Workers.Workers, poolStats: c.PoolStats}
 	if n := c.Workers.Workers.Processes; n > 0 {
 		if c.Elsewhere != nil {
-			g.elsewhere = c.Elsewhere(c.Workers.split(n))
+			g.remote = c.Elsewhere(c.Workers.split(n))
 		} else {
 			g.processes = newProcesses(&c)
-			g.elsewhere = g.processes
+			g.remote = g.processes
 		}
-		g.runner = g.elsewhere
+		g.runner = g.remote
 		return g, nil
 	}
 	var err error
@@ -95,14 +95,14 @@ type Others interface {
 }
 
 // external adapts an External to runner. It cannot simulate failures.
-type others struct{ Others }
+type external struct{ Others }
 
-func (others) Open(service.Shares) {}
-func (others) Close()              {}
-func (others) Simulated() int64    { return 0 }
+func (external) Open(service.Shares) {}
+func (external) Close()              {}
+func (external) Simulated() int64    { return 0 }
 
 // GroupOf returns a Group that runs a user's service.
-func GroupOf(w Others) *Group { return &Group{runner: others{w}, workers: &profile.Workers{}} }
+func GroupOf(w Others) *Group { return &Group{runner: external{w}, workers: &profile.Workers{}} }
 
 // Run runs the workers until Stop is called and their deliveries are settled. Cancelling ctx aborts
 // them.
@@ -112,7 +112,7 @@ func (g *Group) Run(ctx context.Context) error { return g.runner.Run(ctx) }
 // one per process for publishing. It returns 0 for a user's service, whose connections are not
 // observed.
 func (g *Group) Connections() int {
-	if g.elsewhere == nil && g.service == nil {
+	if g.remote == nil && g.service == nil {
 		return 0
 	}
 	return g.workers.Count + max(1, g.workers.Processes)
@@ -120,8 +120,8 @@ func (g *Group) Connections() int {
 
 // Synchronise waits until workers in other processes have adopted the run's clock, or ctx is done.
 func (g *Group) Synchronise(ctx context.Context) {
-	if g.elsewhere != nil {
-		g.elsewhere.Synchronise(ctx)
+	if g.remote != nil {
+		g.remote.Synchronise(ctx)
 	}
 }
 
@@ -149,7 +149,7 @@ func (g *Group) Freeze(ctx context.Context) (silent func() time.Duration, releas
 }
 
 // ObserveDepth passes the number of ready messages to the autoscaler. The monitor calls it.
-func (g *Group) Waiting(at time.Duration, ready int) { g.scaler.measured(at, ready) }
+func (g *Group) Waiting(at time.Duration, ready int) { g.scaler.observe(at, ready) }
 
 // Count returns the current number of workers. Call it only from the goroutine that calls
 // ObserveDepth.
@@ -171,10 +171,10 @@ func (g *Group) Command() *effect.Command {
 // ChildrenCPU returns a function that reports the CPU time of the worker processes, or nil for
 // in-process workers.
 func (g *Group) ChildrenCPU() func() time.Duration {
-	if g.elsewhere == nil {
+	if g.remote == nil {
 		return nil
 	}
-	return g.elsewhere.CPU
+	return g.remote.CPU
 }
 
 // Pool returns the statistics of the handlers' pools, or the zero value without a database.
@@ -182,8 +182,8 @@ func (g *Group) Pool() postgres.PoolStats {
 	switch {
 	case g.poolStats == nil:
 		return postgres.PoolStats{}
-	case g.elsewhere != nil:
-		return g.elsewhere.Pool()
+	case g.remote != nil:
+		return g.remote.Pool()
 	default:
 		return g.poolStats()
 	}
@@ -200,8 +200,8 @@ func (g *Group) Report(_ *part.Outcome, res *result.Result, f *verdict.Findings)
 		c := g.service.Concurrency()
 		s.ConcurrencyLimit = &result.ConcurrencyLimit{Min: int64(c.Min), Max: int64(c.Max), End: int64(c.Now)}
 	}
-	if g.elsewhere != nil {
-		for _, err := range g.elsewhere.Deaths() {
+	if g.remote != nil {
+		for _, err := range g.remote.Deaths() {
 			f.Invalid("worker-died", "%v", err)
 		}
 	}
@@ -213,7 +213,7 @@ type scaler struct {
 	decision *scale.Scale
 	service  *Service
 	now      int // number of workers
-	most     int // highest number so far
+	peak     int // highest number so far
 }
 
 func newScaler(w *profile.Workers, s *Service) *scaler {
@@ -221,11 +221,11 @@ func newScaler(w *profile.Workers, s *Service) *scaler {
 		return nil
 	}
 	decision := scale.New(scale.Settings{Min: w.Count, Max: w.Scale.Max, Depth: w.Scale.Depth, Hold: w.Scale.Hold})
-	return &scaler{decision: decision, service: s, now: w.Count, most: w.Count}
+	return &scaler{decision: decision, service: s, now: w.Count, peak: w.Count}
 }
 
 // observe scales the workers for the given number of ready messages.
-func (s *scaler) measured(at time.Duration, ready int) {
+func (s *scaler) observe(at time.Duration, ready int) {
 	if s == nil {
 		return
 	}
@@ -233,7 +233,7 @@ func (s *scaler) measured(at time.Duration, ready int) {
 	if want != s.now {
 		s.service.Scale(want)
 	}
-	s.now, s.most = want, max(s.most, want)
+	s.now, s.peak = want, max(s.peak, want)
 }
 
 // report returns the peak number of workers, or nil without autoscaling.
@@ -241,6 +241,6 @@ func (s *scaler) report() *int64 {
 	if s == nil {
 		return nil
 	}
-	most := int64(s.most)
+	most := int64(s.peak)
 	return &most
 }

@@ -15,25 +15,25 @@ import (
 // KillAt sends SIGKILL to the process of the next slot as soon as one of its deliveries reaches the
 // given point. It returns false if there is no process to kill, and an error if ctx is done first.
 func (p *Processes) KillAt(ctx context.Context, at workers.Point) (bool, error) {
-	s := p.turn()
+	s := p.nextSlot()
 	c := s.process()
 	if c == nil || p.isStopping() {
 		return false, nil
 	}
-	s.tell(command{Arm: at})
+	s.send(command{Arm: at})
 	select {
 	case <-c.arrived:
 		return true, nil
 	case <-c.over:
 		return false, nil
 	case <-ctx.Done():
-		s.tell(command{})
+		s.send(command{})
 		return false, ctx.Err()
 	}
 }
 
 // nextSlot returns the slots in round-robin order.
-func (p *Processes) turn() *slot {
+func (p *Processes) nextSlot() *slot {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s := p.slots[p.next%len(p.slots)]
@@ -47,7 +47,7 @@ var ErrNobody = errors.New("no worker process is running")
 // Freeze sends SIGSTOP to the process of the next slot, once it is consuming. silent returns how
 // long it has not reported (see silence), and release resumes it.
 func (p *Processes) Freeze(ctx context.Context) (silent func() time.Duration, release func() error, err error) {
-	c := p.turn().working(ctx)
+	c := p.nextSlot().awaitConsuming(ctx)
 	if c == nil {
 		return nil, nil, ErrNobody
 	}
@@ -57,7 +57,7 @@ func (p *Processes) Freeze(ctx context.Context) (silent func() time.Duration, re
 		return nil, nil, fmt.Errorf("freeze a worker process: %w", err)
 	}
 	c.freezes++
-	silent = func() time.Duration { return silence(time.Duration(c.told.Load()), p.deps.Base.Now()) }
+	silent = func() time.Duration { return silence(time.Duration(c.reportedAt.Load()), p.deps.Base.Now()) }
 	release = func() error {
 		c.freezing.Lock()
 		defer c.freezing.Unlock()
@@ -71,20 +71,20 @@ func (p *Processes) Freeze(ctx context.Context) (silent func() time.Duration, re
 
 // startTimeout bounds the wait for a new process to consume, which takes seconds on a busy machine.
 const (
-	beginsWithin = 30 * time.Second
-	beginsPoll   = 20 * time.Millisecond
+	consumeTimeout = 30 * time.Second
+	consumePoll    = 20 * time.Millisecond
 )
 
 // awaitConsuming returns the slot's process once it is consuming, or nil after a timeout. A process
 // frozen earlier would hold no deliveries.
-func (s *slot) working(ctx context.Context) *process {
-	ctx, cancel := context.WithTimeout(ctx, beginsWithin)
+func (s *slot) awaitConsuming(ctx context.Context) *process {
+	ctx, cancel := context.WithTimeout(ctx, consumeTimeout)
 	defer cancel()
 	for {
-		if c := s.process(); c != nil && c.works.Load() {
+		if c := s.process(); c != nil && c.consuming.Load() {
 			return c
 		}
-		if !broker.Wait(ctx, beginsPoll) {
+		if !broker.Wait(ctx, consumePoll) {
 			return nil
 		}
 	}
@@ -92,14 +92,14 @@ func (s *slot) working(ctx context.Context) *process {
 
 // normalSilence is the longest gap between the reports of a healthy process, allowing for one late
 // status.
-const defaultSilence = 2 * statusEvery
+const normalSilence = 2 * statusEvery
 
 // silence returns the time since a process last reported, or 0 if that is within normalSilence.
-func silence(told, now time.Duration) time.Duration {
-	if now-told <= defaultSilence {
+func silence(reportedAt, now time.Duration) time.Duration {
+	if now-reportedAt <= normalSilence {
 		return 0
 	}
-	return now - told
+	return now - reportedAt
 }
 
 // Open overrides the configured failure shares until Close is called, even in processes started

@@ -20,16 +20,16 @@ type process struct {
 	in       io.Closer
 	commands *gob.Encoder // guarded by the slot's mutex
 	out      io.ReadCloser
-	words    child.Tail
+	stderr   child.Tail
 	last     status // latest status; guarded by the slot's mutex
 
-	arrived chan reached  // capacity 1: only one point is armed at a time
-	over    chan struct{} // closed when the process has exited
-	ended   chan error    // receives the exit error
-	killed  atomic.Bool   // killed deliberately
-	told    atomic.Int64  // time of the last report or the start, on the run's clock
-	works   atomic.Bool   // one of its workers has started consuming
-	inTime  chan struct{} // closed when it has adopted the run's clock
+	arrived    chan reached  // capacity 1: only one point is armed at a time
+	over       chan struct{} // closed when the process has exited
+	ended      chan error    // receives the exit error
+	killed     atomic.Bool   // killed deliberately
+	reportedAt atomic.Int64  // time of the last report or the start, on the run's clock
+	consuming  atomic.Bool   // one of its workers has started consuming
+	clockSet   chan struct{} // closed when it has adopted the run's clock
 
 	freezing sync.Mutex // held while suspending or resuming it
 	freezes  int        // faults that keep it suspended; guarded by freezing
@@ -41,8 +41,8 @@ func start() (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &process{cmd: cmd, arrived: make(chan reached, 1), over: make(chan struct{}), ended: make(chan error, 1), inTime: make(chan struct{})}
-	c.cmd.Stderr = &c.words
+	c := &process{cmd: cmd, arrived: make(chan reached, 1), over: make(chan struct{}), ended: make(chan error, 1), clockSet: make(chan struct{})}
+	c.cmd.Stderr = &c.stderr
 	in, err := c.cmd.StdinPipe()
 	if err != nil {
 		return nil, err
@@ -73,7 +73,7 @@ func (c *process) wait() error {
 	if err == nil || c.killed.Load() {
 		return nil
 	}
-	return fmt.Errorf("%w: %w: %s", ErrDied, err, c.words.String())
+	return fmt.Errorf("%w: %w: %s", ErrDied, err, c.stderr.String())
 }
 
 func (c *process) kill() { _ = c.cmd.Process.Kill() } // it may have exited already
@@ -102,7 +102,7 @@ type processLinks struct {
 // Linked implements event.LinkObserver.
 func (l processLinks) Linked(e event.Link) {
 	if e.Role == "worker" && e.Why == "" {
-		l.of.works.Store(true)
+		l.of.consuming.Store(true)
 	}
 }
 
@@ -110,16 +110,16 @@ func (l processLinks) Linked(e event.Link) {
 type slot struct {
 	task Task
 
-	mu     sync.Mutex
-	now    *process        // nil between processes; guarded by mu
-	window *service.Shares // overrides the failure shares; guarded by mu
-	gone   status          // sum over exited processes; guarded by mu
+	mu      sync.Mutex
+	current *process        // nil between processes; guarded by mu
+	window  *service.Shares // overrides the failure shares; guarded by mu
+	exited  status          // sum over exited processes; guarded by mu
 }
 
-func (s *slot) take(c *process) error {
+func (s *slot) occupy(c *process) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.now = c
+	s.current = c
 	if err := c.commands.Encode(s.task); err != nil {
 		return fmt.Errorf("send the task to a worker process: %w", err)
 	}
@@ -130,38 +130,38 @@ func (s *slot) take(c *process) error {
 }
 
 // vacate empties the slot, and keeps the counters of its process.
-func (s *slot) leave() {
+func (s *slot) vacate() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.gone.add(&s.now.last)
-	s.gone.Pool.Acquired, s.gone.Pool.Idle, s.gone.Pool.Max = 0, 0, 0 // its connections are closed
-	s.now = nil
+	s.exited.add(&s.current.last)
+	s.exited.Pool.Acquired, s.exited.Pool.Idle, s.exited.Pool.Max = 0, 0, 0 // its connections are closed
+	s.current = nil
 }
 
 func (s *slot) process() *process {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.now
+	return s.current
 }
 
 // setClock sends the clock's origin to the current process and stores it for later ones. It returns
 // the current process, which may be nil.
-func (s *slot) set(origin ClockOrigin) *process {
+func (s *slot) setClock(origin ClockOrigin) *process {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.task.ClockOrigin = origin
-	if s.now != nil {
-		_ = s.now.commands.Encode(command{Clock: &origin}) // fails only if the process has exited
+	if s.current != nil {
+		_ = s.current.commands.Encode(command{Clock: &origin}) // fails only if the process has exited
 	}
-	return s.now
+	return s.current
 }
 
 // send sends a command. Errors are ignored, because they mean that the process has exited.
-func (s *slot) tell(o command) {
+func (s *slot) send(o command) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.now != nil {
-		_ = s.now.commands.Encode(o)
+	if s.current != nil {
+		_ = s.current.commands.Encode(o)
 	}
 }
 
@@ -169,21 +169,21 @@ func (s *slot) fail(window *service.Shares) {
 	s.mu.Lock()
 	s.window = window
 	s.mu.Unlock()
-	s.tell(command{Fail: window, Heal: window == nil})
+	s.send(command{Fail: window, Heal: window == nil})
 }
 
-func (s *slot) setStatus(c *process, told status) {
+func (s *slot) setStatus(c *process, reportedAt status) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	c.last = told
+	c.last = reportedAt
 }
 
 func (s *slot) addTo(sum *status) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	sum.add(&s.gone)
-	if s.now != nil {
-		sum.add(&s.now.last)
+	sum.add(&s.exited)
+	if s.current != nil {
+		sum.add(&s.current.last)
 	}
 }
 

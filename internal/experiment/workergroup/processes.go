@@ -49,7 +49,7 @@ func newProcesses(c *GroupConfig) *Processes {
 func (p *Processes) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	for _, s := range p.slots {
-		group.Go(func() error { return p.keep(ctx, s) })
+		group.Go(func() error { return p.supervise(ctx, s) })
 	}
 	return group.Wait()
 }
@@ -60,7 +60,7 @@ func (p *Processes) Stop() {
 	p.stopOnce.Do(func() {
 		close(p.stopping)
 		for _, s := range p.slots {
-			s.tell(command{Stop: true})
+			s.send(command{Stop: true})
 		}
 	})
 }
@@ -68,15 +68,15 @@ func (p *Processes) Stop() {
 // Synchronise implements Remote.
 func (p *Processes) Synchronise(ctx context.Context) {
 	origin := clockOriginOf(p.deps.Base)
-	var told []*process
+	var reportedAt []*process
 	for _, s := range p.slots {
-		if c := s.set(origin); c != nil {
-			told = append(told, c)
+		if c := s.setClock(origin); c != nil {
+			reportedAt = append(reportedAt, c)
 		}
 	}
-	for _, c := range told {
+	for _, c := range reportedAt {
 		select {
-		case <-c.inTime:
+		case <-c.clockSet:
 		case <-c.over:
 		case <-ctx.Done():
 		}
@@ -96,10 +96,10 @@ func (p *Processes) isStopping() bool {
 const maxDeaths = 5
 
 // supervise restarts the slot's process whenever it exits.
-func (p *Processes) keep(ctx context.Context, s *slot) error {
+func (p *Processes) supervise(ctx context.Context, s *slot) error {
 	deaths := 0
 	for first := true; ctx.Err() == nil && !p.isStopping(); first = false {
-		killed, err := p.once(ctx, s, first)
+		killed, err := p.runOnce(ctx, s, first)
 		switch {
 		case killed:
 			deaths = 0
@@ -115,36 +115,36 @@ func (p *Processes) keep(ctx context.Context, s *slot) error {
 }
 
 // runOnce runs one process until it exits. killed reports a deliberate kill.
-func (p *Processes) once(ctx context.Context, s *slot, first bool) (killed bool, err error) {
+func (p *Processes) runOnce(ctx context.Context, s *slot, first bool) (killed bool, err error) {
 	c, err := start()
 	if err != nil {
 		return false, fmt.Errorf("start a worker process: %w", err)
 	}
-	c.told.Store(int64(p.deps.Base.Now()))
+	c.reportedAt.Store(int64(p.deps.Base.Now()))
 	defer context.AfterFunc(ctx, c.kill)()
-	if err := s.take(c); err != nil {
+	if err := s.occupy(c); err != nil {
 		c.kill()
 		err = errors.Join(err, c.wait())
-		s.leave()
+		s.vacate()
 		return false, err
 	}
 	if p.isStopping() { // Stop may have been called while the slot was empty
-		s.tell(command{Stop: true})
+		s.send(command{Stop: true})
 	}
 	if !first {
 		p.deps.Links.Reconnected("worker", p.deps.Base.Now())
 	}
 	var held event.Held
-	err = errors.Join(p.listen(s, c, &held), c.wait())
+	err = errors.Join(p.readReports(s, c, &held), c.wait())
 	p.charge(c)
-	s.leave()
+	s.vacate()
 	held.LetGo(p.deps.Observer, p.deps.Base.Now())
 	return c.killed.Load(), err
 }
 
 // readReports passes a process's reports to the observers until it exits. It kills a process that
 // sends invalid events.
-func (p *Processes) listen(s *slot, c *process, held *event.Held) error {
+func (p *Processes) readReports(s *slot, c *process, held *event.Held) error {
 	events := codec.NewReader(codec.Observers{
 		Work: event.Work{held, p.deps.Observer}, Links: event.Links{processLinks{of: c}, p.deps.Links}, Breakers: event.Breakers{p.deps.Breakers},
 	})
@@ -155,20 +155,20 @@ func (p *Processes) listen(s *slot, c *process, held *event.Held) error {
 			c.kill()
 			return fmt.Errorf("read the events of a worker process: %w", err)
 		}
-		c.told.Store(int64(p.deps.Base.Now()))
-		p.hear(s, c, &r)
+		c.reportedAt.Store(int64(p.deps.Base.Now()))
+		p.handleReport(s, c, &r)
 		r = report{Events: r.Events[:0]}
 	}
 	return nil
 }
 
 // handleReport handles the fields of a report other than its events.
-func (p *Processes) hear(s *slot, c *process, r *report) {
+func (p *Processes) handleReport(s *slot, c *process, r *report) {
 	if r.Status != nil {
 		s.setStatus(c, *r.Status)
 	}
 	if r.InTime {
-		close(c.inTime)
+		close(c.clockSet)
 	}
 	if r.Reached != nil {
 		c.reach(*r.Reached)

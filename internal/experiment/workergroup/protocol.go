@@ -71,7 +71,7 @@ func newReporter(w io.Writer) *reporter {
 // sendLast sends the pending events along with the reached point, and blocks every later event
 // forever. The process is about to be killed, and must not settle a message with the broker without
 // the parent knowing the result.
-func (r *reporter) last(at reached) {
+func (r *reporter) sendLast(at reached) {
 	r.Hold()
 	_ = r.flush(report{Reached: &at}) // fails only if the parent is gone
 }

@@ -124,7 +124,7 @@ func NewService(s *WorkerConfig, in Deps) (*Service, error) {
 		Ack: ackOf(w.Ack), HandlerTimeout: w.HandlerTimeout, RetryPublishTimeout: w.RetryPublishTimeout, RateLimit: w.RateLimit,
 		Breaker: settings.Breaker(w.Breaker), Limit: limitOf(w), Inbox: box, Effect: out.effect, ServiceTime: times, Slots: w.Service.Slots, Failing: out.Failing, Budget: &s.Budget, Tokens: s.Tokens,
 		Park: s.Park, DeliveryLimit: deliveryLimit(&s.Topology),
-		RetryBy: againBy(&s.Topology), Sleep: s.Topology.Strategy == profile.StrategySleep, Expire: s.Topology.Strategy == profile.StrategyMessageTTL,
+		RetryBy: retryByOf(&s.Topology), Sleep: s.Topology.Strategy == profile.StrategySleep, Expire: s.Topology.Strategy == profile.StrategyMessageTTL,
 		InPlace: s.Order.Policy == profile.OrderSharded, WaitLimits: workers.WaitLimits{Wait: s.Order.Wait, Ahead: int64(s.Order.Waiters)},
 		Routes: s.Routes, AtPoint: in.Reached, Observer: in.Observer, Links: in.Links, Breakers: in.Breakers,
 	})
@@ -192,7 +192,7 @@ func ackOf(name string) workers.Ack {
 }
 
 // retryByOf returns how a message is retried under the profile's strategy.
-func againBy(t *profile.Topology) workers.RetryBy {
+func retryByOf(t *profile.Topology) workers.RetryBy {
 	switch {
 	case t.Copies():
 		return workers.RetryByCopy

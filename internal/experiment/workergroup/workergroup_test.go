@@ -15,7 +15,7 @@ import (
 	"spillway/internal/profile"
 )
 
-func TestWorkersAreDealtOutEvenlyAndNumberedOnce(t *testing.T) {
+func TestWorkerConfig_splitsEvenly(t *testing.T) {
 	t.Parallel()
 	for _, row := range []struct{ workers, processes int }{{1, 1}, {2, 2}, {5, 2}, {7, 3}, {256, 64}} {
 		s := WorkerConfig{Workers: profile.Workers{Count: row.workers, RateLimit: 100}}
@@ -33,7 +33,7 @@ func TestWorkersAreDealtOutEvenlyAndNumberedOnce(t *testing.T) {
 	}
 }
 
-func TestABaseThatIsJoinedTellsTheSameTime(t *testing.T) {
+func TestClockOrigin_joinKeepsTime(t *testing.T) {
 	t.Parallel()
 	base := event.NewClock()
 	joined := clockOriginOf(base).join()
@@ -47,7 +47,7 @@ func TestABaseThatIsJoinedTellsTheSameTime(t *testing.T) {
 	}
 }
 
-func TestProcessesGoByTheClockAsItWasSet(t *testing.T) {
+func TestProcesses_adoptClock(t *testing.T) {
 	t.Parallel()
 	base := event.NewClock()
 	theirs := clockOriginOf(base).join()
@@ -55,8 +55,8 @@ func TestProcessesGoByTheClockAsItWasSet(t *testing.T) {
 	base.Restart(start, start)
 
 	in, out := io.Pipe()
-	there := &process{commands: gob.NewEncoder(out), inTime: make(chan struct{}), over: make(chan struct{})}
-	p := &Processes{deps: Deps{Base: base}, slots: []*slot{{now: there}, {}}}
+	there := &process{commands: gob.NewEncoder(out), clockSet: make(chan struct{}), over: make(chan struct{})}
+	p := &Processes{deps: Deps{Base: base}, slots: []*slot{{current: there}, {}}}
 	go func() {
 		var o command
 		if err := gob.NewDecoder(in).Decode(&o); err != nil || o.Clock == nil {
@@ -64,8 +64,8 @@ func TestProcessesGoByTheClockAsItWasSet(t *testing.T) {
 			close(there.over)
 			return
 		}
-		theirs.Restart(o.Clock.here(), o.Clock.Wall)
-		p.hear(p.slots[0], there, &report{InTime: true})
+		theirs.Restart(o.Clock.localStart(), o.Clock.Wall)
+		p.handleReport(p.slots[0], there, &report{InTime: true})
 	}()
 	p.Synchronise(t.Context())
 	for who, joined := range map[string]*event.Clock{"a process": theirs, "one that comes later": p.slots[1].task.ClockOrigin.join()} {
@@ -77,7 +77,7 @@ func TestProcessesGoByTheClockAsItWasSet(t *testing.T) {
 
 // The due time decides whether a message belongs to the warm-up, and the first measured message is
 // due exactly when the warm-up ends.
-func TestADueInstantIsTheSameInEveryProcess(t *testing.T) {
+func TestClockOrigin_preservesDueTimes(t *testing.T) {
 	t.Parallel()
 	const due = 1500 * time.Millisecond
 	for range 1000 {
@@ -88,7 +88,7 @@ func TestADueInstantIsTheSameInEveryProcess(t *testing.T) {
 	}
 }
 
-func TestADeliveryLimitIsKnownWhereItIsOurOwnAndParks(t *testing.T) {
+func TestDeliveryLimit(t *testing.T) {
 	t.Parallel()
 	for want, of := range map[int]profile.Topology{
 		8: {Declare: "policy", DeliveryLimit: 8, DeliveryLimitTo: "parking"},
@@ -107,27 +107,27 @@ func TestADeliveryLimitIsKnownWhereItIsOurOwnAndParks(t *testing.T) {
 	}
 }
 
-func TestAProcessThatTellsInTimeIsNotSilent(t *testing.T) {
+func TestSilence_ignoresNormalGaps(t *testing.T) {
 	t.Parallel()
-	const told = 3 * time.Second
+	const reportedAt = 3 * time.Second
 	for since, want := range map[time.Duration]time.Duration{
 		0: 0, statusEvery: 0, 2 * statusEvery: 0, 8 * time.Second: 8 * time.Second,
 	} {
-		if got := silence(told, told+since); got != want {
+		if got := silence(reportedAt, reportedAt+since); got != want {
 			t.Errorf("%v after the last report: silent for %v, want %v", since, got, want)
 		}
 	}
 }
 
-func TestAProcessIsFrozenOnceItWorks(t *testing.T) {
+func TestFreeze_waitsUntilConsuming(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s, starting := &slot{}, &process{}
 		go func() {
 			time.Sleep(time.Second)
 			s.mu.Lock()
-			s.now = starting
-			starting.told.Store(1) // as at every start
+			s.current = starting
+			starting.reportedAt.Store(1) // as at every start
 			s.mu.Unlock()
 			time.Sleep(time.Second)
 			links := processLinks{of: starting}
@@ -137,16 +137,16 @@ func TestAProcessIsFrozenOnceItWorks(t *testing.T) {
 			links.Linked(event.Link{Role: "worker"})
 		}()
 		began := time.Now()
-		if c := s.working(t.Context()); c != starting || time.Since(began) < 3*time.Second {
+		if c := s.awaitConsuming(t.Context()); c != starting || time.Since(began) < 3*time.Second {
 			t.Errorf("the process is %p after %v, want %p as soon as one of its workers has a connection", c, time.Since(began), starting)
 		}
-		if c := (&slot{}).working(t.Context()); c != nil {
+		if c := (&slot{}).awaitConsuming(t.Context()); c != nil {
 			t.Errorf("a slot without a process has %p", c)
 		}
 	})
 }
 
-func TestAProcessStandsStillUntilTheLastFaultLetsGo(t *testing.T) {
+func TestFreeze_lastsUntilLastRelease(t *testing.T) {
 	t.Parallel()
 	cmd := exec.Command("sleep", "1000")
 	if err := cmd.Start(); err != nil {
@@ -157,8 +157,8 @@ func TestAProcessStandsStillUntilTheLastFaultLetsGo(t *testing.T) {
 		_ = cmd.Wait()
 	})
 	working := &process{cmd: cmd}
-	working.works.Store(true)
-	p := &Processes{slots: []*slot{{now: working}}}
+	working.consuming.Store(true)
+	p := &Processes{slots: []*slot{{current: working}}}
 	var releases []func() error
 	for range 2 {
 		_, release, err := p.Freeze(t.Context())

@@ -16,7 +16,7 @@ func of(ages []time.Duration) *samples {
 	return s
 }
 
-func TestQuantilesOfAgesAreExact(t *testing.T) {
+func TestAges_exactQuantiles(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		samples []time.Duration
@@ -44,7 +44,7 @@ func TestQuantilesOfAgesAreExact(t *testing.T) {
 
 // A long run keeps at most an hour's worth of evenly spaced samples, and still has the exact
 // maximum and last age.
-func TestALongRunKeepsNoMoreSamples(t *testing.T) {
+func TestAges_boundedSamples(t *testing.T) {
 	t.Parallel()
 	for _, hours := range []int{1, 2, 3, 24} {
 		all := falling(hours * maxSamples)

@@ -31,7 +31,7 @@ type Endpoint struct {
 	server     *metrics.Server
 	target     string // file that announces the server to the stack's Prometheus; "" without one
 	persistent bool   // the servers of the latest run outlive the command
-	say        func(format string, args ...any)
+	logf       func(format string, args ...any)
 
 	mu      sync.Mutex // guards all below
 	latest  prometheus.Gatherer
@@ -47,7 +47,7 @@ type finished struct {
 
 // export exports a run until the returned function is called with its result, or with nil if it has
 // none.
-func (e *Endpoint) begin(c *Config, run prometheus.Gatherer) (end func(*result.Result), err error) {
+func (e *Endpoint) export(c *Config, run prometheus.Gatherer) (end func(*result.Result), err error) {
 	if e == nil {
 		return func(*result.Result) {}, nil
 	}
@@ -58,7 +58,7 @@ func (e *Endpoint) begin(c *Config, run prometheus.Gatherer) (end func(*result.R
 		}
 		c.Say("metrics: http://%s/metrics", e.server.Addr())
 	}
-	e.persistent, e.say = c.Persistent, c.Say
+	e.persistent, e.logf = c.Persistent, c.Say
 	if err := e.announce(c.TargetsDir, c.Run.ID); err != nil {
 		return nil, err
 	}

@@ -24,7 +24,7 @@ func beginRun(t *testing.T, e *Endpoint, id, targets string) (pass func()) {
 	m := must.Get(metrics.New(registry, metrics.Options{
 		RunID: id, Labels: res.Run.Labels, Latencies: latency.NewSet(), Counts: ledger.New(nil, 0, 0).Counts,
 	}))(t)
-	end := must.Get(e.begin(&Config{Run: res.Run, TargetsDir: targets, Say: func(string, ...any) {}}, registry))(t)
+	end := must.Get(e.export(&Config{Run: res.Run, TargetsDir: targets, Say: func(string, ...any) {}}, registry))(t)
 	return func() {
 		m.SetResult(res)
 		end(res)
@@ -47,7 +47,7 @@ func runsWith(t *testing.T, e *Endpoint, metric string) (ids []string) {
 	return slices.Compact(ids)
 }
 
-func TestEndpointKeepsItsAddressAndTheResultsOfEarlierRuns(t *testing.T) {
+func TestEndpoint_keepsAddressAndEarlierResults(t *testing.T) {
 	t.Parallel()
 	pushing, targets := 0, t.TempDir()
 	e := &Endpoint{Addr: "127.0.0.1:0", Push: func(prometheus.Gatherer) func() { pushing++; return func() { pushing-- } }}
@@ -74,7 +74,7 @@ func TestEndpointKeepsItsAddressAndTheResultsOfEarlierRuns(t *testing.T) {
 	}
 }
 
-func TestEndpointMovesItsTargetToANewStack(t *testing.T) {
+func TestEndpoint_movesTargetToNewStack(t *testing.T) {
 	t.Parallel()
 	e, first, second := &Endpoint{Addr: "127.0.0.1:0"}, t.TempDir(), t.TempDir()
 	count := func(dir string) int { return len(must.Get(os.ReadDir(dir))(t)) }

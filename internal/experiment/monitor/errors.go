@@ -44,22 +44,22 @@ func NewErrors(redact func(string) string) *Errors {
 }
 
 // Handled implements event.WorkObserver.
-func (t *Errors) Handled(e event.Handled) {
-	if e.Result != event.Transient && e.Result != event.Permanent && e.Result != event.UnknownError {
+func (e *Errors) Handled(h event.Handled) {
+	if h.Result != event.Transient && h.Result != event.Permanent && h.Result != event.UnknownError {
 		return
 	}
-	key := errorKey{e.Error, e.Result}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.counts[key] == 0 && len(t.counts) >= maxTrackedErrors {
+	key := errorKey{h.Error, h.Result}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.counts[key] == 0 && len(e.counts) >= maxTrackedErrors {
 		key.text = ""
 	}
-	t.counts[key]++
+	e.counts[key]++
 }
 
 // Report implements part.Part. The most frequent error comes first, and the unlisted ones last.
-func (t *Errors) Report(_ *part.Outcome, res *result.Result, _ *verdict.Findings) {
-	counts := t.redacted()
+func (e *Errors) Report(_ *part.Outcome, res *result.Result, _ *verdict.Findings) {
+	counts := e.redacted()
 	for i, key := range byFrequency(counts) {
 		if i >= maxListedErrors && key.text != "" {
 			counts[errorKey{class: key.class}] += counts[key]
@@ -73,12 +73,12 @@ func (t *Errors) Report(_ *part.Outcome, res *result.Result, _ *verdict.Findings
 }
 
 // redacted returns the counts by publishable text. Texts are masked before they are truncated, which could split a secret.
-func (t *Errors) redacted() map[errorKey]int64 {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+func (e *Errors) redacted() map[errorKey]int64 {
+	e.mu.Lock()
+	defer e.mu.Unlock()
 	counts := map[errorKey]int64{}
-	for key, n := range t.counts {
-		text := localPort.ReplaceAllString(t.redact(key.text), ":<port>->")
+	for key, n := range e.counts {
+		text := localPort.ReplaceAllString(e.redact(key.text), ":<port>->")
 		if len(text) > maxErrorLength {
 			text = text[:maxErrorLength] + "…"
 		}

@@ -16,7 +16,7 @@ func reported(table *Errors) []result.ErrorCount {
 	return res.Errors.Handlers
 }
 
-func TestErrorsAreMaskedBeforeTruncation(t *testing.T) {
+func TestErrors_maskedBeforeTruncation(t *testing.T) {
 	t.Parallel()
 	table := NewErrors(strings.NewReplacer("hunter2", "xxxxx").Replace)
 	padding := strings.Repeat(".", maxErrorLength-3)
@@ -32,7 +32,7 @@ func TestErrorsAreMaskedBeforeTruncation(t *testing.T) {
 	}
 }
 
-func TestErrorsAreBounded(t *testing.T) {
+func TestErrors_bounded(t *testing.T) {
 	t.Parallel()
 	table := NewErrors(strings.Clone)
 	const n = 3 * maxTrackedErrors

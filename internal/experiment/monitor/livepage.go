@@ -14,7 +14,7 @@ import (
 )
 
 // startPage announces the run to the live page.
-func (m *Monitor) begin() {
+func (m *Monitor) startPage() {
 	l := &m.cfg.Profile.Load
 	m.cfg.Page.Begin(live.Run{
 		ID: m.cfg.Run.ID, Name: m.cfg.Run.Name, Labels: m.cfg.Run.Labels, StartSeconds: part.LeadTime.Seconds(),

@@ -92,7 +92,7 @@ func New(c Config) (*Monitor, error) {
 	if err != nil {
 		return nil, fmt.Errorf("metrics: %w", err)
 	}
-	if m.endExport, err = c.Endpoint.begin(&m.cfg, metrics.Measured(registry, m.gaps)); err != nil {
+	if m.endExport, err = c.Endpoint.export(&m.cfg, metrics.Measured(registry, m.gaps)); err != nil {
 		return nil, err
 	}
 	return m, nil
@@ -109,7 +109,7 @@ func (m *Monitor) Open(dir string, s Sources) (err error) {
 	if m.series, err = openSeries(m, dir, s); err != nil {
 		return err
 	}
-	m.begin()
+	m.startPage()
 	m.probe = newProbe(probeConfig{Base: m.cfg.Base, View: m.cfg.Messages.View, Depths: s.Depths, Listen: m.series})
 	return nil
 }

@@ -62,7 +62,7 @@ func (p *probe) Run(ctx context.Context) {
 	var group sync.WaitGroup
 	group.Go(func() { part.Every(ctx, viewInterval, p.view) })
 	if p.cfg.Depths != nil {
-		group.Go(func() { part.Every(ctx, depthInterval, func() { p.measure(ctx) }) })
+		group.Go(func() { part.Every(ctx, depthInterval, func() { p.pollDepths(ctx) }) })
 	}
 	group.Wait()
 }
@@ -78,7 +78,7 @@ func (p *probe) view() {
 
 // pollDepths polls the queue depths. An error leaves a gap; link events report an unreachable
 // broker.
-func (p *probe) measure(ctx context.Context) {
+func (p *probe) pollDepths(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, depthTimeout)
 	defer cancel()
 	ready, err := p.cfg.Depths(ctx)

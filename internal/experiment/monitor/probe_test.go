@@ -56,7 +56,7 @@ func run(t *testing.T, span time.Duration, cfg probeConfig) (*ear, *ages) {
 	return heard, p.ages
 }
 
-func TestTenViewsASecondAndDepthsOnceASecond(t *testing.T) {
+func TestProbe_samplingIntervals(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		asked := 0
@@ -81,7 +81,7 @@ func TestTenViewsASecondAndDepthsOnceASecond(t *testing.T) {
 	})
 }
 
-func TestAClockThatWasSetAndSetBackIsSeen(t *testing.T) {
+func TestProbe_detectsRevertedClockStep(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		base := event.NewClock()
@@ -104,7 +104,7 @@ func TestAClockThatWasSetAndSetBackIsSeen(t *testing.T) {
 	})
 }
 
-func TestADepthThatFailsLeavesAGap(t *testing.T) {
+func TestProbe_failedPollLeavesGap(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		asked := 0
@@ -124,7 +124,7 @@ func TestADepthThatFailsLeavesAGap(t *testing.T) {
 	})
 }
 
-func TestADepthThatHangsIsBoundedAndHoldsUpNoView(t *testing.T) {
+func TestProbe_hangingPollTimesOutWithoutBlockingViews(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		asked := 0
@@ -146,7 +146,7 @@ func TestADepthThatHangsIsBoundedAndHoldsUpNoView(t *testing.T) {
 	})
 }
 
-func TestAHangingDepthEndsWithTheProbe(t *testing.T) {
+func TestProbe_cancelsHangingPoll(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
@@ -160,7 +160,7 @@ func TestAHangingDepthEndsWithTheProbe(t *testing.T) {
 	})
 }
 
-func TestWithoutDepthsTheViewsGoOn(t *testing.T) {
+func TestProbe_samplesWithoutDepths(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		heard, _ := run(t, 1050*ms, probeConfig{View: view})
@@ -170,7 +170,7 @@ func TestWithoutDepthsTheViewsGoOn(t *testing.T) {
 	})
 }
 
-func TestEachPlaceHasItsOwnAges(t *testing.T) {
+func TestProbe_agesPerPlace(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		_, ages := run(t, 150*ms, probeConfig{View: func(now time.Duration) ledger.View {

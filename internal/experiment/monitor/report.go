@@ -35,9 +35,9 @@ func (m *Monitor) Report(o *part.Outcome, res *result.Result, f *verdict.Finding
 	s.Nacks, s.Unknowns = counts.Nacked, counts.Unknown
 	res.Process.ProbeGapMaxSeconds, res.Process.ClockDriftSeconds = result.Seconds(m.probe.ages.gap), result.Seconds(m.probe.drift)
 
-	m.distrustMachine(f)
-	m.distrustLatencies(f)
-	m.distrust(o.MeasuredUntil, f.Invalid)
+	m.checkMachine(f)
+	m.checkLatencies(f)
+	m.findDisconnected(o.MeasuredUntil, f.Invalid)
 	m.warn(f, o.MeasuredUntil, &res.Messages)
 	if len(m.cfg.Profile.Faults) == 0 {
 		m.warnDrops(f)
@@ -46,7 +46,7 @@ func (m *Monitor) Report(o *part.Outcome, res *result.Result, f *verdict.Finding
 
 // checkMachine records stalls of this process and steps of the wall clock. Both distort latencies
 // and rates, but not the message counts.
-func (m *Monitor) distrustMachine(f *verdict.Findings) {
+func (m *Monitor) checkMachine(f *verdict.Findings) {
 	if drift := m.probe.drift; drift.Abs() > maxClockDrift {
 		f.Machine("clock-stepped", "the wall clock drifted by up to %v from the monotonic clock during the run (limit %v)", drift, maxClockDrift)
 	}
@@ -55,7 +55,7 @@ func (m *Monitor) distrustMachine(f *verdict.Findings) {
 	}
 }
 
-func (m *Monitor) distrustLatencies(f *verdict.Findings) {
+func (m *Monitor) checkLatencies(f *verdict.Findings) {
 	for _, rec := range m.Latencies.All() {
 		if n := rec.Overflows(); n > 0 {
 			f.Invalid("recorder-overflow", "%d samples of %s exceeded the histogram's range", n, rec.Name())

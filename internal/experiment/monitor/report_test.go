@@ -28,7 +28,7 @@ func trusted() *Monitor {
 	return m
 }
 
-func TestWhatMakesAMeasurementUntrustworthyIsNamed(t *testing.T) {
+func TestReport_invalidMeasurements(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		spoil func(*Monitor)
@@ -49,7 +49,7 @@ func TestWhatMakesAMeasurementUntrustworthyIsNamed(t *testing.T) {
 	}
 }
 
-func TestABusyMachineOnlyWarnsWhereTheProfileExpectsIt(t *testing.T) {
+func TestReport_busyMachineOnlyWarns(t *testing.T) {
 	t.Parallel()
 	m, f, res := trusted(), &verdict.Findings{BusyMachine: true}, &result.Result{}
 	setClock(m, -time.Hour)
@@ -91,7 +91,7 @@ func (stop until) Viewed(ledger.View) { stop() }
 func (until) Measured(depths)         {}
 
 // An entry that result.json does not have would stay at 0 forever.
-func TestTheAccountInTheMetricsIsThatOfTheResult(t *testing.T) {
+func TestMetrics_accountMatchesResult(t *testing.T) {
 	t.Parallel()
 	for _, entry := range metrics.Entries() {
 		if err := result.CheckPath("messages." + entry); err != nil {

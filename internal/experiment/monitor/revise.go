@@ -44,7 +44,7 @@ func (w *seriesWriter) revise(h *ledger.History, gaps ledger.Gaps) {
 	if h != nil {
 		reviseRows(w.kept, h)
 	}
-	w.keep(replaceSeries(w.file.Name(), w.kept, emptyColumns(gaps)))
+	w.recordErr(replaceSeries(w.file.Name(), w.kept, emptyColumns(gaps)))
 }
 
 func reviseRows(rows []result.Row, h *ledger.History) {

@@ -84,6 +84,6 @@ func (e *Endpoint) handOver() {
 	ctx, cancel := context.WithTimeout(context.Background(), scrapeTimeout)
 	defer cancel()
 	if err := e.server.WaitScrape(ctx, e.target != ""); err != nil {
-		e.say("Prometheus did not scrape the last values within %v; --remote-write does not depend on a scrape", scrapeTimeout)
+		e.logf("Prometheus did not scrape the last values within %v; --remote-write does not depend on a scrape", scrapeTimeout)
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestOnlyAPrometheusThatStaysIsWaitedFor(t *testing.T) {
+func TestEndpoint_mustWait(t *testing.T) {
 	t.Parallel()
 	server := must.Get(metrics.Serve(t.Context(), prometheus.NewRegistry(), "127.0.0.1:0"))(t)
 	defer func() { _ = server.Close(context.WithoutCancel(t.Context())) }()

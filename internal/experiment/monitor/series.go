@@ -41,14 +41,14 @@ type seriesWriter struct {
 	mu     sync.Mutex // guards all below
 	phase  string
 	faults []string
-	last   second
+	last   snapshot
 	ready  map[string]int // by queue, from the last poll
 	kept   []result.Row   // all rows, if the series will be revised
 	err    error          // first write error
 }
 
 // snapshot holds the cumulative values at the end of a row.
-type second struct {
+type snapshot struct {
 	at      time.Duration
 	counts  ledger.Counts
 	blocked time.Duration
@@ -144,19 +144,19 @@ func (w *seriesWriter) tick(v ledger.View) Progress {
 	w.Metrics.SetOfferedRate(offeredRate(w.from.Shape, v.At, w.phase))
 	counts := w.cfg.Messages.Counts()
 	before := w.last
-	now := second{at: v.At, counts: counts, blocked: w.BlockedFor(v.At)}
+	now := snapshot{at: v.At, counts: counts, blocked: w.BlockedFor(v.At)}
 	row := w.row(v, now)
 	if row.StormReturns != nil {
 		w.Metrics.SetRetryStorm(*row.StormReturns)
 	}
 	gaps := w.gaps()
-	w.keep(w.rows.Write(row, emptyColumns(gaps)...))
+	w.recordErr(w.rows.Write(row, emptyColumns(gaps)...))
 	if w.cfg.Revised {
 		row.OldestWork = result.Seconds(max(v.Work, v.WorkBound)) // an upper bound that the history corrects
 		w.kept = append(w.kept, row)
 	}
 	if w.rotated+logInterval <= v.At {
-		w.keep(w.logs.Rotate(v.At))
+		w.recordErr(w.logs.Rotate(v.At))
 		w.rotated = v.At
 	}
 	w.last = now
@@ -168,7 +168,7 @@ func (w *seriesWriter) tick(v ledger.View) Progress {
 	}
 }
 
-func (w *seriesWriter) row(v ledger.View, now second) result.Row {
+func (w *seriesWriter) row(v ledger.View, now snapshot) result.Row {
 	c, b := now.counts, w.last.counts
 	row := result.Row{
 		Elapsed: v.At.Seconds(), Phase: w.phase,
@@ -205,7 +205,7 @@ func secondsOf(age time.Duration) *float64 {
 	return result.Number(age.Seconds())
 }
 
-func (w *seriesWriter) keep(err error) {
+func (w *seriesWriter) recordErr(err error) {
 	if w.err == nil {
 		w.err = err
 	}
@@ -235,7 +235,7 @@ func (w *seriesWriter) fault(kind string, active bool) bool {
 func (w *seriesWriter) flush(now time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.keep(w.logs.Rotate(now))
+	w.recordErr(w.logs.Rotate(now))
 	w.rotated = now
 }
 
@@ -246,8 +246,8 @@ func (w *seriesWriter) close(now time.Duration) {
 	w.flushStorm(end)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.keep(w.logs.Close(now))
-	w.keep(w.file.Close())
+	w.recordErr(w.logs.Close(now))
+	w.recordErr(w.file.Close())
 }
 
 // Progress is the per-second snapshot for the terminal panel.

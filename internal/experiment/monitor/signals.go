@@ -19,7 +19,7 @@ import (
 // blocked time. It implements event.LinkObserver and event.BreakerObserver, and is safe for
 // concurrent use.
 type signals struct {
-	*troubles
+	*linkErrors
 	reconnects   atomic.Int64
 	cancels      atomic.Int64
 	breakerOpens atomic.Int64
@@ -32,7 +32,7 @@ type signals struct {
 }
 
 func newSignals() *signals {
-	return &signals{troubles: newTroubles(), blockedLinks: map[string]int{}, breakerState: "closed"}
+	return &signals{linkErrors: newLinkErrors(), blockedLinks: map[string]int{}, breakerState: "closed"}
 }
 
 // stopwatch sums the time during which a condition holds.
@@ -114,8 +114,8 @@ func (s *signals) breakerOpenFor(now time.Duration) time.Duration {
 // linkErrors records why connections failed and publishes were not confirmed. The retry loops carry
 // on after such errors, so they are kept here for the findings. It implements part of
 // event.LinkObserver and is safe for concurrent use.
-type troubles struct {
-	came chan struct{} // capacity 1; signals a new entry in links
+type linkErrors struct {
+	added chan struct{} // capacity 1; signals a new entry in links
 
 	mu          sync.Mutex // guards all below
 	links       map[string]*linkState
@@ -126,7 +126,7 @@ type troubles struct {
 type linkState struct {
 	role   string
 	opened bool          // at least once
-	why    string        // current error; "" while connected
+	reason string        // current error; "" while connected
 	since  time.Duration // start of the current outage
 	last   time.Duration // time of the latest attempt
 
@@ -134,44 +134,44 @@ type linkState struct {
 	dropReason string // error of the first drop
 }
 
-func newTroubles() *troubles {
-	return &troubles{came: make(chan struct{}, 1), links: map[string]*linkState{}, unconfirmed: map[broker.Outcome]string{}}
+func newLinkErrors() *linkErrors {
+	return &linkErrors{added: make(chan struct{}, 1), links: map[string]*linkState{}, unconfirmed: map[broker.Outcome]string{}}
 }
 
 // Linked implements event.LinkObserver.
-func (t *troubles) Linked(e event.Link) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	l := t.links[e.Name]
+func (e *linkErrors) Linked(link event.Link) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	l := e.links[link.Name]
 	if l == nil {
-		l = &linkState{role: e.Role}
-		t.links[e.Name] = l
+		l = &linkState{role: link.Role}
+		e.links[link.Name] = l
 		select {
-		case t.came <- struct{}{}:
+		case e.added <- struct{}{}:
 		default: // already signalled
 		}
 	}
-	if l.why == "" {
-		l.since = e.At
+	if l.reason == "" {
+		l.since = link.At
 	}
-	if l.opened && l.why == "" && e.Why != "" {
-		l.drops, l.dropReason = l.drops+1, cmp.Or(l.dropReason, e.Why)
+	if l.opened && l.reason == "" && link.Why != "" {
+		l.drops, l.dropReason = l.drops+1, cmp.Or(l.dropReason, link.Why)
 	}
-	l.opened, l.why, l.last = l.opened || e.Why == "", e.Why, e.At
+	l.opened, l.reason, l.last = l.opened || link.Why == "", link.Why, link.At
 }
 
 // AwaitConnections waits until n clients have connected or failed to, or ctx is done. It returns
 // how many have. Only one goroutine may call it.
-func (t *troubles) Gather(ctx context.Context, n int) (known int) {
+func (e *linkErrors) Gather(ctx context.Context, n int) (known int) {
 	for {
-		t.mu.Lock()
-		known = len(t.links)
-		t.mu.Unlock()
+		e.mu.Lock()
+		known = len(e.links)
+		e.mu.Unlock()
 		if known >= n {
 			return known
 		}
 		select {
-		case <-t.came:
+		case <-e.added:
 		case <-ctx.Done():
 			return known
 		}
@@ -179,11 +179,11 @@ func (t *troubles) Gather(ctx context.Context, n int) (known int) {
 }
 
 // Unconfirmed implements event.LinkObserver.
-func (t *troubles) Unconfirmed(role string, outcome broker.Outcome, why string) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if role != "republisher" && why != "" && t.unconfirmed[outcome] == "" {
-		t.unconfirmed[outcome] = why
+func (e *linkErrors) Unconfirmed(role string, outcome broker.Outcome, why string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if role != "republisher" && why != "" && e.unconfirmed[outcome] == "" {
+		e.unconfirmed[outcome] = why
 	}
 }
 
@@ -198,38 +198,38 @@ var linkRoles = [...]struct{ role, are, did string }{
 
 // minOutage is how long a client must have failed to reconnect to cause a finding. After a fault,
 // the last clients reconnect within seconds, possibly after the work is done.
-const longAway = 5 * time.Second
+const minOutage = 5 * time.Second
 
 // notReconnected is the message of the finding not-reconnected.
-const lost = "%d of %d %s lost their connection and did not reconnect: %s"
+const notReconnected = "%d of %d %s lost their connection and did not reconnect: %s"
 
 // findDisconnected records clients that never connected, or that were disconnected for the rest of
 // the load. The run then had fewer clients than its profile specifies.
-func (t *troubles) distrust(loadEnd time.Duration, found func(code, format string, args ...any)) {
-	t.each(func(l *linkState) bool { return !l.opened }, func(n, of int, are, did, why string) {
+func (e *linkErrors) findDisconnected(loadEnd time.Duration, found func(code, format string, args ...any)) {
+	e.each(func(l *linkState) bool { return !l.opened }, func(n, of int, are, did, why string) {
 		found("never-connected", "%d of %d %s never %s: %s", n, of, are, did, why)
 	})
-	t.each(func(l *linkState) bool { return l.gone() && l.since+longAway <= loadEnd }, func(n, of int, are, _, why string) {
-		found("not-reconnected", lost, n, of, are, why)
+	e.each(func(l *linkState) bool { return l.gone() && l.since+minOutage <= loadEnd }, func(n, of int, are, _, why string) {
+		found("not-reconnected", notReconnected, n, of, are, why)
 	})
 }
 
 // gone reports whether a client lost its connection and failed to reconnect until the end.
-func (l *linkState) gone() bool { return l.opened && l.why != "" && l.last-l.since >= longAway }
+func (l *linkState) gone() bool { return l.opened && l.reason != "" && l.last-l.since >= minOutage }
 
 // warn records clients that lost their connection only near or after the end of the load, and the
 // reasons for unconfirmed messages.
-func (t *troubles) warn(f *verdict.Findings, loadEnd time.Duration, m *result.Messages) {
-	t.each(func(l *linkState) bool { return l.gone() && l.since+longAway > loadEnd }, func(n, of int, are, _, why string) {
-		f.Warn("not-reconnected", lost, n, of, are, why)
+func (e *linkErrors) warn(f *verdict.Findings, loadEnd time.Duration, m *result.Messages) {
+	e.each(func(l *linkState) bool { return l.gone() && l.since+minOutage > loadEnd }, func(n, of int, are, _, why string) {
+		f.Warn("not-reconnected", notReconnected, n, of, are, why)
 	})
-	t.mu.Lock()
-	defer t.mu.Unlock()
+	e.mu.Lock()
+	defer e.mu.Unlock()
 	for _, o := range [...]struct {
 		outcome  broker.Outcome
 		messages int64
 	}{{broker.Returned, m.Returned}, {broker.Nacked, m.Nacked}, {broker.Unknown, m.Unknown}} {
-		if why := t.unconfirmed[o.outcome]; why != "" && o.messages > 0 {
+		if why := e.unconfirmed[o.outcome]; why != "" && o.messages > 0 {
 			f.Warn("publishes-failed", "%d messages ended as %s; first error: %s",
 				o.messages, o.outcome, why)
 		}
@@ -237,13 +237,13 @@ func (t *troubles) warn(f *verdict.Findings, loadEnd time.Duration, m *result.Me
 }
 
 // warnDrops reports why open connections closed, for a run without faults.
-func (t *troubles) warnDrops(f *verdict.Findings) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+func (e *linkErrors) warnDrops(f *verdict.Findings) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
 	for _, r := range linkRoles {
 		drops, reason := 0, ""
-		for _, name := range slices.Sorted(maps.Keys(t.links)) {
-			if l := t.links[name]; l.role == r.role {
+		for _, name := range slices.Sorted(maps.Keys(e.links)) {
+			if l := e.links[name]; l.role == r.role {
 				drops, reason = drops+l.drops, cmp.Or(reason, l.dropReason)
 			}
 		}
@@ -256,18 +256,18 @@ func (t *troubles) warnDrops(f *verdict.Findings) {
 
 // each calls f for every role with clients that match. It passes their number, the role's total,
 // and the current error of one of them.
-func (t *troubles) each(chosen func(*linkState) bool, f func(n, of int, are, did, why string)) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+func (e *linkErrors) each(chosen func(*linkState) bool, f func(n, of int, are, did, why string)) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
 	for _, r := range linkRoles {
 		n, of, why := 0, 0, ""
-		for _, l := range t.links {
+		for _, l := range e.links {
 			if l.role != r.role {
 				continue
 			}
 			of++
 			if chosen(l) {
-				n, why = n+1, l.why
+				n, why = n+1, l.reason
 			}
 		}
 		if n > 0 {

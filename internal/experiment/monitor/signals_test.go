@@ -14,7 +14,7 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-func TestBlockedTimeCountsOnceHoweverManyLinksAreBlocked(t *testing.T) {
+func TestSignals_countOverlappingBlocksOnce(t *testing.T) {
 	t.Parallel()
 	s := newSignals()
 	s.Blocked("producer", true, 1*time.Second)
@@ -31,7 +31,7 @@ func TestBlockedTimeCountsOnceHoweverManyLinksAreBlocked(t *testing.T) {
 	}
 }
 
-func TestTheBreakersTimeOpenIncludesHalfOpen(t *testing.T) {
+func TestSignals_breakerOpenIncludesHalfOpen(t *testing.T) {
 	t.Parallel()
 	s := newSignals()
 	for i, state := range []string{"open", "half-open", "open", "half-open", "closed"} {
@@ -42,10 +42,10 @@ func TestTheBreakersTimeOpenIncludesHalfOpen(t *testing.T) {
 	}
 }
 
-func TestConnectionsAreWaitedForUntilEachHasHadAnOutcome(t *testing.T) {
+func TestAwaitConnections(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		troubles, began := newTroubles(), time.Now()
+		troubles, began := newLinkErrors(), time.Now()
 		go func() {
 			time.Sleep(time.Second)
 			troubles.Linked(event.LinkOf("worker", "w0", 0, nil))
@@ -64,10 +64,10 @@ func TestConnectionsAreWaitedForUntilEachHasHadAnOutcome(t *testing.T) {
 	})
 }
 
-func TestWhoNeverGotToWorkIsNamedWithTheBrokersWords(t *testing.T) {
+func TestLinkErrors_reportBrokerError(t *testing.T) {
 	t.Parallel()
 	limit := errors.New("connection limit (5) is reached")
-	troubles := newTroubles()
+	troubles := newLinkErrors()
 	tell := func(role, name string, at time.Duration, why error) {
 		troubles.Linked(event.LinkOf(role, name, at, why))
 	}
@@ -90,7 +90,7 @@ func TestWhoNeverGotToWorkIsNamedWithTheBrokersWords(t *testing.T) {
 
 	f := &verdict.Findings{}
 	const loadEnd = 20 * time.Second
-	troubles.distrust(loadEnd, f.Invalid)
+	troubles.findDisconnected(loadEnd, f.Invalid)
 	troubles.warn(f, loadEnd, &result.Messages{Returned: 7})
 	var got []string
 	for _, f := range f.All() {
@@ -109,7 +109,7 @@ func TestWhoNeverGotToWorkIsNamedWithTheBrokersWords(t *testing.T) {
 
 func TestWarnDrops(t *testing.T) {
 	t.Parallel()
-	troubles := newTroubles()
+	troubles := newLinkErrors()
 	refused := errors.New("409 Exceeded MaxRequestBatch of 100")
 	for _, why := range []error{errors.New("not yet up"), nil, refused, errors.New("still down"), nil, errors.New("closed"), nil} {
 		troubles.Linked(event.LinkOf("worker", "w0", 0, why))

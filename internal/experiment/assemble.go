@@ -58,7 +58,7 @@ func (r *run) assemble() error {
 	}
 	r.addMeter()
 	r.parts = append(r.parts, r.usage) // last: other findings explain more than a busy machine
-	slices.SortStableFunc(r.parts, func(a, b part.Part) int { return order(a) - order(b) })
+	slices.SortStableFunc(r.parts, func(a, b part.Part) int { return reportOrder(a) - reportOrder(b) })
 	if err := r.faults.Prepare(r.workers); err != nil {
 		return environment("%w", err)
 	}
@@ -87,7 +87,7 @@ func (r *run) polledReady(at time.Duration, ready int) {
 // reportOrder returns 1 for parts that must report after all others, and 0 otherwise. Traces and
 // timelines are built after the run and must not count towards its CPU cost per message. The leader
 // needs the latencies to judge the clock skew between instances.
-func order(p part.Part) int {
+func reportOrder(p part.Part) int {
 	switch p.(type) {
 	case *traceexport.Traces, *journalPart, *instances.Lead:
 		return 1
@@ -99,7 +99,7 @@ func order(p part.Part) int {
 func (r *run) addMonitor() (err error) {
 	c := monitor.Config{
 		Run: r.id, Profile: r.o.Profile, Plan: r.plan, Base: r.base, Messages: r.ledger, Gaps: r.gaps, Revised: r.system().polled(),
-		Endpoint: r.o.Metrics, TargetsDir: r.o.Servers.TargetsDir, Persistent: r.o.Servers.Persistent, Page: r.o.Page, Progress: r.o.Progress, Say: r.say,
+		Endpoint: r.o.Metrics, TargetsDir: r.o.Servers.TargetsDir, Persistent: r.o.Servers.Persistent, Page: r.o.Page, Progress: r.o.Progress, Say: r.logf,
 	}
 	if r.lead != nil {
 		c.Instances = r.lead.Shown
@@ -123,7 +123,7 @@ func (r *run) addMonitor() (err error) {
 func (r *run) addFaults() error {
 	r.faults = injector.New(injector.Config{
 		Profile: r.o.Profile, Plan: r.plan, Base: r.base, Messages: r.ledger, Links: r.monitor, Changed: r.monitor.Fault, Gaps: r.gaps,
-		Control: r.controlOf, Login: r.broker.About, Depths: r.readyDepths, Broker: r.site, DeclaredAt: r.declaredAt,
+		Control: r.controlOf, Login: r.broker.About, Depths: r.readyDepths, Broker: r.namespace, DeclaredAt: r.declaredAt,
 		Service: r.service, Tap: r.tap, Database: r.db, BrokerLink: r.brokerLink, DatabaseLink: r.databaseLink,
 	})
 	r.parts = append(r.parts, r.faults)
@@ -142,13 +142,13 @@ func (r *run) addErrors() error {
 // addLoad adds the load generator and its publishers.
 func (r *run) addLoad() (err error) {
 	c := load.Config{
-		Profile: r.o.Profile, Run: r.o.RunID, Seed: r.id.Seed, Files: r.o.Files, Base: r.base, Driver: r.site.Driver(0), Plan: r.plan,
+		Profile: r.o.Profile, Run: r.o.RunID, Seed: r.id.Seed, Files: r.o.Files, Base: r.base, Driver: r.namespace.Driver(0), Plan: r.plan,
 		Postgres:  func(conns int) postgres.Config { return r.databaseConfig(r.db.Schema(), conns, "spillway-orders") },
 		Observers: r.loadObserver, Unobserved: r.o.Unobserved, Links: r.monitor.Links(), Latencies: r.monitor.Latencies, Metrics: r.monitor.Metrics,
 		Traced: r.o.Traces.every(),
 	}
 	if r.o.Instances.Load > 0 {
-		c.Elsewhere = r.publishElsewhere()
+		c.Elsewhere = r.remotePublishers()
 	}
 	r.load, err = load.New(c)
 	if errors.Is(err, load.ErrDatabase) {
@@ -166,7 +166,7 @@ func (r *run) newMessageLog() messageLog {
 	if r.o.Unobserved {
 		return &countsOnly{}
 	}
-	return ledger.New(r.plan.TierNames(), r.o.Profile.Topology.ParkingRetention, r.system().unseenFor(r)).WithLateCounts(admin.CountAge(r.site))
+	return ledger.New(r.plan.TierNames(), r.o.Profile.Topology.ParkingRetention, r.system().unseenFor(r)).WithLateCounts(admin.CountAge(r.namespace))
 }
 
 // loadObserver returns all observers of load events. extra are the load's own observers.
@@ -205,17 +205,17 @@ func (r *run) workObserver() event.WorkObserver {
 func (r *run) addWorkers() (err error) {
 	config := r.workerConfig()
 	c := workergroup.GroupConfig{
-		Workers: config, Broker: r.brokerAddress(), Scope: r.site.Scope(),
+		Workers: config, Broker: r.brokerAddress(), Scope: r.namespace.Scope(),
 		Deps: workergroup.Deps{
-			Base: r.base, Driver: r.site.Driver(config.Workers.Heartbeat), Pool: r.db.Pool(), Observer: r.workObserver(),
+			Base: r.base, Driver: r.namespace.Driver(config.Workers.Heartbeat), Pool: r.db.Pool(), Observer: r.workObserver(),
 			Links: r.monitor.Links(), Breakers: r.monitor.Breakers(),
 		},
 	}
 	if r.db.Schema() != "" {
-		c.Postgres, c.PoolStats = r.databaseConfig(r.db.Schema(), handlersConnections(r.o.Profile), "spillway-worker"), r.db.PoolStats
+		c.Postgres, c.PoolStats = r.databaseConfig(r.db.Schema(), handlerConnections(r.o.Profile), "spillway-worker"), r.db.PoolStats
 	}
 	if r.o.Instances.Work > 0 {
-		c.Elsewhere = r.workElsewhere(&c)
+		c.Elsewhere = r.remoteWorkers(&c)
 	}
 	if r.workers, err = workergroup.NewGroup(c); err != nil {
 		return err
@@ -247,6 +247,6 @@ func (r *run) addTraces() error {
 		Plan: r.plan, Copies: r.o.Profile.Topology.Copies(), Rejects: r.o.Profile.Topology.ParkVia == "reject",
 		Message: func(seq int64, due time.Duration) broker.Message { return r.load.Message(seq, due) }, // the load is created after its observers
 	}))
-	r.say("traces: exporting 1 in %d messages, plus the slowest, parked and lost ones, to %v", t.Every, t.To)
+	r.logf("traces: exporting 1 in %d messages, plus the slowest, parked and lost ones, to %v", t.Every, t.To)
 	return nil
 }

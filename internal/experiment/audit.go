@@ -37,10 +37,10 @@ func (r *run) audit() {
 			truth.Unaudited(err.Error())
 		}
 	}
-	for _, what := range r.site.NotAudited() {
+	for _, what := range r.namespace.NotAudited() {
 		truth.Unaudited(what)
 	}
-	r.on = r.environment() // meanwhile, messages moving between queues can arrive
+	r.env = r.environment() // meanwhile, messages moving between queues can arrive
 	r.system().readQueues(ctx, r, truth)
 	r.Account = r.ledger.Account(truth)
 	r.parts = append(r.parts, &brokerReport{broker: r.broker, profile: r.o.Profile})
@@ -51,8 +51,8 @@ func (r *run) audit() {
 // markQuiescent tells the broker driver that no more messages will move between queues, provided
 // that the drain completed and the retry tiers are empty. Messages still in transit can arrive
 // while the database is read.
-func (r *run) noteStillness(ctx context.Context) {
-	site, moves := r.site.(admin.Mover)
+func (r *run) markQuiescent(ctx context.Context) {
+	namespace, moves := r.namespace.(admin.Mover)
 	if !moves || !r.Drained {
 		return
 	}
@@ -62,7 +62,7 @@ func (r *run) noteStillness(ctx context.Context) {
 			return
 		}
 	}
-	site.Still(time.Now())
+	namespace.Still(time.Now())
 }
 
 // effectReader is a part that needs the effect rows read by the audit.
@@ -122,15 +122,15 @@ func (r *run) awaitDatabase(ctx context.Context) error {
 // readBroker reads the message ids in every queue. It reads all queues together, because a retry
 // whose delay expires moves between them.
 func (r *run) readBroker(ctx context.Context, truth *ledger.Truth) {
-	reading := &queueReading{run: r, truth: truth, noted: map[string]int{}}
-	contents, err := r.site.Read(ctx, r.plan.QueueNames(), reading.missing)
+	reading := &queueAudit{run: r, truth: truth, recorded: map[string]int{}}
+	contents, err := r.namespace.Read(ctx, r.plan.QueueNames(), reading.missing)
 	if errors.Is(err, admin.ErrIncomplete) {
 		truth.Silent(err.Error())
 	} else if err != nil {
 		truth.Unaudited(fmt.Sprintf("read the queues: %v", err))
 		return
 	}
-	reading.note(contents.Found)
+	reading.record(contents.Found)
 	truth.Kept(contents.Kept)
 	truth.QueuesRead()
 	for _, p := range r.parts {
@@ -165,31 +165,31 @@ func (r *run) placeOf(queue string) ledger.Place {
 }
 
 // queueAudit records the contents of the queues in the audit.
-type queueReading struct {
-	run   *run
-	truth *ledger.Truth
-	noted map[string]int // number of messages already recorded, by queue
+type queueAudit struct {
+	run      *run
+	truth    *ledger.Truth
+	recorded map[string]int // number of messages already recorded, by queue
 }
 
 // record adds the messages found since the previous call.
-func (r *queueReading) note(found map[string][]admin.Stored) {
+func (a *queueAudit) record(found map[string][]admin.Stored) {
 	for queue, messages := range found {
-		if queue == r.run.plan.EventsQueue {
+		if queue == a.run.plan.EventsQueue {
 			continue
 		}
-		where := r.run.placeOf(queue)
-		for _, m := range messages[r.noted[queue]:] {
-			r.truth.StoredIn(queue, m.Sequence(r.run.o.RunID), where)
+		where := a.run.placeOf(queue)
+		for _, m := range messages[a.recorded[queue]:] {
+			a.truth.StoredIn(queue, m.Sequence(a.run.o.RunID), where)
 		}
-		r.noted[queue] = len(messages)
+		a.recorded[queue] = len(messages)
 	}
-	r.run.ledger.Expired(r.run.base.Now(), r.truth.Expirable)
+	a.run.ledger.Expired(a.run.base.Now(), a.truth.Expirable)
 }
 
 // missing records found and reports whether any messages are still unaccounted for.
-func (r *queueReading) missing(found map[string][]admin.Stored) bool {
-	r.note(found)
-	account := r.run.ledger.Account(r.truth)
+func (a *queueAudit) missing(found map[string][]admin.Stored) bool {
+	a.record(found)
+	account := a.run.ledger.Account(a.truth)
 	return account.Absent > 0
 }
 
@@ -212,8 +212,8 @@ func (r *run) queuesAtEnd() []result.QueueAtEnd {
 }
 
 // leftovers returns where the run's messages and effects are stored.
-func (r *run) left() Left {
-	l := Left{Vhost: r.site.Scope(), Parking: r.plan.Parking, Schema: r.db.Schema()}
+func (r *run) leftovers() Left {
+	l := Left{Vhost: r.namespace.Scope(), Parking: r.plan.Parking, Schema: r.db.Schema()}
 	for _, name := range r.plan.QueueNames() {
 		if name != r.plan.EventsQueue {
 			l.Queues = append(l.Queues, name)

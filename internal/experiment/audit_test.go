@@ -10,7 +10,7 @@ import (
 )
 
 // The bounds assume that PostgreSQL returns ten million rows a minute.
-func TestTheAuditHasTimeForEveryMessage(t *testing.T) {
+func TestAuditTimeout_growsWithMessages(t *testing.T) {
 	t.Parallel()
 	for _, messages := range []int64{0, 1_000, 10_000_000, 100_000_000, 10_000_000_000} {
 		rows := time.Duration(messages) * (time.Minute / 10_000_000)
@@ -20,9 +20,9 @@ func TestTheAuditHasTimeForEveryMessage(t *testing.T) {
 	}
 }
 
-func TestWhoJudgesLatenciesReportsWhenTheyAreKnown(t *testing.T) {
+func TestReportOrder_latencyChecksComeLast(t *testing.T) {
 	t.Parallel()
-	if latencies := order(&monitor.Monitor{}); order(&instances.Lead{}) <= latencies || order(&traceexport.Traces{}) <= latencies {
+	if latencies := reportOrder(&monitor.Monitor{}); reportOrder(&instances.Lead{}) <= latencies || reportOrder(&traceexport.Traces{}) <= latencies {
 		t.Error("other instances and traces report before the monitor, which knows the latencies")
 	}
 }

@@ -54,9 +54,9 @@ func (r *run) prepareBacklog(ctx context.Context) error {
 	if r.service == nil {
 		return nil
 	}
-	r.say("backlog: stopping the service")
+	r.logf("backlog: stopping the service")
 	r.backlog.resume = r.service.Pause(ctx)
-	if _, err := r.site.Depth(ctx, r.plan.Work); err != nil && ctx.Err() == nil {
+	if _, err := r.namespace.Depth(ctx, r.plan.Work); err != nil && ctx.Err() == nil {
 		return environment("load.backlog: queue %q disappeared when the service stopped: %w; declare it durable and without auto-delete", r.plan.Work, err)
 	}
 	return nil
@@ -69,16 +69,16 @@ func (r *run) fillBacklog(gentle, sending context.Context) {
 	if b == nil {
 		return
 	}
-	r.say("backlog: publishing %d messages", r.o.Profile.Load.Backlog)
+	r.logf("backlog: publishing %d messages", r.o.Profile.Load.Backlog)
 	r.monitor.Enter(part.PhaseWarmup)
 	b.offered, b.confirmed = r.load.Fill(gentle, sending)
 	b.filled = r.base.Now()
-	r.say("backlog: %d messages confirmed, starting the consumers", b.confirmed)
+	r.logf("backlog: %d messages confirmed, starting the consumers", b.confirmed)
 	close(b.released)
 	if b.resume != nil {
 		b.resume()
 		if err := r.service.AwaitResumed(gentle); err != nil && gentle.Err() == nil {
-			r.say("backlog: the service did not become ready after its restart: %v", err)
+			r.logf("backlog: the service did not become ready after its restart: %v", err)
 		}
 	}
 	start := max(part.LeadTime, r.base.Now())
@@ -120,7 +120,7 @@ func (b *backlog) poll(ctx context.Context) {
 	}
 	ready := 0
 	for _, queue := range r.plan.WorkQueues() {
-		depth, err := r.site.Depth(ctx, queue)
+		depth, err := r.namespace.Depth(ctx, queue)
 		if err != nil { // retry at the next poll
 			return
 		}

@@ -21,12 +21,12 @@ type brokerReport struct {
 }
 
 // Report implements part.Part.
-func (p *brokerReport) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
+func (b *brokerReport) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
 	res.Messages.OnlyCounted = new(o.Account.OnlyCounted())
-	if len(p.profile.Adapted) > 0 {
-		f.Info("adapted", "the profile was adapted to %s: %s", p.profile.Broker, result.Plain(strings.Join(p.profile.Adapted, "; ")))
+	if len(b.profile.Adapted) > 0 {
+		f.Info("adapted", "the profile was adapted to %s: %s", b.profile.Broker, result.Plain(strings.Join(b.profile.Adapted, "; ")))
 	}
-	retrier, ok := p.broker.(admin.Retrier)
+	retrier, ok := b.broker.(admin.Retrier)
 	if !ok {
 		return
 	}
@@ -40,7 +40,7 @@ func (p *brokerReport) Report(o *part.Outcome, res *result.Result, f *verdict.Fi
 		}
 	}
 	uncounted := ""
-	if p.profile.Workers.Processes > 0 {
+	if b.profile.Workers.Processes > 0 {
 		uncounted = " (excluding worker processes)"
 	}
 	if len(throttled) > 0 {

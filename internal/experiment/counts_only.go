@@ -55,50 +55,50 @@ func (o *outcomes) sum() (n int64) {
 }
 
 // Shed implements event.LoadObserver.
-func (t *countsOnly) Shed(int64, time.Duration) { t.shed.Add(1) }
+func (c *countsOnly) Shed(int64, time.Duration) { c.shed.Add(1) }
 
 // Settled implements event.LoadObserver.
-func (t *countsOnly) Settled(e event.Settled) {
+func (c *countsOnly) Settled(e event.Settled) {
 	if !e.Final {
-		t.early[e.Outcome].Add(1)
+		c.early[e.Outcome].Add(1)
 		return
 	}
-	t.last[e.Outcome].Add(1)
+	c.last[e.Outcome].Add(1)
 	if e.Replay && e.Outcome != broker.Confirmed {
-		t.saved[e.Outcome].Add(1)
+		c.saved[e.Outcome].Add(1)
 	}
 }
 
 // Redriven does nothing, because individual messages are not tracked.
-func (t *countsOnly) Redriven(int64, time.Duration) {}
+func (c *countsOnly) Redriven(int64, time.Duration) {}
 
 // Emptied does nothing.
-func (t *countsOnly) Emptied(time.Duration) {}
+func (c *countsOnly) Emptied(time.Duration) {}
 
 // SetDepths does nothing.
-func (t *countsOnly) Lies(time.Duration, ledger.Lying) {}
+func (c *countsOnly) Lies(time.Duration, ledger.Lying) {}
 
 // Keep does nothing.
-func (t *countsOnly) Keep(int, time.Duration) {}
+func (c *countsOnly) Keep(int, time.Duration) {}
 
 // Expired does nothing.
-func (t *countsOnly) Expired(time.Duration, func(int64)) {}
+func (c *countsOnly) Expired(time.Duration, func(int64)) {}
 
 // Exceptions returns an empty sequence.
-func (t *countsOnly) Exceptions(*ledger.Truth, ledger.Account) iter.Seq[ledger.Exception] {
+func (c *countsOnly) Exceptions(*ledger.Truth, ledger.Account) iter.Seq[ledger.Exception] {
 	return func(func(ledger.Exception) bool) {}
 }
 
 // Unresolved returns false.
-func (t *countsOnly) Unresolved(int64) bool { return false }
+func (c *countsOnly) Unresolved(int64) bool { return false }
 
 // Acked implements event.WorkObserver.
-func (t *countsOnly) Acked(n int, _ time.Duration) { t.acked.Add(int64(n)) }
+func (c *countsOnly) Acked(n int, _ time.Duration) { c.acked.Add(int64(n)) }
 
 // Counts returns the totals. The offered and published counts are derived from settled publishes.
-func (t *countsOnly) Counts() ledger.Counts {
-	both := func(o broker.Outcome) int64 { return t.last[o].Load() + t.early[o].Load() }
-	first, again, shed, acked := t.last.sum(), t.early.sum(), t.shed.Load(), t.acked.Load()
+func (c *countsOnly) Counts() ledger.Counts {
+	both := func(o broker.Outcome) int64 { return c.last[o].Load() + c.early[o].Load() }
+	first, again, shed, acked := c.last.sum(), c.early.sum(), c.shed.Load(), c.acked.Load()
 	return ledger.Counts{
 		Offered: first + shed, Shed: shed, Publishes: first + again, Republished: again,
 		Confirmed: both(broker.Confirmed), Returned: both(broker.Returned), Nacked: both(broker.Nacked), Unknown: both(broker.Unknown),
@@ -107,22 +107,22 @@ func (t *countsOnly) Counts() ledger.Counts {
 }
 
 // View returns the size of the backlog, without ages.
-func (t *countsOnly) View(now time.Duration) ledger.View {
-	c := t.Counts()
-	return ledger.View{At: now, Patience: ledger.MinPatience, Backlog: int(max(0, c.Confirmed-c.Acked))}
+func (c *countsOnly) View(now time.Duration) ledger.View {
+	n := c.Counts()
+	return ledger.View{At: now, Patience: ledger.MinPatience, Backlog: int(max(0, n.Confirmed-n.Acked))}
 }
 
 // Span returns 0, because there are no sequence numbers for the audit to check.
-func (t *countsOnly) Span() int64 { return 0 }
+func (c *countsOnly) Span() int64 { return 0 }
 
 // Account returns the totals with every message marked as not audited. A message that was waiting
 // to be republished when the producer stopped is not counted.
-func (t *countsOnly) Account(*ledger.Truth) ledger.Account {
-	c := t.Counts()
-	by := func(o broker.Outcome) int64 { return t.last[o].Load() - t.saved[o].Load() }
+func (c *countsOnly) Account(*ledger.Truth) ledger.Account {
+	n := c.Counts()
+	by := func(o broker.Outcome) int64 { return c.last[o].Load() - c.saved[o].Load() }
 	return ledger.Account{
-		Offered: c.Offered, Shed: c.Shed, Publishes: c.Publishes, Republished: c.Republished,
-		Confirmed: by(broker.Confirmed) + t.saved.sum(), Returned: by(broker.Returned), Nacked: by(broker.Nacked), Unknown: by(broker.Unknown),
-		NotAudited: c.Offered, Unaudited: []string{"all messages, because the run had no observers"},
+		Offered: n.Offered, Shed: n.Shed, Publishes: n.Publishes, Republished: n.Republished,
+		Confirmed: by(broker.Confirmed) + c.saved.sum(), Returned: by(broker.Returned), Nacked: by(broker.Nacked), Unknown: by(broker.Unknown),
+		NotAudited: n.Offered, Unaudited: []string{"all messages, because the run had no observers"},
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"spillway/internal/measure/ledger"
 )
 
-func TestTheTallyKnowsNumbersAndProvesNothing(t *testing.T) {
+func TestCountsOnly_countsButAuditsNothing(t *testing.T) {
 	t.Parallel()
 	var c countsOnly
 	for _, e := range []event.Settled{
@@ -45,7 +45,7 @@ func TestTheTallyKnowsNumbersAndProvesNothing(t *testing.T) {
 }
 
 // Prometheus interprets a counter that decreases as a reset.
-func TestNoSumOfTheTallyEverFalls(t *testing.T) {
+func TestCountsOnly_totalsNeverDecrease(t *testing.T) {
 	t.Parallel()
 	var c countsOnly
 	var settling sync.WaitGroup

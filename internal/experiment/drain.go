@@ -34,7 +34,7 @@ func (r *run) drain(ctx context.Context) bool {
 	start := r.OfferedUntil
 	defer func() { r.phases = append(r.phases, phase(part.PhaseDrain, start, r.base.Now())) }()
 	if r.o.Hopeless != nil && r.o.Hopeless(r.dir) {
-		r.say("drain: skipped, because the load phase already decided the result")
+		r.logf("drain: skipped, because the load phase already decided the result")
 		return false
 	}
 	r.Drained = r.settle(ctx, "drain")
@@ -50,23 +50,23 @@ func (r *run) drain(ctx context.Context) bool {
 func (r *run) settle(ctx context.Context, what string) bool {
 	ctx, cancel := context.WithTimeout(ctx, r.o.Profile.Drain.Timeout)
 	defer cancel()
-	ending, v := r.system().path(r).settle(ctx)
+	ending, v := r.system().drainer(r).settle(ctx)
 	switch ending {
 	case ledger.Settled:
 	case ledger.Silent:
-		r.say("%s: the queues are empty, but no result was reported for %d messages", what, v.Backlog+v.Pending+v.Unreported)
+		r.logf("%s: the queues are empty, but no result was reported for %d messages", what, v.Backlog+v.Pending+v.Unreported)
 	default:
 		why := fmt.Sprintf("timed out after %v", r.o.Profile.Drain.Timeout)
 		if ctx.Err() == nil {
 			why = "all workers have exited"
 		}
-		r.say("%s: %s: %d messages in the work queue, %d unacked, %d in retry tiers, %d unconfirmed", what, why, v.Backlog, v.Held, v.RetryDebt, v.Pending)
+		r.logf("%s: %s: %d messages in the work queue, %d unacked, %d in retry tiers, %d unconfirmed", what, why, v.Backlog, v.Held, v.RetryDebt, v.Pending)
 	}
 	return ending != ledger.Going
 }
 
 // drainer polls the queues and the ledger until a drain is complete.
-type path struct {
+type drainer struct {
 	now        func() time.Duration
 	messageLog messageLog
 	ready      func(ctx context.Context) (int, error) // ready messages in work queues and retry tiers
@@ -83,8 +83,8 @@ type path struct {
 }
 
 // planDrainer returns a drainer for the plan's queues.
-func (r *run) plannedPath() *path {
-	return &path{now: r.base.Now, messageLog: r.ledger, since: r.base.Now(), unattended: &r.unattended, ready: r.readyInPlan}
+func (r *run) planDrainer() *drainer {
+	return &drainer{now: r.base.Now, messageLog: r.ledger, since: r.base.Now(), unattended: &r.unattended, ready: r.readyInPlan}
 }
 
 // readyInPlan returns the ready messages in the plan's work queues and tiers.
@@ -122,21 +122,21 @@ func unresolved(v *ledger.View) int {
 
 // settle polls until the drain is complete, ctx is done, or work remains but all workers have
 // exited.
-func (p *path) settle(ctx context.Context) (ledger.Ending, ledger.View) {
+func (d *drainer) settle(ctx context.Context) (ledger.Ending, ledger.View) {
 	atTimeout := ledger.Going
-	for began := p.now(); ; {
-		unattended := p.unattended.Load()
-		signs := p.look(ctx)
+	for began := d.now(); ; {
+		unattended := d.unattended.Load()
+		signs := d.poll(ctx)
 		if ending := signs.Ending(); ending != ledger.Going {
 			return ending, signs.View
 		}
-		if p.restIsParked(ctx, &signs) {
+		if d.restIsParked(ctx, &signs) {
 			return ledger.Settled, signs.View
 		}
 		if ctx.Err() == nil { // otherwise the broker was not polled
 			atTimeout = endingAtTimeout(&signs)
 		}
-		if unattended && signs.Work() || !broker.Wait(ctx, drainPoll(p.now()-began)) {
+		if unattended && signs.Work() || !broker.Wait(ctx, drainPoll(d.now()-began)) {
 			return atTimeout, signs.View
 		}
 	}
@@ -160,29 +160,29 @@ func endingAtTimeout(s *ledger.Signs) ledger.Ending {
 const peekAfter = 500 * time.Millisecond
 
 // restIsParked reports whether all work and retry queues are empty, and every unresolved message is in a parking queue.
-func (p *path) restIsParked(ctx context.Context, s *ledger.Signs) bool {
-	return p.parked != nil && s.Ready == 0 && !s.Work() && s.Still >= peekAfter && p.parked(ctx) >= unresolved(&s.View)
+func (d *drainer) restIsParked(ctx context.Context, s *ledger.Signs) bool {
+	return d.parked != nil && s.Ready == 0 && !s.Work() && s.Still >= peekAfter && d.parked(ctx) >= unresolved(&s.View)
 }
 
 // poll samples the state of the drain. It does not query the broker while the events show
 // outstanding work.
-func (p *path) look(ctx context.Context) ledger.Signs {
-	c := p.messageLog.Counts()
+func (d *drainer) poll(ctx context.Context) ledger.Signs {
+	c := d.messageLog.Counts()
 	moved := c.Delivered + c.Acked + c.Released + c.Confirmed + c.Retried + c.Applied
-	v := p.messageLog.View(p.now())
+	v := d.messageLog.View(d.now())
 	s := ledger.Signs{View: v, Ready: ledger.Unread}
-	if v.Held+v.RetryDebt == 0 && (unresolved(&v) == 0 || moved == p.moved) {
-		if ready, err := p.ready(ctx); err == nil {
+	if v.Held+v.RetryDebt == 0 && (unresolved(&v) == 0 || moved == d.moved) {
+		if ready, err := d.ready(ctx); err == nil {
 			s.Ready = ready
-			if p.shared {
+			if d.shared {
 				s.Ready = min(ready, v.Backlog)
 			}
 		}
 	}
-	if moved != p.moved || s.Ready != 0 {
-		p.since, p.moved = p.now(), moved
+	if moved != d.moved || s.Ready != 0 {
+		d.since, d.moved = d.now(), moved
 	}
-	s.Still = p.now() - p.since
+	s.Still = d.now() - d.since
 	return s
 }
 
@@ -195,26 +195,26 @@ func (r *run) redriveParked(ctx, hard context.Context) {
 		return
 	}
 	if ctx.Err() != nil || r.OutOfTime {
-		r.say("redrive: skipped, because the run stopped early; parked messages stay parked")
+		r.logf("redrive: skipped, because the run stopped early; parked messages stay parked")
 		return
 	}
 	r.monitor.Enter(part.PhaseRedrive)
 	start := r.base.Now()
 	defer func() { r.phases = append(r.phases, phase(part.PhaseRedrive, start, r.base.Now())) }()
 	sum, err := redrive.Run(ctx, redrive.Options{
-		Driver: r.site.Driver(0), From: r.plan.Parking, To: r.plan.Work, Rate: cfg.Rate, StopShare: cfg.StopShare,
-		Ready: readyIn(r.site, r.plan.Parking), Count: countIn(r.site, r.plan.Parking),
+		Driver: r.namespace.Driver(0), From: r.plan.Parking, To: r.plan.Work, Rate: cfg.Rate, StopShare: cfg.StopShare,
+		Ready: readyIn(r.namespace, r.plan.Parking), Count: countIn(r.namespace, r.plan.Parking),
 		Moving: func(d *broker.Delivery) {
 			r.ledger.Redriven(envelope.Sequence(r.o.RunID, &d.Headers, d.MessageID), r.base.Now())
 		},
 	})
-	r.parts = append(r.parts, &redriven{moved: result.Redrive{Parked: sum.Parked, Moved: sum.Moved, Back: sum.Back}, err: err})
+	r.parts = append(r.parts, &redriveReport{moved: result.Redrive{Parked: sum.Parked, Moved: sum.Moved, Back: sum.Back}, err: err})
 	r.Drained = r.settle(hard, "redrive") && r.Drained
-	r.say("redrive: %d of %d parked messages moved back", sum.Moved, sum.Parked)
+	r.logf("redrive: %d of %d parked messages moved back", sum.Moved, sum.Parked)
 }
 
 // redriveReport is the part that reports the result of the redrive.
-type redriven struct {
+type redriveReport struct {
 	part.None
 
 	moved result.Redrive
@@ -222,9 +222,9 @@ type redriven struct {
 }
 
 // Report implements part.Part.
-func (p *redriven) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
-	res.Redrive = &p.moved
-	if p.err != nil && !o.Interrupted { // an interrupt explains the error
-		f.Invalid("redrive-ended", "%v", p.err)
+func (r *redriveReport) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
+	res.Redrive = &r.moved
+	if r.err != nil && !o.Interrupted { // an interrupt explains the error
+		f.Invalid("redrive-ended", "%v", r.err)
 	}
 }

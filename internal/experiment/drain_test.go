@@ -14,7 +14,7 @@ import (
 
 // A message that has just left a retry tier is in no queue and has caused no event. It must not
 // count as lost.
-func TestStillnessBeginsAnewWithEveryMoveAndEveryFullQueue(t *testing.T) {
+func TestDrainer_resetsIdleTime(t *testing.T) {
 	t.Parallel()
 	var (
 		now   time.Duration
@@ -23,7 +23,7 @@ func TestStillnessBeginsAnewWithEveryMoveAndEveryFullQueue(t *testing.T) {
 	messageLog := ledger.New(nil, 0, 0)
 	messageLog.Arrived(event.Arrival{})
 	messageLog.Settled(event.Settled{Outcome: broker.Confirmed, Final: true}) // never delivered
-	p := path{now: func() time.Duration { return now }, messageLog: messageLog, ready: func(context.Context) (int, error) { return ready, nil }}
+	p := drainer{now: func() time.Duration { return now }, messageLog: messageLog, ready: func(context.Context) (int, error) { return ready, nil }}
 	for _, step := range []struct {
 		what string
 		at   time.Duration
@@ -39,16 +39,16 @@ func TestStillnessBeginsAnewWithEveryMoveAndEveryFullQueue(t *testing.T) {
 	} {
 		now = step.at
 		step.do()
-		if got := p.look(t.Context()); got.Still != step.want {
+		if got := p.poll(t.Context()); got.Still != step.want {
 			t.Errorf("%s: idle for %v, want %v", step.what, got.Still, step.want)
 		}
 	}
-	if signs := p.look(t.Context()); signs.Ending() != ledger.Silent {
+	if signs := p.poll(t.Context()); signs.Ending() != ledger.Silent {
 		t.Errorf("%+v: the drain continues, although the message will never be reported", signs)
 	}
 }
 
-func TestADrainEndsSoonAfterItsLastMessage(t *testing.T) {
+func TestDrainer_endsSoonAfterLastMessage(t *testing.T) {
 	t.Parallel()
 	for last, within := range map[time.Duration]time.Duration{0: 0, 20 * time.Millisecond: drainPollShort, time.Second: 100 * time.Millisecond, time.Minute: drainPollLong} {
 		synctest.Test(t, func(t *testing.T) {
@@ -58,7 +58,7 @@ func TestADrainEndsSoonAfterItsLastMessage(t *testing.T) {
 			messageLog.Delivered(event.Delivered{Attempt: 1})
 			time.AfterFunc(last, func() { messageLog.Handled(event.Handled{Attempt: 1, Finished: base.Now(), Result: event.Applied}) })
 			synctest.Wait()
-			p := path{now: base.Now, messageLog: messageLog, unattended: new(atomic.Bool), ready: func(context.Context) (int, error) { return 0, nil }}
+			p := drainer{now: base.Now, messageLog: messageLog, unattended: new(atomic.Bool), ready: func(context.Context) (int, error) { return 0, nil }}
 			ending, _ := p.settle(t.Context())
 			if ended := base.Now(); ending != ledger.Settled || ended < last || ended > last+within {
 				t.Errorf("%v ended with %v after %v, want it settled within %v", last, ending, ended, within)
@@ -68,7 +68,7 @@ func TestADrainEndsSoonAfterItsLastMessage(t *testing.T) {
 }
 
 // The message was held by a worker that died, so for a moment it is in no queue.
-func TestWithoutWorkersADrainEndsWhenWorkIsLeft(t *testing.T) {
+func TestDrainer_endsWithoutWorkers(t *testing.T) {
 	t.Parallel()
 	for ready, want := range map[int]ledger.Ending{1: ledger.Going, 0: ledger.Silent} {
 		synctest.Test(t, func(t *testing.T) {
@@ -77,7 +77,7 @@ func TestWithoutWorkersADrainEndsWhenWorkIsLeft(t *testing.T) {
 			messageLog.Settled(event.Settled{Outcome: broker.Confirmed, Final: true})
 			var unattended atomic.Bool
 			unattended.Store(true)
-			p := path{now: base.Now, messageLog: messageLog, unattended: &unattended, ready: func(context.Context) (int, error) {
+			p := drainer{now: base.Now, messageLog: messageLog, unattended: &unattended, ready: func(context.Context) (int, error) {
 				if base.Now() < time.Second {
 					return 0, nil
 				}

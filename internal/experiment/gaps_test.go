@@ -20,7 +20,7 @@ func TestUsesDatabase(t *testing.T) {
 	}
 }
 
-func TestDiscardedMessagesDoNotFallBehind(t *testing.T) {
+func TestWarnBehind_ignoresDiscardedMessages(t *testing.T) {
 	t.Parallel()
 	r, f := &run{servers: servers{o: &Options{Profile: &profile.Profile{}}}}, &verdict.Findings{}
 	r.measured.set(&r.measured.start, reading{taken: true})
@@ -34,7 +34,7 @@ func TestDiscardedMessagesDoNotFallBehind(t *testing.T) {
 	}
 }
 
-func TestDiscardedMessagesAreNoBacklogAtTheDrainTimeout(t *testing.T) {
+func TestEndingAtTimeout_ignoresDiscardedMessages(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		signs ledger.Signs

@@ -10,12 +10,12 @@ import (
 )
 
 // awaitInstances waits for the other instances of a distributed run to join.
-func (r *run) meet(ctx context.Context) error {
+func (r *run) awaitInstances(ctx context.Context) error {
 	c := r.o.Instances
 	if c.Load+c.Work == 0 {
 		return nil
 	}
-	c.Clock, c.Say = r.base, r.say
+	c.Clock, c.Say = r.base, r.logf
 	profile, files, err := instances.Pack(r.o.Profile, r.o.Files)
 	if err != nil {
 		return environment("pack the profile for other instances: %w", err)
@@ -39,7 +39,7 @@ func (r *run) verifyInstances(ctx context.Context) error {
 	if r.lead == nil {
 		return nil
 	}
-	if err := r.lead.Verify(ctx, instances.Site{Scope: r.site.Scope(), Queue: r.plan.WorkQueues()[0], Schema: r.inDatabase.Schema}); err != nil {
+	if err := r.lead.Verify(ctx, instances.Site{Scope: r.namespace.Scope(), Queue: r.plan.WorkQueues()[0], Schema: r.inDatabase.Schema}); err != nil {
 		return environment("%w", err)
 	}
 	return nil
@@ -47,7 +47,7 @@ func (r *run) verifyInstances(ctx context.Context) error {
 
 // watchInstances calls died when an instance is lost, because its share of the load or the work
 // would be missing.
-func (r *run) followInstances(ctx context.Context, died func()) {
+func (r *run) watchInstances(ctx context.Context, died func()) {
 	if r.lead == nil {
 		return
 	}
@@ -60,8 +60,8 @@ func (r *run) followInstances(ctx context.Context, died func()) {
 
 // remotePublishers returns the publishers that run in other instances, and adds their CPU time to
 // the run's.
-func (r *run) publishElsewhere() *instances.Publishers {
-	publishers := r.lead.Publishers(r.plan, r.site.Scope(), r.monitor.Links())
+func (r *run) remotePublishers() *instances.Publishers {
+	publishers := r.lead.Publishers(r.plan, r.namespace.Scope(), r.monitor.Links())
 	here := r.usage.Children
 	r.usage.Children = publishers.CPU
 	if here != nil {
@@ -72,7 +72,7 @@ func (r *run) publishElsewhere() *instances.Publishers {
 
 // remoteWorkers returns a constructor for workers that run in other instances. Each instance uses
 // its own database address.
-func (r *run) workElsewhere(c *workergroup.GroupConfig) func([]workergroup.WorkerConfig) workergroup.Elsewhere {
+func (r *run) remoteWorkers(c *workergroup.GroupConfig) func([]workergroup.WorkerConfig) workergroup.Elsewhere {
 	return func(shares []workergroup.WorkerConfig) workergroup.Elsewhere {
 		return r.lead.Workers(instances.WorkersConfig{
 			Shares: shares, Scope: c.Scope, Observer: c.Deps.Observer, Links: c.Deps.Links, Breakers: c.Deps.Breakers,

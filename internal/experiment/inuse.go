@@ -19,15 +19,15 @@ import (
 
 // baseline holds the queue depths of a running service at the start of the run. It is empty if the
 // run owns the queues.
-type before struct {
+type baseline struct {
 	ready map[string]int
 }
 
 // planInUse finds the queues of a running service, and rejects queues that cannot be measured.
 func (r *run) planInUse(ctx context.Context, path topology.Path) (*topology.Plan, error) {
-	site := r.broker.Attach("")
-	defer site.Close()
-	work, err := lookUp(ctx, site, "service.queue", path.Work)
+	namespace := r.broker.Attach("")
+	defer namespace.Close()
+	work, err := lookupDepth(ctx, namespace, "service.queue", path.Work)
 	if err != nil {
 		return nil, err
 	}
@@ -35,36 +35,36 @@ func (r *run) planInUse(ctx context.Context, path topology.Path) (*topology.Plan
 		return nil, environment("service.queue: queue %q has no consumer; start the service first, or set service.command so that the run starts it", path.Work)
 	}
 	for _, name := range path.Retry {
-		if _, err := lookUp(ctx, site, "service.retry", name); err != nil {
+		if _, err := lookupDepth(ctx, namespace, "service.retry", name); err != nil {
 			return nil, err
 		}
 	}
 	if path.Parking != "" {
-		if _, err := lookUp(ctx, site, "service.parking", path.Parking); err != nil {
+		if _, err := lookupDepth(ctx, namespace, "service.parking", path.Parking); err != nil {
 			return nil, err
 		}
 	}
-	plan, err := r.existing(ctx, path)
+	plan, err := r.existingPlan(ctx, path)
 	if err != nil {
 		return nil, err
 	}
-	r.before = before{ready: map[string]int{}}
+	r.baseline = baseline{ready: map[string]int{}}
 	for _, name := range plan.QueueNames() {
-		depth, err := site.Depth(ctx, name)
+		depth, err := namespace.Depth(ctx, name)
 		if err != nil {
 			return nil, environment("broker: %w", err)
 		}
-		r.before.ready[name] = depth.Ready
+		r.baseline.ready[name] = depth.Ready
 	}
 	return plan, nil
 }
 
-// lookUp returns the depth of the queue named by a profile key.
-func lookUp(ctx context.Context, site admin.Site, key, queue string) (admin.Depth, error) {
-	depth, err := site.Depth(ctx, queue)
+// lookupDepth returns the depth of the queue named by a profile key.
+func lookupDepth(ctx context.Context, namespace admin.Site, key, queue string) (admin.Depth, error) {
+	depth, err := namespace.Depth(ctx, queue)
 	switch {
 	case errors.Is(err, admin.ErrNotFound):
-		return depth, environment("%s: there is no queue %q in virtual host %q; correct the name, or the virtual host at the end of the broker address", key, queue, site.Scope())
+		return depth, environment("%s: there is no queue %q in virtual host %q; correct the name, or the virtual host at the end of the broker address", key, queue, namespace.Scope())
 	case errors.Is(err, admin.ErrExclusive):
 		return depth, environment("%s: queue %q is exclusive, so only the connection that declared it can read it; make the service declare it as non-exclusive", key, queue)
 	case err != nil:
@@ -74,9 +74,9 @@ func lookUp(ctx context.Context, site admin.Site, key, queue string) (admin.Dept
 	}
 }
 
-// existing builds the plan from the broker's definitions. If they cannot be exported, it uses the
+// existingPlan builds the plan from the broker's definitions. If they cannot be exported, it uses the
 // queue names in the profile.
-func (r *run) existing(ctx context.Context, path topology.Path) (*topology.Plan, error) {
+func (r *run) existingPlan(ctx context.Context, path topology.Path) (*topology.Plan, error) {
 	from, can := r.broker.(admin.Exporter)
 	if !can {
 		return topology.Named(path), nil
@@ -84,7 +84,7 @@ func (r *run) existing(ctx context.Context, path topology.Path) (*topology.Plan,
 	text, err := from.Definitions(ctx)
 	switch {
 	case errors.Is(err, errors.ErrUnsupported), errors.Is(err, broker.ErrRightMissing), errors.Is(err, broker.ErrLoginRefused):
-		r.say("using service.retry and service.parking as given, because the broker's definitions cannot be read: %v", err)
+		r.logf("using service.retry and service.parking as given, because the broker's definitions cannot be read: %v", err)
 		return topology.Named(path), nil
 	case err != nil:
 		return nil, environment("broker: %w", err)
@@ -101,13 +101,13 @@ func (r *run) existing(ctx context.Context, path topology.Path) (*topology.Plan,
 
 // maxPeekDepth is the maximum initial depth of the parking queue at which peeking into it is still
 // fast.
-const manyParked = 10_000
+const maxPeekDepth = 10_000
 
 // peek returns a function that peeks into the parking queue, or nil if that is unsupported or too
 // slow.
 func (r *run) peek() func(ctx context.Context, queue string) ([]admin.Stored, error) {
-	if site, can := r.site.(admin.Peeker); can && r.before.ready[r.plan.Parking] <= manyParked {
-		return site.Peek
+	if namespace, can := r.namespace.(admin.Peeker); can && r.baseline.ready[r.plan.Parking] <= maxPeekDepth {
+		return namespace.Peek
 	}
 	return nil
 }
@@ -120,7 +120,7 @@ func (r *run) readInUse(ctx context.Context, truth *ledger.Truth) {
 		truth.Unaudited(fmt.Sprintf("read the parking queue: %v", err))
 		return
 	}
-	truth.Unread(parked, r.underWay(ctx))
+	truth.Unread(parked, r.inProgress(ctx))
 }
 
 // readParking records the run's messages in the parking queue, and returns how many more may be
@@ -130,11 +130,11 @@ func (r *run) readParking(ctx context.Context, truth *ledger.Truth) (unread int6
 	if queue == "" {
 		return 0, nil
 	}
-	depth, err := r.site.Depth(ctx, queue)
+	depth, err := r.namespace.Depth(ctx, queue)
 	if err != nil {
 		return 0, err
 	}
-	more := depth.Ready - r.before.ready[queue]
+	more := depth.Ready - r.baseline.ready[queue]
 	look := r.peek()
 	if look == nil {
 		return int64(max(0, more)), nil
@@ -157,7 +157,7 @@ func (r *run) readParking(ctx context.Context, truth *ledger.Truth) (unread int6
 
 // inProgress returns how many messages the service, which keeps running, may still be processing.
 // It returns 0 if the drain saw all of them complete.
-func (r *run) underWay(ctx context.Context) (n int64) {
+func (r *run) inProgress(ctx context.Context) (n int64) {
 	t := &r.o.Profile.Topology
 	if r.o.Profile.Service.Done.Given() {
 		if r.Drained && t.Management != topology.ManagementNone { // without statistics, unacked messages are unknown
@@ -166,11 +166,11 @@ func (r *run) underWay(ctx context.Context) (n int64) {
 		return math.MaxInt64
 	}
 	for _, name := range r.plan.QueueNames() {
-		if depth, err := r.site.Depth(ctx, name); err == nil && name != r.plan.Parking {
-			n += int64(max(0, depth.Ready-r.before.ready[name]))
+		if depth, err := r.namespace.Depth(ctx, name); err == nil && name != r.plan.Parking {
+			n += int64(max(0, depth.Ready-r.baseline.ready[name]))
 		}
 	}
-	work, _ := r.site.Traffic(ctx, r.plan.Work)
+	work, _ := r.namespace.Traffic(ctx, r.plan.Work)
 	return n + int64(work.Unacked)
 }
 
@@ -180,24 +180,24 @@ func (r *run) warnInUse(f *verdict.Findings) {
 	a := &r.Account
 	if a.UnreadParked > 0 {
 		f.Warn("not-read", "%d messages count as parked because queue %q grew by that many during the run; their ids were not read, because peeking counts as a failed delivery "+
-			"before RabbitMQ 4.3, and is slow with more than %d messages in the queue", a.UnreadParked, r.plan.Parking, manyParked)
+			"before RabbitMQ 4.3, and is slow with more than %d messages in the queue", a.UnreadParked, r.plan.Parking, maxPeekDepth)
 	}
 	if a.UnreadQueued > 0 {
 		f.Warn("not-read", "%d messages count as queued because the service was still busy when the drain ended; it is unknown whether any of them was lost", a.UnreadQueued)
 	}
 	if a.Parked > 0 {
-		f.Warn("left-behind", "%d messages of this run remain in queue %q, which the run does not own; to remove them: %s", a.Parked, r.plan.Parking, r.removal())
+		f.Warn("left-behind", "%d messages of this run remain in queue %q, which the run does not own; to remove them: %s", a.Parked, r.plan.Parking, r.removeCommand())
 	}
 }
 
 // removeCommand returns the command line that removes the run's messages from the parking queue.
-func (r *run) removal() string {
+func (r *run) removeCommand() string {
 	words := []string{"spillway", "redrive", "--remove", "--run", r.o.RunID, "--from", r.plan.Parking}
 	if at := r.o.Profile.Message.ID; at != "message_id" { // the default
 		words = append(words, "--id-at", at)
 	}
-	if site, can := r.site.(admin.Addressed); can {
-		at, trust := site.Address()
+	if namespace, can := r.namespace.(admin.Addressed); can {
+		at, trust := namespace.Address()
 		at.User = url.User(at.User.Username())
 		words = append(words, "--uri", at.String())
 		if trust.ServerName == at.Hostname() {

@@ -12,7 +12,7 @@ import (
 	"spillway/internal/testutil/tlstest"
 )
 
-func TestTheCommandThatRemovesWhatIsLeftReachesTheSameBroker(t *testing.T) {
+func TestRemoveCommand_targetsSameBroker(t *testing.T) {
 	t.Parallel()
 	a := tlstest.New(t)
 	certFile, keyFile := a.Issue(t, "client")
@@ -28,13 +28,13 @@ func TestTheCommandThatRemovesWhatIsLeftReachesTheSameBroker(t *testing.T) {
 	} {
 		r.o.Servers.Broker = at
 		b := must.Get(r.openBroker())(t)
-		r.site = b.Attach("")
-		if got := r.removal(); got != command+want+" --allow-host broker.test" {
+		r.namespace = b.Attach("")
+		if got := r.removeCommand(); got != command+want+" --allow-host broker.test" {
 			t.Errorf("%s\nwant %s", got, command+want)
 		}
 	}
 	p.Message.ID = "header:event id"
-	if got, want := r.removal(), "--from lot --id-at 'header:event id' --uri "; !strings.Contains(got, want) {
+	if got, want := r.removeCommand(), "--from lot --id-at 'header:event id' --uri "; !strings.Contains(got, want) {
 		t.Errorf("%s\nwant %s", got, want)
 	}
 }

@@ -36,8 +36,8 @@ func (r *run) addInventory() error {
 	}
 	if r.plan.Subscriber != "" {
 		r.parts = append(r.parts, inventory.NewSubscriber(inventory.SubscriberConfig{
-			Run: r.o.RunID, Driver: r.site.Driver(0), Queue: r.plan.Subscriber, Drain: p.Drain.Timeout, Linked: r.monitor.Linked, Now: r.base.Now,
-			Dead: r.serverExits.any, Ready: readyIn(r.site, r.plan.Subscriber),
+			Run: r.o.RunID, Driver: r.namespace.Driver(0), Queue: r.plan.Subscriber, Drain: p.Drain.Timeout, Linked: r.monitor.Linked, Now: r.base.Now,
+			Dead: r.serverExits.any, Ready: readyIn(r.namespace, r.plan.Subscriber),
 		}))
 	}
 	if err := r.addEventRelay(); err != nil {
@@ -78,13 +78,13 @@ func (r *run) addEventRelay() error {
 	}
 	var step atomic.Uint64 // shared by all relays
 	relay := inventory.NewEventRelay(inventory.EventsConfig{
-		Profile: p, Run: r.o.RunID, DB: db, Driver: r.site.Driver(0), Exchange: r.plan.Events, Base: r.base,
+		Profile: p, Run: r.o.RunID, DB: db, Driver: r.namespace.Driver(0), Exchange: r.plan.Events, Base: r.base,
 		MeasureFrom: part.LeadTime + p.Load.Warmup, Links: r.monitor.Links(),
 		Kill: func(outbox.Point) bool {
 			return random.Chance(r.id.Seed^eventsKillSalt, step.Add(1)) < p.Inbox.Events.KillShare
 		},
 		Dead:      r.serverExits.any,
-		Undrained: func() { r.say("drain: some refusal events were not published within %v", p.Drain.Timeout) },
+		Undrained: func() { r.logf("drain: some refusal events were not published within %v", p.Drain.Timeout) },
 	})
 	r.parts = append(r.parts, relay)
 	return nil
@@ -123,7 +123,7 @@ func (r *run) addExternalCalls() error {
 		Dead:     r.serverExits.any,
 		Undrained: func() {
 			r.Drained = false
-			r.say("drain: some external effects did not complete within %v", r.o.Profile.Drain.Timeout)
+			r.logf("drain: some external effects did not complete within %v", r.o.Profile.Drain.Timeout)
 		},
 	})
 	if err != nil {

@@ -22,13 +22,13 @@ type journalPart struct {
 	part.None
 	*recorder.Recorder
 
-	folder *folder // its directory changes if an interrupted run replaces an earlier result
+	folder *outputDir // its directory changes if an interrupted run replaces an earlier result
 }
 
 // addJournal adds the part that records the timeline of each message.
 func (r *run) addJournal() error {
 	if !r.o.Unobserved {
-		r.parts = append(r.parts, &journalPart{folder: &r.folder, Recorder: recorder.New(recorder.Config{
+		r.parts = append(r.parts, &journalPart{folder: &r.outputDir, Recorder: recorder.New(recorder.Config{
 			Run: r.o.RunID, Clock: r.base, Start: part.LeadTime, TempDir: r.o.Dir, Service: r.o.Profile.Service.Given(), Redact: r.secrets.Redact,
 			Key: journal.KeyTemplate(r.o.Profile.Service.Done.Key),
 		})})

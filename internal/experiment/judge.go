@@ -20,7 +20,7 @@ func (r *run) judge(res *result.Result) {
 	res.Messages.Queues = r.queuesAtEnd()
 	r.findBroken(f)
 	r.findInvalid(f)
-	r.ClosedLoad, r.MeasuredUntil = r.o.Profile.Load.Closed(), r.measured.over()
+	r.ClosedLoad, r.MeasuredUntil = r.o.Profile.Load.Closed(), r.measured.endedAt()
 	for _, p := range r.parts {
 		p.Report(&r.Outcome, res, f)
 	}
@@ -111,7 +111,7 @@ func (r *run) warnBehind(res *result.Result, f *verdict.Findings) {
 		return
 	}
 	over := end.at - start.at
-	offered, done := end.counts.Offered-start.counts.Offered, workedOffBy(&end.counts)-workedOffBy(&start.counts)
+	offered, done := end.counts.Offered-start.counts.Offered, completed(&end.counts)-completed(&start.counts)
 	if r.History != nil { // includes discarded messages, which are not a backlog
 		done, _ = r.History.Count(start.at, end.at)
 	}
@@ -126,7 +126,7 @@ func (r *run) warnBehind(res *result.Result, f *verdict.Findings) {
 }
 
 // completed returns the number of messages that reached a final state.
-func workedOffBy(c *ledger.Counts) int64 {
+func completed(c *ledger.Counts) int64 {
 	return c.Applied + c.Refused + c.Handled[event.Ignored] + c.Parked
 }
 

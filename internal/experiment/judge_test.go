@@ -16,7 +16,7 @@ import (
 	"spillway/internal/stack"
 )
 
-func TestWhatMakesARunUntrustworthyIsNamed(t *testing.T) {
+func TestFindInvalid(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		spoil func(*run)
@@ -48,7 +48,7 @@ func (small) StandsInFor(product string) string {
 	return map[string]string{"small": "large"}[product]
 }
 
-func TestTheSpeedOfAStandInIsSaidToBeItsOwn(t *testing.T) {
+func TestWarnStandIn(t *testing.T) {
 	t.Parallel()
 	for product, want := range map[string]string{"small": "small stood in for large: all rates and latencies are those of small", "large": ""} {
 		r, f := &run{servers: servers{broker: small{}, product: product}}, &verdict.Findings{}
@@ -63,7 +63,7 @@ func TestTheSpeedOfAStandInIsSaidToBeItsOwn(t *testing.T) {
 	}
 }
 
-func TestALoadThatWasNotWorkedOffWhileItLastedIsRemarked(t *testing.T) {
+func TestWarnBehind(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		offered, applied, parked int64
@@ -103,7 +103,7 @@ func TestALoadThatWasNotWorkedOffWhileItLastedIsRemarked(t *testing.T) {
 	}
 }
 
-func TestMessagesInProgressAreNoBacklog(t *testing.T) {
+func TestWarnBehind_ignoresMessagesInProgress(t *testing.T) {
 	t.Parallel()
 	const waits = "of a mean 20.0 s, messages spent 60 % ready in the queue and 40 % in the handler"
 	for name, tt := range map[string]struct {
@@ -140,7 +140,7 @@ func TestMessagesInProgressAreNoBacklog(t *testing.T) {
 	}
 }
 
-func TestRetriesOfAnIsolationLevelAreToldWithTheirCause(t *testing.T) {
+func TestWarnConflicts_namesIsolationLevel(t *testing.T) {
 	t.Parallel()
 	l := ledger.New(nil, 0, 0)
 	l.Handled(event.Handled{Seq: 1, Result: event.Transient})
@@ -152,9 +152,9 @@ func TestRetriesOfAnIsolationLevelAreToldWithTheirCause(t *testing.T) {
 	}
 }
 
-func TestARedriveThatEndedEarlyMakesItsRunInvalidUnlessItWasInterrupted(t *testing.T) {
+func TestRedriveReport_invalidUnlessInterrupted(t *testing.T) {
 	t.Parallel()
-	p := &redriven{moved: result.Redrive{Parked: 9, Moved: 4}, err: errors.New("too many came back")}
+	p := &redriveReport{moved: result.Redrive{Parked: 9, Moved: 4}, err: errors.New("too many came back")}
 	for interrupted, want := range map[bool]int{false: 1, true: 0} {
 		res, f := &result.Result{}, &verdict.Findings{}
 		p.Report(&part.Outcome{Interrupted: interrupted}, res, f)

@@ -58,7 +58,7 @@ func (m *measured) span() (start, end reading, ok bool) {
 }
 
 // endedAt returns when the measured load ended, or 0 if the run did not get that far.
-func (m *measured) over() time.Duration {
+func (m *measured) endedAt() time.Duration {
 	_, end, _ := m.span()
 	return end.at
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestARunThatEndsAtOnceLeavesTheLastReadingItsTime(t *testing.T) {
+func TestMeasured_finishesLastReadingAfterCancel(t *testing.T) {
 	t.Parallel()
 	ctx, over := context.WithCancel(t.Context())
 	walked, m := make(chan struct{}), measured{}

@@ -70,7 +70,7 @@ func ParkingOf(p *profile.Profile, runID, brokerVersion string, seed uint64, s S
 
 // attach connects to the broker and returns the namespace of the queues. Close the namespace before
 // the broker.
-func (p *Parking) site(ctx context.Context) (admin.Site, admin.Broker, error) {
+func (p *Parking) attach(ctx context.Context) (admin.Site, admin.Broker, error) {
 	effective := p.Profile
 	if effective == nil {
 		effective = &profile.Profile{}
@@ -105,15 +105,15 @@ func (p *Parking) Redrive(ctx context.Context, o redrive.Options, work bool) (su
 			return sum, done, err
 		}
 	}
-	site, b, err := p.site(ctx)
+	namespace, b, err := p.attach(ctx)
 	if err != nil {
 		return redrive.Summary{}, Processed{}, err
 	}
 	defer b.Close()
-	defer site.Close()
-	o.Driver, o.From, o.To, o.DiedAt, o.Ready = site.Driver(0), p.From, p.To, site.DiedAt, readyIn(site, p.From)
-	o.Header, o.Count = site.Header, countIn(site, p.From)
-	lot, err := site.Depth(ctx, p.From)
+	defer namespace.Close()
+	o.Driver, o.From, o.To, o.DiedAt, o.Ready = namespace.Driver(0), p.From, p.To, namespace.DiedAt, readyIn(namespace, p.From)
+	o.Header, o.Count = namespace.Header, countIn(namespace, p.From)
+	lot, err := namespace.Depth(ctx, p.From)
 	if err != nil {
 		return redrive.Summary{}, Processed{}, environment("broker: %w", err)
 	}
@@ -125,11 +125,11 @@ func (p *Parking) Redrive(ctx context.Context, o redrive.Options, work bool) (su
 		}
 	}()
 	if o.DryRun && !o.Remove {
-		if _, err := site.Depth(ctx, p.To); errors.Is(err, admin.ErrNotFound) {
+		if _, err := namespace.Depth(ctx, p.To); errors.Is(err, admin.ErrNotFound) {
 			return redrive.Summary{}, Processed{}, environment("broker: a redrive would move nothing: %w", err)
 		}
 	}
-	closeRoute, err := p.route(ctx, &o, site)
+	closeRoute, err := p.route(ctx, &o, namespace)
 	if err != nil {
 		return redrive.Summary{}, Processed{}, err
 	}
@@ -138,17 +138,17 @@ func (p *Parking) Redrive(ctx context.Context, o redrive.Options, work bool) (su
 		sum, err = redrive.Run(ctx, o)
 		return sum, done, err
 	}
-	return p.redriveAndWork(ctx, o, site)
+	return p.redriveAndWork(ctx, o, namespace)
 }
 
 // countIn returns a function that counts a queue's messages by receiving them. It returns nil if
 // the broker's own count is exact.
-func countIn(site admin.Site, queue string) func(context.Context) (int, error) {
-	if _, approximate := site.(admin.Approximate); !approximate {
+func countIn(namespace admin.Site, queue string) func(context.Context) (int, error) {
+	if _, approximate := namespace.(admin.Approximate); !approximate {
 		return nil
 	}
 	return func(ctx context.Context) (int, error) {
-		contents, err := site.Read(ctx, []string{queue}, func(map[string][]admin.Stored) bool { return false })
+		contents, err := namespace.Read(ctx, []string{queue}, func(map[string][]admin.Stored) bool { return false })
 		return len(contents.Found[queue]), err
 	}
 }
@@ -169,8 +169,8 @@ func (p *Parking) checkEffect() error {
 const routeCloseTimeout = 10 * time.Second
 
 // route sets o.Prepare where the broker needs it, and returns the function that cleans up after the redrive.
-func (p *Parking) route(ctx context.Context, o *redrive.Options, site admin.Site) (closeRoute func() error, err error) {
-	redriver, ok := site.(admin.Redriver)
+func (p *Parking) route(ctx context.Context, o *redrive.Options, namespace admin.Site) (closeRoute func() error, err error) {
+	redriver, ok := namespace.(admin.Redriver)
 	if !ok && (p.RoutingKey != "" || p.DropUserID) {
 		return nil, environment("--routing-key and --drop-user-id are only supported for RabbitMQ; omit them")
 	}
@@ -194,9 +194,9 @@ func (p *Parking) route(ctx context.Context, o *redrive.Options, site admin.Site
 	}, nil
 }
 
-func (p *Parking) redriveAndWork(ctx context.Context, o redrive.Options, site admin.Site) (sum redrive.Summary, done Processed, err error) {
+func (p *Parking) redriveAndWork(ctx context.Context, o redrive.Options, namespace admin.Site) (sum redrive.Summary, done Processed, err error) {
 	db, err := postgres.Open(ctx, postgres.Config{
-		URI: p.Servers.Postgres, Schema: schemaPrefix + p.RunID, MaxConns: handlersConnections(p.Profile) + 1, ApplicationName: "spillway-redrive",
+		URI: p.Servers.Postgres, Schema: schemaPrefix + p.RunID, MaxConns: handlerConnections(p.Profile) + 1, ApplicationName: "spillway-redrive",
 	})
 	if err != nil {
 		return sum, done, environment("database: %w", err)
@@ -204,7 +204,7 @@ func (p *Parking) redriveAndWork(ctx context.Context, o redrive.Options, site ad
 	defer db.Close()
 	base, messageLog := event.NewClock(), ledger.New(p.plan.TierNames(), 0, p.plan.LongestDelayed())
 	r := &run{
-		servers: servers{o: &Options{Profile: p.Profile, RunID: p.RunID, Version: p.Version}, plan: p.plan, site: site},
+		servers: servers{o: &Options{Profile: p.Profile, RunID: p.RunID, Version: p.Version}, plan: p.plan, namespace: namespace},
 		id:      result.Run{Seed: p.Seed}, base: base, ledger: messageLog,
 	}
 	spec := r.workerConfig()
@@ -219,10 +219,10 @@ func (p *Parking) redriveAndWork(ctx context.Context, o redrive.Options, site ad
 	var group errgroup.Group
 	group.Go(func() error { return service.Run(serving) })
 	o.Moving = func(d *broker.Delivery) {
-		takeUp(messageLog, envelope.Sequence(p.RunID, &d.Headers, d.MessageID), base.Now())
+		adopt(messageLog, envelope.Sequence(p.RunID, &d.Headers, d.MessageID), base.Now())
 	}
 	sum, err = redrive.Run(ctx, o)
-	if ending, _ := r.system().path(r).settle(ctx); ending == ledger.Going {
+	if ending, _ := r.system().drainer(r).settle(ctx); ending == ledger.Going {
 		err = errors.Join(err, context.Cause(ctx))
 	}
 	service.Stop()
@@ -233,7 +233,7 @@ func (p *Parking) redriveAndWork(ctx context.Context, o redrive.Options, site ad
 }
 
 // adopt registers a redriven message of an earlier run in a new ledger.
-func takeUp(messageLog *ledger.Ledger, seq int64, at time.Duration) {
+func adopt(messageLog *ledger.Ledger, seq int64, at time.Duration) {
 	messageLog.Arrived(event.Arrival{Seq: seq, Scheduled: at})
 	messageLog.Settled(event.Settled{Seq: seq, Sent: at, At: at, Outcome: broker.Confirmed, Final: true})
 }

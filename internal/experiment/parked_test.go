@@ -16,7 +16,7 @@ import (
 )
 
 // A user with access to one virtual host of a shared broker often has none to "/".
-func TestARedriveLogsInWhereTheMessagesAre(t *testing.T) {
+func TestParking_logsInToVhostOfMessages(t *testing.T) {
 	t.Parallel()
 	for vhost, want := range map[string]string{"orders": "orders", "": "/"} {
 		logins := make(chan string, 1)
@@ -37,7 +37,7 @@ func TestARedriveLogsInWhereTheMessagesAre(t *testing.T) {
 	}
 }
 
-func TestARunOfAUsersServiceSaysHowItsMessagesAreRedriven(t *testing.T) {
+func TestParkingOf_explainsRedriveForUserService(t *testing.T) {
 	t.Parallel()
 	_, err := ParkingOf(&profile.Profile{Service: profile.UserService{Queue: "orders", Parking: "given-up"}}, "r1", "4.3.6", 1, Servers{})
 	if want := "--vhost spillway-r1 --from given-up --to orders"; !errors.Is(err, ErrSharded) || !strings.Contains(err.Error(), want) {

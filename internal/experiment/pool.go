@@ -17,11 +17,11 @@ type twoPools struct {
 }
 
 func (r *servers) openTwoPools(ctx context.Context, schema string) (database, error) {
-	own, err := postgres.Open(ctx, r.databaseConfig(schema, connsBesideHandlers, "spillway"))
+	own, err := postgres.Open(ctx, r.databaseConfig(schema, overheadConnections, "spillway"))
 	if err != nil {
 		return nil, environment("database: %w", err)
 	}
-	handlers, err := postgres.Open(ctx, r.databaseConfig(schema, handlersConnections(r.o.Profile), "spillway"))
+	handlers, err := postgres.Open(ctx, r.databaseConfig(schema, handlerConnections(r.o.Profile), "spillway"))
 	if err != nil {
 		own.Close()
 		return nil, environment("database: %w", err)

@@ -23,7 +23,7 @@ const schemaPrefix = "spillway_"
 
 // overheadConnections are the pool's connections beyond one per handler: for statistics, the audit
 // and fault pings.
-const connsBesideHandlers = 3
+const overheadConnections = 3
 
 // DatabaseConnections returns the maximum number of database connections that a run of the profile
 // opens.
@@ -38,14 +38,14 @@ func DatabaseConnections(p *profile.Profile) int {
 // pooledConnections returns the total size of the run's connection pools.
 func pooledConnections(p *profile.Profile) int {
 	if n := p.Workers.Processes; n > 0 {
-		return n*handlersConnections(p) + connsBesideHandlers
+		return n*handlerConnections(p) + overheadConnections
 	}
-	return handlersConnections(p) + connsBesideHandlers
+	return handlerConnections(p) + overheadConnections
 }
 
 // handlerConnections returns the maximum number of connections that the handlers of one process
 // use.
-func handlersConnections(p *profile.Profile) int {
+func handlerConnections(p *profile.Profile) int {
 	if p.Workers.PoolSize > 0 {
 		return p.Workers.PoolSize
 	}
@@ -105,7 +105,7 @@ func (r *servers) connect(ctx context.Context) error {
 
 // manyOtherRuns is the number of other runs on the broker that triggers a warning. Twenty idle runs
 // used 5 % of a CPU (RabbitMQ 4.3.6).
-const manyOthers = 20
+const manyOtherRuns = 20
 
 // warnOtherRuns warns if the broker holds the queues of many other runs. They accumulate because
 // failed runs are kept for inspection.
@@ -114,8 +114,8 @@ func (r *servers) warnOtherRuns(ctx context.Context) {
 		return
 	}
 	others, err := r.broker.Runs(ctx)
-	if err == nil && others >= manyOthers { // later steps report an error that matters
-		r.say("the broker has the queues of %d other runs, which cost it CPU time; `spillway doctor --clean` removes the unused ones", others)
+	if err == nil && others >= manyOtherRuns { // later steps report an error that matters
+		r.logf("the broker has the queues of %d other runs, which cost it CPU time; `spillway doctor --clean` removes the unused ones", others)
 	}
 }
 

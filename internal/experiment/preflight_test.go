@@ -18,7 +18,7 @@ func (oldBroker) Plan(version string, _ topology.Settings) (*topology.Plan, erro
 	return nil, fmt.Errorf("a setting: %w by version %s", fault.ErrUnavailable, version)
 }
 
-func TestWhatTheBrokerLacksIsNoFaultOfTheProfile(t *testing.T) {
+func TestPreflight_missingFeatureIsEnvironmentError(t *testing.T) {
 	t.Parallel()
 	r := &run{servers: servers{o: &Options{Profile: &profile.Profile{}}, broker: oldBroker{}, brokerAt: "1.2"}}
 	if err := r.makePlan(t.Context()); !errors.Is(err, ErrEnvironment) || err.Error() != "a setting: not available here by version 1.2" {

@@ -15,16 +15,16 @@ import (
 // provision creates the run's namespace, topology and schema. On error, it removes what it created.
 func (r *servers) provision(ctx context.Context) error {
 	if r.o.Keep == KeepAll && !r.o.Servers.Persistent {
-		r.say("--keep has no effect on servers that stop with the run; to inspect the queues and tables, run `spillway stack up --detach` first")
+		r.logf("--keep has no effect on servers that stop with the run; to inspect the queues and tables, run `spillway stack up --detach` first")
 	}
-	r.say("provision: %s and %s", r.brokerWords(), r.schemaWords())
-	if err := r.guard(); err != nil {
+	r.logf("provision: %s and %s", r.describeQueues(), r.describeSchema())
+	if err := r.startWatchdog(); err != nil {
 		return err
 	}
 	var database error
 	var making sync.WaitGroup
-	making.Go(func() { database = r.makeSchema(ctx) })
-	queues := r.makeQueues(ctx)
+	making.Go(func() { database = r.createSchema(ctx) })
+	queues := r.createQueues(ctx)
 	making.Wait()
 	undoing, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanTimeout)
 	defer cancel()
@@ -32,34 +32,34 @@ func (r *servers) provision(ctx context.Context) error {
 	case queues != nil && database == nil:
 		return errors.Join(queues, r.db.Drop(undoing))
 	case queues == nil && database != nil:
-		return errors.Join(database, r.site.Remove(undoing))
+		return errors.Join(database, r.namespace.Remove(undoing))
 	case queues != nil:
 		return queues
 	}
 	if err := r.followPolicies(ctx); err != nil {
 		undoing, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanTimeout) // a fresh timeout: the broker may have been slow
 		defer cancel()
-		return errors.Join(err, r.site.Remove(undoing), r.db.Drop(undoing))
+		return errors.Join(err, r.namespace.Remove(undoing), r.db.Drop(undoing))
 	}
 	return nil
 }
 
 // createQueues creates the run's resources on the broker.
-func (r *servers) makeQueues(ctx context.Context) (err error) {
-	if r.site, err = r.broker.Provision(ctx, r.o.RunID, r.plan); err != nil {
+func (r *servers) createQueues(ctx context.Context) (err error) {
+	if r.namespace, err = r.broker.Provision(ctx, r.o.RunID, r.plan); err != nil {
 		return environment("broker: %w", err)
 	}
 	r.declaredAt = time.Now()
-	if err := r.entrustMade(); err != nil {
+	if err := r.trackCreated(); err != nil {
 		undoing, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanTimeout)
 		defer cancel()
-		return errors.Join(err, r.site.Remove(undoing))
+		return errors.Join(err, r.namespace.Remove(undoing))
 	}
 	return nil
 }
 
 // createSchema creates the run's resources in the database.
-func (r *servers) makeSchema(ctx context.Context) error {
+func (r *servers) createSchema(ctx context.Context) error {
 	inbox := &r.o.Profile.Inbox
 	err := r.db.Provision(ctx, postgres.Settings{
 		SKUs: r.o.Profile.Load.SKUs, InitialStock: inbox.InitialStock, InboxPartition: partitionOf(&inbox.Retention),
@@ -75,7 +75,7 @@ func (r *servers) makeSchema(ctx context.Context) error {
 }
 
 // describeQueues describes where the run will create its queues.
-func (r *servers) brokerWords() string {
+func (r *servers) describeQueues() string {
 	scope := "" // the address's default
 	if own := r.broker.Planned(r.o.RunID); len(own) > 0 {
 		scope = own[0].Scope
@@ -84,9 +84,9 @@ func (r *servers) brokerWords() string {
 }
 
 // readyIn returns a function that polls the number of ready messages in a queue.
-func readyIn(site admin.Site, queue string) func(context.Context) (int, error) {
+func readyIn(namespace admin.Site, queue string) func(context.Context) (int, error) {
 	return func(ctx context.Context) (int, error) {
-		depth, err := site.Depth(ctx, queue)
+		depth, err := namespace.Depth(ctx, queue)
 		return depth.Ready, err
 	}
 }
@@ -96,7 +96,7 @@ func readyIn(site admin.Site, queue string) func(context.Context) (int, error) {
 func (r *servers) readyDepths(ctx context.Context) (map[string]int, error) {
 	ready := make(map[string]int, len(r.plan.Queues))
 	for _, name := range r.plan.QueueNames() {
-		depth, err := r.site.Depth(ctx, name)
+		depth, err := r.namespace.Depth(ctx, name)
 		if err != nil {
 			return nil, err
 		}
@@ -108,7 +108,7 @@ func (r *servers) readyDepths(ctx context.Context) (map[string]int, error) {
 // startWatchdog starts the watchdog if the run must leave nothing on persistent servers even when
 // it is killed. That applies with KeepNone, and to queues added to the virtual host of a running
 // service. Call it before creating anything.
-func (r *servers) guard() error {
+func (r *servers) startWatchdog() error {
 	amongOthers := r.plan.InUse && r.plan.Beside != nil
 	if r.o.Keep != KeepNone && !amongOthers || !r.o.Servers.Persistent {
 		return nil
@@ -127,11 +127,11 @@ func (r *servers) guard() error {
 
 // trackCreated registers with the watchdog the resources that the run created in a shared
 // namespace.
-func (r *servers) entrustMade() error {
+func (r *servers) trackCreated() error {
 	if r.watchdog == nil {
 		return nil
 	}
-	return r.watchdog.Track(atBroker(r.site.Made())...)
+	return r.watchdog.Track(atBroker(r.namespace.Made())...)
 }
 
 func atBroker(all []admin.Resource) (things []cleanup.Resource) {
@@ -142,11 +142,11 @@ func atBroker(all []admin.Resource) (things []cleanup.Resource) {
 }
 
 // stopWatchdog stops the watchdog without letting it remove anything.
-func (r *servers) dismiss() {
+func (r *servers) stopWatchdog() {
 	if r.watchdog == nil {
 		return
 	}
 	if err := r.watchdog.Stop(); err != nil {
-		r.say("%v", err)
+		r.logf("%v", err)
 	}
 }

@@ -10,7 +10,7 @@ import (
 
 // quotaNamespace is a namespace whose broker throttles clients by quotas, and blocks publishers for
 // no other reason.
-type quotaSite interface {
+type quotaNamespace interface {
 	// FetchThrottled returns the total delay that quotas have imposed on the consumers of this process.
 	FetchThrottled() time.Duration
 }
@@ -18,14 +18,14 @@ type quotaSite interface {
 // quotas is the part that reports delays caused by a quota.
 type quotas struct {
 	part.None
-	site    quotaSite
-	blocked func() time.Duration // total time the publishers were blocked
+	namespace quotaNamespace
+	blocked   func() time.Duration // total time the publishers were blocked
 }
 
 // watchQuotas adds the quotas part if the broker has quotas.
 func (r *run) watchQuotas() {
-	if site, has := r.site.(quotaSite); has {
-		r.parts = append(r.parts, &quotas{site: site, blocked: func() time.Duration { return r.monitor.BlockedFor(r.base.Now()) }})
+	if namespace, has := r.namespace.(quotaNamespace); has {
+		r.parts = append(r.parts, &quotas{namespace: namespace, blocked: func() time.Duration { return r.monitor.BlockedFor(r.base.Now()) }})
 	}
 }
 
@@ -35,7 +35,7 @@ func (q *quotas) Report(_ *part.Outcome, _ *result.Result, f *verdict.Findings) 
 	if d := q.blocked().Round(time.Millisecond); d > 0 {
 		f.Warn("quota", "a client quota throttled the publishers for %v: "+remedy, d, "producer_byte_rate")
 	}
-	if d := q.site.FetchThrottled().Round(time.Millisecond); d > 0 {
+	if d := q.namespace.FetchThrottled().Round(time.Millisecond); d > 0 {
 		f.Warn("quota", "a client quota throttled the consumers for %v in total: "+remedy, d, "consumer_byte_rate")
 	}
 }

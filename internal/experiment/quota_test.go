@@ -12,7 +12,7 @@ type fetchThrottled time.Duration
 
 func (d fetchThrottled) FetchThrottled() time.Duration { return time.Duration(d) }
 
-func TestQuotaIsNamed(t *testing.T) {
+func TestQuotas_Report(t *testing.T) {
 	t.Parallel()
 	for want, row := range map[string]struct{ publish, fetch time.Duration }{
 		"":                   {},
@@ -20,7 +20,7 @@ func TestQuotaIsNamed(t *testing.T) {
 		"consumer_byte_rate": {fetch: time.Second},
 	} {
 		var f verdict.Findings
-		(&quotas{site: fetchThrottled(row.fetch), blocked: func() time.Duration { return row.publish }}).Report(nil, nil, &f)
+		(&quotas{namespace: fetchThrottled(row.fetch), blocked: func() time.Duration { return row.publish }}).Report(nil, nil, &f)
 		if all := f.All(); want == "" && len(all) > 0 || want != "" && (len(all) != 1 || !strings.Contains(all[0].Message, want)) {
 			t.Errorf("%+v: findings %v, want %q", row, all, want)
 		}

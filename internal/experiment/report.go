@@ -26,7 +26,7 @@ func (r *run) result() (*result.Result, error) {
 		return nil, fmt.Errorf("profile: %w", err)
 	}
 	res := &result.Result{
-		Schema: result.Schema, Run: r.identity(), Environment: r.on, Profile: effective, Phases: r.phases,
+		Schema: result.Schema, Run: r.identity(), Environment: r.env, Profile: effective, Phases: r.phases,
 		Messages: r.messages(), Rates: r.rates(), Inbox: r.inbox(), Dir: r.o.Dir,
 	}
 	r.omitUnmeasured(res)
@@ -77,12 +77,12 @@ func (r *run) messages() result.Messages {
 		Delivered: c.Delivered, Redelivered: c.Redelivered, DuplicateDeliveries: c.Duplicates, RetriesScheduled: c.Retried,
 		Applied: a.Applied, Refused: a.Refused, Ignored: a.Ignored, Parked: a.Parked, ParkedByReason: byEveryReason(c.ParkedFor),
 		QueuedAtEnd: a.Queued, Expired: a.Expired, Settled: a.Settled, Lost: a.Lost, DuplicateEffects: a.DuplicateEffects,
-		MissingEffects: a.MissingEffects, NotAudited: a.NotAudited, Overlaps: a.Overlaps, RetriesPerMessage: byNumber(c.RetriesPerMessage),
+		MissingEffects: a.MissingEffects, NotAudited: a.NotAudited, Overlaps: a.Overlaps, RetriesPerMessage: byRetryCount(c.RetriesPerMessage),
 	}
 }
 
 // byRetryCount converts retry counts to JSON object keys.
-func byNumber(messages map[int]int64) map[string]int64 {
+func byRetryCount(messages map[int]int64) map[string]int64 {
 	out := map[string]int64{}
 	for retries, n := range messages {
 		out[strconv.Itoa(retries)] = n
@@ -188,7 +188,7 @@ func (r *run) save(res *result.Result) error {
 func (r *run) saveResult(res *result.Result) error {
 	kept, err := r.o.Files.Keep(r.o.Dir, r.o.Profile)
 	if err != nil {
-		r.say("%v; the saved %s can only be rerun where that file exists", err, result.FileProfile) // the result matters more
+		r.logf("%v; the saved %s can only be rerun where that file exists", err, result.FileProfile) // the result matters more
 	}
 	if err := os.WriteFile(filepath.Join(r.dir, result.FileProfile), profile.Marshal(kept), 0o644); err != nil {
 		return err
@@ -198,7 +198,7 @@ func (r *run) saveResult(res *result.Result) error {
 		return err
 	}
 	res.Dir = r.o.Dir
-	return r.takePlace()
+	return r.replaceEarlier()
 }
 
 // allowance returns the violations that the profile tolerates.

@@ -12,7 +12,7 @@ import (
 
 // An ignored message costs a row and part of a commit, so omitting it would inflate the cost per
 // message.
-func TestAnIgnoredMessageIsAClaimLikeOthers(t *testing.T) {
+func TestReport_countsIgnoredMessagesAsClaims(t *testing.T) {
 	t.Parallel()
 	r := &run{ledger: ledger.New(nil, 0, 0), Outcome: part.Outcome{Account: ledger.Account{Applied: 50, Refused: 10, Ignored: 40}, Commits: 100}}
 	r.measured.start, r.measured.end = reading{taken: true, known: true}, reading{taken: true, known: true, at: time.Second}
@@ -25,7 +25,7 @@ func TestAnIgnoredMessageIsAClaimLikeOthers(t *testing.T) {
 	}
 }
 
-func TestEveryReasonForParkingIsReported(t *testing.T) {
+func TestReport_listsEveryParkingReason(t *testing.T) {
 	t.Parallel()
 	all := byEveryReason(map[string]int64{"bad-json": 1})
 	if all["bad-json"] != 1 || len(all) != len(retry.Reasons()) {

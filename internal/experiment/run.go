@@ -20,18 +20,18 @@ import (
 // the steps proceed. The parts do their own synchronisation.
 type run struct {
 	servers      // connections and created resources
-	folder       // where its files are written
+	outputDir    // where its files are written
 	part.Outcome // filled in as the run proceeds
 
 	secrets  *secret.Set
 	id       result.Run
-	before   before
+	baseline baseline
 	base     *event.Clock
 	ledger   messageLog
 	phases   []result.Phase
 	measured measured
 	backlog  *backlog           // nil without load.backlog
-	on       result.Environment // set by the audit
+	env      result.Environment // set by the audit
 
 	assembly
 }
@@ -49,18 +49,18 @@ func Run(ctx context.Context, o Options) (*result.Result, error) {
 	r := &run{servers: servers{o: &o}, secrets: secrets, id: identityOf(&o), assembly: assembly{usage: usage}, base: event.NewClock()}
 	defer r.close()
 	if text := r.maskedSecrets(); text != "" { // the service may fail before there is a result
-		r.say("warning: %s", text)
+		r.logf("warning: %s", text)
 	}
 	if o.Servers.Control != nil {
 		r.logEnds = o.Servers.Control.LogEnds(ctx)
 	}
 	if err := r.prepare(ctx); err != nil {
-		r.unmakeDir()
+		r.discardDir()
 		return nil, err
 	}
 	res, err := r.measure(ctx)
 	if err != nil {
-		r.unmakeDir()
+		r.discardDir()
 		_ = r.clean(r.nothingOffered()) // the original error matters more
 		return nil, err
 	}
@@ -72,7 +72,7 @@ func (r *run) prepare(ctx context.Context) error {
 	if err := r.preflight(ctx); err != nil {
 		return err
 	}
-	if err := r.meet(ctx); err != nil {
+	if err := r.awaitInstances(ctx); err != nil {
 		return err
 	}
 	if err := r.provision(ctx); err != nil {
@@ -95,7 +95,7 @@ func (r *run) prepare(ctx context.Context) error {
 
 // measure runs the steps from connecting the workers to the verdict.
 func (r *run) measure(ctx context.Context) (*result.Result, error) {
-	if err := r.carryOut(ctx); err != nil {
+	if err := r.execute(ctx); err != nil {
 		return nil, err
 	}
 	if r.Interrupted && r.nothingOffered() {
@@ -105,7 +105,7 @@ func (r *run) measure(ctx context.Context) (*result.Result, error) {
 	r.History = r.system().history(r)
 	res, err := r.result()
 	if err == nil && r.o.Judged != nil {
-		r.o.Judged(context.WithoutCancel(ctx), res, r.left())
+		r.o.Judged(context.WithoutCancel(ctx), res, r.leftovers())
 	}
 	return res, err
 }
@@ -117,7 +117,7 @@ func (r *run) finish(res *result.Result) error {
 	var aside sync.WaitGroup
 	aside.Go(func() {
 		if err := r.clean(passed); err != nil {
-			r.say("clean up: %v", err)
+			r.logf("clean up: %v", err)
 		}
 	})
 	err := r.save(res)

@@ -47,12 +47,12 @@ func (r *run) redactFindings(res *result.Result) {
 func (r *run) copyServerLogs() {
 	dir := filepath.Join(r.dir, result.DirStackLogs)
 	if err := r.o.Servers.Control.CopyLogs(dir, r.logEnds); err != nil {
-		r.say("stack logs: %v", err)
+		r.logf("stack logs: %v", err)
 	}
 	logs, _ := os.ReadDir(dir) // missing if none were copied
 	for _, log := range logs {
 		if err := r.secrets.RedactFile(filepath.Join(dir, log.Name())); err != nil {
-			r.say("stack logs: %v", err)
+			r.logf("stack logs: %v", err)
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestRedriveRefusesWorkWithAMaskedEffect(t *testing.T) {
+func TestRedrive_refusesMaskedEffect(t *testing.T) {
 	t.Parallel()
 	p := Parking{Profile: profileWith(t, plainLoad+`effect: {kind: http, url: "http://localhost/?token=hunter2"}`).Redacted()}
 	if _, _, err := p.Redrive(t.Context(), redrive.Options{}, true); err == nil || !strings.Contains(err.Error(), "effect.url has xxxxx") {
@@ -28,14 +28,14 @@ func (leakyStack) CopyLogs(dir string, _ map[string]string) error {
 	return errors.Join(os.Mkdir(dir, 0o755), os.WriteFile(filepath.Join(dir, "postgres.log"), []byte("hunter2\n"), 0o644))
 }
 
-func TestARunMasksItsProgressFindingsAndServerLogs(t *testing.T) {
+func TestRun_masksSecrets(t *testing.T) {
 	t.Parallel()
 	var progress strings.Builder
 	o := &Options{Profile: profileWith(t, plainLoad), Dir: t.TempDir(), Log: &progress, Servers: Servers{Control: leakyStack{}}}
 	o.Servers.Broker.Password = "hunter2"
-	r := &run{servers: servers{o: o}, folder: folder{dir: o.Dir}}
+	r := &run{servers: servers{o: o}, outputDir: outputDir{dir: o.Dir}}
 	_, r.secrets = collectSecrets(t.Context(), o)
-	r.say("hunter2")
+	r.logf("hunter2")
 	must.Do(t, r.saveResult(&result.Result{Findings: []result.Finding{{Message: "hunter2"}}}))
 	r.copyServerLogs()
 	read := func(name string) string { return string(must.Get(os.ReadFile(filepath.Join(r.dir, name)))(t)) }

@@ -28,7 +28,7 @@ type servers struct {
 
 	brokerLink, databaseLink *fault.Link // nil unless a fault or delay needs one
 
-	site       admin.Site // the run's resources on the broker
+	namespace  admin.Site // the run's resources on the broker
 	declaredAt time.Time  // when the queues were declared
 	db         database
 	inDatabase cleanup.Resource // the run's schema or database; zero without one
@@ -40,7 +40,7 @@ type servers struct {
 	logEnds     map[string]string // end positions of the server logs at the start of the run
 }
 
-func (r *servers) say(format string, args ...any) {
+func (r *servers) logf(format string, args ...any) {
 	fmt.Fprintf(r.o.Log, format+"\n", args...)
 }
 
@@ -52,8 +52,8 @@ func (r *servers) close() {
 	if r.tap != nil {
 		r.tap.Close()
 	}
-	if r.site != nil {
-		r.site.Close()
+	if r.namespace != nil {
+		r.namespace.Close()
 	}
 	if r.db != nil {
 		r.db.Close()
@@ -61,7 +61,7 @@ func (r *servers) close() {
 	if r.broker != nil {
 		r.broker.Close()
 	}
-	r.dismiss()
+	r.stopWatchdog()
 	for _, link := range []*fault.Link{r.brokerLink, r.databaseLink} {
 		if link != nil {
 			link.Close()
@@ -91,7 +91,7 @@ func (r *servers) keeps(passed bool) bool {
 func (r *servers) clean(passed bool) error {
 	switch {
 	case r.keeps(passed):
-		r.say("kept: %s, %s (`spillway doctor --clean` removes leftovers of runs)", r.site.Where(), r.schemaWords())
+		r.logf("kept: %s, %s (`spillway doctor --clean` removes leftovers of runs)", r.namespace.Where(), r.describeSchema())
 		return nil
 	case r.o.Servers.Persistent || r.o.Keep == KeepNone:
 		return r.remove()
@@ -101,7 +101,7 @@ func (r *servers) clean(passed bool) error {
 }
 
 // describeSchema describes the run's schema or database.
-func (r *servers) schemaWords() string {
+func (r *servers) describeSchema() string {
 	switch made := r.inDatabase; {
 	case made.Schema != "":
 		return fmt.Sprintf("schema %q", made.Schema)
@@ -119,7 +119,7 @@ func (r *servers) remove() error {
 	var database error
 	var dropping sync.WaitGroup
 	dropping.Go(func() { database = r.db.Drop(ctx) })
-	queues := r.site.Remove(ctx)
+	queues := r.namespace.Remove(ctx)
 	dropping.Wait()
 	return errors.Join(queues, database)
 }
@@ -133,27 +133,27 @@ type serverExits struct {
 
 // follow watches the stack until ctx is done. It calls died when a server that the run depends on
 // exits, because further load would measure nothing. Prometheus and external servers do not count.
-func (d *serverExits) follow(ctx context.Context, r *servers, died func()) {
+func (e *serverExits) follow(ctx context.Context, r *servers, died func()) {
 	if r.o.Servers.Control == nil {
 		return
 	}
 	for death := range r.o.Servers.Control.Exits(ctx) {
-		r.say("%s exited unexpectedly: %v", death.Service, death.Err)
+		r.logf("%s exited unexpectedly: %v", death.Service, death.Err)
 		if death.Service == stack.Prometheus || r.controlOf(death.Service) == nil {
 			continue
 		}
-		d.mu.Lock()
-		d.list = append(d.list, death)
-		d.mu.Unlock()
+		e.mu.Lock()
+		e.list = append(e.list, death)
+		e.mu.Unlock()
 		died()
 	}
 }
 
-func (d *serverExits) seen() []stack.Exit {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.list
+func (e *serverExits) seen() []stack.Exit {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.list
 }
 
 // any reports whether a server has exited unexpectedly.
-func (d *serverExits) any() bool { return len(d.seen()) > 0 }
+func (e *serverExits) any() bool { return len(e.seen()) > 0 }

@@ -17,7 +17,7 @@ import (
 // serviceConfig returns the settings common to started and running services.
 func (r *run) serviceConfig() (service.Config, error) {
 	ready, err := r.readiness()
-	return service.Config{Command: r.o.Profile.Service.Command, Dir: r.dir, Ready: ready, Say: r.say}, err
+	return service.Config{Command: r.o.Profile.Service.Command, Dir: r.dir, Ready: ready, Say: r.logf}, err
 }
 
 // runSetupCommand runs setup.command, if the profile has one, with the service's environment.
@@ -26,7 +26,7 @@ func (r *run) runSetupCommand(ctx context.Context, env []string) error {
 	if len(command) == 0 {
 		return nil
 	}
-	r.say("setup.command: %s", filepath.Base(command[0]))
+	r.logf("setup.command: %s", filepath.Base(command[0]))
 	if err := (service.Setup{Command: command, Env: env, Dir: r.dir, Timeout: service.SetupTimeout}).Run(ctx); err != nil {
 		return environment("%w", err)
 	}
@@ -37,9 +37,9 @@ func (r *run) runSetupCommand(ctx context.Context, env []string) error {
 }
 
 // configureProcesses sets the number and the environment of the service's processes.
-func (r *run) ownProcesses(c *service.Config) error {
+func (r *run) configureProcesses(c *service.Config) error {
 	p := &r.o.Profile.Service
-	servers, err := r.serversOfService()
+	servers, err := r.serviceAddresses()
 	if err != nil {
 		return err
 	}
@@ -59,12 +59,12 @@ var (
 func (r *run) readiness() (func(ctx context.Context) error, error) {
 	p := &r.o.Profile.Service
 	if p.Ready == profile.ReadyConsumers && r.o.Profile.Broker == profile.BrokerSQS {
-		r.say("service: SQS does not report consumers, so the load starts immediately; set service.ready to an HTTP URL to wait for the service")
+		r.logf("service: SQS does not report consumers, so the load starts immediately; set service.ready to an HTTP URL to wait for the service")
 		return func(context.Context) error { return nil }, nil
 	}
 	if p.Ready == profile.ReadyConsumers {
 		return func(ctx context.Context) error {
-			depth, err := r.site.Depth(ctx, p.Queue)
+			depth, err := r.namespace.Depth(ctx, p.Queue)
 			if err == nil && depth.Consumers == 0 {
 				err = fmt.Errorf("%w %s", errNoConsumer, p.Queue)
 			}
@@ -83,14 +83,14 @@ func (r *run) readiness() (func(ctx context.Context) error, error) {
 
 // healthClient does not follow redirects: a login page says nothing about the service, and the
 // target host may not be allowed.
-var health = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+var healthClient = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 
 func healthy(ctx context.Context, address string) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, http.NoBody)
 	if err != nil {
 		return err
 	}
-	answer, err := health.Do(request)
+	answer, err := healthClient.Do(request)
 	if err != nil {
 		return err
 	}
@@ -115,8 +115,8 @@ func (r *run) addService(vhost *service.Vhost) error {
 	}
 	r.watcher.Store(watcher)
 	queues := service.NewQueues(service.QueuesConfig{
-		Run: r.o.RunID, Plan: r.plan, Base: r.base, Observer: watcher.Parking(), Lies: watcher.Lies, Site: r.site, Vhost: vhost,
-		Peek: r.peek(), Parked: r.before.ready[r.plan.Parking],
+		Run: r.o.RunID, Plan: r.plan, Base: r.base, Observer: watcher.Parking(), Lies: watcher.Lies, Site: r.namespace, Vhost: vhost,
+		Peek: r.peek(), Parked: r.baseline.ready[r.plan.Parking],
 	})
 	r.workers = workergroup.GroupOf(r.service)
 	r.parts = append(r.parts, queues, watcher, r.workers) // queues first: the watcher needs the final parked messages

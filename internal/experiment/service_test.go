@@ -10,7 +10,7 @@ import (
 	"spillway/internal/fault"
 )
 
-func TestOnlyTheServiceItselfSaysThatItIsHealthy(t *testing.T) {
+func TestHealthy_requiresDirectSuccess(t *testing.T) {
 	t.Parallel()
 	pages := http.NewServeMux()
 	pages.HandleFunc("/health", func(http.ResponseWriter, *http.Request) {})
@@ -25,20 +25,20 @@ func TestOnlyTheServiceItselfSaysThatItIsHealthy(t *testing.T) {
 	}
 }
 
-func TestAServiceFindsAProxyByTheNameOfAServerOfThisMachine(t *testing.T) {
+func TestRedirect_keepsLocalHostName(t *testing.T) {
 	t.Parallel()
 	link := fault.NewLink()
 	defer link.Close()
 	for host, want := range map[string]string{"localhost": "localhost", "127.0.0.1": "127.0.0.1", "broker.test": "127.0.0.1"} {
 		server := net.JoinHostPort(host, "1")
-		moved, err := lead(link, &server)
+		moved, err := redirect(link, &server)
 		got, port, splitErr := net.SplitHostPort(server)
 		if err = errors.Join(err, splitErr); err != nil || got != want || port == "1" || moved != (host != want) {
 			t.Errorf("%s: %s, moved %v, %v; want a port of %s", host, server, moved, err, want)
 		}
 	}
 	direct := "broker.test:1"
-	if moved, err := lead(nil, &direct); moved || err != nil || direct != "broker.test:1" {
+	if moved, err := redirect(nil, &direct); moved || err != nil || direct != "broker.test:1" {
 		t.Errorf("without a link: %s, %v, %v", direct, moved, err)
 	}
 }

@@ -105,7 +105,7 @@ func (d *serviceDatabase) applyScripts(ctx context.Context, own postgres.Config)
 			return "", fmt.Errorf("setup.sql: %s: %w", profile.Printable(name), err)
 		}
 		if len(skipped) > 0 {
-			d.run.say("setup.sql: %s", profile.Printable(name+": "+skipped.String()))
+			d.run.logf("setup.sql: %s", profile.Printable(name+": "+skipped.String()))
 		}
 	}
 	return session.SearchPath(ctx)

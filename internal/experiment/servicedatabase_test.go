@@ -17,7 +17,7 @@ import (
 
 // Frameworks create tables when the service starts, so a query may name one that does not exist
 // yet. Other errors in the query are still reported early.
-func TestAServiceMayMakeItsTablesItself(t *testing.T) {
+func TestServiceDatabase_serviceCreatesTables(t *testing.T) {
 	t.Parallel()
 	for query, want := range map[string]string{"select id, at from made_later": "", "select 1, 2": "wants other columns"} {
 		r := &servers{o: &Options{RunID: "20261201t101500-1a2b", Profile: &profile.Profile{}}, plan: &topology.Plan{}}

@@ -13,7 +13,7 @@ func (r *run) done() service.Done {
 	case told.SQL == "":
 		queue := r.plan.Beside.Queues[0].Name
 		return service.NewEvents(service.EventsConfig{
-			Run: r.o.RunID, From: told.Event, Queue: queue, Driver: r.driverBeside(), Header: r.site.Header, Ready: readyIn(r.site, queue), Span: r.ledger.Span, GoesOn: r.plan.InUse,
+			Run: r.o.RunID, From: told.Event, Queue: queue, Driver: r.directDriver(), Header: r.namespace.Header, Ready: readyIn(r.namespace, queue), Span: r.ledger.Span, GoesOn: r.plan.InUse,
 		})
 	}
 	q := r.queries()

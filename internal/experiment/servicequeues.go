@@ -56,7 +56,7 @@ func (r *servers) followPolicies(ctx context.Context) (err error) {
 		return nil
 	}
 	path := r.servicePath()
-	if path.Policies, err = r.effectivePolicies(ctx, r.site.Scope()); err != nil {
+	if path.Policies, err = r.effectivePolicies(ctx, r.namespace.Scope()); err != nil {
 		return err
 	}
 	plan, err := r.defined(path)
@@ -73,7 +73,7 @@ func (r *servers) effectivePolicies(ctx context.Context, scope string) (topology
 	policies, err := admin.EffectivePolicies(ctx, r.broker, scope)
 	switch {
 	case errors.Is(err, errors.ErrUnsupported):
-		r.say("%v; set service.retry and service.parking to name these queues explicitly", err)
+		r.logf("%v; set service.retry and service.parking to name these queues explicitly", err)
 		return nil, nil
 	case err != nil:
 		return nil, environment("broker: %w", err)

@@ -16,12 +16,12 @@ import (
 
 // serviceAddresses returns the addresses at which the user's service reaches the run's namespace
 // and database.
-func (r *run) serversOfService() (*service.Servers, error) {
-	site, can := r.site.(admin.Addressed)
+func (r *run) serviceAddresses() (*service.Servers, error) {
+	namespace, can := r.namespace.(admin.Addressed)
 	if !can {
 		return nil, environment("service: %w by %s", errors.ErrUnsupported, r.product)
 	}
-	at, trust := site.Address()
+	at, trust := namespace.Address()
 	database, err := postgres.AddressOf(r.o.Servers.Postgres, r.inDatabase.Database)
 	if err != nil {
 		return nil, environment("database: %w", err)
@@ -30,10 +30,10 @@ func (r *run) serversOfService() (*service.Servers, error) {
 		Broker: *at, Postgres: *database,
 		Trust: service.Trust{CAFile: trust.CAFile, CertFile: trust.CertFile, KeyFile: trust.KeyFile, ServerName: trust.ServerName},
 	}
-	if hosting, ok := site.(admin.Hosting); ok {
+	if hosting, ok := namespace.(admin.Hosting); ok {
 		s.Names = hosting.ClientNames()
 	}
-	moved, err := lead(r.brokerLink, &s.Broker.Host)
+	moved, err := redirect(r.brokerLink, &s.Broker.Host)
 	if err != nil {
 		return nil, err
 	}
@@ -41,7 +41,7 @@ func (r *run) serversOfService() (*service.Servers, error) {
 	if err := r.startTap(&s.Broker); err != nil {
 		return nil, err
 	}
-	if moved, err = lead(r.databaseLink, &s.Postgres.Host); err == nil && moved && postgres.ChecksName(database) {
+	if moved, err = redirect(r.databaseLink, &s.Postgres.Host); err == nil && moved && postgres.ChecksName(database) {
 		err = environment("network delays and faults at the database: %w: the service connects to a proxy at %s, which does not match the certificate of %s; "+
 			"set sslmode to verify-ca in the database address", fault.ErrUnavailable, s.Postgres.Host, database.Hostname())
 	}
@@ -50,13 +50,13 @@ func (r *run) serversOfService() (*service.Servers, error) {
 
 // directDriver returns a driver that bypasses the fault proxy. Network faults apply to the service,
 // not to its watcher.
-func (r *run) driverBeside() broker.Driver {
+func (r *run) directDriver() broker.Driver {
 	if r.brokerLink == nil {
-		return r.site.Driver(0)
+		return r.namespace.Driver(0)
 	}
-	driver, err := open.Driver(r.o.Servers.Broker, r.site.Scope(), 0)
+	driver, err := open.Driver(r.o.Servers.Broker, r.namespace.Scope(), 0)
 	if err != nil { // not expected: the address was parsed before
-		return r.site.Driver(0)
+		return r.namespace.Driver(0)
 	}
 	return driver
 }
@@ -67,7 +67,7 @@ const proxyHost = "127.0.0.1"
 // redirect points server at the proxy of link, if link is not nil. A loopback host is kept, because
 // a certificate may name it. moved reports that the host changed, which breaks host name
 // verification.
-func lead(link *fault.Link, server *string) (moved bool, err error) {
+func redirect(link *fault.Link, server *string) (moved bool, err error) {
 	if link == nil {
 		return false, nil
 	}

@@ -47,7 +47,7 @@ func (r *servers) checkQueries(ctx context.Context) error {
 }
 
 // declaredNamespace is a namespace in which a service declares its own queues.
-type declaredSite interface {
+type declaredNamespace interface {
 	Depth(ctx context.Context, queue string) (admin.Depth, error)
 	Export(ctx context.Context) ([]byte, error)
 	AddBeside(ctx context.Context) error
@@ -55,13 +55,13 @@ type declaredSite interface {
 
 // startDeclaring starts a service that declares its own queues, and completes the plan from them.
 func (r *servers) startDeclaring(ctx context.Context, c service.Config) (*service.Service, error) {
-	site, ok := r.site.(declaredSite)
+	namespace, ok := r.namespace.(declaredNamespace)
 	if !ok {
 		return nil, fmt.Errorf("a service that declares its own queues: %w by this broker", errors.ErrUnsupported)
 	}
 	starting, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
-	d := &declarations{site: site, path: r.servicePath(), keys: r.o.Files.RoutingKeys(r.o.Profile), ready: c.Ready, abort: abort, now: time.Now}
+	d := &declarations{namespace: namespace, path: r.servicePath(), keys: r.o.Files.RoutingKeys(r.o.Profile), ready: c.Ready, abort: abort, now: time.Now}
 	c.Ready = d.poll
 	s, err := service.Start(starting, c)
 	if err != nil {
@@ -71,12 +71,12 @@ func (r *servers) startDeclaring(ctx context.Context, c service.Config) (*servic
 		return nil, fmt.Errorf("%w%s", err, d.explain())
 	}
 	*r.plan = *d.plan // in place, because the namespace shares the pointer
-	if err := site.AddBeside(ctx); err != nil {
+	if err := namespace.AddBeside(ctx); err != nil {
 		s.Close()
 		return nil, fmt.Errorf("broker: %w", err)
 	}
 	r.declaredAt = time.Now()
-	r.say("service: declared %s", d.summary())
+	r.logf("service: declared %s", d.summary())
 	return s, nil
 }
 
@@ -95,12 +95,12 @@ const (
 // declarations tracks what a starting service declares. One goroutine uses it until plan is set;
 // after that it is read-only.
 type declarations struct {
-	site  declaredSite
-	path  topology.Path
-	keys  []string                        // routing keys of the run's messages
-	ready func(ctx context.Context) error // the check of service.ready
-	abort context.CancelCauseFunc         // aborts the start before its timeout
-	now   func() time.Time
+	namespace declaredNamespace
+	path      topology.Path
+	keys      []string                        // routing keys of the run's messages
+	ready     func(ctx context.Context) error // the check of service.ready
+	abort     context.CancelCauseFunc         // aborts the start before its timeout
+	now       func() time.Time
 
 	polled            time.Time
 	pending           error // result of the last poll
@@ -146,7 +146,7 @@ func (d *declarations) check(ctx context.Context) error {
 }
 
 func (d *declarations) export(ctx context.Context) ([]byte, error) {
-	text, err := d.site.Export(ctx)
+	text, err := d.namespace.Export(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -166,14 +166,14 @@ func (d *declarations) missingQueue(ctx context.Context) error {
 	if d.now().Sub(d.changed) < queueTimeout {
 		return missing
 	}
-	d.changed = d.now()                                                               // the probes below are repeated only after another timeout
-	if _, err := d.site.Depth(ctx, d.path.Work); errors.Is(err, admin.ErrExclusive) { // exports omit exclusive queues
+	d.changed = d.now()                                                                    // the probes below are repeated only after another timeout
+	if _, err := d.namespace.Depth(ctx, d.path.Work); errors.Is(err, admin.ErrExclusive) { // exports omit exclusive queues
 		missing = fmt.Errorf("service.queue: queue %q is exclusive, so the run cannot read it", d.path.Work)
 		d.abort(missing)
 		return missing
 	}
 	consumed := slices.DeleteFunc(slices.Clone(d.queues[:min(len(d.queues), maxProbed)]), func(queue string) bool {
-		depth, err := d.site.Depth(ctx, queue)
+		depth, err := d.namespace.Depth(ctx, queue)
 		return err != nil || depth.Consumers == 0
 	})
 	if len(consumed) > 0 {

@@ -12,7 +12,7 @@ import (
 
 // fixedNamespace has one queue, "orders".
 type fixedSite struct {
-	declaredSite
+	declaredNamespace
 	consumers int
 }
 
@@ -31,7 +31,7 @@ func (s fixedSite) Depth(_ context.Context, queue string) (admin.Depth, error) {
 	}
 }
 
-func TestAStartIsAbortedWhenWaitingCannotHelp(t *testing.T) {
+func TestDeclarations_abortHopelessStart(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		queue, key string
@@ -49,7 +49,7 @@ func TestAStartIsAbortedWhenWaitingCannotHelp(t *testing.T) {
 		began := time.Now()
 		now := began
 		d := &declarations{
-			site: fixedSite{consumers: row.consumers}, path: topology.Path{Work: row.queue}, keys: []string{row.key},
+			namespace: fixedSite{consumers: row.consumers}, path: topology.Path{Work: row.queue}, keys: []string{row.key},
 			ready: func(context.Context) error { return nil }, abort: abort, now: func() time.Time { return now },
 		}
 		for ; now.Sub(began) <= row.after; now = now.Add(time.Second) {
@@ -64,11 +64,11 @@ func TestAStartIsAbortedWhenWaitingCannotHelp(t *testing.T) {
 	}
 }
 
-func TestReadinessIsNotCachedAfterTheStart(t *testing.T) {
+func TestDeclarations_doNotCacheReadiness(t *testing.T) {
 	t.Parallel()
 	var down error
 	now := time.Now()
-	d := &declarations{site: fixedSite{}, path: topology.Path{Work: "orders"}, ready: func(context.Context) error { return down }, now: func() time.Time { return now }}
+	d := &declarations{namespace: fixedSite{}, path: topology.Path{Work: "orders"}, ready: func(context.Context) error { return down }, now: func() time.Time { return now }}
 	if err := d.poll(t.Context()); err != nil {
 		t.Fatal(err)
 	}

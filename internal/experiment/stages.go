@@ -57,9 +57,9 @@ func (r *run) addMeter() {
 		Tracker: r.tracker, Hidden: r.hiddenStages, Window: confirmWindows(r.o.Profile), Blocked: r.monitor.BlockedFor, Relay: r.load.RelayBusy(),
 		Redact: r.secrets.Redact,
 	}
-	if site, ok := r.site.(flowReporter); ok {
+	if namespace, ok := r.namespace.(flowReporter); ok {
 		c.Flow = func(ctx context.Context) (bool, bool, error) {
-			return site.InFlow(ctx, "spillway-producer", "spillway-relay")
+			return namespace.InFlow(ctx, "spillway-producer", "spillway-relay")
 		}
 	}
 	if r.service == nil {
@@ -90,7 +90,7 @@ func (r *run) meterWorkers(c *utilization.Config) {
 		return
 	}
 	c.Database = postgres.NewHandlerSampler(r.databaseConfig(r.db.Schema(), 1, "spillway-sampler"))
-	perProcess := handlersConnections(p)
+	perProcess := handlerConnections(p)
 	switch p.Inbox.Strategy {
 	case inbox.StrategyNone:
 		perProcess = 0

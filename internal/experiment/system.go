@@ -31,7 +31,7 @@ type system interface {
 	// serve runs the consumers that the run controls until they exit.
 	serve(hard context.Context, r *run) error
 	// drainer returns the drainer for the system's queues.
-	path(r *run) *path
+	drainer(r *run) *drainer
 	// readDatabase and readQueues audit the servers.
 	readDatabase(ctx context.Context, r *run, truth *ledger.Truth)
 	readQueues(ctx context.Context, r *run, truth *ledger.Truth)

@@ -76,21 +76,21 @@ func (startedService) start(ctx context.Context, r *run) error {
 	if err != nil {
 		return err
 	}
-	if err := r.ownProcesses(&c); err != nil {
+	if err := r.configureProcesses(&c); err != nil {
 		return err
 	}
 	if err := r.runSetupCommand(ctx, c.Env); err != nil {
 		return err
 	}
-	r.say("service: starting %d of %s", c.Count, filepath.Base(c.Command[0]))
+	r.logf("service: starting %d of %s", c.Count, filepath.Base(c.Command[0]))
 	r.service, err = r.startAndCheck(ctx, c)
 	return err
 }
 
 func (s startedService) parts(r *run) []func() error { return s.partsWith(r, r.newVhost) }
 
-func (startedService) path(r *run) *path {
-	p := r.plannedPath()
+func (startedService) drainer(r *run) *drainer {
+	p := r.planDrainer()
 	if vhost := r.vhost(); vhost != nil {
 		p.ready = func(ctx context.Context) (int, error) { return r.pendingIn(ctx, vhost) }
 		p.parked = func(ctx context.Context) int { return r.parkedIn(ctx, vhost) }
@@ -126,7 +126,7 @@ func (runningService) start(ctx context.Context, r *run) error {
 	if err != nil {
 		return err
 	}
-	r.say("service: already running, consuming %s", profile.Printable(r.o.Profile.Service.Queue))
+	r.logf("service: already running, consuming %s", profile.Printable(r.o.Profile.Service.Queue))
 	r.service, err = r.startAndCheck(ctx, c)
 	return err
 }
@@ -136,8 +136,8 @@ func (s runningService) parts(r *run) []func() error {
 	return s.partsWith(r, func() *service.Vhost { return nil })
 }
 
-func (runningService) path(r *run) *path {
-	p := r.plannedPath()
+func (runningService) drainer(r *run) *drainer {
+	p := r.planDrainer()
 	p.shared = true
 	return p
 }

@@ -60,8 +60,8 @@ func (builtInWorkers) parts(r *run) []func() error {
 }
 
 func (builtInWorkers) unseenFor(r *run) time.Duration {
-	if site, ok := r.site.(admin.Approximate); ok {
-		return r.plan.LongestDelayed() + site.HiddenFor()
+	if namespace, ok := r.namespace.(admin.Approximate); ok {
+		return r.plan.LongestDelayed() + namespace.HiddenFor()
 	}
 	return r.plan.LongestDelayed()
 }
@@ -86,10 +86,10 @@ func (builtInWorkers) serve(hard context.Context, r *run) error {
 	return r.workers.Run(hard)
 }
 
-func (builtInWorkers) path(r *run) *path { return r.plannedPath() }
+func (builtInWorkers) drainer(r *run) *drainer { return r.planDrainer() }
 
 func (builtInWorkers) readDatabase(ctx context.Context, r *run, truth *ledger.Truth) {
-	r.noteStillness(ctx)
+	r.markQuiescent(ctx)
 	r.readInbox(ctx, truth)
 }
 

@@ -19,11 +19,11 @@ import (
 // newVhost returns the watcher of all queues of a started service, or nil if the broker cannot list
 // queues.
 func (r *run) newVhost() *service.Vhost {
-	site, lists := r.site.(service.VhostSite)
+	namespace, lists := r.namespace.(service.VhostSite)
 	if !lists {
 		return nil
 	}
-	c := service.VhostConfig{Run: r.o.RunID, Site: site, Work: r.plan.Work, Named: r.namedQueues(), Load: sync.OnceValue(r.loadRoutes), Unacked: r.exactUnacked}
+	c := service.VhostConfig{Run: r.o.RunID, Site: namespace, Work: r.plan.Work, Named: r.namedQueues(), Load: sync.OnceValue(r.loadRoutes), Unacked: r.exactUnacked}
 	if r.plan.Beside != nil {
 		c.Own = r.plan.Beside.QueueNames()
 	}
@@ -84,19 +84,19 @@ func (r *run) readVhost(ctx context.Context, vhost *service.Vhost, truth *ledger
 		truth.Unaudited(fmt.Sprintf("read the queues: %v", err))
 		return
 	}
-	reading := &vhostReading{run: r, truth: truth, queues: map[string]service.Queue{}, noted: map[string]int{}, output: map[string]bool{}}
+	reading := &vhostAudit{run: r, truth: truth, queues: map[string]service.Queue{}, recorded: map[string]int{}, output: map[string]bool{}}
 	var names []string
 	for _, q := range census {
 		if q.Unreadable == "" && !q.Subscriber {
 			names, reading.queues[q.Name] = append(names, q.Name), q.Queue
 		}
 	}
-	contents, err := r.site.Read(ctx, names, reading.missing)
+	contents, err := r.namespace.Read(ctx, names, reading.missing)
 	if err != nil {
 		truth.Unaudited(fmt.Sprintf("read the queues: %v", err))
 		return
 	}
-	reading.note(contents.Found)
+	reading.record(contents.Found)
 	truth.Kept(contents.Kept)
 	truth.QueuesRead()
 	places := vhost.Unreadable()
@@ -126,57 +126,57 @@ const maxPlacesNamed = 5
 
 // vhostAudit records the contents of a virtual host's queues in the audit. In a queue off the
 // message path, the id of a handled message belongs to an output event.
-type vhostReading struct {
-	run    *run
-	truth  *ledger.Truth
-	queues map[string]service.Queue
-	noted  map[string]int  // number of messages already recorded, by queue
-	output map[string]bool // parking queues that may hold output events
+type vhostAudit struct {
+	run      *run
+	truth    *ledger.Truth
+	queues   map[string]service.Queue
+	recorded map[string]int  // number of messages already recorded, by queue
+	output   map[string]bool // parking queues that may hold output events
 }
 
-func (r *vhostReading) note(found map[string][]admin.Stored) {
+func (a *vhostAudit) record(found map[string][]admin.Stored) {
 	for name, messages := range found {
-		q := r.queues[name]
-		if r.noted[name] == 0 && len(messages) > 0 && q.Role == ledger.InParking && !q.OnPath {
-			r.classify(name, r.overlap(messages))
+		q := a.queues[name]
+		if a.recorded[name] == 0 && len(messages) > 0 && q.Role == ledger.InParking && !q.OnPath {
+			a.classify(name, a.overlap(messages))
 		}
-		for _, m := range messages[r.noted[name]:] {
-			if seq := m.Sequence(r.run.o.RunID); r.isMessage(&q, seq) {
-				r.truth.StoredIn(name, seq, q.Role)
+		for _, m := range messages[a.recorded[name]:] {
+			if seq := m.Sequence(a.run.o.RunID); a.isMessage(&q, seq) {
+				a.truth.StoredIn(name, seq, q.Role)
 			}
 		}
-		r.noted[name] = len(messages)
+		a.recorded[name] = len(messages)
 	}
 }
 
-func (r *vhostReading) classify(queue string, o service.Overlap) {
+func (a *vhostAudit) classify(queue string, o service.Overlap) {
 	content := o.Content()
-	r.output[queue] = content != service.Copies
+	a.output[queue] = content != service.Copies
 	if content == service.Ambiguous && o.Unhandled > 0 {
-		r.truth.Silent(fmt.Sprintf("queue %q has the ids of %d handled and %d unhandled messages, so the unhandled ones are either parked there or were lost after an output event; "+
+		a.truth.Silent(fmt.Sprintf("queue %q has the ids of %d handled and %d unhandled messages, so the unhandled ones are either parked there or were lost after an output event; "+
 			"if it is a parking queue, name it in service.parking", queue, o.Handled, o.Unhandled))
 	}
 }
 
 // isMessage reports whether an id in a queue counts in the account.
-func (r *vhostReading) isMessage(q *service.Queue, seq int64) bool {
-	return q.OnPath || seq != envelope.NoSeq && !r.output[q.Name] && !r.truth.Handled(seq)
+func (a *vhostAudit) isMessage(q *service.Queue, seq int64) bool {
+	return q.OnPath || seq != envelope.NoSeq && !a.output[q.Name] && !a.truth.Handled(seq)
 }
 
 // overlap compares the ids in a queue with the handled messages. If the service reports none, all count as handled.
-func (r *vhostReading) overlap(messages []admin.Stored) service.Overlap {
-	c, unchecked := r.run.ledger.Counts(), r.run.o.Profile.Service.Unchecked()
-	o := service.Overlap{AllHandled: r.truth.AllHandled(), Repeats: c.Republished + c.Redelivered}
+func (a *vhostAudit) overlap(messages []admin.Stored) service.Overlap {
+	c, unchecked := a.run.ledger.Counts(), a.run.o.Profile.Service.Unchecked()
+	o := service.Overlap{AllHandled: a.truth.AllHandled(), Repeats: c.Republished + c.Redelivered}
 	if unchecked {
 		o.AllHandled = c.Confirmed - c.Repeated
 		o.Repeats = o.AllHandled // only a queue with nearly all ids is certainly an output
 	}
 	seen := map[int64]bool{envelope.NoSeq: true}
 	for _, m := range messages {
-		seq := m.Sequence(r.run.o.RunID)
+		seq := m.Sequence(a.run.o.RunID)
 		switch {
 		case seen[seq]:
-		case unchecked || r.truth.Handled(seq):
+		case unchecked || a.truth.Handled(seq):
 			o.Handled++
 		default:
 			o.Unhandled++
@@ -187,7 +187,7 @@ func (r *vhostReading) overlap(messages []admin.Stored) service.Overlap {
 }
 
 // missing records found and reports whether any messages are still unaccounted for.
-func (r *vhostReading) missing(found map[string][]admin.Stored) bool {
-	r.note(found)
-	return r.run.ledger.Account(r.truth).Absent > 0
+func (a *vhostAudit) missing(found map[string][]admin.Stored) bool {
+	a.record(found)
+	return a.run.ledger.Account(a.truth).Absent > 0
 }

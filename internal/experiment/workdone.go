@@ -43,16 +43,16 @@ func unexplainedParked(p *profile.Profile, m *result.Messages, invalid int64) in
 	if expectsParking(p) {
 		return 0
 	}
-	return max(0, m.Parked+m.Expired-doomed(p, m, invalid))
+	return max(0, m.Parked+m.Expired-unprocessable(p, m, invalid))
 }
 
 // validParked returns how many of the parked messages could have been handled.
 func validParked(p *profile.Profile, m *result.Messages, invalid int64) int64 {
-	return max(0, m.Parked-doomed(p, m, invalid))
+	return max(0, m.Parked-unprocessable(p, m, invalid))
 }
 
 // unprocessable returns how many parked messages no consumer could have handled.
-func doomed(p *profile.Profile, m *result.Messages, invalid int64) int64 {
+func unprocessable(p *profile.Profile, m *result.Messages, invalid int64) int64 {
 	if p.Load.Schemas.V3 > 0 {
 		invalid += m.ParkedByReason[string(retry.UnknownSchema)]
 	}

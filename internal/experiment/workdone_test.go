@@ -79,7 +79,7 @@ func TestParkingReasons(t *testing.T) {
 	}
 }
 
-func TestUnackedIsNullAfterAnIncompleteAudit(t *testing.T) {
+func TestFindUndone_unackedIsNullAfterIncompleteAudit(t *testing.T) {
 	t.Parallel()
 	p := *profileWith(t, plainLoad)
 	p.Service = profile.UserService{Queue: "work", Done: profile.Done{SQL: "select"}}

@@ -21,8 +21,8 @@ func (r *run) saveWhenInterrupted(ctx context.Context) (finish func()) {
 			return
 		}
 		r.monitor.Flush()
-		if err := r.saveResult(r.soFar()); err != nil {
-			r.say("cannot save the partial result: %v", err) // the final save tries again
+		if err := r.saveResult(r.partialResult()); err != nil {
+			r.logf("cannot save the partial result: %v", err) // the final save tries again
 		}
 	})
 	return func() {
@@ -36,7 +36,7 @@ func (r *run) nothingOffered() bool { return r.ledger.Counts().Offered == 0 }
 
 // partialResult builds a result from events alone, without the audit. It is safe to call while the
 // run is in progress.
-func (r *run) soFar() *result.Result {
+func (r *run) partialResult() *result.Result {
 	now, c := r.base.Now(), r.ledger.Counts()
 	ignored := c.Handled[event.Ignored]
 	effective, _ := json.Marshal(r.o.Profile) // cannot fail for a profile that is running
@@ -51,7 +51,7 @@ func (r *run) soFar() *result.Result {
 			Offered: c.Offered, Shed: c.Shed, Confirmed: c.Confirmed - c.Repeated, Returned: c.Returned, Nacked: c.Nacked, Unknown: c.Unknown,
 			Publishes: c.Publishes, Republished: c.Republished, Delivered: c.Delivered, Redelivered: c.Redelivered, DuplicateDeliveries: c.Duplicates,
 			RetriesScheduled: c.Retried, Applied: c.Applied, Refused: c.Refused, Ignored: ignored, Parked: c.Parked, ParkedByReason: byEveryReason(c.ParkedFor),
-			NotAudited: max(0, c.Offered-c.Applied-c.Refused-ignored-c.Parked), RetriesPerMessage: byNumber(c.RetriesPerMessage),
+			NotAudited: max(0, c.Offered-c.Applied-c.Refused-ignored-c.Parked), RetriesPerMessage: byRetryCount(c.RetriesPerMessage),
 		},
 	}
 	res.Phases = r.loadPhases(r.loadStart(), now)

@@ -60,7 +60,7 @@ func resultOf(t *testing.T, p *profile.Profile) string {
 	return filesOf(t, dir)[result.FileResult]
 }
 
-func TestARunIsRefusedWhereItWouldWriteOverWhatNoRunHasLeft(t *testing.T) {
+func TestOutputDir_refusesToOverwriteForeignFiles(t *testing.T) {
 	t.Parallel()
 	now, before := steady(t, "100"), steady(t, "200")
 	earlier := resultOf(t, before)
@@ -103,11 +103,11 @@ func TestARunIsRefusedWhereItWouldWriteOverWhatNoRunHasLeft(t *testing.T) {
 	}
 }
 
-func TestAnEarlierRunIsReplacedByAResultOnly(t *testing.T) {
+func TestOutputDir_replacesEarlierRunOnlyWithResult(t *testing.T) {
 	t.Parallel()
 	before, now := steady(t, "200"), steady(t, "100")
 	old := map[string]string{
-		"profile.yaml": string(profile.Marshal(before)), "result.json": resultOf(t, before), "report.html": marks[".html"], "series.csv": marks[".csv"] + "old",
+		"profile.yaml": string(profile.Marshal(before)), "result.json": resultOf(t, before), "report.html": markers[".html"], "series.csv": markers[".csv"] + "old",
 		"messages.csv": journal.MessagesHeader, "timelines.jsonl": `{"schema":"` + journal.Schema + `"}`,
 		"stack-logs/postgres.log": "old", "stack-logs/mine.txt": "mine", "notes.txt": "mine",
 	}
@@ -127,7 +127,7 @@ func TestAnEarlierRunIsReplacedByAResultOnly(t *testing.T) {
 					"stack-logs/mine.txt": "mine", "notes.txt": "mine",
 				}
 			}
-			r.unmakeDir()
+			r.discardDir()
 			there := filesOf(t, dir)
 			for name, text := range want {
 				if got, ok := there[name]; !ok || text != "" && got != text {
@@ -141,18 +141,18 @@ func TestAnEarlierRunIsReplacedByAResultOnly(t *testing.T) {
 	}
 }
 
-func TestARunWithoutAResultLeavesNoFolderOfItsOwn(t *testing.T) {
+func TestOutputDir_isRemovedWithoutResult(t *testing.T) {
 	t.Parallel()
 	r := &run{servers: servers{o: &Options{Profile: steady(t, "100"), Dir: filepath.Join(t.TempDir(), "out"), RunID: "id"}}}
 	must.Do(t, r.makeDir())
 	fill(t, r.dir, map[string]string{"series.csv": "new", "latency/confirm.hlog": "new"})
-	r.unmakeDir()
+	r.discardDir()
 	if _, err := os.Stat(r.o.Dir); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("the directory still exists: %v", err)
 	}
 }
 
-func TestTheLogOfAServiceThatNeverWorkedStaysUntilTheNextResult(t *testing.T) {
+func TestOutputDir_keepsLogOfFailedService(t *testing.T) {
 	t.Parallel()
 	p, dir := steady(t, "100"), t.TempDir()
 	fill(t, dir, map[string]string{"profile.yaml": string(profile.Marshal(p)), "result.json": resultOf(t, p)})
@@ -163,7 +163,7 @@ func TestTheLogOfAServiceThatNeverWorkedStaysUntilTheNextResult(t *testing.T) {
 	}
 	failed := begin("1")
 	fill(t, failed.dir, map[string]string{"service-1.log": "no route to host", "service-2.log": "", "series.csv": "x"})
-	failed.unmakeDir()
+	failed.discardDir()
 	log := filepath.Join(".unfinished-1", "service-1.log")
 	if there := filesOf(t, dir); there[log] != "no route to host" || len(there) != 3 {
 		t.Errorf("left %v, want the non-empty log and the earlier result", there)
@@ -176,17 +176,17 @@ func TestTheLogOfAServiceThatNeverWorkedStaysUntilTheNextResult(t *testing.T) {
 	}
 }
 
-func TestAResultThatCannotBeWrittenIsNamedAndNotLost(t *testing.T) {
+func TestSave_reportsUnwritableResult(t *testing.T) {
 	t.Parallel()
 	missing := filepath.Join(t.TempDir(), "gone")
-	r := &run{servers: servers{o: &Options{Profile: steady(t, "100"), Dir: missing}}, folder: folder{dir: missing}}
+	r := &run{servers: servers{o: &Options{Profile: steady(t, "100"), Dir: missing}}, outputDir: outputDir{dir: missing}}
 	if err := r.save(&result.Result{}); !errors.Is(err, ErrUnsaved) || !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), missing) {
 		t.Errorf("got %v, want %v with its cause and the directory", err, ErrUnsaved)
 	}
 }
 
 // The directory does not exist yet, but an ancestor does.
-func TestTheContainerIsToldWhoOwnsItsResults(t *testing.T) {
+func TestRemedy_namesOwnerInContainer(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "results", "run")
 	denied := &fs.PathError{Op: "mkdir", Path: dir, Err: syscall.EACCES}
 	if got := remedy(dir, denied); got != "choose another directory with -o" {
@@ -202,7 +202,7 @@ func TestTheContainerIsToldWhoOwnsItsResults(t *testing.T) {
 	}
 }
 
-func TestAFolderIsTriedBeforeServersAreStartedForIt(t *testing.T) {
+func TestCheckDir(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	if err := CheckFolder(filepath.Join(dir, "results", "run")); err != nil || len(filesOf(t, dir)) != 0 {

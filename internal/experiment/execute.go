@@ -25,14 +25,14 @@ var errOutOfTime = errors.New("--max-time expired")
 
 // execute runs the workers, the load and the faults until the drain ends. Cancelling ctx only stops
 // the offered load; the later steps are bounded by their own timeouts.
-func (r *run) carryOut(ctx context.Context) error {
+func (r *run) execute(ctx context.Context) error {
 	hard, hardStop := context.WithCancel(context.WithoutCancel(ctx))
 	defer hardStop()
 	watching, stopWatching := context.WithCancel(hard)
 	defer stopWatching()
 	alive, died := context.WithCancel(ctx)
 	defer died()
-	gentle, cancel := r.gentle(alive)
+	gentle, cancel := r.offerContext(alive)
 	defer cancel()
 
 	finishParts, err := r.startParts(ctx)
@@ -44,10 +44,10 @@ func (r *run) carryOut(ctx context.Context) error {
 	defer giveUp()
 	var serving, loading, aside errgroup.Group
 	aside.Go(func() error { r.serverExits.follow(watching, &r.servers, died); return nil })
-	aside.Go(func() error { r.followInstances(watching, died); return nil })
+	aside.Go(func() error { r.watchInstances(watching, died); return nil })
 	serving.Go(func() error { r.backlog.awaitRelease(); return r.system().serve(hard, r) })
 	loading.Go(func() error { r.load.Run(sending); return nil })
-	r.begin(gentle)
+	r.startClock(gentle)
 	aside.Go(func() error { r.monitor.Run(watching); return nil })
 	finishEarly := r.saveWhenInterrupted(ctx)
 	r.fillBacklog(gentle, sending)
@@ -92,7 +92,7 @@ func (r *run) startParts(ctx context.Context) (finish func(), err error) {
 
 // offerContext returns a context that is cancelled when the load must stop: on an interrupt, or
 // when --max-time expires.
-func (r *run) gentle(ctx context.Context) (context.Context, context.CancelFunc) {
+func (r *run) offerContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	if r.o.MaxTime == 0 {
 		return context.WithCancel(ctx)
 	}
@@ -162,6 +162,6 @@ func (r *run) stopWorkers(hardStop context.CancelFunc, serving *errgroup.Group) 
 	timer := time.AfterFunc(stopTimeout, hardStop)
 	defer timer.Stop()
 	if err := serving.Wait(); err != nil {
-		r.say("workers: %v", err)
+		r.logf("workers: %v", err)
 	}
 }

@@ -11,7 +11,7 @@ const (
 	// connectTimeout bounds the wait for the initial connections. Every first attempt has an
 	// outcome within it. Failed connections are not waited for; the finding never-connected reports
 	// them.
-	gatherTimeout = 15 * time.Second
+	connectTimeout = 15 * time.Second
 	// clockNotice is how long before the first message the clock is set. Worker processes receive
 	// the new time within 3 ms.
 	notice = 10 * time.Millisecond
@@ -20,15 +20,15 @@ const (
 // startClock sets the run's clock once all clients have connected. The first messages then include
 // no connection setup in their latency, and the schedule starts at the same offset in every run and
 // every process.
-func (r *run) begin(ctx context.Context) {
-	gathering, cancel := context.WithTimeout(ctx, gatherTimeout)
+func (r *run) startClock(ctx context.Context) {
+	gathering, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	want := r.load.Connections() + r.system().connections(r)
 	if r.backlog != nil { // the workers start later
 		want -= r.workers.Connections()
 	}
 	if have := r.monitor.Gather(gathering, want); have < want && ctx.Err() == nil {
-		r.say("starting the load with %d of %d connections: the rest did not connect within %v", have, want, gatherTimeout)
+		r.logf("starting the load with %d of %d connections: the rest did not connect within %v", have, want, connectTimeout)
 	}
 	ahead := notice
 	if r.lead != nil {

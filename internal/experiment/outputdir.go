@@ -27,9 +27,9 @@ import (
 const unfinishedPrefix = ".unfinished-"
 
 // outputDir is where a run writes its files.
-type folder struct {
-	madeDir bool   // this run created the directory
-	dir     string // the results directory, or the staging directory inside it
+type outputDir struct {
+	createdDir bool   // this run created the directory
+	dir        string // the results directory, or the staging directory inside it
 }
 
 // makeDir creates the results directory and checks that it is writable. An earlier run's files stay
@@ -37,15 +37,15 @@ type folder struct {
 // makeDir fails if the run would need one of their names.
 func (r *run) makeDir() error {
 	if _, err := os.Stat(r.o.Dir); err != nil {
-		r.madeDir = true
+		r.createdDir = true
 	}
 	if err := os.MkdirAll(r.o.Dir, 0o755); err != nil {
 		return environment("cannot create results directory %s: %w; %s", r.o.Dir, err, remedy(r.o.Dir, err))
 	}
-	if err := tryToWrite(r.o.Dir); err != nil {
+	if err := checkWritable(r.o.Dir); err != nil {
 		return environment("cannot write to results directory %s: %w; %s", r.o.Dir, err, remedy(r.o.Dir, err))
 	}
-	if name := foreign(r.o.Dir, profile.Marshal(r.o.Profile)); name != "" {
+	if name := foreignFile(r.o.Dir, profile.Marshal(r.o.Profile)); name != "" {
 		return environment("results directory %s: %s was not written by a run, or was edited since, and will not be overwritten; choose another directory with -o", r.o.Dir, name)
 	}
 	r.dir = r.o.Dir
@@ -58,14 +58,14 @@ func (r *run) makeDir() error {
 // CheckDir checks that a run could write its files to dir, so that a caller can fail before it
 // starts servers. It creates nothing. The error wraps ErrEnvironment.
 func CheckFolder(dir string) error {
-	if err := tryToWrite(existing(dir)); err != nil {
+	if err := checkWritable(existingAncestor(dir)); err != nil {
 		return environment("cannot write to results directory %s: %w; %s", dir, err, remedy(dir, err))
 	}
 	return nil
 }
 
 // existingAncestor returns dir or its nearest ancestor that exists.
-func existing(dir string) string {
+func existingAncestor(dir string) string {
 	dir = filepath.Clean(dir)
 	for _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) && dir != filepath.Dir(dir); _, err = os.Stat(dir) {
 		dir = filepath.Dir(dir)
@@ -80,7 +80,7 @@ func remedy(dir string, err error) string {
 	if os.Getenv("SPILLWAY_USER") == "" || !errors.Is(err, fs.ErrPermission) {
 		return "choose another directory with -o"
 	}
-	info, err := os.Stat(existing(dir))
+	info, err := os.Stat(existingAncestor(dir))
 	if err != nil {
 		return "set SPILLWAY_USER to the owner of the directory, as user:group"
 	}
@@ -90,7 +90,7 @@ func remedy(dir string, err error) string {
 
 // checkWritable writes a page to a temporary file, because an empty file can be created even on a
 // full disk.
-func tryToWrite(dir string) error {
+func checkWritable(dir string) error {
 	file, err := os.CreateTemp(dir, ".write-test-")
 	if err != nil {
 		return err
@@ -101,7 +101,7 @@ func tryToWrite(dir string) error {
 
 // foreignFile returns the first file in dir that a run might overwrite but that no run wrote, or ""
 // if there is none. text is the run's profile; an identical copy of it may be overwritten.
-func foreign(dir string, text []byte) string {
+func foreignFile(dir string, text []byte) string {
 	names := []string{result.FileResult, result.FileProfile, result.FileSeries, result.FileReport, journal.FileMessages, journal.FileTimelines}
 	for _, pattern := range []string{filepath.Join(result.DirLatency, "*.hlog"), filepath.Join(result.DirStackLogs, "*.log")} {
 		paths, _ := fs.Glob(os.DirFS(dir), filepath.ToSlash(pattern)) // the patterns are valid
@@ -121,11 +121,11 @@ func foreign(dir string, text []byte) string {
 		case name == result.FileProfile:
 			ours = isProfileOf(path, text, dir)
 		case name == journal.FileMessages:
-			ours = begins(path, messagesMark)
+			ours = hasMarker(path, messagesMarker)
 		case filepath.Ext(name) == ".log": // a copied log has no marker
 			ours = earlier || !isServerLog(name)
 		default:
-			ours = begins(path, marks[filepath.Ext(name)])
+			ours = hasMarker(path, markers[filepath.Ext(name)])
 		}
 		if !ours {
 			return name
@@ -135,7 +135,7 @@ func foreign(dir string, text []byte) string {
 }
 
 // markers maps a file extension to the text that a run writes near the start of such a file.
-var marks = map[string]string{
+var markers = map[string]string{
 	".json":  `"schema": "spillway.result/`,
 	".csv":   "elapsed_seconds,phase,",
 	".html":  `<meta name="generator" content="spillway">`,
@@ -144,24 +144,24 @@ var marks = map[string]string{
 }
 
 // messagesMarker is the start of the header of messages.csv.
-const messagesMark = "id,problem,seq,"
+const messagesMarker = "id,problem,seq,"
 
 // headBytes is how much of a file is searched for a marker.
 const headBytes = 4096
 
 // hasMarker reports whether a file contains marker near its start.
-func begins(path, mark string) bool {
+func hasMarker(path, marker string) bool {
 	file, err := os.Open(path)
 	if err != nil {
 		return false
 	}
 	defer func() { _ = file.Close() }() // read-only
 	head, err := io.ReadAll(io.LimitReader(file, headBytes))
-	return err == nil && bytes.Contains(head, []byte(mark))
+	return err == nil && bytes.Contains(head, []byte(marker))
 }
 
 // isResult reports whether a file is the result of a run, in any schema version.
-func isResult(path string) bool { return begins(path, marks[".json"]) }
+func isResult(path string) bool { return hasMarker(path, markers[".json"]) }
 
 // maxKeptProfile is a size in bytes that exceeds any profile that a run saves.
 const maxKeptProfile = 16 << 20
@@ -187,14 +187,14 @@ func isProfileOf(path string, text []byte, dir string) bool {
 	}
 	one, _ := profile.Recorded(document)
 	other, _ := profile.Recorded(earlier.Profile)
-	forgetFiles(one)
-	forgetFiles(other)
+	stripFileNames(one)
+	stripFileNames(other)
 	return one != nil && reflect.DeepEqual(one, other)
 }
 
 // stripFileNames removes file names from a profile's settings, because the copies saved with a
 // result may be named differently.
-func forgetFiles(settings map[string]any) {
+func stripFileNames(settings map[string]any) {
 	message, _ := settings["message"].(map[string]any)
 	delete(message, "body")
 	setup, _ := settings["setup"].(map[string]any)
@@ -219,7 +219,7 @@ func isServerLog(name string) bool {
 
 // replaceEarlier moves this run's files from the staging directory over those of the earlier
 // result. It does nothing if there was no earlier result.
-func (r *run) takePlace() error {
+func (r *run) replaceEarlier() error {
 	if r.dir == r.o.Dir {
 		return nil
 	}
@@ -282,7 +282,7 @@ func moveFiles(from, to string) error {
 // discardDir removes the files of a run that produced no result, and the results directory if the
 // run created it and it is empty. Logs of the user's service stay until the next result, because
 // they may explain the failure.
-func (r *run) unmakeDir() {
+func (r *run) discardDir() {
 	if r.dir != "" && r.dir != r.o.Dir {
 		entries, _ := os.ReadDir(r.dir) // may not exist yet
 		for _, entry := range entries {
@@ -292,7 +292,7 @@ func (r *run) unmakeDir() {
 		}
 		_ = os.Remove(r.dir) // fails unless empty
 	}
-	if r.madeDir {
+	if r.createdDir {
 		for _, begun := range []string{result.FileSeries, result.DirLatency} {
 			_ = os.RemoveAll(filepath.Join(r.o.Dir, begun)) // best effort
 		}

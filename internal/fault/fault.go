@@ -1,8 +1,8 @@
-// Package fault breaks things on purpose, in a window of time, and proves that it did: a fault whose window shows no mark
-// has tested nothing, and makes the run invalid.
+// Package fault injects failures for a window of time and collects evidence that they had an
+// effect. A fault without evidence has tested nothing, and invalidates the run.
 //
-// A Fault is one kind of failure on purpose; a Timeline carries several out at their times. Healing is verified by the fault
-// itself and happens also when the run is stopped in the middle.
+// A Fault is one kind of failure, and a Timeline runs several on a schedule. Each fault verifies
+// its own recovery, and is healed even if the run is stopped during its window.
 package fault
 
 import (
@@ -14,66 +14,68 @@ import (
 	"spillway/internal/broker"
 )
 
-// ErrUnavailable is returned when this machine, or these servers, cannot have the fault, or something else that a profile asks for. It is found before the load
-// starts.
+// ErrUnavailable is returned when the machine or the servers do not support a fault, or another
+// feature that a profile requires. It is detected before the load starts.
 var ErrUnavailable = broker.ErrUnavailable
 
-// ErrNotHealed is returned when what was broken could not be shown to work again.
+// ErrNotHealed is returned when the target of a fault could not be verified to work again.
 var ErrNotHealed = errors.New("the fault could not be healed")
 
-// Evidence is one thing that a fault left behind in its window: a count that says "it had an effect".
+// Evidence is a counter that shows the effect of a fault.
 type Evidence struct {
 	Name        string
 	Value       float64
-	Informative bool // says what was done, and proves nothing of its being felt
+	Informative bool // describes what was done, but does not prove an effect
 }
 
-// Fault is one kind of failure on purpose. Its methods are called one after the other.
+// Fault is one kind of injected failure. Its methods are not called concurrently.
 type Fault interface {
 	// Kind is the name used in profiles.
 	Kind() string
-	// Available returns nil, or an error wrapping ErrUnavailable that says why not.
+	// Available returns nil, or an error that wraps ErrUnavailable and gives the reason.
 	Available() error
-	// Inject breaks it, and returns when it is broken.
+	// Inject returns once the fault is in effect.
 	Inject(ctx context.Context) error
-	// Heal mends it, and returns when it is shown to be healthy again. Healing what is healthy is no error.
+	// Heal ends the fault, and returns once its target is verified to be healthy. It is idempotent.
 	Heal(ctx context.Context) error
-	// Evidence returns running counts of what the fault causes. The difference over the window is the evidence; a fault of
-	// which no mark moved was not felt.
+	// Evidence returns cumulative counters of the fault's effects. If none increases during the
+	// window, the fault had no effect.
 	Evidence() []Evidence
 }
 
-// Entry places a fault in time, as offsets on the run's time base.
+// Entry schedules a fault. Its times are offsets on the run's clock.
 type Entry struct {
 	Fault Fault
 	From  time.Duration
 	For   time.Duration
-	// Server names what has to be well before it can be broken: the fault waits for earlier ones of the same name. "" waits for none.
+	// Server names the target. The fault waits until earlier faults with the same name are healed;
+	// "" waits for none.
 	Server string
 }
 
-// endsBefore reports whether e breaks the other's server, and is to be over when that one begins.
+// endsBefore reports whether e has the same server as other, and is scheduled to end before other
+// starts.
 func (e Entry) endsBefore(other Entry) bool {
 	return e.Server != "" && e.Server == other.Server && e.From < other.From && e.From+e.For <= other.From
 }
 
-// Window is what became of an entry.
+// Window is the outcome of an entry.
 type Window struct {
 	Kind     string
-	Start    time.Duration // when it was broken
-	End      time.Duration // when it was shown to be healthy again
+	Start    time.Duration // when the injection started
+	End      time.Duration // when the target was verified to be healthy
 	Evidence []Evidence
-	Cut      bool  // the run was stopped before its time was over
-	Err      error // of injecting or healing; nil
+	Cut      bool  // the run was stopped before the fault's end
+	Err      error // from Inject or Heal
 }
 
-// HadEffect reports whether the fault left a mark.
+// HadEffect reports whether any evidence proves an effect.
 func (w Window) HadEffect() bool {
 	return slices.ContainsFunc(w.Evidence, func(m Evidence) bool { return m.Value > 0 && !m.Informative })
 }
 
-// evidence returns what moved between two readings of the same marks.
-func evidence(before, after []Evidence) []Evidence {
+// evidenceDelta returns the difference between two readings of the same counters.
+func evidenceDelta(before, after []Evidence) []Evidence {
 	moved := make([]Evidence, len(after))
 	for i := range after {
 		moved[i] = Evidence{Name: after[i].Name, Value: after[i].Value - before[i].Value, Informative: after[i].Informative}

@@ -8,19 +8,21 @@ import (
 	"spillway/internal/broker"
 )
 
-// HeldFault is a fault that lasts for as long as something is held: a server in trouble, connections, a lock, a missing binding, a slow
-// network. What is to be used is used once before and, until it works, after.
+// HeldFault is a fault that lasts until it is released, such as a stopped server, held connections,
+// a lock, a missing binding or a slow network. Its target is pinged before the fault and after it,
+// until a ping succeeds.
 type HeldFault struct {
 	Name string
-	// Unavailable says why it cannot be had here, in words that follow "is not available here: "; "" when it can.
+	// Unavailable is the reason why the fault is not supported, phrased to follow "is not available
+	// here: "; "" if it is supported.
 	Unavailable string
-	Server      string    // of the stack that it breaks; "" for none. See Entry
-	NotBefore   time.Time // the trouble waits for it; zero for none
-	// Hold takes hold, and returns what lets go. When it fails, nothing is held.
+	Server      string    // the stack's server that it disrupts; "" for none. See Entry
+	NotBefore   time.Time // earliest time of injection; zero for none
+	// Hold starts the fault and returns a function that ends it. After an error, nothing is held.
 	Hold func(ctx context.Context) (release func(ctx context.Context) error, err error)
-	// Ping uses what is broken once; nil where there is nothing to ask.
+	// Ping checks the target once; nil if there is nothing to check.
 	Ping func(ctx context.Context) error
-	// Counts returns the marks.
+	// Counts returns the evidence counters.
 	Counts func() []Evidence
 
 	release func(ctx context.Context) error // nil while nothing is held
@@ -32,12 +34,13 @@ func (h *HeldFault) Kind() string { return h.Name }
 // Available implements Fault.
 func (h *HeldFault) Available() error { return Unavailable(h.Unavailable) }
 
-// Unavailable returns the error of a fault that cannot be had here for a reason, and nil without one.
-func Unavailable(why string) error {
-	if why == "" {
+// Unavailable returns an error that wraps ErrUnavailable with the given reason, or nil if the
+// reason is empty.
+func Unavailable(reason string) error {
+	if reason == "" {
 		return nil
 	}
-	return fmt.Errorf("%w: %s", ErrUnavailable, why)
+	return fmt.Errorf("%w: %s", ErrUnavailable, reason)
 }
 
 // Inject implements Fault.
@@ -45,7 +48,7 @@ func (h *HeldFault) Inject(ctx context.Context) error {
 	if !broker.Wait(ctx, time.Until(h.NotBefore)) {
 		return context.Cause(ctx)
 	}
-	if err := wellBefore(ctx, h.Name, h.Ping); err != nil {
+	if err := checkBefore(ctx, h.Name, h.Ping); err != nil {
 		return err
 	}
 	var err error
@@ -61,54 +64,57 @@ func (h *HeldFault) Heal(ctx context.Context) error {
 		}
 		h.release = nil
 	}
-	return healthy(ctx, h.Ping)
+	return awaitHealthy(ctx, h.Ping)
 }
 
 // Evidence implements Fault.
 func (h *HeldFault) Evidence() []Evidence { return h.Counts() }
 
 const (
-	// pingInterval is how often a healing server is asked: recovery is measured in tenths of a second.
+	// pingInterval is short because recovery is measured in tenths of a second.
 	pingInterval = 50 * time.Millisecond
-	// pingTimeout bounds one question. A server that has just been stopped or frozen may leave it unanswered for ever.
+	// pingTimeout bounds one ping. A server that was just stopped or frozen may never respond.
 	pingTimeout = 5 * time.Second
-	// settleTimeout bounds how long a fault waits for what it is to break. An earlier one may still be felt: 2 s after
-	// a cluster was whole again, its queue was seen with a member missing (RabbitMQ 4.3.6, three nodes).
+	// settleTimeout bounds the wait for a healthy target before a fault. An earlier fault can still
+	// affect it: a queue was missing a member 2 s after its cluster had recovered (RabbitMQ 4.3.6,
+	// three nodes).
 	settleTimeout = 15 * time.Second
 )
 
-// wellBefore returns when what a fault is to break was used with success. What is not well is not broken: nothing could be proved.
-func wellBefore(ctx context.Context, kind string, use func(context.Context) error) error {
+// checkBefore waits until the target of a fault is healthy. A fault on an unhealthy target would
+// prove nothing.
+func checkBefore(ctx context.Context, kind string, check func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
-	if err := healthy(ctx, use); err != nil {
-		return fmt.Errorf("not well before %s: %w", kind, err)
+	if err := awaitHealthy(ctx, check); err != nil {
+		return fmt.Errorf("the target was unhealthy before %s: %w", kind, err)
 	}
 	return nil
 }
 
-// healthy returns when what was broken was used with success; when ctx ends first, why it could not be. Where there is nothing to ask, all is well.
-func healthy(ctx context.Context, use func(context.Context) error) error {
-	if use == nil {
+// awaitHealthy pings until it succeeds. If ctx is done first, it returns the last ping's error. A
+// nil check always succeeds.
+func awaitHealthy(ctx context.Context, check func(context.Context) error) error {
+	if check == nil {
 		return nil
 	}
-	var why error
+	var reason error
 	for {
-		err := ping(ctx, use)
+		err := ping(ctx, check)
 		if err == nil {
 			return nil
 		}
-		if why == nil || ctx.Err() == nil { // else it was cut short, which says nothing of the server
-			why = err
+		if reason == nil || ctx.Err() == nil { // a cancelled ping says nothing about the server
+			reason = err
 		}
 		if !broker.Wait(ctx, pingInterval) {
-			return why
+			return reason
 		}
 	}
 }
 
-func ping(ctx context.Context, use func(context.Context) error) error {
+func ping(ctx context.Context, check func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
 	defer cancel()
-	return use(ctx)
+	return check(ctx)
 }

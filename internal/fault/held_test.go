@@ -26,7 +26,7 @@ func holding(calls *[]string, well func() error, releaseErr error) *fault.HeldFa
 	}
 }
 
-func TestAHeldFaultIsReleasedOnce(t *testing.T) {
+func TestHeldFault_releasesOnce(t *testing.T) {
 	t.Parallel()
 	var calls []string
 	h := holding(&calls, func() error { return nil }, nil)
@@ -37,7 +37,7 @@ func TestAHeldFaultIsReleasedOnce(t *testing.T) {
 	}
 }
 
-func TestNothingIsHeldBeforeItIsWellAndDue(t *testing.T) {
+func TestHeldFault_waitsUntilHealthyAndDue(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var calls []string
@@ -62,7 +62,7 @@ func TestNothingIsHeldBeforeItIsWellAndDue(t *testing.T) {
 	})
 }
 
-func TestAHeldFaultIsHealedWhenWhatItBrokeIsOfUseAgain(t *testing.T) {
+func TestHeldFault_healWaitsForPing(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var calls []string
@@ -74,14 +74,14 @@ func TestAHeldFaultIsHealedWhenWhatItBrokeIsOfUseAgain(t *testing.T) {
 			return nil
 		}, nil)
 		must.Do(t, h.Inject(t.Context()))
-		began := time.Now()
-		well = began.Add(time.Second)
-		if err := h.Heal(t.Context()); err != nil || time.Since(began) != time.Second {
-			t.Errorf("healed with %v after %v, want it after 1s", err, time.Since(began))
+		started := time.Now()
+		well = started.Add(time.Second)
+		if err := h.Heal(t.Context()); err != nil || time.Since(started) != time.Second {
+			t.Errorf("healed with %v after %v, want it after 1s", err, time.Since(started))
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		well = began.Add(time.Hour)
+		well = started.Add(time.Hour)
 		if err := h.Heal(ctx); !errors.Is(err, errHeal) {
 			t.Errorf("Heal returned %v, want why it is of no use", err)
 		}
@@ -92,7 +92,7 @@ func TestAHeldFaultIsHealedWhenWhatItBrokeIsOfUseAgain(t *testing.T) {
 	})
 }
 
-func TestWhatCannotBeHadSaysWhy(t *testing.T) {
+func TestAvailable_givesReason(t *testing.T) {
 	t.Parallel()
 	for _, f := range []fault.Fault{&fault.HeldFault{Unavailable: "the moon is full"}, &fault.Repeated{Unavailable: "the moon is full"}} {
 		if err := f.Available(); !errors.Is(err, fault.ErrUnavailable) || err.Error() != "not available here: the moon is full" {

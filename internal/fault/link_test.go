@@ -66,13 +66,13 @@ func talk(t *testing.T, conn net.Conn, err error) *caller {
 
 // ask sends a line of n bytes and returns how long the answer took.
 func (c *caller) ask(n int) (time.Duration, error) {
-	began := time.Now()
+	started := time.Now()
 	line := append(make([]byte, n-1), '\n')
 	if _, err := c.Write(line); err != nil {
 		return 0, err
 	}
 	_, err := c.lines.ReadBytes('\n')
-	return time.Since(began), err
+	return time.Since(started), err
 }
 
 // quick asks until an answer takes less than a bound: a busy machine may be slow by itself.
@@ -102,7 +102,7 @@ func hold(t *testing.T, l *fault.Link, w fault.Degradation) (release func()) {
 	}
 }
 
-func TestALinkIsSlowWhileItIsHeld(t *testing.T) {
+func TestLink_delaysWhileHeld(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		worse fault.Degradation
@@ -130,7 +130,7 @@ func TestALinkIsSlowWhileItIsHeld(t *testing.T) {
 	}
 }
 
-func TestALinkResetsConnectionsWhileItIsHeld(t *testing.T) {
+func TestLink_resetsWhileHeld(t *testing.T) {
 	t.Parallel()
 	l, address := newLink(t)
 	before := call(t, l, address)
@@ -147,7 +147,7 @@ func TestALinkResetsConnectionsWhileItIsHeld(t *testing.T) {
 	}
 }
 
-func TestTroubleHoldsForAnAddressThatIsFirstDialledInIt(t *testing.T) {
+func TestLink_degradesNewProxies(t *testing.T) {
 	t.Parallel()
 	l, address := newLink(t)
 	defer hold(t, l, fault.Degradation{Delay: 100 * time.Millisecond})()
@@ -156,12 +156,12 @@ func TestTroubleHoldsForAnAddressThatIsFirstDialledInIt(t *testing.T) {
 	}
 }
 
-func TestOthersUseALinkByAPortAndAreCounted(t *testing.T) {
+func TestLink_countsExternalPackets(t *testing.T) {
 	t.Parallel()
 	l, address := newLink(t)
 	must.Get(call(t, l, address).ask(10))(t)
-	if packets, invited := l.Others(); packets != 0 || invited {
-		t.Errorf("%d packets, %v, before anybody was invited", packets, invited)
+	if packets, listening := l.Others(); packets != 0 || listening {
+		t.Errorf("%d packets, %v, before anybody was invited", packets, listening)
 	}
 	port := must.Get(l.Listen("localhost", address))(t)
 	dial := func() *caller {
@@ -170,9 +170,9 @@ func TestOthersUseALinkByAPortAndAreCounted(t *testing.T) {
 	}
 	before := dial()
 	before.quick(t, 10, 100*time.Millisecond)
-	packets, invited := l.Others()
-	if packets < 2 || !invited {
-		t.Errorf("%d packets, %v, after a question and its answer", packets, invited)
+	packets, listening := l.Others()
+	if packets < 2 || !listening {
+		t.Errorf("%d packets, %v, after a question and its answer", packets, listening)
 	}
 	release := hold(t, l, fault.Degradation{Delay: 100 * time.Millisecond})
 	if took, err := before.ask(10); err != nil || took < 100*time.Millisecond {

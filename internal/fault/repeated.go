@@ -10,29 +10,33 @@ import (
 	"spillway/internal/broker"
 )
 
-// Repeated is a fault that does one thing several times over its window. Nothing has to be mended after it by the fault: opening
-// connections again, or starting processes, is the business of those who lost them.
+// Repeated is a fault that performs an action several times during its window. It has nothing to
+// undo: clients reconnect, and supervisors restart their processes.
 type Repeated struct {
 	Name string
-	// Unavailable says why it cannot be had here, in words that follow "is not available here: "; "" when it can.
+	// Unavailable is the reason why the fault is not supported, phrased to follow "is not available
+	// here: "; "" if it is supported.
 	Unavailable string
-	// Ping uses what is broken once, before the first round and, until it works, after the last; nil where there is nothing to ask.
+	// Ping checks the target once. It must succeed before the first round and after the last; nil
+	// if there is nothing to check.
 	Ping func(ctx context.Context) error
-	// Do does it once, and reports whether there was anything to do it to. It is asked again until there is.
+	// Do performs the action once, and reports whether it found a target. It is retried until it
+	// does.
 	Do    func(ctx context.Context) (bool, error)
-	Times int           // rounds, evenly over the window
-	For   time.Duration // of the window
-	// Counts returns the marks, besides the rounds.
+	Times int           // number of rounds, spread evenly over the window
+	For   time.Duration // length of the window
+	// Counts returns the evidence counters other than the number of rounds.
 	Counts func() []Evidence
 
-	done  atomic.Int64 // rounds in which something was there
-	end   context.CancelFunc
-	cut   func() bool   // reports whether the run was stopped meanwhile
-	ended chan struct{} // closed after the last round
-	err   error         // of a round; read after ended
+	done    atomic.Int64 // rounds that found a target
+	end     context.CancelFunc
+	stopped func() bool   // reports whether the run was stopped
+	ended   chan struct{} // closed after the last round
+	err     error         // from a round; read only after ended is closed
 }
 
-// overrun bounds how long rounds that are due may go on after the window: on a busy machine a round takes seconds.
+// overrun bounds how long overdue rounds may continue after the window. On a busy machine a round
+// takes seconds.
 const overrun = 10 * time.Second
 
 // Kind implements Fault.
@@ -41,13 +45,13 @@ func (r *Repeated) Kind() string { return r.Name }
 // Available implements Fault.
 func (r *Repeated) Available() error { return Unavailable(r.Unavailable) }
 
-// Inject implements Fault: it starts the rounds, the first of them at once.
+// Inject implements Fault. It starts the rounds, the first one immediately.
 func (r *Repeated) Inject(ctx context.Context) error {
-	if err := wellBefore(ctx, r.Name, r.Ping); err != nil {
+	if err := checkBefore(ctx, r.Name, r.Ping); err != nil {
 		return err
 	}
 	run := ctx
-	r.cut = func() bool { return run.Err() != nil }
+	r.stopped = func() bool { return run.Err() != nil }
 	ctx, r.end = context.WithCancel(ctx)
 	r.ended = make(chan struct{})
 	go func() {
@@ -58,10 +62,10 @@ func (r *Repeated) Inject(ctx context.Context) error {
 }
 
 func (r *Repeated) repeat(ctx context.Context) error {
-	began := time.Now()
+	started := time.Now()
 	for i := range r.Times {
 		due := r.For * time.Duration(i) / time.Duration(r.Times)
-		if i > 0 && !broker.Wait(ctx, due-time.Since(began)) {
+		if i > 0 && !broker.Wait(ctx, due-time.Since(started)) {
 			return nil
 		}
 		if err := r.round(ctx); err != nil {
@@ -71,36 +75,36 @@ func (r *Repeated) repeat(ctx context.Context) error {
 	return nil
 }
 
-// round does it once, and waits until there is something to do it to. The management API knows of a connection with its first
-// statistics only, up to 5 s after it was opened (RabbitMQ 4.3).
+// round retries the action until it finds a target. The management API lists a connection only with
+// its first statistics, up to 5 s after it was opened (RabbitMQ 4.3).
 func (r *Repeated) round(ctx context.Context) error {
 	for {
-		some, err := r.Do(ctx)
-		if some && err == nil {
+		found, err := r.Do(ctx)
+		if found && err == nil {
 			r.done.Add(1)
 		}
-		if err != nil && ctx.Err() == nil { // one that the end of the window cut short is no failure
+		if err != nil && ctx.Err() == nil { // a round cancelled by the end of the window has not failed
 			return err
 		}
-		if some || !broker.Wait(ctx, pingInterval) {
+		if found || !broker.Wait(ctx, pingInterval) {
 			return nil
 		}
 	}
 }
 
-var errFewRounds = errors.New("the window was over before all rounds were: give it more time, or ask for fewer")
+var errFewRounds = errors.New("the fault ended before all rounds ran: raise faults[].for, or lower faults[].times")
 
-// Heal implements Fault: it ends the rounds, and returns when what they broke was used with success.
+// Heal implements Fault. It ends the rounds and waits until the target is healthy.
 func (r *Repeated) Heal(ctx context.Context) error {
 	if r.end != nil {
 		if err := r.finish(ctx); err != nil {
 			return err
 		}
 	}
-	return healthy(ctx, r.Ping)
+	return awaitHealthy(ctx, r.Ping)
 }
 
-// finish ends the rounds. Those that are late may still come, for as long as overrun.
+// finish ends the rounds, after waiting up to overrun for overdue ones.
 func (r *Repeated) finish(ctx context.Context) error {
 	late, cancel := context.WithTimeout(ctx, overrun)
 	defer cancel()
@@ -110,7 +114,7 @@ func (r *Repeated) finish(ctx context.Context) error {
 	}
 	r.end()
 	<-r.ended
-	if n := r.done.Load(); r.err == nil && n < int64(r.Times) && !r.cut() {
+	if n := r.done.Load(); r.err == nil && n < int64(r.Times) && !r.stopped() {
 		return fmt.Errorf("%d of %d rounds: %w", n, r.Times, errFewRounds)
 	}
 	return r.err

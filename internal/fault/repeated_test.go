@@ -12,14 +12,14 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestRoundsAreSpreadOverTheWindow(t *testing.T) {
+func TestRepeated_spreadsRounds(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		began := time.Now()
+		started := time.Now()
 		var at []time.Duration
 		five := func() []fault.Evidence { return []fault.Evidence{{Name: "reconnects", Value: 5}} }
 		c := &fault.Repeated{Times: 4, For: 8 * time.Second, Counts: five, Do: func(context.Context) (bool, error) {
-			at = append(at, time.Since(began))
+			at = append(at, time.Since(started))
 			return len(at) > 1, nil // nothing is known yet at first
 		}}
 		must.Do(t, errors.Join(c.Available(), c.Inject(t.Context())))
@@ -35,7 +35,7 @@ func TestRoundsAreSpreadOverTheWindow(t *testing.T) {
 	})
 }
 
-func TestFewerRoundsThanAskedForAreNoSuchFault(t *testing.T) {
+func TestRepeated_failsWithTooFewRounds(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		cut  bool
@@ -64,8 +64,9 @@ func TestFewerRoundsThanAskedForAreNoSuchFault(t *testing.T) {
 	}
 }
 
-// TestALateRoundStillCounts holds what a busy machine needs: the last round takes longer than what is left of the window.
-func TestALateRoundStillCounts(t *testing.T) {
+// TestRepeated_countsLateRound holds what a busy machine needs: the last round takes longer than
+// what is left of the window.
+func TestRepeated_countsLateRound(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := &fault.Repeated{Times: 2, For: 4 * time.Second, Counts: func() []fault.Evidence { return nil }, Do: func(context.Context) (bool, error) {
@@ -80,7 +81,7 @@ func TestALateRoundStillCounts(t *testing.T) {
 	})
 }
 
-func TestWhatIsBrokenRepeatedlyIsUsedBeforeAndAfter(t *testing.T) {
+func TestRepeated_pingsBeforeAndAfter(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		rounds, well := 0, time.Now().Add(time.Hour)

@@ -12,39 +12,42 @@ import (
 	"spillway/internal/event"
 )
 
-// healTimeout bounds a heal, also after a stop: a server that does not come back within it is not coming back.
+// healTimeout bounds Heal, even after the run was stopped. A server that takes longer is not
+// expected to recover.
 const healTimeout = 60 * time.Second
 
-// lateEvidence is how long after a fault its first mark may still come, when there was none in its window. Connections that were closed are
-// opened again after up to 2 s (broker.Reconnect), and worker processes report some counts twice a second.
+// lateEvidence is how long to wait after a fault for its first evidence. Closed connections are
+// reopened after up to 2 s (broker.Reconnect), and worker processes report some counters twice a
+// second.
 const lateEvidence = 3 * time.Second
 
-// evidencePoll is how often marks are read meanwhile.
+// evidencePoll is the polling interval during that wait.
 const evidencePoll = 20 * time.Millisecond
 
-// Timeline carries out faults at their times.
+// Timeline injects and heals faults on a schedule.
 type Timeline struct {
 	base    *event.Clock
 	end     time.Duration
 	entries []Entry
 	changed func(kind string, active bool, at time.Duration)
 
-	begun atomic.Int64 // faults so far
+	started atomic.Int64 // number of faults started
 
 	mu      sync.Mutex // guards all below
-	windows []*Window  // by entry; nil for one that was not begun
+	windows []*Window  // by entry; nil if it was not started
 	tooLate []string
 }
 
-// NewTimeline returns a timeline for a load that ends at an offset: no fault begins after it, since it would test nothing.
-// changed hears when a fault begins and when it is healed; it may come from several goroutines.
+// NewTimeline returns a timeline for a load that ends at the offset end. No fault starts after
+// that, since it would test nothing. changed is called, possibly concurrently, when a fault starts
+// and when it is healed.
 func NewTimeline(
 	base *event.Clock, end time.Duration, entries []Entry, changed func(kind string, active bool, at time.Duration),
 ) *Timeline {
 	return &Timeline{base: base, end: end, entries: entries, changed: changed, windows: make([]*Window, len(entries))}
 }
 
-// Available returns why an entry cannot be carried out here, nil when all can.
+// Available returns an error if any of the faults is not supported.
 func (t *Timeline) Available() error {
 	for _, e := range t.entries {
 		if err := e.Fault.Available(); err != nil {
@@ -54,28 +57,28 @@ func (t *Timeline) Available() error {
 	return nil
 }
 
-// Run carries the timeline out. A fault begins at its time, or when those of its server before it are healed if that is later; it is left out
-// when the load is over by then. When ctx ends, faults that have not begun are left out, and those under way are healed before
-// Run returns.
+// Run runs the faults. Each starts at its scheduled time, or once the earlier faults of its server
+// are healed if that is later. It is skipped if the load has ended by then. When ctx is done,
+// pending faults are skipped, and active ones are healed before Run returns.
 func (t *Timeline) Run(ctx context.Context) {
-	over := make([]chan struct{}, len(t.entries)) // each is closed when its entry was healed, or left out
+	over := make([]chan struct{}, len(t.entries)) // each is closed when its entry is healed or skipped
 	for i := range over {
 		over[i] = make(chan struct{})
 	}
 	var all sync.WaitGroup
 	for i, e := range t.entries {
 		all.Go(func() {
-			if !broker.Wait(ctx, e.From-t.base.Now()) || !t.comesAfter(ctx, e, over) || !t.inTime(e) {
+			if !broker.Wait(ctx, e.From-t.base.Now()) || !t.awaitEarlier(ctx, e, over) || !t.inTime(e) {
 				close(over[i])
 				return
 			}
 			before := e.Fault.Evidence()
-			w := t.carryOut(ctx, e)
-			w.Evidence = evidence(before, e.Fault.Evidence())
-			begun := t.begun.Load()
-			close(over[i]) // the next one may begin
-			for t.mayStillHaveEffect(&w, begun) && broker.Wait(ctx, evidencePoll) {
-				w.Evidence = evidence(before, e.Fault.Evidence())
+			w := t.execute(ctx, e)
+			w.Evidence = evidenceDelta(before, e.Fault.Evidence())
+			started := t.started.Load()
+			close(over[i]) // the next fault may start
+			for t.mayStillHaveEffect(&w, started) && broker.Wait(ctx, evidencePoll) {
+				w.Evidence = evidenceDelta(before, e.Fault.Evidence())
 			}
 			t.mu.Lock()
 			defer t.mu.Unlock()
@@ -85,9 +88,10 @@ func (t *Timeline) Run(ctx context.Context) {
 	all.Wait()
 }
 
-// comesAfter returns when all faults of the entry's server that should have been over by its beginning are: what was to come one after the
-// other would otherwise find the server unwell where healing takes long. It returns false when ctx ends first.
-func (t *Timeline) comesAfter(ctx context.Context, e Entry, over []chan struct{}) bool {
+// awaitEarlier waits for the faults of e's server that were scheduled to end before e starts.
+// Otherwise a slow recovery would leave e with an unhealthy server. It returns false if ctx is done
+// first.
+func (t *Timeline) awaitEarlier(ctx context.Context, e Entry, over []chan struct{}) bool {
 	for i, earlier := range t.entries {
 		if !earlier.endsBefore(e) {
 			continue
@@ -101,7 +105,7 @@ func (t *Timeline) comesAfter(ctx context.Context, e Entry, over []chan struct{}
 	return ctx.Err() == nil
 }
 
-// inTime reports whether there is still load for a fault whose turn it is, and notes it when there is none.
+// inTime reports whether the load is still running. If not, it records e as too late.
 func (t *Timeline) inTime(e Entry) bool {
 	if t.base.Now() < t.end {
 		return true
@@ -112,55 +116,57 @@ func (t *Timeline) inTime(e Entry) bool {
 	return false
 }
 
-// Windows returns what became of the entries that were begun, in the order in which they were given: thresholds name them by it.
-func (t *Timeline) Windows() (begun []Window) {
+// Windows returns the outcomes of the started faults in entry order, by which thresholds index
+// them.
+func (t *Timeline) Windows() (started []Window) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, w := range t.windows {
 		if w != nil {
-			begun = append(begun, *w)
+			started = append(started, *w)
 		}
 	}
-	return begun
+	return started
 }
 
-// TooLate returns the kinds of the faults that were left out because the load was over when their turn came.
+// TooLate returns the kinds of the faults that were skipped because the load had ended.
 func (t *Timeline) TooLate() []string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return slices.Clone(t.tooLate)
 }
 
-// carryOut breaks, waits and heals. The evidence is still missing from what it returns.
-func (t *Timeline) carryOut(ctx context.Context, e Entry) Window {
+// execute injects a fault, waits, and heals it. The caller adds the evidence.
+func (t *Timeline) execute(ctx context.Context, e Entry) Window {
 	w := Window{Kind: e.Fault.Kind(), Start: t.base.Now()}
-	t.begun.Add(1)
+	t.started.Add(1)
 	t.changed(w.Kind, true, w.Start)
 	w.Err = e.Fault.Inject(ctx)
 	if w.Err == nil {
-		broker.Wait(ctx, e.For) // from when it was broken, which may have taken a while
+		broker.Wait(ctx, e.For) // counted from the end of Inject, which can be slow
 	}
 	if w.Cut = ctx.Err() != nil; w.Cut {
-		w.Err = nil // of a stop while it was being broken
+		w.Err = nil // Inject was only cancelled
 	}
 	healing, cancel := context.WithTimeout(context.WithoutCancel(ctx), healTimeout)
 	defer cancel()
 	if err := e.Fault.Heal(healing); err != nil {
-		w.Err = both(w.Err, fmt.Errorf("%w: %s: %w", ErrNotHealed, w.Kind, err))
+		w.Err = joinErrors(w.Err, fmt.Errorf("%w: %s: %w", ErrNotHealed, w.Kind, err))
 	}
 	w.End = t.base.Now()
 	t.changed(w.Kind, false, w.End)
 	return w
 }
 
-// mayStillHaveEffect reports whether the first mark of a fault that is over can still come. Once another fault has begun it would not be known whose
-// it is: begun is how many had when this one ended.
-func (t *Timeline) mayStillHaveEffect(w *Window, begun int64) bool {
-	return len(w.Evidence) > 0 && !w.HadEffect() && t.begun.Load() == begun && t.base.Now() < w.End+lateEvidence
+// mayStillHaveEffect reports whether the first evidence of a healed fault can still arrive.
+// Evidence cannot be attributed once another fault has started; started is the number of faults
+// that had started when this one ended.
+func (t *Timeline) mayStillHaveEffect(w *Window, started int64) bool {
+	return len(w.Evidence) > 0 && !w.HadEffect() && t.started.Load() == started && t.base.Now() < w.End+lateEvidence
 }
 
-// both returns one line for two errors, the first of which may be nil.
-func both(first, second error) error {
+// joinErrors joins two errors on one line. The first may be nil.
+func joinErrors(first, second error) error {
 	if first == nil {
 		return second
 	}

@@ -107,7 +107,7 @@ func want(t *testing.T, what string, got, want []string) {
 	}
 }
 
-func TestAFaultIsInjectedAndHealedAtItsTimes(t *testing.T) {
+func TestTimeline_injectsAndHealsOnSchedule(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := &scripted{name: "f", injectFor: sec, healFor: 2 * sec}
@@ -122,7 +122,7 @@ func TestAFaultIsInjectedAndHealedAtItsTimes(t *testing.T) {
 	})
 }
 
-func TestAMarkMayComeAfterTheFault(t *testing.T) {
+func TestTimeline_acceptsLateEvidence(t *testing.T) {
 	t.Parallel()
 	for reportedAfter, want := range map[time.Duration]bool{0: true, 2 * sec: true, 4 * sec: false} {
 		synctest.Test(t, func(t *testing.T) {
@@ -143,7 +143,7 @@ func TestAMarkMayComeAfterTheFault(t *testing.T) {
 	}
 }
 
-func TestAMarkThatComesAfterAnotherFaultHasBegunIsNotTheFirstOnes(t *testing.T) {
+func TestTimeline_ignoresEvidenceAfterNextFault(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		first, second := &scripted{name: "first"}, &scripted{name: "second"}
@@ -163,7 +163,7 @@ func TestAMarkThatComesAfterAnotherFaultHasBegunIsNotTheFirstOnes(t *testing.T) 
 	})
 }
 
-func TestFaultsOverlap(t *testing.T) {
+func TestTimeline_overlapsFaults(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		long, short := &scripted{name: "long"}, &scripted{name: "short"}
@@ -176,7 +176,7 @@ func TestFaultsOverlap(t *testing.T) {
 	})
 }
 
-func TestAFaultWaitsForThoseOfItsServerToBeHealed(t *testing.T) {
+func TestTimeline_waitsForSameServer(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		slow, beside, next := &scripted{name: "slow", healFor: 10 * sec}, &scripted{name: "beside"}, &scripted{name: "next"}
@@ -190,8 +190,8 @@ func TestAFaultWaitsForThoseOfItsServerToBeHealed(t *testing.T) {
 	})
 }
 
-// TestAFaultWhoseTurnComesAfterTheLoadIsLeftOut has one that heals right before the load's end, and one at the end.
-func TestAFaultWhoseTurnComesAfterTheLoadIsLeftOut(t *testing.T) {
+// TestTimeline_skipsFaultAfterLoad has one that heals right before the load's end, and one at the end.
+func TestTimeline_skipsFaultAfterLoad(t *testing.T) {
 	t.Parallel()
 	for healed, wanted := range map[time.Duration][]string{
 		loadEnd - 1: {"slow true@1s", "slow false@19.999999999s", "next true@19.999999999s", "next false@20.999999999s"},
@@ -212,7 +212,7 @@ func TestAFaultWhoseTurnComesAfterTheLoadIsLeftOut(t *testing.T) {
 	}
 }
 
-func TestAFaultThatStillWaitsAtTheStopIsLeftOut(t *testing.T) {
+func TestTimeline_skipsWaitingFaultOnStop(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		slow, next := &scripted{name: "slow", healFor: 10 * sec}, &scripted{name: "next"}
@@ -224,7 +224,7 @@ func TestAFaultThatStillWaitsAtTheStopIsLeftOut(t *testing.T) {
 	})
 }
 
-func TestAFaultIsHealedWhenTheRunIsStoppedInItsMiddle(t *testing.T) {
+func TestTimeline_healsActiveFaultOnStop(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := &scripted{name: "f", healFor: sec}
@@ -239,7 +239,7 @@ func TestAFaultIsHealedWhenTheRunIsStoppedInItsMiddle(t *testing.T) {
 	})
 }
 
-func TestAFaultThatHasNotBegunIsLeftOut(t *testing.T) {
+func TestTimeline_skipsPendingFaultOnStop(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := &scripted{name: "f"}
@@ -253,8 +253,8 @@ func TestAFaultThatHasNotBegunIsLeftOut(t *testing.T) {
 	})
 }
 
-// TestAStopThatComesFirstLeavesAllOut holds also for a fault whose time is over already.
-func TestAStopThatComesFirstLeavesAllOut(t *testing.T) {
+// TestTimeline_skipsAllAfterEarlyStop holds also for a fault whose time is over already.
+func TestTimeline_skipsAllAfterEarlyStop(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := &scripted{name: "f"}
@@ -270,7 +270,7 @@ func TestAStopThatComesFirstLeavesAllOut(t *testing.T) {
 	})
 }
 
-func TestWhatGoesWrongIsInTheWindow(t *testing.T) {
+func TestTimeline_recordsErrors(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		fault *scripted
@@ -314,7 +314,7 @@ func TestWhatGoesWrongIsInTheWindow(t *testing.T) {
 	}
 }
 
-func TestTheEvidenceIsWhatMovedInTheWindow(t *testing.T) {
+func TestTimeline_evidenceIsDelta(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var base *event.Clock
@@ -334,7 +334,7 @@ func TestTheEvidenceIsWhatMovedInTheWindow(t *testing.T) {
 	})
 }
 
-func TestFelt(t *testing.T) {
+func TestWindow_HadEffect(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		evidence []fault.Evidence
@@ -352,7 +352,7 @@ func TestFelt(t *testing.T) {
 	}
 }
 
-func TestWhatIsNotAvailableIsFoundBeforehand(t *testing.T) {
+func TestTimeline_Available(t *testing.T) {
 	t.Parallel()
 	s := newStage(fault.Entry{Fault: &scripted{name: "a"}}, fault.Entry{Fault: &scripted{name: "b", unavailable: true}})
 	if err := s.timeline.Available(); !errors.Is(err, fault.ErrUnavailable) {

@@ -1,5 +1,5 @@
-// Package child starts processes that end with this one: the kernel ends them where it can (Linux), and the end of their input does
-// everywhere, for those that read it. It knows nothing of what they do.
+// Package child starts processes that exit when this one does. On Linux the kernel kills them. On
+// every system, those that read their standard input see it close.
 package child
 
 import (
@@ -14,15 +14,16 @@ import (
 	"syscall"
 )
 
-// Start starts a command in a process group of its own, unless it says otherwise by its attributes. ended gives how it ended, once.
+// Start starts a command in its own process group, unless cmd.SysProcAttr is set. ended receives
+// the result of cmd.Wait.
 func Start(cmd *exec.Cmd) (ended <-chan error, err error) {
 	if cmd.SysProcAttr == nil {
 		cmd.SysProcAttr = attributes()
 	}
 	started, over := make(chan error, 1), make(chan error, 1)
 	go func() {
-		// The thread that starts a child must outlive it, since the child's death signal follows it (Linux). So the thread belongs
-		// to the goroutine that waits: never unlocked, it ends with it.
+		// On Linux the parent-death signal follows the thread that started the child, so that
+		// thread must outlive it. The thread is never unlocked, and exits with this goroutine.
 		runtime.LockOSThread()
 		err := cmd.Start()
 		started <- err
@@ -33,8 +34,9 @@ func Start(cmd *exec.Cmd) (ended <-chan error, err error) {
 	return over, <-started
 }
 
-// Run runs a command of exec.CommandContext in a new process group, and kills that group when the command ends, its context
-// ends, or this process dies. For that the leader of the group is a shell that waits for the end of its input.
+// Run runs a command from exec.CommandContext in a new process group. It kills the group when the
+// command exits, its context is done, or this process dies. To that end, the group leader is a
+// shell that waits for its standard input to close.
 func Run(cmd *exec.Cmd) error {
 	leader := exec.CommandContext(context.Background(), "/bin/sh", "-c", "read -r line; kill -s KILL 0")
 	leader.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
@@ -45,15 +47,15 @@ func Run(cmd *exec.Cmd) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _, _ = lifeline.Close(), leader.Wait() }() // it kills itself, too
+	defer func() { _, _ = lifeline.Close(), leader.Wait() }() // the leader kills itself too
 	cmd.SysProcAttr, cmd.Cancel = &syscall.SysProcAttr{Setpgid: true, Pgid: leader.Process.Pid}, lifeline.Close
 	return cmd.Run()
 }
 
-// KillGroup ends a started command and all that it has started, unless they have left its process group.
-func KillGroup(cmd *exec.Cmd) { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) } // they may be gone already
+// KillGroup kills a started command and all other members of its process group.
+func KillGroup(cmd *exec.Cmd) { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) } // they may have exited already
 
-// tailBytes is how much of a process's last words is kept.
+// tailBytes is how much output a Tail keeps.
 const tailBytes = 4096
 
 // Tail keeps the end of what is written to it. It is safe for concurrent use; the zero value is empty.
@@ -81,16 +83,18 @@ func (t *Tail) String() string {
 	return string(text[bytes.LastIndexByte(text, '\n')+1:])
 }
 
-// Role is what this binary does in a process of its own, for another process of it. The environment says so, and no argument that a user could give.
+// Role is a task for which this binary starts a copy of itself. It is passed in the environment, so
+// that no command-line argument can select it.
 type Role string
 
-// variable marks a process that has the role; its value says nothing.
+// variable returns the environment variable that selects the role. Any non-empty value does.
 func (r Role) variable() string { return "SPILLWAY_" + strings.ToUpper(string(r)) + "_PROCESS" }
 
-// IsOurs reports whether this process was started for the role.
+// IsCurrent reports whether this process was started for the role.
 func (r Role) IsOurs() bool { return os.Getenv(r.variable()) != "" }
 
-// Command returns what starts a process for the role. A list of processes shows the role's name. When it is to end, its maker knows.
+// Command returns a command that starts a process for the role, whose name appears in process
+// listings. The caller is responsible for stopping it.
 func (r Role) Command() (*exec.Cmd, error) {
 	executable, err := os.Executable()
 	if err != nil {
@@ -101,8 +105,9 @@ func (r Role) Command() (*exec.Cmd, error) {
 	return cmd, nil
 }
 
-// environment is what a child of this binary gets of our environment: what the runtime, the certificates and PostgreSQL's own
-// variables ask for, since the child connects to the same database by the same address. Of other secrets it gets none.
+// environment returns the variables that a copy of this binary inherits: those for the Go runtime,
+// for certificates, and for PostgreSQL, since it connects to the same database. It gets no other
+// secrets.
 func environment() (kept []string) {
 	for _, v := range os.Environ() {
 		name, _, _ := strings.Cut(v, "=")
@@ -118,17 +123,18 @@ func environment() (kept []string) {
 	return kept
 }
 
-// firstInherited is the first descriptor after the three standard streams, which every program expects.
+// firstInherited is the first file descriptor after the three standard streams.
 const firstInherited = 3
 
-// KeepInherited keeps what this process was given open beside its standard streams from all that it starts. A shell hands down
-// pipes and locks (`3>&1`, `flock`), and a server that outlives its caller would hold them for as long as it runs. Call it before
-// anything is started; what a child is given on purpose still reaches it. Where the system does not list descriptors nothing happens.
+// CloseInheritedOnExec keeps inherited file descriptors, other than the standard streams, from
+// leaking to child processes. A shell passes down pipes and locks (`3>&1`, `flock`), which a server
+// that outlives its caller would hold for as long as it runs. Call it before starting any process;
+// descriptors passed explicitly still reach the child. It does nothing on a system without /dev/fd.
 func KeepInherited() {
-	open, _ := os.ReadDir("/dev/fd") // what could be read counts
+	open, _ := os.ReadDir("/dev/fd") // a partial listing is still useful
 	for _, entry := range open {
 		if fd, err := strconv.Atoi(entry.Name()); err == nil && fd >= firstInherited {
-			syscall.CloseOnExec(fd) // the one that listed them is closed already, which is as good
+			syscall.CloseOnExec(fd) // the listing's own descriptor is already closed, which is harmless
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"spillway/internal/result"
 )
 
-func TestTheHeaviestFindingDecides(t *testing.T) {
+func TestDecide_mostSevereFindingWins(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		found       func(f *Findings)
@@ -71,7 +71,7 @@ func TestExpectations(t *testing.T) {
 	}
 }
 
-func TestCauseDecidesNothing(t *testing.T) {
+func TestCause_doesNotAffectVerdict(t *testing.T) {
 	t.Parallel()
 	var f Findings
 	var res result.Result
@@ -84,7 +84,7 @@ func TestCauseDecidesNothing(t *testing.T) {
 	}
 }
 
-func TestAMissedExpectationNamesTheQueues(t *testing.T) {
+func TestExpectations_nameQueues(t *testing.T) {
 	t.Parallel()
 	var f Findings
 	res := result.Result{Messages: result.Messages{QueuedAtEnd: 3, Queues: []result.QueueAtEnd{{Name: "orders", Role: result.RoleWork, Messages: 3}}}}

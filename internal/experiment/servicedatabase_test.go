@@ -19,7 +19,7 @@ import (
 // yet. Other errors in the query are still reported early.
 func TestServiceDatabase_serviceCreatesTables(t *testing.T) {
 	t.Parallel()
-	for query, want := range map[string]string{"select id, at from made_later": "", "select 1, 2": "wants other columns"} {
+	for query, want := range map[string]string{"select id, at from made_later": "", "select 1, 2": "must return these columns"} {
 		r := &servers{o: &Options{RunID: "20261201t101500-1a2b", Profile: &profile.Profile{}}, plan: &topology.Plan{}}
 		r.o.Servers.Postgres, r.o.Profile.Service.Done.SQL = postgrestest.URI(t), query
 		db := must.Get(r.openServiceDatabase(t.Context(), postgrestest.SchemaName()))(t)

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
@@ -107,7 +108,7 @@ func commandsPage(t *testing.T) string {
 	var b strings.Builder
 	b.WriteString("# Commands\n\n<!-- Generated from the help: go test ./internal/cli -run TestCommandsPageIsTheCommittedOne -update -->\n")
 	writeDescription(&b, root.Long)
-	fmt.Fprintf(&b, "\n%s\n", markdownEscaper.Replace(environmentHelp))
+	b.WriteString("\nSee also the [shared flags](#shared-flags) and the [environment variables](#environment-variables).\n")
 	for _, group := range append(root.Groups(), &cobra.Group{Title: "Other commands"}) {
 		fmt.Fprintf(&b, "\n| %s | |\n|---|---|\n", group.Title)
 		for _, cmd := range commands {
@@ -123,7 +124,36 @@ func commandsPage(t *testing.T) string {
 	for _, section := range shared {
 		fmt.Fprintf(&b, "\n### %s\n\n| Flag | Description |\n|---|---|\n%s", section.heading, strings.Join(flagRows(section), ""))
 	}
+	writeVariables(&b, commands)
 	return b.String()
+}
+
+// otherVariables are the environment variables that do not follow from the name of a flag.
+var otherVariables = []struct{ names, meaning string }{
+	{"SPILLWAY_PASSWORD", "password of the broker, unless `--password-file` is set"},
+	{"SPILLWAY_RABBITMQ SPILLWAY_JETSTREAM SPILLWAY_KAFKA SPILLWAY_SQS", "addresses of that broker, used if `SPILLWAY_URI` is unset or belongs to another broker"},
+	{tokenVariable, "shared secret of a multi-instance run, at least 32 characters"},
+	{remoteWritePrefix + "USERNAME _PASSWORD _TOKEN _TENANT", "credentials for `--remote-write`; append `_FILE` to read the value from a file"},
+	{"OTEL_EXPORTER_OTLP_HEADERS OTEL_EXPORTER_OTLP_TRACES_HEADERS", "HTTP headers for `--otlp`"},
+	{"SPILLWAY_STACK_ROOT", "default of `--root`"},
+	{"SPILLWAY_DEBIAN_MIRROR SPILLWAY_DEBIAN_KEYRING", "mirror and keys from which [local servers](servers.md) are installed"},
+	{"XDG_CACHE_HOME", "parent of spillway's cache directory"},
+	{"CI", "disables the live page of `--ui`"},
+}
+
+// writeVariables writes the rule for the variables of flags, its exceptions, and otherVariables.
+func writeVariables(b *strings.Builder, commands []*cobra.Command) {
+	fmt.Fprintf(b, "\n## Environment variables\n\n%s\n\n| Variable | Meaning |\n|---|---|\n", markdownEscaper.Replace(environmentHelp))
+	for _, cmd := range commands {
+		cmd.Flags().VisitAll(func(f *pflag.Flag) {
+			if len(f.Annotations[ownVariableAnnotation]) > 0 {
+				fmt.Fprintf(b, "| `%s` | `%s --%s`, with `%s` as a [fallback](compatibility.md#environment-variables) |\n", variableOf(f), cmd.Name(), f.Name, variableNamed(f.Name))
+			}
+		})
+	}
+	for _, v := range otherVariables {
+		fmt.Fprintf(b, "| `%s` | %s |\n", strings.ReplaceAll(v.names, " ", "`, `"), v.meaning)
+	}
 }
 
 func writeCommandSection(t *testing.T, b *strings.Builder, cmd *cobra.Command, shared []flagSection) {

@@ -9,33 +9,33 @@ import (
 	"spillway/tools/lab/known"
 )
 
-// trials is how often each question is asked. Those that take long are asked less often.
+// trials is the number of simulations per question, divided by its cost.
 const trials = 600
 
-// score is how a command of spillway answered its questions.
+// score sums up the answers of one spillway command.
 type score struct {
 	command   string
 	questions int
 	answers   int
 	runs      int
-	right     float64 // share of the answers to the question with the fewest
-	wrong     float64 // share of the answers to the question with the most
-	missed    bool    // some question was not answered as well as it has to be
+	right     float64 // lowest share of right answers to any question
+	wrong     float64 // highest share of wrong answers to any question
+	missed    bool    // some question missed its target
 }
 
-// answers asks the code of gate, sweep, search and plan about simulated runs whose truth is known. It prints what came of each question and
-// returns a table with a row for each command.
+// answers runs the code of gate, sweep, search and plan on simulated runs with a known truth. It
+// logs each question and returns one row per command.
 func answers(context.Context, options) (table string, complete bool, err error) {
 	var scores []*score
 	for _, q := range known.Questions() {
 		t, err := ask(&q, max(1, trials/q.Costs))
 		if err != nil {
-			return "", false, fmt.Errorf("%s, %s: %w", q.Verb, q.Known, err)
+			return "", false, fmt.Errorf("%s, %s: %w", q.Command, q.Known, err)
 		}
-		fmt.Fprintf(os.Stderr, "%s, %s: right %s (at least %s), wrong %s (at most %s): %s\n", q.Verb, q.Known,
+		fmt.Fprintf(os.Stderr, "%s, %s: right %s (at least %s), wrong %s (at most %s): %s\n", q.Command, q.Known,
 			percent(t.Share(known.Right)), percent(q.Min), percent(t.Share(known.Wrong)), percent(q.Max), verdict(q.Met(t)))
-		if len(scores) == 0 || scores[len(scores)-1].command != q.Verb {
-			scores = append(scores, &score{command: q.Verb, right: 1})
+		if len(scores) == 0 || scores[len(scores)-1].command != q.Command {
+			scores = append(scores, &score{command: q.Command, right: 1})
 		}
 		scores[len(scores)-1].add(&q, t)
 	}
@@ -46,7 +46,7 @@ func answers(context.Context, options) (table string, complete bool, err error) 
 	return evidence.Table("Simulated, so every machine gives the same figures. *Right* and *wrong* are the shares for the hardest question.", rows), true, nil
 }
 
-// ask asks a question so many times.
+// ask runs a question the given number of times.
 func ask(q *known.Question, times int) (*known.Tally, error) {
 	type answer struct {
 		verdict known.Verdict

@@ -15,7 +15,7 @@ import (
 	"spillway/tools/lab/runs"
 )
 
-// addressVariable names the address of a broker's server, as Go tests know it, too.
+// addressVariable returns the environment variable with a broker's address, as Go tests use it.
 func addressVariable(broker string) string {
 	if broker == profile.BrokerRabbitMQ {
 		return "SPILLWAY_TEST_URI"
@@ -29,7 +29,7 @@ func brokerOf(p *profile.Profile, id string) (admin.Broker, error) {
 	return open.Broker(a.For(p, id, ""))
 }
 
-// versionAt returns what the server of a broker says it is.
+// versionAt returns the product and version that a broker reports.
 func versionAt(ctx context.Context, broker string) (product, version string, err error) {
 	b, err := brokerOf(&profile.Profile{Broker: broker}, "")
 	if err != nil {
@@ -39,7 +39,8 @@ func versionAt(ctx context.Context, broker string) (product, version string, err
 	return b.About(ctx)
 }
 
-// removeQueues removes what a run without a database leaves, since it did not pass.
+// removeQueues removes the queues of a run without a database, which keeps them because it cannot
+// pass.
 func removeQueues(ctx context.Context, p *profile.Profile, id string) error {
 	b, err := brokerOf(p, id)
 	if err != nil {
@@ -52,8 +53,8 @@ func removeQueues(ctx context.Context, p *profile.Profile, id string) error {
 	return err
 }
 
-// aside has another program work where a run could, beside the queues of one. All that is there is removed afterwards.
-func aside(ctx context.Context, broker string, work func(admin.Site, *topology.Plan) (turn, error)) (figures turn, err error) {
+// withQueues provisions a run's queues for another program, and removes everything afterwards.
+func withQueues(ctx context.Context, broker string, work func(admin.Site, *topology.Plan) (turn, error)) (figures turn, err error) {
 	like, err := runs.Profile("tools/lab/profiles/publish.yaml", "broker="+broker)
 	if err != nil {
 		return nil, err

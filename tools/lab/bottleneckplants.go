@@ -4,14 +4,16 @@ import "spillway/internal/result"
 
 const bottleneckProfile = "tools/lab/profiles/bottleneck.yaml"
 
-// plant is one bottleneck in three sizes. Each size is changes to bottleneckProfile, with spaces between them.
+// plant is one bottleneck in three sizes. Each size is a space-separated list of overrides for
+// bottleneckProfile.
 type plant struct {
 	name   string
 	sizes  [3]string
-	remedy string // changes that follow the advice, where no profile key is advised
+	remedy string // overrides that follow the advice, if it names no profile key
 }
 
-// plants are sized so that the limit is half to three quarters of the offered 100 msg/s, which keeps the drain short.
+// plants are sized so that the limit is half to three quarters of the offered 100 msg/s, which
+// keeps the drain short.
 var plants = []plant{
 	{name: result.BottleneckPrefetch, sizes: [3]string{
 		"workers.count=1 workers.prefetch=1 workers.service.mean=2ms network.broker_delay=12ms",
@@ -65,7 +67,7 @@ var plants = []plant{
 	}},
 }
 
-// calmRun has no bottleneck, but something that could be taken for one.
+// calmRun has no bottleneck, but something that could be mistaken for one.
 type calmRun struct{ name, changes string }
 
 var calmRuns = []calmRun{

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	wantNamed = 0.9 // share of the runs with a planted bottleneck
-	wantAfter = 0.5 // of the sojourn p95, for advice to count as a help
+	wantNamed = 0.9 // required share of planted bottlenecks that are named
+	wantAfter = 0.5 // advice helps if it lowers the sojourn p95 to this share
 )
 
 var errNoBottleneck = errors.New("the result has no bottleneck or no sojourn times")
@@ -25,19 +25,20 @@ var errNoBottleneck = errors.New("the result has no bottleneck or no sojourn tim
 type plantRuns struct {
 	name    string
 	runs    []*result.Result
-	advice  []string // that the first run gave
+	advice  []string // from the first run
 	advised *result.Result
 }
 
-// checkBottlenecks plants bottlenecks on real servers, counts how often they are named, and follows the advice.
+// checkBottlenecks plants bottlenecks on real servers, counts how often they are named, and follows
+// the advice.
 func checkBottlenecks(ctx context.Context, o options) (table string, complete bool, err error) {
 	const calmName = "calm"
 	picked, err := pick(o, append(slices.Clone(plants), plant{name: calmName}), func(p plant) string { return p.name })
 	if err != nil {
 		return "", false, err
 	}
-	dir := o.folder
-	if dir == "" { // the answer is stored with a run, so runs of an earlier build are of no use
+	dir := o.dir
+	if dir == "" { // a run stores its bottleneck, so runs of an earlier build cannot be reused
 		if dir, err = os.MkdirTemp("", "spillway-lab-"); err != nil {
 			return "", false, err
 		}
@@ -100,7 +101,8 @@ func runBottleneck(ctx context.Context, dir string, seed int, changes []string) 
 	return r, nil
 }
 
-// bottleneckTable writes what the runs named, and holds it to the targets. There is at least one run.
+// bottleneckTable tabulates and grades the bottlenecks that the runs named. It needs at least one
+// run.
 func bottleneckTable(planted []plantRuns, calm []*result.Result) string {
 	rows := [][]string{{"planted", "named", "advice", "sojourn p95 before", "after", evidence.TargetColumn}}
 	all, named, wrong := slices.Clone(calm), 0, 0

@@ -10,7 +10,7 @@ import (
 	"spillway/tools/lab/runs"
 )
 
-// scenario is a run of the study. Each measures one figure, chosen before anything was measured.
+// scenario is a run of the study. Each measures one figure, chosen in advance.
 type scenario struct {
 	name    string // of its directories, and for -only
 	file    string // of its profile, below brokerProfiles
@@ -43,11 +43,11 @@ var (
 
 const brokerProfiles = "profiles/study-brokers/"
 
-// figure is a number that runs tell.
+// figure is a number read from a run.
 type figure struct {
 	of   func(*result.Result) (x float64, known bool)
 	text func(x float64) string
-	good float64 // less is better with 1, more with -1, and neither with 0
+	good float64 // 1 if lower is better, -1 if higher is, 0 if neither
 }
 
 const (
@@ -75,7 +75,7 @@ var (
 	median  = at("latency_seconds.sojourn.p50", less)
 	repeats = at("messages.duplicate_deliveries", less)
 
-	// outOfTurn is the share of the changes that took an order back to an earlier version.
+	// outOfTurn is the share of changes that reverted an order to an earlier version.
 	outOfTurn = figure{
 		func(r *result.Result) (float64, bool) {
 			if r.Order == nil || r.Messages.Applied == 0 {
@@ -85,7 +85,8 @@ var (
 		},
 		percent, less,
 	}
-	// untilParked is how often a parked message was delivered, where only such messages came again.
+	// untilParked is the number of deliveries per parked message, in a run that redelivers no
+	// others.
 	untilParked = figure{
 		func(r *result.Result) (float64, bool) {
 			if r.Messages.Parked == 0 {
@@ -163,7 +164,7 @@ func scenarios() []*scenario {
 	return append(tableOfBrokers(), &autoAck, &retried, &keptOrder, &ownTTL, &fewPending, &longVisibility, &lowVisibility)
 }
 
-// on returns the profile for a broker, or why that cannot have it.
+// on returns the profile for a broker, or why the broker cannot run it.
 func (c *scenario) on(b brokerKind) (p *profile.Profile, why string, err error) {
 	if c.only != "" && c.only != b.key {
 		return nil, "it applies only to " + c.only, nil
@@ -178,7 +179,7 @@ func (c *scenario) on(b brokerKind) (p *profile.Profile, why string, err error) 
 	return p, "", err
 }
 
-// command returns what to type for the scenario.
+// command returns the command line of the scenario.
 func (c *scenario) command(b brokerKind) string {
 	line := "spillway run " + brokerProfiles + c.file + ".yaml --broker " + b.key
 	for _, change := range slices.Concat(c.native[b.key], c.changes) {

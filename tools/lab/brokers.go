@@ -17,13 +17,13 @@ import (
 	"spillway/tools/lab/runs"
 )
 
-// brokerKind is a broker as profiles name it, and as people do.
+// brokerKind is a broker's name in profiles, and its display name.
 type brokerKind struct {
 	key, name string
-	standIn   string // the server that has its place in the study, and whose speed says nothing of it; "" for the broker itself
+	standIn   string // the emulator that replaces it, whose speed is not representative; "" for none
 }
 
-// studied are the brokers of the study. One more is one more line.
+// studied are the brokers of the study.
 var studied = []brokerKind{
 	{key: profile.BrokerRabbitMQ, name: "RabbitMQ"},
 	{key: profile.BrokerJetStream, name: jetstream.Product},
@@ -31,7 +31,8 @@ var studied = []brokerKind{
 	{key: profile.BrokerSQS, name: "Amazon SQS", standIn: "ElasticMQ"},
 }
 
-// installed returns the servers that the study can have on this machine, as `spillway stack up --services` takes them. All come from one source.
+// installed returns the servers available on this machine, in the format of `spillway stack up
+// --services`. All come from one source.
 func installed(ctx context.Context, _ options) (services string, _ bool, err error) {
 	o := stack.Options{Root: os.Getenv("SPILLWAY_STACK_ROOT"), Services: []string{stack.PostgreSQL, stack.RabbitMQ}}
 	picked, err := stack.Pick(ctx, o)
@@ -62,27 +63,28 @@ type cell struct {
 	*scenario
 
 	broker  brokerKind
-	profile *profile.Profile // nil when the broker cannot have it
-	why     string           // then
+	profile *profile.Profile // nil if the broker cannot run the scenario
+	why     string           // why profile is nil
 	runs    []*result.Result
-	failed  error // nil when every run could be made
+	failed  error // nil if every run succeeded
 }
 
 const brokersFolder = "results/study-brokers"
 
 var (
 	errOneBroker = errors.New("a comparison needs two brokers: install the server of another one with `bin/spillway stack setup --with jetstream,kafka`, " +
-		"end a stack that is up without it (bin/spillway stack down), and unset SPILLWAY_URI")
-	errStopped = errors.New("stopped: the same command goes on from here")
+		"stop a running stack that lacks it (bin/spillway stack down), and unset SPILLWAY_URI")
+	errStopped = errors.New("interrupted: run the same command to resume")
 )
 
-// brokers compares the brokers under the same load and the same accidents. It writes a page of its own when all is measured.
+// brokers compares the brokers under the same load and faults. It writes its page once everything
+// is measured.
 func brokers(ctx context.Context, o options) (page string, complete bool, err error) {
 	picked, err := pick(o, scenarios(), func(c *scenario) string { return c.name })
 	if err != nil {
 		return "", false, err
 	}
-	s := &study{folder: cmp.Or(o.folder, brokersFolder), turns: max(1, cmp.Or(o.pairs, retryTurns))}
+	s := &study{folder: cmp.Or(o.dir, brokersFolder), turns: max(1, cmp.Or(o.pairs, retryTurns))}
 	for _, b := range studied {
 		if os.Getenv(addressVariable(b.key)) != "" {
 			s.brokers = append(s.brokers, b)
@@ -121,8 +123,9 @@ func (s *study) plan(picked []*scenario) error {
 	return nil
 }
 
-// measure makes the runs that the folder does not have yet, one of each cell in a turn. Every second turn goes backwards, so that a machine that changes does
-// so for all. A cell whose run cannot be made is given up, and the others go on.
+// measure makes the runs that the directory lacks, one per cell in each round. Every second round
+// runs in reverse, so that machine drift affects all equally. A cell whose run fails is abandoned,
+// and the others continue.
 func (s *study) measure(ctx context.Context, run func(context.Context, string, *profile.Profile) (*result.Result, error)) error {
 	for turn := range s.turns {
 		inTurn := slices.Clone(s.cells)
@@ -151,7 +154,7 @@ func (s *study) measure(ctx context.Context, run func(context.Context, string, *
 
 func (c *cell) side() string { return c.name + "-" + c.broker.key }
 
-// values returns a figure of all runs that tell it.
+// values returns a figure from all runs that have it.
 func (c *cell) values(f *figure) (all []float64) {
 	for _, r := range c.runs {
 		if x, known := f.of(r); known {
@@ -161,7 +164,7 @@ func (c *cell) values(f *figure) (all []float64) {
 	return all
 }
 
-// figures returns what each cell is for, by its name.
+// figures returns the figure of each cell, by name.
 func (s *study) figures() map[string][]float64 {
 	all := map[string][]float64{}
 	for _, c := range s.cells {

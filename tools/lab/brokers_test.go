@@ -197,16 +197,16 @@ func TestAStoppedStudyHasRunsOfAllAndAFailureStopsNobodyElse(t *testing.T) {
 	defer stop()
 	var order []string
 	limit, broken := 6, ""
-	run := func(_ context.Context, folder string, p *profile.Profile) (*result.Result, error) {
-		order = append(order, strings.TrimPrefix(folder, "runs"+string(filepath.Separator)))
-		if !strings.HasSuffix(folder, "-"+p.Broker) {
-			t.Errorf("%s has a run on %s", folder, p.Broker)
+	run := func(_ context.Context, dir string, p *profile.Profile) (*result.Result, error) {
+		order = append(order, strings.TrimPrefix(dir, "runs"+string(filepath.Separator)))
+		if !strings.HasSuffix(dir, "-"+p.Broker) {
+			t.Errorf("%s has a run on %s", dir, p.Broker)
 		}
 		if len(order) == limit {
 			stop()
 			return nil, context.Canceled
 		}
-		if strings.HasSuffix(folder, broken) && broken != "" {
+		if strings.HasSuffix(dir, broken) && broken != "" {
 			return nil, errUnusable
 		}
 		return &result.Result{}, nil

@@ -19,7 +19,7 @@ var brokersText string
 
 var brokersFile = filepath.Join("docs", "brokers.md")
 
-// page writes what was measured. It tells of no difference, and of no mistake, that the runs do not prove.
+// page renders the study. It claims no difference or mistake that the runs do not prove.
 func (s *study) page() (string, error) {
 	text, err := template.New("").Parse(brokersText)
 	if err != nil {
@@ -35,7 +35,7 @@ func (s *study) page() (string, error) {
 	return b.String(), err
 }
 
-// of returns the cells of a scenario, in the order of the brokers; none for one that was not asked for.
+// of returns the cells of a scenario in broker order, or none if it was not selected.
 func (s *study) of(c *scenario) (cells []*cell) {
 	for _, b := range s.brokers {
 		for _, one := range s.cells {
@@ -47,7 +47,8 @@ func (s *study) of(c *scenario) (cells []*cell) {
 	return cells
 }
 
-// table has a line for each scenario that showed something. The notes say why a broker has no part in one.
+// table has a row for each scenario with a comparable result. The notes say why a broker is missing
+// from one.
 func (s *study) table() (rows [][]string, notes []string) {
 	rows = [][]string{append([]string{""}, namesOf(s.brokers)...)}
 	for _, c := range tableOfBrokers() {
@@ -72,7 +73,8 @@ func (s *study) table() (rows [][]string, notes []string) {
 	return rows, slices.Compact(notes)
 }
 
-// showSomething reports whether two brokers can be compared. Where all figures are 0, the load had no chance to bring about what it is for.
+// showSomething reports whether two brokers can be compared. If all figures are 0, the load did not
+// trigger the effect.
 func showSomething(cells []*cell) bool {
 	measured, something := 0, false
 	for _, c := range cells {
@@ -83,8 +85,8 @@ func showSomething(cells []*cell) bool {
 	return measured > 1 && something
 }
 
-// ahead returns the cells that were better than the others for certain: in each of their runs than those in any. Without such a gap, or where runs are
-// missing, there are none.
+// ahead returns the cells whose runs were all better than every run of the other cells. It returns
+// none if there is no such gap, or runs are missing.
 func ahead(cells []*cell) []*cell {
 	figures, order := map[*cell][]float64{}, []*cell(nil)
 	for _, c := range cells {
@@ -96,7 +98,7 @@ func ahead(cells []*cell) []*cell {
 			return nil
 		}
 		for i := range values {
-			values[i] *= c.figure.good // so that less is better
+			values[i] *= c.figure.good // so that lower is better
 		}
 		figures[c], order = values, append(order, c)
 	}
@@ -115,7 +117,7 @@ func ahead(cells []*cell) []*cell {
 	return nil
 }
 
-// account says which brokers did not bring each message to one effect, or to the parking queue.
+// account names the brokers on which a message was neither applied exactly once nor parked.
 func (s *study) account() string {
 	var wrong []string
 	for _, b := range s.brokers {
@@ -141,7 +143,7 @@ func (s *study) account() string {
 	return strings.Join(wrong, " ")
 }
 
-// leased returns the brokers that miss a killed worker after three heartbeats only, of 2 s here.
+// leased returns the brokers that detect a killed worker only after three heartbeats, of 2 s here.
 func (s *study) leased() (names []string) {
 	for _, c := range s.of(&killed) {
 		if values := c.values(&longest); len(values) > 0 && slices.Min(values) > 4 {
@@ -151,7 +153,8 @@ func (s *study) leased() (names []string) {
 	return names
 }
 
-// early returns the brokers that confirmed messages before these were on disk. Of a server that stands in for one it says nothing.
+// early returns the brokers that confirm messages before writing them to disk. Emulators are
+// omitted.
 func (s *study) early() (names []string) {
 	for _, b := range s.brokers {
 		if b.standIn == "" && slices.ContainsFunc(s.cells, func(c *cell) bool {
@@ -166,7 +169,7 @@ func (s *study) early() (names []string) {
 	return names
 }
 
-// measured says when the runs were made, and on what.
+// measured returns the caption with date, machine and servers.
 func (s *study) measured() string {
 	var days, machines, servers, databases, programs []string
 	note := func(all *[]string, text string) {
@@ -196,7 +199,8 @@ func (s *study) measured() string {
 	return text
 }
 
-// versionOf returns what the broker says of itself. Behind a protocol, that is not the server's version.
+// versionOf returns the version that the broker reports. For some brokers that is the protocol's,
+// not the server's.
 func versionOf(b *brokerKind, r *result.Result) string {
 	if b.standIn != "" {
 		return ""
@@ -211,7 +215,7 @@ func namesOf(brokers []brokerKind) (names []string) {
 	return names
 }
 
-// enumerate writes a list as people do: a, b and c.
+// enumerate formats a list as "a, b and c".
 func enumerate(all []string) string {
 	if len(all) < 2 {
 		return strings.Join(all, "")

@@ -14,7 +14,7 @@ import (
 // tappedLoad is a load under which spillway is compared with an independent observer.
 type tappedLoad struct {
 	name    string
-	changes []string // to the profile calibrate
+	changes []string // overrides for the profile calibrate
 }
 
 func tappedLoads() []tappedLoad {
@@ -27,7 +27,7 @@ func tappedLoads() []tappedLoad {
 	}
 }
 
-// calibrateMeasures prints its table and leaves the page alone.
+// calibrateMeasures prints its table and does not write the page.
 func calibrateMeasures(ctx context.Context, o options) (table string, complete bool, err error) {
 	wanted, err := pick(o, tappedLoads(), func(c tappedLoad) string { return c.name })
 	if err != nil {
@@ -63,7 +63,7 @@ type reading struct {
 	measure, unit string
 	digits        int
 	ours, theirs  float64 // ours is NaN where result.json has null
-	bound         float64 // of the difference; 0 is none
+	bound         float64 // tolerated difference; 0 means unchecked
 }
 
 const (

@@ -19,17 +19,17 @@ import (
 )
 
 const (
-	gateFolder = "results/gate-power"
-	gatesEach  = 5000 // without a change, and as many with one
-	gatePairs  = 15   // of each gate at most
+	gateDir   = "results/gate-power"
+	gatesEach = 5000 // simulated gates per row
+	gatePairs = 15   // maximum per gate
 
-	falseAlarms = 0.025 // share of the gates that may fail without a change
-	detections  = 0.9   // and of those that have to fail with one
+	falseAlarms = 0.025 // tolerated share of failures without a change
+	detections  = 0.9   // required share of failures with a regression
 )
 
-// gateCase is a profile, and a change of it that a gate has to find.
+// gateCase is a profile and a regression that the gate must detect.
 type gateCase struct {
-	dir               string // below gateFolder
+	dir               string // below gateDir
 	same, changed     string // names of its rows
 	settings          []string
 	change            string
@@ -46,15 +46,15 @@ var gateCases = []gateCase{
 	},
 }
 
-// gateSample is the runs of a case, each kind in the order in which they were made.
+// gateSample holds the unchanged and the regressed runs of a case, each in chronological order.
 type gateSample struct {
 	gateCase
 
 	was, is []*result.Result
 }
 
-// gateErrors measures how often a gate is wrong. It makes real runs of each case, unchanged and changed. The gate's own loop then decides over
-// many draws from them.
+// gateErrors measures how often a gate is wrong. It makes real runs of each case, unchanged and
+// changed, and feeds many samples of them to the gate's own loop.
 func gateErrors(ctx context.Context, _ options) (table string, complete bool, err error) {
 	samples := make([]gateSample, len(gateCases))
 	for i, c := range gateCases {
@@ -69,28 +69,28 @@ func gateErrors(ctx context.Context, _ options) (table string, complete bool, er
 
 func (c gateCase) runs(ctx context.Context) (unchanged, slowed []*result.Result, err error) {
 	for i, slow := range mixed(c.unchanged, c.slowed) {
-		folder, into, changes := "now", &unchanged, slices.Clone(c.settings)
+		dir, into, changes := "now", &unchanged, slices.Clone(c.settings)
 		if slow {
-			folder, into, changes = "slowed", &slowed, append(changes, c.change)
+			dir, into, changes = "slowed", &slowed, append(changes, c.change)
 		}
 		p, err := runs.Profile("gate", changes...)
 		if err != nil {
 			return nil, nil, err
 		}
-		r, err := runs.Make(ctx, filepath.Join(gateFolder, c.dir, folder, fmt.Sprintf("%03d", i+1)), p)
+		r, err := runs.Make(ctx, filepath.Join(gateDir, c.dir, dir, fmt.Sprintf("%03d", i+1)), p)
 		if err != nil {
 			return nil, nil, err
 		}
 		*into = append(*into, r)
 	}
-	began := func(a, b *result.Result) int { return a.Run.StartedAt.Compare(b.Run.StartedAt) }
-	slices.SortFunc(unchanged, began) // an invalid run was made again later
-	slices.SortFunc(slowed, began)
+	started := func(a, b *result.Result) int { return a.Run.StartedAt.Compare(b.Run.StartedAt) }
+	slices.SortFunc(unchanged, started) // an invalid run is repeated later
+	slices.SortFunc(slowed, started)
 	return unchanged, slowed, nil
 }
 
-// mixed returns the order of the runs, true for a slowed one. Both kinds are spread evenly, so that a machine that changes within the half
-// hour changes for both.
+// mixed returns the order of the runs, true for a slowed one. Both kinds are spread evenly, so that
+// machine drift affects both.
 func mixed(unchanged, slowed int) []bool {
 	order := make([]bool, unchanged+slowed)
 	made := 0
@@ -102,7 +102,7 @@ func mixed(unchanged, slowed int) []bool {
 	return order
 }
 
-// gateTable lets gates decide over the runs, and writes what they said.
+// gateTable runs gates over the samples, and tabulates their outcomes.
 func gateTable(samples []gateSample, gates int) (string, error) {
 	rows := [][]string{{"", "gates", "mean pairs", "failed", "undecided", "passed", evidence.TargetColumn}}
 	var caption string
@@ -138,14 +138,14 @@ func gateTable(samples []gateSample, gates int) (string, error) {
 func wantedAlarms() string     { return fmt.Sprintf("at most %g %% failed", 100*falseAlarms) }
 func wantedDetections() string { return fmt.Sprintf("at least %g %% failed", 100*detections) }
 
-// decision is what one gate said, and after how many pairs.
+// decision is the report of one gate, and the number of pairs that it used.
 type decision struct {
 	*gate.Report
 
 	pairs int
 }
 
-// decide lets gates decide, each over the runs that draw takes with a fixed seed of its own.
+// decide runs gates, each on the runs that draw picks with its own fixed seed.
 func decide(gates int, draw func(source *rand.Rand) (was, is []*result.Result)) ([]decision, error) {
 	return inParallel(gates, func(i int) (d decision, err error) {
 		was, is := draw(rand.New(rand.NewPCG(1, uint64(i))))
@@ -154,9 +154,9 @@ func decide(gates int, draw func(source *rand.Rand) (was, is []*result.Result)) 
 	})
 }
 
-// neighbours draws n runs that were made next to each other, as those of a real gate are. What changes on a machine within the hour is then
-// no part of the noise. They are all but a fifth of the runs of that time, others each time: otherwise there would be only some dozens of
-// different gates.
+// neighbours draws n runs that are close in time, as in a real gate, so that slow machine drift
+// does not count as noise. It omits a random fifth of the window; otherwise there would be only a
+// few dozen distinct gates.
 func neighbours(source *rand.Rand, all []*result.Result, n int) []*result.Result {
 	within := min(len(all), n+n/4)
 	from := source.IntN(len(all) - within + 1)
@@ -169,7 +169,7 @@ func neighbours(source *rand.Rand, all []*result.Result, n int) []*result.Result
 	return out
 }
 
-// inTurn deals runs out to both sides, in the order in which a gate makes them.
+// inTurn assigns runs to the two sides in the gate's order.
 func inTurn(all []*result.Result) (a, b []*result.Result) {
 	for i, step := range compare.Order(len(all) / 2) {
 		if step.Side == compare.A {
@@ -181,7 +181,8 @@ func inTurn(all []*result.Result) (a, b []*result.Result) {
 	return a, b
 }
 
-// nearest returns for each run the one of the others that was made nearest to it, in their order and each once. There have to be as many.
+// nearest returns, for each run of to, the closest in time among others, in order and without
+// repeats. others must be at least as long.
 func nearest(to, others []*result.Result) []*result.Result {
 	out, k := make([]*result.Result, len(to)), 0
 	for i, r := range to {
@@ -208,9 +209,9 @@ func noise(all []decision, metric string) float64 {
 	return stats.Median(noises)
 }
 
-func count(all []decision, said gate.Status) (n int) {
+func count(all []decision, status gate.Status) (n int) {
 	for _, d := range all {
-		if d.Status == said {
+		if d.Status == status {
 			n++
 		}
 	}

@@ -1,6 +1,6 @@
 package main
 
-// leadOf returns a side that is the lead of a run of so many messages on several machines.
+// leadOf returns a side that benchmarks the lead instance with the given number of messages.
 func leadOf(messages string) side {
 	return goBenchmark("lead", "./internal/experiment/instances", "Lead", messages)
 }

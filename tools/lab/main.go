@@ -1,8 +1,9 @@
-// Lab measures spillway itself: its speed and memory, and how far the answers of gates, searches and plans can be trusted. It also compares the
-// retry strategies, and the brokers.
-// Each command writes a table to docs/evidence.md; that about the brokers writes a page of its own, and calibrate only prints.
+// Lab measures spillway itself: its speed, its memory, and the error rates of gate, search and
+// plan. It also compares retry strategies and brokers.
 //
-// Lab starts no server. The runs use a stack that is up. An interrupted command goes on where it was when it is called again.
+// Each command writes a table to docs/evidence.md, except brokers, which writes its own page, and
+// calibrate, which only prints. Lab starts no server: it uses a running stack. An interrupted
+// command resumes when it is called again.
 package main
 
 import (
@@ -23,16 +24,16 @@ import (
 )
 
 type options struct {
-	only  *regexp.Regexp // settings to measure, by name; nil is all
-	again bool           // measure speed, memory and retries anew, and not only what is missing
-	pairs int            // turns of each comparison of speed or brokers; 0 is as many as the page needs
+	only  *regexp.Regexp // names of the settings to measure; nil means all
+	again bool           // discard saved measurements of speed, memory and retries
+	pairs int            // pairs per comparison of speed or brokers; 0 means the default
 
 	seed    uint64 // of the profiles that plan-drawn draws
-	servers bool   // only say which servers speed takes beside the usual ones
-	folder  string // of the runs of a study that keeps them; "" is its own
+	servers bool   // only print the extra servers that speed needs
+	dir     string // where a study keeps its runs; "" means its default
 }
 
-// command returns a table. It is written to the page when it is complete.
+// command returns a table, which is written to the page if it is complete.
 type command func(ctx context.Context, o options) (table string, complete bool, err error)
 
 func main() {
@@ -46,9 +47,9 @@ func main() {
 }
 
 var (
-	errUsage     = errors.New("usage: lab answers|bottlenecks|brokers|calibrate|gate|installed|memory|plan|plan-drawn|retries|search|speed [-only NAME,NAME] [-again] [-pairs N] [-o FOLDER] [-seed N] [-servers]")
-	errNoSetting = errors.New("-only has none of these names")
-	errMissed    = errors.New("a bound was missed, or is undecided: see the table")
+	errUsage     = errors.New("usage: lab answers|bottlenecks|brokers|calibrate|gate|installed|memory|plan|plan-drawn|retries|search|speed [-only NAME,NAME] [-again] [-pairs N] [-o DIR] [-seed N] [-servers]")
+	errNoSetting = errors.New("-only matches none of these names")
+	errMissed    = errors.New("a target was missed or is undecided: see the table")
 )
 
 func run(ctx context.Context, args []string) error {
@@ -68,7 +69,7 @@ func run(ctx context.Context, args []string) error {
 		return nil
 	}
 	table, complete, err := commands[args[0]](ctx, o)
-	fmt.Fprint(os.Stdout, table) // also what a study has before it is complete
+	fmt.Fprint(os.Stdout, table) // even if it is incomplete
 	if err != nil {
 		return err
 	}
@@ -83,12 +84,12 @@ func run(ctx context.Context, args []string) error {
 
 func parse(args []string) (o options, err error) {
 	flags := flag.NewFlagSet("lab", flag.ContinueOnError)
-	only := flags.String("only", "", "settings to measure: expressions that their names match, with commas")
-	flags.BoolVar(&o.again, "again", false, "speed, memory, retries: measure anew what was measured")
-	flags.IntVar(&o.pairs, "pairs", 0, "speed, brokers: how often each side is measured")
-	flags.StringVar(&o.folder, "o", "", "bottlenecks, brokers: folder of the runs; those that it has are not made again")
+	only := flags.String("only", "", "comma-separated regular expressions that select the settings to measure")
+	flags.BoolVar(&o.again, "again", false, "speed, memory, retries: discard saved measurements")
+	flags.IntVar(&o.pairs, "pairs", 0, "speed, brokers: number of measurements of each side")
+	flags.StringVar(&o.dir, "o", "", "bottlenecks, brokers: directory of the runs; existing runs are reused")
 	flags.Uint64Var(&o.seed, "seed", 0, "plan-drawn: seed of the profiles; 0 takes one from the clock")
-	flags.BoolVar(&o.servers, "servers", false, "speed: measure nothing, and print which servers it takes beside RabbitMQ, PostgreSQL and Prometheus")
+	flags.BoolVar(&o.servers, "servers", false, "speed: only print the servers needed besides RabbitMQ, PostgreSQL and Prometheus")
 	if err := flags.Parse(args); err != nil || *only == "" {
 		return o, err
 	}
@@ -96,7 +97,7 @@ func parse(args []string) (o options, err error) {
 	return o, err
 }
 
-// pick returns what -only asks for by name.
+// pick returns the elements whose name matches -only.
 func pick[T any](o options, all []T, name func(T) string) (picked []T, err error) {
 	var names []string
 	for _, x := range all {
@@ -113,7 +114,7 @@ func pick[T any](o options, all []T, name func(T) string) (picked []T, err error
 
 var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
 
-// slug makes the name of a file out of words.
+// slug turns words into a file name.
 func slug(words string) string {
 	return strings.Trim(notInNames.ReplaceAllString(strings.ToLower(words), "-"), "-")
 }
@@ -122,7 +123,7 @@ func percent(share float64) string { return fmt.Sprintf("%.1f %%", 100*share) }
 
 const missed = "**missed**"
 
-// verdict says whether a bound was met.
+// verdict returns the grade for a target.
 func verdict(met bool) string {
 	if met {
 		return "met"
@@ -130,12 +131,12 @@ func verdict(met bool) string {
 	return missed
 }
 
-// measuredOn says when and where the runs of a table were made.
+// measuredOn returns the caption that names the date, machine and servers.
 func measuredOn(at time.Time, cpus int, broker, postgres string) string {
 	return fmt.Sprintf("Measured on %s with %d CPUs, RabbitMQ %s and PostgreSQL %s", at.Format(time.DateOnly), cpus, broker, postgres)
 }
 
-// inParallel returns what f returns for 0 to n-1, in this order. It uses all processors.
+// inParallel calls f for 0 to n-1 on all CPUs, and returns the results in order.
 func inParallel[T any](n int, f func(i int) (T, error)) ([]T, error) {
 	all := make([]T, n)
 	var g errgroup.Group

@@ -14,7 +14,7 @@ import (
 	"spillway/tools/lab/runs"
 )
 
-// measureRun makes a run until it can be used, and returns its figures.
+// measureRun repeats a run until it is usable, and returns its figures.
 func measureRun(ctx context.Context, name string, changes []string, flags ...string) (turn, error) {
 	p, err := runs.Profile("tools/lab/profiles/"+name+".yaml", changes...)
 	if err != nil {
@@ -29,7 +29,7 @@ func measureRun(ctx context.Context, name string, changes []string, flags ...str
 	})
 }
 
-// untilUsable measures again, a few times, as long as the run cannot be used.
+// untilUsable retries an unusable measurement a few times.
 func untilUsable(ctx context.Context, measure func() (turn, error)) (figures turn, err error) {
 	for range runs.Tries {
 		if figures, err = measure(); ctx.Err() != nil || !errors.Is(err, errUnusable) {
@@ -39,7 +39,8 @@ func untilUsable(ctx context.Context, measure func() (turn, error)) (figures tur
 	return figures, err
 }
 
-// runOnce makes a run, and returns its result and the processor time of its whole process. Watch, unless it is nil, looks at the run meanwhile.
+// runOnce makes a run, and returns its result and the CPU time of its process. watch, if not nil,
+// runs concurrently.
 func runOnce(ctx context.Context, p *profile.Profile, watch func(*os.Process, string), flags ...string) (*result.Result, time.Duration, error) {
 	dir, err := os.MkdirTemp("", "spillway-lab-")
 	if err != nil {
@@ -68,7 +69,8 @@ func runOnce(ctx context.Context, p *profile.Profile, watch func(*os.Process, st
 
 var errUnusable = errors.New("the run cannot be used")
 
-// usable returns why the figures of a run are not what they are taken for. Without a database nothing is audited, and without observers nothing is timed.
+// usable returns an error if the run's figures are not trustworthy. A run without a database has no
+// audit, and one without observers no timings.
 func usable(p *profile.Profile, r *result.Result) error {
 	for _, f := range r.Findings {
 		expected := f.Code == "too-few-samples" || f.Code == "account" && !p.NeedsDatabase()
@@ -76,12 +78,13 @@ func usable(p *profile.Profile, r *result.Result) error {
 			return fmt.Errorf("%w: %s", errUnusable, f.Message)
 		}
 	}
-	// What is left in a queue without being expected there is one of the findings.
+	// Unexpected leftovers in a queue are reported as a finding.
 	if m := &r.Messages; m.Offered == 0 || m.Confirmed != m.Offered || m.Applied+m.NotAudited+m.QueuedAtEnd != m.Offered || m.Lost != 0 {
 		return fmt.Errorf("%w: %d confirmed, %d applied, %d not audited, %d queued, of %d",
 			errUnusable, m.Confirmed, m.Applied, m.NotAudited, m.QueuedAtEnd, m.Offered)
 	}
-	// Steal spoils timings. A comparison of CPU time has it on both sides, and to repeat only spillway's runs would favour spillway.
+	// CPU steal invalidates timings. In a comparison of CPU time it affects both sides, and
+	// repeating only spillway's runs would favour spillway.
 	timed := !p.Load.Closed() && !p.Expect.BusyMachine
 	if stolen := r.Environment.Host.StealRatio; timed && stolen != nil && *stolen > maxStolen {
 		return fmt.Errorf("%w: the hypervisor took %s of the CPU time", errUnusable, percent(*stolen))
@@ -90,17 +93,17 @@ func usable(p *profile.Profile, r *result.Result) error {
 }
 
 const (
-	maxStolen = 0.01  // of the CPU time: beyond that a run says more of the hypervisor than of the schedule
-	maxUneven = 0.005 // by which a second may differ from the rate
+	maxStolen = 0.01  // share of CPU time; above it, a run measures the hypervisor rather than the schedule
+	maxUneven = 0.005 // tolerated deviation of one second from the rate
 )
 
-// figuresOfRun returns what rows are made of. Used is the processor time.
+// figuresOfRun returns the figures for the rows. used is the CPU time.
 func figuresOfRun(p *profile.Profile, r *result.Result, used time.Duration) turn {
 	offered, confirmed := float64(r.Messages.Offered), float64(r.Messages.Confirmed)
 	figures := turn{"us/msg": float64(used.Microseconds()) / confirmed}
 	if rate := r.Rates.Confirmed; rate != nil {
 		figures["msg/s"] = *rate
-		if share := r.Process.CPUShareOfMachine; share != nil { // of the measured load alone, without what a run does once before and after it
+		if share := r.Process.CPUShareOfMachine; share != nil { // only during the measured load, without setup and audit
 			figures["load us/msg"] = 1e6 * *share * float64(r.Environment.Host.CPUs) / *rate
 		}
 	}

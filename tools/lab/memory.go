@@ -47,10 +47,11 @@ func memory(ctx context.Context, o options) (table string, complete bool, err er
 	return table, err == nil, errors.Join(err, runs.Save("results/baselines/memory.json", measured))
 }
 
-var errNoMemory = errors.New("this system does not tell the memory of a process, or the run ended early")
+var errNoMemory = errors.New("this system does not report process memory, or the run ended early")
 
 func measureMemory(ctx context.Context) (turn, error) {
-	// Two workers keep up with the publisher: a backlog has a cost of its own. The load ends when there are enough messages.
+	// Two workers keep up with the publisher, so no backlog adds to the memory. follow ends the
+	// load.
 	p, err := runs.Profile("tools/lab/profiles/closed.yaml", "load.duration=24h", "workers.count=2")
 	if err != nil {
 		return nil, err
@@ -63,9 +64,9 @@ func measureMemory(ctx context.Context) (turn, error) {
 	return memoryOf(seen, r.Process.MaxRSSBytes)
 }
 
-// memoryOf returns the most memory, and the median while each million was offered.
-func memoryOf(seen [][]float64, most int64) (turn, error) {
-	figures := turn{"MB": float64(most) / megabyte}
+// memoryOf returns the peak memory, and the median during each million messages.
+func memoryOf(seen [][]float64, peak int64) (turn, error) {
+	figures := turn{"MB": float64(peak) / megabyte}
 	for i, levels := range seen {
 		if len(levels) == 0 {
 			return nil, errNoMemory
@@ -75,7 +76,8 @@ func memoryOf(seen [][]float64, most int64) (turn, error) {
 	return figures, nil
 }
 
-// follow looks at a process once a second, and interrupts it when it has offered enough. It returns what it saw during each million.
+// follow samples the memory of a process once a second, and interrupts it after ten million
+// messages. It returns the samples of each million.
 func follow(process *os.Process, dir string) [][]float64 {
 	seen := make([][]float64, memoryMillions)
 	ticker := time.Tick(time.Second)
@@ -94,7 +96,8 @@ func follow(process *os.Process, dir string) [][]float64 {
 	return seen
 }
 
-// resident returns the memory of a process in bytes, the second field of proc_pid_statm(5); 0 without one.
+// resident returns the memory of a process in bytes, the second field of proc_pid_statm(5); 0
+// without one.
 func resident(pid int) float64 {
 	data, err := os.ReadFile(filepath.Join("/proc", fmt.Sprint(pid), "statm"))
 	if err != nil {

@@ -6,12 +6,12 @@ import (
 	"strings"
 )
 
-// mistake is what people take for granted, a run that shows what happens instead, and one that differs in the way out only.
+// mistake is a common belief, a run that disproves it, and a run that differs only in the fix.
 type mistake struct {
 	belief     string
 	wrong      *scenario
-	tells      string // what the figure is
-	figure     figure // of both runs; less is better
+	tells      string // label of the figure
+	figure     figure // of both runs; lower is better
 	right      *scenario
 	difference string
 }
@@ -26,7 +26,8 @@ func beliefs() []mistake {
 	}
 }
 
-// mistakes tells of each belief that runs disprove, with the brokers on which they do, and the commands for both runs.
+// mistakes describes each belief that the runs disprove, with the affected brokers and the commands
+// for both runs.
 func (s *study) mistakes() (texts []string) {
 	for _, m := range beliefs() {
 		var where []string

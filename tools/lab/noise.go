@@ -9,14 +9,14 @@ import (
 	"spillway/internal/analysis/stats"
 )
 
-// undecided is said of a value that keeps its bound while an end of its interval does not.
+// undecided grades a value that meets its bound while one end of its interval does not.
 const undecided = "**undecided**"
 
-// mostTurns is how many are still worth a try: against PerfTest they take about two hours.
-const mostTurns = 200
+// maxTurns is the most that are worth suggesting: against PerfTest they take about two hours.
+const maxTurns = 200
 
-// turnsToDecide returns about how many turns it takes until no bound lies within the interval, which narrows with their square root. It is 0 where none
-// does, and above mostTurns where there is no hope.
+// turnsToDecide estimates the turns needed until the interval, which narrows with their square
+// root, excludes the bound. It is 0 if it already does, and above maxTurns if that is hopeless.
 func (r *row) turnsToDecide(value stats.Interval, turns int) int {
 	if r.wanted == "" || r.exact || turns < minTurns {
 		return 0
@@ -29,24 +29,25 @@ func (r *row) turnsToDecide(value stats.Interval, turns int) int {
 		end = value.Low
 	}
 	tooWide := (end - value.Mid) / (r.bound - value.Mid)
-	return int(math.Ceil(min(float64(turns)*tooWide*tooWide, mostTurns+1)))
+	return int(math.Ceil(min(float64(turns)*tooWide*tooWide, maxTurns+1)))
 }
 
-// tooNoisy returns a sentence for each row that the planned turns will hardly decide, with what it would take. A turn takes so long.
+// tooNoisy returns a warning for each row that the planned turns are unlikely to decide, with the
+// time that it would take.
 func (b *benchmark) tooNoisy(turns []turn, planned int, each time.Duration) (sentences []string) {
 	for _, r := range b.rows {
 		value, err := r.value(turns)
 		needed := r.turnsToDecide(value, len(turns))
-		if err != nil || needed <= planned { // the table tells of the error
+		if err != nil || needed <= planned { // the table reports the error
 			continue
 		}
-		takes := fmt.Sprintf("a quieter machine, or over %d pairs", mostTurns)
-		if needed <= mostTurns {
+		takes := fmt.Sprintf("a quieter machine, or over %d pairs", maxTurns)
+		if needed <= maxTurns {
 			takes = fmt.Sprintf("a quieter machine, or about %d pairs, %.0f min in all: make bench-self ONLY=%s PAIRS=%.0f",
 				needed, math.Ceil(each.Minutes()*float64(needed)), b.name, math.Ceil(float64(needed)/cmp.Or(b.times, 1)))
 		}
 		sentences = append(sentences, fmt.Sprintf("%s: %s after %d pairs. This is too noisy for %d pairs to decide %q. It takes %s",
-			r.measure, r.result(value, len(turns)), len(turns), planned, r.wish(), takes))
+			r.measure, r.result(value, len(turns)), len(turns), planned, r.targetText(), takes))
 	}
 	return sentences
 }

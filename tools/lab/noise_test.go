@@ -41,10 +41,10 @@ func TestANoisyMachineIsToldWhatItWouldTake(t *testing.T) {
 
 func TestNoiseIsToldOfBeforeTheSeventhPair(t *testing.T) {
 	t.Chdir(t.TempDir())
-	said := must.Get(os.Create("said"))(t)
-	defer said.Close()
+	status := must.Get(os.Create("said"))(t)
+	defer status.Close()
 	defer func(usual *os.File) { os.Stderr = usual }(os.Stderr)
-	os.Stderr = said
+	os.Stderr = status
 	rate := 0.0
 	b := benchmark{
 		name: "test", rows: []row{{ours: "a msg/s", wanted: atMost, bound: 4}},

@@ -41,23 +41,24 @@ func observeRun(ctx context.Context, p *profile.Profile) (r *result.Result, seen
 	}
 	defer db.Close()
 	defer func() { err = errors.Join(err, db.Drop(cleanup)) }()
-	if m := &r.Messages; m.Applied != m.Offered { // the effect log says nothing about the age of the others
+	if m := &r.Messages; m.Applied != m.Offered { // the effect log has no age for the others
 		return nil, nil, fmt.Errorf("%w: %d of %d messages were applied", errUnusable, m.Applied, m.Offered)
 	}
-	var began time.Time
+	var started time.Time
 	var age, throughput float64
-	if err := db.Pool().QueryRow(ctx, sqlObserveEffects, p.Load.Duration.Seconds()).Scan(&began, &age, &throughput); err != nil {
+	if err := db.Pool().QueryRow(ctx, sqlObserveEffects, p.Load.Duration.Seconds()).Scan(&started, &age, &throughput); err != nil {
 		return nil, nil, fmt.Errorf("read the effect log: %w", err)
 	}
-	if seen, err = observeWire(&log, began, p.Topology.Tiers[0]); err != nil {
+	if seen, err = observeWire(&log, started, p.Topology.Tiers[0]); err != nil {
 		return nil, nil, err
 	}
 	seen.age, seen.throughput = age, throughput
 	return r, seen, nil
 }
 
-// sqlObserveEffects returns the start of the load, the longest time from due to effect, and the effects per second during a load of $1 seconds.
-// A message id is a UUIDv7 that begins with the due time in Unix milliseconds.
+// sqlObserveEffects returns the start of the load, the longest time from due to effect, and the
+// effects per second during a load of $1 seconds. A message id is a UUIDv7 that begins with the due
+// time in Unix milliseconds.
 const sqlObserveEffects = `
 with times as (
   select extract(epoch from at)::float8 as done,
@@ -95,24 +96,25 @@ func runTapped(ctx context.Context, p *profile.Profile) (*result.Result, tap.Log
 	return r, log, nil
 }
 
-// clockAtStart is what a run's clock reads when its load begins (docs/measurement.md). Storm bins count from 0 on that clock, and are one
-// second wide with a tier of 5 s or more. The first publish is too late to align them: a few milliseconds move a burst into another bin.
+// clockAtStart is the run's clock at the start of its load (docs/measurement.md). Storm bins count
+// from 0 on that clock, and are one second wide with a tier of 5 s or more. The first publish is
+// too late to align them: a few milliseconds move a burst into another bin.
 const clockAtStart = 500 * time.Millisecond
 
-func observeWire(log *tap.Log, began time.Time, ttl time.Duration) (*observation, error) {
+func observeWire(log *tap.Log, started time.Time, ttl time.Duration) (*observation, error) {
 	if len(log.Confirms) == 0 || len(log.Retries) == 0 || len(log.Returns) != len(log.Retries) {
 		return nil, fmt.Errorf("%w: the tap saw %d confirms, %d retries and %d returns", errUnusable, len(log.Confirms), len(log.Retries), len(log.Returns))
 	}
 	sorted := slices.Sorted(slices.Values(log.Confirms))
 	quantile := func(q float64) float64 { return 1000 * sorted[int(math.Ceil(q*float64(len(sorted))))-1].Seconds() }
-	zero := began.Add(-clockAtStart)
+	zero := started.Add(-clockAtStart)
 	return &observation{
 		confirmP50: quantile(0.5), confirmP99: quantile(0.99),
 		expiries: peakPerSecond(log.Retries, zero.Add(-ttl)), returns: peakPerSecond(log.Returns, zero),
 	}, nil
 }
 
-// peakPerSecond returns the most events in any whole second since zero.
+// peakPerSecond returns the highest number of events in any full second since zero.
 func peakPerSecond(events []time.Time, zero time.Time) (peak float64) {
 	bins := map[time.Duration]float64{}
 	for _, at := range events {

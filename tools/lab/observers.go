@@ -10,26 +10,28 @@ import (
 	"github.com/google/pprof/profile"
 )
 
-// observing measures what it costs to hear of every message.
+// observing measures the cost of the observers.
 func observing() benchmark {
 	return benchmark{
 		name:  "observers",
 		sides: []side{observers("on"), observers("off")},
 		rows: []row{
-			// Each profile has some hundred samples. The mean knows more than the median of numbers whose error is chance alone.
+			// Each CPU profile has a few hundred samples. Their error is purely random, so the mean
+			// is more precise than the median.
 			{measure: "observers' share of the CPU", ours: "on %", summary: mean, digits: 1},
 			{measure: "CPU per message, observers on against off", ours: "on us/msg", against: "off us/msg", digits: 3},
 		},
 	}
 }
 
-// observers returns a side that runs the closed load with ledger, histograms and metrics on or off. It takes long enough for what a run does once
-// not to count.
+// observers returns a side that runs the closed load with ledger, histograms and metrics on or off.
+// It runs long enough to make setup negligible.
 func observers(on string) side {
 	return side{on, func(ctx context.Context) (turn, error) { return profiled(ctx, observer, "--observers", on) }}
 }
 
-// profiled runs the closed load. Its figures have the share of the CPU time that goes through some functions, too.
+// profiled runs the closed load, and also reports the share of CPU time spent in the matching
+// functions.
 func profiled(ctx context.Context, functions *regexp.Regexp, flags ...string) (turn, error) {
 	dir, err := os.MkdirTemp("", "spillway-lab-")
 	if err != nil {
@@ -45,11 +47,12 @@ func profiled(ctx context.Context, functions *regexp.Regexp, flags ...string) (t
 	return figures, err
 }
 
-// observer matches functions that hear of messages, and the libraries below them.
+// observer matches the observers' functions, and the libraries that they call.
 var observer = regexp.MustCompile(`^(spillway/internal/(event\.(Load|Work|Links)\.|measure/(ledger|latency|storm|metrics)\.|experiment/monitor\.|` +
 	`experiment/load\.\(\*sentPerSecond\)|experiment/injector\.\(\*(evidence|slowAnswers)\))|github\.com/(HdrHistogram|prometheus)/)`)
 
-// share returns the share of a CPU profile, in per cent, whose stacks pass through some functions. Labels would cost more than an observer does.
+// share returns the percentage of a CPU profile whose stacks include a matching function. pprof
+// labels would cost more than an observer does.
 func share(path string, functions *regexp.Regexp) (float64, error) {
 	file, err := os.Open(path)
 	if err != nil {

@@ -20,26 +20,27 @@ import (
 )
 
 const (
-	peerSize   = "512" // bytes of a message, as in the profiles of this folder
-	peerWindow = "200" // messages without a confirm, and without an ack
+	peerSize   = "512" // message size in bytes, as in this directory's profiles
+	peerWindow = "200" // limit of in-flight and of unacked messages
 )
 
 var natsRate = regexp.MustCompile(`([\d,]+) msgs/sec`)
 
-// measureNATSBench has it publish to a work queue, with headers as spillway's messages have: the server searches them, and keeps them.
+// measureNATSBench runs nats bench against a work queue, with the same headers as spillway's
+// messages, since the server parses and stores them.
 func measureNATSBench(ctx context.Context) (turn, error) {
-	return aside(ctx, natsBench.broker, func(site admin.Site, plan *topology.Plan) (turn, error) {
+	return withQueues(ctx, natsBench.broker, func(site admin.Site, plan *topology.Plan) (turn, error) {
 		subject := site.Scope() + "." + strings.ReplaceAll(plan.Work, ".", "-") + "." + envelope.TypeOrderCreated
 		arguments := headerFlags{"--no-context", "bench", "js", "pub", "async", subject, "--stream", site.Scope(),
 			"--size", peerSize, "--batch", peerWindow, "--msgs", "200000", "--no-progress"}
 		likeOurs(site.Scope()).WriteHeaders(&arguments)
 		cmd := natsBench.command(ctx, arguments...)
-		cmd.Env = append(cmd.Env, "NATS_URL="+natsBench.server()) // everybody sees arguments
+		cmd.Env = append(cmd.Env, "NATS_URL="+natsBench.server()) // arguments are visible to other users
 		return rate(cmd, natsRate)
 	})
 }
 
-// headerFlags are arguments to which headers are added.
+// headerFlags collects headers as command-line arguments.
 type headerFlags []string
 
 // Text implements envelope.HeaderWriter.
@@ -48,7 +49,7 @@ func (f *headerFlags) Text(key, value string) { *f = append(*f, "--header="+key+
 // Integer implements envelope.HeaderWriter.
 func (f *headerFlags) Integer(key string, value int64) { f.Text(key, strconv.FormatInt(value, 10)) }
 
-// likeOurs returns a message with as much in its headers as those of a run have.
+// likeOurs returns a message with the same headers as those of a run.
 func likeOurs(run string) *broker.Message {
 	now := time.Now()
 	id := envelope.Identity{Run: run, Seq: 100_000}.UUID(now)
@@ -59,11 +60,11 @@ func likeOurs(run string) *broker.Message {
 }
 
 const (
-	kafkaWindow   = 1000 // messages without a confirm: the most there is
-	kafkaOverhead = 10   // bytes of a record in a batch, beside its value (DefaultRecord.sizeInBytes in Kafka's client)
+	kafkaWindow   = 1000 // in-flight limit; the maximum that a profile allows
+	kafkaOverhead = 10   // overhead of a record in a batch, in bytes (DefaultRecord.sizeInBytes in Kafka's client)
 )
 
-// size is that of headers, written as Kafka does.
+// size counts the bytes of headers in Kafka's encoding.
 type size int
 
 // Text implements envelope.HeaderWriter.
@@ -72,7 +73,8 @@ func (s *size) Text(key, value string) { *s += size(len(key) + len(value) + 2) }
 // Integer implements envelope.HeaderWriter.
 func (s *size) Integer(key string, value int64) { s.Text(key, strconv.FormatInt(value, 10)) }
 
-// kafkaRecord returns how large the values of kafka-producer-perf-test are, which sends no headers: as large as spillway's messages with theirs.
+// kafkaRecord returns the value size for kafka-producer-perf-test, which sends no headers: the size
+// of spillway's messages including theirs.
 func kafkaRecord(run string) int {
 	var headers size
 	likeOurs(run).WriteHeaders(&headers)
@@ -80,10 +82,10 @@ func kafkaRecord(run string) int {
 	return body + int(headers)
 }
 
-// kafkaRate is that of the later messages. During the first ones Java still compiles the program.
+// kafkaRate matches the steady-state rate, which excludes the JIT warm-up.
 var kafkaRate = regexp.MustCompile(`steady state records sent, ([\d.]+) records/sec`)
 
-// measureKafkaPerfTest has it publish to the topic of a work queue.
+// measureKafkaPerfTest runs kafka-producer-perf-test against the topic of a work queue.
 func measureKafkaPerfTest(ctx context.Context) (turn, error) {
 	dir, err := os.MkdirTemp("", "spillway-lab-")
 	if err != nil {
@@ -91,7 +93,7 @@ func measureKafkaPerfTest(ctx context.Context) (turn, error) {
 	}
 	defer os.RemoveAll(dir)
 	file := filepath.Join(dir, "producer.properties")
-	return aside(ctx, kafkaPerfTest.broker, func(site admin.Site, plan *topology.Plan) (turn, error) {
+	return withQueues(ctx, kafkaPerfTest.broker, func(site admin.Site, plan *topology.Plan) (turn, error) {
 		record := kafkaRecord(site.Scope())
 		text, err := producerProperties(kafkaPerfTest.server(), record)
 		if err == nil {
@@ -105,9 +107,10 @@ func measureKafkaPerfTest(ctx context.Context) (turn, error) {
 	})
 }
 
-var errAddress = errors.New("the address of the server cannot be read") // the parser's own error would have its password
+var errAddress = errors.New("invalid server address") // the parser's error would include the password
 
-// producerProperties returns the settings of Kafka's own client. Like spillway, it does not linger, and it has as many messages in flight.
+// producerProperties returns the settings of Kafka's own client. Like spillway, it does not linger,
+// and it has as many messages in flight.
 func producerProperties(address string, record int) (string, error) {
 	u, err := url.Parse(address)
 	if err != nil {
@@ -127,7 +130,7 @@ buffer.memory=%d
 `, u.Host, u.User.Username(), password, window/2, window), nil
 }
 
-// rate runs a command, and returns the last number that it writes where the pattern has its group.
+// rate runs a command, and returns the last number in its output that the pattern captures.
 func rate(cmd *exec.Cmd, pattern *regexp.Regexp) (turn, error) {
 	output, err := cmd.CombinedOutput()
 	found := pattern.FindAllSubmatch(output, -1)

@@ -10,14 +10,15 @@ import (
 	"spillway/internal/profile"
 )
 
-// peersFolder has what `make peers` installs. Nothing else is looked for: programs of another version take other arguments.
-const peersFolder = "bin/peers"
+// peersDir is where `make peers` installs. PATH is not searched, since other versions take other
+// arguments.
+const peersDir = "bin/peers"
 
-// peer is a program by which the users of a broker know its speed.
+// peer is a broker's standard benchmark tool.
 type peer struct {
-	name   string // as they know it
-	file   string // in peersFolder: the program, or the folder of its jars
-	class  string // that begins, of jars
+	name   string
+	file   string // in peersDir: the program, or the directory of its jars
+	class  string // main class, for jars
 	broker string // as profiles name it
 }
 
@@ -27,7 +28,8 @@ var (
 	kafkaPerfTest = peer{"kafka-producer-perf-test", "kafka", "org.apache.kafka.tools.ProducerPerformance", profile.BrokerKafka}
 )
 
-// peerBenchmarks compare spillway with the peers that only publish. Both sides have one publisher, which sends messages of 512 bytes.
+// peerBenchmarks compare spillway with the peers that only publish. Both sides have one publisher,
+// which sends messages of 512 bytes.
 func peerBenchmarks() []benchmark {
 	publishing := func(p *peer, measure func(context.Context) (turn, error), window string) benchmark {
 		return benchmark{
@@ -45,15 +47,15 @@ func peerBenchmarks() []benchmark {
 	}
 }
 
-// server returns the address of its broker; "" for one that is not up.
+// server returns the address of the peer's broker, or "" if it is not running.
 func (p *peer) server() string { return os.Getenv(addressVariable(p.broker)) }
 
 func (p *peer) installed() bool {
-	_, err := os.Stat(filepath.Join(peersFolder, p.file))
+	_, err := os.Stat(filepath.Join(peersDir, p.file))
 	return err == nil
 }
 
-// missing returns why a benchmark cannot be measured; "" where it can.
+// missing returns why a benchmark cannot be measured, or "".
 func (b *benchmark) missing() string {
 	switch {
 	case b.peer == nil:
@@ -67,7 +69,7 @@ func (b *benchmark) missing() string {
 	}
 }
 
-// leftOut returns its rows without a result: nobody may take them for met.
+// leftOut returns the benchmark's rows without a result or grade.
 func (b *benchmark) leftOut(why string) (lines [][]string) {
 	for _, r := range b.rows {
 		lines = append(lines, []string{r.measure, "left out: " + why, "-", "", "0", b.name})
@@ -75,9 +77,9 @@ func (b *benchmark) leftOut(why string) (lines [][]string) {
 	return lines
 }
 
-// moreServers returns the servers that peers need beside the usual ones, as `spillway stack` names them.
+// moreServers returns the extra servers that the peers need, as `spillway stack` names them.
 func moreServers(o options) (names []string) {
-	wanted, _ := pick(o, benchmarks(), benchmark.String) // the command itself tells of an unknown name
+	wanted, _ := pick(o, benchmarks(), benchmark.String) // the command itself reports an unknown name
 	for _, b := range wanted {
 		if b.peer != nil && b.peer.broker != profile.BrokerRabbitMQ && b.peer.installed() {
 			names = append(names, b.peer.broker)
@@ -86,9 +88,10 @@ func moreServers(o options) (names []string) {
 	return names
 }
 
-// command returns what starts a peer. It has nothing of the caller's environment that could change its settings, or how it writes numbers.
+// command returns the peer's command, with a minimal environment: other variables could change its
+// settings or number format.
 func (p *peer) command(ctx context.Context, arguments ...string) *exec.Cmd {
-	program := filepath.Join(peersFolder, p.file)
+	program := filepath.Join(peersDir, p.file)
 	if p.class != "" {
 		program, arguments = "java", append([]string{"-cp", filepath.Join(program, "*"), p.class}, arguments...)
 	}

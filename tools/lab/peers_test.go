@@ -36,7 +36,7 @@ func TestAPeerThatIsMissingIsNamedAndNoWin(t *testing.T) {
 	if lines := b.leftOut("gone"); len(lines) != 1 || !slices.Equal(lines[0], []string{"confirmed messages/s against `nats bench`", "left out: gone", "-", "", "0", "nats-bench"}) {
 		t.Errorf("left out as %q", lines)
 	}
-	must.Do(t, errors.Join(os.MkdirAll(peersFolder, 0o755), os.WriteFile(filepath.Join(peersFolder, "nats"), nil, 0o755)))
+	must.Do(t, errors.Join(os.MkdirAll(peersDir, 0o755), os.WriteFile(filepath.Join(peersDir, "nats"), nil, 0o755)))
 	expect("it is installed", "jetstream is not among the servers that are up (`bin/spillway stack down`)", "jetstream")
 	t.Setenv("SPILLWAY_TEST_JETSTREAM", "nats://127.0.0.1:4222")
 	expect("its server is there", "", "jetstream")
@@ -125,8 +125,8 @@ func TestPerfTestIsMeasuredWhenJavaHasCompiledIt(t *testing.T) {
 	if got, err := perSecond(exec.Command("sh", "-c", script), secondsBefore); !errors.Is(err, errNoFigure) || strings.Count(err.Error(), "gone") != 3 || strings.Count(err.Error(), "time 1") != 3 {
 		t.Errorf("it fails: %v, %v; want all that it said", got, err)
 	}
-	for began := time.Now(); processorSeconds(os.Getpid()) == 0; { // it is told in hundredths
-		if time.Since(began) > 10*time.Second {
+	for started := time.Now(); processorSeconds(os.Getpid()) == 0; { // it is told in hundredths
+		if time.Since(started) > 10*time.Second {
 			t.Fatal("this process takes no processor time")
 		}
 	}

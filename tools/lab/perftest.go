@@ -19,8 +19,8 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-// perfTestBenchmarks compare CPU time on a schedule, as users run spillway, and then in a closed load. Both sides are measured over ten seconds of
-// load, after a warm-up.
+// perfTestBenchmarks compare CPU time on a schedule, as users run spillway, and then in a closed
+// load. Both sides are measured over ten seconds of load, after a warm-up.
 func perfTestBenchmarks() (all []benchmark) {
 	const ours, theirs = "spillway load us/msg", "PerfTest us/msg"
 	length := []string{"load.warmup=" + strconv.Itoa(secondsBefore) + "s", "load.duration=10s"}
@@ -45,7 +45,8 @@ func perfTestBenchmarks() (all []benchmark) {
 	})
 }
 
-// atRate repeats a measurement that is more than 5 % off its rate, and then fails: CPU time per message depends on the rate.
+// atRate repeats a measurement that is more than 5 % off its rate, and then fails: CPU time per
+// message depends on the rate.
 func atRate(s side, rate int) side {
 	return side{s.name, func(ctx context.Context) (turn, error) {
 		return untilUsable(ctx, func() (turn, error) {
@@ -58,7 +59,8 @@ func atRate(s side, rate int) side {
 	}}
 }
 
-// perfTestWarmup returns the seconds that do not count. At a high rate PerfTest falls behind while Java compiles, and then runs above the rate to catch up.
+// perfTestWarmup returns the warm-up in seconds. At a high rate, PerfTest falls behind during JIT
+// compilation, and then exceeds the rate to catch up.
 func perfTestWarmup(rate int) int {
 	if rate >= 10_000 {
 		return 3 * secondsBefore
@@ -70,22 +72,23 @@ func perfTestSide(warmup int, flags ...string) side {
 	return side{perfTest.name, func(ctx context.Context) (turn, error) { return measurePerfTest(ctx, warmup, flags) }}
 }
 
-// measurePerfTest has it publish and consume, as the profile closed does, with properties and headers as spillway's messages have.
+// measurePerfTest has PerfTest publish and consume like the profile closed, with the same
+// properties and headers.
 func measurePerfTest(ctx context.Context, warmup int, flags []string) (turn, error) {
 	address, err := url.Parse(perfTest.server())
 	if err != nil {
 		return nil, errAddress
 	}
-	return aside(ctx, perfTest.broker, func(site admin.Site, _ *topology.Plan) (turn, error) {
+	return withQueues(ctx, perfTest.broker, func(site admin.Site, _ *topology.Plan) (turn, error) {
 		cmd := perfTest.command(ctx, "--message-properties", perfTestProperties(site.Scope()), "--quorum-queue", "--queue", "peer", "--flag", "persistent", "--flag", "mandatory", "--size", peerSize,
 			"--confirm", peerWindow, "--qos", peerWindow, "--multi-ack-every", "100", "--metrics-format", "default", "--time", strconv.Itoa(warmup+10))
 		cmd.Args = append(cmd.Args, flags...)
-		cmd.Env = append(cmd.Env, "URI="+address.JoinPath(site.Scope()).String()) // with the virtual host; everybody sees arguments
+		cmd.Env = append(cmd.Env, "URI="+address.JoinPath(site.Scope()).String()) // with the virtual host; arguments are visible to other users
 		return perSecond(cmd, warmup)
 	})
 }
 
-// properties are written as PerfTest reads them. Those that it does not know become headers.
+// properties collects properties in PerfTest's format. It sends unknown ones as headers.
 type properties []string
 
 // Text implements envelope.HeaderWriter.
@@ -104,7 +107,7 @@ func perfTestProperties(run string) string {
 
 // perSecond runs a command that writes a line each second.
 func perSecond(cmd *exec.Cmd, warmup int) (turn, error) {
-	var said, complained strings.Builder // two, since both are written at once
+	var status, complained strings.Builder // two, since both are written at once
 	cmd.Stderr = &complained
 	output, err := cmd.StdoutPipe()
 	if err != nil {
@@ -113,16 +116,16 @@ func perSecond(cmd *exec.Cmd, warmup int) (turn, error) {
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
-	seen := readSeconds(io.TeeReader(output, &said), func() float64 { return processorSeconds(cmd.Process.Pid) })
+	seen := readSeconds(io.TeeReader(output, &status), func() float64 { return processorSeconds(cmd.Process.Pid) })
 	ended := cmd.Wait()
 	figures, err := figuresOfSeconds(seen, warmup)
 	if err = errors.Join(err, ended); err != nil {
-		return nil, fmt.Errorf("%w\n%s%s", err, said.String(), complained.String())
+		return nil, fmt.Errorf("%w\n%s%s", err, status.String(), complained.String())
 	}
 	return figures, nil
 }
 
-// second is what PerfTest has written about one, and the processor time that it had taken by then.
+// second is PerfTest's report of one second, and its CPU time so far.
 type second struct{ at, confirmed, used float64 }
 
 var perfTestSecond = regexp.MustCompile(`time ([\d.]+) s, .*confirmed: ([\d.]+) msg/s`)
@@ -138,7 +141,7 @@ func readSeconds(output io.Reader, used func() float64) (all []second) {
 	return all
 }
 
-// secondsBefore are left out. Java starts and compiles in them, which no message costs later.
+// secondsBefore are discarded as JVM start-up and JIT compilation.
 const secondsBefore = 5
 
 func figuresOfSeconds(all []second, warmup int) (turn, error) {
@@ -155,7 +158,7 @@ func figuresOfSeconds(all []second, warmup int) (turn, error) {
 	return turn{"msg/s": messages / (last.at - first.at), "us/msg": 1e6 * (last.used - first.used) / messages}, nil
 }
 
-// processorSeconds returns the processor time of a process; 0 where the system does not tell it.
+// processorSeconds returns the CPU time of a process, or 0 if the system does not report it.
 func processorSeconds(pid int) float64 {
 	process, err := procfs.NewProc(pid)
 	if err != nil {

@@ -17,12 +17,12 @@ import (
 )
 
 const (
-	planFolder  = "results/validate-plan"                // has the runs that predictions are made from
+	planDir     = "results/validate-plan"                // holds the calibration runs
 	planDetails = "results/baselines/plan-validation.md" // has every figure of every setting
 	planTurns   = 5
 )
 
-// planFigures are the numbers that plans are made for.
+// planFigures are the predicted figures that are validated.
 var planFigures = []planFigure{
 	{"goodput", "rates.applied_per_second", false},
 	{"drain time", "retry_storm.recovery_seconds", true},
@@ -30,7 +30,7 @@ var planFigures = []planFigure{
 	{"storm peak", "retry_storm.peak_returns_per_second", true},
 }
 
-// allowedMiss is the median error that a figure may have.
+// allowedMiss is the tolerated median error of a figure.
 const allowedMiss = 0.15
 
 type planFigure struct {
@@ -39,7 +39,8 @@ type planFigure struct {
 	outage bool   // only settings with an outage have it
 }
 
-// planErrors compares plans with runs. It measures two calibration runs and predicts settings that those did not have. Then it runs every setting.
+// planErrors compares plans with runs. It makes two calibration runs, predicts other settings from
+// them, and then runs every setting.
 func planErrors(ctx context.Context, o options) (table string, complete bool, err error) {
 	all, err := pick(o, planSettings(), func(s setting) string { return s.name })
 	if err != nil {
@@ -49,7 +50,7 @@ func planErrors(ctx context.Context, o options) (table string, complete bool, er
 	if err != nil {
 		return "", false, err
 	}
-	c, err := calibrate(ctx, planFolder, calibrations())
+	c, err := calibrate(ctx, planDir, calibrations())
 	if err != nil {
 		return "", false, err
 	}
@@ -78,7 +79,7 @@ func planPaths() (paths []string) {
 	return paths
 }
 
-// calibrate measures what the predictions are made from.
+// calibrate makes the runs that the predictions are based on.
 func calibrate(ctx context.Context, dir string, settings []setting) (*plan.Calibration, error) {
 	var measured []plan.Run
 	for _, s := range settings {
@@ -116,17 +117,18 @@ func predict(all []setting, c *plan.Calibration) error {
 	return nil
 }
 
-// miss returns the error of a prediction as a share of the runs' median, with its sign: there is none if the median lies between the ends
-// that are predicted. It is infinite if only one side has a number, as when a recovery was predicted and did not come, and ok is false if
-// neither has. The runs have one if more than half of them do.
+// miss returns the signed error of a prediction relative to the median of the runs; it is 0 if the
+// median is within the predicted range. It is infinite if only one side has a value, as when a
+// predicted recovery did not happen, and ok is false if neither has. The runs have a value if more
+// than half of them do.
 func (s *setting) miss(f *planFigure) (share float64, ok bool) {
-	predicted, foretold := s.predicted[f.path]
+	predicted, predictedOK := s.predicted[f.path]
 	measured := valuesOf(s.turns, "run "+f.path)
 	seen := 2*len(measured) > len(s.turns)
 	switch {
-	case f.outage && !s.hasOutage(), !foretold && !seen:
+	case f.outage && !s.hasOutage(), !predictedOK && !seen:
 		return 0, false
-	case !foretold || !seen:
+	case !predictedOK || !seen:
 		return math.Inf(1), true
 	}
 	median := stats.Median(measured)
@@ -144,7 +146,7 @@ func missText(format string, share float64) string {
 	return fmt.Sprintf(format, 100*share)
 }
 
-// detailsOf writes every figure of every setting.
+// detailsOf tabulates every figure of every setting.
 func detailsOf(all []setting) string {
 	lines := [][]string{{"setting", "measure", "predicted", "measured", "error"}}
 	for _, s := range all {
@@ -155,20 +157,20 @@ func detailsOf(all []setting) string {
 			}
 			text := func(x float64) string { return result.ValueText(f.path, x) }
 			predicted := "-"
-			if x, foretold := s.predicted[f.path]; foretold {
+			if x, predictedOK := s.predicted[f.path]; predictedOK {
 				predicted = x.Text()
 			}
 			measured := spread(valuesOf(s.turns, "run "+f.path), len(s.turns), text)
 			lines = append(lines, []string{fmt.Sprintf("%s (%s)", s.name, s.what), f.name, predicted, measured, missText("%+.0f %%", share)})
 		}
 	}
-	return evidence.Table("Written by `make validate-plan`. *Measured* is the median, the least and the greatest of the runs. "+
+	return evidence.Table("Written by `make validate-plan`. *Measured* is the median, minimum and maximum of the runs. "+
 		"The error is relative to the median.\n"+
-		"Where chance moves a figure by more than 15 %, two ends are predicted, and a median between them is no error.\n"+
-		"Where only one side has a number, as of a recovery that did not come, the prediction missed.", lines)
+		"Where chance moves a figure by more than 15 %, a range is predicted, and a median within it is no error.\n"+
+		"If only one side has a value, as when a predicted recovery did not happen, the prediction missed.", lines)
 }
 
-// summaryOf writes how far off each figure is over all settings.
+// summaryOf tabulates the error of each figure over all settings.
 func summaryOf(caption string, all []setting) string {
 	lines := [][]string{{"measure", "settings", "predicted as a range", "median error", evidence.TargetColumn, "largest error"}}
 	for _, f := range planFigures {

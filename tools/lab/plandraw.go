@@ -9,10 +9,10 @@ import (
 	"time"
 )
 
-// drawnCommon are the changes of all drawn profiles and their calibration.
+// drawnCommon are the overrides of all random profiles and their calibration.
 var drawnCommon = []string{"load.warmup=3s", "load.duration=15s", "topology.tiers=[500ms, 1s]", "topology.time_scale=1", "topology.jitter=false"}
 
-// Rates of drawn profiles stay below that of the calibration, where a plan would say that it cannot know.
+// Rates stay below the calibration's, above which a plan is undecided.
 const (
 	drawnCalibrationRate = 250
 	drawnMaxCapacity     = 150
@@ -26,7 +26,8 @@ func drawnCalibrations() []setting {
 	return []setting{{name: "calm", changes: at(drawnCalibrationRate / 3)}, {name: "busy", changes: at(drawnCalibrationRate)}}
 }
 
-// Features of a drawn profile. Each profile has the one of its number, so that all occur, and others by chance.
+// Features of a drawn profile. Each profile has the one of its number, so that all occur, and
+// others by chance.
 const (
 	withBrokerDelay = iota
 	withDatabaseDelay
@@ -53,7 +54,8 @@ func drawSettings(seed uint64) []setting {
 	return all
 }
 
-// drawing is one profile in the making. Its capacity is a rough estimate that only chooses the load, and owes nothing to the model.
+// drawing is a random profile under construction. Its capacity is a rough estimate, independent of
+// the model, that only selects the load.
 type drawing struct {
 	source  *rand.Rand
 	has     [drawnFeatures]bool

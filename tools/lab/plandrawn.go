@@ -25,7 +25,7 @@ func planDrawn(ctx context.Context, o options) (table string, complete bool, err
 	if err != nil {
 		return "", false, err
 	}
-	dir := cmp.Or(o.folder, filepath.Join(planFolder, fmt.Sprint("drawn-", seed)))
+	dir := cmp.Or(o.dir, filepath.Join(planDir, fmt.Sprint("drawn-", seed)))
 	c, err := calibrate(ctx, dir, drawnCalibrations())
 	if err != nil {
 		return "", false, err
@@ -48,7 +48,8 @@ func planDrawn(ctx context.Context, o options) (table string, complete bool, err
 	return drawnTable(caption, all, results), o.only == nil, nil
 }
 
-// drawnFigures returns the figures of a run that are compared. With a backlog, the median depends on how fast that was published.
+// drawnFigures returns the figures of a run that are compared. With a backlog, the median depends
+// on how fast that was published.
 func drawnFigures(r *result.Result) []plan.Comparison {
 	figures := []plan.Comparison{
 		{Name: "goodput/s", Path: "rates.applied_per_second"},

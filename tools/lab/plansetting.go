@@ -9,11 +9,11 @@ import (
 	"spillway/tools/lab/runs"
 )
 
-// plannedProfile is the one that all settings change.
+// plannedProfile is the base profile of all settings.
 const plannedProfile = "steady"
 
-// planned are changes of every setting. They make the handlers the bottleneck: 20 ms of work each, so that 16 of them
-// process some 700 msg/s on any machine.
+// planned are overrides common to all settings. They make the handlers the bottleneck: 20 ms each,
+// so that 16 of them process about 700 msg/s on any machine.
 var planned = []string{
 	"seed=7", "thresholds=[]", "load.arrivals=poisson", "load.warmup=0s", "load.duration=30s", "workers.count=2", "workers.concurrency=8",
 	"workers.prefetch=50", "workers.ack_batch=16", "workers.service.mean=20ms", "inbox.strategy=transaction", "topology.tiers=[5s, 30s, 5m]",
@@ -21,10 +21,10 @@ var planned = []string{
 	"expect.parked=any", "expect.queued=any",
 }
 
-// setting is what a plan is made for.
+// setting is a configuration to predict.
 type setting struct {
 	name    string
-	what    string // in words
+	what    string // description
 	changes []string
 
 	predicted map[string]plan.Measure // by the paths of the figures
@@ -39,7 +39,7 @@ func (s *setting) profile() (*profile.Profile, error) {
 	return runs.Profile(plannedProfile, slices.Concat(planned, s.changes)...)
 }
 
-// calibrations are a calm load, and one that is more than the handlers can process.
+// calibrations are a light load and an overload.
 func calibrations() []setting {
 	return []setting{
 		{name: "calm", changes: []string{"load.rate=200", "load.duration=15s"}},

@@ -18,34 +18,36 @@ import (
 type question struct {
 	name    string
 	changes []string
-	begins  []float64 // a search begins at each: rates, or lengths of an outage in seconds
-	outage  bool      // the longest outage is searched, and not the highest rate
+	starts  []float64 // starting values: rates, or outage lengths in seconds
+	outage  bool      // search for the longest outage instead of the highest rate
 }
 
-// searchedProfile has a limit that lies in its handlers, at some 760 msg/s on any machine: 32 at a time, each 40 ms and its transaction.
+// searchedProfile is limited by its handlers, at about 760 msg/s on any machine: 32 at a time, each
+// 40 ms plus its transaction.
 const searchedProfile = "gate"
 
-// always are changes of every question. Handlers sleep, so a busy machine moves the limit little and makes no run invalid.
+// always are overrides common to all questions. Handlers sleep, so a busy machine barely moves the
+// limit and need not invalidate a run.
 var always = []string{"seed=7", "load.duration=10s", "expect.busy_machine=true"}
 
 const longestOutage = 20 * time.Second
 
 func questions() []question {
 	return []question{
-		{name: "handlers of 40 ms", begins: []float64{300, 800, 2000}},
-		{name: "one attempt in ten fails", changes: []string{"workers.fail.transient=0.1", "topology.tiers=[2s]"}, begins: []float64{300, 800, 2000}},
-		{name: "handlers of 1 s", changes: []string{"workers.service.mean=1s", "workers.concurrency=150", "workers.prefetch=300"}, begins: []float64{100, 300, 1000}},
-		{name: "a prefetch no greater than the handlers", changes: []string{"workers.prefetch=16", "workers.ack_batch=1"}, begins: []float64{300, 800, 2000}},
+		{name: "handlers of 40 ms", starts: []float64{300, 800, 2000}},
+		{name: "one attempt in ten fails", changes: []string{"workers.fail.transient=0.1", "topology.tiers=[2s]"}, starts: []float64{300, 800, 2000}},
+		{name: "handlers of 1 s", changes: []string{"workers.service.mean=1s", "workers.concurrency=150", "workers.prefetch=300"}, starts: []float64{100, 300, 1000}},
+		{name: "a prefetch no greater than the handlers", changes: []string{"workers.prefetch=16", "workers.ack_batch=1"}, starts: []float64{300, 800, 2000}},
 		{
-			name: "an outage of the database", outage: true, begins: []float64{3, 8, 20},
+			name: "an outage of the database", outage: true, starts: []float64{3, 8, 20},
 			changes: []string{"load.rate=100", "topology.tiers=[2s]", "topology.jitter=false", "retry.attempts=4", "retry.unknown_attempts=4"},
 		},
 	}
 }
 
-func (q *question) folder() string { return filepath.Join(searchFolder, slug(q.name)) }
+func (q *question) folder() string { return filepath.Join(searchDir, slug(q.name)) }
 
-// search returns the question as the program asks it.
+// search returns the search that the program would build.
 func (q *question) search() (*search.Search, error) {
 	changes := slices.Concat(always, q.changes)
 	if q.outage {
@@ -66,16 +68,16 @@ func databaseStopped(seconds float64) string {
 	return fmt.Sprintf("faults=[{kind: postgres.stop, from: 1s, for: %gs}]", seconds)
 }
 
-// ask lets the program search from a value. The program makes no run again that is in the folder.
-func (q *question) ask(ctx context.Context, begin float64) (a answer, err error) {
-	args := []string{"search", searchedProfile, "--json", "-o", filepath.Join(q.folder(), fmt.Sprintf("from-%g", begin))}
+// ask runs `spillway search` from a starting value. It reuses runs that are in the directory.
+func (q *question) ask(ctx context.Context, start float64) (a answer, err error) {
+	args := []string{"search", searchedProfile, "--json", "-o", filepath.Join(q.folder(), fmt.Sprintf("from-%g", start))}
 	changes := slices.Concat(always, q.changes)
 	if q.outage {
 		args = append(args, "--for", "outage", "--longest", longestOutage.String())
-		changes = append(changes, databaseStopped(begin), "load.duration=30s")
+		changes = append(changes, databaseStopped(start), "load.duration=30s")
 	} else {
 		args = append(args, "--for", "rate")
-		changes = append(changes, fmt.Sprintf("load.rate=%g", begin))
+		changes = append(changes, fmt.Sprintf("load.rate=%g", start))
 	}
 	for _, change := range changes {
 		args = append(args, "--set", change)
@@ -92,12 +94,12 @@ func (q *question) ask(ctx context.Context, begin float64) (a answer, err error)
 
 // answer is what a search found.
 type answer struct {
-	holds  float64 // the highest value that does
-	misses float64 // the lowest that does not; 0 if every value holds
+	holds  float64 // the highest value that passed
+	misses float64 // the lowest that failed; 0 if none did
 	runs   int
 }
 
-// read takes the answer out of the program's JSON.
+// read parses the program's JSON.
 func (q *question) read(output []byte) (a answer, err error) {
 	if !q.outage {
 		var found search.RateReport

@@ -12,14 +12,16 @@ import (
 
 const (
 	retryDetails = "results/baselines/study-retry.md" // has a table of all settings
-	// retryTurns is how often each setting is measured. With five runs on each side, chance puts all of one below all of the other in 1 of
-	// 126 comparisons.
+	// retryTurns is how often each setting is measured. With five runs on each side, chance puts
+	// all of one below all of the other in 1 of 126 comparisons.
 	retryTurns = 5
-	// serviceRate is the capacity of the service that the handlers call after an outage, in calls per second: 6 at once, 20 ms each.
+	// serviceRate is the capacity of the service that the handlers call after an outage, in calls
+	// per second: 6 at once, 20 ms each.
 	serviceRate = 300
 )
 
-// retryStudies compare settings with the first of their list. The table of the first study goes to the page.
+// retryStudies compare settings with the first of their list. The table of the first study goes to
+// the page.
 func retryStudies() []benchmark {
 	strategies := func(load int) (all []side) {
 		for _, strategy := range []string{"ttl-tiers", "delayed-retry", "message-ttl", "sleep", "requeue"} {

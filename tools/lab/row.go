@@ -14,26 +14,28 @@ import (
 	"spillway/internal/analysis/stats"
 )
 
-// row is a figure, or the ratio or difference of two, and the bound that it has to keep.
+// row is a figure, or the ratio or difference of two, with its target.
 type row struct {
 	measure string
-	ours    string // figure of a turn
-	against string // what it is divided by; "" is nothing
-	minus   bool   // against is subtracted instead
+	ours    string // key into a turn
+	against string // key of the divisor; "" for none
+	minus   bool   // subtract against instead of dividing
 	wanted  string // atLeast, atMost, or "" without a bound
 	bound   float64
-	digits  int // after the point
+	digits  int // decimal places
 
-	// summary makes one value of those of all turns; nil is the median. The end of its interval that speaks against spillway has to keep the bound.
+	// summary reduces the values of all turns; nil means the median. The unfavourable end of its
+	// interval must meet the bound.
 	summary func([]float64) stats.Interval
-	exact   bool // it is the value itself that has to
-	turns   int  // that it takes to judge; 0 is minTurns
+	exact   bool // judge the value itself, not its interval
+	turns   int  // minimum needed to judge; 0 means minTurns
 }
 
 const (
 	atLeast = "at least"
 	atMost  = "at most"
-	// minTurns is how many values the interval of a median needs: of five, even the least and the greatest hold the median in 94 % of cases only.
+	// minTurns is the sample size that a 95 % interval of the median needs: with five values, even
+	// the full range covers the median in only 94 % of cases.
 	minTurns = 6
 )
 
@@ -56,7 +58,7 @@ func (r *row) cells(turns []turn) ([]string, error) {
 	return []string{r.measure, r.result(value, len(turns)), r.target(value, len(turns)), sides}, nil
 }
 
-// value returns what all turns come to. A side that did nothing is an error, and no win for the other.
+// value summarises all turns. A side that measured zero is an error, not a win for the other.
 func (r *row) value(turns []turn) (stats.Interval, error) {
 	var values []float64
 	for _, t := range turns {
@@ -99,20 +101,20 @@ func (r *row) target(value stats.Interval, turns int) string {
 	case r.wanted == "":
 		return "-"
 	case turns < cmp.Or(r.turns, minTurns):
-		return r.wish() + ": measured too little"
-	case r.exact || !r.keeps(value.Mid) || r.keeps(value.Low) && r.keeps(value.High):
-		return r.wish() + ": " + verdict(r.keeps(value.Mid))
+		return r.targetText() + ": measured too little"
+	case r.exact || !r.meets(value.Mid) || r.meets(value.Low) && r.meets(value.High):
+		return r.targetText() + ": " + verdict(r.meets(value.Mid))
 	default:
-		return r.wish() + ": " + undecided
+		return r.targetText() + ": " + undecided
 	}
 }
 
-// wish returns the bound in words.
-func (r *row) wish() string {
+// targetText formats the target.
+func (r *row) targetText() string {
 	return r.wanted + " " + r.withUnit(strconv.FormatFloat(r.bound, 'f', -1, 64))
 }
 
-func (r *row) keeps(x float64) bool {
+func (r *row) meets(x float64) bool {
 	if r.wanted == atLeast {
 		return x >= r.bound
 	}
@@ -128,7 +130,7 @@ func (r *row) withUnit(number string) string {
 
 func unitOf(figure string) string { return figure[strings.LastIndex(figure, " ")+1:] }
 
-// amount writes a figure of one side.
+// amount formats a figure of one side.
 func amount(x float64, figure string) string {
 	digits := 0
 	if x < 100 {

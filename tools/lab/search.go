@@ -15,17 +15,18 @@ import (
 	"spillway/tools/lab/runs"
 )
 
-const searchFolder = "results/check-search"
+const searchDir = "results/check-search"
 
-// The values around the answer: three steps of 5 % to either side, so that the limit is among them even if the answer is 10 % off.
+// The grid around the answer: three steps of 5 % to either side, so that it contains the limit even
+// if the answer is 10 % off.
 const (
-	step      = 1.05
-	stepsEach = 3
-	runsEach  = 2   // of a value; a third decides when they disagree
-	maxApart  = 0.1 // share by which a search may miss the limit
+	step           = 1.05
+	stepsEach      = 3
+	runsEach       = 2   // per value; a third breaks a tie
+	maxSearchError = 0.1 // tolerated relative error of a search
 )
 
-// searchErrors compares the answers of `spillway search` with runs at every value around them.
+// searchErrors compares the answers of `spillway search` with a grid of runs around them.
 func searchErrors(ctx context.Context, o options) (table string, complete bool, err error) {
 	wanted, err := pick(o, questions(), func(q question) string { return q.name })
 	if err != nil {
@@ -43,21 +44,21 @@ func searchErrors(ctx context.Context, o options) (table string, complete bool, 
 	return searchTable(all), o.only == nil, nil
 }
 
-// searched is a question with the answers of several searches, and runs at every value around them.
+// searched is a question with the answers of several searches, and the grid of runs around them.
 type searched struct {
 	*question
 
 	answers []answer
 	around  *search.Search
-	run     *result.Result // one of those around
+	run     *result.Result // any run of the grid
 }
 
-// compareSearch searches from each side, and then runs the setting at every value around the middle answer.
+// compareSearch searches from each starting value, and then runs the grid around the median answer.
 func compareSearch(ctx context.Context, q *question) (*searched, error) {
 	s := &searched{question: q}
 	var found []float64
-	for _, begin := range q.begins {
-		a, err := q.ask(ctx, begin)
+	for _, start := range q.starts {
+		a, err := q.ask(ctx, start)
 		if err != nil {
 			return nil, err
 		}
@@ -71,8 +72,8 @@ func compareSearch(ctx context.Context, q *question) (*searched, error) {
 	return s, err
 }
 
-// runAround judges runs at the values around one as a search does. Every value is run once before one is run again, so that a machine that
-// changes does so for all.
+// runAround runs the grid, judging each run as a search does. Every value runs once before any is
+// repeated, so that machine drift affects all equally.
 func (s *searched) runAround(ctx context.Context, middle float64) error {
 	for turn := 1; turn <= runsEach+1; turn++ {
 		for k := -stepsEach; k <= stepsEach; k++ {
@@ -106,8 +107,9 @@ func (s *searched) runAt(ctx context.Context, at float64, turn int) error {
 	return nil
 }
 
-// apart returns by how much the worst search missed the limit that the runs around it show: without bound if one of them shows no limit.
-func (s *searched) apart() (worst float64) {
+// maxError returns the largest relative error of the searches against the grid, or +Inf if one of them
+// found no limit.
+func (s *searched) maxError() (worst float64) {
 	low, high := s.around.Answer()
 	for _, a := range s.answers {
 		if low == 0 || math.IsInf(high, 1) || a.misses == 0 {
@@ -134,13 +136,13 @@ func (s *searched) row() []string {
 	}
 	low, high := s.around.Answer()
 	apart := "no limit"
-	if worst := s.apart(); !math.IsInf(worst, 1) {
+	if worst := s.maxError(); !math.IsInf(worst, 1) {
 		apart = percent(worst)
 	}
-	return []string{s.name, strings.Join(found, "; "), strings.Join(took, ", "), s.between(low, high), apart, verdict(s.apart() <= maxApart)}
+	return []string{s.name, strings.Join(found, "; "), strings.Join(took, ", "), s.between(low, high), apart, verdict(s.maxError() <= maxSearchError)}
 }
 
-// between writes the two ends of an answer.
+// between formats the two ends of an answer.
 func (s *searched) between(low, high float64) string {
 	end := func(x float64) string {
 		if x == 0 || math.IsInf(x, 1) {

@@ -37,12 +37,12 @@ func TestWithoutALimitThereIsNothingToCompare(t *testing.T) {
 	t.Parallel()
 	s := found(700)
 	s.around.Probes = s.around.Probes[:2*runsEach] // every rate held
-	if !math.IsInf(s.apart(), 1) {
-		t.Errorf("without a limit the search is %v apart", s.apart())
+	if !math.IsInf(s.maxError(), 1) {
+		t.Errorf("without a limit the search is %v apart", s.maxError())
 	}
 	s = found(700)
 	s.answers[0].misses = 0
-	if !math.IsInf(s.apart(), 1) {
+	if !math.IsInf(s.maxError(), 1) {
 		t.Error("a search that found no limit met the bound")
 	}
 }
@@ -67,13 +67,13 @@ func TestEveryQuestionIsOneThatTheProgramCanAsk(t *testing.T) {
 
 func TestAnswersAreReadAsTheProgramWritesThem(t *testing.T) {
 	t.Parallel()
-	for said, want := range map[string]answer{
+	for status, want := range map[string]answer{
 		`{"sustained_per_second": 700, "missed_per_second": 735, "probes": [{}, {}]}`:          {700, 735, 2},
 		`{"loads": [{"survived_seconds": 6, "missed_seconds": null, "probes": [{}, {}, {}]}]}`: {6, 0, 3},
 	} {
-		q := question{outage: strings.Contains(said, "loads")}
-		if got, err := q.read([]byte(said)); err != nil || got != want {
-			t.Errorf("%s: %+v, %v; want %+v", said, got, err, want)
+		q := question{outage: strings.Contains(status, "loads")}
+		if got, err := q.read([]byte(status)); err != nil || got != want {
+			t.Errorf("%s: %+v, %v; want %+v", status, got, err, want)
 		}
 	}
 }

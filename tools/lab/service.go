@@ -16,13 +16,14 @@ import (
 // exampleService has the messages and the service of these measurements.
 const exampleService = "examples/inventory/spillway.yaml"
 
-// ofService returns changes of that profile. A run gets the profile without its folder, so the files are named from here.
+// ofService returns overrides for that profile. The run gets a copy of the profile elsewhere, so
+// paths are relative to the repository.
 func ofService(changes ...string) []string {
-	const folder = "examples/inventory/"
-	return append(changes, "faults=[]", "message.body="+folder+"order.json", "setup.definitions="+folder+"definitions.json", "setup.sql=["+folder+"schema.sql]")
+	const dir = "examples/inventory/"
+	return append(changes, "faults=[]", "message.body="+dir+"order.json", "setup.definitions="+dir+"definitions.json", "setup.sql=["+dir+"schema.sql]")
 }
 
-// services measure what spillway says of a service of the user's own, and what that costs.
+// services measure the accuracy and overhead of observing a user's service.
 func services() []benchmark {
 	overload := ofService("load.duration=4s", "load.rate=4000", "drain.timeout=1s", "expect.queued=any")
 	steady := ofService("load.duration=5s")
@@ -40,7 +41,7 @@ func services() []benchmark {
 			},
 		},
 		{
-			name: "service-watched", times: 2.4, // the machine changes by more than watching costs, so pairs are short and many
+			name: "service-watched", times: 2.4, // machine drift exceeds the overhead, so pairs are short and many
 			sides: []side{
 				ofRun("watched", exampleService, with(overload, outside), handled),
 				ofRun("alone", exampleService, with(overload, outside, "service.done=null"), handled),
@@ -92,24 +93,26 @@ func dueToDone(name, profile string, changes ...string) side {
 	}}
 }
 
-// ownWord is what the service says when it ends.
-var ownWord = regexp.MustCompile(`handled \d+ messages, ([\d.]+) a second`)
+// serviceSummary matches the summary that the service prints on exit.
+var serviceSummary = regexp.MustCompile(`handled \d+ messages, ([\d.]+) a second`)
 
-// handled returns the throughput of the service as it counts it itself, which is the same whether somebody watches or not.
+// handled returns the throughput that the service itself reports, which is available with and
+// without observation.
 func handled(dir string, _ *result.Result) (turn, error) {
 	log, err := os.ReadFile(filepath.Join(dir, "service-1.log"))
 	if err != nil {
 		return nil, err
 	}
-	said := ownWord.FindSubmatch(log)
-	if said == nil {
+	status := serviceSummary.FindSubmatch(log)
+	if status == nil {
 		return nil, fmt.Errorf("%w\n%s", errNoFigure, log)
 	}
-	rate, err := strconv.ParseFloat(string(said[1]), 64)
+	rate, err := strconv.ParseFloat(string(status[1]), 64)
 	return turn{"msg/s": rate}, err
 }
 
-// templates publishes as much as the broker takes. The service is idle most of the time, since its little CPU time counts, too.
+// templates publishes at the broker's maximum rate. The service is mostly idle, since its CPU time
+// counts, too.
 func templates(ctx context.Context) (turn, error) {
 	p, err := runs.Profile(exampleService, ofService("load={mode: closed, duration: 8s, publishers: 1, confirm_window: 200}",
 		"service.env.WORKERS=1", "service.env.PREFETCH=1", "drain.timeout=1s", "expect.queued=any")...)

@@ -19,7 +19,8 @@ import (
 	"spillway/tools/lab/runs"
 )
 
-// Addresses of servers beside those of brokers (addressVariable), as Go benchmarks know them. Runs find the same servers by themselves.
+// Variables with server addresses for Go benchmarks; see also addressVariable. Runs discover the
+// same servers themselves.
 const (
 	variableManagement = "SPILLWAY_TEST_MANAGEMENT"
 	variablePostgres   = "SPILLWAY_TEST_POSTGRES"
@@ -45,14 +46,15 @@ func newRecord(ctx context.Context) (r record, err error) {
 	return r, err
 }
 
-// goBenchmark returns a side that is a Go benchmark, which runs so many times or for so long. Its figures are what it reports.
-func goBenchmark(name, folder, benchmark, length string) side {
+// goBenchmark returns a side that runs a Go benchmark with -benchtime=length, and collects its
+// metrics.
+func goBenchmark(name, dir, benchmark, length string) side {
 	pattern := "^Benchmark" + strings.ReplaceAll(benchmark, "/", "$/^") + "$"
 	return side{name, func(ctx context.Context) (turn, error) {
-		output, err := exec.CommandContext(ctx, "go", "test", "-run=^$", "-bench="+pattern, "-benchtime="+length, folder).CombinedOutput()
+		output, err := exec.CommandContext(ctx, "go", "test", "-run=^$", "-bench="+pattern, "-benchtime="+length, dir).CombinedOutput()
 		figures := reported(output)
 		if err != nil || len(figures) == 0 {
-			return nil, fmt.Errorf("%s in %s: %w\n%s", pattern, folder, errors.Join(errNoFigure, err), output)
+			return nil, fmt.Errorf("%s in %s: %w\n%s", pattern, dir, errors.Join(errNoFigure, err), output)
 		}
 		return figures, nil
 	}}
@@ -63,7 +65,7 @@ func reported(output []byte) turn {
 	for r := benchfmt.NewReader(bytes.NewReader(output), ""); r.Scan(); {
 		if result, ok := r.Result().(*benchfmt.Result); ok {
 			for _, v := range result.Values {
-				if v.OrigUnit != "" { // it makes bytes of MB, and seconds of ns
+				if v.OrigUnit != "" { // benchfmt converts MB to bytes and ns to seconds
 					v.Unit, v.Value = v.OrigUnit, v.OrigValue
 				}
 				figures[v.Unit] = v.Value
@@ -73,7 +75,7 @@ func reported(output []byte) turn {
 	return figures
 }
 
-// spillway returns a side that runs a profile of this folder, with changes.
+// spillway returns a side that runs one of this directory's profiles, with overrides.
 func spillway(name, profile string, changes ...string) side {
 	return side{name, func(ctx context.Context) (turn, error) { return measureRun(ctx, profile, changes) }}
 }
@@ -81,12 +83,13 @@ func spillway(name, profile string, changes ...string) side {
 // effectsInTime is goodput over the offered load, while load was offered.
 const effectsInTime = "effects in time"
 
-// resultSide returns a side that runs a profile, faults and all. Its figures are numbers of result.json, by their paths.
+// resultSide returns a side that runs a profile with its faults, and looks up paths in result.json.
 func resultSide(name, profile string, paths []string, changes ...string) side {
 	return ofRun(name, profile, changes, func(_ string, r *result.Result) (turn, error) { return numbersAt(r, paths), nil })
 }
 
-// ofRun returns a side that runs a profile, faults and all. Its figures are read from the result, and from the folder of the run.
+// ofRun returns a side that runs a profile with its faults, and passes the result and its directory
+// to read.
 func ofRun(name, profile string, changes []string, read func(dir string, r *result.Result) (turn, error)) side {
 	return side{name, func(ctx context.Context) (turn, error) {
 		p, err := runs.Profile(profile, changes...)

@@ -14,7 +14,7 @@ import (
 
 const defaultPairs = 10
 
-// benchmarks are all that `make bench-self` measures.
+// benchmarks lists everything that `make bench-self` measures.
 func benchmarks() []benchmark {
 	strategies := func(of func(strategy string) side) []side { return []side{of("batch"), of("transaction")} }
 	return slices.Concat(perfTestBenchmarks(), []benchmark{
@@ -70,7 +70,7 @@ func benchmarks() []benchmark {
 			rows:  []row{{measure: "whole path, all messages for one SKU", ours: "batch effects/s", against: "transaction effects/s", wanted: atLeast, bound: 3, digits: 2}},
 		},
 		{
-			name: "bare-loop", times: 2, // the two are close to each other
+			name: "bare-loop", times: 2, // the difference is small
 			sides: []side{goBenchmark("batch", "./workers/inbox", "BatchAndItsSQL", "40000x")},
 			rows:  []row{{measure: "batch inbox against its SQL alone", ours: "batch msg/s", against: "batch sql-msg/s", wanted: atLeast, bound: 0.85, digits: 3}},
 		},
@@ -89,7 +89,7 @@ func benchmarks() []benchmark {
 }
 
 func inbox(strategy string, skus int) side {
-	messages := map[string]string{"batch": "100000x", "transaction": "5000x"}[strategy] // some seconds
+	messages := map[string]string{"batch": "100000x", "transaction": "5000x"}[strategy] // a few seconds
 	return goBenchmark(strategy, "./workers/inbox", fmt.Sprintf("Apply/skus=%d/callers=1024/%s", skus, strategy), messages)
 }
 
@@ -101,7 +101,8 @@ func retention(policy string) side {
 	return goBenchmark(policy, "./workers/inbox", "Retention/"+policy, "150000x")
 }
 
-// wholePath differs in the strategy only: the handlers of a batch wait for it, so there are more of them.
+// wholePath measures goodput from publish to commit. Batching handlers wait for their batch, so it
+// needs more of them.
 func wholePath(strategy string, skus int) side {
 	changes := []string{"inbox.strategy=" + strategy, fmt.Sprintf("load.skus=%d", skus)}
 	if strategy == "batch" {
@@ -110,10 +111,10 @@ func wholePath(strategy string, skus int) side {
 	return spillway(strategy, "backlog", changes...)
 }
 
-// speedFile has what the page shows.
+// speedFile holds the raw data of the page's table.
 const speedFile = "results/baselines/speed.json"
 
-// speed writes its table to the page by itself. That has the rows that were not measured now, too.
+// speed writes the page itself, because that also keeps the rows that were not measured this time.
 func speed(ctx context.Context, o options) (table string, complete bool, err error) {
 	wanted, err := pick(o, benchmarks(), benchmark.String)
 	if err != nil {
@@ -131,7 +132,8 @@ func speed(ctx context.Context, o options) (table string, complete bool, err err
 	return table, false, errors.Join(err, noTable)
 }
 
-// writeSpeed writes what was measured to the page, and below it to its file. Unless that is all, the other rows stay.
+// writeSpeed writes the measurements to the page and to speedFile. Unless all is set, other rows
+// are kept.
 func writeSpeed(measured records, all bool) error {
 	if !all {
 		kept, err := runs.Load[records](speedFile)

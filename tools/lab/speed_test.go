@@ -178,11 +178,11 @@ func TestEveryObserverIsInTheCode(t *testing.T) {
 		"measure/ledger Ledger", "measure/latency Set", "measure/storm Storm", "measure/metrics Metrics",
 		"experiment/load sentPerSecond", "experiment/injector evidence", "experiment/injector slowAnswers",
 	} {
-		folder, name, _ := strings.Cut(observed, " ")
-		if !observer.MatchString("spillway/internal/"+folder+"."+name+".F") && !observer.MatchString("spillway/internal/"+folder+".(*"+name+").F") {
+		dir, name, _ := strings.Cut(observed, " ")
+		if !observer.MatchString("spillway/internal/"+dir+"."+name+".F") && !observer.MatchString("spillway/internal/"+dir+".(*"+name+").F") {
 			t.Errorf("%s is not observing", observed)
 		}
-		files := must.Get(filepath.Glob("../../internal/" + folder + "/*.go"))(t)
+		files := must.Get(filepath.Glob("../../internal/" + dir + "/*.go"))(t)
 		declared := regexp.MustCompile(`(?m)^(type |\t)` + name + ` `)
 		found := false
 		for _, file := range files {

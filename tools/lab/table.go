@@ -12,10 +12,10 @@ import (
 	"spillway/tools/lab/evidence"
 )
 
-// records are what was measured, by benchmark.
+// records holds the measurements by benchmark name.
 type records map[string]*record
 
-// measureAll measures benchmarks, but for those that lack something.
+// measureAll measures the benchmarks whose peer and server are available.
 func measureAll(ctx context.Context, o options, all []benchmark, pairs int) (records, error) {
 	now, err := newRecord(ctx)
 	if err != nil {

@@ -20,7 +20,8 @@ func traces() benchmark {
 	}
 }
 
-// traceMaker matches the functions that make traces, and those that send them. Nothing else in a run sends much by HTTP.
+// traceMaker matches the functions that build and export traces. Nothing else in a run sends much
+// over HTTP.
 var traceMaker = regexp.MustCompile(`^(spillway/internal/(measure/trace|experiment/traceexport)|net/http\.\(\*(Transport|persistConn)\))\.`)
 
 // traced sends the traces to this process, whose CPU time does not count.

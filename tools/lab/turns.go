@@ -14,13 +14,13 @@ import (
 	"spillway/tools/lab/runs"
 )
 
-// benchmark compares sides that do the same: spillway, and something that is known or plainer.
+// benchmark compares sides that do the same work: spillway, and a peer or a simpler baseline.
 type benchmark struct {
 	name  string
 	sides []side
 	rows  []row
-	times float64 // turns for each pair that is asked for; 0 is 1
-	peer  *peer   // other program that is one of the sides; nil for none
+	times float64 // turns per requested pair; 0 means 1
+	peer  *peer   // external program that is one of the sides; nil for none
 }
 
 func (b benchmark) String() string { return b.name }
@@ -34,17 +34,18 @@ type side struct {
 // turn has the figures of one turn, by side and unit, as in "spillway msg/s".
 type turn map[string]float64
 
-// record is what is kept of a benchmark.
+// record is the saved result of a benchmark.
 type record struct {
 	Program  string `json:"program"`
-	Measured string `json:"measured"`         // when, and on what
-	Server   string `json:"server,omitempty"` // that is not named there
+	Measured string `json:"measured"`         // date, machine and build
+	Server   string `json:"server,omitempty"` // broker that Measured does not name
 	Turns    []turn `json:"turns"`
 }
 
-// measure returns the figures of so many turns. It measures those that are not in the file, and all of them for another program.
+// measure returns the figures of the given number of turns. It reuses saved turns of the same
+// build.
 func (b *benchmark) measure(ctx context.Context, o options, now record, wanted int) (*record, error) {
-	path := filepath.Join("results/lab", b.name+".json") // Git ignores it: the program would count as changed
+	path := filepath.Join("results/lab", b.name+".json") // ignored by Git, or the build would count as modified
 	kept, err := runs.Load[record](path)
 	if err != nil {
 		return nil, err
@@ -61,7 +62,7 @@ func (b *benchmark) measure(ctx context.Context, o options, now record, wanted i
 	}
 	for len(kept.Turns) < wanted {
 		fmt.Fprintf(os.Stderr, "%s: %d of %d\n", b.name, len(kept.Turns)+1, wanted)
-		began := time.Now()
+		started := time.Now()
 		t, err := b.turn(ctx, len(kept.Turns))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", b.name, err)
@@ -70,8 +71,8 @@ func (b *benchmark) measure(ctx context.Context, o options, now record, wanted i
 		if err := runs.Save(path, kept); err != nil {
 			return nil, err
 		}
-		if n := len(kept.Turns); n == minTurns || n == wanted { // as soon as there is an interval, and with all that is known
-			for _, sentence := range b.tooNoisy(kept.Turns, wanted, time.Since(began)) {
+		if n := len(kept.Turns); n == minTurns || n == wanted { // as soon as there is an interval
+			for _, sentence := range b.tooNoisy(kept.Turns, wanted, time.Since(started)) {
 				fmt.Fprintln(os.Stderr, sentence)
 			}
 		}
@@ -79,7 +80,7 @@ func (b *benchmark) measure(ctx context.Context, o options, now record, wanted i
 	return kept, nil
 }
 
-// turn measures each side once, in the order A B, B A, so that a machine that changes does so for all.
+// turn measures each side once, in the order A B, B A, so that machine drift affects all equally.
 func (b *benchmark) turn(ctx context.Context, n int) (turn, error) {
 	sides, all := slices.Clone(b.sides), turn{}
 	if n%2 == 1 {
@@ -107,22 +108,23 @@ func valuesOf(turns []turn, figure string) (values []float64) {
 	return values
 }
 
-// below reports whether each of some figures is less than each of others. It takes retryTurns of each to say so.
+// below reports whether every value of the first list is less than every value of the second. Each
+// needs retryTurns values.
 func below(low, high []float64) bool {
 	return min(len(low), len(high)) >= retryTurns && slices.Max(low) < slices.Min(high)
 }
 
-// spread writes the median of such values with the least and the greatest.
+// spread formats the median, minimum and maximum of values.
 func spread(values []float64, turns int, text func(float64) string) string {
 	if len(values) == 0 {
 		return "-"
 	}
-	said := text(stats.Median(values))
-	if least, most := text(slices.Min(values)), text(slices.Max(values)); least != most {
-		said += fmt.Sprintf(" (%s to %s)", least, most)
+	status := text(stats.Median(values))
+	if least, peak := text(slices.Min(values)), text(slices.Max(values)); least != peak {
+		status += fmt.Sprintf(" (%s to %s)", least, peak)
 	}
 	if len(values) < turns {
-		said += fmt.Sprintf(", %d of %d runs", len(values), turns)
+		status += fmt.Sprintf(", %d of %d runs", len(values), turns)
 	}
-	return said
+	return status
 }

@@ -8,7 +8,7 @@ import (
 	"spillway/tools/lab/runs"
 )
 
-// waiting measures the time that a run takes beside its load, on servers that are up.
+// waiting measures a run's overhead outside its load, on running servers.
 func waiting() benchmark {
 	return benchmark{
 		name: "waiting", sides: []side{{"run", measureWaiting}},
@@ -28,25 +28,26 @@ func measureWaiting(ctx context.Context) (turn, error) {
 		return nil, err
 	}
 	return untilUsable(ctx, func() (turn, error) {
-		began := time.Now()
+		started := time.Now()
 		r, _, err := runOnce(ctx, p, nil)
 		if err != nil {
 			return nil, err
 		}
-		return waitsOf(r, began, time.Now()), nil
+		return waitsOf(r, started, time.Now()), nil
 	})
 }
 
-// waitsOf divides the time of a run's process. A result counts as finished when its audit is over.
-func waitsOf(r *result.Result, began, ended time.Time) turn {
+// waitsOf splits the wall time of a run's process into phases. A result counts as finished when its
+// audit ends.
+func waitsOf(r *result.Result, started, ended time.Time) turn {
 	phases := map[string]result.Phase{}
 	for _, phase := range r.Phases {
 		phases[phase.Name] = phase
 	}
 	load, drain, audit := phases["load"], phases["drain"], phases["audit"]
 	return turn{
-		"beside s": ended.Sub(began).Seconds() - (load.EndSeconds - load.StartSeconds),
-		"before s": r.Run.FinishedAt.Sub(began).Seconds() - (audit.EndSeconds - load.StartSeconds),
+		"beside s": ended.Sub(started).Seconds() - (load.EndSeconds - load.StartSeconds),
+		"before s": r.Run.FinishedAt.Sub(started).Seconds() - (audit.EndSeconds - load.StartSeconds),
 		"drain s":  drain.EndSeconds - load.EndSeconds,
 		"audit s":  audit.EndSeconds - drain.EndSeconds,
 		"after s":  ended.Sub(r.Run.FinishedAt).Seconds(),

@@ -1,5 +1,6 @@
-// Command sqsproxy makes an SQS emulator behave as Amazon documents its service; see package sqstest. It listens on loopback, prints its address, and
-// at its end how often each fault has struck.
+// Command sqsproxy makes an SQS emulator behave as Amazon documents its service; see package
+// sqstest. It listens on loopback and prints its address, and on exit the number of injected
+// faults.
 //
 //	go run ./tools/sqsproxy -upstream "$SPILLWAY_SQS" -port 9325 -lag 60s -duplicate 0.02 -throttle 0.02
 //	spillway drill --random 20 --uri sqs+http://127.0.0.1:9325
@@ -42,7 +43,7 @@ func run() error {
 	flag.Float64Var(&f.Throttle, "throttle", 0, "share of requests that are throttled")
 	flag.Float64Var(&f.Unavailable, "unavailable", 0, "share of requests that get status 503")
 	flag.Func("only", "`actions` that -throttle and -unavailable apply to, separated by commas", listInto(&f.Only))
-	flag.Func("deny", "`actions` without a right, separated by commas", listInto(&f.Deny))
+	flag.Func("deny", "comma-separated `actions` that are denied", listInto(&f.Deny))
 	flag.Parse()
 	if *upstream == "" {
 		return errors.New("-upstream is required")

@@ -1,4 +1,4 @@
-// Package golden holds what tests write against files in testdata.
+// Package golden compares test output with files in testdata.
 package golden
 
 import (
@@ -12,7 +12,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-var update = flag.Bool("update", false, "write the golden files anew")
+var update = flag.Bool("update", false, "rewrite the golden files")
 
 // Equal compares a text with a file in testdata, or writes that file with -update.
 func Equal(tb testing.TB, name, got string) {
@@ -23,7 +23,7 @@ func Equal(tb testing.TB, name, got string) {
 	}
 	want := must.Get(os.ReadFile(path))(tb)
 	if got != string(want) {
-		tb.Errorf("%s has changed; if that is meant, run with -update. Now it is:\n%s", path, got)
+		tb.Errorf("%s has changed; if that is intended, run with -update. Got:\n%s", path, got)
 	}
 }
 

@@ -8,20 +8,20 @@ import (
 	"go.uber.org/goleak"
 )
 
-// patience is how long goroutines may take to end after the last test. goleak alone gives them half a second, which a busy machine can take to wake
-// one of them.
-const patience = time.Minute
+// gracePeriod is how long goroutines may take to exit after the last test. goleak allows only half a
+// second, which a busy machine can exceed.
+const gracePeriod = time.Minute
 
 // Main runs the tests, and ends the process with their exit code, or with 1 when a goroutine is left.
-func Main(m *testing.M, options ...goleak.Option) { goleak.VerifyTestMain(patient{m}, options...) }
+func Main(m *testing.M, options ...goleak.Option) { goleak.VerifyTestMain(waitingRun{m}, options...) }
 
-// patient is tests that are over when none of their goroutines is left.
-type patient struct{ *testing.M }
+// waitingRun wraps a test run, and waits for its goroutines to exit.
+type waitingRun struct{ *testing.M }
 
 // Run implements goleak.TestingM.
-func (p patient) Run() int {
+func (p waitingRun) Run() int {
 	code := p.M.Run()
-	for limit := time.Now().Add(patience); code == 0 && goleak.Find() != nil && time.Now().Before(limit); {
+	for limit := time.Now().Add(gracePeriod); code == 0 && goleak.Find() != nil && time.Now().Before(limit); {
 		continue // Find has waited
 	}
 	return code

@@ -1,9 +1,9 @@
-// Package must ends a test at an error that it does not expect. Only tests import it.
+// Package must fails a test on an unexpected error. Only tests import it.
 package must
 
 import "testing"
 
-// Do ends the test unless err is nil.
+// Do fails the test unless err is nil.
 func Do(tb testing.TB, err error) {
 	tb.Helper()
 	if err != nil {
@@ -11,7 +11,7 @@ func Do(tb testing.TB, err error) {
 	}
 }
 
-// Get returns a value that came without an error, and else ends the test: must.Get(os.ReadFile(path))(t).
+// Get returns the value, or fails the test if err is not nil: must.Get(os.ReadFile(path))(t).
 func Get[T any](value T, err error) func(testing.TB) T {
 	return func(tb testing.TB) T {
 		tb.Helper()

@@ -1,4 +1,4 @@
-// Package porttest gives a test an address at which nobody listens. Only tests import it.
+// Package porttest provides an address with no listener. Only tests import it.
 package porttest
 
 import (
@@ -9,8 +9,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// Closed returns an address of this machine that refuses connections until the test ends. It is one end of a connection: no other process
-// can come to listen there meanwhile.
+// Closed returns a local address that refuses connections until the test ends. It is one end of an
+// open connection, so no other process can listen there.
 func Closed(tb testing.TB) string {
 	tb.Helper()
 	var config net.ListenConfig

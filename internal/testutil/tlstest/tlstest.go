@@ -1,4 +1,5 @@
-// Package tlstest gives a test a certificate authority of its own, with files as servers and clients want them. Only tests import it.
+// Package tlstest provides a private certificate authority, with PEM files for servers and clients.
+// Only tests import it.
 package tlstest
 
 import (
@@ -19,7 +20,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// Authority signs certificates that are good for an hour.
+// Authority signs certificates that are valid for an hour.
 type Authority struct {
 	File string // its own certificate, PEM
 
@@ -28,7 +29,7 @@ type Authority struct {
 	key         *ecdsa.PrivateKey
 }
 
-// New makes an authority, whose files go with the test.
+// New creates an authority whose files are removed with the test.
 func New(tb testing.TB) *Authority {
 	tb.Helper()
 	a := &Authority{folder: tb.TempDir()}
@@ -37,7 +38,7 @@ func New(tb testing.TB) *Authority {
 	return a
 }
 
-// Issue makes a certificate for names and addresses, good for both ends, and returns its files, PEM.
+// Issue creates a client and server certificate for names and addresses, and returns its PEM files.
 func (a *Authority) Issue(tb testing.TB, names ...string) (certFile, keyFile string) {
 	tb.Helper()
 	c := &x509.Certificate{ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}}
@@ -52,7 +53,8 @@ func (a *Authority) Issue(tb testing.TB, names ...string) (certFile, keyFile str
 	return certFile, keyFile
 }
 
-// Server returns the configuration of a server with these names. Its ClientAuth says whether clients need a certificate of the authority.
+// Server returns the configuration of a server with these names. Its ClientAuth says whether
+// clients need a certificate of the authority.
 func (a *Authority) Server(tb testing.TB, names ...string) *tls.Config {
 	tb.Helper()
 	pair := must.Get(tls.LoadX509KeyPair(a.Issue(tb, names...)))(tb)
@@ -61,7 +63,8 @@ func (a *Authority) Server(tb testing.TB, names ...string) *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{pair}, ClientCAs: clients}
 }
 
-// sign completes a certificate, signs it and writes it with its key. The authority's own is the first, and signs itself.
+// sign completes a certificate, signs it and writes it with its key. The first is the authority's
+// own, which is self-signed.
 func (a *Authority) sign(tb testing.TB, name string, c *x509.Certificate) (certFile, keyFile string, key *ecdsa.PrivateKey) {
 	tb.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

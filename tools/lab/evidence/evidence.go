@@ -1,4 +1,4 @@
-// Package evidence writes tables of measurements to the page that has them all.
+// Package evidence writes tables of measurements to docs/evidence.md.
 package evidence
 
 import (
@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Page has the tables of all measurements.
+// Page is the path of the page, relative to the repository.
 const Page = "docs/evidence.md"
 
 var errMarks = errors.New("lacks the marks")
@@ -59,7 +59,7 @@ func withoutTargets(text string) string {
 	return b.String()
 }
 
-// Table returns rows of cells in Markdown, below a caption. The first row is the head.
+// Table formats rows as Markdown, below a caption. The first row is the header.
 func Table(caption string, rows [][]string) string {
 	var b strings.Builder
 	b.WriteString(caption + "\n\n")

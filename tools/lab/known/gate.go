@@ -10,7 +10,7 @@ import (
 	"spillway/internal/result"
 )
 
-// How much runs of the profile gate strayed on two processors that they share with their servers, as standard deviations.
+// Standard deviations of runs of the profile gate, on two CPUs shared with the servers.
 const (
 	straysGoodput     = 0.015
 	straysHandler     = 0.011
@@ -19,25 +19,25 @@ const (
 	straysWAL         = 0.049
 )
 
-// change is what the candidate of a gate does, and how the machine behaves. Shares are of the baseline's figure.
+// change describes a gate's candidate and the machine. Shares are relative to the baseline.
 type change struct {
-	handler   float64 // takes so much longer
-	wal, cpu  float64 // costs so much more
-	noise     float64 // times that of a quiet machine
-	disturbed float64 // chance that a neighbour slows a run down by a third
+	handler   float64 // increase in time
+	wal, cpu  float64 // increase in cost
+	noise     float64 // multiple of a quiet machine's
+	disturbed float64 // probability that another process slows a run by a third
 }
 
-// neighbour is by how much a busy one slows a run down.
+// neighbour is the slowdown that a busy process causes.
 const neighbour = 1.3
 
-// sides makes the runs of a gate.
+// sides generates the runs of a gate.
 type sides interface {
 	one(source *rand.Rand, candidate bool) *result.Result
 }
 
 func gates() []Question {
 	ask := func(known string, runs sides, want gate.Status, least float64) Question {
-		return Question{Verb: "`gate`", Known: known, Costs: 1, Min: least, Max: 0.01, answer: func(source *rand.Rand) (Verdict, int, error) {
+		return Question{Command: "`gate`", Known: known, Costs: 1, Min: least, Max: 0.01, answer: func(source *rand.Rand) (Verdict, int, error) {
 			said, pairs, err := decide(runs, source)
 			switch said {
 			case want:
@@ -84,10 +84,10 @@ func (c change) one(source *rand.Rand, candidate bool) *result.Result {
 	}
 }
 
-// maxPairs is what a gate may make, unless told otherwise.
+// maxPairs is the gate's default of --pairs.
 const maxPairs = 15
 
-// decide lets a gate decide over runs as they are made.
+// decide runs a gate on runs that are generated on demand.
 func decide(runs sides, source *rand.Rand) (gate.Status, int, error) {
 	was, now := make([]*result.Result, maxPairs), make([]*result.Result, maxPairs)
 	for i := range was {
@@ -100,7 +100,8 @@ func decide(runs sides, source *rand.Rand) (gate.Status, int, error) {
 	return r.Status, pairs, nil
 }
 
-// Decide runs the loop of a default gate over runs that were made before, and returns its report and after how many pairs it ended.
+// Decide runs a default gate on existing runs, and returns its report and the number of pairs that
+// it used.
 func Decide(was, now []*result.Result) (r *gate.Report, pairs int, err error) {
 	made := map[string][]*result.Result{compare.A: was, compare.B: now}
 	r, err = gate.Gate{Policy: gate.Default(), StopEarly: true}.Run(context.Background(), compare.Loop{

@@ -12,7 +12,7 @@ const asked = 60
 func TestAnswersAreRightAsOftenAsTheyHaveToBe(t *testing.T) {
 	t.Parallel()
 	for _, q := range Questions() {
-		t.Run(q.Verb+" "+q.Known, func(t *testing.T) {
+		t.Run(q.Command+" "+q.Known, func(t *testing.T) {
 			t.Parallel()
 			var tally Tally
 			for n := range max(3, asked/q.Costs) {

@@ -8,14 +8,15 @@ import (
 	"spillway/internal/profile"
 )
 
-// survivor is a system of which it is known how long an outage it survives.
+// survivor is a system whose longest survivable outage is known.
 type survivor struct {
-	busy     float64 // share of what its handlers get through that arrives
+	busy     float64 // offered load as a share of the handlers' capacity
 	attempts int
-	survives time.Duration // the whole range that is tried, or 0 for none
+	survives time.Duration // the whole searched range, or 0 for none
 }
 
-// Outages that are tried, and the one tier whose delay decides how soon a message has used up its attempts.
+// The range of outages that is searched, and the retry tier that decides how soon a message
+// exhausts its attempts.
 const (
 	longestOutage = 24 * time.Second
 	tier          = 2 * time.Second
@@ -23,7 +24,7 @@ const (
 
 func outages() []Question {
 	ask := func(known string, s survivor) Question {
-		return Question{Verb: "`search --for outage`", Known: known, Costs: 20, Min: 0.95, Max: 0.05, answer: s.find}
+		return Question{Command: "`search --for outage`", Known: known, Costs: 20, Min: 0.95, Max: 0.05, answer: s.find}
 	}
 	return []Question{
 		ask("a message is parked after 8 s of failures", survivor{0.1, 5, 4 * tier}),
@@ -32,7 +33,7 @@ func outages() []Question {
 	}
 }
 
-// find lets a search find the longest outage, from any length.
+// find searches for the longest outage, from a random starting length.
 func (s survivor) find(source *rand.Rand) (Verdict, int, error) {
 	system := searched{handlers: 16, work: 20 * time.Millisecond, spread: "lognormal", tiers: "[" + tier.String() + "]"}
 	p, err := system.profile()

@@ -10,13 +10,13 @@ import (
 	"spillway/tools/lab/runs"
 )
 
-// Servers that plans are made for: what they get through, and how much two runs on them differ.
+// The simulated servers: their capacity, and how much two runs on them differ.
 const (
 	serversDo  = 300.0 // effects per second
 	straysRuns = 0.05
 )
 
-// planned is a load for which workers are planned, and what they have to keep to.
+// planned is a load to plan workers for, with its objective.
 type planned struct {
 	slo  string
 	sets []string
@@ -24,7 +24,7 @@ type planned struct {
 
 func plans() []Question {
 	ask := func(known string, s planned) Question {
-		return Question{Verb: "`plan`", Known: known, Costs: 10, Min: 0.95, Max: 0.05, answer: s.find}
+		return Question{Command: "`plan`", Known: known, Costs: 10, Min: 0.95, Max: 0.05, answer: s.find}
 	}
 	return []Question{
 		ask("50 ms handlers", planned{"latency_seconds.sojourn.p99<200ms", []string{"workers.service.mean=50ms"}}),
@@ -33,8 +33,8 @@ func plans() []Question {
 	}
 }
 
-// find plans for a load of up to about half of what the servers do, from a calm run and one beyond their limit. A plan is right when its workers do
-// on the servers as they are, and half of them do not.
+// find plans for up to about half of the servers' capacity, from one light run and one overload. A
+// plan is right if its workers meet the objective on the true servers, and half of them do not.
 func (s planned) find(source *rand.Rand) (Verdict, int, error) {
 	const calibrationRuns = 2
 	slo, err := profile.ParseThreshold(s.slo)
@@ -62,21 +62,21 @@ func (s planned) find(source *rand.Rand) (Verdict, int, error) {
 		return Undecided, calibrationRuns, err
 	}
 	p.Load.Rate, p.Load.Arrivals, p.Seed = ask.Rate, "poisson", source.Uint64()
-	do, err := s.does(p, slo)
+	do, err := s.meets(p, slo)
 	if err != nil || !do {
 		return Wrong, calibrationRuns, err
 	}
 	if p.Workers.Count /= 2; p.Workers.Count == 0 {
 		return Right, calibrationRuns, nil
 	}
-	if do, err = s.does(p, slo); do {
+	if do, err = s.meets(p, slo); do {
 		return Undecided, calibrationRuns, err
 	}
 	return Right, calibrationRuns, err
 }
 
-// does reports whether a profile keeps to an objective on the servers as they are.
-func (planned) does(p *profile.Profile, slo profile.Threshold) (bool, error) {
+// meets reports whether a profile meets an objective on the true servers.
+func (planned) meets(p *profile.Profile, slo profile.Threshold) (bool, error) {
 	truth, err := servers(1, 1)
 	if err != nil {
 		return false, err
@@ -88,7 +88,8 @@ func (planned) does(p *profile.Profile, slo profile.Threshold) (bool, error) {
 	return result.Evaluate([]profile.Threshold{slo}, f.Result)[0].OK, nil
 }
 
-// servers returns what two runs say of the servers, in which they were slower or faster by these factors.
+// servers returns the calibration from two runs in which the servers' speed differed by these
+// factors.
 func servers(calm, full float64) (*plan.Calibration, error) {
 	p, err := steady()
 	if err != nil {
@@ -109,5 +110,5 @@ func servers(calm, full float64) (*plan.Calibration, error) {
 	return plan.Calibrate(measured)
 }
 
-// steady returns the profile of that name, with changes.
+// steady returns the profile steady, with overrides.
 func steady(changes ...string) (*profile.Profile, error) { return runs.Profile("steady", changes...) }

@@ -13,7 +13,8 @@ import (
 	"spillway/internal/result"
 )
 
-// searched is a system whose limit is known: its handlers, their times, and how many attempts a message takes.
+// searched is a system with a known limit, given by its handlers, their service times, and the
+// attempts per message.
 type searched struct {
 	handlers  int
 	work      time.Duration
@@ -23,14 +24,14 @@ type searched struct {
 }
 
 const (
-	withDatabase = 2 * time.Millisecond // what a handler takes beside its work
-	straysSpeed  = 0.01                 // by how much a machine is faster or slower from run to run
-	asClose      = 1.1                  // as a search has to come to the limit
+	withDatabase = 2 * time.Millisecond // handler time besides its work
+	straysSpeed  = 0.01                 // variation of the machine's speed between runs
+	asClose      = 1.1                  // tolerated error of a search
 )
 
 func searches() []Question {
 	ask := func(known string, s searched) Question {
-		return Question{Verb: "`search`", Known: known, Costs: 20, Min: 0.95, Max: 0.05, answer: s.find}
+		return Question{Command: "`search`", Known: known, Costs: 20, Min: 0.95, Max: 0.05, answer: s.find}
 	}
 	return []Question{
 		ask("20 ms handlers", searched{16, 20 * time.Millisecond, "lognormal", 0, "[5s]"}),
@@ -41,12 +42,12 @@ func searches() []Question {
 	}
 }
 
-// limit returns the highest rate that the handlers get through.
+// limit returns the handlers' capacity in messages per second.
 func (s searched) limit(p *profile.Profile) float64 {
 	return float64(s.handlers) / (s.work + withDatabase).Seconds() / queueing.Amplification(s.transient, p.Retry.Attempts)
 }
 
-// find lets a search find the limit, from a rate up to four times too high or too low.
+// find searches for the limit, from a rate up to four times too high or too low.
 func (s searched) find(source *rand.Rand) (Verdict, int, error) {
 	p, err := s.profile()
 	if err != nil {
@@ -64,7 +65,7 @@ func (s searched) find(source *rand.Rand) (Verdict, int, error) {
 	return Right, len(asked.Probes), nil
 }
 
-// play runs a search on a simulated machine that is a little faster or slower in each run.
+// play runs a search on a simulated machine whose speed varies between runs.
 func play(asked *search.Search, source *rand.Rand) error {
 	series := search.Series{Searches: []*search.Search{asked}, Run: func(_ context.Context, job search.Job) (*result.Result, *result.Series, error) {
 		try := asked.Try(job.At)
@@ -74,13 +75,13 @@ func play(asked *search.Search, source *rand.Rand) error {
 		if err != nil {
 			return nil, nil, err
 		}
-		return whole(try, forecast.Result), seriesOf(try, forecast.Outcome), nil
+		return withTimeline(try, forecast.Result), seriesOf(try, forecast.Outcome), nil
 	}}
 	return series.Go(context.Background())
 }
 
-// whole adds to a forecast when its load and its faults began and ended, as a run tells it.
-func whole(p *profile.Profile, r *result.Result) *result.Result {
+// withTimeline adds the start and end of load and faults to a forecast, as a real result has them.
+func withTimeline(p *profile.Profile, r *result.Result) *result.Result {
 	from, until := p.Load.Warmup.Seconds(), (p.Load.Warmup + p.Load.Duration).Seconds()
 	r.Phases = []result.Phase{{Name: "load", StartSeconds: from, EndSeconds: until}}
 	for _, f := range p.Faults {
@@ -89,7 +90,7 @@ func whole(p *profile.Profile, r *result.Result) *result.Result {
 	return r
 }
 
-// simulated is how finely a run is played, in events.
+// simulated is the number of events per simulated run.
 const simulated = 2e5
 
 func (s searched) profile() (*profile.Profile, error) {
@@ -104,7 +105,7 @@ func (s searched) profile() (*profile.Profile, error) {
 	return p, nil
 }
 
-// seriesOf writes a simulated run second by second, as a real one leaves it.
+// seriesOf converts a simulated run to a per-second series, as a real run writes it.
 func seriesOf(p *profile.Profile, o *sim.Outcome) *result.Series {
 	s := &result.Series{Numbers: map[string][]float64{}, Words: map[string][]string{}}
 	each := int(time.Second / o.Step)
@@ -129,7 +130,7 @@ func seriesOf(p *profile.Profile, o *sim.Outcome) *result.Series {
 	return s
 }
 
-// sum adds up what came and what was done in a number of steps.
+// sum totals arrivals and completions over some steps.
 func sum(steps []sim.Step) (all sim.Step) {
 	for i := range steps {
 		all.Arrived += steps[i].Arrived

@@ -7,14 +7,14 @@ import (
 	"spillway/internal/result"
 )
 
-// How much 30 runs of examples/inventory at 300 messages a second strayed on two processors that they shared with their servers, as standard
-// deviations. The wait was 1.6 ms.
+// Standard deviations of 30 runs of examples/inventory at 300 messages/s, on two CPUs shared with
+// the servers. The sojourn was 1.6 ms.
 const (
 	straysOwnWait = 0.0002 // seconds
 	straysOwnRate = 0.01   // share of the goodput
 )
 
-// service is one of the user's own. Its messages take so many seconds from due to done, in the baseline and in the candidate.
+// service is a user's service, with its sojourn in seconds for the baseline and the candidate.
 type service struct{ was, now float64 }
 
 func (s service) one(source *rand.Rand, candidate bool) *result.Result {

@@ -12,7 +12,7 @@ import (
 	"spillway/internal/result"
 )
 
-// cell is a setting of a sweep: what it gets done, and how long a message takes.
+// cell is a setting of a sweep, with its true goodput and sojourn.
 type cell struct{ goodput, sojourn float64 }
 
 const (
@@ -25,7 +25,7 @@ const (
 
 func sweeps() []Question {
 	ask := func(known string, one, others cell, least float64) Question {
-		return Question{Verb: "`sweep`", Known: known, Costs: 5, Min: least, Max: 0.02, answer: func(source *rand.Rand) (Verdict, int, error) {
+		return Question{Command: "`sweep`", Known: known, Costs: 5, Min: least, Max: 0.02, answer: func(source *rand.Rand) (Verdict, int, error) {
 			best := source.IntN(settings)
 			cells := slices.Repeat([]cell{others}, settings)
 			cells[best] = one
@@ -39,7 +39,7 @@ func sweeps() []Question {
 				return Undecided, runs, nil
 			case alike && r.Choice.Final.Tie != nil, !alike && taken == best:
 				return Right, runs, nil
-			case alike: // of settings that are alike, none is a wrong one
+			case alike: // among equal settings, any choice is right
 				return Undecided, runs, nil
 			default:
 				return Wrong, runs, nil

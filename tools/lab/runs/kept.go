@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 )
 
-// Load returns what Save left in a file, and nil without a file.
+// Load reads what Save wrote. It returns nil if the file does not exist.
 func Load[T any](path string) (*T, error) {
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -25,7 +25,7 @@ func Load[T any](path string) (*T, error) {
 	return kept, nil
 }
 
-// Save writes figures to a file, so that a measurement that is interrupted can go on.
+// Save writes figures to a file, so that an interrupted measurement can resume.
 func Save(path string, figures any) error {
 	data, err := json.MarshalIndent(figures, "", " ")
 	if err != nil {

@@ -1,5 +1,5 @@
-// Package runs makes runs of spillway and keeps them. Each has a folder of its own and is made once, so a measurement that was interrupted
-// goes on where it was.
+// Package runs executes spillway and caches the results. Each run has its own directory and is made
+// once, so an interrupted measurement resumes.
 package runs
 
 import (
@@ -18,11 +18,12 @@ import (
 	"spillway/profiles"
 )
 
-// Program is the spillway that makes the runs.
+// Program is the path of the spillway binary.
 const Program = "bin/spillway"
 
 const (
-	// Tries is how often a run is made whose measurement cannot be trusted, as when another program took the processor.
+	// Tries is the number of attempts for a run that is invalid, as when another program took the
+	// CPU.
 	Tries = 4
 	// stopGrace is how long an interrupted run may take to end its faults and clean up.
 	stopGrace = time.Minute
@@ -30,7 +31,7 @@ const (
 
 var errNoRun = errors.New("no run with a valid measurement")
 
-// Profile returns a new profile from one that comes with spillway, or from a file, with changes: path=value.
+// Profile loads a built-in profile or a file, with path=value overrides.
 func Profile(name string, changes ...string) (*profile.Profile, error) {
 	source, err := profiles.Resolve(name)
 	if err != nil {
@@ -45,7 +46,8 @@ func Profile(name string, changes ...string) (*profile.Profile, error) {
 	return profile.Parse(source, sets)
 }
 
-// Make returns the result of a profile. It runs the profile, unless the folder has a valid run of it.
+// Make returns the result of a profile. It runs the profile unless the directory has a valid run of
+// it.
 func Make(ctx context.Context, dir string, p *profile.Profile) (*result.Result, error) {
 	if r := kept(dir, p); r != nil {
 		return r, nil
@@ -65,7 +67,8 @@ func Make(ctx context.Context, dir string, p *profile.Profile) (*result.Result, 
 	return nil, fmt.Errorf("%s: %w\n%s", dir, errors.Join(errNoRun, err), output)
 }
 
-// Command returns the command that runs a profile. If ctx ends, the run is interrupted, and has time to clean up.
+// Command returns the command that runs a profile. If ctx ends, the run is interrupted, and has
+// time to clean up.
 func Command(ctx context.Context, dir string, p *profile.Profile, flags ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, Program, append([]string{"run", "-", "-o", dir, "--quiet"}, flags...)...)
 	cmd.Stdin = bytes.NewReader(profile.Marshal(p))
@@ -74,13 +77,13 @@ func Command(ctx context.Context, dir string, p *profile.Profile, flags ...strin
 	return cmd
 }
 
-// untrusted reports whether a run ended as a measurement that cannot be trusted.
+// untrusted reports whether a run ended with an invalid measurement.
 func untrusted(dir string) bool {
 	r, err := result.Read(dir)
 	return err == nil && r.Verdict == result.Invalid
 }
 
-// kept returns the result in a folder if it is a valid run of this profile, else nil.
+// kept returns the result in a directory if it is a valid run of this profile, or nil.
 func kept(dir string, p *profile.Profile) *result.Result {
 	r, err := result.Read(dir)
 	if err != nil || !r.Measured() {

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// From the AMQP 0-9-1 specification, section 4.2, and RabbitMQ's confirm extension. A method is its class id and its method id.
+// From the AMQP 0-9-1 specification, section 4.2, and RabbitMQ's confirm extension. A method is its
+// class id and its method id.
 const (
 	protocolHeaderSize = 8
 	frameHeaderSize    = 7 // type, channel, payload size

@@ -1,5 +1,5 @@
-// Package tap is a TCP proxy that times AMQP 0-9-1 traffic on the wire. It is the independent observer of `make calibrate`, so it imports only
-// the standard library and parses frames itself.
+// Package tap is a TCP proxy that times AMQP 0-9-1 traffic on the wire. It is the independent
+// observer of `make calibrate`, so it imports only the standard library and parses frames itself.
 package tap
 
 import (
@@ -27,7 +27,8 @@ type Tap struct {
 	log Log
 }
 
-// Listen starts a tap on a free loopback port in front of a broker (host:port). The caller must call Close.
+// Listen starts a tap on a free loopback port in front of a broker (host:port). The caller must
+// call Close.
 func Listen(ctx context.Context, broker string) (*Tap, error) {
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
@@ -68,7 +69,8 @@ func (t *Tap) serve(ctx context.Context, client net.Conn, broker string) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	c := newConnection(&t.log)
-	// A latency runs from the arrival of the publish to the forwarding of its confirm: the time between the two on the client's wire.
+	// A latency runs from the arrival of the publish to the forwarding of its confirm: the time
+	// between the two on the client's wire.
 	fromBroker := func(data []byte, _ time.Time) { c.fromBroker(data, time.Now()) }
 	t.running.Go(func() { defer cancel(); t.forward(server, client, c.fromClient) })
 	t.running.Go(func() { defer cancel(); t.forward(client, server, fromBroker) })
@@ -78,7 +80,8 @@ func (t *Tap) serve(ctx context.Context, client net.Conn, broker string) {
 // bufferSize holds a whole confirm window of small messages, so that they get one timestamp.
 const bufferSize = 1 << 20
 
-// forward copies until either side fails. It observes before it writes, so a publish is known before its confirm can arrive.
+// forward copies until either side fails. It observes before it writes, so a publish is known
+// before its confirm can arrive.
 func (t *Tap) forward(to, from net.Conn, observe func([]byte, time.Time)) {
 	reader, err := newTimestampReader(from)
 	if err != nil {

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// timestampReader reads a socket with the kernel's receive timestamps (SO_TIMESTAMP, socket(7)), so that the tap's own wait for a CPU is not
-// missing from the latencies that it measures.
+// timestampReader reads a socket with the kernel's receive timestamps (SO_TIMESTAMP, socket(7)), so
+// that the tap's own wait for a CPU is not missing from the latencies that it measures.
 type timestampReader struct {
 	raw     syscall.RawConn
 	control [64]byte // room for one timestamp

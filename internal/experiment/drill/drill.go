@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -124,15 +125,23 @@ func missed(t result.ThresholdOutcome) string {
 	case t.Observed == nil:
 		return t.Expression + ": no samples"
 	default:
-		return fmt.Sprintf("%s: observed %.4g", t.Expression, *t.Observed)
+		return t.Expression + ": observed " + valueText(*t.Observed)
 	}
+}
+
+// valueText formats x with four significant digits, or as an integer if it has more.
+func valueText(x float64) string {
+	if math.Abs(x) >= 1000 {
+		return fmt.Sprintf("%.0f", x)
+	}
+	return fmt.Sprintf("%.4g", x)
 }
 
 // evidenceText summarises the evidence of the faults, followed by the message counts.
 func (o *Outcome) evidenceText() string {
 	var parts []string
 	for name, value := range o.Evidence {
-		parts = append(parts, fmt.Sprintf("%s %.4g", strings.ReplaceAll(name, "_", " "), value))
+		parts = append(parts, strings.ReplaceAll(name, "_", " ")+" "+valueText(value))
 	}
 	slices.Sort(parts)
 	if m := o.Messages; m != nil {

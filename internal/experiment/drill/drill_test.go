@@ -71,6 +71,22 @@ func TestTable(t *testing.T) {
 	}
 }
 
+func TestTable_printsLargeCountsInFull(t *testing.T) {
+	t.Parallel()
+	observed := 9999.7
+	res := &result.Result{
+		Verdict:    result.Fail,
+		Faults:     []result.Fault{{Evidence: map[string]float64{"rounds": 11032}}},
+		Thresholds: []result.ThresholdOutcome{{Expression: "a<1", Observed: &observed}},
+	}
+	table := render(t, Table, []Outcome{Of("large", res, nil, 1)})
+	for _, want := range []string{"rounds 11032,", "a<1: observed 10000"} {
+		if !strings.Contains(table, want) {
+			t.Errorf("no %q in\n%s", want, table)
+		}
+	}
+}
+
 func TestOutcome_showsEarlierAttempts(t *testing.T) {
 	t.Parallel()
 	all := outcomes()

@@ -1,4 +1,5 @@
-// Package address looks at the addresses of servers: at those with credentials before any parser does, and at hosts.
+// Package address checks server addresses: URIs with credentials, before any parser sees them, and
+// host names.
 package address
 
 import (
@@ -6,11 +7,12 @@ import (
 	"strings"
 )
 
-// Hint says how names and passwords are written in an address.
+// Hint explains how to percent-encode names and passwords in a URI.
 const Hint = "in user, password and names write / as %2F, ? as %3F, # as %23, @ as %40 and % as %25"
 
-// Torn reports whether a URI would be taken apart in the wrong place, since a reserved character in it is not encoded. Parsers do not
-// refuse that: of amqp://user:12/34@host they make the host "user" and the path "34@host", and whoever shows these shows a password.
+// Torn reports whether a URI would be split in the wrong place because it contains an unencoded
+// reserved character. Parsers accept such a URI: amqp://user:12/34@host yields the host "user" and
+// the path "34@host", so printing those leaks the password.
 func Torn(uri string) bool {
 	_, rest, _ := strings.Cut(uri, "://")
 	end := strings.IndexAny(rest, "/?#")
@@ -19,7 +21,7 @@ func Torn(uri string) bool {
 	}
 	authority, tail := rest[:end], rest[end:]
 	path, query, _ := strings.Cut(tail, "?")
-	if strings.Contains(tail, "#") || strings.Contains(path, "@") { // no such address has a fragment
+	if strings.Contains(tail, "#") || strings.Contains(path, "@") { // a server address never has a fragment
 		return true
 	}
 	if !strings.Contains(authority, "@") {
@@ -33,8 +35,8 @@ func Torn(uri string) bool {
 	return false
 }
 
-// IsLoopback reports whether a host is this machine by name or address. Names other than localhost count as foreign:
-// what they resolve to may change.
+// IsLoopback reports whether host is localhost or a loopback IP. Other names count as remote,
+// because what they resolve to may change.
 func IsLoopback(host string) bool {
 	if host == "localhost" {
 		return true

@@ -34,7 +34,7 @@ func TestTorn(t *testing.T) {
 	}
 }
 
-func TestLoopbackHosts(t *testing.T) {
+func TestIsLoopback(t *testing.T) {
 	t.Parallel()
 	for host, want := range map[string]bool{
 		"localhost": true, "127.0.0.1": true, "127.9.9.9": true, "::1": true, "10.0.0.1": false, "rabbit.example": false, "localhost.evil.example": false,

@@ -7,11 +7,11 @@ import (
 	"unicode/utf8"
 )
 
-// decoder returns the first character of a text that is not empty, and the number of bytes that stand for it.
+// decoder decodes the first character of a non-empty text, and returns it with its encoded size.
 type decoder func(text string) (char string, size int)
 
-// replaceEncoded masks a value as it is, URL-encoded, and with backslash escapes. Libraries differ in which characters they encode, so the
-// text is decoded, and not the value encoded.
+// replaceEncoded masks value in its literal, URL-encoded and backslash-escaped forms. Libraries
+// differ in which characters they encode, so it decodes the text rather than encoding the value.
 func replaceEncoded(text, value string) string {
 	text = strings.ReplaceAll(text, value, Placeholder)
 	for _, encoding := range []struct {
@@ -41,7 +41,8 @@ func replaceDecoded(text, value string, next decoder) string {
 	return out.String() + text[done:]
 }
 
-// encodedSize returns how many bytes at the start of a text decode to the value; 0 if they do not.
+// encodedSize returns the length of the prefix of text that decodes to value, or 0 if there is
+// none.
 func encodedSize(text, value string, next decoder) (size int) {
 	for value != "" {
 		if size == len(text) {

@@ -1,7 +1,9 @@
-// Package secret keeps passwords and tokens out of everything that spillway stores, prints or uploads.
+// Package secret keeps passwords and tokens out of everything that spillway stores, prints or
+// uploads.
 //
-// It finds a secret in two ways. Mask recognises one by its position, such as the password of a URL, and needs no state. A Set knows the
-// values that a command was given, and finds them anywhere, also URL-encoded or escaped.
+// It finds a secret in two ways. Mask recognises one by its position, such as the password of a
+// URL, and needs no state. A Set knows the values that a command was given, and finds them
+// anywhere, also URL-encoded or escaped.
 package secret
 
 import (
@@ -9,35 +11,36 @@ import (
 	"strings"
 )
 
-// Placeholder replaces a secret. It is the one of net/url, and is valid in URLs, JSON and YAML.
+// Placeholder replaces a secret. It matches that of net/url, and is valid in URLs, JSON and YAML.
 const Placeholder = "xxxxx"
 
-// names are the endings of names whose values are secrets.
+// names are the suffixes of names whose values are secrets.
 var names = strings.Fields(`password passwd passphrase secret token signature authorization apikey api_key api-key
 	accesskey access_key access-key secretkey secret_key secret-key privatekey private_key private-key accountkey account_key account-key`)
 
-// anyName is a pattern for them.
+// anyName is a pattern that matches any of names.
 var anyName = strings.Join(names, "|")
 
 // secretName matches the name of a variable, header or flag that holds a secret.
 var secretName = regexp.MustCompile(`(?i)^[\w.-]*(?:` + anyName + `|[_.-]pass|[_.-]pwd)$`)
 
-// position is a place in a text where a secret stands: the last group of the pattern that has matched.
+// position is a syntactic position that holds a secret, captured by the groups of pattern.
 type position struct {
-	hints   []string // one of them is in the lower-case text; most lines of a log then need no regular expression
+	hints   []string // lower-case prefilter, so most log lines skip the regexp
 	pattern *regexp.Regexp
 }
 
 var positions = []position{
-	// scheme://user:password@host. A password may have a raw @ or /, but host:8080/a@b is a port and a path.
+	// scheme://user:password@host. A password may have a raw @ or /, but host:8080/a@b is a port
+	// and a path.
 	{[]string{"@"}, regexp.MustCompile(`://[^\s:/@"'\[]*:(?:\d+[/?#]|([^\s"@]+(?:@[^\s"'/,;?&@]*)*)@)`)},
 	// nats://token@host
 	{[]string{"nats://", "tls://"}, regexp.MustCompile(`(?i)(?:^|[^\w+])(?:nats|tls)://([^\s:/@"']+)@`)},
-	// user:password@tcp(host), as Go's MySQL driver has it.
+	// user:password@tcp(host), the DSN format of Go's MySQL driver.
 	{[]string{"@tcp("}, regexp.MustCompile(`\w:([^\s"']+)@tcp\(`)},
 	// name=value in a query, a connection string or a flag.
 	{append([]string{"sig=", "pwd="}, names...), regexp.MustCompile(`(?i)(?:` + anyName + `|\bsig|;pwd)=(?:'([^'\n]+)'|"([^"\n]+)"|([^\s&;"']+))`)},
-	// --name value in a command line that is one text, as after sh -c.
+	// --name value in a command line that is a single string, as after sh -c.
 	{names, regexp.MustCompile(`(?i)(?:^|\s)--[\w.-]*(?:` + anyName + `) +(?:'([^'\n]+)'|"([^"\n]+)"|([^\s;"'-][^\s;"']*))`)},
 	// An HTTP header as curl -H takes it: at the start of the text, or after a quote.
 	{names, regexp.MustCompile(`(?i)(?:^|["'])(?:authorization|api-key|\w[\w-]*-(?:` + anyName + `)): *([^\s"'][^"'\r\n]*)`)},
@@ -49,8 +52,8 @@ var positions = []position{
 	{[]string{"password"}, regexp.MustCompile(`(?i)\bpassword\s+E?'((?:[^'\n]|'')+)'`)},
 }
 
-// Mask replaces the secrets in a text that show by their position. name is that of the variable, header or flag whose value the text is, or "".
-// Templates such as {{postgres_password}} stay.
+// Mask replaces the secrets in text that are recognisable by position. name is the variable, header
+// or flag whose value text is, or "". Templates such as {{postgres_password}} are kept.
 func Mask(name, text string) string {
 	return replace(name, text, func(string) string { return Placeholder })
 }

@@ -48,7 +48,7 @@ func TestMask(t *testing.T) {
 	}
 }
 
-func TestMaskLeavesWhatIsNoSecret(t *testing.T) {
+func TestMask_keepsOtherText(t *testing.T) {
 	t.Parallel()
 	for _, row := range [][2]string{
 		{"", "http://host:8080/users/ann@example.org"}, {"", "amqp://guest@localhost:5672/"}, {"", "http://[::1]:80/@x"}, {"", "kafka+tls://app@host"},
@@ -78,7 +78,7 @@ func encodings(value string) []string {
 	}
 }
 
-func TestLinesMaskEveryEncodingAtEverySplit(t *testing.T) {
+func TestLines_masksEveryEncodingAtEverySplit(t *testing.T) {
 	t.Parallel()
 	random, alphabet := rand.New(rand.NewPCG(1, 2)), []rune(`abcXYZ09 %+&/\"'@:<é€`)
 	for range 300 {
@@ -103,7 +103,7 @@ func TestLinesMaskEveryEncodingAtEverySplit(t *testing.T) {
 	}
 }
 
-func TestOrdinaryWordsAreMaskedOnlyInForeignOutput(t *testing.T) {
+func TestSet_masksOrdinaryWordsOnlyInForeignOutput(t *testing.T) {
 	t.Parallel()
 	var set secret.Set
 	set.Add("postgres", "hunter2", "abc")
@@ -119,7 +119,7 @@ func TestOrdinaryWordsAreMaskedOnlyInForeignOutput(t *testing.T) {
 	}
 }
 
-func TestEnvironmentIsScanned(t *testing.T) {
+func TestScanEnvironment(t *testing.T) {
 	t.Parallel()
 	var set secret.Set
 	set.ScanEnvironment([]string{
@@ -132,7 +132,7 @@ func TestEnvironmentIsScanned(t *testing.T) {
 	}
 }
 
-func TestEachLineOfAKeyIsMasked(t *testing.T) {
+func TestSet_masksEachLineOfKey(t *testing.T) {
 	t.Parallel()
 	var set secret.Set
 	set.AddPrivate("first line\r\nsecond line\r\n")
@@ -143,7 +143,7 @@ func TestEachLineOfAKeyIsMasked(t *testing.T) {
 	}
 }
 
-func TestALongLineIsNotCutInsideASecret(t *testing.T) {
+func TestLines_truncationSplitsNoSecret(t *testing.T) {
 	t.Parallel()
 	var set secret.Set
 	set.Add("hunter2")
@@ -154,7 +154,7 @@ func TestALongLineIsNotCutInsideASecret(t *testing.T) {
 	}
 }
 
-func TestDocumentsKeepCode(t *testing.T) {
+func TestDocuments_keepsCode(t *testing.T) {
 	t.Parallel()
 	var set secret.Set
 	set.Add("hunter2")

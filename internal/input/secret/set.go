@@ -13,22 +13,23 @@ import (
 // Set holds the secrets of one command. The zero value is empty. It is safe for concurrent use.
 type Set struct {
 	mu     sync.Mutex
-	values []value // the longest first; replaced, never changed
+	values []value // longest first; copy-on-write
 }
 
 // value is one secret.
 type value struct {
 	text string
-	// everywhere is false for a value that may as well be an ordinary word or path, such as the password "postgres". Masking that in spillway's
-	// own output would garble it, and give the password away. It is masked only in the output of other programs.
+	// everywhere is false for a value that could be an ordinary word or path, such as the password
+	// "postgres". Masking it in spillway's own output would garble the output and reveal the
+	// password, so it is masked only in the output of other programs.
 	everywhere bool
 }
 
-// Lengths of values, in bytes.
+// Minimum lengths of values, in bytes.
 const (
-	minLength   = 4  // a shorter value would match all over a log, and is masked only by its position
-	minDistinct = 6  // of a value that is more than letters, or more than digits
-	minWord     = 16 // of one that is not
+	minLength   = 4  // a shorter value would match all over a log; it is masked only by position
+	minDistinct = 6  // of a value that is neither all letters nor all digits
+	minWord     = 16 // of a value that is all letters or all digits
 )
 
 type contextKey struct{}
@@ -53,17 +54,19 @@ func (s *Set) Add(secrets ...string) {
 	}
 }
 
-// AddPrivate adds a value that another program gets, and that may or may not be a secret. It is masked in the output of other programs.
+// AddPrivate adds a value that is passed to another program and may or may not be a secret. It is
+// masked only in the output of other programs.
 func (s *Set) AddPrivate(text string) { s.add(text, false) }
 
-// Scan adds the secrets that Find finds, as they are written and URL-decoded.
+// Scan adds the secrets that Find returns, both literally and URL-decoded.
 func (s *Set) Scan(name, text string) {
 	for _, found := range Find(name, text) {
 		s.addEncoded(found)
 	}
 }
 
-// ScanEnvironment adds the secrets in the variables that spillway reads, from lines such as those of os.Environ.
+// ScanEnvironment adds the secrets in the variables that spillway reads, from lines such as those
+// of os.Environ.
 func (s *Set) ScanEnvironment(lines []string) {
 	for _, line := range lines {
 		switch name, text, _ := strings.Cut(line, "="); {
@@ -87,7 +90,7 @@ func (s *Set) addEncoded(text string) {
 	s.Add(text, strings.TrimPrefix(text, "Bearer "), strings.TrimPrefix(text, "Basic "))
 }
 
-// add adds each line apart, since output is redacted by lines.
+// add adds each line separately, because output is redacted line by line.
 func (s *Set) add(text string, credential bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -107,7 +110,8 @@ func distinct(text string) bool {
 	return len(text) >= minWord || len(text) >= minDistinct && !plain
 }
 
-// Redact masks the secrets in a message of spillway's own: those of the set, and those that show by their position.
+// Redact masks secrets in spillway's own messages: the values of the set, and those recognisable by
+// position.
 func (s *Set) Redact(text string) string { return Mask("", s.replace(text, false)) }
 
 // redactForeign masks the secrets in the output of another program.

@@ -8,7 +8,8 @@ import (
 	"sync"
 )
 
-// Writer redacts each write by itself, and holds nothing back. It is for spillway's own output, which is written in whole messages.
+// Writer redacts each write on its own, without buffering. It is for spillway's own output, which
+// is written in complete messages.
 type Writer struct {
 	to     io.Writer
 	redact func(string) string
@@ -17,7 +18,8 @@ type Writer struct {
 // Messages returns a writer for messages. It masks what Redact does.
 func (s *Set) Messages(to io.Writer) *Writer { return &Writer{to: to, redact: s.Redact} }
 
-// Documents returns a writer for JSON, HTML or scripts, in which name=value may be code. It masks only the values of the set.
+// Documents returns a writer for JSON, HTML or scripts, in which name=value may be code. It masks
+// only the values of the set.
 func (s *Set) Documents(to io.Writer) *Writer {
 	return &Writer{to: to, redact: func(text string) string { return s.replace(text, false) }}
 }
@@ -30,20 +32,21 @@ func (w *Writer) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Unwrap returns the writer that gets the redacted text.
+// Unwrap returns the underlying writer.
 func (w *Writer) Unwrap() io.Writer { return w.to }
 
-// maxLine bounds a line of another program. Twice as much is redacted before the line is cut, so that no cut goes through a secret.
+// maxLine limits a line of another program's output. Twice as much is redacted before the line is
+// truncated, so truncation never splits a secret.
 const maxLine = 512 << 10
 
-// LineWriter redacts the output of another program. A secret may be split between writes, so it passes on whole lines only, until Flush. It is
-// safe for concurrent use.
+// LineWriter redacts the output of another program. A secret may be split between writes, so it
+// buffers incomplete lines until Flush. It is safe for concurrent use.
 type LineWriter struct {
 	to     io.Writer
 	redact func(string) string
 
 	mu        sync.Mutex
-	line      []byte // not yet ended
+	line      []byte // the incomplete line
 	truncated bool
 }
 
@@ -58,23 +61,23 @@ func (w *LineWriter) Write(p []byte) (int, error) {
 	for rest := p; len(rest) > 0; {
 		end := bytes.IndexAny(rest, "\r\n")
 		if end < 0 {
-			w.keep(rest)
+			w.buffer(rest)
 			break
 		}
-		w.keep(rest[:end])
-		out, rest = append(w.takeLine(out), rest[end]), rest[end+1:]
+		w.buffer(rest[:end])
+		out, rest = append(w.flushLine(out), rest[end]), rest[end+1:]
 	}
 	_, err := w.to.Write(out)
 	return len(p), err
 }
 
-func (w *LineWriter) keep(p []byte) {
-	room := 2*maxLine - len(w.line)
-	w.line, w.truncated = append(w.line, p[:min(len(p), room)]...), w.truncated || len(p) > room
+func (w *LineWriter) buffer(p []byte) {
+	free := 2*maxLine - len(w.line)
+	w.line, w.truncated = append(w.line, p[:min(len(p), free)]...), w.truncated || len(p) > free
 }
 
-// takeLine appends the pending line, redacted, to out.
-func (w *LineWriter) takeLine(out []byte) []byte {
+// flushLine appends the pending line, redacted, to out.
+func (w *LineWriter) flushLine(out []byte) []byte {
 	text := w.redact(string(w.line))
 	if w.truncated {
 		text = text[:len(text)/2] + " (line truncated)"
@@ -83,15 +86,15 @@ func (w *LineWriter) takeLine(out []byte) []byte {
 	return append(out, text...)
 }
 
-// Flush passes on a last line that has no end.
+// Flush writes a final, unterminated line.
 func (w *LineWriter) Flush() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	_, err := w.to.Write(w.takeLine(nil))
+	_, err := w.to.Write(w.flushLine(nil))
 	return err
 }
 
-// RedactFile rewrites a server's log with what Redact leaves of it.
+// RedactFile rewrites a server's log in place, applying Redact to each line.
 func (s *Set) RedactFile(path string) error {
 	from, err := os.Open(path)
 	if err != nil {

@@ -7,11 +7,11 @@ import (
 	"os"
 )
 
-// ErrTooLarge is wrapped when a file is larger than its reader's limit.
+// ErrTooLarge is wrapped when a file exceeds the caller's size limit.
 var ErrTooLarge = errors.New("has more than")
 
-// ReadFile returns the bytes of a file as they are, or ErrTooLarge if there are more than limit. It reads no more than that, even of a pipe
-// or a device.
+// ReadFile returns the raw bytes of a file, or ErrTooLarge if there are more than limit. It stops
+// reading at the limit, even from a pipe or a device.
 func ReadFile(path string, limit int64) ([]byte, error) {
 	file, err := os.Open(path)
 	if err != nil {

@@ -8,8 +8,9 @@ import (
 	"strconv"
 )
 
-// JSON is json.Unmarshal for a file that another program may have saved again: in another encoding, as Text takes them, or with whole numbers
-// such as 12.0 and 1.2e1, which JSON does not tell from 12, and Go does.
+// JSON is json.Unmarshal for a file that another program may have re-saved: in any encoding that
+// Text accepts, or with integers written as 12.0 or 1.2e1, which are equal to 12 in JSON but which
+// Go rejects for integer fields.
 func JSON(data []byte, into any) error {
 	text, err := Bytes(data)
 	if err != nil {
@@ -25,27 +26,27 @@ func JSON(data []byte, into any) error {
 	if numbers.Decode(&tree) != nil {
 		return err
 	}
-	whole, again := json.Marshal(wholeNumbers(tree))
-	if again != nil {
+	normalised, marshalErr := json.Marshal(normaliseIntegers(tree))
+	if marshalErr != nil {
 		return err
 	}
-	return json.Unmarshal(whole, into)
+	return json.Unmarshal(normalised, into)
 }
 
-// wholeNumbers writes each number without a fraction as Go reads integers.
-func wholeNumbers(value any) any {
+// normaliseIntegers rewrites each integral number in the form that Go parses as an integer.
+func normaliseIntegers(value any) any {
 	switch value := value.(type) {
 	case map[string]any:
 		for key, below := range value {
-			value[key] = wholeNumbers(below)
+			value[key] = normaliseIntegers(below)
 		}
 	case []any:
 		for i, item := range value {
-			value[i] = wholeNumbers(item)
+			value[i] = normaliseIntegers(item)
 		}
 	case json.Number:
 		size, err := strconv.ParseFloat(value.String(), 64)
-		if err != nil || size > 1<<64 || size < -1<<63 { // no integer of ours, and 1e999999999 would take all memory
+		if err != nil || size > 1<<64 || size < -1<<63 { // out of range; 1e999999999 would exhaust memory
 			return value
 		}
 		if exact, ok := new(big.Rat).SetString(value.String()); ok && exact.IsInt() {

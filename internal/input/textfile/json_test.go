@@ -2,7 +2,7 @@ package textfile
 
 import "testing"
 
-func TestJSONThatWasSavedAgain(t *testing.T) {
+func TestJSON_resaved(t *testing.T) {
 	t.Parallel()
 	type file struct {
 		Count int64

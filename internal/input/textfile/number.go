@@ -7,26 +7,28 @@ import (
 )
 
 var (
-	// ErrNumber is returned by Numbers.Plain for a number whose points and commas do not fit together, or not with those before it.
-	ErrNumber = errors.New("mixes points and commas in another way than the numbers before it")
-	// ErrTwoNumbers is returned for 1,500 or 1.500 where nothing shows whether it is a thousand and a half, or one and a half.
+	// ErrNumber is returned by Numbers.Plain when a number's points and commas are inconsistent, in
+	// themselves or with earlier numbers.
+	ErrNumber = errors.New("uses points and commas inconsistently; use one decimal mark in all numbers")
+	// ErrAmbiguousNumber is returned for 1,500 or 1.500 when the decimal mark is unknown, so that the
+	// number could be 1500 or 1.5.
 	ErrTwoNumbers = errors.New("can be read as")
 )
 
-// Numbers reads the numbers of one column, which all have the same decimal mark: a point as in 1,200.75, or a comma as in 1.200,75. The zero
-// value knows none yet; whatever number can have only one shows it.
+// Numbers parses the numbers of one column, which share a decimal mark: a point as in 1,200.75, or
+// a comma as in 1.200,75. The zero value learns the mark from the first unambiguous number.
 type Numbers struct {
-	Mark byte // '.' or ','; 0 is not known
+	Mark byte // '.' or ','; 0 if unknown
 }
 
-// Learn looks for the decimal mark in a number, which may be any text.
+// Learn infers the decimal mark from text, which need not be a number.
 func (n *Numbers) Learn(text string) {
 	if n.Mark == 0 {
 		n.Mark = markOf(ungrouped(text))
 	}
 }
 
-// Prefer takes a decimal mark as known where a number has it and none has shown another.
+// Prefer adopts mark as the decimal mark if text contains it and none is known yet.
 func (n *Numbers) Prefer(mark byte, text string) {
 	if n.Mark == 0 && strings.IndexByte(text, mark) >= 0 {
 		n.Mark = mark
@@ -35,8 +37,8 @@ func (n *Numbers) Prefer(mark byte, text string) {
 
 var withoutMarks = strings.NewReplacer(",", "", ".", "")
 
-// Plain returns a number with a point as its decimal mark and nothing between thousands. Text that is no number comes back as it is, for whoever
-// reads it to refuse.
+// Plain returns the number with a decimal point and without thousands separators. Text that is not
+// a number is passed through for the caller to reject.
 func (n *Numbers) Plain(text string) (string, error) {
 	if plain(text) && (n.Mark == '.' || !strings.Contains(text, ".")) {
 		return text, nil
@@ -68,7 +70,7 @@ func (n *Numbers) Plain(text string) (string, error) {
 	return whole + "." + fraction, nil
 }
 
-// plain reports whether a text holds digits and points alone, as nearly all numbers do.
+// plain reports whether text has only digits and points, which is the common case.
 func plain(text string) bool {
 	for i := range len(text) {
 		if c := text[i]; c != '.' && (c < '0' || c > '9') {
@@ -78,8 +80,8 @@ func plain(text string) bool {
 	return true
 }
 
-// ungrouped takes away what stands between thousands and is neither point nor comma: the narrow and the no-break space of French, and the
-// apostrophe of Swiss numbers.
+// ungrouped removes thousands separators other than point and comma: the narrow and no-break spaces
+// of French, and the Swiss apostrophe.
 func ungrouped(text string) string {
 	return strings.Map(func(c rune) rune {
 		switch c {
@@ -91,7 +93,8 @@ func ungrouped(text string) string {
 	}, text)
 }
 
-// markOf returns the decimal mark of a number; 0 where it has none, or one that may as well part thousands.
+// markOf returns the decimal mark of a number, or 0 if it has none or the mark could be a thousands
+// separator.
 func markOf(digits string) byte {
 	if strings.Trim(digits, "0123456789.,") != "" {
 		return 0
@@ -114,7 +117,8 @@ func markOf(digits string) byte {
 	}
 }
 
-// inThousands reports whether the points or commas of a whole number, if any, part it into thousands.
+// inThousands reports whether the points or commas of an integer part, if any, separate groups of
+// three digits.
 func inThousands(whole string) bool {
 	groups := strings.FieldsFunc(whole, func(c rune) bool { return c == '.' || c == ',' })
 	if len(groups) < 2 {

@@ -14,42 +14,43 @@ import (
 )
 
 const (
-	// sampled is how much of a table its separator is found by, in bytes.
-	sampled = 64 << 10
-	// maxRow bounds a row, in bytes: a quotation mark that is never closed would otherwise hold the rest of the file.
+	// sampleBytes is how much of a table is used to detect its separator.
+	sampleBytes = 64 << 10
+	// maxRow limits a row, in bytes. Otherwise an unclosed quote would buffer the rest of the file.
 	maxRow = 1 << 20
 )
 
-// Errors about tables, within a PlaceError.
+// Table errors, wrapped in a PositionError.
 var (
-	// ErrQuotes is returned for quotation marks that do not fit together.
-	ErrQuotes = errors.New("a quotation mark without its partner; a cell in quotation marks has one at each end, and two for each within")
-	// ErrTwoReadings is returned for a table whose commas may part cells or fractions.
+	// ErrQuotes is returned for unbalanced quotes.
+	ErrQuotes = errors.New("unbalanced quotation mark; put one at each end of a quoted cell, and double each one inside it")
+	// ErrAmbiguousSeparator is returned when a table's commas could be separators or decimal marks.
 	ErrTwoReadings = errors.New("may be two cells or a number with a decimal comma; begin the file with a line sep=, for cells, or sep=; for numbers")
 )
 
-// Table reads the rows of a table, as spreadsheets, databases and people write them: with commas, semicolons, tabs or bars between the cells,
-// quoted or not. A first line like "sep=;" names the separator; otherwise the first rows show it. Rows without content are
-// passed over. It is not safe for concurrent use.
+// Table reads delimited rows as spreadsheets, databases and people write them: separated by commas,
+// semicolons, tabs or bars, quoted or not. A first line such as "sep=;" sets the separator;
+// otherwise it is detected from the first rows. Empty rows are skipped. It is not safe for
+// concurrent use.
 type Table struct {
 	rows      *csv.Reader
-	bound     *bounded
+	limit     *limitedReader
 	separator rune
-	skipped   int // lines in front of what rows reads
+	skipped   int // lines consumed before rows starts
 	last      int // line of the last row
 	err       error
 }
 
-// Row is one row of a table. It is valid until the next one is read; Clone keeps it.
+// Row is one row of a table. It is valid until the next call to Next; use Clone to retain it.
 type Row struct {
-	Line  int      // counted from 1
-	Cells []string // without blanks around them
+	Line  int      // 1-based
+	Cells []string // trimmed
 
 	table  *Table
-	places []PlaceError // of the cells of a clone
+	places []PlaceError // cell positions; set only in a clone
 }
 
-// Clone returns a row that stays.
+// Clone returns a copy that stays valid after Next.
 func (r *Row) Clone() Row {
 	kept := Row{Line: r.Line, Cells: slices.Clone(r.Cells), places: make([]PlaceError, len(r.Cells))}
 	for i := range r.Cells {
@@ -66,46 +67,47 @@ func (r *Row) place(cell int) PlaceError {
 	return PlaceError{Line: line + r.table.skipped, Column: column}
 }
 
-// NewTable returns the table that a reader holds, however its text was saved. What is wrong with it is told by Next.
+// NewTable returns a Table that reads from any encoding that Text accepts. Next reports errors.
 func NewTable(from io.Reader) *Table {
-	in := bufio.NewReaderSize(Text(from), sampled)
-	t := &Table{bound: &bounded{from: in}}
-	sample := begin(in)
+	in := bufio.NewReaderSize(Text(from), sampleBytes)
+	t := &Table{limit: &limitedReader{from: in}}
+	sample := peekSample(in)
 	if named, line := separatorLine(sample); line > 0 {
 		t.separator, t.skipped = named, 1
-		_, _ = in.Discard(line) // it was there two lines ago
+		_, _ = in.Discard(line) // cannot fail: already peeked
 	} else {
 		t.separator, t.err = separatorOf(sample)
 	}
 	if strings.Contains(sample, `" `) {
-		t.bound.from = &lines{from: in, mend: endAtQuotes}
+		t.limit.from = &lineReader{from: in, rewrite: trimAfterQuotes}
 	}
-	t.rows = csv.NewReader(t.bound)
+	t.rows = csv.NewReader(t.limit)
 	t.rows.Comma, t.rows.FieldsPerRecord, t.rows.ReuseRecord = t.separator, -1, true
-	t.rows.TrimLeadingSpace = t.separator != '\t' // it would take tabs, too
+	t.rows.TrimLeadingSpace = t.separator != '\t' // it would trim tabs, too
 	return t
 }
 
-// begin returns the first whole lines.
-func begin(in *bufio.Reader) string {
-	sample, err := in.Peek(sampled) // an error comes again when it is read
+// peekSample returns the first complete lines without consuming them.
+func peekSample(in *bufio.Reader) string {
+	sample, err := in.Peek(sampleBytes) // Read returns the error again
 	if err == nil {
 		sample = sample[:bytes.LastIndexByte(sample, '\n')+1]
 	}
 	return string(sample)
 }
 
-// Separator returns what stands between the cells.
+// Separator returns the cell separator.
 func (t *Table) Separator() rune { return t.separator }
 
-// Next returns the next row that has content, or io.EOF after the last one. A problem of one row is a PlaceError, and the next call goes on
-// behind it: with ErrQuotes the row holds the cells in front of the problem. Other errors come from reading and end the table.
+// Next returns the next non-empty row, or io.EOF after the last one. An error in one row is a
+// PositionError, and the next call continues after that row; with ErrQuotes, the row holds the cells
+// before the error. Other errors are read errors and end the table.
 func (t *Table) Next() (Row, error) {
 	if t.err != nil {
 		return Row{}, t.err
 	}
 	for {
-		t.bound.left = maxRow
+		t.limit.left = maxRow
 		cells, err := t.rows.Read()
 		row := Row{Cells: cells, table: t}
 		if len(cells) > 0 {
@@ -113,7 +115,7 @@ func (t *Table) Next() (Row, error) {
 			row.Line = line + t.skipped
 		}
 		if err != nil {
-			err = t.problem(&row, err)
+			err = t.translateError(&row, err)
 			return row, err
 		}
 		t.last = row.Line
@@ -123,7 +125,7 @@ func (t *Table) Next() (Row, error) {
 	}
 }
 
-// trim takes the blanks around cells away and reports whether anything is left.
+// trim trims each cell and reports whether any is non-empty.
 func trim(cells []string) (content bool) {
 	for i, cell := range cells {
 		cells[i] = strings.TrimSpace(cell)
@@ -132,7 +134,7 @@ func trim(cells []string) (content bool) {
 	return content
 }
 
-// At returns a problem of a cell, counted from 0, with its place.
+// At wraps err with the position of a cell (0-based).
 func (r *Row) At(cell int, err error) error {
 	if cell >= len(r.Cells) {
 		return &PlaceError{Line: r.Line, Err: err}
@@ -142,8 +144,8 @@ func (r *Row) At(cell int, err error) error {
 	return &place
 }
 
-// problem puts an error of the CSV reader into words that say what to do.
-func (t *Table) problem(row *Row, err error) error {
+// translateError turns an error of the CSV reader into one that says what to do.
+func (t *Table) translateError(row *Row, err error) error {
 	var parse *csv.ParseError
 	switch {
 	case errors.Is(err, errLongRow):
@@ -155,42 +157,44 @@ func (t *Table) problem(row *Row, err error) error {
 	}
 	trim(row.Cells)
 	row.Line = parse.StartLine + t.skipped
-	if parse.StartLine != parse.Line { // it ends far behind the mark that is too much
+	if parse.StartLine != parse.Line { // parsing failed far past the stray quote
 		return &PlaceError{Line: row.Line, Err: ErrQuotes}
 	}
 	return &PlaceError{Line: row.Line, Column: parse.Column, Err: ErrQuotes}
 }
 
-var errLongRow = fmt.Errorf("a row of more than %d bytes", maxRow)
+var errLongRow = fmt.Errorf("row is longer than %d bytes", maxRow)
 
-// bounded ends with an error when too much was read at once.
-type bounded struct {
+// limitedReader returns errLongRow once left bytes have been read.
+type limitedReader struct {
 	from io.Reader
 	left int
 }
 
 // Read implements io.Reader.
-func (b *bounded) Read(p []byte) (int, error) {
-	if b.left <= 0 {
+func (l *limitedReader) Read(p []byte) (int, error) {
+	if l.left <= 0 {
 		return 0, errLongRow
 	}
-	n, err := b.from.Read(p)
-	b.left -= n
+	n, err := l.from.Read(p)
+	l.left -= n
 	return n, err
 }
 
-// separators are what may stand between cells; the comma is the first, since it may also belong to a number.
+// separators are the supported cell separators. The comma is first, so that separators[1:] are
+// those that cannot be part of a number.
 const separators = ",;\t|"
 
-// oneNumber is a number or a time of day with commas of its own: 0,25 or 1,200.75 or 12:00:00,250. A comma behind a date or a time zone
-// belongs to neither.
+// oneNumber matches a number or time of day that contains commas: 0,25 or 1,200.75 or 12:00:00,250.
+// dateOrEnd matches a comma after a date or a time zone, which is part of neither.
 var (
 	oneNumber = regexp.MustCompile(`^([0-9]+|.*:[0-9]{2}:[0-9]{2}),[0-9]+Z?$|^[0-9]{1,3}(,[0-9]{3})+\.[0-9]*$`)
 	dateOrEnd = regexp.MustCompile(`[0-9][+-][0-9]{2}(:?[0-9]{2})?,`)
 )
 
-// separatorOf finds what parts the cells of a table, by the first separator in each line. Where a comma may belong to a number, the other lines
-// decide: a header of one cell, or a line without a comma, shows that there is one column. With none of either it is ErrTwoReadings.
+// separatorOf detects the cell separator from the first separator in each line. If a comma may be
+// part of a number, the other lines decide: a one-cell header or a line without a comma implies a
+// single column. Without either, it returns ErrAmbiguousSeparator.
 func separatorOf(sample string) (rune, error) {
 	var votes [utf8.RuneSelf]int
 	best, single, open := byte(0), false, 0
@@ -222,8 +226,8 @@ func separatorOf(sample string) (rune, error) {
 	}
 }
 
-// firstSeparator returns the first separator of a line outside quotation marks, 0 for none. A comma within a number is passed over; number
-// says that there are only such commas.
+// firstSeparator returns the first unquoted separator in a line, or 0. It skips a comma within a
+// number; number reports that the line has only such commas.
 func firstSeparator(line string) (separator byte, number bool) {
 	quoted := false
 	at := strings.IndexFunc(line, func(c rune) bool {
@@ -248,7 +252,8 @@ func firstSeparator(line string) (separator byte, number bool) {
 	}
 }
 
-// separatorLine reads a first line like "sep=;", as Excel knows it, and returns its length; 0 when there is none.
+// separatorLine parses a first line such as Excel's "sep=;" and returns its length, or 0 if there
+// is none.
 func separatorLine(text string) (separator rune, length int) {
 	line, _, more := strings.Cut(text, "\n")
 	length = len(line)

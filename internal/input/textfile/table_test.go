@@ -26,7 +26,7 @@ func rows(text string) (all []string, err error) {
 	}
 }
 
-func TestATableIsTheSameHoweverItWasSaved(t *testing.T) {
+func TestTable_formats(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct{ text, want string }{
 		"commas":                              {"time,size\n0.25,512\n", "1: time|size, 2: 0.25|512"},
@@ -52,7 +52,7 @@ func TestATableIsTheSameHoweverItWasSaved(t *testing.T) {
 	}
 }
 
-func TestATableSaysWhereItCannotBeRead(t *testing.T) {
+func TestTable_errorPosition(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		text         string
@@ -74,7 +74,7 @@ func TestATableSaysWhereItCannotBeRead(t *testing.T) {
 	}
 }
 
-func TestNumbersOfAColumnHaveOneDecimalMark(t *testing.T) {
+func TestNumbers_decimalMark(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct{ texts, want []string }{
 		"points":                      {[]string{"0.25", "1,200.75", "1,300", "1,000,000"}, []string{"0.25", "1200.75", "1300", "1000000"}},
@@ -83,8 +83,8 @@ func TestNumbersOfAColumnHaveOneDecimalMark(t *testing.T) {
 		"shown by a later one":        {[]string{"1,500", "2,000.5"}, []string{"1500", "2000.5"}},
 		"words and exponents":         {[]string{"soon", "2e-05", "-1"}, []string{"soon", "2e-05", "-1"}},
 		"nothing shows which":         {[]string{"1,500"}, []string{"1,500 can be read as 1500 and as 1.5000; write one of these"}},
-		"a mark that changes":         {[]string{"0.25", "0,5"}, []string{"0.25", "0,5 mixes points and commas in another way than the numbers before it"}},
-		"groups that are no thousand": {[]string{"0.25", "1,20.5"}, []string{"0.25", "1,20.5 mixes points and commas in another way than the numbers before it"}},
+		"a mark that changes":         {[]string{"0.25", "0,5"}, []string{"0.25", "0,5 uses points and commas inconsistently; use one decimal mark in all numbers"}},
+		"groups that are no thousand": {[]string{"0.25", "1,20.5"}, []string{"0.25", "1,20.5 uses points and commas inconsistently; use one decimal mark in all numbers"}},
 	} {
 		var n textfile.Numbers
 		for _, text := range row.texts {

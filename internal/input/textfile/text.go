@@ -1,8 +1,9 @@
-// Package textfile is the one way in for files that people hand over: profiles, arrival times, lists of ids, passwords, results that were
-// opened and saved again. Editors, spreadsheets and shells save the same text in many ways. Here they become one: UTF-8 without a
-// byte order mark, and lines that end with a line feed. Tables lose their separators, quotes and marks of thousands as well.
+// Package textfile reads all user-supplied files: profiles, arrival times, lists of ids, passwords
+// and re-saved results. Editors, spreadsheets and shells save the same text in many ways; this
+// package normalises it to UTF-8 without a byte order mark and with LF line endings. For tables it
+// also handles separators, quotes and thousands separators.
 //
-// What can mean two things is never guessed: it is an error that says how to write either.
+// Ambiguous input is never guessed at: it is an error that explains how to write each meaning.
 package textfile
 
 import (
@@ -19,13 +20,13 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// ErrNoText is returned for a file of a program's own format.
-var ErrNoText = errors.New("is no plain text")
+// ErrNotText is returned for a known binary format.
+var ErrNoText = errors.New("is not plain text")
 
-// PlaceError is a problem at a place in a file.
+// PositionError is an error at a position in a file.
 type PlaceError struct {
-	Line   int // counted from 1
-	Column int // in bytes, counted from 1; 0 is the whole line
+	Line   int // 1-based
+	Column int // in bytes, 1-based; 0 means the whole line
 	Err    error
 }
 
@@ -37,20 +38,20 @@ func (e *PlaceError) Error() string {
 	return fmt.Sprintf("line %d, column %d: %v", e.Line, e.Column, e.Err)
 }
 
-// Unwrap returns the problem itself.
+// Unwrap returns the underlying error.
 func (e *PlaceError) Unwrap() error { return e.Err }
 
-// Text returns what a reader holds as UTF-8 without a byte order mark and with a line feed at the end of each line, whether it was saved
-// as UTF-8, UTF-16 or UTF-32, on Windows, Unix or an old Mac. Bytes that are no UTF-8 are left as they are, for whoever knows if
-// they matter. Reading a workbook or a packed file gives ErrNoText.
+// Text returns a reader that converts UTF-8, UTF-16 or UTF-32 to UTF-8 without a byte order mark,
+// and CRLF or CR line endings to LF. Invalid UTF-8 is passed through for the caller to handle.
+// Reading a workbook or a compressed file returns ErrNotText.
 func Text(from io.Reader) io.Reader {
 	in := bufio.NewReader(from)
-	head, _ := in.Peek(longestMark) // an error comes again when it is read
-	if kind := program(head); kind != "" {
-		return failed{fmt.Errorf("%w but %s", ErrNoText, kind)}
+	head, _ := in.Peek(magicBytes) // Read returns the error again
+	if kind := binaryFormat(head); kind != "" {
+		return errReader{fmt.Errorf("%w but %s", ErrNoText, kind)}
 	}
-	if bytes.HasPrefix(head, []byte(markUTF8)) {
-		_, _ = in.Discard(len(markUTF8)) // it was there a line ago
+	if bytes.HasPrefix(head, []byte(bomUTF8)) {
+		_, _ = in.Discard(len(bomUTF8)) // cannot fail: already peeked
 		return &lineEnds{from: in}
 	}
 	if wide := wideEncoding(head); wide != nil {
@@ -59,29 +60,29 @@ func Text(from io.Reader) io.Reader {
 	return &lineEnds{from: in}
 }
 
-// Bytes is Text for what was read already. Where nothing has to change, it returns data itself.
+// Bytes is Text for a byte slice. It does not copy data that needs no conversion.
 func Bytes(data []byte) ([]byte, error) {
-	if program(data) == "" && wideEncoding(data) == nil && bytes.IndexByte(data, '\r') < 0 {
-		return bytes.TrimPrefix(data, []byte(markUTF8)), nil
+	if binaryFormat(data) == "" && wideEncoding(data) == nil && bytes.IndexByte(data, '\r') < 0 {
+		return bytes.TrimPrefix(data, []byte(bomUTF8)), nil
 	}
 	var text bytes.Buffer
-	text.Grow(len(data) + bytes.MinRead) // else a long one is copied again and again
+	text.Grow(len(data) + bytes.MinRead) // avoids repeated copying of large input
 	_, err := text.ReadFrom(Text(bytes.NewReader(data)))
 	return text.Bytes(), err
 }
 
 const (
-	markUTF8    = "\xef\xbb\xbf"
-	longestMark = 4
+	bomUTF8    = "\xef\xbb\xbf"
+	magicBytes = 4
 )
 
-// program names the format of files that are taken for text by their names.
-func program(head []byte) string {
+// binaryFormat describes the format that head's magic number identifies, or returns "".
+func binaryFormat(head []byte) string {
 	for _, known := range []struct{ begins, is string }{
 		{"PK\x03\x04", "a workbook or a zip archive; save the sheet as CSV, or unpack the archive"},
-		{"\xd0\xcf\x11\xe0", "a workbook of Excel; save the sheet as CSV"},
-		{"\x1f\x8b", "packed by gzip; unpack it first"},
-		{"\x28\xb5\x2f\xfd", "packed by zstd; unpack it first"},
+		{"\xd0\xcf\x11\xe0", "an Excel workbook; save the sheet as CSV"},
+		{"\x1f\x8b", "compressed with gzip; decompress it first"},
+		{"\x28\xb5\x2f\xfd", "compressed with zstd; decompress it first"},
 	} {
 		if bytes.HasPrefix(head, []byte(known.begins)) {
 			return known.is
@@ -90,8 +91,9 @@ func program(head []byte) string {
 	return ""
 }
 
-// wideEncoding returns the encoding of text whose characters have two or four bytes, and nil for others. Without a byte order mark, which
-// some tools leave out, the zeros of the first two characters tell: no other text holds any.
+// wideEncoding detects UTF-16 and UTF-32, and returns nil for anything else. Some tools omit the
+// byte order mark; then the zero bytes in the first two characters decide, since no other text has
+// any.
 func wideEncoding(head []byte) encoding.Encoding {
 	zero := func(i int) bool { return i >= len(head) || head[i] == 0 }
 	switch {
@@ -110,34 +112,34 @@ func wideEncoding(head []byte) encoding.Encoding {
 	}
 }
 
-// lineEnds gives every line a line feed as its end: CR LF and CR become one.
+// lineEnds converts CRLF and CR to LF.
 type lineEnds struct {
-	from     io.Reader
-	returned bool // the last byte was a CR, whose line feed has been given
+	from    io.Reader
+	afterCR bool // the last byte was a CR, already emitted as LF
 }
 
 // Read implements io.Reader.
 func (l *lineEnds) Read(p []byte) (int, error) {
 	for {
 		n, err := l.from.Read(p)
-		if n = l.mend(p[:n]); n > 0 || err != nil || len(p) == 0 {
+		if n = l.convert(p[:n]); n > 0 || err != nil || len(p) == 0 {
 			return n, err
 		}
 	}
 }
 
-// mend changes the line ends in place and returns how many bytes are left.
-func (l *lineEnds) mend(text []byte) int {
-	if !l.returned && bytes.IndexByte(text, '\r') < 0 {
+// convert rewrites the line endings in place and returns the new length.
+func (l *lineEnds) convert(text []byte) int {
+	if !l.afterCR && bytes.IndexByte(text, '\r') < 0 {
 		return len(text)
 	}
 	kept := text[:0]
 	for _, c := range text {
-		second := l.returned && c == '\n'
-		l.returned = c == '\r'
+		second := l.afterCR && c == '\n'
+		l.afterCR = c == '\r'
 		switch {
 		case second:
-		case l.returned:
+		case l.afterCR:
 			kept = append(kept, '\n')
 		default:
 			kept = append(kept, c)
@@ -146,22 +148,22 @@ func (l *lineEnds) mend(text []byte) int {
 	return len(kept)
 }
 
-// failed is a reader that has nothing but an error.
-type failed struct{ err error }
+// errReader is a reader that always fails.
+type errReader struct{ err error }
 
 // Read implements io.Reader.
-func (f failed) Read([]byte) (int, error) { return 0, f.err }
+func (r errReader) Read([]byte) (int, error) { return 0, r.err }
 
-// maxLine bounds a line that is looked at as a whole, in bytes.
+// maxLine limits a line that has to be buffered, in bytes.
 const maxLine = 64 << 10
 
-// ErrLongLine is returned for a line of more than 64 KiB, in a PlaceError.
+// ErrLongLine is returned for a line of more than 64 KiB, in a PositionError.
 var ErrLongLine = errors.New("is longer than 64 KiB")
 
-// WithoutComments returns the text of a reader, as Text does, with an empty line in place of each that begins with a number sign. What a
-// spreadsheet writes into a cell that it could not work out, such as #N/A, is no comment.
+// WithoutComments is like Text, but replaces each line that starts with # by an empty line. A
+// spreadsheet error value such as #N/A is not a comment.
 func WithoutComments(from io.Reader) io.Reader {
-	return &lines{from: bufio.NewReaderSize(Text(from), maxLine), mend: func(line []byte) []byte {
+	return &lineReader{from: bufio.NewReaderSize(Text(from), maxLine), rewrite: func(line []byte) []byte {
 		content := bytes.TrimLeft(line, " \t")
 		if len(content) == 0 || content[0] != '#' || cellWithSign.Match(content) {
 			return line
@@ -170,32 +172,32 @@ func WithoutComments(from io.Reader) io.Reader {
 	}}
 }
 
-// cellWithSign is a cell that begins with a number sign: an error of a spreadsheet, whose names depend on its language, a column that was too
-// narrow to be saved, or the name of a column of numbers.
+// cellWithSign matches a cell that starts with #: a spreadsheet error value (the names are
+// localised), a column that was too narrow when saved, or the header of a column of numbers.
 var cellWithSign = regexp.MustCompile(`^#((\p{Lu}[\p{Lu}0-9/_]*[!?]|N/A|N/D|NV|#+)\s*([,;\t|]|$)|[,;])`)
 
-// closedCell is a cell in quotation marks with the blanks behind it.
+// closedCell matches a quoted cell and its trailing spaces.
 var closedCell = regexp.MustCompile(`"(?:[^"]|"")*" *`)
 
-// endAtQuotes takes away blanks behind cells in quotation marks, which the CSV reader does not know.
-func endAtQuotes(line []byte) []byte {
+// trimAfterQuotes removes spaces after quoted cells, which the CSV reader rejects.
+func trimAfterQuotes(line []byte) []byte {
 	if !bytes.Contains(line, []byte(`" `)) {
 		return line
 	}
 	return closedCell.ReplaceAllFunc(line, func(cell []byte) []byte { return bytes.TrimRight(cell, " ") })
 }
 
-// lines gives each line the way that a function says, which may change it in place.
-type lines struct {
-	from *bufio.Reader
-	mend func(line []byte) []byte // with its line feed
-	rest []byte                   // of the last one
-	line int                      // its number
-	err  error
+// lineReader applies rewrite to each line. rewrite may modify the line in place.
+type lineReader struct {
+	from    *bufio.Reader
+	rewrite func(line []byte) []byte // line includes its LF
+	rest    []byte                   // unread part of the current line
+	line    int                      // current line number
+	err     error
 }
 
 // Read implements io.Reader.
-func (l *lines) Read(p []byte) (int, error) {
+func (l *lineReader) Read(p []byte) (int, error) {
 	for len(l.rest) == 0 && l.err == nil {
 		l.line++
 		l.rest, l.err = l.from.ReadSlice('\n')
@@ -203,7 +205,7 @@ func (l *lines) Read(p []byte) (int, error) {
 			l.rest, l.err = nil, &PlaceError{Line: l.line, Err: ErrLongLine}
 		}
 		if len(l.rest) > 0 {
-			l.rest = l.mend(l.rest)
+			l.rest = l.rewrite(l.rest)
 		}
 	}
 	if len(l.rest) == 0 {

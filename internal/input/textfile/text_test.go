@@ -10,7 +10,7 @@ import (
 	"spillway/internal/input/textfile"
 )
 
-func TestTextIsTheSameHoweverItWasSaved(t *testing.T) {
+func TestText_encodings(t *testing.T) {
 	t.Parallel()
 	const want = "größe: 1\n\nname: x"
 	for name, saved := range map[string]string{
@@ -36,7 +36,7 @@ func TestTextIsTheSameHoweverItWasSaved(t *testing.T) {
 	}
 }
 
-func TestShortTextAndOtherBytesStayAsTheyAre(t *testing.T) {
+func TestText_keepsShortAndInvalidInput(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{"", "a", "ab", "\xe4\xf6\xfc", "\n"} {
 		if got, err := textfile.Bytes([]byte(text)); err != nil || string(got) != text {
@@ -45,7 +45,7 @@ func TestShortTextAndOtherBytesStayAsTheyAre(t *testing.T) {
 	}
 }
 
-func TestAWorkbookIsNoText(t *testing.T) {
+func TestText_rejectsBinaryFormats(t *testing.T) {
 	t.Parallel()
 	_, err := textfile.Bytes([]byte("PK\x03\x04\x14\x00"))
 	if !errors.Is(err, textfile.ErrNoText) || !strings.Contains(err.Error(), "save the sheet as CSV") {

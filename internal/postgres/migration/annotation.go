@@ -33,8 +33,8 @@ var gooseAnnotations = map[string]annotationKind{
 	"no transaction": annotationNoTransaction, "envsub on": annotationEnvsubOn, "envsub off": annotationEnvsubOff,
 }
 
-// otherDowns begin the Down part in files of sql-migrate, tern, Play Evolutions, MyBatis Migrations and node-pg-migrate. Those are read as
-// plain SQL that ends there.
+// otherDowns begin the Down part in files of sql-migrate, tern, Play Evolutions, MyBatis Migrations
+// and node-pg-migrate. Those are read as plain SQL that ends there.
 var otherDowns = []string{"+migrate down", "+migrate down notransaction", "create above / drop below", "!downs", "//@undo", "down migration"}
 
 // parseAnnotation parses a line that begins with "--".

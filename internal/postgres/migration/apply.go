@@ -17,10 +17,11 @@ type Target struct {
 	RoleMark string // the comment for each role that the scripts create, by which it is dropped later
 }
 
-// Session applies scripts one after the other on one connection, as psql does with several files. It is not safe for concurrent use.
+// Session applies scripts one after the other on one connection, as psql does with several files.
+// It is not safe for concurrent use.
 type Session struct {
 	target     Target
-	conn       *pgconn.PgConn // nil until it is needed
+	conn       *pgconn.PgConn // opened lazily
 	watchRoles bool           // a function or DO block may create roles
 	omitted    Omissions      // of the current script
 }
@@ -28,7 +29,7 @@ type Session struct {
 // NewSession returns a session that is not connected yet. The caller closes it.
 func NewSession(t Target) *Session { return &Session{target: t} }
 
-// Close ends the connection, which rolls back what a failed script left open.
+// Close closes the connection, which rolls back any transaction that a failed script left open.
 func (s *Session) Close(ctx context.Context) {
 	if s.conn != nil {
 		_ = s.conn.Close(ctx) // nothing is left to commit
@@ -36,8 +37,8 @@ func (s *Session) Close(ctx context.Context) {
 	}
 }
 
-// connect opens a connection unless there is one. Repeatable read is for markNewRoles. The database is thrown away, so no commit waits
-// for the disk.
+// connect opens a connection if there is none. markNewRoles needs repeatable read. The database is
+// disposable, so commits do not wait for the disk.
 func (s *Session) connect(ctx context.Context) (err error) {
 	if s.conn != nil {
 		return nil
@@ -48,7 +49,8 @@ func (s *Session) connect(ctx context.Context) (err error) {
 	return s.conn.Exec(ctx, "SET default_transaction_isolation = 'repeatable read'; SET synchronous_commit = off").Close()
 }
 
-// Apply runs a script up to its first error, which names the file and line. It returns the statements that it skipped.
+// Apply runs a script up to its first error, which names the file and line. It returns the
+// statements that it skipped.
 func (s *Session) Apply(ctx context.Context, script *Script) (Omissions, error) {
 	s.omitted = nil
 	for _, u := range script.units {
@@ -57,7 +59,7 @@ func (s *Session) Apply(ctx context.Context, script *Script) (Omissions, error) 
 		}
 		if u.dump {
 			s.Close(ctx)
-		} else if script.tool == flyway && script.IsDir { // it restores both after each migration
+		} else if script.tool == flyway && script.IsDir { // Flyway resets both after each migration
 			if err := s.conn.Exec(ctx, "RESET search_path; RESET ROLE").Close(); err != nil {
 				return nil, inFile(u.file, err)
 			}
@@ -75,16 +77,18 @@ func (s *Session) SearchPath(ctx context.Context) (string, error) {
 	return strings.Join(found, ""), err
 }
 
-// SQLSTATEs of statements that work only outside a transaction block, where needsAutocommit cannot tell: the use of a new enum value, ALTER
-// TABLE with pending trigger events, a procedure that commits, and any other command that refuses a block.
+// outsideTransaction lists the SQLSTATEs of statements that work only outside a transaction block
+// and that needsAutocommit cannot detect: the use of a new enum value, ALTER TABLE with pending
+// trigger events, a procedure that commits, and any other command that refuses a block.
 var outsideTransaction = []string{"55P04", "55006", "2D000", "25001"}
 
 // begin starts a transaction that reads one snapshot, even after a script has run RESET ALL.
 const begin = "BEGIN ISOLATION LEVEL REPEATABLE READ"
 
-// applyUnit runs a unit in a transaction, as migration tools do, unless it asks for autocommit or the server does.
+// applyUnit runs a unit in a transaction, as migration tools do, unless the unit or the server
+// requires autocommit.
 func (s *Session) applyUnit(ctx context.Context, u *unit) error {
-	s.watchRoles = s.watchRoles || u.makesRoles
+	s.watchRoles = s.watchRoles || u.createsRoles
 	if err := s.connect(ctx); err != nil {
 		return err
 	}
@@ -124,7 +128,7 @@ func (s *Session) applyStatements(ctx context.Context, u *unit) error {
 		return nil
 	}
 	if err := s.exec(ctx, "COMMIT"); err != nil {
-		return fmt.Errorf("%s: at the commit after it: %w", at, err)
+		return fmt.Errorf("%s: commit after this statement: %w", at, err)
 	}
 	return nil
 }
@@ -166,11 +170,12 @@ func (s *Session) applyStatement(ctx context.Context, st *statement) (reason str
 	return "", s.exec(ctx, st.sql)
 }
 
-// harmlessInDump are the SQLSTATEs for an undefined table, object, function or schema, a duplicate schema, a missing privilege, and a
-// setting whose value the server lacks, such as a tablespace.
+// harmlessInDump are the SQLSTATEs for an undefined table, object, function or schema, a duplicate
+// schema, a missing privilege, and a setting whose value the server lacks, such as a tablespace.
 var harmlessInDump = []string{"42P01", "42704", "42883", "3F000", "42P06", "42501", "22023"}
 
-// exec uses the extended protocol, in which the server refuses a second statement: none runs that the scanner has not seen.
+// exec uses the extended protocol, in which the server rejects a second statement, so nothing runs
+// that the scanner has not seen.
 func (s *Session) exec(ctx context.Context, sql string) error {
 	_, err := s.conn.ExecParams(ctx, sql, nil, nil, nil, nil).Close()
 	return err
@@ -213,7 +218,8 @@ func sqlState(err error) string {
 	return ""
 }
 
-// locate adds to an error its line, which is that of the statement unless the server gives a position, and a remedy where one is known.
+// locate adds the line to an error, and a remedy if one is known. The line is that of the statement
+// unless the server reports a position.
 func locate(at place, st *statement, err error) error {
 	failure, ok := errors.AsType[*pgconn.PgError](err)
 	if !ok {

@@ -10,9 +10,9 @@ import (
 type statement struct {
 	kind       kind
 	sql        string
-	extra      string // see the kinds
+	extra      string // meaning depends on kind
 	line       int
-	autocommit bool       // it cannot run in a transaction of ours
+	autocommit bool       // cannot run in the session's transaction
 	roles      [][]string // of alterRole
 }
 
@@ -27,8 +27,8 @@ const (
 	createRole       // skipped if the role exists or may not be created
 	alterRole        // runs only if the scripts created all roles in one of its lists
 	privilege        // skipped if a role is missing or the user may not run it
-	setRole          // the same
-	ownDatabase      // the same, with the name of the run's database between sql and extra
+	setRole          // skipped like privilege
+	ownDatabase      // skipped like privilege; the run's database name goes between sql and extra
 	ownedSchema      // CREATE SCHEMA ... AUTHORIZATION; extra is the statement without the owner
 	dumpFrame        // may fail in a fresh database or on another server version, where psql would carry on
 )
@@ -41,7 +41,7 @@ var (
 	errDblink     = errors.New("dblink connects to another database; remove the call, since the run creates its own database")
 )
 
-// What is looked for in the bodies of DO blocks and functions.
+// Patterns for the bodies of DO blocks and functions.
 var (
 	bodyProgram    = regexp.MustCompile(`(?is)\bcopy\b[^;]*\b(?:from|to)\s+program\s*(?:e?'|\$|%)`)
 	bodyDblink     = regexp.MustCompile(`(?i)\bdblink(?:_exec|_connect|_connect_u)?\s*\(`)
@@ -49,7 +49,7 @@ var (
 	bodyCommit     = regexp.MustCompile(`(?i)\bcommit\s*;`)
 )
 
-// classify decides how a statement is applied, or returns why it must not be.
+// classify decides how a statement is applied, or returns an error if it is forbidden.
 func classify(it item, dump bool) (statement, error) {
 	st := statement{sql: it.text, line: it.line, autocommit: needsAutocommit(it)}
 	if err := refusal(it); err != nil {
@@ -91,8 +91,8 @@ func callsDblink(sql string) bool { // the pattern alone is slow on megabytes of
 	return (strings.Contains(sql, "dblink") || strings.Contains(sql, "DBLINK")) && bodyDblink.MatchString(sql)
 }
 
-// preparesDrop reports whether a statement ends sessions or edits the catalog of databases. Scripts do that before DROP DATABASE, and it
-// would hit the real database of that name.
+// preparesDrop reports whether a statement ends sessions or edits the catalog of databases. Scripts
+// do that before DROP DATABASE, and it would hit the real database of that name.
 func preparesDrop(it item) bool {
 	return it.tokens.startsWith("UPDATE pg_database", "UPDATE pg_catalog . pg_database") ||
 		it.tokens.startsWith("SELECT", "WITH") && hasWord(it.text, "pg_terminate_backend", "pg_cancel_backend")
@@ -112,7 +112,7 @@ func hasWord(sql string, words ...string) bool {
 	return false
 }
 
-// needsAutocommit reports whether a statement controls transactions itself, or is refused within one.
+// needsAutocommit reports whether a statement controls transactions itself, or cannot run in one.
 func needsAutocommit(it item) bool {
 	ts := it.tokens
 	return ts.startsWith("BEGIN", "START TRANSACTION", "COMMIT", "END", "ABORT", "VACUUM", "DISCARD ALL", "REINDEX SCHEMA") ||
@@ -125,7 +125,8 @@ func mentionsCreateRole(it item) bool {
 	return it.tokens.startsWith("DO", "CREATE FUNCTION", "CREATE PROCEDURE", "CREATE OR REPLACE") && bodyCreateRole.MatchString(it.text)
 }
 
-// classifyDatabase directs settings and privileges of any database to the run's, and skips all else that names a database.
+// classifyDatabase redirects the settings and privileges of any database to the run's database, and
+// skips all other statements that name a database.
 func classifyDatabase(st *statement, ts tokens) bool {
 	switch on := ts.index("ON DATABASE"); {
 	case ts.startsWith("ALTER DATABASE") && ts.at(3).is("SET", "RESET") && !ts.at(4).is("TABLESPACE"):
@@ -152,7 +153,7 @@ func classifyRole(st *statement, ts tokens) bool {
 		classifyRoleDefinition(st, ts)
 	case ts.startsWith("DROP OWNED BY", "REASSIGN OWNED BY"):
 		st.kind, st.roles = alterRole, [][]string{ts.list(3).names()}
-	case ts.startsWith("GRANT", "REVOKE") && !ts.contains("ON"): // a membership goes with either of its roles
+	case ts.startsWith("GRANT", "REVOKE") && !ts.contains("ON"): // a membership is dropped with either role
 		granted, members := ts.list(max(1, ts.index("OPTION FOR")+2)), ts.list(ts.index("TO", "FROM")+1)
 		st.kind, st.roles = alterRole, [][]string{granted.names(), members.names()}
 	case ts.startsWith("COMMENT ON ROLE"), ts.startsWith("SECURITY LABEL") && ts.contains("ON ROLE"):
@@ -168,7 +169,7 @@ func classifyRoleDefinition(st *statement, ts tokens) {
 	switch {
 	case ts.startsWith("CREATE"):
 		st.kind = createRole
-	case ts.startsWith("ALTER") && ts.at(3).is("SET", "RESET"): // for the run's database only, so that it goes with that
+	case ts.startsWith("ALTER") && ts.at(3).is("SET", "RESET"): // scoped to the run's database, so dropped with it
 		st.replaceWithDatabase(ts[2].end(), ts[2].end(), " IN DATABASE ")
 	case ts.startsWith("ALTER") && ts.index("IN DATABASE") == 3 && len(ts) > 5:
 		st.replaceWithDatabase(ts[5].offset, ts[5].end(), "")
@@ -177,7 +178,7 @@ func classifyRoleDefinition(st *statement, ts tokens) {
 	}
 }
 
-// classifyPrivilege handles the statements that only say who may do what.
+// classifyPrivilege handles statements that affect only privileges and ownership.
 func classifyPrivilege(st *statement, ts tokens) bool {
 	switch owner := ts.index("AUTHORIZATION"); {
 	case ts.startsWith("GRANT", "REVOKE", "COMMENT", "SECURITY LABEL") && isServerObject(ts):
@@ -199,14 +200,15 @@ func classifyPrivilege(st *statement, ts tokens) bool {
 	return true
 }
 
-// isServerObject reports whether a statement is on a tablespace or a parameter, and not on a table of such a name.
+// isServerObject reports whether a statement is on a tablespace or a parameter, and not on a table
+// of such a name.
 func isServerObject(ts tokens) bool {
 	on := ts.index("ON TABLESPACE", "ON PARAMETER")
 	return on > 0 && !ts.at(on+2).is("TO", "FROM", ",", ".")
 }
 
-// isDumpFrame reports whether pg_dump writes such a statement around the schema: the settings of its own version, what --clean drops, and
-// objects that every database has.
+// isDumpFrame reports whether pg_dump writes such a statement around the schema: the settings of
+// its own version, what --clean drops, and objects that every database has.
 func isDumpFrame(ts tokens) bool {
 	return ts.startsWith("SET", "DROP", "CREATE SCHEMA public", `CREATE SCHEMA "public"`, "COMMENT ON EXTENSION", "COMMENT ON SCHEMA", "COMMENT ON POLICY") ||
 		ts.startsWith("ALTER") && ts.contains("DROP") ||

@@ -15,7 +15,7 @@ import (
 	"spillway/internal/input/textfile"
 )
 
-// maxEntries bounds the files and subdirectories that are looked at.
+// maxEntries limits the number of files and subdirectories that are scanned.
 const maxEntries = 20_000
 
 var (
@@ -64,7 +64,7 @@ func readDir(root string) (*Script, error) {
 	return d.script, nil
 }
 
-// migrations finds out which tool the directory is for, and returns the files to apply in that tool's order.
+// migrations detects the directory's tool, and returns the files to apply in that tool's order.
 func (d *directory) migrations() ([]string, error) {
 	names, subdirs, err := d.list(".")
 	if err != nil {
@@ -73,7 +73,7 @@ func (d *directory) migrations() ([]string, error) {
 	if d.script.tool, err = d.detect(names); err != nil {
 		return nil, err
 	}
-	for ; d.script.tool == flyway && len(subdirs) > 0; subdirs = subdirs[1:] { // only Flyway looks into subdirectories
+	for ; d.script.tool == flyway && len(subdirs) > 0; subdirs = subdirs[1:] { // only Flyway recurses
 		more, below, err := d.list(subdirs[0])
 		if err != nil {
 			return nil, err
@@ -131,7 +131,8 @@ func (d *directory) readEntries(dir string) ([]fs.DirEntry, error) {
 	return entries, err
 }
 
-// detect returns the tool that the files are for. Without SQL files of its own, a directory may still be Flyway's.
+// detect returns the tool that the files are for. Without SQL files of its own, a directory may
+// still be Flyway's.
 func (d *directory) detect(names []string) (tool, error) {
 	found, first := plain, ""
 	for _, name := range names {
@@ -152,7 +153,7 @@ func (d *directory) detect(names []string) (tool, error) {
 	return found, nil
 }
 
-// toolOf tells a file's tool by its name, or by an Up annotation before its first statement.
+// toolOf detects a file's tool from its name, or from an Up annotation before its first statement.
 func (d *directory) toolOf(name string) (tool, error) {
 	byName := toolByName(name)
 	if byName == flyway || isDownFile(name) {
@@ -164,7 +165,7 @@ func (d *directory) toolOf(name string) (tool, error) {
 	}
 	text, _ := textfile.Bytes(data) // reported when the file is parsed
 	for s := newScanner(string(text)); ; {
-		it, _ := s.next() // the same
+		it, _ := s.next() // likewise
 		if it.kind != itemAnnotation {
 			return byName, nil
 		}

@@ -11,7 +11,8 @@ const maskedPassword = secret.Placeholder
 
 // Where SQL has passwords. The first group is what comes before the password.
 var (
-	// rolePassword matches that of a role or a user mapping, also within a string that a DO block executes.
+	// rolePassword matches that of a role or a user mapping, also within a string that a DO block
+	// executes.
 	rolePassword = regexp.MustCompile(`(?i)((?:\b(?:create|alter)\s+(?:role|user|group)\b|\boptions\s*\()[^;]*?\b(?:ssl)?password"?\s+)` +
 		`(''[^']+''|e'(?:[^'\\]|''|\\.)+'|'(?:[^']|'')+'|\$\w*\$[^$]+\$\w*\$)`)
 	connectionString = regexp.MustCompile(`(?im)^\\c.*|'[^'\n]*\b(?:host|hostaddr|dbname)=(?:[^'\n]|'')*'`)
@@ -19,8 +20,9 @@ var (
 	urlPassword      = regexp.MustCompile(`(://[^\s:/@'"]*:)[^\s/'"]+@`)
 )
 
-// MaskPasswords returns SQL without the passwords of roles, user mappings and connection strings, or nil if it has none. Comments and Down
-// parts are masked, too. Rows of COPY, INSERT and UPDATE never change.
+// MaskPasswords returns SQL without the passwords of roles, user mappings and connection strings,
+// or nil if it has none. Comments and Down parts are masked, too. Rows of COPY, INSERT and UPDATE
+// never change.
 func MaskPasswords(data []byte) []byte {
 	text, err := decode(data)
 	if err != nil {

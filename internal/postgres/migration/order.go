@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// File names. The copy of a single file that is kept with a run may have a checksum before its extension.
+// File names. The copy of a single file that is kept with a run may have a checksum before its
+// extension.
 var (
 	flywayName     = regexp.MustCompile(`^(?:([VUB])(\d+(?:[._]\d+)*)(?:__.*)?|(R)__(.*))\.sql$`)
 	flywayCallback = regexp.MustCompile(`^((?:before|after)(?:Each)?Migrate|afterMigrateApplied|afterVersioned|beforeRepeatables)(?:__.*)?\.sql$`)
@@ -34,7 +35,8 @@ func isDownFile(name string) bool { return downName.MatchString(name) }
 
 func isEachCallback(name string) bool { return strings.Contains(path.Base(name), "EachMigrate") }
 
-// order returns the files that a tool applies, in its order. names are sorted, and may be changed.
+// order returns the files that a tool applies, in its order. names must be sorted, and may be
+// modified.
 func order(t tool, names []string) ([]string, error) {
 	names = slices.DeleteFunc(names, func(name string) bool { return isDownFile(path.Base(name)) })
 	switch t {
@@ -104,7 +106,8 @@ func checkUnique(sorted []versioned) error {
 	return nil
 }
 
-// checkUnambiguous refuses plain files whose order by name is not their order by number: tools differ in which they use.
+// checkUnambiguous refuses plain files whose order by name is not their order by number: tools
+// differ in which they use.
 func checkUnambiguous(byName []versioned) error {
 	for i := 1; i < len(byName); i++ {
 		if compareVersions(byName[i-1], byName[i]) > 0 {
@@ -114,12 +117,13 @@ func checkUnambiguous(byName []versioned) error {
 	return nil
 }
 
-// undoMarks are how other tools and conventions name a Down file, each with what the name of its Up file has instead.
+// undoMarks are the markers of a Down file in other tools and conventions, each with the marker of
+// the matching Up file.
 var undoMarks = [][2]string{
 	{"_down.sql", "_up.sql"}, {"-down.sql", "-up.sql"}, {"_down.sql", ".sql"}, {".undo.", ".do."}, {".rollback.sql", ".sql"}, {"_rollback.sql", ".sql"},
 }
 
-// checkNoUndo refuses plain files, sorted, of which one would undo another.
+// checkNoUndo rejects a sorted list of plain files in which one would undo another.
 func checkNoUndo(names []string) error {
 	for _, name := range names {
 		for _, mark := range undoMarks {
@@ -132,8 +136,8 @@ func checkNoUndo(names []string) error {
 	return nil
 }
 
-// flywayOrder returns the latest baseline migration, the versioned ones after it, then the repeatable ones by description, with the
-// callbacks between them.
+// flywayOrder returns the latest baseline migration, the versioned ones after it, then the
+// repeatable ones by description, with the callbacks between them.
 func flywayOrder(names []string) ([]string, error) {
 	var versions, baselines []versioned
 	var repeatable []string

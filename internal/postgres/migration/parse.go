@@ -13,11 +13,11 @@ import (
 
 // unit is the statements that a tool applies together: a file, or one Up part of it.
 type unit struct {
-	file       string
-	statements []statement
-	autocommit bool // it runs without a transaction around it
-	dump       bool // it is, or contains, pg_dump output, whose session settings must not outlast it
-	makesRoles bool // CREATE ROLE occurs in it, if only in the body of a function
+	file         string
+	statements   []statement
+	autocommit   bool // it runs without a transaction around it
+	dump         bool // it is, or contains, pg_dump output, whose session settings must not outlast it
+	createsRoles bool // CREATE ROLE occurs in it, if only in the body of a function
 }
 
 // parser turns one file into units.
@@ -77,7 +77,8 @@ func (s *Script) parse(f File) []error {
 	return p.problems
 }
 
-// decode returns a file as UTF-8 with line feeds. A dump that is still as pg_dump wrote it has carriage returns only in its data, where they stay.
+// decode returns a file as UTF-8 with line feeds. A dump that is still as pg_dump wrote it has
+// carriage returns only in its data, where they stay.
 func decode(data []byte) (string, error) {
 	if bytes.HasPrefix(data, []byte(dumpHeader)) {
 		return string(data), nil
@@ -137,10 +138,10 @@ func (p *parser) annotation(it item) {
 			p.tool = a.tool
 		}
 	case annotationDown:
-		if p.down = true; a.tool == "" { // the tools that are named have Down parts as a rule
+		if p.down = true; a.tool == "" { // these tools normally have Down parts
 			p.script.omitted.add(omitDown, place{p.file, it.line})
 		}
-	case annotationNoTransaction: // for the whole file, wherever it stands
+	case annotationNoTransaction: // applies to the whole file, wherever it appears
 		p.unit().autocommit = true
 	case annotationEnvsubOn, annotationEnvsubOff:
 		p.envsub = a.kind == annotationEnvsubOn
@@ -166,7 +167,7 @@ func (p *parser) statement(it item) {
 		p.trackDatabase(it, st)
 		u.statements = append(u.statements, st)
 		u.autocommit = u.autocommit || st.autocommit
-		u.makesRoles = u.makesRoles || mentionsCreateRole(it)
+		u.createsRoles = u.createsRoles || mentionsCreateRole(it)
 	}
 }
 

@@ -8,14 +8,16 @@ import (
 	"strings"
 )
 
-// displayCommands are the psql commands that change nothing in a database. pg_dump writes \restrict since 17.6.
+// displayCommands are the psql commands that change nothing in a database. pg_dump writes \restrict
+// since 17.6.
 var displayCommands = []string{`\restrict`, `\unrestrict`, `\echo`, `\qecho`, `\warn`, `\timing`, `\pset`, `\x`, `\t`, `\a`, `\conninfo`, `\l`, `\g`}
 
-// displayVariables are the psql variables of which the same is true. The first error always stops a script here.
+// displayVariables are the psql variables that change nothing in a database. The first error always
+// stops a script here.
 var displayVariables = []string{"ON_ERROR_STOP", "ON_ERROR_ROLLBACK", "ECHO", "ECHO_HIDDEN", "QUIET", "VERBOSITY", "SHOW_CONTEXT"}
 
 // ErrTwoDatabases is wrapped when scripts fill more than one database.
-var ErrTwoDatabases = errors.New("a run has one database; keep only the SQL of the service's own, such as pg_dump writes it")
+var ErrTwoDatabases = errors.New("a run has one database; keep only the SQL of the service's database, as pg_dump writes it")
 
 // command handles a backslash command.
 func (p *parser) command(it item) {
@@ -50,13 +52,15 @@ func cutWord(text string) (word, rest string) {
 	return text[:i], strings.TrimSpace(text[i:])
 }
 
-// connection is where psql would be connected. The run's database stands in for the one database that a file fills.
+// connection is where psql would be connected. The run's database stands in for the one database
+// that a file fills.
 type connection struct {
 	current string  // "" until the first \connect
 	filled  *string // where the first statement with an effect ran
 }
 
-// connectArgument matches the database among the arguments of \connect. pg_dump writes an unusual name as "dbname='my-db'".
+// connectArgument matches the database among the arguments of \connect. pg_dump writes an unusual
+// name as "dbname='my-db'".
 var connectArgument = regexp.MustCompile(`^(?:-reuse-previous=\w+\s+)?(?:.*\bdbname='?([^'" ]+)|["']?(?:\S*/)?([^"';?\s]+))`)
 
 // connect starts a new session in the run's database, whichever database is named.

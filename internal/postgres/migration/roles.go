@@ -18,15 +18,15 @@ const (
 	invalidParameterValue = "22023"
 )
 
-// isMissingRole tells a missing role from other missing objects by the server function that raised the error: the message may be in any
-// language.
+// isMissingRole distinguishes a missing role from other missing objects by the server function that
+// raised the error, because the message may be localised.
 func isMissingRole(err error) bool {
 	failure, ok := errors.AsType[*pgconn.PgError](err)
 	return ok && failure.Code == undefinedObject && slices.Contains([]string{"get_role_oid", "get_rolespec_tuple"}, failure.Routine)
 }
 
-// tryPrivilege runs a statement that says who may do what, and returns why it was skipped. The service connects as the user who owns the
-// run's database, so it needs none of them.
+// tryPrivilege runs a privilege statement, and returns the reason if it was skipped. The service
+// connects as the owner of the run's database, so it needs none of these statements.
 func (s *Session) tryPrivilege(ctx context.Context, sql string) (reason string, err error) {
 	err = s.try(ctx, sql)
 	switch {
@@ -39,7 +39,8 @@ func (s *Session) tryPrivilege(ctx context.Context, sql string) (reason string, 
 	}
 }
 
-// setRole runs SET ROLE or SET SESSION AUTHORIZATION, which take a missing role for an invalid value.
+// setRole runs SET ROLE or SET SESSION AUTHORIZATION, which report a missing role as an invalid
+// value.
 func (s *Session) setRole(ctx context.Context, sql string) (reason string, err error) {
 	if reason, err = s.tryPrivilege(ctx, sql); sqlState(err) == invalidParameterValue {
 		return omitMissing, nil
@@ -50,7 +51,7 @@ func (s *Session) setRole(ctx context.Context, sql string) (reason string, err e
 func (s *Session) createRole(ctx context.Context, sql string) (reason string, err error) {
 	err = s.markNewRoles(ctx, func() error {
 		reason, err = s.tryPrivilege(ctx, sql)
-		if code := sqlState(err); code == duplicateObject || code == uniqueViolation { // the latter if another run creates it just now
+		if code := sqlState(err); code == duplicateObject || code == uniqueViolation { // the latter if another run creates it concurrently
 			reason, err = omitForeign, nil
 		}
 		return err
@@ -58,8 +59,9 @@ func (s *Session) createRole(ctx context.Context, sql string) (reason string, er
 	return reason, err
 }
 
-// markNewRoles marks the roles that run creates, in the same transaction, so that none is ever left without its mark. That transaction
-// reads one snapshot, so a role that somebody else creates meanwhile is not taken for ours.
+// markNewRoles marks the roles that run creates, in the same transaction, so that none is ever left
+// unmarked. The transaction reads one snapshot, so a role that another session creates concurrently
+// is not mistaken for ours.
 func (s *Session) markNewRoles(ctx context.Context, run func() error) error {
 	if !s.inTransaction() {
 		if err := s.exec(ctx, begin); err != nil {
@@ -86,7 +88,8 @@ func (s *Session) markNewRoles(ctx context.Context, run func() error) error {
 	return err
 }
 
-// alterRole runs a statement on roles only if its effect goes with the roles that the scripts created.
+// alterRole runs a statement on roles only if dropping the roles that the scripts created undoes
+// its effect.
 func (s *Session) alterRole(ctx context.Context, st *statement) (reason string, err error) {
 	own, err := s.column(ctx, "SELECT rolname FROM pg_catalog.pg_roles WHERE pg_catalog.shobj_description(oid, 'pg_authid') = "+quoteLiteral(s.target.RoleMark))
 	if err != nil {

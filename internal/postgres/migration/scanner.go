@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// scanner splits SQL into statements, psql commands and annotations, by the rules in "Lexical Structure" of the PostgreSQL manual.
+// scanner splits SQL into statements, psql commands and annotations, by the rules in "Lexical
+// Structure" of the PostgreSQL manual.
 type scanner struct {
 	text string
 	pos  int
@@ -74,7 +75,8 @@ func (s *scanner) next() (item, error) {
 	return item{}, nil
 }
 
-// statement reads up to a semicolon outside parentheses and BEGIN ATOMIC ... END, or up to the next item of another kind.
+// statement reads up to a semicolon outside parentheses and BEGIN ATOMIC ... END, or up to the next
+// item of another kind.
 func (s *scanner) statement() (item, error) {
 	start, end := s.pos, s.pos
 	var depth nesting
@@ -108,7 +110,7 @@ type nesting struct {
 
 func (n *nesting) outermost() bool { return n.parens == 0 && n.blocks == 0 }
 
-// enter takes the next token and reports whether it is outside all of them.
+// enter consumes the next token and reports whether it is at the top level.
 func (n *nesting) enter(t token) bool {
 	previous := n.previous
 	n.previous = t
@@ -127,7 +129,7 @@ func (n *nesting) enter(t token) bool {
 	return n.outermost()
 }
 
-// advance passes one token, comment or space.
+// advance consumes one token, comment or space.
 func (s *scanner) advance() (isToken bool, err error) {
 	switch c := s.text[s.pos]; {
 	case isSpace(c):
@@ -168,7 +170,7 @@ func (s *scanner) atAnnotation() bool {
 	return (before == "" || before[len(before)-1] == '\n') && parseAnnotation(line).kind != notAnnotation
 }
 
-// restOfLine passes the rest of the line, with its line feed, and returns it trimmed.
+// restOfLine consumes the rest of the line, including its line feed, and returns it trimmed.
 func (s *scanner) restOfLine() string {
 	line, _, _ := strings.Cut(s.text[s.pos:], "\n")
 	s.pos = min(len(s.text), s.pos+len(line)+1)
@@ -209,7 +211,7 @@ func (s *scanner) skipQuoted(escapes bool) error {
 	return errOpenQuote
 }
 
-// skipDollarQuoted passes $tag$...$tag$, or else a single dollar sign, as of the parameter $1.
+// skipDollarQuoted skips $tag$...$tag$, or else a single dollar sign, as in the parameter $1.
 func (s *scanner) skipDollarQuoted() error {
 	i := s.pos + 1
 	for i < len(s.text) && (isLetter(s.text[i]) || i > s.pos+1 && isDigit(s.text[i])) {
@@ -228,7 +230,7 @@ func (s *scanner) skipDollarQuoted() error {
 	return nil
 }
 
-// copyData passes the rows that follow COPY ... FROM stdin, and returns them.
+// copyData consumes and returns the rows that follow COPY ... FROM stdin.
 func (s *scanner) copyData() (string, error) {
 	if rest := strings.TrimLeft(s.restOfLine(), "; \t"); rest != "" && !strings.HasPrefix(rest, "--") {
 		return "", errAfterCopy

@@ -1,10 +1,13 @@
-// Package migration reads SQL files and migration directories, and applies them to a run's database as psql or the migration tool would.
+// Package migration reads SQL files and migration directories, and applies them to a run's database
+// as psql or the migration tool would.
 //
-// Read needs no server, so that a profile is validated before anything starts. It splits SQL into statements by PostgreSQL's lexical rules
-// and looks only at their keywords; the server does the parsing. No migration history table is written.
+// Read needs no server, so that a profile is validated before anything starts. It splits SQL into
+// statements by PostgreSQL's lexical rules and looks only at their keywords; the server does the
+// parsing. No migration history table is written.
 //
-// Invariants: Down parts never run. No statement that names another database, or a role that the scripts did not create, changes it. No
-// program is started. The bodies of functions and DO blocks run as written, so this guards against accidents and is not a sandbox.
+// Invariants: Down parts never run. No statement that names another database, or a role that the
+// scripts did not create, changes it. No program is started. The bodies of functions and DO blocks
+// run as written, so this guards against accidents and is not a sandbox.
 package migration
 
 import (
@@ -28,7 +31,7 @@ const (
 type Script struct {
 	Files    []File // those that are needed, in the order in which they run
 	IsDir    bool
-	Database string // the database that its \connect names, for which the run's stands in; "" for none
+	Database string // named by \connect and replaced by the run's database; "" for none
 
 	tool       tool
 	units      []*unit
@@ -54,7 +57,8 @@ const (
 	golangMigrate tool = "golang-migrate"
 )
 
-// Read reads a file or a directory. The error joins the problems found, each with its file, line and remedy.
+// Read reads a file or a directory. The error joins the problems found, each with its file, line
+// and remedy.
 func Read(path string) (*Script, error) {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -87,7 +91,7 @@ func (s *Script) Verbatim() bool {
 	return s.tool == plain && !s.IsDir && len(s.omitted) == 0 && s.statements > 0
 }
 
-// String says how the script was read and what of it will not run.
+// String describes how the script was read and which parts will be skipped.
 func (s *Script) String() string {
 	text := fmt.Sprintf("%s, %s", s.tool, count(s.statements, "statement"))
 	if s.IsDir {

@@ -35,7 +35,8 @@ func (ts tokens) at(i int) token {
 	return ts[i]
 }
 
-// startsWith reports whether the tokens begin with one of the phrases, which are keywords separated by spaces.
+// startsWith reports whether the tokens begin with one of the phrases, which are keywords separated
+// by spaces.
 func (ts tokens) startsWith(phrases ...string) bool {
 	return slices.ContainsFunc(phrases, func(phrase string) bool {
 		for i := 0; phrase != ""; i++ {

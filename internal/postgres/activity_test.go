@@ -13,7 +13,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// restricted returns the addresses of a new database for a superuser, and for a new role without any privilege.
+// restricted returns the addresses of a new database for a superuser, and for a new role without
+// any privilege.
 func restricted(t *testing.T) (superuser, role string) {
 	t.Helper()
 	admin, name := open(t, ""), postgrestest.SchemaName()
@@ -30,7 +31,7 @@ func restricted(t *testing.T) (superuser, role string) {
 		withURI(t, func(u *url.URL) { u.Path, u.User = "/"+name, url.UserPassword(name, "hush") })
 }
 
-func TestSamplerWithARestrictedRole(t *testing.T) {
+func TestSampler_restrictedRole(t *testing.T) {
 	t.Parallel()
 	superuser, role := restricted(t)
 	config := func(uri, schema, name string) postgres.Config {

@@ -18,7 +18,7 @@ import (
 	"spillway/internal/testutil/tlstest"
 )
 
-func TestAServiceGetsTheAddressWithLoginAndTLS(t *testing.T) {
+func TestAddressOf_includesLoginAndTLS(t *testing.T) {
 	t.Parallel()
 	a := tlstest.New(t)
 	certFile, keyFile := a.Issue(t, "client")
@@ -45,8 +45,9 @@ func TestAServiceGetsTheAddressWithLoginAndTLS(t *testing.T) {
 	}
 }
 
-// TestTheEnvironmentsTLSSettingsAreHandedOn, since a service does not get our environment, and may work in another folder.
-func TestTheEnvironmentsTLSSettingsAreHandedOn(t *testing.T) {
+// TestAddressOf_includesTLSFromEnvironment, since a service does not get our environment, and may
+// work in another folder.
+func TestAddressOf_includesTLSFromEnvironment(t *testing.T) {
 	file := tlstest.New(t).File
 	folder := filepath.Dir(file)
 	t.Chdir(folder)
@@ -66,7 +67,7 @@ func TestTheEnvironmentsTLSSettingsAreHandedOn(t *testing.T) {
 	}
 }
 
-func TestTLSByTheAddress(t *testing.T) {
+func TestOpen_tls(t *testing.T) {
 	t.Parallel()
 	a := tlstest.New(t)
 	uri := fakeTLSServer(t, a.Server(t, "127.0.0.1"))
@@ -80,7 +81,8 @@ func TestTLSByTheAddress(t *testing.T) {
 	})
 }
 
-// fakeTLSServer is fakeServer behind TLS, with a version that is taken. It returns the address without parameters.
+// fakeTLSServer is fakeServer behind TLS, with a version that is taken. It returns the address
+// without parameters.
 func fakeTLSServer(t *testing.T, secure *tls.Config) string {
 	t.Helper()
 	l := listen(t)
@@ -95,7 +97,7 @@ func fakeTLSServer(t *testing.T, secure *tls.Config) string {
 	return "postgres://u:hush@" + l.Addr().String() + "/d"
 }
 
-func TestRefusalsAreReadWithTheirEvents(t *testing.T) {
+func TestRefusals_includeEvents(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.New(t, postgres.Settings{})
 	const id = "00000000-0000-7000-8000-00000000000"

@@ -27,7 +27,7 @@ func wantClass(t *testing.T, err error, code string, class postgres.Class) {
 	}
 }
 
-func TestErrorsOfARealServer(t *testing.T) {
+func TestClassify_serverErrors(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.New(t, postgres.Settings{SKUs: 2, InitialStock: 10})
 	update(t, begin(t, db.Pool()), 1) // locked from now on
@@ -62,7 +62,7 @@ func TestErrorsOfARealServer(t *testing.T) {
 	}
 }
 
-func TestADeadlockIsTransient(t *testing.T) {
+func TestClassify_deadlock(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.New(t, postgres.Settings{SKUs: 2, InitialStock: 10})
 	one, two := begin(t, db.Pool()), begin(t, db.Pool())
@@ -81,7 +81,7 @@ func TestADeadlockIsTransient(t *testing.T) {
 	}
 }
 
-func TestAClosedPoolIsTransient(t *testing.T) {
+func TestClassify_closedPool(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.Open(t, postgres.Config{URI: postgrestest.URI(t)})
 	db.Close()
@@ -91,7 +91,7 @@ func TestAClosedPoolIsTransient(t *testing.T) {
 	}
 }
 
-func TestAHandlerOutOfTimeIsTransient(t *testing.T) {
+func TestClassify_handlerTimeout(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.New(t, postgres.Settings{})
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)

@@ -83,7 +83,7 @@ func TestClassify(t *testing.T) {
 	}
 }
 
-func TestTheServersCodeDecidesBeforeTheWrapping(t *testing.T) {
+func TestClassify_prefersSQLState(t *testing.T) {
 	t.Parallel()
 	err := fmt.Errorf("%w: %w", postgres.ErrNoConnection, code("28P01"))
 	if got := postgres.Classify(err); got != postgres.Unknown {
@@ -91,7 +91,7 @@ func TestTheServersCodeDecidesBeforeTheWrapping(t *testing.T) {
 	}
 }
 
-func TestClassesHaveNames(t *testing.T) {
+func TestClass_String(t *testing.T) {
 	t.Parallel()
 	got := fmt.Sprint(postgres.Class(0), postgres.Transient, postgres.Permanent, postgres.Unknown)
 	if want := "none transient permanent unknown"; got != want {

@@ -11,7 +11,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestASqueezedPoolHasAsManyConnectionsAsAreLeft(t *testing.T) {
+func TestHoldConnections(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.NewSized(t, postgres.Settings{SKUs: 1}, 4)
 	release := must.Get(db.HoldConnections(t.Context(), 1))(t)
@@ -27,7 +27,7 @@ func TestASqueezedPoolHasAsManyConnectionsAsAreLeft(t *testing.T) {
 	}
 }
 
-func TestASqueezeThatIsCutShortTakesNothing(t *testing.T) {
+func TestHoldConnections_cancelled(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.NewSized(t, postgres.Settings{SKUs: 1}, 3)
 	used := must.Get(postgres.Acquire(t.Context(), db.Pool()))(t)
@@ -42,7 +42,7 @@ func TestASqueezeThatIsCutShortTakesNothing(t *testing.T) {
 	postgrestest.Eventually(t, "the connections to come back", func() bool { return db.PoolStats().Acquired == 0 })
 }
 
-func TestAHeldSnapshotKeepsDeadTuples(t *testing.T) {
+func TestHoldSnapshot_keepsDeadTuples(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.New(t, postgres.Settings{SKUs: 100, InitialStock: 5})
 	held := must.Get(db.HoldSnapshot(t.Context()))(t)
@@ -56,7 +56,7 @@ func TestAHeldSnapshotKeepsDeadTuples(t *testing.T) {
 	}
 }
 
-func TestALockedRowIsWaitedFor(t *testing.T) {
+func TestLockRow(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.New(t, postgres.Settings{SKUs: 2, InitialStock: 5})
 	lock := must.Get(db.LockRow(t.Context(), postgres.SKU(0)))(t)

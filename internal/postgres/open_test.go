@@ -25,7 +25,8 @@ func withURI(t *testing.T, change func(*url.URL)) string {
 	return u.String()
 }
 
-// wantRefusal opens by the address and checks that it fails as one sentence with the sentinel, without the password.
+// wantRefusal opens by the address and checks that it fails as one sentence with the sentinel,
+// without the password.
 func wantRefusal(t *testing.T, uri string, sentinel error, words ...string) {
 	t.Helper()
 	db, err := postgres.Open(t.Context(), postgres.Config{URI: uri, ConnectTimeout: postgrestest.Patience})
@@ -46,13 +47,13 @@ func wantRefusal(t *testing.T, uri string, sentinel error, words ...string) {
 	}
 }
 
-func TestOpenFailsAtOnceWhenNobodyListens(t *testing.T) {
+func TestOpen_connectionRefused(t *testing.T) {
 	t.Parallel()
 	address := porttest.Closed(t)
 	wantRefusal(t, "postgres://u:hush@"+address+"/d", postgres.ErrUnreachable, address, "refused") // not that the time is over
 }
 
-func TestOpenWaitsForASilentServerUpToItsTimeout(t *testing.T) {
+func TestOpen_timeout(t *testing.T) {
 	t.Parallel()
 	l := listen(t) // the kernel accepts, nobody answers
 	_, err := postgres.Open(t.Context(), postgres.Config{
@@ -63,20 +64,20 @@ func TestOpenWaitsForASilentServerUpToItsTimeout(t *testing.T) {
 	}
 }
 
-func TestOpenRefusesAUserThatDoesNotExist(t *testing.T) {
+func TestOpen_unknownUser(t *testing.T) {
 	t.Parallel()
 	uri := withURI(t, func(u *url.URL) { u.User = url.UserPassword("spillway_nobody", "hush") })
 	wantRefusal(t, uri, postgres.ErrLoginRefused, `"spillway_nobody"`, "pg_hba.conf")
 }
 
-func TestOpenRefusesADatabaseThatDoesNotExist(t *testing.T) {
+func TestOpen_unknownDatabase(t *testing.T) {
 	t.Parallel()
 	uri := withURI(t, func(u *url.URL) { u.Path = "/spillway_nowhere" })
 	wantRefusal(t, uri, postgres.ErrNoDatabase, `"spillway_nowhere"`, "create it")
 }
 
-// TestOpenAgainstAServerThatAnswers holds the answers that a healthy server does not give.
-func TestOpenAgainstAServerThatAnswers(t *testing.T) {
+// TestOpen_serverErrors holds the answers that a healthy server does not give.
+func TestOpen_serverErrors(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name     string
@@ -90,7 +91,7 @@ func TestOpenAgainstAServerThatAnswers(t *testing.T) {
 		{"a client that pg_hba.conf shuts out is a refused login", refusal("28000"), postgres.ErrLoginRefused, "pg_hba.conf"},
 		{"no right to connect is a missing right", refusal("42501"), postgres.ErrRightMissing, "GRANT CONNECT"},
 		{"no connection left is a full server", refusal("53300"), postgres.ErrFull, "raise max_connections"},
-		{"a parameter that the server does not know is the address's fault", refusal("42704"), postgres.ErrRefused, "further parameters"},
+		{"a parameter that the server does not know is the address's fault", refusal("42704"), postgres.ErrRefused, "other parameters"},
 		{"a server that is starting is not reached", refusal("57P03"), postgres.ErrUnreachable, "made up"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -100,7 +101,7 @@ func TestOpenAgainstAServerThatAnswers(t *testing.T) {
 	}
 }
 
-func TestAServerWithoutTLSHasAnswered(t *testing.T) {
+func TestOpen_serverWithoutTLS(t *testing.T) {
 	t.Parallel()
 	l := listen(t)
 	serve(t, l, func(conn net.Conn) {
@@ -111,20 +112,20 @@ func TestAServerWithoutTLSHasAnswered(t *testing.T) {
 	wantRefusal(t, "postgres://u:hush@"+l.Addr().String()+"/d?sslmode=require", postgres.ErrRefused, "TLS", "sslmode")
 }
 
-// TestVariablesOfAnotherProjectAreNamed is not parallel, since it sets them.
-func TestVariablesOfAnotherProjectAreNamed(t *testing.T) {
+// TestOpen_errorNamesEnvironmentVariables is not parallel, since it sets them.
+func TestOpen_errorNamesEnvironmentVariables(t *testing.T) {
 	t.Setenv("PGSERVICE", "hush-service")
 	t.Setenv("PGCONNECT_TIMEOUT", "10s")
 	wantRefusal(t, "postgres://u:hush@"+porttest.Closed(t)+"/d", postgres.ErrBadURI, "$PGSERVICE", "$PGCONNECT_TIMEOUT")
 }
 
-func TestOpenTakesTheOldestVersion(t *testing.T) {
+func TestOpen_acceptsMinVersion(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.Open(t, postgres.Config{URI: fakeServer(t, version("14.0"))})
 	must.Do(t, db.Pool().Ping(t.Context()))
 }
 
-func TestOpenRefusesASchemaNameThatWouldBeCut(t *testing.T) {
+func TestOpen_schemaNameTooLong(t *testing.T) {
 	t.Parallel()
 	name := strings.Repeat("x", postgres.MaxSchemaBytes+1)
 	_, err := postgres.Open(t.Context(), postgres.Config{URI: "postgres://h/d", Schema: name})
@@ -133,7 +134,7 @@ func TestOpenRefusesASchemaNameThatWouldBeCut(t *testing.T) {
 	}
 }
 
-func TestOpenSetsTheSession(t *testing.T) {
+func TestOpen_sessionSettings(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.Open(t, postgres.Config{
 		URI: postgrestest.URI(t), Schema: `Odd "name"`, MaxConns: 3, ApplicationName: "bench",
@@ -167,8 +168,8 @@ func refusal(code string) pgproto3.BackendMessage {
 	return &pgproto3.ErrorResponse{Severity: "FATAL", SeverityUnlocalized: "FATAL", Code: code, Message: "made up"}
 }
 
-// fakeServer answers each connection's startup with the message, and with a ready session unless it is an error. It
-// returns the address, and ends with the test.
+// fakeServer answers each connection's startup with the message, and with a ready session unless it
+// is an error. It returns the address, and ends with the test.
 func fakeServer(t *testing.T, answer pgproto3.BackendMessage) string {
 	t.Helper()
 	l := listen(t)
@@ -212,7 +213,8 @@ func greet(conn net.Conn, answer pgproto3.BackendMessage) {
 	receive(backend) // Terminate
 }
 
-// receive returns the client's next message, or nil when it is gone. It answers pings: a pool sends one when connecting took over a second.
+// receive returns the client's next message, or nil when it is gone. It answers pings: a pool sends
+// one when connecting took over a second.
 func receive(backend *pgproto3.Backend) pgproto3.FrontendMessage {
 	for backend.Flush() == nil {
 		message, err := backend.Receive()

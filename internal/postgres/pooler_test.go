@@ -12,8 +12,9 @@ import (
 	"spillway/internal/postgres/postgrestest"
 )
 
-// pooler plays what stands in between: its processes are not those that a client was told of, and it takes few parameters at the start
-// (pgbouncer refuses those that it does not keep track of). Shared, it has one session for all.
+// pooler plays what stands in between: its processes are not those that a client was told of, and
+// it takes few parameters at the start (pgbouncer refuses those that it does not keep track of).
+// Shared, it has one session for all.
 type pooler struct {
 	mu     sync.Mutex // guards path
 	path   string
@@ -88,7 +89,7 @@ func (p *pooler) answer(client *pgproto3.Backend, query string, parameters [][]b
 	client.Send(&pgproto3.CommandComplete{CommandTag: []byte("SELECT 1")})
 }
 
-func TestAPoolerIsTakenUnlessItSharesSessions(t *testing.T) {
+func TestOpen_pooler(t *testing.T) {
 	t.Parallel()
 	db, err := postgres.Open(t.Context(), postgres.Config{URI: (&pooler{}).serve(t), Schema: "s", ConnectTimeout: postgrestest.Patience})
 	if err != nil {

@@ -39,7 +39,7 @@ func schemaExists(t *testing.T, db *postgres.DB) bool {
 	return scan[bool](t, db, `select exists (select from pg_namespace where nspname = $1)`, db.Schema())
 }
 
-func TestProvisionFillsTheStock(t *testing.T) {
+func TestProvision_fillsStock(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.New(t, postgres.Settings{SKUs: 1500, InitialStock: 7})
 	if got := scan[int](t, db, `select count(*) from stock where available = 7 and reserved = 0`); got != 1500 {
@@ -52,14 +52,14 @@ func TestProvisionFillsTheStock(t *testing.T) {
 	}
 }
 
-func TestSKUNamesAreFixed(t *testing.T) {
+func TestSKU(t *testing.T) {
 	t.Parallel()
 	if a, b := postgres.SKU(123), postgres.SKU(12345678); a != "SKU-000123" || b != "SKU-12345678" {
 		t.Errorf("names are %s and %s", a, b)
 	}
 }
 
-func TestProvisionRecordsItsMigrationsAndRunsEachOnce(t *testing.T) {
+func TestProvision_runsEachMigrationOnce(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.New(t, postgres.Settings{SKUs: 3, InitialStock: 1})
 	if err := db.Provision(t.Context(), postgres.Settings{SKUs: 2, InitialStock: 9}); err != nil {
@@ -77,7 +77,7 @@ func TestProvisionRecordsItsMigrationsAndRunsEachOnce(t *testing.T) {
 	}
 }
 
-func TestProvisionRefusesAnotherRunsMessages(t *testing.T) {
+func TestProvision_rejectsMessagesOfOtherRun(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.New(t, postgres.Settings{})
 	exec(t, db, `insert into inbox values ('00000000-0000-7000-8000-000000000001', 0, 0)`)
@@ -98,7 +98,7 @@ func prepared(t *testing.T) *postgres.DB {
 	return db
 }
 
-func TestProvisionRefusesForeignTablesAndDropLeavesThem(t *testing.T) {
+func TestProvision_rejectsAndKeepsForeignTables(t *testing.T) {
 	t.Parallel()
 	db := prepared(t)
 	exec(t, db, "create table theirs ()")
@@ -111,7 +111,7 @@ func TestProvisionRefusesForeignTablesAndDropLeavesThem(t *testing.T) {
 	}
 }
 
-func TestAPreparedSchemaIsUsedAndKept(t *testing.T) {
+func TestProvision_keepsExistingSchema(t *testing.T) {
 	t.Parallel()
 	db := prepared(t)
 	must.Do(t, db.Provision(t.Context(), postgres.Settings{SKUs: 1}))
@@ -122,7 +122,7 @@ func TestAPreparedSchemaIsUsedAndKept(t *testing.T) {
 	}
 }
 
-func TestAFailedProvisionLeavesNothing(t *testing.T) {
+func TestProvision_failureLeavesNothing(t *testing.T) {
 	t.Parallel()
 	db := open(t, postgrestest.SchemaName())
 	err := db.Provision(t.Context(), postgres.Settings{SKUs: 1, InitialStock: -1}) // the last step breaks the check
@@ -134,7 +134,7 @@ func TestAFailedProvisionLeavesNothing(t *testing.T) {
 	}
 }
 
-func TestDropRemovesAllAndMayBeRepeated(t *testing.T) {
+func TestDrop_idempotent(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.New(t, postgres.Settings{SKUs: 1})
 	for range 2 {
@@ -145,7 +145,7 @@ func TestDropRemovesAllAndMayBeRepeated(t *testing.T) {
 	}
 }
 
-func TestWithoutASchemaNothingIsProvisioned(t *testing.T) {
+func TestProvision_noSchema(t *testing.T) {
 	t.Parallel()
 	db := open(t, "")
 	nothing := func(postgres.EffectRow) error { return nil }
@@ -160,7 +160,7 @@ func TestWithoutASchemaNothingIsProvisioned(t *testing.T) {
 	}
 }
 
-func TestLeftoversAreSchemasThatNobodyWorksOn(t *testing.T) {
+func TestLeftovers_listsUnusedSchemas(t *testing.T) {
 	t.Parallel()
 	prefix := postgrestest.SchemaName()
 	used, watcher := open(t, prefix+"_b"), open(t, "")
@@ -184,7 +184,7 @@ func TestLeftoversAreSchemasThatNobodyWorksOn(t *testing.T) {
 	}
 }
 
-func TestAUserWithoutTheRightIsToldWhatToGrant(t *testing.T) {
+func TestProvision_errorNamesMissingGrant(t *testing.T) {
 	t.Parallel()
 	admin := open(t, "")
 	role := postgrestest.SchemaName()

@@ -39,7 +39,7 @@ func sequences(t *testing.T, read func(context.Context, func(int64) error) error
 	return seqs
 }
 
-func TestAPurgeDeletesWhatIsOlderByItsID(t *testing.T) {
+func TestPurge_deletesByIDTime(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.New(t, postgres.Settings{})
 	now := time.Now()
@@ -57,7 +57,7 @@ select ('%s' || lpad(to_hex(n), 12, '0'))::uuid, n, 0 from generate_series(1, 12
 	}
 }
 
-func TestPartitionsRoll(t *testing.T) {
+func TestRollPartitions(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.New(t, postgres.Settings{InboxPartition: width})
 	now := time.Now()
@@ -88,7 +88,7 @@ func TestPartitionsRoll(t *testing.T) {
 }
 
 // When the database was away for long, claims have come for whose time there was no partition yet.
-func TestAPartitionThatComesTooLateDoesNotKeepTheOthersAway(t *testing.T) {
+func TestRollPartitions_continuesAfterLatePartition(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.New(t, postgres.Settings{InboxPartition: width})
 	later := time.Now().Truncate(width).Add(10 * width)
@@ -109,7 +109,7 @@ func TestAPartitionThatComesTooLateDoesNotKeepTheOthersAway(t *testing.T) {
 	}
 }
 
-func TestARollDoesNotWaitForATransaction(t *testing.T) {
+func TestRollPartitions_doesNotWaitForTransaction(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.New(t, postgres.Settings{InboxPartition: width})
 	now := time.Now()

@@ -11,7 +11,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestSinceSubtractsCountersAndKeepsLevels(t *testing.T) {
+func TestStatistics_Since(t *testing.T) {
 	t.Parallel()
 	before := postgres.Statistics{WALBytes: 100, Commits: 50, DeadTuples: 9}
 	for name, c := range map[string]struct{ now, want postgres.Statistics }{
@@ -30,7 +30,7 @@ func TestSinceSubtractsCountersAndKeepsLevels(t *testing.T) {
 	}
 }
 
-func TestStatsSeeWhatWasWritten(t *testing.T) {
+func TestStats_countsWrites(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.New(t, postgres.Settings{SKUs: 100, InitialStock: 5})
 	exec(t, db, `alter table stock set (autovacuum_enabled = false)`) // or dead tuples may be gone before they are seen
@@ -46,9 +46,10 @@ func TestStatsSeeWhatWasWritten(t *testing.T) {
 	postgrestest.Eventually(t, "dead tuples to be reported", func() bool { return stats(t, db).DeadTuples > 0 })
 }
 
-// A counter's row must find room in its own page, and no index must care, or every update pays for an index entry. Each
-// row is updated once: further rounds need the first versions pruned, which other tests' open transactions prevent.
-func TestUpdatesOfTheStockAreHOT(t *testing.T) {
+// A counter's row must find room in its own page, and no index must care, or every update pays for
+// an index entry. Each row is updated once: further rounds need the first versions pruned, which
+// other tests' open transactions prevent.
+func TestStock_updatesAreHOT(t *testing.T) {
 	t.Parallel()
 	const skus = 2000
 	db := postgrestest.New(t, postgres.Settings{SKUs: skus, InitialStock: 5})
@@ -67,7 +68,7 @@ func stats(t *testing.T, db *postgres.DB) postgres.Statistics {
 	return must.Get(db.Stats(t.Context()))(t)
 }
 
-func TestPoolWaitCountsTheWaitForAConnection(t *testing.T) {
+func TestPoolStats_wait(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.NewSized(t, postgres.Settings{}, 1)
 	before := db.PoolStats()
@@ -85,7 +86,7 @@ func TestPoolWaitCountsTheWaitForAConnection(t *testing.T) {
 	}
 }
 
-func TestAFilledPoolHasItsConnectionsAndNobodyWaitedForThem(t *testing.T) {
+func TestOpenAll_countsNoWaits(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.NewSized(t, postgres.Settings{}, 4)
 	db.OpenAll(t.Context())
@@ -97,7 +98,7 @@ func TestAFilledPoolHasItsConnectionsAndNobodyWaitedForThem(t *testing.T) {
 	}
 }
 
-func TestAPoolLargerThanTheServerLeavesOthersSome(t *testing.T) {
+func TestOpenAll_leavesServerConnectionsFree(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.NewSized(t, postgres.Settings{}, 10_000)
 	db.OpenAll(t.Context())
@@ -121,7 +122,7 @@ func TestVersionAndSettings(t *testing.T) {
 	}
 }
 
-func TestDoctorPassesAFitServer(t *testing.T) {
+func TestDoctor_healthyServer(t *testing.T) {
 	t.Parallel()
 	db := open(t, "")
 	names := make([]string, 0, 4)
@@ -136,7 +137,7 @@ func TestDoctorPassesAFitServer(t *testing.T) {
 	}
 }
 
-func TestDoctorSaysWhenThePoolDoesNotFit(t *testing.T) {
+func TestDoctor_poolTooLarge(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.Open(t, postgres.Config{URI: postgrestest.URI(t), MaxConns: 100000})
 	checks := db.Doctor(t.Context())
@@ -146,7 +147,7 @@ func TestDoctorSaysWhenThePoolDoesNotFit(t *testing.T) {
 	}
 }
 
-func TestDoctorSaysWhenTheServerDoesNotAnswer(t *testing.T) {
+func TestDoctor_unresponsiveServer(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.Open(t, postgres.Config{URI: postgrestest.URI(t)})
 	db.Close()

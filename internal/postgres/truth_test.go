@@ -12,7 +12,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestEffectsCountRowsPerMessageInOrder(t *testing.T) {
+func TestEffects_countsRowsPerMessage(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.New(t, postgres.Settings{})
 	exec(t, db, `
@@ -37,7 +37,7 @@ select seq, instance, gen_random_uuid(), kind, 'SKU-000000', 1
 	}
 }
 
-func TestAReaderMayStopAStream(t *testing.T) {
+func TestStream_callbackMayStop(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.NewSized(t, postgres.Settings{}, 1)
 	exec(t, db, `insert into inbox (message_id, seq, instance) select gen_random_uuid(), i, 0 from generate_series(1, 1000) i`)
@@ -52,7 +52,7 @@ func TestAReaderMayStopAStream(t *testing.T) {
 	}
 }
 
-func TestAReaderMayUseTheDatabaseMeanwhile(t *testing.T) {
+func TestStream_callbackMayQuery(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.New(t, postgres.Settings{})
 	exec(t, db, `insert into inbox (message_id, seq, instance) values (gen_random_uuid(), 4, 0)`)
@@ -62,8 +62,8 @@ func TestAReaderMayUseTheDatabaseMeanwhile(t *testing.T) {
 	}))
 }
 
-// fillOutbox writes six orders. The rows of 0, 1, 4 and 5 were written a minute ago, and 4 and 5 are marked sent later;
-// 1 was tried in vain; order 5 has no row, and row 9 has no order.
+// fillOutbox writes six orders. The rows of 0, 1, 4 and 5 were written a minute ago, and 4 and 5
+// are marked sent later; 1 was tried in vain; order 5 has no row, and row 9 has no order.
 const fillOutbox = `
 insert into orders (id, seq, instance, sku, count, placed_at) select gen_random_uuid(), i, 7, 'a', 1, now() from generate_series(0, 5) i;
 insert into outbox (id, seq, instance, type, routing_key, correlation_id, trace_parent, scheduled_at, body, created_at, tries, sent_at)
@@ -71,7 +71,7 @@ select gen_random_uuid(), i, 7, 't', 'k', 'c', '', now(), '', now() - age, tries
   from (values (0, interval '1 minute', 0, null::timestamptz), (1, interval '1 minute', 2, null), (2, interval '0', 0, null),
                (3, interval '0', 0, now()), (4, interval '1 minute', 0, now()), (9, interval '0', 0, now())) as v(i, age, tries, sent)`
 
-func TestOrdersAndUnsentEventsAreRead(t *testing.T) {
+func TestOrdersAndUnsent(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.New(t, postgres.Settings{})
 	exec(t, db, fillOutbox)
@@ -85,7 +85,7 @@ func TestOrdersAndUnsentEventsAreRead(t *testing.T) {
 	}
 }
 
-func TestARowIsSkippedWhenMuchYoungerOnesAreSentAndItWasNeverTried(t *testing.T) {
+func TestSkipped(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.New(t, postgres.Settings{})
 	want := func(table string, grace time.Duration, want int64) {
@@ -101,7 +101,7 @@ func TestARowIsSkippedWhenMuchYoungerOnesAreSentAndItWasNeverTried(t *testing.T)
 	want(postgres.OutboxInventory, time.Second, 0)
 }
 
-func TestOrdersOfAnotherRunAreNotTakenOver(t *testing.T) {
+func TestProvision_rejectsOrdersOfOtherRun(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.New(t, postgres.Settings{})
 	exec(t, db, fillOutbox)

@@ -52,7 +52,7 @@ func TestHosts(t *testing.T) {
 	}
 }
 
-func TestABadAddressIsNamedWithoutItsPassword(t *testing.T) {
+func TestInvalidURI_errorOmitsPassword(t *testing.T) {
 	t.Parallel()
 	for name, uri := range map[string]string{
 		"a slash in the password":  "postgres://u:hu/sh@h/d",

@@ -23,7 +23,8 @@ func openAt(t *testing.T, uri string) *postgres.DB {
 	return postgrestest.Open(t, postgres.Config{URI: uri, MaxConns: 3})
 }
 
-// withoutDatabase opens the server, and sees to it that it has no database of the name, which no other test has, before and after the test.
+// withoutDatabase opens the server, and sees to it that it has no database of the name, which no
+// other test has, before and after the test.
 func withoutDatabase(t *testing.T, name string) *postgres.DB {
 	t.Helper()
 	server := openAt(t, postgrestest.URI(t))
@@ -47,7 +48,7 @@ func inDatabase(t *testing.T, name string) string {
 	return must.Get(postgres.InDatabase(postgrestest.URI(t), name))(t)
 }
 
-func TestADatabaseOfARunIsMadeFoundAndRemoved(t *testing.T) {
+func TestCreateDatabase_lifecycle(t *testing.T) {
 	t.Parallel()
 	const name = "spillway_test_own"
 	server, _ := ownDatabase(t, name)
@@ -81,8 +82,8 @@ func blockCreation(t *testing.T, server *postgres.DB) (release func()) {
 // sqlCreating reports whether a statement that creates the database $1 is running.
 const sqlCreating = `select exists (select from pg_stat_activity where state = 'active' and starts_with(query, 'create database "' || $1 || '"'))`
 
-// TestADatabaseIsMarkedWhateverEndsMeanwhile, since one without the mark would stay for ever.
-func TestADatabaseIsMarkedWhateverEndsMeanwhile(t *testing.T) {
+// TestCreateDatabase_marksDespiteInterruption, since one without the mark would stay for ever.
+func TestCreateDatabase_marksDespiteInterruption(t *testing.T) {
 	t.Parallel()
 	const name = "spillway_test_interrupted"
 	server := withoutDatabase(t, name)
@@ -101,8 +102,8 @@ func TestADatabaseIsMarkedWhateverEndsMeanwhile(t *testing.T) {
 	}
 }
 
-// TestADatabaseThatIsHalfRemovedIsFoundAndRemoved has the limit that PostgreSQL sets before it removes one.
-func TestADatabaseThatIsHalfRemovedIsFoundAndRemoved(t *testing.T) {
+// TestDropDatabase_partlyDropped has the limit that PostgreSQL sets before it removes one.
+func TestDropDatabase_partlyDropped(t *testing.T) {
 	t.Parallel()
 	const name = "spillway_test_half"
 	server := withoutDatabase(t, name)
@@ -117,8 +118,9 @@ func TestADatabaseThatIsHalfRemovedIsFoundAndRemoved(t *testing.T) {
 	}
 }
 
-// TestADatabaseWhoseMakerIsKilledIsRemoved cuts the connection, as the end of a process does, while the server makes the database.
-func TestADatabaseWhoseMakerIsKilledIsRemoved(t *testing.T) {
+// TestDropDatabase_creatorKilled cuts the connection, as the end of a process does, while the
+// server makes the database.
+func TestDropDatabase_creatorKilled(t *testing.T) {
 	t.Parallel()
 	const name = "spillway_test_killed"
 	server := withoutDatabase(t, name)
@@ -157,7 +159,7 @@ func TestADatabaseWhoseMakerIsKilledIsRemoved(t *testing.T) {
 	}
 }
 
-func TestAnAddressLeadsToAnotherDatabase(t *testing.T) {
+func TestInDatabase(t *testing.T) {
 	t.Parallel()
 	for uri, want := range map[string]string{
 		"postgres://u:p%2F@h:1/old?sslmode=disable": "postgres://u:p%2F@h:1/new?sslmode=disable",
@@ -179,7 +181,7 @@ func write(t *testing.T, db *postgres.DB) pgx.Tx {
 	return tx
 }
 
-func TestTransactionsOfTheDatabaseAloneAreAwaited(t *testing.T) {
+func TestAwaitTransactions_ignoresOtherDatabases(t *testing.T) {
 	t.Parallel()
 	server, own := ownDatabase(t, "spillway_test_transactions")
 	write(t, server) // it lasts for the whole test
@@ -203,7 +205,7 @@ func TestTransactionsOfTheDatabaseAloneAreAwaited(t *testing.T) {
 	must.Do(t, <-ended)
 }
 
-func TestADatabaseThatCanOnlyBeReadIsNamed(t *testing.T) {
+func TestReadOnlyDatabase_isReported(t *testing.T) {
 	t.Parallel()
 	server := openAt(t, postgrestest.URI(t))
 	if err := server.CheckPrimary(t.Context()); err != nil {

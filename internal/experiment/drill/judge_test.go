@@ -10,7 +10,8 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// trial returns a run of a drill in which 500 messages were applied and the fault occurred, after change. Its verdict is that of a real run.
+// trial returns a run of a drill in which 500 messages were applied and the fault occurred, after
+// change. Its verdict is that of a real run.
 func trial(t *testing.T, name string, change func(*Trial, *result.Messages, *verdict.Findings)) *Trial {
 	t.Helper()
 	p, _ := newSuite(t).derive(t, name)
@@ -67,7 +68,7 @@ func TestJudge(t *testing.T) {
 		"parked poison":              {poisonMessage, left(10, "error", result.RoleParking), Pass, "10 parked in error"},
 		"poison in a long back-off":  {poisonMessage, left(10, "retry.3m", result.RoleRetry), Pass, "10 still waiting"},
 		"no poison was seen":         {poisonMessage, left(0, "error", result.RoleParking), Skipped, "no invalid message"},
-		"doubled retries still wait": {"lost-ack-after-retry", left(9, "retry.3m", result.RoleRetry), Skipped, "would not show yet"},
+		"doubled retries still wait": {"lost-ack-after-retry", left(9, "retry.3m", result.RoleRetry), Skipped, "could not be detected yet"},
 		"an outage without effect":   {databaseOutage, noEvidence, Skipped, "did not notice"},
 		"no ack was dropped":         {"crash-before-ack", noEvidence, Skipped, "no ack to drop"},
 		"a kill without the wire": {"crash-before-ack", func(t *Trial, _ *result.Messages, _ *verdict.Findings) {
@@ -97,7 +98,7 @@ func TestJudge(t *testing.T) {
 		"a slow service": {steadyLoad, func(t *Trial, m *result.Messages, _ *verdict.Findings) {
 			leave(m, 150, "work", result.RoleWork)
 			t.Working = true
-		}, Inconclusive, "still worked on 150 messages"},
+		}, Inconclusive, "was still working on 150 messages"},
 		"poison circles through a retry queue": {poisonMessage, func(_ *Trial, m *result.Messages, _ *verdict.Findings) {
 			leave(m, 10, "retry.2s", result.RoleRetry)
 			m.Delivered += 150
@@ -119,7 +120,7 @@ func TestJudge(t *testing.T) {
 		}, Fail, "100 applied twice: not idempotent"},
 		"events without ids": {"duplicate-delivery", func(_ *Trial, _ *result.Messages, f *verdict.Findings) {
 			f.Warn("events-unnamed", "no message_id")
-		}, Skipped, "would not show"},
+		}, Skipped, "could not be detected"},
 	} {
 		tr := trial(t, row.drill, row.change)
 		j := tr.Judge()

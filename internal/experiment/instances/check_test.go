@@ -19,12 +19,12 @@ func TestCheck(t *testing.T) {
 	for text, want := range map[string]string{
 		plain:                                  "",
 		plain + "publish: {mode: outbox}":      "publish.mode: outbox writes to the database from one process",
-		plain + "network: {broker_delay: 1ms}": "network: delays and faults of the network do not reach",
-		plain + "workers: {processes: 1}\nfaults: [{kind: workers.freeze, from: 1s, for: 1s}]": "faults.0.kind: workers.freeze is done to processes",
-		plain + "effect: {kind: http}":                                                      "effect.url: want a service that work instances can reach",
-		plain + "effect: {kind: http, url: 'http://127.0.0.1:1/'}":                          "effect.url: want a service that work instances can reach",
+		plain + "network: {broker_delay: 1ms}": "network: network delays and faults do not apply",
+		plain + "workers: {processes: 1}\nfaults: [{kind: workers.freeze, from: 1s, for: 1s}]": "faults.0.kind: workers.freeze applies only to processes",
+		plain + "effect: {kind: http}":                                                      "effect.url: this service is local to the lead's machine",
+		plain + "effect: {kind: http, url: 'http://127.0.0.1:1/'}":                          "effect.url: this service is local to the lead's machine",
 		plain + "effect: {kind: http, url: 'http://orders.test/'}":                          "",
-		"name: a\nload: {mode: closed, duration: 20s, bad: [{kind: bad-json, share: 0.1}]}": "load.bad: is for one load instance",
+		"name: a\nload: {mode: closed, duration: 20s, bad: [{kind: bad-json, share: 0.1}]}": "load.bad: supports at most one load instance",
 	} {
 		_, err := profile.Parse(profile.Source{Data: []byte(text)}, nil, Check(2, 2))
 		if err == nil && want != "" || err != nil && (want == "" || !strings.Contains(err.Error(), want)) {

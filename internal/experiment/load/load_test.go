@@ -52,7 +52,7 @@ func TestFiles_describesRecordingAndChecksUnit(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct{ file, says, asks string }{
 		"all within the part": {"time\n0\n0\n2\n", "a.csv: 3 arrivals in 2s, read from column 1, \"time\" as seconds; its times are whole seconds, so they come in 2 bursts", ""},
-		"some after its end":  {"0.5\n1.5\n2.5\n3.5\n9.5\n", "5 arrivals in 9s, read from column 1 as seconds; left out, as they come after the part's end at 4s: 1", ""},
+		"some after its end":  {"0.5\n1.5\n2.5\n3.5\n9.5\n", "5 arrivals in 9s, read from column 1 as seconds; arrivals skipped because they come after the part's end at 4s: 1", ""},
 		"milliseconds":        {"0\n250\n500\n", "", "column 1 seconds? then 2 of 3 arrivals come after the part's end at 4s; name the column time_s"},
 		"with fractions":      {"0.5\n250.5\n500.5\n", "", "then 2 of 3 arrivals"},
 		"named as seconds":    {"time_s\n0\n250\n500\n", "at 4s: 2", ""},

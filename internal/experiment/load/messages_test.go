@@ -95,7 +95,7 @@ func TestCaptured_sentInOrderWithRunIDs(t *testing.T) {
 		if problems != "" {
 			t.Fatal(problems)
 		}
-		want := "captured.jsonl: captured messages, which are sent in turn: 2; of these with their own key, properties and headers: 1"
+		want := "captured.jsonl: 2 captured messages, sent in order; 1 of them have their own key, properties and headers"
 		if said := all.Describe(p); len(said) != 1 || said[0] != want {
 			t.Errorf("said %q, want %q", said, want)
 		}
@@ -130,8 +130,8 @@ func TestCaptured_problems(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct{ file, text, id, want string }{
 		"a line that is cut":     {"a.jsonl", "{}\n{\"a\"", "message_id", "message.body: a.jsonl: line 2, column 4: a line has to be a whole document of JSON: unexpected end of JSON input\n"},
-		"no field for the id":    {"a.jsonl", `{"id": "x"}` + "\n\n" + `{"id": 7}`, "body:/id", "message.id: a.jsonl: line 3: there is no text in that field, which the message id could take the place of\n"},
-		"a name of a template's": {"a.json", "[" + wholeMessage + "]", "message_id", "message.body: holds captured messages: let the file's name end in .jsonl, and they are sent one by one\n"},
+		"no field for the id":    {"a.jsonl", `{"id": "x"}` + "\n\n" + `{"id": 7}`, "body:/id", "message.id: a.jsonl: line 3: that field holds no string that the message id could replace\n"},
+		"a name of a template's": {"a.json", "[" + wholeMessage + "]", "message_id", "message.body: holds captured messages: give the file the extension .jsonl to send them one by one\n"},
 	} {
 		_, _, got := checkExample(t, map[string]string{row.file: row.text}, map[string]string{"message.body": row.file, "message.id": row.id})
 		if got != row.want {
@@ -202,7 +202,7 @@ func TestCheckKey(t *testing.T) {
 func TestCaptured_warnsOfTemplateValues(t *testing.T) {
 	t.Parallel()
 	for _, row := range []struct{ line, id, want string }{
-		{`{"text": "Hello {{name}}", "order": "order-{{ order }}"}`, "message_id", "warning: a.jsonl: line 2 has {{order}}, which is sent as it stands"},
+		{`{"text": "Hello {{name}}", "order": "order-{{ order }}"}`, "message_id", "warning: a.jsonl: line 2 has {{order}}, which is sent literally"},
 		{`{"id": "{{id}}", "sku": "{{pick \"a\" \"b\"}}"}`, "body:/id", "line 2 has {{pick}}"},
 		{`{"id": "{{id}}"}`, "body:/id", ""},
 		{`{"text": "Hello {{name}}, {{order.id}}"}`, "message_id", ""},

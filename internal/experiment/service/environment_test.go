@@ -45,7 +45,7 @@ func TestCheckEnvironment_unknownValue(t *testing.T) {
 	p := &profile.Profile{Service: profile.UserService{Env: map[string]string{"GOOD": `{{amqp}} {{env "ANY"}}`, "BAD": "{{ampq}}"}}}
 	var found []string
 	CheckEnvironment(p, func(path, message string) { found = append(found, path+": "+message) })
-	if len(found) != 1 || !strings.Contains(found[0], "service.env.BAD") || !strings.Contains(found[0], "known are amqp,") {
+	if len(found) != 1 || !strings.Contains(found[0], "service.env.BAD") || !strings.Contains(found[0], "known names are amqp,") {
 		t.Errorf("problems %v", found)
 	}
 }

@@ -12,7 +12,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// ordersOf returns queries of a table of orders, for a run that has sent ten messages, and a function that adds rows to it.
+// ordersOf returns queries of a table of orders, for a run that has sent ten messages, and a
+// function that adds rows to it.
 func ordersOf(t *testing.T, key, query string) (q *Queries, insert func(values string)) {
 	t.Helper()
 	pool := postgrestest.New(t, postgres.Settings{}).Pool()

@@ -65,10 +65,10 @@ func TestQueries_Check(t *testing.T) {
 	t.Parallel()
 	d := inboxOf(t, "r", time.Now())
 	for query, want := range map[string]string{
-		"select id, at, at from handled":                "wants other columns: the message id or service.done.key",
-		"select id, at::timestamp from handled":         "as in processed_at at time zone 'UTC', or leave out the time column",
+		"select id, at, at from handled":                "must return these columns: the message id or service.done.key",
+		"select id, at::timestamp from handled":         "as in processed_at at time zone 'UTC', or omit the time column",
 		"select 1, at from handled":                     "set service.done.key",
-		"select id, at::text from handled":              "wants other columns",
+		"select id, at::text from handled":              "must return these columns",
 		"select id, at from handled where at > $1 + $2": "service.done.sql",
 		"select id, at from elsewhere":                  `"elsewhere" does not exist`,
 	} {

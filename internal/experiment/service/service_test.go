@@ -85,12 +85,12 @@ func TestStart_neverReady(t *testing.T) {
 	}
 	t.Run("it ends at once", func(t *testing.T) {
 		t.Parallel()
-		must.Do(t, try(t, `echo "no such table" >&2; exit 3`, 0, "ended before it was ready: exit status 3: no such table"))
+		must.Do(t, try(t, `echo "no such table" >&2; exit 3`, 0, "exited before it was ready: exit status 3: no such table"))
 	})
 	t.Run("it waits for nothing", func(t *testing.T) {
 		t.Parallel()
 		for within := time.Second; ; within *= 5 { // on a busy machine, the first output takes longer
-			err := try(t, `echo connecting; sleep 1000`, within, fmt.Sprintf(`was not ready within %v: it has said nothing; it said last: "connecting"`, within))
+			err := try(t, `echo connecting; sleep 1000`, within, fmt.Sprintf(`was not ready within %v: it has said nothing; its last output was "connecting"`, within))
 			if err == nil {
 				break
 			}
@@ -202,7 +202,7 @@ func TestLog_sizeLimit(t *testing.T) {
 		}
 	}
 	l.close()
-	if text, _ := os.ReadFile(filepath.Join(dir, "service-7.log")); string(text) != "12345\n(15 more bytes were left out)\nlast words\n" {
+	if text, _ := os.ReadFile(filepath.Join(dir, "service-7.log")); string(text) != "12345\n(15 more bytes were omitted)\nlast words\n" {
 		t.Errorf("%q", text)
 	}
 }

@@ -16,7 +16,8 @@ import (
 	"spillway/internal/measure/wiretap"
 )
 
-// scenario plays what a service does with message 0 to a watcher and a real ledger. Each step takes a second.
+// scenario plays what a service does with message 0 to a watcher and a real ledger. Each step takes
+// a second.
 type scenario struct {
 	*Watcher
 	ledger    *ledger.Ledger

@@ -80,8 +80,8 @@ func TestLead_rejectsUnsuitableInstance(t *testing.T) {
 		err        error
 		words      string
 	}{
-		"another build":             {RoleLoad, "b", func(o *Options) { o.Build = "that" }, ErrRefused, "the lead is of the build this, and this is that"},
-		"one too many":              {RoleLoad, "b", nil, ErrRefused, "all 1 load instances are there already"},
+		"another build":             {RoleLoad, "b", func(o *Options) { o.Build = "that" }, ErrRefused, "the lead runs build this and this instance runs that"},
+		"one too many":              {RoleLoad, "b", nil, ErrRefused, "all 1 load instances have already joined"},
 		"a name that is none":       {RoleLoad, "b c", nil, ErrRefused, "want a name of letters"},
 		"a role that nobody asked":  {RoleWork, "b", nil, ErrRefused, "the run has no work instances"},
 		"another token":             {RoleLoad, "b", func(o *Options) { o.Token = strings.Repeat("x", minToken) }, errOtherToken, ""},
@@ -125,7 +125,7 @@ func TestGather_missingInstances(t *testing.T) {
 		began := time.Now()
 		first := x.join(t.Context(), RoleLoad, "a", nil)
 		err := x.Gather(t.Context(), x.task)
-		const want = "instances are missing: of 2 load instances and 1 work instance these came within 1m0s: a (load)"
+		const want = "instances are missing: expected 2 load instances and 1 work instance; joined within 1m0s: a (load)"
 		if !errors.Is(err, ErrMissing) || err.Error() != want || time.Since(began) != time.Minute {
 			t.Errorf("after %v: %v, want %q", time.Since(began), err, want)
 		}
@@ -145,7 +145,7 @@ func TestGather_replacesInstanceOfSameName(t *testing.T) {
 		first := x.join(t.Context(), RoleLoad, "a", nil)
 		synctest.Wait()
 		again := x.join(t.Context(), RoleLoad, "a", nil)
-		if err := <-first; !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "another instance came as a") {
+		if err := <-first; !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "another instance joined as a") {
 			t.Errorf("the first ended with %v", err)
 		}
 		other := x.join(t.Context(), RoleLoad, "b", nil)
@@ -153,7 +153,7 @@ func TestGather_replacesInstanceOfSameName(t *testing.T) {
 			t.Error(err)
 		}
 		late := x.join(t.Context(), RoleLoad, "a", nil)
-		x.wantLog("a (load) came when the run had begun")
+		x.wantLog("a (load) joined after the run had started")
 		x.Close()
 		for name, one := range map[string]<-chan error{"the second": again, "the other": other, "one too late": late} {
 			if err := <-one; err != nil {

@@ -46,7 +46,7 @@ func TestLead_lostInstanceInvalidatesRun(t *testing.T) {
 				over()
 				f := &verdict.Findings{}
 				x.Report(&part.Outcome{}, &result.Result{}, f)
-				if found := f.All(); len(found) != 1 || found[0].Code != "instance-gone" || !strings.HasPrefix(found[0].Message, lost.Name+" was gone from ") {
+				if found := f.All(); len(found) != 1 || found[0].Code != "instance-gone" || !strings.HasPrefix(found[0].Message, lost.Name+" was lost at ") {
 					t.Errorf("findings %v", found)
 				}
 				x.Close()
@@ -150,7 +150,7 @@ func TestJoin_interrupted(t *testing.T) {
 		<-x.Gone()
 		f := &verdict.Findings{}
 		x.Report(&part.Outcome{}, &result.Result{}, f)
-		if found := f.All(); len(found) != 1 || !strings.Contains(found[0].Message, "what it published last may be missing") {
+		if found := f.All(); len(found) != 1 || !strings.Contains(found[0].Message, "its last publishes may be missing") {
 			t.Errorf("findings %v", found)
 		}
 		x.Close()

@@ -67,7 +67,7 @@ func TestSeries_reportsProgressAndRepeatsInconclusive(t *testing.T) {
 		t.Errorf("steps = %q, want %q", runner.steps, want)
 	}
 	if first, second := s.Outcomes[0], s.Outcomes[1]; first.Attempts != 2 || second.Attempts != 1 ||
-		!slices.Equal(second.Reasons, []string{"again: spillway drill --random 1 --seed 12 --broker jetstream"}) {
+		!slices.Equal(second.Reasons, []string{"to reproduce: spillway drill --random 1 --seed 12 --broker jetstream"}) {
 		t.Errorf("outcomes = %+v", s.Outcomes)
 	}
 }

@@ -110,7 +110,7 @@ func TestSuite_skipsDrillsThatCannotFail(t *testing.T) {
 		"service.done.effects": {[]string{"service.done={sql: s}"}, "duplicate-delivery crash-before-ack lost-ack-after-retry"},
 		"service.observe":      {[]string{"service.observe=outside"}, "lost-ack-after-retry retry-queue-unavailable parking-unavailable"},
 		"the run's database":   {[]string{`service.env.DB={{env "postgres"}}`}, "database-outage lost-ack-after-retry retry-queue-unavailable"},
-		"already runs": {running, "crash-before-ack poison-message database-outage broker-restart rolling-restart lost-ack-after-retry " +
+		"already running": {running, "crash-before-ack poison-message database-outage broker-restart rolling-restart lost-ack-after-retry " +
 			"retry-queue-unavailable parking-unavailable"},
 	} {
 		if got := strings.Join(newSuite(t, row.changes...).skipped(reason), " "); got != row.want {

@@ -59,7 +59,7 @@ func TestEnvironment_rejectsUnusableAddresses(t *testing.T) {
 		text    string
 		want    string // "" is none
 	}{
-		"a certificate for another name":      {behindProxy, "{{amqp}}", "its certificate is for broker.test, and the service finds a proxy at 127.0.0.1:1"},
+		"a certificate for another name":      {behindProxy, "{{amqp}}", "its certificate is for broker.test, but the service connects to a proxy at 127.0.0.1:1"},
 		"the same, and the service is told":   {behindProxy, "{{amqp}} {{amqp_server_name}}", ""},
 		"Java at a Unix socket":               {onSocket, "{{jdbc}}", "{{jdbc}} needs a host"},
 		"others at a Unix socket, or by part": {onSocket, "{{postgres}} {{postgres_host}}", ""},

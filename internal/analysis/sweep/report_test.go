@@ -247,7 +247,7 @@ func TestPairsThatDecidedWereNotTooFew(t *testing.T) {
 	} {
 		r := closeRace()
 		final(t, r, row.times...)
-		if said := strings.Contains(strings.Join(r.Margin(), "\n"), "too few"); said != row.few {
+		if said := strings.Contains(strings.Join(r.Margin(), "\n"), "Too few"); said != row.few {
 			t.Errorf("%s: %q", name, r.Margin())
 		}
 	}

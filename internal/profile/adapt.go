@@ -25,7 +25,7 @@ func ParseAdapted(source Source, sets []Set, checks ...Check) (*Profile, error) 
 // adaptations lists the steps for each broker. Each step sees the changes of the earlier ones.
 var adaptations = map[string][]func(*adapter){
 	BrokerJetStream: {replaceCloseWithKill, shortenLease},
-	BrokerKafka:     {spaceKills, fitKafkaEvidence},
+	BrokerKafka:     {spaceKills, outlastAutoCommit, fitKafkaEvidence},
 	BrokerSQS:       {replaceCloseWithKill, shortenLease, fitHandlerTimeout, wholeSecondDelays, wholeSecondSweeps},
 }
 

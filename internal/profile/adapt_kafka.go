@@ -26,6 +26,18 @@ func spaceKills(a *adapter) {
 	}
 }
 
+// autoCommitServiceTime is a service time that spans two of Kafka's periodic commits.
+const autoCommitServiceTime = 250 * time.Millisecond
+
+// outlastAutoCommit slows the handlers of a drill that kills workers with automatic acks. On Kafka
+// such an ack takes effect with the next periodic commit, so a faster handler rarely loses anything.
+func outlastAutoCommit(a *adapter) {
+	if a.Workers.Ack == AckAuto && a.hasFault(FaultWorkersKill) && a.Workers.Service.Mean < autoCommitServiceTime {
+		a.change("Kafka commits automatic acks every 100 ms, so only a slower handler loses messages",
+			setTo("workers.service.mean", autoCommitServiceTime), setTo("workers.concurrency", 128), setTo("workers.prefetch", 128))
+	}
+}
+
 // fitKafkaEvidence replaces thresholds that rely on the behaviour of RabbitMQ's consumers to prove
 // a fault.
 func fitKafkaEvidence(a *adapter) {

@@ -27,7 +27,7 @@ var fieldCases = []fieldCase{
 		failure: "the broker dies while confirms are pending, and the producer waits for ever",
 		seenIn:  "rabbitmq-perf-test#53",
 		tests: []string{
-			"TestALostConnectionLeavesUnknownsAndNothingElse", "TestConnectionsCutUnderLoadLoseNothing", "TestAKilledBrokerKeepsWhatItConfirmed",
+			"TestPublisher_lostConnectionSettlesUnknown", "TestConnectionsCutUnderLoadLoseNothing", "TestAKilledBrokerKeepsWhatItConfirmed",
 		},
 		drill: "broker-kill",
 	},
@@ -35,7 +35,7 @@ var fieldCases = []fieldCase{
 		failure: "after a reconnect, old slots or tags are matched to new ones",
 		seenIn:  "rabbitmq-perf-test#236",
 		tests: []string{
-			"TestAPublishIsSettledByItsEpoch", "TestAnEpochThatIsOverIsNotOffered", "TestAnAckOfAnUnknownTagEndsTheEpochWithItsCause",
+			"TestProducer_epochSettlesPublish", "TestProducer_skipsEndedEpoch", "TestConsumer_unknownTagEndsEpoch",
 		},
 	},
 	{
@@ -52,14 +52,14 @@ var fieldCases = []fieldCase{
 		failure: "under an alarm, publish and close block for ever",
 		seenIn:  "amqp091-go#111, #178, #329",
 		tests: []string{
-			"TestAHardStopIsBoundedWhileTheSocketIsBlocked", "TestCloseIsBoundedWhenTheSocketIsFull", "TestABrokerUnderAlarmBlocksAndLosesNothing",
+			"TestAHardStopIsBoundedWhileTheSocketIsBlocked", "TestFastConn_closeTimesOutOnFullSocket", "TestABrokerUnderAlarmBlocksAndLosesNothing",
 		},
 		drill: "memory-alarm",
 	},
 	{
 		failure: "the return comes after the confirm",
 		seenIn:  "amqp091-go#45",
-		tests:   []string{"TestReturnedWinsOverConfirmedForEveryOneOfThousands"},
+		tests:   []string{"TestPublisher_returnOverridesConfirm"},
 	},
 	{
 		failure: "an ack of several deliveries, out of order, closes the channel",
@@ -70,7 +70,7 @@ var fieldCases = []fieldCase{
 		failure: "a delivery limit or an expiry sends messages in a circle without a rejection, and the broker drops them",
 		seenIn:  "celery#9867",
 		tests: []string{
-			"TestADeliveryLimitThatPointsIntoARetryTierIsRefused", "TestAllProblemsAreReportedAtOnceInOrder",
+			"TestBuild_rejectsDeliveryLimitToRetry", "TestAllProblemsAreReportedAtOnceInOrder",
 			"TestADeliveryLimitThatLeadsIntoATierLosesMessages", // made on purpose, the account shows the loss
 		},
 	},
@@ -82,18 +82,18 @@ var fieldCases = []fieldCase{
 	{
 		failure: "the consumer timeout cancels the consumer; after a late ack the broker delivers to it again, and nobody reads",
 		seenIn:  "our own runs",
-		tests:   []string{"TestACancelByTheBrokerIsNoticedCountedAndMended", "TestACancelByTheBrokerIsSeenAndStopsAcks"},
+		tests:   []string{"TestACancelByTheBrokerIsNoticedCountedAndMended", "TestConsumer_brokerCancelStopsAcks"},
 		drill:   "consumer-timeout",
 	},
 	{
 		failure: "a prefetch of 0 means 2,000 on a quorum queue",
 		seenIn:  "rabbitmq-server#14485",
-		tests:   []string{"TestWindowsAndPrefetchesOutOfRangeAreRefused", "TestEveryKindOfMistakeIsNamed"},
+		tests:   []string{"TestDriver_rejectsInvalidWindowAndPrefetch", "TestEveryKindOfMistakeIsNamed"},
 	},
 	{
 		failure: "notifications are dropped when nobody takes them for 5 s",
 		seenIn:  "amqp091-go#349",
-		tests:   []string{"TestASettledCallbackThatStallsLosesNoReturn"},
+		tests:   []string{"TestPublisher_slowCallbackLosesNoReturn"},
 	},
 }
 
@@ -115,7 +115,7 @@ func TestEveryCaseFromTheFieldIsHeldByTestsThatExist(t *testing.T) {
 	}
 }
 
-var testFunc = regexp.MustCompile(`(?m)^func (Test[A-Za-z0-9]+)\(`)
+var testFunc = regexp.MustCompile(`(?m)^func (Test[A-Za-z0-9_]+)\(`)
 
 func testsOf(t *testing.T, root string) map[string]bool {
 	t.Helper()

@@ -99,7 +99,7 @@ func (p prometheus) checkFinalValues(t *testing.T, passed, failed run) {
 					return !strings.HasPrefix(l.labels["commit"], r.Run.Labels["commit"]+" ")
 				}), want...)
 			}
-			check("Lost or doubled", p.ask(t, overview.panel(t, "Lost or doubled"), 0, in, r), knownValue(t, r, "messages.lost")...)
+			check("Lost or duplicated", p.ask(t, overview.panel(t, "Lost or duplicated"), 0, in, r), knownValue(t, r, "messages.lost")...)
 			check("the table's lost", cell(1+len(topRow)), knownValue(t, r, "messages.lost")...)
 		}
 	}
@@ -162,7 +162,7 @@ func (p prometheus) checkUnknownBeforeAudit(t *testing.T, r run) {
 	if len(ask("Phase")) != 1 {
 		t.Error("no phase at the first sample")
 	}
-	for _, title := range []string{"Verdict", topRow[0].title, topRow[1].title, topRow[2].title, topRow[3].title, "Lost or doubled", "Parked", "Account of every message"} {
+	for _, title := range []string{"Verdict", topRow[0].title, topRow[1].title, topRow[2].title, topRow[3].title, "Lost or duplicated", "Parked", "Message account"} {
 		if got := ask(title); len(got) > 0 {
 			t.Errorf("%s shows %v before the audit", title, got)
 		}

@@ -258,15 +258,15 @@ func (s screen) theResult(t *testing.T) {
 		tolerance    float64
 	}{
 		{"Parked", "", last, "messages.parked", 0},
-		{"Lost or doubled", "", last, "messages.lost", 0},
+		{"Lost or duplicated", "", last, "messages.lost", 0},
 		{"Amplification", "", last, "retry_storm.amplification", 0.001},
-		{"Acceptance p99 of the run", "", last, "latency_seconds.acceptance.p99", 0.1 * r.Latency.Acceptance.P99},
+		{"Acceptance p99, entire run", "", last, "latency_seconds.acceptance.p99", 0.1 * r.Latency.Acceptance.P99},
 		{"Oldest-message age over time", "unsettled", highest, "oldest_age_seconds.unsettled.max", 3},
-		{"Account of every message", "offered", last, "messages.offered", 0},
-		{"Account of every message", "shed", last, "messages.shed", 0},
-		{"Account of every message", "confirmed", last, "messages.confirmed", 0},
-		{"Account of every message", "applied", last, "messages.applied", 0},
-		{"Account of every message", "parked", last, "messages.parked", 0},
+		{"Message account", "offered", last, "messages.offered", 0},
+		{"Message account", "shed", last, "messages.shed", 0},
+		{"Message account", "confirmed", last, "messages.confirmed", 0},
+		{"Message account", "applied", last, "messages.applied", 0},
+		{"Message account", "parked", last, "messages.parked", 0},
 	} {
 		want, known, err := r.Lookup(row.path)
 		if !known || err != nil {

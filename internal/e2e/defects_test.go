@@ -49,8 +49,8 @@ var defects = []defect{
 		"shard-left", "workers/settle.go", "	if s.cfg.InPlace {\n", "	if !defect.Is(\"shard-left\") && s.cfg.InPlace {\n",
 	},
 	{ // leaves the parking lot out of the audit
-		"parking-not-read", "internal/experiment/audit.go", "		if queue == r.run.plan.EventsQueue {\n",
-		"		if defect.Is(\"parking-not-read\") && queue == r.run.plan.Parking || queue == r.run.plan.EventsQueue {\n",
+		"parking-not-read", "internal/experiment/audit.go", "		if queue == a.run.plan.EventsQueue {\n",
+		"		if defect.Is(\"parking-not-read\") && queue == a.run.plan.Parking || queue == a.run.plan.EventsQueue {\n",
 	},
 	{ // leaves the effects out of the audit
 		"effects-not-read", "internal/experiment/audit.go", "			truth.Effects(e.Seq, int64(e.Applied), int64(e.Refused))\n",

@@ -65,7 +65,7 @@ func TestDoctorFindsAllThatIsNeeded(t *testing.T) {
 			t.Errorf("%s is %+v, want ok", name, c)
 		}
 	}
-	if c := all["faults: postgres.stop"]; c.Condition != "note" || !strings.Contains(c.Detail, "leave --postgres out") {
+	if c := all["faults: postgres.stop"]; c.Condition != "note" || !strings.Contains(c.Detail, "omit --postgres") {
 		t.Errorf("postgres.stop is %+v, want a note: no database of ours", c)
 	}
 }

@@ -196,7 +196,7 @@ func TestAKilledDrillLeavesNothing(t *testing.T) {
 	s := leaseFrom(t, env)
 	held := set("load.duration="+endless, "faults.0.from=0s", "faults.0.for="+endless)
 	p := start(t, call{args: append([]string{"drill", "memory-alarm", "-o", t.TempDir()}, held...), env: env})
-	p.awaitOutput("fault: broker.memory-alarm begins")
+	p.awaitOutput("fault: broker.memory-alarm started")
 	if len(s.vhosts(t))+len(s.schemas(t, "spillway_")) != 2 {
 		t.Fatal("the drill has not made a virtual host and a schema yet")
 	}

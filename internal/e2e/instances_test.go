@@ -46,7 +46,7 @@ func startLead(t *testing.T, s shared, loaders, workers int, args ...string) *se
 	x := &several{t: t, dir: filepath.Join(t.TempDir(), "out"), env: append(s.env(), sharedSecret)}
 	args = append(args, "-o", x.dir, "--load-instances", fmt.Sprint(loaders), "--work-instances", fmt.Sprint(workers))
 	x.lead = start(t, call{env: append(slices.Clip(x.env), "SPILLWAY_LISTEN=127.0.0.1:0"), args: args}) // unless a flag says otherwise
-	x.at = x.lead.said(`waiting at (\S+) for`)
+	x.at = x.lead.said(`listening on (\S+) for`)
 	return x
 }
 
@@ -155,10 +155,10 @@ func TestAKilledInstanceEndsTheRunAndLosesNothing(t *testing.T) {
 	x := startSeveral(t, s, 1, 2, slices.Concat(short(), []string{"-r", "50", "-z", endless})...)
 	x.lead.awaitSecond(1)
 	late := x.join("work", "work-3") // as one that its machine starts again
-	late.awaitOutput("the run has begun without this instance")
+	late.awaitOutput("the run started without this instance")
 	x.members[2].signal(syscall.SIGKILL)
 	r := readRun(t, x.lead.wait(), x.dir, 5)
-	if message := r.finding(t, "instance-gone"); !strings.HasPrefix(message, "work-2 was gone from ") {
+	if message := r.finding(t, "instance-gone"); !strings.HasPrefix(message, "work-2 was lost at ") {
 		t.Errorf("finding %q", message)
 	}
 	if m := r.Messages; m.Applied != m.Offered || m.Offered == 0 || m.Offered > r.dueAt(50) {
@@ -181,7 +181,7 @@ func TestWithoutWorkersARunEndsWithWhatIsQueued(t *testing.T) {
 	x.members[0].signal(syscall.SIGKILL)
 	r := readRun(t, x.lead.wait(), x.dir, 5)
 	r.finding(t, "instance-gone")
-	if !strings.Contains(r.stdout, "drain: no worker is left") {
+	if !strings.Contains(r.stdout, "drain: all workers have exited") {
 		t.Errorf("the lead waited for workers:\n%s", r.stdout)
 	}
 	if m := r.Messages; m.QueuedAtEnd == 0 || m.Lost != 0 || m.Applied+m.QueuedAtEnd != m.Offered {
@@ -196,7 +196,7 @@ func TestALeadTakesNobodyElse(t *testing.T) {
 	s := sharedServers(t)
 	x := startLead(t, s, 1, 0, append(short(), "--join-timeout", endless)...)
 	for want, one := range map[string]*process{
-		"the other side has another token": x.join("load", "a", "SPILLWAY_TOKEN="+strings.Repeat("guess!", 6)),
+		"the peer has a different token": x.join("load", "a", "SPILLWAY_TOKEN="+strings.Repeat("guess!", 6)),
 		"the run has no work instances":    x.join("work", "b"),
 	} {
 		if end := one.wait(); end.code != 6 || !strings.Contains(end.stderr, want) {
@@ -217,7 +217,7 @@ func TestALeadDoesNotBeginAlone(t *testing.T) {
 	takesLittle(t)
 	s := sharedServers(t)
 	x := startLead(t, s, 1, 0, append(short(), "--join-timeout", "1s")...)
-	const want = "instances are missing: of 1 load instance these came within 1s: none"
+	const want = "instances are missing: expected 1 load instance; joined within 1s: none"
 	if end := x.lead.wait(); end.code != 6 || !strings.Contains(end.stderr, want) {
 		t.Errorf("the lead ended with exit %d and %q, want 6 and %q", end.code, end.stderr, want)
 	}

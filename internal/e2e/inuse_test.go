@@ -91,7 +91,7 @@ func TestAServiceThatRunsAlreadyIsMeasuredAndLeftAlone(t *testing.T) {
 	must.Do(t, os.Rename(filepath.Join(u.example, "order.json"), filepath.Join(dir, "message.json")))
 	args := []string{"run", filepath.Join(dir, "spillway.yaml"), "-r", "100", "-z", "3s", "--set", handledMessages}
 	whole := append(slices.Clone(broker), "SPILLWAY_POSTGRES="+u.reader)
-	u.refused(t, call{args: args, env: whole}, 6, `nobody consumes queue "inventory.orders"; start the service first`)
+	u.refused(t, call{args: args, env: whole}, 6, `queue "inventory.orders" has no consumer; start the service first`)
 	u.serve(t)
 	must.Get(u.channel.QueueDeclare("mine", false, false, true, false, nil))(t)
 	u.refused(t, call{args: append(slices.Clone(args), "--set", "service.queue=mine"), env: whole}, 6, `queue "mine" is exclusive`)

@@ -50,7 +50,7 @@ func TestTheLivePageShowsARunAndItsButtonStopsIt(t *testing.T) {
 
 	p.Await(`document.getElementById('fault').textContent === 'fault: workers.fail'`)
 	p.Await(painted + ` === 7`)
-	p.Await(`document.getElementById('tiles').textContent.includes('asked for 100/s')`)
+	p.Await(`document.getElementById('tiles').textContent.includes('target 100/s')`)
 	before := shownNumber(t, p, "offered")
 	p.Await(fmt.Sprintf(`Number(document.querySelector('[data-key=offered] dd').textContent.replaceAll(',', '')) > %d`, before))
 	for _, want := range []string{"workers.fail", "messages/s", "age (s)", "half-open", "time since the start of the run (s)"} {

@@ -104,7 +104,7 @@ func TestMachinesThatAreCutOffEndTheRunAndLoseNothing(t *testing.T) {
 	x.lead.awaitSecond(1)
 	ip(t, "link set "+cutOff.wire+" down")
 	r := readRun(t, x.lead.wait(), x.dir, 5)
-	if message := r.finding(t, "instance-gone"); !strings.HasPrefix(message, "load-6 was gone from ") {
+	if message := r.finding(t, "instance-gone"); !strings.HasPrefix(message, "load-6 was lost at ") {
 		t.Errorf("finding %q", message)
 	}
 	if m := r.Messages; m.Applied == 0 || m.Lost != 0 || m.DuplicateEffects != 0 || m.Offered > r.dueAt(50) {

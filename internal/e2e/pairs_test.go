@@ -33,7 +33,7 @@ func TestPairsAreRunOnceAndComparedAgain(t *testing.T) {
 	must.Do(t, errors.Join(err, os.WriteFile(slower, append(text, "workers: {service: {mean: 60ms}}\n"...), 0o600)))
 	args := slices.Concat([]string{"compare", "--run", profile, slower, "--pairs", "1", "-o", dir, "--set", "load.duration=1s"}, busy)
 	first := spillway(t, call{args: args, env: s.env()})
-	if first.code != 5 || !strings.Contains(first.stdout, "1 pair is too few to rule out chance") || !strings.Contains(first.stdout, "workers.service.mean: 0s against 60ms") {
+	if first.code != 5 || !strings.Contains(first.stdout, "1 pair is too few for statistical significance") || !strings.Contains(first.stdout, "workers.service.mean: 0s vs 60ms") {
 		t.Fatalf("exit %d\n%s", first.code, first.said())
 	}
 	before, err := result.Read(filepath.Join(dir, "b", "01"))
@@ -71,7 +71,7 @@ expect: {order_violations: 0, busy_machine: true}
 		t.Fatalf("accept: exit %d\n%s", end.code, end.said())
 	}
 	end := spillway(t, call{args: []string{"gate", "--baseline", baseline, "--set", "workers.fail.transient=0.2", "-o", runs}, env: s.env()})
-	if end.code != 4 || !strings.Contains(end.stdout, "FAIL  ordered: do not merge it; guarantees: events changed the state of their order out of turn") {
+	if end.code != 4 || !strings.Contains(end.stdout, "FAIL  ordered: broken guarantee; guarantees: events were applied to their order out of sequence") {
 		t.Errorf("exit %d\n%s", end.code, end.said())
 	}
 	for side, want := range map[string]int{"a": 0, "b": 4} {

@@ -99,7 +99,7 @@ func TestNoSecretReachesAnyOutput(t *testing.T) {
 	})
 	running.awaitSecond(1)
 	must.Do(t, os.WriteFile(p.crash, nil, 0o600))
-	running.awaitOutput("ended by itself")
+	running.awaitOutput("exited unexpectedly")
 	outputs := map[string]string{"the metrics": metricsPage(t, running)}
 	running.signal(os.Interrupt)
 	r := readRun(t, running.wait(), dir, 130)

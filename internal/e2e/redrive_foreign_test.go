@@ -118,7 +118,7 @@ func TestRedriveForeign_DeadLettersAgain(t *testing.T) {
 			}
 			must.Do(t, s.Publish("shop", "order.cancelled", false, false, amqp.Publishing{Headers: sent, UserId: s.login(t), DeliveryMode: amqp.Transient}))
 			s.reject(t, 1)
-			s.redrive(t, s.shared, 0, "no header x-error-class", 1, "--error-class", "transient")
+			s.redrive(t, s.shared, 0, "no x-error-class header", 1, "--error-class", "transient")
 			for range 2 {
 				s.redrive(t, s.shared, 0, "1 of 1", 0)
 				d := s.reject(t, 1)
@@ -193,7 +193,7 @@ func TestRedriveForeign_RefusesToOverfillQueueThatDropsHead(t *testing.T) {
 	for n := range 3 {
 		s.park(t, n+1, amqp.Publishing{})
 	}
-	s.redrive(t, s.shared, 6, "it has room for 2 of up to 3", 3, "--to", "small")
+	s.redrive(t, s.shared, 6, "it has capacity for 2 of up to 3", 3, "--to", "small")
 	s.redrive(t, s.shared, 0, "2 of 3", 1, "--to", "small", "--limit", "2")
 	awaitReady(t, s.Channel, "small", 3)
 }
@@ -207,7 +207,7 @@ func TestRedriveForeign_NeedsPermissions(t *testing.T) {
 	documented, narrow := rights{own, own + `|^amq\.default$|^work$`, own + "|^dlq$"}, s.user(t, "", rights{"^$", `^amq\.default$`, "^dlq$"})
 	s.redrive(t, narrow, 6, "needs a temporary exchange", 1)
 	s.redrive(t, s.user(t, "", rights{own, "^work$", documented.Read}), 6, "needs a temporary exchange", 1)
-	s.redrive(t, s.user(t, "", documented), 6, "tag impersonator", 1)
+	s.redrive(t, s.user(t, "", documented), 6, "impersonator tag", 1)
 	s.redrive(t, s.user(t, "impersonator", documented), 0, "1 of 1", 0)
 	if d := s.reject(t, 1); d.UserId != s.login(t) {
 		t.Errorf("user_id %q", d.UserId)

@@ -109,7 +109,7 @@ func TestARedriveOfForeignMessagesKeepsWhatIsOnThem(t *testing.T) {
 	if end := redrive("no-such", "work"); end.code != 6 || !strings.Contains(end.stderr, "no-such") {
 		t.Errorf("from a queue that is not there: exit %d\n%s", end.code, end.said())
 	}
-	if end := redrive("lot", "elsewhere"); end.code != 6 || !strings.Contains(end.said(), "does not take the message") {
+	if end := redrive("lot", "elsewhere"); end.code != 6 || !strings.Contains(end.said(), "refused the message") {
 		t.Errorf("to a queue that is not there: exit %d\n%s", end.code, end.said())
 	}
 	if end := redrive("lot", "work"); end.code != 0 || !strings.Contains(end.said(), "1 of 1") {

@@ -57,7 +57,7 @@ func TestServersThatCannotBeUsedAreNamedAndNothingIsLeft(t *testing.T) {
 		},
 		"a database that nobody runs": {
 			servers: with(func(c *shared) { c.postgres = "postgres://u:pass-word@" + dead + "/d" }),
-			want:    []string{"PostgreSQL cannot be reached", dead, "check that it runs there"},
+			want:    []string{"PostgreSQL cannot be reached", dead, "check that it is running"},
 		},
 		"a management API that nobody runs": {
 			servers: with(func(c *shared) { c.management = "http://" + dead }),
@@ -77,20 +77,20 @@ func TestServersThatCannotBeUsedAreNamedAndNothingIsLeft(t *testing.T) {
 		},
 		"no right to create a schema": {
 			servers: with(func(c *shared) { c.postgres = noCreate.postgres }),
-			want:    []string{"the PostgreSQL user lacks a right", "GRANT CREATE ON DATABASE"},
+			want:    []string{"the PostgreSQL user lacks a privilege", "GRANT CREATE ON DATABASE"},
 		},
 		"no right to configure": {
-			servers: noConfigure, args: ownUser, want: []string{"right", "configure", "e2e-"},
+			servers: noConfigure, args: ownUser, want: []string{"lacks a permission", "configure", "e2e-"},
 		},
 		"no tag to make a virtual host": {
 			servers: noTags, want: []string{"management", "e2e-", "tag"},
 		},
 		"a cluster that is too small": {
-			servers: s, args: []string{"--set", "topology.nodes=3"}, want: []string{"the broker has 1 of the 3 nodes that topology.nodes asks for"},
+			servers: s, args: []string{"--set", "topology.nodes=3"}, want: []string{"the broker has 1 of the 3 nodes that topology.nodes requires"},
 		},
 		"a stop of a database that is not ours": {
 			servers: s, args: []string{"--set", "faults=[{kind: postgres.stop, from: 100ms, for: 100ms}]"},
-			want: []string{"postgres.stop", "not available here", "leave --postgres out"},
+			want: []string{"postgres.stop", "not available here", "omit --postgres"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -153,7 +153,7 @@ func TestAResultsFolderThatCannotBeWrittenIsSaidBeforeTheLoad(t *testing.T) {
 	for name, out := range map[string]string{"a file in its place": file, "a file above it": filepath.Join(file, "out")} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			refusal{servers: s, args: []string{"-o", out}, want: []string{"results folder " + out, "not a directory", "-o"}}.check(t)
+			refusal{servers: s, args: []string{"-o", out}, want: []string{"results directory " + out, "not a directory", "-o"}}.check(t)
 			if data, err := os.ReadFile(file); string(data) != "mine" {
 				t.Errorf("the file holds %q now: %v", data, err)
 			}

@@ -19,7 +19,7 @@ func startSeries(t *testing.T, args ...string) *several {
 	t.Helper()
 	x := &several{t: t, dir: filepath.Join(t.TempDir(), "out"), env: append(sharedServers(t).env(), sharedSecret, "TMPDIR="+t.TempDir())}
 	x.lead = start(t, call{env: x.env, args: append(args, "-o", x.dir, "--load-instances", "1", "--work-instances", "1", "--listen", "127.0.0.1:0")})
-	x.at = x.lead.said(`waiting at (\S+) for`)
+	x.at = x.lead.said(`listening on (\S+) for`)
 	x.members = []*process{x.join("load", "load"), x.join("work", "work")}
 	return x
 }

@@ -79,7 +79,7 @@ func TestAFailedStartSaysWhatWasDeclared(t *testing.T) {
 	for setting, want := range map[string]string{
 		"message.routing_key=create": `exchange "shop" has no route for the key "create"; set message.exchange to "shop" and message.routing_key to "created"; ` +
 			`it declared the queue "orders", and the exchanges "shop", "shop.events"`,
-		"service.command=[sleep, '1']": "it declared no queue: check that service.env gives it {{amqp}}, and if it expects its queues to exist, set setup.definitions",
+		"service.command=[sleep, '1']": "it declared no queue: check that service.env passes it {{amqp}}, and if it expects its queues to exist, set setup.definitions",
 	} {
 		t.Run(setting, func(t *testing.T) {
 			t.Parallel()

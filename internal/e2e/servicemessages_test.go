@@ -31,7 +31,7 @@ func TestCapturedAndBrokenMessagesReachAService(t *testing.T) {
 	if m.Offered != 300 || m.Applied+m.Parked != 300 || m.Parked != cut+missing+nameless || min(cut, missing, nameless) < 5 || m.ParkedByReason["unknown-schema"] != 0 {
 		t.Errorf("account %+v, want all kinds of bad messages parked but one, and all others applied", m)
 	}
-	if found := r.finding(t, "expectation"); !strings.Contains(found, "bad on purpose took effect") || !strings.Contains(found, "(unknown-schema)") {
+	if found := r.finding(t, "expectation"); !strings.Contains(found, "deliberately invalid messages took effect") || !strings.Contains(found, "(unknown-schema)") {
 		t.Errorf("the versions that nobody knows are told by %q", found)
 	}
 	s.discard(t, r.Run.ID)

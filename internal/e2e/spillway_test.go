@@ -196,7 +196,7 @@ func readRun(t *testing.T, end ended, dir string, want int) run {
 	if res.Run.ExitCode != want {
 		t.Errorf("result.json says exit %d, the process %d", res.Run.ExitCode, want)
 	}
-	if strings.Contains(end.said(), "the load begins with ") {
+	if strings.Contains(end.said(), "starting the load with ") {
 		t.Errorf("the load waited for connections that nobody makes:\n%s", end.said())
 	}
 	return run{end, dir, res}

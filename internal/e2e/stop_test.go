@@ -138,7 +138,7 @@ func TestCtrlCWhileTheDatabaseIsStoppedBringsItBackAndDrains(t *testing.T) {
 	env := takeStack(t).env()
 	dir := t.TempDir()
 	p := start(t, call{args: append(outage("outage"), "-z", "5m", "--set", "faults.0.for=4m", "-o", dir), env: env})
-	p.await(regexp.MustCompile(`(?s)fault: postgres\.stop begins.* retry [1-9]`)) // some failed
+	p.await(regexp.MustCompile(`(?s)fault: postgres\.stop started.* retry [1-9]`)) // some failed
 	p.signal(syscall.SIGINT)
 	r := readRun(t, p.wait(), dir, 130)
 	r.noErrors(t)

@@ -104,7 +104,7 @@ func TestTLSThatCannotBeTrustedIsRefused(t *testing.T) {
 		"no client certificate": {servers: s, args: []string{"--tls-ca", a.file, "--tls-server-name", serverName},
 			want: []string{"the broker cannot be reached", "certificate required"}},
 		"another authority at the database": {servers: stranger, args: with("--tls-ca", a.file, "--tls-server-name", serverName),
-			want: []string{"PostgreSQL answered, but there is no session", "unknown authority"}},
+			want: []string{"the PostgreSQL handshake failed", "unknown authority"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -166,7 +166,7 @@ func TestThePageOfAServiceLeadsToAVerdict(t *testing.T) {
 	load := filepath.Join(here, "load")
 	text := must.Get(os.ReadFile(filepath.Join(load, "spillway.yaml")))(t)
 	for _, want := range []string{
-		`exchange: "orders"`, `routing_key: "order.*" # a pattern`, `parking: "inventory.orders.parking"`,
+		`exchange: "orders"`, `routing_key: "order.*" # this is a binding pattern`, `parking: "inventory.orders.parking"`,
 		`retry: ["inventory.orders.retry.2s","inventory.orders.retry.10s","inventory.orders.retry.1m"]`,
 	} {
 		if !strings.Contains(string(text), want) {
@@ -177,7 +177,7 @@ func TestThePageOfAServiceLeadsToAVerdict(t *testing.T) {
 	if missing := spillway(t, validate); missing.code != 2 || strings.Count(missing.stderr, "is required") != 1 {
 		t.Errorf("want the command named as missing: exit %d: %s", missing.code, missing.said())
 	}
-	if again := spillway(t, write); again.code != 2 || !strings.Contains(again.stderr, "is there already") {
+	if again := spillway(t, write); again.code != 2 || !strings.Contains(again.stderr, "already exists") {
 		t.Errorf("a second time: exit %d: %s", again.code, again.said())
 	}
 

@@ -132,7 +132,7 @@ func TestARunWithoutObserversSaysSoAndProvesNothing(t *testing.T) {
 	long(t)
 	s := sharedServers(t)
 	r := runProfile(t, call{args: short("--observers", "off", "--set", "inbox.strategy=none"), env: s.env()}, 5)
-	if message := r.finding(t, "account"); message != "not audited: every message: this run had no observers" {
+	if message := r.finding(t, "account"); message != "not audited: all messages, because the run had no observers" {
 		t.Errorf("finding %q", message)
 	}
 	m := r.Messages

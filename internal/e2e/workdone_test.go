@@ -49,7 +49,7 @@ func TestPassMeansThatTheWorkWasDone(t *testing.T) {
 		},
 		"it never acks": {
 			habit: "never-acks", sets: []string{"service.env.PREFETCH=1000"},
-			exit: 3, line: "FAIL  inventory: 120 applied messages were never acked; " + accounted + "; 0 parked",
+			exit: 3, line: "FAIL  inventory: 120 applied messages were never acked and returned to the work queue when the service stopped; " + accounted + "; 0 parked",
 		},
 		"it handles messages without an effect": {
 			sets: []string{noEffects, "expect.without_effect=3"},

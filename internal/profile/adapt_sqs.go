@@ -17,7 +17,8 @@ func fitHandlerTimeout(a *adapter) {
 
 const wholeSeconds = "Amazon SQS delays a retry by whole seconds"
 
-// wholeSecondDelays rounds retry delays up to whole seconds, and extends outages by as much as the retry budget has grown.
+// wholeSecondDelays rounds retry delays up to whole seconds, and extends outages by as much as the
+// retry budget has grown.
 func wholeSecondDelays(a *adapter) {
 	budget := a.retryBudget()
 	fractional := func() bool {

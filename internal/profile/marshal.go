@@ -13,7 +13,8 @@ import (
 	"unicode"
 )
 
-// Marshal returns a profile as YAML with every key written out. Parse reads it back to an equal profile, except that secrets are masked.
+// Marshal returns a profile as YAML with every key written out. Parse reads it back to an equal
+// profile, except that secrets are masked.
 func Marshal(p *Profile) []byte { return MarshalWithSecrets(p.Redacted()) }
 
 // MarshalWithSecrets is Marshal without masking. The result must not be stored or printed.

@@ -13,7 +13,8 @@ import (
 // sound is the shortest profile without a problem. Tests append to it.
 const sound = "name: a\nload: {rate: 100, duration: 20s}\n"
 
-// ordered has events that can overtake each other, and sharded keeps them apart; the latter lacks its workers.
+// ordered has events that can overtake each other, and sharded keeps them apart; the latter lacks
+// its workers.
 const (
 	ordered = "name: a\nload: {rate: 100, duration: 20s, aggregates: {versions: 3}}\n"
 	sharded = ordered + "order: {policy: sharded}\ntopology: {strategy: sleep}\n"

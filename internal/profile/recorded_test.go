@@ -9,7 +9,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestARecordedProfileHasTheDefaultsOfLaterKeys takes keys away, as a version would have written the profile that did not have them yet.
+// TestARecordedProfileHasTheDefaultsOfLaterKeys takes keys away, as a version would have written
+// the profile that did not have them yet.
 func TestARecordedProfileHasTheDefaultsOfLaterKeys(t *testing.T) {
 	t.Parallel()
 	p, err := Parse(Source{Data: []byte(`

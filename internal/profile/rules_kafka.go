@@ -25,8 +25,9 @@ const (
 	MembershipStatic  = "static"
 )
 
-// StaticMembers reports whether the workers are static members of a Kafka consumer group. A dead dynamic member blocks the group's rebalance until its
-// session times out, so kills that repeat faster than that would find no worker with a delivery.
+// StaticMembers reports whether the workers are static members of a Kafka consumer group. A dead
+// dynamic member blocks the group's rebalance until its session times out, so kills that repeat
+// faster than that would find no worker with a delivery.
 func (p *Profile) StaticMembers() bool {
 	k := &p.Kafka
 	if p.Broker != BrokerKafka || k.Group == GroupShare || k.Membership != MembershipAuto {
@@ -37,7 +38,8 @@ func (p *Profile) StaticMembers() bool {
 	})
 }
 
-// keepUnusedKafkaDefaults gives profiles of other brokers the values that all releases have stored for them, so that their baselines stay comparable.
+// keepUnusedKafkaDefaults gives profiles of other brokers the values that all releases have stored
+// for them, so that their baselines stay comparable.
 func (p *Profile) keepUnusedKafkaDefaults() {
 	if k := &p.Kafka; p.Broker != BrokerKafka {
 		k.Replicas, k.MinReplicas = max(k.Replicas, 1), max(k.MinReplicas, 1)

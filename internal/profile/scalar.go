@@ -14,7 +14,8 @@ import (
 // anyCount is the value that disables the check of a count.
 const anyCount = "any"
 
-// scalar decodes a single value by the type of the struct field, and checks it against its row of the table.
+// scalar decodes a single value by the type of the struct field, and checks it against its row of
+// the table.
 func (d *decoder) scalar(n *node, v reflect.Value, path string) {
 	if n.kind != scalar {
 		d.fail(n.at, path, "is %s; want %s", n.kind, describeType(v.Type()))

@@ -143,7 +143,8 @@ func plainSchema(t reflect.Type, f *Field) orderedObject {
 	}
 }
 
-// withDefault adds the default with the JSON type that it has in a file: durations as text, numbers as numbers.
+// withDefault adds the default with the JSON type that it has in a file: durations as text, numbers
+// as numbers.
 func withDefault(out orderedObject, t reflect.Type, f *Field) orderedObject {
 	if f.Default == "" {
 		return out

@@ -102,7 +102,8 @@ func TestTheFaultKindsAreKnownByName(t *testing.T) {
 	}
 }
 
-// TestTheTableOfFaultsIsTheCommittedOne holds docs/faults.md to the table, from which its middle is made.
+// TestTheTableOfFaultsIsTheCommittedOne holds docs/faults.md to the table, from which its middle is
+// made.
 func TestTheTableOfFaultsIsTheCommittedOne(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join("..", "..", "docs", "faults.md")

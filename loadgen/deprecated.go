@@ -2,7 +2,7 @@ package loadgen
 
 import "spillway/internal/sys/rawio"
 
-// Alarm is a timer that ends short sleeps on time.
+// Alarm is a high-resolution timer for short sleeps.
 //
 // Deprecated: Only a Generator needs one, and spillway supplies it.
 type Alarm = rawio.Alarm

@@ -1,8 +1,9 @@
-// Package loadgen is the load side: it walks the schedule and hands each arrival, when it is due, to a sink that never
-// makes it wait. The schedule is open-loop and anchored at the run's time base, so a slow broker does not slow the
-// arrivals down, and latencies can be counted from the instant a message was due.
+// Package loadgen is the load generator. It follows the schedule and passes each arrival, when it
+// is due, to a sink that never blocks. The schedule is open-loop and anchored at the run's time
+// base, so a slow broker does not slow the arrivals, and latencies can be measured from each
+// message's scheduled time.
 //
-// loadgen knows neither the workers nor a concrete broker driver.
+// The package depends on neither the workers nor a concrete broker driver.
 package loadgen
 
 import (
@@ -18,34 +19,36 @@ import (
 	"spillway/loadgen/publish"
 )
 
-// Config is what a Generator needs.
+// Config configures a Generator.
 type Config struct {
 	Base     *event.Clock
-	Begin    <-chan struct{} // closed when the schedule may begin, and Base is right; nil is at once. Sinks connect before
-	Start    time.Duration   // offset of the first arrival's schedule on Base
+	Begin    <-chan struct{} // closed when Base is valid and the schedule may start; nil starts at once. Sinks connect earlier
+	Start    time.Duration   // start of the schedule, as an offset on Base
 	Warmup   time.Duration   // arrivals before Start + Warmup are warm-up
 	Shape    arrival.Shape   // the offered rate over time, warm-up included
-	Arrivals string          // spacing, see arrival.FromShape
+	Arrivals string          // arrival process; see arrival.FromShape
 	Seed     uint64
-	Sinks    map[int]Sink // of this process, by their numbers from 0; at least one
-	Of       int          // how many the run has in all its processes: each takes one arrival of so many, so their phases are spread evenly
+	Sinks    map[int]Sink // this process's sinks by 0-based index; at least one
+	Of       int          // number of sinks across all processes; arrivals go to them round-robin
 	Lag      Lag
-	Alarm    func() rawio.Alarm // see rawio.NewAlarm; nil leaves sleeping to the runtime's timer
+	Alarm    func() rawio.Alarm // see rawio.NewAlarm; nil uses the runtime's timer
 }
 
-// Sink takes arrivals to the broker: a publish.Publisher straight away, an outbox by way of a database. Offer and Finish
-// are called by one goroutine, which serves all sinks, and Run by another.
+// Sink delivers arrivals to the broker: a publish.Publisher does so directly, and an outbox through
+// a database. One goroutine calls Offer and Finish on all sinks, and another calls Run.
 type Sink interface {
-	// Offer hands one due arrival in. It never blocks: what cannot be sent in time waits in the sink or is shed there.
+	// Offer submits one due arrival. It never blocks: the sink queues or sheds what it cannot send
+	// in time.
 	Offer(publish.Arrival)
-	// Finish says that no more arrivals come.
+	// Finish signals that there are no more arrivals.
 	Finish()
-	// Run works until every arrival has its last outcome, or until ctx, the hard stop, ends.
+	// Run returns when every arrival has its final outcome, or when ctx is done (a hard stop).
 	Run(ctx context.Context) error
 }
 
-// Lag hears, for every arrival, how long after its due instant it was handed to its publisher: the generator's own health,
-// which no broker can spoil. It must be safe for concurrent use.
+// Lag records the schedule lag of every arrival: the time from its due time until it was offered to
+// its sink. This measures the generator's own health, independently of the broker. It must be safe
+// for concurrent use.
 type Lag interface {
 	Record(time.Duration)
 }
@@ -53,14 +56,14 @@ type Lag interface {
 // Generator offers the load of one run.
 type Generator struct {
 	cfg      Config
-	schedule arrival.Process // of Run
+	schedule arrival.Process // owned by Run
 	firstSeq int64
 	stopOnce sync.Once
 	stopped  chan struct{}
 	walked   chan struct{}
 }
 
-// New returns a generator, or an error for an unknown kind of arrivals.
+// New returns a generator, or an error for an unknown arrival process.
 func New(cfg Config) (*Generator, error) {
 	schedule, err := cfg.process()
 	if err != nil {
@@ -80,8 +83,8 @@ func (c *Config) alarm() rawio.Alarm {
 	return c.Alarm()
 }
 
-// Run offers the whole schedule and returns when every message has its last outcome. Ending ctx is the hard stop; Stop
-// is the gentle one.
+// Run offers the entire schedule and returns when every message has its final outcome. Cancelling
+// ctx is a hard stop; Stop is the graceful one.
 func (g *Generator) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	for _, sink := range g.cfg.Sinks {
@@ -92,21 +95,23 @@ func (g *Generator) Run(ctx context.Context) error {
 	return group.Wait()
 }
 
-// Postpone moves the schedule by a delay, and numbers its arrivals from firstSeq. Call it before Config.Begin is closed.
+// Postpone delays the schedule, and numbers its arrivals from firstSeq. Call it before Config.Begin
+// is closed.
 func (g *Generator) Postpone(delay time.Duration, firstSeq int64) {
 	g.cfg.Start += delay
 	g.firstSeq = firstSeq
 }
 
-// Walked is closed when no more arrivals come: the schedule is over, or the offering was stopped.
+// Walked returns a channel that is closed after the last arrival, when the schedule has ended or
+// the generator was stopped.
 func (g *Generator) Walked() <-chan struct{} { return g.walked }
 
-// Stop ends the offering; what was offered so far is still taken to its last outcome. It may be called at any time, more
-// than once.
+// Stop stops offering arrivals. Those already offered still reach their final outcome. It may be
+// called at any time, and more than once.
 func (g *Generator) Stop() { g.stopOnce.Do(func() { close(g.stopped) }) }
 
-// begins waits for the beginning. It reports false when the offering ends first.
-func (g *Generator) begins(ctx context.Context) bool {
+// waitForStart waits for Config.Begin. It returns false if the generator is stopped first.
+func (g *Generator) waitForStart(ctx context.Context) bool {
 	if g.cfg.Begin == nil {
 		return true
 	}
@@ -120,9 +125,9 @@ func (g *Generator) begins(ctx context.Context) bool {
 	}
 }
 
-// walk goes through the schedule of the run and hands every arrival to its sink.
+// walk follows the schedule and offers each arrival to its sink.
 func (g *Generator) walk(ctx context.Context) {
-	sinks := make([]Sink, g.cfg.Of) // nil for those of other processes
+	sinks := make([]Sink, g.cfg.Of) // nil for the sinks of other processes
 	for i, sink := range g.cfg.Sinks {
 		sinks[i] = sink
 	}
@@ -131,7 +136,7 @@ func (g *Generator) walk(ctx context.Context) {
 			sink.Finish()
 		}
 	}()
-	if !g.begins(ctx) {
+	if !g.waitForStart(ctx) {
 		return
 	}
 	pacer := newPacer(g.cfg.Base, g.stopped, g.cfg.alarm())

@@ -14,7 +14,8 @@ import (
 	"spillway/loadgen/publish"
 )
 
-// log is a sink that notes what it is offered, and when. A publisher, which is one too, has tests of its own.
+// log is a sink that notes what it is offered, and when. A publisher, which is one too, has tests
+// of its own.
 type log struct {
 	base     *event.Clock
 	arrivals []publish.Arrival
@@ -127,7 +128,8 @@ func TestAStopEndsTheOffering(t *testing.T) {
 	}
 }
 
-// TestTheScheduleWaitsForItsBeginningAndGoesByTheClockAsItIsThen: connections are opened meanwhile, and the clock is set when they are there.
+// TestTheScheduleWaitsForItsBeginningAndGoesByTheClockAsItIsThen: connections are opened meanwhile,
+// and the clock is set when they are there.
 func TestTheScheduleWaitsForItsBeginningAndGoesByTheClockAsItIsThen(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {

@@ -8,16 +8,17 @@ import (
 	"spillway/internal/sys/rawio"
 )
 
-// fine is how long before an instant the sleeping becomes exact. Until then a stop ends it at once, after that when it is over.
-const fine = 3 * time.Millisecond
+// preciseWindow is the longest wait that uses only the high-resolution alarm. A stop interrupts a
+// sleep on the runtime's timer, but not one on the alarm.
+const preciseWindow = 3 * time.Millisecond
 
-// pacer sleeps until due instants on the run's time base. Instants that are past cost one look at the clock. It belongs
-// to one goroutine.
+// pacer sleeps until due times on the run's time base. A time in the past costs one clock read. It
+// is not safe for concurrent use.
 type pacer struct {
 	base    *event.Clock
 	stopped <-chan struct{}
 	timer   *time.Timer
-	alarm   rawio.Alarm // nil where there is none
+	alarm   rawio.Alarm // nil if unavailable
 }
 
 func newPacer(base *event.Clock, stopped <-chan struct{}, alarm rawio.Alarm) *pacer {
@@ -33,24 +34,24 @@ func (p *pacer) close() {
 	}
 }
 
-// until waits for an instant. It reports false when the offering ends first.
+// until waits until due. It returns false if the generator is stopped first.
 func (p *pacer) until(ctx context.Context, due time.Duration) bool {
 	switch wait := due - p.base.Now(); {
 	case wait <= 0:
-		return p.goOn(ctx)
+		return p.running(ctx)
 	case p.alarm == nil:
-		return p.doze(ctx, wait)
-	case wait > fine && !p.doze(ctx, wait-fine/2):
+		return p.sleep(ctx, wait)
+	case wait > preciseWindow && !p.sleep(ctx, wait-preciseWindow/2):
 		return false
 	}
 	if left := due - p.base.Now(); left > 0 && !p.alarm.Sleep(left) {
-		return p.doze(ctx, left)
+		return p.sleep(ctx, left)
 	}
-	return p.goOn(ctx)
+	return p.running(ctx)
 }
 
-func (p *pacer) goOn(ctx context.Context) bool {
-	select { // of one channel, which takes no lock
+func (p *pacer) running(ctx context.Context) bool {
+	select { // a non-blocking receive from a single channel takes no lock
 	case <-p.stopped:
 		return false
 	default:
@@ -58,9 +59,9 @@ func (p *pacer) goOn(ctx context.Context) bool {
 	}
 }
 
-// doze sleeps on the runtime's timer, which is late by up to a millisecond in a process that is otherwise idle (Go 1.26,
-// epoll).
-func (p *pacer) doze(ctx context.Context, d time.Duration) bool {
+// sleep uses the runtime's timer, which fires up to 1 ms late in an otherwise idle process (Go
+// 1.26, epoll).
+func (p *pacer) sleep(ctx context.Context, d time.Duration) bool {
 	p.timer.Reset(d)
 	select {
 	case <-p.timer.C:

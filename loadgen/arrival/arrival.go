@@ -1,14 +1,15 @@
-// Package arrival says when messages are due: the open-loop schedule of a run, from its first instant to its last.
+// Package arrival computes the open-loop schedule of a run: when each message is due.
 //
-// A Process yields due instants, offsets from its own start, one after the other. It knows no clock and waits for
-// nothing: the load side walks it and compares with now, the simulator walks it in virtual time, and both see the same
-// instants. Whatever the kind of arrivals, the number of messages is the integral of the rate over the span, rounded
-// down, so that an account can be checked against a plain product.
+// A [Process] yields due times in order, as offsets from its start. It has no clock and never
+// sleeps: the load generator compares the times with the real clock, the simulator follows them in
+// virtual time, and both see the same schedule. For every kind of process, the number of messages
+// is the integral of the rate over the span, rounded down, so a run's count can be checked by
+// simple multiplication.
 //
-// A Shape is a rate over time, with its integral: flat, ramp, steps, spike, sine, a replay of recorded instants, and
-// sequences of these. FromShape makes a Process of one.
+// A [Shape] is a rate over time, with its integral: flat, ramp, steps, spike, sine, a replay of
+// recorded times, or a sequence of these. [FromShape] turns a Shape into a Process.
 //
-// The package is a leaf and opens no files. A Process is not safe for concurrent use, a Shape is.
+// The package opens no files. A Shape is safe for concurrent use; a Process is not.
 package arrival
 
 import (
@@ -21,29 +22,29 @@ import (
 	"time"
 )
 
-// Kinds of arrivals, as profiles name them.
+// Arrival processes, by their names in profiles.
 const (
 	Constant = "constant"
 	Poisson  = "poisson"
 )
 
-// Errors of FromShape, beside those of the constructors of shapes.
+// Errors of FromShape, in addition to those of the shape constructors.
 var (
 	// ErrUnknownKind is returned for a kind that is neither Constant nor Poisson.
-	ErrUnknownKind = errors.New("unknown kind of arrivals")
-	// ErrNothingOffered is returned when the rate of a shape is 0 all the time.
-	ErrNothingOffered = errors.New("the shape offers nothing")
-	// ErrReplayIsNotRandom is returned when Poisson arrivals are asked of a shape with a replay in it: the instants of a
-	// file are taken as they are.
-	ErrReplayIsNotRandom = errors.New("a replay has instants of its own and cannot be a Poisson process")
+	ErrUnknownKind = errors.New("unknown arrival process")
+	// ErrNothingOffered is returned when a shape's rate is always 0.
+	ErrNothingOffered = errors.New("the shape's rate is always 0")
+	// ErrReplayIsNotRandom is returned when Poisson arrivals are requested for a shape that
+	// contains a replay, whose recorded times are used unchanged.
+	ErrReplayIsNotRandom = errors.New("a replay has its own arrival times and cannot be a Poisson process")
 )
 
-// Process yields due instants one after the other, non-decreasing, all in [0, span). Not safe for concurrent use.
+// Process yields non-decreasing due times in [0, span). It is not safe for concurrent use.
 type Process interface {
-	// Next returns the next due instant as an offset from the start of the process, and false when there is none left.
+	// Next returns the next due time as an offset from the start, or false after the last one.
 	Next() (due time.Duration, ok bool)
-	// Total returns how many instants the process yields in all: the integral of the rate over the span, rounded down. It
-	// does not change.
+	// Total returns the number of arrivals: the integral of the rate over the span, rounded down.
+	// It is constant.
 	Total() int64
 }
 
@@ -59,16 +60,19 @@ type Process interface {
 //	|----|----|----|----|----|----|----|----:
 //	|--:|---||-----|----:----|------|-|-|---:
 //
-// The span is half open: k = rate x t is due at t exactly and belongs to what begins at t, so a warm-up of w seconds holds
-// rate x w constant arrivals and the part after it rate x (span - w), whenever these are whole.
+// The span is half-open: arrival k = rate x t is due exactly at t and belongs to the interval that
+// starts at t. So a warm-up of w seconds contains rate x w constant arrivals, and the remainder
+// rate x (span - w), whenever these are integers.
 //
-// A Poisson process is held to its count. Gaps are close to exponential once there are more than some dozens; bunches and
-// holes are as in the unconditioned process. Where the rate changes, it is one of rate 1 on a stretched axis, and the inverse
-// of the integral stretches it. The same shape and seed give the same instants, on one processor architecture: the last bit
-// of an exponential may differ between two. seed matters to Poisson only.
+// A Poisson process is conditioned on its count. With more than a few dozen arrivals, the gaps are
+// close to exponential, and bursts and lulls are as in the unconditioned process. A varying rate is
+// a unit-rate process whose time axis is stretched by the inverse of the integral. The same shape
+// and seed give the same times on one CPU architecture; the last bit of an exponential may differ
+// on another. Only Poisson uses seed.
 //
-// A replay, alone or in a sequence, is taken as it is: kind must be Constant. Errors wrap ErrUnknownKind,
-// ErrNothingOffered, ErrReplayIsNotRandom, ErrTooMany, and what the constructors of shapes return.
+// A replay, alone or in a sequence, is used unchanged, so kind must be Constant. Errors wrap
+// ErrUnknownKind, ErrNothingOffered, ErrReplayIsNotRandom, ErrTooMany, or an error of the shape
+// constructors.
 func FromShape(shape Shape, kind string, seed uint64) (Process, error) {
 	p, err := adopt(shape)
 	if err != nil {
@@ -80,7 +84,7 @@ func FromShape(shape Shape, kind string, seed uint64) (Process, error) {
 	switch {
 	case kind == Constant:
 		return newRegular(p), nil
-	case kind == Poisson && replays(p):
+	case kind == Poisson && hasReplay(p):
 		return nil, ErrReplayIsNotRandom
 	case kind == Poisson:
 		return newShaped(p, seed), nil
@@ -89,18 +93,18 @@ func FromShape(shape Shape, kind string, seed uint64) (Process, error) {
 	}
 }
 
-// replays says whether the instants of p, or of a part of it, were read and not computed.
-func replays(p part) bool {
+// hasReplay reports whether p is or contains a replay.
+func hasReplay(p part) bool {
 	if s, ok := p.(*sequence); ok {
-		return slices.ContainsFunc(s.parts, func(each placed) bool { return replays(each.part) })
+		return slices.ContainsFunc(s.parts, func(each placed) bool { return hasReplay(each.part) })
 	}
 	_, ok := p.(*replay)
 	return ok
 }
 
-// regular yields the instants at which the integral of a shape passes whole numbers.
+// regular yields the times at which a shape's integral crosses each integer.
 type regular struct {
-	segments    []segment // those still to come, the current one first; every one holds an arrival
+	segments    []segment // remaining segments, current one first; none is empty
 	next, total int64
 	last        time.Duration
 }
@@ -121,7 +125,8 @@ func newRegular(p part) *regular {
 	reached := int64(0)
 	for i := range parts {
 		part := &parts[i]
-		// Arrival k belongs to the part that the integral leaves k in, so a border at 2.5 has arrivals 0, 1 and 2 before it.
+		// Arrival k belongs to the part in which the integral exceeds k, so arrivals 0, 1 and 2
+		// precede a boundary at 2.5.
 		until := min(r.total, ceil(new(big.Rat).Add(part.before, part.expected())))
 		if until > reached {
 			r.segments = append(r.segments, segment{until, part.start, part.Span(), schedule(part.part, part.before)})
@@ -142,61 +147,63 @@ func (r *regular) Next() (time.Duration, bool) {
 	l := &r.segments[0]
 	due := l.start + min(max(l.due(r.next), 0), l.span-1)
 	r.next++
-	r.last = max(r.last, due) // inverses in floats may go back by a rounding
+	r.last = max(r.last, due) // rounding can make a floating-point inverse decrease
 	return r.last, true
 }
 
 // Total implements Process.
 func (r *regular) Total() int64 { return r.total }
 
-// stream separates the draws of arrivals from other uses of the same seed.
+// stream separates the random numbers of arrivals from other uses of the same seed.
 const stream = 0x61727269_76616c73
 
-// order draws numbers that are uniform over [0, width), in ascending order, one after the other, in constant memory:
+// orderStatistics generates uniform samples over [0, width) in ascending order, in constant memory:
 //
 //	x(0)   = 0
 //	x(i+1) = L - (L - x(i)) x U^(1 / (N - i))      i = 0, 1, ... N-1
 //
 //	L  width      N - i  numbers still to come      U  uniform over (0, 1]
 //
-// U^(1/n) is the largest of n uniform draws, turned round: the share of what is left that lies after the earliest of n.
-type order struct {
+// U^(1/n) is distributed as the maximum of n uniform samples. Mirrored, it is the fraction of the
+// remaining width that follows their minimum.
+type orderStatistics struct {
 	drawn, total int64
 	width        float64
-	left         float64 // from the last number to the end of the width
+	left         float64 // distance from the last number to width
 	source       *rand.PCG
 }
 
-func newOrder(total int64, width float64, seed uint64) order {
-	return order{total: total, width: width, left: width, source: rand.NewPCG(seed, stream)}
+func newOrderStatistics(total int64, width float64, seed uint64) orderStatistics {
+	return orderStatistics{total: total, width: width, left: width, source: rand.NewPCG(seed, stream)}
 }
 
-// next returns the next number. There must be one left. Rounding may put one on the width itself.
-func (o *order) next() float64 {
+// next returns the next number; the caller ensures that one remains. Rounding may yield width
+// itself.
+func (o *orderStatistics) next() float64 {
 	remaining := float64(o.total - o.drawn)
 	o.left *= math.Exp(math.Log(o.uniform()) / remaining)
 	o.drawn++
-	return o.width - o.left // left never grows, so the numbers never go back
+	return o.width - o.left // left never grows, so the numbers never decrease
 }
 
-// uniform returns a number in (0, 1]: a zero would put every later number on the end of the width.
-func (o *order) uniform() float64 {
+// uniform returns a number in (0, 1]. A zero would move every later number to width.
+func (o *orderStatistics) uniform() float64 {
 	return float64(o.source.Uint64()>>11+1) / (1 << 53)
 }
 
-// shaped is a Poisson process whose count is known: uniform draws over the arrivals that a shape expects, turned into instants
-// by the inverse of its integral.
+// shaped is a Poisson process conditioned on its count. It samples uniformly over a shape's
+// expected arrivals, and maps the samples to times with the inverse of the integral.
 type shaped struct {
-	order
+	orderStatistics
 
 	shape Shape
-	below float64 // the largest number that is less than all expected arrivals
+	below float64 // the largest float64 below the expected number of arrivals
 	last  time.Duration
 }
 
 func newShaped(p part, seed uint64) *shaped {
 	width, _ := p.expected().Float64()
-	return &shaped{order: newOrder(floor(p.expected()), width, seed), shape: p, below: math.Nextafter(width, 0)}
+	return &shaped{orderStatistics: newOrderStatistics(floor(p.expected()), width, seed), shape: p, below: math.Nextafter(width, 0)}
 }
 
 // Next implements Process.
@@ -205,7 +212,7 @@ func (s *shaped) Next() (time.Duration, bool) {
 		return 0, false
 	}
 	due := min(max(s.shape.Invert(min(s.next(), s.below)), 0), s.shape.Span()-1)
-	s.last = max(s.last, due) // inverses in floats may go back by a rounding
+	s.last = max(s.last, due) // rounding can make a floating-point inverse decrease
 	return s.last, true
 }
 

@@ -133,7 +133,7 @@ func TestImpossibleShapesAreRefused(t *testing.T) {
 		{"a spike after the end", func() (arrival.Shape, error) { return arrival.NewSpike(1, 2, 4*s, 1, 3*s) }, arrival.ErrBadShape},
 		{"a spike of no width", func() (arrival.Shape, error) { return arrival.NewSpike(1, 2, s, 0, 3*s) }, arrival.ErrBadShape},
 		{"a spike in no span", func() (arrival.Shape, error) { return arrival.NewSpike(1, 2, 0, s, 0) }, arrival.ErrBadSpan},
-		{"a sequence of nothing", func() (arrival.Shape, error) { return arrival.NewSequence() }, arrival.ErrBadShape},
+		{"the sequence is empty", func() (arrival.Shape, error) { return arrival.NewSequence() }, arrival.ErrBadShape},
 		{"a sequence that is too long", func() (arrival.Shape, error) { return arrival.NewSequence(long, flat) }, arrival.ErrLongSpan},
 		{"a sequence of too many arrivals", func() (arrival.Shape, error) { return arrival.NewSequence(many, flat) }, arrival.ErrTooMany},
 		{"a sequence of too many parts", func() (arrival.Shape, error) { return arrival.NewSequence(half, half) }, arrival.ErrBadShape},

@@ -57,12 +57,12 @@ func NewConstant(rate float64, span time.Duration) Process {
 // Deprecated: Use NewFlat and FromShape. Their times can differ from these by rounding.
 func NewPoisson(rate float64, span time.Duration, seed uint64) Process {
 	total, _ := totalAt(rate, span) // 0 on error
-	return &flatPoisson{newOrder(total, float64(span), seed), span}
+	return &flatPoisson{newOrderStatistics(total, float64(span), seed), span}
 }
 
-// flatPoisson draws nanoseconds directly, so that a seed gives the same times as it always has.
+// flatPoisson samples nanoseconds directly, so that a seed gives the same times in every release.
 type flatPoisson struct {
-	order
+	orderStatistics
 
 	span time.Duration
 }

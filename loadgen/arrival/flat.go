@@ -13,7 +13,7 @@ type flat struct {
 	rate float64
 }
 
-// NewFlat returns one rate all the time.
+// NewFlat returns a constant rate.
 //
 //	r(t) = R                     R  rate, messages per second, 0 or more
 //	N(t) = R x t                 t  seconds, 0 to span
@@ -25,7 +25,8 @@ type flat struct {
 //	0 +--------------------- t
 //	  0                   span
 //
-// A rate of 0 is a pause, of use in a sequence. Errors wrap ErrNegativeRate, ErrBadSpan, ErrLongSpan or ErrTooMany.
+// A rate of 0 is a pause, which is useful in a sequence. Errors wrap ErrNegativeRate, ErrBadSpan,
+// ErrLongSpan or ErrTooMany.
 func NewFlat(rate float64, span time.Duration) (Shape, error) {
 	if err := checkRates(rate); err != nil {
 		return nil, fmt.Errorf("flat shape: %w", err)
@@ -57,7 +58,8 @@ func (f *flat) Invert(n float64) time.Duration {
 	return min(nanoseconds(t, t), f.span)
 }
 
-// schedule is exact, so nothing drifts over a long run: from one arrival to the next it carries what the division leaves over.
+// schedule carries the remainder of the division from one arrival to the next, so it is exact and
+// does not drift over a long run.
 //
 //	due(k) = (k - p/q) x num / den = (k x q x num - p x num) / (q x den)        nanoseconds
 //
@@ -82,7 +84,7 @@ func (f *flat) schedule(before *big.Rat) func(int64) time.Duration {
 	}
 }
 
-// NewSteps returns a staircase: the rates one after the other, each for the same time.
+// NewSteps returns a staircase: the given rates in order, each for the same duration.
 //
 //	r(t) = R_i      i T / n <= t < (i + 1) T / n        R_i  rates, messages per second, 0 or more, i = 0 .. n-1
 //	                                                    T    span, seconds
@@ -93,8 +95,9 @@ func (f *flat) schedule(before *big.Rat) func(int64) time.Duration {
 //	0   +--------------------- t
 //	    0     T/3    2T/3    T
 //
-// Borders are rounded down to a nanosecond. The result is a sequence of flat shapes. Errors wrap ErrBadShape (no rates, more
-// than MaxParts), ErrNegativeRate, ErrBadSpan (a step below a nanosecond, too), ErrLongSpan or ErrTooMany.
+// Step boundaries are rounded down to a nanosecond. The result is a sequence of flat shapes. Errors
+// wrap ErrBadShape (no rates, or more than MaxParts), ErrNegativeRate, ErrBadSpan (also for a step
+// shorter than a nanosecond), ErrLongSpan or ErrTooMany.
 func NewSteps(rates []float64, span time.Duration) (Shape, error) {
 	if err := checkSpan(span); err != nil {
 		return nil, fmt.Errorf("steps for %s: %w", span, err)
@@ -103,14 +106,14 @@ func NewSteps(rates []float64, span time.Duration) (Shape, error) {
 		return nil, fmt.Errorf("%w: more than %d steps", ErrBadShape, MaxParts) // and i x span below stays an int64
 	}
 	steps := make([]step, len(rates))
-	border := func(i int) time.Duration { return time.Duration(int64(span) * int64(i) / int64(len(rates))) }
+	boundary := func(i int) time.Duration { return time.Duration(int64(span) * int64(i) / int64(len(rates))) }
 	for i, rate := range rates {
-		steps[i] = step{rate, border(i+1) - border(i)}
+		steps[i] = step{rate, boundary(i+1) - boundary(i)}
 	}
 	return flats("steps", steps)
 }
 
-// NewSpike returns one rate with another for a while in between, higher or lower.
+// NewSpike returns a base rate with a temporary peak, which may be higher or lower.
 //
 //	r(t) = P   a <= t < a + w             B, P  base and peak, messages per second, 0 or more
 //	       B   at all other times         a, w  where the peak begins and how long it lasts, seconds
@@ -122,8 +125,8 @@ func NewSteps(rates []float64, span time.Duration) (Shape, error) {
 //	0 +--------------------- t
 //	  0       a   a+w   span
 //
-// The result is a sequence of flat shapes. Errors wrap ErrBadShape (a peak that is not within the span), ErrNegativeRate,
-// ErrBadSpan, ErrLongSpan or ErrTooMany.
+// The result is a sequence of flat shapes. Errors wrap ErrBadShape (a peak that is not within the
+// span), ErrNegativeRate, ErrBadSpan, ErrLongSpan or ErrTooMany.
 func NewSpike(base, peak float64, at, width, span time.Duration) (Shape, error) {
 	if err := checkSpan(span); err != nil {
 		return nil, fmt.Errorf("spike within %s: %w", span, err)

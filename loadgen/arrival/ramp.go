@@ -14,7 +14,7 @@ type ramp struct {
 	slope    float64 // messages per second, per second
 }
 
-// NewRamp returns a rate that goes from one value to another in a straight line, up or down.
+// NewRamp returns a rate that rises or falls linearly.
 //
 //	r(t) = A + g t                             A, B  first and last rate, messages per second, 0 or more
 //	N(t) = A t + g t^2 / 2                     g     slope (B - A) / T, messages per second squared
@@ -27,7 +27,7 @@ type ramp struct {
 //	0 +--------------------- t
 //	  0                    T
 //
-// The inverse is the root of the quadratic in the form that does not subtract nearly equal numbers. Errors wrap
+// The inverse uses the form of the quadratic formula that avoids cancellation. Errors wrap
 // ErrNegativeRate, ErrBadSpan, ErrLongSpan or ErrTooMany.
 func NewRamp(from, to float64, span time.Duration) (Shape, error) {
 	if err := checkRates(from, to); err != nil {

@@ -12,31 +12,32 @@ import (
 	"spillway/internal/input/textfile"
 )
 
-// Errors about a file of arrival times as a whole, within an textfile.PlaceError.
+// Errors about the layout of a file of arrival times, wrapped in a textfile.PlaceError.
 var (
-	// ErrWhichColumn is returned when nothing shows which of several columns holds the times.
-	ErrWhichColumn = errors.New(`which column holds the arrival times? name it "time" in a line above all others`)
-	// ErrCounts is returned for a file that says how many arrived, and not when each did.
-	ErrCounts = errors.New("this column seems to say how many arrived in each interval; give each arrival a line of its own, or leave the column out if it says something else")
+	// ErrWhichColumn is returned when it is unclear which of several columns holds the times.
+	ErrWhichColumn = errors.New(`cannot tell which column holds the arrival times; name it "time" in a header line`)
+	// ErrCounts is returned for a file with counts per interval instead of individual arrival
+	// times.
+	ErrCounts = errors.New("this column appears to hold the number of arrivals per interval; write one line per arrival, or remove the column if it means something else")
 )
 
-// layout is where the times of a file stand and how they are written.
+// layout describes which column of a file holds the times, and their notation.
 type layout struct {
-	names  []string // of the columns; nil without a header
-	begin  int      // the first row of data
-	column int      // of the times, counted from 0
-	width  int      // cells of the longest row
+	names  []string // column names; nil without a header
+	begin  int      // index of the first data row
+	column int      // 0-based index of the time column
+	width  int      // number of cells in the longest row
 	notation
 }
 
-// Words of headers, in lower case.
+// Keywords in headers, in lower case.
 var (
-	timeWords = strings.Fields("time times timestamp ts date datetime at due arrival arrivals arrived when elapsed offset epoch created")
-	idWords   = strings.Fields("id ids uuid key index row nr no number line")
-	countWord = strings.Fields("count counts cnt requests hits rate rps qps")
+	timeWords  = strings.Fields("time times timestamp ts date datetime at due arrival arrivals arrived when elapsed offset epoch created")
+	idWords    = strings.Fields("id ids uuid key index row nr no number line")
+	countWords = strings.Fields("count counts cnt requests hits rate rps qps")
 )
 
-// layoutOf finds the times by the header and by what the first rows hold.
+// layoutOf detects the layout from the header and the first rows.
 func layoutOf(head []textfile.Row, separator rune) (layout, error) {
 	var l layout
 	for _, row := range head {
@@ -55,13 +56,13 @@ func layoutOf(head []textfile.Row, separator rune) (layout, error) {
 		column[i] = cell(row.Cells, l.column)
 	}
 	l.notation = notationOf(l.name(l.column), column, separator)
-	if i := l.counts(column, data); i >= 0 {
+	if i := l.countColumn(column, data); i >= 0 {
 		return l, data[0].At(i, ErrCounts)
 	}
 	return l, nil
 }
 
-// cell returns a cell, "" where a row is too short.
+// cell returns a cell, or "" if the row is too short.
 func cell(cells []string, i int) string {
 	if i < len(cells) {
 		return cells[i]
@@ -71,8 +72,8 @@ func cell(cells []string, i int) string {
 
 func (l *layout) name(column int) string { return cell(l.names, column) }
 
-// readHeader finds the names of the columns: the row that names a time, or else the first row of words. Titles may stand above and a row of
-// units below.
+// readHeader finds the column names: the row that names a time column, or else the first row of
+// words. Title rows may precede it, and a row of units may follow.
 func (l *layout) readHeader(head []textfile.Row) {
 	words := 0
 	for words < len(head) && isHeader(head[words].Cells) {
@@ -99,7 +100,8 @@ func (l *layout) readHeader(head []textfile.Row) {
 	}
 }
 
-// isHeader reports whether a row begins with a word and holds no time. What stands for a missing value is no word.
+// isHeader reports whether a row starts with a word and contains no time. Markers for a missing
+// value do not count as words.
 func isHeader(cells []string) bool {
 	first := ""
 	for _, c := range cells {
@@ -112,7 +114,7 @@ func isHeader(cells []string) bool {
 	return (unicode.IsLetter(letter) || first == "#") && !missing && !slices.ContainsFunc(cells, isInstant)
 }
 
-// isUnits reports whether a row stands below a header and says what the columns count.
+// isUnits reports whether a row below the header lists the columns' units.
 func isUnits(cells []string) bool {
 	known := false
 	for _, text := range cells {
@@ -134,14 +136,15 @@ func filled(cells []string) (n int) {
 	return n
 }
 
-// isTime reports whether a header names a time.
+// isTime reports whether a column name suggests a time.
 func isTime(name string) bool { return has(name, timeWords) || unitOf(name) != nil }
 
 func has(name string, some []string) bool {
 	return slices.ContainsFunc(words(name), func(word string) bool { return slices.Contains(some, word) })
 }
 
-// words returns the words of a header in lower case: those of "created_at", "Created At" and "createdAt" are the same.
+// words splits a column name into lower-case words, so that "created_at", "Created At" and
+// "createdAt" are equal.
 func words(name string) []string {
 	var b strings.Builder
 	lower := false
@@ -155,8 +158,9 @@ func words(name string) []string {
 	return strings.FieldsFunc(b.String(), func(c rune) bool { return !unicode.IsLetter(c) })
 }
 
-// choose finds the column of the times: the one that is named "time", then one that holds dates, then one with another name for a time. Without
-// any it is the first one, unless that has the name of an id, or others do not fall either.
+// choose selects the time column. It prefers one named "time", then one that holds dates, then one
+// with another time-like name. Otherwise it takes the first column, but returns false if that is
+// named like an id or a count, or if several columns are increasing.
 func (l *layout) choose(data []textfile.Row) bool {
 	best := 0
 	rising := 0
@@ -174,31 +178,32 @@ func (l *layout) choose(data []textfile.Row) bool {
 		if rank > best {
 			l.column, best = i, rank
 		}
-		if rises(data, i) {
+		if isIncreasing(data, i) {
 			rising++
 		}
 	}
-	return best > 0 || l.width == 1 || rising < 2 && !has(l.name(0), idWords) && !has(l.name(0), countWord)
+	return best > 0 || l.width == 1 || rising < 2 && !has(l.name(0), idWords) && !has(l.name(0), countWords)
 }
 
 // holdsDates reports whether most cells of a column are dates.
 func holdsDates(data []textfile.Row, column int) bool {
 	n := 0
 	for _, row := range data {
-		if _, ok := new(clock).parse(cell(row.Cells, column)); ok {
+		if _, ok := new(dateParser).parse(cell(row.Cells, column)); ok {
 			n++
 		}
 	}
 	return 2*n > len(data)
 }
 
-// rises reports whether a column holds numbers of which none is below the one before, over rows enough not to be chance.
-func rises(data []textfile.Row, column int) bool {
+// isIncreasing reports whether a column holds non-decreasing numbers, over enough rows to rule out
+// chance.
+func isIncreasing(data []textfile.Row, column int) bool {
 	numbers := secondsOf(data, column)
 	return len(numbers) == len(data) && len(data) > 2 && slices.IsSorted(numbers) && numbers[0] != numbers[len(numbers)-1]
 }
 
-// secondsOf returns the numbers of a column, which may count anything.
+// secondsOf parses the numbers of a column as seconds, whatever their real unit.
 func secondsOf(data []textfile.Row, column int) (numbers []time.Duration) {
 	for _, row := range data {
 		if at, err := parseSeconds(cell(row.Cells, column), 0); err == nil {
@@ -208,29 +213,31 @@ func secondsOf(data []textfile.Row, column int) (numbers []time.Duration) {
 	return numbers
 }
 
-// counts returns a column that says how many arrived at each time, or -1. Its name says so, or times in equal steps of whole minutes (without a
-// header, of whole seconds), beside whole numbers that change.
-func (l *layout) counts(times []string, data []textfile.Row) int {
+// countColumn returns the index of a column with arrival counts per interval, or -1. It recognises
+// one by its name, or by varying integers next to times that are evenly spaced by whole minutes
+// (without a header, whole seconds).
+func (l *layout) countColumn(times []string, data []textfile.Row) int {
 	step := l.step(times)
 	for i := range l.width {
 		if i == l.column {
 			continue
 		}
-		if has(l.name(i), countWord) {
+		if has(l.name(i), countWords) {
 			return i
 		}
-		least := time.Second
+		minStep := time.Second
 		if l.names != nil {
-			least = time.Minute
+			minStep = time.Minute
 		}
-		if step >= least && step%least == 0 && changes(secondsOf(data, i), len(data)) {
+		if step >= minStep && step%minStep == 0 && varyingIntegers(secondsOf(data, i), len(data)) {
 			return i
 		}
 	}
 	return -1
 }
 
-// step returns what lies between every two times; 0 when that differs, or there are too few to tell.
+// step returns the interval between consecutive times, or 0 if it varies or there are too few
+// times.
 func (l *layout) step(times []string) time.Duration {
 	var step time.Duration
 	var last instant
@@ -245,13 +252,13 @@ func (l *layout) step(times []string) time.Duration {
 	return step
 }
 
-// changes reports whether there are so many whole numbers, and not all the same.
-func changes(numbers []time.Duration, want int) bool {
+// varyingIntegers reports whether there are exactly want numbers, all integers and not all equal.
+func varyingIntegers(numbers []time.Duration, want int) bool {
 	whole := !slices.ContainsFunc(numbers, func(n time.Duration) bool { return n%time.Second != 0 })
 	return whole && len(numbers) == want && slices.Min(numbers) != slices.Max(numbers)
 }
 
-// where says in words where the times stand.
+// where describes the time column for the user.
 func (l *layout) where() string {
 	if name := l.name(l.column); name != "" {
 		return fmt.Sprintf("column %d, %.40q", l.column+1, name)

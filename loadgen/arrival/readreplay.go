@@ -9,26 +9,29 @@ import (
 	"spillway/internal/input/textfile"
 )
 
-// Bounds of ReadReplay, beside MaxReplay.
+// Limits of ReadReplay, in addition to MaxReplay.
 const (
-	// MaxReplayBytes bounds a file of arrival times: MaxReplay lines of a hundred bytes, about.
+	// MaxReplayBytes limits the size of a file of arrival times: MaxReplay lines of about 100
+	// bytes.
 	MaxReplayBytes = 1 << 30
-	// MaxReplayProblems bounds how many problems are reported: a file of another format has one in every line.
+	// MaxReplayProblems limits the number of reported problems, since a file in the wrong format
+	// has one on every line.
 	MaxReplayProblems = 20
-	// headRows is how many rows are looked at to find the column of the times, and how they are written.
+	// headRows is the number of rows used to detect the time column and its notation.
 	headRows = 1000
 )
 
-// Recording is what ReadReplay found in a file.
+// Recording is the result of ReadReplay.
 type Recording struct {
-	Times  []time.Duration // offsets from the first, not falling: for NewReplay
-	Column string          // where the times stand, such as: column 2, "time"
-	Unit   string          // how they were read, such as: milliseconds
-	// Guessed says that nothing in the file names the unit of its numbers, so that they may not be seconds.
+	Times  []time.Duration // non-decreasing offsets from the first arrival, for NewReplay
+	Column string          // the time column, such as: column 2, "time"
+	Unit   string          // the unit in which they were read, such as: milliseconds
+	// Guessed is true if the file does not indicate the unit of its numbers, so seconds were
+	// assumed.
 	Guessed bool
-	// Whole says that all are written without fractions.
+	// Whole is true if no time has a fractional part.
 	Whole bool
-	// Moments is how many different times there are.
+	// Moments is the number of distinct times.
 	Moments int
 }
 
@@ -39,16 +42,18 @@ type Recording struct {
 //	17,2026-03-01T12:00:00.000Z,512
 //	18,2026-03-01T12:00:00.250Z,480        -> 0s, 250ms
 //
-// The times are numbers (of any origin, up to nanoseconds; further digits are cut off) or dates with a time of day; one file keeps to one of
-// the two. Without a header that says more, they stand in the only column of dates, or else in the first one, and numbers are seconds
-// unless they are milliseconds, microseconds or nanoseconds since 1970. Package textfile says how the table itself may be written; psql's
-// aligned output is one, too.
+// The times are either numbers (with any origin, truncated to nanoseconds) or dates with a time of
+// day; one file cannot mix the two. Unless a header indicates otherwise, they are in the only
+// column of dates, or else in the first column. Numbers are seconds, unless they are milliseconds,
+// microseconds or nanoseconds since 1970. The table may be CSV or a similar format, including
+// psql's aligned output; see package textfile.
 //
-// Times must not go back: a file that does has more often the wrong column in front, or a clock that was set, than it has good arrivals in
-// bad order, and sorting would hide that.
+// Times must not decrease. Unordered times usually indicate the wrong column or a clock adjustment,
+// and sorting them would hide that.
 //
-// All problems are returned at once, joined, each an textfile.PlaceError; reading ends after MaxReplayProblems of them. They wrap ErrBadTime,
-// ErrTimeRange, ErrMixedTimes, ErrWhichColumn, ErrCounts, ErrOrder, ErrLongSpan, ErrLongReplay, or come from intake; a file without times gives
+// All problems are returned together, joined, each as a textfile.PlaceError; reading stops after
+// MaxReplayProblems. They wrap ErrBadTime, ErrTimeRange, ErrMixedTimes, ErrWhichColumn, ErrCounts,
+// ErrOrder, ErrLongSpan, ErrLongReplay, or an error of package textfile. A file without times gives
 // ErrNoTimes.
 func ReadReplay(r io.Reader) (Recording, error) {
 	return readReplay(r, MaxReplay, MaxReplayBytes)
@@ -70,24 +75,24 @@ func readReplay(r io.Reader, maxTimes int, maxBytes int64) (Recording, error) {
 	return Recording{Times: f.times, Column: f.where(), Unit: f.unit.name, Guessed: f.guessed, Whole: !f.fractions && !f.points, Moments: f.moments}, nil
 }
 
-// replayFile is what was read of a file so far.
+// replayFile holds the state of reading one file.
 type replayFile struct {
 	table *textfile.Table
 	layout
 	maxTimes    int
-	line        int // of the last row
+	line        int // line number of the last row
 	first       instant
 	known       bool // first is set
 	times       []time.Duration
 	last        time.Duration
-	moments     int  // times that differ from the one before
-	fractions   bool // of a second
+	moments     int  // number of distinct times
+	fractions   bool // some time has a fraction of a second
 	belowHeader bool // the last row was a header or a title
 	problems    []error
 	done        bool
 }
 
-// read looks at the first rows as a whole, and then takes all of them, one by one.
+// read detects the layout from the first rows, and then parses every row.
 func (f *replayFile) read() {
 	var head []textfile.Row
 	var err error
@@ -103,12 +108,12 @@ func (f *replayFile) read() {
 		return
 	}
 	for i := f.begin; i < len(head) && !f.done; i++ {
-		f.take(&head[i])
+		f.parseRow(&head[i])
 	}
 	for !f.done && err == nil {
 		var row textfile.Row
 		if row, err = f.next(); err == nil {
-			f.take(&row)
+			f.parseRow(&row)
 		}
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
@@ -116,7 +121,8 @@ func (f *replayFile) read() {
 	}
 }
 
-// next returns the next row. A quotation mark that stands alone matters only in front of the times: a log has many behind them.
+// next returns the next row. An unbalanced quote is an error only up to the time column, since logs
+// often have some after it.
 func (f *replayFile) next() (textfile.Row, error) {
 	row, err := f.table.Next()
 	for err == nil && f.isDecoration(&row) {
@@ -132,14 +138,15 @@ func (f *replayFile) next() (textfile.Row, error) {
 	return row, err
 }
 
-// isDecoration reports whether a row is psql's rule or footer. Further down, dashes are a missing value.
+// isDecoration reports whether a row is psql's rule or footer. Further down, dashes are a missing
+// value.
 func (f *replayFile) isDecoration(row *textfile.Row) bool {
 	first := row.Cells[0]
 	return len(row.Cells) == 1 && (f.belowHeader && textfile.IsPsqlRule(first) || textfile.IsPsqlFooter(first))
 }
 
-// take reads one row.
-func (f *replayFile) take(row *textfile.Row) {
+// parseRow adds the arrival in one row.
+func (f *replayFile) parseRow(row *textfile.Row) {
 	if f.column >= len(row.Cells) {
 		f.fail(row.At(f.column, fmt.Errorf("%w: it has no column %d", ErrBadTime, f.column+1)))
 		return
@@ -148,15 +155,15 @@ func (f *replayFile) take(row *textfile.Row) {
 		f.fail(row.At(1, errSecondCell))
 		return
 	}
-	if err := f.arrive(row.Cells[f.column]); err != nil {
+	if err := f.addArrival(row.Cells[f.column]); err != nil {
 		f.fail(row.At(f.column, err))
 	}
 }
 
-var errSecondCell = errors.New("a second cell, where the lines before have one; write a number with a comma in quotation marks, or with a point")
+var errSecondCell = errors.New("unexpected second cell, since earlier lines have only one; put a number with a decimal comma in quotes, or use a decimal point")
 
-// arrive adds the arrival of a cell.
-func (f *replayFile) arrive(text string) error {
+// addArrival adds the arrival in one cell.
+func (f *replayFile) addArrival(text string) error {
 	at, err := f.instant(text)
 	if err != nil {
 		return err
@@ -169,7 +176,7 @@ func (f *replayFile) arrive(text string) error {
 		return fmt.Errorf("%w: %q", ErrLongSpan, text)
 	}
 	due := time.Duration(at.seconds-f.first.seconds)*time.Second + time.Duration(at.nanos-f.first.nanos)
-	if at.seconds < f.first.seconds || due < f.last { // the first says so where due has overflowed
+	if at.seconds < f.first.seconds || due < f.last { // the first test covers an overflow of due
 		return fmt.Errorf("%w: %q", ErrOrder, text)
 	}
 	if due >= MaxSpan {
@@ -186,16 +193,16 @@ func (f *replayFile) arrive(text string) error {
 	return nil
 }
 
-// fail notes a problem.
+// fail records a problem.
 func (f *replayFile) fail(err error) {
 	f.problems = append(f.problems, err)
 	if len(f.problems) == MaxReplayProblems {
 		f.done = true
-		f.problems = append(f.problems, fmt.Errorf("reading ended after %d problems", MaxReplayProblems))
+		f.problems = append(f.problems, fmt.Errorf("stopped reading after %d problems", MaxReplayProblems))
 	}
 }
 
-// endAt notes an error of reading, with the line that could not be read where the error does not have one.
+// endAt records a read error, and adds the line number if the error has none.
 func (f *replayFile) endAt(err error) {
 	if place := new(textfile.PlaceError); !errors.As(err, &place) {
 		err = &textfile.PlaceError{Line: f.line + 1, Err: err}
@@ -203,7 +210,7 @@ func (f *replayFile) endAt(err error) {
 	f.problems, f.done = append(f.problems, err), true
 }
 
-// end notes a problem that ends the reading, whatever was found before.
+// end records a problem that stops the reading, regardless of earlier ones.
 func (f *replayFile) end(err error) {
 	f.problems, f.done = append(f.problems, &textfile.PlaceError{Line: f.line, Err: err}), true
 }

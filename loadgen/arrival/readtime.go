@@ -12,14 +12,15 @@ import (
 	"spillway/internal/input/textfile"
 )
 
-// Errors about one time in a file, within an textfile.PlaceError.
+// Errors about a single time in a file, wrapped in a textfile.PlaceError.
 var (
-	// ErrBadTime is returned for what is neither a decimal number nor a date with a time of day.
+	// ErrBadTime is returned for a value that is neither a decimal number nor a date with a time of
+	// day.
 	ErrBadTime = errors.New("neither a number of seconds nor a time such as 2026-03-01T12:00:00.250Z")
-	// ErrTimeRange is returned for numbers that no nanosecond clock holds.
+	// ErrTimeRange is returned for a number that overflows a 64-bit nanosecond clock.
 	ErrTimeRange = errors.New("beyond the year 2262 in seconds since 1970")
-	// ErrMixedTimes is returned for a time in another notation than most of the file.
-	ErrMixedTimes = errors.New("numbers and dates, or dates with and without a time zone, in one file")
+	// ErrMixedTimes is returned for a time whose notation differs from that of most of the file.
+	ErrMixedTimes = errors.New("the file mixes numbers and dates, or dates with and without a time zone")
 )
 
 // instant is a point in time: seconds from some origin, and nanoseconds below 1e9.
@@ -29,19 +30,19 @@ type instant struct {
 
 // notation is how the times of a file are written. The zero value reads seconds with a decimal point.
 type notation struct {
-	dates   bool // dates with a time of day, and not numbers
-	clock   clock
+	dates   bool // dates with a time of day, rather than numbers
+	parser  dateParser
 	zoned   bool // the dates have a time zone
 	marks   textfile.Numbers
 	unit    unit
-	guessed bool // numbers, and nothing says what they count
+	guessed bool // the times are numbers of an unknown unit
 	points  bool // some number has a decimal point
 }
 
-// unit is what numbers count.
+// unit is the unit of numeric times.
 type unit struct {
 	name   string
-	digits int // how many digits of a number stand for less than a second
+	digits int // number of digits below one second
 	words  []string
 }
 
@@ -65,13 +66,13 @@ func unitOf(name string) *unit {
 	return &units[i]
 }
 
-// notationOf finds how the first times of a column are written.
+// notationOf detects the notation from the first times of a column.
 func notationOf(name string, column []string, separator rune) notation {
 	n := notation{unit: units[0], guessed: true}
 	dates := 0
 	for _, text := range column {
-		if _, ok := n.clock.parse(text); ok {
-			n.zoned = n.zoned || dates == 0 && n.clock.zoned()
+		if _, ok := n.parser.parse(text); ok {
+			n.zoned = n.zoned || dates == 0 && n.parser.zoned()
 			dates++
 		}
 		n.marks.Learn(text)
@@ -80,7 +81,7 @@ func notationOf(name string, column []string, separator rune) notation {
 		n.unit.name, n.guessed = "dates", false
 		return n
 	}
-	if separator != ';' { // which goes with decimal commas, so that 1.500 may be a thousand and a half there
+	if separator != ';' { // semicolons suggest decimal commas, where 1.500 may mean 1500
 		for _, text := range column {
 			n.marks.Prefer('.', text)
 		}
@@ -98,7 +99,7 @@ func notationOf(name string, column []string, separator rune) notation {
 	return n
 }
 
-// sinceEpoch returns the unit of a number that counts from 1970 to between 2001 and 2286, by its number of digits.
+// sinceEpoch infers the unit of a Unix timestamp between 2001 and 2286 from its number of digits.
 func sinceEpoch(text string) (unit, bool) {
 	whole, _, _ := strings.Cut(text, ".")
 	for _, u := range units {
@@ -109,12 +110,12 @@ func sinceEpoch(text string) (unit, bool) {
 	return unit{}, false
 }
 
-// instant reads a time.
+// instant parses a time.
 func (n *notation) instant(text string) (instant, error) {
 	if n.dates {
-		t, ok := n.clock.parse(text)
+		t, ok := n.parser.parse(text)
 		switch {
-		case !ok && isInstant(text), ok && n.clock.zoned() != n.zoned:
+		case !ok && isInstant(text), ok && n.parser.zoned() != n.zoned:
 			return instant{}, fmt.Errorf("%w: %q", ErrMixedTimes, text)
 		case !ok:
 			return instant{}, fmt.Errorf("%w: %.40q", ErrBadTime, text)
@@ -139,18 +140,19 @@ func (n *notation) instant(text string) (instant, error) {
 
 // isInstant reports whether a text is a time in any notation.
 func isInstant(text string) bool {
-	if _, ok := new(clock).parse(text); ok {
+	if _, ok := new(dateParser).parse(text); ok {
 		return true
 	}
 	_, err := parseSeconds(text, 0)
 	return err == nil
 }
 
-// clock reads dates with a time of day. It remembers how the last one was written, since the next one will be the same.
-type clock struct{ layout string }
+// dateParser parses dates with a time of day. It caches the last layout, which the next date
+// probably shares.
+type dateParser struct{ layout string }
 
-// layouts are the notations of RFC 3339, of PostgreSQL, of spreadsheets and of access logs. Each date has one meaning in them: one like
-// 01/02/2026 is in none.
+// layouts are the formats of RFC 3339, PostgreSQL, spreadsheets and access logs. Ambiguous dates
+// such as 01/02/2026 match none of them.
 var layouts = func() (all []string) {
 	for _, zone := range []string{"Z07:00", "Z0700", "Z07", " Z07:00", " Z0700", " UTC", ""} {
 		for _, day := range []string{"2006-01-02T", "2006-01-02 ", "2006/01/02 ", "02/Jan/2006:"} {
@@ -160,19 +162,19 @@ var layouts = func() (all []string) {
 	return all
 }()
 
-func (c *clock) parse(text string) (time.Time, bool) {
+func (p *dateParser) parse(text string) (time.Time, bool) {
 	if !strings.Contains(text, ":") {
 		return time.Time{}, false
 	}
-	text = strings.Trim(text, "[]") // of access logs
-	if c.layout != "" {
-		if t, err := time.Parse(c.layout, text); err == nil {
+	text = strings.Trim(text, "[]") // as in access logs
+	if p.layout != "" {
+		if t, err := time.Parse(p.layout, text); err == nil {
 			return t, true
 		}
 	}
 	for _, layout := range layouts {
 		if t, err := time.Parse(layout, text); err == nil {
-			c.layout = layout
+			p.layout = layout
 			return t, true
 		}
 	}
@@ -180,12 +182,13 @@ func (c *clock) parse(text string) (time.Time, bool) {
 }
 
 // zoned reports whether the last date had a time zone.
-func (c *clock) zoned() bool {
-	return !strings.HasSuffix(c.layout, ":04") && !strings.HasSuffix(c.layout, ":05")
+func (p *dateParser) zoned() bool {
+	return !strings.HasSuffix(p.layout, ":04") && !strings.HasSuffix(p.layout, ":05")
 }
 
-// parseSeconds reads digits as digits: a float has too few of them for nanoseconds since 1970. Only numbers with an exponent, which some
-// tools print for small ones, go through a float. So many digits in front of the point belong behind it.
+// parseSeconds parses a number exactly, because a float64 has too few digits for nanoseconds since
+// 1970. Only numbers with an exponent, which some tools print for small values, go through a float.
+// The decimal point moves left by shift digits.
 func parseSeconds(text string, shift int) (instant, error) {
 	if strings.ContainsAny(text, "eE") {
 		return parseExponent(text, shift)
@@ -219,7 +222,7 @@ func parseExponent(text string, shift int) (instant, error) {
 	return instant{int64(whole), int64(fraction * float64(time.Second))}, nil
 }
 
-// digits says whether text holds nothing but decimal digits.
+// digits reports whether text contains only decimal digits.
 func digits(text string) bool {
 	return strings.IndexFunc(text, func(r rune) bool { return r < '0' || r > '9' }) < 0
 }

@@ -8,15 +8,16 @@ import (
 	"time"
 )
 
-// MaxReplay bounds the arrivals of a replay: they are held in memory, 8 bytes each, 80 MB in all.
+// MaxReplay limits the arrivals of a replay, which are held in memory: 8 bytes each, 80 MB in
+// total.
 const MaxReplay = 10_000_000
 
-// Errors of NewReplay and ReadReplay, beside ErrLongSpan.
+// Errors of NewReplay and ReadReplay, in addition to ErrLongSpan.
 var (
 	// ErrNoTimes is returned when there is no arrival at all.
 	ErrNoTimes = errors.New("no arrival times")
-	// ErrOrder is returned for an arrival before the one in front of it, or before the start.
-	ErrOrder = errors.New("arrival times go back")
+	// ErrOrder is returned for an arrival that precedes the previous one or the start.
+	ErrOrder = errors.New("arrival times are out of order")
 	// ErrLongReplay is returned for more than MaxReplay arrivals, or more bytes than MaxReplayBytes.
 	ErrLongReplay = errors.New("the replay is too long")
 )
@@ -27,7 +28,7 @@ type replay struct {
 	times []time.Duration
 }
 
-// NewReplay returns arrivals at given instants, offsets from the start, which must not go back.
+// NewReplay returns arrivals at the given times, which are non-decreasing offsets from the start.
 //
 //	N(t)   = number of i with t_i < t       t_i  given instants, seconds, i = 0 .. n-1
 //	due(k) = t_k
@@ -41,9 +42,10 @@ type replay struct {
 //	0 +------------------------ t
 //	 t_0   t_1 t_2  t_3
 //
-// The integral is a staircase, so the rate is that of the second around t. The replay ends with its last arrival; a flat
-// shape of rate 0 after it, in a sequence, makes a pause. times is kept and must not be changed afterwards. Errors wrap
-// ErrNoTimes, ErrOrder, ErrLongReplay or ErrLongSpan.
+// The integral is a step function, so the rate is the count in the second that contains t. The
+// replay ends with its last arrival; for a pause after it, append a flat shape of rate 0 in a
+// sequence. The shape retains times, which the caller must not modify. Errors wrap ErrNoTimes,
+// ErrOrder, ErrLongReplay or ErrLongSpan.
 func NewReplay(times []time.Duration) (Shape, error) {
 	if len(times) == 0 {
 		return nil, ErrNoTimes

@@ -43,7 +43,8 @@ func TestAReplayInASequenceKeepsItsInstants(t *testing.T) {
 		want   []time.Duration
 	}{
 		{"after whole arrivals", 2, []time.Duration{0, 500 * ms, s, 1300 * ms, 1300 * ms, 1300*ms + 1, 1800*ms + 1}},
-		// Two and a half arrivals before it have begun a third; the half is over when the flat shape has offered another.
+		// Two and a half arrivals before it have begun a third; the half is over when the flat
+		// shape has offered another.
 		{"after half an arrival", 2.5, []time.Duration{0, 400 * ms, 800 * ms, s, 1300 * ms, 1300 * ms, 1550*ms + 1}},
 	} {
 		t.Run(row.name, func(t *testing.T) {

@@ -7,10 +7,11 @@ import (
 	"time"
 )
 
-// MaxParts bounds the parts of a sequence: a profile is written by hand, and what is longer is a replay.
+// MaxParts limits the parts of a sequence. Profiles are written by hand; use a replay for anything
+// longer.
 const MaxParts = 1000
 
-// placed is a part with what lies before it.
+// placed is a part with its position in a sequence.
 type placed struct {
 	part
 
@@ -25,7 +26,7 @@ type sequence struct {
 	parts []placed
 }
 
-// NewSequence returns shapes one after the other.
+// NewSequence concatenates shapes.
 //
 //	r(t) = r_i(t - s_i)                    s_i  sum of the spans before shape i, seconds
 //	N(t) = c_i + N_i(t - s_i)              c_i  sum of the integrals before it, arrivals
@@ -37,15 +38,16 @@ type sequence struct {
 //	0 +----------------+----------------- t
 //	  0       s_1     s_2
 //
-// The count is continuous: fractions of an arrival are carried into the next shape and not rounded at each border, so the
-// arrivals of a sequence are the integral of the whole, rounded down once. The instants of a replay stay as they are; a
-// fraction carried through one is given to what follows, or leaves the last instant out when nothing follows.
+// Fractions of an arrival carry over into the next shape instead of being rounded at each boundary,
+// so the number of arrivals is the total integral, rounded down once. The times of a replay are
+// unchanged: a fraction carried through it goes to the next shape, or drops the last arrival if
+// nothing follows.
 //
-// A sequence in a sequence is taken apart. Errors wrap ErrBadShape (no shape, or more than MaxParts), ErrLongSpan or
-// ErrTooMany.
+// Nested sequences are flattened. Errors wrap ErrBadShape (no shapes, or more than MaxParts),
+// ErrLongSpan or ErrTooMany.
 func NewSequence(shapes ...Shape) (Shape, error) {
 	if len(shapes) == 0 {
-		return nil, fmt.Errorf("%w: a sequence of nothing", ErrBadShape)
+		return nil, fmt.Errorf("%w: the sequence is empty", ErrBadShape)
 	}
 	s := &sequence{extent: extent{total: new(big.Rat)}}
 	for i, shape := range shapes {
@@ -84,7 +86,7 @@ func place(p part, start time.Duration, before *big.Rat) placed {
 	return placed{part: p, start: start, before: before, count: count}
 }
 
-// at returns the part that t lies in.
+// at returns the part that contains t.
 func (s *sequence) at(t time.Duration) *placed {
 	after := sort.Search(len(s.parts), func(i int) bool { return s.parts[i].start > t })
 	return &s.parts[max(0, after-1)]
@@ -102,8 +104,8 @@ func (s *sequence) Integral(t time.Duration) float64 {
 	return p.count + p.Integral(t-p.start)
 }
 
-// Invert implements Shape. The last part that begins with n or less arrivals is the one that n is left in: pauses before
-// it begin with as many.
+// Invert implements Shape. It uses the last part that starts with at most n arrivals, which skips
+// any pauses that start with the same count.
 func (s *sequence) Invert(n float64) time.Duration {
 	if n >= s.count {
 		return s.span

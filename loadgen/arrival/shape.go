@@ -9,61 +9,68 @@ import (
 	"time"
 )
 
-// MaxSpan bounds the span of a shape, about 104 days: up to there a float64 tells every nanosecond from the next.
+// MaxSpan limits the span of a shape to about 104 days, up to which a float64 resolves every
+// nanosecond.
 const MaxSpan time.Duration = 1 << 53
 
-// MaxTotal bounds the arrivals of a shape: a message's sequence has 40 bits in its id.
+// MaxTotal limits the arrivals of a shape, because a message id has 40 bits for the sequence
+// number.
 const MaxTotal = 1 << 40
 
-// Errors of the constructors of shapes.
+// Errors of the shape constructors.
 var (
 	// ErrBadSpan is returned for a span of zero or less.
 	ErrBadSpan = errors.New("the span is not above 0")
 	// ErrTooMany is returned when a shape offers more than MaxTotal.
 	ErrTooMany = errors.New("too many arrivals")
-	// ErrNegativeRate is returned for a rate within a shape that is not a number of 0 or more. 0 is a pause.
+	// ErrNegativeRate is returned for a rate that is negative or not finite. A rate of 0 is a
+	// pause.
 	ErrNegativeRate = errors.New("the rate is not a finite number of 0 or more")
 	// ErrLongSpan is returned for a span above MaxSpan.
 	ErrLongSpan = errors.New("the span is above 104 days")
-	// ErrBadShape is returned for a shape whose parts do not fit together; the text says which.
-	ErrBadShape = errors.New("impossible shape")
+	// ErrBadShape is returned for a shape with inconsistent parameters; the error text names them.
+	ErrBadShape = errors.New("invalid shape")
 )
 
-// Shape is an offered rate over time, as a pure function with its integral. All shapes of this package are immutable and
-// safe for concurrent use. Arguments outside a shape's range are taken as the nearer end of it.
+// Shape is an offered rate over time, as a pure function with its integral. All shapes in this
+// package are immutable and safe for concurrent use. Arguments outside a shape's range are clamped
+// to it.
 //
-// The integral counts arrivals in half-open stretches, [0, t): what is due at t belongs to what begins at t. Its inverse
-// is therefore the instant at which the integral *leaves* n, which matters where the rate is 0 for a while: after ten
-// arrivals and a pause, arrival 10 (the eleventh) is due when the pause is over and not when it begins.
+// The integral counts arrivals in the half-open interval [0, t), so an arrival due at t belongs to
+// the interval that starts at t. The inverse is therefore the time at which the integral starts to
+// exceed n. This matters during a pause: after ten arrivals and a pause, arrival 10 (the eleventh)
+// is due at the end of the pause, not at its start.
 //
 //	N(t) = integral of r over [0, t)        r  rate, messages per second        t  offset from the start, seconds
 //	due(n) = sup { t : N(t) <= n }          N  expected arrivals                n  arrivals, need not be whole
 type Shape interface {
-	// Rate returns the offered rate at t, in messages per second. At and after Span it is the rate of the end.
+	// Rate returns the offered rate at t, in messages per second. From Span on, it returns the
+	// final rate.
 	Rate(t time.Duration) float64
 	// Integral returns the expected arrivals in [0, t).
 	Integral(t time.Duration) float64
-	// Invert returns the latest t with Integral(t) <= n, rounded down to a nanosecond, and Span for an n that is not
-	// reached.
+	// Invert returns the latest t with Integral(t) <= n, rounded down to a nanosecond, and Span for
+	// an n that is not reached.
 	Invert(n float64) time.Duration
 	// Span returns how long the shape lasts.
 	Span() time.Duration
 }
 
-// part is a Shape that knows its integral beyond the precision of floats, so that counts come out as on paper.
+// part is a Shape that knows its integral exactly, so that counts are free of rounding errors.
 type part interface {
 	Shape
-	// expected returns Integral(Span()), with rates taken as the decimals that a person wrote.
+	// expected returns Integral(Span()), with rates interpreted as the decimals that the user
+	// wrote.
 	expected() *big.Rat
 }
 
-// adopt returns shape as a part, within the bounds on span and count.
+// adopt converts shape to a part, and checks the limits on span and count.
 func adopt(shape Shape) (part, error) {
 	p, ok := shape.(part)
 	if !ok {
 		total := new(big.Rat).SetFloat64(shape.Integral(shape.Span()))
 		if total == nil || total.Sign() < 0 {
-			return nil, fmt.Errorf("%w: its integral is no finite number of 0 or more", ErrBadShape)
+			return nil, fmt.Errorf("%w: its integral is negative or not finite", ErrBadShape)
 		}
 		p = external{shape, total}
 	}
@@ -100,11 +107,11 @@ func checkRates(rates ...float64) error {
 	return nil
 }
 
-// extent is how long a shape lasts, and what it offers in all.
+// extent is a shape's duration and total number of arrivals.
 type extent struct {
 	span  time.Duration
 	total *big.Rat
-	count float64 // the total
+	count float64 // total, as a float
 }
 
 // Span implements Shape.
@@ -112,20 +119,21 @@ func (e *extent) Span() time.Duration { return e.span }
 
 func (e *extent) expected() *big.Rat { return e.total }
 
-// external is a shape from outside this package, as exact as its own floats.
+// external wraps a Shape from another package. It is only as exact as that shape's floats.
 type external struct {
 	Shape
 
 	total *big.Rat
 }
 
-func (f external) expected() *big.Rat { return f.total }
+func (e external) expected() *big.Rat { return e.total }
 
-// schedule returns a function that says when arrival k is due, for a part before which this many arrivals are expected. It is asked for k
-// with before <= k < before + expected only, each of them once and in order, so never of a pause. The function is not safe for concurrent use.
+// schedule returns a function that gives the due time of arrival k within p, where before arrivals
+// are expected ahead of p. The function must be called once for each k in [before, before +
+// expected), in order, and therefore never for a pause. It is not safe for concurrent use.
 //
-// Most inverses are computed in floats. Whole arrivals are subtracted as integers, so that a part far into a long run is as precise as the
-// first.
+// Most inverses use floats. Whole arrivals are subtracted as integers, so a part late in a long run
+// is as precise as the first.
 func schedule(p part, before *big.Rat) func(k int64) time.Duration {
 	if f, ok := p.(*flat); ok {
 		return f.schedule(before)
@@ -135,8 +143,9 @@ func schedule(p part, before *big.Rat) func(k int64) time.Duration {
 	return func(k int64) time.Duration { return p.Invert(float64(k-whole) - fraction) }
 }
 
-// decimal returns the number that a person wrote to get this float: the shortest decimal that reads back as it. The
-// float itself will not do. 0.3 is stored a little below three tenths, so ten seconds of it would hold two arrivals.
+// decimal returns the shortest decimal that parses as rate, which is what the user wrote. The float
+// itself is not good enough: 0.3 is stored as slightly less, so 10 s at that rate would contain
+// only two arrivals.
 func decimal(rate float64) *big.Rat {
 	r, _ := new(big.Rat).SetString(strconv.FormatFloat(rate, 'g', -1, 64))
 	return r
@@ -145,10 +154,10 @@ func decimal(rate float64) *big.Rat {
 // seconds returns d as an exact number of seconds.
 func seconds(d time.Duration) *big.Rat { return big.NewRat(int64(d), int64(time.Second)) }
 
-// floor returns the whole part of a number that is not negative and below 2^63.
+// floor returns the integer part of r, which must be in [0, 2^63).
 func floor(r *big.Rat) int64 { return new(big.Int).Quo(r.Num(), r.Denom()).Int64() }
 
-// ceil returns the least whole number that is not below r, for the numbers that floor takes.
+// ceil returns the smallest integer that is not below r, for the same range as floor.
 func ceil(r *big.Rat) int64 {
 	if n := floor(r); r.IsInt() {
 		return n
@@ -156,9 +165,9 @@ func ceil(r *big.Rat) int64 {
 	return floor(r) + 1
 }
 
-// nanoseconds rounds t, in nanoseconds, down. An instant that is whole on paper may have come out a few roundings below
-// that, relative to scale, the largest number on the way to it; it is lifted first. Without that, an arrival due at the
-// end of a warm-up would at times fall into it.
+// nanoseconds rounds t, in nanoseconds, down. A time that is mathematically an integer may be
+// computed a few ulps of scale too low, where scale is the largest intermediate value, so t is
+// nudged up first. Otherwise an arrival due at the end of the warm-up could fall inside it.
 func nanoseconds(t, scale float64) time.Duration {
 	return time.Duration(math.Floor(t + scale*0x1p-50))
 }

@@ -115,7 +115,8 @@ func TestConstantArrivalsAreDueWhereTheIntegralPassesTheirNumber(t *testing.T) {
 	})
 }
 
-// The integral of what Invert returns is n, but for what arrives within a nanosecond and roundings of n itself.
+// The integral of what Invert returns is n, but for what arrives within a nanosecond and roundings
+// of n itself.
 func TestTheInverseUndoesTheIntegral(t *testing.T) {
 	t.Parallel()
 	eachShape(t, func(t *testing.T, row row) {
@@ -149,7 +150,8 @@ func TestTheIntegralUndoesTheInverse(t *testing.T) {
 			if rate < 1e-3 { // as many arrivals before many instants
 				continue
 			}
-			// Two nanoseconds, and what the roundings of some 20,000 arrivals make of the time at this rate.
+			// Two nanoseconds, and what the roundings of some 20,000 arrivals make of the time at
+			// this rate.
 			tolerance := 2 + 5e-11*1e9/rate
 			if got := row.shape.Invert(row.shape.Integral(at)); math.Abs(float64(got-at)) > tolerance {
 				t.Fatalf("Invert(Integral(%s)) = %s, at a rate of %v/s", at, got, rate)

@@ -15,7 +15,7 @@ type sine struct {
 	perPeriod       float64 // arrivals
 }
 
-// NewSine returns a rate that swings about a mean; it begins at the mean, upwards.
+// NewSine returns a rate that oscillates around a mean. It starts at the mean, rising.
 //
 //	r(t) = M + A sin(2 pi t / P)                        M  mean, messages per second
 //	N(t) = M t + A P / (2 pi) x (1 - cos(2 pi t / P))   A  amplitude, messages per second, 0 to M
@@ -27,12 +27,13 @@ type sine struct {
 //	0   +------------------------------------- t
 //	    0                P                 2 P
 //
-// The inverse has no closed form. Whole periods are divided off; in the one that is left, with x = 2 pi t / P,
+// The inverse has no closed form. After whole periods are subtracted, with x = 2 pi t / P,
 //
 //	x + a (1 - cos x) = y        a  A / M        y  2 pi n / (M P), n the arrivals since the period began
 //
-// is Kepler's equation turned by a quarter, solved by Newton's method between bounds. Errors wrap ErrBadShape (an amplitude
-// above the mean, or no period), ErrNegativeRate, ErrBadSpan, ErrLongSpan or ErrTooMany.
+// is Kepler's equation shifted by a quarter period, and is solved by a bracketed Newton's method.
+// Errors wrap ErrBadShape (an amplitude above the mean, or a period that is not positive),
+// ErrNegativeRate, ErrBadSpan, ErrLongSpan or ErrTooMany.
 func NewSine(mean, amplitude float64, period, span time.Duration) (Shape, error) {
 	if err := checkRates(mean, amplitude); err != nil {
 		return nil, fmt.Errorf("sine: %w", err)
@@ -47,14 +48,14 @@ func NewSine(mean, amplitude float64, period, span time.Duration) (Shape, error)
 	s.span, s.total = span, new(big.Rat).Mul(decimal(mean), seconds(span))
 	s.perPeriod, _ = new(big.Rat).Mul(decimal(mean), seconds(period)).Float64()
 	if err := check(s); err != nil {
-		return nil, fmt.Errorf("sine about %v/s for %s: %w", mean, span, err)
+		return nil, fmt.Errorf("sine around %v/s for %s: %w", mean, span, err)
 	}
 	s.total.Add(s.total, new(big.Rat).SetFloat64(s.swing(span))) // 0 after whole periods, so the count is exact there
 	s.count, _ = s.total.Float64()
 	return s, nil
 }
 
-// swing returns the arrivals that the sine has added by t to those of the mean.
+// swing returns the arrivals that the oscillation has added by time t, relative to the mean.
 func (s *sine) swing(t time.Duration) float64 {
 	half := math.Sin(math.Pi * float64(t%s.period) / float64(s.period))
 	return s.amplitude * s.period.Seconds() / math.Pi * half * half // 1 - cos x = 2 sin^2(x/2), without the cancellation
@@ -88,11 +89,12 @@ func (s *sine) Invert(n float64) time.Duration {
 	return min(t+nanoseconds(turn*float64(s.period), float64(t+s.period)), s.span)
 }
 
-// maxSteps bounds the search for an angle. Newton's method needs three to five steps; close to where the rate touches 0 it
-// slows down to a third per step, and halving takes over.
+// maxSteps limits the iterations of angle. Newton's method needs three to five. Near a rate of 0 it
+// gains only a third per step, and bisection takes over.
 const maxSteps = 64
 
-// angle returns x with x + a (1 - cos x) = y, for a in [0, 1]. The left side never falls, and exceeds x by 0 to 2 a.
+// angle solves x + a (1 - cos x) = y for x, with a in [0, 1]. The left side is non-decreasing, and
+// exceeds x by 0 to 2a.
 func angle(y, a float64) float64 {
 	low, high := y-2*a, y
 	x := y - a*(1-math.Cos(y-a))
@@ -108,7 +110,7 @@ func angle(y, a float64) float64 {
 		if !(next >= low && next <= high) { // also when the slope is 0
 			next = low + (high-low)/2
 		}
-		if math.Abs(next-x) <= 4e-15 { // a few roundings of 2 pi: a stricter bound may never be met
+		if math.Abs(next-x) <= 4e-15 { // a few ulps of 2 pi; a stricter bound may never be met
 			return next
 		}
 		x = next

@@ -1,7 +1,8 @@
-// Package captured reads messages that somebody took from a broker, so that they can be sent again.
+// Package captured reads messages that were captured from a broker, so that they can be replayed.
 //
-// The file has a document of JSON in each line: the body of a message, or a message as RabbitMQ writes it down, with all that stood beside the body
-// (record.go). Bodies of both kinds, and empty lines, can stand in one file.
+// The file has one JSON document per line: either a message body, or a RabbitMQ record that
+// includes the properties and headers (see record.go). One file may mix both kinds and contain
+// empty lines.
 package captured
 
 import (
@@ -18,57 +19,59 @@ import (
 	"spillway/internal/input/textfile"
 )
 
-// Message is one of them.
+// Message is one captured message.
 type Message struct {
-	Line int // in the file, from 1
+	Line int // 1-based line number in the file
 	Body []byte
-	Head *Head // nil where the file has only the body
+	Head *Head // nil if the file has only the body
 }
 
-// Head is what stood beside the body of a message.
+// Head holds a message's routing key, properties and headers.
 type Head struct {
 	RoutingKey                       string
 	ContentType, CorrelationID, Type string
-	Own                              broker.Own // to be read only
+	Own                              broker.Own // read-only
 }
 
-// Bounds of a file, whose messages are kept in memory.
+// Limits on a file, whose messages are kept in memory.
 const (
 	MaxMessages = 100_000
-	MaxBody     = 1 << 20 // bytes; as long as other bodies of a run can be
-	// maxHeaderValues bounds the headers of all messages, with the values in their lists and tables: each takes many times its text in memory.
+	MaxBody     = 1 << 20 // bytes; the same limit as for generated bodies
+	// maxHeaderValues limits the headers of all messages, including nested values, because each
+	// takes many times its text size in memory.
 	maxHeaderValues = 30 * MaxMessages
 )
 
-// Errors of a whole file.
+// Errors about the file as a whole.
 var (
-	ErrNone    = errors.New("has no message; write one JSON document a line, or capture from a queue that has messages")
+	ErrNone    = errors.New("has no messages; write one JSON document per line, or capture from a queue that has messages")
 	ErrTooMany = fmt.Errorf("has more than %d messages", MaxMessages)
 )
 
-// Errors of a line.
+// Errors about one line.
 var (
-	errNoUTF8       = errors.New("is no UTF-8")
-	errNothing      = errors.New("is what RabbitMQ answers for an empty queue, and no message")
-	errComment      = errors.New("is a comment, which JSON does not have; remove the line")
-	errHeaderValues = fmt.Errorf("brings the file to more than %d header values; capture fewer messages", maxHeaderValues)
-	errLongBody     = fmt.Errorf("has a body of more than %d MiB", MaxBody>>20)
+	errInvalidUTF8   = errors.New("is not valid UTF-8")
+	errEmptyResponse = errors.New("is RabbitMQ's response for an empty queue, not a message")
+	errComment       = errors.New("is a comment, which JSON does not allow; remove the line")
+	errHeaderValues  = fmt.Errorf("brings the file to more than %d header values; capture fewer messages", maxHeaderValues)
+	errLongBody      = fmt.Errorf("has a body of more than %d MiB", MaxBody>>20)
 )
 
-// IsFile reports whether a file has such messages, by the end of its name.
+// IsFile reports whether name has the extension of a capture file: .jsonl or .ndjson.
 func IsFile(name string) bool {
 	end := strings.ToLower(filepath.Ext(name))
 	return end == ".jsonl" || end == ".ndjson"
 }
 
-// Read reads a whole file. The bodies may share its memory. An error about a line is an *textfile.PlaceError.
+// Read parses the contents of a capture file. The bodies may alias file. An error about a line is a
+// *textfile.PlaceError.
 func Read(file []byte) ([]Message, error) {
 	text, err := textfile.Bytes(file)
 	if err != nil {
 		return nil, err
 	}
-	r := reader{all: make([]Message, 0, min(MaxMessages, bytes.Count(text, []byte("\n"))+1))} // one after the other they would take five times as much
-	if found, err := r.response(1, text); err != nil {                                        // also over several lines, as some tools write it
+	r := reader{all: make([]Message, 0, min(MaxMessages, bytes.Count(text, []byte("\n"))+1))} // growing the slice would allocate five times as much
+	if found, err := r.response(1, text); err != nil {                                        // some tools spread a response over several lines
 		return nil, err
 	} else if found {
 		return r.all, nil
@@ -99,24 +102,25 @@ func (r *reader) line(number int, line []byte) error {
 	document := slices.Clip(bytes.TrimSpace(line))
 	switch {
 	case !utf8.Valid(line):
-		return placed(number, errNoUTF8)
+		return atLine(number, errInvalidUTF8)
 	case document[0] == '#' || bytes.HasPrefix(document, []byte("//")):
-		return placed(number, errComment)
+		return atLine(number, errComment)
 	case !json.Valid(line):
-		return noJSON(number, line)
+		return syntaxError(number, line)
 	case string(document) == "[]":
-		return placed(number, errNothing)
+		return atLine(number, errEmptyResponse)
 	}
 	if found, err := r.response(number, line); found {
 		return err
 	}
-	return placed(number, r.add(Message{Line: number, Body: document}))
+	return atLine(number, r.add(Message{Line: number, Body: document}))
 }
 
-// response adds the messages of a text that RabbitMQ has written, and reports false for any other.
+// response adds the messages in a RabbitMQ response or trace record. It returns false for any other
+// text.
 func (r *reader) response(number int, text []byte) (found bool, err error) {
 	if err := errorResponse(text); err != nil {
-		return true, placed(number, err)
+		return true, atLine(number, err)
 	}
 	found, err = eachRecord(text, func(one *record) error {
 		m, err := one.message()
@@ -125,21 +129,21 @@ func (r *reader) response(number int, text []byte) (found bool, err error) {
 		}
 		return r.add(m)
 	})
-	return found, placed(number, err)
+	return found, atLine(number, err)
 }
 
-// placed returns an error with its line, unless it is about the whole file.
-func placed(number int, err error) error {
+// atLine adds the line number to err, unless err is about the file as a whole.
+func atLine(number int, err error) error {
 	if err == nil || errors.Is(err, ErrTooMany) {
 		return err
 	}
 	return &textfile.PlaceError{Line: number, Err: err}
 }
 
-// noJSON says where a line stops being JSON.
-func noJSON(number int, line []byte) error {
+// syntaxError returns the position at which a line stops being valid JSON.
+func syntaxError(number int, line []byte) error {
 	err := json.Unmarshal(line, new(json.RawMessage))
-	place := &textfile.PlaceError{Line: number, Err: fmt.Errorf("a line has to be a whole document of JSON: %w", err)}
+	place := &textfile.PlaceError{Line: number, Err: fmt.Errorf("each line must be a complete JSON document: %w", err)}
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 		place.Column = int(syntax.Offset)
 	}

@@ -8,10 +8,11 @@ import (
 	"slices"
 )
 
-// maxRecord bounds the JSON of one record, in bytes: escapes can make a body six times as long.
+// maxRecord limits the JSON of one record, in bytes. Escapes can make a body six times as long.
 const maxRecord = 8 * MaxBody
 
-// fields are those that a record, or an error response of the management API, can have. One that is absent is nil.
+// fields holds the fields that identify a record or an error response of the management API. Absent
+// fields are nil.
 type fields struct {
 	Payload      json.RawMessage `json:"payload"`
 	Encoding     json.RawMessage `json:"payload_encoding"`
@@ -26,8 +27,9 @@ type fields struct {
 	RoutedQueues json.RawMessage `json:"routed_queues"`
 }
 
-// resembleRecord reports whether the fields are those of a record, complete or not. Bodies have fields such as payload and properties, too, so it takes
-// a name that only RabbitMQ uses, or the whole route.
+// resembleRecord reports whether the fields are those of a record, complete or not. Bodies may also
+// have fields such as payload and properties, so it requires a name that only RabbitMQ uses, or all
+// of the routing fields.
 func (f *fields) resembleRecord() bool {
 	has := func(field json.RawMessage) bool { return field != nil }
 	rare := slices.ContainsFunc([]json.RawMessage{f.Encoding, f.Size, f.RoutedQueues}, has)
@@ -35,14 +37,15 @@ func (f *fields) resembleRecord() bool {
 	return routed || rare && (has(f.Payload) || has(f.Properties) && has(f.Key))
 }
 
-// AreRecords reports whether a text is one or more messages as RabbitMQ writes them down.
+// AreRecords reports whether text consists of one or more RabbitMQ message records.
 func AreRecords(text []byte) bool {
 	found, err := eachRecord(text, func(*record) error { return nil })
 	return found && err == nil
 }
 
-// eachRecord calls visit for a record, or for each of a list. It reports false for any other text. It decodes one at a time, and stops at the first
-// element that is no record, so a long list of something else costs no memory.
+// eachRecord calls visit for a record, or for each record of a list. It returns false for any other
+// text. It decodes one element at a time and stops at the first that is not a record, so a long
+// list of something else costs no memory.
 func eachRecord(text []byte, visit func(*record) error) (found bool, err error) {
 	text = bytes.TrimSpace(text)
 	if !bytes.Contains(text, []byte(`"payload`)) && !bytes.Contains(text, []byte(`"routing_key`)) || !json.Valid(text) {
@@ -57,7 +60,7 @@ func eachRecord(text []byte, visit func(*record) error) (found bool, err error) 
 		_ = list.Decode(&element) // the text is valid
 		r, err := recordOf(element)
 		switch {
-		case errors.Is(err, errNoRecord) && n == 1:
+		case errors.Is(err, errNotRecord) && n == 1:
 			return false, nil
 		case err == nil:
 			err = visit(r)
@@ -66,19 +69,19 @@ func eachRecord(text []byte, visit func(*record) error) (found bool, err error) 
 			return true, err
 		}
 		if err != nil {
-			return true, fmt.Errorf("message %d there: %w", n, err)
+			return true, fmt.Errorf("message %d: %w", n, err)
 		}
 	}
 	return true, nil
 }
 
-var errNoRecord = errors.New("is no captured message, as those before it are; put bodies on lines of their own")
+var errNotRecord = errors.New("is not a captured message, unlike those before it; put each body on its own line")
 
 // recordOf decodes one record. The error is errNoRecord for a document that does not resemble one.
 func recordOf(document []byte) (*record, error) {
 	var f fields
 	if json.Unmarshal(document, &f) != nil || !f.resembleRecord() {
-		return nil, errNoRecord
+		return nil, errNotRecord
 	}
 	if len(document) > maxRecord {
 		return nil, errLongBody
@@ -94,21 +97,22 @@ func recordOf(document []byte) (*record, error) {
 	return nil, fmt.Errorf("looks like a captured message, but %s; keep the fields as RabbitMQ wrote them, or put only the body on the line", problem)
 }
 
-// maxErrorResponse is above the size of any error response of the management API, in bytes.
+// maxErrorResponse exceeds the size of any error response of the management API, in bytes.
 const maxErrorResponse = 4 << 10
 
-// errorResponse returns an error for what the management API answers to a failed request, which curl saves like any other response.
+// errorResponse returns an error if document is an error response of the management API, which curl
+// saves like any other response.
 func errorResponse(document []byte) error {
 	if len(document) > maxErrorResponse || !bytes.Contains(document, []byte(`"reason"`)) {
 		return nil
 	}
 	var response map[string]json.RawMessage
-	_ = json.Unmarshal(document, &response) // what is no object stays empty
+	_ = json.Unmarshal(document, &response) // stays empty unless it is an object
 	if len(response) != 2 || response["error"] == nil || response["reason"] == nil {
 		return nil
 	}
 	var text [2]string
-	_, _ = json.Unmarshal(response["error"], &text[0]), json.Unmarshal(response["reason"], &text[1]) // another type stays empty
+	_, _ = json.Unmarshal(response["error"], &text[0]), json.Unmarshal(response["reason"], &text[1]) // stays empty unless it is a string
 	return fmt.Errorf("is an error response of RabbitMQ's management API (%.100q: %.200q), not a message; check user, virtual host and queue, and capture again",
 		text[0], text[1])
 }

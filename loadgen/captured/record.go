@@ -13,30 +13,31 @@ import (
 	"spillway/internal/envelope"
 )
 
-// record is a message as RabbitMQ writes it down: in an answer of the management API (/api/queues/VHOST/NAME/get), or in a file of the plugin
-// rabbitmq_tracing in the format JSON. Read in their sources, versions 3.10 to 4.3.
+// record is a message as RabbitMQ serialises it, in a response of the management API
+// (/api/queues/VHOST/NAME/get) or in a JSON file of the rabbitmq_tracing plugin. The format is
+// taken from their sources, versions 3.10 to 4.3.
 type record struct {
 	Payload    *string         `json:"payload"`
 	Properties json.RawMessage `json:"properties"`
 
-	// Of the management API.
+	// Fields of the management API.
 	Key      *string `json:"routing_key"`
 	Encoding string  `json:"payload_encoding"`
-	Size     float64 `json:"payload_bytes"` // of the whole payload; some tools write 7 as 7.0
+	Size     float64 `json:"payload_bytes"` // size before truncation; some tools write 7 as 7.0
 
-	// Of the plugin.
+	// Fields of the tracing plugin.
 	Keys []string `json:"routing_keys"`
 	Node string   `json:"node"`
 	Kind string   `json:"type"`
 }
 
-// Encodings of payloads. The plugin has only the latter, and does not say so.
+// Payload encodings. The tracing plugin always uses base64, without declaring it.
 const (
 	asText   = "string"
 	asBase64 = "base64"
 )
 
-// problem says what a record lacks; "" for nothing.
+// problem describes what a record lacks, or returns "".
 func (r *record) problem() string {
 	ofTrace := len(r.Keys) > 0 && r.Node != "" && (r.Kind == "published" || r.Kind == "received")
 	switch {
@@ -57,7 +58,8 @@ func (r *record) problem() string {
 	}
 }
 
-// checkSize refuses a payload that may have been truncated. One that is shorter than it was and still a whole JSON object or array was edited.
+// checkSize rejects a payload that may have been truncated. A shorter payload that is still a
+// complete JSON object or array was edited, and is accepted.
 func (r *record) checkSize(body []byte) error {
 	if r.Size <= float64(len(body)) || bytes.IndexAny(bytes.TrimSpace(body), "{[") == 0 && json.Valid(body) {
 		return nil
@@ -66,13 +68,15 @@ func (r *record) checkSize(body []byte) error {
 		len(body), r.Size)
 }
 
-// maxProperties bounds the JSON of a record's properties and headers, in bytes. On the wire they fit into one frame, of 128 KiB by default.
+// maxProperties limits the JSON of a record's properties and headers, in bytes. On the wire they
+// must fit in one frame, 128 KiB by default.
 const maxProperties = 1 << 20
 
 var errLongProperties = fmt.Errorf("has more than %d MiB of properties and headers", maxProperties>>20)
 
-// properties are those of a record that a message is sent with. The others are the run's: the message id, the time, and that it is persistent. Or they
-// were about the captured message alone: who published it, and when it expired.
+// properties holds the record's properties that are replayed. The run sets the message id,
+// timestamp and persistence itself. The publishing user and the expiration applied only to the
+// captured message.
 type properties struct {
 	ContentType     string          `json:"content_type"`
 	ContentEncoding string          `json:"content_encoding"`
@@ -102,7 +106,7 @@ func (r *record) message() (m Message, err error) {
 		return m, fmt.Errorf("properties: %w", err)
 	}
 	if p.Priority < 0 || p.Priority > math.MaxUint8 || p.Priority != math.Trunc(p.Priority) {
-		return m, fmt.Errorf("properties: priority %v: want a whole number from 0 to 255", p.Priority)
+		return m, fmt.Errorf("properties: priority %v: want an integer from 0 to 255", p.Priority)
 	}
 	m.Head = &Head{
 		ContentType: p.ContentType, CorrelationID: p.CorrelationID, Type: p.Type,
@@ -119,7 +123,7 @@ func (r *record) message() (m Message, err error) {
 	return m, nil
 }
 
-// readTable reads what is an object, or an empty list: RabbitMQ does not tell an empty table from that.
+// readTable decodes an object or an empty list, which is how RabbitMQ writes an empty table.
 func readTable(text json.RawMessage, into any) error {
 	if len(text) == 0 || string(text) == "[]" {
 		return nil
@@ -129,7 +133,8 @@ func readTable(text json.RawMessage, into any) error {
 	return d.Decode(into)
 }
 
-// headersOf returns the headers but those that tell of what became of the captured message.
+// headersOf returns the headers, except for the broker's own and the trace context, which describe
+// the captured message's history.
 func headersOf(text json.RawMessage) ([]broker.Header, error) {
 	var table map[string]any
 	if err := readTable(text, &table); err != nil {
@@ -155,14 +160,14 @@ func headersOf(text json.RawMessage) ([]broker.Header, error) {
 	return all, nil
 }
 
-// plain returns a value as broker.Header has it: whole numbers are apart from others.
+// plain converts a value to the types of broker.Header, which distinguish integers from floats.
 func plain(value any) any {
 	switch v := value.(type) {
 	case json.Number:
 		if whole, err := v.Int64(); err == nil {
 			return whole
 		}
-		fraction, _ := v.Float64() // one that is too large is infinite
+		fraction, _ := v.Float64() // overflows to infinity
 		return fraction
 	case []any:
 		for i := range v {
@@ -176,7 +181,7 @@ func plain(value any) any {
 	return value
 }
 
-// nested returns how many values are within a list or a table, at any depth.
+// nested returns the number of values inside a list or table, at any depth.
 func nested(value any) (n int) {
 	switch v := value.(type) {
 	case []any:

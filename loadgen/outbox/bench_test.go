@@ -25,7 +25,8 @@ func benchFactory(base *event.Clock, exchange string) *publish.Factory {
 	}
 }
 
-// BenchmarkDirect publishes messages of 512 bytes as the direct mode does: `make bench-self` compares BenchmarkRelay with it.
+// BenchmarkDirect publishes messages of 512 bytes as the direct mode does: `make bench-self`
+// compares BenchmarkRelay with it.
 func BenchmarkDirect(b *testing.B) {
 	rabbit, base := rabbittest.New(b, nil), event.NewClock()
 	b.ResetTimer()

@@ -200,7 +200,8 @@ func TestMarksAreWrittenAlsoWhenTheClaimsTransactionIsGone(t *testing.T) {
 	s.wantLying(n, n)
 }
 
-// TestAClaimIsKeptWhileTheDatabaseStandsStill has the marks wait for a lock, for longer than they may after a hard stop.
+// TestAClaimIsKeptWhileTheDatabaseStandsStill has the marks wait for a lock, for longer than they
+// may after a hard stop.
 func TestAClaimIsKeptWhileTheDatabaseStandsStill(t *testing.T) {
 	t.Parallel()
 	s := newStage(t)

@@ -51,7 +51,7 @@ func (l *Listener) Wake() <-chan struct{} { return l.notifier.Wake() }
 
 // Run listens until ctx ends, and reconnects when needed. It returns nil.
 func (l *Listener) Run(ctx context.Context) error {
-	keepConnected(ctx, l.notifier.pool, func(conn *pgx.Conn) error { return l.notifier.hear(ctx, conn) })
+	keepConnected(ctx, l.notifier.pool, func(conn *pgx.Conn) error { return l.notifier.listen(ctx, conn) })
 	return nil
 }
 

@@ -76,7 +76,8 @@ func TestADualWriteLosesWhatDiesBetweenItsSteps(t *testing.T) {
 	}
 }
 
-// wantAnnounced fails unless each of n arrivals was announced once, and the rest but those shed has one final outcome.
+// wantAnnounced fails unless each of n arrivals was announced once, and the rest but those shed has
+// one final outcome.
 func (s *stage) wantAnnounced(n, shed int64) {
 	s.Helper()
 	if a, sh, f := total(s.seen.arrived), total(s.seen.shed), total(s.seen.finals); a != n || sh != shed || f != n-shed {

@@ -34,7 +34,7 @@ func TestTheFloor(t *testing.T) {
 		{"rises to the slack after an empty sweep", time.Minute, true, nil, scanSlack},
 	} {
 		f := scanStart{at: noon.Add(-c.begin), next: noon.Add(time.Hour)}
-		f.saw(c.sweep, c.rows, noon)
+		f.update(c.sweep, c.rows, noon)
 		if from, sweep := f.claim(noon); sweep || !from.Equal(noon.Add(-c.want)) {
 			t.Errorf("%s: the next claim begins %v before noon, sweep %t; want %v", c.name, noon.Sub(from), sweep, c.want)
 		}
@@ -46,7 +46,7 @@ func TestSweepsComeAgainHoweverMuchIsFoundAboveTheFloor(t *testing.T) {
 	for _, c := range []struct {
 		took, every time.Duration
 	}{
-		{time.Millisecond, sweepEvery}, {100 * time.Millisecond, 2 * time.Second}, {time.Minute, sweepAtMost},
+		{time.Millisecond, sweepEvery}, {100 * time.Millisecond, 2 * time.Second}, {time.Minute, maxSweepInterval},
 	} {
 		var f scanStart
 		sweeps := 0
@@ -59,7 +59,7 @@ func TestSweepsComeAgainHoweverMuchIsFoundAboveTheFloor(t *testing.T) {
 				sweeps++
 				f.swept(noon.Add(elapsed), c.took)
 			}
-			f.saw(sweep, due(0), noon.Add(elapsed))
+			f.update(sweep, due(0), noon.Add(elapsed))
 		}
 		if sweeps != 10 {
 			t.Errorf("sweeps of %v: %d in ten times %v", c.took, sweeps, c.every)
@@ -78,8 +78,8 @@ func TestOneSweepAtATime(t *testing.T) {
 	}
 }
 
-// TestOnlyTheFirstConfirmOfARowIsItsAcceptance plays a lost claim: a second relay publishes the row and marks it before the first
-// one has its answer.
+// TestOnlyTheFirstConfirmOfARowIsItsAcceptance plays a lost claim: a second relay publishes the row
+// and marks it before the first one has its answer.
 func TestOnlyTheFirstConfirmOfARowIsItsAcceptance(t *testing.T) {
 	t.Parallel()
 	b, row := NewRelayTracker(), id{1}

@@ -13,56 +13,57 @@ import (
 	"spillway/internal/event"
 )
 
-// lane is one claim after the other: claim, publish, await the answers, mark. One goroutine runs it.
+// lane is one goroutine that processes batches in sequence: claim, publish, wait for the confirms,
+// mark.
 type lane struct {
-	relay   *Relay
-	rows    []row // as long as a batch may be; a claim fills its head
-	claimed time.Duration
-	open    sync.WaitGroup // publishes that are not settled
-	verdict rowOutcomes
-	owed    bool // verdict could not be written with its claim
+	relay    *Relay
+	rows     []row // sized for a full batch; a claim fills a prefix
+	claimed  time.Duration
+	open     sync.WaitGroup // in-flight publishes
+	outcomes rowOutcomes
+	pending  bool // outcomes have not been written yet
 }
 
 func newLane(r *Relay) *lane { return &lane{relay: r, rows: make([]row, r.cfg.Batch)} }
 
-// run works until the session's epoch ends or the relay is to.
+// run processes batches until the session's publisher closes or the relay stops.
 func (l *lane) run(ctx context.Context, s *session) {
 	idle := time.NewTimer(0)
 	defer idle.Stop()
-	for failures := 0; l.goOn(ctx, s); {
+	for failures := 0; l.running(ctx, s); {
 		l.relay.cfg.RelayTracker.busyLanes.Add(1)
-		n, err := l.turn(ctx, s)
+		n, err := l.runBatch(ctx, s)
 		l.relay.cfg.RelayTracker.busyLanes.Add(-1)
 		switch {
 		case err != nil:
 			failures++
-			l.rest(ctx, s, idle, databaseBackoff.Delay(failures-1, rand.Float64()), nil)
-		case n < len(l.rows): // nothing is left, and a claim for each row that comes would cost more than all the rest
+			l.sleep(ctx, s, idle, databaseBackoff.Delay(failures-1, rand.Float64()), nil)
+		case n < len(l.rows): // the table is drained, and one claim per new row would dominate the cost
 			failures = 0
-			l.rest(ctx, s, idle, l.relay.cfg.Poll, l.relay.cfg.Wake)
+			l.sleep(ctx, s, idle, l.relay.cfg.Poll, l.relay.cfg.Wake)
 		default:
 			failures = 0
 		}
 	}
-	if l.owed && !l.relay.killed.Load() {
-		l.payLast(ctx)
+	if l.pending && !l.relay.killed.Load() {
+		l.writePending(ctx)
 	}
 }
 
-// databaseBackoff spaces the tries at a database that does not answer.
+// databaseBackoff spaces the attempts to reach an unresponsive database.
 var databaseBackoff = broker.Backoff{Min: 20 * time.Millisecond, Max: time.Second}
 
-func (l *lane) goOn(ctx context.Context, s *session) bool {
+func (l *lane) running(ctx context.Context, s *session) bool {
 	select {
 	case <-s.epoch.Done():
 		return false
 	default:
-		return !l.relay.killed.Load() && !l.relay.over(ctx)
+		return !l.relay.killed.Load() && !l.relay.stopping(ctx)
 	}
 }
 
-// rest waits for a wake-up, or as long as said.
-func (l *lane) rest(ctx context.Context, s *session, idle *time.Timer, wait time.Duration, wake <-chan struct{}) {
+// sleep waits for the given time, or for a wake-up.
+func (l *lane) sleep(ctx context.Context, s *session, idle *time.Timer, wait time.Duration, wake <-chan struct{}) {
 	idle.Reset(wait)
 	select {
 	case <-idle.C:
@@ -74,14 +75,15 @@ func (l *lane) rest(ctx context.Context, s *session, idle *time.Timer, wait time
 	}
 }
 
-// turn does one batch and returns how many rows it had. An error is the database's, or the pool's.
-func (l *lane) turn(ctx context.Context, s *session) (n int, err error) {
+// runBatch processes one batch and returns its number of rows. Errors come from the database or the
+// pool.
+func (l *lane) runBatch(ctx context.Context, s *session) (n int, err error) {
 	conn, err := l.relay.cfg.Pool.Acquire(ctx)
 	if err != nil {
 		return 0, err
 	}
-	defer conn.Release() // one that is closed or inside a transaction is not used again
-	if l.owed {
+	defer conn.Release() // the pool discards a connection that is closed or in a transaction
+	if l.pending {
 		if err := l.write(ctx, conn.Conn()); err != nil {
 			return 0, err
 		}
@@ -92,30 +94,30 @@ func (l *lane) turn(ctx context.Context, s *session) (n int, err error) {
 	return n, l.batch(ctx, s, conn, l.rows[:n])
 }
 
-// claim takes rows from the scan start, or from the first.
+// claim claims rows from the scan start or, in a sweep, from the beginning of the table.
 func (l *lane) claim(ctx context.Context, conn *pgx.Conn) (n int, err error) {
-	r, began := l.relay, time.Now()
-	from, sweep := r.scanStart.claim(began)
+	r, started := l.relay, time.Now()
+	from, sweep := r.scanStart.claim(started)
 	n, now, err := claim(ctx, conn, &r.cfg.Source, from, l.rows)
 	if err != nil {
 		return 0, err
 	}
 	l.claimed = r.cfg.Base.Now()
-	r.scanStart.saw(sweep, l.rows[:n], now)
+	r.scanStart.update(sweep, l.rows[:n], now)
 	if sweep {
-		r.scanStart.swept(time.Now(), time.Since(began))
+		r.scanStart.swept(time.Now(), time.Since(started))
 	}
 	if n > 0 {
 		r.cfg.RelayTracker.claims.Add(1)
 		r.cfg.RelayTracker.claimed.Add(int64(n))
 	}
 	if n == len(l.rows) {
-		leaveToken(r.busy)
+		trySignal(r.busy)
 	}
 	return n, nil
 }
 
-// batch publishes the rows of a claim, awaits the answers and writes the outcomes.
+// batch publishes the claimed rows, waits for the broker's responses and writes the outcomes.
 func (l *lane) batch(ctx context.Context, s *session, conn *pgxpool.Conn, rows []row) error {
 	if l.relay.kill(AfterClaim) {
 		return l.die(s, conn)
@@ -126,13 +128,13 @@ func (l *lane) batch(ctx context.Context, s *session, conn *pgxpool.Conn, rows [
 		guard.Stop()
 		return l.die(s, conn)
 	}
-	l.open.Wait() // bounded: an epoch that ends settles all, and the guard ends it
+	l.open.Wait() // bounded: closing the publisher settles everything, and guard closes it
 	guard.Stop()
 	if l.relay.kill(AfterConfirm) {
 		return l.die(s, conn)
 	}
-	l.verdict.judge(rows, rand.Float64)
-	l.owed = true
+	l.outcomes.classify(rows, rand.Float64)
+	l.pending = true
 	err := l.write(ctx, conn.Conn())
 	if err != nil {
 		l.relay.cfg.RelayTracker.lostClaims.Add(1)
@@ -144,16 +146,18 @@ func (l *lane) batch(ctx context.Context, s *session, conn *pgxpool.Conn, rows [
 	return nil
 }
 
-// die cuts the connections, as the end of a process would. The broker's goes first: the rows are free for other relays as
-// soon as the database's is gone, and until the driver has let go of them they count as in flight here.
+// die cuts the connections, like a process crash. The broker connection goes first: other relays
+// can claim the rows as soon as the database connection is gone, and the rows count as in flight
+// here until the driver has settled them.
 func (l *lane) die(s *session, conn *pgxpool.Conn) error {
 	s.epoch.Abort()
 	l.open.Wait()
-	_ = conn.Hijack().PgConn().Conn().Close() // the pool forgets it, the server hears no farewell
+	_ = conn.Hijack().PgConn().Conn().Close() // removed from the pool and closed without a Terminate message
 	return ErrKilled
 }
 
-// publish writes the rows through the window. It ends early with the epoch; what was not written then stays as it was.
+// publish publishes the rows through the confirm window. If the publisher closes, the remaining
+// rows are left unchanged.
 func (l *lane) publish(ctx context.Context, s *session, rows []row) {
 	for i := range rows {
 		select {
@@ -182,39 +186,40 @@ func (l *lane) send(s *session, i, token int) {
 		r.cfg.Load.Sent(event.Sent{Seq: w.seq, Scheduled: scheduled, At: w.sent, Republish: again, Relayed: true, Warmup: warmup})
 	}
 	l.open.Add(1)
-	if err := s.publish(uint64(token), &w.message); err != nil { // it may have arrived: unknown
+	if err := s.publish(uint64(token), &w.message); err != nil { // the broker may have received it
 		r.settled([]broker.Settlement{{Token: uint64(token), Outcome: broker.Unknown, At: time.Now(), Reason: err.Error()}})
 	}
 }
 
-// marksTimeout bounds the writing of outcomes after a hard stop: what the broker confirmed is known for a moment longer than
-// the run lasts, and each mark that is still written is one duplicate less.
+// marksTimeout limits the writing of outcomes after a hard stop. Each confirmed row that is still
+// marked avoids one duplicate.
 const marksTimeout = 5 * time.Second
 
-// write writes the outcomes. They are owed until that has worked: when the claim's transaction is gone they are written in
-// one of their own, before this lane claims anything else. But others may claim the same rows first, and publish them
-// again. So a database that stands still is given as long as a claim may live; only after that may its rows go out twice.
+// write writes the batch's outcomes, which stay pending until it succeeds. If the claim's
+// transaction is lost, they are written in a new one before this lane claims again, but another
+// lane may claim and republish the same rows first. So a stalled database gets as long as a claim
+// may last, and only then may rows be published twice.
 func (l *lane) write(ctx context.Context, conn *pgx.Conn) error {
-	ctx, release := broker.Outlive(ctx, l.relay.marking)
+	ctx, release := broker.Outlive(ctx, l.relay.markTimeout)
 	defer release()
-	ctx, cancel := context.WithTimeout(ctx, max(l.relay.marking, l.relay.cfg.Hold))
+	ctx, cancel := context.WithTimeout(ctx, max(l.relay.markTimeout, l.relay.cfg.Hold))
 	defer cancel()
-	if err := l.verdict.settle(ctx, conn, &l.relay.cfg.Source); err != nil {
+	if err := l.outcomes.settle(ctx, conn, &l.relay.cfg.Source); err != nil {
 		return err
 	}
-	l.owed = false
-	l.relay.cfg.RelayTracker.mark(l.verdict.confirmed)
+	l.pending = false
+	l.relay.cfg.RelayTracker.mark(l.outcomes.confirmed)
 	return nil
 }
 
-// payLast writes what is still owed when the lane ends, if the database answers within the bound.
-func (l *lane) payLast(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), l.relay.marking)
+// writePending writes the pending outcomes when the lane ends, if the database responds in time.
+func (l *lane) writePending(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), l.relay.markTimeout)
 	defer cancel()
 	conn, err := l.relay.cfg.Pool.Acquire(ctx)
 	if err != nil {
 		return // the rows stay unsent and are published again
 	}
 	defer conn.Release()
-	_ = l.write(ctx, conn.Conn()) // the same
+	_ = l.write(ctx, conn.Conn()) // likewise
 }

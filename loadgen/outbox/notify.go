@@ -15,61 +15,64 @@ import (
 	"spillway/internal/broker"
 )
 
-// channel returns the name under which wake-ups for a table travel. Names of channels are the database's, not a schema's,
-// and have at most 63 bytes.
+// channel returns the NOTIFY channel for a table. Channel names are global to the database, not per
+// schema, and are limited to 63 bytes.
 func channel(schema, table string) string {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(schema + "." + table))
 	return fmt.Sprintf("spillway_%016x", h.Sum64())
 }
 
-// notifyEvery is the shortest time between two wake-ups: below what a person would call lag, and long enough that what a relay
-// finds is worth a claim, a burst of publishes and a commit, whatever the rate.
+// notifyEvery is the minimum interval between notifications. It is too short to be noticed as lag,
+// but long enough that at any rate a relay finds enough rows to justify a claim, a burst of
+// publishes and a commit.
 const notifyEvery = 20 * time.Millisecond
 
-// Notifier tells relays, wherever they run, that rows were written. NOTIFY takes a lock on the whole database when its
-// transaction commits, so it stays out of the writers' transactions: they leave a hint here, and one connection of the
-// Notifier's own sends at most one NOTIFY every few milliseconds, which another hears. It is no data path. A hint that is lost,
-// with a connection or the process, costs the relays' polling interval.
+// Notifier notifies relays in any process that rows were written. NOTIFY takes a database-wide lock
+// when its transaction commits, so it stays out of the writers' transactions. Writers call Hint;
+// one dedicated connection sends rate-limited notifications, and another listens. They carry no
+// data: a hint that is lost with a connection or the process only delays the relays by their poll
+// interval.
 type Notifier struct {
 	pool    *pgxpool.Pool
 	channel string
-	hints   chan struct{} // one token
-	wake    chan struct{} // one token
+	hints   chan struct{} // capacity 1
+	wake    chan struct{} // capacity 1
 	sent    atomic.Int64
 }
 
-// NewNotifier returns a notifier for a table of a schema. Run sends and hears.
+// NewNotifier returns a notifier for a table of a schema. Call Run to start it.
 func NewNotifier(pool *pgxpool.Pool, schema, table string) *Notifier {
 	return &Notifier{pool: pool, channel: channel(schema, table), hints: make(chan struct{}, 1), wake: make(chan struct{}, 1)}
 }
 
-// Hint says that rows were committed. It never blocks and may be called from any goroutine.
-func (n *Notifier) Hint() { leaveToken(n.hints) } // one that is there already makes a wake-up after this commit
+// Hint signals that rows were committed. It never blocks, and is safe for concurrent use.
+func (n *Notifier) Hint() { trySignal(n.hints) } // a pending hint still causes a notification after this commit
 
-// Wake gives a token after each wake-up; several may make one. All relays of a process may wait on it: the one that takes
-// a full batch wakes its other lanes itself.
+// Wake returns a channel that receives a value after notifications, which may be coalesced. All
+// relays of a process may wait on it: one that claims a full batch wakes its other lanes itself.
 func (n *Notifier) Wake() <-chan struct{} { return n.wake }
 
-// leaveToken puts a token into a channel that has room for one, unless there is one already.
-func leaveToken(c chan<- struct{}) {
+// trySignal sends on a channel of capacity 1, unless a signal is already pending.
+func trySignal(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:
 	default:
 	}
 }
 
-// Run sends and hears wake-ups until ctx ends, on two connections of the pool, again after a lost one. It returns nil.
+// Run sends and receives notifications on two connections from the pool, and reconnects as needed.
+// It returns nil when ctx is done.
 func (n *Notifier) Run(ctx context.Context) error {
 	var both sync.WaitGroup
 	both.Go(func() { keepConnected(ctx, n.pool, func(conn *pgx.Conn) error { return n.send(ctx, conn) }) })
-	both.Go(func() { keepConnected(ctx, n.pool, func(conn *pgx.Conn) error { return n.hear(ctx, conn) }) })
+	both.Go(func() { keepConnected(ctx, n.pool, func(conn *pgx.Conn) error { return n.listen(ctx, conn) }) })
 	both.Wait()
 	return nil
 }
 
 func (n *Notifier) send(ctx context.Context, conn *pgx.Conn) error {
-	// A NOTIFY has nothing to flush that is worth waiting for.
+	// A NOTIFY writes nothing that needs to be durable.
 	if _, err := conn.Exec(ctx, `set synchronous_commit = off`); err != nil {
 		return err
 	}
@@ -89,36 +92,38 @@ func (n *Notifier) send(ctx context.Context, conn *pgx.Conn) error {
 	}
 }
 
-// hear begins with a token, for what was sent while nobody listened.
-func (n *Notifier) hear(ctx context.Context, conn *pgx.Conn) error {
+// listen signals once at the start, to cover notifications that were sent while it was not
+// listening.
+func (n *Notifier) listen(ctx context.Context, conn *pgx.Conn) error {
 	if _, err := conn.Exec(ctx, `listen `+pgx.Identifier{n.channel}.Sanitize()); err != nil {
 		return err
 	}
 	for {
-		leaveToken(n.wake)
+		trySignal(n.wake)
 		if _, err := conn.WaitForNotification(ctx); err != nil {
 			return err
 		}
 	}
 }
 
-// farewell bounds the closing of a connection.
-const farewell = time.Second
+// disconnectTimeout limits the closing of a connection.
+const disconnectTimeout = time.Second
 
-// keepConnected runs a session on a connection of its own, again with backoff when it fails, until ctx ends. The session's
-// settings end with the connection, which never goes back to the pool.
+// keepConnected runs session on a dedicated connection until ctx is done, and reconnects with
+// backoff when it fails. The connection never returns to the pool, so the session's settings do not
+// leak.
 func keepConnected(ctx context.Context, pool *pgxpool.Pool, session func(*pgx.Conn) error) {
 	for tries := 0; ctx.Err() == nil; tries++ {
 		borrowed, err := pool.Acquire(ctx)
 		if err == nil {
-			began := time.Now()
+			started := time.Now()
 			conn := borrowed.Hijack()
 			err = session(conn)
-			closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), farewell)
-			_ = conn.Close(closing) // broken, or of no more use
+			closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), disconnectTimeout)
+			_ = conn.Close(closing) // broken or not needed any more
 			cancel()
-			if time.Since(began) > databaseBackoff.Max {
-				tries = 0 // it was well for a while
+			if time.Since(started) > databaseBackoff.Max {
+				tries = 0 // it was healthy for a while
 			}
 		}
 		if err == nil || !broker.Wait(ctx, databaseBackoff.Delay(tries, rand.Float64())) {

@@ -1,27 +1,30 @@
-// Package outbox takes orders to the broker by way of the database, as a producer does that must not lose an event: order
-// and event are written in one transaction, and a relay publishes what was written. Beside it stand the two dual writes,
-// which do without, to show what they lose.
+// Package outbox implements the transactional outbox, for a producer that must not lose events: an
+// order and its event are written in one transaction, and a relay publishes the event. For
+// comparison it also implements the two dual writes, to show what they lose.
 //
 //	arrival -> Writer: one transaction { orders, outbox } -> Relay: claim, publish, confirm, mark sent -> broker
 //
-// A Sink joins both ends for one run and takes the place of a publish.Publisher. The package speaks to the broker through
-// the port, and never reads the tables to decide what to write.
+// A [Sink] combines the writer and the relays of one run, and replaces a publish.Publisher. The
+// package uses only the broker interface, and never reads the tables to decide what to write.
 //
-// Orders that wait for a writer share a transaction. One for each order took most of a machine that also ran the servers, and
-// waiting for a fuller one would make every order late. The price: a single writer commits in order, so no relay meets a row
-// that becomes visible late. A profile that is about such rows sets publish.outbox.writers.
+// Orders that wait for a writer share a transaction. One transaction per order used most of a
+// machine that also ran the servers, and waiting for fuller batches would delay every order. The
+// trade-off is that a single writer commits in order, so relays never see a row that becomes
+// visible late. To test that case, set publish.outbox.writers.
 //
-// Invariants: an order and its event are written together or not at all. A row is marked sent only after the broker confirmed
-// it; one that was returned, nacked or not answered stays unsent and is published again under the same id. Rows are found by
-// being unsent, never by being newer than the last one seen, so a transaction that commits late is not skipped. While a claim
-// lives no other relay takes its rows. What may happen is that a row is published twice: after a crash between confirm and
-// mark, and after an unanswered publish. Order among rows is not promised: relays overtake each other.
+// Invariants: an order and its event are written atomically. A row is marked as sent only after the
+// broker has confirmed it; one that was returned, nacked or got no response stays unsent and is
+// republished with the same id. Rows are selected because they are unsent, never because they are
+// newer than the last one seen, so a late commit is not skipped. While a claim is open, no other
+// relay takes its rows. A row may be published twice: after a crash between confirm and mark, or
+// after a publish without a response. Order is not guaranteed, since relays overtake each other.
 //
-// What a claim costs. It is a transaction that stays open from the claim until the confirms are in and the marks are
-// written, tens of milliseconds as a rule, and at most RelayConfig.Hold. Its row locks keep other relays away and end by
-// themselves with its connection, so a dead relay holds up nothing; no lease has to be written, waited for, or renewed.
-// The price: each claimed row is written twice (lock, then mark), and while a claim is open vacuum can remove nothing that
-// died since it began, so dead entries gather at the left edge of the index that claims read (see scan start).
+// A claim is a transaction that stays open until the confirms have arrived and the marks are
+// written: typically tens of milliseconds, and at most RelayConfig.Hold. Its row locks exclude
+// other relays and end with its connection, so a crashed relay blocks nothing, and there is no
+// lease to write, wait for or renew. The cost is that each claimed row is written twice (lock, then
+// mark), and that vacuum cannot remove rows that died after an open claim started. Dead entries
+// therefore accumulate at the left edge of the index that claims read (see scanStart).
 package outbox
 
 import (
@@ -34,23 +37,24 @@ import (
 	"spillway/loadgen/publish"
 )
 
-// Config is what a Sink needs.
+// Config configures a Sink.
 type Config struct {
-	Schema string       // the search_path of the pool, which gives the connections that Connections counts
-	Writer WriterConfig // of orders with their events
-	Relay  RelayConfig  // the sink has a tracker and a wake-up of its own
-	Relays int          // each with a connection to the broker
+	Schema string       // the pool's search_path; see Connections for the pool's size
+	Writer WriterConfig // writes orders with their events
+	Relay  RelayConfig  // the sink sets RelayTracker and Wake
+	Relays int          // number of relays, each with its own broker connection
 }
 
-// Connections returns how many connections to the database a Sink with these settings takes at most: one for each writer
-// and lane, one each to send and to hear wake-ups, and one for the drain.
+// Connections returns the maximum number of database connections that a Sink uses: one per writer
+// and lane, two for notifications, and one for the drain.
 func Connections(writers, relays, lanes int) int { return writers + relays*lanes + 3 }
 
-// RelayConnections returns how many connections to the database relays by themselves take at most: one for each lane, and one
-// for the drain.
+// RelayConnections returns the maximum number of database connections that standalone relays use:
+// one per lane, and one for the drain.
 func RelayConnections(relays, lanes int) int { return relays*lanes + 1 }
 
-// Sink takes arrivals to the broker by way of the outbox. Offer and Finish belong to one goroutine, Run to another.
+// Sink delivers arrivals to the broker through the outbox. One goroutine calls Offer and Finish,
+// and another calls Run.
 type Sink struct {
 	tracker  *RelayTracker
 	writer   *Writer
@@ -63,8 +67,8 @@ func New(cfg Config) *Sink {
 	pool, written := cfg.Writer.Pool, cfg.Writer.Written
 	s := &Sink{tracker: NewRelayTracker(), notifier: NewNotifier(pool, cfg.Schema, postgres.OutboxOrders)}
 	cfg.Writer.Event = true
-	cfg.Writer.Written = func(a publish.Arrival, began time.Duration) {
-		written(a, began)
+	cfg.Writer.Written = func(a publish.Arrival, started time.Duration) {
+		written(a, started)
 		s.notifier.Hint()
 	}
 	s.writer = NewWriter(cfg.Writer)
@@ -73,14 +77,15 @@ func New(cfg Config) *Sink {
 	return s
 }
 
-// Offer hands one arrival in. It never blocks.
+// Offer submits one arrival. It never blocks.
 func (s *Sink) Offer(a publish.Arrival) { s.writer.Offer(a) }
 
-// Finish says that no more arrivals come.
+// Finish signals that there are no more arrivals.
 func (s *Sink) Finish() { s.writer.Finish() }
 
-// Run writes and relays until every arrival is shed or written, and every row is confirmed or was last returned; or until
-// ctx, the hard stop, ends: what was not written by then is shed, and what was not relayed stays unsent in the table.
+// Run writes and relays until every arrival is shed or written, and every row is confirmed or was
+// returned on its last publish. If ctx is done first (a hard stop), unwritten arrivals are shed,
+// and unrelayed rows stay unsent in the table.
 func (s *Sink) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	wakes, quiet := context.WithCancel(ctx)
@@ -96,7 +101,7 @@ func (s *Sink) Run(ctx context.Context) error {
 	return group.Wait()
 }
 
-// Counts returns what the relays did so far.
+// Counts returns the relays' counters.
 func (s *Sink) Counts() Counts { return s.tracker.Counts() }
 
 // BusyLanes returns how many lanes of all relays are claiming, publishing or marking rows now.
@@ -105,5 +110,6 @@ func (s *Sink) BusyLanes() int { return int(s.tracker.busyLanes.Load()) }
 // Kills returns how many relays died and were replaced.
 func (s *Sink) Kills() int64 { return s.relays.Kills() }
 
-// Unresolved returns how many orders may have been written or not; see Writer.Unresolved. It is 0 after an orderly end.
+// Unresolved returns the number of orders whose write has an unknown outcome; see
+// Writer.Unresolved. It is 0 after a graceful stop.
 func (s *Sink) Unresolved() int64 { return s.writer.Unresolved() }

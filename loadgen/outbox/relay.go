@@ -14,45 +14,45 @@ import (
 	"spillway/internal/event"
 )
 
-// ErrKilled is returned by Relay.Run after RelayConfig.Kill had it die.
+// ErrKilled is returned by Relay.Run after RelayConfig.Kill has crashed the relay.
 var ErrKilled = errors.New("the relay was killed")
 
-// Point is a moment between two steps of a relay, at which it can be made to die.
+// Point is a point between two steps of a relay at which it can be killed.
 type Point uint8
 
 const (
 	_ Point = iota
-	// AfterClaim: rows are claimed, none is published.
+	// AfterClaim means that rows are claimed, but none is published.
 	AfterClaim
-	// AfterPublish: all are written to the broker, answers are under way.
+	// AfterPublish means that all rows are published, and their confirms are pending.
 	AfterPublish
-	// AfterConfirm: every answer is in, nothing is marked. The broker has the messages, the table does not know.
+	// AfterConfirm means that the broker has responded for all rows, but none is marked as sent.
 	AfterConfirm
-	// AfterMark: the marks are committed.
+	// AfterMark means that the marks are committed.
 	AfterMark
 )
 
-// RelayConfig is what a Relay needs.
+// RelayConfig configures a Relay.
 type RelayConfig struct {
-	Name         string // of its connection to the broker
+	Name         string // name of the broker connection
 	Driver       broker.Driver
-	Pool         *pgxpool.Pool // each lane takes one connection while it has a batch
+	Pool         *pgxpool.Pool // each lane uses one connection per batch
 	Source       Source
 	RelayTracker *RelayTracker // shared by the relays of one table
 	Base         *event.Clock
-	// MeasureFrom is the offset at which warm-up ends: what was due before it is warm-up.
+	// MeasureFrom is the offset at which the warm-up ends.
 	MeasureFrom time.Duration
-	Window      int           // unsettled publishes of all lanes together, 1 to 1000
-	Batch       int           // most rows of one claim, at least 1
-	Lanes       int           // claims at once: while one waits for its confirms and marks, another publishes
-	Poll        time.Duration // how long an idle lane waits before it looks again, woken or not
-	Hold        time.Duration // longest wait for the answers to a claim's rows, and again for their marks; beyond it the connection is given up
+	Window      int           // maximum number of in-flight publishes across all lanes, 1 to 1000
+	Batch       int           // maximum number of rows per claim, at least 1
+	Lanes       int           // concurrent claims: one lane publishes while another waits for confirms and marks
+	Poll        time.Duration // poll interval of an idle lane that is not woken
+	Hold        time.Duration // timeout for a claim's confirms, and again for its marks; the connection is then closed
 	Wake        <-chan struct{}
-	Load        event.LoadObserver // hears Sent and Settled of the run's own messages
-	Relayed     func(Relayed)      // hears of each row that the broker confirmed, from many goroutines; it must not block
+	Load        event.LoadObserver // receives Sent and Settled for the run's own messages
+	Relayed     func(Relayed)      // called concurrently for each confirmed row; must not block
 	Links       event.LinkObserver
-	// Kill, when not nil, is asked at every Point; true makes the relay die there as a crashed process does: both kinds of
-	// connections are cut, nothing is tidied up. It must be safe for concurrent use.
+	// Kill, if not nil, is called at every Point. Returning true crashes the relay there: its
+	// broker and database connections are cut without cleanup. It must be safe for concurrent use.
 	Kill func(Point) bool
 
 	// Deprecated: Use RelayTracker, which takes precedence.
@@ -61,47 +61,47 @@ type RelayConfig struct {
 
 // Relayed is one row that the broker confirmed.
 type Relayed struct {
-	// Lag is from the writing of the row, by the server's clock just before its commit, to the confirm. It is made of the
-	// row's age when it was claimed, which the server says, and the time since then on the run's clock, so no two clocks
-	// are compared.
+	// Lag is the time from the row's insert, just before its commit, to the confirm. It is the
+	// row's age when claimed, by the server's clock, plus the time since then by the run's clock,
+	// so it is immune to clock skew.
 	Lag       time.Duration
 	Warmup    bool
 	Duplicate bool // confirmed before; the lag is that of the later confirm
 
 	Table string
 	Seq   int64         // -1 for an event that is not one of the run's messages
-	At    time.Duration // of the confirm
+	At    time.Duration // time of the confirm
 }
 
-// Defaults of a RelayConfig that callers may use.
+// Suggested values for RelayConfig.
 const (
-	// DefaultBatch is two of the usual windows: large enough that the cost of a claim is spread, small enough that it is
-	// over in tens of milliseconds.
+	// DefaultBatch is twice the default confirm window: large enough to amortise the cost of a
+	// claim, and small enough to finish in tens of milliseconds.
 	DefaultBatch = 512
 	DefaultLanes = 2
 	DefaultPoll  = 100 * time.Millisecond
 	DefaultHold  = 30 * time.Second
 )
 
-// SkipGrace is by how much relays that work side by side may overtake each other without one having skipped a row.
+// SkipGrace is how far concurrent relays may overtake each other before a row counts as skipped.
 const SkipGrace = 5 * time.Second
 
-// Relay publishes what its source's table holds unsent. Run it once; several relays may run on one table, in one process
-// or in many.
+// Relay publishes the unsent rows of its source's table. Run it only once. Several relays, in one
+// process or many, may share a table.
 type Relay struct {
 	cfg       RelayConfig
 	scanStart scanStart
-	slots     []rowRef // by token
+	slots     []rowRef // indexed by token
 	free      chan int // indices of free slots
 	lanes     []*lane
 
-	stopped context.Context // ends when every lane is to finish the batch in its hands, and Run to return
-	killed  atomic.Bool
-	busy    chan struct{} // one token: a lane took a full batch, so there may be work for another
-	marking time.Duration // bounds the writing of outcomes after a hard stop
+	stopped     context.Context // done when the lanes are to finish their batches and Run is to return
+	killed      atomic.Bool
+	busy        chan struct{} // signals that a lane claimed a full batch, so there may be more rows; capacity 1
+	markTimeout time.Duration // timeout for writing outcomes after a hard stop
 }
 
-// rowRef says which row of which lane a publish is for.
+// rowRef identifies the lane and row of a publish.
 type rowRef struct {
 	lane *lane
 	row  int
@@ -110,7 +110,7 @@ type rowRef struct {
 func newRelay(stopped context.Context, cfg RelayConfig) *Relay {
 	r := &Relay{
 		cfg: cfg, slots: make([]rowRef, cfg.Window), free: make(chan int, cfg.Window), stopped: stopped, busy: make(chan struct{}, 1),
-		marking: marksTimeout,
+		markTimeout: marksTimeout,
 	}
 	for i := range cfg.Window {
 		r.free <- i
@@ -121,8 +121,9 @@ func newRelay(stopped context.Context, cfg RelayConfig) *Relay {
 	return r
 }
 
-// Run relays until it is stopped or ctx, the hard stop, ends; then what is unanswered is Unknown, and what was confirmed
-// is still marked. It returns nil, or ErrKilled. A broker or database that is away is waited for.
+// Run relays rows until it is stopped or ctx is done (a hard stop). In-flight publishes then become
+// Unknown, and confirmed rows are still marked. It waits for an unreachable broker or database, and
+// returns nil or ErrKilled.
 func (r *Relay) Run(ctx context.Context) error {
 	for opened := false; ; opened = true {
 		epoch := r.open(ctx)
@@ -134,35 +135,35 @@ func (r *Relay) Run(ctx context.Context) error {
 		}
 		r.serve(ctx, epoch)
 		if err := epoch.Err(); err != nil && !r.killed.Load() {
-			r.linked(ctx, err)
+			r.reportLink(ctx, err)
 		}
 		switch {
 		case r.killed.Load():
 			return ErrKilled
-		case r.over(ctx):
+		case r.stopping(ctx):
 			return nil
 		}
 	}
 }
 
-// linked tells what came of a connection, unless that was cut on purpose.
-func (r *Relay) linked(ctx context.Context, why error) {
-	if why == nil || ctx.Err() == nil && !r.over(ctx) {
+// reportLink reports the result of a connection attempt, except for errors caused by a stop.
+func (r *Relay) reportLink(ctx context.Context, why error) {
+	if why == nil || ctx.Err() == nil && !r.stopping(ctx) {
 		r.cfg.Links.Linked(event.LinkOf("relay", r.cfg.Name, r.cfg.Base.Now(), why))
 	}
 }
 
-// over reports whether the relay was asked to end, in either way.
-func (r *Relay) over(ctx context.Context) bool { return r.stopped.Err() != nil || ctx.Err() != nil }
+// stopping reports whether a graceful or hard stop was requested.
+func (r *Relay) stopping(ctx context.Context) bool { return r.stopped.Err() != nil || ctx.Err() != nil }
 
-// open tries until an epoch is open; nil when the relay is to end.
+// open opens a publisher, retrying until it succeeds. It returns nil if the relay stops first.
 func (r *Relay) open(ctx context.Context) broker.Publisher {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(r.stopped, cancel)()
 	for tries := 0; ; tries++ {
 		epoch, err := r.cfg.Driver.OpenPublisher(ctx, r.cfg.Name, r.cfg.Window, r.settled, event.Flow{Links: r.cfg.Links, Base: r.cfg.Base, Role: "relay"})
-		r.linked(ctx, err)
+		r.reportLink(ctx, err)
 		if err == nil {
 			return epoch
 		}
@@ -172,10 +173,10 @@ func (r *Relay) open(ctx context.Context) broker.Publisher {
 	}
 }
 
-// closeTimeout bounds the orderly end of an epoch on which nothing is unanswered.
+// closeTimeout limits the graceful close of a publisher with nothing in flight.
 const closeTimeout = 5 * time.Second
 
-// serve runs the lanes on one epoch, until it ends or the relay is to.
+// serve runs the lanes on one publisher, until it closes or the relay stops.
 func (r *Relay) serve(ctx context.Context, epoch broker.Publisher) {
 	defer context.AfterFunc(ctx, epoch.Abort)()
 	s := &session{epoch: epoch}
@@ -189,26 +190,26 @@ func (r *Relay) serve(ctx context.Context, epoch broker.Publisher) {
 	if r.killed.Load() {
 		epoch.Abort()
 	} else {
-		_ = epoch.Close(closing) // nothing is open, so one that fails to close has cost nothing
+		_ = epoch.Close(closing) // nothing is in flight, so a failed close is harmless
 	}
 	<-epoch.Done()
 }
 
-// session is one epoch, which the lanes share.
+// session is one broker publisher, which the lanes share.
 type session struct {
 	epoch broker.Publisher
-	turn  sync.Mutex // held by the lane that writes
+	mu    sync.Mutex // held while a lane publishes
 }
 
-// publish writes one message and says what becomes of it when no settlement will. The end of the relay's context aborts the
-// epoch, so the write needs no watch of its own.
+// publish publishes one message. After an error, no settlement follows. It needs no context,
+// because cancelling the relay's context aborts the publisher.
 func (s *session) publish(token uint64, m *broker.Message) error {
-	s.turn.Lock()
-	defer s.turn.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	return s.epoch.Publish(context.Background(), token, m)
 }
 
-// kill asks whether to die at this point.
+// kill reports whether the relay is to crash at this point.
 func (r *Relay) kill(at Point) bool {
 	if !r.killed.Load() && r.cfg.Kill != nil && r.cfg.Kill(at) {
 		r.killed.Store(true)
@@ -216,10 +217,11 @@ func (r *Relay) kill(at Point) bool {
 	return r.killed.Load()
 }
 
-// settled hears the outcomes of publishes, from the driver's goroutine or, where nothing was settled, from a lane.
-func (r *Relay) settled(answers []broker.Settlement) {
-	for i := range answers {
-		r.settle(&answers[i])
+// settled receives the outcomes of publishes, on the driver's goroutine or, after a failed publish,
+// on a lane's.
+func (r *Relay) settled(settlements []broker.Settlement) {
+	for i := range settlements {
+		r.settle(&settlements[i])
 	}
 }
 
@@ -236,7 +238,8 @@ func (r *Relay) settle(e *broker.Settlement) {
 	l.open.Done()
 }
 
-// announce tells the observers of an outcome. A row that is returned is not final: it stays unsent and is tried again.
+// announce reports an outcome to the observers. Returned is not a final outcome: the row stays
+// unsent and is retried.
 func (r *Relay) announce(l *lane, w *row, at time.Duration) {
 	scheduled, warmup := r.schedule(w)
 	confirmed := w.outcome == broker.Confirmed
@@ -253,7 +256,8 @@ func (r *Relay) announce(l *lane, w *row, at time.Duration) {
 	}
 }
 
-// schedule returns when the row's message was due; an event that is not the run's own was due when its publish began.
+// schedule returns when the row's message was due. An event that is not one of the run's messages
+// is due at its send time.
 func (r *Relay) schedule(w *row) (due time.Duration, warmup bool) {
 	if due = w.sent; r.cfg.Source.orders {
 		due = r.cfg.Base.FromMicros(w.micros)

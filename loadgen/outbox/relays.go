@@ -11,16 +11,17 @@ import (
 	"spillway/internal/broker"
 )
 
-// Relays is several relays on one table. One that was killed is replaced, as a supervisor replaces a process that died.
+// Relays supervises several relays on one table, and replaces any that is killed.
 type Relays struct {
 	cfg     RelayConfig
 	n       int
 	kills   atomic.Int64
-	stopped context.Context // ends with Stop
+	stopped context.Context // cancelled by Stop
 	stop    context.CancelFunc
 }
 
-// NewRelays returns n relays that share a configuration; its Name gets their numbers. Run starts them.
+// NewRelays returns n relays that share a configuration, with their index appended to its Name. Run
+// starts them.
 func NewRelays(cfg RelayConfig, n int) *Relays {
 	cfg.RelayTracker = cfg.tracker()
 	r := &Relays{cfg: cfg, n: n}
@@ -28,13 +29,14 @@ func NewRelays(cfg RelayConfig, n int) *Relays {
 	return r
 }
 
-// Stop lets the relays finish what is in their hands, and Run return. It may be called at any time, more than once.
+// Stop lets the relays finish their current batches, after which Run returns. It may be called at
+// any time, and more than once.
 func (r *Relays) Stop() { r.stop() }
 
 // Kills returns how many relays died.
 func (r *Relays) Kills() int64 { return r.kills.Load() }
 
-// Run relays until Stop is called, or ctx, the hard stop, ends. It returns nil.
+// Run relays until Stop is called or ctx is done (a hard stop). It returns nil.
 func (r *Relays) Run(ctx context.Context) error {
 	var all sync.WaitGroup
 	for i := range r.n {
@@ -50,23 +52,24 @@ func (r *Relays) Run(ctx context.Context) error {
 	return nil
 }
 
-// A drain looks at the table again after drainPoll, or after drainShare times what the look took, when that is longer: counting
-// a long backlog must not slow its relaying down.
+// Drain polls every drainPoll, or every drainShare times the duration of its query if that is
+// longer, so that counting a large backlog does not slow the relays.
 const (
 	drainPoll  = 20 * time.Millisecond
 	drainShare = 20
 )
 
-// Drain waits until no row is unsent but those whose last publish was returned, which may never be routable, and reports
-// whether it came to that before ctx ended. It asks the table, not the relays: a row that they skipped is seen, and a
-// database that does not answer is not drained. Nobody may write rows meanwhile.
+// Drain waits until the only unsent rows are those whose last publish was returned, which may never
+// be routable. It returns false if ctx is done first. It queries the table rather than the relays,
+// so it sees rows that they skipped, and an unresponsive database does not count as drained. No
+// rows may be written meanwhile.
 func (r *Relays) Drain(ctx context.Context) bool {
 	for {
-		began := time.Now()
+		started := time.Now()
 		if drained, err := r.drained(ctx); err == nil && drained {
 			return true
 		}
-		if !broker.Wait(ctx, max(drainPoll, drainShare*time.Since(began))) {
+		if !broker.Wait(ctx, max(drainPoll, drainShare*time.Since(started))) {
 			return false
 		}
 	}

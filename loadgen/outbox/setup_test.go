@@ -80,7 +80,8 @@ func (s *stage) writerConfig() outbox.WriterConfig {
 	}
 }
 
-// write writes orders first to first + n - 1, with their events. An order is due at the same instant each time it is written.
+// write writes orders first to first + n - 1, with their events. An order is due at the same
+// instant each time it is written.
 func (s *stage) write(first, n int64) {
 	s.Helper()
 	cfg := s.writerConfig()
@@ -180,7 +181,8 @@ func (s *stage) lying() map[int64]int {
 	return found
 }
 
-// wantLying fails unless the queue holds every sequence from 0 to n-1 at least once, and copies messages in all.
+// wantLying fails unless the queue holds every sequence from 0 to n-1 at least once, and copies
+// messages in all.
 func (s *stage) wantLying(n, copies int64) {
 	s.Helper()
 	found, sum := s.lying(), int64(0)

@@ -13,37 +13,40 @@ import (
 	"spillway/internal/postgres"
 )
 
-// contentType is that of every event's body.
+// contentType is the content type of every event.
 const contentType = "application/json"
 
-// Source is one outbox table and where its rows go. Make it with Orders or Refusals; the zero value is not usable.
+// Source is an outbox table and the destination of its rows. Create it with Orders or Refusals; the
+// zero value is not usable.
 type Source struct {
 	table    string
 	exchange string
 	run      string
 	key      string // routing key of a source whose rows carry none
-	claim    string // SQL; $1 is the lowest due, $2 the most rows
+	claim    string // SQL; $1 is the minimum due time, $2 the maximum number of rows
 	scan     func(*Source, pgx.CollectableRow, *row) error
-	orders   bool // its rows are the run's own messages, which have a sequence
+	orders   bool // its rows are the run's own messages, with sequence numbers
 }
 
-// Orders is the outbox of the orders service. Its events go to the exchange under the routing key of their row; run goes
-// into their headers.
+// Orders is the outbox of the orders service. Its events go to the exchange under the routing key
+// of their row; run goes into their headers.
 func Orders(exchange, run string) Source {
 	return Source{table: postgres.OutboxOrders, exchange: exchange, run: run, claim: sqlClaimOrders, scan: scanOrder, orders: true}
 }
 
-// Refusals is the outbox of the inventory service. Its events go to the exchange under the given routing key.
+// Refusals is the outbox of the inventory service. Its events go to the exchange under the given
+// routing key.
 func Refusals(exchange, key, run string) Source {
 	return Source{table: postgres.OutboxInventory, exchange: exchange, run: run, key: key, claim: sqlClaimRefusals, scan: scanRefusal}
 }
 
-// A claim takes unsent rows that are due, the longest due first, skips those that other relays hold, and keeps what it took
-// until the transaction ends. now() is when the transaction began; clock_timestamp() could not be used with the index. A
-// row that another relay marked sent meanwhile is looked at again in its newest version, and falls out.
+// A claim selects due, unsent rows, oldest first, skips those that other relays have locked, and
+// locks the rest until its transaction ends. now() is the start of the transaction;
+// clock_timestamp() could not use the index. A row that another relay has marked as sent in the
+// meantime is rechecked in its newest version and dropped.
 //
-// $1 bounds the reading from below, see scan start. The age of a row is the difference of two readings of the server's own clock,
-// so the clocks of client and server need not agree.
+// $1 is the lower bound; see scanStart. A row's age is computed from the server's clock alone, so
+// it is immune to clock skew.
 const (
 	sqlClaimOrders = `
 select id, due, tries, (extract(epoch from clock_timestamp() - created_at) * 1e6)::bigint,
@@ -68,23 +71,23 @@ select id, due, tries, (extract(epoch from clock_timestamp() - created_at) * 1e6
    for update skip locked`
 )
 
-// id is a row's key.
+// id is a row's primary key.
 type id = [16]byte
 
-// row is one claimed row and what came of it. The lane that claimed it owns it; between a publish and its settlement, the
-// settling goroutine.
+// row is one claimed row and its outcome. The lane that claimed it owns it, except between a
+// publish and its settlement, when the settling goroutine does.
 type row struct {
 	id      id
 	due     time.Time // server's clock
 	tries   int
-	age     time.Duration // since it was written, when claimed
+	age     time.Duration // at the time of the claim
 	seq     int64         // envelope.NoSeq for a message that is not the run's own
 	micros  int64         // x-scheduled-at
 	message broker.Message
 
 	sent      time.Duration
-	outcome   broker.Outcome // 0 while it was not published
-	duplicate bool           // an earlier publish of it was confirmed before this outcome
+	outcome   broker.Outcome // 0 until it is published
+	duplicate bool           // an earlier publish of the row was already confirmed
 }
 
 // scanOrder reads a row of the orders' outbox.
@@ -122,9 +125,10 @@ func scanRefusal(s *Source, from pgx.CollectableRow, r *row) error {
 	return nil
 }
 
-// The steps around a claim. A relay need not wait for the disk when it commits: a mark that a crash of the server takes
-// back is a row published twice, which is allowed, and never a row skipped. The planner is kept to the index, since a plan
-// that was made while the table was empty would read all of it later.
+// Statements around a claim. A relay need not wait for the disk when it commits: a mark that is
+// lost in a server crash causes a duplicate publish, which is allowed, and never a skipped row. The
+// planner is forced to use the index, because a plan cached while the table was empty would later
+// scan all of it.
 const (
 	sqlBegin    = `begin`
 	sqlNoSync   = `set local synchronous_commit = off`
@@ -135,16 +139,16 @@ const (
 	sqlRollback = `rollback`
 )
 
-// sqlMark marks rows sent, sqlPostpone lets them rest. Both leave a row alone that is marked already: another relay may
-// have published it again after a claim of this one was lost.
+// sqlMark marks rows as sent, and sqlPostpone delays their next attempt. Both skip rows that are
+// already marked, since another relay may have republished them after this one lost its claim.
 const (
 	sqlMark     = ` set sent_at = clock_timestamp() where id = any($1::uuid[]) and sent_at is null`
 	sqlPostpone = ` as t set tries = t.tries + 1, due = clock_timestamp() + d.rest * interval '1 microsecond'
  from unnest($1::uuid[], $2::bigint[]) as d(id, rest) where t.id = d.id and t.sent_at is null`
 )
 
-// claim opens a transaction and takes at most len(into) rows that fell due at or after from. now is when the transaction
-// began, by the server's clock. An empty claim has no transaction left open.
+// claim opens a transaction and claims at most len(into) rows that became due at or after from. now
+// is the start of the transaction by the server's clock. An empty claim leaves no transaction open.
 func claim(ctx context.Context, conn *pgx.Conn, s *Source, from time.Time, into []row) (n int, now time.Time, err error) {
 	var b pgx.Batch
 	for _, step := range [...]string{sqlBegin, sqlNoSync, sqlNoSeq, sqlNoBitmap} {
@@ -169,55 +173,55 @@ func claim(ctx context.Context, conn *pgx.Conn, s *Source, from time.Time, into 
 	return n, now, err
 }
 
-// rowOutcomes sorts the rows of a batch by what is to be done with them.
+// rowOutcomes groups the rows of a batch by the update that they need.
 type rowOutcomes struct {
 	confirmed []id
-	rest      []id // answered otherwise
-	restFor   []int64
+	postponed []id // rows with any other outcome
+	delays    []int64
 }
 
-// judge fills v from rows. Rows that were not published are in neither list: they are as they were.
-func (v *rowOutcomes) judge(rows []row, draw func() float64) {
-	v.confirmed, v.rest, v.restFor = v.confirmed[:0], v.rest[:0], v.restFor[:0]
+// classify fills o from rows. Unpublished rows are in neither list, and stay unchanged.
+func (o *rowOutcomes) classify(rows []row, draw func() float64) {
+	o.confirmed, o.postponed, o.delays = o.confirmed[:0], o.postponed[:0], o.delays[:0]
 	for i := range rows {
 		switch r := &rows[i]; r.outcome {
 		case 0:
 		case broker.Confirmed:
-			v.confirmed = append(v.confirmed, r.id)
+			o.confirmed = append(o.confirmed, r.id)
 		default:
-			v.rest = append(v.rest, r.id)
-			v.restFor = append(v.restFor, restFor(r.outcome, r.tries, draw()).Microseconds())
+			o.postponed = append(o.postponed, r.id)
+			o.delays = append(o.delays, retryDelay(r.outcome, r.tries, draw()).Microseconds())
 		}
 	}
 }
 
-// A returned message waits for a person to bind a queue, so its row rests long. One that was nacked or not answered may
-// be welcome in a moment.
+// A returned message needs an operator to bind a queue, so its row backs off for longer. One that
+// was nacked or got no response may succeed shortly.
 var (
-	restReturned = broker.Backoff{Min: 100 * time.Millisecond, Max: 5 * time.Second}
-	restOther    = broker.Backoff{Min: 20 * time.Millisecond, Max: 2 * time.Second}
+	returnedBackoff = broker.Backoff{Min: 100 * time.Millisecond, Max: 5 * time.Second}
+	defaultBackoff  = broker.Backoff{Min: 20 * time.Millisecond, Max: 2 * time.Second}
 )
 
-func restFor(o broker.Outcome, tries int, draw float64) time.Duration {
+func retryDelay(o broker.Outcome, tries int, draw float64) time.Duration {
 	if o == broker.Returned {
-		return restReturned.Delay(tries, draw)
+		return returnedBackoff.Delay(tries, draw)
 	}
-	return restOther.Delay(tries, draw)
+	return defaultBackoff.Delay(tries, draw)
 }
 
-// settle writes the outcomes, one statement for each kind, in one round trip. Inside a claim it ends the claim's
-// transaction; outside it is one of its own.
-func (v *rowOutcomes) settle(ctx context.Context, conn *pgx.Conn, s *Source) error {
+// settle writes the outcomes in one round trip, with one statement per kind. It commits the claim's
+// transaction if that is still open, and otherwise uses a new one.
+func (o *rowOutcomes) settle(ctx context.Context, conn *pgx.Conn, s *Source) error {
 	var b pgx.Batch
 	inside := conn.PgConn().TxStatus() != 'I'
 	if !inside {
 		b.Queue(sqlBegin)
 	}
-	if len(v.confirmed) > 0 {
-		b.Queue("update "+s.table+sqlMark, v.confirmed)
+	if len(o.confirmed) > 0 {
+		b.Queue("update "+s.table+sqlMark, o.confirmed)
 	}
-	if len(v.rest) > 0 {
-		b.Queue("update "+s.table+sqlPostpone, v.rest, v.restFor)
+	if len(o.postponed) > 0 {
+		b.Queue("update "+s.table+sqlPostpone, o.postponed, o.delays)
 	}
 	b.Queue(sqlCommit).Exec(func(tag pgconn.CommandTag) error {
 		if tag.String() != "COMMIT" {

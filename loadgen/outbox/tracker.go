@@ -7,10 +7,11 @@ import (
 	"spillway/internal/broker"
 )
 
-// RelayTracker knows the rows of one table that were published and are not marked sent yet, and counts what its relays did. All
-// relays of one table in a process share one, and it outlives each of them: that is how a row which a dead relay had
-// published is known to be a duplicate when the next one publishes it. Its size is bounded by what the relays have in
-// flight and what was answered, but not with a confirm. It is safe for concurrent use.
+// RelayTracker tracks the rows of one table that were published but are not yet marked as sent, and
+// holds the relays' counters. All relays of a table in one process share a tracker, which outlives
+// them. That is how a row that a crashed relay published is recognised as a duplicate when its
+// successor publishes it. Its size is bounded by the rows in flight plus those with an outcome
+// other than a confirm. It is safe for concurrent use.
 type RelayTracker struct {
 	mu   sync.Mutex
 	rows map[id]entry // guarded by mu
@@ -18,28 +19,28 @@ type RelayTracker struct {
 	claims, published, republished, duplicates, overlaps atomic.Int64
 	outcomes                                             [broker.Unknown + 1]atomic.Int64
 	claimed, marked, lostClaims                          atomic.Int64
-	busyLanes                                            atomic.Int64 // that claim, publish or mark rows now
+	busyLanes                                            atomic.Int64 // lanes that are claiming, publishing or marking rows
 }
 
 // entry is one row that was published.
 type entry struct {
-	open      int  // publishes without an answer; more than one only after a lost claim
+	open      int  // in-flight publishes; more than one only after a lost claim
 	confirmed bool // at least once
-	marked    bool // sent, so that it is forgotten with its last answer
+	marked    bool // marked as sent; deleted once nothing is in flight
 	last      broker.Outcome
 }
 
-// NewRelayTracker returns an empty one.
+// NewRelayTracker returns an empty tracker.
 func NewRelayTracker() *RelayTracker { return &RelayTracker{rows: make(map[id]entry)} }
 
-// Counts is what the relays of one table did so far.
+// Counts holds the counters of one table's relays.
 type Counts struct {
 	Claims      int64 // batches with at least one row
 	Claimed     int64 // rows in them
-	Published   int64 // writes to the broker
-	Republished int64 // of these, writes of a row that had been published before
-	Duplicates  int64 // of these, writes of a row that the broker had confirmed before: it holds the message twice
-	Overlaps    int64 // of these, writes of a row that another relay had in flight: possible only after a lost claim
+	Published   int64 // publishes
+	Republished int64 // publishes of a row that had been published before
+	Duplicates  int64 // publishes of a row that was already confirmed, so the broker has it twice
+	Overlaps    int64 // publishes of a row that another relay had in flight; only after a lost claim
 	Confirmed   int64
 	Returned    int64
 	Nacked      int64
@@ -48,28 +49,30 @@ type Counts struct {
 	LostClaims  int64 // claims whose transaction was lost before the marks were written
 }
 
-// Counts returns the sums. They are read one after the other, so they may differ by what is under way.
-func (b *RelayTracker) Counts() Counts {
+// Counts returns the counters. They are not read atomically, so they may disagree by the work in
+// flight.
+func (t *RelayTracker) Counts() Counts {
 	return Counts{
-		Claims: b.claims.Load(), Claimed: b.claimed.Load(), Published: b.published.Load(), Republished: b.republished.Load(),
-		Duplicates: b.duplicates.Load(), Overlaps: b.overlaps.Load(), Confirmed: b.outcomes[broker.Confirmed].Load(),
-		Returned: b.outcomes[broker.Returned].Load(), Nacked: b.outcomes[broker.Nacked].Load(),
-		Unknown: b.outcomes[broker.Unknown].Load(), Marked: b.marked.Load(), LostClaims: b.lostClaims.Load(),
+		Claims: t.claims.Load(), Claimed: t.claimed.Load(), Published: t.published.Load(), Republished: t.republished.Load(),
+		Duplicates: t.duplicates.Load(), Overlaps: t.overlaps.Load(), Confirmed: t.outcomes[broker.Confirmed].Load(),
+		Returned: t.outcomes[broker.Returned].Load(), Nacked: t.outcomes[broker.Nacked].Load(),
+		Unknown: t.outcomes[broker.Unknown].Load(), Marked: t.marked.Load(), LostClaims: t.lostClaims.Load(),
 	}
 }
 
-// publish notes a write about to be made. again means that the row was published before.
-func (b *RelayTracker) publish(row id) (again bool) {
-	b.mu.Lock()
-	e, again := b.rows[row]
+// publish records a publish that is about to happen, and reports whether the row was published
+// before.
+func (t *RelayTracker) publish(row id) (again bool) {
+	t.mu.Lock()
+	e, again := t.rows[row]
 	overlap := e.open > 0
 	e.open++
-	b.rows[row] = e
-	b.mu.Unlock()
-	b.published.Add(1)
-	count(&b.republished, again)
-	count(&b.duplicates, e.confirmed)
-	count(&b.overlaps, overlap)
+	t.rows[row] = e
+	t.mu.Unlock()
+	t.published.Add(1)
+	count(&t.republished, again)
+	count(&t.duplicates, e.confirmed)
+	count(&t.overlaps, overlap)
 	return again
 }
 
@@ -79,45 +82,47 @@ func count(n *atomic.Int64, yes bool) {
 	}
 }
 
-// settle notes the outcome of a write. before means that the row was confirmed earlier, be it by a write that began later.
-func (b *RelayTracker) settle(row id, o broker.Outcome) (before bool) {
-	b.outcomes[o].Add(1)
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	e := b.rows[row]
+// settle records the outcome of a publish, and reports whether the row was already confirmed,
+// possibly by a publish that started later.
+func (t *RelayTracker) settle(row id, o broker.Outcome) (before bool) {
+	t.outcomes[o].Add(1)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	e := t.rows[row]
 	before = e.confirmed
 	e.open, e.confirmed, e.last = e.open-1, before || o == broker.Confirmed, o
-	b.keep(row, e)
+	t.store(row, e)
 	return before
 }
 
-// mark notes rows that are marked sent: nothing publishes them again.
-func (b *RelayTracker) mark(rows []id) {
-	b.marked.Add(int64(len(rows)))
-	b.mu.Lock()
-	defer b.mu.Unlock()
+// mark records that rows are marked as sent, so they will not be published again.
+func (t *RelayTracker) mark(rows []id) {
+	t.marked.Add(int64(len(rows)))
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	for _, r := range rows {
-		e := b.rows[r]
+		e := t.rows[r]
 		e.marked = true
-		b.keep(r, e)
+		t.store(r, e)
 	}
 }
 
-// keep writes the entry of a row, or forgets the row when nothing more will be heard of it. The caller holds mu.
-func (b *RelayTracker) keep(row id, e entry) {
+// store updates a row's entry, or deletes it if no further outcome is expected. The caller holds
+// mu.
+func (t *RelayTracker) store(row id, e entry) {
 	if e.marked && e.open <= 0 {
-		delete(b.rows, row)
+		delete(t.rows, row)
 		return
 	}
-	b.rows[row] = e
+	t.rows[row] = e
 }
 
-// Unroutable returns how many rows are unsent because their last publish was returned. They are tried again, but nobody
-// can say when that will help, so a drain does not wait for them.
-func (b *RelayTracker) Unroutable() (n int64) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for _, e := range b.rows {
+// Unroutable returns the number of rows that are unsent because their last publish was returned.
+// They are retried, but may never succeed, so Drain does not wait for them.
+func (t *RelayTracker) Unroutable() (n int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, e := range t.rows {
 		if e.last == broker.Returned && !e.confirmed {
 			n++
 		}

@@ -30,8 +30,8 @@ func (s *stage) wakes() *outbox.Notifier {
 // neverPoll is an interval that no test lives to see.
 const neverPoll = time.Hour
 
-// startResting starts a relay that only wake-ups make look, and waits until it has found nothing. It has one lane: another that began
-// later would find a row without them.
+// startResting starts a relay that only wake-ups make look, and waits until it has found nothing.
+// It has one lane: another that began later would find a row without them.
 func (s *stage) startResting(n *outbox.Notifier) *relaying {
 	s.Helper()
 	cfg := s.relayConfig()
@@ -93,14 +93,14 @@ func TestManyHintsMakeFewWakeUps(t *testing.T) {
 	t.Parallel()
 	s := newTables(t)
 	n := s.wakes()
-	began := time.Now()
+	started := time.Now()
 	for range 200_000 {
 		n.Hint()
 	}
 	<-n.Wake()
 	s.await("the last hint is sent", func() bool { return n.Sent() > 0 })
-	if most := int64(time.Since(began)/(5*time.Millisecond)) + 2; n.Sent() > most {
-		t.Errorf("%d wake-ups in %v, want at most %d", n.Sent(), time.Since(began), most)
+	if most := int64(time.Since(started)/(5*time.Millisecond)) + 2; n.Sent() > most {
+		t.Errorf("%d wake-ups in %v, want at most %d", n.Sent(), time.Since(started), most)
 	}
 }
 

@@ -18,31 +18,33 @@ import (
 	"spillway/loadgen/publish"
 )
 
-// WriterConfig is what a Writer needs.
+// WriterConfig configures a Writer.
 type WriterConfig struct {
 	Pool      *pgxpool.Pool // one connection for each writer
 	Base      *event.Clock
 	Factory   *publish.Factory
-	Writers   int              // transactions at once
-	Gather    int              // most orders of one transaction, at least 1
-	ShedAfter time.Duration    // an arrival that could not be written for this long is given up
+	Writers   int              // number of concurrent transactions
+	Gather    int              // maximum number of orders per transaction, at least 1
+	ShedAfter time.Duration    // an arrival that is not written within this time is shed
 	CatchUp   *publish.CatchUp // nil sends late arrivals at once
-	Event     bool             // write the event with the order; without, the order alone
-	// Load hears of each arrival, and of those that were not written as shed: beyond ShedAfter, at the hard stop, or since the
-	// database refuses it.
+	Event     bool             // also write each order's event to the outbox
+	// Load receives each arrival, and a Shed event for those that are not written: after ShedAfter,
+	// at a hard stop, or because the database rejects them.
 	Load event.LoadObserver
-	// Written hears of each order that is committed, and when the first try was sent; Refused of each that the database will never take, in its
-	// words. They must not block, and are called from many goroutines.
-	Written func(a publish.Arrival, began time.Duration)
+	// Written is called for each committed order, with the start of its first attempt. Refused is
+	// called for each order that the database rejects permanently, with its error. Both are called
+	// concurrently and must not block.
+	Written func(a publish.Arrival, started time.Duration)
 	Refused func(seq int64, why error)
 }
 
-// maxBacklog bounds the arrivals that wait for a writer, 24 bytes each; more is shed at once. It is as long as that of
-// publish.Publisher, so that the modes shed alike.
+// maxBacklog limits the arrivals that wait for a writer, 24 bytes each; further ones are shed
+// immediately. It equals the limit of publish.Publisher, so that all modes shed alike.
 const maxBacklog = 1 << 18
 
-// Writer writes orders as they arrive: each in a transaction of its own while a writer is free for it, and those that have to
-// wait for one together. Offer never blocks. Run must be called for anything to be written.
+// Writer writes orders as they arrive. An order gets its own transaction if a writer is free;
+// orders that have to wait are batched. Offer never blocks. Run must be called for anything to be
+// written.
 type Writer struct {
 	cfg        WriterConfig
 	backlog    chan publish.Arrival
@@ -54,7 +56,7 @@ func NewWriter(cfg WriterConfig) *Writer {
 	return &Writer{cfg: cfg, backlog: make(chan publish.Arrival, maxBacklog)}
 }
 
-// Offer hands one arrival in; one that finds no room is given up at once. It may be called by many goroutines.
+// Offer submits one arrival, or sheds it if the backlog is full. It is safe for concurrent use.
 func (w *Writer) Offer(a publish.Arrival) {
 	w.cfg.Load.Arrived(event.Arrival(a))
 	select {
@@ -66,26 +68,28 @@ func (w *Writer) Offer(a publish.Arrival) {
 
 func (w *Writer) shed(a publish.Arrival) { w.cfg.Load.Shed(a.Seq, w.cfg.Base.Now()) }
 
-// Finish says that no more arrivals come. Nobody may call Offer after it.
+// Finish signals that there are no more arrivals. Offer must not be called afterwards.
 func (w *Writer) Finish() { close(w.backlog) }
 
-// Unresolved returns how many orders may have been written or not: their COMMIT was not answered, and the hard stop came
-// before the next try was. The tables tell.
+// Unresolved returns the number of orders whose write has an unknown outcome: their COMMIT got no
+// response, and a hard stop came before a later attempt did. Only the tables show whether they were
+// written.
 func (w *Writer) Unresolved() int64 { return w.unresolved.Load() }
 
-// Run writes until Finish was called and the backlog is through, or ctx, the hard stop, ends; it waits for Finish then,
-// too. It returns nil: an order that the database refuses is given up, and the others are written.
+// Run writes until Finish has been called and the backlog is empty. If ctx is done (a hard stop),
+// it stops writing, but still waits for Finish. It returns nil: an order that the database rejects
+// is shed, and the others are written.
 func (w *Writer) Run(ctx context.Context) error {
 	var all sync.WaitGroup
-	free := make(chan []publish.Arrival) // unbuffered: what it takes is in a writer's hands
+	free := make(chan []publish.Arrival) // unbuffered: a send succeeds only when a writer is free
 	for range w.cfg.Writers {
 		all.Go(func() {
-			for together := range free {
-				w.write(ctx, together, false)
+			for batch := range free {
+				w.write(ctx, batch, false)
 			}
 		})
 	}
-	admitted := make(chan publish.Arrival, w.cfg.Gather) // room for those that go together
+	admitted := make(chan publish.Arrival, w.cfg.Gather) // holds one full batch
 	all.Go(func() {
 		defer close(admitted)
 		w.pace(ctx, admitted)
@@ -98,25 +102,25 @@ func (w *Writer) Run(ctx context.Context) error {
 	return nil
 }
 
-// pace hands on what is to be written, as late as catching up asks, and gives up the rest.
+// pace forwards arrivals at the pace of the catch-up policy, and sheds the rest.
 func (w *Writer) pace(ctx context.Context, admitted chan<- publish.Arrival) {
 	for a := range w.backlog {
 		if ctx.Err() == nil && w.cfg.CatchUp.Wait(ctx, a.Scheduled, w.cfg.Base.Now()-a.Scheduled) {
-			admitted <- a // taken in any case: dispatch goes on until there are no more
+			admitted <- a // never blocks for good: dispatch receives until the channel is closed
 		} else {
 			w.shed(a)
 		}
 	}
 }
 
-// dispatch hands what has been admitted to the next free writer, or gives it up when none was free for too long. One goroutine
-// does so for all writers, so that arrivals are given up in time also while every writer hangs.
+// dispatch passes admitted arrivals to the next free writer, or sheds them if none is free in time.
+// It is a separate goroutine, so arrivals are shed on time even while every writer hangs.
 func (w *Writer) dispatch(ctx context.Context, admitted <-chan publish.Arrival, free chan<- []publish.Arrival) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for a := range admitted {
 		waiting := []publish.Arrival{a}
-		for len(waiting) < w.cfg.Gather && len(admitted) > 0 { // nobody else takes them
+		for len(waiting) < w.cfg.Gather && len(admitted) > 0 { // this is the only receiver
 			waiting = append(waiting, <-admitted)
 		}
 		for len(waiting) > 0 {
@@ -125,7 +129,7 @@ func (w *Writer) dispatch(ctx context.Context, admitted <-chan publish.Arrival, 
 			case free <- waiting:
 				waiting = nil
 			case <-timer.C:
-				waiting = w.inTime(waiting)
+				waiting = w.shedExpired(waiting)
 			case <-ctx.Done():
 				w.giveUp(waiting, false)
 				waiting = nil
@@ -134,50 +138,51 @@ func (w *Writer) dispatch(ctx context.Context, admitted <-chan publish.Arrival, 
 	}
 }
 
-// tryTimeout bounds one try, so that a server which is frozen and never answers costs the connection and not the writer.
+// tryTimeout limits one attempt, so that a frozen server costs a connection rather than a writer.
 const tryTimeout = 10 * time.Second
 
-// write tries until the orders are committed, are given up, or can never be written. maybe says that they may be there: orders
-// whose COMMIT was not answered are not given up, and the next try will find them.
-func (w *Writer) write(ctx context.Context, together []publish.Arrival, maybe bool) {
-	began := w.cfg.Base.Now()
+// write retries until the orders are committed, shed or permanently rejected. maybeWritten means
+// that an earlier COMMIT got no response. Such orders are not shed, and the next attempt finds them
+// if they exist.
+func (w *Writer) write(ctx context.Context, batch []publish.Arrival, maybeWritten bool) {
+	started := w.cfg.Base.Now()
 	for tries := 1; ; tries++ {
-		err := postgres.CommitError(w.send(ctx, together))
+		err := postgres.CommitError(w.send(ctx, batch))
 		if err == nil {
-			for _, a := range together {
-				w.cfg.Written(a, began)
+			for _, a := range batch {
+				w.cfg.Written(a, started)
 			}
 			return
 		}
-		maybe = maybe || errors.Is(err, postgres.ErrCommitUnknown)
+		maybeWritten = maybeWritten || errors.Is(err, postgres.ErrCommitUnknown)
 		if postgres.Classify(err) != postgres.Transient {
-			w.refused(ctx, together, maybe, err)
+			w.refused(ctx, batch, maybeWritten, err)
 			return
 		}
-		if !maybe {
-			together = w.inTime(together)
+		if !maybeWritten {
+			batch = w.shedExpired(batch)
 		}
-		if len(together) == 0 || !broker.Wait(ctx, databaseBackoff.Delay(tries-1, rand.Float64())) {
-			w.giveUp(together, maybe)
+		if len(batch) == 0 || !broker.Wait(ctx, databaseBackoff.Delay(tries-1, rand.Float64())) {
+			w.giveUp(batch, maybeWritten)
 			return
 		}
 	}
 }
 
-// refused goes on after the database refused orders for a reason that no later try can mend. It need be the reason of one of them
-// only: halving finds that one, and the others are written.
-func (w *Writer) refused(ctx context.Context, together []publish.Arrival, maybe bool, err error) {
-	if half := len(together) / 2; half > 0 {
-		w.write(ctx, together[:half], maybe)
-		w.write(ctx, together[half:], maybe)
+// refused handles a permanent error. It may be caused by a single order, so the batch is bisected
+// to isolate that order and write the others.
+func (w *Writer) refused(ctx context.Context, batch []publish.Arrival, maybeWritten bool, err error) {
+	if half := len(batch) / 2; half > 0 {
+		w.write(ctx, batch[:half], maybeWritten)
+		w.write(ctx, batch[half:], maybeWritten)
 		return
 	}
-	w.cfg.Refused(together[0].Seq, err)
-	w.giveUp(together, maybe)
+	w.cfg.Refused(batch[0].Seq, err)
+	w.giveUp(batch, maybeWritten)
 }
 
-// send writes the orders, all or none.
-func (w *Writer) send(ctx context.Context, together []publish.Arrival) error {
+// send writes the orders atomically.
+func (w *Writer) send(ctx context.Context, batch []publish.Arrival) error {
 	ctx, cancel := context.WithTimeout(ctx, tryTimeout)
 	defer cancel()
 	conn, err := postgres.Acquire(ctx, w.cfg.Pool)
@@ -185,29 +190,30 @@ func (w *Writer) send(ctx context.Context, together []publish.Arrival) error {
 		return err
 	}
 	defer conn.Release()
-	return conn.SendBatch(ctx, w.cfg.pack(together)).Close()
+	return conn.SendBatch(ctx, w.cfg.pack(batch)).Close()
 }
 
-// inTime gives up what waits for too long, and returns the rest. The longest due come first.
-func (w *Writer) inTime(together []publish.Arrival) []publish.Arrival {
-	for now := w.cfg.Base.Now(); len(together) > 0 && now >= together[0].Scheduled+w.cfg.ShedAfter; together = together[1:] {
-		w.shed(together[0])
+// shedExpired sheds the arrivals that have exceeded ShedAfter, and returns the rest. The batch is
+// sorted by due time.
+func (w *Writer) shedExpired(batch []publish.Arrival) []publish.Arrival {
+	for now := w.cfg.Base.Now(); len(batch) > 0 && now >= batch[0].Scheduled+w.cfg.ShedAfter; batch = batch[1:] {
+		w.shed(batch[0])
 	}
-	return together
+	return batch
 }
 
-func (w *Writer) giveUp(together []publish.Arrival, maybe bool) {
-	if maybe {
-		w.unresolved.Add(int64(len(together)))
+func (w *Writer) giveUp(batch []publish.Arrival, maybeWritten bool) {
+	if maybeWritten {
+		w.unresolved.Add(int64(len(batch)))
 		return
 	}
-	for _, a := range together {
+	for _, a := range batch {
 		w.shed(a)
 	}
 }
 
-// The two statements go out together, which makes them one transaction and one round trip. An order that is there already,
-// because a COMMIT whose answer was lost had taken place, changes nothing, and neither does its event.
+// The two statements are pipelined, which makes them one transaction and one round trip. They skip
+// an order and event that already exist because an earlier COMMIT succeeded without a response.
 const (
 	sqlWriteOrders = `
 insert into orders (instance, id, seq, placed_at, sku, count)
@@ -223,7 +229,8 @@ select $1, id::uuid, seq, scheduled_at, nullif(message_id, '')::uuid, type, rout
     on conflict (id) do nothing`
 )
 
-// orderBatch is the orders of one transaction, as columns, each with its event where events are written.
+// orderBatch holds the orders of one transaction in columns, with their events if those are
+// written.
 type orderBatch struct {
 	ids    []string
 	seqs   []int64
@@ -235,11 +242,12 @@ type orderBatch struct {
 	bodies                                        [][]byte
 }
 
-// pack makes the statements that write orders. They serve once: the driver binds them to the connection that they go out on.
-func (c *WriterConfig) pack(together []publish.Arrival) *pgx.Batch {
+// pack builds the statements that write orders. They cannot be reused, because the driver binds
+// them to their connection.
+func (c *WriterConfig) pack(batch []publish.Arrival) *pgx.Batch {
 	var p orderBatch
 	var statements pgx.Batch
-	for _, a := range together {
+	for _, a := range batch {
 		p.order(c, a)
 		if c.Event {
 			p.event(c, a)
@@ -252,19 +260,20 @@ func (c *WriterConfig) pack(together []publish.Arrival) *pgx.Batch {
 	return &statements
 }
 
-func (p *orderBatch) order(c *WriterConfig, a publish.Arrival) {
+func (b *orderBatch) order(c *WriterConfig, a publish.Arrival) {
 	identity := envelope.Identity{Run: c.Factory.Run, Instance: c.Factory.Instance, Seq: a.Seq}
 	sku, count := c.Factory.Order(a.Seq)
-	p.ids, p.seqs = append(p.ids, identity.MessageID(c.Base.Wall(a.Scheduled))), append(p.seqs, a.Seq)
-	p.skus, p.counts = append(p.skus, sku), append(p.counts, int32(count))
-	// The microsecond of the headers, so that the relay's are the same as those of a direct publish.
-	p.placed = append(p.placed, time.UnixMicro(c.Base.Micros(a.Scheduled)))
+	b.ids, b.seqs = append(b.ids, identity.MessageID(c.Base.Wall(a.Scheduled))), append(b.seqs, a.Seq)
+	b.skus, b.counts = append(b.skus, sku), append(b.counts, int32(count))
+	// Truncated to microseconds like the headers, so that relayed and directly published messages
+	// match.
+	b.placed = append(b.placed, time.UnixMicro(c.Base.Micros(a.Scheduled)))
 }
 
-func (p *orderBatch) event(c *WriterConfig, a publish.Arrival) {
+func (b *orderBatch) event(c *WriterConfig, a publish.Arrival) {
 	var m broker.Message
 	c.Factory.Make(&m, nil, a.Seq, a.Scheduled, a.Scheduled)
-	p.messageIDs, p.types, p.keys = append(p.messageIDs, m.MessageID), append(p.types, m.Type), append(p.keys, m.RoutingKey)
-	p.correlations, p.traces = append(p.correlations, m.CorrelationID), append(p.traces, m.Headers.TraceParent)
-	p.bodies = append(p.bodies, m.Body)
+	b.messageIDs, b.types, b.keys = append(b.messageIDs, m.MessageID), append(b.types, m.Type), append(b.keys, m.RoutingKey)
+	b.correlations, b.traces = append(b.correlations, m.CorrelationID), append(b.traces, m.Headers.TraceParent)
+	b.bodies = append(b.bodies, m.Body)
 }

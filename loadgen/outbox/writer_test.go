@@ -100,7 +100,8 @@ func TestOrdersThatWaitShareATransaction(t *testing.T) {
 	s.await("a writer waits for the table, and every order was admitted", func() bool { return s.blocked() > 0 && admitted.Load() == n })
 	release()
 	w.end(s)
-	// Two wait for the table at most, and one for a writer. The next takes all that came after them but the last order, which may be on its way.
+	// Two wait for the table at most, and one for a writer. The next takes all that came after them
+	// but the last order, which may be on its way.
 	if got := s.count(`select count(distinct xmin::text) from orders`); got > 5 {
 		t.Errorf("%d transactions for %d orders, want at most 5", got, n)
 	}
@@ -207,8 +208,8 @@ func TestADatabaseThatTakesNoOrderAtAllSaysWhyOfEach(t *testing.T) {
 	}
 }
 
-// TestTheRelayedMessageIsTheOneOfADirectPublish compares what comes out of the queue with what the factory makes, for good
-// messages and for each kind of spoilt one.
+// TestTheRelayedMessageIsTheOneOfADirectPublish compares what comes out of the queue with what the
+// factory makes, for good messages and for each kind of spoilt one.
 func TestTheRelayedMessageIsTheOneOfADirectPublish(t *testing.T) {
 	t.Parallel()
 	s := newStage(t)
@@ -263,7 +264,8 @@ func (s *seen) sheds() int {
 	return len(s.shed)
 }
 
-// BenchmarkWriter writes orders with their events as fast as 16 writers can, each order in a transaction of its own.
+// BenchmarkWriter writes orders with their events as fast as 16 writers can, each order in a
+// transaction of its own.
 func BenchmarkWriter(b *testing.B) {
 	const writers = 16
 	db := postgrestest.NewSized(b, postgres.Settings{}, writers)

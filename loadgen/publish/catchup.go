@@ -8,44 +8,44 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// CatchUpBound is the most by which late arrivals may exceed the asked rate while a publisher makes up for a pause. A
-// burst above it would measure the pause, not the broker.
+// CatchUpBound is the maximum ratio of the send rate to the scheduled rate while a publisher
+// catches up after a pause. A larger burst would measure the pause, not the broker.
 const CatchUpBound = 1.25
 
-// pacedAt is what the limiter lets through: a hair less, so that its first burst and the edges of whole seconds do not
-// lift any second above the bound.
+// pacedAt is the limiter's ratio. It is slightly below CatchUpBound, so that neither the initial
+// burst nor second boundaries push any second above the bound.
 const pacedAt = CatchUpBound - 0.01
 
-// LateAfter is the lag from which an arrival counts as late: well above a timer's error, well below what a person would
-// call a pause.
+// LateAfter is the lag from which an arrival counts as late: well above timer error, and well below
+// a noticeable pause.
 const LateAfter = 10 * time.Millisecond
 
-// Policies of catching up.
+// Catch-up policies.
 const (
-	Bounded = "bounded" // late arrivals are sent late, never above CatchUpBound times the rate asked for at their due instant
+	Bounded = "bounded" // late arrivals are sent at up to CatchUpBound times the rate at their due time
 	Shed    = "shed"    // late arrivals are never sent
-	Burst   = "burst"   // late arrivals are sent at once, whatever the rate
+	Burst   = "burst"   // late arrivals are sent immediately, regardless of the rate
 )
 
-// CatchUp decides what becomes of late arrivals; nil sends them at once. It belongs to the goroutine that sends, except Late and Bursts, which
-// any may call.
+// CatchUp applies a catch-up policy to late arrivals; nil sends them immediately. Only the
+// publishing goroutine may use it, except for Late and Bursts, which are safe for concurrent use.
 type CatchUp struct {
 	policy string
-	rate   func(due time.Duration) float64 // asked of this publisher at an instant, per second
+	rate   func(due time.Duration) float64 // this publisher's scheduled rate at a due time, per second
 	limit  *rate.Limiter
-	behind bool // the arrival before was late
+	behind bool // the previous arrival was late
 	late   atomic.Int64
 	bursts atomic.Int64
 }
 
-// NewCatchUp returns a policy for a publisher that is asked for the given rate at each instant.
+// NewCatchUp returns a CatchUp for a publisher whose scheduled rate is given by perSecond.
 func NewCatchUp(policy string, perSecond func(due time.Duration) float64) *CatchUp {
 	return &CatchUp{policy: policy, rate: perSecond, limit: rate.NewLimiter(rate.Inf, 1)}
 }
 
-// Wait delays an arrival due at an instant, which is late by lag, as long as the bound asks; arrivals on time pass and use
-// up allowance, so that late and punctual ones together keep to it. It reports false when the arrival is not to be sent:
-// the policy sheds it, or ctx ended.
+// Wait delays an arrival that is late by lag for as long as the policy requires. Punctual arrivals
+// pass immediately but consume tokens, so the bound covers late and punctual ones together. Wait
+// returns false if the arrival must not be sent, because the policy sheds it or ctx is done.
 func (c *CatchUp) Wait(ctx context.Context, due, lag time.Duration) bool {
 	if c == nil {
 		return ctx.Err() == nil
@@ -55,7 +55,7 @@ func (c *CatchUp) Wait(ctx context.Context, due, lag time.Duration) bool {
 	}
 	if lag < LateAfter {
 		c.behind = false
-		c.limit.Reserve() // also when there is none left: a late arrival after it waits for both
+		c.limit.Reserve() // even without a free token: the next late arrival then waits for both
 		return true
 	}
 	c.late.Add(1)
@@ -73,14 +73,15 @@ func (c *CatchUp) Wait(ctx context.Context, due, lag time.Duration) bool {
 	}
 }
 
-// waits reports whether Wait would make a late arrival wait now.
-func (c *CatchUp) waits() bool { return c != nil && c.policy == Bounded && c.limit.Tokens() < 1 }
+// wouldWait reports whether Wait would delay a late arrival.
+func (c *CatchUp) wouldWait() bool { return c != nil && c.policy == Bounded && c.limit.Tokens() < 1 }
 
-// minRate keeps a late arrival from waiting for ever where the shape is at 0, at the edge of a pause.
+// minRate keeps a late arrival from waiting forever where the shape's rate is 0, at the edge of a
+// pause.
 const minRate = 1
 
-// follow moves the bound to the rate that was asked for at the arrival's own due instant: after a pause of the shape, or
-// in its fall, the rate of now would be the wrong one.
+// follow sets the bound from the rate at the arrival's own due time. After a pause or a decline in
+// the shape, the current rate would be wrong.
 func (c *CatchUp) follow(due time.Duration) {
 	perSecond := max(minRate, c.rate(due))
 	bound := rate.Limit(perSecond * pacedAt)
@@ -93,48 +94,51 @@ func (c *CatchUp) follow(due time.Duration) {
 // Late returns how many arrivals were late.
 func (c *CatchUp) Late() int64 { return c.late.Load() }
 
-// Bursts returns how often the policy burst sent a row of late arrivals at once.
+// Bursts returns how many runs of late arrivals the Burst policy has sent.
 func (c *CatchUp) Bursts() int64 { return c.bursts.Load() }
 
-// SlowAfter is how late a publisher may be through its own work. Pauses of a machine that others use stay below it.
+// SlowAfter is the lag that a publisher's own work may cause before it counts as slow. Scheduling
+// pauses on a shared machine stay below it.
 const SlowAfter = 50 * time.Millisecond
 
-// heldUp is from how long on a publish was held up by its connection: by itself it takes some microseconds, of which a
-// publisher that cannot follow needs thousands in a row to be late by SlowAfter.
-const heldUp = 100 * time.Microsecond
+// blockedAfter is the duration above which a publish counts as blocked by its connection. An
+// unblocked publish takes a few microseconds, so a publisher that cannot keep up needs thousands in
+// a row to lag by SlowAfter.
+const blockedAfter = 100 * time.Microsecond
 
-// selfDelay tells what a publisher is late by through its own work from what it was made to wait for: a slot of the window, the
-// policy of catching up, a connection that takes nothing. All waits since the last arrival on time are taken off, those before
-// an arrival was due too, so it is never too much. It belongs to the publishing goroutine, except slow, which any may use.
+// selfDelay separates the lag caused by a publisher's own work from time spent waiting for a window
+// slot, the catch-up policy or a blocked connection. It subtracts all waits since the last punctual
+// arrival, including those before an arrival was due, so it never overestimates. The publishing
+// goroutine owns it, except for slow.
 type selfDelay struct {
-	waited time.Duration // for others, since the last arrival on time
-	slow   atomic.Int64  // arrivals that were late, or shed, through the publisher's own work
+	waited time.Duration // external waits since the last punctual arrival
+	slow   atomic.Int64  // arrivals that were late or shed because of the publisher's own work
 }
 
-// of returns how much of an arrival's lag is the publisher's own.
-func (l *selfDelay) of(lag time.Duration) time.Duration {
+// of returns the part of an arrival's lag that the publisher caused.
+func (d *selfDelay) of(lag time.Duration) time.Duration {
 	if lag < LateAfter {
-		l.waited = 0
+		d.waited = 0
 	}
-	return lag - l.waited
+	return lag - d.waited
 }
 
-// sent notes how long a publish took.
-func (l *selfDelay) sent(took time.Duration) {
-	if took > heldUp {
-		l.waited += took
+// sent records the duration of a publish.
+func (d *selfDelay) sent(took time.Duration) {
+	if took > blockedAfter {
+		d.waited += took
 	}
 }
 
-// note counts an arrival that is late by so much through the publisher's own work. One that the policy of catching up sheds
-// was late from LateAfter on.
-func (l *selfDelay) note(own time.Duration, shed bool) {
+// record counts an arrival as slow if the publisher's own share of its lag is at least SlowAfter,
+// or at least LateAfter if the catch-up policy shed it.
+func (d *selfDelay) record(own time.Duration, shed bool) {
 	if own >= SlowAfter || shed && own >= LateAfter {
-		l.slow.Add(1)
+		d.slow.Add(1)
 	}
 }
 
-// Slow returns how many arrivals were sent late by SlowAfter or more, or shed, although the window had room, there was nothing
-// to catch up with, and the connection took what it was given: the publisher was the bottleneck, and not the broker. Any
-// goroutine may ask.
+// Slow returns the number of arrivals that were shed, or sent at least SlowAfter late, although the
+// window had a free slot, the catch-up policy imposed no wait and the connection was not blocked.
+// For these, the publisher was the bottleneck, not the broker. It is safe for concurrent use.
 func (p *Publisher) Slow() int64 { return p.own.slow.Load() }

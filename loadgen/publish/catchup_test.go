@@ -14,28 +14,28 @@ func newCatchUp(perSecond float64) *CatchUp {
 func TestArrivalsOnTimePassAtOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c, began := newCatchUp(1000), time.Now()
+		c, started := newCatchUp(1000), time.Now()
 		for range 5000 {
 			if !c.Wait(t.Context(), 0, LateAfter-1) {
 				t.Fatal("an arrival on time was refused")
 			}
 		}
-		if took := time.Since(began); took != 0 || c.Late() != 0 {
+		if took := time.Since(started); took != 0 || c.Late() != 0 {
 			t.Errorf("5000 arrivals on time waited %v, %d counted as late", took, c.Late())
 		}
 	})
 }
 
-// TestAfterAPauseTheRateStaysUnderTheBound makes up for a pause of 2 s at 1000/s: without the bound the 2000 would go out
-// in one burst, and would measure the pause.
+// TestAfterAPauseTheRateStaysUnderTheBound makes up for a pause of 2 s at 1000/s: without the bound
+// the 2000 would go out in one burst, and would measure the pause.
 func TestAfterAPauseTheRateStaysUnderTheBound(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const rate, pause = 1000, 2 * time.Second
-		c, began := newCatchUp(rate), time.Now()
+		c, started := newCatchUp(rate), time.Now()
 		time.Sleep(pause)
 		resumed, sent := time.Now(), 0
-		for due := began; ; due = due.Add(time.Second / rate) {
+		for due := started; ; due = due.Add(time.Second / rate) {
 			if wait := time.Until(due); wait > 0 {
 				time.Sleep(wait)
 			}
@@ -64,12 +64,12 @@ func TestAfterAPauseTheRateStaysUnderTheBound(t *testing.T) {
 func TestLateAndPunctualArrivalsShareTheBound(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c, began := newCatchUp(100), time.Now()
+		c, started := newCatchUp(100), time.Now()
 		for range 500 {
 			c.Wait(t.Context(), 0, 0)
 			c.Wait(t.Context(), 0, time.Second)
 		}
-		if took := time.Since(began); took < 7900*time.Millisecond {
+		if took := time.Since(started); took < 7900*time.Millisecond {
 			t.Errorf("1000 arrivals went out within %v, want at most 125 a second", took)
 		}
 	})
@@ -78,13 +78,13 @@ func TestLateAndPunctualArrivalsShareTheBound(t *testing.T) {
 func TestASlowRateStillLetsOneThrough(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c, began := newCatchUp(2), time.Now()
+		c, started := newCatchUp(2), time.Now()
 		for range 3 {
 			if !c.Wait(t.Context(), 0, time.Minute) {
 				t.Fatal("refused")
 			}
 		}
-		if took := time.Since(began); took < 800*time.Millisecond || took > 810*time.Millisecond {
+		if took := time.Since(started); took < 800*time.Millisecond || took > 810*time.Millisecond {
 			t.Errorf("three late arrivals at two a second took %v, want a little over 800ms", took)
 		}
 	})
@@ -100,9 +100,9 @@ func TestTheHardStopEndsTheWait(t *testing.T) {
 			time.Sleep(500 * time.Millisecond)
 			cancel()
 		}()
-		began := time.Now()
-		if c.Wait(ctx, 0, time.Minute) || time.Since(began) != 500*time.Millisecond {
-			t.Errorf("the wait ended after %v", time.Since(began))
+		started := time.Now()
+		if c.Wait(ctx, 0, time.Minute) || time.Since(started) != 500*time.Millisecond {
+			t.Errorf("the wait ended after %v", time.Since(started))
 		}
 	})
 }

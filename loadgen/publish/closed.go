@@ -12,28 +12,30 @@ import (
 	"spillway/internal/event"
 )
 
-// ClosedConfig is what a Closed load needs.
+// ClosedConfig configures a Closed load.
 type ClosedConfig struct {
 	Base       *event.Clock
-	Begin      <-chan struct{} // closed when the load may begin, and Base is right; nil is at once. Publishers connect before
+	Begin      <-chan struct{} // closed when Base is valid and the load may start; nil starts at once. Publishers connect earlier
 	Start      time.Duration   // offset of the first message on Base
 	Warmup     time.Duration   // messages before Start + Warmup are warm-up
-	Span       time.Duration   // of the whole, warm-up included
+	Span       time.Duration   // total duration, including the warm-up
 	Publishers []*Publisher    // at least one; they share one sequence
 
-	// Of a load that several instances make: which of them this is, from 0, and how many there are. The zero values are a load of one.
+	// Instance is this instance's 0-based index among Instances that share the load. The zero
+	// values mean a single instance.
 	Instance, Instances int
 }
 
-// Closed is the load without a schedule: as much as the broker takes. Whenever a slot is free the next message goes out, so the windows are
-// always full. It finds a ceiling, and its latencies say little: they count from the moment of sending, and leave out exactly the messages
-// that a slow broker kept from being sent.
+// Closed is a closed-loop load: it has no schedule, and sends the next message whenever a slot is
+// free, so the windows are always full. It finds the maximum throughput. Its latencies suffer from
+// coordinated omission: they count from the send time, and omit the messages that a slow broker
+// kept from being sent.
 type Closed struct {
 	cfg   ClosedConfig
 	next  atomic.Int64
-	ended context.Context // ends with the time, or with Stop
+	ended context.Context // cancelled at the end of the span, or by Stop
 	end   context.CancelFunc
-	bound sync.Once // sets the time
+	bound sync.Once // starts the timer for the end of the span
 }
 
 // NewClosed returns a closed load.
@@ -43,19 +45,20 @@ func NewClosed(cfg ClosedConfig) *Closed {
 	return c
 }
 
-// blockBits is of the sequences that an instance takes at once, so that no two take the same. A block is a page of the ledger, which then is of one
+// blockBits is the log2 of the number of consecutive sequence numbers that an instance uses, so
+// that instances never collide. A block is one page of the ledger, so each page belongs to one
 // instance.
 const blockBits = 12
 
-// sequence returns the next one: all blocks of a load of one, and every n-th of n instances.
+// sequence returns the next sequence number. Each of n instances uses every n-th block.
 func (c *Closed) sequence() int64 {
 	n := c.next.Add(1) - 1
 	block := n>>blockBits*int64(max(1, c.cfg.Instances)) + int64(c.cfg.Instance)
 	return block<<blockBits + n&(1<<blockBits-1)
 }
 
-// Run offers for the whole span and returns when every message has its last outcome. Ending ctx is the hard stop; Stop is
-// the gentle one.
+// Run offers load for the entire span and returns when every message has its final outcome.
+// Cancelling ctx is a hard stop; Stop is the graceful one.
 func (c *Closed) Run(ctx context.Context) error {
 	defer c.end()
 	group, ctx := errgroup.WithContext(ctx)
@@ -65,15 +68,16 @@ func (c *Closed) Run(ctx context.Context) error {
 	return group.Wait()
 }
 
-// Walked is closed when no more messages come. A publisher that has just taken one may still announce it after that.
+// Walked returns a channel that is closed when the load has ended. A publisher that has just
+// started a message may still report it afterwards.
 func (c *Closed) Walked() <-chan struct{} { return c.ended.Done() }
 
-// Stop ends the offering; what was offered so far is still taken to its last outcome. It may be called at any time, more
-// than once.
+// Stop stops offering messages. Those already offered still reach their final outcome. It may be
+// called at any time, and more than once.
 func (c *Closed) Stop() { c.end() }
 
-// begins waits for the beginning. It reports false when the load ends first.
-func (c *Closed) begins(ctx context.Context) bool {
+// waitForStart waits for the start of the load. It returns false if the load ends first.
+func (c *Closed) waitForStart(ctx context.Context) bool {
 	if c.cfg.Begin != nil {
 		select {
 		case <-c.cfg.Begin:
@@ -83,26 +87,27 @@ func (c *Closed) begins(ctx context.Context) bool {
 			return false
 		}
 	}
-	c.bound.Do(func() { time.AfterFunc(c.cfg.Start+c.cfg.Span-c.cfg.Base.Now(), c.end) }) // a broker that stalls cannot prolong the load
+	c.bound.Do(func() { time.AfterFunc(c.cfg.Start+c.cfg.Span-c.cfg.Base.Now(), c.end) }) // a stalled broker cannot prolong the load
 	return broker.Wait(ctx, c.cfg.Start-c.cfg.Base.Now())
 }
 
-// fill keeps the window of one publisher full. What has to be published again goes first.
+// fill keeps one publisher's window full. Republishes take priority.
 func (c *Closed) fill(ctx context.Context, p *Publisher) {
-	for more := c.begins(ctx); more; {
+	for more := c.waitForStart(ctx); more; {
 		p.republish(ctx)
-		i, ok := p.slot(ctx, never, c.ended.Done())
+		i, ok := p.acquireSlot(ctx, never, c.ended.Done())
 		more = ok && c.send(ctx, p, i)
 	}
 	p.Finish()
-	p.loop(ctx) // what is open by now comes to its last outcome as in any other load
+	p.loop(ctx) // wait for the in-flight messages, as in an open load
 }
 
-// send sends the next message in a slot. It reports false, and gives the slot back, when there is none.
+// send sends the next message in slot i. If the load has ended, it frees the slot and returns
+// false.
 func (c *Closed) send(ctx context.Context, p *Publisher, i int) bool {
 	now := c.cfg.Base.Now()
 	if now >= c.cfg.Start+c.cfg.Span || c.ended.Err() != nil {
-		p.window.giveBack(i)
+		p.window.releaseUnused(i)
 		return false
 	}
 	a := Arrival{Seq: c.sequence(), Scheduled: now, Warmup: now < c.cfg.Start+c.cfg.Warmup}

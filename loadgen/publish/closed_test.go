@@ -31,8 +31,8 @@ func (s *sheet) Sent(e event.Sent) {
 	s.change(func() { s.started[e.Seq] = e.At })
 }
 
-// closed fills windows of 10 for 10 s, of which 2 s are warm-up, from 0.5 s on. Each publish is confirmed after a latency, 0 is never: a window
-// of w carries w/latency messages a second.
+// closed fills windows of 10 for 10 s, of which 2 s are warm-up, from 0.5 s on. Each publish is
+// confirmed after a latency, 0 is never: a window of w carries w/latency messages a second.
 func closed(publishers int, latency time.Duration, change func(*publish.ClosedConfig)) (*publish.Closed, *sheet) {
 	base := event.NewClock()
 	s := &sheet{newBook(), base, map[int64]event.Arrival{}, map[int64]time.Duration{}, map[int64]time.Duration{}}
@@ -95,7 +95,7 @@ func TestABrokerThatNeverAnswersCannotProlongAClosedLoad(t *testing.T) {
 func TestAClosedLoadWaitsForItsBeginningAndThenHasItsWholeSpan(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		begin, began := make(chan struct{}), time.Now()
+		begin, started := make(chan struct{}), time.Now()
 		c, s := closed(2, 100*time.Millisecond, func(cfg *publish.ClosedConfig) { cfg.Begin = begin })
 		time.AfterFunc(time.Minute, func() {
 			start := time.Now().Add(-500 * time.Millisecond)
@@ -104,7 +104,7 @@ func TestAClosedLoadWaitsForItsBeginningAndThenHasItsWholeSpan(t *testing.T) {
 		})
 		must.Do(t, c.Run(t.Context()))
 		s.balance(t, 2000, true)
-		if ended := time.Since(began); s.at[0] != 500*time.Millisecond || ended != time.Minute+10*time.Second {
+		if ended := time.Since(started); s.at[0] != 500*time.Millisecond || ended != time.Minute+10*time.Second {
 			t.Errorf("the first message was due at %v, and the load ended after %v; want 500ms and 1m10s", s.at[0], ended)
 		}
 	})
@@ -123,7 +123,8 @@ func TestStopEndsAClosedLoadAndWhatWasSentIsAwaited(t *testing.T) {
 	})
 }
 
-// TestInstancesOfAClosedLoadNeverTakeTheSameSequence lets two offer 10,000 messages each, which is more than two pages of the ledger.
+// TestInstancesOfAClosedLoadNeverTakeTheSameSequence lets two offer 10,000 messages each, which is
+// more than two pages of the ledger.
 func TestInstancesOfAClosedLoadNeverTakeTheSameSequence(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"spillway/loadgen/random"
 )
 
-// Ways in which a message can be bad on purpose.
+// Kinds of deliberately invalid messages.
 const (
 	BadJSON       = "bad-json"
 	MissingField  = "missing-field"
@@ -20,16 +20,17 @@ const (
 	OutOfRange    = "out-of-range" // more units than the database's constraint allows
 )
 
-// Bad makes a share of the messages bad in one way.
+// Bad makes a fraction of the messages invalid in one way.
 type Bad struct {
 	Kind  string
 	Share float64
-	Field []string // of a body that is the user's: which one lacks, or has an unknown version or a number out of range; see envelope.FindField
+	Field []string // path of the field to corrupt in a user's body; see envelope.FindField
 }
 
-// Factory makes the messages of a run. A message is a pure function of seed, sequence and due instant: publishing it
-// again makes the very same one, but for the time of sending, so an unsettled message costs no memory for its body. A new
-// field must keep to that: no clock, no counter, no shared random source. It is safe for concurrent use.
+// Factory builds the messages of a run. A message is a pure function of the seed, sequence number
+// and due time. A republished message is identical except for its send time, so an in-flight
+// message's body need not be kept in memory. New fields must preserve this: no clock, no counter,
+// no shared random source. It is safe for concurrent use.
 type Factory struct {
 	Base     *event.Clock
 	Run      string
@@ -37,18 +38,19 @@ type Factory struct {
 	Seed     uint64
 	Exchange string
 	Size     random.Size // body bytes
-	Keys     random.Keys // over the numbers of SKUs
+	Keys     random.Keys // distribution of SKU numbers
 	CountMin int
 	CountMax int
 	Bad      []Bad
 
-	Versions int     // events about one order; below 2 is one
-	Open     int     // orders under way at once, where there are several
-	Reorder  bool    // the last two events of each order change places
-	Schemas  Schemas // beside the first
-	// Key returns the routing key of an event of a type about an order; nil is the type.
+	Versions int     // events per order; values below 2 mean 1
+	Open     int     // orders in progress concurrently, if Versions is above 1
+	Reorder  bool    // swap the last two events of each order
+	Schemas  Schemas // shares of the later schema versions
+	// Key returns the routing key for an event type and an order id. If nil, the key is the event
+	// type.
 	Key func(event, order string) string
-	// Traced says that the trace of one message in so many is recorded, which its header tells whoever handles it; 0 says so of each.
+	// Traced marks one message in Traced as sampled in its traceparent header; 0 marks all.
 	Traced int64
 
 	// SKUs are the names that Order returns for Keys. Messages do not use them.
@@ -57,17 +59,17 @@ type Factory struct {
 	SKUs []string
 }
 
-// outOfRangeCount is above the limit of the inbox's effect log, and within what its column holds.
+// outOfRangeCount violates the constraint of the inbox's effect log, but fits its column type.
 const outOfRangeCount = 2_000_000
 
-// producerName is what the envelope's producer field and header say.
+// producerName is the value of the envelope's producer field and header.
 const producerName = "spillway-loadgen"
 
 // draws are the random choices of one message.
 type draws struct {
 	sku   int
 	count int
-	bad   *Bad // a zero Bad is a good message
+	bad   *Bad // the zero Bad means a valid message
 }
 
 func (f *Factory) draw(seq int64) draws {
@@ -75,13 +77,13 @@ func (f *Factory) draw(seq int64) draws {
 	source.Seed(f.Seed, uint64(seq))
 	return draws{
 		sku:   f.Keys.Index(f.Seed, seq),
-		count: f.CountMin + int(source.Uint64()%uint64(f.CountMax-f.CountMin+1)), // the bias of a range below 2^20 cannot be seen
+		count: f.CountMin + int(source.Uint64()%uint64(f.CountMax-f.CountMin+1)), // the modulo bias is negligible for a range below 2^20
 		bad:   pickBad(f.Bad, float64(source.Uint64()>>11)/(1<<53)),
 	}
 }
 
-// good is how good messages are bad. It is never written to.
-var good Bad
+// notBad is the Bad of valid messages. It is never modified.
+var notBad Bad
 
 func pickBad(kinds []Bad, at float64) *Bad {
 	for i := range kinds {
@@ -90,10 +92,10 @@ func pickBad(kinds []Bad, at float64) *Bad {
 		}
 		at -= kinds[i].Share
 	}
-	return &good
+	return &notBad
 }
 
-// BadKind returns how the message is spoilt, "" for a good one.
+// BadKind returns the way in which a message is invalid, or "" if it is valid.
 func (f *Factory) BadKind(seq int64) string {
 	if len(f.Bad) == 0 {
 		return ""
@@ -101,8 +103,8 @@ func (f *Factory) BadKind(seq int64) string {
 	return f.draw(seq).bad.Kind
 }
 
-// Order returns what the seq-th order asks for, whatever became of its message on purpose: the business row is good even
-// where the event about it is spoilt.
+// Order returns the contents of the seq-th order. The order itself is valid even if its message is
+// deliberately invalid.
 func (f *Factory) Order(seq int64) (sku string, count int) {
 	d := f.draw(seq)
 	if f.SKUs != nil {
@@ -111,7 +113,8 @@ func (f *Factory) Order(seq int64) (sku string, count int) {
 	return envelope.SKU(d.sku), d.count
 }
 
-// Make writes the message into m, using body as scratch, and returns the grown scratch. sent is when it is first written.
+// Make builds the message in m, using body as a scratch buffer, and returns the possibly grown
+// buffer. sent is the send time.
 func (f *Factory) Make(m *broker.Message, body []byte, seq int64, scheduled, sent time.Duration) []byte {
 	var order envelope.Order
 	bad := f.head(m, &order, seq, scheduled, sent)
@@ -124,8 +127,9 @@ func (f *Factory) Head(m *broker.Message, seq int64, scheduled, sent time.Durati
 	f.head(m, new(envelope.Order), seq, scheduled, sent)
 }
 
-// head writes the message without its body, and fills an empty order for the body. It returns how the message is bad. Fields are set one
-// by one, since a literal is built on the stack and then copied.
+// head builds the message without its body, fills in the empty order for the body, and returns the
+// message's bad kind. Fields are set individually because a literal would be built on the stack and
+// then copied.
 func (f *Factory) head(m *broker.Message, order *envelope.Order, seq int64, scheduled, sent time.Duration) (bad string) {
 	content, schema := f.Schemas.of(f.Seed, seq)
 	d := f.draw(content)
@@ -153,8 +157,9 @@ func (f *Factory) head(m *broker.Message, order *envelope.Order, seq int64, sche
 	return d.bad.Kind
 }
 
-// aggregate returns the number of the order that a message is about, and the version that the order has with it. Orders come in groups of Open: first
-// the first event of each, then the second of each, so what a message says needs no memory of the others.
+// aggregate returns the number of the order that a message belongs to, and the order's version
+// after it. Orders come in groups of Open: first the first event of each, then the second of each,
+// and so on. A message therefore depends on no other.
 func (f *Factory) aggregate(seq int64) (order, version int64) {
 	if f.Versions < 2 {
 		return seq, 1
@@ -168,10 +173,10 @@ func (f *Factory) aggregate(seq int64) (order, version int64) {
 	return order, version
 }
 
-// Event returns the number of the order that a message is about, and its version.
+// Event returns the number of the order that a message belongs to, and its version.
 func (f *Factory) Event(seq int64) (order, version int64) { return f.aggregate(seq) }
 
-// eventType names what happens to an order with a version.
+// eventType returns the event type for a version of an order.
 func (f *Factory) eventType(version int64) string {
 	switch {
 	case version == 1:
@@ -190,13 +195,14 @@ func (f *Factory) key(o *envelope.Order) string {
 	return f.Key(o.Type, o.Aggregate.ID)
 }
 
-// ids are those of one message. They are parts of one text, which is one allocation.
+// ids holds the identifiers of one message. They are slices of one string, to need only one
+// allocation.
 type ids struct{ message, trace, request, command, order, sku string }
 
-// idsOf returns those that go with a message id, a sequence and the numbers of its order and article.
-func idsOf(id envelope.UUID, traced bool, seq, about int64, article int) ids {
-	var room [192]byte // for all of them, with the longest numbers
-	all := id.Append(room[:0])
+// idsOf builds the identifiers from a message id, a sequence number, and the order and SKU numbers.
+func idsOf(id envelope.UUID, traced bool, seq, about int64, skuNumber int) ids {
+	var buf [192]byte // enough for all of them with the longest numbers
+	all := id.Append(buf[:0])
 	trace := len(all)
 	all = id.Trace().AppendParent(all, traced)
 	request := len(all)
@@ -206,17 +212,17 @@ func idsOf(id envelope.UUID, traced bool, seq, about int64, article int) ids {
 	order := len(all)
 	all = strconv.AppendInt(append(all, "order-"...), about, 10)
 	sku := len(all)
-	text := string(envelope.AppendSKU(all, article))
+	text := string(envelope.AppendSKU(all, skuNumber))
 	return ids{text[:trace], text[trace:request], text[request:command], text[command:order], text[order:sku], text[sku:]}
 }
 
-// body writes the JSON, spoilt as asked.
+// body writes the JSON, corrupted as specified by bad.
 func (f *Factory) body(o *envelope.Order, scratch []byte, size int, bad string) []byte {
 	switch bad {
 	case MissingField:
 		o.Data.SKU = ""
 	case UnknownSchema:
-		o.SchemaVersion = envelope.SchemaVersion + 98 // as far from all that is known as a version of the user's own, see Bad.Spoil
+		o.SchemaVersion = envelope.SchemaVersion + 98 // far from any known version, like Bad.Spoil does for a user's body
 	case OutOfRange:
 		o.Data.Count = outOfRangeCount
 	}
@@ -227,14 +233,16 @@ func (f *Factory) body(o *envelope.Order, scratch []byte, size int, bad string) 
 	return scratch
 }
 
-// Schemas are the shares of messages whose body has a later schema than the first.
+// Schemas holds the fractions of messages with schema versions 2 and 3.
 type Schemas struct {
 	V2, V3 float64
-	// Own publishes the third schema under a type of its own, and beside the same event in the second: V2 is at least V3 then.
+	// Own publishes version 3 under a separate type, in addition to the same event in version 2. V2
+	// must then be at least V3.
 	Own bool
 }
 
-// of returns the schema of a message, and the sequence that its content is drawn by: its own, or that of the event that it repeats.
+// of returns a message's schema version, and the sequence number that determines its content: its
+// own, or that of the event that it repeats.
 func (s *Schemas) of(seed uint64, seq int64) (content int64, schema int) {
 	switch {
 	case s.V2+s.V3 == 0:
@@ -252,7 +260,8 @@ func (s *Schemas) of(seed uint64, seq int64) (content int64, schema int) {
 	}
 }
 
-// paired is of where the third schema repeats the event before it. Both are drawn by the even one of the pair.
+// paired implements of when a version 3 message repeats the preceding event. The even sequence
+// number determines both messages of the pair.
 func (s *Schemas) paired(seed uint64, seq int64) (content int64, schema int) {
 	first := seq &^ 1
 	if schemaDraw(seed, first) < 2*s.V3 {
@@ -264,7 +273,7 @@ func (s *Schemas) paired(seed uint64, seq int64) (content int64, schema int) {
 	return seq, envelope.SchemaVersion
 }
 
-// put gives an order the fields that go with a schema.
+// put sets the fields of an order that depend on its schema version.
 func (s *Schemas) put(o *envelope.Order, schema int) {
 	o.SchemaVersion = schema
 	if schema == envelope.SchemaVersionV2 {
@@ -275,7 +284,7 @@ func (s *Schemas) put(o *envelope.Order, schema int) {
 	}
 }
 
-// schemaStream keeps the draws of schemas apart from the others.
+// schemaStream separates the sampling of schemas from other uses of the seed.
 const schemaStream = 0x736368656d61
 
 func schemaDraw(seed uint64, seq int64) float64 { return random.Chance(seed^schemaStream, uint64(seq)) }

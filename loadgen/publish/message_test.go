@@ -171,7 +171,8 @@ func TestSharesOfBadMessagesAreKept(t *testing.T) {
 	}
 }
 
-// TestABadMessageLeavesTheGoodOnesAlone: the draws of SKU and count must not move when bad messages are mixed in.
+// TestABadMessageLeavesTheGoodOnesAlone: the draws of SKU and count must not move when bad messages
+// are mixed in.
 func TestAShareOfBadMessagesDoesNotChangeTheGoodOnes(t *testing.T) {
 	t.Parallel()
 	mixed := factory()
@@ -215,7 +216,8 @@ func TestTheHeadOfAMessageIsAllButItsBody(t *testing.T) {
 	}
 }
 
-// events makes the first n messages of a factory and reads their bodies; what cannot be read has the fields of before its schema was judged.
+// events makes the first n messages of a factory and reads their bodies; what cannot be read has
+// the fields of before its schema was judged.
 func events(t *testing.T, f *publish.Factory, n int64) []envelope.Order {
 	t.Helper()
 	all := make([]envelope.Order, n)

@@ -1,12 +1,15 @@
-// Package publish takes arrivals to the broker: one Publisher is one connection with a bounded window of unsettled
-// publishes. It never slows the schedule down: what cannot be sent waits here, is late, and is shed beyond a bound.
+// Package publish sends arrivals to the broker. A [Publisher] is one connection with a bounded
+// window of in-flight publishes. It never slows the schedule: arrivals that cannot be sent wait
+// here, and are shed once they are too late.
 //
-// Invariants: every arrival handed in ends as shed or with a last outcome; a message nacked or unknown is published again
-// under the same id, and keeps its slot of the window until the broker has taken it. So a broker that refuses holds up new
-// messages as one that is slow does, and what waits for another try is bounded.
+// Invariants: every offered arrival is either shed or reaches a final outcome. A message that is
+// nacked or has an unknown outcome is republished with the same id, and keeps its window slot until
+// the broker accepts it. So a broker that nacks applies the same backpressure as a slow one, and
+// the number of pending republishes is bounded.
 //
-// After a pause, late arrivals are sent at up to 1.25 times the rate by default (CatchUp). Leaving them out would hide load,
-// and sending them at once would be a burst that nobody asked for. The price: a pause of 1 s is made up for in 4 s more.
+// After a pause, late arrivals are sent at up to 1.25 times the scheduled rate by default (see
+// [CatchUp]). Dropping them would hide load, and sending them at once would add an unscheduled
+// burst. The trade-off is that catching up on a 1 s pause takes another 4 s.
 package publish
 
 import (
@@ -19,26 +22,27 @@ import (
 	"spillway/internal/event"
 )
 
-// Config is what a Publisher needs.
+// Config configures a Publisher.
 type Config struct {
 	Name      string // connection name
 	Driver    broker.Driver
 	Base      *event.Clock
 	Factory   Messages
-	Window    int           // slots: messages sent that the broker has not taken yet, 1 to 1000
+	Window    int           // maximum number of unconfirmed messages, 1 to 1000
 	ShedAfter time.Duration // an arrival that waited this long for a slot is shed
-	CatchUp   *CatchUp      // what becomes of late arrivals
+	CatchUp   *CatchUp      // policy for late arrivals
 	Replay    Replay        // the zero value replays nothing
 	Observer  event.LoadObserver
 	Links     event.LinkObserver
 }
 
-// Messages makes the messages of a run: Factory orders of spillway's own, Templates what the user wrote. It is safe for concurrent use.
+// Messages builds the messages of a run: Factory for spillway's own orders, Templates for the
+// user's messages. It is safe for concurrent use.
 type Messages interface {
-	// Make writes a message into m, the same one whenever it is asked for a sequence, but for the time of sending. It uses body as scratch, and
-	// returns the grown scratch.
+	// Make builds a message in m. The same sequence number always gives the same message, except
+	// for the send time. It uses body as a scratch buffer, and returns the possibly grown buffer.
 	Make(m *broker.Message, body []byte, seq int64, scheduled, sent time.Duration) []byte
-	// Head writes all but the body.
+	// Head builds everything but the body.
 	Head(m *broker.Message, seq int64, scheduled, sent time.Duration)
 }
 
@@ -49,36 +53,39 @@ type Arrival struct {
 	Warmup    bool
 }
 
-// Replay says which confirmed messages are published again under their id, once each, and how long after their confirm.
+// Replay selects confirmed messages to publish once more with the same id, and sets the delay after
+// their confirm.
 type Replay struct {
 	Chosen func(seq int64) bool // nil chooses none
 	After  time.Duration
 }
 
-// Publisher publishes the arrivals it is offered. A closed load calls none of its methods.
+// Publisher publishes the arrivals that it is offered. In a Closed load, do not call Offer, Finish
+// or Run; the load drives it directly.
 type Publisher struct {
-	cfg      Config
-	producer *broker.Producer
-	window   *window
-	backlog  chan Arrival
-	again    *requeue[int]  // what was refused, by its slot
-	replays  *requeue[slot] // what was confirmed and goes out once more, which holds no slot meanwhile
-	own      selfDelay
+	cfg         Config
+	producer    *broker.Producer
+	window      *window
+	backlog     chan Arrival
+	republishes *requeue[int]  // slots of the messages to republish
+	replays     *requeue[slot] // confirmed messages to replay; they hold no slot while they wait
+	own         selfDelay
 
-	// Scratch of the publishing goroutine.
-	timer   *time.Timer
-	message broker.Message
-	body    []byte
-	held    bool // the driver may have messages that wait for flush
+	// Scratch space of the publishing goroutine.
+	timer     *time.Timer
+	message   broker.Message
+	body      []byte
+	unflushed bool // the driver may have unflushed messages
 }
 
-// maxBacklog bounds the arrivals that wait for a slot, 24 bytes each. At 20,000/s it holds 13 s; more is shed at once.
+// maxBacklog limits the arrivals that wait for a slot, 24 bytes each. At 20,000 msg/s it holds 13
+// s; further arrivals are shed immediately.
 const maxBacklog = 1 << 18
 
 // New returns a publisher; Run must be called for anything to be sent.
 func New(cfg Config) *Publisher {
 	p := &Publisher{
-		cfg: cfg, window: newWindow(cfg.Window), backlog: make(chan Arrival, maxBacklog), again: newRequeue[int](),
+		cfg: cfg, window: newWindow(cfg.Window), backlog: make(chan Arrival, maxBacklog), republishes: newRequeue[int](),
 		replays: newRequeue[slot](), timer: time.NewTimer(never),
 	}
 	p.producer = broker.NewProducer(broker.ProducerConfig{
@@ -90,27 +97,27 @@ func New(cfg Config) *Publisher {
 	return p
 }
 
-// Offer hands one arrival in. It never blocks, and may be called by many goroutines.
+// Offer submits one arrival. It never blocks, and is safe for concurrent use.
 func (p *Publisher) Offer(a Arrival) {
 	p.cfg.Observer.Arrived(event.Arrival(a))
 	select {
 	case p.backlog <- a:
 	default:
 		p.shed(a)
-		if p.window.hasRoom() {
+		if p.window.hasFreeSlot() {
 			p.own.slow.Add(1)
 		}
 	}
 }
 
-// Finish says that no more arrivals come. Nobody may call Offer after it.
+// Finish signals that there are no more arrivals. Offer must not be called afterwards.
 func (p *Publisher) Finish() { close(p.backlog) }
 
-// Run publishes until every arrival has its last outcome, or ctx, the hard stop, ends: what was not sent by then is
-// counted as shed, what was sent keeps the outcome it had.
+// Run publishes until every arrival has its final outcome, or until ctx is done (a hard stop).
+// Unsent arrivals then count as shed, and sent ones keep their current outcome.
 func (p *Publisher) Run(ctx context.Context) error { return p.run(ctx, p.loop) }
 
-// run keeps a connection while work, the publishing goroutine's own, goes on.
+// run maintains the connection while work runs as the publishing goroutine.
 func (p *Publisher) run(ctx context.Context, work func(context.Context)) error {
 	group, ctx := errgroup.WithContext(ctx)
 	link, unlink := context.WithCancel(ctx)
@@ -123,14 +130,15 @@ func (p *Publisher) run(ctx context.Context, work func(context.Context)) error {
 	group.Go(func() error {
 		defer unlink()
 		work(ctx)
-		// Nothing is open by now, so a connection that fails to close has cost nothing, and must not stop other publishers.
+		// Nothing is in flight any more, so a failed close is harmless and must not stop other
+		// publishers.
 		_ = p.producer.Close(link)
 		return nil
 	})
 	return group.Wait()
 }
 
-// loop takes whatever is next: a message to be published again before a new one.
+// loop sends messages until the window has drained. Republishes take priority over new arrivals.
 func (p *Publisher) loop(ctx context.Context) {
 	for fresh := (<-chan Arrival)(p.backlog); ; {
 		if ctx.Err() != nil {
@@ -138,8 +146,8 @@ func (p *Publisher) loop(ctx context.Context) {
 			return
 		}
 		wait := p.republish(ctx)
-		if len(fresh) > 0 { // so it is at a high rate, and to look at one channel costs a fraction of a look at several
-			p.take(ctx, <-fresh)
+		if len(fresh) > 0 { // fast path at high rates: a plain receive is much cheaper than a select
+			p.sendOrShed(ctx, <-fresh)
 			continue
 		}
 		p.flush()
@@ -149,7 +157,7 @@ func (p *Publisher) loop(ctx context.Context) {
 		case <-p.window.drained:
 			return
 		case <-p.timer.C:
-		case <-p.again.wake:
+		case <-p.republishes.wake:
 		case <-p.replays.wake:
 		case a, open := <-fresh:
 			if !open {
@@ -157,20 +165,21 @@ func (p *Publisher) loop(ctx context.Context) {
 				p.window.exhaust()
 				continue
 			}
-			p.take(ctx, a)
+			p.sendOrShed(ctx, a)
 		}
 	}
 }
 
-// flush writes the messages that the driver holds. It is called before every wait: a message that is not written is never answered.
+// flush writes the messages that the driver has buffered. It must precede every wait, because an
+// unwritten message is never confirmed.
 func (p *Publisher) flush() {
-	if p.held {
-		p.held = false
+	if p.unflushed {
+		p.unflushed = false
 		p.producer.Flush()
 	}
 }
 
-// republish sends everything that is due once more, and returns how long the next has to wait.
+// republish sends all due republishes and replays, and returns the time until the next is due.
 func (p *Publisher) republish(ctx context.Context) time.Duration {
 	for {
 		wait := p.retry(ctx)
@@ -178,7 +187,7 @@ func (p *Publisher) republish(ctx context.Context) time.Duration {
 		if !ok {
 			return min(wait, later)
 		}
-		i, ok := p.slot(ctx, p.cfg.Base.Now()+maxReplayWait, nil)
+		i, ok := p.acquireSlot(ctx, p.cfg.Base.Now()+maxReplayWait, nil)
 		if !ok {
 			p.replays.add(s, replayAgain)
 			return 0
@@ -188,17 +197,18 @@ func (p *Publisher) republish(ctx context.Context) time.Duration {
 	}
 }
 
-// A replay waits for a slot, and holds up new messages, for maxReplayWait at most; then it is their turn for replayAgain.
+// A replay waits for a slot, and blocks new messages, for at most maxReplayWait. It then yields to
+// them for replayAgain.
 const (
 	maxReplayWait = time.Second
 	replayAgain   = 100 * time.Millisecond
 )
 
-// retry sends what was refused and has waited long enough, each from the slot that it kept, and returns how long the next has
-// to wait.
+// retry republishes the messages whose backoff has expired, each in the slot that it kept, and
+// returns the time until the next is due.
 func (p *Publisher) retry(ctx context.Context) time.Duration {
 	for {
-		i, wait, ok := p.again.take()
+		i, wait, ok := p.republishes.take()
 		if !ok {
 			return wait
 		}
@@ -206,13 +216,13 @@ func (p *Publisher) retry(ctx context.Context) time.Duration {
 	}
 }
 
-// take sends one new arrival when a slot is free, or sheds it.
-func (p *Publisher) take(ctx context.Context, a Arrival) {
+// sendOrShed sends a new arrival once a slot is free, or sheds it.
+func (p *Publisher) sendOrShed(ctx context.Context, a Arrival) {
 	if !p.catchUp(ctx, a.Scheduled, p.cfg.Base.Now()-a.Scheduled) {
 		p.shed(a)
 		return
 	}
-	i, ok := p.slot(ctx, a.Scheduled+p.cfg.ShedAfter, nil)
+	i, ok := p.acquireSlot(ctx, a.Scheduled+p.cfg.ShedAfter, nil)
 	if !ok {
 		p.shed(a)
 		return
@@ -221,42 +231,42 @@ func (p *Publisher) take(ctx context.Context, a Arrival) {
 	p.send(ctx, i)
 }
 
-// catchUp leaves a late arrival to the policy, and reports whether it is to be sent.
+// catchUp applies the catch-up policy to an arrival, and reports whether to send it.
 func (p *Publisher) catchUp(ctx context.Context, due, lag time.Duration) bool {
 	own := p.own.of(lag)
-	if lag >= LateAfter && p.cfg.CatchUp.waits() {
+	if lag >= LateAfter && p.cfg.CatchUp.wouldWait() {
 		p.flush()
 	}
 	goes := p.cfg.CatchUp.Wait(ctx, due, lag)
 	if lag >= LateAfter {
-		p.own.note(own, !goes)
+		p.own.record(own, !goes)
 		p.own.waited += p.cfg.Base.Now() - due - lag
 	}
 	return goes
 }
 
-// slot takes a free slot, waiting for one until an instant at most, or until stopped is closed. Refused messages may hold them all, so these go
-// on meanwhile.
-func (p *Publisher) slot(ctx context.Context, end time.Duration, stopped <-chan struct{}) (int, bool) {
-	if i, ok := p.window.take(); ok {
+// acquireSlot waits for a free slot until end, or until stopped is closed. Messages that await a
+// republish may hold every slot, so it keeps republishing while it waits.
+func (p *Publisher) acquireSlot(ctx context.Context, end time.Duration, stopped <-chan struct{}) (int, bool) {
+	if i, ok := p.window.acquire(); ok {
 		return i, true
 	}
-	began := p.cfg.Base.Now()
-	defer func() { p.own.waited += p.cfg.Base.Now() - began }()
+	started := p.cfg.Base.Now()
+	defer func() { p.own.waited += p.cfg.Base.Now() - started }()
 	for {
 		wait := p.retry(ctx)
 		p.flush()
 		p.timer.Reset(min(wait, end-p.cfg.Base.Now()))
 		select {
 		case <-p.window.freed:
-		case <-p.again.wake:
+		case <-p.republishes.wake:
 		case <-p.timer.C:
 		case <-stopped:
 			return 0, false
 		case <-ctx.Done():
 			return 0, false
 		}
-		if i, ok := p.window.take(); ok {
+		if i, ok := p.window.acquire(); ok {
 			return i, true
 		}
 		if p.cfg.Base.Now() >= end {
@@ -265,15 +275,15 @@ func (p *Publisher) slot(ctx context.Context, end time.Duration, stopped <-chan 
 	}
 }
 
-// send publishes the message of a slot. When the producer has stopped, the outcome is Unknown, as for any publish whose
-// answer will not come.
+// send publishes the message in slot i. If the producer has stopped, the outcome is Unknown, as for
+// any publish that will get no response.
 func (p *Publisher) send(ctx context.Context, i int) {
 	now := p.cfg.Base.Now()
 	p.sendAt(ctx, i, now)
 	p.own.sent(p.cfg.Base.Now() - now)
 }
 
-// sendAt is send with the instant that counts as the sending's.
+// sendAt is like send, with now as the send time.
 func (p *Publisher) sendAt(ctx context.Context, i int, now time.Duration) {
 	s := &p.window.slots[i]
 	s.sent = now
@@ -282,31 +292,31 @@ func (p *Publisher) sendAt(ctx context.Context, i int, now time.Duration) {
 	p.body = p.cfg.Factory.Make(&p.message, p.body, a.Seq, a.Scheduled, sent)
 	// The event precedes the write: once written, the confirm may overtake it.
 	p.cfg.Observer.Sent(event.Sent{Seq: a.Seq, Scheduled: a.Scheduled, At: sent, Republish: again, Warmup: a.Warmup})
-	p.held = true
-	if err := p.producer.Publish(ctx, uint64(i), &p.message); err != nil { // it is our own end, and no reason to tell
+	p.unflushed = true
+	if err := p.producer.Publish(ctx, uint64(i), &p.message); err != nil { // caused by our own shutdown, so no reason is reported
 		p.settled([]broker.Settlement{{Token: uint64(i), Outcome: broker.Unknown, At: time.Now()}})
 	}
 }
 
-// settled hears the outcomes of publishes, from the driver's goroutine.
-func (p *Publisher) settled(answers []broker.Settlement) {
+// settled receives the outcomes of publishes, on the driver's goroutine.
+func (p *Publisher) settled(settlements []broker.Settlement) {
 	finals := 0
-	for i := range answers {
-		if p.settle(&answers[i]) {
+	for i := range settlements {
+		if p.settle(&settlements[i]) {
 			finals++
 		}
 	}
-	p.window.release(answers, finals)
+	p.window.release(settlements, finals)
 }
 
-// settle notes one outcome, and reports whether it is the message's last.
+// settle records one outcome, and reports whether it is the message's final one.
 func (p *Publisher) settle(e *broker.Settlement) (final bool) {
 	s := p.window.slots[e.Token]
 	if e.Outcome != broker.Confirmed {
 		p.cfg.Links.Unconfirmed("producer", e.Outcome, e.Reason)
 	}
 	replay := e.Outcome == broker.Confirmed && !s.replay && p.cfg.Replay.Chosen != nil && p.cfg.Replay.Chosen(s.arrival.Seq)
-	final = !replay && !refused(e.Outcome)
+	final = !replay && !needsRepublish(e.Outcome)
 	p.cfg.Observer.Settled(event.Settled{
 		Seq: s.arrival.Seq, Scheduled: s.arrival.Scheduled, Sent: s.sent, At: p.cfg.Base.Offset(e.At), Outcome: e.Outcome,
 		Warmup: s.arrival.Warmup, Final: final, Replay: s.replay,
@@ -316,14 +326,14 @@ func (p *Publisher) settle(e *broker.Settlement) (final bool) {
 		s.replay = true
 		p.replays.add(s, p.cfg.Replay.After)
 	case !final:
-		p.again.add(int(e.Token), republishDelay(s.tries))
+		p.republishes.add(int(e.Token), republishDelay(s.tries))
 	}
 	return final
 }
 
 func (p *Publisher) shed(a Arrival) { p.cfg.Observer.Shed(a.Seq, p.cfg.Base.Now()) }
 
-// abandon sheds what was never sent, and waits for the arrivals still to come, which Offer's side ends soon.
+// abandon sheds all unsent arrivals, including those offered until Finish, which follows soon.
 func (p *Publisher) abandon(fresh <-chan Arrival) {
 	if fresh == nil {
 		return

@@ -29,7 +29,8 @@ func TestEveryArrivalEndsWithOneOutcome(t *testing.T) {
 	}
 }
 
-// TestNackedMessagesAreRepublishedUntilThereIsRoom fills a queue that refuses beyond its length, and then makes room.
+// TestNackedMessagesAreRepublishedUntilThereIsRoom fills a queue that refuses beyond its length,
+// and then makes room.
 func TestNackedMessagesAreRepublishedUntilThereIsRoom(t *testing.T) {
 	t.Parallel()
 	x := start(t, rabbittest.New(t, func(s *topology.Settings) { s.MaxLength = 20 }), nil)
@@ -81,7 +82,8 @@ func (x *bench) drainWhileRunning() map[int64]int {
 	}
 }
 
-// keepOffering offers at a steady pace until the test has seen enough, and returns the first sequence that is left.
+// keepOffering offers at a steady pace until the test has seen enough, and returns the first
+// sequence that is left.
 func (x *bench) keepOffering(next int64, enough <-chan struct{}) int64 {
 	ticker := time.Tick(time.Millisecond)
 	for {
@@ -106,7 +108,8 @@ func TestAConnectionThatTheBrokerClosesLosesNothing(t *testing.T) {
 	x.wantAll(100)
 }
 
-// TestConnectionsCutUnderLoadLoseNothing cuts the first while publishes have no answer, and the others at any moment.
+// TestConnectionsCutUnderLoadLoseNothing cuts the first while publishes have no answer, and the
+// others at any moment.
 func TestConnectionsCutUnderLoadLoseNothing(t *testing.T) {
 	t.Parallel()
 	b := rabbittest.New(t, nil)
@@ -143,8 +146,8 @@ func TestAReturnedMessageIsFinalAndNeverCountsAsConfirmed(t *testing.T) {
 	}
 }
 
-// TestAHardStopIsBoundedWhileTheSocketIsBlocked fills the socket of a broker that reads no more: the write hangs, and the
-// library looks at no context there.
+// TestAHardStopIsBoundedWhileTheSocketIsBlocked fills the socket of a broker that reads no more:
+// the write hangs, and the library looks at no context there.
 func TestAHardStopIsBoundedWhileTheSocketIsBlocked(t *testing.T) {
 	t.Parallel()
 	b := rabbittest.New(t, nil)

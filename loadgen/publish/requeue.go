@@ -10,49 +10,51 @@ import (
 	"spillway/internal/broker"
 )
 
-// requeue holds the messages to be published again until their wait is over, each as what T says of it. It is safe for
-// concurrent use: the settling goroutine puts in, the publishing one takes out.
+// requeue is a delay queue of messages to republish, each represented by a T. It is safe for
+// concurrent use: the driver's goroutine adds, and the publishing goroutine takes.
 type requeue[T any] struct {
 	mu   sync.Mutex
 	heap waitHeap[T]
-	wake chan struct{} // one token: the earliest time may have changed
+	wake chan struct{} // signals that the earliest due time may have changed; capacity 1
 }
 
 type waiting[T any] struct {
-	what T
+	item T
 	due  time.Time
 }
 
 func newRequeue[T any]() *requeue[T] { return &requeue[T]{wake: make(chan struct{}, 1)} }
 
-// add puts a message in, due after the wait.
-func (q *requeue[T]) add(what T, wait time.Duration) {
+// add adds a message that is due after wait.
+func (q *requeue[T]) add(item T, wait time.Duration) {
 	q.mu.Lock()
-	heap.Push(&q.heap, waiting[T]{what, time.Now().Add(wait)})
+	heap.Push(&q.heap, waiting[T]{item, time.Now().Add(wait)})
 	q.mu.Unlock()
 	select {
 	case q.wake <- struct{}{}:
-	default: // a token is there already
+	default: // a wake-up is already pending
 	}
 }
 
-// take returns a message whose wait is over. Otherwise it returns how long the earliest has to wait, never for none.
-func (q *requeue[T]) take() (what T, wait time.Duration, ok bool) {
+// take returns a due message. If there is none, it returns the time until the next is due, or never
+// if the queue is empty.
+func (q *requeue[T]) take() (item T, wait time.Duration, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(q.heap) == 0 {
-		return what, never, false
+		return item, never, false
 	}
 	if wait = time.Until(q.heap[0].due); wait > 0 {
-		return what, wait, false
+		return item, wait, false
 	}
-	return heap.Pop(&q.heap).(waiting[T]).what, 0, true
+	return heap.Pop(&q.heap).(waiting[T]).item, 0, true
 }
 
-// never is the wait for what will not come by itself.
+// never is an infinite wait.
 const never = time.Duration(math.MaxInt64)
 
-// republishBackoff spaces the tries of one message: a broker that refuses or has just died is not helped by haste.
+// republishBackoff spaces the attempts for one message, since fast retries do not help a broker
+// that nacks or has just crashed.
 var republishBackoff = broker.Backoff{Min: 20 * time.Millisecond, Max: 2 * time.Second}
 
 // republishDelay returns the wait after the given number of tries, at least 1.

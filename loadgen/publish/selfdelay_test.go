@@ -18,7 +18,8 @@ type busy struct {
 
 func (b busy) Sent(event.Sent) { time.Sleep(b.work) }
 
-// TestWhatAPublisherIsLateByItselfIsToldFromWhatItWaitsFor offers 20,000 messages a second for a tenth of one.
+// TestWhatAPublisherIsLateByItselfIsToldFromWhatItWaitsFor offers 20,000 messages a second for a
+// tenth of one.
 func TestWhatAPublisherIsLateByItselfIsToldFromWhatItWaitsFor(t *testing.T) {
 	t.Parallel()
 	const n, interval = 2000, 50 * time.Microsecond

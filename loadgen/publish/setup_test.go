@@ -93,8 +93,8 @@ func (b *slotBook) read(f func(*slotBook) int) (n int) {
 	return n
 }
 
-// balance fails unless each of n arrivals was shed without ever being sent, or sent, with one answer for each send; and,
-// after an orderly end, with a final one as the last.
+// balance fails unless each of n arrivals was shed without ever being sent, or sent, with one
+// answer for each send; and, after an orderly end, with a final one as the last.
 func (b *slotBook) balance(t *testing.T, n int, orderly bool) {
 	t.Helper()
 	b.mu.Lock()
@@ -104,18 +104,18 @@ func (b *slotBook) balance(t *testing.T, n int, orderly bool) {
 	}
 	republished := 0
 	for seq := range b.arrived {
-		sent, answers, finals := b.sent[seq], b.outcomes[seq], b.finals[seq]
+		sent, settlements, finals := b.sent[seq], b.outcomes[seq], b.finals[seq]
 		switch {
 		case b.arrived[seq] != 1 || b.shed[seq] > 1 || (b.shed[seq] == 1) == (sent > 0):
 			t.Errorf("message %d: arrived %d, shed %d, sent %d times", seq, b.arrived[seq], b.shed[seq], sent)
-		case len(answers) != sent:
-			t.Errorf("message %d: sent %d times, answers %v", seq, sent, answers)
+		case len(settlements) != sent:
+			t.Errorf("message %d: sent %d times, answers %v", seq, sent, settlements)
 		case sent > 0 && orderly && finals != 1:
-			t.Errorf("message %d ended with answers %v, %d of them final", seq, answers, finals)
+			t.Errorf("message %d ended with answers %v, %d of them final", seq, settlements, finals)
 		case finals > 1:
-			t.Errorf("message %d has %d final answers: %v", seq, finals, answers)
-		case finals == 1 && !isFinal(answers[len(answers)-1]):
-			t.Errorf("message %d: answers %v, and the last is not final", seq, answers)
+			t.Errorf("message %d has %d final answers: %v", seq, finals, settlements)
+		case finals == 1 && !isFinal(settlements[len(settlements)-1]):
+			t.Errorf("message %d: answers %v, and the last is not final", seq, settlements)
 		}
 		republished += max(0, sent-1)
 	}
@@ -218,8 +218,8 @@ func (x *bench) leaveUnanswered(p *rabbittest.Proxy) {
 	rabbittest.Eventually(x.t, "the others are sent", func() bool { return x.slotBook.read(func(b *slotBook) int { return len(b.sent) }) == 100 })
 }
 
-// wantAll ends a publisher whose connection was broken, and fails unless each of n messages is confirmed and in the queue, some of them after an
-// unanswered publish.
+// wantAll ends a publisher whose connection was broken, and fails unless each of n messages is
+// confirmed and in the queue, some of them after an unanswered publish.
 func (x *bench) wantAll(n int) {
 	x.t.Helper()
 	x.finish()

@@ -12,18 +12,19 @@ import (
 )
 
 var (
-	errNoCut     = errors.New("a cut breaks only JSON and XML")
-	errNoField   = errors.New("there is no field")
-	errNoVersion = errors.New("there is neither a number nor a text in the field")
-	errNoNumber  = errors.New("there is no number in the field")
+	errCannotTruncate = errors.New("only JSON and XML can be made invalid by truncation")
+	errNoField        = errors.New("there is no field")
+	errNoVersion      = errors.New("the field is neither a number nor a string")
+	errNoNumber       = errors.New("the field is not a number")
 )
 
-// Spoil breaks a body of the user's, in place where it can. It gives an error for one that cannot be bad in this way.
+// Spoil corrupts a user's body, in place if possible. It returns an error if the body cannot be
+// made invalid in this way.
 func (b *Bad) Spoil(body []byte) ([]byte, error) {
 	switch {
 	case b.Kind == BadJSON:
-		return cut(body)
-	case b.Kind == EmptyID && b.Field == nil: // it stands beside the body
+		return truncate(body)
+	case b.Kind == EmptyID && b.Field == nil: // the id is not in the body
 		return body, nil
 	}
 	field, there := envelope.FindField(body, b.Field)
@@ -39,19 +40,19 @@ func (b *Bad) Spoil(body []byte) ([]byte, error) {
 	}
 }
 
-// cut leaves the first half, as if the rest was never written.
-func cut(body []byte) ([]byte, error) {
+// truncate keeps the first half of the body.
+func truncate(body []byte) ([]byte, error) {
 	text := bytes.TrimSpace(body)
 	if len(text) < 2 || !strings.ContainsRune(`{["<`, rune(text[0])) {
-		return body, errNoCut
+		return body, errCannotTruncate
 	}
 	return text[:len(text)/2], nil
 }
 
-// without takes a field out of its object or array, with one of the commas around it.
+// without removes a field from its object or array, with one adjacent comma.
 func without(body []byte, f envelope.Field) []byte {
 	end := f.End
-	if body[f.Begin] != ',' { // it is the first
+	if body[f.Begin] != ',' { // it is the first element
 		if rest := bytes.TrimLeft(body[end:], " \t\r\n"); rest[0] == ',' {
 			end = len(body) - len(rest) + 1
 		}
@@ -59,7 +60,8 @@ func without(body []byte, f envelope.Field) []byte {
 	return slices.Delete(body, f.Begin, end)
 }
 
-// farVersion goes before the first digit of a version, which nobody knows then: 2 becomes 992, and v1.0 becomes v991.0.
+// farVersion is inserted before the first digit of a version to make it unknown: 2 becomes 992, and
+// v1.0 becomes v991.0.
 const farVersion = "99"
 
 func unknownVersion(body []byte, f envelope.Field) ([]byte, error) {
@@ -74,10 +76,11 @@ func unknownVersion(body []byte, f envelope.Field) ([]byte, error) {
 	return slices.Insert(body, f.Value+digit, []byte(farVersion)...), nil
 }
 
-// farNumber is more than anybody orders, and fits into every type that a number may have: above 2^31 a service could refuse it for that.
+// farNumber is an implausible order quantity that still fits a 32-bit integer, so a service does
+// not reject it merely for its type.
 const farNumber = "2000000000"
 
-// outOfRange puts that number in place of another, which may stand in quotation marks.
+// outOfRange replaces a number, which may be quoted, with farNumber.
 func outOfRange(body []byte, f envelope.Field) ([]byte, error) {
 	begin, end := f.Value, f.End
 	if body[begin] == '"' {
@@ -90,14 +93,15 @@ func outOfRange(body []byte, f envelope.Field) ([]byte, error) {
 	return slices.Replace(body, begin, end, []byte(farNumber)...), nil
 }
 
-// in returns a body as its message is to have it. One that cannot be bad in this way is cut.
-func (b *Bad) in(body []byte) []byte {
+// apply returns body, corrupted as b specifies. A body that cannot be made invalid in that way is
+// truncated instead.
+func (b *Bad) apply(body []byte) []byte {
 	if b.Kind == "" {
 		return body
 	}
 	broken, err := b.Spoil(body)
 	if err != nil {
-		broken, _ = cut(body)
+		broken, _ = truncate(body)
 	}
 	return broken
 }

@@ -17,7 +17,7 @@ func TestABodyIsSpoiltInItsWay(t *testing.T) {
 	for _, row := range []struct{ kind, field, body, want string }{
 		{publish.BadJSON, "", `{"a": 1}` + "\n\n\n\n\n\n\n\n\n", `{"a"`},
 		{publish.BadJSON, "", "<a>b</a>", "<a>b"},
-		{publish.BadJSON, "", "12", "a cut breaks only JSON and XML"},
+		{publish.BadJSON, "", "12", "only JSON and XML can be made invalid by truncation"},
 		{publish.MissingField, "/order/sku", order, strings.Replace(order, `"sku" : "a" ,`, "", 1)},
 		{publish.MissingField, "/order/count", order, strings.Replace(order, ` , "count":2`, " ", 1)},
 		{publish.MissingField, "/order", order, strings.Replace(order, `, "order": {"sku" : "a" , "count":2}`, "", 1)},
@@ -31,13 +31,13 @@ func TestABodyIsSpoiltInItsWay(t *testing.T) {
 		{publish.UnknownSchema, "/version", order, strings.Replace(order, `"version": 1`, `"version": 991`, 1)},
 		{publish.UnknownSchema, "/schema", order, strings.Replace(order, "v1.0", "v991.0", 1)},
 		{publish.UnknownSchema, "/kind", order, strings.Replace(order, "first", "first99", 1)},
-		{publish.UnknownSchema, "/gone", order, "there is neither a number nor a text in the field"},
+		{publish.UnknownSchema, "/gone", order, "the field is neither a number nor a string"},
 		{publish.OutOfRange, "/order/count", order, strings.Replace(order, `"count":2`, `"count":2000000000`, 1)},
 		{publish.OutOfRange, "/price", `{"price": "-12.50"}`, `{"price": "2000000000"}`},
-		{publish.OutOfRange, "/order/sku", order, "there is no number in the field"},
-		{publish.OutOfRange, "/gone", order, "there is no number in the field"},
+		{publish.OutOfRange, "/order/sku", order, "the field is not a number"},
+		{publish.OutOfRange, "/gone", order, "the field is not a number"},
 		{publish.EmptyID, "/order/sku", order, strings.Replace(order, `"sku" : "a" ,`, "", 1)},
-		{publish.UnknownSchema, "/order", order, "there is neither a number nor a text in the field"},
+		{publish.UnknownSchema, "/order", order, "the field is neither a number nor a string"},
 	} {
 		place, _ := envelope.ParseIDPlace("body:" + row.field)
 		bad := publish.Bad{Kind: row.kind, Field: place.Body}

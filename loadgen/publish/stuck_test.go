@@ -16,8 +16,9 @@ import (
 	"spillway/loadgen/random"
 )
 
-// puppet is a driver whose every answer a test gives by hand, on a bubble's clock: what a real broker does only at moments
-// that nobody can choose. It holds messages until the publisher says that no more follow, as the real one may, and longer than that one ever does.
+// puppet is a driver whose every answer a test gives by hand, on a bubble's clock: what a real
+// broker does only at moments that nobody can choose. It holds messages until the publisher says
+// that no more follow, as the real one may, and longer than that one ever does.
 type puppet struct {
 	mu      sync.Mutex
 	settled func([]broker.Settlement)
@@ -112,10 +113,10 @@ func puppeteer(t *testing.T, window int, changes ...func(*publish.Config)) (*pup
 	return d, p, b, now, ended
 }
 
-func want(t *testing.T, what string, got, wanted []int64) {
+func want(t *testing.T, item string, got, wanted []int64) {
 	t.Helper()
 	if !slices.Equal(got, wanted) {
-		t.Errorf("%s: written %v, want %v", what, got, wanted)
+		t.Errorf("%s: written %v, want %v", item, got, wanted)
 	}
 }
 
@@ -211,7 +212,7 @@ func TestABrokerThatRefusesHasNewMessagesShed(t *testing.T) {
 		}
 		p.Finish()
 		answered := 0
-		for began := now.Now(); now.Now()-began < 2*time.Second; time.Sleep(time.Millisecond) {
+		for started := now.Now(); now.Now()-started < 2*time.Second; time.Sleep(time.Millisecond) {
 			for synctest.Wait(); answered < len(d.seqs()); answered++ {
 				d.answer(answered, broker.Nacked)
 			}
@@ -230,7 +231,8 @@ func TestABrokerThatRefusesHasNewMessagesShed(t *testing.T) {
 	})
 }
 
-// TestAReplayWaitsForASlotAndHoldsNobodyUp has the one slot taken by a message that is refused for a while.
+// TestAReplayWaitsForASlotAndHoldsNobodyUp has the one slot taken by a message that is refused for
+// a while.
 func TestAReplayWaitsForASlotAndHoldsNobodyUp(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

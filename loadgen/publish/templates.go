@@ -10,26 +10,28 @@ import (
 	"spillway/loadgen/template"
 )
 
-// Templates makes messages for a service that others wrote. What an order is about is drawn as a Factory does it; all texts are the user's. The
-// message id says of which run and sequence a message is, so nothing else of spillway travels with it, but for its trace where somebody records it.
+// Templates builds messages for the user's own service. Orders are sampled as by a Factory, but all
+// text comes from the user. The message id encodes the run and the sequence number, so spillway
+// adds nothing else, except for the trace context if tracing is enabled.
 type Templates struct {
 	*Factory
 
-	Bodies       []Body             // taken in turn; one at least
-	RoutingKey   *template.Template // nil leaves captured messages theirs, and others without one
-	PartitionKey *template.Template // by which a broker with partitions keeps the order; nil for none
-	Properties   []Named            // by their names in profiles; they come before those of captured messages
-	Headers      []Named            // of captured messages none may have the same name
-	ID           envelope.IDPlace   // that the id goes to beside its property; a field of the body is the template's
+	Bodies       []Body             // used round-robin; at least one
+	RoutingKey   *template.Template // if nil, captured messages keep their key and others have none
+	PartitionKey *template.Template // ordering key on a partitioned broker; nil for none
+	Properties   []Named            // by their names in profiles; they override those of captured messages
+	Headers      []Named            // names must differ from the headers of captured messages
+	ID           envelope.IDPlace   // where the id goes in addition to its property; the template handles a body field
 }
 
-// Body is a body to send. Of has the key and properties that were captured with it; nil for none.
+// Body is a body to send. Of holds the routing key and properties that were captured with it, or is
+// nil.
 type Body struct {
 	Text *template.Template
 	Of   *captured.Head
 }
 
-// Named is a text with a name.
+// Named is a named template.
 type Named struct {
 	Name string
 	Text *template.Template
@@ -38,7 +40,7 @@ type Named struct {
 // Make implements Messages.
 func (t *Templates) Make(m *broker.Message, body []byte, seq int64, scheduled, _ time.Duration) []byte {
 	about, bad := t.head(m, seq, scheduled)
-	m.Body = bad.in(t.bodyOf(seq).Text.Append(body[:0], about))
+	m.Body = bad.apply(t.bodyOf(seq).Text.Append(body[:0], about))
 	return m.Body
 }
 
@@ -49,13 +51,14 @@ func (t *Templates) Head(m *broker.Message, seq int64, scheduled, _ time.Duratio
 
 func (t *Templates) bodyOf(seq int64) *Body { return &t.Bodies[seq%int64(len(t.Bodies))] }
 
-// head writes all but the body, and returns what the message is about, and how that is bad.
+// head builds everything but the body, and returns the template inputs and the way in which the
+// message is invalid.
 func (t *Templates) head(m *broker.Message, seq int64, scheduled time.Duration) (about *template.Message, bad *Bad) {
 	due := t.Base.Wall(scheduled)
 	uuid := envelope.Identity{Run: t.Run, Instance: t.Instance, Seq: seq}.UUID(due)
 	d := t.draw(seq)
-	var room [64]byte
-	id := uuid.Append(room[:0])
+	var buf [64]byte
+	id := uuid.Append(buf[:0])
 	both := string(envelope.AppendSKU(id, d.sku)) // one allocation
 	about = &template.Message{Seed: t.Seed, Seq: seq, ID: both[:len(id)], Due: due, SKU: both[len(id):]}
 	about.Order, about.Version = t.aggregate(seq)
@@ -65,7 +68,7 @@ func (t *Templates) head(m *broker.Message, seq int64, scheduled time.Duration) 
 	}
 	if c := t.bodyOf(seq).Of; c != nil {
 		m.RoutingKey, m.ContentType, m.CorrelationID, m.Type, *own = c.RoutingKey, c.ContentType, c.CorrelationID, c.Type, c.Own
-		own.Headers = slices.Clip(own.Headers) // what is added is this message's alone
+		own.Headers = slices.Clip(own.Headers) // appends must not modify the shared slice
 	}
 	if t.RoutingKey != nil {
 		m.RoutingKey = t.RoutingKey.Text(about)
@@ -93,7 +96,7 @@ func (t *Templates) head(m *broker.Message, seq int64, scheduled time.Duration) 
 	return about, d.bad
 }
 
-// property returns where a message, which has an Own, keeps the property that has a name in profiles.
+// property returns the field of m for a property's name in profiles. m.Own must not be nil.
 func property(m *broker.Message, name string) *string {
 	switch name {
 	case "content_type":
@@ -108,7 +111,7 @@ func property(m *broker.Message, name string) *string {
 		return &m.Type
 	case "app_id":
 		return &m.Own.AppID
-	default: // profiles have no other
+	default: // profiles allow no other name
 		return new(string)
 	}
 }

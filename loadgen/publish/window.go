@@ -7,27 +7,29 @@ import (
 	"spillway/internal/broker"
 )
 
-// window is the slots of a publisher: one for each message that the broker has not taken yet. The publishing goroutine takes
-// them, the driver's goroutine gives them back, many at a time; both hold the lock for some instructions.
+// window is a publisher's confirm window: one slot per message that the broker has not accepted
+// yet. The publishing goroutine acquires slots, and the driver's goroutine releases them in
+// batches; both hold the lock only briefly.
 type window struct {
-	// slots is written by whoever holds a slot: the publishing goroutine until the message is out, the driver's after that.
+	// Each slot is written by its current holder: the publishing goroutine until the message is
+	// sent, and the driver's goroutine after that.
 	slots []slot
 
 	mu        sync.Mutex
 	free      []int // indices of free slots; guarded by mu
-	open      int   // messages begun whose last outcome is not known; guarded by mu
-	exhausted bool  // no more messages will be begun; guarded by mu
+	open      int   // started messages without a final outcome; guarded by mu
+	exhausted bool  // no more messages will be started; guarded by mu
 
-	freed   chan struct{} // one token: a slot may have become free
-	drained chan struct{} // closed when no more messages are begun and none is open
+	freed   chan struct{} // signals that a slot may be free; capacity 1
+	drained chan struct{} // closed once exhausted is set and open is 0
 }
 
-// slot is one message under way.
+// slot is one in-flight message.
 type slot struct {
 	arrival Arrival
 	sent    time.Duration
 	tries   int
-	replay  bool // it was confirmed, and is on its way again
+	replay  bool // already confirmed, and being replayed
 }
 
 func newWindow(size int) *window {
@@ -40,8 +42,8 @@ func newWindow(size int) *window {
 	return w
 }
 
-// take returns a free slot, if there is one.
-func (w *window) take() (i int, ok bool) {
+// acquire returns a free slot, if there is one.
+func (w *window) acquire() (i int, ok bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	last := len(w.free) - 1
@@ -53,14 +55,14 @@ func (w *window) take() (i int, ok bool) {
 	return i, true
 }
 
-// hasRoom reports whether a slot is free.
-func (w *window) hasRoom() bool {
+// hasFreeSlot reports whether a slot is free.
+func (w *window) hasFreeSlot() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return len(w.free) > 0
 }
 
-// begin puts a new message into a slot that was taken.
+// begin puts a new message into an acquired slot.
 func (w *window) begin(i int, a Arrival) {
 	w.slots[i] = slot{arrival: a}
 	w.mu.Lock()
@@ -68,20 +70,20 @@ func (w *window) begin(i int, a Arrival) {
 	w.mu.Unlock()
 }
 
-// giveBack returns a slot that was not used.
-func (w *window) giveBack(i int) {
+// releaseUnused frees a slot that was acquired but not used.
+func (w *window) releaseUnused(i int) {
 	w.mu.Lock()
 	w.free = append(w.free, i)
 	w.mu.Unlock()
 }
 
-// release returns the slots of what the broker took or returned; finals is for how many of these messages that was the last
-// outcome. What was refused keeps its slot.
-func (w *window) release(answers []broker.Settlement, finals int) {
+// release frees the slots of confirmed and returned messages; those that must be republished keep
+// theirs. finals is the number of messages with a final outcome.
+func (w *window) release(settlements []broker.Settlement, finals int) {
 	w.mu.Lock()
-	for i := range answers {
-		if !refused(answers[i].Outcome) {
-			w.free = append(w.free, int(answers[i].Token))
+	for i := range settlements {
+		if !needsRepublish(settlements[i].Outcome) {
+			w.free = append(w.free, int(settlements[i].Token))
 		}
 	}
 	w.open -= finals
@@ -89,14 +91,14 @@ func (w *window) release(answers []broker.Settlement, finals int) {
 	w.mu.Unlock()
 	select {
 	case w.freed <- struct{}{}:
-	default: // a token is there already
+	default: // a wake-up is already pending
 	}
 }
 
-// refused reports whether a message has to be published again: the broker has refused it, or nobody knows.
-func refused(o broker.Outcome) bool { return o != broker.Confirmed && o != broker.Returned }
+// needsRepublish reports whether the broker nacked a message or its outcome is unknown.
+func needsRepublish(o broker.Outcome) bool { return o != broker.Confirmed && o != broker.Returned }
 
-// exhaust says that no more messages will be begun.
+// exhaust signals that no more messages will be started.
 func (w *window) exhaust() {
 	w.mu.Lock()
 	defer w.mu.Unlock()

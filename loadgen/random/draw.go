@@ -1,11 +1,13 @@
-// Package random says how large the body of a message is and which SKU it is about. A draw is a pure function of the run's
-// seed and the message's sequence: there is no state, so messages can be made in any order, by any goroutine, again after
-// a crash, and in part by another instance, and each comes out the same. (Lognormal sizes and Zipf's law go through
-// exponentials, whose last bit may differ between processor architectures; one draw in many millions then differs, too.)
+// Package random samples the body size and the SKU of each message. A sample is a pure function of
+// the run's seed and the message's sequence number. There is no state, so messages are identical
+// whether they are built in any order, by any goroutine, again after a crash, or by another
+// instance. (Lognormal sizes and Zipf keys use exponentials, whose last bit may differ between CPU
+// architectures; one sample in many millions then differs, too.)
 //
-// Sizes and keys draw from streams of their own. A large body says nothing about its SKU.
+// Sizes and keys use separate streams, so they are independent.
 //
-// The package is a leaf. All its values are immutable and safe for concurrent use, and drawing does not allocate.
+// The package imports no other spillway package. All values are immutable and safe for concurrent
+// use, and sampling does not allocate.
 package random
 
 import (
@@ -16,52 +18,55 @@ import (
 	"math/rand/v2"
 )
 
-// Errors of the constructors; the text says which argument and why.
+// Errors of the constructors. The error text names the argument and the problem.
 var (
-	// ErrBadSize is returned for impossible sizes, weights or parameters of their distribution.
-	ErrBadSize = errors.New("impossible body size")
-	// ErrBadKeys is returned for an impossible number of keys, exponent or share.
-	ErrBadKeys = errors.New("impossible keys")
+	// ErrBadSize is returned for invalid sizes, weights or distribution parameters.
+	ErrBadSize = errors.New("invalid body size")
+	// ErrBadKeys is returned for an invalid number of keys, exponent or share.
+	ErrBadKeys = errors.New("invalid key distribution")
 )
 
-// Streams keep the draws of one seed apart. The values mean nothing, they only differ.
+// Streams keep the samples of one seed independent. The values are arbitrary, but distinct.
 const (
 	sizeStream uint64 = 0x73697a65
 	hotStream  uint64 = 0x686f74
 	keyStream  uint64 = 0x6b657973
 )
 
-// gamma is 2^64 divided by the golden ratio, made odd: multiples of it are spread evenly over the 64-bit numbers.
+// gamma is 2^64 divided by the golden ratio, made odd: multiples of it are spread evenly over the
+// 64-bit numbers.
 const gamma uint64 = 0x9e3779b97f4a7c15
 
-// bitsOf returns 64 random bits for the i-th draw of a message: element seq of a SplitMix64 generator (Steele, Lea, Flood
-// 2014, "Fast splittable pseudorandom number generators"), whose state is a counter and so can be entered anywhere. Seed,
-// stream and i are mixed into where that counter starts.
+// bitsOf returns 64 random bits for the i-th sample of a message. They are element seq of a
+// SplitMix64 generator (Steele, Lea, Flood 2014, "Fast splittable pseudorandom number generators"),
+// whose state is a counter and so allows random access. seed, stream and i determine the counter's
+// start.
 func bitsOf(seed, stream uint64, seq int64, i uint64) uint64 {
 	start := mix(mix(seed+stream*gamma) + i*gamma)
 	return mix(start + uint64(seq)*gamma)
 }
 
-// mix is a bijection under which every bit of the argument changes each bit of the result with about even odds (variant 13
-// of Stafford's finalisers of MurmurHash3).
+// mix is a bijection in which every input bit flips each output bit with a probability of about 1/2
+// (variant 13 of Stafford's finalisers of MurmurHash3).
 func mix(z uint64) uint64 {
 	z = (z ^ z>>30) * 0xbf58476d1ce4e5b9
 	z = (z ^ z>>27) * 0x94d049bb133111eb
 	return z ^ z>>31
 }
 
-// unit returns a number in (0, 1), never an end of it, since logarithms and quantiles are taken of it.
+// unit returns a number in the open interval (0, 1), since logarithms and quantiles are infinite at
+// its ends.
 func unit(random uint64) float64 {
 	return (float64(random>>12) + 0.5) / (1 << 52)
 }
 
-// below returns a number in [0, n) for n above 0. Its odds differ from even ones by less than n / 2^64.
+// below returns a number in [0, n) for n > 0. Its bias is less than n / 2^64.
 func below(random uint64, n int) int {
 	high, _ := bits.Mul64(random, uint64(n))
 	return int(high)
 }
 
-// positive returns an error that names what is not a finite number above 0.
+// positive returns an error, labelled with name, unless value is finite and above 0.
 func positive(name string, value float64) error {
 	if !(value > 0) || math.IsInf(value, 0) {
 		return fmt.Errorf("%s is %v, not a finite number above 0", name, value)
@@ -69,7 +74,7 @@ func positive(name string, value float64) error {
 	return nil
 }
 
-// Chance returns a number from 0 to below 1 that is a function of seed and n.
+// Chance returns a pseudorandom number in [0, 1) that is determined by seed and n.
 func Chance(seed, n uint64) float64 {
 	var source rand.PCG
 	source.Seed(seed, n)

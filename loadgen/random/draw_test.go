@@ -27,8 +27,8 @@ func keys(k random.Keys, err error) random.Keys {
 
 func hot(share float64, k random.Keys) random.Keys { return keys(k.WithHot(share)) }
 
-// checkChiSquare holds counts against odds, for samples of which one in a thousand may fail when they are true. Cells that
-// expect less than ten are taken together.
+// checkChiSquare holds counts against odds, for samples of which one in a thousand may fail when
+// they are true. Cells that expect less than ten are taken together.
 func checkChiSquare(t *testing.T, counts []int, odds func(i int) float64) {
 	t.Helper()
 	total := 0
@@ -86,8 +86,8 @@ func TestDrawsStayWhatTheyWere(t *testing.T) {
 	}
 }
 
-// Draws that follow each other, those of neighbouring seeds, and size and key of one message know nothing of each other:
-// pairs of them fill a 16 x 16 table evenly.
+// Draws that follow each other, those of neighbouring seeds, and size and key of one message know
+// nothing of each other: pairs of them fill a 16 x 16 table evenly.
 func TestDrawsAreIndependent(t *testing.T) {
 	t.Parallel()
 	s, k := size(random.UniformSize(0, 15)), keys(random.UniformKeys(16))

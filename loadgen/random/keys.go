@@ -6,17 +6,19 @@ import (
 )
 
 const (
-	// MaxKeys bounds the number of keys: indexes are exact as floats, and hold an int on every machine.
+	// MaxKeys limits the number of keys, so that indexes are exact as floats and fit an int on
+	// every platform.
 	MaxKeys = 1 << 30
-	// MaxExponent bounds the exponent of Zipf's law. At 10 the second key has a thousandth of the first one's share.
+	// MaxExponent limits the Zipf exponent. At 10, the second key is a thousand times rarer than
+	// the first.
 	MaxExponent = 10
 )
 
-// Keys is a distribution over the keys 0 to n-1, SKUs for instance. The zero value always draws 0.
+// Keys is a distribution over the keys 0 to n-1, such as SKUs. The zero value always draws 0.
 type Keys struct {
 	n    int
-	hot  float64 // share of key 0, drawn apart; 0 when there is none
-	zipf *zipf   // over the keys that are not drawn apart; nil when these are uniform
+	hot  float64 // probability of the hot key 0; 0 if there is none
+	zipf *zipf   // distribution of the other keys; nil for uniform
 }
 
 // UniformKeys returns n keys, each drawn equally often. n is 1 to MaxKeys. Errors wrap ErrBadKeys.
@@ -24,12 +26,12 @@ type Keys struct {
 //	P(i) = 1 / n       i = 0, 1, ... n-1
 func UniformKeys(n int) (Keys, error) {
 	if n < 1 || n > MaxKeys {
-		return Keys{}, fmt.Errorf("%w: %d of them is not within 1 to %d", ErrBadKeys, n, MaxKeys)
+		return Keys{}, fmt.Errorf("%w: %d keys; want 1 to %d", ErrBadKeys, n, MaxKeys)
 	}
 	return Keys{n: n}, nil
 }
 
-// ZipfKeys returns n keys of falling popularity, key 0 first.
+// ZipfKeys returns n keys with a Zipf distribution; key 0 is the most frequent.
 //
 //	P(i) = (i + 1)^-s / H        i  key, 0 .. n-1        s  exponent, above 0 to MaxExponent
 //	                             H  sum of j^-s over j = 1 .. n
@@ -40,32 +42,33 @@ func UniformKeys(n int) (Keys, error) {
 //	| * * * * . . . . . . . . .
 //	+----------------------------- i
 //
-// With s = 1 and 1,000 keys the first has 13 % of all messages and the first ten have 39 %. Errors wrap ErrBadKeys.
+// With s = 1 and 1,000 keys the first has 13 % of all messages and the first ten have 39 %. Errors
+// wrap ErrBadKeys.
 func ZipfKeys(s float64, n int) (Keys, error) {
 	k, err := UniformKeys(n)
 	if err != nil {
 		return Keys{}, err
 	}
 	if err := positive("the exponent", s); err != nil || s > MaxExponent {
-		return Keys{}, fmt.Errorf("%w: an exponent of %v is not above 0 to %d", ErrBadKeys, s, MaxExponent)
+		return Keys{}, fmt.Errorf("%w: exponent %v; want above 0, at most %d", ErrBadKeys, s, MaxExponent)
 	}
 	k.zipf = newZipf(s, n)
 	return k, nil
 }
 
-// WithHot returns the same number of keys with one hot among them: key 0 gets share of all draws, and the other n-1 are
-// drawn as k draws, uniformly or by Zipf's law (key 1 is then the first).
+// WithHot returns the same keys with key 0 as a hot key, which is drawn with probability share. The
+// other n-1 keys follow the distribution of k, uniform or Zipf (with key 1 as the most frequent).
 //
 //	P(0) = h                     h  share, above 0 to 1
 //	P(i) = (1 - h) P'(i - 1)     P' the distribution of k over n-1 keys, i = 1 .. n-1
 //
-// A single key stays one. Errors wrap ErrBadKeys.
+// It has no effect on a single key. Errors wrap ErrBadKeys.
 func (k Keys) WithHot(share float64) (Keys, error) {
 	if !(share > 0 && share <= 1) {
-		return Keys{}, fmt.Errorf("%w: a hot share of %v is not above 0 to 1", ErrBadKeys, share)
+		return Keys{}, fmt.Errorf("%w: hot share %v; want above 0, at most 1", ErrBadKeys, share)
 	}
 	if k.hot > 0 {
-		return Keys{}, fmt.Errorf("%w: there is a hot one already", ErrBadKeys)
+		return Keys{}, fmt.Errorf("%w: it already has a hot key", ErrBadKeys)
 	}
 	k.hot = share
 	if k.zipf != nil && k.n > 1 {
@@ -96,15 +99,17 @@ func (k Keys) among(n int, seed uint64, seq int64) int {
 	return below(bitsOf(seed, keyStream, seq, 0), n)
 }
 
-// zipf draws by rejection-inversion (Hörmann and Derflinger 1996, "Rejection-inversion to generate variates from monotone
-// discrete distributions"): exact, in constant memory, with about one attempt a draw whatever n and s are. A table of
-// sums would take 8 bytes a key and a search through them.
+// zipf samples by rejection-inversion (Hörmann and Derflinger 1996, "Rejection-inversion to
+// generate variates from monotone discrete distributions"). It is exact, uses constant memory, and
+// needs about one attempt per sample for any n and s. A cumulative table would need 8 bytes per key
+// and a search.
 //
 //	h(x) = x^-s                            over keys counted from 1
 //	H(x) = integral of h from 1 to x       (x^(1-s) - 1) / (1 - s), or ln x where s = 1
 //
-// The area under h from k - 1/2 to k + 1/2 is at least h(k), since h is convex. A point on that area is drawn by H's
-// inverse and accepted on the last h(k) of it, so each k is accepted in proportion to h(k).
+// The area under h from k - 1/2 to k + 1/2 is at least h(k), since h is convex. A point on that
+// area is drawn by H's inverse and accepted on the last h(k) of it, so each k is accepted in
+// proportion to h(k).
 type zipf struct {
 	s         float64
 	n         float64
@@ -121,8 +126,8 @@ func newZipf(s float64, n int) *zipf {
 	return z
 }
 
-// maxAttempts bounds the attempts at a draw. At most one in fifty fails, at exponents about 3, so that all fail once in
-// 10^27 draws.
+// maxAttempts limits the rejections per sample. At most 1 attempt in 50 is rejected (at exponents
+// near 3), so all are rejected once in 10^27 samples.
 const maxAttempts = 16
 
 func (z *zipf) index(seed uint64, seq int64) int {
@@ -140,7 +145,7 @@ func (z *zipf) index(seed uint64, seq int64) int {
 
 func (z *zipf) height(x float64) float64 { return math.Exp(-z.s * math.Log(x)) }
 
-// area is H. Near s = 1 the closed form is 0 / 0; expm1 keeps its digits.
+// area is H. Near s = 1 the closed form is 0 / 0; expm1 preserves precision.
 func (z *zipf) area(x float64) float64 {
 	log, p := math.Log(x), 1-z.s
 	if p == 0 {
@@ -155,5 +160,5 @@ func (z *zipf) inverse(a float64) float64 {
 	if p == 0 {
 		return math.Exp(a)
 	}
-	return math.Exp(math.Log1p(max(p*a, -1)) / p) // below -1 by a rounding only
+	return math.Exp(math.Log1p(max(p*a, -1)) / p) // below -1 only through rounding
 }

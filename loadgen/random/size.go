@@ -7,9 +7,9 @@ import (
 )
 
 const (
-	// MaxBytes bounds a body: 16 MiB, the most that RabbitMQ takes unless told otherwise (release notes of 4.0).
+	// MaxBytes limits a body to 16 MiB, RabbitMQ's default maximum (release notes of 4.0).
 	MaxBytes = 16 << 20
-	// MaxWeights bounds a list of sizes: it is written by hand.
+	// MaxWeights limits the length of a list of sizes, which is written by hand.
 	MaxWeights = 1000
 )
 
@@ -26,24 +26,24 @@ type Size struct {
 type sizeKind int
 
 const (
-	uniformSize sizeKind = iota // a fixed size is uniform over one
+	uniformSize sizeKind = iota // a fixed size is a uniform range of one value
 	lognormalSize
 	weightedSize
 )
 
-// Weight is a body size in a list, and how often it is drawn in proportion to the others.
+// Weight is a body size and its frequency relative to the other entries of a list.
 type Weight struct {
 	Bytes  int
 	Weight float64 // above 0; weights need not add up to 1
 }
 
-// Fixed returns one size for all messages, in bytes. One outside of 1 to MaxBytes is moved to the nearer bound.
+// Fixed returns the same size for all messages, clamped to the range from 1 to MaxBytes bytes.
 func Fixed(bytes int) Size {
 	bytes = min(max(bytes, 1), MaxBytes)
 	return Size{min: bytes, max: bytes}
 }
 
-// UniformSize returns sizes from least to most, in bytes, both drawn and all equally often.
+// UniformSize returns uniformly distributed sizes from least to most bytes, inclusive.
 //
 //	P(b) = 1 / (most - least + 1)
 //
@@ -55,8 +55,8 @@ func UniformSize(least, most int) (Size, error) {
 	return Size{kind: uniformSize, min: least, max: most}, nil
 }
 
-// LognormalSize returns sizes whose logarithm is normal, as those of documents and API bodies are: most are small, a few are
-// very large.
+// LognormalSize returns lognormally distributed sizes, which are typical of documents and API
+// bodies: most are small, and a few are very large.
 //
 //	b = median x e^(sigma z)      z  standard normal      median  bytes, half of all bodies are below it
 //	mean = median x e^(sigma^2 / 2)                       sigma   spread of the logarithm, above 0
@@ -68,15 +68,16 @@ func UniformSize(least, most int) (Size, error) {
 //	 0 ---+----+----+----+----+---- bytes
 //	       median
 //
-// With sigma 1, one body in a hundred is above 10 times the median and one in a thousand above 22 times. Sizes are rounded
-// to a byte. What is beyond least or most, in bytes, becomes that bound, as a producer's own limit would have it: the
-// median stays where it was put, and the mean moves. The median must lie within the bounds. Errors wrap ErrBadSize.
+// With sigma 1, 1% of bodies exceed 10 times the median, and 0.1% exceed 22 times. Sizes are
+// rounded to a byte and clamped to [least, most], as a producer's own limit would do. Clamping
+// preserves the median but shifts the mean. The median must be within the bounds. Errors wrap
+// ErrBadSize.
 func LognormalSize(median, sigma float64, least, most int) (Size, error) {
 	if err := checkBytes(least, most); err != nil {
 		return Size{}, err
 	}
 	if !(median >= float64(least) && median <= float64(most) && median > 0) {
-		return Size{}, fmt.Errorf("%w: a median of %v is not within %d to %d", ErrBadSize, median, least, most)
+		return Size{}, fmt.Errorf("%w: median %v; want %d to %d bytes", ErrBadSize, median, least, most)
 	}
 	if err := positive("sigma", sigma); err != nil {
 		return Size{}, fmt.Errorf("%w: %w", ErrBadSize, err)
@@ -88,10 +89,11 @@ func LognormalSize(median, sigma float64, least, most int) (Size, error) {
 //
 //	P(b_i) = w_i / sum of w
 //
-// The list is copied. Errors wrap ErrBadSize: an empty list, more than MaxWeights, a size or weight out of range.
+// The list is copied. Errors wrap ErrBadSize: an empty list, more than MaxWeights, a size or weight
+// out of range.
 func WeightedSize(list []Weight) (Size, error) {
 	if len(list) == 0 || len(list) > MaxWeights {
-		return Size{}, fmt.Errorf("%w: a list of %d sizes, not 1 to %d", ErrBadSize, len(list), MaxWeights)
+		return Size{}, fmt.Errorf("%w: the list has %d sizes; want 1 to %d", ErrBadSize, len(list), MaxWeights)
 	}
 	s := Size{kind: weightedSize}
 	total := 0.0
@@ -106,7 +108,7 @@ func WeightedSize(list []Weight) (Size, error) {
 		s.sizes, s.upTo = append(s.sizes, each.Bytes), append(s.upTo, total)
 	}
 	if math.IsInf(total, 0) {
-		return Size{}, fmt.Errorf("%w: the sum of the weights is no finite number", ErrBadSize)
+		return Size{}, fmt.Errorf("%w: the sum of the weights is not finite", ErrBadSize)
 	}
 	return s, nil
 }

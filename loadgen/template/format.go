@@ -6,19 +6,19 @@ import (
 	"strings"
 )
 
-// Format is the language of the text around the values.
+// Format is the syntax of the text around the values, which determines how they are escaped.
 type Format uint8
 
 const (
-	// Plain text takes values as they are.
+	// Plain inserts values unchanged.
 	Plain Format = iota
-	// JSON takes them within a string, or as a number or string of their own.
+	// JSON inserts values into a string, or as a standalone number or string.
 	JSON
-	// XML takes them as character data, or in an attribute.
+	// XML inserts values as character data or into an attribute.
 	XML
 )
 
-// FormatOf tells the language of a body by its content type or else by its beginning.
+// FormatOf detects a body's format from its content type or, without one, from its first character.
 func FormatOf(contentType, body string) Format {
 	body = strings.TrimSpace(body)
 	switch {
@@ -37,38 +37,38 @@ func FormatOf(contentType, body string) Format {
 	}
 }
 
-// escape returns a text as it has to be written within a string.
+// escape escapes s for use inside a string.
 func (f Format) escape(s string) string {
 	var out strings.Builder
 	switch f {
 	case JSON:
 		encoder := json.NewEncoder(&out)
 		encoder.SetEscapeHTML(false)
-		_ = encoder.Encode(s) // a string always has a JSON form
+		_ = encoder.Encode(s) // encoding a string cannot fail
 		return strings.TrimSuffix(out.String(), "\n")[1 : out.Len()-2]
 	case XML:
-		_ = xml.EscapeText(&out, []byte(s)) // a builder takes everything
+		_ = xml.EscapeText(&out, []byte(s)) // writing to a Builder cannot fail
 		return out.String()
 	default:
 		return s
 	}
 }
 
-// place is where a JSON text has come to.
-type place struct {
+// jsonState tracks whether the current position of a JSON text is inside a string.
+type jsonState struct {
 	inString bool
-	escaped  bool // the next character belongs to a backslash
+	escaped  bool // the previous character was a backslash
 }
 
-func (p *place) pass(text string) {
+func (s *jsonState) advance(text string) {
 	for i := range len(text) {
 		switch {
-		case p.escaped:
-			p.escaped = false
-		case p.inString && text[i] == '\\':
-			p.escaped = true
+		case s.escaped:
+			s.escaped = false
+		case s.inString && text[i] == '\\':
+			s.escaped = true
 		case text[i] == '"':
-			p.inString = !p.inString
+			s.inString = !s.inString
 		}
 	}
 }

@@ -1,9 +1,10 @@
-// Package template makes texts with values in them, such as {"id": "{{id}}", "count": {{int 1 5}}}. They are the bodies, headers and
-// keys of messages to a service that others wrote.
+// Package template renders text with generated values, such as {"id": "{{id}}", "count": {{int 1
+// 5}}}. It produces the bodies, headers and keys of the messages that are sent to your own service.
 //
-// Every value is a function of seed, sequence and due time, so a message that is published again is the same. Each is written as its place
-// wants it: the text between two values cannot be changed by one of them. A template is parsed by the standard library's template parser, but
-// knows values only: no conditions, no loops, no variables. It is safe for concurrent use.
+// Every value is a function of the seed, sequence number and due time, so a republished message is
+// identical. Values are escaped for their context and cannot alter the surrounding text. Templates
+// use the syntax of text/template, but support only values: no conditions, loops or variables. A
+// Template is safe for concurrent use.
 package template
 
 import (
@@ -16,31 +17,31 @@ import (
 	"time"
 )
 
-// Message is what the values of one message are made of.
+// Message holds the inputs from which the values of one message are generated.
 type Message struct {
 	Seed    uint64
 	Seq     int64
 	ID      string
 	Due     time.Time
-	Order   int64 // number of the order that the message is about
-	Version int64 // of the order with it
+	Order   int64 // number of the order that the message belongs to
+	Version int64 // the order's version after this message
 	SKU     string
 }
 
-// Template is a parsed text.
+// Template is a parsed template.
 type Template struct{ parts []part }
 
-// part is a text as it stands, or a value.
+// part is literal text or a value.
 type part struct {
 	text  string
 	value value
-	draw  uint64 // keeps the random values of one message apart
+	draw  uint64 // salt that makes the random values of one message independent
 }
 
-// Parse reads a template. name is what errors call it.
+// Parse parses a template. Errors refer to it by name.
 func Parse(name, text string, f Format) (*Template, error) {
 	tree := parse.New(name)
-	tree.Mode = parse.SkipFuncCheck // names are checked here, in words about messages
+	tree.Mode = parse.SkipFuncCheck // names are checked below, with better error messages
 	tree, err := tree.Parse(text, "", "", map[string]*parse.Tree{})
 	if err != nil {
 		return nil, fmt.Errorf("%s", strings.TrimPrefix(err.Error(), "template: "))
@@ -59,9 +60,9 @@ func Parse(name, text string, f Format) (*Template, error) {
 	return &c.out, nil
 }
 
-// unfilled names every placeholder, {{fill "what belongs here"}}, that is left in a draft.
+// unfilled returns an error that lists the {{fill "description"}} placeholders left in a draft.
 func unfilled(tree *parse.Tree) error {
-	const maxNamed = 10 // finding a position takes time in proportion to the text
+	const maxNamed = 10 // finding a position is linear in the length of the text
 	var left []string
 	for _, node := range tree.Root.Nodes {
 		action, ok := node.(*parse.ActionNode)
@@ -80,8 +81,9 @@ func unfilled(tree *parse.Tree) error {
 	return errors.New(strings.Join(left, "; "))
 }
 
-// Independent returns a copy whose random values are independent of those of other templates, for the same message. key tells it from the others,
-// and must be the same in each run that is to send the same values.
+// Independent returns a copy whose random values are independent of those of other templates for
+// the same message. key identifies the template, and must be the same in every run that is to send
+// the same values.
 func (t *Template) Independent(key string) *Template {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(key))
@@ -92,15 +94,16 @@ func (t *Template) Independent(key string) *Template {
 	return &Template{parts: parts}
 }
 
-// Fixed returns a text as a template. Nothing in it is a value.
+// Fixed returns a template that renders text literally.
 func Fixed(text string) *Template { return &Template{parts: []part{{text: text}}} }
 
-// WithID returns a text of JSON as a template, in which the message id stands in place of the value between two offsets. Nothing else in it is a value.
+// WithID returns a template that renders the JSON text literally, except that the message id
+// replaces the value at text[from:to].
 func WithID(text string, from, to int) *Template {
 	return &Template{parts: []part{{text: text[:from] + `"`}, {value: appendID}, {text: `"` + text[to:]}}}
 }
 
-// Append writes the text for a message behind dst.
+// Append appends the text for a message to dst.
 func (t *Template) Append(dst []byte, m *Message) []byte {
 	for i := range t.parts {
 		p := &t.parts[i]
@@ -115,20 +118,21 @@ func (t *Template) Append(dst []byte, m *Message) []byte {
 
 // Text returns the text for a message.
 func (t *Template) Text(m *Message) string {
-	if len(t.parts) == 1 && t.parts[0].value == nil { // most keys are the same for all
+	if len(t.parts) == 1 && t.parts[0].value == nil { // fast path: most keys are constant
 		return t.parts[0].text
 	}
-	var room [128]byte
-	return string(t.Append(room[:0], m))
+	var buf [128]byte
+	return string(t.Append(buf[:0], m))
 }
 
-// compiler turns nodes into parts, and follows in which place the next value stands.
+// compiler turns parse nodes into parts, and tracks the context of the next value.
 type compiler struct {
 	format Format
-	place  place
+	state  jsonState
 	out    Template
 	draws  uint64
-	// pending is the text since the last value. To append each piece to a part would copy that text again and again.
+	// pending is the text since the last value. Appending each piece to a part would copy the text
+	// repeatedly.
 	pending strings.Builder
 }
 
@@ -142,15 +146,15 @@ func (c *compiler) add(node parse.Node) error {
 			return c.action(n.Pipe.Cmds[0].Args)
 		}
 	}
-	return fmt.Errorf("%s is no value", node)
+	return fmt.Errorf("%s is not a value", node)
 }
 
 func (c *compiler) text(s string) {
-	c.place.pass(s)
+	c.state.advance(s)
 	c.pending.WriteString(s)
 }
 
-// flush makes the pending text a part.
+// flush turns the pending text into a part.
 func (c *compiler) flush() {
 	if c.pending.Len() > 0 {
 		c.out.parts = append(c.out.parts, part{text: c.pending.String()})
@@ -158,7 +162,7 @@ func (c *compiler) flush() {
 	}
 }
 
-// action adds one {{value}}. A text in quotes stands for itself: {{"{{"}}.
+// action adds one {{value}}. A quoted string is a literal: {{"{{"}}.
 func (c *compiler) action(args []parse.Node) error {
 	if s, ok := args[0].(*parse.StringNode); ok && len(args) == 1 {
 		c.text(c.format.escape(s.Text))
@@ -166,17 +170,17 @@ func (c *compiler) action(args []parse.Node) error {
 	}
 	name, ok := args[0].(*parse.IdentifierNode)
 	if !ok {
-		return fmt.Errorf("{{%s}} is no value. %s", args[0], known())
+		return fmt.Errorf("{{%s}} is not a value. %s", args[0], known())
 	}
 	k, ok := kinds[name.Ident]
 	if !ok {
 		return fmt.Errorf("{{%s}} is unknown. %s", name.Ident, known())
 	}
-	v, err := k.make(args[1:], c.format)
+	v, err := k.build(args[1:], c.format)
 	if err != nil {
 		return fmt.Errorf("{{%s}}: %w", name.Ident, err)
 	}
-	quote := c.format == JSON && !c.place.inString && !k.number
+	quote := c.format == JSON && !c.state.inString && !k.number
 	if quote {
 		c.text(`"`)
 	}

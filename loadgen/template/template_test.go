@@ -112,19 +112,19 @@ func TestWhatIsWrongIsSaidWithItsLine(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
 		`{{fill "a"}} {{fill "b"}}`: "body:1:2: replace {{fill ...}} with a; body:1:15: replace {{fill ...}} with b",
-		"\n{{nothing}}":             "body:2:2: {{nothing}} is unknown. Known are id, int, now, now_ms, order, pick, run, seq, sku, uuid, version",
-		"{{seq 1}}":                 "it takes nothing behind its name",
-		"{{int 1}}":                 "give the lowest and the highest number",
-		"{{int 5 1}}":               "from 5 to 1 is no range",
-		"{{int 1 2.5}}":             "2.5 is no whole number",
-		"{{pick}}":                  "give the texts to choose from",
+		"\n{{nothing}}":             "body:2:2: {{nothing}} is unknown. Known values: id, int, now, now_ms, order, pick, run, seq, sku, uuid, version",
+		"{{seq 1}}":                 "it takes no arguments",
+		"{{int 1}}":                 "want a minimum and a maximum",
+		"{{int 5 1}}":               "the range from 5 to 1 is empty",
+		"{{int 1 2.5}}":             "2.5 is not an integer",
+		"{{pick}}":                  "want the strings to choose from",
 		"{{pick 1}}":                "put quotes around 1",
-		"{{if seq}}x{{end}}":        "is no value",
-		"{{seq | printf}}":          "is no value",
-		"{{$x := 1}}":               "is no value",
-		"{{.Seq}}":                  "is no value",
+		"{{if seq}}x{{end}}":        "is not a value",
+		"{{seq | printf}}":          "is not a value",
+		"{{$x := 1}}":               "is not a value",
+		"{{.Seq}}":                  "is not a value",
 		"{{seq":                     "body:1: unclosed action",
-		`{{template "other"}}`:      "is no value",
+		`{{template "other"}}`:      "is not a value",
 	} {
 		if _, err := Parse("body", text, Plain); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", text, err, want)

@@ -127,7 +127,8 @@ func TestANameStandsForTheDrillsThatBeginWithIt(t *testing.T) {
 	}
 }
 
-// TestProfilesToCompareDifferInWhatIsCompared holds two profiles against each other without their texts, what they expect, and the one thing.
+// TestProfilesToCompareDifferInWhatIsCompared holds two profiles against each other without their
+// texts, what they expect, and the one thing.
 func TestProfilesToCompareDifferInWhatIsCompared(t *testing.T) {
 	t.Parallel()
 	for names, without := range map[[2]string]func(*profile.Profile){

@@ -8,71 +8,74 @@ import (
 	"spillway/internal/broker"
 )
 
-// Ack is when a worker acks a delivery. Only the zero value keeps the promise of rule 3; the others are there to show what they
-// lose when a worker dies.
+// Ack selects when a worker acks a delivery. Only the zero value guarantees that no message is
+// lost; the others exist to demonstrate what is lost when a worker dies.
 type Ack uint8
 
-// The points of an ack.
+// Ack points.
 const (
-	// AckAfterCommit acks once the effect is committed, or the broker has taken the copy that replaces the delivery.
+	// AckAfterCommit acks once the effect is committed, or the broker has confirmed the copy that
+	// replaces the delivery.
 	AckAfterCommit Ack = iota
-	// AckBeforeCommit acks when all is done but the COMMIT.
+	// AckBeforeCommit acks just before the COMMIT.
 	AckBeforeCommit
-	// AckOnDelivery acks before the handler begins.
+	// AckOnDelivery acks before the handler starts.
 	AckOnDelivery
-	// AckAuto lets the broker count a delivery as settled as soon as it is written to the socket.
+	// AckAuto lets the broker consider a delivery acked as soon as it writes it to the socket.
 	AckAuto
 )
 
-// Point is a moment in the life of a delivery at which one side has acted and the other does not know of it.
+// Point is a step in the handling of a delivery at which one system has acted and the other does
+// not know it yet.
 type Point string
 
-// The points at which a worker may be killed.
+// Points at which a worker can be killed.
 const (
-	// BeforeCommit: claim and effect lie in an open transaction.
+	// BeforeCommit means that the inbox claim and the effect are in an open transaction.
 	BeforeCommit Point = "before-commit"
-	// AfterCommit: the effect is committed, the delivery not acked.
+	// AfterCommit means that the effect is committed, but the delivery is not acked.
 	AfterCommit Point = "after-commit"
-	// AfterRetry: the broker has confirmed the copy in a tier, the original is not acked.
+	// AfterRetry means that the broker has confirmed the retry copy, but the original is not acked.
 	AfterRetry Point = "after-retry"
 )
 
-// atPoint tells whoever wants to know that a delivery has come to a point.
+// atPoint calls the AtPoint hook, if there is one.
 func (s *Service) atPoint(p Point, seq int64) {
 	if s.cfg.AtPoint != nil {
 		s.cfg.AtPoint(p, seq)
 	}
 }
 
-// early is a handler's wish to have its delivery acked now.
-type early struct {
+// earlyAck is a handler's request to ack its delivery immediately.
+type earlyAck struct {
 	tag  uint64
 	seq  int64
 	done chan struct{}
 }
 
-// ackNow has the owner of the channel ack a delivery, and returns when that is written, or can not be.
+// ackNow asks the session goroutine to ack a delivery, and returns when the ack is written or the
+// channel has ended.
 func (s *session) ackNow(channel context.Context, tag uint64, seq int64) {
-	wish := early{tag, seq, make(chan struct{})}
+	req := earlyAck{tag, seq, make(chan struct{})}
 	select {
-	case s.early <- wish:
+	case s.earlyAcks <- req:
 	case <-channel.Done():
 		return
 	}
 	select {
-	case <-wish.done:
+	case <-req.done:
 	case <-channel.Done():
 	}
 }
 
-// grant carries such a wish out.
-func (s *session) grant(wish early) {
-	if s.acks.remove(wish.tag) {
-		s.service.cfg.Observer.Risked(wish.seq, s.service.cfg.Base.Now())
-		s.ack(wish.tag, false, 1)
+// ackEarly serves a request from ackNow.
+func (s *session) ackEarly(req earlyAck) {
+	if s.acks.remove(req.tag) {
+		s.service.cfg.Observer.Risked(req.seq, s.service.cfg.Base.Now())
+		s.ack(req.tag, false, 1)
 		s.flushAcks()
 	}
-	close(wish.done)
+	close(req.done)
 }
 
 // flushAcks makes an early ack reach the broker before the work goes on. Left to the next periodic
@@ -84,14 +87,15 @@ func (s *session) flushAcks() {
 	}
 }
 
-// acks gathers acknowledgements of one channel. Only contiguous finished tags may be acked with `multiple`: handlers finish
-// out of order, and acking past an unfinished delivery would settle it, which loses it when its worker dies.
+// acks batches the acknowledgements of one channel. Only a contiguous prefix of finished tags may
+// be acked with `multiple`: handlers finish out of order, and acking past an unfinished delivery
+// would lose it if its worker died.
 //
-// open holds the deliveries that the broker counts as unacked, in tag order, so it is never longer than the prefetch. It
-// belongs to the goroutine that owns the channel.
+// open holds the unacked deliveries in tag order, so the prefetch limits its length. The session
+// goroutine owns it.
 type acks struct {
 	open     []openTag
-	finished int // of open
+	finished int // number of finished tags in open
 }
 
 type openTag struct {
@@ -99,10 +103,10 @@ type openTag struct {
 	finished bool
 }
 
-// deliver notes a delivery. Tags rise by one on a channel.
+// deliver records a delivery. Tags are consecutive within a channel.
 func (a *acks) deliver(tag uint64) { a.open = append(a.open, openTag{tag: tag}) }
 
-// finish notes that a delivery may be acked.
+// finish marks a delivery as ready to be acked.
 func (a *acks) finish(tag uint64) {
 	if i, ok := a.index(tag); ok && !a.open[i].finished {
 		a.open[i].finished = true
@@ -110,7 +114,8 @@ func (a *acks) finish(tag uint64) {
 	}
 }
 
-// remove forgets a delivery that is settled in another way. It reports false for one that was settled before.
+// remove drops a delivery that is settled some other way. It returns false if the delivery was
+// already settled.
 func (a *acks) remove(tag uint64) bool {
 	i, ok := a.index(tag)
 	if !ok {
@@ -123,14 +128,14 @@ func (a *acks) remove(tag uint64) bool {
 	return true
 }
 
-// prefix takes out the contiguous finished deliveries from the oldest on, and returns the last of their tags and how many
-// they are; n is 0 when there is none.
+// prefix removes the contiguous finished deliveries, starting with the oldest, and returns their
+// last tag and their number, which may be 0.
 func (a *acks) prefix() (upTo uint64, n int) {
 	for n < len(a.open) && a.open[n].finished {
 		upTo = a.open[n].tag
 		n++
 	}
-	if rest := a.open[n:]; len(rest) <= n { // few enough to move, which keeps the room
+	if rest := a.open[n:]; len(rest) <= n { // cheap to move, which preserves the capacity
 		a.open = append(a.open[:0], rest...)
 	} else {
 		a.open = rest
@@ -139,8 +144,8 @@ func (a *acks) prefix() (upTo uint64, n int) {
 	return upTo, n
 }
 
-// remaining takes out the finished deliveries behind an unfinished one, to be acked one by one, so that a slow head of
-// line does not hold up their acks.
+// remaining removes and returns the finished deliveries behind an unfinished one. They are acked
+// individually, to avoid head-of-line blocking.
 func (a *acks) remaining() []uint64 {
 	if a.finished == 0 {
 		return nil
@@ -159,7 +164,7 @@ func (a *acks) remaining() []uint64 {
 }
 
 func (a *acks) index(tag uint64) (int, bool) {
-	if i := a.finished; i < len(a.open) && a.open[i].tag == tag { // so it is while they finish in order
+	if i := a.finished; i < len(a.open) && a.open[i].tag == tag { // fast path: handlers finish in order
 		return i, true
 	}
 	i := sort.Search(len(a.open), func(i int) bool { return a.open[i].tag >= tag })

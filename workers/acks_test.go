@@ -54,8 +54,8 @@ func TestADeliverySettledInAnotherWayIsForgotten(t *testing.T) {
 	}
 }
 
-// TestEveryDeliveryIsAckedOnce lets handlers finish in any order and flushes at any time: each tag is acked once, and a
-// multiple ack never reaches past an unfinished delivery.
+// TestEveryDeliveryIsAckedOnce lets handlers finish in any order and flushes at any time: each tag
+// is acked once, and a multiple ack never reaches past an unfinished delivery.
 func TestEveryDeliveryIsAckedOnce(t *testing.T) {
 	t.Parallel()
 	r := rand.New(rand.NewPCG(1, 2))

@@ -12,43 +12,44 @@ import (
 	"spillway/workers/scale"
 )
 
-// admission stands in front of every handler: a rate limit towards the database and, behind it, the circuit breaker and places for as many
-// handlers as the adaptive limit allows. A delivery that waits here is held, not started: its attempt is not counted, and it goes back untouched if its channel
-// ends. One gate serves all workers; it is safe for concurrent use.
+// admission controls when handlers start. It applies the rate limit, then the adaptive concurrency
+// limit and the circuit breaker. A delivery that waits here has not used an attempt, and returns to
+// its queue unchanged if its channel ends. All workers share one admission; it is safe for
+// concurrent use.
 type admission struct {
 	base     *event.Clock
 	observer event.BreakerObserver
-	rate     *rate.Limiter // nil is none
+	rate     *rate.Limiter // nil for no limit
 
-	mu      sync.Mutex       // guards all below
-	breaker *breaker.Breaker // nil is none
+	mu      sync.Mutex       // guards the fields below
+	breaker *breaker.Breaker // nil for none
 	state   breaker.State
-	permits *permits      // nil is as many as there are handlers
-	changed chan struct{} // closed, and replaced, whenever a call of Done or Cancel may have opened a place
+	permits *permits      // nil for no adaptive limit
+	changed chan struct{} // closed and replaced whenever a waiter may have become admissible
 }
 
 func newAdmission(cfg *Config) *admission {
-	g := &admission{base: cfg.Base, observer: cfg.Breakers, changed: make(chan struct{})}
-	if cfg.RateLimit > 0 { // with no burst beyond 10 ms of it: a database that is to be spared is not spared by bursts
-		g.rate = rate.NewLimiter(rate.Limit(cfg.RateLimit), max(1, int(cfg.RateLimit/100)))
+	a := &admission{base: cfg.Base, observer: cfg.Breakers, changed: make(chan struct{})}
+	if cfg.RateLimit > 0 { // the burst is limited to 10 ms of the rate, since bursts would defeat the limit's purpose
+		a.rate = rate.NewLimiter(rate.Limit(cfg.RateLimit), max(1, int(cfg.RateLimit/100)))
 	}
 	if cfg.Breaker != nil {
-		g.breaker = breaker.New(*cfg.Breaker)
+		a.breaker = breaker.New(*cfg.Breaker)
 	}
 	if s := cfg.Limit; s != nil {
-		g.permits = &permits{limit: scale.NewLimit(*s), seen: Concurrency{Min: s.Min, Max: s.Min, Now: s.Min}}
+		a.permits = &permits{limit: scale.NewLimit(*s), seen: Concurrency{Min: s.Min, Max: s.Min, Now: s.Min}}
 	}
-	return g
+	return a
 }
 
-// permits are how many handlers may work at once, under a limit that moves.
+// permits counts the running handlers against an adaptive limit.
 type permits struct {
 	limit *scale.Limit
 	taken int
 	seen  Concurrency
 }
 
-// Concurrency is what an adaptive limit has been.
+// Concurrency reports the minimum, maximum and current value of the adaptive limit.
 type Concurrency struct {
 	Min, Max, Now int
 
@@ -56,11 +57,11 @@ type Concurrency struct {
 	Least, Most int
 }
 
-// full reports whether nobody may enter; without places it never is.
+// full reports whether the limit is reached. It is false for a nil receiver.
 func (p *permits) full() bool { return p != nil && p.taken >= p.limit.Value() }
 
-func (p *permits) leave(started, now time.Duration, h handlerFared) {
-	if h != saidNothing {
+func (p *permits) leave(started, now time.Duration, h health) {
+	if h != inconclusive {
 		p.limit.Done(started, now, h == succeeded, p.full())
 	}
 	p.taken--
@@ -70,82 +71,83 @@ func (p *permits) leave(started, now time.Duration, h handlerFared) {
 
 // permit is the permission to run one handler. The holder calls leave once.
 type permit struct {
-	admission *admission // nil where nobody wants to hear how it fared
+	admission *admission // nil if neither a breaker nor a limit needs the result
 	ticket    breaker.Ticket
 	started   time.Duration
 }
 
-// handlerFared is what a result says of what handlers call.
-type handlerFared uint8
+// health is what a handler's result indicates about its dependencies.
+type health uint8
 
 const (
-	succeeded handlerFared = iota
+	succeeded health = iota
 	failing
-	saidNothing // it did not run, or its result is about the message
+	inconclusive // the handler did not run, or the result concerns only the message
 )
 
-// fared returns what a result says: bad data and defects of the handler say nothing about the database.
-func fared(r event.Result) handlerFared {
+// healthOf classifies a result. Invalid data and handler bugs indicate nothing about the database.
+func healthOf(r event.Result) health {
 	switch r {
 	case event.Applied, event.Refused, event.Duplicate, event.Ignored, event.Early:
 		return succeeded
 	case event.Transient:
 		return failing
 	default:
-		return saidNothing
+		return inconclusive
 	}
 }
 
-// limits reports whether enter can wait at all.
-func (g *admission) limits() bool { return g.rate != nil || g.breaker != nil || g.permits != nil }
+// canBlock reports whether enter may ever wait.
+func (a *admission) canBlock() bool { return a.rate != nil || a.breaker != nil || a.permits != nil }
 
-// enter waits for permission, or for the end of ctx. The rate limit comes first, so that nobody starts on a permission
-// that was given before the breaker opened.
-func (g *admission) enter(ctx context.Context) (permit, error) {
-	if g.rate != nil {
-		if err := g.rate.Wait(ctx); err != nil {
+// enter waits for a permit, or until ctx is done. The rate limit comes first, so that no handler
+// starts with a permit that was issued before the breaker opened.
+func (a *admission) enter(ctx context.Context) (permit, error) {
+	if a.rate != nil {
+		if err := a.rate.Wait(ctx); err != nil {
 			return permit{}, err
 		}
 	}
-	if g.breaker == nil && g.permits == nil {
+	if a.breaker == nil && a.permits == nil {
 		return permit{}, ctx.Err()
 	}
 	for {
 		if err := ctx.Err(); err != nil {
 			return permit{}, err
 		}
-		p, ok, wait, changed := g.ask()
+		p, ok, wait, changed := a.tryEnter()
 		if ok {
 			return p, nil
 		}
-		if err := g.wait(ctx, wait, changed); err != nil {
+		if err := a.wait(ctx, wait, changed); err != nil {
 			return permit{}, err
 		}
 	}
 }
 
-func (g *admission) ask() (p permit, ok bool, wait time.Duration, changed <-chan struct{}) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	now := g.base.Now()
-	if g.permits.full() { // before the breaker is asked: it may give the one probe that it has
-		return permit{}, false, 0, g.changed
+func (a *admission) tryEnter() (p permit, ok bool, wait time.Duration, changed <-chan struct{}) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	now := a.base.Now()
+	if a.permits.full() { // checked first, so as not to waste a half-open breaker's probe
+		return permit{}, false, 0, a.changed
 	}
-	p, ok = permit{admission: g, started: now}, true
-	if g.breaker != nil {
-		p.ticket, ok, wait = g.breaker.Allow(now)
-		g.announce(now)
+	p, ok = permit{admission: a, started: now}, true
+	if a.breaker != nil {
+		p.ticket, ok, wait = a.breaker.Allow(now)
+		a.announce(now)
 	}
-	if ok && g.permits != nil {
-		g.permits.taken++
+	if ok && a.permits != nil {
+		a.permits.taken++
 	}
-	return p, ok, wait, g.changed
+	return p, ok, wait, a.changed
 }
 
-// maxAdmissionWait bounds a wait for which the breaker could name no time: a change ends it sooner.
+// maxAdmissionWait limits a wait whose length the breaker cannot predict. A state change ends it
+// sooner.
 const maxAdmissionWait = time.Second
 
-func (g *admission) wait(ctx context.Context, d time.Duration, changed <-chan struct{}) error {
+func (a *admission) wait(ctx context.Context, d time.Duration, changed <-chan struct{}) error {
 	if d <= 0 {
 		d = maxAdmissionWait
 	}
@@ -157,55 +159,55 @@ func (g *admission) wait(ctx context.Context, d time.Duration, changed <-chan st
 	return ctx.Err()
 }
 
-// leave gives the permission back and tells breaker and limit how the handler fared.
-func (p permit) leave(h handlerFared) {
+// leave returns the permit and reports the handler's result to the breaker and the limit.
+func (p permit) leave(h health) {
 	if p.admission == nil {
 		return
 	}
-	g := p.admission
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	now := g.base.Now()
-	opened := g.permits != nil
-	if g.permits != nil {
-		g.permits.leave(p.started, now, h)
+	a := p.admission
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	now := a.base.Now()
+	opened := a.permits != nil
+	if a.permits != nil {
+		a.permits.leave(p.started, now, h)
 	}
-	if g.breaker != nil {
-		opened = g.tell(p.ticket, h, now) || opened
+	if a.breaker != nil {
+		opened = a.updateBreaker(p.ticket, h, now) || opened
 	}
 	if opened {
-		close(g.changed)
-		g.changed = make(chan struct{})
+		close(a.changed)
+		a.changed = make(chan struct{})
 	}
 }
 
-// tell tells the breaker, and reports whether somebody may wait for what follows: closed, it lets all through. The caller holds the
-// lock.
-func (g *admission) tell(t breaker.Ticket, h handlerFared, now time.Duration) bool {
-	before := g.breaker.State(now)
-	if h == saidNothing {
-		g.breaker.Cancel(t, now)
+// updateBreaker reports a result to the breaker, and returns whether waiters must be woken. A
+// breaker that stays closed has no waiters. The caller holds the lock.
+func (a *admission) updateBreaker(t breaker.Ticket, h health, now time.Duration) bool {
+	before := a.breaker.State(now)
+	if h == inconclusive {
+		a.breaker.Cancel(t, now)
 	} else {
-		g.breaker.Done(t, h == succeeded, now)
+		a.breaker.Done(t, h == succeeded, now)
 	}
-	g.announce(now)
-	return before != breaker.Closed || g.breaker.State(now) != before
+	a.announce(now)
+	return before != breaker.Closed || a.breaker.State(now) != before
 }
 
-// concurrency returns what the adaptive limit has been; the zero value without one.
-func (g *admission) concurrency() Concurrency {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.permits == nil {
+// concurrency returns the range of the adaptive limit, or the zero value if there is none.
+func (a *admission) concurrency() Concurrency {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.permits == nil {
 		return Concurrency{}
 	}
-	return g.permits.seen.withDeprecated()
+	return a.permits.seen.withDeprecated()
 }
 
-// announce tells of a change of state; the caller holds the lock.
-func (g *admission) announce(now time.Duration) {
-	if s := g.breaker.State(now); s != g.state {
-		g.state = s
-		g.observer.BreakerChanged(s.String(), now)
+// announce notifies the observer if the breaker's state has changed. The caller holds the lock.
+func (a *admission) announce(now time.Duration) {
+	if s := a.breaker.State(now); s != a.state {
+		a.state = s
+		a.observer.BreakerChanged(s.String(), now)
 	}
 }

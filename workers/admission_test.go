@@ -103,7 +103,7 @@ func TestAWithdrawnProbeGivesItsPlaceToTheNext(t *testing.T) {
 		if len(entered) != 0 {
 			t.Fatal("a second probe started beside the first")
 		}
-		first.leave(saidNothing)
+		first.leave(inconclusive)
 		synctest.Wait()
 		if len(entered) != 1 {
 			t.Fatal("the place of the withdrawn probe was not taken")
@@ -147,7 +147,8 @@ func TestWaitingAtTheGateEndsWithTheChannel(t *testing.T) {
 	})
 }
 
-// TestNoMoreHandlersWorkThanTheLimitAllows has ten that would, and a limit that grows by one for each that is quick.
+// TestNoMoreHandlersWorkThanTheLimitAllows has ten that would, and a limit that grows by one for
+// each that is quick.
 func TestNoMoreHandlersWorkThanTheLimitAllows(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -171,7 +172,7 @@ func TestNoMoreHandlersWorkThanTheLimitAllows(t *testing.T) {
 			t.Errorf("the limit has been %+v, want from 1 to 3", got)
 		}
 		for range 5 {
-			(<-started).leave(saidNothing)
+			(<-started).leave(inconclusive)
 		}
 		synctest.Wait()
 	})

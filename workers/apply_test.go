@@ -77,7 +77,8 @@ func fixed(t *testing.T, d time.Duration) service.Time {
 	return must.Get(service.NewTime(service.Fixed, d, 0, 0, 0, 1))(t)
 }
 
-// TestThePartialAckBatchIsFlushedByTheTimer and the next hold case 5: acks that wait for a full batch for ever.
+// TestThePartialAckBatchIsFlushedByTheTimer and the next hold case 5: acks that wait for a full
+// batch for ever.
 func TestThePartialAckBatchIsFlushedByTheTimer(t *testing.T) {
 	t.Parallel()
 	b := start(t, func(o *options) { o.Workers, o.AckBatch, o.AckInterval = 1, 20, 50*time.Millisecond })
@@ -112,8 +113,8 @@ func TestASlowHeadOfLineDoesNotHoldUpTheAcksBehindIt(t *testing.T) {
 	b.wantEffects(60)
 }
 
-// lockClaim makes the handler of one message wait: its id is claimed by a transaction that is open. The release gives the
-// claim back.
+// lockClaim makes the handler of one message wait: its id is claimed by a transaction that is open.
+// The release gives the claim back.
 func (b *bench) lockClaim(seq int64) (release func()) {
 	b.Helper()
 	ctx := rabbittest.Context(b)
@@ -137,7 +138,8 @@ func TestAHandlerIsBoundedByItsTimeout(t *testing.T) {
 	b.publish(b.messages(1)...)
 	b.eventually("it has timed out twice", retried, 2)
 	release()
-	// A statement that was given up may still be carried out by the server: then the last attempt finds a duplicate.
+	// A statement that was given up may still be carried out by the server: then the last attempt
+	// finds a duplicate.
 	b.eventually("it is applied in the end", func(l *log) int { return l.settled(0) }, 1)
 	b.stop()
 	b.wantEffects(1)
@@ -148,7 +150,8 @@ func TestAHandlerIsBoundedByItsTimeout(t *testing.T) {
 	}
 }
 
-// TestPrefetchBoundsWhatIsHeldAndTheStopFinishesIt keeps the one handler from going on until the stop has come.
+// TestPrefetchBoundsWhatIsHeldAndTheStopFinishesIt keeps the one handler from going on until the
+// stop has come.
 func TestPrefetchBoundsWhatIsHeldAndTheStopFinishesIt(t *testing.T) {
 	t.Parallel()
 	const prefetch, n = 10, 50

@@ -16,8 +16,9 @@ import (
 	"spillway/workers/service"
 )
 
-// attempt runs one delivery through gate and handler and finds its settlement, after several attempts where they are made in place. abort is
-// the hard stop, channel ends with the delivery's channel; commit is called before the COMMIT, nil is nobody.
+// attempt runs one delivery through admission and the handler, and returns its settlement. With
+// in-place retries it makes several attempts. abort is the hard stop, and channel ends with the
+// delivery's channel. commit, if not nil, is called before the COMMIT.
 func (s *Service) attempt(abort, channel context.Context, d *broker.Delivery, commit func()) settlement {
 	for {
 		if how := s.attemptOnce(abort, channel, d, commit); how != inPlace {
@@ -34,21 +35,22 @@ func (s *Service) attemptOnce(abort, channel context.Context, d *broker.Delivery
 		return s.notAdmitted(d, taken)
 	}
 	started := taken
-	if s.admission.limits() {
+	if s.admission.canBlock() {
 		started = s.cfg.Base.Now()
 	}
 	if d.Headers.Retries == 0 && d.Headers.WaitingSince == 0 {
 		s.tokens.First(started)
 	}
-	// The handler goes on when the channel ends: it may still commit, and the inbox absorbs the redelivery.
+	// The handler continues when the channel ends: it may still commit, and the inbox absorbs the
+	// redelivery.
 	h := s.handle(inbox.BeforeCommit(abort, commit), d)
 	finished := s.cfg.Base.Now()
-	permit.leave(fared(h.result))
+	permit.leave(healthOf(h.result))
 	if h.dead {
 		return requeue
 	}
 	if abort.Err() != nil && h.class != 0 {
-		return release // cut off by the hard stop: no attempt of the message's own
+		return release // interrupted by the hard stop, which does not count as an attempt
 	}
 	s.cfg.Observer.Handled(event.Handled{
 		Seq: d.Headers.Seq, Attempt: d.Headers.Attempt(), Scheduled: s.cfg.Base.FromMicros(d.Headers.ScheduledAt),
@@ -64,9 +66,10 @@ func (s *Service) attemptOnce(abort, channel context.Context, d *broker.Delivery
 	return s.settle(channel, d, h)
 }
 
-// notAdmitted releases a delivery whose channel has ended before its attempt, and reports how long it waited.
+// notAdmitted releases a delivery whose channel has ended before its attempt, and reports how long
+// it waited.
 func (s *Service) notAdmitted(d *broker.Delivery, taken time.Duration) settlement {
-	if !s.admission.limits() {
+	if !s.admission.canBlock() {
 		return release
 	}
 	now, owner := s.cfg.Base.Now(), session{service: s}
@@ -76,22 +79,22 @@ func (s *Service) notAdmitted(d *broker.Delivery, taken time.Duration) settlemen
 	return released
 }
 
-// handled is what came of one call.
+// handled is the outcome of one handler call.
 type handled struct {
 	result event.Result
-	class  retry.Class  // of a failure
-	reason retry.Reason // of a permanent failure
+	class  retry.Class  // set for a failure
+	reason retry.Reason // set for a permanent failure
 	err    error
-	// simulated says that the failure model asked for the failure.
+	// simulated is true if the failure model injected the failure.
 	simulated bool
-	dead      bool            // the handler ended without a result
-	order     *envelope.Order // of a failure, as far as it could be read
+	dead      bool            // the handler crashed
+	order     *envelope.Order // set for a failure, as far as it could be decoded
 
-	applying time.Duration // when the inbox was called; 0 if it was not, or has no database
+	applying time.Duration // when the inbox was called; 0 if it was not, or if it has no database
 	poolWait time.Duration
 }
 
-// database returns how long an attempt that has finished was at the database.
+// database returns the time that a finished attempt spent in the database.
 func (h *handled) database(finished time.Duration) time.Duration {
 	if h.applying == 0 {
 		return 0
@@ -99,15 +102,15 @@ func (h *handled) database(finished time.Duration) time.Duration {
 	return max(0, finished-h.applying-h.poolWait)
 }
 
-// handle is the business code of a worker: it turns one delivery into an effect in the database, or into a classed
-// failure, within the handler's time-out. It settles nothing.
+// handle is a worker's business logic: within the handler timeout, it turns one delivery into a
+// database effect or a classified failure. It does not settle the delivery.
 func (s *Service) handle(ctx context.Context, d *broker.Delivery) handled {
 	order, err := envelope.Decode(d.Body)
 	var out handled
 	switch {
 	case d.MessageID == "":
 		out = permanent(retry.EmptyID, errEmptyID)
-	case order.Type != "" && !envelope.KnownType(order.Type): // before its schema is judged: it is not for this service
+	case order.Type != "" && !envelope.KnownType(order.Type): // checked before the schema: the message is for another service
 		out = s.apply(ctx, d, &order, inbox.Claim{Ignore: true})
 	case err != nil:
 		out = permanent(decodeReason(err), err)
@@ -119,19 +122,19 @@ func (s *Service) handle(ctx context.Context, d *broker.Delivery) handled {
 		out = s.work(bounded, d, &order)
 	}
 	if out.class != 0 {
-		out.order = new(order) // a copy, so that the order of a success stays on the stack
+		out.order = new(order) // copied so that order stays on the stack on the success path
 	}
 	return out
 }
 
-// work spends the service time, meets the fate that the profile gave the attempt, and applies the message.
+// work waits for the service time, applies the failure model, and then applies the message.
 func (s *Service) work(ctx context.Context, d *broker.Delivery, o *envelope.Order) handled {
 	seq, attempt := d.Headers.Seq, d.Headers.Attempt()
 	if t := s.cfg.ServiceTime.Draw(seq, attempt); t > 0 && !broker.Wait(ctx, s.capacity.Call(s.cfg.Base.Now(), t)) {
 		return failed(retry.Transient, context.Cause(ctx))
 	}
-	fate := s.cfg.Failing.draw(seq, attempt)
-	switch fate {
+	result := s.cfg.Failing.draw(seq, attempt)
+	switch result {
 	case service.Transient:
 		return simulated(failed(retry.Transient, errSimulatedTransient))
 	case service.Permanent:
@@ -141,18 +144,18 @@ func (s *Service) work(ctx context.Context, d *broker.Delivery, o *envelope.Orde
 	case service.Dies:
 		return handled{dead: true}
 	}
-	refuse := fate == service.Refused
+	refuse := result == service.Refused
 	if s.cfg.Effect != nil && !refuse {
-		answer := s.cfg.Effect.Do(ctx, effect.Call{MessageID: d.MessageID, Attempt: attempt, Body: d.Body, TraceParent: d.Headers.TraceParent})
-		if failure, isFailure := effectFailure(answer); isFailure {
+		response := s.cfg.Effect.Do(ctx, effect.Call{MessageID: d.MessageID, Attempt: attempt, Body: d.Body, TraceParent: d.Headers.TraceParent})
+		if failure, isFailure := effectFailure(response); isFailure {
 			return failure
 		}
-		refuse = answer.Outcome == effect.Refused
+		refuse = response.Outcome == effect.Refused
 	}
 	return s.apply(ctx, d, o, inbox.Claim{Refuse: refuse})
 }
 
-// apply completes the claim of a message and hands it to the inbox.
+// apply fills in the claim for a message and passes it to the inbox.
 func (s *Service) apply(ctx context.Context, d *broker.Delivery, o *envelope.Order, c inbox.Claim) handled {
 	c.MessageID, c.Seq, c.Instance = d.MessageID, d.Headers.Seq, d.Headers.Instance
 	c.SKU, c.Count = o.Data.SKU, o.Data.Count
@@ -170,7 +173,7 @@ func (s *Service) apply(ctx context.Context, d *broker.Delivery, o *envelope.Ord
 	return h
 }
 
-// effectFailure classes an answer from outside the database; done and refused are none.
+// effectFailure classifies the result of an external effect. Done and Refused are not failures.
 func effectFailure(a effect.Answer) (handled, bool) {
 	switch a.Outcome {
 	case effect.Done, effect.Refused:
@@ -186,7 +189,7 @@ func effectFailure(a effect.Answer) (handled, bool) {
 
 var (
 	errEmptyID        = errors.New("the message id is empty")
-	errHandlerTimeout = errors.New("the handler's time is up")
+	errHandlerTimeout = errors.New("the handler timed out")
 )
 
 func decodeReason(err error) retry.Reason {
@@ -200,13 +203,13 @@ func decodeReason(err error) retry.Reason {
 	}
 }
 
-// databaseFailure classes an error of the inbox.
+// databaseFailure classifies an inbox error.
 func databaseFailure(err error) handled {
 	if _, early := errors.AsType[*inbox.GapError](err); early {
 		return handled{result: event.Early, class: retry.NotYet, err: err}
 	}
 	switch postgres.Classify(err) {
-	case postgres.Transient: // also a COMMIT without an answer: if it happened, the retry is a duplicate
+	case postgres.Transient: // includes a COMMIT without a response: if it succeeded, the retry is a duplicate
 		return failed(retry.Transient, err)
 	case postgres.Permanent:
 		return permanent(retry.Constraint, err)
@@ -232,45 +235,46 @@ func failed(class retry.Class, err error) handled {
 	return handled{result: result, class: class, err: err}
 }
 
-// Failures that the profile asks for. They stand for what a real handler meets.
+// Errors of the failure model, which stand in for those of a real handler.
 var (
 	errSimulatedTransient = errors.New("simulated: a downstream service timed out")
 	errSimulatedPermanent = errors.New("simulated: the order is in a state that forbids this transition")
 	errSimulatedUnknown   = errors.New("simulated: an error of no known class")
 )
 
-// Failing is the failure model: shares that hold all the time and, while a fault window is open, others in their place.
-// It is safe for concurrent use.
+// Failing is the failure model. It has default failure shares, which a fault window can override
+// temporarily. It is safe for concurrent use.
 type Failing struct {
-	usual     service.Shares
+	defaults  service.Shares
 	seed      uint64
 	window    atomic.Pointer[service.Shares]
 	simulated atomic.Int64
 }
 
-// NewFailing returns the model with its usual shares.
-func NewFailing(usual service.Shares, seed uint64) *Failing {
-	return &Failing{usual: usual, seed: seed}
+// NewFailing returns a failure model with the given default shares.
+func NewFailing(defaults service.Shares, seed uint64) *Failing {
+	return &Failing{defaults: defaults, seed: seed}
 }
 
-// Open puts other shares in place of the usual ones, until Close.
+// Open overrides the default shares until Close is called.
 func (f *Failing) Open(s service.Shares) { f.window.Store(&s) }
 
-// Close ends the window.
+// Close restores the default shares.
 func (f *Failing) Close() { f.window.Store(nil) }
 
-// Simulated returns how many attempts failed or were refused by the model so far: the mark that a window leaves.
+// Simulated returns the number of attempts that the model has failed or refused so far. It is the
+// evidence that a fault window had an effect.
 func (f *Failing) Simulated() int64 { return f.simulated.Load() }
 
-// draw returns the fate of one attempt.
+// draw returns the simulated result of one attempt.
 func (f *Failing) draw(seq int64, attempt int) service.SimulatedResult {
-	shares := f.usual
+	shares := f.defaults
 	if w := f.window.Load(); w != nil {
 		shares = *w
 	}
-	fate := service.Draw(shares, f.seed, seq, attempt)
-	if fate != service.None {
+	result := service.Draw(shares, f.seed, seq, attempt)
+	if result != service.None {
 		f.simulated.Add(1)
 	}
-	return fate
+	return result
 }

@@ -12,33 +12,35 @@ import (
 	"spillway/workers/retry"
 )
 
-// session is one epoch of a worker. run's goroutine owns the channel and every field; handlers get deliveries over jobs
-// and answer over results. No more deliveries are out at once than the prefetch, for which jobs has room, so neither side
-// ever waits to hand over: a delivery lies in jobs until a handler is free for it.
+// session is the lifetime of one channel of a worker. The goroutine that calls run (the session
+// goroutine) owns the channel and every field. Handlers receive deliveries from jobs and report to
+// results. At most Prefetch deliveries are dispatched at once, which is the capacity of jobs, so
+// neither side ever blocks on a handover.
 type session struct {
-	service  *Service
-	consumer broker.Consumer
-	stopping <-chan struct{} // the worker's
-	acks     acks
-	jobs     chan *broker.Delivery
-	results  *results
-	early    chan early
-	out      int                // deliveries that lie in jobs or are being handled
-	waiting  []*broker.Delivery // those beyond: acked before they are handled, they are not bounded by the prefetch
-	ending   bool               // after a stop: the last answer is awaited
+	service    *Service
+	consumer   broker.Consumer
+	stopping   <-chan struct{} // closed when the worker is to stop
+	acks       acks
+	jobs       chan *broker.Delivery
+	results    *results
+	earlyAcks  chan earlyAck
+	dispatched int                // deliveries that are queued in jobs or being handled
+	waiting    []*broker.Delivery // not yet dispatched; the prefetch does not limit deliveries that are acked early
+	ending     bool               // stopping: waiting for the last result
 }
 
 func newSession(s *Service, c broker.Consumer, stopping <-chan struct{}) *session {
 	return &session{
 		service: s, consumer: c, stopping: stopping, jobs: make(chan *broker.Delivery, s.cfg.Prefetch), results: newResults(s.cfg.AckBatch),
-		early: make(chan early),
+		earlyAcks: make(chan earlyAck),
 	}
 }
 
-// closeTimeout bounds the orderly close of a channel; after it the socket is closed.
+// closeTimeout limits the graceful close of a channel; after that, the socket is closed.
 const closeTimeout = 2 * time.Second
 
-// run serves the channel until it ends, or until a stop has been carried out. Before it returns all its handlers have.
+// run serves the channel until it ends or a graceful stop completes. It waits for all of its
+// handlers before it returns.
 func (s *session) run(ctx context.Context) {
 	channel, end := context.WithCancel(ctx)
 	defer end()
@@ -57,10 +59,11 @@ func (s *session) run(ctx context.Context) {
 	s.releaseAll()
 	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 	defer cancel()
-	_ = s.consumer.Close(closing) // by force when the bound is over; unsettled deliveries go back either way
+	_ = s.consumer.Close(closing) // forced after the timeout; unsettled deliveries are requeued either way
 }
 
-// handle is the life of one handler goroutine. Once the channel has ended, what still lies in jobs is not started.
+// handle is the loop of one handler goroutine. Once the channel has ended, deliveries that are
+// still in jobs are not started.
 func (s *session) handle(abort, channel context.Context) {
 	for d := range s.jobs {
 		how := s.service.attempt(abort, channel, d, s.beforeCommit(channel, d))
@@ -68,13 +71,13 @@ func (s *session) handle(abort, channel context.Context) {
 	}
 }
 
-// beforeCommit returns what is to happen before the COMMIT of a delivery; nil for nothing.
+// beforeCommit returns the callback to run before a delivery's COMMIT, or nil.
 func (s *session) beforeCommit(channel context.Context, d *broker.Delivery) func() {
 	cfg := &s.service.cfg
 	if cfg.Ack != AckBeforeCommit && cfg.AtPoint == nil {
 		return nil
 	}
-	tag, seq := d.Tag, d.Headers.Seq // a batch may commit after its handler has given up, and d is recycled
+	tag, seq := d.Tag, d.Headers.Seq // a batch may commit after its handler has timed out and d has been recycled
 	return func() {
 		if cfg.Ack == AckBeforeCommit {
 			s.ackNow(channel, tag, seq)
@@ -83,14 +86,14 @@ func (s *session) beforeCommit(channel context.Context, d *broker.Delivery) func
 	}
 }
 
-// loop is the owner's: it takes deliveries, hands them to handlers, gathers acks. It returns when the channel has ended
-// or, after a stop, when nothing is unsettled any more.
+// loop receives deliveries, dispatches them to handlers and batches acks. It returns when the
+// channel has ended or, after a stop, when every delivery is settled.
 func (s *session) loop() {
 	ticker := time.Tick(s.service.cfg.AckInterval)
 	deliveries, stopping := s.consumer.Deliveries(), s.stopping
 	for {
 		more := deliveries
-		if len(s.waiting) > 0 { // let the broker keep them
+		if len(s.waiting) > 0 { // backpressure: leave them with the broker
 			more = nil
 		}
 		select {
@@ -98,60 +101,60 @@ func (s *session) loop() {
 			if !open {
 				deliveries = nil
 			}
-			s.take(batch)
+			s.receive(batch)
 		case <-s.results.due:
 			s.settleAll()
-		case wish := <-s.early:
-			s.grant(wish)
+		case req := <-s.earlyAcks:
+			s.ackEarly(req)
 		case <-ticker:
 			s.settleAll()
 			s.flush()
 		case <-stopping:
 			stopping, s.ending = nil, true
-			s.fill()
-			_ = s.consumer.Cancel() // an error ends the channel, which Done tells
+			s.dispatch()
+			_ = s.consumer.Cancel() // an error ends the channel, which Done reports
 		case <-s.consumer.Done():
-			s.noteEnd()
+			s.reportEnd()
 			return
 		}
-		if stopping == nil && deliveries == nil && s.out+len(s.waiting) == 0 {
+		if stopping == nil && deliveries == nil && s.dispatched+len(s.waiting) == 0 {
 			s.flush()
 			return
 		}
 	}
 }
 
-// take notes deliveries and hands them to the handlers.
-func (s *session) take(batch []*broker.Delivery) {
+// receive records deliveries and dispatches them to the handlers.
+func (s *session) receive(batch []*broker.Delivery) {
 	for _, d := range batch {
-		s.note(d)
+		s.record(d)
 	}
 	s.waiting = append(s.waiting, batch...)
 	if n := len(batch); n > 0 && s.service.cfg.Ack == AckOnDelivery {
 		s.ack(batch[n-1].Tag, true, n)
 		s.flushAcks()
 	}
-	s.fill()
+	s.dispatch()
 }
 
-// fill hands over as many deliveries as may be out.
-func (s *session) fill() {
-	n := min(len(s.waiting), cap(s.jobs)-s.out)
+// dispatch moves as many waiting deliveries to jobs as the prefetch allows.
+func (s *session) dispatch() {
+	n := min(len(s.waiting), cap(s.jobs)-s.dispatched)
 	for _, d := range s.waiting[:n] {
 		s.jobs <- d
 	}
-	s.out += n
+	s.dispatched += n
 	s.waiting = append(s.waiting[:0], s.waiting[n:]...)
-	s.results.watch(len(s.waiting) > 0 || s.ending, s.jobs)
+	s.results.wakeWhenIdle(len(s.waiting) > 0 || s.ending, s.jobs)
 }
 
-func (s *session) note(d *broker.Delivery) {
-	if own := s.service.cfg.Run; own != "" { // one that another run has numbered must not pass for one of ours
+func (s *session) record(d *broker.Delivery) {
+	if own := s.service.cfg.Run; own != "" { // another run's sequence number must not be mistaken for one of ours
 		d.Headers.Seq = envelope.Sequence(own, &d.Headers, d.MessageID)
 	}
 	at := s.service.cfg.Base.Offset(d.ReceivedAt)
 	e := event.Delivered{Seq: d.Headers.Seq, Redelivered: d.Redelivered, At: at, ParkedFor: s.parkedFor(d)}
-	if s.service.cfg.RetryBy != RetryByCopy { // nobody wrote the attempt into the message
+	if s.service.cfg.RetryBy != RetryByCopy { // the message's headers do not carry the attempt
 		d.Headers.Retries = max(d.Headers.Retries, d.Returns())
 		e.DeliveryCount, e.AcquiredCount = d.DeliveryCount, d.AcquiredCount
 	}
@@ -172,48 +175,49 @@ func (s *session) note(d *broker.Delivery) {
 	}
 }
 
-// settleAll carries out what the handlers have answered, and gives them more.
+// settleAll settles the deliveries that handlers have finished, and dispatches more.
 func (s *session) settleAll() {
-	for _, v := range s.results.take() {
-		s.out--
+	for _, v := range s.results.drain() {
+		s.dispatched--
 		s.settle(v)
-		v.on.Recycle()
+		v.delivery.Recycle()
 	}
 	s.results.expect(s.service.cfg.AckBatch - s.acks.finished)
-	s.fill()
+	s.dispatch()
 }
 
-// settle carries out a handler's verdict.
+// settle carries out one handler's settlement.
 func (s *session) settle(v handlerResult) {
 	switch v.settlement {
 	case ack:
-		s.acks.finish(v.on.Tag)
+		s.acks.finish(v.delivery.Tag)
 		if s.acks.finished >= s.service.cfg.AckBatch {
 			s.flushPrefix()
 		}
 	case reject:
-		if s.acks.remove(v.on.Tag) {
-			_ = s.consumer.Reject(v.on.Tag, false) // an error ends the channel, which Done tells
+		if s.acks.remove(v.delivery.Tag) {
+			_ = s.consumer.Reject(v.delivery.Tag, false) // an error ends the channel, which Done reports
 		}
 	case requeue:
-		if s.acks.remove(v.on.Tag) {
-			_ = s.consumer.Reject(v.on.Tag, true) // the same
+		if s.acks.remove(v.delivery.Tag) {
+			_ = s.consumer.Reject(v.delivery.Tag, true) // likewise
 		}
-		s.letGo(v.on)
-	case again:
-		if s.acks.remove(v.on.Tag) {
-			s.giveAgain(v.on.Tag)
+		s.reportReleased(v.delivery)
+	case requeueRetry:
+		if s.acks.remove(v.delivery.Tag) {
+			s.requeueForRetry(v.delivery.Tag)
 		}
-		if why := s.parkedFor(v.on); why != "" { // it was told as a retry, which the broker will not give
-			s.service.cfg.Observer.Parked(event.Parked{Seq: v.on.Headers.Seq, Reason: why, At: s.service.cfg.Base.Now(), ByBroker: true})
+		if why := s.parkedFor(v.delivery); why != "" { // reported as a retry, but the broker will park it instead
+			s.service.cfg.Observer.Parked(event.Parked{Seq: v.delivery.Headers.Seq, Reason: why, At: s.service.cfg.Base.Now(), ByBroker: true})
 		}
 	case release: // stays unacked until the channel ends
-		s.letGo(v.on)
+		s.reportReleased(v.delivery)
 	}
 }
 
-// parkedFor returns why the broker parks a message when it is let go of. What was acked early is not the broker's any more, and what comes back by
-// a nack is not counted.
+// parkedFor returns the reason for which the broker will park a message once it is released, or "".
+// The broker has forgotten a message that was acked early, and does not count a nack towards the
+// delivery limit.
 func (s *session) parkedFor(d *broker.Delivery) string {
 	cfg := &s.service.cfg
 	if cfg.DeliveryLimit == 0 || d.DeliveryCount < cfg.DeliveryLimit || cfg.Ack != AckAfterCommit || cfg.RetryBy == RetryByNack {
@@ -222,15 +226,15 @@ func (s *session) parkedFor(d *broker.Delivery) string {
 	return string(retry.DeliveryLimit)
 }
 
-func (s *session) letGo(d *broker.Delivery) {
+func (s *session) reportReleased(d *broker.Delivery) {
 	base := s.service.cfg.Base
 	event.LetGo(s.service.cfg.Observer, event.Released{
 		Seq: d.Headers.Seq, Attempt: d.Headers.Attempt(), Delivered: base.Offset(d.ReceivedAt), At: base.Now(),
 	}, s.parkedFor(d))
 }
 
-// giveAgain returns one delivery to its queue; an error ends the channel, which Done tells.
-func (s *session) giveAgain(tag uint64) {
+// requeueForRetry returns one delivery to its queue. An error ends the channel, which Done reports.
+func (s *session) requeueForRetry(tag uint64) {
 	if s.service.cfg.RetryBy == RetryByNack {
 		_ = s.consumer.Nack(tag)
 		return
@@ -244,7 +248,7 @@ func (s *session) flushPrefix() {
 	}
 }
 
-// flush acks everything finished, the contiguous ones together.
+// flush acks all finished deliveries, the contiguous ones with a single ack.
 func (s *session) flush() {
 	if s.acks.finished == 0 {
 		return
@@ -262,20 +266,20 @@ func (s *session) ack(tag uint64, multiple bool, n int) {
 	}
 }
 
-func (s *session) noteEnd() {
+func (s *session) reportEnd() {
 	if errors.Is(s.consumer.Err(), broker.ErrConsumerCancelled) {
 		s.service.cfg.Links.ConsumerCancelled(s.service.cfg.Base.Now())
 	}
 }
 
-// releaseAll tells of the deliveries that return to the queue with the channel.
+// releaseAll reports the deliveries that return to the queue when the channel closes.
 func (s *session) releaseAll() {
-	for _, d := range s.waiting { // nobody will handle them
-		s.letGo(d)
+	for _, d := range s.waiting { // never dispatched
+		s.reportReleased(d)
 	}
-	for _, v := range s.results.take() {
+	for _, v := range s.results.drain() {
 		if v.settlement == release {
-			s.letGo(v.on)
+			s.reportReleased(v.delivery)
 		}
 	}
 }

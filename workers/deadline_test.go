@@ -8,8 +8,9 @@ import (
 	"spillway/internal/envelope"
 )
 
-// TestAProducersTTLBecomesADeadline holds from when it counts. Timestamps hold whole seconds: counted from the start of
-// the second, a TTL of half a second could be over before the message was sent.
+// TestAProducersTTLBecomesADeadline holds from when it counts. Timestamps hold whole seconds:
+// counted from the start of the second, a TTL of half a second could be over before the message was
+// sent.
 func TestAProducersTTLBecomesADeadline(t *testing.T) {
 	t.Parallel()
 	second := time.Unix(1_700_000_000, 0)

@@ -2,13 +2,16 @@ package workers
 
 import "strings"
 
-// maxErrorText bounds the error text of an event, in bytes: a command or a service may respond with anything.
+// maxErrorText limits the error text of an event, in bytes, because a command or service may
+// respond with anything.
 const maxErrorText = 4096
 
-// minReplacedID is the length of a UUID. A shorter id, such as "1", may match unrelated text, or a part of a secret that is masked later.
+// minReplacedID is the length of a UUID. A shorter id, such as "1", may match unrelated text, or a
+// part of a secret that is masked later.
 const minReplacedID = 36
 
-// errorText returns the text of err for an event; "" for nil. The message id is replaced, so that errors with one cause have one text.
+// errorText returns the text of err for an event; "" for nil. The message id is replaced, so that
+// errors with one cause have one text.
 func errorText(err error, messageID string) string {
 	if err == nil {
 		return ""

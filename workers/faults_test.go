@@ -26,8 +26,9 @@ func through(t *testing.T, proxy **rabbittest.Proxy) func(*rabbittest.Broker) br
 	}
 }
 
-// TestConsumersCutUnderLoadApplyEachMessageOnce breaks every connection of the service, several times, while handlers are between commit and ack, with
-// acks held back in batches and some messages on the retry path. A stale tag would end a channel with 406 or settle another message.
+// TestConsumersCutUnderLoadApplyEachMessageOnce breaks every connection of the service, several
+// times, while handlers are between commit and ack, with acks held back in batches and some
+// messages on the retry path. A stale tag would end a channel with 406 or settle another message.
 func TestConsumersCutUnderLoadApplyEachMessageOnce(t *testing.T) {
 	t.Parallel()
 	var proxy *rabbittest.Proxy
@@ -116,7 +117,8 @@ func TestAHardStopIsBoundedAndCostsNoAttempt(t *testing.T) {
 	}
 }
 
-// TestAHardStopIsBoundedWhileTheSocketIsBlocked has an orderly stop hang on a broker that reads no more.
+// TestAHardStopIsBoundedWhileTheSocketIsBlocked has an orderly stop hang on a broker that reads no
+// more.
 func TestAHardStopIsBoundedWhileTheSocketIsBlocked(t *testing.T) {
 	t.Parallel()
 	var proxy *rabbittest.Proxy
@@ -134,7 +136,8 @@ func TestAHardStopIsBoundedWhileTheSocketIsBlocked(t *testing.T) {
 	b.awaitEnd()
 }
 
-// steadily fails unless a condition holds for a while. It is a bound on what must not happen, which no signal tells.
+// steadily fails unless a condition holds for a while. It is a bound on what must not happen, which
+// no signal tells.
 func (b *bench) steadily(what string, condition func() bool) {
 	b.Helper()
 	for until := time.Now().Add(300 * time.Millisecond); time.Now().Before(until); time.Sleep(10 * time.Millisecond) {
@@ -144,7 +147,8 @@ func (b *bench) steadily(what string, condition func() bool) {
 	}
 }
 
-// TestAnOpenBreakerStartsNoHandlerAndBurnsNoAttempt: what the workers hold stays within the prefetch, and stays what it was.
+// TestAnOpenBreakerStartsNoHandlerAndBurnsNoAttempt: what the workers hold stays within the
+// prefetch, and stays what it was.
 func TestAnOpenBreakerStartsNoHandlerAndBurnsNoAttempt(t *testing.T) {
 	t.Parallel()
 	const n, prefetch, opens = 50, 10, 4
@@ -173,8 +177,8 @@ func TestAnOpenBreakerStartsNoHandlerAndBurnsNoAttempt(t *testing.T) {
 	}
 }
 
-// TestADeliveryThatWaitsAtTheBreakerGoesBackWithItsChannel: what waits is held, not started, so its worker must be free to
-// open a new channel, and the message comes again as it was.
+// TestADeliveryThatWaitsAtTheBreakerGoesBackWithItsChannel: what waits is held, not started, so its
+// worker must be free to open a new channel, and the message comes again as it was.
 func TestADeliveryThatWaitsAtTheBreakerGoesBackWithItsChannel(t *testing.T) {
 	t.Parallel()
 	var proxy *rabbittest.Proxy

@@ -14,7 +14,8 @@ import (
 	"spillway/workers/service"
 )
 
-// bad are the messages that no attempt can help, by the reason for which they are parked; their sequence is their place.
+// bad are the messages that no attempt can help, by the reason for which they are parked; their
+// sequence is their place.
 var bad = []struct {
 	reason string
 	spoil  func(*bench, *broker.Message)
@@ -32,8 +33,8 @@ var bad = []struct {
 	{reason: "forbidden-transition", schema: 1, spoil: func(*bench, *broker.Message) {}}, // last: the handler does it
 }
 
-// parkAll publishes one of each kind, stops the service when all are parked, and returns what was sent and what lies in
-// the parking lot, by sequence.
+// parkAll publishes one of each kind, stops the service when all are parked, and returns what was
+// sent and what lies in the parking lot, by sequence.
 func (b *bench) parkAll() (sent []*broker.Message, found map[int64]broker.Delivery) {
 	b.Helper()
 	for seq, kind := range bad {
@@ -56,7 +57,8 @@ func (b *bench) parkAll() (sent []*broker.Message, found map[int64]broker.Delive
 	return sent, found
 }
 
-// wantParkedAtOnce fails unless each was parked on its first attempt for its reason, and nothing else happened.
+// wantParkedAtOnce fails unless each was parked on its first attempt for its reason, and nothing
+// else happened.
 func (b *bench) wantParkedAtOnce() {
 	b.Helper()
 	for _, p := range b.log.parked {
@@ -114,8 +116,8 @@ func TestParkingByRejectLeavesTheRoutingToTheBroker(t *testing.T) {
 	}
 }
 
-// TestBadMessagesAmongGoodOnes rejects in the middle of ack batches: a multiple ack must neither settle a rejected
-// delivery again nor pass over it.
+// TestBadMessagesAmongGoodOnes rejects in the middle of ack batches: a multiple ack must neither
+// settle a rejected delivery again nor pass over it.
 func TestBadMessagesAmongGoodOnes(t *testing.T) {
 	t.Parallel()
 	for name, park := range map[string]workers.Park{"by publish": workers.ParkByPublish, "by reject": workers.ParkByReject} {
@@ -145,7 +147,8 @@ func TestBadMessagesAmongGoodOnes(t *testing.T) {
 	}
 }
 
-// TestARejectedDeliveryDoesNotBlockTheBatchesBehindIt keeps the timer out of the way, which acks one by one.
+// TestARejectedDeliveryDoesNotBlockTheBatchesBehindIt keeps the timer out of the way, which acks
+// one by one.
 func TestARejectedDeliveryDoesNotBlockTheBatchesBehindIt(t *testing.T) {
 	t.Parallel()
 	b := start(t, func(o *options) {

@@ -17,7 +17,8 @@ type deliveries struct {
 
 func (d *deliveries) Delivered(e event.Delivered) { d.all = append(d.all, e) }
 
-// TestADelayErrorIsKnownForTheFirstDeliveryOfACopyOnly: a redelivered one holds the time with its first worker too.
+// TestADelayErrorIsKnownForTheFirstDeliveryOfACopyOnly: a redelivered one holds the time with its
+// first worker too.
 func TestADelayErrorIsKnownForTheFirstDeliveryOfACopyOnly(t *testing.T) {
 	t.Parallel()
 	base := event.NewClock()
@@ -36,7 +37,7 @@ func TestADelayErrorIsKnownForTheFirstDeliveryOfACopyOnly(t *testing.T) {
 	} {
 		heard := &deliveries{}
 		s := newSession(&Service{cfg: Config{Base: base, Observer: heard, Prefetch: 1}}, nil, nil)
-		s.take([]*broker.Delivery{{
+		s.receive([]*broker.Delivery{{
 			Tag: 1, Redelivered: row.redelivered, Headers: row.headers, ReceivedAt: base.Start().Add(6020 * time.Millisecond),
 		}})
 		got := heard.all[0]
@@ -53,9 +54,9 @@ func TestALateCommitAcksItsOwnDeliveryAfterThatWasRecycled(t *testing.T) {
 	commit := s.beforeCommit(t.Context(), d)
 	d.Tag, d.Headers.Seq = 2, 20
 	go commit()
-	wish := <-s.early
-	close(wish.done)
-	if wish.tag != 1 || wish.seq != 10 {
-		t.Errorf("tag %d of message %d is acked, want 1 of 10", wish.tag, wish.seq)
+	req := <-s.earlyAcks
+	close(req.done)
+	if req.tag != 1 || req.seq != 10 {
+		t.Errorf("tag %d of message %d is acked, want 1 of 10", req.tag, req.seq)
 	}
 }

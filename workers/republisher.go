@@ -14,9 +14,10 @@ import (
 	"spillway/workers/retry"
 )
 
-// republisher publishes the workers' own messages, retries and parkings, and waits for each outcome. It has a
-// connection of its own: a broker under memory alarm stops reading from connections that publish, and acks must still get
-// through. The price: at very high retry rates, this connection is the limit. It is safe for concurrent use.
+// republisher publishes the workers' copies to the retry tiers and the parking queue, and waits for
+// each outcome. It has its own connection, because a broker under a memory alarm stops reading from
+// publishing connections, and acks must still get through. At very high retry rates, this
+// connection becomes the bottleneck. It is safe for concurrent use.
 type republisher struct {
 	base     *event.Clock
 	observer event.WorkObserver
@@ -25,7 +26,7 @@ type republisher struct {
 	next     atomic.Uint64
 
 	mu      sync.Mutex
-	waiting map[uint64]chan broker.Settlement // one per publish under way, so bounded by the handlers
+	waiting map[uint64]chan broker.Settlement // one per in-flight publish, so at most one per handler
 }
 
 func newRepublisher(cfg *Config) *republisher {
@@ -43,24 +44,25 @@ func newRepublisher(cfg *Config) *republisher {
 
 func (r *republisher) run(ctx context.Context) error { return r.producer.Run(ctx) }
 
-// publish sends one message and returns its settlement; a time-out, or the end of ctx, is Unknown.
+// publish sends one message and returns its settlement. The outcome is Unknown after a timeout or
+// when ctx is done.
 func (r *republisher) publish(ctx context.Context, timeout time.Duration, m *broker.Message) broker.Settlement {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	token := r.next.Add(1)
-	answer := make(chan broker.Settlement, 1) // room for the one answer, so that settling never waits
+	result := make(chan broker.Settlement, 1) // buffered so that settled never blocks
 	r.mu.Lock()
-	r.waiting[token] = answer
+	r.waiting[token] = result
 	r.mu.Unlock()
 	s := broker.Settlement{Outcome: broker.Unknown}
 	if r.producer.Publish(ctx, token, m) == nil {
 		select {
-		case s = <-answer:
+		case s = <-result:
 		case <-ctx.Done():
 		}
 	}
 	if s.At.IsZero() {
-		r.take(token)
+		r.removeWaiter(token)
 		s.At = time.Now()
 	}
 	if s.Outcome != broker.Confirmed {
@@ -70,25 +72,25 @@ func (r *republisher) publish(ctx context.Context, timeout time.Duration, m *bro
 	return s
 }
 
-func (r *republisher) settled(answers []broker.Settlement) {
-	for _, s := range answers {
-		if answer := r.take(s.Token); answer != nil {
-			answer <- s
+func (r *republisher) settled(settlements []broker.Settlement) {
+	for _, s := range settlements {
+		if result := r.removeWaiter(s.Token); result != nil {
+			result <- s
 		}
 	}
 }
 
-// take removes a waiter; nil when its time-out was first.
-func (r *republisher) take(token uint64) chan broker.Settlement {
+// removeWaiter removes and returns the waiter for token, or nil if it has timed out.
+func (r *republisher) removeWaiter(token uint64) chan broker.Settlement {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	answer := r.waiting[token]
+	result := r.waiting[token]
 	delete(r.waiting, token)
-	return answer
+	return result
 }
 
-// copyOf returns the message as it travels on, with the failure's metadata. The properties that a run's producer sets stay; its
-// expiration does not.
+// copyOf returns the copy to publish for a failed delivery, with the failure's metadata. It keeps
+// the properties that a run's producer sets, except for the expiration.
 func (s *Service) copyOf(d *broker.Delivery, h handled) broker.Message {
 	m := broker.Message{
 		MessageID: d.MessageID, CorrelationID: d.CorrelationID, Type: d.Type, ContentType: d.ContentType,
@@ -105,25 +107,26 @@ func (s *Service) copyOf(d *broker.Delivery, h handled) broker.Message {
 	return m
 }
 
-// redeliverBackoff spaces the tries to hand a copy to a broker that does not take it: the original stays unacked
-// meanwhile, and haste would only add load.
-var redeliverBackoff = broker.Backoff{Min: 50 * time.Millisecond, Max: 5 * time.Second}
+// republishBackoff spaces the attempts to publish a copy that the broker does not confirm. The
+// original stays unacked meanwhile, so faster attempts would only add load.
+var republishBackoff = broker.Backoff{Min: 50 * time.Millisecond, Max: 5 * time.Second}
 
-// deliver publishes a copy until the broker confirms it, and returns when it did. It reports false when the channel of
-// the original ended first.
-func (s *Service) deliver(ctx context.Context, m *broker.Message) (at time.Duration, ok bool) {
+// publishCopy publishes a copy until the broker confirms it, and returns the time of the confirm.
+// It returns false if the original's channel ends first.
+func (s *Service) publishCopy(ctx context.Context, m *broker.Message) (at time.Duration, ok bool) {
 	for tries := 0; ; tries++ {
 		m.Headers.RetriedAt = s.cfg.Base.Micros(s.cfg.Base.Now())
-		if answer := s.republisher.publish(ctx, s.cfg.RetryPublishTimeout, m); answer.Outcome == broker.Confirmed {
-			return s.cfg.Base.Offset(answer.At), true
+		if result := s.republisher.publish(ctx, s.cfg.RetryPublishTimeout, m); result.Outcome == broker.Confirmed {
+			return s.cfg.Base.Offset(result.At), true
 		}
-		if !broker.Wait(ctx, redeliverBackoff.Delay(tries, rand.Float64())) {
+		if !broker.Wait(ctx, republishBackoff.Delay(tries, rand.Float64())) {
 			return 0, false
 		}
 	}
 }
 
-// countRetry notes in a copy's headers that its message has failed once more, or that it waits: that is no failure, and costs no attempt.
+// countRetry records another failure in a copy's headers. A NotYet failure instead records when the
+// wait started, and uses no attempt.
 func (s *Service) countRetry(h *envelope.Headers, class retry.Class) {
 	switch {
 	case class != retry.NotYet:

@@ -6,64 +6,66 @@ import (
 	"spillway/internal/broker"
 )
 
-// handlerResult is a handler's answer.
+// handlerResult is how a handler wants its delivery settled.
 type handlerResult struct {
-	on         *broker.Delivery
+	delivery   *broker.Delivery
 	settlement settlement
 }
 
-// results keeps what handlers have answered until the owner of the channel takes it. To wake it costs more than to handle a small message, so it is
-// woken when there is something to do: a whole batch of acks, a delivery that is not acked, or handlers without work for which it has some. All else waits
-// until the owner looks by itself, as it does to flush a partial batch. It is safe for concurrent use.
+// results buffers handler results for the session goroutine. Waking that goroutine costs more than
+// handling a small message, so it is woken only for a full ack batch, for a settlement other than
+// an ack, or when handlers are idle and it has deliveries for them. Other results wait until its
+// next tick, when it flushes partial batches. It is safe for concurrent use.
 type results struct {
-	due chan struct{} // one token: there is something to do
+	due chan struct{} // wakes the session goroutine; capacity 1
 
-	mu     sync.Mutex // guards the next three
-	fresh  []handlerResult
-	enough int  // of them make a whole batch
-	idle   bool // the owner wants to know of handlers without work
+	mu        sync.Mutex // guards the next three fields
+	pending   []handlerResult
+	batchSize int  // number of results that completes an ack batch
+	idle      bool // wake the session goroutine when handlers run out of work
 
-	taken []handlerResult // of the owner, until it takes more
+	drained []handlerResult // owned by the session goroutine until its next drain
 }
 
-func newResults(batch int) *results { return &results{due: make(chan struct{}, 1), enough: batch} }
+func newResults(batch int) *results { return &results{due: make(chan struct{}, 1), batchSize: batch} }
 
-// add takes an answer. jobs has what is left for handlers to begin. That is looked at when the answer is in, so the last one of all wakes the owner.
+// add buffers a result. It checks whether jobs is empty after adding the result, so the last result
+// always wakes a session goroutine that is waiting for idle handlers.
 func (r *results) add(one handlerResult, jobs <-chan *broker.Delivery) {
 	r.mu.Lock()
-	r.fresh = append(r.fresh, one)
-	due := one.settlement != ack || len(r.fresh) >= r.enough || r.idle && len(jobs) == 0
+	r.pending = append(r.pending, one)
+	due := one.settlement != ack || len(r.pending) >= r.batchSize || r.idle && len(jobs) == 0
 	r.mu.Unlock()
 	if due {
 		r.wake()
 	}
 }
 
-// take returns what has come since the last call. It is valid until the next one.
-func (r *results) take() []handlerResult {
-	clear(r.taken) // let go of the deliveries
+// drain returns the results added since the last call. The slice is valid until the next call.
+func (r *results) drain() []handlerResult {
+	clear(r.drained) // drop the references to the deliveries
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.fresh, r.taken = r.taken[:0], r.fresh
-	return r.taken
+	r.pending, r.drained = r.drained[:0], r.pending
+	return r.drained
 }
 
-// expect says how many answers make a whole batch from now on.
-func (r *results) expect(enough int) {
+// expect sets the number of results that completes the current ack batch.
+func (r *results) expect(n int) {
 	r.mu.Lock()
-	r.enough = max(1, enough)
-	due := len(r.fresh) >= r.enough
+	r.batchSize = max(1, n)
+	due := len(r.pending) >= r.batchSize
 	r.mu.Unlock()
 	if due {
 		r.wake()
 	}
 }
 
-// watch says whether the owner wants to know of handlers without work.
-func (r *results) watch(idle bool, jobs <-chan *broker.Delivery) {
+// wakeWhenIdle sets whether to wake the session goroutine when handlers run out of work.
+func (r *results) wakeWhenIdle(idle bool, jobs <-chan *broker.Delivery) {
 	r.mu.Lock()
 	r.idle = idle
-	due := idle && len(r.fresh) > 0 && len(jobs) == 0
+	due := idle && len(r.pending) > 0 && len(jobs) == 0
 	r.mu.Unlock()
 	if due {
 		r.wake()
@@ -73,6 +75,6 @@ func (r *results) watch(idle bool, jobs <-chan *broker.Delivery) {
 func (r *results) wake() {
 	select {
 	case r.due <- struct{}{}:
-	default: // a token is there already
+	default: // a wake-up is already pending
 	}
 }

@@ -23,8 +23,8 @@ func TestTheOwnerIsWokenWhenThereIsSomethingToDo(t *testing.T) {
 		"a batch with what the owner has":       {func(r *results) { r.expect(1) }, true},
 		"a delivery that is not to be acked":    {func(r *results) { r.add(rejected, jobs) }, true},
 		"handlers that have nothing to begin":   {func(r *results) { r.add(acked, nil) }, false},
-		"the same, and there is more for them":  {func(r *results) { r.watch(true, jobs); r.add(acked, nil) }, true},
-		"more for them after they were through": {func(r *results) { r.watch(true, nil) }, true},
+		"the same, and there is more for them":  {func(r *results) { r.wakeWhenIdle(true, jobs); r.add(acked, nil) }, true},
+		"more for them after they were through": {func(r *results) { r.wakeWhenIdle(true, nil) }, true},
 	} {
 		r := newResults(3)
 		r.add(acked, jobs)
@@ -39,16 +39,16 @@ func TestAWholeBatchIsAwaitedAfterAFlush(t *testing.T) {
 	t.Parallel()
 	s := newSession(&Service{cfg: Config{Base: event.NewClock(), Prefetch: 4, AckBatch: 3, Observer: event.NopWork{}}}, given{}, nil)
 	s.jobs <- nil // so a handler that is through has more to begin
-	answer := func(tag uint64) {
+	result := func(tag uint64) {
 		s.acks.deliver(tag)
 		s.results.add(handlerResult{&broker.Delivery{Tag: tag}, ack}, s.jobs)
 	}
-	s.out = 4
-	answer(1)
+	s.dispatched = 4
+	result(1)
 	s.settleAll()
 	s.flush()
 	for tag, woken := range []int{0, 0, 1} {
-		answer(uint64(2 + tag))
+		result(uint64(2 + tag))
 		if got := len(s.results.due); got != woken {
 			t.Errorf("after %d more the owner was woken %d times, want %d", tag+1, got, woken)
 		}
@@ -96,7 +96,7 @@ func TestEveryResultIsTakenOnceAndNoneIsLeft(t *testing.T) {
 				jobs <- nil
 			}
 			close(jobs)
-			r.watch(true, jobs)
+			r.wakeWhenIdle(true, jobs)
 			for range 4 {
 				go func() {
 					for range jobs {
@@ -107,7 +107,7 @@ func TestEveryResultIsTakenOnceAndNoneIsLeft(t *testing.T) {
 			taken := 0
 			for taken < all {
 				<-r.due
-				taken += len(r.take())
+				taken += len(r.drain())
 			}
 			if taken != all {
 				t.Fatalf("%d taken of %d", taken, all)

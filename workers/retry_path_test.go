@@ -95,8 +95,8 @@ func TestARetriedMessageIsAppliedAndKeepsItsFirstFailure(t *testing.T) {
 	}
 }
 
-// TestTheOriginalIsAckedOnlyAfterTheBrokerTookTheCopy takes the tier's binding away: the copy is returned, and a worker
-// that acked now would lose the message.
+// TestTheOriginalIsAckedOnlyAfterTheBrokerTookTheCopy takes the tier's binding away: the copy is
+// returned, and a worker that acked now would lose the message.
 func TestTheOriginalIsAckedOnlyAfterTheBrokerTookTheCopy(t *testing.T) {
 	t.Parallel()
 	b := start(t, func(o *options) { o.Concurrency = 5 }) // each failure keeps its handler, and one worker may have all of them
@@ -138,7 +138,8 @@ func TestAHardStopWithoutACopyGivesTheOriginalBack(t *testing.T) {
 	b.abort()
 	b.awaitEnd()
 	b.wantReady(b.Plan.Work, 5)
-	// The two workers let go one after the other: what the first gave back may have come to the second before it was cut off, too.
+	// The two workers let go one after the other: what the first gave back may have come to the
+	// second before it was cut off, too.
 	if n := len(b.log.delivered); n < 5 || b.log.released != n || b.log.acked != 0 {
 		t.Errorf("%d delivered, %d released, %d acked; want each of 5 or more deliveries released", n, b.log.released, b.log.acked)
 	}
@@ -213,7 +214,8 @@ func (b *bench) body(m *broker.Message, change func(*envelope.Order)) []byte {
 	return o.AppendJSON(nil, 512)
 }
 
-// TestAnUnansweredCopyIsPublishedAgain has the copies' connection hang, as under a memory alarm, while acks still pass.
+// TestAnUnansweredCopyIsPublishedAgain has the copies' connection hang, as under a memory alarm,
+// while acks still pass.
 func TestAnUnansweredCopyIsPublishedAgain(t *testing.T) {
 	t.Parallel()
 	var proxy *rabbittest.Proxy
@@ -239,7 +241,8 @@ func TestAnUnansweredCopyIsPublishedAgain(t *testing.T) {
 	}
 }
 
-// TestARetryPublishIsBoundedAlsoWhenNothingCanBeWritten has one handler, so that the first unanswered copy fills the window.
+// TestARetryPublishIsBoundedAlsoWhenNothingCanBeWritten has one handler, so that the first
+// unanswered copy fills the window.
 func TestARetryPublishIsBoundedAlsoWhenNothingCanBeWritten(t *testing.T) {
 	t.Parallel()
 	var proxy *rabbittest.Proxy

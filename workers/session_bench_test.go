@@ -26,7 +26,8 @@ func (g given) Done() <-chan struct{}                 { return nil }
 func (g given) Close(context.Context) error           { return nil }
 func (g given) Abort()                                {}
 
-// BenchmarkSession gives a worker 20 small messages each millisecond, as a busy broker does. What it costs beside the handling is who wakes whom.
+// BenchmarkSession gives a worker 20 small messages each millisecond, as a busy broker does. What
+// it costs beside the handling is who wakes whom.
 func BenchmarkSession(b *testing.B) {
 	const together = 20
 	s := New(Config{

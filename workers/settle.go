@@ -12,53 +12,57 @@ import (
 	"spillway/workers/retry"
 )
 
-// Park is how a message reaches the parking lot.
+// Park selects how a message reaches the parking queue.
 type Park uint8
 
-// Ways to park.
+// Parking methods.
 const (
 	// ParkByPublish publishes a copy with the failure's metadata, then acks. It is the zero value.
 	ParkByPublish Park = iota
-	// ParkByReject rejects without requeue and leaves the routing to the broker; only x-death tells of it.
+	// ParkByReject rejects without requeue and lets the broker dead-letter the message. Only
+	// x-death records the failure.
 	ParkByReject
 )
 
-// RetryBy is how a message that is to be retried comes back.
+// RetryBy selects how a failed message is scheduled for another attempt.
 type RetryBy uint8
 
-// Ways to come back.
+// Retry methods.
 const (
-	// RetryByCopy publishes a copy to a tier, then acks. It is the zero value, and the one that keeps the rules of the design.
+	// RetryByCopy publishes a copy to a retry tier, then acks. It is the zero value and the
+	// recommended method.
 	RetryByCopy RetryBy = iota
-	// RetryByReject returns the message to its queue, which counts it as failed. Attempts are what the broker counts.
+	// RetryByReject requeues the message with a reject, which the broker counts as a failed
+	// delivery. The broker's count is the attempt number.
 	RetryByReject
-	// RetryByNack returns it, which RabbitMQ 4.3 counts as acquired, and not as failed: its delivery limit never ends that.
+	// RetryByNack requeues the message with a nack. RabbitMQ 4.3 counts that as acquired but not as
+	// failed, so its delivery limit never applies.
 	RetryByNack
 )
 
-// Routes says where the workers' own publishes go.
+// Routes holds the destinations of retry and parking copies.
 type Routes struct {
 	RetryExchange   string
 	ParkingExchange string
 	ParkingKey      string
 }
 
-// settlement is what the owner of the channel is to do with a delivery.
+// settlement is what the session goroutine must do with a delivery.
 type settlement uint8
 
 const (
 	ack settlement = iota
 	reject
-	requeue  // reject it, back to the queue: that counts towards the delivery limit, which a nack does not (RabbitMQ 4.3)
-	again    // the same, or a nack, of an attempt that is told as a retry already
-	inPlace  // try it again, without letting go of it
-	release  // leave it unsettled: it goes back to the queue when the channel ends
-	released // the same, and it is reported already
+	requeue      // reject with requeue, which counts towards the delivery limit, unlike a nack (RabbitMQ 4.3)
+	requeueRetry // requeue by reject or nack; the retry is already reported
+	inPlace      // retry without releasing the delivery
+	release      // leave unsettled, so that it is requeued when the channel ends
+	released     // like release, but already reported
 )
 
-// settle finds what is to be done with a delivery after its attempt. For a failure it publishes the copy first and waits
-// until the broker has taken it: the original is acked only after (rule 4), so a crash in between gives two copies,
-// never none. ctx ends with the channel that the delivery came on.
+// settle decides how to settle a delivery after its attempt. For a failure, it first publishes the
+// copy and waits for the confirm. The original is acked only afterwards, so a crash in between
+// leaves two copies, never none. ctx ends with the delivery's channel.
 func (s *Service) settle(ctx context.Context, d *broker.Delivery, h handled) settlement {
 	if h.class == 0 {
 		return ack
@@ -76,8 +80,9 @@ func (s *Service) settle(ctx context.Context, d *broker.Delivery, h handled) set
 	return s.retry(ctx, d, h, decision)
 }
 
-// returnToBroker leaves the message to the broker, which gives it out again at once or after a delay of its own; with Sleep the handler
-// is busy with it meanwhile, and with InPlace it then tries again itself.
+// returnToBroker leaves the retry to the broker, which redelivers immediately or after its own
+// delay. With Sleep, the handler first waits for the delay; with InPlace, it then retries the
+// message itself.
 func (s *Service) returnToBroker(ctx context.Context, d *broker.Delivery, h handled, to retry.Decision) settlement {
 	s.cfg.Observer.Retried(event.Retried{
 		Seq: d.Headers.Seq, Attempt: d.Headers.Attempt(), Tier: to.Tier, Delay: to.Delay, Class: h.class.String(), At: s.cfg.Base.Now(),
@@ -88,7 +93,7 @@ func (s *Service) returnToBroker(ctx context.Context, d *broker.Delivery, h hand
 	if s.cfg.InPlace {
 		return inPlace
 	}
-	return again
+	return requeueRetry
 }
 
 func (s *Service) failure(d *broker.Delivery, h handled) retry.Failure {
@@ -106,8 +111,8 @@ func (s *Service) failure(d *broker.Delivery, h handled) retry.Failure {
 	return f
 }
 
-// waitLimits returns until when an early event may wait, from its first wait on, or not at all when it is too far ahead; and for how long it
-// has.
+// waitLimits returns the deadline until which an early event may wait, counted from its first wait,
+// and how long it has waited so far. An event that is too far ahead may not wait at all.
 func (s *Service) waitLimits(d *broker.Delivery, err error, now time.Duration) (until, waited time.Duration) {
 	p := s.cfg.WaitLimits
 	if gap, ok := errors.AsType[*inbox.GapError](err); ok && gap.Missing() > p.Ahead {
@@ -120,7 +125,8 @@ func (s *Service) waitLimits(d *broker.Delivery, err error, now time.Duration) (
 	return since + p.Wait, now - since
 }
 
-// budgetStart is when the age budget began: at a redrive, else when the order occurred, else when it was due.
+// budgetStart returns when the age budget started: at the redrive, or else when the order occurred,
+// or else at its scheduled time.
 func (s *Service) budgetStart(d *broker.Delivery, o *envelope.Order) time.Duration {
 	switch {
 	case d.Headers.RedrivenAt != 0:
@@ -132,10 +138,11 @@ func (s *Service) budgetStart(d *broker.Delivery, o *envelope.Order) time.Durati
 	}
 }
 
-// deadlineOf returns the business deadline in microseconds since the epoch, 0 for none. A producer's TTL is one; it is
-// not copied to a retry, where it would expire in the tier. It counts from when the message was sent: the timestamp
-// stands in for a producer that does not say, a second late at most since it holds whole seconds, and for one without
-// it the delivery does.
+// deadlineOf returns the business deadline in microseconds since the epoch, or 0 for none. A
+// producer's TTL counts as a deadline; it is not copied to a retry, which would expire in its tier.
+// The TTL counts from the send time. If the producer did not record that, the message's timestamp
+// is used, which is up to 1 s late because it is rounded up to whole seconds, or else the delivery
+// time.
 func deadlineOf(d *broker.Delivery) int64 {
 	switch {
 	case d.Headers.Deadline != 0 || d.Expiration == 0:
@@ -157,7 +164,7 @@ func (s *Service) retry(ctx context.Context, d *broker.Delivery, h handled, to r
 	if s.cfg.Expire {
 		m.Expiration = to.Delay
 	}
-	at, ok := s.deliver(ctx, &m)
+	at, ok := s.publishCopy(ctx, &m)
 	if !ok {
 		return release
 	}
@@ -174,7 +181,7 @@ func (s *Service) park(ctx context.Context, d *broker.Delivery, h handled, to re
 		m := s.copyOf(d, h)
 		m.Exchange, m.RoutingKey = s.cfg.Routes.ParkingExchange, s.cfg.Routes.ParkingKey
 		var ok bool
-		if at, ok = s.deliver(ctx, &m); !ok {
+		if at, ok = s.publishCopy(ctx, &m); !ok {
 			return release
 		}
 		how = ack

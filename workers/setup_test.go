@@ -156,8 +156,8 @@ type options struct {
 	order    inbox.Order
 }
 
-// prepare makes everything but the service's run. Two workers with four handlers each, three attempts, tiers of 50 ms and
-// 100 ms, unless change says otherwise.
+// prepare makes everything but the service's run. Two workers with four handlers each, three
+// attempts, tiers of 50 ms and 100 ms, unless change says otherwise.
 func prepare(t *testing.T, change func(*options)) *bench {
 	t.Helper()
 	o := options{initial: 1_000_000, topology: func(s *topology.Settings) {
@@ -277,11 +277,11 @@ func (b *bench) messages(n int64) (all []*broker.Message) {
 // publish sends messages and waits for their confirms.
 func (b *bench) publish(all ...*broker.Message) {
 	b.Helper()
-	answers := make(chan broker.Settlement, len(all))
+	settlements := make(chan broker.Settlement, len(all))
 	ctx := rabbittest.Context(b)
 	p, err := b.Driver.OpenPublisher(ctx, b.Name(), len(all), func(batch []broker.Settlement) {
 		for _, s := range batch {
-			answers <- s
+			settlements <- s
 		}
 	}, nil)
 	must.Do(b, err)
@@ -290,7 +290,7 @@ func (b *bench) publish(all ...*broker.Message) {
 		must.Do(b, p.Publish(ctx, uint64(i), m))
 	}
 	for range all {
-		if s := <-answers; s.Outcome != broker.Confirmed {
+		if s := <-settlements; s.Outcome != broker.Confirmed {
 			b.Fatalf("message %d is %v (%s)", s.Token, s.Outcome, s.Reason)
 		}
 	}

@@ -1,16 +1,19 @@
-// Package workers is the service side: N workers take deliveries, handle each in a transaction, and settle it. What a
-// delivery may become follows the rules of the design: acked only after COMMIT, or after the broker took the copy that
-// replaces it.
+// Package workers provides the worker pool, [Pool] (also named [Service]), and is not to be
+// confused with package workers/service, which simulates a handler's service time. Workers receive
+// deliveries, handle each in a transaction, and settle it. By default, a delivery is acked only
+// after the COMMIT, or after the broker has confirmed the copy that replaces it.
 //
-// A worker is one connection, one channel and one goroutine that owns both (session); its handlers are a fixed set of
-// goroutines. One admission control (rate limit, circuit breaker) and one republisher (retries, parkings) serve all workers.
+// A worker has one connection, one channel, one goroutine that owns both (see session), and a fixed
+// set of handler goroutines. All workers share one admission control (rate limit, concurrency
+// limit, circuit breaker) and one republisher (retry and parking copies).
 //
-// The breaker holds messages back before their handler starts. Around the call of the database it would only make them fail
-// faster, and use up their attempts. Cancelling the consumer instead would return what was prefetched, and bring it closer to
-// the delivery limit. The price: other processes do not get the messages held here, and one bad worker can open the breaker
-// for all.
+// The breaker holds messages back before their handler starts. A breaker around the database call
+// would only make them fail faster and exhaust their attempts. Cancelling the consumer would
+// requeue the prefetched messages and bring them closer to the delivery limit. The trade-off is
+// that other processes cannot receive the messages held here, and that one faulty worker can open
+// the breaker for all.
 //
-// workers knows neither the load side nor a concrete broker driver.
+// The package depends on neither the load generator nor a concrete broker driver.
 package workers
 
 import (
@@ -31,76 +34,79 @@ import (
 	"spillway/workers/service"
 )
 
-// Config is what a Service needs. The caller validates it; see package profile for ranges.
+// Config configures a [Pool]. The caller validates it; docs/profile.md lists the ranges.
 type Config struct {
 	Base        *event.Clock
 	Driver      broker.Driver
-	Version     string        // of this build, for the failure metadata
-	MeasureFrom time.Duration // messages due before this are warm-up, however late they are handled
+	Version     string        // build version, for the failure metadata
+	MeasureFrom time.Duration // messages scheduled before this offset are warm-up, however late they are handled
 	Seed        uint64
 
-	Run         string // messages of another run keep no sequence here; "" takes all
+	Run         string // run id; other runs' sequence numbers are ignored. "" accepts all
 	Queue       string
-	Shards      []string // in place of Queue: worker i takes the i-th, and the first again after the last
+	Shards      []string // replaces Queue: worker i consumes from Shards[i % len(Shards)]
 	Workers     int
-	MaxWorkers  int // that Scale may have; below Workers is Workers
-	First       int // number of the first worker, where several processes share them
+	MaxWorkers  int // upper limit for Scale; values below Workers mean Workers
+	First       int // index of the first worker, if workers are spread over several processes
 	Prefetch    int
 	Concurrency int           // handlers per worker, at most Prefetch
-	AckBatch    int           // finished deliveries that make a flush, at most Prefetch
-	AckInterval time.Duration // after which a partial batch is flushed
+	AckBatch    int           // number of finished deliveries that triggers a flush, at most Prefetch
+	AckInterval time.Duration // interval at which partial batches are flushed
 	Ack         Ack
 
 	HandlerTimeout      time.Duration // 0 for none
 	RetryPublishTimeout time.Duration
 	RateLimit           float64              // handler starts per second, 0 for none
-	Limit               *scale.LimitSettings // of handlers at work at once, over all workers; nil for none
+	Limit               *scale.LimitSettings // adaptive limit on concurrent handlers across all workers; nil for none
 	Breaker             *breaker.Settings    // nil for none
 	Inbox               inbox.Inbox
-	Effect              effect.Effect // outside the database, before the inbox; nil for none
+	Effect              effect.Effect // external side effect that precedes the inbox; nil for none
 	ServiceTime         service.Time
-	Slots               int // calls that the simulated service works on at once, for all workers; 0 has no bound
+	Slots               int // concurrent calls of the simulated service, across all workers; 0 for no limit
 	Failing             *Failing
 	Budget              *retry.Budget
 	Tokens              retry.TokenSettings
 	Routes              Routes
 	Park                Park
-	DeliveryLimit       int // returns to its queue, beyond which the broker parks a message by itself; 0 is none
+	DeliveryLimit       int // number of requeues after which the broker parks a message; 0 for none
 	RetryBy             RetryBy
-	Sleep               bool // a handler holds what it is to return for the delay, and only then returns it
-	InPlace             bool // with Sleep: it does not return it, but tries again itself, so that nothing behind it overtakes it
+	Sleep               bool // the handler waits for the retry delay before it requeues a message
+	InPlace             bool // with Sleep: the handler retries instead of requeueing, which preserves order
 	WaitLimits          WaitLimits
-	Expire              bool // a copy carries its delay as a TTL of its own
+	Expire              bool // a retry copy carries its delay as a per-message TTL
 
-	AtPoint func(p Point, seq int64) // hears of every delivery that comes to a point, and may keep it there; nil is nobody
+	AtPoint func(p Point, seq int64) // called whenever a delivery reaches a Point, and may block; optional
 
 	Observer event.WorkObserver
 	Links    event.LinkObserver
 	Breakers event.BreakerObserver
 }
 
-// WaitLimits bounds how events wait for those that must come before them.
+// WaitLimits limits how long an event waits for its predecessors.
 type WaitLimits struct {
-	Wait  time.Duration // the longest wait; 0 is none
-	Ahead int64         // versions that may be missing for an event to wait at all
+	Wait  time.Duration // maximum wait; 0 for no wait
+	Ahead int64         // an event waits only if at most this many versions are missing
 }
 
-// Service runs the workers of one process.
+// Pool is the worker pool of one process. It is the preferred name for [Service].
+type Pool = Service
+
+// Service is the worker pool of one process. Prefer its alias, [Pool].
 type Service struct {
 	cfg         Config
 	admission   *admission
-	capacity    *service.SharedCapacity // nil is one without bound
+	capacity    *service.SharedCapacity // nil for no limit
 	republisher *republisher
 	tokens      *retry.Tokens
-	stopping    context.Context // ends with Stop
+	stopping    context.Context // cancelled by Stop
 	stop        context.CancelFunc
-	size        chan int // the last word of Scale, until it is heard
+	size        chan int // the latest target from Scale, until resize receives it
 }
 
-// New returns a service; nothing is connected until Run.
+// New returns a worker pool. It does not connect until Run is called.
 func New(cfg Config) *Service {
 	if _, none := cfg.Inbox.(inbox.None); none && cfg.ServiceTime.IsZero() && cfg.Effect == nil {
-		cfg.HandlerTimeout = 0 // a handler waits for nothing, and the timer would be most of what it costs
+		cfg.HandlerTimeout = 0 // the handler never blocks, and the timer would dominate its cost
 	}
 	s := &Service{
 		cfg: cfg, admission: newAdmission(&cfg), capacity: service.NewSharedCapacity(cfg.Slots), republisher: newRepublisher(&cfg),
@@ -110,8 +116,8 @@ func New(cfg Config) *Service {
 	return s
 }
 
-// Run runs the workers until Stop was called and everything held is settled, or until ctx, the hard stop, ends: then
-// sockets are closed and what is unsettled goes back to the queue.
+// Run runs the workers until Stop has been called and all deliveries are settled. Cancelling ctx is
+// a hard stop: sockets are closed, and unsettled deliveries return to the queue.
 func (s *Service) Run(ctx context.Context) error {
 	link, unlink := context.WithCancel(ctx)
 	defer unlink()
@@ -127,7 +133,7 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 	err := group.Wait()
 	unlink()
-	_ = republishing.Wait() // it ends with link; its error is that end
+	_ = republishing.Wait() // its only error is the cancellation of link
 	return err
 }
 
@@ -138,32 +144,33 @@ func (c *Config) queueOf(worker int) string {
 	return c.Shards[worker%len(c.Shards)]
 }
 
-// Stop lets the workers take nothing new, finish what they hold, flush their acks and return from Run. It may be called
-// at any time, more than once.
+// Stop starts a graceful stop: the workers stop consuming, finish their deliveries and flush their
+// acks, and then Run returns. It may be called at any time, and more than once.
 func (s *Service) Stop() { s.stop() }
 
-// worker returns one that works until stopping ends.
+// worker returns the i-th worker, which runs until stopping is done.
 func (s *Service) worker(stopping context.Context, i int) *worker {
 	i += s.cfg.First
 	return &worker{service: s, name: Name(i), queue: s.cfg.queueOf(i), stopping: stopping}
 }
 
-// Name returns the name of the i-th worker of a run, which its connections carry too.
+// Name returns the name of a run's i-th worker, which is also the name of its connections.
 func Name(i int) string { return fmt.Sprintf("spillway-worker-%d", i) }
 
-// Scale lets n workers work, from Config.Workers to Config.MaxWorkers. Those that go finish what they hold. It does not wait, and
-// may be called from one goroutine at any time.
+// Scale sets the number of workers to n, clamped to the range from Config.Workers to
+// Config.MaxWorkers. Removed workers finish their deliveries. Scale does not block, and may be
+// called at any time, but not concurrently.
 func (s *Service) Scale(n int) {
 	select {
-	case <-s.size: // nobody has heard it, and it is old
+	case <-s.size: // discard a stale target
 	default:
 	}
 	s.size <- n
 }
 
-// resize starts and ends the workers beyond the first ones, as Scale says.
+// resize starts and stops the workers beyond Config.Workers, as requested by Scale.
 func (s *Service) resize(ctx context.Context, group *errgroup.Group) {
-	var more []context.CancelFunc // for each, what lets it go; Stop does so too
+	var more []context.CancelFunc // stops each extra worker; Stop also stops them
 	for {
 		select {
 		case n := <-s.size:
@@ -186,21 +193,22 @@ func (s *Service) resize(ctx context.Context, group *errgroup.Group) {
 	}
 }
 
-// Concurrency returns what the adaptive limit has been so far; the zero value without one.
+// Concurrency returns the range of the adaptive limit so far, or the zero value if there is no
+// limit.
 func (s *Service) Concurrency() Concurrency { return s.admission.concurrency() }
 
-// worker opens one session after the other, each on a channel of its own.
+// worker runs one session after another, each on a new channel.
 type worker struct {
 	service  *Service
 	name     string
 	queue    string
-	stopping context.Context // ends when it is to finish what it holds and end
+	stopping context.Context // done when the worker is to stop gracefully
 }
 
 // run consumes until Stop, reconnecting with backoff when the channel ends.
 func (w *worker) run(ctx context.Context) error {
 	s := w.service
-	trying, cancel := context.WithCancel(ctx) // until a stop of either kind
+	trying, cancel := context.WithCancel(ctx) // ends on a graceful or hard stop
 	defer cancel()
 	defer context.AfterFunc(w.stopping, cancel)()
 	tries := 0
@@ -209,13 +217,13 @@ func (w *worker) run(ctx context.Context) error {
 			Queue: w.queue, Tag: w.name, Prefetch: s.cfg.Prefetch, AutoAck: s.cfg.Ack == AckAuto,
 		})
 		if err != nil {
-			w.tell(ctx, err)
+			w.reportLink(ctx, err)
 			broker.Wait(trying, broker.Reconnect.Delay(tries, rand.Float64()))
 			tries++
 			continue
 		}
-		if w.stopping.Err() == nil { // one that got its place from those who were leaving has not worked
-			w.tell(ctx, nil)
+		if w.stopping.Err() == nil { // a consumer that opened only because others were stopping never worked
+			w.reportLink(ctx, nil)
 		}
 		tries = 0
 		if opened {
@@ -224,17 +232,17 @@ func (w *worker) run(ctx context.Context) error {
 		opened = true
 		newSession(s, consumer, w.stopping.Done()).run(ctx)
 		if err := consumer.Err(); err != nil && w.stopping.Err() == nil {
-			w.tell(ctx, err)
+			w.reportLink(ctx, err)
 		}
 	}
-	if w.stopping.Err() != nil && s.stopping.Err() == nil { // it is one too many, and nobody misses it
-		w.tell(ctx, nil)
+	if w.stopping.Err() != nil && s.stopping.Err() == nil { // removed by Scale, so it must not be reported as disconnected
+		w.reportLink(ctx, nil)
 	}
 	return nil
 }
 
-// tell says what came of a connection, unless that was cut on purpose.
-func (w *worker) tell(ctx context.Context, why error) {
+// reportLink reports the result of a connection attempt, except after a hard stop.
+func (w *worker) reportLink(ctx context.Context, why error) {
 	if cfg := &w.service.cfg; ctx.Err() == nil {
 		cfg.Links.Linked(event.LinkOf("worker", w.name, cfg.Base.Now(), why))
 	}

@@ -1,5 +1,5 @@
-// Package breaker is the circuit breaker in front of the handlers: while what they depend on fails, it stops messages
-// from being taken, so that an outage burns no attempts.
+// Package breaker is the circuit breaker in front of the handlers. While their dependency is
+// failing, it keeps handlers from starting, so that an outage wastes no attempts.
 //
 //	          failure ratio reached                OpenFor is over
 //	closed -------------------------->  open  ------------------------>  half-open
@@ -9,17 +9,19 @@
 //	  |                            every probe succeeded                        |
 //	  +-------------------------------------------------------------------------+
 //
-// A caller asks Allow before it starts a handler and gives the ticket back once, with Done or Cancel. Every change of
-// state begins a generation, and a ticket of an older one is worth nothing: a handler that started before the breaker
-// opened cannot close it, nor open it again. What counts as a failure is the caller's choice; a message's own fault,
-// a permanent failure or a refusal, says nothing about the database and should be reported as a success.
+// The caller calls Allow before it starts a handler, and returns the ticket once, with Done or
+// Cancel. Every state change starts a new generation, and tickets of older generations are ignored:
+// a handler that started before the breaker opened can neither close nor reopen it. The caller
+// decides what counts as a failure. A problem with the message itself, such as a permanent failure
+// or a refusal, indicates nothing about the database and should be reported as a success.
 //
-// The package is pure: it holds no clock, no lock and no goroutine, and now is an argument everywhere, an offset on one
-// monotonic base. A now below an earlier one counts as the earlier one, since callers on several threads may read the
-// clock in one order and arrive in another. It is a leaf, and the simulator runs it as it is.
+// The package has no clock, locks or goroutines. Every method that needs the time takes it as now,
+// an offset on one monotonic base. Time never moves backwards: a smaller now counts as the largest
+// so far, since concurrent callers may read the clock in one order and arrive in another. The
+// package imports no other spillway package, and the simulator runs it unchanged.
 //
-// Invariants: while open no ticket is given; while half-open at most Probes tickets are out, and no more than Probes
-// handlers succeed before it closes.
+// Invariants: no ticket is issued while open; while half-open, at most Probes tickets are in
+// flight, and no more than Probes handlers succeed before it closes.
 package breaker
 
 import (
@@ -27,17 +29,17 @@ import (
 	"time"
 )
 
-// Settings of a breaker. Values that make no sense are taken to the nearest that do: a breaker opens on at least one
-// failure and closes on at least one probe.
+// Settings configures a breaker. Out-of-range values are clamped: a breaker needs at least one
+// failure to open and at least one probe to close.
 type Settings struct {
 	FailureRatio float64       // opens when failures / results in the window reach it; 0 opens on the first failure
-	Window       time.Duration // how far back results count; in ten buckets, so the oldest tenth leaves at once
-	MinSamples   int           // and only with at least so many results in the window
+	Window       time.Duration // length of the sliding window; it advances in steps of a tenth
+	MinSamples   int           // minimum number of results in the window before it can open
 	OpenFor      time.Duration // how long it stays open before it probes
 	Probes       int           // handlers let through while half-open; all must succeed to close
 }
 
-// State of a breaker. The zero value is Closed, as a breaker begins.
+// State is the state of a breaker. The zero value is Closed, the initial state.
 type State uint8
 
 // States.
@@ -50,7 +52,7 @@ const (
 // States lists every state, in the order in which they are reported.
 var States = [...]State{Closed, Open, HalfOpen}
 
-// String returns the name used in events and metric labels; "invalid" beyond the set.
+// String returns the name used in events and metric labels, or "invalid" for an undefined value.
 func (s State) String() string {
 	if int(s) < len(States) {
 		return [...]string{"closed", "open", "half-open"}[s]
@@ -58,30 +60,30 @@ func (s State) String() string {
 	return "invalid"
 }
 
-// Ticket is the right to run one handler. The zero value is no right: Done and Cancel ignore it.
+// Ticket is the permission to run one handler. Done and Cancel ignore the zero value.
 type Ticket struct {
 	generation uint64 // from 1
 	number     uint64 // from 1 within a breaker
 }
 
-// Breaker is one circuit breaker; call New. It is not safe for concurrent use: whoever shares it holds a lock.
+// Breaker is a circuit breaker; create it with New. It is not safe for concurrent use.
 type Breaker struct {
 	settings   Settings
 	state      State
 	generation uint64
-	tickets    uint64 // numbers given so far
-	window     window // of the closed state
+	tickets    uint64 // number of tickets issued
+	window     window // results while closed
 	probes     []probe
 	now        time.Duration // the latest seen
 	openedAt   time.Duration // when it last left closed, or last reopened
 	brokenAt   time.Duration // when it last left closed
-	broken     time.Duration // total time away from closed, up to the last close
+	broken     time.Duration // total time open or half-open, up to the last close
 	opens      int
 }
 
-// probe is one of the places of the half-open state.
+// probe is one slot of the half-open state.
 type probe struct {
-	number    uint64 // of the ticket that holds the place; 0 is free
+	number    uint64 // number of the ticket that holds the slot; 0 if free
 	succeeded bool
 }
 
@@ -93,28 +95,29 @@ func New(s Settings) *Breaker {
 	return &Breaker{settings: s, generation: 1, window: newWindow(s.Window), probes: make([]probe, s.Probes)}
 }
 
-// Allow asks for the right to run one handler. Without it, wait says how long it takes at least until asking again is
-// worth while; 0 means that this is not known: every probe is out, so ask after the next Done or Cancel.
+// Allow requests permission to run one handler. If ok is false, wait is the minimum time before
+// another call can succeed. A wait of 0 means that all probes are in flight: call again after the
+// next Done or Cancel.
 func (b *Breaker) Allow(now time.Duration) (t Ticket, ok bool, wait time.Duration) {
 	b.advance(now)
 	switch b.state {
 	case Open:
 		return Ticket{}, false, b.openedAt + b.settings.OpenFor - b.now
 	case HalfOpen:
-		place := b.free()
-		if place == nil {
+		slot := b.free()
+		if slot == nil {
 			return Ticket{}, false, 0
 		}
 		t = b.ticket()
-		place.number = t.number
+		slot.number = t.number
 		return t, true, 0
 	default:
 		return b.ticket(), true, 0
 	}
 }
 
-// Done reports how the handler ended. It is called once for a ticket whose handler ran; the results of an older
-// generation are ignored.
+// Done reports how the handler ended. It is called once for a ticket whose handler ran; the results
+// of an older generation are ignored.
 func (b *Breaker) Done(t Ticket, success bool, now time.Duration) {
 	b.advance(now)
 	if t.generation != b.generation {
@@ -131,11 +134,11 @@ func (b *Breaker) Done(t Ticket, success bool, now time.Duration) {
 	}
 }
 
-// Cancel gives a ticket back whose handler never ran, and a probe's place with it.
+// Cancel returns a ticket whose handler never ran, and frees its probe slot.
 func (b *Breaker) Cancel(t Ticket, now time.Duration) {
 	b.advance(now)
-	if place := b.held(t); place != nil {
-		*place = probe{}
+	if slot := b.held(t); slot != nil {
+		*slot = probe{}
 	}
 }
 
@@ -183,16 +186,16 @@ func (b *Breaker) close() {
 	b.change(Closed)
 }
 
-// probed takes the result of a probe.
+// probed records the result of a probe.
 func (b *Breaker) probed(t Ticket, success bool) {
-	place := b.held(t)
+	slot := b.held(t)
 	switch {
-	case place == nil: // reported before
+	case slot == nil: // already reported
 	case !success:
 		b.open()
 	default:
-		place.succeeded = true
-		if b.place(func(p probe) bool { return !p.succeeded }) == nil {
+		slot.succeeded = true
+		if b.findProbe(func(p probe) bool { return !p.succeeded }) == nil {
 			b.close()
 		}
 	}
@@ -203,21 +206,21 @@ func (b *Breaker) ticket() Ticket {
 	return Ticket{generation: b.generation, number: b.tickets}
 }
 
-// free returns a place that no probe holds, nil when there is none.
+// free returns an unused probe slot, or nil.
 func (b *Breaker) free() *probe {
-	return b.place(func(p probe) bool { return p.number == 0 })
+	return b.findProbe(func(p probe) bool { return p.number == 0 })
 }
 
-// held returns the place of a probe that is out, nil for any other ticket.
+// held returns the slot of an in-flight probe, or nil for any other ticket.
 func (b *Breaker) held(t Ticket) *probe {
 	if b.state != HalfOpen || t.generation != b.generation {
 		return nil
 	}
-	return b.place(func(p probe) bool { return p.number == t.number && !p.succeeded })
+	return b.findProbe(func(p probe) bool { return p.number == t.number && !p.succeeded })
 }
 
-func (b *Breaker) place(is func(probe) bool) *probe {
-	if i := slices.IndexFunc(b.probes, is); i >= 0 {
+func (b *Breaker) findProbe(match func(probe) bool) *probe {
+	if i := slices.IndexFunc(b.probes, match); i >= 0 {
 		return &b.probes[i]
 	}
 	return nil

@@ -8,7 +8,8 @@ import (
 	"spillway/workers/breaker"
 )
 
-// setup returns a breaker that opens at half of at least 4 results within 10 s, for 1 s, and closes after 3 probes.
+// setup returns a breaker that opens at half of at least 4 results within 10 s, for 1 s, and closes
+// after 3 probes.
 func setup() *breaker.Breaker {
 	return breaker.New(breaker.Settings{
 		FailureRatio: 0.5, Window: 10 * time.Second, MinSamples: 4, OpenFor: time.Second, Probes: 3,

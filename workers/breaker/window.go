@@ -2,17 +2,18 @@ package breaker
 
 import "time"
 
-// buckets of a window. Ten let the oldest tenth of the window go at a time: fine enough that an opening is not late by
-// more than that, and few enough to add up on every failure.
+// buckets is the number of buckets per window. With ten, the breaker opens at most a tenth of the
+// window late, and summing them on every failure is cheap.
 const buckets = 10
 
-// window counts results over the last stretch of time.
+// window counts results over a sliding time window.
 type window struct {
 	width time.Duration // of one bucket, above 0
 	ring  [buckets]bucket
 }
 
-// bucket counts the results of one stretch: at is its start divided by the width, and tells an old lap from this one.
+// bucket counts the results of one interval. at is the interval's start divided by the width, and
+// identifies stale buckets in the ring.
 type bucket struct {
 	at            int64
 	good, failing int
@@ -34,7 +35,7 @@ func (w *window) add(now time.Duration, success bool) {
 	w.forget(at)
 }
 
-// forget drops the buckets that lie outside the window that ends with bucket last.
+// forget resets the buckets outside the window that ends with bucket last.
 func (w *window) forget(last int64) {
 	for i := range w.ring {
 		if w.ring[i].at <= last-buckets {
@@ -43,7 +44,8 @@ func (w *window) forget(last int64) {
 	}
 }
 
-// failing reports whether enough results are in and the share of failures is reached. add has just been called.
+// failing reports whether the window has enough results and has reached the failure ratio. It must
+// be called directly after add.
 func (w *window) failing(s Settings) bool {
 	results, failures := 0, 0
 	for _, b := range w.ring {

@@ -19,14 +19,14 @@ import (
 	"spillway/internal/sys/child"
 )
 
-// Command gives each delivery to a child process, one line for one delivery and one line back:
+// Command passes each delivery to a child process, with one line per request and one per response:
 //
 //	attempt TAB message id TAB body in JSON
-//	ok | transient | permanent | refused, and a reason after a blank if there is one
+//	ok | transient | permanent | refused, optionally followed by a space and a reason
 //
-// A child has one delivery at a time and stays for the next, so there are as many as handlers that work at once. One that ends, says
-// nothing until the time is up, or says anything else is killed and replaced: what it might say later would be taken for the answer
-// to another delivery.
+// A child handles one delivery at a time and is reused, so there are as many children as concurrent
+// handlers. A child that exits, times out or gives an invalid response is killed and replaced,
+// because its later output would be mistaken for the response to another delivery.
 type Command struct {
 	argv []string
 
@@ -34,36 +34,36 @@ type Command struct {
 	idle   []*commandProcess
 	closed bool
 
-	started, died, silent, garbled atomic.Int64
-	trouble                        atomic.Pointer[error] // why the last delivery that got no answer had none
+	started, died, timedOut, invalid atomic.Int64
+	lastErr                          atomic.Pointer[error] // why the last call without a valid response failed
 }
 
-// CommandCounts is what became of the children: how many were started, ended by themselves, gave no answer in time, and said what is
-// no answer.
+// CommandCounts counts the child processes that were started, exited on their own, timed out, and
+// gave an invalid response.
 type CommandCounts struct{ Started, Died, Silent, Garbled int64 }
 
-// Errors of a command, all of them of one attempt.
+// Errors of a single call of a command.
 var (
-	errDied    = errors.New("the command ended")
-	errSilent  = errors.New("the command gave no answer in time")
-	errNoFlush = errors.New("one that it wrote has to be flushed (in Python: print(answer, flush=True))")
-	errNoEnd   = errors.New("it did not end the line")
-	errGarbled = errors.New("the command said what is no answer; want ok, transient, permanent or refused")
-	errNoChild = errors.New("the command cannot be started")
-	errSaid    = errors.New("the command said")
+	errDied            = errors.New("the command ended")
+	errTimeout         = errors.New("the command did not respond in time")
+	errNoFlush         = errors.New("it must flush each response (in Python: print(response, flush=True))")
+	errNoNewline       = errors.New("did not end the line")
+	errInvalidResponse = errors.New("invalid response from command; want ok, transient, permanent or refused")
+	errCannotStart     = errors.New("the command cannot be started")
+	errResponse        = errors.New("the command responded")
 )
 
-// NewCommand returns calls of a program with its arguments. Nothing is started yet.
+// NewCommand returns an effect that runs argv. Processes are started on demand.
 func NewCommand(argv []string) *Command { return &Command{argv: argv} }
 
-// Counts returns what became of the children so far.
+// Counts returns the counters so far.
 func (c *Command) Counts() CommandCounts {
-	return CommandCounts{c.started.Load(), c.died.Load(), c.silent.Load(), c.garbled.Load()}
+	return CommandCounts{c.started.Load(), c.died.Load(), c.timedOut.Load(), c.invalid.Load()}
 }
 
-// Trouble returns why the last delivery that got no answer had none; nil when all had one.
+// Trouble returns the error of the last call that got no valid response, or nil if there was none.
 func (c *Command) Trouble() error {
-	if why := c.trouble.Load(); why != nil {
+	if why := c.lastErr.Load(); why != nil {
 		return *why
 	}
 	return nil
@@ -71,58 +71,58 @@ func (c *Command) Trouble() error {
 
 // Do implements Effect.
 func (c *Command) Do(ctx context.Context, call Call) Answer {
-	answer, answered := c.do(ctx, call)
-	if !answered {
-		c.trouble.Store(&answer.Err)
+	answer, responded := c.do(ctx, call)
+	if !responded {
+		c.lastErr.Store(&answer.Err)
 	}
 	return answer.normalised()
 }
 
-// do calls once; answered is false when the answer is not the command's own.
-func (c *Command) do(ctx context.Context, call Call) (answer Answer, answered bool) {
+// do makes one call. responded is false if the command gave no valid response.
+func (c *Command) do(ctx context.Context, call Call) (answer Answer, responded bool) {
 	line, err := call.line()
 	if err != nil {
 		return Answer{Outcome: Permanent, Err: err}, true
 	}
-	k, err := c.take()
+	k, err := c.acquire()
 	if err != nil {
-		return Answer{Outcome: Transient, Err: fmt.Errorf("%w: %w", errNoChild, err)}, false
+		return Answer{Outcome: Transient, Err: fmt.Errorf("%w: %w", errCannotStart, err)}, false
 	}
 	release := context.AfterFunc(ctx, k.kill)
-	said, err := k.ask(line)
+	response, err := k.roundTrip(line)
 	inTime := release()
-	answer, answered = c.answer(said)
+	answer, responded = c.parseResponse(response)
 	switch {
 	case !inTime:
-		c.silent.Add(1)
-		answer = Answer{Outcome: Transient, Err: k.silence(said)}
-	case err == nil && !answered:
-		c.garbled.Add(1)
-		answer = Answer{Outcome: Unknown, Err: fmt.Errorf("%w: %q", errGarbled, said)}
+		c.timedOut.Add(1)
+		answer = Answer{Outcome: Transient, Err: k.timeoutError(response)}
+	case err == nil && !responded:
+		c.invalid.Add(1)
+		answer = Answer{Outcome: Unknown, Err: fmt.Errorf("%w: %q", errInvalidResponse, response)}
 	case err != nil:
 		c.died.Add(1)
-		answer = Answer{Outcome: Transient, Err: k.end()}
+		answer = Answer{Outcome: Transient, Err: k.exitError()}
 	default:
-		c.giveBack(k)
+		c.release(k)
 		return answer, true
 	}
 	k.kill()
 	return answer, false
 }
 
-// line writes a delivery as one line; a body may come from others, with line breaks between its parts.
+// line encodes a call as one line. It compacts the body, which may contain line breaks.
 func (c *Call) line() ([]byte, error) {
 	line := bytes.NewBufferString(strconv.Itoa(c.Attempt) + "\t" + c.MessageID + "\t")
 	if err := json.Compact(line, c.Body); err != nil {
-		return nil, fmt.Errorf("the body is no JSON: %w", err)
+		return nil, fmt.Errorf("the body is not valid JSON: %w", err)
 	}
 	line.WriteByte('\n')
 	return line.Bytes(), nil
 }
 
-// answer reads what a child said; ok is false for what is no answer.
-func (c *Command) answer(said string) (a Answer, ok bool) {
-	word, reason, _ := strings.Cut(strings.TrimSpace(said), " ")
+// parseResponse parses a child's response line; ok is false if it is invalid.
+func (c *Command) parseResponse(response string) (a Answer, ok bool) {
+	word, reason, _ := strings.Cut(strings.TrimSpace(response), " ")
 	switch word {
 	case "ok":
 		return Answer{Outcome: Done}, true
@@ -138,12 +138,12 @@ func (c *Command) answer(said string) (a Answer, ok bool) {
 	if reason == "" {
 		reason = word
 	}
-	a.Err = fmt.Errorf("%w: %s", errSaid, reason)
+	a.Err = fmt.Errorf("%w: %s", errResponse, reason)
 	return a, true
 }
 
-// take returns a child that nobody uses, or a new one.
-func (c *Command) take() (*commandProcess, error) {
+// acquire returns an idle child, or starts a new one.
+func (c *Command) acquire() (*commandProcess, error) {
 	c.mu.Lock()
 	if n := len(c.idle); n > 0 {
 		k := c.idle[n-1]
@@ -156,7 +156,7 @@ func (c *Command) take() (*commandProcess, error) {
 	return startChild(c.argv)
 }
 
-func (c *Command) giveBack(k *commandProcess) {
+func (c *Command) release(k *commandProcess) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {
@@ -166,7 +166,8 @@ func (c *Command) giveBack(k *commandProcess) {
 	c.idle = append(c.idle, k)
 }
 
-// Close implements Effect: it lets the children end by the end of their input, and kills those that do not.
+// Close implements Effect. It closes the children's stdin, and kills those that do not exit in
+// time.
 func (c *Command) Close() {
 	c.mu.Lock()
 	children := c.idle
@@ -175,65 +176,68 @@ func (c *Command) Close() {
 	for _, k := range children {
 		_ = k.in.Close()
 	}
-	timer := time.NewTimer(endTimeout)
+	timer := time.NewTimer(exitTimeout)
 	defer timer.Stop()
 	for _, k := range children {
 		select {
-		case <-k.over:
+		case <-k.exited:
 		case <-timer.C:
-			timer.Reset(0) // the others have had their time too
+			timer.Reset(0) // the timeout has expired for the others, too
 		}
 		k.kill()
 	}
 }
 
-// endTimeout is how long children may take to end after the last delivery.
-const endTimeout = 2 * time.Second
+// exitTimeout is how long children may take to exit after the last delivery.
+const exitTimeout = 2 * time.Second
 
-// answerLine is how much of an answer is kept: the word and the beginning of its reason.
-const answerLine = 4096
+// maxResponseLine is how much of a response is kept, in bytes: the keyword and the start of the
+// reason.
+const maxResponseLine = 4096
 
-// commandProcess is one process. Its user owns it; kill may be called by anybody.
+// commandProcess is one child process. The caller that acquired it owns it, but any goroutine may
+// call kill.
 type commandProcess struct {
-	cmd   *exec.Cmd
-	in    io.WriteCloser
-	out   *os.File
-	lines *bufio.Reader
-	words child.Tail    // of its standard error
-	over  chan struct{} // closed when it has ended
-	how   error         // it ended; read it after over
-	once  sync.Once
+	cmd     *exec.Cmd
+	in      io.WriteCloser
+	out     *os.File
+	lines   *bufio.Reader
+	stderr  child.Tail    // end of its standard error
+	exited  chan struct{} // closed when it has exited
+	waitErr error         // result of Wait; valid once exited is closed
+	once    sync.Once
 }
 
 func startChild(argv []string) (*commandProcess, error) {
-	k := &commandProcess{cmd: exec.CommandContext(context.Background(), argv[0], argv[1:]...), over: make(chan struct{})} // kill ends it, with its group
+	k := &commandProcess{cmd: exec.CommandContext(context.Background(), argv[0], argv[1:]...), exited: make(chan struct{})} // kill terminates its process group
 	k.cmd.Env = environment()
-	k.cmd.Stderr = &k.words
-	k.cmd.WaitDelay = endTimeout // a grandchild that lives on may hold the standard error
+	k.cmd.Stderr = &k.stderr
+	k.cmd.WaitDelay = exitTimeout // a surviving grandchild may keep standard error open
 	var err error
 	if k.in, err = k.cmd.StdinPipe(); err != nil {
 		return nil, err
 	}
-	read, write, err := os.Pipe() // not StdoutPipe: Wait would close it before the last answer was read
+	read, write, err := os.Pipe() // not StdoutPipe: Wait would close it before the last response is read
 	if err != nil {
 		return nil, err
 	}
-	k.out, k.lines, k.cmd.Stdout = read, bufio.NewReaderSize(read, answerLine), write
+	k.out, k.lines, k.cmd.Stdout = read, bufio.NewReaderSize(read, maxResponseLine), write
 	ended, err := child.Start(k.cmd)
-	_ = write.Close() // the child has its own
+	_ = write.Close() // the child has its own copy
 	if err != nil {
 		_ = read.Close()
 		return nil, err
 	}
 	go func() {
-		k.how = <-ended
-		close(k.over)
+		k.waitErr = <-ended
+		close(k.exited)
 	}()
 	return k, nil
 }
 
-// environment is what a command gets of ours: where programs are, and how to speak to people. Passwords are in other variables.
-// Python is told not to keep its answers back, as it does with whatever is written to a pipe.
+// environment returns the variables that a command inherits: paths, locale and time zone. Other
+// variables may hold passwords. PYTHONUNBUFFERED keeps Python from buffering its responses, as it
+// does for a pipe.
 func environment() []string {
 	kept := []string{"PYTHONUNBUFFERED=1"}
 	for _, name := range []string{"PATH", "PYTHONPATH", "HOME", "TMPDIR", "LANG", "LC_ALL", "TZ"} {
@@ -244,52 +248,52 @@ func environment() []string {
 	return kept
 }
 
-// ask writes a delivery and reads the line that comes back, of which it returns the first answerLine bytes.
-func (k *commandProcess) ask(line []byte) (said string, err error) {
-	if _, err := k.in.Write(line); err != nil {
+// roundTrip writes a request line and returns the first maxResponseLine bytes of the response line.
+func (p *commandProcess) roundTrip(line []byte) (response string, err error) {
+	if _, err := p.in.Write(line); err != nil {
 		return "", err
 	}
-	first, err := k.lines.ReadSlice('\n')
-	said = strings.ToValidUTF8(string(first), "")
+	first, err := p.lines.ReadSlice('\n')
+	response = strings.ToValidUTF8(string(first), "")
 	for errors.Is(err, bufio.ErrBufferFull) {
-		_, err = k.lines.ReadSlice('\n')
+		_, err = p.lines.ReadSlice('\n')
 	}
-	return said, err
+	return response, err
 }
 
-// silence says why a child may have given no answer, by what it said instead.
-func (k *commandProcess) silence(said string) error {
-	err := fmt.Errorf("%w; %w", errSilent, errNoFlush)
-	if said != "" {
-		err = fmt.Errorf("%w: it said %q, and %w", errSilent, said, errNoEnd)
+// timeoutError explains a timeout, using any partial response.
+func (p *commandProcess) timeoutError(response string) error {
+	err := fmt.Errorf("%w; %w", errTimeout, errNoFlush)
+	if response != "" {
+		err = fmt.Errorf("%w: it wrote %q, but %w", errTimeout, response, errNoNewline)
 	}
-	if last := k.words.String(); last != "" {
+	if last := p.stderr.String(); last != "" {
 		err = fmt.Errorf("%w; its standard error ends with: %s", err, last)
 	}
 	return err
 }
 
-// kill ends the child with all that it has started, and whoever waits for its answer.
-func (k *commandProcess) kill() {
-	k.once.Do(func() {
-		child.KillGroup(k.cmd)
-		_ = k.in.Close()
-		_ = k.out.Close()
+// kill terminates the child and its descendants, and unblocks a pending roundTrip.
+func (p *commandProcess) kill() {
+	p.once.Do(func() {
+		child.KillGroup(p.cmd)
+		_ = p.in.Close()
+		_ = p.out.Close()
 	})
 }
 
-// end says how a child ended that has closed its output.
-func (k *commandProcess) end() error {
+// exitError describes the exit of a child that has closed its output.
+func (p *commandProcess) exitError() error {
 	select {
-	case <-k.over:
-	case <-time.After(endTimeout):
+	case <-p.exited:
+	case <-time.After(exitTimeout):
 		return fmt.Errorf("%w its output", errDied)
 	}
 	how := "exit status 0"
-	if k.how != nil {
-		how = k.how.Error()
+	if p.waitErr != nil {
+		how = p.waitErr.Error()
 	}
-	if last := k.words.String(); last != "" {
+	if last := p.stderr.String(); last != "" {
 		how += ": " + last
 	}
 	return fmt.Errorf("%w: %s", errDied, how)

@@ -33,7 +33,7 @@ var delivery = effect.Call{MessageID: "m-1", Attempt: 3, Body: []byte("{\"id\": 
 
 func TestTheAnswerOfACommandIsItsVerdict(t *testing.T) {
 	t.Parallel()
-	for said, want := range map[string]struct {
+	for response, want := range map[string]struct {
 		outcome effect.Outcome
 		reason  string
 	}{
@@ -48,9 +48,9 @@ func TestTheAnswerOfACommandIsItsVerdict(t *testing.T) {
 
 		"refused " + strings.Repeat("x", 20_000): {effect.Refused, strings.Repeat("x", 4000)}, // a stack trace on one line
 	} {
-		t.Run(said[:min(len(said), 20)], func(t *testing.T) {
+		t.Run(response[:min(len(response), 20)], func(t *testing.T) {
 			t.Parallel()
-			got := shell(t, each(`echo "`+said+`"`)).Do(t.Context(), delivery)
+			got := shell(t, each(`echo "`+response+`"`)).Do(t.Context(), delivery)
 			if got.Outcome != want.outcome || (got.Err == nil) != (want.reason == "") || got.Err != nil && !strings.Contains(got.Err.Error(), strings.Trim(want.reason, `"`)) {
 				t.Errorf("verdict %d with %v, want %d with %s", got.Outcome, got.Err, want.outcome, want.reason)
 			}
@@ -107,10 +107,10 @@ func TestWhatACommandCanDoWrongIsClassedAndMended(t *testing.T) {
 	}{
 		"it dies":                {`read -r line; echo "out of disk" >&2; exit 3`, effect.Transient, effect.CommandCounts{Died: 1}, "exit status 3: out of disk"},
 		"it ends without a word": {`exit 0`, effect.Transient, effect.CommandCounts{Died: 1}, "ended"},
-		"it is silent":           {each(`sleep 1000`), effect.Transient, effect.CommandCounts{Silent: 1}, "has to be flushed"},
-		"it ends no line":        {each(`printf ok`), effect.Transient, effect.CommandCounts{Silent: 1}, `it said "ok", and it did not end the line`},
+		"it is silent":           {each(`sleep 1000`), effect.Transient, effect.CommandCounts{Silent: 1}, "must flush each response"},
+		"it ends no line":        {each(`printf ok`), effect.Transient, effect.CommandCounts{Silent: 1}, `it wrote "ok", but did not end the line`},
 		"it only complains":      {each(`echo "no such module" >&2`), effect.Transient, effect.CommandCounts{Silent: 1}, "ends with: no such module"},
-		"it talks too much":      {each(`head -c 9999 /dev/zero | tr '\0' x; echo`), effect.Unknown, effect.CommandCounts{Garbled: 1}, "no answer"},
+		"it talks too much":      {each(`head -c 9999 /dev/zero | tr '\0' x; echo`), effect.Unknown, effect.CommandCounts{Garbled: 1}, "invalid response from command"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -1,9 +1,10 @@
-// Package effect is what handlers do outside the database: a call of another service by HTTP, or a command of somebody's own that is
-// given each delivery. No transaction holds such an effect together with the claim of the message. It comes first, and what the
-// worker does not get to know of it happens again: so whoever is called must know a message when it comes twice. The other way round, a
-// crash between the two would lose the call.
+// Package effect implements a handler's side effects outside the database: an HTTP request to
+// another service, or a user's command that receives each delivery. Such an effect cannot share a
+// transaction with the inbox claim. It happens first, and is repeated if the worker does not learn
+// its result, so the receiver must be idempotent. In the opposite order, a crash in between would
+// lose the call.
 //
-// The package classes answers, and decides nothing about retries.
+// The package classifies responses, and makes no retry decisions.
 package effect
 
 import (
@@ -14,30 +15,31 @@ import (
 // Call is one attempt at one message.
 type Call struct {
 	MessageID string
-	Attempt   int    // from 1
+	Attempt   int    // 1-based
 	Body      []byte // JSON
-	// TraceParent is the message's header of that name.
+	// TraceParent is the message's traceparent header.
 	TraceParent string
 }
 
-// Outcome is what came of a call. The zero value is none, so that a forgotten one never reads as done.
+// Outcome is the result of a call. The zero value is invalid, so an unset outcome never reads as
+// Done.
 type Outcome uint8
 
 const (
 	_ Outcome = iota
-	// Done: it took effect, now or in an earlier call.
+	// Done means that the call took effect, now or earlier.
 	Done
-	// Refused: a business refusal, which is a result.
+	// Refused is a business refusal, which is a valid result.
 	Refused
-	// Transient: a later attempt may not meet this. It may have taken effect all the same.
+	// Transient means that a later attempt may succeed. The call may still have taken effect.
 	Transient
-	// Permanent: every attempt would meet this.
+	// Permanent means that every attempt would fail.
 	Permanent
-	// Unknown: the answer is none that was agreed on.
+	// Unknown means that the response violates the protocol.
 	Unknown
 )
 
-// Answer is a verdict, with the reason of any but Done.
+// Answer is the outcome of a call, with an error for any outcome but Done.
 type Answer struct {
 	Outcome Outcome
 	Err     error
@@ -46,13 +48,13 @@ type Answer struct {
 	Verdict Outcome
 }
 
-// Effect is one way to have an effect. It is safe for concurrent use.
+// Effect performs a side effect. It is safe for concurrent use.
 type Effect interface {
-	// Do calls once. ctx bounds it; its end is a transient answer.
+	// Do makes one call. If ctx is done first, the outcome is Transient.
 	Do(ctx context.Context, c Call) Answer
-	// Close ends what Do has left running. Nobody calls Do after it.
+	// Close releases what Do has left running. Do must not be called afterwards.
 	Close()
 }
 
-// errRefused is the reason of a refusal for which nobody gave one.
+// errRefused is the error of a refusal without a reason.
 var errRefused = errors.New("refused")

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// KeyHeader names the header by which a service knows a call that comes again. Its value is a string in quotes (IETF draft
-// httpapi-idempotency-key-header-07, section 2.1).
+// KeyHeader is the header by which a service recognises a repeated request. Its value is a quoted
+// string (IETF draft httpapi-idempotency-key-header-07, section 2.1).
 const KeyHeader = "Idempotency-Key"
 
 // HTTP posts the message's body to a service.
@@ -20,39 +20,44 @@ type HTTP struct {
 	url    string
 	keyed  bool
 	bare   bool // whether the key is sent without quotes
-	traced bool // whether calls say to which trace they belong
-	busy   bool // whether 409 says that an earlier call of the message is still under way
+	traced bool // whether requests carry the trace context
+	busy   bool // whether 409 means that an earlier request for the message is still in progress
 	client *http.Client
 }
 
 const (
-	// idlePerHandler keeps the connections of as many handlers as there may be: a new one for each call would be most of its cost.
-	idlePerHandler = 1024
-	idleTimeout    = 30 * time.Second
-	// answerBytes is how much of an answer is read, so that its connection can serve the next call.
-	answerBytes = 64 << 10
+	// maxIdleConns keeps a connection for each possible handler, since connecting would dominate
+	// the cost of a call.
+	maxIdleConns = 1024
+	idleTimeout  = 30 * time.Second
+	// maxResponseBytes is how much of a response is drained so that its connection can be reused.
+	maxResponseBytes = 64 << 10
 )
 
-// NewHTTP returns calls of a URL. keyed says whether each carries the message's id as its idempotency key. Proxies of the environment
-// are not used and redirects not followed: the host was checked, and another would not have been.
+// NewHTTP returns an effect that posts to url. If keyed is set, each request carries the message id
+// as its idempotency key. Proxy variables are ignored and redirects are not followed, because only
+// the given host was checked.
 func NewHTTP(url string, keyed bool) *HTTP {
 	return &HTTP{url: url, keyed: keyed, busy: keyed, client: &http.Client{
-		Transport:     &http.Transport{MaxIdleConnsPerHost: idlePerHandler, IdleConnTimeout: idleTimeout},
+		Transport:     &http.Transport{MaxIdleConnsPerHost: maxIdleConns, IdleConnTimeout: idleTimeout},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
 }
 
-// RefusedByConflict makes 409 a refusal also where calls carry a key, for a service that says it so. It comes before the first Do.
+// RefusedByConflict treats 409 as a refusal even if requests carry a key, for services that use it
+// that way. Call it before the first Do.
 func (h *HTTP) RefusedByConflict() { h.busy = false }
 
 // BareKey sends the idempotency key without quotes. Call it before the first Do.
 func (h *HTTP) BareKey() { h.bare = true }
 
-// Trace lets each call carry the context of the message's trace (W3C Trace Context). It comes before the first Do.
+// Trace adds the message's trace context (W3C Trace Context) to each request. Call it before the
+// first Do.
 func (h *HTTP) Trace() { h.traced = true }
 
-// Do implements Effect: 2xx is done, 408, 425, 429 and 5xx are transient as a lost connection is, and all else is permanent but 409. That is a
-// refusal, or with a key transient: the service has not got to the end of an earlier call with that key (section 2.7 of the draft).
+// Do implements Effect. 2xx is Done. 408, 425, 429, 5xx and connection errors are Transient. 409 is
+// Refused without an idempotency key; with one it is Transient, because an earlier request with
+// that key is still in progress (section 2.7 of the draft). Any other status is Permanent.
 func (h *HTTP) Do(ctx context.Context, c Call) Answer { return h.post(ctx, c).normalised() }
 
 func (h *HTTP) post(ctx context.Context, c Call) Answer {
@@ -71,7 +76,7 @@ func (h *HTTP) post(ctx context.Context, c Call) Answer {
 	if err != nil {
 		return Answer{Outcome: Transient, Err: err}
 	}
-	_, _ = io.CopyN(io.Discard, response.Body, answerBytes) // its status says all; an error shows in the next call
+	_, _ = io.CopyN(io.Discard, response.Body, maxResponseBytes) // only the status matters; an error surfaces in the next call
 	_ = response.Body.Close()
 	if response.StatusCode == http.StatusConflict && h.busy {
 		return Answer{Outcome: Transient, Err: errBusy}
@@ -86,7 +91,7 @@ func (h *HTTP) key(messageID string) string {
 	return quoted(messageID)
 }
 
-// quoted writes a string of a structured field (RFC 8941, section 3.3.3). Ids have no characters but ASCII ones.
+// quoted encodes a structured field string (RFC 8941, section 3.3.3). Message ids are ASCII.
 func quoted(s string) string { return `"` + escaped.Replace(s) + `"` }
 
 var escaped = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
@@ -106,8 +111,8 @@ func answerOf(status int) Answer {
 }
 
 var (
-	errStatus = errors.New("the service answered")
-	errBusy   = errors.New("the service answered 409 Conflict: it is still at work on an earlier call with this idempotency key")
+	errStatus = errors.New("the service responded")
+	errBusy   = errors.New("the service responded 409 Conflict: an earlier request with this idempotency key is still in progress")
 )
 
 // Close implements Effect.

@@ -15,9 +15,9 @@ import (
 	"spillway/internal/broker"
 )
 
-// Relay has the effects that handlers have only noted: each row of effect_intent was committed with the claim of its message, so
-// there is one for each message that was applied, and none for another. It calls until the effect is certain, under the same key each
-// time.
+// Relay performs the effects that handlers have recorded as intents. Each row of effect_intent is
+// committed with its message's inbox claim, so there is exactly one per applied message. The relay
+// retries each call, with the same idempotency key, until it succeeds.
 type Relay struct {
 	pool   *pgxpool.Pool
 	effect Effect
@@ -25,20 +25,21 @@ type Relay struct {
 }
 
 const (
-	relayCallers = 8                      // calls at once: as many as a service of some milliseconds needs for a thousand a second
-	relayBatch   = 16                     // rows of one claim
-	relayPoll    = 50 * time.Millisecond  // how often a caller looks that has found nothing
-	relayLease   = 10 * time.Second       // after which a row that nobody marked is another's: its caller may be gone
-	callTimeout  = relayLease / 4         // of one call
-	relayAgain   = 100 * time.Millisecond // before the second call for a row; twice as long before each next one
-	relayLongest = 5 * time.Second        // and no longer
+	relayCallers    = 8                      // concurrent calls; enough for 1,000 per second at a latency of a few milliseconds
+	relayBatch      = 16                     // rows per claim
+	relayPoll       = 50 * time.Millisecond  // poll interval of an idle caller
+	relayLease      = 10 * time.Second       // after this, another caller may claim an unmarked row
+	callTimeout     = relayLease / 4         // per call
+	relayBackoffMin = 100 * time.Millisecond // delay before a row's first retry; it doubles with each one
+	relayBackoffMax = 5 * time.Second        // maximum retry delay
 )
 
-// RelayConnections is how many connections to the database a relay uses at most.
+// RelayConnections is the maximum number of database connections that a relay uses.
 const RelayConnections = relayCallers + 1
 
-// NewRelay returns a relay from the run's schema, which the pool has as its search_path. Nothing happens until Run. The optional
-// callbacks receive the error of each failed call or claim, from many goroutines; all are retried.
+// NewRelay returns a relay from the run's schema, which the pool has as its search_path. Nothing
+// happens until Run. The optional callbacks receive the error of each failed call or claim, from
+// many goroutines; all are retried.
 func NewRelay(pool *pgxpool.Pool, e Effect, failed ...func(why error)) *Relay {
 	return &Relay{pool: pool, effect: e, onFail: &failed}
 }
@@ -49,7 +50,7 @@ func (r *Relay) failed(why error) {
 	}
 }
 
-// Run calls until ctx ends.
+// Run performs pending effects until ctx is done.
 func (r *Relay) Run(ctx context.Context) {
 	var callers sync.WaitGroup
 	for range relayCallers {
@@ -60,7 +61,7 @@ func (r *Relay) Run(ctx context.Context) {
 					r.failed(err)
 				}
 				if err != nil || n == 0 {
-					broker.Wait(ctx, time.Duration(float64(relayPoll)*(0.5+rand.Float64()))) // a database that is away comes back
+					broker.Wait(ctx, time.Duration(float64(relayPoll)*(0.5+rand.Float64()))) // also retries an unreachable database
 				}
 			}
 		})
@@ -68,15 +69,15 @@ func (r *Relay) Run(ctx context.Context) {
 	callers.Wait()
 }
 
-// intent is one effect that is to be had.
+// intent is one pending effect.
 type intent struct {
 	message string
 	payload []byte
 	tries   int
 }
 
-// round claims some rows and calls for each. A claim is a lease and no lock, so that no transaction is open while the service
-// takes its time.
+// round claims a batch of rows and performs their effects. A claim is a lease rather than a lock,
+// so no transaction stays open during the calls.
 func (r *Relay) round(ctx context.Context) (int, error) {
 	const claim = `
 update effect_intent set due = clock_timestamp() + $2, tries = tries + 1
@@ -94,8 +95,8 @@ returning message_id::text, payload::text::bytea, tries`
 		return 0, fmt.Errorf("claim intents: %w", err)
 	}
 	for _, i := range claimed {
-		err := r.have(ctx, i)
-		if _, refused := errors.AsType[*pgconn.PgError](err); refused { // the row is called for again after its lease, and keeps no other waiting
+		err := r.perform(ctx, i)
+		if _, refused := errors.AsType[*pgconn.PgError](err); refused { // the row is retried after its lease, and does not block the others
 			r.failed(err)
 		} else if err != nil {
 			return 0, err
@@ -104,8 +105,9 @@ returning message_id::text, payload::text::bytea, tries`
 	return len(claimed), nil
 }
 
-// have calls for one row and notes what came of it. Without the note, it is called for again, and the key keeps it one effect.
-func (r *Relay) have(ctx context.Context, i intent) error {
+// perform makes the call for one row and records the result. If recording fails, the call is
+// repeated, and the idempotency key prevents a second effect.
+func (r *Relay) perform(ctx context.Context, i intent) error {
 	bounded, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	answer := r.effect.Do(bounded, Call{MessageID: i.message, Attempt: i.tries, Body: i.payload}).normalised()
@@ -116,16 +118,16 @@ func (r *Relay) have(ctx context.Context, i intent) error {
 		if ctx.Err() == nil {
 			r.failed(fmt.Errorf("call the service: %w", answer.Err))
 		}
-		wait := min(relayLongest, relayAgain<<min(i.tries-1, 10))
+		wait := min(relayBackoffMax, relayBackoffMin<<min(i.tries-1, 10))
 		_, err = r.pool.Exec(ctx, `update effect_intent set due = clock_timestamp() + $2 where message_id = $1`, i.message, wait)
 	}
 	if err != nil {
-		return fmt.Errorf("note the effect of %s: %w", i.message, err)
+		return fmt.Errorf("record the effect of %s: %w", i.message, err)
 	}
 	return nil
 }
 
-// Pending returns how many effects are still to be had, in the schema that the pool has as its search_path.
+// Pending returns the number of pending effects in the schema that is the pool's search_path.
 func Pending(ctx context.Context, pool *pgxpool.Pool) (n int64, err error) {
 	err = pool.QueryRow(ctx, `select count(*) from effect_intent where had_at is null`).Scan(&n)
 	if err != nil {
@@ -134,7 +136,7 @@ func Pending(ctx context.Context, pool *pgxpool.Pool) (n int64, err error) {
 	return n, nil
 }
 
-// EachPending calls f with the id of every message whose effect is still to be had.
+// EachPending calls f with the id of every message whose effect is pending.
 func EachPending(ctx context.Context, pool *pgxpool.Pool, f func(messageID string)) error {
 	rows, err := pool.Query(ctx, `select message_id::text from effect_intent where had_at is null`)
 	if err != nil {

@@ -14,29 +14,32 @@ import (
 	"spillway/internal/postgres"
 )
 
-// Defaults and bounds of BatchOptions.
+// Defaults and limits of BatchOptions.
 const (
-	// DefaultBatchSize is where one statement's fixed cost has become small against that of its rows.
+	// DefaultBatchSize is large enough that a statement's fixed cost is small compared with that of
+	// its rows.
 	DefaultBatchSize = 256
-	// MaxBatchSize bounds what one commit holds: its locks, its memory on the server, and what a failure sends back.
+	// MaxBatchSize limits one commit's locks, its memory on the server, and the number of messages
+	// that a failure affects.
 	MaxBatchSize = 10_000
-	// DefaultBatchLanes lets one batch be gathered and sent while another waits for its commit.
+	// DefaultBatchLanes lets one batch be collected and sent while another waits for its commit.
 	DefaultBatchLanes = 2
 )
 
 // BatchOptions tunes NewBatch. The zero value is ready to use.
 type BatchOptions struct {
-	// Size is the most messages in one commit, 1 to MaxBatchSize; more is cut to that. 0 or less is DefaultBatchSize.
-	// More than the callers that wait at once is never reached.
+	// Size is the maximum number of messages per commit, capped at MaxBatchSize. 0 or less means
+	// DefaultBatchSize. The number of concurrent callers also limits a batch.
 	Size int
-	// Linger is how long the oldest message waits for others before an incomplete batch goes. 0 or less: not at all, it
-	// goes as soon as a lane is free, and batches grow by what arrives while all lanes are busy.
+	// Linger is how long the oldest message waits for others before a partial batch is sent. With 0
+	// or less, a batch is sent as soon as a lane is free, and consists of the messages that arrived
+	// while all lanes were busy.
 	Linger time.Duration
-	// Lanes is how many batches are under way at once, each on a connection of its own, so the pool needs as many. 0 or
-	// less is DefaultBatchLanes.
+	// Lanes is the number of concurrent batches. Each needs its own connection from the pool. 0 or
+	// less means DefaultBatchLanes.
 	Lanes int
-	// Order is what becomes of events that come in another order than they happened in. Those of one batch have the order of their
-	// versions, but for AsTheyCome.
+	// Order is the policy for out-of-order events. Within a batch, events are applied in version
+	// order, except with AsTheyCome.
 	Order Order
 }
 
@@ -51,35 +54,35 @@ func (o BatchOptions) withDefaults() BatchOptions {
 	return o
 }
 
-// Why a wait ended without a result.
+// Reasons why a call ends without a result.
 var (
-	// ErrClosed is returned by Apply after Close: nothing was sent. It comes with postgres.ErrNoConnection, so it is
-	// transient.
+	// ErrClosed is returned by Apply after Close; nothing was sent. It is wrapped together with
+	// postgres.ErrNoConnection, so it is transient.
 	ErrClosed = errors.New("the inbox is closed")
-	// errAborted ends the batches that are under way when Close runs out of time.
-	errAborted = errors.New("the inbox was closed while the batch was under way")
-	// errAbandoned ends a batch that nobody waits for any more.
-	errAbandoned = errors.New("every caller of the batch has gone")
+	// errAborted cancels the in-flight batches when Close times out.
+	errAborted = errors.New("the inbox was closed while the batch was in flight")
+	// errAbandoned cancels a batch whose callers have all stopped waiting.
+	errAbandoned = errors.New("every caller of the batch has stopped waiting")
 )
 
-// Batch is the inbox that gathers the messages of many callers into one statement and one commit. Callers block in Apply
-// until their message's batch is committed, so it takes many concurrent callers to fill one. Batch is safe for concurrent
-// use; its owner closes it.
+// Batch is an inbox that combines the messages of many callers into one statement and one commit.
+// Apply blocks until its message's batch is committed, so filling a batch takes many concurrent
+// callers. Batch is safe for concurrent use; its owner must close it.
 //
-// It has no goroutines of its own while nothing waits: a lane starts when a batch is due and ends when none is.
+// It runs no goroutines while idle: a lane starts when a batch is due, and ends when none is.
 type Batch struct {
 	pool  *pgxpool.Pool
 	o     BatchOptions
-	ctx   context.Context // ends all lanes' work; only Close cancels it
+	ctx   context.Context // context of all lanes; only Close cancels it
 	abort context.CancelCauseFunc
 	idle  chan struct{} // closed when Close has been called and the last lane has ended
 
 	mu       sync.Mutex
 	waiting  []*call     // in order of arrival; guarded by mu
-	lanes    int         // running; guarded by mu
+	lanes    int         // number of running lanes; guarded by mu
 	closed   bool        // guarded by mu
-	timer    *time.Timer // looks at the queue when its head has lingered; nil until first used; guarded by mu
-	watching bool        // the timer is set; guarded by mu
+	timer    *time.Timer // fires when the oldest call's linger time expires; nil until first used; guarded by mu
+	timerSet bool        // the timer is set; guarded by mu
 }
 
 // call is one caller's message.
@@ -88,12 +91,13 @@ type call struct {
 	key     key
 	arrived time.Time
 	flight  *flight // nil while it waits in the queue; guarded by Batch.mu
-	// parted is set by whoever ends the call first: the lane with an outcome, or the caller by going.
-	parted atomic.Bool
-	done   chan outcome // room for one, so that no lane waits for a caller
+	// finished is set by whichever ends the call first: the lane with an outcome, or the caller by
+	// cancelling.
+	finished atomic.Bool
+	done     chan outcome // buffered so that a lane never blocks on a caller
 }
 
-// outcomes are channels of calls that are over. To make one for each message took a tenth of what a call costs.
+// outcomes pools the result channels. Allocating one per message was a tenth of the cost of a call.
 var outcomes = sync.Pool{New: func() any { return make(chan outcome, 1) }}
 
 // outcome is what Apply returns.
@@ -102,20 +106,22 @@ type outcome struct {
 	err    error
 }
 
-// NewBatch returns an inbox that applies many messages in one commit and one round trip. One that the database refuses is
-// isolated by splitting, so its neighbours apply; it alone gets the permanent error. A transient failure, and
-// postgres.ErrCommitUnknown, is every message's of the batch.
+// NewBatch returns an inbox that applies many messages in one commit and one round trip. A message
+// that the database rejects is isolated by bisection, so only it gets the permanent error and the
+// others are applied. A transient failure or postgres.ErrCommitUnknown affects every message of the
+// batch.
 //
-// Within a batch stock goes to the earlier arrival; a message that is too large for what is left is refused, and a later
-// smaller one may still fit, as if they had come one by one.
+// Within a batch, stock is allocated in order of arrival. A message that exceeds the remaining
+// stock is refused, and a later, smaller one may still fit, as if they had been applied one by one.
 func NewBatch(pool *pgxpool.Pool, o BatchOptions) *Batch {
 	ctx, abort := context.WithCancelCause(context.Background())
 	return &Batch{pool: pool, o: o.withDefaults(), ctx: ctx, abort: abort, idle: make(chan struct{})}
 }
 
-// Apply implements Inbox. A ctx that ends while the message waits takes it out: nothing was sent. One that ends while its
-// batch is under way gets postgres.ErrCommitUnknown at once, unless the result is there; the batch goes on for as long as
-// any of its callers waits.
+// Apply implements Inbox. If ctx is done while the message is queued, it is removed and nothing is
+// sent. If ctx is done while its batch is in flight, Apply returns postgres.ErrCommitUnknown
+// immediately, unless the result is ready. The batch continues as long as any of its callers is
+// waiting.
 func (b *Batch) Apply(ctx context.Context, c Claim) (event.Result, error) {
 	result, _, err := b.applyTimed(ctx, c)
 	return result, err
@@ -130,7 +136,7 @@ func (b *Batch) applyTimed(ctx context.Context, c Claim) (event.Result, time.Dur
 		return 0, 0, err
 	}
 	one := &call{claim: c, key: k, arrived: time.Now(), done: outcomes.Get().(chan outcome)}
-	if err := b.enter(ctx, one); err != nil {
+	if err := b.enqueue(ctx, one); err != nil {
 		return 0, 0, fmt.Errorf("apply message %s: %w", c.MessageID, err)
 	}
 	o := b.await(ctx, one)
@@ -140,16 +146,16 @@ func (b *Batch) applyTimed(ctx context.Context, c Claim) (event.Result, time.Dur
 	return o.result, one.waited(), nil
 }
 
-// waited returns how long a call that is over was in the queue. Nobody writes its flight any more.
+// waited returns how long a finished call was queued. Its flight field is stable by then.
 func (c *call) waited() time.Duration {
 	if c.flight == nil {
 		return time.Since(c.arrived)
 	}
-	return c.flight.began.Sub(c.arrived)
+	return c.flight.started.Sub(c.arrived)
 }
 
-// enter puts the call into the queue.
-func (b *Batch) enter(ctx context.Context, one *call) error {
+// enqueue adds the call to the queue.
+func (b *Batch) enqueue(ctx context.Context, one *call) error {
 	if ctx.Err() != nil {
 		return notSent(context.Cause(ctx))
 	}
@@ -163,21 +169,21 @@ func (b *Batch) enter(ctx context.Context, one *call) error {
 	return nil
 }
 
-// await returns the call's outcome, or what its caller may say when ctx ends before there is one.
+// await returns the call's outcome, or the appropriate error if ctx is done first.
 func (b *Batch) await(ctx context.Context, one *call) outcome {
 	select {
 	case o := <-one.done:
-		outcomes.Put(one.done) // empty, and a lane answers a call once
+		outcomes.Put(one.done) // it is empty, since a lane completes a call only once
 		return o
 	case <-ctx.Done():
 	}
 	switch f := b.withdraw(one); {
 	case f == nil:
 		return outcome{err: notSent(context.Cause(ctx))}
-	case one.parted.CompareAndSwap(false, true):
-		f.part()
+	case one.finished.CompareAndSwap(false, true):
+		f.leave()
 		return outcome{err: fmt.Errorf("%w: %w", postgres.ErrCommitUnknown, context.Cause(ctx))}
-	default: // the lane was first, and the outcome is there or about to be
+	default: // the lane won the race, so the outcome is imminent
 		return <-one.done
 	}
 }
@@ -185,9 +191,10 @@ func (b *Batch) await(ctx context.Context, one *call) outcome {
 // notSent marks an error from before anything was sent.
 func notSent(err error) error { return fmt.Errorf("%w: %w", postgres.ErrNoConnection, err) }
 
-// Close refuses new messages, sends what waits without lingering, and returns when the last batch has ended. When ctx
-// ends before, the batches under way are cut off, their callers get postgres.ErrCommitUnknown, those that still wait get
-// postgres.ErrNoConnection, and Close returns ctx's cause. It may be called more than once.
+// Close rejects new messages, sends the queued ones without lingering, and returns when the last
+// batch has finished. If ctx is done first, in-flight batches are aborted and their callers get
+// postgres.ErrCommitUnknown, queued callers get postgres.ErrNoConnection, and Close returns ctx's
+// cause. It may be called more than once.
 func (b *Batch) Close(ctx context.Context) error {
 	b.shut()
 	defer b.abort(ErrClosed)
@@ -197,6 +204,6 @@ func (b *Batch) Close(ctx context.Context) error {
 	case <-ctx.Done():
 	}
 	b.abort(errAborted)
-	<-b.idle // the driver returns at once from a context that has ended
+	<-b.idle // the driver returns promptly once its context is cancelled
 	return fmt.Errorf("close the inbox: %w", context.Cause(ctx))
 }

@@ -12,7 +12,8 @@ import (
 	"spillway/workers/inbox"
 )
 
-// underWay starts n calls that share a batch, and returns once it waits for the stock's row, which it does until released.
+// underWay starts n calls that share a batch, and returns once it waits for the stock's row, which
+// it does until released.
 func (b *bench) underWay(ctx context.Context, n int) (all []<-chan outcome, release func()) {
 	b.Helper()
 	release = b.lockStock()

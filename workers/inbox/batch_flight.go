@@ -11,46 +11,46 @@ import (
 	"spillway/internal/postgres"
 )
 
-// flight is a batch under way. Its lane owns it; callers only part from it.
+// flight is an in-flight batch. Its lane owns it; callers only call leave.
 type flight struct {
 	calls   []*call
 	order   Order
-	began   time.Time
+	started time.Time
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
-	present atomic.Int64 // callers that wait for an outcome
+	waiters atomic.Int64 // number of callers that are still waiting
 }
 
 func newFlight(ctx context.Context, order Order, calls []*call) *flight {
-	f := &flight{calls: calls, order: order, began: time.Now()}
+	f := &flight{calls: calls, order: order, started: time.Now()}
 	f.ctx, f.cancel = context.WithCancelCause(ctx)
-	f.present.Store(int64(len(calls)))
+	f.waiters.Store(int64(len(calls)))
 	return f
 }
 
-// part counts a caller out. When the last one has gone, what is still under way is of no use to anybody.
-func (f *flight) part() {
-	if f.present.Add(-1) == 0 {
+// leave records that a caller has stopped waiting. After the last one, the batch is cancelled.
+func (f *flight) leave() {
+	if f.waiters.Add(-1) == 0 {
 		f.cancel(errAbandoned)
 	}
 }
 
-// answer gives a call its outcome, unless its caller has gone.
-func (f *flight) answer(one *call, o outcome) {
-	if one.parted.CompareAndSwap(false, true) {
+// complete delivers a call's outcome, unless its caller has stopped waiting.
+func (f *flight) complete(one *call, o outcome) {
+	if one.finished.CompareAndSwap(false, true) {
 		one.done <- o
-		f.part()
+		f.leave()
 	}
 }
 
-func (f *flight) answerAll(calls []*call, o outcome) {
+func (f *flight) completeAll(calls []*call, o outcome) {
 	for _, one := range calls {
-		f.answer(one, o)
+		f.complete(one, o)
 	}
 }
 
-// run settles every call. Copies of one id never share a statement: they wait for the first of them, and are duplicates
-// once that is committed.
+// run settles every call. Calls with the same id never share a statement: the copies wait for the
+// first, and are duplicates once it is committed.
 func (f *flight) run(conn *pgx.Conn) {
 	for calls := f.calls; len(calls) > 0; {
 		first, copies := distinct(calls)
@@ -59,7 +59,7 @@ func (f *flight) run(conn *pgx.Conn) {
 			if len(copies) > 0 {
 				settled[one.key.message.Bytes] = o
 			}
-			f.answer(one, o)
+			f.complete(one, o)
 		})
 		calls = f.settleCopies(copies, settled)
 	}
@@ -81,50 +81,50 @@ func distinct(calls []*call) (first, copies []*call) {
 	return first, copies
 }
 
-// settleCopies answers the copies by what came of the first, and returns those that must be tried themselves: a copy need
-// not have the content for which the first was refused.
+// settleCopies completes the copies from the first call's outcome, and returns those that need
+// their own attempt, since a copy may lack the content for which the first was rejected.
 func (f *flight) settleCopies(copies []*call, settled map[[16]byte]outcome) (again []*call) {
 	for _, one := range copies {
 		switch o := settled[one.key.message.Bytes]; {
 		case o.err == nil:
-			f.answer(one, outcome{result: event.Duplicate})
-		case ofContent(o.err):
+			f.complete(one, outcome{result: event.Duplicate})
+		case isMessageError(o.err):
 			again = append(again, one)
 		default:
-			f.answer(one, o)
+			f.complete(one, o)
 		}
 	}
 	return again
 }
 
-// settle applies the calls in one commit. When the content of one is at fault nothing was committed, and halving finds it
-// in about 2 x log2(n) further statements; the other halves are committed on the way. The earlier half goes first, so
-// that stock still goes to the earlier arrival.
-func (f *flight) settle(conn *pgx.Conn, calls []*call, answer func(*call, outcome)) {
+// settle applies the calls in one commit. If the content of one causes an error, nothing is
+// committed, and bisection finds it in about 2 x log2(n) further statements while committing the
+// rest. The earlier half goes first, so stock is still allocated in order of arrival.
+func (f *flight) settle(conn *pgx.Conn, calls []*call, complete func(*call, outcome)) {
 	outcomes, err := f.apply(conn, calls)
-	if err != nil && len(calls) > 1 && ofContent(err) {
+	if err != nil && len(calls) > 1 && isMessageError(err) {
 		half := len(calls) / 2
-		f.settle(conn, calls[:half], answer)
-		f.settle(conn, calls[half:], answer)
+		f.settle(conn, calls[:half], complete)
+		f.settle(conn, calls[half:], complete)
 		return
 	}
 	for i, one := range calls {
 		if err != nil {
-			answer(one, outcome{err: err})
+			complete(one, outcome{err: err})
 			continue
 		}
-		answer(one, outcomes[i])
+		complete(one, outcomes[i])
 	}
 }
 
-// ofContent reports an error that another message need not meet. Unknown is among them: a trigger's own code, say, speaks
-// of one row, and a neighbour must not park for it.
-func ofContent(err error) bool {
+// isMessageError reports whether err may be specific to one message. That includes Unknown errors:
+// a trigger's custom error code, for example, concerns one row, and must not park its neighbours.
+func isMessageError(err error) bool {
 	class := postgres.Classify(err)
 	return class == postgres.Permanent || class == postgres.Unknown
 }
 
-// apply sends one statement, which is a transaction of its own, and returns what came of each call.
+// apply sends one statement, which is its own transaction, and returns the outcome of each call.
 func (f *flight) apply(conn *pgx.Conn, calls []*call) ([]outcome, error) {
 	if f.order != Unwatched {
 		return f.applyInOrder(conn, calls)
@@ -137,7 +137,7 @@ func (f *flight) apply(conn *pgx.Conn, calls []*call) ([]outcome, error) {
 	return outcomesOf(len(calls), applied, refused, nil), nil
 }
 
-// outcomesOf turns places, from 1, into what came of n calls. The rest are duplicates.
+// outcomesOf converts 1-based positions to the outcomes of n calls. Unlisted calls are duplicates.
 func outcomesOf(n int, applied, refused, ignored []int64) []outcome {
 	all := make([]outcome, n)
 	for i := range all {

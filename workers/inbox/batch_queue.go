@@ -9,20 +9,20 @@ import (
 	"spillway/internal/postgres"
 )
 
-// dispatch starts a lane if a batch is due and one is free; otherwise it sees to it that the oldest message does not
-// linger for longer than it should. The caller holds mu.
+// dispatch starts a lane if a batch is due and a lane is free. If none is due, it arms the linger
+// timer. The caller holds mu.
 func (b *Batch) dispatch() {
 	if !b.due() {
-		b.watch()
+		b.armTimer()
 		return
 	}
-	if b.lanes < b.o.Lanes { // else the next lane that is done looks; every call that makes a batch due gets here
+	if b.lanes < b.o.Lanes { // otherwise the next lane to finish takes the batch
 		b.lanes++
 		go b.lane()
 	}
 }
 
-// due reports whether a batch should go now. The caller holds mu.
+// due reports whether a batch should be sent. The caller holds mu.
 func (b *Batch) due() bool {
 	switch n := len(b.waiting); {
 	case n == 0:
@@ -34,13 +34,13 @@ func (b *Batch) due() bool {
 	}
 }
 
-// watch sets the timer for a head of the queue that nobody watches yet. A head that leaves early makes the timer fire
-// early, which sets it anew. The caller holds mu.
-func (b *Batch) watch() {
-	if len(b.waiting) == 0 || b.watching {
+// armTimer sets the linger timer for the oldest call, unless it is already set. If that call leaves
+// the queue, the timer fires early and is set again. The caller holds mu.
+func (b *Batch) armTimer() {
+	if len(b.waiting) == 0 || b.timerSet {
 		return
 	}
-	b.watching = true
+	b.timerSet = true
 	left := b.o.Linger - time.Since(b.waiting[0].arrived)
 	if b.timer == nil {
 		b.timer = time.AfterFunc(left, b.lingered)
@@ -53,11 +53,11 @@ func (b *Batch) watch() {
 func (b *Batch) lingered() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.watching = false
+	b.timerSet = false
 	b.dispatch()
 }
 
-// withdraw takes a call out of the queue; when it is in a batch already, that is returned.
+// withdraw removes a call from the queue. If the call is already in a batch, it returns that batch.
 func (b *Batch) withdraw(one *call) *flight {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -70,7 +70,7 @@ func (b *Batch) withdraw(one *call) *flight {
 	return nil
 }
 
-// shut closes the queue for new calls and sends what waits.
+// shut closes the queue to new calls and sends the queued ones.
 func (b *Batch) shut() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -79,12 +79,12 @@ func (b *Batch) shut() {
 		b.timer.Stop()
 	}
 	b.dispatch()
-	b.noteIdle()
+	b.signalIdle()
 }
 
-// noteIdle tells Close when there is nothing left to wait for. The caller holds mu.
-func (b *Batch) noteIdle() {
-	if !b.closed || b.lanes > 0 { // a lane ends only when nothing waits, once closed
+// signalIdle unblocks Close once the last lane has ended. The caller holds mu.
+func (b *Batch) signalIdle() {
+	if !b.closed || b.lanes > 0 { // after Close, a lane ends only when the queue is empty
 		return
 	}
 	select {
@@ -94,17 +94,17 @@ func (b *Batch) noteIdle() {
 	}
 }
 
-// lane sends one batch after the other until none is due. It has the connection before it takes the messages: until then
-// they can still be withdrawn, and more may come.
+// lane sends batches until none is due. It acquires the connection before it dequeues the messages,
+// so until then they can still be withdrawn, and more can join.
 func (b *Batch) lane() {
 	for {
 		conn, err := postgres.Acquire(b.ctx, b.pool)
-		f := b.take()
+		f := b.nextBatch()
 		if f != nil {
-			f.carryOut(conn, err)
+			f.execute(conn, err)
 		}
 		if conn != nil {
-			conn.Release() // one that broke is not used again
+			conn.Release() // the pool discards a broken connection
 		}
 		if f == nil {
 			return
@@ -112,14 +112,14 @@ func (b *Batch) lane() {
 	}
 }
 
-// take cuts the next batch from the queue. With nil the lane has ended.
-func (b *Batch) take() *flight {
+// nextBatch dequeues the next batch. If none is due, it returns nil, and the lane must end.
+func (b *Batch) nextBatch() *flight {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !b.due() {
 		b.lanes--
-		b.watch()
-		b.noteIdle()
+		b.armTimer()
+		b.signalIdle()
 		return nil
 	}
 	n := min(len(b.waiting), b.o.Size)
@@ -131,11 +131,11 @@ func (b *Batch) take() *flight {
 	return f
 }
 
-// carryOut runs the batch on its connection; with an error there is none.
-func (f *flight) carryOut(conn *pgxpool.Conn, err error) {
+// execute runs the batch on conn, or fails it with err if there is no connection.
+func (f *flight) execute(conn *pgxpool.Conn, err error) {
 	defer f.cancel(nil)
 	if err != nil {
-		f.answerAll(f.calls, outcome{err: err})
+		f.completeAll(f.calls, outcome{err: err})
 		return
 	}
 	f.run(conn.Conn())

@@ -2,18 +2,19 @@ package inbox
 
 import "github.com/jackc/pgx/v5/pgtype"
 
-// sqlApplyBatch is sqlApply for arrays of messages in order of arrival. It returns the places (from 1) of those applied
-// and of those refused; the ids of the rest were claimed before.
+// sqlApplyBatch is sqlApply for arrays of messages in order of arrival. It returns the 1-based
+// positions of the applied and the refused messages; the rest were already claimed.
 //
-// All locks are taken in one order, so two batches never wait for each other in a ring: first the ids, sorted, then the
-// SKUs, sorted. `held` reads all of `claim` before its sort ends, and locks after that. It locks on its own since an
-// update joined to a list takes the rows in whichever order the plan meets them; and it shows the newest version of a row
-// that it had to wait for, which the statement's snapshot does not.
+// Locks are always taken in the same order, so batches cannot deadlock: first the ids, sorted, then
+// the SKUs, sorted. `held` reads all of `claim` before its sort finishes, and locks afterwards. It
+// is a separate step because an update joined to a list locks rows in plan order. It also returns
+// the newest version of a row that it waited for, which the statement's snapshot does not.
 //
-// What is read more than once is computed once; `turn` has one reader, which would compute it for every message.
+// CTEs with several readers are materialised automatically. `turn` has one reader, which would
+// otherwise recompute it for every message.
 //
-// A SKU that has enough for all takes no thought, and neither does one that has too little for the smallest. In between
-// `walk` goes through the SKU's messages one by one.
+// A SKU with enough stock for all its messages, or too little for the smallest, needs no further
+// work. For the others, `walk` goes through the SKU's messages one by one.
 const sqlApplyBatch = `
 with recursive message as (
     select * from unnest($1::uuid[], $2::bigint[], $3::int[], $4::text[], $5::int[], $6::boolean[], $7::uuid[], $8::text[],
@@ -28,7 +29,7 @@ with recursive message as (
 )` + sqlMoveStock + `
 select array_agg(place) filter (where fits), array_agg(place) filter (where not fits) from verdict`
 
-// sqlMoveStock applies what is in `fresh`, and says in `verdict` what came of it.
+// sqlMoveStock applies the messages in `fresh`, and puts their results in `verdict`.
 const sqlMoveStock = `, demand as (
     select sku, sum(count) as wanted, min(count) as least from fresh where not refuse group by sku
 ), held as (
@@ -65,9 +66,9 @@ const sqlMoveStock = `, demand as (
     select seq, instance, id, case when fits then 'reserved' else 'refused' end, sku, count from verdict
 )`
 
-// column is one field of all calls as an array for the statement. The driver asks for the elements one by one and writes them
-// where they go, so nothing is copied and, since an element is but a pointer to its call, nothing allocated: plain slices cost
-// it six allocations a message. It implements pgtype.ArrayGetter.
+// column presents one field of all calls as an array argument. The driver encodes the elements one
+// by one, so nothing is copied, and since an element is just a pointer to its call, nothing is
+// allocated. Plain slices cost six allocations per message. It implements pgtype.ArrayGetter.
 type column struct {
 	calls []*call
 	of    func(*call) any
@@ -100,7 +101,7 @@ func arguments(calls []*call) []any {
 	}
 }
 
-// The elements of the columns, each with the method by which the driver asks for it.
+// Column elements, each with the pgtype method that the driver uses to encode it.
 type (
 	idOf          struct{ *call }
 	seqOf         struct{ *call }

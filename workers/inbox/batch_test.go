@@ -29,7 +29,8 @@ func setupBatch(t *testing.T, s postgres.Settings, o inbox.BatchOptions) (*bench
 	return &bench{T: t, db: db, inbox: batch}, batch
 }
 
-// setupPoorBatch is setupBatch with a pool whose only connection is taken until it is released, so that nothing can be sent before.
+// setupPoorBatch is setupBatch with a pool whose only connection is taken until it is released, so
+// that nothing can be sent before.
 func setupPoorBatch(t *testing.T, s postgres.Settings, o inbox.BatchOptions) (b *bench, batch *inbox.Batch, release func()) {
 	t.Helper()
 	db := postgrestest.NewSized(t, s, 1)
@@ -39,8 +40,8 @@ func setupPoorBatch(t *testing.T, s postgres.Settings, o inbox.BatchOptions) (b 
 	return &bench{T: t, db: db, inbox: batch}, batch, conn.Release
 }
 
-// together applies the claims at once, in this order of arrival, and returns what came of each. The batch must be as
-// large as they are many and linger, so that they share a statement.
+// together applies the claims at once, in this order of arrival, and returns what came of each. The
+// batch must be as large as they are many and linger, so that they share a statement.
 func (b *bench) together(claims ...inbox.Claim) []outcome {
 	b.Helper()
 	all := make([]<-chan outcome, len(claims))
@@ -309,8 +310,9 @@ func TestManyLanesNeverLockEachOtherOut(t *testing.T) {
 	b.wantState(state{claims: distinct, reservedRows: distinct, available: skus*stock - distinct, reserved: distinct})
 }
 
-// TestTheSameIdsInOppositeOrdersDoNotLockEachOtherOut holds the claim of an id in the middle until both batches are blocked. Batches that claimed in
-// their order of arrival would by then each hold ids that the other needs.
+// TestTheSameIdsInOppositeOrdersDoNotLockEachOtherOut holds the claim of an id in the middle until
+// both batches are blocked. Batches that claimed in their order of arrival would by then each hold
+// ids that the other needs.
 func TestTheSameIdsInOppositeOrdersDoNotLockEachOtherOut(t *testing.T) {
 	t.Parallel()
 	const size = 6

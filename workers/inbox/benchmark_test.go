@@ -26,15 +26,16 @@ const (
 	benchConns   = 16
 	benchLanes   = 4
 	benchLinger  = time.Millisecond
-	// benchWarmup is how many messages come before the measured ones. The server plans a statement anew for the first
-	// five times on a connection, which in a short benchmark is most of it.
+	// benchWarmup is how many messages come before the measured ones. The server plans a statement
+	// anew for the first five times on a connection, which in a short benchmark is most of it.
 	benchWarmup = 12 * inbox.DefaultBatchSize
-	// benchGCPercent lets the collector wait longer than usual: messages that were made ready are a heap that no service has.
+	// benchGCPercent lets the collector wait longer than usual: messages that were made ready are a
+	// heap that no service has.
 	benchGCPercent = 400
 )
 
-// BenchmarkApply measures first-time effects over 1000 SKUs and on a hot one, the strategies from the same callers on the
-// same pool.
+// BenchmarkApply measures first-time effects over 1000 SKUs and on a hot one, the strategies from
+// the same callers on the same pool.
 func BenchmarkApply(b *testing.B) {
 	for _, skus := range []int{1000, 1} {
 		for _, callers := range []int{256, 1024} {
@@ -48,8 +49,9 @@ func BenchmarkApply(b *testing.B) {
 	}
 }
 
-// BenchmarkBatchAndItsSQL lets the batch strategy take turns with a bare loop, which sends the same statement with arrays that are ready: what the
-// strategy would do if gathering messages and handing results back cost nothing. A disk differs more from one second to the next than these two
+// BenchmarkBatchAndItsSQL lets the batch strategy take turns with a bare loop, which sends the same
+// statement with arrays that are ready: what the strategy would do if gathering messages and
+// handing results back cost nothing. A disk differs more from one second to the next than these two
 // do, so a turn of b.N messages should take a second, and both use one schema.
 func BenchmarkBatchAndItsSQL(b *testing.B) {
 	const skus, turns = 1000, 4 // of each side, after one that warms up
@@ -67,17 +69,18 @@ func BenchmarkBatchAndItsSQL(b *testing.B) {
 			claims := benchClaims(from, b.N, skus)
 			send = func() { feed(b, batch, benchCallers, claims) }
 		}
-		began := time.Now()
+		started := time.Now()
 		send()
 		if i >= 2 {
-			took[bare] += time.Since(began)
+			took[bare] += time.Since(started)
 		}
 	}
 	b.ReportMetric(float64(turns*b.N)/took[0].Seconds(), "msg/s")
 	b.ReportMetric(float64(turns*b.N)/took[1].Seconds(), "sql-msg/s")
 }
 
-// BenchmarkRetention shows what it costs the batch strategy that the inbox forgets claims after a second.
+// BenchmarkRetention shows what it costs the batch strategy that the inbox forgets claims after a
+// second.
 func BenchmarkRetention(b *testing.B) {
 	for _, policy := range []string{inbox.RetainAll, inbox.RetainDelete, inbox.RetainPartitions} {
 		b.Run(policy, func(b *testing.B) { benchmarkRetention(b, policy) })
@@ -110,7 +113,8 @@ func benchmarkRetention(b *testing.B, policy string) {
 	}
 }
 
-// dueNow gives each message the id of one that is due when it is applied: a claim is as old as its id says.
+// dueNow gives each message the id of one that is due when it is applied: a claim is as old as its
+// id says.
 type dueNow struct{ inbox.Inbox }
 
 func (d dueNow) Apply(ctx context.Context, c inbox.Claim) (event.Result, error) {

@@ -101,8 +101,8 @@ func (b *bench) refusalEvent() (e refusalEvent) {
 	return e
 }
 
-// wantRefusal checks that the claim is refused, with one event that says why, and with an id that a second attempt
-// would give again.
+// wantRefusal checks that the claim is refused, with one event that says why, and with an id that a
+// second attempt would give again.
 func (b *bench) wantRefusal(c inbox.Claim, reason string) {
 	b.Helper()
 	b.want(c, event.Refused)

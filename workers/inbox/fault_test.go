@@ -78,8 +78,9 @@ func TestAFailureAfterTheClaimLeavesNothingHalfDone(t *testing.T) {
 	t.Parallel()
 	conform(t, plenty, func(b *bench) {
 		must.Get(b.db.Pool().Exec(b.Context(), `alter table effect_log add constraint spoilt check (seq <> 1)`))(b)
-		// A lane gives its connection back after its answer, and may look once more while the test has that one, and open another: nothing is
-		// thrown away as long as all are there in the end.
+		// A lane gives its connection back after its answer, and may look once more while the test
+		// has that one, and open another: nothing is thrown away as long as all are there in the
+		// end.
 		thrownAway := func() int64 {
 			s := b.db.PoolStats()
 			return s.Opened - int64(s.Idle)
@@ -135,11 +136,13 @@ func TestAnAnswerLostBeforeTheCommitChangesNothing(t *testing.T) {
 	b.wantState(state{claims: 2, reservedRows: 2, available: 1996, reserved: 4})
 }
 
-// cutter is a proxy to the test server that swallows the answer to one round trip and then cuts the connection.
+// cutter is a proxy to the test server that swallows the answer to one round trip and then cuts the
+// connection.
 type cutter struct {
 	uri string
-	// after counts down at the end of each answer of the server; the answer at which it comes to 0 is swallowed.
-	// Below 1 it is not armed. Answers to a ping do not count: the pool sends one when a connection has lain idle for a second.
+	// after counts down at the end of each answer of the server; the answer at which it comes to 0
+	// is swallowed. Below 1 it is not armed. Answers to a ping do not count: the pool sends one
+	// when a connection has lain idle for a second.
 	after   atomic.Int64
 	serving sync.WaitGroup
 }
@@ -192,8 +195,8 @@ func (c *cutter) serve(client net.Conn, address string) {
 	}
 }
 
-// readAnswer reads the server's messages up to one that ends an answer: ReadyForQuery, or a request for the password. ping says that it answers a
-// query without a statement.
+// readAnswer reads the server's messages up to one that ends an answer: ReadyForQuery, or a request
+// for the password. ping says that it answers a query without a statement.
 func readAnswer(r io.Reader) (answer []byte, ping bool, err error) {
 	for {
 		header := make([]byte, 5) // type, and length without the type

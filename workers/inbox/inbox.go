@@ -1,14 +1,17 @@
-// Package inbox makes a message's effect happen once, however often the message is delivered: the claim of its id, the
-// stock it moves and the line in the effect log are one transaction.
+// Package inbox implements the idempotent inbox: a message takes effect once, however often it is
+// delivered. Claiming its id, updating the stock and appending to the effect log are one
+// transaction.
 //
-// Three strategies do the same with different traffic: NewTransaction speaks the plain transaction that most services
-// use, NewStatement puts all of it into one SQL statement, NewBatch puts many messages into one statement. All run the
-// same conformance tests. None is the absence of all this, for runs without a database. The package knows nothing of brokers,
-// retries or acks: the worker acks after Apply has returned a result, and hands an error to postgres.Classify.
+// Three strategies have the same semantics and pass the same conformance tests, but differ in round
+// trips. [NewTransaction] uses the plain transaction that most services use, [NewStatement] uses a
+// single SQL statement, and [NewBatch] applies many messages in one statement. [None] does nothing,
+// for runs without a database. The package knows nothing of brokers, retries or acks: the worker
+// acks after Apply has returned a result, and passes errors to postgres.Classify.
 //
-// Invariants: Applied and Refused are returned after COMMIT succeeded, never before. A claim without an effect, or an
-// effect without a claim, is never committed. Refusing is a result like applying: it is claimed, logged, and its
-// outgoing event has an id derived from the message's, the same on every attempt.
+// Invariants: Applied and Refused are returned only after the COMMIT has succeeded. A claim is
+// never committed without its effect, or an effect without its claim. A refusal is a result like
+// any other: it is claimed and logged, and the id of its outgoing event is derived from the message
+// id, so it is the same on every attempt.
 package inbox
 
 import (
@@ -32,7 +35,7 @@ import (
 // TypeStockRefused is the type of the outgoing event of a refusal.
 const TypeStockRefused = "stock.refused"
 
-// Names of the strategies, as profiles give them.
+// Strategies, by their names in profiles.
 const (
 	StrategyTransaction = "transaction"
 	StrategyStatement   = "statement"
@@ -40,33 +43,35 @@ const (
 	StrategyNone        = "none"
 )
 
-// ErrUnknownStrategy is returned by New for a name that is not a strategy's.
+// ErrUnknownStrategy is returned by New for an unknown strategy name.
 var ErrUnknownStrategy = errors.New("unknown inbox strategy")
 
 // Claim is one message to apply.
 type Claim struct {
-	MessageID     string // a UUID; the key by which the effect happens once
-	Seq           int64  // -1 for a message without a sequence of this run
-	Instance      int    // the generator's
+	MessageID     string // a UUID; the deduplication key
+	Seq           int64  // -1 for a message without a sequence number from this run
+	Instance      int    // the generator instance that sent the message
 	SKU           string
 	Count         int  // units to reserve, 1 to 2^31-1
-	Refuse        bool // the failure model's wish: refuse whatever the stock
+	Refuse        bool // set by the failure model: refuse regardless of the stock
 	OrderID       string
-	Version       int64 // that the order has with this event; of inboxes that watch the order of events
+	Version       int64 // the order's version after this event; used only if the inbox tracks versions
 	CorrelationID string
-	Ignore        bool // nothing is to come of it: the message is claimed and noted, and that is all
+	Ignore        bool // claim and log the message without applying it
 }
 
 // Inbox applies messages. It is safe for concurrent use, also for the same message.
 type Inbox interface {
-	// Apply claims the message and moves its stock. The result is Applied, Refused (no stock, or Claim.Refuse), Ignored
-	// (Claim.Ignore, or overtaken, see Order) or Duplicate (the id was claimed before; nothing changed), each final. With an
-	// error there is no result, and nothing was committed unless the error wraps postgres.ErrCommitUnknown. ctx bounds the whole.
+	// Apply claims the message and updates its stock. The result is final, and is Applied, Refused
+	// (no stock, or Claim.Refuse), Ignored (Claim.Ignore, or a stale event; see Order) or Duplicate
+	// (the id was already claimed, and nothing changed). After an error there is no result, and
+	// nothing was committed unless the error wraps postgres.ErrCommitUnknown. ctx limits the entire
+	// call.
 	Apply(ctx context.Context, c Claim) (event.Result, error)
 }
 
-// ApplyTimed is i.Apply that also returns how long the message waited for a connection or, with NewBatch, for its batch to start. The wait is 0
-// for an inbox of another package.
+// ApplyTimed is like i.Apply, but also returns how long the message waited for a connection or,
+// with NewBatch, for its batch to start. The wait is 0 for an Inbox from another package.
 func ApplyTimed(ctx context.Context, i Inbox, c Claim) (result event.Result, wait time.Duration, err error) {
 	switch i := i.(type) {
 	case *single:
@@ -84,9 +89,10 @@ type Option interface{ apply(*BatchOptions) }
 
 func (o BatchOptions) apply(to *BatchOptions) { *to = o }
 
-// New returns the inbox of a strategy by its name; hand it to Close when the last Apply has returned. The pool's
-// connections have the run's schema as search_path. StrategyNone uses no pool; it may be nil. Only the batch strategy looks at more of the
-// options than their Order, and an order that a strategy cannot watch is refused.
+// New returns an inbox with the named strategy. Pass it to Close after the last Apply has returned.
+// The pool's connections must have the run's schema as their search_path; with StrategyNone, the
+// pool may be nil. Strategies other than batch use only the Order option, and New returns an error
+// if the strategy does not support it.
 func New(strategy string, pool *pgxpool.Pool, options ...Option) (Inbox, error) {
 	var o BatchOptions
 	for _, option := range options {
@@ -105,13 +111,13 @@ func New(strategy string, pool *pgxpool.Pool, options ...Option) (Inbox, error) 
 	case StrategyNone:
 		return None{}, nil
 	default:
-		return nil, fmt.Errorf("%w: %q; there are %q, %q, %q and %q",
+		return nil, fmt.Errorf("%w: %q; want %q, %q, %q or %q",
 			ErrUnknownStrategy, strategy, StrategyTransaction, StrategyStatement, StrategyBatch, StrategyNone)
 	}
 }
 
-// Close ends what an inbox of New runs by itself, within ctx; see Batch.Close. An inbox that runs nothing has nothing to
-// close. The pool is closed after it.
+// Close stops the background work of an inbox, if it has any, within ctx; see Batch.Close. Close
+// the pool afterwards.
 func Close(ctx context.Context, i Inbox) error {
 	if c, ok := i.(interface {
 		Close(ctx context.Context) error
@@ -121,7 +127,7 @@ func Close(ctx context.Context, i Inbox) error {
 	return nil
 }
 
-// single is an inbox that gives each message a connection of its own. apply does the work there.
+// single is an inbox that acquires a connection for each message and runs apply on it.
 type single struct {
 	pool  *pgxpool.Pool
 	apply func(ctx context.Context, conn *pgx.Conn, c Claim, k key) (event.Result, error)
@@ -138,13 +144,13 @@ func (s *single) applyTimed(ctx context.Context, c Claim) (event.Result, time.Du
 	if err != nil {
 		return 0, 0, err
 	}
-	began := time.Now()
+	started := time.Now()
 	conn, err := postgres.Acquire(ctx, s.pool)
-	wait := time.Since(began)
+	wait := time.Since(started)
 	if err != nil {
 		return 0, wait, fmt.Errorf("apply message %s: %w", c.MessageID, err)
 	}
-	defer conn.Release() // a connection that is closed or still in a transaction is not used again
+	defer conn.Release() // the pool discards a connection that is closed or in a transaction
 	apply := s.apply
 	if c.Ignore {
 		apply = ignore
@@ -156,7 +162,7 @@ func (s *single) applyTimed(ctx context.Context, c Claim) (event.Result, time.Du
 	return result, wait, nil
 }
 
-// sqlIgnore claims an id and notes that nothing came of it.
+// sqlIgnore claims an id and logs the message as ignored.
 const sqlIgnore = `
 with claim as (
     insert into inbox (message_id, seq, instance) values ($1, $2, $3) on conflict (message_id) do nothing
@@ -164,7 +170,7 @@ with claim as (
 )
 insert into effect_log (seq, instance, message_id, kind, sku, count) select $2, $3, message_id, 'ignored', $4, $5 from claim`
 
-// ignore lets a message be, in a statement of its own: it is the same for every strategy.
+// ignore claims a message without applying it. It is the same statement for every strategy.
 func ignore(ctx context.Context, conn *pgx.Conn, c Claim, k key) (event.Result, error) {
 	tag, err := conn.Exec(ctx, sqlIgnore, k.message, c.Seq, c.Instance, c.SKU, c.Count)
 	switch {
@@ -177,14 +183,14 @@ func ignore(ctx context.Context, conn *pgx.Conn, c Claim, k key) (event.Result, 
 	}
 }
 
-// key is a claim's identity in the form that the tables hold.
+// key holds a claim's ids in their database types.
 type key struct {
 	message pgtype.UUID
-	refusal pgtype.UUID // id of the outgoing event, should there be one
+	refusal pgtype.UUID // id of the outgoing event, if the message is refused
 }
 
-// key checks what the tables cannot hold, before a connection is taken. Its error wraps postgres.ErrInvalidInput, which
-// is permanent.
+// key validates the claim before a connection is acquired. Its error wraps
+// postgres.ErrInvalidInput, which is permanent.
 func (c *Claim) key() (k key, err error) {
 	if !c.Ignore && c.Count < 1 || c.Count > math.MaxInt32 {
 		return key{}, fmt.Errorf("message %q, count %d: %w", c.MessageID, c.Count, postgres.ErrInvalidInput)
@@ -199,19 +205,19 @@ func (c *Claim) key() (k key, err error) {
 	}
 	id, canonical := envelope.ParseUUID(c.MessageID)
 	k.message.Bytes, k.message.Valid = id, canonical
-	if !canonical { // of somebody else, who may spell it in another way
+	if !canonical { // another producer may format UUIDs differently
 		if err := k.message.Scan(c.MessageID); err != nil {
-			return key{}, fmt.Errorf("message id %q is no UUID: %w", c.MessageID, postgres.ErrInvalidInput)
+			return key{}, fmt.Errorf("message id %q is not a UUID: %w", c.MessageID, postgres.ErrInvalidInput)
 		}
 	}
 	k.refusal.Bytes, k.refusal.Valid = envelope.UUID(k.message.Bytes).Derived(TypeStockRefused), true
 	return k, nil
 }
 
-// None answers Applied to every message and does nothing: no claim, no stock, no line in the effect log, no database. It is
-// for finding the broker's and the client's ceiling. Nothing can be proved of what it "applied", so a run with it is never
-// a pass. The zero value is ready to use.
+// None returns Applied for every message and does nothing: no claim, no stock update, no effect
+// log, no database. Use it to find the maximum throughput of the broker and the client. Its effects
+// cannot be audited, so a run with it never passes. The zero value is ready to use.
 type None struct{}
 
-// Apply implements Inbox. It never fails, and calls the same message applied as often as it comes.
+// Apply implements Inbox. It never fails, and does not detect duplicates.
 func (None) Apply(context.Context, Claim) (event.Result, error) { return event.Applied, nil }

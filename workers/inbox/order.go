@@ -10,75 +10,80 @@ import (
 	"spillway/internal/postgres"
 )
 
-// Order is what the inbox makes of events of one aggregate that come in another order than they happened in. The version that an
-// aggregate has come to is a row that changes in the message's transaction, so it holds across workers, kills and redeliveries.
+// Order is the inbox's policy for out-of-order events of one aggregate. An aggregate's current
+// version is a row that is updated in the message's transaction, so the policy holds across
+// workers, crashes and redeliveries.
 type Order uint8
 
-// The orders.
+// Order policies.
 const (
-	// Unwatched does not look at versions. It is the zero value, and costs nothing.
+	// Unwatched ignores versions. It is the zero value, and has no overhead.
 	Unwatched Order = iota
-	// AsTheyCome applies every event and notes its version, so that a state that went back can be seen.
+	// AsTheyCome applies every event and records its version, so that regressions can be detected.
 	AsTheyCome
-	// NewestOnly ignores an event whose aggregate has come to its version or beyond: states never go back, and versions can be skipped.
+	// NewestOnly ignores an event whose version the aggregate has already reached. State never
+	// regresses, but versions can be skipped.
 	NewestOnly
-	// Gapless applies an event only after the one before it; until then Apply returns a GapError. States never go back, and none is skipped.
+	// Gapless applies an event only after its predecessor; until then, Apply returns a GapError.
+	// State never regresses, and no version is skipped.
 	Gapless
 )
 
-// ErrOrderUnsupported is returned by New for a strategy that does not watch versions.
-var ErrOrderUnsupported = errors.New("this inbox strategy does not watch the order of events")
+// ErrOrderUnsupported is returned by New for a strategy that does not track versions.
+var ErrOrderUnsupported = errors.New("this inbox strategy does not track the order of events")
 
-// GapError is returned by Apply for an event that came too early. Nothing was changed.
+// GapError is returned by Apply for an event that arrived too early. Nothing was changed.
 type GapError struct {
-	Version int64 // of the event
-	Reached int64 // by the aggregate
+	Version int64 // the event's version
+	Reached int64 // the aggregate's current version
 }
 
 // Error implements error.
 func (e *GapError) Error() string {
-	return fmt.Sprintf("version %d came while the aggregate is at version %d", e.Version, e.Reached)
+	return fmt.Sprintf("version %d arrived while the aggregate is at version %d", e.Version, e.Reached)
 }
 
-// Missing is how many versions have to come first.
+// Missing returns the number of versions that must be applied first.
 func (e *GapError) Missing() int64 { return e.Version - e.Reached - 1 }
 
-// turn is what an order says of an event.
-type turn uint8
+// timing classifies an event relative to its aggregate's version.
+type timing uint8
 
 const (
-	itsTurn turn = iota
-	overtaken
+	inOrder timing = iota
+	stale
 	early
 )
 
-// judge says whether it is the turn of a version at an aggregate that has reached another.
-func (o Order) judge(version, reached int64) turn {
+// classify returns the timing of version for an aggregate that is at reached.
+func (o Order) classify(version, reached int64) timing {
 	switch {
 	case o == Unwatched || o == AsTheyCome:
-		return itsTurn
+		return inOrder
 	case version <= reached:
-		return overtaken
+		return stale
 	case o == Gapless && version > reached+1:
 		return early
 	default:
-		return itsTurn
+		return inOrder
 	}
 }
 
 const (
-	// sqlAdvance brings an aggregate to a version and returns the one before, under the lock of its row, which stays until COMMIT: of two
-	// events at once the second sees the first. $3 keeps the state from going back. A jump is undone by the caller, with all the rest.
+	// sqlAdvance sets an aggregate's version and returns the previous one. It holds the row lock
+	// until COMMIT, so the second of two concurrent events sees the first. $3 prevents regressions.
+	// After a gap, the caller rolls back the transaction.
 	sqlAdvance = `
 insert into aggregate_state as a (id, version) values ($1, $2)
 on conflict (id) do update set before = a.version, version = case when $3 then greatest(a.version, excluded.version) else excluded.version end
 returning before`
 
-	// sqlLogOrder is the order log's side of sqlLogEffect. It comes after sqlAdvance, so its place is that of the change.
+	// sqlLogOrder is the counterpart of sqlLogEffect for the order log. It runs after sqlAdvance,
+	// so the log is in the order of the changes.
 	sqlLogOrder = `insert into order_log (aggregate, version, seq) values ($1, $2, $3)`
 )
 
-// queueAdvance lets the aggregate's state follow the claim, in the same round trip.
+// queueAdvance adds the update of the aggregate's version to the claim's round trip.
 func (o Order) queueAdvance(to *pgx.Batch, c *Claim, reached *int64) {
 	if o == Unwatched {
 		return
@@ -86,16 +91,18 @@ func (o Order) queueAdvance(to *pgx.Batch, c *Claim, reached *int64) {
 	to.Queue(sqlAdvance, c.OrderID, c.Version, o != AsTheyCome).QueryRow(func(row pgx.Row) error { return row.Scan(reached) })
 }
 
-// sqlKnowAggregates makes rows for the aggregates that have none, in the order in which they are locked: a row that is not there cannot be.
-const sqlKnowAggregates = `
+// sqlEnsureAggregates creates missing aggregate rows, in lock order, because only an existing row
+// can be locked.
+const sqlEnsureAggregates = `
 insert into aggregate_state (id, version) select distinct id, 0 from unnest($1::text[]) as a (id) order by id on conflict (id) do nothing`
 
-// sqlApplyBatchInOrder is sqlApplyBatch where the order of events is watched. $12 lets only the next version through (Gapless), $13 lets
-// everything through as it comes (AsTheyCome). It also returns the places of what was ignored, those of what came too early, and the
-// versions that the latter's aggregates had.
+// sqlApplyBatchInOrder is sqlApplyBatch with version tracking. $12 admits only the next version
+// (Gapless), and $13 admits every event in order of arrival (AsTheyCome). It also returns the
+// positions of the ignored and the early events, and the versions of the early events' aggregates.
 //
-// The aggregates are locked before the ids, and `reached` shows their newest versions. Versions of one aggregate that come in one batch follow each
-// other in it. What is let through is claimed; what is claimed and not the turn of is ignored; the rest moves stock as ever.
+// Aggregates are locked before the ids, and `reached` holds their newest versions. Several versions
+// of one aggregate in a batch are applied in sequence. Admitted events are claimed; of those, stale
+// ones are ignored, and the rest update the stock as usual.
 const sqlApplyBatchInOrder = `
 with recursive message as (
     select * from unnest($1::uuid[], $2::bigint[], $3::int[], $4::text[], $5::int[], $6::boolean[], $7::uuid[], $8::text[],
@@ -132,16 +139,17 @@ with recursive message as (
 select (select array_agg(place) from verdict where fits), (select array_agg(place) from verdict where not fits),
        (select array_agg(place) from late), (select array_agg(place) from early), (select array_agg(reached) from early)`
 
-// versionOf is the element of the versions' column.
+// versionOf is the element type of the version column.
 type versionOf struct{ *call }
 
 func (e versionOf) Int64Value() (pgtype.Int8, error) { return number(e.claim.Version) }
 
-// applyInOrder is apply where the order of events is watched. Both statements travel together and are one transaction.
+// applyInOrder is apply with version tracking. The two statements are pipelined, and form one
+// transaction.
 func (f *flight) applyInOrder(conn *pgx.Conn, calls []*call) ([]outcome, error) {
 	var applied, refused, ignored, early, reached []int64
 	var both pgx.Batch
-	both.Queue(sqlKnowAggregates, column{calls, func(c *call) any { return orderOf{c} }})
+	both.Queue(sqlEnsureAggregates, column{calls, func(c *call) any { return orderOf{c} }})
 	versions := column{calls, func(c *call) any { return versionOf{c} }}
 	arguments := append(arguments(calls), versions, f.order == Gapless, f.order == AsTheyCome)
 	both.Queue(sqlApplyBatchInOrder, arguments...).QueryRow(func(row pgx.Row) error {

@@ -30,7 +30,8 @@ func conformInOrder(t *testing.T, o inbox.Order, test func(*bench)) {
 	}
 }
 
-// version returns the claim of an order's event, whose sequence is 100 times the order's number and the version.
+// version returns the claim of an order's event, whose sequence is 100 times the order's number and
+// the version.
 func version(order, v int64) inbox.Claim {
 	c := claim(100*order + v)
 	c.OrderID, c.Version = fmt.Sprint("order-", order), v
@@ -123,8 +124,9 @@ func TestVersionsOfOneBatchFollowEachOther(t *testing.T) {
 	}
 }
 
-// Many events of few orders come at once, in any order, each twice, from as many callers as there are connections. Whatever the interleaving,
-// states rise, nothing locks up, and with Gapless nothing is left out.
+// Many events of few orders come at once, in any order, each twice, from as many callers as there
+// are connections. Whatever the interleaving, states rise, nothing locks up, and with Gapless
+// nothing is left out.
 func TestOrderHoldsUnderContention(t *testing.T) {
 	t.Parallel()
 	const orders, versions = 5, 10
@@ -153,7 +155,8 @@ func TestOrderHoldsUnderContention(t *testing.T) {
 	}
 }
 
-// drive applies all events from 16 callers, early ones again until it is their turn, and counts the results.
+// drive applies all events from 16 callers, early ones again until it is their turn, and counts the
+// results.
 func (b *bench) drive(events []inbox.Claim) map[event.Result]int {
 	b.Helper()
 	queue := make(chan inbox.Claim, len(events)) // room for all, so that putting one back never waits

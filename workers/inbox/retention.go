@@ -9,24 +9,24 @@ import (
 	"spillway/internal/postgres"
 )
 
-// Policies of forgetting, as profiles name them.
+// Retention policies, by their names in profiles.
 const (
 	RetainAll        = "none"       // every claim is kept
 	RetainDelete     = "delete"     // old claims are deleted
-	RetainPartitions = "partitions" // claims lie in partitions by time, and the old ones are dropped
+	RetainPartitions = "partitions" // claims are partitioned by time, and old partitions are dropped
 )
 
-// RetentionConfig is what a Retention needs.
+// RetentionConfig configures a Retention.
 type RetentionConfig struct {
 	DB     *postgres.DB  // on the run's schema; one connection is used
-	Policy string        // RetainDelete or RetainPartitions; the latter needs an inbox that was made with partitions of width Every
-	Keep   time.Duration // a claim goes when its message was due so long ago
-	Every  time.Duration // between two purges
+	Policy string        // RetainDelete, or RetainPartitions for an inbox created with partitions of width Every
+	Keep   time.Duration // a claim is purged this long after its message was due
+	Every  time.Duration // interval between purges
 	Gone   func(seqs []int64)
 }
 
-// Retention makes the inbox forget. What it forgot does not protect any more: a message that comes again after that is
-// applied again.
+// Retention purges old claims from the inbox. A message that is redelivered after its claim was
+// purged is applied again.
 type Retention struct {
 	cfg RetentionConfig
 
@@ -34,27 +34,28 @@ type Retention struct {
 	counts RetentionCounts // guarded by mu
 }
 
-// RetentionCounts is what the purges did and took.
+// RetentionCounts holds the counters and durations of the purges.
 type RetentionCounts struct {
-	Purges    int64 // that ran to their end
-	Claims    int64 // that were forgotten
-	Postponed int64 // purges put off, at least in part, since others were using the inbox
-	Failed    int64 // that the database did not carry out
+	Purges    int64 // completed purges
+	Claims    int64 // purged claims
+	Postponed int64 // purges that were deferred, at least in part, because the inbox was in use
+	Failed    int64 // purges that failed
 	Busy      time.Duration
 	Longest   time.Duration
 }
 
-// NewRetention returns a retention. Run purges.
+// NewRetention returns a Retention. Call Run to start purging.
 func NewRetention(cfg RetentionConfig) *Retention { return &Retention{cfg: cfg} }
 
-// Counts returns the sums so far.
+// Counts returns the counters so far.
 func (r *Retention) Counts() RetentionCounts {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.counts
 }
 
-// Run purges until ctx ends. A purge that fails is left to the next one: nothing depends on it but space.
+// Run purges until ctx is done. A failed purge is left to the next one, since it costs only disk
+// space.
 func (r *Retention) Run(ctx context.Context) {
 	ticker := time.Tick(r.cfg.Every)
 	for {
@@ -63,12 +64,12 @@ func (r *Retention) Run(ctx context.Context) {
 			return
 		case <-ticker:
 		}
-		began := time.Now()
-		n, err := r.purge(ctx, began)
+		started := time.Now()
+		n, err := r.purge(ctx, started)
 		if ctx.Err() != nil && err != nil {
 			return
 		}
-		r.note(n, time.Since(began), err)
+		r.record(n, time.Since(started), err)
 	}
 }
 
@@ -80,7 +81,7 @@ func (r *Retention) purge(ctx context.Context, now time.Time) (int64, error) {
 	return r.cfg.DB.Purge(ctx, before, r.cfg.Gone)
 }
 
-func (r *Retention) note(n int64, took time.Duration, err error) {
+func (r *Retention) record(n int64, took time.Duration, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	c := &r.counts

@@ -105,7 +105,8 @@ func (b *bench) wantState(want state) {
 	}
 }
 
-// lockStock holds the row of SKU 0, so that an Apply stops after its claim. The release may be called twice.
+// lockStock holds the row of SKU 0, so that an Apply stops after its claim. The release may be
+// called twice.
 func (b *bench) lockStock() (release func()) {
 	b.Helper()
 	tx := must.Get(b.db.Pool().Begin(b.Context()))(b)

@@ -11,10 +11,10 @@ import (
 	"spillway/internal/postgres"
 )
 
-// sqlApply is all that a transaction does as one statement. A statement is a transaction of its own, so claim, stock, event and
-// effect stand or fall together. Each part reads the part before it, which fixes their order: PostgreSQL leaves it open
-// otherwise. The update looks again at the newest version of a row that it had to wait for, so `available` is never
-// stale. No row comes back when the id was claimed before.
+// sqlApply does the work of the transaction strategy in one statement, so the claim, stock update,
+// event and effect are atomic. Each CTE reads the previous one to fix their order, which PostgreSQL
+// otherwise leaves undefined. The update rechecks the newest version of a row that it waited for,
+// so `available` is never stale. It returns no row if the id was already claimed.
 const sqlApply = `
 with claim as (
     insert into inbox (message_id, seq, instance) values ($1, $2, $3) on conflict (message_id) do nothing
@@ -40,8 +40,9 @@ with claim as (
 )
 select case when exists (select from effect where kind = 'reserved') then 'reserved' else 'refused' end from claim`
 
-// NewStatement returns the inbox that does all of it in one statement and one round trip. The statement commits by
-// itself, so an answer that is lost anywhere in it leaves the outcome open: postgres.ErrCommitUnknown.
+// NewStatement returns an inbox that uses one statement and one round trip per message. The
+// statement autocommits, so any lost response leaves the outcome unknown:
+// postgres.ErrCommitUnknown.
 func NewStatement(pool *pgxpool.Pool) Inbox { return &single{pool, applyStatement} }
 
 func applyStatement(ctx context.Context, conn *pgx.Conn, c Claim, k key) (event.Result, error) {

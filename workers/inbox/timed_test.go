@@ -25,18 +25,18 @@ create function slow() returns trigger language plpgsql as 'begin perform pg_sle
 create trigger slow after insert on inbox execute function slow()`))(t)
 
 			held := must.Get(pool.Acquire(t.Context()))(t)
-			began := time.Now()
+			started := time.Now()
 			short, cancel := context.WithTimeout(t.Context(), 4*delay)
 			defer cancel()
 			_, wait, err := inbox.ApplyTimed(short, box, claim(1))
-			if took := time.Since(began); err == nil || wait < took/4 || wait > took {
+			if took := time.Since(started); err == nil || wait < took/4 || wait > took {
 				t.Errorf("without a free connection: waited %v of %v, %v; want nearly all of it, and an error", wait, took, err)
 			}
 			held.Release()
 
-			began = time.Now()
+			started = time.Now()
 			result, wait, err := inbox.ApplyTimed(t.Context(), box, claim(1))
-			if took := time.Since(began); result != event.Applied || wait <= 0 || wait > took-delay {
+			if took := time.Since(started); result != event.Applied || wait <= 0 || wait > took-delay {
 				t.Errorf("with a slow statement: %v, %v; waited %v of %v, want at least %v at the database", result, err, wait, took, delay)
 			}
 		})

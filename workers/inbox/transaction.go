@@ -13,7 +13,7 @@ import (
 	"spillway/internal/postgres"
 )
 
-// rollbackTimeout bounds the ROLLBACK of an attempt that failed. A connection that does not manage it is thrown away.
+// rollbackTimeout limits the ROLLBACK of a failed attempt. After that, the connection is discarded.
 const rollbackTimeout = 2 * time.Second
 
 // The statements of a transaction. Tables are found through the search_path.
@@ -22,23 +22,26 @@ const (
 	sqlCommit   = `commit`
 	sqlRollback = `rollback`
 
-	// sqlClaim inserts the id or, when it is there, no row. Against a concurrent claim of the same id it waits until the
-	// other commits (no row) or rolls back (a row), so two can never both insert.
+	// sqlClaim inserts the id or, when it is there, no row. Against a concurrent claim of the same
+	// id it waits until the other commits (no row) or rolls back (a row), so two can never both
+	// insert.
 	sqlClaim = `insert into inbox (message_id, seq, instance) values ($1, $2, $3) on conflict (message_id) do nothing`
 
-	// sqlReserve moves units from available to reserved, or no row when there are too few or no such SKU. The row stays
-	// locked until COMMIT, so it comes as late in the transaction as it can.
+	// sqlReserve moves units from available to reserved, or no row when there are too few or no
+	// such SKU. The row stays locked until COMMIT, so it comes as late in the transaction as it
+	// can.
 	sqlReserve = `
 update stock
    set available = available - $2::bigint, reserved = reserved + $2::bigint, updated_at = clock_timestamp()
  where sku = $1 and available >= $2::bigint`
 
-	// sqlLogEffect appends to the effect log, which has no unique key: a second effect would show.
+	// sqlLogEffect appends to the effect log, which has no unique key, so that a duplicate effect
+	// is visible.
 	sqlLogEffect = `
 insert into effect_log (seq, instance, message_id, kind, sku, count) values ($1, $2, $3, $4, $5, $6)`
 
-	// sqlRefuse writes the outgoing event of a refusal. It is there already when the inbox has forgotten the claim of a message that comes again:
-	// the effect log, which has no unique key, shows that.
+	// sqlRefuse writes the outgoing event of a refusal. The event already exists if a message is
+	// redelivered after its claim was purged; the effect log then shows the duplicate.
 	sqlRefuse = `
 insert into inventory_outbox (id, message_id, type, payload)
 values ($1, $2, $3, jsonb_build_object('order_id', $4::text, 'correlation_id', $5::text, 'causation_id', $2::uuid,
@@ -48,9 +51,10 @@ on conflict (id) do nothing`
 
 type transaction struct{ order Order }
 
-// NewTransaction returns the inbox that runs one plain transaction per message in three round trips: BEGIN and claim,
-// reserve, log and COMMIT. Steps that need no answer in between travel together; a failed one makes the server skip the
-// rest of its trip, so COMMIT is never reached past an error. To watch the order of events takes no further trip.
+// NewTransaction returns an inbox that runs one plain transaction per message, in three round
+// trips: BEGIN and claim; reserve; log and COMMIT. The statements of a round trip are pipelined.
+// After an error the server skips the rest of them, so the COMMIT never runs. Version tracking
+// needs no extra round trip.
 func NewTransaction(pool *pgxpool.Pool, order Order) Inbox {
 	return &single{pool, transaction{order}.apply}
 }
@@ -69,10 +73,10 @@ func (t transaction) apply(ctx context.Context, conn *pgx.Conn, c Claim, k key) 
 		rollback(ctx, conn)
 		return event.Duplicate, nil
 	}
-	switch t.order.judge(c.Version, reached) {
+	switch t.order.classify(c.Version, reached) {
 	case early:
 		return 0, &GapError{Version: c.Version, Reached: reached}
-	case overtaken:
+	case stale:
 		return t.logAndCommit(ctx, conn, &c, k, event.Ignored)
 	}
 	if result, err = reserve(ctx, conn, &c); err != nil {
@@ -81,8 +85,8 @@ func (t transaction) apply(ctx context.Context, conn *pgx.Conn, c Claim, k key) 
 	return t.logAndCommit(ctx, conn, &c, k, result)
 }
 
-// beginAndClaim opens the transaction and claims the id. false means that another delivery of the message holds it. reached is the version
-// that the aggregate had, where that is watched.
+// beginAndClaim opens the transaction and claims the id. claimed is false if another delivery
+// already has. reached is the aggregate's previous version, if versions are tracked.
 func (t transaction) beginAndClaim(ctx context.Context, conn *pgx.Conn, c *Claim, k key) (claimed bool, reached int64, err error) {
 	var first pgx.Batch
 	first.Queue(sqlBegin)
@@ -107,8 +111,8 @@ func reserve(ctx context.Context, conn *pgx.Conn, c *Claim) (event.Result, error
 	return event.Applied, err
 }
 
-// logAndCommit appends the effect, writes the event of a refusal, and commits. The result counts only once COMMIT has
-// been answered.
+// logAndCommit logs the effect, writes the event of a refusal, and commits. The result is valid
+// only once the COMMIT has been acknowledged.
 func (t transaction) logAndCommit(ctx context.Context, conn *pgx.Conn, c *Claim, k key, result event.Result) (event.Result, error) {
 	var last pgx.Batch
 	if result == event.Refused {
@@ -126,8 +130,9 @@ func (t transaction) logAndCommit(ctx context.Context, conn *pgx.Conn, c *Claim,
 	return result, nil
 }
 
-// committed looks at the answer to COMMIT, which is ROLLBACK, and no error, for a transaction that had failed before. The
-// steps here cannot lead to it; it is checked since a commit believed is a message acked.
+// committed checks the response to COMMIT, which for a failed transaction is the tag ROLLBACK and
+// no error. The statements here cannot cause that, but a false commit would ack a message that was
+// not applied.
 func committed(tag pgconn.CommandTag) error {
 	if tag.String() != "COMMIT" {
 		return pgx.ErrTxCommitRollback
@@ -135,8 +140,8 @@ func committed(tag pgconn.CommandTag) error {
 	return nil
 }
 
-// rollback ends a transaction that came to nothing. Its own error is of no use: the connection then stays inside the
-// transaction, the pool throws it away on release, and the server rolls back when it goes.
+// rollback aborts the transaction and ignores errors. If it fails, the connection stays in the
+// transaction, the pool discards it on release, and the server rolls back.
 func rollback(ctx context.Context, conn *pgx.Conn) {
 	if conn.IsClosed() || conn.PgConn().TxStatus() == 'I' {
 		return
@@ -146,10 +151,10 @@ func rollback(ctx context.Context, conn *pgx.Conn) {
 	_, _ = conn.Exec(ctx, sqlRollback)
 }
 
-// kinds names the effects of results in the effect log.
+// kinds maps results to their names in the effect log.
 var kinds = [...]string{event.Applied: "reserved", event.Refused: "refused", event.Ignored: "ignored"}
 
-// reason says in a refusal's payload why it is one.
+// reason returns the reason in a refusal's payload.
 func (c *Claim) reason() string {
 	if c.Refuse {
 		return "forced"
@@ -159,8 +164,9 @@ func (c *Claim) reason() string {
 
 type commitKey struct{}
 
-// BeforeCommit returns a context in which the transaction strategy calls do when everything but the COMMIT of a claim is done.
-// The other strategies have no such moment: claim, effect and COMMIT travel together. A nil do changes nothing.
+// BeforeCommit returns a context that makes the transaction strategy call do just before the
+// COMMIT. The other strategies have no such point, because they send the claim, effect and COMMIT
+// together. If do is nil, ctx is returned unchanged.
 func BeforeCommit(ctx context.Context, do func()) context.Context {
 	if do == nil {
 		return ctx

@@ -11,7 +11,7 @@ import (
 
 // Settings is [scale.LimitSettings] with its former field names.
 type Settings struct {
-	Target time.Duration // a call that takes longer is too slow
+	Target time.Duration // a call that takes longer lowers the limit
 	Least  int           // at least 1
 	Most   int
 }

@@ -1,11 +1,11 @@
-// Package retry decides what becomes of a message whose handling failed: it goes to a retry tier, or it is parked.
+// Package retry decides whether a failed message goes to a retry tier or is parked.
 //
-// A decision is a pure function of the failure and the budget. The package holds no clock and no state, publishes
-// nothing, and does not class errors; workers and simulator call the same Decide. It is a leaf. All values are safe for
-// concurrent reads.
+// A decision is a pure function of the failure and the budget. The package has no clock, publishes
+// nothing, and does not classify errors; the workers and the simulator call the same Decide. It
+// imports no other spillway package. All values are safe for concurrent reads.
 //
-// Invariants: every decision is either one route or one reason; a transient or unknown failure is retried fewer times
-// than the budget has attempts; the zero Budget parks everything.
+// Invariants: every decision has either one route or one reason; a transient or unknown failure is
+// retried fewer times than the budget has attempts; the zero Budget parks everything.
 package retry
 
 import (
@@ -14,8 +14,8 @@ import (
 	"time"
 )
 
-// Reason says why a message is parked. The set is closed: reasons are metric labels and keys of results. The zero value
-// is no reason.
+// Reason is why a message is parked. The set is closed, because reasons are metric labels and keys
+// in results. The zero value means no reason.
 type Reason string
 
 // Reasons given by the caller, with a permanent failure.
@@ -29,51 +29,55 @@ const (
 	PermanentFailure    Reason = "permanent"  // any other permanent failure
 )
 
-// VersionMissing is the reason of an event that has waited in vain for those before it.
+// VersionMissing is the reason for an event whose predecessors did not arrive in time.
 const VersionMissing Reason = "version-missing"
 
-// Reasons of a budget that is used up.
+// Reasons for an exhausted budget.
 const (
 	AttemptsExhausted Reason = "attempts-exhausted"
 	UnknownExhausted  Reason = "unknown-exhausted"
 	AgeExhausted      Reason = "age-exhausted"
 	DeadlinePassed    Reason = "deadline-passed"
-	BudgetExhausted   Reason = "budget-exhausted" // of all messages together: more retries than their share
+	BudgetExhausted   Reason = "budget-exhausted" // the budget that all messages share; see Tokens
 )
 
-// DeliveryLimit is the broker's own reason: the message came back to its queue too often.
+// DeliveryLimit is the broker's own reason: the message was requeued too often.
 const DeliveryLimit Reason = "delivery-limit"
 
-// Reasons returns every reason, in the order in which they are reported. The slice is the caller's.
+// Reasons returns every reason, in reporting order. The caller may modify the slice.
 func Reasons() []Reason {
 	return append(PermanentReasons(), AttemptsExhausted, UnknownExhausted, AgeExhausted, DeadlinePassed, BudgetExhausted, VersionMissing, DeliveryLimit)
 }
 
-// PermanentReasons returns those that lie in the message: no attempt could have helped it. The slice is the caller's.
+// PermanentReasons returns the reasons that are inherent in the message, so that no retry could
+// help. The caller may modify the slice.
 func PermanentReasons() []Reason {
 	return []Reason{BadJSON, MissingField, UnknownSchema, EmptyID, ForbiddenTransition, Constraint, PermanentFailure}
 }
 
-// Class says what kind of failure it was. The zero value is invalid and is treated as Unknown: a failure that nobody
-// classed is a new defect.
+// Class is the kind of a failure. The zero value is invalid and is treated as Unknown, because an
+// unclassified failure indicates a new bug.
 type Class uint8
 
 const (
 	_ Class = iota
-	// Transient: a later attempt may not meet it (connection loss, deadlock, time-out, an unknown COMMIT).
+	// Transient failures may not recur: a lost connection, a deadlock, a timeout, a COMMIT with an
+	// unknown outcome.
 	Transient
-	// Permanent: every attempt would meet it. It parks at once.
+	// Permanent failures recur on every attempt. The message is parked immediately.
 	Permanent
-	// Unknown: an error of no known class. It has a smaller budget.
+	// Unknown failures are unclassified errors. They have a smaller budget.
 	Unknown
-	// NotYet: a read model is behind. It is retried until its deadline and costs no attempts.
+	// NotYet means that a read model is behind. The message is retried until its deadline, without
+	// using attempts.
 	NotYet
 )
 
 // Classes lists every class, in the order in which they are reported.
 var Classes = [...]Class{Transient, Permanent, Unknown, NotYet}
 
-// String returns the name used in headers and metric labels; "invalid" for the zero value and beyond the set.
+// String returns the name used in headers and metric labels, or "invalid" for the zero value and
+// undefined values.
 func (c Class) String() string {
 	if slices.Contains(Classes[:], c) {
 		return [...]string{Transient: "transient", Permanent: "permanent", Unknown: "unknown", NotYet: "not-yet"}[c]
@@ -85,7 +89,7 @@ func (c Class) String() string {
 type Route struct {
 	Key   string        // routing key at the retry exchange
 	Delay time.Duration // TTL of the queue
-	Max   time.Duration // with it, attempt n waits n times Delay, at most this long; 0 is the same delay each time
+	Max   time.Duration // if not 0, attempt n waits min(n x Delay, Max); otherwise each waits Delay
 
 	// Deprecated: Use Max, which takes precedence unless it is 0.
 	Most time.Duration
@@ -100,7 +104,8 @@ func (r Route) delay(attempt int) time.Duration {
 	return min(r.Delay*time.Duration(max(1, attempt)), limit)
 }
 
-// Tier is one step of the backoff. Its routes are the sub-tiers among which jitter picks; one route is no jitter.
+// Tier is one step of the backoff. Its routes are the sub-tiers among which jitter picks; a single
+// route means no jitter.
 type Tier struct {
 	Name   string // nominal, "5s"; the name that results and metrics use
 	Routes []Route
@@ -108,26 +113,27 @@ type Tier struct {
 
 // Budget bounds the retries of a message. The zero value parks every failure.
 type Budget struct {
-	Attempts        int           // attempts of a failure in all, the first included; 0 parks the first
+	Attempts        int           // total attempts, including the first; 0 parks on the first failure
 	UnknownAttempts int           // the same for unknown failures; more than Attempts has no effect
-	MaxAge          time.Duration // no retry is begun once a message is this old; 0 is no bound
+	MaxAge          time.Duration // no retry is scheduled once a message is this old; 0 for no limit
 	Tiers           []Tier        // attempt 1 goes to the first, and so on; later attempts stay in the last
 }
 
 // Failure is one failed attempt. Born, Now and Deadline are offsets on one time base.
 type Failure struct {
 	Class    Class
-	Reason   Reason        // of a permanent failure; PermanentFailure stands in for one outside the set
+	Reason   Reason        // for a permanent failure; an undefined reason becomes PermanentFailure
 	Attempt  int           // the attempt that failed, 1-based
-	Born     time.Duration // when the message occurred, or was redriven, which opens a new budget
+	Born     time.Duration // when the message occurred or was redriven; a redrive starts a new budget
 	Now      time.Duration
-	Deadline time.Duration // after which handling it is of no use; 0 is none
-	Until    time.Duration // of NotYet: when it has waited for long enough; 0 is never
-	Waited   time.Duration // of NotYet: for how long it has
+	Deadline time.Duration // handling the message is useless after this time; 0 for none
+	Until    time.Duration // for NotYet: when to stop waiting; 0 for never
+	Waited   time.Duration // for NotYet: how long it has waited
 	Spread   float64       // in [0, 1): picks the sub-tier; see Spread
 }
 
-// Decision is what to do: when Park is set, park for Reason; otherwise publish to Key, where the message lies for Delay.
+// Decision is the result of Decide. If Park is set, park the message for Reason; otherwise publish
+// it to Key, where it waits for Delay.
 type Decision struct {
 	Park   bool
 	Reason Reason
@@ -136,22 +142,22 @@ type Decision struct {
 	Delay  time.Duration
 }
 
-// Decide returns what becomes of a message after a failure. The first rule that holds decides:
+// Decide returns whether to retry or park a failed message. The first matching rule applies:
 //
 //  1. a permanent failure parks with its own reason;
-//  2. attempts used up: parks with AttemptsExhausted, or UnknownExhausted where the smaller budget was the one; a
-//     budget without tiers counts as used up;
+//  2. attempts used up: parks with AttemptsExhausted, or UnknownExhausted where the smaller budget
+//     applied; a budget without tiers counts as used up;
 //  3. a NotYet failure that has waited Until: parks with VersionMissing;
 //  4. Now - Born >= MaxAge: parks with AgeExhausted;
-//  5. the deadline has passed, or would have by the time the retry returns: parks with DeadlinePassed, since the
-//     attempt it would wait for is known to be of no use;
+//  5. the deadline has passed, or would have by the time the retry returns: parks with
+//     DeadlinePassed, since that attempt would be useless;
 //  6. otherwise it is retried.
 //
-// Rules 3 and 4 look at the age now and not at the age after the delay: a message is parked at most one delay later than its
-// budget says, and a tier longer than the budget left still gets its one attempt.
+// Rules 3 and 4 use the current age, not the age after the delay. So a message is parked at most
+// one delay late, and a tier longer than the remaining budget still gets its attempt.
 //
-// A NotYet failure with a deadline, an end of its wait or under an age budget skips rule 2: waiting is not failing. With none it would
-// wait for ever, so then its attempts count.
+// A NotYet failure skips rule 2 if Deadline, Until or MaxAge limits its wait. Otherwise it could
+// wait forever, so its attempts count.
 func (b *Budget) Decide(f Failure) Decision {
 	if f.Class == Permanent {
 		if slices.Contains(Reasons(), f.Reason) {
@@ -193,8 +199,9 @@ func (b *Budget) attemptsOver(f Failure) (Reason, bool) {
 	}
 }
 
-// route picks the tier by attempt and the sub-tier by spread. What waits goes to the last tier that is not longer than it has waited: it looks
-// often at first, and does not become a load of its own when it has to wait for long.
+// route picks the tier by attempt and the sub-tier by spread. A NotYet failure goes to the longest
+// tier that does not exceed its wait so far, so it polls often at first and adds little load during
+// a long wait.
 func (b *Budget) route(f Failure) (string, Route) {
 	step := f.Attempt
 	if f.Class == NotYet {
@@ -209,9 +216,10 @@ func (b *Budget) route(f Failure) (string, Route) {
 	return tier.Name, tier.Routes[min(max(i, 0), n-1)]
 }
 
-// Spread returns a number in [0, 1) that is the same for the same message, attempt and seed, and uniform over messages
-// and over attempts. It picks the sub-tier of a retry: messages that failed together come back apart, and a run can be
-// repeated. seq serves messages without an id.
+// Spread returns a number in [0, 1) that is the same for the same message, attempt and seed, and
+// uniform over messages and attempts. It picks the sub-tier of a retry, so messages that failed
+// together return at different times, and a run is reproducible. seq distinguishes messages without
+// an id.
 func Spread(messageID string, seq int64, attempt int, seed uint64) float64 {
 	h := mix(seed ^ 0x73707265_6164)
 	for i := range len(messageID) {
@@ -222,8 +230,8 @@ func Spread(messageID string, seq int64, attempt int, seed uint64) float64 {
 	return float64(h>>11) / (1 << 53)
 }
 
-// mix is the finaliser of SplitMix64 (Steele, Lea, Flood: Fast splittable pseudorandom number generators, 2014): every
-// bit of the input changes half of the output's.
+// mix is the finaliser of SplitMix64 (Steele, Lea, Flood: Fast splittable pseudorandom number
+// generators, 2014): every bit of the input changes half of the output's.
 func mix(x uint64) uint64 {
 	x += 0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9

@@ -11,7 +11,8 @@ import (
 	"spillway/workers/retry"
 )
 
-// setup returns a budget of 5 attempts, 2 for unknown failures, an hour, and three tiers with three sub-tiers each.
+// setup returns a budget of 5 attempts, 2 for unknown failures, an hour, and three tiers with three
+// sub-tiers each.
 func setup() *retry.Budget {
 	tier := func(name string, d time.Duration) retry.Tier {
 		return retry.Tier{Name: name, Routes: []retry.Route{

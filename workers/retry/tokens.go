@@ -5,16 +5,17 @@ import (
 	"time"
 )
 
-// TokenSettings is a budget of the retries of all messages together. It bounds what retries add to the load when much fails at
-// once, where the budget of each message alone multiplies it: a share of the first attempts, and a floor so that little
-// traffic can retry at all (M. Eriksen's RetryBudget in Finagle; Google's SRE book, chapter 21).
+// TokenSettings configures a retry budget that all messages share. When many messages fail at once,
+// per-message budgets multiply the load. This budget limits retries to a fraction of first
+// attempts, plus a floor so that low traffic can still retry (M. Eriksen's RetryBudget in Finagle;
+// Google's SRE book, chapter 21).
 type TokenSettings struct {
-	Ratio float64 // retries for each first attempt of the last TokenWindow; 0 is no such budget
-	Floor float64 // retries per second beside them
-	Defer bool    // what is over it waits in the last tier instead of being parked
+	Ratio float64 // retries allowed per first attempt in the last TokenWindow; 0 disables the budget
+	Floor float64 // additional retries per second
+	Defer bool    // a retry over budget waits in the last tier instead of being parked
 }
 
-// TokenWindow is how long a first attempt counts, and how long a retry is remembered.
+// TokenWindow is the sliding window over which first attempts and retries are counted.
 const TokenWindow = tokenSlots * tokenSlot
 
 const (
@@ -22,22 +23,23 @@ const (
 	tokenSlot  = time.Second
 )
 
-// Tokens keeps such a budget. It is safe for concurrent use. Times are offsets on one time base and may be a little out of order.
+// Tokens tracks a shared retry budget. It is safe for concurrent use. Times are offsets on one time
+// base and may be slightly out of order.
 type Tokens struct {
 	settings TokenSettings
 
-	mu    sync.Mutex // guards the rest
+	mu    sync.Mutex // guards slots
 	slots [tokenSlots]tokenCount
 }
 
-// tokenCount is what came in one slot of time; number says in which.
+// tokenCount holds the counts of the time slot with the given number.
 type tokenCount struct {
 	number int64
 	first  int
 	spent  int
 }
 
-// NewTokens returns a budget; nil, which allows everything, where the ratio is 0.
+// NewTokens returns a budget. If the ratio is 0 it returns nil, which allows every retry.
 func NewTokens(s TokenSettings) *Tokens {
 	if s.Ratio == 0 {
 		return nil
@@ -45,7 +47,7 @@ func NewTokens(s TokenSettings) *Tokens {
 	return &Tokens{settings: s}
 }
 
-// First notes the first attempt of a message.
+// First records the first attempt of a message.
 func (t *Tokens) First(now time.Duration) {
 	if t == nil {
 		return
@@ -77,7 +79,8 @@ func (t *Tokens) Spend(now time.Duration) bool {
 	return true
 }
 
-// slot returns the slot of a time, emptied when it was of a time before. A time before that of the slot counts as that.
+// slot returns the slot for now, and resets it if it holds older counts. If it holds newer counts,
+// now is counted with those.
 func (t *Tokens) slot(now time.Duration) *tokenCount {
 	number := int64(now / tokenSlot)
 	s := &t.slots[number%tokenSlots]
@@ -87,7 +90,7 @@ func (t *Tokens) slot(now time.Duration) *tokenCount {
 	return s
 }
 
-// Over returns what becomes of a retry that was decided and has no token.
+// Over returns the decision that replaces the retry d when no token is available.
 func (b *Budget) Over(d Decision, s TokenSettings) Decision {
 	if !s.Defer {
 		return park(BudgetExhausted)

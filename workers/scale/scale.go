@@ -1,88 +1,93 @@
-// Package scale decides how much may work at once: workers by the depth of their queue (Scale), handlers by how long they take (Limit). It
-// holds no clock, no lock, and starts nothing.
+// Package scale controls concurrency: [Scale] sets the number of workers from queue depth, and
+// [Limit] sets the number of concurrent handlers from their latency. The package has no clock,
+// locks or goroutines.
 package scale
 
 import "time"
 
-// Settings say how many workers there may be, and what one is worth.
+// Settings configures a Scale. Min and Max limit the number of workers.
 type Settings struct {
 	Min, Max int
-	Depth    int           // messages ready for each worker
-	Hold     time.Duration // how long fewer must have been enough before one goes
+	Depth    int           // target number of ready messages per worker
+	Hold     time.Duration // scale-down delay per worker
 
 	// Deprecated: Use Min and Max, which take precedence unless they are 0.
 	Least, Most int
 }
 
-// Scale decides how many workers a queue is worth, as autoscalers do: one for so many messages each, between a least and a most. It looks
-// at nothing else: whether more workers get more done is for the run to show. It is not safe for concurrent use. Times are offsets on one time base.
+// Scale derives a number of workers from queue depth, like a typical autoscaler: one worker per
+// Depth messages, between Min and Max. It ignores whether more workers increase throughput; that is
+// for the run to show. It is not safe for concurrent use. Times are offsets on one time base.
 type Scale struct {
-	settings Settings
-	enough   time.Duration // since when fewer would do; valid while over
-	over     bool
+	settings  Settings
+	overSince time.Duration // start of the scale-down delay; valid while over is set
+	over      bool
 }
 
-// New returns a decision for a queue that has not been looked at.
+// New returns an autoscaler.
 func New(s Settings) *Scale { return &Scale{settings: s.resolveDeprecated()} }
 
-// Want returns how many workers there should be, for how many there are and the messages that are ready: more at once, and one
-// fewer when that has been enough for long.
+// Want returns the desired number of workers, given the current number and the number of ready
+// messages. It scales up immediately, and down by one worker each time that fewer would have
+// sufficed for Hold.
 func (s *Scale) Want(now time.Duration, workers, ready int) int {
-	worth := (ready + s.settings.Depth - 1) / s.settings.Depth
-	worth = min(s.settings.Max, max(s.settings.Min, worth))
-	if worth >= workers {
+	desired := (ready + s.settings.Depth - 1) / s.settings.Depth
+	desired = min(s.settings.Max, max(s.settings.Min, desired))
+	if desired >= workers {
 		s.over = false
-		return worth
+		return desired
 	}
 	if !s.over {
-		s.over, s.enough = true, now
+		s.over, s.overSince = true, now
 	}
-	if now-s.enough < s.settings.Hold {
+	if now-s.overSince < s.settings.Hold {
 		return workers
 	}
-	s.enough = now
+	s.overSince = now
 	return workers - 1
 }
 
-// LimitSettings bound the limit and say what is slow.
+// LimitSettings configures a Limit.
 type LimitSettings struct {
-	Target time.Duration // a call that takes longer is too slow
+	Target time.Duration // a call that takes longer lowers the limit
 	Min    int           // at least 1
 	Max    int
 }
 
-// fall is what one round of slow calls leaves of the limit: enough to end an overload of a quarter at once, and not so much that
-// one slow call in a round costs half of the goodput, as TCP's 0.5 would.
-const fall = 0.8
+// decreaseFactor is applied to the limit after one round of slow calls. It is small enough to end a
+// 25% overload at once, but one slow call does not cost half of the goodput, as with TCP's 0.5.
+const decreaseFactor = 0.8
 
-// Limit decides how many handlers may work at once, from how long they take. What they call slows down when it has too much to
-// do; then fewer at once get as much done, and each in less time. The rule is TCP's, additive increase and multiplicative decrease
-// (V. Jacobson: Congestion avoidance and control, SIGCOMM 1988), with the service time in the place of a lost packet:
+// Limit is an adaptive limit on concurrent handlers. An overloaded dependency slows down, so fewer
+// concurrent calls achieve the same throughput at lower latency. The rule is TCP's additive
+// increase and multiplicative decrease (V. Jacobson: Congestion avoidance and control, SIGCOMM
+// 1988), with a slow call as the congestion signal:
 //
-//	a call at or under the target, all places taken    limit + 1 / limit      one more for each round of calls
-//	a call above it, or one that failed                limit x 0.8            once for each round
+//	call within the target, limit fully used    limit + 1 / limit    +1 per round of calls
+//	slower or failed call                       limit x 0.8          at most once per round
 //
 // It is not safe for concurrent use. Times are offsets on one time base.
 type Limit struct {
-	settings LimitSettings
-	value    float64
-	fallen   time.Duration // when it fell last
+	settings    LimitSettings
+	value       float64
+	decreasedAt time.Duration // time of the last decrease
 }
 
-// NewLimit returns a limit that begins with the least.
+// NewLimit returns a limit that starts at s.Min.
 func NewLimit(s LimitSettings) *Limit { return &Limit{settings: s, value: float64(s.Min)} }
 
-// Value returns how many may work at once.
+// Value returns the number of handlers that may run concurrently.
 func (l *Limit) Value() int { return int(l.value) }
 
-// Done takes a call into account: when it began and ended, whether it came to a result, and whether all places were taken, since
-// a limit that nobody meets says nothing about more.
+// Done records a call: its start and end, whether it succeeded, and whether the limit was fully
+// used. A limit that is not fully used does not grow, since there is no evidence that more would
+// work.
 func (l *Limit) Done(started, ended time.Duration, succeeded, full bool) {
 	switch {
 	case !succeeded || ended-started > l.settings.Target:
-		if started >= l.fallen { // one that began before the last fall saw the load before it
-			l.value = max(float64(l.settings.Min), l.value*fall)
-			l.fallen = ended
+		if started >= l.decreasedAt { // a call that started before the last decrease reflects the earlier load
+			l.value = max(float64(l.settings.Min), l.value*decreaseFactor)
+			l.decreasedAt = ended
 		}
 	case full:
 		l.value = min(float64(l.settings.Max), l.value+1/l.value)

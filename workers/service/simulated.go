@@ -5,36 +5,37 @@ import (
 	"time"
 )
 
-// Shares says how often handlers fail by themselves. Each is in [0, 1] and together they are at most 1. The zero value
-// never fails.
+// Shares holds the probabilities of simulated handler failures. Each is in [0, 1], and their sum is
+// at most 1. The zero value never fails.
 type Shares struct {
-	Transient float64 // of the attempts at messages that are none of the next three
-	Permanent float64 // of the messages
-	Refused   float64 // of the messages
-	Dies      float64 // of the messages
-	Unknown   float64 // of the attempts at messages that are none of these three
+	Transient float64 // per attempt, for messages that are not Permanent, Refused or Dies
+	Permanent float64 // per message
+	Refused   float64 // per message
+	Dies      float64 // per message
+	Unknown   float64 // per attempt, like Transient
 }
 
-// SimulatedResult is what becomes of one attempt by the will of the profile. The zero value is None: the handler does its work.
+// SimulatedResult is the simulated outcome of one attempt. The zero value is None: the handler runs
+// normally.
 type SimulatedResult uint8
 
-// Fates, in the order of Shares.
+// Simulated results, in the order of Shares.
 const (
 	None SimulatedResult = iota
 	Transient
 	Permanent
 	Refused
-	Dies // the handler ends without a result, each time
+	Dies // the handler crashes on every attempt
 	Unknown
 )
 
-// Draw returns the fate of one attempt at one message.
+// Draw returns the simulated result of one attempt at one message.
 //
-// Permanent, Refused and Dies are properties of the message, drawn by its sequence alone: every attempt at it, on every
-// worker and after every redelivery, meets the same, as with a body that cannot be read or a SKU out of stock. Transient
-// and Unknown are properties of the moment, drawn anew for each attempt at the messages left. So a message marked
-// permanent parks on attempt 1, exactly the shares Permanent and Refused of the messages are expected to end that way,
-// and a later attempt of the rest fails no more often than the first.
+// Permanent, Refused and Dies are properties of the message and depend only on its sequence number.
+// Every attempt has the same result, on any worker and after any redelivery, as with an unreadable
+// body or a SKU that is out of stock. Transient and Unknown are sampled for each attempt at the
+// remaining messages. So a permanent failure parks on attempt 1, the expected fractions of such
+// messages are exactly Permanent and Refused, and later attempts fail no more often than the first.
 func Draw(s Shares, seed uint64, seq int64, attempt int) SimulatedResult {
 	if s == (Shares{}) {
 		return None
@@ -45,13 +46,13 @@ func Draw(s Shares, seed uint64, seq int64, attempt int) SimulatedResult {
 	return pick(uniform(seed, saltAttempt, seq, attempt), part{Transient, s.Transient}, part{Unknown, s.Unknown})
 }
 
-// part is a fate and its probability.
+// part is a result and its probability.
 type part struct {
 	result SimulatedResult
 	share  float64
 }
 
-// pick returns each fate with its probability, None otherwise.
+// pick returns each result with its probability, and otherwise None.
 func pick(u float64, parts ...part) SimulatedResult {
 	for _, p := range parts {
 		if u < p.share {
@@ -62,19 +63,20 @@ func pick(u float64, parts ...part) SimulatedResult {
 	return None
 }
 
-// SharedCapacity is a service behind the handlers that works on so many calls at once, whatever calls it: a payment provider with a few
-// servers, say. The others wait in line, in order. A call keeps its place when its caller has given up, since nobody tells the
-// service: that work is spent for nothing, and it is what lets an overload outlast its cause (N. Bronson et al.: Metastable
-// failures in distributed systems, HotOS 2021).
+// SharedCapacity models a downstream service that processes a fixed number of calls concurrently,
+// such as a payment provider with a few servers. Other calls wait in FIFO order. The service still
+// processes a call whose caller has timed out. This wasted work is what lets an overload outlast
+// its cause (N. Bronson et al.: Metastable failures in distributed systems, HotOS 2021).
 //
-// With s slots and a service time of t its capacity is s / t calls per second. It is a calculation and needs no processor time, so
-// that the capacity is the same on every machine. It is safe for concurrent use; nil has no bound.
+// With s slots and a service time of t, the capacity is s / t calls per second. The model is
+// computed and burns no CPU time, so its capacity is the same on every machine. It is safe for
+// concurrent use; nil means unlimited capacity.
 type SharedCapacity struct {
 	mu   sync.Mutex // guards free
 	free []time.Duration
 }
 
-// NewSharedCapacity returns a service with so many slots, all free; nil for 0.
+// NewSharedCapacity returns an idle service with the given number of slots, or nil for 0.
 func NewSharedCapacity(slots int) *SharedCapacity {
 	if slots == 0 {
 		return nil
@@ -82,7 +84,7 @@ func NewSharedCapacity(slots int) *SharedCapacity {
 	return &SharedCapacity{free: make([]time.Duration, slots)}
 }
 
-// Call returns how long a call is under way that comes now and takes so much work: the wait in line, then the work.
+// Call returns the latency of a call that arrives at now: its time in the queue plus work.
 func (s *SharedCapacity) Call(now, work time.Duration) time.Duration {
 	if s == nil {
 		return work

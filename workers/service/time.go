@@ -1,8 +1,11 @@
-// Package service simulates the work of a handler: how long it takes and whether it fails by itself.
+// Package service simulates a handler's service time and failures, and is not to be confused with
+// workers.Service (workers.Pool), which is the worker pool.
 //
-// Both are drawn from the message's sequence, the attempt and the run's seed, by hash and not from a stream: the order
-// in which workers take messages changes nothing, and a run can be repeated. The package waits for nothing and knows no
-// clock; workers and simulator make the same draws. It is a leaf. All values are safe for concurrent use, and all but Station immutable.
+// Samples are hashes of the message's sequence number, the attempt and the run's seed, rather than
+// values from a random stream. They are therefore independent of the order in which workers receive
+// messages, and a run is reproducible. The package never sleeps and has no clock; the workers and
+// the simulator get the same samples. It imports no other spillway package. All values are safe for
+// concurrent use, and all but SharedCapacity are immutable.
 package service
 
 import (
@@ -12,7 +15,7 @@ import (
 	"time"
 )
 
-// Distributions of service times, as profiles name them.
+// Service time distributions, by their names in profiles.
 const (
 	Fixed       = "fixed"
 	Uniform     = "uniform"
@@ -22,13 +25,14 @@ const (
 
 // Errors of NewTime.
 var (
-	// ErrUnknownDistribution is returned for a name that is none of the four.
-	ErrUnknownDistribution = errors.New("unknown distribution of service times")
-	// ErrBadTime is returned for a negative time, a minimum above the maximum, or a sigma that is negative or no number.
-	ErrBadTime = errors.New("impossible service time")
+	// ErrUnknownDistribution is returned for an unknown distribution name.
+	ErrUnknownDistribution = errors.New("unknown service time distribution")
+	// ErrBadTime is returned for a negative time, a minimum above the maximum, or a sigma that is
+	// negative or not finite.
+	ErrBadTime = errors.New("invalid service time")
 )
 
-// Time draws service times. The zero value draws 0.
+// Time is a distribution of service times. The zero value always draws 0.
 //
 // With u uniform over (0, 1) and z standard normal, both of one draw:
 //
@@ -37,7 +41,8 @@ var (
 //	exponential  -mean x ln(u)
 //	lognormal    exp(m + sigma x z)   m = ln(mean) - sigma^2 / 2
 //
-// so that mean is the mean of the distribution in each case; the median of lognormal is below it, by exp(-sigma^2 / 2).
+// so that mean is the mean of the distribution in each case; the median of lognormal is below it,
+// by exp(-sigma^2 / 2).
 type Time struct {
 	distribution    string
 	mean, low, high float64 // nanoseconds
@@ -45,8 +50,9 @@ type Time struct {
 	seed            uint64
 }
 
-// NewTime returns a distribution. mean serves fixed, exponential and lognormal; low and high serve uniform; sigma
-// serves lognormal; what does not serve is not looked at. Its errors wrap ErrUnknownDistribution or ErrBadTime.
+// NewTime returns a distribution. Fixed, Exponential and Lognormal use mean; Uniform uses low and
+// high; Lognormal also uses sigma. Unused parameters are ignored. Errors wrap
+// ErrUnknownDistribution or ErrBadTime.
 func NewTime(distribution string, mean, low, high time.Duration, sigma float64, seed uint64) (Time, error) {
 	t := Time{
 		distribution: distribution, mean: float64(mean), low: float64(low), high: float64(high), sigma: sigma, seed: seed,
@@ -65,7 +71,7 @@ func (t Time) check() error {
 		return require(t.low >= 0 && t.low <= t.high, "min is negative or above max")
 	case Lognormal:
 		if !(t.sigma >= 0) || math.IsInf(t.sigma, 0) {
-			return fmt.Errorf("%w: sigma is negative or no number", ErrBadTime)
+			return fmt.Errorf("%w: sigma is negative or not finite", ErrBadTime)
 		}
 		return require(t.mean >= 0, "the mean is negative")
 	default:
@@ -80,8 +86,8 @@ func require(holds bool, otherwise string) error {
 	return fmt.Errorf("%w: %s", ErrBadTime, otherwise)
 }
 
-// Draw returns the service time of one attempt at one message, never negative and at most MaxTime. The same seed,
-// sequence and attempt always give the same time.
+// Draw returns the service time of one attempt at one message, never negative and at most MaxTime.
+// The same seed, sequence and attempt always give the same time.
 func (t Time) Draw(seq int64, attempt int) time.Duration {
 	return time.Duration(min(t.nanoseconds(uniform(t.seed, saltTime, seq, attempt)), float64(MaxTime)))
 }
@@ -94,7 +100,8 @@ func (t Time) IsZero() bool {
 	return t.mean == 0
 }
 
-// MaxTime bounds a drawn service time. Exponential and lognormal have no end, and a handler has a time-out far below.
+// MaxTime caps a sampled service time. Exponential and lognormal distributions are unbounded, and
+// handler timeouts are far shorter.
 const MaxTime = 24 * time.Hour
 
 func (t Time) nanoseconds(u float64) float64 {
@@ -111,22 +118,25 @@ func (t Time) nanoseconds(u float64) float64 {
 	}
 }
 
-// Salts keep the draws of one message apart: whether it fails must not depend on how long it takes.
+// Salts keep the samples of one message independent: whether it fails must not depend on how long
+// it takes.
 const (
 	saltTime    = 0x73657276_69636574
 	saltMessage = 0x6d657373_61676566
 	saltAttempt = 0x61747465_6d707466
 )
 
-// uniform returns a number in (0, 1), both ends excluded, since logarithms and the inverse of the error function are
-// infinite there. It is the same for the same arguments and independent between different ones.
+// uniform returns a number in (0, 1), both ends excluded, since logarithms and the inverse of the
+// error function are infinite there. It is the same for the same arguments and independent between
+// different ones.
 func uniform(seed, salt uint64, seq int64, attempt int) float64 {
 	h := mix(mix(mix(seed^salt)^uint64(seq)) ^ uint64(attempt))
 	return (float64(h>>12) + 0.5) / (1 << 52)
 }
 
-// mix is the finaliser of SplitMix64 (Steele, Lea, Flood: Fast splittable pseudorandom number generators, 2014): every
-// bit of the input changes half of the output's. The retry package has its own copy, as both are leaves.
+// mix is the finaliser of SplitMix64 (Steele, Lea, Flood: Fast splittable pseudorandom number
+// generators, 2014): every input bit changes half of the output bits. Package retry has its own
+// copy, so that neither imports another package.
 func mix(x uint64) uint64 {
 	x += 0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9

@@ -156,7 +156,7 @@ func TestMake_missedHasAReason(t *testing.T) {
 		"the limit of the handlers is 32.0 msg/s":        {50, []string{"workers.service.mean=8s", "workers.concurrency=1"}},
 		"the consumer timeout is 30 min":                 {0.05, append(slow, "workers.prefetch=20")},
 		"handlers exceed workers.handler_timeout=10s":    {0.05, slow[:1]},
-		"a run would refuse these settings":              {20, []string{"workers.service.mean=1s", "workers.scale.most=4"}},
+		"a run would reject these settings":              {20, []string{"workers.service.mean=1s", "workers.scale.most=4"}},
 	} {
 		wantText(t, planSingle(t, plan.Ask{Rate: row.rate}, row.sets...), "MISSED", want)
 	}

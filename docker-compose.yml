@@ -1,6 +1,6 @@
 # The servers that spillway measures against, Prometheus, and Grafana with its dashboards, for machines with a Docker engine:
 #
-#   docker compose up --detach --wait       # then open http://127.0.0.1:3000, which shows the board "Run overview"
+#   docker compose up --detach --wait       # then open http://127.0.0.1:3000, which shows the dashboard "Run overview"
 #   export SPILLWAY_USER=$(id -u):$(id -g)  # who owns the results
 #   docker compose run --rm spillway run steady
 #
@@ -18,9 +18,9 @@
 #   docker compose --profile '*' down --volumes
 #
 # If a container ends, `docker compose logs` says why. Everything listens on loopback only. Set SPILLWAY_PASSWORD for another
-# password, and SPILLWAY_AMQP_PORT and its neighbours (see the included file) where ports are taken. Prometheus, Grafana and
-# spillway use the host's network, because a run serves its metrics on the host's loopback; Docker Desktop has to be told to
-# allow that.
+# password, and SPILLWAY_AMQP_PORT and the like (see the included file) if ports are in use. Prometheus, Grafana and
+# spillway use the host's network, because a run serves its metrics on the host's loopback; in Docker Desktop, enable host
+# networking.
 include:
   - internal/stack/compose/compose.yml
 
@@ -31,7 +31,7 @@ services:
     environment:
       GF_SERVER_HTTP_ADDR: 127.0.0.1
       GF_SERVER_HTTP_PORT: ${SPILLWAY_GRAFANA_PORT:-3000}
-      # No login exists: everyone on this machine may look, nobody has a default password to try.
+      # Anonymous read access on loopback, and no account with a default password.
       GF_AUTH_ANONYMOUS_ENABLED: "true"
       GF_AUTH_ANONYMOUS_ORG_ROLE: Viewer
       GF_SECURITY_DISABLE_INITIAL_ADMIN_CREATION: "true"
@@ -51,12 +51,12 @@ services:
       prometheus:
         condition: service_healthy
 
-  # Not started by `up`: it is a command and ends. It runs as SPILLWAY_USER, who must be able to write to the folder results.
+  # Not started by `up`: it is a command and ends. It runs as SPILLWAY_USER, who must be able to write to the results directory.
   spillway:
     build: .
     image: spillway
     profiles: [run]
-    init: true # as first process, spillway would not hear a second Ctrl-C
+    init: true # as PID 1, spillway would ignore a second Ctrl-C
     stop_grace_period: 3m # after a stop it drains and audits, for a minute each by default
     network_mode: host
     user: ${SPILLWAY_USER:-1000:1000}

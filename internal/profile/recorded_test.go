@@ -57,7 +57,7 @@ func TestARecordedProfileKeepsFurtherKeysApart(t *testing.T) {
 	}
 }
 
-func TestOneProfileInTwoTexts(t *testing.T) {
+func TestSame(t *testing.T) {
 	t.Parallel()
 	const text = "name: a\nload: {rate: 5, duration: 10s}\n"
 	for name, c := range map[string]struct {
@@ -66,6 +66,7 @@ func TestOneProfileInTwoTexts(t *testing.T) {
 	}{
 		"a default written out": {text + "workers: {count: 2}\n", true},
 		"Windows line ends":     {strings.ReplaceAll(text, "\n", "\r\n"), true},
+		"another description":   {text + "description: reworded\nadapted: [reworded]\n", true},
 		"another rate":          {strings.ReplaceAll(text, "5", "6"), false},
 		"what cannot be parsed": {"name: [", false},
 	} {

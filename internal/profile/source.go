@@ -159,13 +159,17 @@ func overlay(complete, written any, path string, unknown map[string]any) any {
 	}
 }
 
-// Same reports whether two documents describe the same profile, ignoring formatting and explicit
-// defaults.
+// Same reports whether two documents describe the same profile, ignoring formatting, explicit
+// defaults and prose, whose wording can differ between builds.
 func Same(a, b []byte) bool {
 	if bytes.Equal(a, b) {
 		return true
 	}
 	one, errA := Parse(Source{Data: a}, nil)
 	other, errB := Parse(Source{Data: b}, nil)
-	return errA == nil && errB == nil && bytes.Equal(Marshal(one), Marshal(other))
+	if errA != nil || errB != nil {
+		return false
+	}
+	other.Description, other.Adapted = one.Description, one.Adapted
+	return bytes.Equal(Marshal(one), Marshal(other))
 }

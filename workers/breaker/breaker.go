@@ -13,7 +13,7 @@
 // Cancel. Every state change starts a new generation, and tickets of older generations are ignored:
 // a handler that started before the breaker opened can neither close nor reopen it. The caller
 // decides what counts as a failure. A problem with the message itself, such as a permanent failure
-// or a refusal, indicates nothing about the database and should be reported as a success.
+// or a refusal, indicates nothing about the database, so the workers cancel its ticket.
 //
 // The package has no clock, locks or goroutines. Every method that needs the time takes it as now,
 // an offset on one monotonic base. Time never moves backwards: a smaller now counts as the largest
@@ -134,7 +134,7 @@ func (b *Breaker) Done(t Ticket, success bool, now time.Duration) {
 	}
 }
 
-// Cancel returns a ticket whose handler never ran, and frees its probe slot.
+// Cancel returns a ticket without an outcome, and frees its probe slot.
 func (b *Breaker) Cancel(t Ticket, now time.Duration) {
 	b.advance(now)
 	if slot := b.held(t); slot != nil {

@@ -112,7 +112,7 @@ api: ## fail when the public Go packages break a release: apidiff, and a program
 	go test -C tools/api -count=1 .
 
 verify: $(WEB) ## fail when a generated file is out of date, and name the command that updates it
-	go test -count=1 -run 'IsTheCommittedOne$$|^TestThePageOfMetrics|^TestTheDashboardsAre|^TestWhatIsReleased' ./grafana ./internal/cli ./internal/measure/metrics ./internal/profile ./internal/ui/web
+	go test -count=1 -run 'IsTheCommittedOne$$|^TestThePageOfMetrics|^TestTheDashboardsAre|^TestReleasedNames' ./grafana ./internal/cli ./internal/measure/metrics ./internal/profile ./internal/ui/web
 
 ##@ Regenerate files
 
@@ -120,7 +120,7 @@ schema: ## regenerate the profile schema, docs/profile.md and the table of fault
 	go test ./internal/profile -count=1 -update
 
 released: ## add new names (flags, keys, metrics, codes) to the list of released names
-	go test ./internal/cli -count=1 -run TestWhatIsReleasedStays -update
+	go test ./internal/cli -count=1 -run TestReleasedNames -update
 
 api-data: ## regenerate the API data of each release in tools/api/testdata; needs the Git history
 	go test -C tools/api -count=1 . -update

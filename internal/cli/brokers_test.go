@@ -61,7 +61,7 @@ func TestBroker_defaultsToURIScheme(t *testing.T) {
 		"typed, beside a variable":   {"steady", rabbit, map[string]string{other: nats}, []string{"--broker", "jetstream"}, result.ExitUsage, "and broker is jetstream"},
 		"typed, beside a broker":     {"steady", nats, map[string]string{"SPILLWAY_BROKER": "rabbitmq"}, nil, result.ExitEnvironment, nats},
 		"typed, of another scheme":   {"steady", "sqs+http://" + closedAddress(t), nil, []string{"--broker", "kafka"}, result.ExitUsage, "--uri is an address of sqs, and broker is kafka"},
-		"typed, and of none":         {"steady", "http://" + closedAddress(t), nil, []string{"--broker", "sqs"}, result.ExitUsage, "not the address of an SQS service"},
+		"typed, and of none":         {"steady", "http://" + closedAddress(t), nil, []string{"--broker", "sqs"}, result.ExitUsage, "invalid SQS address"},
 	} {
 		args := append([]string{row.profile}, row.sets...)
 		if row.uri != "" {

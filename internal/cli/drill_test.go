@@ -24,7 +24,7 @@ func TestDrill_skipsClusterDrillWithContainers(t *testing.T) {
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	must.Do(t, os.WriteFile(filepath.Join(path, "docker"), []byte("#!/bin/sh\n"), 0o755)) // a working container engine
 	code, out, errs := runCommand(t, "", "drill", "leader-loss", "partition", "--source", "compose", "-o", t.TempDir())
-	if code != result.ExitInvalid || strings.Count(out, "skipped") != 2 || !strings.Contains(out, "containers are of a single node") {
+	if code != result.ExitInvalid || strings.Count(out, "skipped") != 2 || !strings.Contains(out, "containers run a single node only") {
 		t.Errorf("exit %d, want %d and both skipped\n%s\n%s", code, result.ExitInvalid, out, errs)
 	}
 }

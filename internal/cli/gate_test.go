@@ -51,13 +51,13 @@ func TestGate_passesEqualAndFailsSlowerRuns(t *testing.T) {
 	if code, out, errs := runCommand(t, "", "gate", "--baseline", g.baseline, "--results", g.same); code != result.ExitPass || !strings.HasPrefix(out, "PASS  busy") {
 		t.Errorf("the same: exit %d\n%s%s", code, out, errs)
 	}
-	if code, out, errs := runCommand(t, "", "gate", "--against", g.same, "--results", g.slowed); code != result.ExitMissed || !strings.HasPrefix(out, "FAIL  busy: do not merge it as it is; rates.applied_per_second: worse by") {
+	if code, out, errs := runCommand(t, "", "gate", "--against", g.same, "--results", g.slowed); code != result.ExitMissed || !strings.HasPrefix(out, "FAIL  busy: regression; rates.applied_per_second: worse by") {
 		t.Errorf("the slowed copy against runs of another build: exit %d\n%s%s", code, out, errs)
 	}
 	files := t.TempDir()
 	code, out, errs := runCommand(t, "", "gate", "--baseline", g.baseline, "--results", g.slowed, "--markdown", filepath.Join(files, "a.md"),
 		"--junit", filepath.Join(files, "a.xml"), "--bench", filepath.Join(files, "a.txt"), "--csv", filepath.Join(files, "a.csv"))
-	if code != result.ExitMissed || !strings.HasPrefix(out, "FAIL  busy: do not merge it as it is; rates.applied_per_second: worse by 9.3 %") {
+	if code != result.ExitMissed || !strings.HasPrefix(out, "FAIL  busy: regression; rates.applied_per_second: worse by 9.3 %") {
 		t.Errorf("the slowed copy: exit %d\n%s%s", code, out, errs)
 	}
 	for name, begins := range map[string]string{"a.md": "**FAIL", "a.xml": "<?xml", "a.txt": "Unit rates", "a.csv": "time,revision,status"} {
@@ -80,7 +80,7 @@ func TestAccept_copiesReplayFileIntoBaseline(t *testing.T) {
 		t.Fatalf("exit %d\n%s%s", code, out, errs)
 	}
 	must.Do(t, os.RemoveAll(home))
-	const want = "the baseline is from other settings, load.duration: 3s against 4s"
+	const want = "the baseline has different settings (load.duration: 3s vs 4s)"
 	for _, candidate := range [][]string{nil, {filepath.Join(moved, "p.yaml")}} {
 		args := append([]string{"gate", "--baseline", baseline, "--set", "load.duration=4s"}, candidate...)
 		if code, out, errs := runCommand(t, "", args...); code != result.ExitInvalid || !strings.Contains(errs, want) {
@@ -117,7 +117,7 @@ func TestGate_neverPassesWithoutData(t *testing.T) {
 			for _, run := range []string{"03", "04", "05", "06", "07", "08", "09", "10"} {
 				must.Do(t, os.RemoveAll(filepath.Join(g.same, run)))
 			}
-		}, "", result.ExitInvalid, "10 and 2 runs are too few to rule out chance"},
+		}, "", result.ExitInvalid, "10 and 2 runs are too few for statistical significance"},
 		"a metric without samples": {nil, "gate --baseline BASELINE --results SAME --metric latency_seconds.relay_lag.p99",
 			result.ExitInvalid, "latency_seconds.relay_lag.p99: no samples in 10 of 10 runs of the baseline"},
 		"a metric that no result has": {nil, "gate --baseline BASELINE --results SAME --metric latency_seconds.sojurn.p99",
@@ -138,9 +138,9 @@ func TestGate_neverPassesWithoutData(t *testing.T) {
 				r.Profile = []byte(`{"load":{"rate":400}}`)
 			}
 			g.accept(t, time.Now(), runs)
-		}, "", result.ExitInvalid, "the baseline is from other settings, load.rate: 400 against 900"},
+		}, "", result.ExitInvalid, "the baseline has different settings (load.rate: 400 vs 900"},
 		"another load, before anything is run": {nil, "gate --baseline BASELINE --set load.rate=400",
-			result.ExitInvalid, "the baseline is from other settings, load.rate: 900 against 400"},
+			result.ExitInvalid, "the baseline has different settings (load.rate: 900 vs 400"},
 		"a history of other metrics, before anything is run": {func(t *testing.T, g gateFixture) {
 			writeTestFile(t, g.same+".csv", "time,revision,status,latency_seconds.sojourn.p99,latency_seconds.sojourn.p99.ratio\n")
 		}, "gate --baseline BASELINE --csv SAME.csv", result.ExitUsage, "has other columns"},
@@ -150,28 +150,28 @@ func TestGate_neverPassesWithoutData(t *testing.T) {
 		}, "", result.ExitInvalid, "has expired; accept a new one"},
 		"a baseline without runs":              {func(t *testing.T, g gateFixture) { g.accept(t, time.Now(), nil) }, "", result.ExitInvalid, "holds no result of a run, only a profile"},
 		"a wait that may be shorter than none": {nil, "gate --baseline BASELINE --results SAME --min-wait-effect -1ms", result.ExitUsage, "--min-wait-effect"},
-		"no baseline":                          {nil, "gate --baseline SAME --results SAME", result.ExitUsage, "holds no baseline; make one with --accept REASON"},
+		"no baseline":                          {nil, "gate --baseline SAME --results SAME", result.ExitUsage, "holds no baseline; create one with --accept REASON"},
 		"a metric that is neither better nor worse": {nil, "gate --baseline BASELINE --results SAME --metric messages.offered",
 			result.ExitUsage, "whether more of it is worse is not known"},
 		"accepting into no folder":   {nil, "gate --against SAME --results SLOWED --accept slower", result.ExitUsage, "name it with --baseline"},
-		"accepting without a reason": {nil, "gate --baseline BASELINE --results SAME --accept=", result.ExitUsage, "a baseline is accepted with a reason"},
+		"accepting without a reason": {nil, "gate --baseline BASELINE --results SAME --accept=", result.ExitUsage, "accepting a baseline requires a reason"},
 		"accepting over what is no baseline": {func(t *testing.T, g gateFixture) {
 			resulttest.Write(t, filepath.Join(filepath.Dir(g.same), "runs"), resulttest.Runs(1, 40, 1))
-		}, "gate --baseline ALL gate --accept first", result.ExitUsage, "belongs to no baseline"},
+		}, "gate --baseline ALL gate --accept first", result.ExitUsage, "is not part of a baseline"},
 		"accepting a run that broke a guarantee": {func(t *testing.T, g gateFixture) {
 			runs := resulttest.Runs(10, 40, 2)
 			runs[3].Verdict, runs[3].Run.ExitCode = result.Fail, result.ExitBroken
 			resulttest.Write(t, g.same, runs)
 			writeTestFile(t, filepath.Join(g.same, "01", result.FileProfile), "name: busy\nload: {rate: 900, duration: 6s}\n")
-		}, "gate --baseline BASELINE --results SAME --accept first", result.ExitUsage, "run run-2-4 is no measure for others: it broke a guarantee"},
+		}, "gate --baseline BASELINE --results SAME --accept first", result.ExitUsage, "run run-2-4 cannot serve as a baseline: it broke a guarantee"},
 		"accepting a run twice": {func(t *testing.T, g gateFixture) {
 			runs := resulttest.Runs(10, 40, 2)
 			runs[7].Run.ID = runs[3].Run.ID
 			resulttest.Write(t, g.same, runs)
 			writeTestFile(t, filepath.Join(g.same, "01", result.FileProfile), "name: busy\nload: {rate: 900, duration: 6s}\n")
-		}, "gate --baseline BASELINE --results SAME --accept first", result.ExitUsage, "run run-2-4 is no measure for others: it is there twice"},
+		}, "gate --baseline BASELINE --results SAME --accept first", result.ExitUsage, "run run-2-4 cannot serve as a baseline: it is a duplicate"},
 		"a folder without runs": {nil, "gate --baseline BASELINE --results ALL",
-			result.ExitUsage, "holds no result of a run; want the folder of a run, or of several"},
+			result.ExitUsage, "holds no result of a run; specify the directory of a run, or of several runs"},
 		"accepting over a baseline of another version": {func(t *testing.T, g gateFixture) {
 			writeTestFile(t, filepath.Join(g.baseline, "baseline.json"), `{"schema":"spillway.baseline/7"}`)
 		}, "gate --baseline BASELINE gate --accept first", result.ExitInvalid, "remove that folder"},
@@ -183,9 +183,9 @@ func TestGate_neverPassesWithoutData(t *testing.T) {
 			runs[3].Verdict, runs[3].Run.ExitCode = result.Fail, result.ExitBroken
 			resulttest.Write(t, g.same, runs)
 		}, "compare SLOWED SAME", result.ExitBroken, "broke a guarantee"},
-		"pairs that are none": {removeOneRun, "compare --paired SAME SLOWED", result.ExitInvalid, "are no pairs"},
+		"pairs that are none": {removeOneRun, "compare --paired SAME SLOWED", result.ExitInvalid, "cannot be paired"},
 		"pairs of two builds that are none": {removeOneRun, "gate --against SAME --results SLOWED",
-			result.ExitInvalid, "9 runs of the baseline and 10 of the candidate are no pairs"},
+			result.ExitInvalid, "9 runs of the baseline and 10 of the candidate cannot be paired"},
 		"runs of one build":                     {nil, "gate --against SAME", result.ExitUsage, "goes with --results"},
 		"runs of another build, and a baseline": {nil, "gate --against SAME --baseline BASELINE --results SLOWED", result.ExitUsage, "takes the place of --baseline"},
 	} {
@@ -238,20 +238,20 @@ func TestGate_reportsBrokenGuaranteeWithoutComparableRuns(t *testing.T) {
 	}
 	resulttest.Write(t, g.same, was)
 	args := []string{"gate", "--against", g.same, "--results", g.slowed, "--undecided", "pass"}
-	if code, out, errs := runCommand(t, "", args...); code != result.ExitInvalid || !strings.HasPrefix(out, "INVALID  busy: nothing was decided; comparable: the baseline has no run") {
+	if code, out, errs := runCommand(t, "", args...); code != result.ExitInvalid || !strings.HasPrefix(out, "INVALID  busy: cannot be judged; comparable: the baseline has no valid run") {
 		t.Errorf("nothing broke: exit %d\n%s%s", code, out, errs)
 	}
 	turned := []string{"gate", "--against", g.slowed, "--results", filepath.Join(g.same, "01")}
 	now[6].Verdict, now[6].Run.ExitCode = result.Fail, result.ExitBroken
 	resulttest.Write(t, g.slowed, now)
-	if code, out, errs := runCommand(t, "", turned...); code != result.ExitInvalid || !strings.Contains(errs, "10 runs of the baseline and 1 of the candidate are no pairs") {
+	if code, out, errs := runCommand(t, "", turned...); code != result.ExitInvalid || !strings.Contains(errs, "10 runs of the baseline and 1 of the candidate cannot be paired") {
 		t.Errorf("the baseline broke one, and the runs are no pairs: exit %d\n%s%s", code, out, errs)
 	}
-	if code, out, errs := runCommand(t, "", args...); code != result.ExitBroken || !strings.Contains(out, "do not merge it; guarantees: its exit code says so (run run-3-7)") {
+	if code, out, errs := runCommand(t, "", args...); code != result.ExitBroken || !strings.Contains(out, "broken guarantee; guarantees: see its exit code (run run-3-7)") {
 		t.Errorf("a run broke a guarantee: exit %d\n%s%s", code, out, errs)
 	}
 	must.Do(t, os.RemoveAll(filepath.Join(g.same, "03")))
-	if code, out, errs := runCommand(t, "", args...); code != result.ExitBroken || !strings.Contains(out, "are no pairs") {
+	if code, out, errs := runCommand(t, "", args...); code != result.ExitBroken || !strings.Contains(out, "cannot be paired") {
 		t.Errorf("a run broke a guarantee, and the runs are no pairs: exit %d\n%s%s", code, out, errs)
 	}
 }
@@ -263,7 +263,7 @@ func TestAccept_storesRunsWithTheirProfile(t *testing.T) {
 	if code, out, errs := runCommand(t, "", "gate", "--baseline", g.baseline, "--results", g.slowed, "--accept", "safer, and slower"); code != result.ExitPass || !strings.Contains(out, "with 10 recorded runs") {
 		t.Fatalf("exit %d\n%s%s", code, out, errs)
 	}
-	if code, out, errs := runCommand(t, "", "gate", "--baseline", g.baseline, "--results", g.slowed); code != result.ExitInvalid || !strings.Contains(errs, "a run says nothing against itself") {
+	if code, out, errs := runCommand(t, "", "gate", "--baseline", g.baseline, "--results", g.slowed); code != result.ExitInvalid || !strings.Contains(errs, "a run cannot be compared with itself") {
 		t.Errorf("what was accepted, against itself: exit %d\n%s%s", code, out, errs)
 	}
 	resulttest.Write(t, g.slowed, resulttest.Runs(10, 44, 7))

@@ -104,7 +104,7 @@ func TestPlan_exitCodes(t *testing.T) {
 		"the same beside another":            {[]string{good, service, "--rate", "100"}, result.ExitInvalid, "a service of your own"},
 		"a profile for a service":            {[]string{good, "--predict", exampleService}, result.ExitUsage, "profile inventory cannot be planned: it is for a service of your own"},
 		"an objective without samples":       {[]string{good, "--rate", "100", "--slo", "messages.lost==0"}, result.ExitInvalid, "messages.lost"},
-		"a storm without an outage":          {[]string{good, "--rate", "100", "--slo", "retry_storm.recovery_seconds<60s"}, result.ExitInvalid, "without an outage there is no storm"},
+		"a storm without an outage":          {[]string{good, "--rate", "100", "--slo", "retry_storm.recovery_seconds<60s"}, result.ExitInvalid, "there is no retry storm without --outage"},
 		"more than was measured":             {[]string{slow, "--rate", "90", "--outage", "1m", "--slo", "retry_storm.recovery_seconds<45s", "--set", "workers.breaker.enabled=true"}, result.ExitInvalid, ""},
 		"an objective that is none":          {[]string{good, "--rate", "100", "--slo", "messages.lots==0"}, result.ExitUsage, "did you mean"},
 		"no folder of a run":                 {[]string{filepath.Join(good, "x"), "--rate", "100"}, result.ExitUsage, "there is no result.json"},

@@ -36,7 +36,7 @@ func TestProfileList_describesEachProfile(t *testing.T) {
 	if code != result.ExitPass || len(lines) != 12 {
 		t.Fatalf("exit %d with\n%s\nwant 12 profiles", code, out)
 	}
-	const want = "steady            A constant load well below what two cores carry end to end, with nothing broken."
+	const want = "steady            A constant load without faults, well below the end-to-end capacity of two cores."
 	if lines[8] != want {
 		t.Errorf("got %q, want %q", lines[8], want)
 	}

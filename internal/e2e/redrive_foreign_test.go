@@ -212,7 +212,7 @@ func TestRedriveForeign_NeedsPermissions(t *testing.T) {
 	if d := s.reject(t, 1); d.UserId != s.login(t) {
 		t.Errorf("user_id %q", d.UserId)
 	}
-	s.redrive(t, narrow, 0, "warning: not checked", 0, "--routing-key", "work", "--drop-user-id")
+	s.redrive(t, narrow, 0, "warning: could not check", 0, "--routing-key", "work", "--drop-user-id")
 	if d := s.reject(t, 1); d.UserId != "" {
 		t.Errorf("user_id %q", d.UserId)
 	}

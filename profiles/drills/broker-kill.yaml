@@ -1,6 +1,6 @@
 name: broker-kill
 description: >-
-  RabbitMQ is killed (SIGKILL) under load and restarted. The drill passes if every confirmed message
+  The broker is killed (SIGKILL) under load and restarted. The drill passes if every confirmed message
   survives, unconfirmed messages are republished with the same id, and each message takes effect
   once.
 

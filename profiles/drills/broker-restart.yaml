@@ -1,6 +1,6 @@
 name: broker-restart
 description: >-
-  RabbitMQ is stopped gracefully under load and restarted. The drill passes if every confirmed
+  The broker is stopped gracefully under load and restarted. The drill passes if every confirmed
   message survives, unconfirmed messages are republished with the same id, and each message takes
   effect once.
 

@@ -22,7 +22,7 @@ func TestReader_badKindMustFitMessages(t *testing.T) {
 		"the example's order":     {missing, "order.json", ""},
 		"a field that is nowhere": {"[{kind: bad-json, share: 0.1}, {kind: unknown-schema, share: 0.1, field: /version}]", "order.json", "load.bad.1.kind: order.json: there is no field /version\n"},
 		"a number":                {"[{kind: out-of-range, share: 0.1, field: /count}]", "order.json", ""},
-		"a text for a number":     {"[{kind: out-of-range, share: 0.1, field: /sku}]", "order.json", "load.bad.0.kind: order.json: there is no number in the field\n"},
+		"a text for a number":     {"[{kind: out-of-range, share: 0.1, field: /sku}]", "order.json", "load.bad.0.kind: order.json: the field is not a number\n"},
 		"one message without it":  {missing, "a.jsonl", "load.bad.0.kind: a.jsonl: message 2: there is no field /sku\n"},
 	} {
 		_, _, got := checkExample(t, map[string]string{"a.jsonl": `{"sku": "a"}` + "\n{}"}, map[string]string{"message.body": row.body, "load.bad": row.bad})

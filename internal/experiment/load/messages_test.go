@@ -129,7 +129,7 @@ func TestCaptured_sentInOrderWithRunIDs(t *testing.T) {
 func TestCaptured_problems(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct{ file, text, id, want string }{
-		"a line that is cut":     {"a.jsonl", "{}\n{\"a\"", "message_id", "message.body: a.jsonl: line 2, column 4: a line has to be a whole document of JSON: unexpected end of JSON input\n"},
+		"a line that is cut":     {"a.jsonl", "{}\n{\"a\"", "message_id", "message.body: a.jsonl: line 2, column 4: each line must be a complete JSON document: unexpected end of JSON input\n"},
 		"no field for the id":    {"a.jsonl", `{"id": "x"}` + "\n\n" + `{"id": 7}`, "body:/id", "message.id: a.jsonl: line 3: that field holds no string that the message id could replace\n"},
 		"a name of a template's": {"a.json", "[" + wholeMessage + "]", "message_id", "message.body: holds captured messages: give the file the extension .jsonl to send them one by one\n"},
 	} {

@@ -140,7 +140,7 @@ func TestUnparsedTrafficIsForwardedAndBlind(t *testing.T) {
 		"AMQP 1.0":      {join(service([]byte("AMQP\x03\x01\x00\x00")), broker(protocolHeader)), errVersion.Error()},
 		"HTTP":          {join(service([]byte("GET / HTTP/1.1\r\nHost: x\r\n\r\n")), broker([]byte("HTTP/1.1 200 OK\r\n\r\n"))), errProtocol.Error()},
 		"a huge frame":  {join(opened, service(rawFrame(frame.TypeBody, 1, make([]byte, maxFrame)))), errFrameSize.Error()},
-		"a 4 GiB frame": {join(opened, broker([]byte{3, 0, 1, 255, 255, 255, 255})), "malformed AMQP frame: a payload of 4294967295 bytes"},
+		"a 4 GiB frame": {join(opened, broker([]byte{3, 0, 1, 255, 255, 255, 255})), "malformed AMQP frame: payload of 4294967295 bytes is too large"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newLink(t)

@@ -137,8 +137,8 @@ func blindScenarios() []scenario {
 		return scenario{name: name, traffic: traffic, want: []string{"Consuming q", "Delivered #0 q", "Blind " + reason}}
 	}
 	return []scenario{
-		blind("no end octet", service(bytes.Replace(heartbeat, []byte{0xCE}, []byte{0}, 1)), "malformed AMQP frame: it does not end with the end octet"),
-		blind("a short method", service(ch1.method(frame.BasicAck)), "malformed AMQP frame: a value is cut short"),
+		blind("no end octet", service(bytes.Replace(heartbeat, []byte{0xCE}, []byte{0}, 1)), "malformed AMQP frame: missing frame-end octet"),
+		blind("a short method", service(ch1.method(frame.BasicAck)), "malformed AMQP frame: truncated value"),
 		blind("an unknown frame type", broker(rawFrame(9, 1, nil)), errFrameType.Error()),
 		blind("content without a method", service(ch1.message(1)), errContentOrder.Error()),
 		blind("a method inside content", broker(ch1.deliverMethod("c", 2), ch1.deliver(3, 1)), errContentOrder.Error()),

@@ -88,8 +88,8 @@ func TestReport_advisesOnDirectoryWithoutPage(t *testing.T) {
 		"cannot be rendered again; open ":                         {directory(report.FileAnswer, `{"command":"sweep"}`, result.FileReport, "")},
 		"not an answer that this build reads":                     {directory(report.FileAnswer, `{"command":"gate","metrics":3}`)},
 		"--format csv is for single runs":                         {gated, "--format", "csv"},
-		"give it as the only argument":                            {gated, gated},
-		"is not the folder of a run":                              {t.TempDir()},
+		"pass it as the only argument":                            {gated, gated},
+		"is not a run directory":                                  {t.TempDir()},
 	} {
 		if code, out, errs := runCommand(t, "", append([]string{"report"}, args...)...); code != result.ExitUsage || out != "" || !strings.Contains(errs, want) {
 			t.Errorf("exit %d, %q, want %q", code, errs, want)

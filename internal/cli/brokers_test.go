@@ -56,11 +56,11 @@ func TestBroker_defaultsToURIScheme(t *testing.T) {
 		"of two stacks, the usual":   {"steady", "", map[string]string{"SPILLWAY_URI": rabbit, other: nats}, nil, result.ExitEnvironment, rabbit},
 		"of two stacks, the named":   {"steady", "", map[string]string{"SPILLWAY_URI": rabbit, other: nats}, []string{"--broker", "jetstream"}, result.ExitEnvironment, nats},
 		"the only one of a stack":    {"steady", "", map[string]string{other: nats}, []string{"--set", "broker=jetstream"}, result.ExitEnvironment, nats},
-		"another than the profile's": {named, nats, nil, nil, result.ExitUsage, "--uri is an address of jetstream, and broker is rabbitmq"},
-		"another than that of a set": {"steady", nats, nil, []string{"--set", "broker=rabbitmq"}, result.ExitUsage, "and broker is rabbitmq"},
-		"typed, beside a variable":   {"steady", rabbit, map[string]string{other: nats}, []string{"--broker", "jetstream"}, result.ExitUsage, "and broker is jetstream"},
+		"another than the profile's": {named, nats, nil, nil, result.ExitUsage, "--uri is an address of jetstream, but the broker is rabbitmq"},
+		"another than that of a set": {"steady", nats, nil, []string{"--set", "broker=rabbitmq"}, result.ExitUsage, "but the broker is rabbitmq"},
+		"typed, beside a variable":   {"steady", rabbit, map[string]string{other: nats}, []string{"--broker", "jetstream"}, result.ExitUsage, "but the broker is jetstream"},
 		"typed, beside a broker":     {"steady", nats, map[string]string{"SPILLWAY_BROKER": "rabbitmq"}, nil, result.ExitEnvironment, nats},
-		"typed, of another scheme":   {"steady", "sqs+http://" + closedAddress(t), nil, []string{"--broker", "kafka"}, result.ExitUsage, "--uri is an address of sqs, and broker is kafka"},
+		"typed, of another scheme":   {"steady", "sqs+http://" + closedAddress(t), nil, []string{"--broker", "kafka"}, result.ExitUsage, "--uri is an address of sqs, but the broker is kafka"},
 		"typed, and of none":         {"steady", "http://" + closedAddress(t), nil, []string{"--broker", "sqs"}, result.ExitUsage, "invalid SQS address"},
 	} {
 		args := append([]string{row.profile}, row.sets...)
@@ -102,7 +102,7 @@ func TestSetFlag_overridesFlagVariable(t *testing.T) {
 		"SPILLWAY_REPEAT": {"1000", "the budget is too small", []string{"sweep", "tune-prefetch", "--budget", "20s", "--set", "sweep.repeat=2"}},
 		"SPILLWAY_VARY": {"load.rat=[1,2]", "the budget is too small", []string{"sweep", "steady", "--budget", "20s",
 			"--set", "sweep.vary=[{key: load.rate, values: [100, 200]}]"}},
-		"SPILLWAY_RATES": {"-5", "has no rate that could be changed", []string{"search", "steady", "--for", "outage", "--set", "load.rate=30", "--set", "load.mode=closed"}},
+		"SPILLWAY_RATES": {"-5", "has no rate to vary", []string{"search", "steady", "--for", "outage", "--set", "load.rate=30", "--set", "load.mode=closed"}},
 		"SPILLWAY_FAULT": {"pigeon", "--rates -5", []string{"search", "steady", "--for", "outage", "--rates", "30,-5", "--set", "faults=[{kind: postgres.stop, from: 1s, for: 1s}]"}},
 	} {
 		if err := callIn(t, map[string]string{variable: row.value}, row.args...); exitCode(err) != result.ExitUsage || !strings.Contains(err.Error(), row.want) {
@@ -245,7 +245,7 @@ func TestServerFlags_errorNamesOriginOfValue(t *testing.T) {
 func TestDrill_brokerDefaultsToURIScheme(t *testing.T) {
 	t.Parallel()
 	nats := "nats://" + closedAddress(t)
-	for set, want := range map[string]string{"load.rate=10": "skipped", "broker=rabbitmq": "and broker is rabbitmq"} {
+	for set, want := range map[string]string{"load.rate=10": "skipped", "broker=rabbitmq": "but the broker is rabbitmq"} {
 		_, out, errs := runCommand(t, "", "drill", "consumer-timeout", "--uri", nats, "--postgres", "postgres://"+closedAddress(t)+"/d", "--set", set, "-o", t.TempDir())
 		if !strings.Contains(out+errs, want) {
 			t.Errorf("--set %s: %q is not in\n%s\n%s", set, want, out, errs)

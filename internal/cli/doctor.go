@@ -74,7 +74,8 @@ Exit codes:
   2    invalid flags or profile
   6    a requirement is missing`,
 		Example: `  spillway doctor
-  spillway doctor --uri amqp://user@localhost/ --postgres postgres://user@localhost/postgres --profile outage
+  spillway doctor --profile outage
+  spillway doctor --uri amqp://user@localhost/ --postgres postgres://user@localhost/postgres
   spillway doctor --clean`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.doctor(cmd.Context(), &f) },

@@ -115,8 +115,8 @@ func TestDoctor_reportsNoClusterWithContainers(t *testing.T) {
 	code, out, _ := runCommand(t, "", "doctor", "--source", "compose")
 	output := strings.Join(strings.Fields(out), " ")
 	for _, want := range []string{
-		"note faults: broker.kill not tried", "note faults: broker.node-kill it takes a cluster",
-		"note faults: broker.leader-loss it takes a cluster", "note faults: broker.partition it takes a cluster",
+		"note faults: broker.kill not checked", "note faults: broker.node-kill needs a cluster",
+		"note faults: broker.leader-loss needs a cluster", "note faults: broker.partition needs a cluster",
 	} {
 		if code != result.ExitPass || !strings.Contains(output, want) {
 			t.Errorf("exit %d, and %q is not in\n%s", code, want, out)

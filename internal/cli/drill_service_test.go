@@ -15,12 +15,12 @@ const exampleProfile = "../../examples/inventory/spillway.yaml"
 func TestDrill_serviceUsageErrors(t *testing.T) {
 	t.Parallel()
 	for want, args := range map[string][]string{
-		"want one of steady-load,":     {exampleProfile, "--only", "steady"},
-		"does not go with other names": {exampleProfile, "poison"},
-		"has its own faults":           {exampleProfile, "--set", "faults.0.for=1s"},
-		"has no service of your own":   {"../../profiles/steady.yaml"},
-		"--only needs a profile":       {"poison", "--only", "steady-load"},
-		"is neither a file":            {"missing.yaml"},
+		"want one of steady-load,":            {exampleProfile, "--only", "steady"},
+		"cannot be combined with drill names": {exampleProfile, "poison"},
+		"has its own faults":                  {exampleProfile, "--set", "faults.0.for=1s"},
+		"defines no service":                  {"../../profiles/steady.yaml"},
+		"--only needs a profile":              {"poison", "--only", "steady-load"},
+		"is neither a file":                   {"missing.yaml"},
 	} {
 		if code, _, errs := runCommand(t, "", append([]string{"drill"}, args...)...); code != result.ExitUsage || !strings.Contains(errs, want) {
 			t.Errorf("%v: exit %d, want %d and %q in\n%s", args, code, result.ExitUsage, want, errs)

@@ -65,11 +65,11 @@ func TestEnvironment_setsEveryRunFlag(t *testing.T) {
 func TestEnvironment_invalidVariableIsUsageError(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]string{
-		"SPILLWAY_KEEP":     `SPILLWAY_KEEP: bad value "oops"; want true or false`,
-		"SPILLWAY_MAX_TIME": `SPILLWAY_MAX_TIME: bad value "oops"; want a duration such as 90s`,
-		"SPILLWAY_LABEL":    `SPILLWAY_LABEL: bad value "oops"; want key=value`,
+		"SPILLWAY_KEEP":     `SPILLWAY_KEEP: invalid value "oops"; want true or false`,
+		"SPILLWAY_MAX_TIME": `SPILLWAY_MAX_TIME: invalid value "oops"; want a duration such as 90s`,
+		"SPILLWAY_LABEL":    `SPILLWAY_LABEL: invalid value "oops"; want key=value`,
 	} {
-		code, output := executeWithEnv(t, map[string]string{name: "oops"}, func(*cobra.Command) { t.Error("the verb ran") }, "run", "steady")
+		code, output := executeWithEnv(t, map[string]string{name: "oops"}, func(*cobra.Command) { t.Error("the command ran") }, "run", "steady")
 		if code != result.ExitUsage || output != want {
 			t.Errorf("%s: exit %d with %q, want %q", name, code, output, want)
 		}
@@ -172,12 +172,12 @@ func TestCommandLine_usageErrorsExitTwoWithAdvice(t *testing.T) {
 		"a redrive of no queue":        {[]string{"redrive"}, "name the parking queue"},
 		"a redrive into its own queue": {[]string{"redrive", "--from", "a", "--to", "a"}, "the same queue"},
 		"a redrive without a rate":     {[]string{"redrive", "--from", "a", "--to", "b", "--rate", "0"}, "--rate 0"},
-		"work without a run":           {[]string{"redrive", "--from", "a", "--to", "b", "--work"}, "needs the folder of a run"},
-		"a removal of everything":      {[]string{"redrive", "--from", "a", "--remove"}, "--remove is for good: choose the messages"},
-		"a removal to another queue":   {[]string{"redrive", "--from", "a", "--to", "b", "--remove", "--id", "x"}, "--remove moves nothing"},
-		"a queue on another broker":    {[]string{"init", "--queue", "a", "--uri", "nats://" + closedAddress(t)}, "can be measured on RabbitMQ only"},
+		"work without a run":           {[]string{"redrive", "--from", "a", "--to", "b", "--work"}, "requires a run directory"},
+		"a removal of everything":      {[]string{"redrive", "--from", "a", "--remove"}, "--remove deletes permanently; select the messages"},
+		"a removal to another queue":   {[]string{"redrive", "--from", "a", "--to", "b", "--remove", "--id", "x"}, "--remove cannot be combined with --to"},
+		"a queue on another broker":    {[]string{"init", "--queue", "a", "--uri", "nats://" + closedAddress(t)}, "can read queue definitions from RabbitMQ only"},
 		"a redrive of no run":          {[]string{"redrive", "/none"}, "no such file"},
-		"a redrive of no ids":          {[]string{"redrive", "--from", "a", "--to", "b", "--ids", "/dev/null"}, "would choose every message"},
+		"a redrive of no ids":          {[]string{"redrive", "--from", "a", "--to", "b", "--ids", "/dev/null"}, "would select every message"},
 		"no profile to check":          {[]string{"profile", "validate"}, "requires at least 1 arg(s)"},
 		"two profiles to show":         {[]string{"profile", "show", "steady", "outage"}, "accepts 1 arg(s), received 2"},
 		"no such profile":              {[]string{"profile", "show", "none"}, `"none" is neither a file nor a built-in profile`},
@@ -185,7 +185,7 @@ func TestCommandLine_usageErrorsExitTwoWithAdvice(t *testing.T) {
 		"a setting in vain":            {[]string{"profile", "show", "steady", "--set", "load.rat=5"}, `did you mean "rate"?`},
 		"a source that does not exist": {[]string{"stack", "up", "--source", "moon"}, `--source "moon": want root, host or compose`},
 		"a time to live below zero":    {[]string{"stack", "up", "--ttl", "-1s"}, "--ttl -1s: want 0 or more"},
-		"nodes of none that has some":  {[]string{"stack", "up", "--nodes", "3", "--services", "sqs"}, "--nodes 3: sqs has one node here"},
+		"nodes of none that has some":  {[]string{"stack", "up", "--nodes", "3", "--services", "sqs"}, "--nodes 3: sqs cannot be clustered"},
 		"no such service":              {[]string{"stack", "up", "--services", "postgres,pigeon"}, `--services "pigeon"`},
 	} {
 		code, out, errs := runCommand(t, "", row.args...)
@@ -197,8 +197,9 @@ func TestCommandLine_usageErrorsExitTwoWithAdvice(t *testing.T) {
 
 func TestHelp_printedByBareParentCommand(t *testing.T) {
 	t.Parallel()
-	for _, group := range [][]string{{}, {"stack"}, {"profile"}} {
-		if code, out, _ := runCommand(t, "", group...); code != result.ExitPass || !strings.Contains(out, "Available Commands:") {
+	for parent, want := range map[string]string{"": "Run benchmarks:\n  drill ", "stack": "Commands:\n  down ", "profile": "Commands:\n  keys "} {
+		group := strings.Fields(parent)
+		if code, out, _ := runCommand(t, "", group...); code != result.ExitPass || !strings.Contains(out, want) {
 			t.Errorf("%v: exit %d with %q, want the help", group, code, out)
 		}
 	}
@@ -207,7 +208,7 @@ func TestHelp_printedByBareParentCommand(t *testing.T) {
 func TestHelp_mentionsEnvironmentAndHidesInternalFlags(t *testing.T) {
 	t.Parallel()
 	code, out, _ := runCommand(t, "", "stack", "up", "--help")
-	if code != result.ExitPass || !strings.Contains(out, "every flag is also SPILLWAY_<NAME>") || strings.Contains(out, "--supervisor") {
+	if code != result.ExitPass || !strings.Contains(out, "Every flag can also be set as SPILLWAY_<NAME>") || strings.Contains(out, "--supervisor") {
 		t.Errorf("exit %d with\n%s", code, out)
 	}
 }

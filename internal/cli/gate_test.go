@@ -80,7 +80,7 @@ func TestAccept_copiesReplayFileIntoBaseline(t *testing.T) {
 		t.Fatalf("exit %d\n%s%s", code, out, errs)
 	}
 	must.Do(t, os.RemoveAll(home))
-	const want = "the baseline has different settings (load.duration: 3s vs 4s)"
+	const want = "the baseline has different load settings, load.duration: 3s vs 4s"
 	for _, candidate := range [][]string{nil, {filepath.Join(moved, "p.yaml")}} {
 		args := append([]string{"gate", "--baseline", baseline, "--set", "load.duration=4s"}, candidate...)
 		if code, out, errs := runCommand(t, "", args...); code != result.ExitInvalid || !strings.Contains(errs, want) {
@@ -97,7 +97,7 @@ func TestGate_runsNothingWithoutMetrics(t *testing.T) {
 	if code, out, errs := runCommand(t, "", "gate", "--baseline", baseline, "--accept", "first", filepath.Join(home, "p.yaml")); code != result.ExitPass {
 		t.Fatalf("exit %d\n%s%s", code, out, errs)
 	}
-	const want = "set service.done.sql or service.done.event in its profile, or choose with --metric what to judge"
+	const want = "set service.done.sql or service.done.event in its profile, or choose the metrics to judge with --metric"
 	if code, out, errs := runCommand(t, "", "gate", "--baseline", baseline); code != result.ExitInvalid || !strings.Contains(errs, want) {
 		t.Errorf("exit %d, want %q in\n%s%s", code, want, out, errs)
 	}
@@ -124,7 +124,7 @@ func TestGate_neverPassesWithoutData(t *testing.T) {
 			result.ExitUsage, `did you mean "latency_seconds.sojourn.p99"?`},
 		"results of another schema version": {func(t *testing.T, g gateFixture) {
 			must.Do(t, os.WriteFile(filepath.Join(g.same, "04", result.FileResult), []byte(`{"schema":"spillway.result/9"}`), 0o600))
-		}, "", result.ExitInvalid, `its schema is "spillway.result/9", want "spillway.result/1"`},
+		}, "", result.ExitInvalid, `schema is "spillway.result/9", want "spillway.result/1"`},
 		"a threshold without samples": {func(t *testing.T, g gateFixture) {
 			runs := resulttest.Runs(10, 40, 2)
 			for _, r := range runs {
@@ -140,7 +140,7 @@ func TestGate_neverPassesWithoutData(t *testing.T) {
 			g.accept(t, time.Now(), runs)
 		}, "", result.ExitInvalid, "the baseline has different settings (load.rate: 400 vs 900"},
 		"another load, before anything is run": {nil, "gate --baseline BASELINE --set load.rate=400",
-			result.ExitInvalid, "the baseline has different settings (load.rate: 900 vs 400"},
+			result.ExitInvalid, "the baseline has different load settings, load.rate: 900 vs 400"},
 		"a history of other metrics, before anything is run": {func(t *testing.T, g gateFixture) {
 			writeTestFile(t, g.same+".csv", "time,revision,status,latency_seconds.sojourn.p99,latency_seconds.sojourn.p99.ratio\n")
 		}, "gate --baseline BASELINE --csv SAME.csv", result.ExitUsage, "has other columns"},
@@ -152,8 +152,8 @@ func TestGate_neverPassesWithoutData(t *testing.T) {
 		"a wait that may be shorter than none": {nil, "gate --baseline BASELINE --results SAME --min-wait-effect -1ms", result.ExitUsage, "--min-wait-effect"},
 		"no baseline":                          {nil, "gate --baseline SAME --results SAME", result.ExitUsage, "holds no baseline; create one with --accept REASON"},
 		"a metric that is neither better nor worse": {nil, "gate --baseline BASELINE --results SAME --metric messages.offered",
-			result.ExitUsage, "whether more of it is worse is not known"},
-		"accepting into no folder":   {nil, "gate --against SAME --results SLOWED --accept slower", result.ExitUsage, "name it with --baseline"},
+			result.ExitUsage, "cannot tell whether higher or lower is better"},
+		"accepting into no folder":   {nil, "gate --against SAME --results SLOWED --accept slower", result.ExitUsage, "--accept requires --baseline"},
 		"accepting without a reason": {nil, "gate --baseline BASELINE --results SAME --accept=", result.ExitUsage, "accepting a baseline requires a reason"},
 		"accepting over what is no baseline": {func(t *testing.T, g gateFixture) {
 			resulttest.Write(t, filepath.Join(filepath.Dir(g.same), "runs"), resulttest.Runs(1, 40, 1))
@@ -174,7 +174,7 @@ func TestGate_neverPassesWithoutData(t *testing.T) {
 			result.ExitUsage, "holds no result of a run; specify the directory of a run, or of several runs"},
 		"accepting over a baseline of another version": {func(t *testing.T, g gateFixture) {
 			writeTestFile(t, filepath.Join(g.baseline, "baseline.json"), `{"schema":"spillway.baseline/7"}`)
-		}, "gate --baseline BASELINE gate --accept first", result.ExitInvalid, "remove that folder"},
+		}, "gate --baseline BASELINE gate --accept first", result.ExitInvalid, "remove that directory"},
 		"comparing with a folder that has no runs": {nil, "compare SAME ALL", result.ExitUsage, "holds no result of a run"},
 		"comparing by what no run has": {nil, "compare SAME SLOWED --metric oldest_age_seconds.parking.p99",
 			result.ExitInvalid, "oldest_age_seconds.parking.p99 cannot be compared: no samples in 10 of 10 runs"},
@@ -186,8 +186,8 @@ func TestGate_neverPassesWithoutData(t *testing.T) {
 		"pairs that are none": {removeOneRun, "compare --paired SAME SLOWED", result.ExitInvalid, "cannot be paired"},
 		"pairs of two builds that are none": {removeOneRun, "gate --against SAME --results SLOWED",
 			result.ExitInvalid, "9 runs of the baseline and 10 of the candidate cannot be paired"},
-		"runs of one build":                     {nil, "gate --against SAME", result.ExitUsage, "goes with --results"},
-		"runs of another build, and a baseline": {nil, "gate --against SAME --baseline BASELINE --results SLOWED", result.ExitUsage, "takes the place of --baseline"},
+		"runs of one build":                     {nil, "gate --against SAME", result.ExitUsage, "--against requires --results"},
+		"runs of another build, and a baseline": {nil, "gate --against SAME --baseline BASELINE --results SLOWED", result.ExitUsage, "cannot be combined with --baseline"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -55,12 +55,12 @@ var commandFlagGroups = map[string][]flagGroup{
 	},
 	"spillway compare": {
 		{"Comparison", "metric paired"},
-		{"Runs", "run set pairs max-time"},
+		{"Run", "run set pairs max-time"},
 		{"Output", "out json quiet"},
 	},
 	"spillway gate": {
 		{"Baseline", "baseline accept valid-days"},
-		{"Runs", "set pairs max-time stop-early results against more-to-come"},
+		{"Run", "set pairs max-time stop-early results against more-to-come"},
 		{"Criteria", "metric min-effect min-counted-effect min-tail-effect min-wait-effect max-noise own-cost undecided"},
 		{"Output", "out json markdown junit bench csv quiet"},
 	},

@@ -61,7 +61,7 @@ func wantAll(t *testing.T, text string, parts ...string) {
 func TestInit_rejectsIncompleteFlags(t *testing.T) {
 	t.Parallel()
 	for flags, want := range map[string]string{
-		"--queue=a":          "give --framework, or --queue and the broker",
+		"--queue=a":          "give --framework, or both --queue and --uri",
 		"--framework=rails":  "want one of celery, dramatiq, nestjs, spring, watermill",
 		"--framework=spring": "spring has no default queue; give --queue with the queue of its @RabbitListener",
 	} {
@@ -78,8 +78,8 @@ func TestDraft_listsUnassignedQueues(t *testing.T) {
 	const export = `{"queues": [{"name": "default", "arguments": {"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "default.XQ"}},
 		{"name": "default.DQ"}, {"name": "default.XQ"}, {"name": "line\nbreak"}]}`
 	for name, want := range map[string]string{
-		"":         "# Not placed: \"default.DQ\", \"line\\nbreak\".\n",
-		"dramatiq": "# Not placed: \"line\\nbreak\".\n",
+		"":         "# Queues without a role: \"default.DQ\", \"line\\nbreak\".\n",
+		"dramatiq": "# Queues without a role: \"line\\nbreak\".\n",
 	} {
 		d := newDraft(must.Get(frameworkOf(name))(t), "default", false)
 		must.Do(t, d.usePlan(must.Get(topology.Defined([]byte(export), topology.Path{Work: "default"}))(t)))

@@ -18,17 +18,17 @@ func TestInstanceFlags_usageErrors(t *testing.T) {
 		code  int
 		want  string
 	}{
-		"a lead without a token":                           {"", lead, result.ExitUsage, "$SPILLWAY_TOKEN, which all instances of a run have to know: want at least 32 characters"},
-		"an instance without one":                          {"", []string{"join", "a", "--role", "load"}, result.ExitUsage, "$SPILLWAY_TOKEN, which all instances"},
+		"a lead without a token":                           {"", lead, result.ExitUsage, "$SPILLWAY_TOKEN, the shared secret of all instances: want at least 32 characters"},
+		"an instance without one":                          {"", []string{"join", "a", "--role", "load"}, result.ExitUsage, "$SPILLWAY_TOKEN, the shared secret of all instances"},
 		"a token that is easily guessed":                   {"secret", []string{"join", "a", "--role", "load"}, result.ExitUsage, "want at least 32 characters"},
 		"fewer instances than none":                        {good, []string{"run", "steady", "--work-instances", "-1"}, result.ExitUsage, "--work-instances -1: want 0 or more"},
 		"no time to wait":                                  {good, append(lead, "--join-timeout", "0"), result.ExitUsage, "--join-timeout 0s: want more than 0"},
 		"no port to wait at":                               {good, append(lead, "--listen", "lead.test"), result.ExitUsage, `--listen "lead.test": want host:port`},
-		"metrics for machines that join, and nothing else": {good, append(lead, "--metrics-addr", ":9464", "--listen", ":7070"), result.ExitUsage, "other instances need"},
-		"servers for one instance":                         {good, lead, result.ExitUsage, "other instances need the addresses of broker and database"},
+		"metrics for machines that join, and nothing else": {good, append(lead, "--metrics-addr", ":9464", "--listen", ":7070"), result.ExitUsage, "a run on several instances needs"},
+		"servers for one instance":                         {good, lead, result.ExitUsage, "a run on several instances needs --uri and --postgres"},
 		"a profile for one instance": {good, append(append(lead, servers...), "--set", "publish.mode=outbox"), result.ExitUsage,
 			"publish.mode: outbox writes to the database from one process"},
-		"a search without a token": {"", []string{"search", "steady", "--work-instances", "1"}, result.ExitUsage, "$SPILLWAY_TOKEN, which all instances"},
+		"a search without a token": {"", []string{"search", "steady", "--work-instances", "1"}, result.ExitUsage, "$SPILLWAY_TOKEN, the shared secret of all instances"},
 		"a sweep with a cell for one instance": {good, append([]string{"sweep", "steady", "--load-instances", "1", "--vary", "publish.mode=direct,outbox"}, servers...), result.ExitUsage,
 			"publish.mode: outbox writes to the database from one process"},
 		"a sweep of the work instances": {good, []string{"sweep", "steady", "--work-instances", "2", "--vary", "workers.processes=1,2"}, result.ExitUsage, "workers.processes cannot vary"},

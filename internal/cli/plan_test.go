@@ -90,7 +90,7 @@ func TestPlan_exitCodes(t *testing.T) {
 	}{
 		"an objective that is met":           {[]string{good, "--rate", "100", "--slo", "oldest_age_seconds.work.p99<1s"}, result.ExitPass, ""},
 		"an objective that cannot be met":    {[]string{good, "--rate", "100", "--slo", "latency_seconds.sojourn.p99<1ms"}, result.ExitMissed, ""},
-		"a result of another schema version": {[]string{old, "--rate", "100"}, result.ExitInvalid, `its schema is "spillway.result/0"`},
+		"a result of another schema version": {[]string{old, "--rate", "100"}, result.ExitInvalid, `schema is "spillway.result/0"`},
 		"a result without a measure":         {[]string{empty, "--rate", "100"}, result.ExitInvalid, "latency_seconds.service"},
 		"an invalid result alone":            {[]string{invalid, "--rate", "100"}, result.ExitInvalid, "its measurement is invalid"},
 		"a service at one count":             {[]string{service, "--rate", "100"}, result.ExitInvalid, ""},
@@ -107,10 +107,10 @@ func TestPlan_exitCodes(t *testing.T) {
 		"a storm without an outage":          {[]string{good, "--rate", "100", "--slo", "retry_storm.recovery_seconds<60s"}, result.ExitInvalid, "there is no retry storm without --outage"},
 		"more than was measured":             {[]string{slow, "--rate", "90", "--outage", "1m", "--slo", "retry_storm.recovery_seconds<45s", "--set", "workers.breaker.enabled=true"}, result.ExitInvalid, ""},
 		"an objective that is none":          {[]string{good, "--rate", "100", "--slo", "messages.lots==0"}, result.ExitUsage, "did you mean"},
-		"no folder of a run":                 {[]string{filepath.Join(good, "x"), "--rate", "100"}, result.ExitUsage, "there is no result.json"},
+		"no folder of a run":                 {[]string{filepath.Join(good, "x"), "--rate", "100"}, result.ExitUsage, "no result.json found"},
 		"no rate":                            {[]string{good}, result.ExitUsage, "--rate"},
-		"a folder without runs":              {[]string{t.TempDir(), "--rate", "100"}, result.ExitUsage, "there is no result.json"},
-		"what --predict does not look at":    {[]string{good, "--predict", "outage", "--slo", "messages.parked==0"}, result.ExitUsage, "--slo: --predict plays the profile as it is"},
+		"a folder without runs":              {[]string{t.TempDir(), "--rate", "100"}, result.ExitUsage, "no result.json found"},
+		"what --predict does not look at":    {[]string{good, "--predict", "outage", "--slo", "messages.parked==0"}, result.ExitUsage, "--slo cannot be combined with --predict"},
 		"a size that is none":                {[]string{good, "--rate", "100", "--size", "2 stone"}, result.ExitUsage, "want bytes above 0"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -72,7 +72,7 @@ func TestReadIDs_rejectsInvalidFiles(t *testing.T) {
 func TestNoClassMatched_namesCause(t *testing.T) {
 	t.Parallel()
 	for want, s := range map[string]redrive.Summary{
-		"30 of 30 parked messages have no header x-error-class": {Seen: 30, Unclassified: 30},
+		"30 of 30 parked messages have no x-error-class header": {Seen: 30, Unclassified: 30},
 		"is not transient in any of 30":                         {Seen: 30},
 		"the other filters exclude them":                        {Seen: 30, OfClass: 2, Unclassified: 28},
 	} {

@@ -21,14 +21,14 @@ func TestSearch_rejectsInvalidFlagsBeforeAnyRun(t *testing.T) {
 		says string
 	}{
 		"an unknown question":           {[]string{"--for", "rates"}, `--for "rates": want rate or outage`},
-		"loads for a rate":              {[]string{"--rates", "100,200"}, "--rates is for --for outage"},
-		"a fault for a rate":            {[]string{"--fault", "postgres.stop"}, "--fault is for --for outage"},
+		"loads for a rate":              {[]string{"--rates", "100,200"}, "--rates requires --for outage"},
+		"a fault for a rate":            {[]string{"--fault", "postgres.stop"}, "--fault requires --for outage"},
 		"a load of nothing":             {[]string{"--for", "outage", "--rates", "100,0"}, "--rates 0: load.rate"},
 		"an outage of nothing":          {[]string{"--for", "outage", "--longest", "10ms"}, "want 1s or more"},
 		"an unknown fault":              {[]string{"--for", "outage", "--fault", "postgres.stopp"}, `did you mean "postgres.stop"?`},
 		"a fault without what it hits":  {[]string{"--for", "outage", "--set", "inbox.strategy=none"}, "the run has none"},
 		"a metric that no result has":   {[]string{"--slo", "oldest_age_seconds.works.p99<1s"}, `did you mean "oldest_age_seconds.work.p99"?`},
-		"a load without a rate to vary": {[]string{"--set", "load.mode=closed"}, "has no rate that could be changed"},
+		"a load without a rate to vary": {[]string{"--set", "load.mode=closed"}, "has no rate to vary"},
 	} {
 		if code, _, errs := runCommand(t, "", append([]string{"search", "steady"}, row.args...)...); code != result.ExitUsage || !strings.Contains(errs, row.says) {
 			t.Errorf("%s: exit %d, want %q in\n%s", name, code, row.says, errs)

@@ -20,7 +20,7 @@ func TestSweep_rejectsInvalidInputBeforeAnyRun(t *testing.T) {
 		"an unknown key":            {"steady --vary workers.prefetsch=1,2", `--vary workers.prefetsch=1,2: sweep.vary.0.key: workers.prefetsch: unknown key; did you mean "prefetch"?`},
 		"one value":                 {"steady --vary workers.prefetch=64", "1 for workers.prefetch; want two or more"},
 		"a value out of range":      {"steady --vary workers.prefetch=64,0", "workers.prefetch: 0 is out of range; want 1 to 65535 messages"},
-		"a cell that cannot be run": {"steady --vary workers.prefetch=64,16", "one combination cannot be run, workers.prefetch=16"},
+		"a cell that cannot be run": {"steady --vary workers.prefetch=64,16", "the combination workers.prefetch=16 is invalid"},
 		"the same value twice":      {"steady --vary workers.prefetch=64,64", `"64" is listed twice`},
 		"the same key twice":        {"steady --vary load.rate=1,2 --vary load.rate=3,4", `"load.rate" duplicates item 0`},
 		"no values":                 {"steady --vary workers.prefetch", "want key=value,value"},
@@ -29,7 +29,7 @@ func TestSweep_rejectsInvalidInputBeforeAnyRun(t *testing.T) {
 		"a grid without end":            {"steady --vary load.rate=" + numbers(40) + " --vary load.skus=" + numbers(40), "more than 1000 combinations"},
 		"a budget for less than a run":  {"steady --vary load.rate=100,200 --budget 20s", "the budget is too small for one run"},
 		"clusters of different sizes":   {"steady --vary topology.nodes=1,3", "run a separate sweep for each"},
-		"no pair":                       {"tune-prefetch --pairs 0", "want 1 pair or more"},
+		"no pair":                       {"tune-prefetch --pairs 0", "want at least 1 pair"},
 		"a sweep of the sweep":          {"steady --vary sweep.repeat=1,2", "cannot be varied: it configures the sweep itself"},
 		"repeats beyond what is needed": {"tune-prefetch --repeat 1000", "--repeat 1000: sweep.repeat: 1000 is out of range"},
 	} {
@@ -56,7 +56,7 @@ func TestCheckSameMachine_rejectsRunsOfAnotherHost(t *testing.T) {
 	runs, b := resulttest.Runs(3, 40, 1), &runner{}
 	runs[2].Environment.Host.CPUs = 8
 	must.Do(t, errors.Join(b.checkSameMachine(runs[0]), b.checkSameMachine(runs[1])))
-	if err := b.checkSameMachine(runs[2]); exitCode(err) != result.ExitUsage || !strings.Contains(err.Error(), "give another folder with -o: host.cpus: 2 vs 8") {
+	if err := b.checkSameMachine(runs[2]); exitCode(err) != result.ExitUsage || !strings.Contains(err.Error(), "choose another directory with -o: host.cpus: 2 vs 8") {
 		t.Errorf("%v", err)
 	}
 }

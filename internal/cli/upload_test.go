@@ -23,10 +23,10 @@ func TestUpload_validatedBeforeRun(t *testing.T) {
 		code int
 		want string
 	}{
-		"no address":           {[]string{"--upload", "secret"}, result.ExitUsage, "--upload: this is no address"},
-		"a host of others":     {[]string{"--upload", "https://b.test/secret"}, result.ExitEnvironment, `--upload: host "b.test" is not on this machine: give --allow-host b.test`},
-		"one that was allowed": {[]string{"--upload", "https://b.test/secret", "--allow-host", "b.test", "-o", used}, result.ExitUsage, "has files already: give a new one with -o"},
-		"one that ends before": {[]string{"--upload", "http://127.0.0.1:1/o?Signature=secret&Expires=1"}, result.ExitUsage, "--upload: the address can be used until 1970-"},
+		"no address":           {[]string{"--upload", "secret"}, result.ExitUsage, "--upload: invalid URL"},
+		"a host of others":     {[]string{"--upload", "https://b.test/secret"}, result.ExitEnvironment, `--upload: host "b.test" is not on this machine; add --allow-host b.test`},
+		"one that was allowed": {[]string{"--upload", "https://b.test/secret", "--allow-host", "b.test", "-o", used}, result.ExitUsage, "is not empty; choose a new one with -o"},
+		"one that ends before": {[]string{"--upload", "http://127.0.0.1:1/o?Signature=secret&Expires=1"}, result.ExitUsage, "--upload: the URL expires at 1970-"},
 	} {
 		var out strings.Builder
 		a := &app{stdout: &out, stderr: &out, files: load.Files{}, getenv: func(string) string { return "" }}
@@ -49,8 +49,8 @@ func TestUpload_failureChangesExitCodeOnlyOfPass(t *testing.T) {
 		of, code int
 		want     string
 	}{
-		{result.ExitPass, result.ExitEnvironment, "they were not uploaded to 127.0.0.1, hence exit code 6: it answered 403"},
-		{result.ExitMissed, result.ExitMissed, "they were not uploaded to 127.0.0.1: it answered 403"},
+		{result.ExitPass, result.ExitEnvironment, "they were not uploaded to 127.0.0.1, hence exit code 6: the server responded 403"},
+		{result.ExitMissed, result.ExitMissed, "they were not uploaded to 127.0.0.1: the server responded 403"},
 	} {
 		u := uploadFlag{address: storage.URL + "/secret"}
 		must.Do(t, u.check(nil))

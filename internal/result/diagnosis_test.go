@@ -23,7 +23,7 @@ func TestSentence_namesDiagnosis(t *testing.T) {
 			Fail, []Finding{queued, {Warning, CodeAutoAck, "a risk; avoid it"}}, "queued_at_end is 3, expected at most 0; " + accounted + "; 2 parked",
 		},
 		"not in an invalid run": {
-			Invalid, []Finding{{Error, "own-cpu", "too busy"}, queued, loop}, accounted + ", but its times and rates cannot be trusted: too busy (and 1 more); 2 parked",
+			Invalid, []Finding{{Error, "own-cpu", "too busy"}, queued, loop}, accounted + ", but timings and rates cannot be trusted: too busy (and 1 more); 2 parked",
 		},
 	} {
 		r := sample()

@@ -80,13 +80,13 @@ func TestWrite_rejectsNonFiniteNumbers(t *testing.T) {
 func TestRead_rejectsOtherSchema(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ text, want string }{
-		"a later version":         {`{"schema":"spillway.result/2","run":7}`, `its schema is "spillway.result/2", want "spillway.result/1"`},
-		"no version":              {`{}`, `its schema is "", want "spillway.result/1"`},
-		"no JSON":                 {`<html>`, "not a result"},
-		"a wrong type":            {`{"schema":"spillway.result/1","run":7}`, "not a result"},
-		"an empty file":           {``, "not a result"},
-		"a list":                  {`[]`, "not a result"},
-		"a version of wrong type": {`{"schema":1}`, "not a result"},
+		"a later version":         {`{"schema":"spillway.result/2","run":7}`, `schema is "spillway.result/2", want "spillway.result/1"`},
+		"no version":              {`{}`, `schema is "", want "spillway.result/1"`},
+		"no JSON":                 {`<html>`, "not a supported result file"},
+		"a wrong type":            {`{"schema":"spillway.result/1","run":7}`, "not a supported result file"},
+		"an empty file":           {``, "not a supported result file"},
+		"a list":                  {`[]`, "not a supported result file"},
+		"a version of wrong type": {`{"schema":1}`, "not a supported result file"},
 	} {
 		path := filepath.Join(t.TempDir(), FileResult)
 		must.Do(t, os.WriteFile(path, []byte(c.text), 0o600))
@@ -197,7 +197,7 @@ func TestCheckThresholds_reportsInvalidPath(t *testing.T) {
 	want := `p.yaml:5:5: thresholds.1: "mesages.lost" is not a path into result.json; did you mean "messages.lost"?
 p.yaml:6:5: thresholds.2: "verdict" is not a number in result.json
 p.yaml:7:5: thresholds.3: "verdict" is not the outcome of a storm in result.json; want retry_storm.outcome or faults.0.storm.outcome
-p.yaml:8:5: thresholds.4: "cured" is no outcome of a storm; want one of stable, recovered, metastable, undecided`
+p.yaml:8:5: thresholds.4: "cured" is not a retry storm outcome; want one of stable, recovered, metastable, undecided`
 	if err == nil || err.Error() != want {
 		t.Errorf("got\n%v\nwant\n%s", err, want)
 	}

@@ -37,7 +37,7 @@ func TestSummary_namesOtherProcessesOnBusyHost(t *testing.T) {
 	t.Parallel()
 	r := sample()
 	r.Verdict, r.Findings = Invalid, []Finding{{Error, "publisher-slow", "messages were late"}}
-	for share, want := range map[float64]string{0.74: "other programs took 74 % of this machine's processor time, so end them and run it again; where only", 0.1: "run it again while"} {
+	for share, want := range map[float64]string{0.74: "other programs used 74 % of this machine's CPU time, so stop them and rerun; if only", 0.1: "rerun when the machine is less busy"} {
 		r.Process.OthersShareOfMachine = &share
 		if got := r.Advice(); !strings.HasPrefix(got, want) {
 			t.Errorf("with %v: %q, want %q", share, got, want)
@@ -53,7 +53,7 @@ func TestSummary_starvedRunStatesValidFactsFirst(t *testing.T) {
 		want     string
 	}{
 		"its machine was busy": {[]Finding{starved, {Error, CodeThreshold, "p99 does not hold"}, {Warning, "not-drained", "a remark"}},
-			"INVALID  outage: every one of 16,000 messages is accounted for, but its times and rates cannot be trusted: this process's threads waited (and 1 more); 2 parked\n      what to do: run it again while"},
+			"INVALID  outage: every one of 16,000 messages is accounted for, but timings and rates cannot be trusted: this process's threads waited (and 1 more); 2 parked\n      what to do: rerun when the machine is less busy"},
 		"a fault left no mark, too": {[]Finding{starved, {Error, "fault-without-mark", "it tested nothing"}},
 			"INVALID  outage: every one of 16,000 messages is accounted for, but the measurement cannot be trusted: this process's threads waited (and 1 more); 2 parked\n      run "},
 		"its account is not sound": {[]Finding{starved, {Error, "account", "a queue could not be read"}},
@@ -128,7 +128,7 @@ func TestSummary_distinguishesParkingsFromParkedMessages(t *testing.T) {
 	t.Parallel()
 	r := sample()
 	r.Messages.Parked, r.Messages.ParkedByReason = 96, map[string]int64{"attempts-exhausted": 100, "permanent": 2}
-	if got, want := summaryOf(t, r), "\n  parked 102 times, for the reasons above; 96 messages stayed there\n"; !strings.Contains(got, want) {
+	if got, want := summaryOf(t, r), "\n  the reasons above count 102 parking events; 96 messages remained parked\n"; !strings.Contains(got, want) {
 		t.Errorf("lacks %q:\n%s", want, got)
 	}
 }

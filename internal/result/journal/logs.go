@@ -22,8 +22,12 @@ const (
 // distinctDigits is the length from which a number in a log is unlikely to be anything but the key.
 const distinctDigits = 8
 
-// logTruncated is what a run writes at the end of a log that exceeded its limit.
-const logTruncated = " more bytes were left out)"
+// A run marks a log that exceeded its limit with logTruncated. Logs that an earlier release stored
+// have releasedLogTruncated.
+const (
+	logTruncated         = " more bytes were omitted)"
+	releasedLogTruncated = " more bytes were left out)"
+)
 
 // Log holds the lines of a service's logs that contain the id or the key of a message.
 type Log struct {
@@ -84,7 +88,7 @@ func readLog(path string) ([]byte, error) {
 
 func (l *Log) search(name string, text []byte, spellings [][]byte) {
 	l.Files = append(l.Files, name)
-	if bytes.Contains(text, []byte(logTruncated)) {
+	if bytes.Contains(text, []byte(logTruncated)) || bytes.Contains(text, []byte(releasedLogTruncated)) {
 		l.Notes = append(l.Notes, name+" was truncated during the run, so later lines are missing.")
 	}
 	number, key := 0, []byte(l.Key)

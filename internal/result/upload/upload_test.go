@@ -140,13 +140,13 @@ func TestSend_errorHasReasonButNoURL(t *testing.T) {
 		tries  int64
 		want   string
 	}{
-		"another signature":       {http.StatusForbidden, "SignatureDoesNotMatch", 1, "it answered 403 Forbidden (SignatureDoesNotMatch); was the address signed for a PUT"},
-		"another region":          {http.StatusTemporaryRedirect, "TemporaryRedirect", 1, "it answered 307 Temporary Redirect (TemporaryRedirect); sign an address of the host"},
-		"another host":            {http.StatusFound, "", 1, "it answered 302 Found; sign an address of the host"},
-		"something else":          {http.StatusBadRequest, "", 1, "it answered 400 Bad Request"},
-		"S3's timeout":            {http.StatusBadRequest, "RequestTimeout", maxAttempts, "it answered 400 Bad Request (RequestTimeout)"},
-		"a storage that is down":  {http.StatusInternalServerError, "InternalError", maxAttempts, "it answered 500 Internal Server Error (InternalError)"},
-		"a storage that is asked": {http.StatusTooManyRequests, "SlowDown", maxAttempts, "it answered 429 Too Many Requests (SlowDown)"},
+		"another signature":       {http.StatusForbidden, "SignatureDoesNotMatch", 1, "the server responded 403 Forbidden (SignatureDoesNotMatch); check that the URL was presigned for PUT"},
+		"another region":          {http.StatusTemporaryRedirect, "TemporaryRedirect", 1, "the server responded 307 Temporary Redirect (TemporaryRedirect); presign a URL for the host"},
+		"another host":            {http.StatusFound, "", 1, "the server responded 302 Found; presign a URL for the host"},
+		"something else":          {http.StatusBadRequest, "", 1, "the server responded 400 Bad Request"},
+		"S3's timeout":            {http.StatusBadRequest, "RequestTimeout", maxAttempts, "the server responded 400 Bad Request (RequestTimeout)"},
+		"a storage that is down":  {http.StatusInternalServerError, "InternalError", maxAttempts, "the server responded 500 Internal Server Error (InternalError)"},
+		"a storage that is asked": {http.StatusTooManyRequests, "SlowDown", maxAttempts, "the server responded 429 Too Many Requests (SlowDown)"},
 	} {
 		s := newStorage(t, func(w http.ResponseWriter, _ *http.Request, _ int64) {
 			w.Header().Set("Location", "/elsewhere") // which the storage would not know

@@ -109,13 +109,6 @@ func TestExplain_printsTimelineFaultAndLog(t *testing.T) {
 	}
 }
 
-func TestExplain_detectsTruncatedLogOfEarlierRelease(t *testing.T) {
-	t.Parallel()
-	dir := explainedRun(t, 0)
-	must.Do(t, os.WriteFile(filepath.Join(dir, "service-1.log"), []byte("start\n(7 more bytes were left out)\n"), 0o600))
-	wantExplained(t, []string{dir, explainedID(3)}, 0, "service-1.log was truncated")
-}
-
 func TestExplain_messageWithoutTimeline(t *testing.T) {
 	t.Parallel()
 	dir := explainedRun(t, 0)

@@ -45,7 +45,7 @@ func TestProfileList_describesEachProfile(t *testing.T) {
 func TestProfileShow_printsFileOrEffectiveProfile(t *testing.T) {
 	t.Parallel()
 	code, out, _ := runCommand(t, "", "profile", "show", "steady")
-	if code != result.ExitPass || !strings.HasPrefix(out, "# The everyday case") {
+	if code != result.ExitPass || !strings.HasPrefix(out, "# The baseline: run it first") {
 		t.Errorf("exit %d with %q, want the file as it is", code, out)
 	}
 	code, out, _ = runCommand(t, "", "profile", "show", "profiles/steady.yaml", "--effective", "--set", "topology.tiers=[1s,2s]")
@@ -95,8 +95,8 @@ func TestProfileKeys_listsKeysOfBuiltInProfilesFirst(t *testing.T) {
 	if rate, mode := strings.Index(out, "\nload.rate "), strings.Index(out, "\nload.catch_up "); rate < 0 || mode < rate {
 		t.Errorf("load.rate, which every profile has, is at %d, and load.catch_up, which none has, at %d", rate, mode)
 	}
-	code, out, _ = runCommand(t, "", "profile", "keys", "BUDGET of retries")
-	if code != result.ExitPass || !strings.HasPrefix(out, "retry.tokens (or budget)\n    A budget of retries over all messages") {
+	code, out, _ = runCommand(t, "", "profile", "keys", "Shared RETRY budget")
+	if code != result.ExitPass || !strings.HasPrefix(out, "retry.tokens (or budget)\n    Shared retry budget across all messages") {
 		t.Errorf("exit %d with\n%s", code, out)
 	}
 	if code, _, errs := runCommand(t, "", "profile", "keys", "nonsense"); code != result.ExitUsage || !strings.Contains(errs, "`spillway profile keys` lists all") {
